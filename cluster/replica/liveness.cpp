@@ -134,6 +134,11 @@ bool PeerTable::suspected(raft::NodeId peer) const {
   return found != peers_.end() && found->second.suspected;
 }
 
+bool PeerTable::answers(raft::NodeId peer) const {
+  auto found = peers_.find(peer);
+  return found != peers_.end() && found->second.incarnation != 0 && !found->second.suspected;
+}
+
 Millis PeerTable::silence_ms(raft::NodeId peer, Millis now) const {
   auto found = peers_.find(peer);
   return found == peers_.end() ? 0 : found->second.silence.silence_ms(now);

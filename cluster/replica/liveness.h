@@ -79,6 +79,8 @@ class PeerTable final : public raft::Liveness {
   bool on_down(raft::NodeId peer);
 
   bool suspected(raft::NodeId peer) const;
+  /// Something came, and it is not suspected. A peer that was just added is neither.
+  bool answers(raft::NodeId peer) const;
   /// Since when nothing came; the time of its adding when nothing ever did. 0 for a stranger.
   Millis silence_ms(raft::NodeId peer, Millis now) const;
   /// True when nothing came for `limit` ms; of a stranger, too.

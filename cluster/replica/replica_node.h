@@ -99,8 +99,12 @@ class ReplicaNode {
                                     const raft::Config& target);
   /// See raft::Core::go_on_alone. Errors: not_found, conflict.
   Result<void> go_on_alone(storage::GroupUid uid);
-  /// The cluster goes on under another number: frames of members that have not heard of it are refused.
-  void set_cluster(std::uint64_t cluster) { options_.cluster = cluster; }
+  /// The cluster's number: frames with another one are refused. And its other nodes: they get heartbeats and are
+  /// suspected also while they are members of no group here.
+  void set_cluster(std::uint64_t cluster, std::vector<raft::NodeId> others) {
+    options_.cluster = cluster;
+    shared_.watch(std::move(others));
+  }
   /// See raft::Core::take_over: for a group that lost its majority. Errors: not_found, conflict.
   Result<void> take_over(storage::GroupUid uid);
   /// Writes a checkpoint of every group with dead rows; `done` runs once they are durable and the
@@ -129,7 +133,7 @@ class ReplicaNode {
   const PeerTable& peers() const { return peers_; }
   /// The disc has kept a sync waiting for so long that leaderships may soon be handed over.
   bool disc_stalls() const { return committer_.stalled_ms() >= options_.stall_transfer_ms / 2; }
-  /// False while every group has this member alone, which leads it: nothing is due until somebody asks for something.
+  /// False while this node is alone and leads every group: nothing is due until somebody asks for something.
   bool needs_clock() const { return shared_.not_led() != 0 || !shared_.peers().empty(); }
   /// Members that lost entries, as the groups led here found out.
   const std::map<raft::NodeId, LostEntries>& lost_entries() const { return lost_entries_; }

@@ -39,6 +39,13 @@ void SharedGroups::remove(std::uint64_t uid, GroupShare& share) {
   if (share.others != nullptr) count(uid, std::exchange(share, {}), false);
 }
 
+void SharedGroups::watch(std::vector<raft::NodeId> nodes) {
+  for (const raft::NodeId node : nodes) ++peers_[node].groups;
+  for (const raft::NodeId node : std::exchange(watched_, std::move(nodes)))
+    if (--peers_[node].groups == 0) peers_.erase(node);
+  news_ = true;
+}
+
 void SharedGroups::count(std::uint64_t uid, const GroupShare& share, bool add) {
   const std::uint64_t mark = mark_of(uid, share.term);
   const auto change = [add](auto& sum, auto by) { sum = add ? sum + by : sum - by; };

@@ -28,7 +28,7 @@ class SharedGroups {
   struct WithPeer {
     std::uint64_t led{0};       ///< groups led here
     std::uint64_t followed{0};  ///< groups led there and followed here
-    std::size_t groups{0};
+    std::size_t groups{0};      ///< and one more while it is watched
   };
 
   explicit SharedGroups(raft::NodeId self) : self_(self) {}
@@ -38,6 +38,8 @@ class SharedGroups {
   void update(std::uint64_t uid, const raft::Core& core, GroupShare& share);
   /// The group goes.
   void remove(std::uint64_t uid, GroupShare& share);
+  /// These nodes are peers, whether a group has them or not. Replaces those of the last call.
+  void watch(std::vector<raft::NodeId> nodes);
 
   const std::map<raft::NodeId, WithPeer>& peers() const { return peers_; }
   /// Groups that this node does not lead.
@@ -53,6 +55,7 @@ class SharedGroups {
   std::map<raft::NodeId, WithPeer> peers_;
   /// How many groups have these members. They are few, however many groups there are.
   std::map<std::vector<raft::NodeId>, std::size_t> memberships_;
+  std::vector<raft::NodeId> watched_;
   std::size_t not_led_{0};
   bool news_{true};
 };

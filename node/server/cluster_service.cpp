@@ -105,8 +105,16 @@ void ClusterService::identity_changed(const transport::PeerIdentity& self) {
   transport::PeerIdentity calling = self;
   calling.cluster_id.clear();
   caller_->set_self(std::move(calling));
-  if (App* app = node_.member_app(); app != nullptr && app->group() != nullptr)
-    app->group()->replica().set_cluster(membership::cluster_number(state().cluster_id));
+  tell_replica();
+}
+
+/// A node that has handed its votes over may be a member of no group. It is down nevertheless.
+void ClusterService::tell_replica() {
+  App* app = node_.member_app();
+  if (app == nullptr || app->group() == nullptr) return;
+  std::vector<raft::NodeId> others;
+  for (const transport::PeerState& peer : net_->states()) others.push_back(peer.peer.id);
+  app->group()->replica().set_cluster(membership::cluster_number(state().cluster_id), std::move(others));
 }
 
 void ClusterService::cookies_changed(const std::vector<transport::Cookie>& cookies) {
@@ -242,6 +250,7 @@ void ClusterService::set_peers(const std::vector<metadata::MemberDef>& members) 
     if (member.node_id != state().node_id)
       peers.push_back({raft::NodeId(member.id), member.name, member.node_id});
   net_->set_peers(std::move(peers));
+  tell_replica();
 }
 
 /// The state file follows the catalogue, so that the next start knows whom to call.

@@ -143,6 +143,7 @@ class ClusterService final : public membership::OperationsEnv {
   void tell_pod_event(std::string message, bool warning);
   bool news_of_round(const std::string& text);
   void set_peers(const std::vector<metadata::MemberDef>& members);
+  void tell_replica();
   void check_then_dial(std::function<void(Result<void>)> done);
   void remember_members();
   membership::Counted counted() const;

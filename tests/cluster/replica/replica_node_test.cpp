@@ -236,6 +236,30 @@ TEST(ReplicaNodeTest, WhatDoesNotBelongHereIsCountedAndIgnored) {
   EXPECT_EQ(node.refused(FrameRefusal::malformed), 1u);
 }
 
+TEST(ReplicaNodeTest, ANodeOfTheClusterIsWatchedThoughNoGroupHasIt) {
+  Nodes nodes(2);
+  nodes.found(7, 1);
+  nodes.run(1'000);
+  ReplicaNode& node = nodes.replica(1);
+  const NodeId other(2);
+  EXPECT_FALSE(node.needs_clock());
+  node.set_cluster(5, {other});
+  EXPECT_TRUE(node.needs_clock());
+  node.tick();
+  EXPECT_FALSE(node.peers().answers(other) || node.peers().suspected(other)) << "nothing is known yet";
+  nodes.run(1'000);
+  EXPECT_TRUE(node.peers().answers(other));
+  nodes.lose = [](const Nodes::InFlight&) { return true; };
+  nodes.run(1'000);
+  EXPECT_TRUE(node.peers().suspected(other));
+  EXPECT_FALSE(node.peers().answers(other));
+  nodes.lose = nullptr;
+  nodes.run(200);
+  EXPECT_TRUE(node.peers().answers(other));
+  node.set_cluster(5, {});
+  EXPECT_FALSE(node.needs_clock());
+}
+
 TEST(ReplicaNodeTest, AnUnreadableRecordStopsTheStart) {
   Nodes nodes(1);
   nodes.found(7, 1);
