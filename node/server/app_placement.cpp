@@ -1,5 +1,6 @@
 // Where new queues go (broker/placement.h), and proposals on their way to the group.
 
+#include "cluster/raft/quorum.h"
 #include "node/broker/placement.h"
 #include "node/broker/queue_arguments.h"
 #include "node/queues/logs/copy_places.h"
@@ -94,23 +95,14 @@ bool App::has_copies(const metadata::QueueDef& def) const {
 
 /// A durable queue has copies on its home and on other disc nodes.
 void App::place_copies(metadata::QueueDef& def) const {
-  const bool quorum = def.type == metadata::QueueType::quorum;
   if (!has_copies(def)) return;
   def.copies = wanted_copies(def);
   def.replicas = {def.home};
-  std::vector<std::uint64_t> others;
-  for (const queue_logs::CopyPlace& place : queue_logs::free_places(def, copy_plan(def))) others.push_back(place.node);
-  // Who is away or about to stop comes last. It has a vote nevertheless, or one copy would decide alone until it is back.
-  const auto away = std::stable_partition(others.begin(), others.end(), [this](std::uint64_t id) {
-    return id == identity_.self.value || !(group_->suspected(raft::NodeId(id)) || rests(raft::NodeId(id)));
-  });
-  const std::size_t copies = std::min<std::size_t>(def.copies, 1 + others.size());
-  const std::size_t here = 1 + static_cast<std::size_t>(away - others.begin());
-  // A second copy only listens (queue_logs::GroupMembers): it comes when the group is there. So do all, where too few are
-  // here to found it.
-  if (!quorum && (copies < 3 || here * 2 <= copies)) return;
-  for (const std::uint64_t place : others)
-    if (def.replicas.size() < def.copies) def.replicas.push_back(place);
+  // Right after a start nobody is suspected yet.
+  const auto answers = [this](raft::NodeId node) { return node == identity_.self || group_->replica().peers().answers(node); };
+  queue_logs::CopyPlan plan = copy_plan(def);
+  for (queue_logs::CopyPlace& place : plan.places) place.away = place.away || !answers(raft::NodeId(place.node));
+  def.replicas = queue_logs::first_copies(def, plan, raft::has_quorum(group_->config(), answers));
 }
 
 void App::propose(std::vector<metadata::Command> commands,

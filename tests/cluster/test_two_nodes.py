@@ -9,6 +9,7 @@ from harness import case, check, closes, eq, shows, until
 from traffic import PERSISTENT
 
 QUORUM = {"x-queue-type": "quorum"}
+STREAM = {"x-queue-type": "stream"}
 BOTH = {"n1", "n2"}
 ALL = {"n1", "n2", "n3"}
 
@@ -40,8 +41,9 @@ def everything(bed, name, tag):
     """What clients do when they start: each of it changes the metadata or a queue's group."""
     channel = bed.channel(name, confirm=True)
     reply = channel.queue_declare("", exclusive=True).method.queue
-    channel.queue_declare(f"new.{tag}", durable=True)
-    channel.queue_bind(f"new.{tag}", "amq.topic", f"{tag}.#")
+    for queue, arguments in ((f"new.{tag}", {}), (f"quorum.{tag}", QUORUM), (f"stream.{tag}", STREAM)):
+        channel.queue_declare(queue, durable=True, arguments=arguments)
+        channel.queue_bind(queue, "amq.topic", f"{tag}.#")
     channel.basic_publish("amq.topic", f"{tag}.b", tag, PERSISTENT)
     channel.basic_publish("", reply, tag)
     channel.basic_publish("", "copied", tag, PERSISTENT)
@@ -146,6 +148,30 @@ def test_CLU_13_the_last_of_three_goes_on_whole(bed):
     until(lambda: voters(bed, "n1") == ALL, "all vote again", 30)
     bed["n1"].kill()
     everything(bed, "n2", "n1")
+
+
+@case(3, weight=10, oracle=False)
+def test_CLU_13_the_last_of_three_knows_that_it_is_alone(bed):
+    """The others are members of no group then. Its new queues wait for neither, also right after its own start."""
+    until(lambda: voters(bed, "n1") == ALL, "all vote", 15)
+    for goes in ("n3", "n2"):
+        bed.ctl(goes, "stop")
+        bed[goes].wait_gone(30)
+    bed.channel("n1").queue_declare("copied", durable=True)
+    everything(bed, "n1", "alone")
+    row, = (row for row in bed.rows("n1", "list_queues", "name", "online") if row["name"] == "copied")
+    eq(row["online"], ["rabbit@n1"])
+    bed.ctl("n1", "stop_app")
+    bed.ctl("n1", "start_app")
+    everything(bed, "n1", "again")
+    bed.start("n2", "n3")
+
+    def votes(queue):
+        rows = bed.rows("n1", "quorum_status", queue, tool="rabbitmq-queues")
+        return sum(row["Membership"] == "voter" for row in rows)
+    until(lambda: votes("quorum.alone") == votes("quorum.again") == 3, "the new queues have three votes", 30)
+    bed["n1"].kill()
+    eq((bed.drain("n2", "quorum.alone"), bed.drain("n3", "quorum.again")), (["alone"], ["again"]))
 
 
 @case(2, weight=15, oracle=False)

@@ -66,6 +66,22 @@ std::vector<CopyPlace> free_places(const metadata::QueueDef& def, const CopyPlan
   return out;
 }
 
+std::vector<std::uint64_t> first_copies(const metadata::QueueDef& def, const CopyPlan& plan,
+                                        bool cluster_goes_on) {
+  std::vector<std::uint64_t> copies{def.home};
+  std::size_t here = 1;
+  for (const CopyPlace& place : free_places(def, plan)) {
+    if (copies.size() >= def.copies) break;
+    copies.push_back(place.node);
+    here += place.away ? 0 : 1;
+  }
+  // Those that are away have handed their votes over. They get their copies from the group.
+  if (cluster_goes_on && 2 * here <= copies.size()) copies.resize(here);
+  // So does a second copy that only listens (has_one_vote).
+  if (def.type != metadata::QueueType::quorum && copies.size() == 2) copies.pop_back();
+  return copies;
+}
+
 std::optional<CopyChange> next_change(const metadata::QueueDef& def, const CopyPlan& plan,
                                       std::uint64_t leader) {
   const std::vector<CopyPlace> free = free_places(def, plan);

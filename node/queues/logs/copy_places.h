@@ -36,6 +36,13 @@ struct CopyChange {
 /// names, then those with the fewest copies.
 std::vector<CopyPlace> free_places(const metadata::QueueDef& def, const CopyPlan& plan);
 
+/// The copies with which the group of a new queue is founded, its home first. A node that is away
+/// is among them as long as the others are a majority, or one copy would decide alone until it is
+/// back. `cluster_goes_on`: the metadata have a majority without the nodes that do not answer; else
+/// the queue is declared only when some of them are back. Requires: `def` has the copy of its home.
+std::vector<std::uint64_t> first_copies(const metadata::QueueDef& def, const CopyPlan& plan,
+                                        bool cluster_goes_on);
+
 /// The next step towards the plan; nothing when all is as wanted, or when it must wait for a node.
 /// The copy of `leader`, who asks, stays.
 std::optional<CopyChange> next_change(const metadata::QueueDef& def, const CopyPlan& plan,

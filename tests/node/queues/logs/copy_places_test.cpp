@@ -25,6 +25,43 @@ TEST(CopyPlacesTest, ACopyThatIsMissingGoesToTheNodeWithTheFewest) {
   EXPECT_EQ(next_change(queue_on({1, 2}), {3, {{1}, {2}}}, 1), std::nullopt) << "no third node";
 }
 
+/// Of a queue that is declared on node 1 and wants three copies.
+std::vector<std::uint64_t> founders(metadata::QueueType type, std::vector<CopyPlace> places,
+                                    bool cluster_goes_on = true) {
+  metadata::QueueDef def = queue_on({1});
+  def.type = type;
+  def.home = 1;
+  def.copies = 3;
+  return first_copies(def, {3, std::move(places)}, cluster_goes_on);
+}
+
+using Nodes = std::vector<std::uint64_t>;
+constexpr auto kClassic = metadata::QueueType::classic, kQuorum = metadata::QueueType::quorum;
+
+TEST(CopyPlacesTest, D4_ANodeThatIsAwayFoundsAGroupWhileTheOthersAreAMajority) {
+  for (const auto type : {kClassic, kQuorum}) {
+    EXPECT_EQ(founders(type, {{1}, {2, 0, true}, {3}}), (Nodes{1, 3, 2}));
+    EXPECT_EQ(founders(type, {{1}, {2, 0, true}, {3, 5}, {4, 4}}), (Nodes{1, 4, 3}));
+  }
+}
+
+TEST(CopyPlacesTest, CLU13_ANewQueueWaitsForNoNodeThatHasHandedItsVotesOver) {
+  for (const auto type : {kClassic, kQuorum}) {
+    EXPECT_EQ(founders(type, {{1}, {2, 0, true}, {3, 0, true}}), Nodes{1});
+    EXPECT_EQ(founders(type, {{1}, {2, 0, true}}), Nodes{1});
+  }
+}
+
+TEST(CopyPlacesTest, D4_AQueueThatIsDeclaredWithoutAMajorityHasAllVotes) {
+  for (const auto type : {kClassic, kQuorum})
+    EXPECT_EQ(founders(type, {{1}, {2, 0, true}, {3, 0, true}}, false), (Nodes{1, 2, 3}));
+}
+
+TEST(CopyPlacesTest, OfTwoCopiesBothFoundOnlyAQuorumQueue) {
+  EXPECT_EQ(founders(kClassic, {{1}, {2}}), Nodes{1});
+  EXPECT_EQ(founders(kQuorum, {{1}, {2}}), (Nodes{1, 2}));
+}
+
 TEST(CopyPlacesTest, QUE25_OneTooManyGoesButNeverTheLeaders) {
   CopyPlan plan{1, {{1, 9}, {2, 5}, {3, 7}}};
   EXPECT_EQ(next_change(queue_on({1, 2, 3}), plan, 1), CopyChange{.remove = 3});
