@@ -18,6 +18,8 @@ class QueueShares {
   /// Queues that live there, and copies of queues with several.
   const Counts& homes() const { return homes_; }
   const Counts& copies() const { return copies_; }
+  /// Queues that are to outlive their nodes, also those that no client sees.
+  std::size_t durable() const { return durable_; }
 
   void add(const QueueDef& queue) { count(queue, 1); }
   void remove(const QueueDef& queue) { count(queue, -1); }
@@ -43,12 +45,14 @@ class QueueShares {
     if ((counts[member] += static_cast<std::size_t>(by)) == 0) counts.erase(member);
   }
   void count(const QueueDef& queue, int by) {
+    if (queue.durable && !queue.exclusive) durable_ += static_cast<std::size_t>(by);
     if (queue.delays) return;
     count(homes_, queue.home, by);
     for (const std::uint64_t member : queue.replicas) count(copies_, member, by);
   }
 
   Counts homes_, copies_;
+  std::size_t durable_{0};
 };
 
 }  // namespace warren::metadata

@@ -133,8 +133,8 @@ class ReplicaNode {
   const PeerTable& peers() const { return peers_; }
   /// The disc has kept a sync waiting for so long that leaderships may soon be handed over.
   bool disc_stalls() const { return committer_.stalled_ms() >= options_.stall_transfer_ms / 2; }
-  /// False while this node is alone and leads every group: nothing is due until somebody asks for something.
-  bool needs_clock() const { return shared_.not_led() != 0 || !shared_.peers().empty(); }
+  /// What the groups add up to, as of the last turn.
+  const SharedGroups& shared() const { return shared_; }
   /// Members that lost entries, as the groups led here found out.
   const std::map<raft::NodeId, LostEntries>& lost_entries() const { return lost_entries_; }
   std::uint64_t refused(FrameRefusal why) const { return refused_[static_cast<std::size_t>(why)]; }

@@ -1,6 +1,5 @@
 #include "cluster/replica/shared_groups.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "base/prng.h"
@@ -13,30 +12,20 @@ std::uint64_t mark_of(std::uint64_t uid, raft::Term term) {
   return Prng(uid * 0xD1B54A32D192ED03ULL ^ term).next();
 }
 
-std::uint32_t print_of(const raft::Config& config) {
-  std::uint64_t print = 1;
-  for (const auto* list : {&config.voters, &config.outgoing, &config.learners})
-    for (const raft::NodeId node : *list) print += Prng(node.value).next();
-  return static_cast<std::uint32_t>(print >> 32);
-}
-
 }  // namespace
 
 void SharedGroups::update(std::uint64_t uid, const raft::Core& core, GroupShare& share) {
-  const std::uint32_t config = print_of(core.config());
-  if (share.others != nullptr && share.term == core.term() && share.leader == core.leader() &&
-      share.role == core.role() && share.config == config)
+  if (share.config != nullptr && share.term == core.term() && share.leader == core.leader() &&
+      share.role == core.role() && *share.config == core.config())
     return;
   remove(uid, share);
-  std::vector<raft::NodeId> others = core.config().members();
-  std::erase(others, self_);
-  const auto membership = memberships_.try_emplace(std::move(others), 0).first;
-  share = {core.term(), core.leader(), &membership->first, config, core.role()};
+  const auto membership = memberships_.try_emplace(core.config()).first;
+  share = {core.term(), core.leader(), &membership->first, core.role()};
   count(uid, share, true);
 }
 
 void SharedGroups::remove(std::uint64_t uid, GroupShare& share) {
-  if (share.others != nullptr) count(uid, std::exchange(share, {}), false);
+  if (share.config != nullptr) count(uid, std::exchange(share, {}), false);
 }
 
 void SharedGroups::watch(std::vector<raft::NodeId> nodes) {
@@ -55,14 +44,15 @@ void SharedGroups::count(std::uint64_t uid, const GroupShare& share, bool add) {
     change(peer->second.groups, std::size_t{1});
     if (peer->second.groups == 0) peers_.erase(peer);
   };
-  for (const raft::NodeId node : *share.others)
-    with(node, share.role == raft::Role::leader ? &WithPeer::led : nullptr);
+  const bool leads = share.role == raft::Role::leader;
+  for (const raft::NodeId node : share.config->members())
+    if (node != self_) with(node, leads ? &WithPeer::led : nullptr);
   if (share.role == raft::Role::follower && share.leader != raft::kNoNode)
     with(share.leader, &WithPeer::followed);
-  if (share.role != raft::Role::leader) change(not_led_, std::size_t{1});
-  const auto membership = memberships_.find(*share.others);
-  change(membership->second, std::size_t{1});
-  if (membership->second == 0) memberships_.erase(membership);
+  const auto membership = memberships_.find(*share.config);
+  change(leads ? membership->second.led : not_led_, std::size_t{1});
+  change(membership->second.groups, std::size_t{1});
+  if (membership->second.groups == 0) memberships_.erase(membership);
   news_ = true;
 }
 

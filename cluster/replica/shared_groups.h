@@ -16,9 +16,7 @@ namespace warren::replica {
 struct GroupShare {
   raft::Term term{};
   raft::NodeId leader{};
-  /// Its members but this node, as in a table of all that occur; null: it adds nothing.
-  const std::vector<raft::NodeId>* others{nullptr};
-  std::uint32_t config{0};  ///< tells its membership from others
+  const raft::Config* config{nullptr};  ///< in a table of all that occur; null: it adds nothing
   raft::Role role{raft::Role::follower};
 };
 
@@ -29,6 +27,12 @@ class SharedGroups {
     std::uint64_t led{0};       ///< groups led here
     std::uint64_t followed{0};  ///< groups led there and followed here
     std::size_t groups{0};      ///< and one more while it is watched
+  };
+
+  /// Of one membership.
+  struct WithMembers {
+    std::size_t groups{0};
+    std::size_t led{0};  ///< of them, here
   };
 
   explicit SharedGroups(raft::NodeId self) : self_(self) {}
@@ -42,8 +46,11 @@ class SharedGroups {
   void watch(std::vector<raft::NodeId> nodes);
 
   const std::map<raft::NodeId, WithPeer>& peers() const { return peers_; }
-  /// Groups that this node does not lead.
-  std::size_t not_led() const { return not_led_; }
+  /// They are few, however many groups there are.
+  const std::map<raft::Config, WithMembers>& memberships() const { return memberships_; }
+  /// False while this node is alone and leads every group: nothing is due until somebody asks for
+  /// something.
+  bool need_clock() const { return not_led_ != 0 || !peers_.empty(); }
   /// Whether anything changed since this was asked last.
   bool take_news();
 
@@ -53,8 +60,7 @@ class SharedGroups {
 
   const raft::NodeId self_;
   std::map<raft::NodeId, WithPeer> peers_;
-  /// How many groups have these members. They are few, however many groups there are.
-  std::map<std::vector<raft::NodeId>, std::size_t> memberships_;
+  std::map<raft::Config, WithMembers> memberships_;
   std::vector<raft::NodeId> watched_;
   std::size_t not_led_{0};
   bool news_{true};

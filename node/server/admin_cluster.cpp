@@ -5,6 +5,7 @@
 #include "node/server/version.h"
 
 #include "cluster/membership/node_view.h"
+#include "cluster/membership/queue_losses.h"
 #include "node/broker/definitions.h"
 
 #include <boost/asio/steady_timer.hpp>
@@ -18,6 +19,22 @@
 namespace warren::server {
 
 namespace json = boost::json;
+
+namespace {
+
+/// Of the queues that this node leads.
+membership::QueueLosses led_queues(const MetadataGroup& group) {
+  const raft::Core* metadata = group.replica().core(kMetadataGroup);
+  const auto is_up = [&](raft::NodeId node) { return node == group.self() || group.replica().peers().answers(node); };
+  membership::QueueLosses out;
+  for (const auto& [config, groups] : group.replica().shared().memberships()) {
+    const bool with_metadata = metadata != nullptr && metadata->role() == raft::Role::leader && metadata->config() == config;
+    out.add(config, groups.led - std::min<std::size_t>(groups.led, with_metadata ? 1 : 0), is_up);
+  }
+  return out;
+}
+
+}  // namespace
 
 /// What a node says of itself for cluster_status.
 json::object node_brief_of(Node& node) {
@@ -36,6 +53,7 @@ json::object node_brief_of(Node& node) {
           {"maintenance", rests ? "marked for maintenance" : "not under maintenance"},
           {"alarms", alarms_json(node)},
           {"disc_stalls", app != nullptr && app->group() != nullptr && app->group()->replica().disc_stalls()},
+          {"queues_can_lose", app != nullptr && app->group() != nullptr ? led_queues(*app->group()).to_json() : nullptr},
           {"lost_entries", node.cluster().lost_here()},
           {"limited_use", node.cluster().limited_use()},
           {"started_ms", node.started_wall_ms()},
@@ -140,6 +158,7 @@ class StatusReport {
     take("cpu_cores", cores_);
     take("maintenance", maintenance_);
     take("listeners", listeners_);
+    if (const auto* queues = from->if_contains("queues_can_lose")) queues_.add(*queues);
     if (const auto* flags = from->if_contains("flags"); flags != nullptr && name != node_.settings().node_name)
       if (auto view = membership::flag_view_from_json(name, *flags)) flags_.push_back(std::move(*view));
     if (const auto* alarms = from->if_contains("alarms"); alarms != nullptr && alarms->is_array())
@@ -191,8 +210,9 @@ class StatusReport {
     out["maintenance_status"] = maintenance_;
     out["listeners"] = listeners_;
     out["feature_flags"] = feature_flags(node_, flags_);
-    out["can_lose"] = json::object{
-        {"metadata", can_lose.nodes}, {"queues", 0}, {"may_stop", can_lose.may_stop}, {"text", can_lose.text + lost_}};
+    const auto queues = queues_.least(app->broker().catalogue().queue_shares().durable(), can_lose.nodes);
+    out["can_lose"] = json::object{{"metadata", can_lose.nodes}, {"queues", queues.nodes}, {"may_stop", can_lose.may_stop},
+                                   {"text", can_lose.text + queues.text + lost_}};
     return out;
   }
 
@@ -220,6 +240,7 @@ class StatusReport {
   std::set<std::string> running_;
   json::object versions_, cores_, maintenance_, listeners_, stale_;
   json::array alarms_;
+  membership::QueueLosses queues_;
   std::string lost_;  // members that lost entries, in words
   std::vector<membership::FlagView> flags_;  // of the others
   std::map<std::string, json::value> unreachable_;

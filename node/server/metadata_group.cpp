@@ -160,7 +160,7 @@ void MetadataGroup::turn(bool all) {
   proposer_.flush();
   replica_->turn(most);
   if (core() != nullptr) fence_.turn(core()->applied_index(), steady_ms());
-  if (!ticking_ && replica_->needs_clock()) arm();  // a queue has got company
+  if (!ticking_ && replica_->shared().need_clock()) arm();  // a queue has got company
 }
 
 void MetadataGroup::stop() {
@@ -179,7 +179,7 @@ bool MetadataGroup::alone() const {
 /// A group of one that has nothing to do needs no clock: an idle node sleeps.
 void MetadataGroup::arm() {
   if (ticking_ || stopped_ || !has_group()) return;
-  if (alone() && leads() && proposer_.idle() && !replica_->needs_clock()) return;
+  if (alone() && leads() && proposer_.idle() && !replica_->shared().need_clock()) return;
   ticking_ = true;
   ticker_.expires_after(kTick);
   ticker_.async_wait([this, alive = std::weak_ptr<char>(alive_)](boost::system::error_code ec) {

@@ -33,6 +33,29 @@ def test_POL_01_a_policy_changes_the_copies_of_a_queue_that_exists(bed, argument
     eq(bed.drain("n3", "q"), [str(i) for i in range(150)])
 
 
+@case(5, weight=12, oracle=False)
+def test_CLU_20_cluster_status_says_what_the_queues_can_lose(bed):
+    """Every node tells the queues of all leaders."""
+    def until_said(metadata, queues, words):
+        def said():
+            return bed.status("n2")["can_lose"]
+        until(lambda: (now := said())["metadata"] == metadata and now["queues"] == queues
+              and now["text"].endswith(words), words, 20, last=said)
+    until_said(2, 2, "4 may be stopped in order")
+    for name in ("n1", "n3"):
+        bed.channel(name).queue_declare(name, durable=True)
+        bed.channel(name).queue_declare(f"transient.{name}")
+    until_said(2, 1, "; 2 queues can lose only 1")
+    bed.ctl("n1", "set_policy", "five", ".*", '{"replicas": 5}', "--apply-to", "queues")
+    until_said(2, 2, "4 may be stopped in order")
+    bed.channel("n5").queue_declare("lone", durable=True, arguments={"x-replicas": 1})
+    until_said(2, 0, "; 1 queue can lose none")
+    bed["n5"].kill()
+    until_said(1, 0, "; 1 queue can lose none")
+    bed.channel("n1").queue_delete("lone")
+    until_said(1, 1, "3 may be stopped in order")
+
+
 @case(weight=10, oracle=False, table={
     "ha": {"ha-mode": "exactly", "ha-params": 2}, "replicas": {"replicas": 2}})
 def test_QUE_25_two_copies_outlive_either_node(bed, policy):

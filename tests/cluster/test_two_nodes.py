@@ -31,6 +31,11 @@ def can_lose(bed, name):
     return bed.status(name)["can_lose"]["text"]
 
 
+def survives_a_loss(bed, name):
+    said = bed.status(name)["can_lose"]
+    return said["metadata"] == said["queues"] == 1
+
+
 def voters(bed, name):
     """As that node knows them."""
     rows = bed.rows(name, "metadata_store_status")
@@ -145,7 +150,7 @@ def test_CLU_13_the_last_of_three_goes_on_whole(bed):
         bed[goes].wait_gone(30)
         everything(bed, "n1", goes)
     bed.start("n2", "n3")
-    until(lambda: voters(bed, "n1") == ALL, "all vote again", 30)
+    until(lambda: survives_a_loss(bed, "n1"), "all vote again", 30, last=lambda: can_lose(bed, "n1"))
     bed["n1"].kill()
     everything(bed, "n2", "n1")
 
@@ -165,11 +170,7 @@ def test_CLU_13_the_last_of_three_knows_that_it_is_alone(bed):
     bed.ctl("n1", "start_app")
     everything(bed, "n1", "again")
     bed.start("n2", "n3")
-
-    def votes(queue):
-        rows = bed.rows("n1", "quorum_status", queue, tool="rabbitmq-queues")
-        return sum(row["Membership"] == "voter" for row in rows)
-    until(lambda: votes("quorum.alone") == votes("quorum.again") == 3, "the new queues have three votes", 30)
+    until(lambda: survives_a_loss(bed, "n1"), "the new queues have three votes", 30, last=lambda: can_lose(bed, "n1"))
     bed["n1"].kill()
     eq((bed.drain("n2", "quorum.alone"), bed.drain("n3", "quorum.again")), (["alone"], ["again"]))
 

@@ -242,9 +242,9 @@ TEST(ReplicaNodeTest, ANodeOfTheClusterIsWatchedThoughNoGroupHasIt) {
   nodes.run(1'000);
   ReplicaNode& node = nodes.replica(1);
   const NodeId other(2);
-  EXPECT_FALSE(node.needs_clock());
+  EXPECT_FALSE(node.shared().need_clock());
   node.set_cluster(5, {other});
-  EXPECT_TRUE(node.needs_clock());
+  EXPECT_TRUE(node.shared().need_clock());
   node.tick();
   EXPECT_FALSE(node.peers().answers(other) || node.peers().suspected(other)) << "nothing is known yet";
   nodes.run(1'000);
@@ -257,7 +257,7 @@ TEST(ReplicaNodeTest, ANodeOfTheClusterIsWatchedThoughNoGroupHasIt) {
   nodes.run(200);
   EXPECT_TRUE(node.peers().answers(other));
   node.set_cluster(5, {});
-  EXPECT_FALSE(node.needs_clock());
+  EXPECT_FALSE(node.shared().need_clock());
 }
 
 TEST(ReplicaNodeTest, AnUnreadableRecordStopsTheStart) {
