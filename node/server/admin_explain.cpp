@@ -186,19 +186,24 @@ void explain_route(AdminCall& call) {
 
 void explain_stop_here(AdminCall& call) {
   const auto& catalogue = call.broker().catalogue();
-  std::uint64_t queues = 0, waiting = 0;
+  struct Lone {
+    std::uint64_t queues{0}, ready{0};
+  } kept, deleted;
   for (const auto& [uid, queue] : call.broker().queues().served()) {
     const auto* def = catalogue.find_queue(uid);  // the served queue's does not follow its copies
     if (def == nullptr || def->replicas.size() > 1) continue;
-    ++queues;
-    waiting += queue->stats().ready;
+    Lone& lone = def->durable && !def->exclusive ? kept : deleted;
+    ++lone.queues;
+    lone.ready += queue->stats().ready;
   }
   std::vector<std::string> reasons;
   if (std::string why = quorum_critical_text(call.node, *call.app); !why.empty()) reasons.push_back(std::move(why));
-  if (queues > 0)
-    reasons.push_back(fmt::format("{} queues with {} ready messages have their only copy here: they are unavailable "
-                                  "while the node is down",
-                                  queues, waiting));
+  const auto tell = [&](const Lone& lone, std::string_view fate) {
+    if (lone.queues > 0)
+      reasons.push_back(fmt::format("{} queues with {} ready messages have their only copy here: {}", lone.queues, lone.ready, fate));
+  };
+  tell(kept, "they are unavailable while the node is down");
+  tell(deleted, "they are transient or exclusive, and are deleted with their messages");
   answer(call.sink,
          fmt::format("node {} of {}: {} client connections would be closed{}", call.node.settings().node_name,
                      std::max<std::size_t>(catalogue.members().size(), 1), call.broker().sessions().size(),

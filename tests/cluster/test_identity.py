@@ -283,6 +283,9 @@ def test_D8_questions_go_to_the_node_they_are_about(bed):
     channel.basic_publish("", "theirs", "look at me", PERSISTENT)
     shows(bed.ctl("n1", "peek", "theirs", "1", tool="rabbitmq-queues").text, "look at me")
     shows(bed.ctl("n1", "explain", "queue", "theirs", code=1).text, "nobody consumes")
-    shows(bed.ctl("n1", "explain", "stop", "rabbit@n2", code=1).text, "have their only copy here")
+    channel.queue_declare("transient")
+    shows(bed.ctl("n1", "explain", "stop", "rabbit@n2", code=1).text,
+          "1 queues with 1 ready messages have their only copy here: they are unavailable",
+          "1 queues with 0 ready messages have their only copy here: .* are deleted")
     bed["n2"].kill()
     until(lambda: "rabbit@n2" in bed.ctl("n1", "explain", "queue", "theirs", code=None).text, "who is missing", 20)
