@@ -175,6 +175,27 @@ def test_CLU_13_the_last_of_three_knows_that_it_is_alone(bed):
     eq((bed.drain("n2", "quorum.alone"), bed.drain("n3", "quorum.again")), (["alone"], ["again"]))
 
 
+@case(3, weight=10, oracle=False)
+def test_CLU_13_new_queues_of_the_last_node_go_on_with_the_first_that_is_back(bed):
+    """Their second copy may be meant for the node that stays away."""
+    until(lambda: voters(bed, "n1") == ALL, "all vote", 15)
+    for goes in ("n3", "n2"):
+        bed.ctl(goes, "stop")
+        bed[goes].wait_gone(30)
+    queues = {f"q{n}": QUORUM if n % 4 < 2 else {} for n in range(8)}
+    channel = bed.channel("n1", confirm=True)
+    for queue, arguments in queues.items():
+        channel.queue_declare(queue, durable=True, arguments=arguments)
+        channel.basic_publish("", queue, queue, PERSISTENT)
+        until(lambda: all(len(row["members"]) > 1 for row in bed.rows("n1", "list_queues", "members")), "a second copy")
+    channel.connection.close()
+    bed.start("n2")
+    bed.ctl("n1", "stop")
+    bed["n1"].wait_gone(30)
+    for queue in queues:
+        eq(bed.drain("n2", queue), [queue])
+
+
 @case(2, weight=15, oracle=False)
 def test_C3_after_a_crash_one_command_lets_the_other_go_on(bed):
     """It serves what needs no change, says at once what is missing, goes on without a restart."""

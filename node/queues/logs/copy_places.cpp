@@ -99,6 +99,17 @@ std::optional<CopyChange> next_change(const metadata::QueueDef& def, const CopyP
   return towards_named(copies, free.front(), plan, leader);
 }
 
+bool cannot_wait(const metadata::QueueDef& def, const CopyPlan& plan) {
+  bool away = false, room = false;
+  for (const CopyPlace& place : plan.places) {
+    const bool has = def.has_copy(place.node);
+    if (has && place.lost) return true;
+    away = away || (has && place.away);
+    room = room || (!has && !place.away);
+  }
+  return away && room && def.replicas.size() < plan.copies;
+}
+
 bool is_uneven(const std::vector<CopyPlace>& places) {
   const auto [fewest, most] = std::ranges::minmax_element(places, {}, &CopyPlace::copies);
   return !places.empty() && far_apart(most->copies, fewest->copies, places.size());

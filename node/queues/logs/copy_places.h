@@ -48,6 +48,10 @@ std::vector<std::uint64_t> first_copies(const metadata::QueueDef& def, const Cop
 std::optional<CopyChange> next_change(const metadata::QueueDef& def, const CopyPlan& plan,
                                       std::uint64_t leader);
 
+/// The next step must not wait until every copy has its vote. A copy is on a node that is lost; or
+/// on one that is away, while another that answers could have a copy that is missing.
+bool cannot_wait(const metadata::QueueDef& def, const CopyPlan& plan);
+
 /// Some node has so many more copies than another that moving some pays.
 bool is_uneven(const std::vector<CopyPlace>& places);
 

@@ -74,14 +74,6 @@ void GroupMembers::keep_leaving(const metadata::QueueDef& def, const raft::Confi
       members[id] = {.id = id, .ram = !now.is_voter(node)};
 }
 
-/// A copy is on a node that is lost: its vote would be waited for in vain, or others could not go
-/// without it.
-bool GroupMembers::lacks_for_good(const metadata::QueueDef& def) const {
-  return std::ranges::any_of(links_.plan(def).places, [&](const CopyPlace& place) {
-    return place.lost && def.has_copy(place.node);
-  });
-}
-
 /// One step towards what the catalogue wants; true when nothing is left to do, here.
 bool GroupMembers::is_settled(QueueUid uid) {
   GroupsOwner& owner = links_.owner;
@@ -131,7 +123,7 @@ bool GroupMembers::is_settled(QueueUid uid) {
   const std::size_t votes = has_one_vote(*def) ? 1 : def->replicas.size();
   const bool complete = def->leaving.empty() && !config.joint() && config.voters.size() == votes &&
                         config.voters.size() + config.learners.size() == def->replicas.size();
-  if (!complete && (config.joint() || !lacks_for_good(*def))) return false;
+  if (!complete && (config.joint() || !cannot_wait(*def, links_.plan(*def)))) return false;
   return has_its_copies(*def);
 }
 

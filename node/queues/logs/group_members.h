@@ -86,7 +86,6 @@ class GroupMembers {
   bool is_settled(metadata::QueueUid uid);
   void keep_leaving(const metadata::QueueDef& def, const raft::Config& now,
                     std::map<std::uint64_t, metadata::MemberDef>& members) const;
-  bool lacks_for_good(const metadata::QueueDef& def) const;
   void change(const metadata::QueueDef& def, const CopyChange& change);
   bool has_its_copies(const metadata::QueueDef& def);
 

@@ -80,6 +80,14 @@ TEST(CopyPlacesTest, ALostCopyIsReplacedWhenThereIsANodeForIt) {
   EXPECT_EQ(next_change(queue_on({1, 2, 3}), plan, 1), (CopyChange{4, 2}));
 }
 
+TEST(CopyPlacesTest, D6_ACopyThatIsAwayHoldsUpNoOtherThatIsMissing) {
+  EXPECT_TRUE(cannot_wait(queue_on({1, 2}), {3, {{1}, {2, 0, true}, {3}}}));
+  EXPECT_FALSE(cannot_wait(queue_on({1, 2}), {3, {{1}, {2}, {3}}})) << "one after the other";
+  EXPECT_FALSE(cannot_wait(queue_on({1, 2}), {3, {{1}, {2, 0, true}, {3, 0, true}}}));
+  EXPECT_FALSE(cannot_wait(queue_on({1, 2, 3}), {3, {{1}, {2, 0, true}, {3}, {4}}}));
+  EXPECT_TRUE(cannot_wait(queue_on({1, 2, 3}), {3, {{1}, {2, 0, true, true}, {3}, {4}}}));
+}
+
 TEST(CopyPlacesTest, POL03_TheNodesThatThePolicyNamesGetTheCopies) {
   CopyPlan plan{3, {{1, 9}, {2, 9}, {3, 9}, {4, 1}, {5, 1}}};
   for (const std::size_t named : {1, 2}) plan.places[named].named = true;
