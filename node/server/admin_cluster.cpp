@@ -51,6 +51,7 @@ json::object node_brief_of(Node& node) {
                                    {"erlang_version", kRuntime}, {"warren_version", kVersion}}},
           {"cpu_cores", static_cast<std::uint64_t>(sysconf(_SC_NPROCESSORS_ONLN))},
           {"maintenance", rests ? "marked for maintenance" : "not under maintenance"},
+          {"stops", node.app_stops()},
           {"alarms", alarms_json(node)},
           {"disc_stalls", app != nullptr && app->group() != nullptr && app->group()->replica().disc_stalls()},
           {"queues_can_lose", app != nullptr && app->group() != nullptr ? led_queues(*app->group()).to_json() : nullptr},

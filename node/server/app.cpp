@@ -77,6 +77,7 @@ void App::start(std::function<void(Result<void>)> done) {
       loop_, log_, loop_.turns(), identity_.self, on_failure_, [this](raft::NodeId node) { return !group_->suspected(node); },
       [this](const metadata::QueueDef& def) { return copy_plan(def); },
       [this](raft::NodeId node) { return rests(node); }, [this](raft::NodeId node) { return is_lost(node); },
+      [this](raft::NodeId node) { return node == identity_.self ? resting_ : identity_.stops && identity_.stops(node.value); },
       settings_.queues.confirm_after == "all-disc"});
   stores_ = std::make_unique<queue_logs::StoredQueues>(*store_, *journal_, queue_groups_.get(), pages_.get());
   broker::BrokerOptions options = broker_options();

@@ -83,9 +83,9 @@ bool ClusterService::in_maintenance(std::uint64_t member) const {
   return text != nullptr && text->is_string() && text->get_string() != "not under maintenance";
 }
 
-bool ClusterService::disc_stalls(std::uint64_t member) const {
-  const json::value* stalls = said(briefs_.find(member, node_.loop().steady_ms()), "disc_stalls");
-  return stalls != nullptr && *stalls == json::value(true);
+bool ClusterService::says(std::uint64_t member, std::string_view flag) const {
+  const json::value* value = said(briefs_.find(member, node_.loop().steady_ms()), flag);
+  return value != nullptr && *value == json::value(true);
 }
 
 /// That the disc stalls, before this node hands its leaderships over: those who take them are to know why. And what it has

@@ -292,7 +292,8 @@ void Node::launch(StartMode mode) {
                                                    membership::founding_flags(release()), {}, {});
   identity.consensus = &cluster_->net().lane(transport::Lane::consensus);
   identity.in_maintenance = [this](std::uint64_t member) { return cluster_->in_maintenance(member); };
-  identity.disc_stalls = [this](std::uint64_t member) { return cluster_->disc_stalls(member); };
+  identity.disc_stalls = [this](std::uint64_t member) { return cluster_->says(member, "disc_stalls"); };
+  identity.stops = [this](std::uint64_t member) { return cluster_->says(member, "stops"); };
   identity.used_elsewhere = [this](std::string_view kind, std::string_view name) {
     std::uint64_t sum = 0;
     for (const std::string& other : cluster_->other_names()) sum += used_in(cluster_->recent_brief(other), kind, name);

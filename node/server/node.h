@@ -60,6 +60,8 @@ class Node final : public transport::Handler {
   /// The app as a member of the cluster: also while it starts and stops.
   App* member_app() { return app_failed_ ? nullptr : app_.get(); }
   const App* member_app() const { return app_failed_ ? nullptr : app_.get(); }
+  /// The app is told to stop, and has not ended yet.
+  bool app_stops() const { return !stop_waiters_.empty(); }
   bool booting() const { return booting_; }
   Millis started_wall_ms() const { return started_wall_ms_; }
   std::uint16_t control_port() const { return control_ ? control_->port() : 0; }

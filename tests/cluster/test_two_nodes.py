@@ -101,6 +101,19 @@ def test_CLU_13_two_of_three_stop(bed, gap):
     eq(bed.drain("n3", "copied"), ["alone"])
 
 
+@case(3, weight=8, oracle=False)
+def test_CLU_23_a_node_in_maintenance_hands_its_votes_over_when_another_crashes(bed):
+    """Nobody needed them when it was drained."""
+    bed.channel("n2").queue_declare("copied", durable=True, arguments=QUORUM)
+    until(lambda: survives_a_loss(bed, "n2"), "all vote", 15)
+    bed.ctl("n1", "drain", tool="rabbitmq-upgrade")
+    time.sleep(0.5)  # nothing tells that the leaders have looked at their groups
+    bed["n3"].kill()
+    bed.ctl("n1", "stop")
+    bed["n1"].wait_gone(30)
+    everything(bed, "n2", "alone")
+
+
 @case(2, weight=8, oracle=False)
 def test_CLU_13_a_stop_ends_though_the_other_hangs(bed):
     until(lambda: voters(bed, "n1") == BOTH, "both vote", 15)

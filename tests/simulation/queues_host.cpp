@@ -105,7 +105,7 @@ Result<void> Queues::Host::open() {
   journal->on_progress([this] { broker->check_flow(); });
   queue_logs::QueueGroups::Links links{clock, logger, turns, id, on_failure, [this](NodeId node) { return !suspects(node.value); },
                                        [this](const metadata::QueueDef& def) { return copy_plan(def); }};
-  if (all.planned_) links.rests = [this](NodeId node) { return resting.contains(node); };
+  if (all.planned_) links.rests = links.stops = [this](NodeId node) { return resting.contains(node); };
   if (all.damage_) {
     links.lost = [this](NodeId node) { return silence(node) > kReplaceAfter; };
     disc.on_broken = on_failure;

@@ -197,6 +197,16 @@ TEST(SimulationTest, QueuesGoOnWhenTheirNodesStopInOrder) {
   EXPECT_GT(sum.went_on, 0u);
 }
 
+/// The leader has just started, and takes the node that has gone for one that stays when it hears that the third one stops.
+TEST(SimulationTest, VotesAreTakenWhenANodeFallsSilentDuringAStop) {
+  RunOptions options;
+  options.scene = Scene::planned_stops;
+  options.seed = 35'250;
+  options.plan = plan_for(options.seed, options.chaos_ms, options.scene);
+  const RunResult result = run_once(options);
+  EXPECT_FALSE(result.failed) << story(options, result) << " --planned-stops";
+}
+
 /// Everything again over the shipped store, on real files that lose what was not synced.
 TEST(SimulationTest, NoInvariantBreaksOverTheShippedStore) {
   RunOptions options;

@@ -388,19 +388,24 @@ void QueueGroups::reconcile() {
 }
 
 /// Members that are away for too long, and policies, change which copies are wanted; a member that
-/// answers again is a place for one.
+/// answers again is a place for one. Whether the others need the votes of a member that stops
+/// depends on who is silent. One in maintenance keeps them when another falls silent: its disc
+/// counts.
 void QueueGroups::look_for_changes() {
-  std::set<std::uint64_t> lost, silent;
+  Members now;
   for (const auto& [id, member] : owner_->catalogue().members()) {
     const raft::NodeId node(id);
+    if (links_.stops && links_.stops(node)) now.stopping.insert(id);
     if (node == links_.self) continue;
-    if (!links_.connected(node)) silent.insert(id);
-    if (links_.lost && links_.lost(node)) lost.insert(id);
+    if (!links_.connected(node)) now.silent.insert(id);
+    if (links_.lost && links_.lost(node)) now.lost.insert(id);
   }
-  const bool some_answer_again = !std::ranges::includes(silent, silent_);
-  silent_ = std::move(silent);
-  if (lost == lost_ && !some_answer_again && policy_epoch_ == owner_->policy_epoch()) return;
-  lost_ = std::move(lost);
+  const bool some_answer_again = !std::ranges::includes(now.silent, seen_.silent);
+  const bool votes_may_be_needed = !now.stopping.empty() && !now.silent.empty() &&
+                                   (now.stopping != seen_.stopping || now.silent != seen_.silent);
+  const bool same_copies = now.lost == seen_.lost && policy_epoch_ == owner_->policy_epoch();
+  seen_ = std::move(now);
+  if (same_copies && !some_answer_again && !votes_may_be_needed) return;
   policy_epoch_ = owner_->policy_epoch();
   members_changed();
 }

@@ -40,6 +40,8 @@ class QueueGroups : private broker::CopyOwner {
     std::function<bool(raft::NodeId)> rests{};
     /// The member has been away for so long that its copies are made anew elsewhere.
     std::function<bool(raft::NodeId)> lost{};
+    /// The member rests because it stops: it ends in a few seconds, with its votes or without.
+    std::function<bool(raft::NodeId)> stops{};
     /// Messages count as safe when all copies have them on disc, unless a policy says otherwise (confirm-after).
     bool needs_all_copies{false};
   };
@@ -123,7 +125,10 @@ class QueueGroups : private broker::CopyOwner {
   broker::MemoryBudget budget_;  ///< of copies that are not led here: they keep no bodies for long
   std::vector<std::shared_ptr<broker::Ledger>> left_;  ///< of copies that went, with their messages
   std::map<metadata::QueueUid, Copy> copies_;
-  std::set<std::uint64_t> lost_, silent_;          ///< members
+  struct Members {
+    std::set<std::uint64_t> lost, silent, stopping;
+  };
+  Members seen_;                                   ///< at the last look
   std::uint64_t policy_epoch_{0};                  ///< the copies are as the policies of then say
   std::set<metadata::QueueUid> wanted_, dropped_;  ///< to be begun, and to be ended
   std::set<metadata::QueueUid> changed_;           ///< their leadership
