@@ -282,6 +282,9 @@ void carry_out(Node& node, const std::string& method, json::object args, const s
 
 void handle_admin_call(Node& node, const std::string& method, json::object args,
                        const std::shared_ptr<transport::CallSink>& sink) {
+  const std::string meant = transport::text_arg(args, "of_cluster", "");
+  if (!meant.empty() && meant != membership::to_hex(node.local_state().cluster_id))
+    return sink->fail(Errc::unavailable, "inconsistent_cluster: a node of another cluster runs under the name " + node.settings().node_name);
   if (method == "list_unresponsive_queues") {  // nobody leads them, or their node is silent: those are offline
     args["offline"] = true;
     return handle_admin_call(node, "list_queues", std::move(args), sink);

@@ -393,7 +393,7 @@ class AwaitNodes : public std::enable_shared_from_this<AwaitNodes> {
           for (const auto& one : answers) {
             auto view = one.answer ? membership::view_from_json(one.answer->result)
                                    : Result<membership::NodeView>(one.answer.error());
-            running += view && view->app_running ? 1 : 0;
+            running += view && view->app_running && view->cluster_id == self->node_.local_state().cluster_id ? 1 : 0;
           }
           if (running >= self->wanted_) return self->sink_->done(json::object{});
           if (self->node_.loop().steady_ms() >= self->until_)

@@ -146,9 +146,12 @@ void ClusterService::ask_members(const std::vector<std::string>& names, const st
   };
   // What is left of the limit is for the way back to who asked.
   const Millis longest = std::max<Millis>(1, limit - std::min<Millis>(limit / 5, kWayBack));
-  caller_->call_all(there, method, args, longest, arrived);
+  // A node that was wiped, or went on alone, still answers to its name.
+  json::object asked = args;
+  asked["of_cluster"] = membership::to_hex(state().cluster_id);
+  caller_->call_all(there, method, asked, longest, arrived);
   // Not connected is most often dead. But it may just have started, and then it answers at once.
-  caller_->call_all(away, method, args, std::min(longest, kAwayWait), arrived);
+  caller_->call_all(away, method, asked, std::min(longest, kAwayWait), arrived);
 }
 
 membership::NodeView ClusterService::view() const {

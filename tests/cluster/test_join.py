@@ -249,6 +249,13 @@ def test_CLU_11_a_wiped_member_is_not_taken_for_the_old_one(bed):
           last=lambda: bed.running("n1"))
     bed.channel("n1").queue_declare("kept", durable=True)
     eq(bed.rows("n3", "list_queues", "name"), [])
+    theirs = bed.channel("n3")
+    theirs.queue_declare("of.another.cluster")
+    eq(bed.rows("n1", "list_queues", "name"), [{"name": "kept"}])
+    eq([row["node"] for row in bed.rows("n1", "list_connections", "node")], ["rabbit@n1"])
+    bed.ctl("n1", "close_all_connections", "--global", "of this cluster", code=None)
+    theirs.queue_declare("of.another.cluster", passive=True)
+    check(bed.ctl("n1", "await_online_nodes", "3", "--timeout", "1", code=None).returncode != 0, "it counts as online")
 
 
 @case(3)

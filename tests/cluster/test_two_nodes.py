@@ -306,6 +306,7 @@ def test_CLU_16_autoheal_and_a_cut_make_two_clusters_that_are_never_mixed(bed):
         bed.channel(name).queue_declare(f"of.{name}", durable=True, passive=True)
         with closes(404):
             bed.channel(name).queue_declare(f"of.{other}", durable=True, passive=True)
+        eq(bed.rows(name, "list_queues", "name"), [{"name": f"of.{name}"}])
     bed.ctl("n2", "stop_app")
     bed.ctl("n2", "force_reset")
     bed.ctl("n1", "forget_cluster_node", "rabbit@n2")
