@@ -173,9 +173,13 @@ void Dispatcher::dead_letter(const Delivery& d, DeathReason reason) {
   wants_pump_ = true;  // a message that was never logged leaves no record that would ask for it
 }
 
-void Dispatcher::departures_logged(LogIndex index) {
+void Dispatcher::log_departures() {
+  if (!leading_ || leading_->departures.empty() || leading_->departures.back().index != kNotLogged) return;
+  const bool durable = ledger_.hurry() == 0;
+  const LogIndex index = ledger_.last_index();
   auto& all = leading_->departures.own();
   for (auto at = all.rbegin(); at != all.rend() && at->index == kNotLogged; ++at) at->index = index;
+  if (durable) send_departures(index);
 }
 
 void Dispatcher::send_departures(LogIndex durable) {

@@ -101,11 +101,8 @@ class Dispatcher final : public LiveSource {
   /// A body that was asked for is here, or more may be delivered.
   void on_progress();
   void on_dead_letter(Position p, bool accepted);
-  /// Dead letters wait for a record of their removal: it is the one with this index.
-  bool wants_departures_logged() const {
-    return leading_ && !leading_->departures.empty() && leading_->departures.back().index == kNotLogged;
-  }
-  void departures_logged(LogIndex index);
+  /// Dead letters wait for a record of their removal: it goes to the log now.
+  void log_departures();
   /// The group has agreed that these messages are gone: now their dead letters may go.
   void send_departures(LogIndex durable);
 

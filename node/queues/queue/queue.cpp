@@ -209,11 +209,7 @@ void Queue::pump() {
   dispatcher_.pump();
   if (over()) return;
   publish_held_up();
-  if (dispatcher_.wants_departures_logged()) {
-    const bool durable = ledger_.hurry() == 0;
-    dispatcher_.departures_logged(ledger_.last_index());
-    if (durable) dispatcher_.send_departures(ledger_.last_index());
-  }
+  dispatcher_.log_departures();
   // A new leader would publish again what this one has not logged as gone.
   if (settings_->delays && ledger_.has_pending()) ledger_.hurry();
   ledger_.end_turn(dispatcher_, dispatcher_.reader_run());
