@@ -88,7 +88,8 @@ class Operator:
     def want_copies(self):
         copies = self.random.choice([3, 5])
         self.steps.append(f"{copies} copies")
-        self.bed.ctl(self.random.choice(self.serving()), "set_policy", "copies", ".*", f'{{"replicas": {copies}}}')
+        name = self.random.choice(self.serving())
+        self.bed.ctl(name, "set_policy", "copies", ".*", f'{{"replicas": {copies}}}')
 
     def step(self):
         may_go = len(self.away) < min(MOST_AWAY, len(self.names) - 1)

@@ -170,7 +170,7 @@ def test_CLU_13_the_last_of_three_goes_on_whole(bed):
 
 @case(3, weight=10, oracle=False)
 def test_CLU_13_the_last_of_three_knows_that_it_is_alone(bed):
-    """The others are members of no group then. Its new queues wait for neither, also right after its own start."""
+    """The others are members of no group then. New queues wait for neither, also right after a start."""
     until(lambda: voters(bed, "n1") == ALL, "all vote", 15)
     for goes in ("n3", "n2"):
         bed.ctl(goes, "stop")
@@ -183,7 +183,7 @@ def test_CLU_13_the_last_of_three_knows_that_it_is_alone(bed):
     bed.ctl("n1", "start_app")
     everything(bed, "n1", "again")
     bed.start("n2", "n3")
-    until(lambda: survives_a_loss(bed, "n1"), "the new queues have three votes", 30, last=lambda: can_lose(bed, "n1"))
+    until(lambda: survives_a_loss(bed, "n1"), "three votes each", 30, last=lambda: can_lose(bed, "n1"))
     bed["n1"].kill()
     eq((bed.drain("n2", "quorum.alone"), bed.drain("n3", "quorum.again")), (["alone"], ["again"]))
 
@@ -200,7 +200,8 @@ def test_CLU_13_new_queues_of_the_last_node_go_on_with_the_first_that_is_back(be
     for queue, arguments in queues.items():
         channel.queue_declare(queue, durable=True, arguments=arguments)
         channel.basic_publish("", queue, queue, PERSISTENT)
-        until(lambda: all(len(row["members"]) > 1 for row in bed.rows("n1", "list_queues", "members")), "a second copy")
+        until(lambda: all(len(row["members"]) > 1 for row in bed.rows("n1", "list_queues", "members")),
+              "a second copy")
     channel.connection.close()
     bed.start("n2")
     bed.ctl("n1", "stop")
