@@ -154,6 +154,14 @@ void Queues::relieve_memory() {
   for (const auto& [uid, queue] : served_) queue->trim();
 }
 
+/// Some with each tick, and none twice.
+void Queues::shrink_idle() {
+  constexpr int kAtOnce = 1'000;
+  auto at = served_.upper_bound(came_to_.shrunk);
+  for (int n = 0; n < kAtOnce && at != served_.end(); ++n, ++at) at->second->shrink_if_idle();
+  came_to_.shrunk = at == served_.end() ? 0 : std::prev(at)->first;
+}
+
 // ---- what is under way --------------------------------------------------------------------------
 
 /// What waits for a leader holds up its own publishers. It counts here when it would be too much

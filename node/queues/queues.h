@@ -187,6 +187,7 @@ class Queues final : public QueueHost,
   void make_local(const metadata::KeptDef& def);
   void remember(const ServedQueue& former);
   void tell_lead_news();
+  void shrink_idle();
 
   /// Changes since the last line about them: a node may take over thousands at once.
   struct LeadNews {
@@ -203,7 +204,10 @@ class Queues final : public QueueHost,
   std::map<metadata::QueueUid, std::shared_ptr<GroupQueue>> groups_;
   std::set<metadata::QueueUid> leaderless_, ticking_;  // of groups_; the latter wait for something
   std::set<metadata::QueueUid> soon_;                  // of ticking_: not later than the next turn
-  metadata::QueueUid ticked_to_{0};
+  struct Round {
+    metadata::QueueUid ticked{0}, shrunk{0};  // of ticking_, of served_
+  };
+  Round came_to_;  // with the last tick
   /// Members whose sessions ended, and up to which group it is known.
   std::vector<std::pair<pipe::MemberId, metadata::QueueUid>> lost_sessions_;
   /// Leader and term of queues that this node does not know yet.

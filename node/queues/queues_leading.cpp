@@ -226,13 +226,14 @@ void Queues::waiting_for_leader(std::int64_t bytes) {
 
 void Queues::tick() {
   tell_lead_news();
+  shrink_idle();
   constexpr std::size_t kAtOnce = 2'000;
   for (std::size_t n = std::min(kAtOnce, ticking_.size()); n > 0 && !ticking_.empty(); --n) {
-    const auto next = ticking_.upper_bound(ticked_to_);
-    ticked_to_ = next == ticking_.end() ? *ticking_.begin() : *next;
-    const auto found = groups_.find(ticked_to_);
+    const auto next = ticking_.upper_bound(came_to_.ticked);
+    came_to_.ticked = next == ticking_.end() ? *ticking_.begin() : *next;
+    const auto found = groups_.find(came_to_.ticked);
     const std::shared_ptr<GroupQueue> group = found == groups_.end() ? nullptr : found->second;
-    if (!group || !group->tick()) ticking_.erase(ticked_to_);
+    if (!group || !group->tick()) ticking_.erase(came_to_.ticked);
   }
 }
 

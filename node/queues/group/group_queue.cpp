@@ -132,6 +132,7 @@ bool GroupQueue::tick() {
   if (deleted_) return false;
   if (serving_ && !asking_ && settled_.empty()) {
     outbox_.all.rest();
+    for (const auto& [holder, relay] : relays_) relay->held.shrink();
     relays_.rest();
     waiting_.rest();
     asked_.shrink_to_fit();

@@ -3,6 +3,7 @@
 // are in memory, and are found by id in constant time. An empty one holds at most one chunk.
 
 #include "base/assert.h"
+#include "base/free_memory.h"
 
 #include <cstdint>
 #include <memory>
@@ -49,6 +50,13 @@ class ChunkRing {
   }
   void clear() {
     while (!empty()) pop_front();
+  }
+  /// An empty ring gives back the chunk that it would go on in. Ids stay.
+  void shrink() {
+    if (!empty()) return;
+    free_memory(chunks_);
+    base_ = end_ >> kBits;
+    lead_ = 0;
   }
   std::size_t memory_bytes() const {
     return (chunks_.size() - lead_) * kChunk * sizeof(T) + chunks_.capacity() * sizeof(void*);

@@ -93,6 +93,8 @@ class Dispatcher final : public LiveSource {
   void on_timer();
   void touched();
   bool life_is_over() const;
+  /// Gives back the memory of what is empty.
+  void shrink();
   /// True when a pump would find something to do.
   bool wants_pump() const { return wants_pump_; }
   void ask_pump() { wants_pump_ = true; }

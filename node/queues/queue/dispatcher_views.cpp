@@ -100,6 +100,15 @@ void Dispatcher::fill(QueueStats& stats) {
     stats.memory_bytes += sizeof holder + holder.held.memory_bytes();
 }
 
+void Dispatcher::shrink() {
+  ready_.shrink();
+  for (auto& [id, holder] : holders_) holder.held.shrink();
+  holders_.rest();
+  dying_.rest();
+  unsent_.rest();
+  if (leading_) leading_->departures.rest();
+}
+
 std::vector<ConsumerInfo> Dispatcher::consumer_infos() const {
   std::vector<ConsumerInfo> out;
   for (const auto& c : consumers_.all()) {

@@ -81,6 +81,7 @@ class HeldRing {
     late_.clear();
     size_ = dead_ = 0;
   }
+  void shrink() { ring_.shrink(); }
   std::size_t memory_bytes() const { return ring_.memory_bytes() + late_.size() * 64; }
   void check_invariants() const;
 

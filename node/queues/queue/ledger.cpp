@@ -421,6 +421,20 @@ bool Ledger::on_page_read(PageId page, BlockRef block, const Result<void>& resul
   return used;
 }
 
+bool Ledger::rest() {
+  runs_.shrink();
+  waiting_.shrink();
+  watermarks_.shrink();
+  if (removed_.empty()) free_memory(removed_);
+  failures_.rest();
+  dirty_.rest();
+  pager_.rest();
+  if (!copy_) return false;
+  copy_->unrecorded.rest();
+  if (copy_->appended.empty() || copy_->appended.back().index <= recorded_->index) copy_->appended.clear();
+  return !led_ && runs_.empty() && dirty_.empty() && !recorded_->unfinished && recorded_->transfers.empty();
+}
+
 std::size_t Ledger::memory_bytes() const {
   return sizeof *this + runs_.memory_bytes() + pager_.resident_bytes() +
          removed_.capacity() * sizeof(Range) + failures_.size() * 64 + waiting_.memory_bytes() + watermarks_.memory_bytes() +

@@ -204,16 +204,9 @@ class Ledger {
   Rows changed_rows();
   /// All of it.
   std::vector<std::pair<std::string, std::string>> all_rows() const;
-  /// Gives back what the queue has not needed lately. True: what is left is the same as of a ledger that is made anew
-  /// from all_rows().
-  bool rest() {
-    failures_.rest();
-    dirty_.rest();
-    pager_.rest();
-    copy_->unrecorded.rest();
-    copy_->appended.rest();
-    return !led_ && runs_.empty() && dirty_.empty() && !recorded_->unfinished && recorded_->transfers.empty();
-  }
+  /// Gives back the memory of what is empty. True: it is a copy, and what is left is the same as of a ledger that is made
+  /// anew from all_rows().
+  bool rest();
   /// Ascending indexes of records that hold live messages.
   std::vector<LogIndex> live_indexes() const;
   struct Owner {

@@ -50,8 +50,8 @@ void Queue::note_change() {
 
 void Queue::after() {
   note_change();
-  if (over() || pump_wanted_ || !dispatcher_.wants_pump()) return;
-  pump_wanted_ = true;
+  if (over() || use_ == Use::wants_pump || !dispatcher_.wants_pump()) return;
+  use_ = Use::wants_pump;
   host_.want_pump(*this);
 }
 
@@ -203,7 +203,7 @@ std::vector<ConsumerInfo> Queue::consumers() const { return dispatcher_.consumer
 void Queue::touched() { dispatcher_.touched(); }
 
 void Queue::pump() {
-  pump_wanted_ = false;
+  use_ = Use::pumped;
   if (over() || take_over_) return;
   idle_since_ = host_.wall_ms();
   dispatcher_.pump();
@@ -261,6 +261,15 @@ void Queue::on_page_written(PageId page, bool success) {
 void Queue::trim() {
   if (over()) return;
   ledger_.trim(dispatcher_.reader_run());
+  note_change();
+}
+
+void Queue::shrink_if_idle() {
+  if (use_ == Use::pumped) return void(use_ = Use::idle);
+  if (use_ != Use::idle || over()) return;
+  use_ = Use::shrunk;
+  dispatcher_.shrink();
+  (void)ledger_.rest();
   note_change();
 }
 

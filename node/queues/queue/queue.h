@@ -107,6 +107,7 @@ class Queue final : public ServedQueue {
   void check_invariants() const;
 
  private:
+  void shrink_if_idle() override;
   void after();
   void note_change();
   void start();
@@ -127,7 +128,9 @@ class Queue final : public ServedQueue {
   const std::shared_ptr<Ledger> kept_ledger_;  ///< a copy has it too
   Ledger& ledger_;
   mutable Dispatcher dispatcher_;
-  bool pump_wanted_{false};
+  /// Each shrink_if_idle() behind a pump leads to the next one.
+  enum class Use : std::uint8_t { wants_pump, pumped, idle, shrunk };
+  Use use_{Use::shrunk};
   bool changed_{true};   ///< since somebody looked at the figures
   QueueError over_{QueueError::none};  ///< gone: it is deleted; home_down: another member leads
   bool closed_{false};

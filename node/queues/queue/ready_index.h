@@ -86,6 +86,9 @@ class ReadyIndex {
   void each_in(Position first, Position end, F&& f) const;
 
   void clear();
+  void shrink() {
+    for (Level& level : levels_) level.fresh.shrink();
+  }
   std::size_t memory_bytes() const;
   /// Aborts when an invariant does not hold.
   void check_invariants() const;

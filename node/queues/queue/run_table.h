@@ -128,6 +128,7 @@ class RunTable {
   /// Living runs move up towards the end. Every id in `marks` goes on naming the same run, or the next one living.
   void tidy(std::span<std::uint64_t* const> marks);
 
+  void shrink() { ring_.shrink(); }
   std::size_t memory_bytes() const { return ring_.memory_bytes(); }
   void check_invariants() const;
 

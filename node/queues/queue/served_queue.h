@@ -59,6 +59,9 @@ class ServedQueue : public QueueEndpoint {
   virtual bool had_its_turn() const { return false; }
   /// Gives up bodies beyond the budget, also while nothing else happens here.
   virtual void trim() = 0;
+  /// Now and then. A queue to which nothing has happened since the last call gives back the memory
+  /// that it kept for the next messages.
+  virtual void shrink_if_idle() {}
   /// The policy changed.
   virtual void apply_settings(QueueSettings settings) = 0;
   /// An auto-delete queue whose last consumer went, or one unused for longer than x-expires: as

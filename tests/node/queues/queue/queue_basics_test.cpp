@@ -363,5 +363,23 @@ TEST_F(QueueBasics, StatsAddUp) {
   EXPECT_EQ(s.unacked_bytes, 2u);
 }
 
+TEST_F(QueueTest, AnIdleQueueTakesWhatItTookBeforeItWasUsed) {
+  ServedQueue& queue = make(durable);
+  auto& sink = consume(1);
+  run();
+  const auto unused = queue.stats().memory_bytes;
+  for (const char* body : {"first", "second"}) {
+    publish({body});
+    run();
+    ASSERT_EQ(sink.bodies().back(), body);
+    settle(1, {sink.positions().back()});
+    run();
+    queue.shrink_if_idle();
+    EXPECT_GT(queue.stats().memory_bytes, unused) << "it was used a moment ago";
+    queue.shrink_if_idle();
+    EXPECT_EQ(queue.stats().memory_bytes, unused);
+  }
+}
+
 }  // namespace
 }  // namespace warren::broker::test

@@ -216,6 +216,7 @@ class Model : public Publisher, public QueueHost {
       default: pump(); break;
     }
     if (rng_.chance(1, 2) && pump_wanted_) pump();
+    static_cast<ServedQueue&>(*queue_).shrink_if_idle();
     check();
   }
   void check() {
