@@ -46,6 +46,8 @@ class BrokerEnv : public Clock {
   /// True when another node may know of changes that are not carried out here yet; catch_up() calls `done`,
   /// never at once, when they are (true), or when that cannot be had now.
   virtual bool may_be_behind() const { return false; }
+  /// This node hears no majority of the metadata's voters: the others may go on without it.
+  virtual bool lacks_majority() const { return false; }
   /// Nothing was heard of that member for too long, though its streams may stand.
   bool suspects(std::uint64_t member) const { return dead_for_ms(member) != 0; }
   /// How long nothing has been heard of a member that is taken for dead; 0 = it is not.

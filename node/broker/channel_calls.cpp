@@ -48,7 +48,7 @@ bool ChannelCalls::look_again() {
 
 void ChannelCalls::nothing_to_delete(MethodId method, const std::function<void()>& ok) {
   if (look_again()) return;
-  if (!looked_again_ || found_all_) return ok();
+  if (!looked_in_vain()) return ok();
   error(make_error(Errc::unavailable,
                    "no_majority: this node does not know the object and cannot ask the cluster; "
                    "nothing was changed"),

@@ -73,6 +73,8 @@ class ChannelCalls {
   /// and does the whole call again. False: it is unknown to all.
   bool look_again();
   bool looked_again() const { return looked_again_; }
+  /// It has looked again, and could not ask the cluster: what is unknown here may exist.
+  bool looked_in_vain() const { return looked_again_ && !found_all_; }
   /// A name that is to be deleted is unknown: `ok` if that is sure, as gone is what was asked for.
   void nothing_to_delete(amqp::MethodId method, const std::function<void()>& ok);
   /// The queue of that name is about to be deleted, or may be: does the whole call again when that

@@ -89,10 +89,12 @@ void ChannelPublisher::look_for_targets() {
   constexpr Millis kEvery = 100;
   const Millis now = channel_.broker().steady_ms();
   if (!channel_.looked_again() && route.empty_at != 0 && now - route.empty_at < kEvery) return;
-  if (channel_.look_again())
+  if (channel_.look_again()) {
     route_ = nullptr;  // done again when this node is up to date
-  else
-    route.empty_at = std::max<Millis>(now, 1);
+    return;
+  }
+  route.empty_at = std::max<Millis>(now, 1);
+  route.unsure = channel_.looked_in_vain();
 }
 
 /// The cached or fresh route; null after an error was raised.
@@ -388,10 +390,11 @@ void ChannelPublisher::hand_over(const Route& route, std::uint32_t offset) {
   if (!route.reply_token.empty()) {
     if (deliver_reply_to(route.reply_token, message)) return;
   }
-  if (mandatory_)
-    return_unroutable(message);
-  else
-    channel_.count(&MessageCounts::drop_unroutable);
+  if (mandatory_) return return_unroutable(message);
+  channel_.count(&MessageCounts::drop_unroutable);
+  // The cluster may have a queue for it. Routes that depend on headers are not looked up again.
+  if (route.unsure || (route.reply_token.empty() && channel_.broker().env().lacks_majority()))
+    batch_->reject(ref.number);
 }
 
 /// False when the requester is known to be gone.

@@ -64,6 +64,7 @@ class ChannelPublisher final : public Publisher {
     std::string reply_token;  // direct reply-to instead of queues
     bool unreachable{false};  // some queue's node is down: it is left out, and confirms are nacks
     bool held{false};         // by a delayed exchange, until it is due
+    mutable bool unsure{false};  // it leads nowhere, as far as a node without a majority knows
     std::shared_ptr<ExchangeCounts> counts;
     mutable Millis empty_at{
         0};  // when it was last known to lead nowhere, on this node brought up to date

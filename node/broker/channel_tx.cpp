@@ -41,7 +41,8 @@ void ChannelPublisher::publish_kept(const std::vector<KeptPublish>& messages) {
 /// What an exchange makes of a message is decided when it comes: bindings and permissions that change until
 /// the commit change nothing, and a commit has nothing left to refuse (asked RabbitMQ 3.10.8).
 void ChannelPublisher::keep_record() {
-  KeptPublish kept{{}, mandatory_, route_->unreachable, route_->reply_token, {}, {}};
+  const bool refused = route_->unreachable || (route_->unsure && !mandatory_);
+  KeptPublish kept{{}, mandatory_, refused, route_->reply_token, {}, {}};
   if (!exchange_.empty())
     for (const Target* t : route_->targets) kept.queues.push_back(t->queue->def().uid);
   else if (checked_.scan.has_extra_keys)
@@ -63,7 +64,9 @@ ChannelPublisher::Route ChannelPublisher::route_of(const KeptPublish& kept) {
   const MessageView message(kept.block->data());
   if (message.exchange().empty() && kept.reply_token.empty()) {
     const std::vector<std::string_view> extra(kept.extra_keys.begin(), kept.extra_keys.end());
-    return make_route({}, message.routing_key(), extra, {}, {});
+    Route route = make_route({}, message.routing_key(), extra, {}, {});
+    route.unsure = kept.unreachable;
+    return route;
   }
   Route route;
   route.unreachable = kept.unreachable;

@@ -142,6 +142,7 @@ class App final : public broker::BrokerEnv {
   Logger& log() override { return log_; }
 
  private:
+  bool lacks_majority() const override { return group_->without_majority_ms() > 0; }
   Result<void> open_store();
   Result<void> open_group();
   void place(metadata::QueueDef& def) const;

@@ -6,12 +6,13 @@ every confirmed message is in its queue, once and in order.
 """
 
 import concurrent.futures
+import contextlib
 import random
 import time
 
 import pika
-from harness import case, check, eq, until
-from traffic import Consumer, Publisher, drained, missing, nothing_lost
+from harness import case, check, closes, eq, until
+from traffic import PERSISTENT, Consumer, Publisher, drained, missing, nothing_lost
 
 ALL = ("n1", "n2", "n3")
 
@@ -290,3 +291,24 @@ def test_C3_consumers_see_everything_once_more_or_once(bed):
           last=lambda: missing(publisher, [body for c in consumers for body in c.got])[:5])
     for consumer in consumers:
         consumer.finish()
+
+
+@case(weight=8, oracle=False)
+def test_CLU_16_a_node_that_is_cut_off_confirms_nothing_for_a_queue_it_does_not_know(bed):
+    channel, transaction = bed.channel("n3", confirm=True), bed.channel("n3")
+    transaction.tx_select()
+    bed.cut("n3")
+    until(lambda: bed.running("n1") == {"n1", "n2"}, "n3 is seen as away", 20)
+    until(lambda: bed.channel("n1").queue_declare("new", durable=True), "the others go on", 10)
+    bed.channel("n1").queue_bind("new", "amq.headers", arguments={"kind": "new"})
+    matches = pika.BasicProperties(delivery_mode=2, headers={"kind": "new"})
+    for exchange in ("", "amq.headers"):
+        with contextlib.suppress(pika.exceptions.NackError):
+            channel.basic_publish(exchange, "new", "for nobody", matches)
+            check(False, f"the message to '{exchange}' is confirmed, and in no queue")
+    transaction.basic_publish("", "new", "for nobody", PERSISTENT)
+    with closes(406, "partial tx completion"):
+        transaction.tx_commit()
+    bed.heal()
+    until(lambda: channel.basic_publish("", "new", "kept", PERSISTENT) is None, "a confirm", 30)
+    eq(bed.drain("n1", "new"), ["kept"])

@@ -119,6 +119,29 @@ TEST_F(TopologyTest, AChannelRemembersAsManyRoutesAsWereSet) {
   EXPECT_EQ(looks(4), 2 * kKeys);
 }
 
+TEST_F(TopologyTest, AMessageForAQueueThatCannotBeLookedForIsRefused) {
+  auto& publisher = connect();
+  declare(publisher, "known");
+  confirm_select(publisher);
+  ConfirmLedger confirms;
+  std::uint64_t number = 0;
+  const auto answer = [&](const char* queue) {
+    confirms.sent(++number);
+    publisher.send(publish_frame(1, {"", queue, "m"}));
+    sync();
+    return confirms.take(publisher.receive()).at(0);
+  };
+  env_.behind.emplace();
+  env_.reaches_majority = false;
+  EXPECT_EQ(answer("unknown"), -1);
+  EXPECT_EQ(answer("unknown"), -2) << "by the route that is remembered";
+  EXPECT_EQ(answer("known"), 3);
+  env_.reaches_majority = true;
+  env_.clock.advance(100);
+  EXPECT_EQ(answer("unknown"), 4) << "the cluster has no such queue";
+  env_.behind.reset();
+}
+
 TEST_F(TopologyTest, WhatCannotBeLookedForIsNotCalledDeleted) {
   env_.behind.emplace();
   env_.reaches_majority = false;
