@@ -188,11 +188,12 @@ void explain_stop_here(AdminCall& call) {
   const auto& catalogue = call.broker().catalogue();
   struct Lone {
     std::uint64_t queues{0}, ready{0};
-  } kept, deleted;
+  } last, kept, deleted;
   for (const auto& [uid, queue] : call.broker().queues().served()) {
     const auto* def = catalogue.find_queue(uid);  // the served queue's does not follow its copies
-    if (def == nullptr || def->replicas.size() > 1) continue;
-    Lone& lone = def->durable && !def->exclusive ? kept : deleted;
+    const auto runs_elsewhere = [&](std::uint64_t id) { return id != call.app->group()->self().value && !is_away(call, id); };
+    if (def == nullptr || std::ranges::any_of(def->replicas, runs_elsewhere)) continue;
+    Lone& lone = def->replicas.size() > 1 ? last : def->durable && !def->exclusive ? kept : deleted;
     ++lone.queues;
     lone.ready += queue->stats().ready;
   }
@@ -200,10 +201,11 @@ void explain_stop_here(AdminCall& call) {
   if (std::string why = quorum_critical_text(call.node, *call.app); !why.empty()) reasons.push_back(std::move(why));
   const auto tell = [&](const Lone& lone, std::string_view fate) {
     if (lone.queues > 0)
-      reasons.push_back(fmt::format("{} queues with {} ready messages have their only copy here: {}", lone.queues, lone.ready, fate));
+      reasons.push_back(fmt::format("{} queues with {} ready messages have their {}", lone.queues, lone.ready, fate));
   };
-  tell(kept, "they are unavailable while the node is down");
-  tell(deleted, "they are transient or exclusive, and are deleted with their messages");
+  tell(last, "last running copy here: they are unavailable until this node is back");
+  tell(kept, "only copy here: they are unavailable while the node is down");
+  tell(deleted, "only copy here: they are transient or exclusive, and are deleted with their messages");
   answer(call.sink,
          fmt::format("node {} of {}: {} client connections would be closed{}", call.node.settings().node_name,
                      std::max<std::size_t>(catalogue.members().size(), 1), call.broker().sessions().size(),
