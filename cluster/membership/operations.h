@@ -36,7 +36,8 @@ class OperationsEnv {
   virtual void ask(const std::string& node, std::string method, boost::json::object args, Millis deadline,
                    Answer answer) = 0;
   virtual void after(Millis delay, std::function<void()> then) = 0;
-  /// The app without listeners: the member votes and applies, clients do not get in.
+  /// The app without listeners, for a member that is about to leave: it votes and applies, clients do not get in.
+  /// Errors: as a start; unavailable (a queue cannot go on without this member). The app is stopped then.
   virtual void start_quietly(std::function<void(Result<void>)> done) = 0;
   virtual void stop_quietly(std::function<void()> done) = 0;
   /// Durable queues that live only here and hold messages. Requires: started quietly.

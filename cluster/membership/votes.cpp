@@ -18,6 +18,15 @@ raft::Config without_vote(const raft::Config& current, raft::NodeId node) {
 
 }  // namespace
 
+bool goes_on_without(const raft::Config& current, raft::NodeId leaving, const Look& look) {
+  if (!current.is_voter(leaving)) return true;
+  if (current.joint()) return false;
+  const auto staying = std::ranges::count_if(current.voters, [&](raft::NodeId voter) {
+    return voter != leaving && look(voter).connected;
+  });
+  return is_majority(static_cast<std::size_t>(staying), current.voters.size() - 1);
+}
+
 bool would_stop(const std::vector<raft::NodeId>& voters, raft::NodeId leaving, raft::NodeId self,
                 const Look& look) {
   if (std::find(voters.begin(), voters.end(), leaving) == voters.end()) return false;

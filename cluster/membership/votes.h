@@ -19,6 +19,9 @@ struct Reachability {
 };
 using Look = std::function<Reachability(raft::NodeId)>;
 
+/// `leaving` has no vote, or those of the other voters that are connected are a majority of them.
+bool goes_on_without(const raft::Config& current, raft::NodeId leaving, const Look& look);
+
 /// Have the voters a connected majority now, and none any more without `leaving`? `self` is
 /// connected to itself.
 bool would_stop(const std::vector<raft::NodeId>& voters, raft::NodeId leaving, raft::NodeId self,

@@ -451,16 +451,19 @@ void ClusterService::after(Millis delay, std::function<void()> then) {
 void ClusterService::start_quietly(std::function<void(Result<void>)> done) {
   node_.start_app(StartMode::member_only, [this, done = std::move(done)](Result<void> started) mutable {
     if (!started) return done(std::move(started));
-    await_copies(kCopiesPatience, std::move(done));
+    hand_over([this, done = std::move(done)] { await_copies(kCopiesPatience, done); });
   });
 }
 
-/// A queue's only copy knows what it holds when it has elected itself.
+/// A queue's only copy knows what it holds when it has elected itself, and the others get this node's votes when they
+/// are up to date.
 void ClusterService::await_copies(Millis left, std::function<void(Result<void>)> done) {
   const App* app = node_.member_app();
   const auto copies = app == nullptr ? std::vector<queue_logs::QueueGroups::OnlyCopy>() : app->queue_groups().only_here();
-  if (left <= 0 || std::all_of(copies.begin(), copies.end(), [](const auto& copy) { return copy.messages.has_value(); }))
-    return done({});
+  const Result<void> go_on = app == nullptr ? Result<void>() : queues_go_on();
+  if (!go_on && left <= 0) return stop_quietly([go_on, done] { done(go_on); });
+  const bool known = std::all_of(copies.begin(), copies.end(), [](const auto& copy) { return copy.messages.has_value(); });
+  if (go_on && (known || left <= 0)) return done({});
   after(kTick.count(), [this, left, done = std::move(done)] { await_copies(left - kTick.count(), done); });
 }
 

@@ -158,6 +158,7 @@ class ClusterService final : public membership::OperationsEnv {
   void watch_peers();
   bool process_ended(std::uint64_t member) const;
   void drop_queues_of(std::uint64_t member);
+  Result<void> queues_go_on() const;
   void await_copies(Millis left, std::function<void(Result<void>)> done);
   void ask_briefs();
   void tell_role(bool leads);

@@ -81,6 +81,29 @@ Result<void> ClusterService::may_go(std::uint64_t member) const {
   return may;
 }
 
+/// Only the node that leaves knows all groups in which it votes. A queue that is to have no other
+/// copy goes with it.
+Result<void> ClusterService::queues_go_on() const {
+  const App& app = *node_.member_app();
+  const raft::NodeId self = app.group()->self();
+  const auto seen = [this](raft::NodeId node) { return look(node); };
+  for (const storage::GroupUid uid : app.group()->replica().groups()) {
+    const auto* def = app.broker().catalogue().find_queue(uid);
+    if (def == nullptr ||
+        membership::goes_on_without(app.group()->replica().core(uid)->config(), self, seen))
+      continue;
+    if (def->copies <= 1 && def->replicas == std::vector{self.value} && def->leaving.empty())
+      continue;
+    return make_error(
+        Errc::unavailable,
+        fmt::format("no_majority_left: without {} queue '{}' in vhost '{}' would have no majority, "
+                    "and could lose confirmed messages: its other copies are down or not up to "
+                    "date. Start this node and theirs, and try again later; or delete the queue",
+                    self_name(), def->name, def->vhost));
+  }
+  return {};
+}
+
 // ---- handing votes over -------------------------------------------------------------------------
 
 /// Of this node, which rests: the metadata's, and those of queues.

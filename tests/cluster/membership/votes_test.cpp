@@ -74,6 +74,17 @@ TEST(VotesTest, AnOddNumberIsKeptWhileTheOthersAreTheMajority) {
             raft::make_config(nodes({1, 2, 4}), nodes({3})));
 }
 
+TEST(VotesTest, NoGroupGoesOnWithoutItsOnlyVoter) {
+  const auto without_1 = [](const raft::Config& config, const Seen& seen) {
+    return goes_on_without(config, node(1), seen.look());
+  };
+  EXPECT_FALSE(without_1(raft::make_config(nodes({1}), nodes({2, 3})), {}));
+  EXPECT_TRUE(without_1(raft::make_config(nodes({2}), nodes({1})), {{2}}));
+  EXPECT_TRUE(without_1(raft::make_config(nodes({1, 2, 3})), {}));
+  EXPECT_FALSE(without_1(raft::make_config(nodes({1, 2, 3})), {{3}}));
+  EXPECT_FALSE(without_1({nodes({2}), nodes({1, 2, 3}), {}}, {})) << "the change is not through";
+}
+
 TEST(VotesTest, TheLastOfThreeGoesOn) {
   const raft::Config three = raft::make_config(nodes({1, 2, 3}));
   EXPECT_EQ(settled(three, {{3}, {2}}).voters, nodes({1}));
