@@ -1,7 +1,7 @@
 """A node that leaves takes no confirmed message of a replicated queue with it: CLU-07, CLU-08."""
 
 from harness import case, eq, shows, until
-from test_two_nodes import QUORUM, survives_a_loss
+from test_two_nodes import QUORUM, stop_in_order, survives_a_loss
 from traffic import PERSISTENT
 
 
@@ -13,9 +13,7 @@ def test_CLU_08_the_only_voter_of_a_queue_does_not_leave(bed, command):
     until(lambda: survives_a_loss(bed, "n1"), "all vote", 15)
     row, = bed.rows("n1", "list_queues", "members")
     others = sorted({member.split("@")[1] for member in row["members"]} - {"n1"})
-    for goes in others:
-        bed.ctl(goes, "stop")
-        bed[goes].wait_gone(30)
+    stop_in_order(bed, *others)
     channel.basic_publish("", "q", "kept", PERSISTENT)
     channel.connection.close()
     shows(bed.ctl("n1", "explain", "stop", "rabbit@n1", code=1).text, "have their last running copy here")

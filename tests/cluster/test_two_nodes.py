@@ -42,6 +42,12 @@ def voters(bed, name):
     return {row["Node Name"].split("@")[1] for row in rows if row["Membership"] == "voter"}
 
 
+def stop_in_order(bed, *names):
+    for name in names:
+        bed.ctl(name, "stop")
+        bed[name].wait_gone(30)
+
+
 def everything(bed, name, tag):
     """What clients do when they start: each of it changes the metadata or a queue's group."""
     channel = bed.channel(name, confirm=True)
@@ -172,9 +178,7 @@ def test_CLU_13_the_last_of_three_goes_on_whole(bed):
 def test_CLU_13_the_last_of_three_knows_that_it_is_alone(bed):
     """The others are members of no group then. New queues wait for neither, also right after a start."""
     until(lambda: voters(bed, "n1") == ALL, "all vote", 15)
-    for goes in ("n3", "n2"):
-        bed.ctl(goes, "stop")
-        bed[goes].wait_gone(30)
+    stop_in_order(bed, "n3", "n2")
     bed.channel("n1").queue_declare("copied", durable=True)
     everything(bed, "n1", "alone")
     row, = (row for row in bed.rows("n1", "list_queues", "name", "online") if row["name"] == "copied")
@@ -195,9 +199,7 @@ def test_CLU_13_the_last_of_three_knows_that_it_is_alone(bed):
 def test_CLU_13_new_queues_of_the_last_node_go_on_with_the_first_that_is_back(bed):
     """Their second copy may be meant for the node that stays away."""
     until(lambda: voters(bed, "n1") == ALL, "all vote", 15)
-    for goes in ("n3", "n2"):
-        bed.ctl(goes, "stop")
-        bed[goes].wait_gone(30)
+    stop_in_order(bed, "n3", "n2")
     queues = {f"q{n}": QUORUM if n % 4 < 2 else {} for n in range(8)}
     channel = bed.channel("n1", confirm=True)
     for queue, arguments in queues.items():
