@@ -25,7 +25,7 @@ namespace {
 /// Of the queues that this node leads.
 membership::QueueLosses led_queues(const MetadataGroup& group) {
   const raft::Core* metadata = group.replica().core(kMetadataGroup);
-  const auto is_up = [&](raft::NodeId node) { return node == group.self() || group.replica().peers().answers(node); };
+  const auto is_up = [&](raft::NodeId node) { return group.answers(node); };
   membership::QueueLosses out;
   for (const auto& [config, groups] : group.replica().shared().memberships()) {
     const bool with_metadata = metadata != nullptr && metadata->role() == raft::Role::leader && metadata->config() == config;

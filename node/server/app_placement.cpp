@@ -14,9 +14,6 @@ namespace warren::server {
 
 namespace {
 constexpr std::uint32_t kMostCopies = 7;
-
-/// More than not being suspected: right after a start nobody is.
-bool is_there(const MetadataGroup& group, raft::NodeId node) { return node == group.self() || group.replica().peers().answers(node); }
 }
 
 /// A durable queue lives where there is a disc, an exclusive one with its client; for others, whoever declares
@@ -35,7 +32,7 @@ void App::place(metadata::QueueDef& def) const {
   std::vector<broker::Place> places;
   for (const auto& [id, member] : broker_->catalogue().members()) {
     const bool self = id == identity_.self.value;
-    places.push_back({id, member.ram, !is_there(*group_, raft::NodeId(id)),
+    places.push_back({id, member.ram, !group_->answers(raft::NodeId(id)),
                       self ? spread && draining() : identity_.in_maintenance && identity_.in_maintenance(id)});
   }
   // A copy on a node that the policy names leads, if one of them is up.
@@ -101,7 +98,7 @@ void App::place_copies(metadata::QueueDef& def) const {
   if (!has_copies(def)) return;
   def.copies = wanted_copies(def);
   def.replicas = {def.home};
-  const auto answers = [this](raft::NodeId node) { return is_there(*group_, node); };
+  const auto answers = [this](raft::NodeId node) { return group_->answers(node); };
   queue_logs::CopyPlan plan = copy_plan(def);
   for (queue_logs::CopyPlace& place : plan.places) place.away = place.away || !answers(raft::NodeId(place.node));
   def.replicas = queue_logs::first_copies(def, plan, raft::has_quorum(group_->config(), answers));

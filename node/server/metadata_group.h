@@ -91,6 +91,8 @@ class MetadataGroup final : private metadata::ProposerLink, private metadata::Fe
   /// Errors: conflict (not the leader, a change is under way), as raft::Core::change_config.
   Result<void> change_config(const raft::Config& target);
   bool suspected(raft::NodeId peer) const override { return replica_->peers().suspected(peer); }
+  /// This node, or a peer that was heard and is not suspected: right after a start no peer is suspected yet.
+  bool answers(raft::NodeId node) const { return node == self() || replica_->peers().answers(node); }
   /// Called behind each change of leader, term or effectiveness.
   void on_leadership(std::function<void(const replica::Leadership&)> hook) { leadership_ = std::move(hook); }
   /// Members' names, for texts; "" = unknown.
