@@ -42,6 +42,13 @@ void check_alarms_of(const CallRef& call, const std::function<bool(const std::st
   failed(call, "There are alarms in effect", {{"alarms", std::move(alarms)}});
 }
 
+void check_by(const CallRef& call, const char* method) {
+  call->ask(call->node.settings().node_name, method, [call](const Result<json::value>& answer) {
+    if (answer) return check_passes(call);
+    failed(call, answer.error().text, {});
+  });
+}
+
 }  // namespace
 
 void check_alarms(const CallRef& call) {
@@ -52,13 +59,9 @@ void check_local_alarms(const CallRef& call) {
   check_alarms_of(call, [&](const std::string& node) { return node == call->node.settings().node_name; });
 }
 
-void check_quorum_critical(const CallRef& call) {
-  call->ask(call->node.settings().node_name, "check_if_node_is_quorum_critical",
-            [call](const Result<json::value>& answer) {
-              if (answer) return check_passes(call);
-              failed(call, answer.error().text, {});
-            });
-}
+void check_quorum_critical(const CallRef& call) { check_by(call, "check_if_node_is_quorum_critical"); }
+
+void check_mirror_sync_critical(const CallRef& call) { check_by(call, "check_if_node_is_mirror_sync_critical"); }
 
 void check_in_service(const CallRef& call) {
   if (!call->app().draining()) return check_passes(call);

@@ -43,7 +43,7 @@ const std::vector<Route>& all_routes() {
       {"GET", "/health/checks/protocol-listener/:protocol", kAny, check_protocol_listener},
       {"GET", "/health/checks/virtual-hosts", kAny, check_passes},
       {"GET", "/health/checks/node-is-quorum-critical", kAny, check_quorum_critical},
-      {"GET", "/health/checks/node-is-mirror-sync-critical", kAny, check_passes},
+      {"GET", "/health/checks/node-is-mirror-sync-critical", kAny, check_mirror_sync_critical},
       {"GET", "/health/checks/is-in-service", kOpen, check_in_service},
       {"GET", "/health/checks/ready-to-serve-clients", kOpen, check_in_service},
       {"GET", "/health/checks/reached-target-cluster-size", kOpen, check_cluster_size},

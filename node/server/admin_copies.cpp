@@ -121,15 +121,19 @@ std::vector<std::string> copy_names(const AdminCall& call, const metadata::Queue
 }
 
 json::array mirror_pids(const AdminCall& call, const metadata::QueueDef& def, bool synchronised) {
-  constexpr std::uint64_t kOnItsWay = 1'000;  // entries
   json::array out;
   if (def.type != metadata::QueueType::classic || !def.moves()) return out;
   const std::string& self = call.node.settings().node_name;
   std::vector<std::string> names = copy_names(call, def, synchronised);
   std::erase(names, self);
-  if (synchronised)
-    for (const auto& [late, lag] : copy_lags(call, def))
-      if (lag > kOnItsWay) std::erase(names, late);
+  const raft::Core* core = synchronised ? call.app->group()->replica().core(def.uid) : nullptr;
+  if (core != nullptr && core->role() == raft::Role::leader)
+    for (const std::uint64_t id : def.replicas) {
+      const raft::Progress* progress = core->progress(raft::NodeId(id));
+      const bool sent = progress != nullptr && progress->state() == raft::Progress::State::replicate &&
+                        progress->next() > core->commit_index();
+      if (!sent && (progress == nullptr || progress->match() < core->commit_index())) std::erase(names, call.app->member_name(id));
+    }
   for (const auto& name : names) out.emplace_back(queue_pid(call.node, def.uid).replace(1, self.size(), name));
   return out;
 }

@@ -8,6 +8,7 @@
 #include "node/server/admin_copies.h"
 #include "node/server/admin_values.h"
 #include "node/server/app.h"
+#include "node/server/copy_lag.h"
 #include "node/server/queue_facts.h"
 
 #include <fmt/format.h>
@@ -184,7 +185,7 @@ void explain_route(AdminCall& call) {
 
 // ---- explain stop -------------------------------------------------------------------------------
 
-void explain_stop_here(AdminCall& call) {
+void explain_stop_here(const AdminCall& call, std::string critical) {
   const auto& catalogue = call.broker().catalogue();
   struct Lone {
     std::uint64_t queues{0}, ready{0};
@@ -198,7 +199,7 @@ void explain_stop_here(AdminCall& call) {
     lone.ready += queue->stats().ready;
   }
   std::vector<std::string> reasons;
-  if (std::string why = quorum_critical_text(call.node, *call.app); !why.empty()) reasons.push_back(std::move(why));
+  if (!critical.empty()) reasons.push_back(std::move(critical));
   const auto tell = [&](const Lone& lone, std::string_view fate) {
     if (lone.queues > 0)
       reasons.push_back(fmt::format("{} queues with {} ready messages have their {}", lone.queues, lone.ready, fate));
@@ -215,7 +216,8 @@ void explain_stop_here(AdminCall& call) {
 
 void explain_stop(AdminCall& call) {
   const std::string node = call.text("subject");
-  if (node == call.node.settings().node_name) return explain_stop_here(call);
+  if (node == call.node.settings().node_name)
+    return ask_quorum_critical(call, membership::Need::majority, [call](std::string why) { explain_stop_here(call, std::move(why)); });
   if (call.broker().catalogue().find_member(node) == nullptr)
     return call.sink->fail(Errc::not_found, fmt::format("{} is not a member of this cluster", node));
   ask_there(call, node, "explain");

@@ -4,6 +4,7 @@
 #include "node/server/admin.h"
 #include "node/server/admin_values.h"
 #include "node/server/app.h"
+#include "node/server/copy_lag.h"
 
 #include <fmt/format.h>
 
@@ -14,7 +15,7 @@ namespace warren::server {
 namespace {
 
 namespace json = boost::json;
-using Sink = std::shared_ptr<transport::CallSink>;
+using membership::Need;
 
 /// Answers when the others know that this node takes no leaders, or takes them again. Who does not answer learns it
 /// when it asks next.
@@ -47,48 +48,29 @@ std::string moot(const Node& node, const App& app) {
   return "";
 }
 
-void quorum_critical(AdminCall& call) {
-  const std::string& name = call.node.settings().node_name;
-  if (std::string text = moot(call.node, *call.app); !text.empty())
-    return call.sink->done(json::object{{"message", std::move(text)}});
-  if (std::string why = quorum_critical_text(call.node, *call.app); !why.empty())
-    return call.sink->fail(Errc::unavailable, std::move(why));
-  call.sink->done(json::object{
-      {"message", fmt::format("Node {} reported no quorum queues with minimum quorum", name)}});
+void ask_critical(const AdminCall& call, Need need, LagAnswer done) {
+  if (need == Need::other_copy) return ask_lag(call, {need}, std::move(done));
+  ask_quorum_critical(call, need, std::move(done));
 }
 
-/// Looks again until this node may go, or nobody waits any more.
-class AwaitQuorum : public std::enable_shared_from_this<AwaitQuorum> {
- public:
-  AwaitQuorum(AdminCall& call)
-      : node_(call.node),
-        sink_(call.sink),
-        until_(call.node.loop().steady_ms() + call.within(kLongest) - kToAnswer) {}
+template <Need need>
+void check_critical(AdminCall& call) {
+  if (std::string text = moot(call.node, *call.app); !text.empty())
+    return call.sink->done(json::object{{"message", std::move(text)}});
+  ask_critical(call, need, [call](std::string why) {
+    if (!why.empty()) return call.sink->fail(Errc::unavailable, std::move(why));
+    const char* none = need == Need::other_copy ? "classic mirrored queues without online synchronised mirrors"
+                                                : "quorum queues with minimum quorum";
+    call.sink->done(json::object{{"message", fmt::format("Node {} reported no {}", call.node.settings().node_name, none)}});
+  });
+}
 
-  void look() {
-    if (sink_->closed()) return;
-    const App* app = node_.app();
-    if (app == nullptr) return sink_->fail(Errc::unavailable, "the broker on this node has stopped");
-    if (!moot(node_, *app).empty()) return sink_->done(json::object{});
-    const std::string why = quorum_critical_text(node_, *app);
-    if (why.empty()) return sink_->done(json::object{});
-    if (node_.loop().steady_ms() >= until_)
-      return sink_->fail(Errc::unavailable, "time is up, and the node is still critical: " + why);
-    later(node_, sink_, 200, [self = shared_from_this()] { self->look(); });
-  }
-
- private:
-  static constexpr Millis kLongest = 3'600'000;
-  static constexpr Millis kToAnswer = 500;
-  Node& node_;
-  Sink sink_;
-  Millis until_;
-};
-
-void await_quorum_plus_one(AdminCall& call) { std::make_shared<AwaitQuorum>(call)->look(); }
-
-/// Single copies have nothing to wait for, and mirrors do not exist here.
-void nothing_to_do(AdminCall& call) { call.sink->done(json::object{}); }
+template <Need need>
+void await_not_critical(AdminCall& call) {
+  await_no_reason(call, "time is up, and the node is still critical", [](const AdminCall& again, LagAnswer done) {
+    moot(again.node, *again.app).empty() ? ask_critical(again, need, std::move(done)) : done("");
+  });
+}
 
 }  // namespace
 
@@ -111,6 +93,11 @@ std::string quorum_critical_text(const Node& node, const App& app) {
   const auto lone = [&](const metadata::QueueDef& def, const raft::Core& core) {
     return def.replicas.size() > 1 && !queue_logs::has_one_vote(def) && core.config().voters == std::vector{group.self()};
   };
+  // Memberships are few, queues may be very many.
+  if (std::ranges::none_of(group.replica().shared().memberships(), [&](const auto& one) {
+        return critical(one.first.voters) || one.first.voters == std::vector{group.self()};
+      }))
+    return "";
   std::size_t queues = 0;
   const metadata::QueueDef* first = nullptr;
   for (const auto& [vhost, entry] : app.broker().catalogue().vhosts())
@@ -127,10 +114,12 @@ std::string quorum_critical_text(const Node& node, const App& app) {
 void add_maintenance_methods(AdminTable& table) {
   table["drain"] = {Needs::app, drain};
   table["revive"] = {Needs::app, revive};
-  table["check_if_node_is_quorum_critical"] = {Needs::app, quorum_critical};
-  table["await_online_quorum_plus_one"] = {Needs::app, await_quorum_plus_one};
-  table["await_online_synchronized_mirror"] = {Needs::app, nothing_to_do};
-  table["post_upgrade"] = {Needs::app, nothing_to_do};
+  table["check_if_node_is_quorum_critical"] = {Needs::app, check_critical<Need::majority>};
+  table["check_if_node_is_mirror_sync_critical"] = {Needs::app, check_critical<Need::other_copy>};
+  table["await_online_quorum_plus_one"] = {Needs::app, await_not_critical<Need::plus_one>};
+  table["await_online_synchronized_mirror"] = {Needs::app, await_not_critical<Need::other_copy>};
+  table["member_lag"] = {Needs::app, member_lag};
+  table["post_upgrade"] = {Needs::app, done};
 }
 
 }  // namespace warren::server

@@ -6,6 +6,7 @@
 #include "node/server/admin_copies.h"
 #include "node/server/admin_values.h"
 #include "node/server/app.h"
+#include "node/server/copy_lag.h"
 
 #include <fmt/format.h>
 
@@ -95,13 +96,18 @@ void reclaim_memory(AdminCall& call) {
     done(call);
 }
 
-/// The copies of a queue fetch by themselves what they lack. 3.10.8 takes the end of what is not under way for a success.
+/// The copies of a queue fetch by themselves what they lack: the call waits for that.
+/// 3.10.8 takes the end of what is not under way for a success.
 template <bool begin>
 void synchronise(AdminCall& call) {
   const auto* def = call.broker().catalogue().find_queue(call.vhost(), call.text("name"));
   if (def == nullptr) return call.sink->fail(Errc::not_found, "not_found");
   if (def->type == QueueType::quorum) return call.sink->fail(Errc::conflict, "quorum_queue_not_supported");
-  if (begin && def->replicas.size() > 1) return done(call);
+  if (begin && def->replicas.size() > 1)
+    return await_no_reason(call, "time is up", [uid = def->uid](const AdminCall& again, LagAnswer answer) {
+      if (again.broker().catalogue().find_queue(uid) == nullptr) return again.sink->fail(Errc::not_found, "not_found");
+      ask_lag(again, {membership::Need::all_copies, uid}, std::move(answer));
+    });
   if (begin) return call.sink->fail(Errc::conflict, "not_mirrored");
   call.sink->done(json::object{{"message", "not_syncing"}});
 }

@@ -123,11 +123,6 @@ void metadata_initialized(AdminCall& call) {
   message(call, "Metadata store on node " + call.node.settings().node_name + " is initialized");
 }
 
-void mirror_sync_critical(AdminCall& call) {
-  message(call, "Node " + call.node.settings().node_name +
-                    " reported no classic mirrored queues without online synchronised mirrors");
-}
-
 // ---- limits and logs ----------------------------------------------------------------------------
 
 /// "1GB", "512MiB" or a number, in bytes.
@@ -362,7 +357,6 @@ void add_status_methods(AdminTable& table) {
   table["check_virtual_hosts"] = {Needs::app, done};
   table["check_certificate_expiration"] = {Needs::nothing, certificate_expiration};
   table["check_if_metadata_store_initialized"] = {Needs::nothing, metadata_initialized};
-  table["check_if_node_is_mirror_sync_critical"] = {Needs::app, mirror_sync_critical};
   table["set_vm_memory_high_watermark"] = {Needs::app, set_memory_limit};
   table["set_disk_free_limit"] = {Needs::app, set_disk_limit};
   table["set_resource_alarm"] = {Needs::app, [hand = std::make_shared<HandAlarms>()](AdminCall& call) { hand->change(call); }};

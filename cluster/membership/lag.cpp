@@ -1,0 +1,51 @@
+#include "cluster/membership/lag.h"
+
+#include <algorithm>
+
+namespace warren::membership {
+
+namespace {
+
+using Nodes = std::vector<raft::NodeId>;
+
+/// Nothing when `enough` of the nodes are up to date.
+std::optional<raft::NodeId> awaited_among(const Nodes& nodes, std::size_t enough,
+                                          const Look& look) {
+  std::optional<raft::NodeId> awaited;
+  std::size_t ready = 0;
+  for (const raft::NodeId node : nodes) {
+    const Reachability there = look(node);
+    if (there.connected && there.caught_up)
+      ++ready;
+    else if (!awaited || there.connected)
+      awaited = node;
+  }
+  return ready >= enough ? std::nullopt : awaited;
+}
+
+Nodes without(Nodes nodes, raft::NodeId node) {
+  std::erase(nodes, node);
+  return nodes;
+}
+
+}  // namespace
+
+std::optional<raft::NodeId> awaited_copy(Need need, raft::NodeId node, const raft::Config& config,
+                                         const Nodes& copies, const Look& look) {
+  switch (need) {
+    case Need::plus_one:
+      if (config.is_member(node) && !look(node).caught_up) return node;
+      [[fallthrough]];
+    case Need::majority:
+      if (!config.is_voter(node)) return std::nullopt;
+      return awaited_among(without(config.voters, node), config.voters.size() / 2 + 1, look);
+    case Need::other_copy: return awaited_among(without(copies, node), 1, look);
+    case Need::all_copies:
+      for (const raft::NodeId copy : copies)
+        if (const Reachability there = look(copy); there.connected && !there.caught_up) return copy;
+      break;
+  }
+  return std::nullopt;
+}
+
+}  // namespace warren::membership

@@ -1,0 +1,87 @@
+// Which copy a group waits for before a node may go.
+
+#include "cluster/membership/lag.h"
+
+#include <gtest/gtest.h>
+
+#include <set>
+
+namespace warren::membership {
+namespace {
+
+using Ids = std::set<std::uint64_t>;
+
+std::vector<raft::NodeId> nodes(const Ids& ids) { return {ids.begin(), ids.end()}; }
+
+struct Group {
+  Ids voters{}, learners{}, behind{}, away{};
+  Ids planned{};  ///< copies that the membership does not have yet
+
+  /// 0 = none.
+  std::uint64_t awaited(Need need, std::uint64_t node) const {
+    Ids copies = voters;
+    copies.insert(learners.begin(), learners.end());
+    copies.insert(planned.begin(), planned.end());
+    const Look look = [this](raft::NodeId id) {
+      return Reachability{!away.contains(id.value),
+                          !behind.contains(id.value) && !planned.contains(id.value)};
+    };
+    return awaited_copy(need, raft::NodeId(node), raft::make_config(nodes(voters), nodes(learners)),
+                        nodes(copies), look)
+        .value_or(raft::kNoNode)
+        .value;
+  }
+};
+
+TEST(Lag, CLU24_a_voter_that_is_behind_does_not_count) {
+  EXPECT_EQ((Group{.voters = {1, 2, 3}}).awaited(Need::majority, 2), 0U);
+  const Group three{.voters = {1, 2, 3}, .behind = {3}};
+  EXPECT_EQ(three.awaited(Need::majority, 1), 3U);
+  EXPECT_EQ(three.awaited(Need::majority, 2), 3U);
+  EXPECT_EQ((Group{.voters = {1, 2, 3, 4, 5}, .behind = {3}}).awaited(Need::majority, 2), 0U);
+}
+
+TEST(Lag, CLU24_a_voter_that_its_leader_does_not_hear_does_not_count) {
+  EXPECT_EQ((Group{.voters = {1, 2, 3}, .away = {3}}).awaited(Need::majority, 2), 3U);
+}
+
+TEST(Lag, CLU24_a_node_that_is_behind_may_go_but_makes_no_plus_one) {
+  for (const Group& group : {Group{.voters = {1, 2, 3}, .behind = {3}},
+                             Group{.voters = {1}, .learners = {3}, .behind = {3}}}) {
+    EXPECT_EQ(group.awaited(Need::majority, 3), 0U);
+    EXPECT_EQ(group.awaited(Need::plus_one, 3), 3U);
+  }
+  EXPECT_EQ((Group{.voters = {1, 2, 3}, .behind = {3}}).awaited(Need::plus_one, 2), 3U);
+}
+
+TEST(Lag, CLU24_a_group_without_the_node_does_not_need_it) {
+  const Group group{.voters = {1, 2, 3}, .behind = {3, 4}};
+  EXPECT_EQ(group.awaited(Need::majority, 4), 0U);
+  EXPECT_EQ(group.awaited(Need::plus_one, 4), 0U);
+}
+
+TEST(Lag, a_copy_that_can_catch_up_is_named_before_one_that_is_away) {
+  EXPECT_EQ((Group{.voters = {1, 2, 3}, .behind = {2}, .away = {3}}).awaited(Need::other_copy, 1),
+            2U);
+  EXPECT_EQ((Group{.voters = {1, 2, 3}, .behind = {3}, .away = {2}}).awaited(Need::other_copy, 1),
+            3U);
+}
+
+TEST(Lag, RQ16_one_other_copy_is_enough_and_it_needs_no_vote) {
+  EXPECT_EQ((Group{.voters = {1}}).awaited(Need::other_copy, 1), 0U);
+  EXPECT_EQ((Group{.voters = {1}, .learners = {2}}).awaited(Need::other_copy, 1), 0U);
+  EXPECT_EQ((Group{.voters = {1, 2, 3}, .behind = {3}}).awaited(Need::other_copy, 1), 0U);
+  EXPECT_EQ((Group{.voters = {1}, .learners = {2}, .behind = {2}}).awaited(Need::other_copy, 1),
+            2U);
+  EXPECT_EQ((Group{.voters = {1}, .planned = {2}}).awaited(Need::other_copy, 1), 2U);
+}
+
+TEST(Lag, RQ16_all_copies_are_those_on_nodes_that_run) {
+  EXPECT_EQ((Group{.voters = {1, 2, 3}, .behind = {3}}).awaited(Need::all_copies, 1), 3U);
+  EXPECT_EQ((Group{.voters = {1, 2, 3}, .behind = {3}, .away = {3}}).awaited(Need::all_copies, 1),
+            0U);
+  EXPECT_EQ((Group{.voters = {1}, .planned = {2}}).awaited(Need::all_copies, 1), 2U);
+}
+
+}  // namespace
+}  // namespace warren::membership
