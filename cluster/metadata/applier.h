@@ -6,6 +6,7 @@
 #include "cluster/metadata/records.h"
 
 #include <deque>
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -45,6 +46,7 @@ class Applier {
   Result<void> operator()(const DropTransient& command);
   Result<void> operator()(const ChangeReplica& command);
   Result<void> operator()(const KeepStream& command);
+  Result<void> operator()(const PauseQueue& command);
 
   // own.cpp: what one member decides
   Result<void> own(const DeclareQueue& command);
@@ -67,6 +69,7 @@ class Applier {
     out_.changed = true;
     out_.effects.emplace_back(std::forward<T>(e));
   }
+  Result<void> change_queue(QueueUid uid, const std::function<void(QueueDef&)>& change);
   void put_row(RowObject object);
   void erase_row(const RowObject& object);
   Vhost* find_vhost(std::string_view name);

@@ -177,17 +177,26 @@ Result<void> Applier::operator()(const ChangeReplica& command) {
   return {};
 }
 
-Result<void> Applier::operator()(const KeepStream& command) {
-  const auto at = c_.queues_by_uid_.find(command.uid);
-  if (at == c_.queues_by_uid_.end()) return make_error(Errc::not_found, "no such queue");
-  KeptDef& kept = find_vhost(at->second->vhost)->map_of(*at->second).find(at->second->name)->second;
+Result<void> Applier::change_queue(QueueUid uid, const std::function<void(QueueDef&)>& change) {
+  const QueueDef* known = c_.find_queue(uid);
+  if (known == nullptr) return make_error(Errc::not_found, "no such queue");
+  KeptDef& kept = find_vhost(known->vhost)->map_of(*known).find(known->name)->second;
   QueueDef& queue = c_.edit(kept);
-  if (queue.type != QueueType::stream || command.ms < 0)
-    return make_error(Errc::invalid_argument, "only streams keep messages for a time");
-  queue.kept_ms = command.ms;
+  change(queue);
   put_row(queue);
   effect(QueuePut{kept});
   return {};
+}
+
+Result<void> Applier::operator()(const KeepStream& command) {
+  const QueueDef* known = c_.find_queue(command.uid);
+  if (known != nullptr && (known->type != QueueType::stream || command.ms < 0))
+    return make_error(Errc::invalid_argument, "only streams keep messages for a time");
+  return change_queue(command.uid, [&](QueueDef& queue) { queue.kept_ms = command.ms; });
+}
+
+Result<void> Applier::operator()(const PauseQueue& command) {
+  return change_queue(command.uid, [&](QueueDef& queue) { queue.paused = command.paused; });
 }
 
 Result<void> Applier::operator()(const DropTransient& command) {

@@ -77,12 +77,18 @@ struct KeepStream {
   std::int64_t ms{0};
 };
 
+/// Requires: the feature flag `paused_queues`.
+struct PauseQueue {
+  QueueUid uid{0};
+  bool paused{true};
+};
+
 using Command =
     std::variant<PutVhost, DeleteVhost, PutUser, DeleteUser, PutPermission, DeletePermission,
                  PutTopicPermission, DeleteTopicPermission, DeclareExchange, DeleteExchange,
                  DeclareQueue, DeleteQueue, DeleteQueues, Bind, Unbind, PutPolicy, DeletePolicy,
                  PutParameter, DeleteParameter, PutCluster, PutMember, RemoveMember,
-                 DropTransient, ChangeReplica, KeepStream>;
+                 DropTransient, ChangeReplica, KeepStream, PauseQueue>;
 
 // ---- effects: what the node must do after an apply, in order; idempotent ----------------------
 

@@ -81,6 +81,10 @@ struct FillCommand {
     to.mutable_keep_stream()->set_uid(c.uid);
     to.mutable_keep_stream()->set_ms(c.ms);
   }
+  void operator()(const PauseQueue& c) {
+    to.mutable_pause_queue()->set_uid(c.uid);
+    to.mutable_pause_queue()->set_paused(c.paused);
+  }
 };
 
 template <class Put, class Message>
@@ -176,6 +180,7 @@ Result<Command> decode_command(std::string_view bytes) {
                                    change.copies()});
     }
     case pb::Command::kKeepStream: return Command(KeepStream{in.keep_stream().uid(), in.keep_stream().ms()});
+    case pb::Command::kPauseQueue: return Command(PauseQueue{in.pause_queue().uid(), in.pause_queue().paused()});
     case pb::Command::KIND_NOT_SET: break;
   }
   return make_error(Errc::corruption, "metadata command: of no known kind");

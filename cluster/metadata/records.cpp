@@ -132,6 +132,7 @@ void write(const QueueDef& from, pb::Queue& to) {
   to.mutable_joined()->Assign(from.joined.begin(), from.joined.end());
   to.mutable_leaving()->Assign(from.leaving.begin(), from.leaving.end());
   to.set_kept_ms(from.kept_ms);
+  to.set_paused(from.paused);
   to.set_user(from.user);
   to.set_delays(from.delays);
 }
@@ -154,6 +155,7 @@ bool read(const pb::Queue& from, QueueDef& to) {
   if (from.leaving_size() != 0) to.leaving.own().assign(from.leaving().begin(), from.leaving().end());
   to.delays = from.delays();
   to.kept_ms = from.kept_ms();
+  to.paused = from.paused();
   to.user = from.user();
   return read_table(from.arguments(), to.arguments);
 }

@@ -194,9 +194,13 @@ AppliedPolicies Broker::policies_for(const metadata::ExchangeDef& def) const {
   return vhost == nullptr ? AppliedPolicies{} : choose_policies(*vhost, def, patterns_);
 }
 
-QueueSettings Broker::settings_for(const metadata::QueueDef& def) const {
+QueueSettings Broker::settings_for(const metadata::QueueDef& kept) const {
+  // A queue keeps its definition as it was when the queue was made.
+  const metadata::QueueDef* const listed = catalogue_.find_queue(kept.uid);
+  const metadata::QueueDef& def = listed != nullptr ? *listed : kept;
   QueueSettings settings = def.delays ? QueueSettings() : effective_settings(def, policies_for(def));
   settings.delays = def.delays;
+  settings.paused = def.paused;
   if (def.delays) settings.remembers = integer_argument(def.arguments, "x-cache-size").value_or(0);
   const FieldValue* once = def.arguments.find(metadata::queue_argument("x-message-deduplication").name);
   settings.deduplicates = settings.remembers != 0 || (once != nullptr && once->as_bool().value_or(false) &&

@@ -239,8 +239,13 @@ CopyWishes effective_copies(const QueueDef& queue, const AppliedPolicies& polici
     out.copies = *n == 2 && !literal ? 3 : static_cast<int>(std::min<std::int64_t>(*n, 7));
   };
   const QueueArgument* const ours = &queue_argument("x-replicas");
-  for (const QueueArgument* row : kCopies) wish(integer_argument(queue.arguments, row->name), row != ours);
-  for (const QueueArgument* row : kCopies) wish(together.policy_integer(*row), row != ours);
+  const auto wish_of = [&](const QueueArgument* row, std::optional<std::int64_t> n) {
+    if (out.copies) return;
+    wish(n, row != ours);
+    out.initial = out.copies && row == &queue_argument("x-initial-cluster-size");
+  };
+  for (const QueueArgument* row : kCopies) wish_of(row, integer_argument(queue.arguments, row->name));
+  for (const QueueArgument* row : kCopies) wish_of(row, together.policy_integer(*row));
   // Policies for mirrors match quorum queues, too, and mean nothing there.
   const bool mirrored = queue.type != metadata::QueueType::quorum;
   const auto mode = mirrored ? text(together.policy("ha-mode")) : std::nullopt;

@@ -55,6 +55,7 @@ struct CopyWishes {
   std::vector<std::string> nodes;  ///< ha-mode nodes: display names
   std::string leader_locator;      ///< "" = client-local
   std::string confirm_after;       ///< "" = majority-disc
+  bool initial{false};             ///< a policy says `copies` only of queues that are new
   bool operator==(const CopyWishes&) const = default;
 };
 /// The word for where the queue is to live: argument, else policy; "" when neither says.

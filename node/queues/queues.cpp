@@ -42,9 +42,11 @@ std::shared_ptr<QueueEndpoint> Queues::endpoint(metadata::QueueUid uid) const {
 void Queues::put(const metadata::KeptDef& kept) {
   const metadata::QueueDef& def = *kept;
   if (groups_.contains(def.uid)) {
-    const bool stream = def.type == metadata::QueueType::stream;
-    if (const auto queue = stream ? served(def.uid) : nullptr)
-      queue->apply_settings(links_.owner.settings_for(def));
+    if (const auto queue = served(def.uid)) {
+      if (def.type == metadata::QueueType::stream)
+        queue->apply_settings(links_.owner.settings_for(def));
+      queue->set_paused(def.paused);
+    }
     return keep_or_drop_copy(def);
   }
   if (served_.contains(def.uid)) return;

@@ -227,8 +227,21 @@ void pause_queue(AdminCall& call) {
   auto queue = call.broker().endpoint(call.vhost(), name);
   if (!queue)
     return call.sink->fail(Errc::not_found, fmt::format("no queue '{}' in vhost '{}'", name, call.vhost()));
-  queue->set_paused(paused);
-  done(call);
+  const bool lasts = queue->def().moves() && call.broker().catalogue().has_flag("paused_queues");
+  if (lasts)
+    return call.broker().apply(metadata::PauseQueue{queue->def().uid, paused}, [sink = call.sink](const Result<void>& result) {
+      result ? sink->done(json::object{}) : sink->fail(result.error().code, result.error().text);
+    });
+  // The question waits for a leader, and its answer shows that the queue can be reached.
+  queue->ask_depth([call, queue](const broker::Asked<broker::QueueDepth>& depth) {
+    if (depth.error != broker::QueueError::none) return call.sink->fail(Errc::unavailable, call.broker().home_down_text(queue->def()));
+    queue->set_paused(paused);
+    json::object answer;
+    if (paused && queue->def().durable && !queue->def().exclusive)
+      answer["warnings"] = json::array{"the pause ends when the queue's leader changes or restarts: the feature flag "
+                                       "paused_queues or replicated_classic_queues is not enabled"};
+    call.sink->done(answer);
+  });
 }
 
 void delete_queue(AdminCall& call) {

@@ -68,7 +68,7 @@ queue_logs::CopyPlan App::copy_plan(const metadata::QueueDef& def) const {
   const broker::AppliedPolicies policies = broker_->policies_for(def);
   const broker::CopyWishes wishes = broker::effective_copies(def, policies);
   const bool said = wishes.copies || wishes.on_all_nodes, classic = def.type == metadata::QueueType::classic;
-  const bool by_policy = said && !broker::effective_copies(def, {}).copies;
+  const bool by_policy = said && !wishes.initial && !broker::effective_copies(def, {}).copies;
   queue_logs::CopyPlan plan{def.copies, {}};
   if (by_policy || (classic && said)) plan.copies = wanted_copies(def);
   else if (classic) plan.copies = std::max(def.copies, wanted_copies(def));

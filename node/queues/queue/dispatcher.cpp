@@ -18,6 +18,7 @@ Dispatcher::Dispatcher(const metadata::QueueDef& def, const KeptSettings& settin
       cursors_(top_level_ + 1),
       consumers_(settings->single_active, quorum_),
       last_used_(host.steady_ms()) {
+  paused_ = settings->paused;
   if (settings->delays || settings->deduplicates) reading_ = std::make_unique<Reading>();
   if (settings->delays) reading_->delays = std::make_unique<Delays>();
 }

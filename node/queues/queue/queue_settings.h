@@ -62,6 +62,7 @@ struct QueueSettings {
   std::int64_t remembers{0};  ///< keys of messages that have left it
   StreamRetention retention{};  ///< only of streams
   bool delays{false};  ///< holds messages back for a delayed exchange: QueueHost says until when
+  bool paused{false};  ///< when it is made; ServedQueue::set_paused says it from then on
 
   bool operator==(const QueueSettings&) const = default;
 };

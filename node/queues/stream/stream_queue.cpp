@@ -34,6 +34,7 @@ StreamQueue::StreamQueue(metadata::QueueDef def, QueueSettings settings, QueueHo
       last_(index_->last_entry()),
       durable_(last_),
       idle_since_(host.wall_ms()) {
+  paused_ = settings.paused;
   if (index_->segments().empty()) return;
   segment_bytes_ = index_->segments().back().bytes;
   last_ms_ = index_->segments().back().last_ms;
@@ -109,6 +110,7 @@ void StreamQueue::on_durable(LogIndex up_to) {
   }
   if (!readers_.empty()) want_pump();
   drop_old();
+  want_timer();  // this may have been the last publish
 }
 
 // ---- retention ----------------------------------------------------------------------------------

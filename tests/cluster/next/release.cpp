@@ -23,6 +23,7 @@ constexpr FeatureFlag kFlags[] = {
 #if !WARREN_TEST_EARLIER
     {"message_deduplication", stable, ""},
     {"on_trial", experimental, "what the later release tries"},
+    {"paused_queues", stable, ""},
 #endif
     {"quorum_queue", required, ""},
 #if !WARREN_TEST_EARLIER
