@@ -88,9 +88,15 @@ std::optional<CopyChange> next_change(const metadata::QueueDef& def, const CopyP
   if (def.replicas.size() < plan.copies)
     return free.empty() ? std::nullopt : std::optional(CopyChange{.add = free.front().node});
   const std::vector<CopyPlace> copies = movable(def, plan, leader);
-  if (copies.empty()) return std::nullopt;
+  if (copies.empty()) {  // the only copy moves as a second one comes and the first one goes
+    const bool moves =
+        !free.empty() && free.front().named && !free.front().away && leads_unnamed(plan, leader);
+    return moves ? std::optional(CopyChange{.add = free.front().node}) : std::nullopt;
+  }
   if (def.replicas.size() > plan.copies) {
     const std::uint64_t heir = heir_of(copies, plan, leader);
+    // The second of two may have no vote. It gets that, and the lead, before the first one goes.
+    if (heir != 0 && copies.size() == 1) return CopyChange{.remove = leader};
     return heir != 0 ? CopyChange{.lead = heir} : CopyChange{.remove = copies.front().node};
   }
   if (free.empty()) return std::nullopt;

@@ -44,7 +44,7 @@ std::vector<std::uint64_t> first_copies(const metadata::QueueDef& def, const Cop
                                         bool cluster_goes_on);
 
 /// The next step towards the plan; nothing when all is as wanted, or when it must wait for a node.
-/// The copy of `leader`, who asks, stays.
+/// The copy of `leader`, who asks, stays, unless it is one of two and a policy names the other.
 std::optional<CopyChange> next_change(const metadata::QueueDef& def, const CopyPlan& plan,
                                       std::uint64_t leader);
 

@@ -104,6 +104,16 @@ TEST(CopyPlacesTest, POL03_TheNodesThatThePolicyNamesGetTheCopies) {
   EXPECT_EQ(next_change(queue_on({1, 2, 3}), plan, 3), std::nullopt) << "until it is back";
 }
 
+TEST(CopyPlacesTest, POL03_AnOnlyCopyMovesToTheNodeThatThePolicyNames) {
+  CopyPlan plan{1, {{1}, {2}, {3, 0, false, false, true}}};
+  EXPECT_EQ(next_change(queue_on({1}), plan, 1), CopyChange{.add = 3});
+  EXPECT_EQ(next_change(queue_on({1, 3}), plan, 1), CopyChange{.remove = 1});
+  EXPECT_EQ(next_change(queue_on({3}), plan, 1), std::nullopt) << "node 1 still leads";
+  EXPECT_EQ(next_change(queue_on({3}), plan, 3), std::nullopt);
+  plan.places[2].away = true;
+  EXPECT_EQ(next_change(queue_on({1}), plan, 1), std::nullopt) << "until it is back";
+}
+
 TEST(CopyPlacesTest, POL03_ALeaderWhoseCopyIsToGoHandsOverFirst) {
   CopyPlan plan{1, {{1}, {2}, {3, 0, false, false, true}}};
   EXPECT_EQ(next_change(queue_on({1, 2, 3}), plan, 1), CopyChange{.lead = 3});
