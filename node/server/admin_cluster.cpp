@@ -5,6 +5,7 @@
 #include "node/server/version.h"
 
 #include "cluster/membership/node_view.h"
+#include "cluster/membership/forgetting.h"
 #include "cluster/membership/queue_losses.h"
 #include "node/broker/definitions.h"
 
@@ -335,6 +336,25 @@ void set_cluster_name(AdminCall& call) {
                           });
 }
 
+/// `can_start`: its process runs, and only its broker is stopped. Elections have time `until` then.
+void forget_member(Node& node, const Sink& sink, const metadata::MemberDef& member, bool can_start, Millis until) {
+  if (node.app() == nullptr) return sink->fail(Errc::unavailable, "the broker on this node is stopping");
+  if (auto agreed = node.cluster().majority_runs(); !agreed) return sink->fail(agreed.error().code, agreed.error().text);
+  const broker::Broker& broker = node.app()->broker();
+  const auto leader_of = [&](metadata::QueueUid uid) { return broker.queues().leader_of(uid); };
+  auto costs = membership::forgetting_costs(broker.catalogue(), leader_of, member, can_start);
+  if (costs.leaves_queues_down && node.loop().steady_ms() < until)
+    return later(node, sink, 250, [&node, sink, member, can_start, until] { forget_member(node, sink, member, can_start, until); });
+  if (!costs.refusal.empty()) return sink->fail(Errc::unavailable, std::move(costs.refusal));
+  node.cluster().dismiss(member.node_id, [&node, sink, warnings = std::move(costs.warnings)](const Result<void>& removed) {
+    if (!removed && removed.error().code == Errc::timeout)
+      return sink->fail(Errc::timeout, removed.error().text + "; " + membership::way_out(node.cluster().self_name()));
+    if (!removed) return sink->fail(removed.error().code, removed.error().text);
+    for (const std::string& text : warnings) node.cluster().warn(text);
+    sink->done(warnings.empty() ? json::object{} : json::object{{"warnings", strings_json(warnings)}});
+  });
+}
+
 void forget(AdminCall& call) {
   const std::string name = call.text("node");
   auto& cluster = call.node.cluster();
@@ -359,21 +379,12 @@ void forget(AdminCall& call) {
   }
   const Millis probe = call.within(call.node.settings().cluster.status_timeout_ms);
   cluster.ask(name, "cluster_probe", {}, probe,
-              [&node = call.node, sink = call.sink, name, members](Result<json::value> answer) {
+              [&node = call.node, sink = call.sink, name, members, probe](Result<json::value> answer) {
                 const auto view = answer ? membership::view_from_json(*answer) : Result<membership::NodeView>(answer.error());
                 const bool running = view && view->app_running;
                 auto member = membership::may_forget(members, node.cluster().self_name(), name, running);
                 if (!member) return sink->fail(member.error().code, member.error().text);
-                if (node.app() == nullptr) return sink->fail(Errc::unavailable, "the broker on this node is stopping");
-                if (auto agreed = node.cluster().majority_runs(); !agreed)
-                  return sink->fail(agreed.error().code, agreed.error().text);
-                node.cluster().dismiss(member->node_id, [&node, sink](const Result<void>& removed) {
-                  if (!removed && removed.error().code == Errc::timeout)
-                    return sink->fail(Errc::timeout, removed.error().text + "; " +
-                                                         membership::way_out(node.cluster().self_name()));
-                  if (!removed) return sink->fail(removed.error().code, removed.error().text);
-                  sink->done(json::object{});
-                });
+                forget_member(node, sink, *member, view && view->node_id == member->node_id, node.loop().steady_ms() + probe);
               });
 }
 

@@ -56,7 +56,7 @@ Result<void> ClusterService::keeps_majority(const std::vector<raft::NodeId>& vot
 
 Result<void> ClusterService::may_lose_copy(const metadata::QueueDef& queue,
                                            std::uint64_t member) const {
-  if (!queue.has_copy(member)) return {};
+  if (!queue.still_has_copy(member)) return {};
   const raft::Core* core = node_.member_app()->group()->replica().core(queue.uid);
   std::vector<raft::NodeId> voters;
   if (core != nullptr && !core->config().voters.empty()) {
