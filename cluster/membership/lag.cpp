@@ -33,11 +33,17 @@ Nodes without(Nodes nodes, raft::NodeId node) {
 std::optional<raft::NodeId> awaited_copy(Need need, raft::NodeId node, const raft::Config& config,
                                          const Nodes& copies, const Look& look) {
   switch (need) {
+    case Need::own_copy:
     case Need::plus_one:
       if (config.is_member(node) && !look(node).caught_up) return node;
+      if (need == Need::own_copy) break;
       [[fallthrough]];
     case Need::majority:
       if (!config.is_voter(node)) return std::nullopt;
+      if (config.voters.size() == 1) {  // one copy can take the vote, two get votes of their own
+        const auto heir = awaited_among(without(copies, node), copies.size() > 2 ? 2 : 1, look);
+        return heir && look(*heir).connected ? heir : std::nullopt;
+      }
       return awaited_among(without(config.voters, node), config.voters.size() / 2 + 1, look);
     case Need::other_copy: return awaited_among(without(copies, node), 1, look);
     case Need::all_copies:

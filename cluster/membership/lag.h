@@ -17,6 +17,7 @@ enum class Need : std::uint8_t {
   plus_one = 2,    ///< the same, and the node's own copy is up to date
   other_copy = 3,  ///< a queue with several copies has an up-to-date one on another node
   all_copies = 4,  ///< every copy on a node that runs is up to date
+  own_copy = 5,    ///< the node's own copy is up to date
 };
 
 /// The member that has to come back or catch up before the need is met; nothing when it is met.

@@ -1,7 +1,9 @@
 #include "node/server/admin_copies.h"
 
 #include "node/broker/placement.h"
+#include "node/queues/logs/group_members.h"
 #include "node/server/app.h"
+#include "node/server/copy_lag.h"
 #include "node/server/failover_rows.h"
 #include "node/server/queue_looks.h"
 
@@ -20,6 +22,13 @@ namespace {
 
 const metadata::MemberDef* member_of(const AdminCall& call, std::uint64_t id) {
   return call.broker().catalogue().find_member(id);
+}
+
+/// With those that are to go: their group still counts on them.
+std::vector<std::uint64_t> all_copies(const metadata::QueueDef& def) {
+  std::vector<std::uint64_t> all = def.replicas;
+  all.insert(all.end(), def.leaving.begin(), def.leaving.end());
+  return all;
 }
 
 constexpr std::size_t kMovesTogether = 16;  // the leaders' nodes have other calls to answer
@@ -55,6 +64,15 @@ void move_leads(const AdminCall& call, std::vector<LeadMove> waiting, std::vecto
         [call, waiting = std::move(waiting), under_way = std::move(under_way), quiet, then = std::move(then)]() mutable {
           move_leads(call, std::move(waiting), std::move(under_way), quiet + kLook, std::move(then));
         });
+}
+
+void await_lead(const AdminCall& call, const LeadMove& move, Millis until) {
+  if (call.node.app() != call.app) return call.sink->fail(Errc::unavailable, "the broker on this node was stopped");
+  if (call.broker().queues().leader_of(move.uid) == move.to) return call.sink->done(json::object{});
+  if (call.node.loop().steady_ms() >= until)
+    return call.sink->fail(Errc::unavailable, fmt::format("node {} has not taken the lead: its copy is behind or out of reach",
+                                                          call.app->member_name(move.to)));
+  later(call.node, call.sink, kLook, [call, move, until] { await_lead(call, move, until); });
 }
 
 /// What this node knows of a copy: of its own all, of others what their leader does.
@@ -112,7 +130,7 @@ std::vector<std::pair<std::string, std::uint64_t>> copy_lags(const AdminCall& ca
 std::vector<std::string> copy_names(const AdminCall& call, const metadata::QueueDef& def, bool online) {
   std::vector<std::string> names;
   const MetadataGroup& group = *call.app->group();
-  for (const std::uint64_t id : def.replicas) {
+  for (const std::uint64_t id : all_copies(def)) {
     const auto* member = member_of(call, id);
     const bool there = raft::NodeId(id) == group.self() || !group.suspected(raft::NodeId(id));
     if (member != nullptr && (there || !online)) names.push_back(member->name);
@@ -128,7 +146,7 @@ json::array mirror_pids(const AdminCall& call, const metadata::QueueDef& def, bo
   std::erase(names, self);
   const raft::Core* core = synchronised ? call.app->group()->replica().core(def.uid) : nullptr;
   if (core != nullptr && core->role() == raft::Role::leader)
-    for (const std::uint64_t id : def.replicas) {
+    for (const std::uint64_t id : all_copies(def)) {
       const raft::Progress* progress = core->progress(raft::NodeId(id));
       const bool sent = progress != nullptr && progress->state() == raft::Progress::State::replicate &&
                         progress->next() > core->commit_index();
@@ -157,7 +175,7 @@ void failover_history(AdminCall& call) {
 void show_copies(const AdminCall& call, const metadata::QueueDef& def) {
   std::vector<json::object> rows;
   std::vector<std::string> others;
-  for (const std::uint64_t id : def.replicas) {
+  for (const std::uint64_t id : all_copies(def)) {
     rows.push_back(copy_row(call, def, id));
     if (const auto* member = member_of(call, id); member != nullptr && raft::NodeId(id) != call.app->group()->self())
       others.push_back(member->name);
@@ -172,13 +190,15 @@ void show_copies(const AdminCall& call, const metadata::QueueDef& def) {
   call.node.cluster().ask_members(
       others, "quorum_status", args, call.within(call.node.settings().cluster.status_timeout_ms),
       [rows = std::move(rows), show](const std::vector<transport::NodeAnswer>& answers) mutable {
+        // Each node knows its own copy best, and the leader those of nodes that do not answer.
         for (const auto& one : answers) {
           if (!one.answer) continue;
-          const auto is_its = [&](const json::object& row) { return transport::text_arg(row, "Node Name") == one.node_name; };
-          const auto said = std::ranges::find_if(one.answer->rows, is_its);
-          const auto row = std::ranges::find_if(rows, is_its);
-          if (said != one.answer->rows.end() && row != rows.end() && said->contains("Last Log Index"))  // its copy is there
-            *row = *said;
+          for (const json::object& said : one.answer->rows) {
+            const std::string name = transport::text_arg(said, "Node Name");
+            const auto row = std::ranges::find_if(rows, [&](const auto& has) { return transport::text_arg(has, "Node Name") == name; });
+            if (row == rows.end()) continue;
+            if (said.contains("Last Log Index") || (said.contains("Last Written") && !row->contains("Last Log Index"))) *row = said;
+          }
         }
         show(rows);
       });
@@ -189,8 +209,32 @@ void change_copy(AdminCall& call, const metadata::QueueDef& def, const std::stri
   const auto* member = call.broker().catalogue().find_member(std::string_view(node));
   if (member != nullptr && what == ChangeReplica::What::remove)
     if (auto may = call.node.cluster().may_lose_copy(def, member->id); !may) return done(may);
-  if (member != nullptr) return call.broker().apply(ChangeReplica{def.uid, member->id, what}, std::move(done));
+  const bool runs = member != nullptr && (!call.app->group()->suspected(raft::NodeId(member->id)) || def.has_copy(member->id));
+  if (runs || (member != nullptr && what != ChangeReplica::What::add))
+    return call.broker().apply(ChangeReplica{def.uid, member->id, what}, std::move(done));
   done(what == ChangeReplica::What::add ? make_error(Errc::unavailable, "node_not_running") : Result<void>());
+}
+
+Leaving copy_leaving(const AdminCall& call, metadata::QueueUid uid, const std::string& node) {
+  const auto* def = call.broker().catalogue().find_queue(uid);
+  const auto* member = call.broker().catalogue().find_member(std::string_view(node));
+  const auto answers = [&](std::uint64_t id) { return call.app->group()->answers(raft::NodeId(id)); };
+  if (def == nullptr || member == nullptr || std::ranges::count(def->leaving, member->id) == 0 || !answers(member->id))
+    return Leaving::over;
+  const auto running = static_cast<std::size_t>(std::ranges::count_if(def->replicas, answers));
+  return 2 * running > def->replicas.size() ? Leaving::waits : Leaving::stuck;
+}
+
+void remove_copy(AdminCall& call, const metadata::QueueDef& def, const std::string& node) {
+  change_copy(call, def, node, ChangeReplica::What::remove, [call, life = call.app->life(), uid = def.uid, node](const Result<void>& result) {
+    if (!result) return call.sink->fail(result.error().code, result.error().text);
+    if (life.expired()) return call.sink->fail(Errc::unavailable, "the broker on this node was stopped");
+    await_no_reason(call, "time is up", [uid, node](const AdminCall& again, const LagAnswer& answer) {
+      const Leaving now = copy_leaving(again, uid, node);
+      if (now == Leaving::stuck) return again.sink->fail(Errc::unavailable, kCopyStuck);
+      answer(now == Leaving::over ? "" : kCopyWaits);
+    });
+  });
 }
 
 void hand_over_lead(AdminCall& call, const metadata::QueueDef& def, const std::string& node) {
@@ -201,11 +245,25 @@ void hand_over_lead(AdminCall& call, const metadata::QueueDef& def, const std::s
   if (to == nullptr || std::find(def.replicas.begin(), def.replicas.end(), to->id) == def.replicas.end())
     return call.sink->fail(Errc::not_found, fmt::format("node {} has no copy of the queue", node));
   if (leader == to->id) return call.sink->done(json::object{});
-  if (raft::NodeId(leader) != call.app->group()->self()) return ask_there(call, from->name, "transfer_leadership");
-  if (auto begun = call.app->queue_groups().hand_over(def.uid, raft::NodeId(to->id)); !begun)
-    return call.sink->fail(begun.error().code, begun.error().text);
-  call.node.loop().want_turn();
-  call.sink->done(json::object{});
+  if (call.app->group()->suspected(raft::NodeId(to->id)) || call.app->rests(raft::NodeId(to->id)))
+    return call.sink->fail(Errc::unavailable, fmt::format("node {} is down or in maintenance", node));
+  if (queue_logs::has_one_vote(def))
+    return call.sink->fail(Errc::conflict, "the second of two copies has no vote; it leads when the first one's node is drained or stopped");
+  constexpr Millis kLongest = 5'000, kToAnswer = 300;
+  const Millis until = call.node.loop().steady_ms() + call.within(kLongest) - kToAnswer;
+  const auto begun = [call, until, move = LeadMove{def.uid, leader, to->id}](const Result<void>& result) {
+    if (!result) return call.sink->fail(result.error().code, result.error().text);
+    // A node that asks looks for the outcome itself.
+    call.sink->peer().role == "node" ? call.sink->done(json::object{}) : await_lead(call, move, until);
+  };
+  if (raft::NodeId(leader) == call.app->group()->self()) {
+    call.node.loop().want_turn();
+    return begun(call.app->queue_groups().hand_over(def.uid, raft::NodeId(to->id)));
+  }
+  call.node.cluster().ask_members({from->name}, "transfer_leadership", call.args, call.within(call.node.settings().cluster.status_timeout_ms),
+                                  [begun](const std::vector<transport::NodeAnswer>& answers) {
+                                    begun(answers.front().answer ? Result<void>() : answers.front().answer.error());
+                                  });
 }
 
 void even_out_leads(const AdminCall& call, const std::vector<metadata::QueueDef>& queues, std::function<void()> then) {

@@ -21,10 +21,17 @@ std::vector<std::string> copy_names(const AdminCall& call, const metadata::Queue
 boost::json::array mirror_pids(const AdminCall& call, const metadata::QueueDef& def, bool synchronised);
 /// Answers with a row per copy, as its node tells it: what it is in the group, and where its log stands.
 void show_copies(const AdminCall& call, const metadata::QueueDef& def);
-/// Adds or removes one. Errors: node_not_running (no such member), as ChangeReplica.
+/// Adds or removes one. Errors: node_not_running (no such member, or a copy for one that is down), as ChangeReplica.
 void change_copy(AdminCall& call, const metadata::QueueDef& def, const std::string& node,
                  metadata::ChangeReplica::What what, std::function<void(Result<void>)> done);
-/// Hands the lead to that node's copy; through the leader when that is another node.
+/// A copy that was removed stays until the others can do without it. Nobody waits for one whose node is down.
+enum class Leaving : std::uint8_t { over, waits, stuck };
+inline constexpr const char* kCopyWaits = "the copy stays until the other copies are up to date, and goes then";
+inline constexpr const char* kCopyStuck = "the copy stays until most of the other copies run again, and goes then";
+Leaving copy_leaving(const AdminCall& call, metadata::QueueUid uid, const std::string& node);
+/// Removes one, and answers when it has gone.
+void remove_copy(AdminCall& call, const metadata::QueueDef& def, const std::string& node);
+/// Hands the lead to that node's copy, through the leader when that is another node, and answers when it leads.
 void hand_over_lead(AdminCall& call, const metadata::QueueDef& def, const std::string& node);
 /// Hands leads over until no member has two more than another that could have one of them, then calls `then`, also when
 /// nothing moves any more.

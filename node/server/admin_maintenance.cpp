@@ -1,5 +1,6 @@
 // Control methods around planned stops: maintenance, and whether this node may go.
 
+#include "cluster/membership/votes.h"
 #include "node/queues/logs/group_members.h"
 #include "node/server/admin.h"
 #include "node/server/admin_values.h"
@@ -17,11 +18,35 @@ namespace {
 namespace json = boost::json;
 using membership::Need;
 
-/// Answers when the others know that this node takes no leaders, or takes them again. Who does not answer learns it
+/// `then` comes when the others know that this node takes no leaders, or takes them again. Who does not answer learns it
 /// when it asks next.
-void tell_others(AdminCall& call) {
-  call.node.cluster().tell_members(call.within(call.node.settings().cluster.status_timeout_ms),
-                                   [sink = call.sink] { sink->done(json::object{}); });
+void tell_others(const AdminCall& call, std::function<void()> then) {
+  call.node.cluster().tell_members(call.within(call.node.settings().cluster.status_timeout_ms), std::move(then));
+}
+
+/// Groups whose lead or vote another node could take from this one, and has not yet.
+std::size_t to_hand_over(const App& app) {
+  const MetadataGroup& group = *app.group();
+  const membership::Look look = [&](raft::NodeId node) {
+    const auto* member = app.broker().catalogue().find_member(node.value);
+    return membership::Reachability{group.answers(node), false, app.rests(node) || member == nullptr || member->ram};
+  };
+  const auto stays = [&](raft::NodeId node) { return look(node).connected && !look(node).rests; };
+  std::size_t left = 0;
+  for (const auto& [config, groups] : group.replica().shared().memberships())
+    if (std::ranges::any_of(config.members(), stays))
+      left += membership::has_to_give(config, false, group.self(), look) ? groups.groups : groups.led;
+  return left;
+}
+
+void await_handed_over(const AdminCall& call, Millis until) {
+  if (call.node.app() != call.app) return call.sink->fail(Errc::unavailable, "the broker on this node has stopped");
+  const std::size_t left = call.app->draining() ? to_hand_over(*call.app) : 0;
+  if (left == 0) return call.sink->done(json::object{});
+  if (call.node.loop().steady_ms() < until) return later(call.node, call.sink, 20, [call, until] { await_handed_over(call, until); });
+  const std::string text = fmt::format("{} queues still have their leader or a needed vote on this node. Before you stop it, type: "
+                                       "rabbitmq-upgrade await_online_quorum_plus_one", left);
+  call.sink->done(json::object{{"warnings", json::array{text}}});
 }
 
 void drain(AdminCall& call) {
@@ -30,12 +55,14 @@ void drain(AdminCall& call) {
     return call.sink->fail(Errc::invalid_argument, "--spread must be between 0 and 3600 seconds");
   if (auto put = call.node.cluster().about_to_rest(); !put) return call.sink->fail(put.error().code, put.error().text);
   call.app->drain(spread * 1000);
-  tell_others(call);
+  constexpr Millis kLongest = 10'000, kToAnswer = 300;
+  const Millis until = call.node.loop().steady_ms() + call.within(kLongest) - kToAnswer;
+  tell_others(call, [call, until] { await_handed_over(call, until); });
 }
 
 void revive(AdminCall& call) {
   if (auto back = call.app->revive(); !back) return call.sink->fail(back.error().code, back.error().text);
-  tell_others(call);
+  tell_others(call, [sink = call.sink] { sink->done(json::object{}); });
 }
 
 /// What makes the question moot; empty = it stands.
@@ -48,27 +75,30 @@ std::string moot(const Node& node, const App& app) {
   return "";
 }
 
+/// A node in maintenance is to stop, whoever else is down. It waits only for copies that are catching up.
 void ask_critical(const AdminCall& call, Need need, LagAnswer done) {
-  if (need == Need::other_copy) return ask_lag(call, {need}, std::move(done));
+  const bool draining = call.app->draining();
+  if (call.broker().catalogue().members().size() < 2) return done("");
+  if (draining || need == Need::other_copy) return ask_lag(call, {.need = need, .only_running = draining}, std::move(done));
   ask_quorum_critical(call, need, std::move(done));
 }
 
 template <Need need>
 void check_critical(AdminCall& call) {
-  if (std::string text = moot(call.node, *call.app); !text.empty())
-    return call.sink->done(json::object{{"message", std::move(text)}});
   ask_critical(call, need, [call](std::string why) {
     if (!why.empty()) return call.sink->fail(Errc::unavailable, std::move(why));
     const char* none = need == Need::other_copy ? "classic mirrored queues without online synchronised mirrors"
                                                 : "quorum queues with minimum quorum";
-    call.sink->done(json::object{{"message", fmt::format("Node {} reported no {}", call.node.settings().node_name, none)}});
+    std::string text = moot(call.node, *call.app);
+    if (text.empty()) text = fmt::format("Node {} reported no {}", call.node.settings().node_name, none);
+    call.sink->done(json::object{{"message", std::move(text)}});
   });
 }
 
 template <Need need>
 void await_not_critical(AdminCall& call) {
   await_no_reason(call, "time is up, and the node is still critical", [](const AdminCall& again, LagAnswer done) {
-    moot(again.node, *again.app).empty() ? ask_critical(again, need, std::move(done)) : done("");
+    ask_critical(again, need, std::move(done));
   });
 }
 
@@ -89,9 +119,10 @@ std::string quorum_critical_text(const Node& node, const App& app) {
   if (const auto voters = group.config().voters; critical(voters))
     return fmt::format("{} of {} disc nodes are up: the cluster's metadata would lose its majority if node {} failed; "
                        "stopped in order, it hands its vote over first", up(voters), voters.size(), name);
-  /// The other copies have no votes yet, or not again.
+  /// The other copies have no votes yet, or not again; or this one is to go and cannot yet.
   const auto lone = [&](const metadata::QueueDef& def, const raft::Core& core) {
-    return def.replicas.size() > 1 && !queue_logs::has_one_vote(def) && core.config().voters == std::vector{group.self()};
+    const bool shared = !def.has_copy(group.self().value) || (def.replicas.size() > 1 && !queue_logs::has_one_vote(def));
+    return shared && core.config().voters == std::vector{group.self()};
   };
   // Memberships are few, queues may be very many.
   if (std::ranges::none_of(group.replica().shared().memberships(), [&](const auto& one) {
@@ -102,12 +133,12 @@ std::string quorum_critical_text(const Node& node, const App& app) {
   const metadata::QueueDef* first = nullptr;
   for (const auto& [vhost, entry] : app.broker().catalogue().vhosts())
     entry.each_queue([&](const metadata::QueueDef& def) {
-      const raft::Core* core = def.has_copy(group.self().value) ? group.replica().core(def.uid) : nullptr;
+      const raft::Core* core = def.still_has_copy(group.self().value) ? group.replica().core(def.uid) : nullptr;
       if (core == nullptr || !(critical(core->config().voters) || lone(def, *core))) return;
       if (++queues == 1) first = &def;
     });
   if (first == nullptr) return "";
-  return fmt::format("{} quorum queues would lose their majority if node {} failed, among them '{}' in vhost '{}'; stopped "
+  return fmt::format("{} queues would lose their majority if node {} failed, among them '{}' in vhost '{}'; stopped "
                      "in order, it hands its votes over first", queues, name, first->name, first->vhost);
 }
 
@@ -119,7 +150,6 @@ void add_maintenance_methods(AdminTable& table) {
   table["await_online_quorum_plus_one"] = {Needs::app, await_not_critical<Need::plus_one>};
   table["await_online_synchronized_mirror"] = {Needs::app, await_not_critical<Need::other_copy>};
   table["member_lag"] = {Needs::app, member_lag};
-  table["post_upgrade"] = {Needs::app, done};
 }
 
 }  // namespace warren::server

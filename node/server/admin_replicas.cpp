@@ -2,6 +2,7 @@
 // as RabbitMQ 3.10.8 answers for a quorum queue with one member.
 
 #include "node/access/patterns.h"
+#include "node/queues/logs/group_members.h"
 #include "node/server/admin.h"
 #include "node/server/admin_copies.h"
 #include "node/server/admin_values.h"
@@ -32,12 +33,6 @@ bool is_member(const AdminCall& call, const std::string& node) {
   return node == call.node.settings().node_name || call.broker().catalogue().find_member(node) != nullptr;
 }
 
-std::function<void(Result<void>)> to(const std::shared_ptr<transport::CallSink>& sink) {
-  return [sink](const Result<void>& result) {
-    result ? sink->done(json::object{}) : sink->fail(result.error().code, result.error().text);
-  };
-}
-
 /// The quorum queue that is asked about; else answers the call with `missing` or `classic`.
 const QueueDef* quorum_queue(AdminCall& call, std::string missing, std::string classic) {
   const QueueDef* def = call.broker().catalogue().find_queue(call.vhost(), call.text("name"));
@@ -63,10 +58,19 @@ void quorum_status(AdminCall& call) {
   done(call);
 }
 
+/// Of calls that may add copies.
+void changed(AdminCall& call) {
+  if (call.text("membership") != "non_voter") return done(call);
+  call.sink->done(json::object{{"warnings", json::array{"--membership non_voter has no effect: a new copy gets its vote when it is up to date"}}});
+}
+
 void add_member(AdminCall& call) {
   const auto* def = quorum_queue(call, "not_found", "Cannot add members to a classic queue");
   if (def == nullptr) return;
-  if (def->moves()) return change_copy(call, *def, call.text("node"), ChangeReplica::What::add, to(call.sink));
+  if (def->moves())
+    return change_copy(call, *def, call.text("node"), ChangeReplica::What::add, [call](const Result<void>& result) mutable {
+      result ? changed(call) : call.sink->fail(result.error().code, result.error().text);
+    });
   if (home_of(call, *def) == call.text("node")) return done(call);
   if (!is_member(call, call.text("node"))) return call.sink->fail(Errc::unavailable, "node_not_running");
   call.sink->fail(Errc::conflict, kOneCopy);
@@ -75,7 +79,7 @@ void add_member(AdminCall& call) {
 void delete_member(AdminCall& call) {
   const auto* def = quorum_queue(call, "not_found", "Cannot add members to a classic queue");
   if (def == nullptr) return;
-  if (def->moves()) return change_copy(call, *def, call.text("node"), ChangeReplica::What::remove, to(call.sink));
+  if (def->moves()) return remove_copy(call, *def, call.text("node"));
   if (home_of(call, *def) == call.text("node")) return call.sink->fail(Errc::conflict, "last_node");
   done(call);
 }
@@ -145,7 +149,7 @@ void one_row(AdminCall& call, const QueueDef& def, std::string result) {
                   {"result", std::move(result)}});
 }
 
-/// What to do with a queue next: the node whose copy is added or removed, or the words for its row.
+/// What to do with a queue next: the node whose copy is added or removed, or the words for its row; none = no row yet.
 struct Step {
   std::string node;
   ChangeReplica::What what{ChangeReplica::What::add};
@@ -155,16 +159,16 @@ using NextStep = std::function<Step(const QueueDef&)>;
 
 /// Changes the copies of one queue behind the other, a row for each.
 void change_copies(const std::shared_ptr<AdminCall>& call, const std::shared_ptr<std::vector<metadata::QueueUid>>& queues,
-                   const NextStep& next) {
+                   const NextStep& next, const std::function<void(AdminCall&)>& then = changed) {
   if (call->node.app() != call->app) return call->sink->fail(Errc::unavailable, "the broker on this node was stopped");
-  const auto go_on = [call, queues, next] {
-    later(call->node, call->sink, 0, [call, queues, next] { change_copies(call, queues, next); });
+  const auto go_on = [call, queues, next, then] {
+    later(call->node, call->sink, 0, [call, queues, next, then] { change_copies(call, queues, next, then); });
   };
-  if (queues->empty()) return done(*call);
+  if (queues->empty()) return then(*call);
   const auto* def = call->broker().catalogue().find_queue(queues->back());
   const Step step = def == nullptr ? Step{} : next(*def);
   if (step.node.empty()) {
-    if (def != nullptr) one_row(*call, *def, step.result);
+    if (def != nullptr && !step.result.empty()) one_row(*call, *def, step.result);
     queues->pop_back();
     return go_on();
   }
@@ -176,15 +180,34 @@ void change_copies(const std::shared_ptr<AdminCall>& call, const std::shared_ptr
   });
 }
 
+/// A row for each of these queues when its copy on the named node has gone.
+void await_copies_gone(const AdminCall& call, const std::shared_ptr<std::vector<metadata::QueueUid>>& queues) {
+  await_no_reason(call, "time is up", [queues](AdminCall again, const LagAnswer& answer) {
+    constexpr int kAtOnce = 250;
+    for (int n = 0; n < kAtOnce && !queues->empty(); ++n, queues->pop_back()) {
+      const Leaving now = copy_leaving(again, queues->back(), again.text("node"));
+      if (now == Leaving::waits) break;
+      if (const auto* def = again.broker().catalogue().find_queue(queues->back()))
+        one_row(again, *def, now == Leaving::over ? "ok" : fmt::format("error: {}", kCopyStuck));
+    }
+    answer(queues->empty() ? "" : fmt::format("of {} queues {}", queues->size(), kCopyWaits));
+  });
+}
+
 /// The named node gets, or loses, a copy of each.
 void change_copies_on(AdminCall& call, std::vector<metadata::QueueUid> queues, ChangeReplica::What what) {
   const auto shared = std::make_shared<AdminCall>(call);
-  const auto next = [shared, node = call.text("node"), what](const QueueDef& def) {
+  const auto leaving = std::make_shared<std::vector<metadata::QueueUid>>();
+  const auto next = [shared, leaving, node = call.text("node"), what](const QueueDef& def) {
     const auto* member = shared->broker().catalogue().find_member(std::string_view(node));
     const bool has = member != nullptr && def.has_copy(member->id);
-    return has == (what == ChangeReplica::What::add) ? Step{.result = "ok"} : Step{node, what, {}};
+    if (has != (what == ChangeReplica::What::add)) return Step{node, what, {}};
+    if (has) return Step{.result = "ok"};
+    leaving->push_back(def.uid);
+    return Step{};
   };
-  change_copies(shared, std::make_shared<std::vector<metadata::QueueUid>>(std::move(queues)), next);
+  change_copies(shared, std::make_shared<std::vector<metadata::QueueUid>>(std::move(queues)), next,
+                [leaving](AdminCall& asked) { leaving->empty() ? changed(asked) : await_copies_gone(asked, leaving); });
 }
 
 void grow(AdminCall& call) {
@@ -238,9 +261,9 @@ void shrink(AdminCall& call) {
   std::vector<metadata::QueueUid> queues;
   const auto* member = call.broker().catalogue().find_member(std::string_view(call.text("node")));
   if (!for_quorum_queues(call, [&](const QueueDef& def) {
-        const bool here = def.moves() ? member != nullptr && def.has_copy(member->id) : home_of(call, def) == call.text("node");
+        const bool here = def.moves() ? member != nullptr && def.still_has_copy(member->id) : home_of(call, def) == call.text("node");
         if (!here) return;
-        if (def.replicas.size() < 2) return one_row(call, def, "error: the last node cannot be removed");
+        if (!def.moves() || def.replicas == std::vector{member->id}) return one_row(call, def, "error: the last node cannot be removed");
         queues.push_back(def.uid);
       }))
     return;
@@ -279,20 +302,33 @@ void rebalance(AdminCall& call) {
   even_out_leads(call, queues, [call, queues]() mutable { count_leads(call, queues); });
 }
 
+/// As `rebalance all`, without its table.
+void post_upgrade(AdminCall& call) {
+  std::vector<QueueDef> queues;
+  for_queues(call, [&](const QueueDef& def) {
+    if (def.moves()) queues.push_back(def);
+  });
+  even_out_leads(call, queues, [call]() mutable { done(call); });
+}
+
 void initial_sync(AdminCall& call) {
   const raft::NodeId self = call.app->group()->self();
   std::vector<std::string> filling;
-  if (!for_quorum_queues(call, [&](const QueueDef& def) {
+  if (!for_queues(call, [&](const QueueDef& def) {
         if (!def.has_copy(self.value)) return;
         const raft::Core* core = call.app->group()->replica().core(def.uid);
-        if (core == nullptr || !core->config().is_voter(self)) filling.push_back(fmt::format("'{}' in vhost '{}'", def.name, def.vhost));
+        if (core == nullptr || !(queue_logs::has_one_vote(def) ? core->config().is_member(self) : core->config().is_voter(self)))
+          filling.push_back(fmt::format("'{}' in vhost '{}'", def.name, def.vhost));
       }))
     return;
   const std::string& node = call.node.settings().node_name;
   if (!filling.empty())
     return call.sink->fail(Errc::unavailable, fmt::format("Node {} has {} queue copies that are still being filled, among them {}",
                                                           node, filling.size(), filling.front()));
-  call.sink->done(json::object{{"message", fmt::format("Node {} has no queue copies that are still being filled", node)}});
+  ask_lag(call, {membership::Need::own_copy}, [sink = call.sink, node](std::string why) {
+    if (!why.empty()) return sink->fail(Errc::unavailable, std::move(why));
+    sink->done(json::object{{"message", fmt::format("Node {} has no queue copies that are still being filled", node)}});
+  });
 }
 
 /// As this node knows it, which is sure where it has a copy.
@@ -364,6 +400,7 @@ void add_replica_methods(AdminTable& table) {
   table["grow_to_count"] = {Needs::app, grow_to_count};
   table["shrink"] = {Needs::app, shrink};
   table["rebalance"] = {Needs::app, rebalance};
+  table["post_upgrade"] = {Needs::app, post_upgrade};
   table["check_if_new_quorum_queue_replicas_have_finished_initial_sync"] = {Needs::app, initial_sync};
   table["check_for_quorum_queues_without_an_elected_leader"] = {Needs::app_and_vhost, without_leader};
   table["metadata_store_status"] = {Needs::app, metadata_status};

@@ -89,7 +89,9 @@ template <ChangeReplica::What what>
 void change_replica(AdminCall& call) {
   const QueueDef* def = named_stream(
       call, what == ChangeReplica::What::add ? "add replicas to" : "delete replicas from");
-  if (def != nullptr) change_copy(call, *def, call.text("node"), what, answer(call));
+  if (def == nullptr) return;
+  if (what == ChangeReplica::What::remove) return remove_copy(call, *def, call.text("node"));
+  change_copy(call, *def, call.text("node"), what, answer(call));
 }
 
 /// Beside the stream's arguments: declaring it as before stays right.

@@ -60,6 +60,18 @@ struct Lag {
 
 // ---- a leader's part ----------------------------------------------------------------------------
 
+/// The copies that a queue has, and those that it is about to get: they come a few at a time.
+std::vector<raft::NodeId> planned_copies(const App& app, const metadata::QueueDef& def) {
+  std::vector<raft::NodeId> copies(def.replicas.begin(), def.replicas.end());
+  for (const auto& [id, member] : app.broker().catalogue().members()) {
+    if (copies.size() >= def.copies) break;
+    const raft::NodeId node(id);
+    if (!member.ram && !def.has_copy(id) && app.group()->answers(node) && !app.rests(node))
+      copies.push_back(node);
+  }
+  return copies;
+}
+
 /// Looks at the groups that this node leads, some with each turn, and again at those whose copies
 /// may catch up in time.
 class LagLook : public std::enable_shared_from_this<LagLook> {
@@ -100,7 +112,7 @@ class LagLook : public std::enable_shared_from_this<LagLook> {
     std::vector<raft::NodeId> copies;
     if (def != nullptr &&
         (question_.need != Need::other_copy || def->type == metadata::QueueType::classic))
-      for (const std::uint64_t id : def->replicas) copies.emplace_back(id);
+      copies = planned_copies(*call_.app, *def);
     return membership::awaited_copy(
         question_.need, node_, core.config(), copies, [&](raft::NodeId node) {
           const raft::Progress* progress = core.progress(node);
@@ -115,8 +127,9 @@ class LagLook : public std::enable_shared_from_this<LagLook> {
     const raft::Core* core = led(open.uid);
     if (core == nullptr) --lag_.led;
     const auto copy = core == nullptr ? std::nullopt : awaited(open, *core);
-    if (!copy) return false;
-    if (call_.node.loop().steady_ms() < until_ && call_.app->group()->answers(*copy)) return true;
+    const bool runs = copy && call_.app->group()->answers(*copy);
+    if (!copy || (question_.only_running && !runs)) return false;
+    if (runs && call_.node.loop().steady_ms() < until_) return true;
     lag_.add({0, 1, open.uid, *copy});
     return false;
   }
@@ -219,9 +232,10 @@ struct Asking {
 
 void member_lag(AdminCall& call) {
   const std::int64_t need = call.number("need", 0);
-  if (need < static_cast<int>(Need::majority) || need > static_cast<int>(Need::all_copies))
+  if (need < static_cast<int>(Need::majority) || need > static_cast<int>(Need::own_copy))
     return call.sink->fail(Errc::unsupported, "this node does not know what is asked");
-  const LagQuestion question{static_cast<Need>(need), number_of(call.args, "queue")};
+  const LagQuestion question{static_cast<Need>(need), number_of(call.args, "queue"),
+                             call.flag("only_running")};
   std::make_shared<LagLook>(call, question, raft::NodeId(number_of(call.args, "member")),
                             std::clamp<Millis>(call.number("grace", 0), 0, kGrace),
                             [sink = call.sink](const Lag& lag) { sink->done(lag.to_json()); })
@@ -241,6 +255,7 @@ void ask_lag(const AdminCall& call, LagQuestion question, LagAnswer done) {
       std::make_shared<Asking>(Asking{call, call.app->life(), question, std::move(done)});
   const json::object args{{"need", static_cast<int>(question.need)},
                           {"queue", question.queue},
+                          {"only_running", question.only_running},
                           {"member", as_arg(group.self())},
                           {"grace", grace}};
   call.node.cluster().ask_members(others, "member_lag", args, limit,

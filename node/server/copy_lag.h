@@ -14,6 +14,7 @@ namespace warren::server {
 struct LagQuestion {
   membership::Need need{};
   metadata::QueueUid queue{0};  ///< 0 = all queues
+  bool only_running{false};     ///< copies on nodes that do not answer are not waited for
 };
 
 /// Gets the reason in words; an empty one when the need is met.

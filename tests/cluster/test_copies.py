@@ -418,7 +418,7 @@ def test_CLU_24_may_this_node_go_as_queues_see_it(bed):
     other = next(name for name in ("n2", "n3") if bed[name].node in copies)
     until(lambda: bed.ctl("n1", *leaderless, tool="rabbitmq-diagnostics", code=None).returncode == 0, "leaders")
     text = bed.ctl("n1", *critical, tool="rabbitmq-queues", code=69).text
-    check("1 quorum queues would lose their majority" in text and "'two'" in text, text)
+    check("1 queues would lose their majority" in text and "'two'" in text, text)
     bed.ctl(next(name for name in ("n2", "n3") if name != other), *critical, tool="rabbitmq-queues")
     bed.ctl("n1", "check_if_new_quorum_queue_replicas_have_finished_initial_sync", tool="rabbitmq-queues")
     bed[other].kill()

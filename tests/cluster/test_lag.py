@@ -18,8 +18,16 @@ def fails(bed, name, *words, saying, tool="rabbitmqctl"):
     for _ in range(10):
         text = bed.ctl(name, *words, code=69, tool=tool).text
         if re.search(saying, text):
-            return
+            break
     shows(text, saying)
+    return True
+
+
+def publish_backlog(bed):
+    channel = bed.channel("n1", confirm=True)
+    for _ in range(BACKLOG):
+        channel.basic_publish("", "q", b"x" * 50_000, PERSISTENT)
+    channel.connection.close()
 
 
 def leave_behind(bed, name, hosts, arguments=None):
@@ -33,9 +41,7 @@ def leave_behind(bed, name, hosts, arguments=None):
     else:  # the metadata needs both votes unless one is handed over
         bed.ctl(name, "stop")
         bed[name].wait_gone()
-    channel = bed.channel("n1", confirm=True)
-    for _ in range(BACKLOG):
-        channel.basic_publish("", "q", b"x" * 50_000, PERSISTENT)
+    publish_backlog(bed)
     bed.rate(4 * SLOW, name)
     bed.start(name)
     bed.rate(SLOW, name)

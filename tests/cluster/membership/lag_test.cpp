@@ -54,6 +54,19 @@ TEST(Lag, CLU24_a_node_that_is_behind_may_go_but_makes_no_plus_one) {
   EXPECT_EQ((Group{.voters = {1, 2, 3}, .behind = {3}}).awaited(Need::plus_one, 2), 3U);
 }
 
+TEST(Lag, CLU24_the_only_voter_waits_for_a_copy_that_runs) {
+  EXPECT_EQ((Group{.voters = {1}, .learners = {2}}).awaited(Need::majority, 1), 0U);
+  EXPECT_EQ((Group{.voters = {1}, .learners = {2}, .behind = {2}}).awaited(Need::majority, 1), 2U);
+  EXPECT_EQ((Group{.voters = {1}, .learners = {2}, .away = {2}}).awaited(Need::majority, 1), 0U);
+  EXPECT_EQ((Group{.voters = {1}, .learners = {2}, .planned = {3}}).awaited(Need::majority, 1), 3U);
+}
+
+TEST(Lag, the_own_copy_is_judged_without_the_others) {
+  const Group group{.voters = {1, 2, 3}, .behind = {3}};
+  EXPECT_EQ(group.awaited(Need::own_copy, 2), 0U);
+  EXPECT_EQ(group.awaited(Need::own_copy, 3), 3U);
+}
+
 TEST(Lag, CLU24_a_group_without_the_node_does_not_need_it) {
   const Group group{.voters = {1, 2, 3}, .behind = {3, 4}};
   EXPECT_EQ(group.awaited(Need::majority, 4), 0U);
