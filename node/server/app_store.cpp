@@ -48,8 +48,16 @@ void App::complete_catalogue(std::function<void(Result<void>)> done) {
   std::vector<metadata::Command> commands;
   for (const auto& [name, vhost] : broker_->catalogue().vhosts())
     for (const auto& [queue_name, kept] : vhost.queues)
-      if (const auto& def = *kept; !identity_.ram && def.type != metadata::QueueType::stream && !def.moves() && def.home == identity_.self.value && has_copies(def))
-        commands.push_back(metadata::ChangeReplica{def.uid, def.home, metadata::ChangeReplica::What::begin, wanted_copies(def)});
+      if (const auto& def = *kept; !identity_.ram && def.type != metadata::QueueType::stream && !def.moves() && def.home == identity_.self.value && has_copies(def)) {
+        const auto fits = queue_logs::fits_a_group(*store_, def.uid);
+        if (!fits) return done(fits.error());
+        if (*fits)
+          commands.push_back(metadata::ChangeReplica{def.uid, def.home, metadata::ChangeReplica::What::begin, wanted_copies(def)});
+        else
+          log_.warning(LogArea::queue,
+                       "queue '{}' in vhost '{}' keeps its one copy: an earlier release stored a message or a transaction of "
+                       "more than 47 MiB in it. Restart this node when that is consumed, and the queue gets copies", def.name, def.vhost);
+      }
   if (commands.empty()) return done({});
   log_.info(LogArea::queue, "{} durable queues of an earlier release get copies on other disc nodes", commands.size());
   broker_->apply_all(std::move(commands), std::move(done));

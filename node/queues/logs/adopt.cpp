@@ -17,10 +17,23 @@ using storage::Keyspace;
 
 namespace {
 
-/// Reads what the queue's own node would read. Gives the last index: behind the checkpoint the log
-/// has no gaps. Errors: corruption.
-Result<raft::Index> read_log(const storage::Store& store, storage::GroupUid uid,
-                             raft::Index covered, broker::Ledger& into) {
+struct JournalLog {
+  raft::Index checkpoint{0};
+  raft::Index last{0};     ///< 0 = there is no log
+  std::size_t largest{0};  ///< bytes of an entry behind the checkpoint
+};
+
+/// Reads what the queue's own node would read. Behind the checkpoint the log has no gaps.
+/// Errors: corruption.
+Result<JournalLog> read_log(const storage::Store& store, storage::GroupUid uid,
+                            broker::Ledger& into) {
+  const auto covered = store.get(Keyspace::hard_state, hard_state_key(uid));
+  if (!covered) return covered.error();
+  JournalLog log;
+  if (*covered == kRetired) return log;
+  if (*covered && (*covered)->size() != sizeof log.checkpoint)
+    return make_error(Errc::corruption, fmt::format("the checkpoint of log {} is damaged", uid));
+  if (*covered) log.checkpoint = load_be<std::uint64_t>((*covered)->data());
   auto chunks =
       store.scan(Keyspace::queue_state, queue_state_key(uid, {}), queue_state_key(uid + 1, {}));
   if (!chunks) return chunks.error();
@@ -29,10 +42,10 @@ Result<raft::Index> read_log(const storage::Store& store, storage::GroupUid uid,
     rows.emplace_back((*chunks)->key().substr(sizeof uid), (*chunks)->value());
   if (auto status = (*chunks)->status(); !status) return status.error();
   if (auto restored = into.restore(rows); !restored) return restored.error();
-  auto entries =
-      store.scan(Keyspace::log, storage::log_key(uid, covered + 1), storage::log_key(uid + 1, 0));
+  auto entries = store.scan(Keyspace::log, storage::log_key(uid, log.checkpoint + 1),
+                            storage::log_key(uid + 1, 0));
   if (!entries) return entries.error();
-  raft::Index last = covered;
+  raft::Index& last = log.last = log.checkpoint;
   for (; (*entries)->valid(); (*entries)->next()) {
     if (load_be<std::uint64_t>((*entries)->key().data() + sizeof uid) != ++last)
       return make_error(Errc::corruption,
@@ -40,9 +53,10 @@ Result<raft::Index> read_log(const storage::Store& store, storage::GroupUid uid,
     constexpr unsigned kAnyLevel = 1;
     if (auto replayed = into.replay(last, (*entries)->value(), kAnyLevel); !replayed)
       return replayed.error();
+    log.largest = std::max(log.largest, (*entries)->value().size());
   }
   if (auto status = (*entries)->status(); !status) return status.error();
-  return last;
+  return log;
 }
 
 /// Transient messages in the same records as persistent ones end with their node; a group keeps
@@ -70,25 +84,31 @@ raft::Index remove_transients(broker::Ledger& ledger, storage::GroupUid uid, raf
 
 }  // namespace
 
+Result<bool> fits_a_group(const storage::Store& store, storage::GroupUid uid) {
+  constexpr std::uint32_t kMost =
+      raft::kMaxBodyBytes - (1U << 20);  // the rest is for the entry's head
+  const broker::QueueOptions options;
+  broker::MemoryBudget budget;
+  broker::Ledger ledger(nullptr, nullptr, uid, options, budget, true);
+  const auto read = read_log(store, uid, ledger);
+  if (!read) return read.error();
+  return read->largest < kMost && ledger.live_indexes(kMost).empty();
+}
+
 Result<bool> adopt_log(storage::Store& store, storage::GroupUid uid, raft::NodeId self,
                        bool keeps_transients) {
   const auto group = store.get(Keyspace::hard_state, replica::group_key(uid));
   if (!group) return group.error();
-  const auto covered = store.get(Keyspace::hard_state, hard_state_key(uid));
-  if (!covered) return covered.error();
-  if (*group || *covered == kRetired) return false;
-  raft::Index checkpoint = 0;
-  if (*covered && (*covered)->size() != sizeof checkpoint)
-    return make_error(Errc::corruption, fmt::format("the checkpoint of log {} is damaged", uid));
-  if (*covered) checkpoint = load_be<std::uint64_t>((*covered)->data());
+  if (*group) return false;
   const broker::QueueOptions options;
   broker::MemoryBudget budget;
   broker::Ledger ledger(nullptr, nullptr, uid, options, budget, keeps_transients);
-  const auto read = read_log(store, uid, checkpoint, ledger);
+  const auto read = read_log(store, uid, ledger);
   if (!read) return read.error();
-  if (*read == 0) return false;
+  if (read->last == 0) return false;
+  const raft::Index checkpoint = read->checkpoint;
   storage::WriteBatch batch;
-  const raft::Index last = remove_transients(ledger, uid, *read, batch);
+  const raft::Index last = remove_transients(ledger, uid, read->last, batch);
   replica::GroupRecord record;
   record.log_uid = uid;
   record.bare_to = last;

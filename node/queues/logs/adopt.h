@@ -7,6 +7,10 @@
 
 namespace warren::queue_logs {
 
+/// False while the log needs an entry that is too large to go to another node: the first release
+/// wrote a publish of any size as one. Errors: corruption, io.
+Result<bool> fits_a_group(const storage::Store& store, storage::GroupUid uid);
+
 /// Writes the record of a group of `self` alone over the log of this uid; true when there is one
 /// now that was not there. The log is read once, its entries stay as they are, and behind them it
 /// says that the transient messages among them are gone, unless the queue `keeps_transients`.

@@ -208,7 +208,8 @@ class Ledger {
   /// anew from all_rows().
   bool rest();
   /// Ascending indexes of records that hold live messages.
-  std::vector<LogIndex> live_indexes() const;
+  /// `from_bytes`: only those whose messages take so many.
+  std::vector<LogIndex> live_indexes(std::uint32_t from_bytes = 0) const;
   struct Owner {
     QueueLog& log;
     QueuePages* pages;

@@ -71,10 +71,11 @@ void Ledger::add_transfers(Rows& rows) {
     rows.emplace_back(codec::transfers_key(), transfers->encode());
 }
 
-std::vector<LogIndex> Ledger::live_indexes() const {
+std::vector<LogIndex> Ledger::live_indexes(std::uint32_t from_bytes) const {
   std::vector<LogIndex> indexes;
   for (std::uint64_t id = runs_.front_id(); id < runs_.end_id(); ++id)
-    if (counts(runs_.at(id))) indexes.push_back(runs_.at(id).index);
+    if (const Run& run = runs_.at(id); counts(run) && run.bytes >= from_bytes)
+      indexes.push_back(run.index);
   return indexes;
 }
 

@@ -98,6 +98,24 @@ TEST_F(AdoptTest, TransientMessagesOfTheJournalEnd) {
   EXPECT_FALSE(adopt()) << "it has a group";
 }
 
+TEST_F(AdoptTest, CLU26_AnEntryThatNoNodeCouldReceiveKeepsTheLogOutOfAGroup) {
+  const auto fits = [this] { return fits_a_group(store_, kQueue).value(); };
+  const auto checkpoint = [this] {
+    queue_->checkpoint();
+    written();
+  };
+  EXPECT_TRUE(fits()) << "there is no log";
+  publish({{"small"}});
+  EXPECT_TRUE(fits());
+  publish({{std::string(raft::kMaxBodyBytes, 'x')}});
+  EXPECT_FALSE(fits()) << "behind the checkpoint";
+  checkpoint();
+  EXPECT_FALSE(fits()) << "in the checkpoint";
+  queue_->purge([](const auto&) {});
+  checkpoint();
+  EXPECT_TRUE(fits());
+}
+
 TEST_F(AdoptTest, TransientMessagesOfACheckpointEnd) {
   publish({{"kept"}, {"gone", false}, {"kept"}});
   queue_->checkpoint();
