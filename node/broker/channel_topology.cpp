@@ -358,7 +358,8 @@ void ChannelTopology::on_queue_delete(std::string_view arguments) {
   if (!*found) return channel_.nothing_to_delete(id, [&ok] { ok(0); });
   const auto& queue = *found;
   const auto type = queue->def().type;
-  if (type != metadata::QueueType::classic && (method.if_unused || method.if_empty))
+  const bool old_stream = type == metadata::QueueType::stream && !queue->def().moves();  // a queue, as the first release kept it
+  if (type != metadata::QueueType::classic && !old_stream && (method.if_unused || method.if_empty))
     return channel_.error(
         ReplyCode::not_implemented,
         "cannot delete " + channel_.where("queue", name) + ". queue.delete operations with " +
