@@ -38,6 +38,19 @@ void list_feature_flags(AdminCall& call) {
   });
 }
 
+/// Some queue can have copies from the next start of its node on.
+bool awaits_restart(const Node& node) {
+  if (node.app() == nullptr) return false;
+  const auto& catalogue = node.app()->broker().catalogue();
+  if (catalogue.members().size() < 2 || !catalogue.has_flag("replicated_classic_queues")) return false;
+  return std::ranges::any_of(catalogue.vhosts(), [](const auto& vhost) {
+    return std::ranges::any_of(vhost.second.queues, [](const auto& queue) {
+      const metadata::QueueDef& def = *queue.second;
+      return def.durable && !def.exclusive && !def.moves() && def.type != metadata::QueueType::stream;
+    });
+  });
+}
+
 void enable_feature_flag(AdminCall& call) {
   const bool opt_in = call.flag("opt_in") || call.flag("experimental");
   ask_others(call, [&node = call.node, sink = call.sink, name = call.text("name"), opt_in](const auto& others,
@@ -46,9 +59,11 @@ void enable_feature_flag(AdminCall& call) {
     if (!flags) return sink->fail(flags.error().code, flags.error().text);
     if (flags->empty()) return sink->done(json::object{});
     if (node.app() == nullptr) return sink->fail(Errc::unavailable, "the broker on this node is stopping");
-    node.app()->broker().apply(metadata::PutCluster{{"", "", std::move(*flags)}}, [sink](const Result<void>& enabled) {
+    node.app()->broker().apply(metadata::PutCluster{{"", "", std::move(*flags)}}, [&node, sink](const Result<void>& enabled) {
       if (!enabled) return sink->fail(enabled.error().code, enabled.error().text);
-      sink->done(json::object{});
+      if (!awaits_restart(node)) return sink->done(json::object{});
+      sink->done(json::object{{"warnings", json::array{"durable queues of an earlier release keep their one copy until their node is "
+                                                       "restarted: restart the disc nodes, one after the other"}}});
     });
   });
 }

@@ -259,6 +259,11 @@ Result<std::string> ClusterService::go_on_without(const metadata::MemberDef& oth
         ". {0} queues that {1} led stay down until it is back; if it is lost for good, type "
         "'rabbitmqctl forget_cluster_node {1}', then 'rabbitmqctl force_recover --dry-run'",
         down, other.name);
+  if (!node_.member_app()->broker().catalogue().has_flag("replicated_classic_queues"))
+    text += fmt::format(
+        ". The first release cannot join by itself: if {} still has it, upgrade that node before "
+        "it starts, and keep its data directory",
+        other.name);
   warn(text);
   return text;
 }
