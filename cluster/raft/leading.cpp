@@ -273,6 +273,8 @@ void Core::maybe_commit() {
   set_commit(at);
   for (auto& [node, progress] : lead().progress) prompt(node, progress);
   after_commit();
+  if (role_ != Role::leader || lead().transferee == kNoNode) return;
+  for (auto& [node, progress] : lead().progress) finish_transfer_to(node, progress);
 }
 
 void Core::prompt(NodeId node, Progress& progress) {
@@ -324,8 +326,11 @@ Result<void> Core::transfer(NodeId to) {
   return {};
 }
 
+/// Not before all is committed: else this node would never learn what became of its last proposals. A group that cannot
+/// commit cannot elect either.
 void Core::finish_transfer_to(NodeId to, const Progress& progress) {
-  if (lead().transferee == to && progress.match() == log_.last_index()) send(to, TimeoutNow{});
+  const Index last = log_.last_index();
+  if (lead().transferee == to && progress.match() == last && hard_.commit == last) send(to, TimeoutNow{});
 }
 
 void Core::read(std::uint64_t ticket) {
