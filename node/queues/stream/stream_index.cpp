@@ -42,6 +42,7 @@ void StreamIndex::add(LogIndex entry, const Chunk& chunk, std::size_t bytes) {
   segments_.back().bytes += bytes;
   segments_.back().last_ms = chunk.ms;
   bytes_ += bytes;
+  last_first_ = chunk.first;
   next_ = chunk.end();
   dirty_.insert((front_ + blocks_.size() - 1) >> kRowBits);
   if (chunk.origin.sequence != 0) producers_.replay(chunk.origin, chunk.refused);

@@ -39,6 +39,8 @@ class StreamIndex {
   /// The oldest entry that is kept; 0 = there is none.
   LogIndex first_entry() const { return blocks_.empty() ? 0 : blocks_.front().entry; }
   LogIndex last_entry() const { return blocks_.empty() ? 0 : blocks_.back().last_entry(); }
+  /// The first message of that entry; 0 = it came before the checkpoint that was read.
+  Position last_first() const { return last_first_; }
 
   /// Entries at which a reader begins to look for a message or a time: what it wants is there or
   /// soon behind. 0 = all messages are older.
@@ -90,6 +92,7 @@ class StreamIndex {
   std::uint64_t front_{0};  ///< number of blocks_.front(); blocks are counted for ever
   std::deque<Segment> segments_;
   Position next_{1};
+  Position last_first_{0};
   std::uint64_t bytes_{0};
   Producers producers_;
   Transfers transfers_;

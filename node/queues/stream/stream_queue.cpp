@@ -38,7 +38,8 @@ StreamQueue::StreamQueue(metadata::QueueDef def, QueueSettings settings, QueueHo
   if (index_->segments().empty()) return;
   segment_bytes_ = index_->segments().back().bytes;
   last_ms_ = index_->segments().back().last_ms;
-  want_timer();
+  // A limit may have come while nobody led.
+  retention_.max_length_bytes >= 0 ? host_.want_timer(*this, host_.steady_ms() + 1) : want_timer();
 }
 
 // ---- publishing ---------------------------------------------------------------------------------
@@ -190,7 +191,9 @@ void StreamQueue::place(Reader& reader, const StreamStart& start) {
     reader.since = 0;                       // no message is so new: the next one will do
   }
   // A new leader must not begin elsewhere when the reader has got nothing until then.
-  if (start.at == At::next) reader.sink->starts_at(reader.wanted);
+  if (start.at == At::next) return reader.sink->starts_at(reader.wanted);
+  if (start.at != At::offset && reader.entry == 0) return reader.sink->starts_at(index_->next());
+  if (start.at == At::last) reader.sink->starts_at(index_->last_first());
 }
 
 void StreamQueue::resume(HolderId holder) {

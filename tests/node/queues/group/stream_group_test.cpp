@@ -78,6 +78,22 @@ TEST_F(StreamGroupTest, STR_10_a_reader_that_waits_for_new_messages_misses_none)
   EXPECT_EQ(offsets(reader), Numbers{1});
 }
 
+TEST_F(StreamGroupTest, STR_10_a_reader_of_an_empty_stream_misses_none) {
+  auto& publisher = client_on(1);
+  auto& reader = client_on(3);
+  read(reader, "last");
+  part(1, 3);
+  elect(1);
+  pass(1'100);  // longer than it waits for the reader's node
+  for (const char* body : {"a", "b"}) {
+    publish(publisher, "q", body);
+    run();
+  }
+  join(1, 3);
+  pass(1'100);
+  EXPECT_EQ(offsets(reader), (Numbers{0, 1}));
+}
+
 TEST_F(StreamGroupTest, STR_10_a_new_leader_knows_what_readers_hold) {
   auto& publisher = client_on(1);
   auto& reader = client_on(3);

@@ -263,5 +263,15 @@ TEST(StreamCodec, DamagedRecordsAreRefused) {
   EXPECT_FALSE(decode_cut(encode_cut(0)));
 }
 
+TEST_F(StreamTest, STR_09_a_limit_that_came_while_nobody_led_needs_no_publish) {
+  settings({.segment_bytes = 1});
+  for (const char* body : {"a", "b", "c"}) publish({body});
+  run();
+  settings_.retention.max_length_bytes = 1;
+  lead();
+  run();
+  EXPECT_EQ(read("first"), std::vector<std::string>{"c"});
+}
+
 }  // namespace
 }  // namespace warren::broker::test
