@@ -150,7 +150,11 @@ void Dispatcher::bury_head(const ReadyIndex::Head& head, const Run& run, const C
 
 void Dispatcher::bury(const Held& held, DeathReason reason) {
   const Position p = held.position;
-  if (keeps_dead_letters()) return keep_dying(held, reason);
+  if (keeps_dead_letters()) {
+    if (leading_ && settings_->marks_dead && reason != DeathReason::expired)  // the next leader sees that by itself
+      ledger_.set_failures(p, codec::Returns::of_dead(ledger_.failures(p), reason == DeathReason::delivery_limit, held.body_bytes));
+    return keep_dying(held, reason);
+  }
   if (settings_->dead_letter_exchange) {
     const Run* run = ledger_.open(side_, p);
     if (run == nullptr) {

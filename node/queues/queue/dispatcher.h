@@ -158,6 +158,7 @@ class Dispatcher final : public LiveSource {
 
   // dispatcher.cpp
   void add_run(PublishBatch& batch, std::span<const RecordRef> records, LogIndex& index, bool last);
+  void die_again(Position p, const codec::Returns& mark);
   void hold_again(IntervalSet& held, const Holding& holding);
   void make_ready(Range range);
   /// To consumers, as far as they take and the store allows.

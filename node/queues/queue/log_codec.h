@@ -54,6 +54,16 @@ struct Returns {
   std::uint32_t count{0};  ///< failed deliveries so far
   Millis until{0};         ///< wall time before which it is not delivered again; 0 = it may be at once
   bool operator==(const Returns&) const = default;
+
+  /// A message that is never delivered again: it is kept as a dead letter. In the place of the time stand a bit that no
+  /// time has, whether it exceeded the delivery limit (else it was rejected), and the size of its body.
+  static Returns of_dead(std::uint32_t count, bool beyond_limit, std::uint32_t body_bytes) {
+    return {count, kDead | (beyond_limit ? kBeyondLimit : 0) | body_bytes};
+  }
+  bool dead() const { return (until & kDead) != 0; }
+  bool beyond_limit() const { return (until & kBeyondLimit) != 0; }
+  std::uint32_t dead_bytes() const { return static_cast<std::uint32_t>(until); }
+  static constexpr Millis kDead = Millis{1} << 43, kBeyondLimit = Millis{1} << 32;
 };
 using ReturnedMessages = std::vector<std::pair<Position, Returns>>;
 struct Returned {

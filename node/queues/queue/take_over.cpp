@@ -64,7 +64,7 @@ bool Dispatcher::take_over(TakeOver& rest) {
     rest.returned = p;
     if (returns.until <= host_.wall_ms() || rest.held.contains(p)) continue;
     rest.held.insert(p, p + 1);
-    rest_again(p, returns.until);
+    returns.dead() ? die_again(p, returns) : rest_again(p, returns.until);
   }
   for (; steps < kTakeOverStep; ++steps) {
     Range piece = live.next_from(rest.next);
@@ -86,6 +86,17 @@ bool Dispatcher::take_over(TakeOver& rest) {
     if (top_level_ != 0) steps += piece.end - piece.first - 1;  // message by message
   }
   return false;
+}
+
+/// A dead letter that the former leader kept for its targets.
+void Dispatcher::die_again(Position p, const codec::Returns& mark) {
+  Held held{};
+  held.position = p;
+  held.body_bytes =
+      static_cast<std::uint32_t>(std::min<std::uint64_t>(mark.dead_bytes(), ready_bytes_));
+  held.persistent = held.logged = true;
+  ready_bytes_ -= held.body_bytes;
+  keep_dying(held, mark.beyond_limit() ? DeathReason::delivery_limit : DeathReason::rejected);
 }
 
 /// A delivery of the former leader whose client goes on with it. Settled ones are ignored.
