@@ -7,6 +7,7 @@
 #include "node/server/admin_copies.h"
 #include "node/server/admin_values.h"
 #include "node/server/app.h"
+#include "node/server/await_leaders.h"
 #include "node/server/copy_lag.h"
 
 #include <fmt/format.h>
@@ -86,7 +87,11 @@ void delete_member(AdminCall& call) {
 
 void transfer_leadership(AdminCall& call) {
   const auto* def = call.broker().catalogue().find_queue(call.vhost(), call.text("name"));
-  if (def != nullptr && def->moves()) return hand_over_lead(call, *def, call.text("node"));  // also classic queues and streams
+  if (def != nullptr && def->moves())  // also classic queues and streams; a new one is about to get its first leader
+    return await_leaders(call.node, {def->uid}, [call, life = call.app->life(), uid = def->uid]() mutable {
+      const auto* now = life.expired() ? nullptr : call.broker().catalogue().find_queue(uid);
+      now != nullptr ? hand_over_lead(call, *now, call.text("node")) : call.sink->fail(Errc::not_found, "not_found");
+    });
   def = quorum_queue(call, "not_found", "Cannot transfer leadership of a classic queue");
   if (def == nullptr) return;
   if (home_of(call, *def) != call.text("node")) return call.sink->fail(Errc::conflict, kOneCopy);
