@@ -16,6 +16,12 @@ constexpr std::size_t kSettledAsk = 1 << 13;
 /// Who hears of no leader asks for one as often.
 constexpr Millis kAskEvery = 1'000;
 
+/// Its client wants to hear of another leader rather than go on.
+bool ends_with_leader(const ConsumerSpec& spec) {
+  const FieldValue* const ends = spec.arguments.find("x-cancel-on-ha-failover");
+  return ends != nullptr && ends->as_bool().value_or(false);
+}
+
 }  // namespace
 
 GroupQueue::GroupQueue(metadata::KeptDef def, GroupQueueHost& host)
@@ -50,8 +56,12 @@ std::optional<Attachment> GroupQueue::on_leads(std::uint64_t member, std::uint64
     relay->held.each([&out, holder = holder](const Held& held) {
       out.holdings.push_back({holder, held.position, held.body_bytes});
     });
-    if (relay->active && relay->spec) out.active = holder;
+    if (!relay->spec || (!relay->asked && ends_with_leader(*relay->spec))) continue;
+    out.subscribers.add({relay->active ? holder : 0, 1});
   }
+  out.subscribers.ever = had_consumer_;
+  for (const Ending& ending : endings_)
+    if (ending.holder == kRejected) out.holdings.push_back({kRejected, ending.position, ending.body_bytes});
   out.holdings.insert(out.holdings.end(), settled_.begin(), settled_.end());
   return out;
 }
@@ -71,6 +81,14 @@ void GroupQueue::on_serves(std::uint64_t member, std::uint64_t term, const std::
   for (const Ending& ending : std::exchange(endings_, {}))
     ending.position == 0 ? way_.queue->release(ending.holder) : way_.queue->settle(ending.holder, {&ending.position, 1}, ending.how);
   reject_again();
+  // Before the publishes: a queue that refuses beyond a limit takes what a consumer waits for.
+  std::vector<HolderId> consumers;
+  for (const auto& [holder, relay] : relays_)
+    if (relay->spec) consumers.push_back(holder);
+  for (const HolderId holder : consumers) {
+    const auto found = relays_.find(holder);
+    if (epoch == epoch_ && found != relays_.end() && found->second->spec) attach_consumer(holder, *found->second);
+  }
   for (std::uint64_t next = 0; epoch == epoch_;) {
     Sending* const sending = sending_from(next);
     if (sending == nullptr) break;
@@ -80,13 +98,6 @@ void GroupQueue::on_serves(std::uint64_t member, std::uint64_t term, const std::
     send(*sending);
   }
   sending_again_ = false;
-  std::vector<HolderId> consumers;
-  for (const auto& [holder, relay] : relays_)
-    if (relay->spec) consumers.push_back(holder);
-  for (const HolderId holder : consumers) {
-    const auto found = relays_.find(holder);
-    if (epoch == epoch_ && found != relays_.end() && found->second->spec) attach_consumer(holder, *found->second);
-  }
   for (std::size_t n = waiting_.size(); n > 0 && epoch == epoch_ && !waiting_.empty(); --n) {
     const auto again = std::move(waiting_.front().again);
     waiting_.pop_front();
@@ -109,12 +120,12 @@ void GroupQueue::leave_way() {
 void GroupQueue::lose_leader() {
   if (!attached_) return;
   attached_ = false;
-  endings_.clear();
+  endings_.erase_if([](const Ending& ending) { return ending.holder != kRejected; });
   ++epoch_;
   if (!std::exchange(serving_, false)) return;
   host_.leader_known(def_->uid, false);
   host_.want_ticks(def_->uid);
-  settled_.insert(settled_.end(), asked_.begin(), asked_.end());
+  settled_.insert(settled_.end(), asked_.settled.begin(), asked_.settled.end());
   forget_asked();
   since_ = host_.steady_ms();
   for (Sending& sending : outbox_.all) {
@@ -127,15 +138,15 @@ void GroupQueue::lose_leader() {
 
 bool GroupQueue::tick() {
   const Millis now = host_.steady_ms();
-  if (forget_at_ != 0 && now >= forget_at_) forget_asked();
+  if (asked_.forget_at != 0 && now >= asked_.forget_at) forget_asked();
   ask_for_settled();
   if (deleted_) return false;
-  if (serving_ && !asking_ && settled_.empty()) {
+  if (serving_ && !asked_.open && settled_.empty()) {
     outbox_.all.rest();
     for (const auto& [holder, relay] : relays_) relay->held.shrink();
     relays_.rest();
     waiting_.rest();
-    asked_.shrink_to_fit();
+    asked_.settled.shrink_to_fit();
     settled_.shrink_to_fit();
     return false;
   }
@@ -210,22 +221,22 @@ void GroupQueue::reject_again() {
 }
 
 void GroupQueue::ask_for_settled() {
-  if (!serving_ || asking_ || settled_.empty()) return;
-  asking_ = true;
-  asked_.swap(settled_);  // empty, and as large as it was
+  if (!serving_ || asked_.open || settled_.empty()) return;
+  asked_.open = true;
+  asked_.settled.swap(settled_);  // empty, and as large as it was
   way_.queue->ask_settled([this, epoch = epoch_](const Asked<bool>& answer) {
     if (epoch != epoch_) return;
     if (answer.error == QueueError::home_down) return lose_leader();
     if (answer.value) return forget_asked();
-    forget_at_ = host_.steady_ms() + kSettledKept;
+    asked_.forget_at = host_.steady_ms() + kSettledKept;
   });
 }
 
 void GroupQueue::forget_asked() {
   const bool waited = !remembers_more();
-  asked_.clear();
-  asking_ = false;
-  forget_at_ = 0;
+  asked_.settled.clear();
+  asked_.open = false;
+  asked_.forget_at = 0;
   if (!waited || !serving_) return;
   for (const auto& [holder, relay] : relays_)
     if (relay->spec) way_.queue->resume(holder);
@@ -263,9 +274,7 @@ ConsumerSink* GroupQueue::forget_consumer(HolderId holder, Relay& relay) {
 }
 
 void GroupQueue::attach_consumer(HolderId holder, Relay& relay) {
-  const FieldValue* const ends = relay.spec->arguments.find("x-cancel-on-ha-failover");
-  // It had a leader before, and its client wants to hear of another rather than go on.
-  if (!relay.asked && ends != nullptr && ends->as_bool().value_or(false)) return forget_consumer(holder, relay)->cancelled();
+  if (!relay.asked && ends_with_leader(*relay.spec)) return forget_consumer(holder, relay)->cancelled();
   relay.told_active = false;
   ConsumerSpec spec = *relay.spec;
   // Positions of a stream stay with its messages: the next leader goes on where this reader is.
@@ -277,6 +286,7 @@ void GroupQueue::attach_consumer(HolderId holder, Relay& relay) {
     if (error == QueueError::home_down) return lose_leader();
     const auto asked = std::exchange(found->second->asked, nullptr);
     if (error == QueueError::none) {
+      had_consumer_ = true;
       const bool exclusive = def_->type == metadata::QueueType::classic && found->second->spec->exclusive;
       found->second->active = found->second->told_active || exclusive;
       if (asked) asked(error);
@@ -330,12 +340,13 @@ void GroupQueue::settle(HolderId holder, std::span<const Position> positions, Se
   const auto found = relays_.find(holder);
   if (found == relays_.end() || deleted_) return;
   Relay& relay = *found->second;
-  // What is given back while nobody leads comes again: the next leader finds nobody who holds it.
   for (const Position position : positions) {
     const std::optional<Held> held = relay.held.take(position);
     if (held && how == Settle::ack) remember_settled(position, held->body_bytes);
     if (held && how == Settle::reject) remember_settled(position, held->body_bytes, kRejected);
     if (held && attached_ && !serving_) endings_.push_back({holder, position, how});
+    // The next leader is to count the return, and to let the message wait if its policy says so.
+    if (held && !attached_ && how == Settle::requeue && !is_stream()) endings_.push_back({kRejected, position, how, held->body_bytes});
   }
   if (serving_) way_.queue->settle(holder, positions, how);
   drop_if_idle(holder);

@@ -135,11 +135,12 @@ class GroupQueue final : public QueueEndpoint, private Publisher {
    private:
     GroupQueue& queue_;
   };
-  /// The end of a delivery, or of all that a holder has (position 0).
+  /// The end of a delivery, or of all that a holder has (position 0). With kRejected: it was returned while nobody led.
   struct Ending {
     HolderId holder;
     Position position;
     Settle how;
+    std::uint32_t body_bytes{0};
   };
   /// Waits for a leader, for a while.
   struct Waiting {
@@ -163,7 +164,7 @@ class GroupQueue final : public QueueEndpoint, private Publisher {
   template <class T>
   void ask(void (QueueEndpoint::*question)(std::function<void(Asked<T>)>), std::function<void(Asked<T>)> done);
   /// Acknowledgements are remembered until the group has them; who gets ahead of it by too many waits.
-  bool remembers_more() const { return settled_.size() + asked_.size() < kSettledMost; }
+  bool remembers_more() const { return settled_.size() + asked_.settled.size() < kSettledMost; }
   /// What a client acknowledged, got without acknowledging, or rejected.
   void remember_settled(Position position, std::uint32_t body_bytes, HolderId holder = 0);
   void reject_again();
@@ -185,7 +186,7 @@ class GroupQueue final : public QueueEndpoint, private Publisher {
   bool given_up_{false};
   bool deleted_{false};
   bool sending_again_{false};
-  bool asking_{false};  ///< about asked_
+  bool had_consumer_{false};
   std::uint64_t epoch_{0};  ///< grows with each leader won or lost: later answers of a former one mean nothing
   Millis since_;            ///< without a leader
   Millis asked_who_leads_{0};
@@ -203,8 +204,12 @@ class GroupQueue final : public QueueEndpoint, private Publisher {
   Seldom<std::map<HolderId, std::unique_ptr<Relay>>> relays_;
   static constexpr std::size_t kSettledMost = 1 << 17;
   std::vector<Holding> settled_;   ///< done with, and perhaps only the leader knows
-  std::vector<Holding> asked_;     ///< the same, and the leader is to say when the group has them
-  Millis forget_at_{0};            ///< asked_, since the leader cannot say it; 0 = it can
+  struct Question {
+    std::vector<Holding> settled;  ///< the same, and the leader is to say when the group has them
+    Millis forget_at{0};           ///< these, since the leader cannot say it; 0 = it can
+    bool open{false};
+  };
+  Question asked_;
   Seldom<std::vector<Ending>> endings_;  ///< told the leader, who still listens to others, that a client has them: untrue since
   Queued<Waiting> waiting_;
 };

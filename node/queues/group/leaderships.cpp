@@ -35,9 +35,9 @@ void Leaderships::serve_if_ready(metadata::QueueUid uid) {
   if (found == led_.end() || found->second.queue || !found->second.awaited.empty()) return;
   Led& led = found->second;
   std::vector<Holding> holdings;
-  HolderId active = 0;
+  Subscribers subscribers;
   for (auto& [member, attachment] : led.attached) {
-    if (attachment.active != 0) active = attachment.active;
+    subscribers.add(attachment.subscribers);
     const auto theirs = std::exchange(attachment.holdings, {});
     holdings.insert(holdings.end(), theirs.begin(), theirs.end());
   }
@@ -45,7 +45,7 @@ void Leaderships::serve_if_ready(metadata::QueueUid uid) {
   std::stable_partition(holdings.begin(), holdings.end(), [](const Holding& holding) { return holding.holder == 0; });
   led.queue = host_.make_queue(uid, led.term, holdings);
   if (!led.queue) return lost(uid);
-  if (led.queue->take_over(std::move(holdings), active)) return serve(uid, led);
+  if (led.queue->take_over(std::move(holdings), subscribers)) return serve(uid, led);
   taken_over_.insert(uid);
   host_.want_leadership_turn();
 }

@@ -308,7 +308,10 @@ void ClientSide::attach(metadata::QueueUid uid, std::uint64_t term, const Attach
   out.num(term);
   out.num(attachment.first);
   put_holdings(out, attachment.holdings);
-  if (second()) out.num(attachment.active);
+  if (!second()) return;
+  out.num(attachment.subscribers.active);
+  out.num(attachment.subscribers.count);
+  out.u8(attachment.subscribers.ever ? 1 : 0);
 }
 
 void ClientSide::ask_who_leads(metadata::QueueUid uid) {

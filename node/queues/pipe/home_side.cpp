@@ -419,9 +419,14 @@ bool HomeSide::on_attach(In& in, bool active) {
   attachment.incarnation = incarnation_;
   attachment.first = in.num();
   attachment.holdings = take_holdings(in);
-  if (active && !take_holder(in, attachment.active)) return false;
+  Subscribers& subscribers = attachment.subscribers;
+  if (active) {
+    if (!take_holder(in, subscribers.active)) return false;
+    subscribers.count = static_cast<std::uint32_t>(in.num(kPositionsMax));
+    subscribers.ever = in.u8() != 0;
+  }
   if (!in.ok()) return false;
-  if (attachment.active != 0) attachment.active = mapped(attachment.active);
+  if (subscribers.active != 0) subscribers.active = mapped(subscribers.active);
   for (Holding& holding : attachment.holdings) {
     if (holding.holder >> kHolderBits != 0) return false;
     if (holding.holder != 0) holding.holder = mapped(holding.holder);

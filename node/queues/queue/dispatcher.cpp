@@ -112,6 +112,7 @@ QueueError Dispatcher::subscribe(ConsumerSpec spec, ConsumerSink& sink) {
   Holder& holder = holder_of(spec.holder);
   if (holder.consumer != nullptr) return QueueError::in_use;
   had_consumer_ = true;
+  if (expects_consumers()) --leading_->consumers_expected;
   last_used_ = host_.steady_ms();
   consumers_.add(std::move(spec), sink, holder);
   ledger_.pager().set_active(true);
@@ -134,8 +135,7 @@ void Dispatcher::consumer_left(const Consumer& consumer, bool cancelled) {
         FormerConsumer{consumer.spec.tag, consumer.spec.channel_name, cancelled, host_.wall_ms()});
   if (consumers_.empty()) ledger_.pager().set_active(false);
   wants_pump_ = true;  // the next single active consumer, the expiry timer
-  if (def_.auto_delete && had_consumer_ && consumers_.empty())
-    host_.want_delete(queue_, "last consumer of an auto-delete queue gone");
+  end_if_unused();
 }
 
 void Dispatcher::resume(HolderId id) {
@@ -253,7 +253,7 @@ bool Dispatcher::pump() {
   if (ttl_active()) bound |= expire_heads() == Step::bound;
   if (!gets_.empty()) serve_gets();  // these waited already, consumers had their turn before them
   const bool awaited = !bound && (deliver_ready() || !gets_.empty());
-  if (!awaited) {
+  if (!awaited && !expects_consumers()) {
     if (over_length(0, 0)) bound |= enforce_length() == Step::bound;
     fresh_from_ = ledger_.next();
   }

@@ -26,8 +26,8 @@ std::optional<std::uint64_t> timestamp_property(std::string_view props);
 /// How far a new leader's dispatcher is with what the former one had.
 struct TakeOver {
   std::vector<Holding> holdings;
-  HolderId active{0};        ///< the single active consumer, which comes back
   std::size_t looked_at{0};  ///< of these
+  Subscribers subscribers;
   IntervalSet held;
   Position next{0};          ///< from here on nothing is ready yet
   Position returned{0};      ///< up to here it is known what rests
@@ -184,6 +184,8 @@ class Dispatcher final : public LiveSource {
   bool expects_exclusive() const {
     return leading_ && leading_->exclusive_expected != 0 && host_.steady_ms() < leading_->active_expected_until;
   }
+  bool expects_consumers() const { return leading_ && leading_->consumers_expected != 0; }
+  void end_if_unused();
   Held held_of(const MessageView& m, Position p, unsigned level) const;
   bool counts_failures() const;
   void let_go_of_purged(std::size_t most);
@@ -300,6 +302,8 @@ class Dispatcher final : public LiveSource {
     Seldom<boost::container::deque<Departure>> departures;
     Millis active_expected_until{0};
     HolderId exclusive_expected{0};  ///< the former leader's exclusive consumer, which comes back
+    /// So many are still to come back. Until then the queue drops nothing that they would have taken, and is not unused.
+    std::uint32_t consumers_expected{0};
     std::unique_ptr<FormerConsumer> former_consumer;
   };
   std::unique_ptr<Leading> leading_;  ///< of a queue with several copies

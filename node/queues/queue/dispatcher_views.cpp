@@ -15,7 +15,7 @@ Millis Dispatcher::next_timer() {
     at = now + std::max<Millis>(0, head_expiry_ - host_.wall_ms());
   if (settings_->expires_ms && consumers_.empty())
     at = std::min(at, std::max(last_used_, expiry_told_) + *settings_->expires_ms);
-  if (consumers_.expects()) at = std::min(at, leading_->active_expected_until);
+  if (consumers_.expects() || expects_consumers()) at = std::min(at, leading_->active_expected_until);
   if (unsent_later_) at = std::min(at, unsent_later_->front().at);
   at = std::min(at, next_due(now));
   if (resting_) at = std::min(at, now + std::max<Millis>(0, resting_->index.front().at - host_.wall_ms()));
@@ -25,14 +25,23 @@ Millis Dispatcher::next_timer() {
 void Dispatcher::on_timer() {
   const Millis now = host_.steady_ms();
   if (consumers_.expects() && now >= leading_->active_expected_until) consumers_.give_up(0, ~HolderId{0});
+  if (expects_consumers() && now >= leading_->active_expected_until) {
+    leading_->consumers_expected = 0;
+    end_if_unused();
+  }
   if (settings_->expires_ms && consumers_.empty() && now >= std::max(last_used_, expiry_told_) + *settings_->expires_ms) {
     expiry_told_ = now;  // once per period
     host_.want_delete(queue_, "unused for longer than x-expires");
   }
 }
 
+void Dispatcher::end_if_unused() {
+  if (def_.auto_delete && had_consumer_ && consumers_.empty())
+    host_.want_delete(queue_, "last consumer of an auto-delete queue gone");
+}
+
 bool Dispatcher::life_is_over() const {
-  if (!consumers_.empty()) return false;
+  if (!consumers_.empty() || expects_consumers()) return false;
   if (def_.auto_delete && had_consumer_) return true;
   return settings_->expires_ms && host_.steady_ms() >= last_used_ + *settings_->expires_ms;
 }

@@ -343,12 +343,12 @@ void Queue::recovered() {
   after();
 }
 
-bool Queue::take_over(std::vector<Holding> holdings, HolderId active) {
+bool Queue::take_over(std::vector<Holding> holdings, Subscribers subscribers) {
   if (over()) return true;
   if (!take_over_) {
     take_over_ = std::make_unique<TakeOver>();
     take_over_->holdings = std::move(holdings);
-    take_over_->active = active;
+    take_over_->subscribers = subscribers;
   }
   if (!dispatcher_.take_over(*take_over_)) return false;
   take_over_.reset();

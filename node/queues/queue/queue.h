@@ -98,7 +98,7 @@ class Queue final : public ServedQueue {
   Result<void> replay(LogIndex index, std::string_view record, const BlockRef& block);
   void recovered();
   /// Of a copy's ledger.
-  bool take_over(std::vector<Holding> holdings, HolderId active) override;
+  bool take_over(std::vector<Holding> holdings, Subscribers subscribers) override;
   void expect_from(std::uint64_t member, std::uint64_t incarnation, std::uint64_t first) override {
     if (!over()) ledger_.repeats().producers().expect(member, incarnation, first);
   }

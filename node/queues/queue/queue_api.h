@@ -167,9 +167,21 @@ enum class QueueError : std::uint8_t {
 
 /// A delivery that some client still holds, or has acknowledged or rejected lately, as its node tells a new leader.
 struct Holding {
-  HolderId holder{0};  ///< 0 = acknowledged, kRejected = rejected
+  HolderId holder{0};  ///< 0 = acknowledged, kRejected = rejected or returned
   Position position{0};
   std::uint32_t body_bytes{0};
+};
+
+/// The consumers that a queue had under former leaders.
+struct Subscribers {
+  HolderId active{0};      ///< the single active consumer or the exclusive one, when it is among them
+  std::uint32_t count{0};  ///< that will subscribe again
+  bool ever{false};        ///< there has been one
+  void add(const Subscribers& more) {
+    if (more.active != 0) active = more.active;
+    count += more.count;
+    ever = ever || more.ever;
+  }
 };
 
 /// What a node tells the new leader of a queue about its clients.
@@ -177,7 +189,7 @@ struct Attachment {
   std::uint64_t incarnation{0};  ///< of the node
   std::uint64_t first{1};        ///< number of the first publish that it will send
   std::vector<Holding> holdings;
-  HolderId active{0};            ///< the queue's single active consumer, when it is one of them
+  Subscribers subscribers{};
 };
 
 /// Of a look at a message that stays where it is. Reading: its bytes are on their way; ask again.

@@ -83,8 +83,8 @@ class ServedQueue : public QueueEndpoint {
   /// `holdings`, given with the first call: what clients hold of its deliveries, holders as they
   /// will come here; those of holder 0 are acknowledged. `active`: among them the single active
   /// consumer, which subscribes again.
-  virtual bool take_over(std::vector<Holding> holdings, HolderId active) = 0;
-  bool take_over(std::vector<Holding> holdings = {}) { return take_over(std::move(holdings), 0); }
+  virtual bool take_over(std::vector<Holding> holdings, Subscribers subscribers) = 0;
+  bool take_over(std::vector<Holding> holdings = {}) { return take_over(std::move(holdings), {}); }
   /// That node sends again what has no answer, from number `first` on.
   virtual void expect_from(std::uint64_t member, std::uint64_t incarnation,
                            std::uint64_t first) = 0;

@@ -43,10 +43,15 @@ bool Dispatcher::take_over(TakeOver& rest) {
   if (rest.looked_at == 0 && rest.next == 0) {
     ready_bytes_ = ledger_.logged_tally().bytes;
     persistent_ = ledger_.logged_tally();
-    consumers_.expect(rest.active);
+    consumers_.expect(rest.subscribers.active);
     leading_ = std::make_unique<Leading>();
     leading_->active_expected_until = host_.steady_ms() + kActiveExpected;
-    if (!quorum_ && !settings_->single_active) leading_->exclusive_expected = rest.active;
+    if (!quorum_ && !settings_->single_active)
+      leading_->exclusive_expected = rest.subscribers.active;
+    had_consumer_ = rest.subscribers.ever;
+    // The last consumer of an auto-delete queue may be on a node that has not answered in time.
+    leading_->consumers_expected =
+        std::max(rest.subscribers.count, def_.auto_delete && had_consumer_ ? 1U : 0U);
   }
   std::size_t steps = 0;
   std::vector<Position> settled;

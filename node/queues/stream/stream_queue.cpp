@@ -213,7 +213,7 @@ void StreamQueue::release_range(HolderId first, HolderId end) {
   if (readers_.empty()) cache_.clear();
 }
 
-bool StreamQueue::take_over(std::vector<Holding> holdings, HolderId) {
+bool StreamQueue::take_over(std::vector<Holding> holdings, Subscribers) {
   for (const Holding& holding : holdings) {
     if (holding.holder == 0) continue;
     Held held{};

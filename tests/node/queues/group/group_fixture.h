@@ -162,6 +162,7 @@ class GroupTest : protected HasGroup, public ClusterTest {
     def.name = "q";
     def.type = type;
     def.home = 1;
+    def.auto_delete = auto_delete_;
     def.arguments = std::move(arguments);
     for (const Node& n : nodes_) def.replicas.push_back(n.id);
     def.uid = uid_;
@@ -220,6 +221,7 @@ class GroupTest : protected HasGroup, public ClusterTest {
   QueueStats stats() { return broker(queue_.leader).queues().served(uid_)->stats(); }
 
   static constexpr metadata::QueueUid uid_ = 7;
+  bool auto_delete_{false};  ///< of the queue that declare() makes
   ConfirmLedger confirms_;
   std::uint64_t expected_{0};
 };

@@ -616,7 +616,7 @@ TEST_F(ClassicCopyTest, TheExclusiveConsumerComesBackToANewLeader) {
   group_ = std::make_unique<GroupLog>(applied_);
   queue_ = std::make_unique<Queue>(def_, settings_, host_, *group_, here_.machine.lead(2, applied_),
                                    budget_, options_);
-  ASSERT_TRUE(queue_->take_over({}, 5));
+  ASSERT_TRUE(queue_->take_over({}, {5, 1, true}));
   ConsumerSpec other;
   other.holder = 6;
   FakeSink sink, own;

@@ -1,0 +1,168 @@
+// What a queue does about limits, returns and its own end is the same under the next leader.
+
+#include "tests/node/queues/group/group_fixture.h"
+
+namespace warren::broker::test {
+namespace {
+
+using Bodies = std::vector<std::string>;
+
+class NextLeaderTest : public GroupTest {
+ protected:
+  using Arguments = std::vector<std::pair<std::string, FieldValue>>;
+
+  /// Member 2 leads it.
+  void begin(const Arguments& arguments, metadata::QueueType type = metadata::QueueType::quorum) {
+    metadata::PutCluster cluster;
+    cluster.def = {broker(1).catalogue().cluster().id, "rabbit@a", {"delayed_messages"}};
+    if (cluster.def.id.empty()) cluster.def.id = std::string(16, 'c');
+    everywhere(cluster);
+    FieldTable table;
+    for (const auto& [name, value] : arguments) table.set(name, value);
+    declare(std::move(table), type);
+    elect(2);
+    run();
+  }
+  void begin_auto_delete() {
+    auto_delete_ = true;
+    begin({}, metadata::QueueType::classic);
+  }
+  /// The leader's node is lost, and no other leads yet.
+  void lose_leader() {
+    kill(2);
+    give_up(1, 2);
+    give_up(3, 2);
+    pass(10);
+  }
+  bool exists() { return broker(1).catalogue().find_queue(uid_) != nullptr; }
+};
+
+/// The publisher's node leads next, so its publishes come before the consumer of the other node.
+TEST_F(NextLeaderTest, QUE14_ALimitDropsNothingThatAConsumerComesBackFor) {
+  begin({{"x-max-length", FieldValue(std::int64_t{1})}});
+  auto& consumer = client_on(3);
+  consume(consumer, "q", "tag", true);
+  run();
+  consumer.receive();
+  auto& publisher = client_on(1);
+  lose_leader();
+  for (const char* body : {"a", "b", "c"}) publish(publisher, "q", body);
+  elect(1);
+  run();
+  EXPECT_EQ(bodies(consumer.receive()), (Bodies{"a", "b", "c"}));
+}
+
+TEST_F(NextLeaderTest, QUE12_AMessageThatMayNotWaitReachesAConsumerThatComesBack) {
+  begin({{"x-message-ttl", FieldValue(std::int64_t{0})}}, metadata::QueueType::classic);
+  auto& consumer = client_on(3);
+  consume(consumer, "q", "tag", true);
+  run();
+  consumer.receive();
+  auto& publisher = client_on(1);
+  lose_leader();
+  publish(publisher, "q", "a");
+  elect(1);
+  run();
+  EXPECT_EQ(bodies(consumer.receive()), Bodies{"a"});
+}
+
+TEST_F(NextLeaderTest, QUE14_TheLimitHoldsAgainWhenAConsumerDoesNotComeBack) {
+  begin({{"x-max-length", FieldValue(std::int64_t{1})}});
+  auto& consumer = client_on(3);
+  consume(consumer, "q", "tag", true);
+  run();
+  auto& publisher = client_on(1);
+  lose_leader();
+  for (const char* body : {"a", "b", "c"}) publish(publisher, "q", body);
+  elect(1);
+  const auto carry = [&](MemberId from, MemberId to) {
+    turn(node(from));
+    for (const auto& frame : std::exchange(net_.wire(from, to), {}))
+      broker(to).pipes().on_frame(from, frame);
+  };
+  carry(1, 3);
+  carry(3, 1);  // node 3 has told of its consumer
+  kill(3);
+  run();
+  pass(3'100);
+  publisher.send(1, amqp::BasicGet{0, "q", true});
+  run();
+  EXPECT_EQ(stats().counters.dropped[DeathReason::maxlen], 2U);
+}
+
+TEST_F(NextLeaderTest, QUE06_AnAutoDeleteQueueEndsWhenItsConsumerLeftWhileNobodyLed) {
+  begin_auto_delete();
+  auto& consumer = client_on(3);
+  consume(consumer, "q", "tag");
+  run();
+  lose_leader();
+  consumer.send(1, amqp::BasicCancel{"tag", false});
+  elect(1);
+  run();
+  EXPECT_TRUE(exists()) << "another consumer's node may be late";
+  pass(3'100);
+  EXPECT_FALSE(exists());
+}
+
+TEST_F(NextLeaderTest, QUE06_AnAutoDeleteQueueStaysWithItsConsumer) {
+  begin_auto_delete();
+  consume(client_on(3), "q", "tag");
+  run();
+  elect(1);
+  run();
+  pass(3'100);
+  EXPECT_TRUE(exists());
+}
+
+TEST_F(NextLeaderTest, QUE06_AnAutoDeleteQueueStaysThatNeverHadAConsumer) {
+  begin_auto_delete();
+  elect(1);
+  run();
+  pass(3'100);
+  EXPECT_TRUE(exists());
+}
+
+TEST_F(NextLeaderTest, QUE22_AReturnWhileNobodyLeadsIsCounted) {
+  begin({{"x-delivery-limit", FieldValue(std::int64_t{0})}});
+  auto& client = client_on(3);
+  consume(client, "q", "tag");
+  publish(client, "q", "a");
+  run();
+  EXPECT_EQ(bodies(client.receive()), Bodies{"a"});
+  lose_leader();
+  client.send(1, amqp::BasicReject{1, true});
+  settle();
+  elect(1);
+  run();
+  EXPECT_EQ(bodies(client.receive()), Bodies{});
+  EXPECT_EQ(stats().unacked + stats().ready, 0U);
+}
+
+TEST_F(NextLeaderTest, QUE21_ADeadLetterThatIsKeptIsNotDeliveredAgain) {
+  begin({{"x-dead-letter-exchange", FieldValue(std::string())},
+         {"x-dead-letter-routing-key", FieldValue(std::string("dead"))},
+         {"x-dead-letter-strategy", FieldValue(std::string("at-least-once"))},
+         {"x-overflow", FieldValue(std::string("reject-publish"))},
+         {"x-delivery-limit", FieldValue(std::int64_t{0})}});
+  auto& client = client_on(3);
+  consume(client, "q", "tag");
+  for (const char* body : {"rejected", "returned"}) publish(client, "q", body);
+  run();
+  client.receive();
+  client.send(1, amqp::BasicReject{1, false});
+  client.send(1, amqp::BasicReject{2, true});
+  run();
+  pass(600);  // the client's node forgets what the group has
+  elect(1);
+  run();
+  EXPECT_EQ(bodies(client.receive()), Bodies{});
+  EXPECT_EQ(stats().counters.kept[DeathReason::rejected], 1U);
+  EXPECT_EQ(stats().counters.kept[DeathReason::delivery_limit], 1U);
+  queue_on(1, "dead");
+  pass(1'100);
+  EXPECT_EQ(ready_on(1, "dead"), 2U);
+  EXPECT_EQ(stats().unacked + stats().ready, 0U);
+}
+
+}  // namespace
+}  // namespace warren::broker::test
