@@ -56,8 +56,10 @@ std::optional<Attachment> GroupQueue::on_leads(std::uint64_t member, std::uint64
     relay->held.each([&out, holder = holder](const Held& held) {
       out.holdings.push_back({holder, held.position, held.body_bytes});
     });
-    if (!relay->spec || (!relay->asked && ends_with_leader(*relay->spec))) continue;
-    out.subscribers.add({relay->active ? holder : 0, 1});
+    if (!relay->spec) continue;
+    // The client of one that ends will most likely subscribe another.
+    const bool goes_on = relay->asked || !ends_with_leader(*relay->spec);
+    out.subscribers.add({relay->active && goes_on ? holder : 0, 1});
   }
   out.subscribers.ever = had_consumer_;
   for (const Ending& ending : endings_)
@@ -274,7 +276,10 @@ ConsumerSink* GroupQueue::forget_consumer(HolderId holder, Relay& relay) {
 }
 
 void GroupQueue::attach_consumer(HolderId holder, Relay& relay) {
-  if (!relay.asked && ends_with_leader(*relay.spec)) return forget_consumer(holder, relay)->cancelled();
+  if (!relay.asked && ends_with_leader(*relay.spec)) {
+    had_consumer_ = false;  // its client did not end it
+    return forget_consumer(holder, relay)->cancelled();
+  }
   relay.told_active = false;
   ConsumerSpec spec = *relay.spec;
   // Positions of a stream stay with its messages: the next leader goes on where this reader is.

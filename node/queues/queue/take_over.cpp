@@ -48,10 +48,10 @@ bool Dispatcher::take_over(TakeOver& rest) {
     leading_->active_expected_until = host_.steady_ms() + kActiveExpected;
     if (!quorum_ && !settings_->single_active)
       leading_->exclusive_expected = rest.subscribers.active;
-    had_consumer_ = rest.subscribers.ever;
-    // The last consumer of an auto-delete queue may be on a node that has not answered in time.
-    leading_->consumers_expected =
-        std::max(rest.subscribers.count, def_.auto_delete && had_consumer_ ? 1U : 0U);
+    // An auto-delete queue ends only if no consumer is known to be left, and none comes from a node
+    // that was not heard.
+    had_consumer_ = rest.subscribers.ever && rest.subscribers.count == 0;
+    leading_->consumers_expected = def_.auto_delete && had_consumer_ ? 1 : rest.subscribers.count;
   }
   std::size_t steps = 0;
   std::vector<Position> settled;

@@ -34,16 +34,26 @@ class NextLeaderTest : public GroupTest {
     give_up(3, 2);
     pass(10);
   }
+  /// On node 3; it takes all that comes.
+  TestClient& waiting_consumer() {
+    auto& client = client_on(3);
+    consume(client, "q", "tag", true);
+    run();
+    client.receive();
+    return client;
+  }
+  void carry(MemberId from, MemberId to) {
+    turn(node(from));
+    for (const auto& frame : std::exchange(net_.wire(from, to), {}))
+      broker(to).pipes().on_frame(from, frame);
+  }
   bool exists() { return broker(1).catalogue().find_queue(uid_) != nullptr; }
 };
 
 /// The publisher's node leads next, so its publishes come before the consumer of the other node.
 TEST_F(NextLeaderTest, QUE14_ALimitDropsNothingThatAConsumerComesBackFor) {
   begin({{"x-max-length", FieldValue(std::int64_t{1})}});
-  auto& consumer = client_on(3);
-  consume(consumer, "q", "tag", true);
-  run();
-  consumer.receive();
+  auto& consumer = waiting_consumer();
   auto& publisher = client_on(1);
   lose_leader();
   for (const char* body : {"a", "b", "c"}) publish(publisher, "q", body);
@@ -54,10 +64,7 @@ TEST_F(NextLeaderTest, QUE14_ALimitDropsNothingThatAConsumerComesBackFor) {
 
 TEST_F(NextLeaderTest, QUE12_AMessageThatMayNotWaitReachesAConsumerThatComesBack) {
   begin({{"x-message-ttl", FieldValue(std::int64_t{0})}}, metadata::QueueType::classic);
-  auto& consumer = client_on(3);
-  consume(consumer, "q", "tag", true);
-  run();
-  consumer.receive();
+  auto& consumer = waiting_consumer();
   auto& publisher = client_on(1);
   lose_leader();
   publish(publisher, "q", "a");
@@ -68,18 +75,11 @@ TEST_F(NextLeaderTest, QUE12_AMessageThatMayNotWaitReachesAConsumerThatComesBack
 
 TEST_F(NextLeaderTest, QUE14_TheLimitHoldsAgainWhenAConsumerDoesNotComeBack) {
   begin({{"x-max-length", FieldValue(std::int64_t{1})}});
-  auto& consumer = client_on(3);
-  consume(consumer, "q", "tag", true);
-  run();
+  waiting_consumer();
   auto& publisher = client_on(1);
   lose_leader();
   for (const char* body : {"a", "b", "c"}) publish(publisher, "q", body);
   elect(1);
-  const auto carry = [&](MemberId from, MemberId to) {
-    turn(node(from));
-    for (const auto& frame : std::exchange(net_.wire(from, to), {}))
-      broker(to).pipes().on_frame(from, frame);
-  };
   carry(1, 3);
   carry(3, 1);  // node 3 has told of its consumer
   kill(3);
@@ -111,6 +111,27 @@ TEST_F(NextLeaderTest, QUE06_AnAutoDeleteQueueStaysWithItsConsumer) {
   elect(1);
   run();
   pass(3'100);
+  EXPECT_TRUE(exists());
+}
+
+TEST_F(NextLeaderTest, QUE06_AnAutoDeleteQueueStaysWhileItsConsumersNodeIsLate) {
+  begin_auto_delete();
+  consume(client_on(3), "q", "stays");
+  auto& former = client_on(1);
+  consume(former, "q", "goes");
+  run();
+  former.send(1, amqp::BasicCancel{"goes", false});
+  run();
+  elect(1);
+  for (int n = 0; n < 10; ++n) {  // nothing reaches node 3 meanwhile, and no session ends
+    carry(1, 2);
+    carry(2, 1);
+    commit();
+    node(1).env->clock.advance(500);
+    broker(1).on_time(node(1).env->clock.steady_ms());
+    broker(1).queues().tick_leaderships();
+  }
+  run();
   EXPECT_TRUE(exists());
 }
 
