@@ -221,8 +221,17 @@ Leaving copy_leaving(const AdminCall& call, metadata::QueueUid uid, const std::s
   const auto answers = [&](std::uint64_t id) { return call.app->group()->answers(raft::NodeId(id)); };
   if (def == nullptr || member == nullptr || std::ranges::count(def->leaving, member->id) == 0 || !answers(member->id))
     return Leaving::over;
+  // A leader of the first release keeps its own copy for as long as it leads.
+  if (!call.broker().catalogue().has_flag("replicated_classic_queues")) return Leaving::over;
+  const raft::Core* core = call.app->group()->replica().core(uid);
+  const auto rests = [&](std::uint64_t id) { return call.app->rests(raft::NodeId(id)); };
+  const auto gets_no_vote = [&](std::uint64_t id) {
+    return (rests(id) || !answers(id)) && core != nullptr && !core->config().is_voter(raft::NodeId(id));
+  };
   const auto running = static_cast<std::size_t>(std::ranges::count_if(def->replicas, answers));
-  return 2 * running > def->replicas.size() ? Leaving::waits : Leaving::stuck;
+  const bool stuck = 2 * running <= def->replicas.size() || std::ranges::all_of(def->replicas, rests) ||
+                     std::ranges::any_of(def->replicas, gets_no_vote);
+  return stuck ? Leaving::stuck : Leaving::waits;
 }
 
 void remove_copy(AdminCall& call, const metadata::QueueDef& def, const std::string& node) {

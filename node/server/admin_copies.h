@@ -27,7 +27,7 @@ void change_copy(AdminCall& call, const metadata::QueueDef& def, const std::stri
 /// A copy that was removed stays until the others can do without it. Nobody waits for one whose node is down.
 enum class Leaving : std::uint8_t { over, waits, stuck };
 inline constexpr const char* kCopyWaits = "the copy stays until the other copies are up to date, and goes then";
-inline constexpr const char* kCopyStuck = "the copy stays until most of the other copies run again, and goes then";
+inline constexpr const char* kCopyStuck = "the copy stays until the nodes of the other copies run and are out of maintenance, and goes then";
 Leaving copy_leaving(const AdminCall& call, metadata::QueueUid uid, const std::string& node);
 /// Removes one, and answers when it has gone.
 void remove_copy(AdminCall& call, const metadata::QueueDef& def, const std::string& node);

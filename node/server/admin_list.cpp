@@ -238,7 +238,7 @@ void pause_queue(AdminCall& call) {
     queue->set_paused(paused);
     json::object answer;
     if (paused && queue->def().durable && !queue->def().exclusive)
-      answer["warnings"] = json::array{"the pause ends when the queue's leader changes or restarts: the feature flag "
+      answer["warnings"] = json::array{"the pause ends when the queue's leader or copies change, or its node restarts: the feature flag "
                                        "paused_queues or replicated_classic_queues is not enabled"};
     call.sink->done(answer);
   });

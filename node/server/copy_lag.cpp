@@ -63,8 +63,12 @@ struct Lag {
 /// The copies that a queue has, and those that it is about to get: they come a few at a time.
 std::vector<raft::NodeId> planned_copies(const App& app, const metadata::QueueDef& def) {
   std::vector<raft::NodeId> copies(def.replicas.begin(), def.replicas.end());
+  if (copies.size() >= def.copies) return copies;
+  const broker::CopyWishes wishes = broker::effective_copies(def, app.broker().policies_for(def));
+  const auto wanted = std::min<std::size_t>(
+      def.copies, wishes.copies.value_or(def.copies));  // a policy may want fewer by now
   for (const auto& [id, member] : app.broker().catalogue().members()) {
-    if (copies.size() >= def.copies) break;
+    if (copies.size() >= wanted) break;
     const raft::NodeId node(id);
     if (!member.ram && !def.has_copy(id) && app.group()->answers(node) && !app.rests(node))
       copies.push_back(node);

@@ -41,6 +41,26 @@ def test_RQ_05_a_copy_that_is_removed_counts_until_it_has_gone(bed):
     eq(len(bed.drain("n3", "q")), BACKLOG)
 
 
+@case(joined=False, weight=8, oracle=False)
+def test_CLU_24_nobody_waits_for_copies_that_a_policy_does_not_want(bed):
+    bed.channel("n1").queue_declare("q", durable=True)
+    bed.ctl("n1", "set_policy", "one", ".*", '{"replicas": 1}', "--apply-to", "queues")
+    for name in ("n2", "n3"):
+        bed.join(name, "n1")
+    bed.ctl("n1", "await_online_quorum_plus_one", "-t", "20", **UPGRADE)
+    bed.ctl("n1", "check_if_node_is_mirror_sync_critical", **QUEUES)
+
+
+@case(weight=8, oracle=False)
+def test_RQ_05_a_copy_stays_while_the_other_one_is_in_maintenance(bed):
+    bed.channel("n1").queue_declare("q", durable=True, arguments=ONE_COPY)
+    bed.ctl("n2", "drain", **UPGRADE)
+    bed.ctl("n1", "add_member", "q", bed["n2"].node, **QUEUES)
+    shows(bed.ctl("n1", "delete_member", "q", bed["n1"].node, code=69, **QUEUES).text, "maintenance")
+    bed.ctl("n2", "revive", **UPGRADE)
+    until_copies(bed, ("n2",))
+
+
 @case(4, weight=8, oracle=False)
 def test_RQ_06_a_node_that_is_down_gets_no_copy(bed):
     bed.channel("n1").queue_declare("q", durable=True, arguments=ONE_COPY)
