@@ -19,8 +19,9 @@ constexpr char kBlocks = 'b', kProducers = 'p', kHead = 's', kTransfers = 't';
 /// Below 2^48, as everything that a row counts.
 std::uint64_t take_number(ByteReader& in) {
   const std::uint64_t v = take_varint(in);
-  if (v >> 48 != 0) in.fail();
-  return v;
+  if (v >> 48 == 0) return v;
+  in.fail();
+  return 0;
 }
 
 Error damaged() { return make_error(Errc::corruption, "stream checkpoint: damaged row"); }
