@@ -68,9 +68,10 @@ def test_OBS_03_a_large_body_is_not_waited_for_without_a_tag(env):
 
 @case(oracle=False, reason="the number of places is our own")
 def test_OBS_03_one_address_cannot_take_all_places(env):
-    silent = [socket.create_connection(("127.0.0.1", env.node.http_port)) for _ in range(300)]
-    link = http.client.HTTPConnection("127.0.0.1", env.node.http_port, timeout=20,
-                                      source_address=("127.0.0.2", 0))
+    # Not from 127.0.0.1: the tests that run beside this one need their places.
+    silent = [socket.create_connection(("127.0.0.1", env.node.http_port), source_address=("127.0.0.2", 0))
+              for _ in range(300)]
+    link = http.client.HTTPConnection("127.0.0.1", env.node.http_port, timeout=20)
     link.request("GET", "/api/whoami", headers={"authorization": KEY})
     eq(link.getresponse().status, 200)
     for one in (link, *silent):
