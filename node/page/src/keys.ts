@@ -1,7 +1,7 @@
 /** The keyboard: what works everywhere outside of a field. */
 
 import { signal } from "@preact/signals";
-import { useEffect } from "preact/hooks";
+import { useLayoutEffect } from "preact/hooks";
 import type { Entry } from "./pages";
 import { go } from "./router";
 
@@ -22,7 +22,8 @@ function step(by: 1 | -1): void {
 let awaited = false;
 
 export function useKeys(shown: Entry[]): void {
-  useEffect(() => {
+  // Before the page shows: a plain effect would miss the keys of its first 100 ms.
+  useLayoutEffect(() => {
     const pressed = (event: KeyboardEvent) => {
       const at = event.target as HTMLElement;
       if (at.matches("input:not([type=checkbox]), textarea, select") || at.closest("dialog")) return;
