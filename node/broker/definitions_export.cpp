@@ -32,25 +32,6 @@ json::object object_of(const std::map<std::string, std::int64_t>& numbers) {
   return out;
 }
 
-json::object to_json(const metadata::UserDef& def) {
-  return {{"name", def.name},
-          {"password_hash", def.password_hash},
-          {"hashing_algorithm", def.hashing_algorithm},
-          {"tags", list_of(def.tags)},
-          {"limits", object_of(def.limits)}};
-}
-
-json::object to_json(const metadata::VhostDef& def) {
-  json::object facts{{"description", def.description}, {"tags", list_of(def.tags)}};
-  if (!def.default_queue_type.empty()) facts["default_queue_type"] = def.default_queue_type;
-  json::object out{{"name", def.name}};
-  for (const auto& entry : facts) out.insert(entry);
-  out["metadata"] = std::move(facts);
-  if (def.tracing) out["tracing"] = true;
-  if (def.protected_from_deletion) out["protected_from_deletion"] = true;
-  return out;
-}
-
 /// A name of somebody's own. JSON can hold only text: of one with other bytes those stand beside it, so that an
 /// import makes the same object.
 void put_name(json::object& to, std::string_view key, std::string_view name) {
@@ -61,24 +42,55 @@ void put_name(json::object& to, std::string_view key, std::string_view name) {
   to[std::string(key) + std::string(kHexSuffix)] = hex;
 }
 
+using Names = std::initializer_list<std::pair<std::string_view, std::string_view>>;
+
+json::object names_json(Names names) {
+  json::object out;
+  for (const auto& [key, name] : names) put_name(out, key, name);
+  return out;
+}
+
+json::object to_json(const metadata::UserDef& def) {
+  json::object out = names_json({{"name", def.name}});
+  out["password_hash"] = def.password_hash;
+  out["hashing_algorithm"] = def.hashing_algorithm;
+  out["tags"] = list_of(def.tags);
+  out["limits"] = object_of(def.limits);
+  return out;
+}
+
+json::object to_json(const metadata::VhostDef& def) {
+  json::object facts{{"description", def.description}, {"tags", list_of(def.tags)}};
+  if (!def.default_queue_type.empty()) facts["default_queue_type"] = def.default_queue_type;
+  json::object out = names_json({{"name", def.name}});
+  for (const auto& entry : facts) out.insert(entry);
+  out["metadata"] = std::move(facts);
+  if (def.tracing) out["tracing"] = true;
+  if (def.protected_from_deletion) out["protected_from_deletion"] = true;
+  return out;
+}
+
 void put_policy(json::object& to, const metadata::PolicyDef& def) {
-  to["pattern"] = def.pattern;
+  put_name(to, "pattern", def.pattern);
   to["apply-to"] = def.apply_to.empty() ? "all" : def.apply_to;
   to["definition"] = raw(def.definition);
   to["priority"] = def.priority;
 }
 
+json::object parameter_json(json::value value, Names names) {
+  json::object out{{"value", std::move(value)}};
+  for (const auto& [key, name] : names) put_name(out, key, name);
+  return out;
+}
+
 json::object operator_policy_json(const metadata::PolicyDef& def) {
   json::object value;
   put_policy(value, def);
-  return {{"value", std::move(value)}, {"vhost", def.vhost}, {"component", "operator_policy"}, {"name", def.name}};
+  return parameter_json(std::move(value), {{"vhost", def.vhost}, {"component", "operator_policy"}, {"name", def.name}});
 }
 
 json::object to_json(const metadata::ParameterDef& def) {
-  return {{"value", raw(def.value)},
-          {"vhost", def.vhost},
-          {"component", def.component},
-          {"name", def.name}};
+  return parameter_json(raw(def.value), {{"vhost", def.vhost}, {"component", def.component}, {"name", def.name}});
 }
 
 }  // namespace
@@ -149,13 +161,13 @@ void DefinitionsExport::plan() {
                          }});
     add_list("vhosts", [this] { return vhosts_; }, [this](const std::string& name) {
       const auto* vhost = catalogue_.find_vhost(name);
-      return vhost == nullptr ? json::object{{"name", name}} : to_json(vhost->def);
+      return vhost == nullptr ? names_json({{"name", name}}) : to_json(vhost->def);
     });
     add_list("permissions", [this] { return catalogue_.permissions(); }, [](const metadata::PermissionDef& def) {
-      return json::object{{"user", def.user}, {"vhost", def.vhost}, {"configure", def.configure}, {"write", def.write}, {"read", def.read}};
+      return names_json({{"user", def.user}, {"vhost", def.vhost}, {"configure", def.configure}, {"write", def.write}, {"read", def.read}});
     });
     add_list("topic_permissions", [this] { return catalogue_.topic_permissions(); }, [](const metadata::TopicPermissionDef& def) {
-      return json::object{{"user", def.user}, {"vhost", def.vhost}, {"exchange", def.exchange}, {"write", def.write}, {"read", def.read}};
+      return names_json({{"user", def.user}, {"vhost", def.vhost}, {"exchange", def.exchange}, {"write", def.write}, {"read", def.read}});
     });
   }
   add_list("parameters", [this] { return parameters(); }, [](const json::object& parameter) { return parameter; });
@@ -164,11 +176,15 @@ void DefinitionsExport::plan() {
       auto all = catalogue_.parameters();
       std::erase_if(all, [](const auto& def) { return !def.vhost.empty(); });
       return all;
-    }, [](const metadata::ParameterDef& def) { return json::object{{"name", def.name}, {"value", raw(def.value)}}; });
+    }, [](const metadata::ParameterDef& def) {
+      json::object out = names_json({{"name", def.name}});
+      out["value"] = raw(def.value);
+      return out;
+    });
   add_objects<std::string>("policies", &Vhost::policies, [this](const metadata::PolicyDef& def) -> std::optional<json::object> {
     json::object out;
-    if (!one_vhost_) out["vhost"] = def.vhost;
-    out["name"] = def.name;
+    if (!one_vhost_) put_name(out, "vhost", def.vhost);
+    put_name(out, "name", def.name);
     put_policy(out, def);
     return out;
   });

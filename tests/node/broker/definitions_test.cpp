@@ -156,6 +156,28 @@ TEST(Definitions, POL07_names_of_any_bytes_arrive_whole) {
   EXPECT_NE(imported(text).find_queue("v", odd), nullptr);
 }
 
+TEST(Definitions, POL07_what_refers_to_a_name_of_any_bytes_arrives_too) {
+  // As text, each of these bytes becomes three: too long for a name.
+  const std::string odd(120, '\xff');
+  std::string document = R"({"users":[{"name":"ODD","password_hash":"","tags":""}],"vhosts":[{"name":"ODD"}],
+    "permissions":[{"user":"ODD","vhost":"ODD","configure":"","write":"","read":".*"}],
+    "topic_permissions":[{"user":"ODD","vhost":"ODD","exchange":"ODD","write":"","read":".*"}],
+    "parameters":[{"vhost":"ODD","component":"vhost-limits","name":"limits","value":{"max-queues":3}},
+      {"vhost":"ODD","component":"operator_policy","name":"ODD","value":{"pattern":".","definition":{"max-length":1}}}],
+    "global_parameters":[{"name":"ODD","value":1}],
+    "policies":[{"vhost":"ODD","name":"ODD","pattern":".","definition":{"max-length":2}}],
+    "queues":[{"vhost":"ODD","name":"q"}]})";
+  for (std::size_t at = 0; (at = document.find("ODD", at)) != std::string::npos;) document.replace(at, 3, odd);
+  const std::string text = export_definitions(imported(document), {});
+  const metadata::Catalogue again = imported(text);
+  ASSERT_NE(again.find_vhost(odd), nullptr);
+  EXPECT_NE(again.find_user(odd), nullptr);
+  EXPECT_NE(again.find_queue(odd, "q"), nullptr);
+  EXPECT_TRUE(again.find_vhost(odd)->policies.contains(odd));
+  EXPECT_TRUE(again.find_vhost(odd)->operator_policies.contains(odd));
+  EXPECT_EQ(export_definitions(again, {}), text);
+}
+
 TEST(Definitions, POL07_what_was_imported_is_exported) {
   const auto ours = entries(export_definitions(imported(real_export()), {}));
   const auto theirs = entries(real_export());
