@@ -39,13 +39,19 @@ std::vector<std::string> AdminCall::vhosts() const {
   return out;
 }
 
+std::weak_ptr<const void> AdminCall::life_of(const App* app) {
+  return app == nullptr ? std::weak_ptr<const void>() : app->life();
+}
+
+bool AdminCall::goes_on() const {
+  if (app_runs()) return true;
+  sink->fail(Errc::unavailable, "app_not_running: the broker on this node is stopping");
+  return false;
+}
+
 void AdminCall::in_slices(std::string cause, std::function<bool(const AdminCall&)> step) const {
-  node.loop().chores().add(std::move(cause), [call = *this, life = app->life(), step = std::move(step)] {
-    if (call.sink->closed()) return false;
-    if (life.expired() || call.node.app() == nullptr) {
-      call.sink->fail(Errc::unavailable, "app_not_running: the broker on this node is stopping");
-      return false;
-    }
+  node.loop().chores().add(std::move(cause), [call = *this, step = std::move(step)] {
+    if (call.sink->closed() || !call.goes_on()) return false;
     if (step(call)) return true;
     call.sink->done(json::object{});
     return false;

@@ -21,7 +21,13 @@ struct AdminCall {
   App* app;                 ///< null while the app is stopped
   boost::json::object args;
   std::shared_ptr<transport::CallSink> sink;
+  std::weak_ptr<const void> life{life_of(app)};
 
+  static std::weak_ptr<const void> life_of(const App* app);
+  /// For work that goes on in a later turn: the app that the call began with has not stopped.
+  bool app_runs() const { return !life.expired() && node.app() != nullptr; }
+  /// The same; if not, the call has failed.
+  bool goes_on() const;
   std::string text(std::string_view key, std::string fallback = {}) const;
   bool flag(std::string_view key) const;
   std::int64_t number(std::string_view key, std::int64_t fallback) const;

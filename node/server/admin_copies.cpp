@@ -50,7 +50,7 @@ void start(const AdminCall& call, const LeadMove& move) {
 
 /// Moves a few leads at a time: the next leader first gets what it lacks. `quiet`: how long none of them has moved.
 void move_leads(const AdminCall& call, std::vector<LeadMove> waiting, std::vector<LeadMove> under_way, Millis quiet, std::function<void()> then) {
-  if (call.node.app() != call.app) return call.sink->fail(Errc::unavailable, "the broker on this node was stopped");
+  if (!call.goes_on()) return;
   const auto arrived = std::erase_if(under_way, [&](const LeadMove& move) { return call.broker().queues().leader_of(move.uid) == move.to; });
   if (arrived > 0) quiet = 0;
   if (quiet >= call.within(call.node.settings().cluster.status_timeout_ms)) return then();
@@ -67,7 +67,7 @@ void move_leads(const AdminCall& call, std::vector<LeadMove> waiting, std::vecto
 }
 
 void await_lead(const AdminCall& call, const LeadMove& move, Millis until) {
-  if (call.node.app() != call.app) return call.sink->fail(Errc::unavailable, "the broker on this node was stopped");
+  if (!call.goes_on()) return;
   if (call.broker().queues().leader_of(move.uid) == move.to) return call.sink->done(json::object{});
   if (call.node.loop().steady_ms() >= until)
     return call.sink->fail(Errc::unavailable, fmt::format("node {} has not taken the lead: its copy is behind or out of reach",
@@ -235,9 +235,9 @@ Leaving copy_leaving(const AdminCall& call, metadata::QueueUid uid, const std::s
 }
 
 void remove_copy(AdminCall& call, const metadata::QueueDef& def, const std::string& node) {
-  change_copy(call, def, node, ChangeReplica::What::remove, [call, life = call.app->life(), uid = def.uid, node](const Result<void>& result) {
+  change_copy(call, def, node, ChangeReplica::What::remove, [call, uid = def.uid, node](const Result<void>& result) {
     if (!result) return call.sink->fail(result.error().code, result.error().text);
-    if (life.expired()) return call.sink->fail(Errc::unavailable, "the broker on this node was stopped");
+    if (!call.goes_on()) return;
     await_no_reason(call, "time is up", [uid, node](const AdminCall& again, const LagAnswer& answer) {
       const Leaving now = copy_leaving(again, uid, node);
       if (now == Leaving::stuck) return again.sink->fail(Errc::unavailable, kCopyStuck);

@@ -113,7 +113,7 @@ void explain_there(AdminCall& call, const std::string& node, metadata::QueueUid 
       {node}, "explain", call.args, call.within(call.node.settings().cluster.status_timeout_ms),
       [call, node, uid](const std::vector<transport::NodeAnswer>& answers) {
         if (!answers.empty() && answers.front().answer) return call.sink->done(answers.front().answer->result);
-        if (call.node.app() != call.app) return call.sink->fail(Errc::unavailable, "the broker on this node was stopped");
+        if (!call.goes_on()) return;
         const auto* def = call.broker().catalogue().find_queue(uid);
         if (def == nullptr) return call.sink->fail(Errc::not_found, "the queue has been deleted");
         const std::string silent = fmt::format("{} does not answer", node);

@@ -40,7 +40,7 @@ std::size_t to_hand_over(const App& app) {
 }
 
 void await_handed_over(const AdminCall& call, Millis until) {
-  if (call.node.app() != call.app) return call.sink->fail(Errc::unavailable, "the broker on this node has stopped");
+  if (!call.goes_on()) return;
   const std::size_t left = call.app->draining() ? to_hand_over(*call.app) : 0;
   if (left == 0) return call.sink->done(json::object{});
   if (call.node.loop().steady_ms() < until) return later(call.node, call.sink, 20, [call, until] { await_handed_over(call, until); });

@@ -47,7 +47,7 @@ std::optional<Position> position_of(std::string_view id, metadata::QueueUid uid)
 class QueueWork : public std::enable_shared_from_this<QueueWork> {
  public:
   QueueWork(const AdminCall& call, metadata::QueueUid uid, const char* cause)
-      : call_(call), life_(call.app->life()), uid_(uid), cause_(cause) {
+      : call_(call), uid_(uid), cause_(cause) {
     const Millis most = call.node.settings().cluster.status_timeout_ms;
     until_ = call.node.loop().steady_ms() + call.within(most) * 7 / 10;
   }
@@ -57,12 +57,7 @@ class QueueWork : public std::enable_shared_from_this<QueueWork> {
 
   void go_on() {
     call_.node.loop().chores().add(cause_, [self = shared_from_this()] {
-      if (self->call_.sink->closed()) return false;
-      if (self->life_.expired() || self->call_.node.app() == nullptr) {
-        self->call_.sink->fail(Errc::unavailable,
-                               "app_not_running: the broker on this node is stopping");
-        return false;
-      }
+      if (self->call_.sink->closed() || !self->call_.goes_on()) return false;
       self->call_.node.loop().want_turn();
       const auto queue = self->call_.broker().queues().served(self->uid_);
       if (queue) return self->step(*queue);
@@ -83,7 +78,6 @@ class QueueWork : public std::enable_shared_from_this<QueueWork> {
   }
 
   const AdminCall call_;
-  const std::weak_ptr<const void> life_;
   const metadata::QueueUid uid_;
 
  private:
@@ -193,7 +187,7 @@ class Move final : public QueueWork {
         holder_(call.broker().next_holder()) {}
 
   ~Move() override {
-    if (life_.expired() || call_.node.app() == nullptr) return;
+    if (!call_.app_runs()) return;
     if (const auto queue = call_.broker().queues().queue(uid_)) queue->release(holder_);
   }
 
@@ -277,9 +271,7 @@ class Move final : public QueueWork {
       ++moved_;
     else
       --under_way_, moved_ += taken;
-    const auto queue = life_.expired() || call_.node.app() == nullptr
-                           ? nullptr
-                           : call_.broker().queues().queue(uid_);
+    const auto queue = !call_.app_runs() ? nullptr : call_.broker().queues().queue(uid_);
     if (queue)
       queue->settle(holder_, {&p, 1}, taken ? broker::Settle::ack : broker::Settle::unseen);
     if (!taken && refusal_.empty())

@@ -156,10 +156,10 @@ void import_packed(const AdminCall& asked, const std::shared_ptr<const json::str
   json::object options;
   for (const char* key : {"into_vhost", "as_user"}) options[key] = asked.text(key);
   const AdminCall call{asked.node, asked.app, std::move(options), asked.sink};
-  asked.node.loop().background().run([call, packed, life = asked.app->life()] {
+  asked.node.loop().background().run([call, packed] {
     auto text = std::make_shared<Result<std::string>>(transport::unpack_text(*packed, kMost));
-    return [call, text, life] {
-      if (life.expired()) return call.sink->fail(Errc::unavailable, "the broker on this node is stopping");
+    return [call, text] {
+      if (!call.goes_on()) return;
       if (!*text) return call.sink->fail(text->error().code, "definitions: " + text->error().text);
       import_definitions(call, [text] { return std::move(**text); });
     };
@@ -220,9 +220,8 @@ void import_definitions(const AdminCall& call, std::function<std::string()> text
     CopiedRows rows;
   };
   const AdminCall answer{call.node, call.app, {}, call.sink};
-  auto begin = [call = answer, options, dry_run = call.flag("dry_run"), text = std::move(text),
-                life = call.app->life()](CopiedRows rows) {
-    call.node.loop().background().run([call, options, dry_run, text, life, rows = std::move(rows)] {
+  auto begin = [call = answer, options, dry_run = call.flag("dry_run"), text = std::move(text)](CopiedRows rows) {
+    call.node.loop().background().run([call, options, dry_run, text, rows = std::move(rows)] {
       using Commands = Result<std::vector<metadata::Command>>;
       const auto catalogue = catalogue_of(rows);
       const auto commands = std::make_shared<Commands>(
@@ -231,9 +230,8 @@ void import_definitions(const AdminCall& call, std::function<std::string()> text
         return std::function<void()>([call, answer = preview(*commands, catalogue)] { call.sink->done(answer); });
       auto idle = *commands ? broker::without_effect(**commands) : std::vector<std::string>();
       idle.insert(idle.end(), options.left_out->begin(), options.left_out->end());
-      return std::function<void()>([call, commands, life, idle = std::move(idle)] {
-        if (life.expired() || call.node.app() == nullptr)
-          return call.sink->fail(Errc::unavailable, "app_not_running: the broker on this node is stopping");
+      return std::function<void()>([call, commands, idle = std::move(idle)] {
+        if (!call.goes_on()) return;
         if (!*commands) return call.sink->fail(commands->error().code, commands->error().text);
         call.broker().apply_all(std::move(**commands), [&node = call.node, sink = call.sink, idle](const Result<void>& result) {
           result ? sink->done(made(node, idle)) : sink->fail(result.error().code, result.error().text);
@@ -242,12 +240,9 @@ void import_definitions(const AdminCall& call, std::function<std::string()> text
       });
     });
   };
-  call.node.loop().chores().add("import_definitions", [call = answer, life = call.app->life(), begin = std::move(begin),
+  call.node.loop().chores().add("import_definitions", [call = answer, begin = std::move(begin),
                                                        copy = std::make_shared<Copy>(call.broker().catalogue())] {
-    if (life.expired() || call.node.app() == nullptr) {
-      call.sink->fail(Errc::unavailable, "app_not_running: the broker on this node is stopping");
-      return false;
-    }
+    if (!call.goes_on()) return false;
     if (copy->walk.next(copy->rows.emplace_back())) return true;
     begin(std::move(copy->rows));
     return false;

@@ -50,8 +50,7 @@ using Reports = std::map<QueueUid, std::vector<CopyReport>>;
 /// Copies here whose group has no leader, some at a time.
 void find_leaderless(const AdminCall& call, QueueUid behind, std::shared_ptr<Reports> found,
                      std::function<void()> then) {
-  if (call.node.app() != call.app)
-    return call.sink->fail(Errc::unavailable, "the broker on this node was stopped");
+  if (!call.goes_on()) return;
   auto& members = call.app->queue_groups().members();
   for (std::size_t n = 0; n < kLooks; ++n) {
     behind = members.next_to_look_at(call.broker().queues().leaderless(), behind);

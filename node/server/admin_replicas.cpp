@@ -88,8 +88,9 @@ void delete_member(AdminCall& call) {
 void transfer_leadership(AdminCall& call) {
   const auto* def = call.broker().catalogue().find_queue(call.vhost(), call.text("name"));
   if (def != nullptr && def->moves())  // also classic queues and streams; a new one is about to get its first leader
-    return await_leaders(call.node, {def->uid}, [call, life = call.app->life(), uid = def->uid]() mutable {
-      const auto* now = life.expired() ? nullptr : call.broker().catalogue().find_queue(uid);
+    return await_leaders(call.node, {def->uid}, [call, uid = def->uid]() mutable {
+      if (!call.goes_on()) return;
+      const auto* now = call.broker().catalogue().find_queue(uid);
       now != nullptr ? hand_over_lead(call, *now, call.text("node")) : call.sink->fail(Errc::not_found, "not_found");
     });
   def = quorum_queue(call, "not_found", "Cannot transfer leadership of a classic queue");

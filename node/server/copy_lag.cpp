@@ -20,13 +20,6 @@ using membership::Need;
 
 constexpr Millis kGrace = 1'000;
 
-/// False when the broker that the call began with is gone; the call has failed then.
-bool goes_on(const AdminCall& call, const std::weak_ptr<const void>& life) {
-  if (!life.expired() && call.node.app() != nullptr) return true;
-  call.sink->fail(Errc::unavailable, "the broker on this node has stopped");
-  return false;
-}
-
 /// A member's number takes all 64 bits; the numbers of a call have a sign.
 std::int64_t as_arg(raft::NodeId member) { return static_cast<std::int64_t>(member.value); }
 
@@ -83,7 +76,6 @@ class LagLook : public std::enable_shared_from_this<LagLook> {
   LagLook(const AdminCall& call, LagQuestion question, raft::NodeId node, Millis grace,
           std::function<void(const Lag&)> done)
       : call_(call),
-        life_(call.app->life()),
         question_(question),
         node_(node),
         until_(call.node.loop().steady_ms() + grace),
@@ -171,12 +163,11 @@ class LagLook : public std::enable_shared_from_this<LagLook> {
 
   void after(Millis ms, void (LagLook::*step)(std::uint64_t), std::uint64_t from) {
     later(call_.node, call_.sink, ms, [self = shared_from_this(), step, from] {
-      if (goes_on(self->call_, self->life_)) ((*self).*step)(from);
+      if (self->call_.goes_on()) ((*self).*step)(from);
     });
   }
 
   const AdminCall call_;
-  const std::weak_ptr<const void> life_;
   const LagQuestion question_;
   const raft::NodeId node_;
   const Millis until_;
@@ -205,7 +196,6 @@ std::string in_words(const AdminCall& call, Need need, const Lag& lag) {
 /// Collects what this node and the others say.
 struct Asking {
   AdminCall call;
-  std::weak_ptr<const void> life;
   LagQuestion question;
   LagAnswer done;
   Lag lag{};
@@ -222,7 +212,7 @@ struct Asking {
   }
 
   void arrived() {
-    if (--missing > 0 || !goes_on(call, life)) return;
+    if (--missing > 0 || !call.goes_on()) return;
     if (lag.waiting > 0) return done(in_words(call, question.need, lag));
     if (question.queue != 0) return done(lag.led == 0 ? "the queue has no leader" : "");
     // A health check does not fail because another node is busy; a command that waits asks again.
@@ -255,8 +245,7 @@ void ask_lag(const AdminCall& call, LagQuestion question, LagAnswer done) {
     for (const auto& [id, member] : call.broker().catalogue().members())
       if (raft::NodeId(id) != group.self() && group.answers(raft::NodeId(id)))
         others.push_back(member.name);
-  const auto asking =
-      std::make_shared<Asking>(Asking{call, call.app->life(), question, std::move(done)});
+  const auto asking = std::make_shared<Asking>(Asking{call, question, std::move(done)});
   const json::object args{{"need", static_cast<int>(question.need)},
                           {"queue", question.queue},
                           {"only_running", question.only_running},
@@ -284,7 +273,6 @@ namespace {
 
 struct Awaiting {
   AdminCall call;
-  std::weak_ptr<const void> life;
   std::string late;
   std::function<void(const AdminCall&, LagAnswer)> ask;
   Millis until;
@@ -292,7 +280,7 @@ struct Awaiting {
 
 void ask_again(const std::shared_ptr<const Awaiting>& all) {
   constexpr Millis kPause = 200;
-  if (!goes_on(all->call, all->life)) return;
+  if (!all->call.goes_on()) return;
   all->ask(all->call, [all, began = all->call.node.loop().steady_ms()](const std::string& why) {
     const AdminCall& call = all->call;
     if (why.empty()) return call.sink->done(json::object{});
@@ -309,8 +297,7 @@ void await_no_reason(const AdminCall& call, std::string late,
                      std::function<void(const AdminCall&, LagAnswer)> ask) {
   constexpr Millis kLongest = 3'600'000, kToAnswer = 500;
   const Millis until = call.node.loop().steady_ms() + call.within(kLongest) - kToAnswer;
-  ask_again(std::make_shared<Awaiting>(
-      Awaiting{call, call.app->life(), std::move(late), std::move(ask), until}));
+  ask_again(std::make_shared<Awaiting>(Awaiting{call, std::move(late), std::move(ask), until}));
 }
 
 }  // namespace warren::server
