@@ -3,6 +3,7 @@
 #include "cluster/metadata/walk.h"
 #include "node/server/admin.h"
 #include "node/server/admin_values.h"
+#include "node/server/client_ports.h"
 #include "node/server/tls.h"
 #include "node/server/version.h"
 
@@ -303,14 +304,14 @@ void certificate_expiration(AdminCall& call) {
 }
 
 void suspend_listeners(AdminCall& call) {
-  call.app->suspend_listeners();
+  call.app->ports().close();
   done(call);
 }
 
 void resume_listeners(AdminCall& call) {
   if (call.app->draining())
     return call.sink->fail(Errc::conflict, "the node is in maintenance mode; `rabbitmq-upgrade revive` ends it");
-  if (auto resumed = call.app->resume_listeners(); !resumed)
+  if (auto resumed = call.app->ports().open(); !resumed)
     return call.sink->fail(resumed.error().code, resumed.error().text);
   done(call);
 }

@@ -1,6 +1,6 @@
 #include "node/server/admin_values.h"
 
-#include "node/server/listener.h"
+#include "node/server/client_ports.h"
 
 #include <sys/stat.h>
 
@@ -118,9 +118,8 @@ json::array listeners_json(const Node& node) {
     out.push_back(json::object{{"node", name}, {"protocol", protocol}, {"interface", interface},
                                {"port", port}, {"purpose", purpose}});
   };
-  auto& mutable_node = const_cast<Node&>(node);
-  if (mutable_node.app() != nullptr)
-    for (const auto& listener : mutable_node.app()->listeners())
+  if (node.app() != nullptr)
+    for (const auto& listener : node.app()->ports().listeners())
       add(listener->interface(), listener->port(), listener->tls() ? "amqp/ssl" : "amqp",
           listener->tls() ? "AMQP 0-9-1 and AMQP 1.0 over TLS" : "AMQP 0-9-1 and AMQP 1.0");
   for (const auto& plugin : node.plugin_listeners)

@@ -8,9 +8,9 @@
 #include "node/broker/session.h"
 #include "node/broker/without_effect.h"
 #include "node/queues/logs/copy_places.h"
+#include "node/server/client_ports.h"
 #include "node/server/definitions_path.h"
 #include "node/server/lead_spread.h"
-#include "node/server/listener.h"
 #include "node/server/shovels.h"
 
 #include <sys/random.h>
@@ -18,7 +18,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <filesystem>
 #include <limits>
 
 namespace warren::server {
@@ -91,6 +90,7 @@ void App::start(std::function<void(Result<void>)> done) {
   sockets_->tls_handshake_ms = settings_.connections.tls_handshake_timeout_ms;
   sockets_->read_max = static_cast<std::size_t>(settings_.connections.read_buffer);
   sockets_->cert_login = cert_login();
+  ports_ = std::make_unique<ClientPorts>(settings_, *sockets_, log_);
   shovels_ = std::make_unique<Shovels>(*this, *sockets_);
   loop_.on_turn([this] { turn(); });
   if (auto opened = open_group(); !opened) return started(opened);
@@ -129,13 +129,12 @@ void App::store_failed(const Error& why) {
 void App::started(Result<void> result) {
   auto done = std::exchange(start_done_, nullptr);
   if (!done) return;
-  if (result && identity_.serves) result = open_listeners();
+  if (result && identity_.serves) result = ports_->open();
   if (result) {
     if (identity_.serves) shovels_->open();
     tick();
     return done(std::move(result));
   }
-  listeners_.clear();
   down_ = given_up_ = true;
   if (group_) group_->stop();
   if (room_) room_->wait(false);
@@ -229,51 +228,6 @@ void App::load_definitions(std::size_t next) {
   });
 }
 
-Result<void> App::open_listeners() {
-  std::shared_ptr<TlsContext> tls;
-  for (const auto& wanted : settings_.listeners) {
-    if (wanted.tls && !tls) {
-      auto made = TlsContext::make(settings_.tls);
-      if (!made) return made.error();
-      tls = *made;
-    }
-  }
-  for (const auto& wanted : settings_.listeners) {
-    auto listener = std::make_unique<Listener>(*sockets_, settings_.sockets, wanted.tls ? tls : nullptr);
-    if (auto opened = listener->open(wanted.address, wanted.port); !opened) return opened;
-    log_.info(LogArea::general, "started {} listener on {}:{}", wanted.tls ? "TLS" : "TCP",
-              listener->interface(), listener->port());
-    listeners_.push_back(std::move(listener));
-  }
-  return {};
-}
-
-/// Who renews a certificate only puts the new files there; connections that stand keep the old one.
-void App::renew_certificates() {
-  constexpr Millis kEvery = 10'000;
-  if (loop_.steady_ms() < certificates_due_) return;
-  certificates_due_ = loop_.steady_ms() + kEvery;
-  const bool any = std::any_of(listeners_.begin(), listeners_.end(), [](const auto& listener) { return listener->tls(); });
-  if (!any) return;
-  std::string now;
-  for (const auto& file : {settings_.tls.cert_file, settings_.tls.key_file, settings_.tls.ca_file}) {
-    std::error_code missing;
-    const auto changed = std::filesystem::last_write_time(file, missing);
-    now += std::to_string(missing ? 0 : changed.time_since_epoch().count()) + " ";
-  }
-  const std::string before = std::exchange(certificates_, now);
-  if (before.empty() || before == now) return;
-  auto tls = TlsContext::make(settings_.tls);
-  if (!tls) {
-    // Half of the files may be there yet: the next change is looked at again.
-    log_.warning(LogArea::general, "the certificate's files have changed and cannot be used: {}", tls.error().text);
-    return;
-  }
-  for (auto& listener : listeners_)
-    if (listener->tls()) listener->renew(*tls);
-  log_.info(LogArea::general, "new TLS connections get the renewed certificate");
-}
-
 void App::publish_log_line(LogLevel level, std::string line) {
   broker::VhostRuntime* vhost = broker_ ? broker_->vhost("/") : nullptr;
   if (vhost == nullptr || stopping_) return;
@@ -282,18 +236,6 @@ void App::publish_log_line(LogLevel level, std::string line) {
   properties.content_type = "text/plain";
   properties.timestamp = static_cast<std::uint64_t>(wall_ms()) / 1000;
   broker_->publish_internal(*vhost, "amq.rabbitmq.log", {&key, 1}, amqp::encode_properties(properties), line);
-}
-
-void App::suspend_listeners() {
-  for (auto& listener : listeners_) listener->close();
-  listeners_.clear();
-}
-
-Result<void> App::resume_listeners() {
-  if (!listeners_.empty()) return {};
-  auto opened = open_listeners();
-  if (!opened) listeners_.clear();  // all or none
-  return opened;
 }
 
 // ---- running ------------------------------------------------------------------------------------
@@ -353,7 +295,7 @@ void App::tick() {
     for (auto& session : all) session->tick();
     shovels_->tick();
     check_resources();
-    renew_certificates();
+    ports_->renew_certificates();
     broker_->queues().relieve_memory();
     broker_->tick();
     queue_groups_->reconcile();
@@ -440,17 +382,9 @@ void App::stop(std::function<void()> done) {
   stopped_ = std::move(done);
   stopping_ = true;
   if (group_) queue_groups_->hand_leaders_over();  // nobody has to find out that this node is gone
-  suspend_listeners();
+  ports_->close();
   if (shovels_) shovels_->close();
-  std::vector<std::shared_ptr<SocketSession>> all;
-  for (auto& [key, session] : sockets_->sessions) all.push_back(session);
-  for (auto& session : all) {
-    if (auto* s = session->session())
-      s->close(amqp::ReplyCode::connection_forced, "broker forced connection closure with reason 'shutdown'");
-    else
-      session->drop("shutdown");
-  }
-  loop_.want_turn();
+  ports_->send_away("shutdown");
   if (sockets_->sessions.empty()) loop_.post([this] { finish_stop(); });
 }
 

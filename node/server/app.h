@@ -25,8 +25,8 @@
 
 namespace warren::server {
 
+class ClientPorts;
 class LeadSpread;
-class Listener;
 class Shovels;
 struct CertLogin;
 struct SocketShared;
@@ -90,13 +90,11 @@ class App final : public broker::BrokerEnv {
   queue_logs::QueueGroups& queue_groups() const { return *queue_groups_; }
   /// They were changed while the app runs.
   void settings_changed();
-  const std::vector<std::unique_ptr<Listener>>& listeners() const { return listeners_; }
+  ClientPorts& ports() const { return *ports_; }
   /// Plugins that this server has something for: rabbitmq_event_exchange makes its exchange.
   void apply_plugins(const std::vector<std::string>& enabled);
   /// A line for the log exchange, while `log.exchange` is on. From the loop's thread.
   void publish_log_line(LogLevel level, std::string line);
-  void suspend_listeners();
-  Result<void> resume_listeners();
   /// Maintenance, until revive() or the app stops: no listeners, no leaderships, and every client is closed
   /// (320), evenly over `spread_ms`. Repeat: does nothing.
   void drain(Millis spread_ms);
@@ -165,14 +163,12 @@ class App final : public broker::BrokerEnv {
   /// The end of start().
   void started(Result<void> result);
   void store_failed(const Error& why);
-  Result<void> open_listeners();
   broker::BrokerOptions broker_options() const;
   Result<std::shared_ptr<const access::TokenVerifier>> token_verifier() const;
   amqp::ConnectionLimits connection_limits() const;
   CertLogin cert_login() const;
   void turn();
   void tick();
-  void renew_certificates();
   void arm_timer();
   void tick_drain();
   void hand_over();
@@ -208,9 +204,7 @@ class App final : public broker::BrokerEnv {
   const std::unique_ptr<LeadSpread> lead_spread_;
   std::unique_ptr<SocketShared> sockets_;
   std::unique_ptr<Shovels> shovels_;
-  std::vector<std::unique_ptr<Listener>> listeners_;
-  std::string certificates_;  ///< when their files were changed, as last looked at
-  Millis certificates_due_{0};
+  std::unique_ptr<ClientPorts> ports_;
   ResourceMonitor monitor_;
   boost::asio::steady_timer ticker_;
   boost::asio::steady_timer timer_;

@@ -2,7 +2,7 @@
 
 #include "node/server/app.h"
 
-#include "node/server/socket_session.h"
+#include "node/server/client_ports.h"
 
 #include <algorithm>
 
@@ -12,7 +12,6 @@ namespace {
 
 constexpr Millis kFirstGap = 2'000;
 constexpr Millis kLastGap = 120'000;
-constexpr const char* kWhy = "broker forced connection closure with reason 'Node was put into maintenance mode'";
 
 }  // namespace
 
@@ -20,7 +19,7 @@ void App::drain(Millis spread_ms) {
   if (drain_) return;
   log_.warning(LogArea::general, "this node enters maintenance mode: it closes client connections and transfers its "
                                  "leaderships");
-  suspend_listeners();
+  ports_->close();
   drain_ = Drain{loop_.steady_ms(), spread_ms, sockets_->sessions.size()};
   members_changed();
   tick_drain();
@@ -28,7 +27,7 @@ void App::drain(Millis spread_ms) {
 
 Result<void> App::revive() {
   if (!drain_) return {};
-  if (auto open = resume_listeners(); !open) return open;
+  if (auto open = ports_->open(); !open) return open;
   drain_.reset();
   members_changed();
   log_.warning(LogArea::general, "this node has left maintenance mode");
@@ -78,17 +77,7 @@ void App::tick_drain() {
   if (passed < drain_->spread_ms)
     may_stay = drain_->clients * static_cast<std::size_t>(drain_->spread_ms - passed) /
                static_cast<std::size_t>(drain_->spread_ms);
-  std::vector<std::shared_ptr<SocketSession>> open;
-  for (auto& [key, socket] : sockets_->sessions)
-    if (socket->session() == nullptr || socket->session()->connection().state() < amqp::ConnectionState::closing)
-      open.push_back(socket);
-  for (std::size_t i = 0; i + may_stay < open.size(); ++i) {
-    if (auto* session = open[i]->session())
-      session->close(amqp::ReplyCode::connection_forced, kWhy);
-    else
-      open[i]->drop("maintenance");
-  }
-  loop_.want_turn();
+  ports_->send_away("Node was put into maintenance mode", may_stay);
 }
 
 }  // namespace warren::server
