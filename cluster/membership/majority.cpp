@@ -15,4 +15,8 @@ GroupRest rest_of_group(const raft::Config& config,
   return rest;
 }
 
+bool is_outvoted(const raft::Config& config, const std::function<bool(raft::NodeId)>& hears) {
+  return raft::has_quorum(config, [&](raft::NodeId node) { return !hears(node); });
+}
+
 }  // namespace warren::membership

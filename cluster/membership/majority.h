@@ -19,4 +19,8 @@ struct GroupRest {
 GroupRest rest_of_group(const raft::Config& config,
                         const std::function<bool(raft::NodeId)>& is_member);
 
+/// The voters that a member does not hear are a majority by themselves: the group may go on without
+/// it. Never so for one of two voters, nor for one half of four.
+bool is_outvoted(const raft::Config& config, const std::function<bool(raft::NodeId)>& hears);
+
 }  // namespace warren::membership

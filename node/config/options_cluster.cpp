@@ -21,9 +21,10 @@ const std::vector<OptionSpec>& cluster_options() {
        .type = choice,
        .default_text = "ignore",
        .choices = "ignore|pause_minority|autoheal|pause_if_all_down",
-       .doc = "A minority never accepts changes, and recovers by itself. With `autoheal`, one of two disc nodes goes "
-              "on alone after the other has been down for five times `warren.suspect_max`; if only the network between "
-              "them fails, both do."},
+       .doc = "A minority never accepts changes, and recovers by itself. With `pause_minority` it also closes its client "
+              "connections and takes no new ones. With `autoheal`, one of two disc nodes goes on alone after the other "
+              "has been down for five times `warren.suspect_max`; if only the network between them fails, both do. "
+              "`pause_if_all_down` means `ignore`."},
       {.key = "cluster_partition_handling.pause_if_all_down.recover",
        .type = choice,
        .choices = "ignore|autoheal",

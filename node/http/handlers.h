@@ -41,7 +41,9 @@ void check_alarms(const CallRef&);
 void check_local_alarms(const CallRef&);
 void check_quorum_critical(const CallRef&);
 void check_mirror_sync_critical(const CallRef&);
+void check_alive(const CallRef&);
 void check_in_service(const CallRef&);
+void check_ready(const CallRef&);
 void check_port_listener(const CallRef&);
 void check_protocol_listener(const CallRef&);
 

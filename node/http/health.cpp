@@ -3,6 +3,7 @@
 #include "base/json_text.h"
 #include "node/http/call.h"
 #include "node/http/handlers.h"
+#include "node/server/client_ports.h"
 
 #include <charconv>
 
@@ -63,9 +64,18 @@ void check_quorum_critical(const CallRef& call) { check_by(call, "check_if_node_
 
 void check_mirror_sync_critical(const CallRef& call) { check_by(call, "check_if_node_is_mirror_sync_critical"); }
 
+void check_alive(const CallRef& call) {
+  if (!call->app().group()->outvoted() && !call->app().ports().paused()) return check_passes(call);
+  failed(call, "this node does not reach a majority of the disc nodes", {});
+}
+
 void check_in_service(const CallRef& call) {
-  if (!call->app().draining()) return check_passes(call);
-  failed(call, "this node is in maintenance mode", {});
+  if (call->app().draining()) return failed(call, "this node is in maintenance mode", {});
+  call->app().ports().paused() ? check_alive(call) : check_passes(call);
+}
+
+void check_ready(const CallRef& call) {
+  call->app().draining() ? check_in_service(call) : check_alive(call);
 }
 
 void check_port_listener(const CallRef& call) {

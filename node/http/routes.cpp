@@ -34,7 +34,7 @@ const std::vector<Route>& all_routes() {
       {"PUT", "/nodes/:node/drain", kAdmin, drain_node},
       {"PUT", "/nodes/:node/revive", kAdmin, revive_node},
 
-      {"GET", "/aliveness-test/:vhost", kAny, check_passes},
+      {"GET", "/aliveness-test/:vhost", kAny, check_alive},
       {"GET", "/healthchecks/node", kAny, check_alarms},
       {"GET", "/healthchecks/node/:node", kAny, check_node},
       {"GET", "/health/checks/alarms", kAny, check_alarms},
@@ -45,7 +45,7 @@ const std::vector<Route>& all_routes() {
       {"GET", "/health/checks/node-is-quorum-critical", kAny, check_quorum_critical},
       {"GET", "/health/checks/node-is-mirror-sync-critical", kAny, check_mirror_sync_critical},
       {"GET", "/health/checks/is-in-service", kOpen, check_in_service},
-      {"GET", "/health/checks/ready-to-serve-clients", kOpen, check_in_service},
+      {"GET", "/health/checks/ready-to-serve-clients", kOpen, check_ready},
       {"GET", "/health/checks/reached-target-cluster-size", kOpen, check_cluster_size},
       {"GET", "/health/checks/certificate-expiration/:within/:unit", kAny, check_certificates},
 

@@ -313,7 +313,8 @@ void resume_listeners(AdminCall& call) {
     return call.sink->fail(Errc::conflict, "the node is in maintenance mode; `rabbitmq-upgrade revive` ends it");
   if (auto resumed = call.app->ports().open(); !resumed)
     return call.sink->fail(resumed.error().code, resumed.error().text);
-  done(call);
+  if (!call.app->ports().paused()) return done(call);
+  call.sink->done(json::object{{"warnings", json::array{"The node is in a minority: it listens when it reaches a majority again."}}});
 }
 
 /// Those of `all` that are not among `others`.

@@ -295,6 +295,7 @@ void App::tick() {
     for (auto& session : all) session->tick();
     shovels_->tick();
     check_resources();
+    ports_->follow_majority(group_->outvoted());
     ports_->renew_certificates();
     broker_->queues().relieve_memory();
     broker_->tick();

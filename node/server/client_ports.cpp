@@ -7,15 +7,43 @@
 namespace warren::server {
 
 Result<void> ClientPorts::open() {
-  if (!listeners_.empty()) return {};
-  auto opened = listen();
-  if (!opened) close();
-  return opened;
+  if (!paused_ && listeners_.empty()) {
+    if (auto listening = listen(); !listening) {
+      stop_listening();
+      return listening;
+    }
+  }
+  opened_ = true;
+  return {};
 }
 
 void ClientPorts::close() {
+  opened_ = false;
+  stop_listening();
+}
+
+void ClientPorts::stop_listening() {
   for (auto& listener : listeners_) listener->close();
   listeners_.clear();
+}
+
+void ClientPorts::follow_majority(bool outvoted) {
+  const bool pause = outvoted && settings_.cluster.partition_handling == "pause_minority";
+  const bool changed = std::exchange(paused_, pause) != pause;
+  if (changed && pause) {
+    log_.warning(LogArea::cluster,
+                 "this node is in a minority and pauses (pause_minority): it closes client "
+                 "connections, and takes none until it reaches a majority again");
+    stop_listening();
+    send_away("Node is in a minority");
+  }
+  if (changed && !pause) log_.warning(LogArea::cluster, "this node's pause has ended");
+  if (pause || !opened_ || !listeners_.empty()) return;
+  const auto again = open();
+  const bool told = std::exchange(failed_, !again);
+  if (!again && !told)
+    log_.error(LogArea::general, "this node takes no clients, and keeps trying: {}",
+               again.error().text);
 }
 
 void ClientPorts::send_away(const std::string& reason, std::size_t may_stay) {

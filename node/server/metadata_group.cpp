@@ -1,5 +1,6 @@
 #include "node/server/metadata_group.h"
 
+#include "cluster/membership/majority.h"
 #include "cluster/raft/quorum.h"
 
 #include <fmt/format.h>
@@ -207,6 +208,11 @@ void MetadataGroup::tick() {
 
 Millis MetadataGroup::without_majority_ms() const {
   return no_majority_since_ == 0 ? 0 : std::max<Millis>(1, links_.loop.steady_ms() - no_majority_since_);
+}
+
+bool MetadataGroup::outvoted() const {
+  return without_majority_ms() >= options_.cluster_settings.suspect_max_ms &&
+         membership::is_outvoted(config(), [this](raft::NodeId node) { return node == self() || !suspected(node); });
 }
 
 void MetadataGroup::watch_majority(Millis now) {

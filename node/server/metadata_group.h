@@ -67,6 +67,9 @@ class MetadataGroup final : private metadata::ProposerLink, private metadata::Fe
   /// How long the group has had no majority, as this member sees it; 0 while it has one. After `command_timeout_ms` changes
   /// fail at once, with the names of those who do not answer.
   Millis without_majority_ms() const;
+  /// For `suspect_max_ms` this member has had no majority, and those that it does not hear could be one: clients are
+  /// better served there.
+  bool outvoted() const;
   /// True when another member may know of changes that this one has not carried out.
   bool may_be_behind() const;
   /// `done` when this node is not behind any more (true), or when that cannot be had.

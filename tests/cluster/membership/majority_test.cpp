@@ -34,6 +34,16 @@ TEST(MajorityTest, AMemberThatWasNeverSentAnythingKnowsOfNoLoss) {
   EXPECT_FALSE(rest_of_group({}, any_of({})).lost);
 }
 
+TEST(MajorityTest, AMemberIsOutvotedOnlyWhereTheOthersCouldGoOn) {
+  const Config three = make_config(ids({1, 2, 3}), ids({4}));
+  EXPECT_TRUE(is_outvoted(three, any_of(ids({1}))));
+  EXPECT_TRUE(is_outvoted(three, any_of(ids({1, 4})))) << "a learner is no vote";
+  EXPECT_FALSE(is_outvoted(three, any_of(ids({1, 2}))));
+  EXPECT_FALSE(is_outvoted(make_config(ids({1, 2})), any_of(ids({1}))));
+  EXPECT_FALSE(is_outvoted(make_config(ids({1, 2, 3, 4})), any_of(ids({1, 2}))));
+  EXPECT_FALSE(is_outvoted({}, any_of({})));
+}
+
 TEST(MajorityTest, BothHalvesOfAChangeNeedTheirs) {
   Config joint = make_config(ids({1, 2}));
   joint.outgoing = ids({3, 4, 5});

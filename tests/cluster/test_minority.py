@@ -1,0 +1,91 @@
+"""A node that is cut off sends its clients to the majority, by itself or through a load balancer."""
+
+import pika
+from harness import case, check, eq, shows, until
+from test_http import PLUGIN, ask, get
+from traffic import PERSISTENT
+
+PAUSE = "cluster_partition_handling = pause_minority\n"
+QUICK = "warren.suspect_max = 1000\n"
+READY, IN_SERVICE = "health/checks/ready-to-serve-clients", "health/checks/is-in-service"
+
+
+def status(bed, name, path):
+    return ask(bed, name, "GET", path, code=None).status
+
+
+def takes_clients(bed, name):
+    try:
+        bed.connect(name).close()
+    except pika.exceptions.AMQPConnectionError:
+        return False
+    return True
+
+
+def closed_by_broker(connection):
+    try:
+        connection.process_data_events(0.1)
+    except pika.exceptions.ConnectionClosedByBroker as closed:
+        return closed
+    return None
+
+
+@case(conf=PAUSE + QUICK, env=PLUGIN, oracle=False)
+def test_CLU_16_pause_minority_sends_clients_to_the_majority(bed):
+    channel = bed.channel("n3", confirm=True)
+    channel.queue_declare("orders", durable=True)
+    channel.basic_publish("", "orders", "held", PERSISTENT)
+    eq(channel.basic_get("orders")[2], b"held")
+    stays = bed.channel("n1", confirm=True)
+    bed.cut("n3")
+    closed = until(lambda: closed_by_broker(channel.connection), "n3 closes the connection", 20)
+    eq(closed.reply_code, 320)
+    shows(closed.reply_text, "minority")
+    check(not takes_clients(bed, "n3"), "n3 takes clients")
+    eq([status(bed, "n3", path) for path in (READY, IN_SERVICE)], [503, 503])
+    stays.basic_publish("", "orders", "meanwhile", PERSISTENT)
+    bed.heal()
+    until(lambda: takes_clients(bed, "n3"), "n3 listens again", 20)
+    until(lambda: bed.rows("n1", "list_queues", "messages_ready") == [{"messages_ready": 2}],
+          "the message that the client held is back", 20)
+    eq(bed.drain("n3", "orders"), ["held", "meanwhile"])
+
+
+@case(conf=PAUSE + QUICK, env=PLUGIN, oracle=False)
+def test_CLU_16_the_end_of_a_pause_opens_no_port_that_an_operator_closed(bed):
+    bed.cut("n3")
+    until(lambda: not takes_clients(bed, "n3"), "n3 pauses", 20)
+    shows(bed.ctl("n3", "resume_listeners").text, "minority")
+    check(not takes_clients(bed, "n3"), "n3 takes clients")
+    bed.ctl("n3", "suspend_listeners")
+    bed.heal()
+    until(lambda: status(bed, "n3", IN_SERVICE) == 200, "the pause ends", 20)
+    check(not takes_clients(bed, "n3"), "n3 takes clients")
+    bed.ctl("n3", "resume_listeners")
+    check(takes_clients(bed, "n3"), "n3 takes no clients")
+
+
+@case(2, conf=PAUSE + QUICK, env=PLUGIN, oracle=False)
+def test_CLU_16_one_of_two_never_pauses(bed):
+    channel = bed.channel("n1")
+    channel.queue_declare("local")
+    bed["n2"].kill()
+    for _ in range(2):  # each waits for a majority, longer together than a pause takes to begin
+        shows(bed.ctl("n1", "add_vhost", "new", code=None).text, "no_majority")
+    check(not any(closed_by_broker(channel.connection) for _ in range(15)), "n1 closed the connection")
+    channel.basic_publish("", "local", "served")
+    eq(bed.drain("n1", "local"), ["served"])
+    get(bed, "n1", READY)
+
+
+@case(conf=QUICK, env=PLUGIN, oracle=False)
+def test_OBS_06_a_node_that_is_cut_off_is_not_ready_for_clients(bed):
+    checks = (READY, "aliveness-test/%2F")
+    connection = bed.connect("n3")
+    bed.cut("n3")
+    until(lambda: all(status(bed, "n3", path) == 503 for path in checks), "n3 says it", 20)
+    eq([status(bed, "n1", path) for path in checks], [200, 200])
+    get(bed, "n3", IN_SERVICE)
+    check(not any(closed_by_broker(connection) for _ in range(10)), "n3 paused without the setting")
+    bed.heal()
+    until(lambda: all(status(bed, "n3", path) == 200 for path in checks), "n3 is ready again", 20)
