@@ -35,6 +35,9 @@ void reset_auth_attempts(const CallRef&);
 // health.cpp
 void check_certificates(const CallRef&);
 void check_cluster_size(const CallRef&);
+void check_connection_limit(const CallRef&);
+void check_metadata_has_data(const CallRef&);
+void check_elected_leaders(const CallRef&);
 void check_passes(const CallRef&);
 void check_failed(const CallRef&, std::string_view reason);
 void check_alarms(const CallRef&);

@@ -3,6 +3,7 @@
 #include "base/json_text.h"
 #include "node/http/call.h"
 #include "node/http/handlers.h"
+#include "node/http/rows.h"
 #include "node/server/client_ports.h"
 
 #include <charconv>
@@ -117,6 +118,33 @@ void check_certificates(const CallRef& call) {
                     return call->fail(400, "bad_request", "Time unit not recognised. Supported units: days, weeks, months, years.");
                   failed(call, "Certificates expiring", {{"expired", came.error->text}});
                 });
+}
+
+void check_connection_limit(const CallRef& call) {
+  const std::uint64_t limit = call->broker().options().max_connections, open = call->broker().sessions().size();
+  if (limit == 0 || open < limit) return check_passes(call);
+  failed(call, "the node has reached its connection limit", {{"connections", open}, {"limit", limit}});
+}
+
+void check_metadata_has_data(const CallRef& call) {
+  if (!call->broker().catalogue().vhosts().empty()) return check_passes(call);
+  failed(call, "the metadata store has no virtual host", {});
+}
+
+void check_elected_leaders(const CallRef& call) {
+  json::object args{{"across_all_vhosts", !call->parameters.contains("vhost")}};
+  for (const auto& [name, value] : call->parameters) args[name] = value;
+  call->attempt("check_for_quorum_queues_without_an_elected_leader", args, [call](const Call::Outcome& came) {
+    if (came.error && came.rows.empty()) return call->fail(*came.error);
+    json::array queues;
+    for (const auto& row : came.rows) {
+      const std::string vhost(text_at(row.as_object(), "vhost"));
+      if (!call->sees(vhost)) continue;
+      queues.push_back(json::object{{"name", row.at("name")}, {"virtual_host", vhost}, {"type", "quorum"}});
+    }
+    if (queues.empty()) return check_passes(call);
+    failed(call, "some quorum queues have no leader", {{"queues", std::move(queues)}});
+  });
 }
 
 void check_cluster_size(const CallRef& call) {

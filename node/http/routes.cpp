@@ -47,6 +47,13 @@ const std::vector<Route>& all_routes() {
       {"GET", "/health/checks/is-in-service", kOpen, check_in_service},
       {"GET", "/health/checks/ready-to-serve-clients", kOpen, check_ready},
       {"GET", "/health/checks/reached-target-cluster-size", kOpen, check_cluster_size},
+      {"GET", "/health/checks/below-node-connection-limit", kAny, check_connection_limit},
+      {"GET", "/health/checks/metadata-store/initialized", kAny, check_passes},  // a node whose app does not run answers 503
+      {"GET", "/health/checks/metadata-store/initialized/with-data", kAny, check_metadata_has_data},
+      {"GET", "/health/checks/quorum-queues-without-elected-leaders/all-vhosts", kAny, check_elected_leaders},
+      {"GET", "/health/checks/quorum-queues-without-elected-leaders/all-vhosts/pattern/:pattern", kAny, check_elected_leaders},
+      {"GET", "/health/checks/quorum-queues-without-elected-leaders/vhost/:vhost", kAny, check_elected_leaders},
+      {"GET", "/health/checks/quorum-queues-without-elected-leaders/vhost/:vhost/pattern/:pattern", kAny, check_elected_leaders},
       {"GET", "/health/checks/certificate-expiration/:within/:unit", kAny, check_certificates},
 
       {"GET", "/explain/queue/:vhost/:name", kAny, explain_queue},

@@ -89,3 +89,27 @@ def test_OBS_06_a_node_that_is_cut_off_is_not_ready_for_clients(bed):
     check(not any(closed_by_broker(connection) for _ in range(10)), "n3 paused without the setting")
     bed.heal()
     until(lambda: all(status(bed, "n3", path) == 200 for path in checks), "n3 is ready again", 20)
+
+
+@case(conf=QUICK, env=PLUGIN, oracle=False)
+def test_OBS_06_the_api_names_quorum_queues_without_a_leader(bed):
+    path = "health/checks/quorum-queues-without-elected-leaders"
+    bed.channel("n1").queue_declare("orders", durable=True, arguments={"x-queue-type": "quorum"})
+    until(lambda: status(bed, "n3", f"{path}/all-vhosts") == 200, "the queue has a leader", 20)
+    bed.cut("n3")
+    until(lambda: status(bed, "n3", f"{path}/all-vhosts") == 503, "n3 knows of no leader", 20)
+    eq(ask(bed, "n3", "GET", f"{path}/vhost/%2F/pattern/%5Eord", code=503).json["queues"],
+       [{"name": "orders", "virtual_host": "/", "type": "quorum"}])
+    eq([status(bed, "n3", f"{path}/{rest}") for rest in ("all-vhosts/pattern/other", "all-vhosts/pattern/%28",
+                                                         "vhost/none")], [200, 400, 404])
+
+
+@case(1, conf="connection_max = 1\n", env=PLUGIN, oracle=False)
+def test_OBS_06_the_api_says_whether_the_node_has_room_for_a_connection(bed):
+    path = "health/checks/below-node-connection-limit"
+    get(bed, "n1", "health/checks/metadata-store/initialized/with-data")
+    get(bed, "n1", path)
+    connection = bed.connect("n1")
+    eq(ask(bed, "n1", "GET", path, code=503).json["limit"], 1)
+    connection.close()
+    until(lambda: status(bed, "n1", path) == 200, "the place is free")
