@@ -9,6 +9,7 @@ namespace warren::http {
 void overview(const CallRef&);
 void list_nodes(const CallRef&);
 void get_node(const CallRef&);
+void fault_tolerance(const CallRef&);
 void check_node(const CallRef&);
 void node_memory(const CallRef&);
 void node_memory_relative(const CallRef&);

@@ -100,6 +100,15 @@ void list_nodes(const CallRef& call) {
   call->gather({"list_nodes", call->with_rates({})}, [call](json::array rows) { call->list(nodes_json(std::move(rows))); });
 }
 
+void fault_tolerance(const CallRef& call) {
+  call->attempt("cluster_status", {}, [call](const Call::Outcome& came) {
+    if (came.error) return call->fail(*came.error);
+    const auto* can_lose = came.result.as_object().if_contains("can_lose");
+    if (can_lose == nullptr) return call->fail(503, "unavailable", "the broker on this node is stopping");
+    call->ok(can_lose->as_object());
+  });
+}
+
 /// Old monitors ask so whether a node is well, often through a load balancer and not the node itself.
 void check_node(const CallRef& call) {
   call->gather({"list_nodes", {}}, [call](const json::array& rows) {

@@ -113,3 +113,13 @@ def test_OBS_06_the_api_says_whether_the_node_has_room_for_a_connection(bed):
     eq(ask(bed, "n1", "GET", path, code=503).json["limit"], 1)
     connection.close()
     until(lambda: status(bed, "n1", path) == 200, "the place is free")
+
+
+@case(2, env=PLUGIN, oracle=False)
+def test_CLU_20_the_api_knows_that_a_stopped_node_has_handed_its_vote_over(bed):
+    until(lambda: "survive no crash" in get(bed, "n1", "fault-tolerance")["text"], "both have a vote")
+    bed.ctl("n2", "stop")
+    bed["n2"].wait_gone()
+    left = get(bed, "n1", "fault-tolerance")
+    shows(left["text"], "one goes on alone")
+    eq(left, bed.status("n1")["can_lose"])

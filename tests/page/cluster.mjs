@@ -103,7 +103,7 @@ for (const [word, back, host] of [
     const lost = await led(node);
     let began = Date.now();
     await fault(`${word} ${host}`);
-    await needs.getByText(`${node} does not answer: all goes on, but if one more node is lost`).waitFor();
+    await needs.getByText(`${node} does not answer. Fault tolerance: can lose 0 more disc nodes`).waitFor();
     console.log(since(began));
     const messages = { routing_key: "ledger0", payload: "x", payload_encoding: "string", properties: {} };
     const chart = page.getByRole("figure", { name: "Queued messages" }).locator(".key", { hasText: "ready" });
@@ -112,6 +112,7 @@ for (const [word, back, host] of [
     await page.waitForFunction((old) => document.querySelector("figure .key")?.textContent !== old, before);
     await page.getByRole("link", { name: "Nodes", exact: true }).first().click();
     await page.getByText(`Nobody reaches ${node}`).waitFor();
+    await page.getByText("Fault tolerance: can lose 0 more disc nodes: 2 of 3 disc nodes run").waitFor();
     await page.getByText(`rabbitmqctl forget_cluster_node ${node}`).waitFor();
     await picture(`nodes-${word}`);
     await page.getByRole("link", { name: "Overview" }).click();

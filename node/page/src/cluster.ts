@@ -1,7 +1,6 @@
 /** Which nodes reach each other, as each of them says, and how an operator mends it. */
 
 import type { ClusterLink, Node } from "./model";
-import { meaning } from "./verdict";
 
 export interface Reach {
   /** undefined: the node that would know does not answer. */
@@ -29,7 +28,7 @@ export function troubles(nodes: Node[]): Trouble[] {
     const without = others.filter((one) => !reach(one, node).up);
     if (!node.running && without.length === others.length)
       found.push({
-        text: `Nobody reaches ${node.name}: the node, its host or its cable is down; ${meaning(nodes)}. Look at that host first; if it is gone for good:`,
+        text: `Nobody reaches ${node.name}: the node, its host or its cable is down. Look at that host first; if it is gone for good:`,
         command: `rabbitmqctl forget_cluster_node ${node.name}`,
       });
     else if (!node.running)

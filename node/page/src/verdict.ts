@@ -9,20 +9,9 @@ export interface Finding {
   action: string;
 }
 
-/** How many more nodes with a disc may be lost before the cluster's metadata stands still; below 0: it does. */
-export function spare(nodes: Node[]): number {
-  const discs = nodes.filter((node) => node.type !== "ram");
-  const up = discs.filter((node) => node.running).length;
-  return up - (Math.floor(discs.length / 2) + 1);
-}
-
-export function meaning(nodes: Node[]): string {
-  const left = spare(nodes);
-  if (left < 0)
-    return "the nodes that are left are no majority: nothing can be declared, and queues with copies stand still";
-  return left === 0
-    ? "all goes on, but if one more node is lost, queues stand still"
-    : `all goes on, and ${count(left)} more may be lost`;
+/** What may still be lost, as `cluster_status` says it. Only the nodes know who has a vote, and where the copies are. */
+export interface Tolerance {
+  text: string;
 }
 
 const AWAY = new Set(["down", "minority", "stopped", "crashed"]);
@@ -33,14 +22,14 @@ const growth = (queue: Queue) => queue.messages_details?.rate ?? 0;
 const worstFirst = (a: Queue, b: Queue) =>
   Number(AWAY.has(b.state ?? "")) - Number(AWAY.has(a.state ?? "")) || growth(b) - growth(a);
 
-export function verdict(nodes: Node[], queues: Queue[]): Finding[] {
+export function verdict(nodes: Node[], queues: Queue[], tolerance?: Tolerance): Finding[] {
   const found: Finding[] = [];
   for (const node of nodes) {
     const to = ["nodes", node.name];
     const add = (text: string) => found.push({ text: `${node.name} ${text}`, to, action: "open node" });
     if (!node.running)
       found.push({
-        text: `${node.name} does not answer${node.type === "ram" ? "" : `: ${meaning(nodes)}`}`,
+        text: `${node.name} does not answer${node.type === "ram" || !tolerance ? "" : `. Fault tolerance: ${tolerance.text}`}`,
         to: ["nodes"],
         action: "open nodes",
       });

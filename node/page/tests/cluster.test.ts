@@ -25,10 +25,10 @@ test("each node's own view counts: a cut in one direction is seen", () => {
   assert.deepEqual(troubles(names.map((name) => node(name))), []);
 });
 
-test("a node that nobody reaches is named with what it means and what to type", () => {
+test("a node that nobody reaches is named with what to type", () => {
   const away = node("c", { running: false, cluster_links: [] });
   const [one] = troubles([node("a", { partitions: ["c"] }), node("b", { partitions: ["c"] }), away]);
-  assert.match(one?.text ?? "", /^Nobody reaches c: .* all goes on, but if one more node is lost/);
+  assert.match(one?.text ?? "", /^Nobody reaches c: the node, its host or its cable is down/);
   assert.equal(one?.command, "rabbitmqctl forget_cluster_node c");
 });
 

@@ -23,11 +23,12 @@ test("each trouble is named with the page that shows it", () => {
       queue({ consumers: 0, messages: 38_830, messages_details: { rate: 96.2 } }),
       queue({ name: "q", state: "down" }),
     ],
+    { text: "can lose 0 more disc nodes" },
   );
   assert.deepEqual(
     found.map((one) => one.text),
     [
-      "rabbit@a does not answer: all goes on, but if one more node is lost, queues stand still",
+      "rabbit@a does not answer. Fault tolerance: can lose 0 more disc nodes",
       "rabbit@b is short of disc space: publishers wait",
       "q (/) serves nobody: down",
       "invoices (/) holds 38,830 messages, grows by 96/s and has no consumer",

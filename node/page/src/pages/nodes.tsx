@@ -3,7 +3,7 @@
 import { useState } from "preact/hooks";
 import { path, post, put } from "../api";
 import { reach, troubles } from "../cluster";
-import { bytes, count, duration, time } from "../format";
+import { bytes, duration, time } from "../format";
 import { useLive } from "../live";
 import type { Explanation, Node } from "../model";
 import { Command, Facts, Fold, Gauge, Trouble } from "../parts/basics";
@@ -13,7 +13,7 @@ import { ClusterMap, ms } from "../parts/map";
 import { Table } from "../parts/table";
 import { may } from "../session";
 import { shell } from "../shell";
-import { meaning } from "../verdict";
+import type { Tolerance } from "../verdict";
 import type { PageProps } from ".";
 import { NodeState, nodeColumns } from "./node_columns";
 
@@ -72,6 +72,7 @@ function Rebalance() {
 
 export function Nodes() {
   const live = useLive<Node[]>("/nodes", 1000);
+  const tolerance = useLive<Tolerance>("/fault-tolerance", 2000).data;
   const nodes = live.data;
   const discs = nodes?.filter((node) => node.type !== "ram").length ?? 0;
   return (
@@ -87,11 +88,7 @@ export function Nodes() {
               </p>
             </section>
           ))}
-          {discs > 1 && nodes.every((node) => node.running) && (
-            <p>
-              All {count(nodes.length)} nodes answer: {meaning(nodes)}.
-            </p>
-          )}
+          {nodes.length > 1 && tolerance && <p>Fault tolerance: {tolerance.text}.</p>}
           <div class="sides">
             <ClusterMap nodes={nodes} />
             {nodes.length > 1 && <Matrix nodes={nodes} />}

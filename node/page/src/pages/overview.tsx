@@ -20,7 +20,7 @@ import { RangeChoice, samplesQuery } from "../parts/range";
 import { Table } from "../parts/table";
 import { vhost } from "../router";
 import { may } from "../session";
-import { verdict } from "../verdict";
+import { type Tolerance, verdict } from "../verdict";
 import { nodeColumns } from "./node_columns";
 
 const SHOWN = "columns=name,vhost,state,consumers,messages,messages_ready,messages_details.rate";
@@ -38,8 +38,9 @@ const MOST = 8;
 
 function Verdict(props: { nodes: Node[] | undefined; queues: Queue[] | undefined }) {
   const { nodes, queues } = props;
+  const tolerance = useLive<Tolerance>(nodes?.some((node) => !node.running) ? "/fault-tolerance" : null);
   if ((!nodes && may("monitoring")) || !queues) return <p class="verdict faint">Looking …</p>;
-  const found = verdict(nodes ?? [], queues);
+  const found = verdict(nodes ?? [], queues, tolerance.data);
   if (found.length === 0)
     return <p class="verdict good">● All is well: every node answers, no alarm, no queue is stuck.</p>;
   return (
