@@ -103,9 +103,10 @@ Result<void> rename_members(LocalState& state, const std::vector<std::pair<std::
   return {};
 }
 
-std::uint64_t next_incarnation(std::uint64_t last, Millis wall_ms) {
-  constexpr Millis kSecond = 1'000;
-  return std::max(last + 1, static_cast<std::uint64_t>(std::max<Millis>(wall_ms, 0) / kSecond));
+std::uint64_t next_incarnation(std::uint64_t last, Millis wall_ms, std::uint32_t chance) {
+  constexpr std::uint64_t kInASecond = 1 << 20;
+  const auto seconds = static_cast<std::uint64_t>(std::max<Millis>(wall_ms, 0) / 1'000);
+  return std::max(last + 1, seconds * kInASecond) + chance % kInASecond;
 }
 
 std::uint64_t member_number(std::string_view node_id) {

@@ -59,9 +59,10 @@ struct LocalState {
 /// Errors: not_found when the first of a pair is no member; conflict when two would have one name.
 Result<void> rename_members(LocalState& state, const std::vector<std::pair<std::string, std::string>>& names);
 
-/// Of the next run. By the clock, so that a restored backup does not use the numbers of later runs again: the groups
-/// would take its first messages for ones that they have, and confirm them.
-std::uint64_t next_incarnation(std::uint64_t last, Millis wall_ms);
+/// Of the next run. A restored backup must not use the number of a later run again: the groups would take its first messages for
+/// ones that they have, and confirm them. So it follows the clock, and `chance` sets it apart where the clock does not. A run
+/// that gets a lower number than one before it learns that from the other members (Node::outrun).
+std::uint64_t next_incarnation(std::uint64_t last, Millis wall_ms, std::uint32_t chance);
 /// The number by which consensus knows a node: the first 8 bytes of its id, never 0.
 std::uint64_t member_number(std::string_view node_id);
 /// The number of a cluster, in the same way.

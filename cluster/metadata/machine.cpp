@@ -28,6 +28,11 @@ std::optional<std::uint64_t> Machine::applied_sequence(std::uint64_t origin,
   return at->second.sequence;
 }
 
+std::uint64_t Machine::incarnation_of(std::uint64_t origin) const {
+  const auto at = origins_.find(origin);
+  return at == origins_.end() ? 0 : at->second.incarnation;
+}
+
 void Machine::apply(const replica::Command& entry) {
   auto batch = decode_batch(entry.body.bytes);
   if (!batch) return hooks_.unreadable(batch.error());

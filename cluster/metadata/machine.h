@@ -55,6 +55,8 @@ class Machine final : public replica::StateMachine {
   /// The last sequence of this origin that was applied; 0 for an incarnation not seen yet; nothing
   /// for one that is over.
   std::optional<std::uint64_t> applied_sequence(std::uint64_t origin, std::uint64_t incarnation) const;
+  /// The newest that has proposed something; 0 = none.
+  std::uint64_t incarnation_of(std::uint64_t origin) const;
 
  private:
   struct Origin {

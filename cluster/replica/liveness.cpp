@@ -134,6 +134,11 @@ bool PeerTable::suspected(raft::NodeId peer) const {
   return found != peers_.end() && found->second.suspected;
 }
 
+std::uint64_t PeerTable::incarnation(raft::NodeId peer) const {
+  const auto found = peers_.find(peer);
+  return found == peers_.end() ? 0 : found->second.incarnation;
+}
+
 bool PeerTable::answers(raft::NodeId peer) const {
   auto found = peers_.find(peer);
   return found != peers_.end() && found->second.incarnation != 0 && !found->second.suspected;

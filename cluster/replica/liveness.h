@@ -78,6 +78,8 @@ class PeerTable final : public raft::Liveness {
   /// The stream broke: suspected at once. Answers true when that is news.
   bool on_down(raft::NodeId peer);
 
+  /// The highest that was seen; 0 = none.
+  std::uint64_t incarnation(raft::NodeId peer) const;
   bool suspected(raft::NodeId peer) const;
   /// Something came, and it is not suspected. A peer that was just added is neither.
   bool answers(raft::NodeId peer) const;

@@ -68,7 +68,7 @@ class PeerModule final : public RpcModule,
         context, core, *link, InStream::Opening{asked.session_id, asked.number, asked.open.incarnation()});
     stream->keep(stream);
     v1::StreamAccept answer;
-    answer.set_incarnation(core->options.incarnation);
+    answer.set_incarnation(core->incarnation);
     answer.set_stream_version(kStreamVersion);
     answer.set_direct(asked.open.direct() && core->goes_direct());
     answer.set_proof(sessions_->answer_proof(asked.session_id, asked.number, kAcceptLabel,

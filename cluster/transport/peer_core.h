@@ -40,6 +40,7 @@ struct PeerNetCore : std::enable_shared_from_this<PeerNetCore> {
   mutable std::mutex lock;
   std::map<raft::NodeId, std::shared_ptr<PeerLink>> links;
   Millis silence_checked{0};  ///< by the loop
+  std::atomic<std::uint64_t> incarnation{options.incarnation};
   std::atomic<bool> running{false};
   std::atomic<bool> closed{false};
 

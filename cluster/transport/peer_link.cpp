@@ -204,7 +204,7 @@ void PeerLink::on_dialled(Result<std::shared_ptr<Session>> outcome) {
   open.set_to_node_id(peer_.node_id);
   open.set_to_node_name(peer_.node_name);
   open.set_stream_version(kStreamVersion);
-  open.set_incarnation(core_->options.incarnation);
+  open.set_incarnation(core_->incarnation);
   {
     const std::lock_guard settings(core_->settings_lock);
     open.set_from_node_id(core_->options.self.node_id);

@@ -220,6 +220,8 @@ void PeerNet::set_self(PeerIdentity self) {
   core_->options.self = std::move(self);
 }
 
+void PeerNet::set_incarnation(std::uint64_t incarnation) { core_->incarnation = incarnation; }
+
 void PeerNet::set_cookies(std::vector<Cookie> cookies) {
   const std::lock_guard guard(core_->settings_lock);
   if (!cookies.empty()) core_->options.cookies = std::move(cookies);

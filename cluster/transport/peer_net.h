@@ -120,6 +120,8 @@ class PeerNet {
   void set_peers(std::vector<Peer> peers);
   /// The name or cluster of this node changed. Streams stand; new ones carry it.
   void set_self(PeerIdentity self);
+  /// Requires: there are no peers.
+  void set_incarnation(std::uint64_t incarnation);
   void set_cookies(std::vector<Cookie> cookies);
 
   /// The lane as consensus, metadata and pipes see it. A frame to a peer that is not up is dropped.

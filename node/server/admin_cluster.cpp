@@ -39,13 +39,17 @@ membership::QueueLosses led_queues(const MetadataGroup& group) {
 
 /// What a node says of itself for cluster_status.
 json::object node_brief_of(Node& node) {
-  json::array unreachable;
-  for (const auto& peer : node.cluster().net().states())
-    if (!peer.up) unreachable.push_back(json::value(peer.peer.node_name));
   const bool running = node.app() != nullptr;
   // Also while it stops: asked then, it must not be given its vote back.
   App* const app = node.member_app();
-  const bool rests = app != nullptr && app->group() != nullptr && app->rests(app->group()->self());
+  const MetadataGroup* const group = app == nullptr ? nullptr : app->group();
+  const bool rests = group != nullptr && app->rests(group->self());
+  json::array unreachable;
+  json::object incarnations;
+  for (const auto& peer : node.cluster().net().states()) {
+    if (!peer.up) unreachable.push_back(json::value(peer.peer.node_name));
+    incarnations[membership::to_hex(peer.peer.node_id)] = std::max(peer.incarnation, group == nullptr ? 0 : group->incarnation_of(peer.peer.id));
+  }
   return {{"node_id", membership::to_hex(node.local_state().node_id)},
           {"running", running},
           {"version", json::object{{"rabbitmq_name", "RabbitMQ"}, {"rabbitmq_version", kCompatible},
@@ -54,12 +58,13 @@ json::object node_brief_of(Node& node) {
           {"maintenance", rests ? "marked for maintenance" : "not under maintenance"},
           {"stops", node.app_stops()},
           {"alarms", alarms_json(node)},
-          {"disc_stalls", app != nullptr && app->group() != nullptr && app->group()->replica().disc_stalls()},
-          {"queues_can_lose", app != nullptr && app->group() != nullptr ? led_queues(*app->group()).to_json() : nullptr},
+          {"disc_stalls", group != nullptr && group->replica().disc_stalls()},
+          {"queues_can_lose", group != nullptr ? led_queues(*group).to_json() : nullptr},
           {"lost_entries", node.cluster().lost_here()},
           {"limited_use", node.cluster().limited_use()},
+          {"incarnations", std::move(incarnations)},
           {"started_ms", node.started_wall_ms()},
-          {"synced_batches", app != nullptr && app->group() != nullptr ? app->store().synced_batches() : 0},
+          {"synced_batches", group != nullptr ? app->store().synced_batches() : 0},
           {"listeners", listeners_json(node)},
           {"flags", membership::to_json(node.cluster().flags())},
           {"unreachable", running ? unreachable : json::array()}};

@@ -1,5 +1,6 @@
 // Members that lost what they had acknowledged (replica::LostEntries, membership::SyncedMarks): the
 // leader of the metadata hears of them, and has one after the other come back as a new member.
+// And this node, when its data or its process is an older copy.
 
 #include <fmt/format.h>
 
@@ -90,6 +91,38 @@ void ClusterService::call_back_lost() {
       [tell, alive = std::weak_ptr<char>(alive_)](const Result<transport::CallAnswer>& answer) {
         if (!alive.expired()) tell(answer ? "it begins now" : answer.error().text);
       });
+}
+
+/// Two processes have this identity. This one ends, or it would take the place of the other as soon
+/// as that is restarted.
+void ClusterService::end_copy(raft::NodeId refused_by, const std::string& why) {
+  constexpr Millis kSure = 3'000;  // a node that was moved is let in when its old place is silent
+  after(kSure, [this, refused_by, why] {
+    for (const transport::PeerState& peer : net_->states())
+      if (peer.peer.id == refused_by && !peer.up && peer.last_error == why)
+        return node_.shut_down(why);
+  });
+}
+
+/// Members that know a later run of this node do not listen to this one. That is so when its data
+/// was put back, and its clock is earlier than it was then.
+void ClusterService::ask_for_later_runs(std::uint64_t start) {
+  constexpr Millis kPatience = 1'000;
+  constexpr std::int64_t kMost = std::int64_t{1} << 62;
+  if (!still_starts(start)) return;
+  for (const std::string& name : other_names())
+    ask(name, "node_brief", {}, kPatience, [this, start, name](const Result<json::value>& brief) {
+      if (!brief || !still_starts(start)) return;
+      boost::system::error_code missing;
+      const json::value* said =
+          brief->find_pointer("/incarnations/" + membership::to_hex(state().node_id), missing);
+      const std::int64_t known = said == nullptr ? 0 : said->to_number<std::int64_t>(missing);
+      if (known > kMost || known <= static_cast<std::int64_t>(state().incarnation)) return;
+      warn(name +
+           " knows a later run of this node: an older copy of its data was restored, and its clock "
+           "is earlier than it was then. It starts again as a new run");
+      node_.outrun(static_cast<std::uint64_t>(known));
+    });
 }
 
 Result<void> ClusterService::come_back_as_new() {

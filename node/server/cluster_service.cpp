@@ -91,15 +91,6 @@ void ClusterService::stop() {
   if (net_) net_->stop();
 }
 
-/// Two processes have this identity. This one ends, or it would take the place of the other as soon as that is restarted.
-void ClusterService::end_copy(raft::NodeId refused_by, const std::string& why) {
-  constexpr Millis kSure = 3'000;  // a node that was moved is let in when its old place is silent
-  after(kSure, [this, refused_by, why] {
-    for (const transport::PeerState& peer : net_->states())
-      if (peer.peer.id == refused_by && !peer.up && peer.last_error == why) return node_.shut_down(why);
-  });
-}
-
 void ClusterService::identity_changed(const transport::PeerIdentity& self) {
   net_->set_self(self);
   transport::PeerIdentity calling = self;
@@ -176,11 +167,18 @@ void ClusterService::app_opened() {
   search_while_starting(++starts_);
 }
 
+bool ClusterService::still_starts(std::uint64_t start) const {
+  return !ticking_ && start == starts_ && node_.member_app() != nullptr;
+}
+
 /// Everybody this node knew may have gone or come back as another while it was away.
 void ClusterService::search_while_starting(std::uint64_t start) {
-  if (ticking_ || start != starts_ || node_.member_app() == nullptr) return;
+  if (!still_starts(start)) return;
   search_leader();
-  after(kTickAlone.count(), [this, start] { search_while_starting(start); });
+  after(kTickAlone.count(), [this, start] {
+    ask_for_later_runs(start);
+    search_while_starting(start);
+  });
 }
 
 void ClusterService::app_started() {

@@ -154,7 +154,9 @@ class ClusterService final : public membership::OperationsEnv {
   void call_back_lost();
   void end_copy(raft::NodeId refused_by, const std::string& why);
   void search_leader();
+  bool still_starts(std::uint64_t start) const;
   void search_while_starting(std::uint64_t start);
+  void ask_for_later_runs(std::uint64_t start);
   void watch_peers();
   bool process_ended(std::uint64_t member) const;
   void drop_queues_of(std::uint64_t member);

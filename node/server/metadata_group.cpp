@@ -260,6 +260,10 @@ void MetadataGroup::on_peer_down(raft::NodeId peer) {
 
 raft::NodeId MetadataGroup::leader() const { return core() != nullptr ? core()->leader() : raft::kNoNode; }
 
+std::uint64_t MetadataGroup::incarnation_of(raft::NodeId member) const {
+  return std::max(replica_->peers().incarnation(member), machine_ == nullptr ? 0 : machine_->incarnation_of(member.value));
+}
+
 bool MetadataGroup::leads() const { return core() != nullptr && core()->effective(); }
 
 raft::Config MetadataGroup::config() const { return core() != nullptr ? core()->config() : raft::Config{}; }

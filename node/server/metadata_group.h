@@ -96,6 +96,8 @@ class MetadataGroup final : private metadata::ProposerLink, private metadata::Fe
   bool suspected(raft::NodeId peer) const override { return replica_->peers().suspected(peer); }
   /// This node, or a peer that was heard and is not suspected: right after a start no peer is suspected yet.
   bool answers(raft::NodeId node) const { return node == self() || replica_->peers().answers(node); }
+  /// The highest of that member that this node has heard, or finds in the log; 0 = none.
+  std::uint64_t incarnation_of(raft::NodeId member) const;
   /// Called behind each change of leader, term or effectiveness.
   void on_leadership(std::function<void(const replica::Leadership&)> hook) { leadership_ = std::move(hook); }
   /// Members' names, for texts; "" = unknown.

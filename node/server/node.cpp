@@ -41,6 +41,12 @@ void random_bytes(char* into, std::size_t size) {
   }
 }
 
+std::uint64_t incarnation_behind(std::uint64_t last, const Clock& clock) {
+  std::uint32_t chance = 0;
+  random_bytes(reinterpret_cast<char*>(&chance), sizeof chance);
+  return membership::next_incarnation(last, clock.wall_ms(), chance);
+}
+
 }  // namespace
 
 Node::Node(config::Config config)
@@ -186,7 +192,7 @@ Result<void> Node::load_identity() {
   if (auto may = membership::may_use_data(release(), state_.flags, state_.release); !may)
     return make_error(may.error().code, may.error().text + " (" + settings_.data_dir + ")");
   state_.release = release().version;
-  state_.incarnation = membership::next_incarnation(state_.incarnation, loop_.wall_ms());
+  state_.incarnation = incarnation_behind(state_.incarnation, loop_);
   if (auto written = file.write(state_); !written) return written;
   identity_.node_name = settings_.node_name;
   identity_.product_version = release().version;
@@ -257,10 +263,20 @@ void Node::start_app(StartMode mode, std::function<void(Result<void>)> done) {
   start_waiters_.push_back(std::move(done));
   if (start_waiters_.size() > 1) return;  // on its way
   if (app_) return app_started(make_error(Errc::conflict, "the broker on this node is stopping; try again"));
+  prepare_and_launch(mode);
+}
+
+void Node::prepare_and_launch(StartMode mode) {
   cluster_->before_app([this, mode](const Result<void>& ready) {
     if (!ready) return app_started(ready);
     launch(mode);
   });
+}
+
+void Node::outrun(std::uint64_t known) {
+  if (member_app() == nullptr || app_stops()) return;
+  state_.incarnation = known + 1;
+  app_->stop([] {});  // its start fails, and launch() hears of that
 }
 
 /// With what to do: nobody can help this node.
@@ -275,7 +291,7 @@ void Node::launch(StartMode mode) {
   if (started_before_) {
     // What the last app proposed must not be taken for the first proposals of this one.
     membership::LocalState next = state_;
-    next.incarnation = membership::next_incarnation(next.incarnation, loop_.wall_ms());
+    next.incarnation = incarnation_behind(next.incarnation, loop_);
     if (auto put = put_local_state(std::move(next)); !put) return app_started(put);
   }
   started_before_ = true;
@@ -309,7 +325,7 @@ void Node::launch(StartMode mode) {
     std::_Exit(1);
   });
   // An app that fails to start calls from its own members.
-  app_->start([this, mode, which = app_.get()](Result<void> result) {
+  app_->start([this, mode, which = app_.get(), run = state_.incarnation](Result<void> result) {
     // The state file follows the catalogue; a crash in between leaves it behind.
     if (result) result = membership::may_use_data(release(), which->broker().catalogue().cluster().flags, "");
     if (result) {
@@ -322,18 +338,19 @@ void Node::launch(StartMode mode) {
       return cluster_->await_vote([this, result] { app_started(result); });
     }
     app_failed_ = true;
-    loop_.post([this, mode, which, result] {
+    loop_.post([this, mode, which, run, result] {
       drop_app(which);
+      if (state_.incarnation != run && !stopping_) {  // outrun()
+        cluster_->net().set_incarnation(state_.incarnation);
+        return prepare_and_launch(mode);
+      }
       // What is damaged may have been acknowledged, votes too: never again under the old identity.
       const bool others = !state_.alone() && !state_.ram && !state_.taking_over;
       if (result.error().code != Errc::corruption || stopping_) return app_started(result);
       if (!others) return app_started(state_.alone() ? only_copy_damaged(result.error()) : result.error());
       cluster_->rebuild(result.error(), [this, mode](const Result<void>& rebuilt) {
         if (!rebuilt) return app_started(rebuilt);
-        cluster_->before_app([this, mode](const Result<void>& ready) {
-          if (!ready) return app_started(ready);
-          launch(mode);
-        });
+        prepare_and_launch(mode);
       });
     });
   });

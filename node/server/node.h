@@ -67,6 +67,9 @@ class Node final : public transport::Handler {
   std::uint16_t control_port() const { return control_ ? control_->port() : 0; }
   /// `done` comes once, perhaps at once; it may take long while a cluster has no majority.
   void start_app(StartMode mode, std::function<void(Result<void>)> done);
+  /// The other members know a later run of this node, whose data was put back since: the app begins its start again, with an
+  /// incarnation above `known`. Requires: it has not finished that start.
+  void outrun(std::uint64_t known);
   /// Reads the enabled_plugins file again and acts on it.
   Result<void> plugins_changed();
   /// What starts and stops services of plugins: told the enabled ones, and none while the app stops.
@@ -94,6 +97,7 @@ class Node final : public transport::Handler {
  private:
   Result<void> prepare();
   Result<void> load_identity();
+  void prepare_and_launch(StartMode mode);
   void launch(StartMode mode);
   Error only_copy_damaged(const Error& damage) const;
   void app_started(const Result<void>& result);

@@ -11,6 +11,7 @@ import os
 import pathlib
 import re
 import shutil
+import subprocess
 import sys
 import threading
 import time
@@ -108,6 +109,13 @@ class Bed:
         for host in self:
             shutil.copytree(host.log, folder / host.name, dirs_exist_ok=True)
         return folder
+
+    def library(self, source):
+        """Compiles a C file for LD_PRELOAD, once; its path."""
+        made = self.cluster.folder / f"{source.stem}.so"
+        if not made.exists():
+            subprocess.run(["cc", "-shared", "-fPIC", "-O1", "-o", str(made), str(source), "-ldl"], check=True)
+        return str(made)
 
     def __getitem__(self, name):
         return self.cluster[name]

@@ -68,12 +68,13 @@ TEST(RenameMembers, ExchangesNamesAndRefusesWhatWouldNotBeClear) {
 }
 
 TEST(Incarnation, GrowsAlsoAfterABackupWasRestoredAndWithAWrongClock) {
-  const std::uint64_t first = next_incarnation(0, 1'700'000'000'000);
-  const std::uint64_t second = next_incarnation(first, 1'700'000'000'500);
+  const std::uint64_t first = next_incarnation(0, 1'700'000'000'000, UINT32_MAX);
+  const std::uint64_t second = next_incarnation(first, 1'700'000'000'500, 0);
   EXPECT_GT(second, first);
-  const std::uint64_t restored = next_incarnation(0, 1'700'000'060'000);
+  const std::uint64_t restored = next_incarnation(0, 1'700'000'060'000, 0);
   EXPECT_GT(restored, second);
-  EXPECT_EQ(next_incarnation(restored, 0), restored + 1);
+  EXPECT_GT(next_incarnation(restored, 0, 0), restored);
+  EXPECT_NE(next_incarnation(restored, 0, 1), next_incarnation(restored, 0, 2)) << "two runs from one backup";
 }
 
 TEST(StateFileTest, OneHolderOfTheLock) {
