@@ -41,6 +41,7 @@ struct PeerNetCore : std::enable_shared_from_this<PeerNetCore> {
   std::map<raft::NodeId, std::shared_ptr<PeerLink>> links;
   Millis silence_checked{0};  ///< by the loop
   std::atomic<std::uint64_t> incarnation{options.incarnation};
+  std::atomic<std::uint64_t> links_made{0};
   std::atomic<bool> running{false};
   std::atomic<bool> closed{false};
 

@@ -99,11 +99,11 @@ PeerState PeerLink::state() const {
   state.up = up_;
   state.incarnation = incarnation_;
   if (out_) state.address = fmt::format("{}:{}", out_->session().address, out_->session().port);
-  if (!up_) state.last_error = last_refusal_.text;
+  if (!up_) state.last_error = refusals_.last.text;
   // As dial.cpp words them; a host that does not answer is "unavailable", too.
-  state.ended = !up_ && last_refusal_.code == Errc::unavailable &&
-                (last_refusal_.text.find(": Connection refused") != std::string::npos ||
-                 last_refusal_.text.find("no node of that name runs on its host") != std::string::npos);
+  state.ended = !up_ && refusals_.last.code == Errc::unavailable &&
+                (refusals_.last.text.find(": Connection refused") != std::string::npos ||
+                 refusals_.last.text.find("no node of that name runs on its host") != std::string::npos);
   for (std::size_t lane = 0; lane < kLanes; ++lane)
     state.unsent_bytes[lane] = waiting_.bytes(static_cast<Lane>(lane)) + in_flight_[lane];
   return state;
@@ -163,7 +163,7 @@ void PeerLink::dial_later() {
   if (closed_) return;
   const PeerNetOptions& options = core_->options;
   const Millis most =
-      needs_operator(last_refusal_.code) ? options.refused_redial_max_ms : options.redial_max_ms;
+      needs_operator(refusals_.last.code) ? options.refused_redial_max_ms : options.redial_max_ms;
   backoff_ms_ = std::min(most, std::max(options.redial_min_ms, backoff_ms_ * 2));
   set_timer(jittered(backoff_ms_));
 }
@@ -205,6 +205,8 @@ void PeerLink::on_dialled(Result<std::shared_ptr<Session>> outcome) {
   open.set_to_node_name(peer_.node_name);
   open.set_stream_version(kStreamVersion);
   open.set_incarnation(core_->incarnation);
+  open.set_link(number_);
+  open.set_frames_sent(counts_.frames_sent);
   {
     const std::lock_guard settings(core_->settings_lock);
     open.set_from_node_id(core_->options.self.node_id);
@@ -232,15 +234,15 @@ void PeerLink::note_clock(Millis skew_ms) {
 
 void PeerLink::refused(const Error& why) {
   const Millis now = core_->clock.steady_ms();
-  ++refusals_;
+  ++refusals_.count;
   // "Too often" says nothing new: what was refused before it does.
-  if (why.code == Errc::exhausted && needs_operator(last_refusal_.code)) return;
-  const bool news = why.text != last_refusal_.text;
-  last_refusal_ = why;
-  if (!news && now - last_told_ms_ < RefusalLog::kRepeatMs) return;
-  last_told_ms_ = now;
+  if (why.code == Errc::exhausted && needs_operator(refusals_.last.code)) return;
+  const bool news = why.text != refusals_.last.text;
+  refusals_.last = why;
+  if (!news && now - refusals_.told_ms < RefusalLog::kRepeatMs) return;
+  refusals_.told_ms = now;
   core_->log.warning(LogArea::cluster, "peer not reached: peer={} attempts={} reason=\"{}\"",
-                     peer_.node_name, refusals_, why.text);
+                     peer_.node_name, refusals_.count, why.text);
   core_->tell({PeerEvent::Kind::refused, shared_from_this(), {}, 0, 0, why});
 }
 
@@ -265,6 +267,12 @@ Result<> PeerLink::attach(const std::shared_ptr<InStream>& stream, const v1::Str
                     "join_cluster",
                     name, address, caller_.name, where, name));
   }
+  const bool same_process = open.link() != 0 && open.incarnation() == peer_sent_.incarnation;
+  if (same_process && std::pair(open.link(), open.frames_sent()) < std::pair(peer_sent_.link, peer_sent_.frames)) {
+    return make_error(Errc::conflict, fmt::format("{}: the process of {} does not remember all that it has sent; was its "
+                                                  "machine resumed from a snapshot?", kPutBack, peer_.node_name));
+  }
+  peer_sent_ = {open.incarnation(), open.link(), open.frames_sent()};
   if (up_) {
     fall(open.incarnation() > incarnation_ ? "the node was restarted"
                                            : "the node opened a new stream");
@@ -313,7 +321,7 @@ void PeerLink::out_accepted(OutStream* stream, std::uint64_t incarnation) {
   out_incarnation_ = incarnation;
   out_ready_ = true;
   backoff_ms_ = 0;
-  last_refusal_ = {Errc::internal, ""};
+  refusals_.last = {Errc::internal, ""};
   maybe_up();
 }
 
@@ -330,7 +338,7 @@ void PeerLink::maybe_up() {
   }
   up_ = true;
   ++pair_;
-  refusals_ = 0;
+  refusals_.count = 0;
   core_->log.info(LogArea::cluster, "peer up: peer={} address={}:{} incarnation={} frames={}",
                   peer_.node_name, out_->session().address, out_->session().port, incarnation_, out_->carrier());
   core_->tell({PeerEvent::Kind::up, shared_from_this(), {}, 0, incarnation_, {}, pair_});
@@ -400,6 +408,7 @@ bool PeerLink::in_frames(InStream* stream, std::vector<LaneFrame> frames) {
   for (const LaneFrame& frame : frames) bytes += frame.bytes.size() + sizeof frame;
   if (!frames.empty()) {
     counts_.frames_received += frames.size();
+    peer_sent_.frames += frames.size();
     counts_.bytes_received += bytes;
     untaken_ += bytes;
     core_->tell({PeerEvent::Kind::frames, shared_from_this(), std::move(frames), bytes, 0, {}});

@@ -42,8 +42,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
 
   // ---- by the acceptor
   /// Takes over the peer's stream; an older one is given up.
-  /// Errors: conflict when `incarnation` is behind one already seen; already_exists when the node lives elsewhere, and
-  /// this is a copy; cancelled when closed.
+  /// Errors: conflict when `incarnation` is behind one already seen, or the process has forgotten frames that it sent
+  /// (kPutBack); already_exists when the node lives elsewhere, and this is a copy; cancelled when closed.
   Result<> attach(const std::shared_ptr<InStream>& stream, const v1::StreamOpen& open,
                   const v1::StreamAccept& answer, const std::string& name, const std::string& address);
   /// The peer's stream for which a direct connection greets; null: it does not stand any more.
@@ -81,6 +81,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
 
   const std::shared_ptr<PeerNetCore> core_;
   const Peer peer_;
+  const std::uint64_t number_{++core_->links_made};
 
   mutable std::mutex lock_;
   std::atomic<bool> closed_{false};
@@ -109,9 +110,14 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   Millis backoff_ms_{0};
   std::unique_ptr<grpc::Alarm> alarm_;
   std::uint64_t timer_{0};
-  Error last_refusal_{Errc::internal, ""};
-  Millis last_told_ms_{0};
-  std::uint64_t refusals_{0};
+  struct {
+    Error last{Errc::internal, ""};
+    Millis told_ms{0};
+    std::uint64_t count{0};
+  } refusals_;
+  struct {
+    std::uint64_t incarnation{0}, link{0}, frames{0};
+  } peer_sent_;  ///< at least so many frames, over that link of that process
   PeerState counts_;
 };
 

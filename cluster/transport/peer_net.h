@@ -72,6 +72,10 @@ struct PeerNetOptions {
   PeerLoop loop;  ///< without `io`, and with TLS, gRPC carries all frames
 };
 
+/// In a peer's refusal of a process that was put back to an earlier moment, memory and all. What it numbers from there on, the peer
+/// would take for what it has had. The peer takes its streams again behind set_peers() with none.
+inline constexpr std::string_view kPutBack = "put back in time";
+
 /// What the node's loop is told. All are called on the loop, in order; none is called after stop().
 struct PeerEvents {
   std::function<void(raft::NodeId peer, Lane lane, std::shared_ptr<const std::string> frame)> on_frame;

@@ -125,6 +125,26 @@ void ClusterService::ask_for_later_runs(std::uint64_t start) {
     });
 }
 
+/// This process is as it was some time ago: the members have numbers of its run that it would use
+/// again.
+void ClusterService::begin_new_run() {
+  if (node_.app_stops()) return;
+  if (still_starts(starts_)) return node_.outrun(state().incarnation);
+  if (node_.app() == nullptr) return;
+  warn(
+      "this node was put back to an earlier moment, as by a snapshot of its machine; it stops its "
+      "broker and starts it again");
+  node_.stop_app([this] { start_again(); });
+}
+
+void ClusterService::start_again() {
+  node_.start_app(StartMode::serve, [this](const Result<void>& result) {
+    if (!result)
+      node_.log().error(LogArea::cluster, "the broker does not start again: {}",
+                        result.error().text);
+  });
+}
+
 Result<void> ClusterService::come_back_as_new() {
   const App* app = node_.member_app();
   if (app == nullptr || !operations_.doing().empty() || state().alone() || state().ram)
@@ -139,18 +159,13 @@ Result<void> ClusterService::come_back_as_new() {
       "this node lost entries that it had acknowledged: its disc lost synced data, or an older "
       "copy of its data was restored. It stops its broker and joins again as a new member, with "
       "all data from the other nodes");
-  const auto started = [this](const Result<void>& result) {
-    if (!result)
-      node_.log().error(LogArea::cluster, "the broker does not start again: {}",
-                        result.error().text);
-  };
   // The caller is answered first.
-  node_.loop().post([this, started] {
-    node_.stop_app([this, started] {
-      operations_.rebuild([this, started](const Result<std::string>& rebuilt) {
+  node_.loop().post([this] {
+    node_.stop_app([this] {
+      operations_.rebuild([this](const Result<std::string>& rebuilt) {
         if (!rebuilt)
           warn("this node could not join again as a new member: " + rebuilt.error().text);
-        node_.start_app(StartMode::serve, started);
+        start_again();
       });
     });
   });

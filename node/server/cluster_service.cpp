@@ -74,6 +74,7 @@ void ClusterService::open(const transport::PeerIdentity& self, const std::vector
   events.on_stranger = [this](const std::string& name) { search_.heard_from(name); };
   events.on_refused = [this](raft::NodeId peer, const Error& why) {
     if (why.code == Errc::already_exists) end_copy(peer, why.text);
+    if (why.code == Errc::conflict && why.text.find(transport::kPutBack) != std::string::npos) begin_new_run();
   };
   net_ = std::make_unique<transport::PeerNet>(std::move(options), std::move(events), post, node_.loop(),
                                               node_.log());

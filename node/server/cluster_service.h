@@ -153,6 +153,8 @@ class ClusterService final : public membership::OperationsEnv {
   void reconcile();
   void call_back_lost();
   void end_copy(raft::NodeId refused_by, const std::string& why);
+  void begin_new_run();
+  void start_again();
   void search_leader();
   bool still_starts(std::uint64_t start) const;
   void search_while_starting(std::uint64_t start);

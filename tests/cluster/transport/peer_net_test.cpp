@@ -91,6 +91,23 @@ TEST_F(PeerWorld, ARunThatIsOlderThanOneHeardOfIsRefusedOnBothSides) {
   EXPECT_FALSE(ghost->sees(*a));
 }
 
+TEST_F(PeerWorld, AProcessThatForgotWhatItSentIsRefusedUntilItBeginsAnew) {
+  const auto a = node({"a@localhost", 'a'});
+  auto b = node({"b@localhost", 'b', 5});
+  introduce({a.get(), b.get()});
+  ASSERT_TRUE(loop.turn([&] { return a->sees(*b) && b->sees(*a); }));
+  b->send(*a, Lane::queues, "behind the snapshot");
+  ASSERT_TRUE(loop.turn([&] { return a->frame_count == 1; }));
+  b.reset();
+  const auto resumed = node({"b@localhost", 'b', 5});
+  resumed->net->set_peers({a->as_peer()});
+  ASSERT_TRUE(loop.turn([&] { return resumed->refused_with(std::string(kPutBack)); }));
+  EXPECT_FALSE(resumed->sees(*a));
+  resumed->net->set_peers({});
+  resumed->net->set_peers({a->as_peer()});
+  ASSERT_TRUE(loop.turn([&] { return a->sees(*resumed) && resumed->sees(*a); }));
+}
+
 TEST_F(PeerWorld, ACopyOfANodeThatLivesIsRefusedOnBothSides) {
   const auto a = node({"a@localhost", 'a'});
   auto b = node({"b@localhost", 'b', 5});
