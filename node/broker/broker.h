@@ -285,6 +285,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   void window_opened() override;
   std::string name_of(pipe::MemberId member) override;
   Millis pipe_now() const override { return env_.steady_ms(); }
+  Millis pipe_wall_ms() const override { return env_.wall_ms(); }
   Logger& pipe_log() override { return env_.log(); }
   void tell_alarms();
   // ---- QueuesOwner ----

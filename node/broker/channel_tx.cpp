@@ -31,7 +31,7 @@ void ChannelPublisher::publish_kept(const std::vector<KeptPublish>& messages) {
     record_at_ = static_cast<std::uint32_t>(batch_->block->size());
     char* record = batch_->block->append(message.record_size());
     std::memcpy(record, message.raw(), message.record_size());
-    std::memcpy(record + offsetof(RecordHeader, timestamp_ms), &arrival, sizeof arrival);
+    set_arrival(record, arrival);
     hand_over(own_route_, record_at_);
     ++batch_->count;
   }

@@ -1,6 +1,7 @@
 """Nodes whose wall clocks are wrong. Only the clock of a node's own process is shifted."""
 
 from harness import TOP, case, eq, until
+from test_delayed import declare, publish
 from test_lost_entries import copied
 from traffic import PERSISTENT
 
@@ -45,3 +46,26 @@ def test_CLU_21_later_runs_of_a_node_are_known_after_a_restart_of_the_others(bed
     bed.start("n1", "n2", "n3", timeout=30)
     until(lambda: bed.channel("n3").queue_declare("new", durable=True), "n3 changes the metadata")
     confirmed_and_stored(bed, "n3", ["after"])
+
+
+@case(weight=10, oracle=False)
+def test_QUE_11_a_message_lives_by_the_clock_of_the_queues_node(bed):
+    restart(bed, "n2", -3_600)
+    restart(bed, "n3", 3_600)
+    channel = bed.channel("n1")
+    channel.queue_declare("q", durable=True, arguments={"x-message-ttl": 600_000})
+    channel.queue_declare("short", durable=True, arguments={
+        "x-message-ttl": 1, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "q"})
+    confirmed_and_stored(bed, "n2", ["an hour behind"])
+    bed.channel("n3", confirm=True).basic_publish("", "short", "an hour ahead", PERSISTENT)
+    eq(until(lambda: bed.drain("n1", "q"), "the message expires"), ["an hour ahead"])
+
+
+@case(weight=10, oracle=False)
+def test_DLY_06_a_delay_counts_by_the_clock_of_the_exchanges_node(bed):
+    restart(bed, "n2", -3_600)
+    restart(bed, "n3", 3_600)
+    declare(bed, "n1")
+    publish(bed.channel("n2", confirm=True), "in ten minutes", 600_000)
+    publish(bed.channel("n3", confirm=True), "soon", 10)
+    eq(until(lambda: bed.drain("n1", "work"), "the message is due"), ["soon"])

@@ -48,6 +48,7 @@ class World final : public QueueHost, public pipe::PipeHost, public pipe::LocalQ
   void window_opened() override {}
   std::string name_of(pipe::MemberId) override { return "rabbit@n2"; }
   Millis pipe_now() const override { return now; }
+  Millis pipe_wall_ms() const override { return now; }
   Logger& pipe_log() override { return null; }
 
   Millis now{1};

@@ -9,6 +9,17 @@ namespace {
 
 constexpr std::size_t kDeliveryCost = 64;  // as the client's node counts
 
+/// The queues here compare a message's time with this node's clock, so it is not left to another one.
+BlockRef arrived(std::string_view records, Millis wall_ms) {
+  BlockRef block = Block::copy_of(records, kEntryFront);
+  std::size_t at = 0;
+  while (const auto message = record_at(*block, at)) {
+    set_arrival(block->data() + at, static_cast<std::uint64_t>(wall_ms));
+    at += message->record_size();
+  }
+  return block;
+}
+
 }  // namespace
 
 bool HomeConsumer::can_take() const {
@@ -109,7 +120,7 @@ bool HomeSide::on_block(In& in) {
     return true;
   }
   last_id_ = id;
-  auto batch = std::make_unique<HomeBatch>(*this, id, Block::copy_of(bytes, kEntryFront));
+  auto batch = std::make_unique<HomeBatch>(*this, id, arrived(bytes, host_.pipe_wall_ms()));
   open_ = batch.get();
   pending_.emplace(id, std::move(batch));
   return true;

@@ -86,6 +86,7 @@ class PipeHost {
   virtual bool suspects(MemberId) const { return false; }
   virtual std::string name_of(MemberId member) = 0;
   virtual Millis pipe_now() const = 0;  ///< steady
+  virtual Millis pipe_wall_ms() const = 0;
   virtual Logger& pipe_log() = 0;
 };
 

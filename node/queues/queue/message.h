@@ -7,6 +7,7 @@
 
 #include <bit>
 #include <compare>
+#include <cstddef>
 #include <cstdint>
 #include <cstring>
 #include <string_view>
@@ -47,7 +48,7 @@ struct RecordHeader {
   std::uint8_t routing_key_size;
   std::uint8_t priority;         ///< the property, 0 when absent
   std::uint8_t flags;            ///< MessageFlags
-  std::uint64_t timestamp_ms;    ///< wall time of arrival
+  std::uint64_t timestamp_ms;    ///< wall time of arrival, by the clock of the queue's node
   std::uint64_t expiration_ms;   ///< the property, relative to arrival; kNoExpiration
 };
 static_assert(sizeof(RecordHeader) == 32);
@@ -151,6 +152,10 @@ inline char* append_record(Block& block, RecordHeader h, std::string_view exchan
 inline char* append_record(Block& block, const RecordHeader& h, std::string_view exchange,
                            std::string_view key, std::string_view props) {
   return append_record(block, h, exchange, key, props, h.body_size);
+}
+/// The record that begins at `record` arrives at this time.
+inline void set_arrival(char* record, std::uint64_t wall_ms) {
+  std::memcpy(record + offsetof(RecordHeader, timestamp_ms), &wall_ms, sizeof wall_ms);
 }
 /// Completes the last record of the block, which begins at `record` and has its body.
 /// Requires: the block has room for it.
