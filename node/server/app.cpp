@@ -27,6 +27,7 @@ namespace {
 constexpr std::chrono::milliseconds kTick{500};
 constexpr std::chrono::milliseconds kLazyDelay{20};
 constexpr Millis kTimerMax = 24 * 3600 * 1000;
+constexpr Millis kPauseLeast = 200;  // some calls of tick_members()
 constexpr int kStopTicks = 10;  // half seconds that clients get to answer connection.close
 
 }  // namespace
@@ -90,6 +91,12 @@ void App::start(std::function<void(Result<void>)> done) {
   sockets_->tls_handshake_ms = settings_.connections.tls_handshake_timeout_ms;
   sockets_->read_max = static_cast<std::size_t>(settings_.connections.read_buffer);
   sockets_->cert_login = cert_login();
+  const Millis pause = std::max(kPauseLeast, settings_.cluster.suspect_min_ms - settings_.cluster.peer_heartbeat_ms);
+  sockets_->after_pause = AfterPause(pause, [this](std::function<void(bool)> done) {
+    catch_up([life = life(), done = std::move(done)](bool caught_up) {
+      if (!life.expired()) done(caught_up);
+    });
+  });
   ports_ = std::make_unique<ClientPorts>(settings_, *sockets_, log_);
   shovels_ = std::make_unique<Shovels>(*this, *sockets_);
   loop_.on_turn([this] { turn(); });
@@ -369,7 +376,9 @@ void App::tick_members() {
   if (!broker_ || down_) return;
   shovels_->look();
   queue_groups_->tick();
-  if (broker_->catalogue().members().size() < 2) return;
+  const bool in_cluster = broker_->catalogue().members().size() > 1;
+  sockets_->after_pause.tick(loop_.steady_ms(), in_cluster);
+  if (!in_cluster) return;
   broker_->pipes().tick();
   broker_->queues().tick_leaderships();
   loop_.want_turn();

@@ -132,6 +132,13 @@ void SocketSession::wait_readable() {
 
 void SocketSession::on_readable() {
   shared_.loop.refresh();
+  if (shared_.after_pause.holds(shared_.loop.steady_ms())) [[unlikely]] {
+    reading_ = true;
+    return shared_.after_pause.then([self = shared_from_this()] {
+      self->reading_ = false;
+      self->wait_readable();
+    });
+  }
   char* buffer = shared_.buffer.data();
   const std::size_t kept = kept_.size();
   const std::size_t needed = kept + shared_.read_max;

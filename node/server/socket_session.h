@@ -4,6 +4,7 @@
 
 #include "base/shares.h"
 #include "node/broker/session.h"
+#include "node/server/after_pause.h"
 #include "node/server/handshakes.h"
 #include "node/server/loop.h"
 #include "node/server/proxy_header.h"
@@ -43,6 +44,7 @@ struct SocketShared {
   std::vector<char> buffer = std::vector<char>(256 << 10);
   std::map<SocketSession*, std::shared_ptr<SocketSession>> sessions;
   Handshakes handshakes{loop};
+  AfterPause after_pause{};
 };
 
 /// Owner: the loop's thread; kept alive by SocketShared::sessions until closed.

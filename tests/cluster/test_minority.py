@@ -123,3 +123,17 @@ def test_CLU_20_the_api_knows_that_a_stopped_node_has_handed_its_vote_over(bed):
     left = get(bed, "n1", "fault-tolerance")
     shows(left["text"], "one goes on alone")
     eq(left, bed.status("n1")["can_lose"])
+
+
+@case(oracle=False)
+def test_CLU_19_a_node_that_hung_routes_by_the_bindings_that_were_made_meanwhile(bed):
+    here, there = bed.channel("n1"), bed.channel("n3")
+    for queue in ("one", "two"):
+        here.queue_declare(queue, durable=True)
+    here.queue_bind("one", "amq.fanout")
+    bed["n3"].pause()
+    here.queue_bind("two", "amq.fanout")
+    there.basic_publish("amq.fanout", "", "behind the binding", PERSISTENT)
+    bed["n3"].resume()
+    for queue in ("one", "two"):
+        eq(until(lambda q=queue: bed.drain("n1", q), f"the message in {queue}", 20), ["behind the binding"])
