@@ -111,7 +111,8 @@ class ReplicaNode {
   /// floors are set: the answer to Store::on_floors_wanted (then call Store::floors_current).
   void write_checkpoints(std::function<void()> done);
   /// Hands all leaderships to other voters, for a planned stop. False when there are none to hand over.
-  bool drain_leaderships();
+  /// `may_lead`: only to these; empty = to any.
+  bool drain_leaderships(const std::function<bool(raft::NodeId)>& may_lead = {});
 
   /// A frame arrived on the authenticated stream of `peer`.
   void on_frame(raft::NodeId peer, std::shared_ptr<const std::string> bytes);

@@ -137,7 +137,7 @@ void ReplicaNode::watch_disc() {
   }
 }
 
-bool ReplicaNode::drain_leaderships() {
+bool ReplicaNode::drain_leaderships(const std::function<bool(raft::NodeId)>& may_lead) {
   bool begun = false;
   for (auto& [uid, group] : groups_) {
     raft::Core& core = group->core();
@@ -147,6 +147,7 @@ bool ReplicaNode::drain_leaderships() {
     for (raft::NodeId node : core.config().voters) {
       const raft::Progress* progress = core.progress(node);
       if (!progress || peers_.suspected(node) || progress->match() < best) continue;
+      if (may_lead && !may_lead(node)) continue;
       best = progress->match();
       heir = node;
     }

@@ -40,7 +40,7 @@ App::App(Loop& loop, const config::Settings& settings, AppIdentity identity, Log
       log_(log),
       on_failure_([this](const Error& why) { store_failed(why); }),
       stop_node_(std::move(on_failure)),
-      lead_spread_(std::make_unique<LeadSpread>(*this, loop)),
+      lead_spread_(std::make_unique<LeadSpread>(*this, loop, identity.is_cut)),
       monitor_(settings.alarms, settings.data_dir),
       ticker_(loop.io()),
       timer_(loop.io()),

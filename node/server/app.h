@@ -50,6 +50,7 @@ struct AppIdentity {
   std::function<bool(std::uint64_t member)> in_maintenance;  ///< another one; may be empty
   std::function<bool(std::uint64_t member)> disc_stalls;     ///< the same
   std::function<bool(std::uint64_t member)> stops;           ///< the same
+  std::function<bool(std::uint64_t member)> is_cut;          ///< the same; see cut_watch.h
   /// Of a limit that holds for the cluster (limited_use.h): what the other nodes have.
   std::function<std::uint64_t(std::string_view kind, std::string_view name)> used_elsewhere;
 };

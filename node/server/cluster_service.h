@@ -100,7 +100,7 @@ class ClusterService final : public membership::OperationsEnv {
   void remember_brief(const std::string& name, boost::json::value brief);
   /// As it said last: it takes no new leaders.
   bool in_maintenance(std::uint64_t member) const;
-  /// The same of a flag in its brief: "disc_stalls", "stops".
+  /// The same of a flag in its brief: "disc_stalls", "stops", "is_cut".
   bool says(std::uint64_t member, std::string_view flag) const;
   /// The last such answer, of a member that stands in connection and gives signs of life: late is not dead.
   /// Null otherwise, or when it is old.

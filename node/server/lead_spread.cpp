@@ -23,7 +23,7 @@ bool LeadSpread::is_calm() const {
   return members.size() > 1 &&
          std::all_of(members.begin(), members.end(), [this](const auto& member) {
            const raft::NodeId node(member.first);
-           return !app_.rests(node) &&
+           return !app_.rests(node) && !(is_cut_ && is_cut_(node.value)) &&
                   (node == app_.group()->self() || !app_.group()->suspected(node));
          });
 }

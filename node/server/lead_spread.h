@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <vector>
 
@@ -21,7 +22,9 @@ class Loop;
 /// difference: each move is a short pause for a queue. Owner: the app; lives as long as it does.
 class LeadSpread {
  public:
-  LeadSpread(App& app, Loop& loop) : app_(app), loop_(loop) {}
+  /// `is_cut`: that member misses another one; may be empty.
+  LeadSpread(App& app, Loop& loop, std::function<bool(std::uint64_t)> is_cut)
+      : app_(app), loop_(loop), is_cut_(std::move(is_cut)) {}
   /// Now and then.
   void tick();
 
@@ -34,6 +37,7 @@ class LeadSpread {
 
   App& app_;
   Loop& loop_;
+  const std::function<bool(std::uint64_t)> is_cut_;
   Millis calm_since_{0};  ///< 0 = somebody is away, or rests
   Millis look_at_{0};
   bool looking_{false};

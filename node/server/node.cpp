@@ -310,6 +310,7 @@ void Node::launch(StartMode mode) {
   identity.in_maintenance = [this](std::uint64_t member) { return cluster_->in_maintenance(member); };
   identity.disc_stalls = [this](std::uint64_t member) { return cluster_->says(member, "disc_stalls"); };
   identity.stops = [this](std::uint64_t member) { return cluster_->says(member, "stops"); };
+  identity.is_cut = [this](std::uint64_t member) { return cluster_->says(member, "is_cut"); };
   identity.used_elsewhere = [this](std::string_view kind, std::string_view name) {
     std::uint64_t sum = 0;
     for (const std::string& other : cluster_->other_names()) sum += used_in(cluster_->recent_brief(other), kind, name);
@@ -399,12 +400,12 @@ Result<void> Node::plugins_changed() {
   const auto needed = config::with_dependencies({given.begin(), given.end()});
   const std::vector<std::string> names(needed.begin(), needed.end());
   app_->apply_plugins(names);
-  running_plugins_.clear();
+  plugins_.running.clear();
   for (const auto& name : names)
     if (const auto* plugin = config::find_plugin(name); plugin != nullptr && plugin->missing.empty())
-      running_plugins_.push_back(name);
-  if (!plugins_hook_) return {};
-  return plugins_hook_(names);
+      plugins_.running.push_back(name);
+  if (!plugins_.hook) return {};
+  return plugins_.hook(names);
 }
 
 void Node::stop_app(std::function<void()> done) {
@@ -419,8 +420,8 @@ void Node::stop_app(std::function<void()> done) {
 }
 
 void Node::end_app() {
-  if (app_running_ && plugins_hook_) (void)plugins_hook_({});
-  running_plugins_.clear();
+  if (app_running_ && plugins_.hook) (void)plugins_.hook({});
+  plugins_.running.clear();
   app_running_ = false;
   app_->stop([this, which = app_.get()] {
     // The app is on the stack of whoever tells us; it goes with the next turn.

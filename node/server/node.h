@@ -10,6 +10,7 @@
 #include "node/config/log_sink.h"
 #include "node/server/app.h"
 #include "node/server/cluster_service.h"
+#include "node/server/cut_watch.h"
 
 #include <boost/asio/signal_set.hpp>
 
@@ -54,6 +55,7 @@ class Node final : public transport::Handler {
   Result<void> put_local_state(membership::LocalState state);
   ClusterService& cluster() { return *cluster_; }
   const ClusterService& cluster() const { return *cluster_; }
+  CutWatch& cut_watch() { return cut_watch_; }
   /// Null while the app is stopped, or serves no clients (yet).
   App* app() { return app_running_ ? app_.get() : nullptr; }
   const App* app() const { return app_running_ ? app_.get() : nullptr; }
@@ -75,10 +77,10 @@ class Node final : public transport::Handler {
   /// What starts and stops services of plugins: told the enabled ones, and none while the app stops.
   /// Set once before run().
   void on_plugins(std::function<Result<void>(const std::vector<std::string>&)> hook) {
-    plugins_hook_ = std::move(hook);
+    plugins_.hook = std::move(hook);
   }
   /// The plugins that this server has something for and that are on, with what they bring along.
-  const std::vector<std::string>& running_plugins() const { return running_plugins_; }
+  const std::vector<std::string>& running_plugins() const { return plugins_.running; }
   /// Names in the enabled_plugins file, or in the variable that stands for it.
   std::vector<std::string> enabled_plugins() const;
   /// RABBITMQ_ENABLED_PLUGINS stands until `rabbitmq-plugins` has changed the list.
@@ -119,10 +121,13 @@ class Node final : public transport::Handler {
   transport::PeerIdentity identity_;
   std::unique_ptr<transport::ControlServer> control_;
   transport::NodeRegistration registration_;
+  CutWatch cut_watch_{*this};
   std::unique_ptr<ClusterService> cluster_;
   std::unique_ptr<App> app_;
-  std::function<Result<void>(const std::vector<std::string>&)> plugins_hook_;
-  std::vector<std::string> running_plugins_;
+  struct {
+    std::function<Result<void>(const std::vector<std::string>&)> hook;
+    std::vector<std::string> running;
+  } plugins_;
   boost::asio::signal_set signals_;
   bool app_running_{false};
   bool app_failed_{false};  ///< could not start and is about to go; others may ask meanwhile, and it may lack anything

@@ -1,5 +1,7 @@
 """A node that is cut off sends its clients to the majority, by itself or through a load balancer."""
 
+import time
+
 import pika
 from harness import case, check, eq, shows, until
 from test_http import PLUGIN, ask, get
@@ -137,3 +139,43 @@ def test_CLU_19_a_node_that_hung_routes_by_the_bindings_that_were_made_meanwhile
     bed["n3"].resume()
     for queue in ("one", "two"):
         eq(until(lambda q=queue: bed.drain("n1", q), f"the message in {queue}", 20), ["behind the binding"])
+
+
+@case(conf="warren.rebalance_after = 1000\n", weight=15, oracle=False)
+def test_CLU_16_one_broken_link_stops_no_client(bed):
+    ends = {name: bed.channel(name, confirm=True) for name in ("n1", "n3")}
+    queues = [f"{name}.{n}" for name in ends for n in range(8)]
+    for queue in queues:
+        ends[queue[:2]].queue_declare(queue, durable=True)
+    bed.cut("n1", "n3")
+    for name, channel in ends.items():
+        channel.queue_declare(f"{name}.meanwhile", durable=True)
+    queues += ["n1.meanwhile", "n3.meanwhile"]
+
+    def all_led_by_n2():
+        return {row["leader"] for row in bed.rows("n2", "list_queues", "leader")} == {bed["n2"].node}
+    until(all_led_by_n2, "the node that reaches both leads", 20)
+    for queue in queues:
+        for name, channel in ends.items():
+            channel.basic_publish("", queue, name, PERSISTENT)
+        eq(bed.drain("n3", queue), ["n1", "n3"])
+    time.sleep(3)  # time is the subject: leaders would spread by now
+    check(all_led_by_n2(), "leaders went back to the nodes that miss each other")
+    bed.heal()
+    until(lambda: not all_led_by_n2(), "leaders spread again", 30)
+
+
+@case(start=False, weight=15, oracle=False)
+def test_CLU_16_a_broken_link_moves_no_leader_to_a_disc_that_stalls(bed):
+    bed.start("n1", "n3")
+    bed["n2"].start(env=bed.slow_disc())
+    for name in ("n2", "n3"):
+        bed.join(name, "n1")
+    channel = bed.channel("n1", confirm=True)
+    channel.queue_declare("q", durable=True, arguments={"x-queue-type": "quorum"})
+    channel.basic_publish("", "q", "first", PERSISTENT)
+    (bed["n2"].folder / "run" / "slow-sync").write_text("700")
+    bed.cut("n1", "n3")
+    for n in range(8):  # each waits for that disc: together longer than leaders take to move
+        channel.basic_publish("", "q", str(n), PERSISTENT)
+    eq(bed.rows("n1", "list_queues", "leader"), [{"leader": bed["n1"].node}])

@@ -335,10 +335,10 @@ void QueueGroups::flush() {
   before_turn();
 }
 
-bool QueueGroups::hand_leaders_over() {
+bool QueueGroups::hand_leaders_over(const std::function<bool(raft::NodeId)>& may_lead) {
   if (replica_ == nullptr) return false;
   flush();  // the next leaders are to have it
-  return replica_->drain_leaderships();
+  return replica_->drain_leaderships(may_lead);
 }
 
 void QueueGroups::flush_lazy() {

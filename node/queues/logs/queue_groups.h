@@ -77,8 +77,9 @@ class QueueGroups : private broker::CopyOwner {
   void before_turn();
   /// Proposes also what nobody waits for. Before the node stops, or acknowledged messages would come again.
   void flush();
-  /// Those of this node, also the metadata's, to other members. False when there are none.
-  bool hand_leaders_over();
+  /// Those of this node, also the metadata's, to other members. False when there are none. As
+  /// ReplicaNode::drain_leaderships.
+  bool hand_leaders_over(const std::function<bool(raft::NodeId)>& may_lead = {});
   void after_turn();
   /// Some logs have records that nobody waits for: flush_lazy() is wanted in a moment.
   bool lazy_waiting() const { return !lazy_.empty(); }
