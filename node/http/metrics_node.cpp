@@ -264,7 +264,7 @@ void put_node(MetricsText& text, server::Node& node, const std::string& prefix) 
       static_cast<double>(values[NodeColumns::proc_used]));
   now("erlang_processes_limit", "Limit of connections, channels and queues", 1048576);
   now("erlang_uptime_seconds", "Time since the start",
-      static_cast<double>(node.loop().wall_ms() - node.started_wall_ms()) / 1000);
+      static_cast<double>(node.uptime_ms()) / 1000);
   const auto total = [&](const char* name, const char* help, std::size_t column) {
     text.one(prefix + name, counter, help, static_cast<double>(values[column]));
   };

@@ -120,7 +120,7 @@ json::object node_row(const AdminCall& call, const Sums& sums) {
                                     {"port", std::to_string(plugin.port)}});
   json::object row{{"name", settings.node_name}, {"type", node.local_state().ram ? "ram" : "disc"},
                    {"running", true}, {"os_pid", std::to_string(getpid())},
-                   {"uptime", node.loop().wall_ms() - node.started_wall_ms()},
+                   {"uptime", node.uptime_ms()},
                    {"mem_limit", monitor.memory_limit()},
                    {"mem_alarm", monitor.memory_alarm()}, {"mem_calculation_strategy", "rss"},
                    {"disk_free_limit", monitor.disk_limit()}, {"disk_free_alarm", monitor.disk_alarm()},

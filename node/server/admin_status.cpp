@@ -54,7 +54,7 @@ void status(AdminCall& call) {
       {"node", settings.node_name}, {"app_running", call.app != nullptr}, {"os", os.sysname},
       {"pid", getpid()}, {"product_name", "Warren"}, {"product_version", kVersion},
       {"rabbitmq_version", kCompatible}, {"erlang_version", kRuntime}, {"crypto_lib_version", "OpenSSL 3"},
-      {"uptime", (call.node.loop().wall_ms() - call.node.started_wall_ms()) / 1000},
+      {"uptime", call.node.uptime_ms() / 1000},
       {"is_under_maintenance", call.app != nullptr && call.app->draining()}, {"run_queue", 0},
       {"processes", json::object{{"used", 1}, {"limit", 1}}},
       {"net_ticktime", settings.cluster.net_ticktime_ms / 1000}, {"tags", tags}, {"alarms", alarms_json(call.node)},

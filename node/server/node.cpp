@@ -60,7 +60,7 @@ int Node::run() {
   (void)service_notice();  // reads the environment, which must happen before there are threads
   booting_ = true;
   std::signal(SIGPIPE, SIG_IGN);  // whoever reads the console may go, and the broker stays
-  started_wall_ms_ = loop_.wall_ms();
+  started_ = {loop_.wall_ms(), loop_.steady_ms()};
   if (auto ready = prepare(); !ready) {
     fail(ready.error());
     return exit_code_;

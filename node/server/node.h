@@ -65,7 +65,8 @@ class Node final : public transport::Handler {
   /// The app is told to stop, and has not ended yet.
   bool app_stops() const { return !stop_waiters_.empty(); }
   bool booting() const { return booting_; }
-  Millis started_wall_ms() const { return started_wall_ms_; }
+  Millis started_wall_ms() const { return started_.wall_ms; }
+  Millis uptime_ms() const { return loop_.steady_ms() - started_.steady_ms; }
   std::uint16_t control_port() const { return control_ ? control_->port() : 0; }
   /// `done` comes once, perhaps at once; it may take long while a cluster has no majority.
   void start_app(StartMode mode, std::function<void(Result<void>)> done);
@@ -137,7 +138,9 @@ class Node final : public transport::Handler {
   bool booting_{false};
   bool stopping_{false};
   int exit_code_{0};
-  Millis started_wall_ms_{0};
+  struct {
+    Millis wall_ms{0}, steady_ms{0};
+  } started_;
 };
 
 }  // namespace warren::server

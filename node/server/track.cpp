@@ -32,6 +32,8 @@ void Track::rest(std::int64_t wall_s) {
 void Track::add_samples(std::int64_t wall_s) {
   for (std::size_t i = 0; i < kept_.size(); ++i) {
     const Tick tick = wall_s / kept_[i].step_s;
+    // The clock was set back: there would be no sample until it is so late again.
+    if (tick < series_[i].last_tick() - 1) series_[i] = Series(values_.size());
     if (!series_[i].empty() && tick <= series_[i].last_tick()) continue;
     series_[i].add(tick, values_);
     series_[i].drop_before(tick - kept_[i].keep_s / kept_[i].step_s);

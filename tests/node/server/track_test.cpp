@@ -18,6 +18,13 @@ TEST(Track, TellsHowFastItsFiguresChange) {
   EXPECT_EQ(track.rate(0), 10);
 }
 
+TEST(Track, GoesOnWhenTheClockIsSetBack) {
+  Track track(1, kBasicRetention);
+  track.look(Values{10}, 0, 9000);
+  track.look(Values{60}, 5, 5400);
+  EXPECT_EQ(track.samples(0, kMinute, 5400).values.front(), 60);
+}
+
 /// Who is not looked at any more must have every density's last value: one takes a sample a minute.
 TEST(Track, RestsOnlyWhenAllSamplesHaveTheLastValue) {
   Track track(1, kBasicRetention);
