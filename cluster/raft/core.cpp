@@ -207,7 +207,8 @@ void Core::persisted(WriteSeq seq) {
     note_ballot(options_->self, true);
     count_votes();
   }
-  if (role_ == Role::leader) maybe_commit();
+  const bool committed = hard_.commit == log_.last_index();  // by the others alone
+  if (role_ == Role::leader) committed ? finish_transfer() : maybe_commit();
   finish();
 }
 

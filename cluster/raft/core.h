@@ -149,8 +149,9 @@ class Core {
   /// Requires: the caller keeps the other from doing the same, and from this group if it did.
   /// Errors: conflict when this is not one of exactly two voters, or has heard that the other one has more.
   Result<void> go_on_alone();
-  /// Hands leadership to an up-to-date voter. Errors: conflict, invalid_argument.
-  Result<void> transfer(NodeId to);
+  /// Hands leadership to an up-to-date voter, when all proposals can be applied here. `disc_stalls`: when they are committed.
+  /// Errors: conflict, invalid_argument.
+  Result<void> transfer(NodeId to, bool disc_stalls = false);
   /// Asks for a read index; the answer comes in Output::reads under `ticket`.
   void read(std::uint64_t ticket);
   /// Gives leadership up at once (the disc stands still) and stands back for `ms`.
@@ -246,6 +247,7 @@ class Core {
     std::vector<std::pair<Index, std::uint64_t>> uncommitted;  ///< own entries not yet committed
     NodeId transferee{};
     Millis transfer_until{0};
+    bool disc_stalls{false};  ///< as transfer() was told
     std::vector<PendingRead> reads;
   };
   using Refusals = std::array<std::uint32_t, static_cast<std::size_t>(Refusal::count)>;
@@ -320,7 +322,7 @@ class Core {
   void on_append_reply(const Message& m, const AppendReply& reply);
   void maybe_commit();
   void after_commit();
-  void finish_transfer_to(NodeId to, const Progress& progress);
+  void finish_transfer();
   /// A majority was heard within so long before `now`.
   bool majority_contact(Millis now, Millis within) const;
   /// The same; `within` tells it for each member.

@@ -237,7 +237,7 @@ void Core::on_append_reply(const Message& m, const AppendReply& reply) {
   auto again = lead().progress.find(m.from);
   if (again == lead().progress.end()) return;
   send_entries(m.from, again->second);
-  finish_transfer_to(m.from, again->second);
+  if (m.from == lead().transferee) finish_transfer();
 }
 
 void Core::peer_restarted(NodeId node) {
@@ -273,8 +273,7 @@ void Core::maybe_commit() {
   set_commit(at);
   for (auto& [node, progress] : lead().progress) prompt(node, progress);
   after_commit();
-  if (role_ != Role::leader || lead().transferee == kNoNode) return;
-  for (auto& [node, progress] : lead().progress) finish_transfer_to(node, progress);
+  finish_transfer();
 }
 
 void Core::prompt(NodeId node, Progress& progress) {
@@ -312,7 +311,7 @@ void Core::after_commit() {
   }
 }
 
-Result<void> Core::transfer(NodeId to) {
+Result<void> Core::transfer(NodeId to, bool disc_stalls) {
   if (role_ != Role::leader) return make_error(Errc::conflict, "not the leader");
   auto found = lead().progress.find(to);
   if (found == lead().progress.end() || !config().is_voter(to)) {
@@ -321,16 +320,20 @@ Result<void> Core::transfer(NodeId to) {
   if (lead().transferee != kNoNode) return make_error(Errc::conflict, "already handing over");
   lead().transferee = to;
   lead().transfer_until = now_ + options_->transfer_ms;
-  finish_transfer_to(to, found->second);
+  lead().disc_stalls = disc_stalls;
+  finish_transfer();
   finish();
   return {};
 }
 
-/// Not before all is committed: else this node would never learn what became of its last proposals. A group that cannot
-/// commit cannot elect either.
-void Core::finish_transfer_to(NodeId to, const Progress& progress) {
+/// Not before all is committed, and on the own disc: else this node would never answer its last proposals. A group that
+/// cannot commit cannot elect either.
+void Core::finish_transfer() {
+  if (role_ != Role::leader) return;
+  const Progress* const heir = progress(lead().transferee);
   const Index last = log_.last_index();
-  if (lead().transferee == to && progress.match() == last && hard_.commit == last) send(to, TimeoutNow{});
+  if (heir == nullptr || heir->match() != last || hard_.commit != last) return;
+  if (durable_ == last || lead().disc_stalls) send(lead().transferee, TimeoutNow{});
 }
 
 void Core::read(std::uint64_t ticket) {

@@ -152,7 +152,8 @@ bool ReplicaNode::drain_leaderships(const std::function<bool(raft::NodeId)>& may
       heir = node;
     }
     core.tick(clock_.steady_ms());
-    if (core.transferee() != raft::kNoNode || (heir != raft::kNoNode && core.transfer(heir)))
+    if (core.transferee() != raft::kNoNode ||
+        (heir != raft::kNoNode && core.transfer(heir, stall_handled_)))
       begun = true;
     touch(*group);
   }

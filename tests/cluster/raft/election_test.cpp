@@ -159,13 +159,28 @@ TEST(ElectionTest, ALeaderHandsOverWhenItsProposalsAreCommitted) {
   lab.at(1).disc_holds = lab.at(2).disc_holds = true;
   const auto index = lab.propose(1, "last");
   ASSERT_TRUE(index);
-  ASSERT_TRUE(lab.core(1).transfer(NodeId(3)));
+  ASSERT_TRUE(lab.core(1).transfer(NodeId(3), /*disc_stalls=*/true));
   lab.settle();
   EXPECT_EQ(lab.core(1).role(), Role::leader) << "the heir alone has it on disc";
   lab.at(2).disc_holds = false;  // the leader's own disc need not answer
   lab.settle();
   EXPECT_EQ(lab.core(3).role(), Role::leader);
   EXPECT_GE(lab.core(1).commit_index(), *index);
+}
+
+TEST(ElectionTest, ALeaderHandsOverWhenItCanApplyItsProposals) {
+  Lab lab(3);
+  lab.elect(1);
+  lab.at(1).disc_holds = true;
+  const auto index = lab.propose(1, "last");
+  ASSERT_TRUE(index);
+  ASSERT_TRUE(lab.core(1).transfer(NodeId(3)));
+  lab.settle();
+  EXPECT_EQ(lab.core(1).commit_index(), *index);
+  EXPECT_EQ(lab.core(1).role(), Role::leader) << "its own disc is slower than the others";
+  lab.at(1).disc_holds = false;
+  lab.settle();
+  EXPECT_EQ(lab.core(3).role(), Role::leader);
 }
 
 TEST(ElectionTest, AFailedHandOverIsCalledOff) {  // 3.10
