@@ -186,6 +186,16 @@ void Dispatcher::log_departures() {
   if (durable) send_departures(index);
 }
 
+/// Of a leader in doubt. Refusals leave no record, so one is made: without its commit there is no refusal and no dead letter,
+/// and the next leader gets the publish again. Gives the index to wait for; 0 = there are none.
+LogIndex Dispatcher::log_refusals() {
+  if (!leading_ || leading_->departures.empty()) return 0;
+  if (const Departure& last = leading_->departures.back(); last.position != 0 || last.index != kNotLogged) return 0;
+  const LogIndex index = ledger_.hurry(/*anyway=*/true);
+  log_departures();
+  return index;
+}
+
 void Dispatcher::send_departures(LogIndex durable) {
   if (!leading_) return;
   auto& all = leading_->departures;
@@ -238,7 +248,7 @@ void Dispatcher::bury_kept() {
   for (auto at = unsent_.begin(); at != unsent_.end() && asked_ + waiting < kDeadLetterWindow;) {
     const Position p = *at;
     const Run* run = ledger_.open(side_, p);
-    if (run == nullptr) {
+    if (run == nullptr || !ledger_.may_leave(*run)) {  // another leader may have delivered it
       waits_ = true;
       ++waiting;
       ++at;
@@ -322,8 +332,9 @@ std::vector<RecordRef> Dispatcher::admit(PublishBatch& batch, std::span<const Re
     batch.reject(ref.number);
     if (settings_->overflow == Overflow::reject_publish_dlx && settings_->dead_letter_exchange) {
       count_death(DeathReason::maxlen);
-      Delivery d{0, 0, m, &batch.block, false, 0};
-      host_.dead_letter(queue_, d, DeathReason::maxlen);
+      const Delivery d{0, 0, m, &batch.block, false, 0};
+      if (ledger_.may_leave()) host_.dead_letter(queue_, d, DeathReason::maxlen);
+      else if (leading_->departures.size() < kDepartures) dead_letter(d, DeathReason::maxlen);
     }
   }
   return admitted;

@@ -52,6 +52,7 @@ LogIndex Dispatcher::publish(PublishBatch& batch, std::span<const RecordRef> rec
   if (consumers_.any_listed() || !gets_.empty() || ttl_active() || over_length(0, 0) ||
       ledger_.pager().wants_whole_runs())
     wants_pump_ = true;
+  if (settings_->overflow == Overflow::reject_publish_dlx) index = std::max(index, log_refusals());
   return duplicates ? as_safe_as_all() : index;
 }
 

@@ -259,6 +259,7 @@ class Dispatcher final : public LiveSource {
            ((!leading_ || leading_->departures.size() < kDepartures) && host_.takes_dead_letters(queue_));
   }
   void dead_letter(const Delivery& d, DeathReason reason);
+  LogIndex log_refusals();
   std::vector<RecordRef> admit(PublishBatch& batch, std::span<const RecordRef> records);
 
   static constexpr Millis kNever = INT64_MAX;

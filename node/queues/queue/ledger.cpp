@@ -339,13 +339,13 @@ void Ledger::flush_counted() {
   counted_.clear();
 }
 
-LogIndex Ledger::hurry() {
+LogIndex Ledger::hurry(bool anyway) {
   if (log_ == nullptr) return 0;
   flush_counted();
   flush_removed();
   // A log in one place calls durable what is written; a group only what a majority has synced.
-  if (last_index_ <= durable_ && (copy_ || awaited_ == last_index_)) return 0;
-  if (awaited_ != last_index_) append_record(codec::encode_watermark(watermark_), {}, nullptr);
+  if (!anyway && last_index_ <= durable_ && (copy_ || awaited_ == last_index_)) return 0;
+  if (anyway || awaited_ != last_index_) append_record(codec::encode_watermark(watermark_), {}, nullptr);
   return last_index_;
 }
 

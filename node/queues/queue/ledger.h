@@ -130,8 +130,8 @@ class Ledger {
   bool may_deliver(const Run& run, Position p, std::uint32_t reserve);
   /// The same when nobody is told whether a message was delivered before. What has not been agreed on may be gone with
   /// this process: then another member leads without it, or the node of its publisher sends it again, and it would come
-  /// as new twice. A classic queue of a node that is alone has none to wait for.
-  bool may_leave(const Run& run) const {
+  /// as new twice. A classic queue of a node that is alone has none to wait for. Without a run: of a message that the queue refuses.
+  bool may_leave(const Run& run = {}) const {
     return !committed_only_ || (!all_logged_ && log_->alone()) || ((!run.logged() || run.index <= durable_) && log_->surely_leads());
   }
   Position deliverable_end(const Run& run) const {
@@ -169,7 +169,8 @@ class Ledger {
   std::uint64_t removals_in_doubt() const;
   bool has_pending() const { return !removed_.empty() || !counted_.empty(); }
   /// What was told until now goes to the log, and soon. Gives the index to wait for; 0 = it is durable.
-  LogIndex hurry();
+  /// `anyway`: there is a new record to wait for, also when nothing was told.
+  LogIndex hurry(bool anyway = false);
   /// Appends the removals and returns of this turn; closes gaps; writes a checkpoint when due.
   void end_turn(LiveSource& live, std::uint64_t reader_run);
   /// Gives up bodies beyond the budget. `reader_run` = where fresh messages are delivered from.

@@ -185,5 +185,43 @@ TEST_F(NextLeaderTest, QUE21_ADeadLetterThatIsKeptIsNotDeliveredAgain) {
   EXPECT_EQ(stats().unacked + stats().ready, 0U);
 }
 
+TEST_F(NextLeaderTest, QUE21_ALeaderInDoubtSendsNoKeptDeadLetter) {
+  queue_on(2, "dead");
+  begin({{"x-dead-letter-exchange", FieldValue(std::string())},
+         {"x-dead-letter-routing-key", FieldValue(std::string("dead"))},
+         {"x-dead-letter-strategy", FieldValue(std::string("at-least-once"))},
+         {"x-overflow", FieldValue(std::string("reject-publish"))},
+         {"x-message-ttl", FieldValue(std::int64_t{1'000})}});
+  publish(client_on(3), "q", "a");
+  run();
+  queue_.in_doubt = true;
+  pass(1'100);
+  EXPECT_EQ(ready_on(2, "dead"), 0U) << "another leader may have delivered it";
+  queue_.in_doubt = false;
+  commit();
+  run();
+  EXPECT_EQ(ready_on(2, "dead"), 1U);
+}
+
+TEST_F(NextLeaderTest, QUE14_ARefusedMessageIsADeadLetterOfOneLeaderAlone) {
+  queue_on(2, "dead");
+  begin({{"x-dead-letter-exchange", FieldValue(std::string())},
+         {"x-dead-letter-routing-key", FieldValue(std::string("dead"))},
+         {"x-overflow", FieldValue(std::string("reject-publish-dlx"))},
+         {"x-max-length", FieldValue(std::int64_t{1})}},
+        metadata::QueueType::classic);
+  auto& publisher = client_on(3);
+  publish(publisher, "q", "taken");
+  run();
+  queue_.in_doubt = true;
+  publish(publisher, "q", "refused");
+  settle();
+  EXPECT_EQ(ready_on(2, "dead"), 0U) << "no majority has heard its leader since";
+  queue_.in_doubt = false;
+  elect(1);
+  run();
+  EXPECT_EQ(drain(2, "dead"), Bodies{"refused"});
+}
+
 }  // namespace
 }  // namespace warren::broker::test
