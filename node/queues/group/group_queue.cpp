@@ -59,7 +59,7 @@ std::optional<Attachment> GroupQueue::on_leads(std::uint64_t member, std::uint64
     if (!relay->spec) continue;
     // The client of one that ends will most likely subscribe another.
     const bool goes_on = relay->asked || !ends_with_leader(*relay->spec);
-    out.subscribers.add({relay->active && goes_on ? holder : 0, 1});
+    out.subscribers.add({relay->active && goes_on ? holder : 0, 1, goes_on && !relay->asked ? 1U : 0U});
   }
   out.subscribers.ever = had_consumer_;
   for (const Ending& ending : endings_)
@@ -282,6 +282,7 @@ void GroupQueue::attach_consumer(HolderId holder, Relay& relay) {
   }
   relay.told_active = false;
   ConsumerSpec spec = *relay.spec;
+  spec.again = !relay.asked;
   // Positions of a stream stay with its messages: the next leader goes on where this reader is.
   if (is_stream() && relay.next != 0)
     spec.arguments.set("x-stream-offset", FieldValue(static_cast<std::int64_t>(relay.next - 1)));

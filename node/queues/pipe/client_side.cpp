@@ -311,6 +311,7 @@ void ClientSide::attach(metadata::QueueUid uid, std::uint64_t term, const Attach
   if (!second()) return;
   out.num(attachment.subscribers.active);
   out.num(attachment.subscribers.count);
+  out.num(attachment.subscribers.again);
   out.u8(attachment.subscribers.ever ? 1 : 0);
 }
 

@@ -434,6 +434,7 @@ bool HomeSide::on_attach(In& in, bool active) {
   if (active) {
     if (!take_holder(in, subscribers.active)) return false;
     subscribers.count = static_cast<std::uint32_t>(in.num(kPositionsMax));
+    subscribers.again = static_cast<std::uint32_t>(in.num(subscribers.count));
     subscribers.ever = in.u8() != 0;
   }
   if (!in.ok()) return false;

@@ -115,7 +115,7 @@ enum class Op : std::uint8_t {
   publish_next = 10,  ///< uid, number, then as publish: to a queue with several copies
   attach = 11,      ///< uid, term, number of the first publish to come, holdings
   who_leads = 12,   ///< uid
-  attach_active = 13,  ///< version 2: as attach, then Subscribers: active (0 = not here), count, ever
+  attach_active = 13,  ///< version 2: as attach, then Subscribers: active (0 = not here), count, again, ever
   allow = 14,       ///< version 2: holder, how many deliveries it may get in all since it subscribed
   // both ways
   reply = 20,       ///< token, record: a direct reply

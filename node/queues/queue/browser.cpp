@@ -13,7 +13,7 @@ Peeked Browser::peek(std::uint64_t n, const Show& show) {
   dispatcher_->catch_up();
   const ReadyIndex& ready = dispatcher_->ready();
   Peeked peeked = Peeked::none;
-  if (n != 0 && n <= std::min(dispatcher_->visible_ready(), ready.count())) {
+  if (n != 0 && n <= std::min(dispatcher_->depth().ready, ready.count())) {
     const ReadyIndex::Head at = ready.nth(n);
     peeked = dispatcher_->show(at.first, at.returned, show);
   }

@@ -104,16 +104,13 @@ void Dispatcher::drop_holder_if_idle(HolderId id) {
 }
 
 QueueError Dispatcher::subscribe(ConsumerSpec spec, ConsumerSink& sink) {
-  if (!quorum_ && !consumers_.empty() &&
-      (spec.exclusive || consumers_.all().front()->spec.exclusive))
-    return QueueError::exclusive_use;
-  if (!quorum_ && settings_->single_active && spec.exclusive) return QueueError::exclusive_use;
-  if (expects_exclusive() && spec.holder != leading_->exclusive_expected) return QueueError::exclusive_use;
+  if (spec.again && leading_ && leading_->consumers_again != 0) --leading_->consumers_again;
+  if (shuts_out(spec)) return QueueError::exclusive_use;
   if (leading_) leading_->exclusive_expected = 0;
   Holder& holder = holder_of(spec.holder);
   if (holder.consumer != nullptr) return QueueError::in_use;
   had_consumer_ = true;
-  if (expects_consumers()) --leading_->consumers_expected;
+  if (leading_ && leading_->consumers_expected != 0) --leading_->consumers_expected;
   last_used_ = host_.steady_ms();
   consumers_.add(std::move(spec), sink, holder);
   ledger_.pager().set_active(true);

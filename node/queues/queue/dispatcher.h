@@ -113,8 +113,8 @@ class Dispatcher final : public LiveSource {
   const std::map<HolderId, Holder>& holders() const { return holders_; }
   /// Shows a message where it is. Requires: it lives.
   Peeked show(Position p, bool returned, const std::function<void(const Delivery&)>& show);
-  /// Ready messages as queue.declare-ok tells them.
-  std::uint64_t visible_ready() const;
+  /// As queue.declare-ok tells it.
+  QueueDepth depth() const;
   Consumers& consumers() { return consumers_; }
   void fill(QueueStats& stats);
   std::uint64_t dying_count() const { return dying_.size(); }
@@ -184,7 +184,9 @@ class Dispatcher final : public LiveSource {
   bool expects_exclusive() const {
     return leading_ && leading_->exclusive_expected != 0 && host_.steady_ms() < leading_->active_expected_until;
   }
-  bool expects_consumers() const { return leading_ && leading_->consumers_expected != 0; }
+  bool expects_consumers() const { return leading_ && (leading_->consumers_expected != 0 || leading_->consumers_again != 0); }
+  std::uint64_t consumer_count() const { return consumers_.size() + (leading_ ? leading_->consumers_again : 0); }
+  bool shuts_out(const ConsumerSpec& spec) const;
   void end_if_unused();
   Held held_of(const MessageView& m, Position p, unsigned level) const;
   bool counts_failures() const;
@@ -305,6 +307,7 @@ class Dispatcher final : public LiveSource {
     HolderId exclusive_expected{0};  ///< the former leader's exclusive consumer, which comes back
     /// So many are still to come back. Until then the queue drops nothing that they would have taken, and is not unused.
     std::uint32_t consumers_expected{0};
+    std::uint32_t consumers_again{0};  ///< of them, those that clients take for subscribed: they count as if they were
     std::unique_ptr<FormerConsumer> former_consumer;
   };
   std::unique_ptr<Leading> leading_;  ///< of a queue with several copies

@@ -26,7 +26,7 @@ void Dispatcher::on_timer() {
   const Millis now = host_.steady_ms();
   if (consumers_.expects() && now >= leading_->active_expected_until) consumers_.give_up(0, ~HolderId{0});
   if (expects_consumers() && now >= leading_->active_expected_until) {
-    leading_->consumers_expected = 0;
+    leading_->consumers_expected = leading_->consumers_again = 0;
     end_if_unused();
   }
   if (settings_->expires_ms && consumers_.empty() && now >= std::max(last_used_, expiry_told_) + *settings_->expires_ms) {
@@ -35,8 +35,16 @@ void Dispatcher::on_timer() {
   }
 }
 
+/// An exclusive consumer is the only one, also among those that are to come back.
+bool Dispatcher::shuts_out(const ConsumerSpec& spec) const {
+  if (quorum_) return false;
+  if (expects_exclusive() && spec.holder != leading_->exclusive_expected) return true;
+  if (!spec.exclusive) return !consumers_.empty() && consumers_.all().front()->spec.exclusive;
+  return settings_->single_active || (spec.again ? consumers_.size() : consumer_count()) != 0;
+}
+
 void Dispatcher::end_if_unused() {
-  if (def_.auto_delete && had_consumer_ && consumers_.empty())
+  if (def_.auto_delete && had_consumer_ && consumer_count() == 0)
     host_.want_delete(queue_, "last consumer of an auto-delete queue gone");
 }
 
@@ -52,11 +60,12 @@ void Dispatcher::touched() {
 
 // ---- listings -----------------------------------------------------------------------------------
 
-std::uint64_t Dispatcher::visible_ready() const {
+QueueDepth Dispatcher::depth() const {
+  std::uint64_t ready = ready_.count() + resting();
   // A head that is over the limit goes at the end of this turn; nobody should see it meanwhile.
   if (settings_->overflow == Overflow::drop_head && settings_->max_length && *settings_->max_length >= 0)
-    return std::min(ready_.count() + resting(), static_cast<std::uint64_t>(*settings_->max_length));
-  return ready_.count() + resting();
+    ready = std::min(ready, static_cast<std::uint64_t>(*settings_->max_length));
+  return {ready, consumer_count()};
 }
 
 Peeked Dispatcher::show(Position p, bool returned, const std::function<void(const Delivery&)>& show) {

@@ -180,7 +180,7 @@ void Queue::when_durable(std::function<void(QueueError)> done) {
 QueueDepth Queue::depth() const {
   if (over()) return {};
   dispatcher_.catch_up();
-  return {dispatcher_.visible_ready(), dispatcher_.consumers().size()};
+  return dispatcher_.depth();
 }
 
 Browser Queue::browser() {

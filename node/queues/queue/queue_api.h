@@ -143,6 +143,7 @@ struct ConsumerSpec {
   std::string tag;
   bool no_ack{false};
   bool exclusive{false};
+  bool again{false};               ///< a former leader had it
   std::int32_t priority{0};
   std::uint32_t prefetch{0};       ///< 0 = no limit
   FieldTable arguments;
@@ -175,11 +176,13 @@ struct Holding {
 /// The consumers that a queue had under former leaders.
 struct Subscribers {
   HolderId active{0};      ///< the single active consumer or the exclusive one, when it is among them
-  std::uint32_t count{0};  ///< that will subscribe again
+  std::uint32_t count{0};  ///< that will subscribe
+  std::uint32_t again{0};  ///< of them, those whose clients have been told that they consume
   bool ever{false};        ///< there has been one
   void add(const Subscribers& more) {
     if (more.active != 0) active = more.active;
     count += more.count;
+    again += more.again;
     ever = ever || more.ever;
   }
 };

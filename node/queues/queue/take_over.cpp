@@ -52,6 +52,7 @@ bool Dispatcher::take_over(TakeOver& rest) {
     // that was not heard.
     had_consumer_ = rest.subscribers.ever && rest.subscribers.count == 0;
     leading_->consumers_expected = def_.auto_delete && had_consumer_ ? 1 : rest.subscribers.count;
+    leading_->consumers_again = rest.subscribers.again;
   }
   std::size_t steps = 0;
   std::vector<Position> settled;

@@ -223,5 +223,53 @@ TEST_F(NextLeaderTest, QUE14_ARefusedMessageIsADeadLetterOfOneLeaderAlone) {
   EXPECT_EQ(drain(2, "dead"), Bodies{"refused"});
 }
 
+/// The newcomer's node leads next, so its calls come before the consumer of the other node.
+TEST_F(NextLeaderTest, CNS_AnExclusiveNewcomerPutsNoConsumerOut) {
+  begin({}, metadata::QueueType::classic);
+  auto& consumer = waiting_consumer();
+  auto& newcomer = client_on(1);
+  lose_leader();
+  amqp::BasicConsume alone;
+  alone.queue = "q";
+  alone.exclusive = true;
+  newcomer.send(1, alone);
+  elect(1);
+  run();
+  const auto answers = newcomer.receive();
+  ASSERT_EQ(answers.size(), 1U);
+  ASSERT_EQ(answers[0].id(), amqp::ChannelClose::kId);
+  EXPECT_EQ(answers[0].frame.as<amqp::ChannelClose>().reply_code, 403);
+  publish(consumer, "q", "a");
+  run();
+  EXPECT_EQ(bodies(consumer.receive()), Bodies{"a"});
+}
+
+TEST_F(NextLeaderTest, CNS_AnExclusiveNewcomerGetsAQueueWithoutConsumers) {
+  begin({}, metadata::QueueType::classic);
+  auto& newcomer = client_on(3);
+  lose_leader();
+  amqp::BasicConsume alone;
+  alone.queue = "q";
+  alone.exclusive = true;
+  newcomer.send(1, alone);
+  elect(1);
+  run();
+  EXPECT_EQ(newcomer.receive().at(0).id(), amqp::BasicConsumeOk::kId);
+}
+
+TEST_F(NextLeaderTest, QUE_DeclareCountsConsumersThatAreToComeBack) {
+  begin({});
+  waiting_consumer();
+  auto& asker = client_on(1);
+  lose_leader();
+  amqp::QueueDeclare look;
+  look.queue = "q";
+  look.passive = true;
+  asker.send(1, look);
+  elect(1);
+  run();
+  EXPECT_EQ(asker.receive().at(0).frame.as<amqp::QueueDeclareOk>().consumer_count, 1U);
+}
+
 }  // namespace
 }  // namespace warren::broker::test

@@ -616,14 +616,14 @@ TEST_F(ClassicCopyTest, TheExclusiveConsumerComesBackToANewLeader) {
   group_ = std::make_unique<GroupLog>(applied_);
   queue_ = std::make_unique<Queue>(def_, settings_, host_, *group_, here_.machine.lead(2, applied_),
                                    budget_, options_);
-  ASSERT_TRUE(queue_->take_over({}, {5, 1, true}));
+  ASSERT_TRUE(queue_->take_over({}, {.active = 5, .count = 1, .again = 1, .ever = true}));
   ConsumerSpec other;
   other.holder = 6;
   FakeSink sink, own;
   EXPECT_EQ(queue_->subscribe(other, sink), QueueError::exclusive_use);
   ConsumerSpec exclusive;
   exclusive.holder = 5;
-  exclusive.exclusive = true;
+  exclusive.exclusive = exclusive.again = true;
   EXPECT_EQ(queue_->subscribe(exclusive, own), QueueError::none);
   EXPECT_EQ(queue_->subscribe(other, sink), QueueError::exclusive_use);
   queue_->release(5);
