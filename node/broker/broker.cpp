@@ -269,7 +269,11 @@ void Broker::delete_queue(const std::shared_ptr<QueueEndpoint>& queue, DeleteIf 
   if (condition.any()) {
     const pipe::MemberId home = def.moves() ? queues_.leader_of(def.uid) : def.home;
     if (home == 0 || home == options_.self) return endings_.end_if(def.uid, condition, std::move(done));
-    if (pipes_.end_queue(home, def.uid, condition, done)) return;
+    const auto answered = [this, queue, condition, done](const QueueDeletion& end) {
+      if (end.refused != QueueError::home_down || !queue->def().moves()) return done(end);
+      endings_.end_if(queue->def().uid, condition, done);  // waits for the next leader
+    };
+    if (pipes_.end_queue(home, def.uid, condition, answered)) return;
   }
   // Without a condition, or it lives on a node of an earlier release, which can only be asked how things stand.
   queue->ask_depth([this, queue, condition, done = std::move(done)](const Asked<QueueDepth>& depth) {

@@ -69,6 +69,7 @@ void Endings::judge(bool agreed) {
   };
   std::vector<metadata::QueueUid> over, used;
   std::vector<std::pair<Done, QueueDeletion>> refused, ended;
+  std::vector<Asked> moved;
   for (const auto uid : std::exchange(unused_, {})) {
     if (waits(uid)) {
       unused_.insert(uid);
@@ -86,11 +87,13 @@ void Endings::judge(bool agreed) {
       continue;
     }
     const auto queue = broker_.queues().served(asked.uid);
-    const QueueDepth depth = queue ? queue->depth() : QueueDepth{};
+    if (!queue) {  // led by another member, or deleted
+      moved.push_back(std::move(asked));
+      continue;
+    }
+    const QueueDepth depth = queue->depth();
     QueueDeletion end{QueueError::none, {}, depth.ready};
-    if (!queue)  // led by another member, or deleted
-      end.refused = broker_.queues().endpoint(asked.uid) ? QueueError::home_down : QueueError::gone;
-    else if (asked.condition.unused && depth.consumers > 0)
+    if (asked.condition.unused && depth.consumers > 0)
       end.refused = QueueError::in_use;
     else if (asked.condition.empty && depth.ready > 0)
       end.refused = QueueError::not_empty;
@@ -106,6 +109,7 @@ void Endings::judge(bool agreed) {
       for (const auto& [done, end] : ended) done({end.refused, result, end.messages});
     });
   for (const auto& [done, end] : refused) done(end);
+  for (Asked& asked : moved) end_if(asked.uid, asked.condition, std::move(asked.done));
 }
 
 /// From now on the queue is as good as deleted for clients of this node, and refuses those of

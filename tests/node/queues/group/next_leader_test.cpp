@@ -224,7 +224,7 @@ TEST_F(NextLeaderTest, QUE14_ARefusedMessageIsADeadLetterOfOneLeaderAlone) {
 }
 
 /// The newcomer's node leads next, so its calls come before the consumer of the other node.
-TEST_F(NextLeaderTest, CNS_AnExclusiveNewcomerPutsNoConsumerOut) {
+TEST_F(NextLeaderTest, CNS03_AnExclusiveNewcomerPutsNoConsumerOut) {
   begin({}, metadata::QueueType::classic);
   auto& consumer = waiting_consumer();
   auto& newcomer = client_on(1);
@@ -244,7 +244,7 @@ TEST_F(NextLeaderTest, CNS_AnExclusiveNewcomerPutsNoConsumerOut) {
   EXPECT_EQ(bodies(consumer.receive()), Bodies{"a"});
 }
 
-TEST_F(NextLeaderTest, CNS_AnExclusiveNewcomerGetsAQueueWithoutConsumers) {
+TEST_F(NextLeaderTest, CNS03_AnExclusiveNewcomerGetsAQueueWithoutConsumers) {
   begin({}, metadata::QueueType::classic);
   auto& newcomer = client_on(3);
   lose_leader();
@@ -257,7 +257,7 @@ TEST_F(NextLeaderTest, CNS_AnExclusiveNewcomerGetsAQueueWithoutConsumers) {
   EXPECT_EQ(newcomer.receive().at(0).id(), amqp::BasicConsumeOk::kId);
 }
 
-TEST_F(NextLeaderTest, QUE_DeclareCountsConsumersThatAreToComeBack) {
+TEST_F(NextLeaderTest, QUE01_DeclareCountsConsumersThatAreToComeBack) {
   begin({});
   waiting_consumer();
   auto& asker = client_on(1);
@@ -269,6 +269,22 @@ TEST_F(NextLeaderTest, QUE_DeclareCountsConsumersThatAreToComeBack) {
   elect(1);
   run();
   EXPECT_EQ(asker.receive().at(0).frame.as<amqp::QueueDeclareOk>().consumer_count, 1U);
+}
+
+TEST_F(NextLeaderTest, QUE30_ADeleteIfEmptyWaitsForTheNextLeader) {
+  begin({}, metadata::QueueType::classic);
+  auto& client = client_on(3);
+  amqp::QueueDelete if_empty;
+  if_empty.queue = "q";
+  if_empty.if_empty = true;
+  client.send(1, if_empty);
+  turn(node(3));  // on its way to the leader
+  lose_leader();
+  EXPECT_TRUE(client.receive().empty());
+  elect(1);
+  run();
+  EXPECT_EQ(client.receive().at(0).id(), amqp::QueueDeleteOk::kId);
+  EXPECT_FALSE(exists());
 }
 
 }  // namespace
