@@ -117,6 +117,11 @@ class Bed:
             subprocess.run(["cc", "-shared", "-fPIC", "-O1", "-o", str(made), str(source), "-ldl"], check=True)
         return str(made)
 
+    def slow_disc(self):
+        """The environment in which a node's syncs wait for as many ms as its file run/slow-sync says."""
+        return {"LD_PRELOAD": self.library(TOP / "deploy" / "lib" / "drill" / "slow_sync.c"),
+                "DRILL_SLOW_SYNC": "/run/warren/slow-sync"}
+
     def __getitem__(self, name):
         return self.cluster[name]
 

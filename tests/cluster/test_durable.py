@@ -1,10 +1,9 @@
 """Durable classic queues, the default kind, outlive their node: D4, RQ-17."""
 
-import subprocess
 import threading
 import time
 
-from harness import TOP, case, check, eq, until
+from harness import case, check, eq, until
 from test_copies import STRIKES, leader
 from traffic import PERSISTENT, Consumer, Publisher
 
@@ -294,10 +293,7 @@ def test_D4_a_queue_declared_while_a_node_is_away_outlives_another(bed, kind):
 @case(3, joined=False, start=False, weight=12, oracle=False)
 def test_D1_a_leader_whose_disc_stands_still_hands_over(bed):
     """Its syncs take 3 s: another node serves, and the history and the metric say why."""
-    library = bed["n1"].folder / "slow_sync.so"
-    subprocess.run(["cc", "-shared", "-fPIC", "-O1", "-o", str(library),
-                    str(TOP / "deploy" / "lib" / "drill" / "slow_sync.c"), "-ldl"], check=True)
-    bed["n1"].start(env={"LD_PRELOAD": str(library), "DRILL_SLOW_SYNC": "/run/warren/slow-sync"})
+    bed["n1"].start(env=bed.slow_disc())
     bed.start("n2", "n3")
     for name in ("n2", "n3"):
         bed.join(name, "n1")

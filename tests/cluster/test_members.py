@@ -1,12 +1,11 @@
 """Members of replicated queues, as operators ask about them and change them: RQ-01 to RQ-15, QUE-24."""
 
-import subprocess
 import threading
 import time
 from collections import Counter
 
 import pika
-from harness import TOP, case, check, closes, eq, until
+from harness import case, check, closes, eq, until
 from test_copies import ALL, QUORUM, fill, leader, members, until_copies
 from test_durable import copies, may_stop
 from test_http import PLUGIN, get
@@ -169,13 +168,10 @@ def test_RQ_12_every_node_shows_how_far_each_member_is(bed):
 @case(joined=False, start=False, weight=12, oracle=False)
 def test_RQ_01_a_confirm_waits_for_the_discs_of_a_majority(bed):
     """The leader's disc has the message; the syncs of both others take a while."""
-    library = bed["n1"].folder / "slow_sync.so"
     slow = [bed[name].folder / "run" / "slow-sync" for name in ("n2", "n3")]
-    subprocess.run(["cc", "-shared", "-fPIC", "-O1", "-o", str(library),
-                    str(TOP / "deploy" / "lib" / "drill" / "slow_sync.c"), "-ldl"], check=True)
     bed.start("n1")
     for name in ("n2", "n3"):
-        bed[name].start(env={"LD_PRELOAD": str(library), "DRILL_SLOW_SYNC": "/run/warren/slow-sync"})
+        bed[name].start(env=bed.slow_disc())
         bed.join(name, "n1")
     bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)
     until_copies(bed, ALL)

@@ -6,7 +6,6 @@ The folders come from stored/, whose README says what is in them.
 import contextlib
 import json
 import shutil
-import subprocess
 import tarfile
 import time
 
@@ -93,13 +92,10 @@ def test_CLU_26_what_the_first_release_stored_is_there(bed, end):
     eq([int(theirs.basic_get("basket", True)[2]) for _ in range(10)], [*range(10)])
 
 
-def slow_syncs(host):
+def slow_syncs(bed, host):
     """The environment in which each sync of the node takes 20 ms longer: one can be told from the next."""
-    library = host.folder / "slow_sync.so"
-    subprocess.run(["cc", "-shared", "-fPIC", "-O1", "-o", str(library),
-                    str(TOP / "deploy" / "lib" / "drill" / "slow_sync.c"), "-ldl"], check=True)
     (host.folder / "run" / "slow-sync").write_text("20")
-    return {"LD_PRELOAD": str(library), "DRILL_SLOW_SYNC": "/run/warren/slow-sync"}
+    return bed.slow_disc()
 
 
 def on_disc(host):
@@ -132,7 +128,7 @@ def killed_during_a_start(bed, flags, step):
         bed.ctl("n1", "enable_feature_flag", "all")
         host.kill()
     data_of(host).rename(copy)
-    env, count, before_it_was_up = slow_syncs(host), 0, True
+    env, count, before_it_was_up = slow_syncs(bed, host), 0, True
     while before_it_was_up:
         shutil.copytree(copy, data_of(host))
         before_it_was_up = kill_at_change(host, count, env)
