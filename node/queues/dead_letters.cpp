@@ -10,7 +10,7 @@ namespace {
 
 constexpr Millis kTellAgain = 60'000;
 
-/// Waits for one queue that a kept dead letter went to.
+/// Waits for one queue that a dead letter went to.
 class DeadLetterReceipt final : public Publisher {
  public:
   explicit DeadLetterReceipt(std::function<void(bool accepted)> done) : done_(std::move(done)) {}
@@ -20,23 +20,31 @@ class DeadLetterReceipt final : public Publisher {
   std::function<void(bool)> done_;
 };
 
-PublishBatchRef batch_of(BlockRef block, std::shared_ptr<Publisher> publisher) {
-  PublishBatchRef batch(new PublishBatch(std::move(publisher)));
-  batch->block = std::move(block);
+}  // namespace
+
+PublishBatchRef DeadLetters::publish(const BlockRef& block, QueueEndpoint& target,
+                                     std::function<void(bool accepted)> done) {
+  ++under_way_;
+  PublishBatchRef batch(new PublishBatch(
+      std::make_shared<DeadLetterReceipt>([this, done = std::move(done)](bool accepted) {
+        --under_way_;
+        done(accepted);
+      })));
+  batch->block = block;
   batch->count = 1;
   batch->expect();
+  const RecordRef record{0, 0};
+  target.publish(*batch, {&record, 1});
+  batch->answered();
   return batch;
 }
 
-}  // namespace
-
 void DeadLetters::send(QueueEndpoint& queue, const Delivery& message, DeathReason reason) {
   const Departure way = owner_.depart(queue, message, reason, true);
-  if (way.targets.empty()) return;
-  const PublishBatchRef batch = batch_of(way.block, nullptr);
-  const RecordRef record{0, 0};
-  for (const auto& target : way.targets) target->publish(*batch, {&record, 1});
-  batch->answered();
+  for (const auto& target : way.targets)
+    publish(way.block, *target, [this, source = queue.def().uid](bool accepted) {
+      if (!accepted) tell_dropped(source);
+    });
 }
 
 /// Each queue gets it once: who accepted an attempt is left out of the next.
@@ -52,16 +60,10 @@ void DeadLetters::send_kept(QueueEndpoint& queue, const Delivery& message, Death
   std::erase_if(way.targets,
                 [&](const auto& target) { return kept.accepted.contains(target->def().uid); });
   kept.pending += way.targets.size();
-  const RecordRef record{0, 0};
-  for (const auto& target : way.targets) {
-    const auto uid = target->def().uid;
-    const auto batch = batch_of(
-        way.block, std::make_shared<DeadLetterReceipt>([this, key, attempt, uid](bool accepted) {
-          settled(key, attempt, uid, accepted);
-        }));
-    target->publish(*batch, {&record, 1});
-    batch->answered();
-  }
+  for (const auto& target : way.targets)
+    publish(way.block, *target, [this, key, attempt, uid = target->def().uid](bool accepted) {
+      settled(key, attempt, uid, accepted);
+    });
   settled(key, attempt, 0, true);
 }
 
@@ -94,10 +96,24 @@ void DeadLetters::forget(metadata::QueueUid queue) {
 }
 
 /// Once a minute per queue.
-void DeadLetters::tell_kept(const metadata::QueueDef& def, std::string_view why) {
-  Millis& told = told_[def.uid];
-  if (told != 0 && clock_.steady_ms() - told < kTellAgain) return;
+bool DeadLetters::may_tell(metadata::QueueUid queue) {
+  Millis& told = told_[queue];
+  if (told != 0 && clock_.steady_ms() - told < kTellAgain) return false;
   told = std::max<Millis>(clock_.steady_ms(), 1);
+  return true;
+}
+
+void DeadLetters::tell_dropped(metadata::QueueUid queue) {
+  const auto source = queues_.served(queue);
+  if (!source || !may_tell(queue)) return;
+  log_.warning(LogArea::queue,
+               "dead letters of queue '{}' in vhost '{}' are dropped: a queue that they go to is "
+               "full, is down, or takes no messages of their size",
+               source->def().name, source->def().vhost);
+}
+
+void DeadLetters::tell_kept(const metadata::QueueDef& def, std::string_view why) {
+  if (!may_tell(def.uid)) return;
   log_.warning(LogArea::queue, "{} '{}' in vhost '{}' are kept and published again later: {}",
                def.delays ? "delayed messages of exchange" : "dead letters of queue", def.name,
                def.vhost, why);

@@ -3,6 +3,7 @@
 // go, and, at least once, whether they came there.
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -36,6 +37,13 @@ class DeadLetters {
   /// The queue was deleted, or another node leads it.
   void forget(metadata::QueueUid queue);
 
+  /// Until then queues send none that can wait, so that those under way get their answers before
+  /// the node hands its queues over or stops.
+  void hold_back(Millis until) { held_until_ = until; }
+  bool holds_back() const { return clock_.steady_ms() < held_until_; }
+  /// Sent, and not answered by all their queues: lost or sent again if this node went now.
+  std::size_t under_way() const { return under_way_ + answers_.size(); }
+
   /// The queue has more and is to wait until take_waiting().
   void wait(metadata::QueueUid queue) { waiting_.insert(queue); }
   bool anybody_waits() const { return !waiting_.empty(); }
@@ -55,7 +63,12 @@ class DeadLetters {
   };
 
   void settled(const Key& key, std::uint64_t attempt, metadata::QueueUid target, bool accepted);
+  /// `done` when the target has answered.
+  PublishBatchRef publish(const BlockRef& block, QueueEndpoint& target,
+                          std::function<void(bool accepted)> done);
+  bool may_tell(metadata::QueueUid queue);
   void tell_kept(const metadata::QueueDef& def, std::string_view why);
+  void tell_dropped(metadata::QueueUid queue);
 
   Queues& queues_;
   QueuesOwner& owner_;
@@ -63,6 +76,8 @@ class DeadLetters {
   Logger& log_;
   std::map<Key, Kept> kept_;  // under way, or some of their queues have them
   std::uint64_t attempts_{0};
+  std::size_t under_way_{0};
+  Millis held_until_{0};
   std::vector<Answer> answers_;
   std::map<metadata::QueueUid, Millis> told_;
   std::set<metadata::QueueUid> waiting_;

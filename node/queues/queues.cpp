@@ -195,15 +195,22 @@ bool Queues::holds_publishers(metadata::QueueUid uid, std::uint64_t limit) const
 /// A backlog that expires at once is read faster than a disc or cable takes it, or a leader is
 /// found.
 bool Queues::takes_dead_letters(QueueEndpoint& queue) {
+  if (holds_back(queue)) return false;
   if (waiting_bytes() <= links_.options.flow_bytes && leaderless_bytes_ <= share_bytes())
     return true;
   dead_letters_.wait(queue.def().uid);
   return false;
 }
 
+bool Queues::holds_back(QueueEndpoint& queue) {
+  if (!dead_letters_.holds_back()) return false;
+  dead_letters_.wait(queue.def().uid);
+  return true;
+}
+
 void Queues::release_departures() {
-  if (!dead_letters_.anybody_waits() || waiting_bytes() > links_.options.flow_bytes / 2 ||
-      leaderless_bytes_ > share_bytes() / 2)
+  if (!dead_letters_.anybody_waits() || dead_letters_.holds_back() ||
+      waiting_bytes() > links_.options.flow_bytes / 2 || leaderless_bytes_ > share_bytes() / 2)
     return;
   for (const auto uid : dead_letters_.take_waiting())
     if (const auto queue = this->queue(uid)) want_pump(*queue);

@@ -100,6 +100,7 @@ class Queues final : public QueueHost,
   bool take_leader_found() { return std::exchange(leader_found_, false); }
   /// Queues that keep what is to leave them go on, if there is room again.
   void release_departures();
+  DeadLetters& dead_letters() { return dead_letters_; }
 
   // ---- figures
   /// For one who keeps the figures of all queues: while `watched`, take_changed() gives those that
@@ -122,6 +123,7 @@ class Queues final : public QueueHost,
     dead_letters_.send(queue, message, reason);
   }
   bool takes_dead_letters(QueueEndpoint& queue) override;
+  bool holds_back(QueueEndpoint& queue) override;
   void dead_letter_kept(QueueEndpoint& queue, const Delivery& message,
                         DeathReason reason) override {
     dead_letters_.send_kept(queue, message, reason);

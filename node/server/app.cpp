@@ -28,6 +28,7 @@ constexpr std::chrono::milliseconds kTick{500};
 constexpr std::chrono::milliseconds kLazyDelay{20};
 constexpr Millis kTimerMax = 24 * 3600 * 1000;
 constexpr Millis kPauseLeast = 200;  // some calls of tick_members()
+constexpr int kLetterTicks = 6;  // half seconds that dead letters get to arrive
 constexpr int kStopTicks = 10;  // half seconds that clients get to answer connection.close
 
 }  // namespace
@@ -267,6 +268,10 @@ void App::turn() {
     });
   }
   arm_timer();
+  if (stopping_ && may_finish_stop())
+    loop_.post([this, life = life()] {
+      if (!life.expired()) finish_stop();
+    });
 }
 
 void App::in_slices(std::string_view cause, std::function<bool()> step) {
@@ -310,7 +315,7 @@ void App::tick() {
     if (group_ && !stopping_) lead_spread_->tick();
     tick_drain();
     journal_->flush_lazy();
-    if (stopping_ && (sockets_->sessions.empty() || ++stop_ticks_ >= kStopTicks)) return finish_stop();
+    if (stopping_ && (++stop_ticks_ >= kStopTicks || may_finish_stop())) return finish_stop();
     tick();
   });
 }
@@ -391,15 +396,27 @@ void App::stop(std::function<void()> done) {
   if (down_) return done();
   stopped_ = std::move(done);
   stopping_ = true;
+  broker_->queues().dead_letters().hold_back(std::numeric_limits<Millis>::max());
   if (group_) queue_groups_->hand_leaders_over();  // nobody has to find out that this node is gone
   ports_->close();
   if (shovels_) shovels_->close();
   ports_->send_away("shutdown");
-  if (sockets_->sessions.empty()) loop_.post([this] { finish_stop(); });
+  loop_.want_turn();
+}
+
+/// The dead letter of a message that a queue has let go of is nowhere but in this process: first it waits for the record
+/// that says so, then for the queue that it goes to.
+bool App::may_finish_stop() {
+  if (!sockets_->sessions.empty()) return false;
+  const bool all_arrived = queue_groups_->bytes_in_flight() == 0 && broker_->queues().dead_letters().under_way() == 0;
+  return all_arrived || stop_ticks_ >= kLetterTicks;
 }
 
 void App::finish_stop() {
-  if (!stopped_ || down_) return;  // asked for by the last session's end and by a tick at once
+  if (!stopped_ || down_) return;  // asked for by a turn and by a tick at once
+  if (const std::size_t letters = broker_->queues().dead_letters().under_way(); letters != 0)
+    log_.warning(LogArea::queue, "this node stops while {} dead letters or delayed messages have no answer from their queues; "
+                                 "dead letters that are sent at most once may be lost", letters);
   ticker_.cancel();
   timer_.cancel();
   lazy_timer_.cancel();

@@ -174,6 +174,7 @@ class App final : public broker::BrokerEnv {
   void tick_drain();
   void hand_over();
   bool somebody_has_room() const;
+  bool may_finish_stop();
   void finish_stop();
   void close_store();
   void write_checkpoints();

@@ -5,6 +5,7 @@
 #include "node/server/client_ports.h"
 
 #include <algorithm>
+#include <limits>
 
 namespace warren::server {
 
@@ -12,6 +13,7 @@ namespace {
 
 constexpr Millis kFirstGap = 2'000;
 constexpr Millis kLastGap = 120'000;
+constexpr Millis kHoldBack = 2'000;  // a drained node may keep the lead of some queues
 
 }  // namespace
 
@@ -20,6 +22,7 @@ void App::drain(Millis spread_ms) {
   log_.warning(LogArea::general, "this node enters maintenance mode: it closes client connections and transfers its "
                                  "leaderships");
   ports_->close();
+  if (!resting_) broker_->queues().dead_letters().hold_back(loop_.steady_ms() + kHoldBack);
   drain_ = Drain{loop_.steady_ms(), spread_ms, sockets_->sessions.size()};
   members_changed();
   tick_drain();
@@ -36,6 +39,7 @@ Result<void> App::revive() {
 
 void App::rest() {
   resting_ = true;
+  broker_->queues().dead_letters().hold_back(std::numeric_limits<Millis>::max());
   members_changed();
 }
 
@@ -47,7 +51,8 @@ bool App::rests(raft::NodeId node) const {
 /// Elected again, or handed back by another that is drained: more and more patiently, for each time changes stop.
 void App::hand_over() {
   const Millis now = loop_.steady_ms();
-  if (now < hand_over_at_) return;
+  const broker::DeadLetters& letters = broker_->queues().dead_letters();
+  if (now < hand_over_at_ || (letters.holds_back() && letters.under_way() != 0)) return;
   if (!queue_groups_->hand_leaders_over()) return;
   hand_over_gap_ = std::clamp<Millis>(hand_over_gap_ * 2, kFirstGap, kLastGap);
   hand_over_at_ = now + hand_over_gap_;

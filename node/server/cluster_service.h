@@ -170,6 +170,7 @@ class ClusterService final : public membership::OperationsEnv {
   void await_removed(raft::NodeId node, Millis until, std::function<void(Result<void>)> done);
   /// How this node sees another one that may vote.
   membership::Reachability look(raft::NodeId node) const;
+  void await_dead_letters(Millis until, std::function<void()> done);
   void await_next_leaders(Millis until, std::function<void()> done);
   void hand_votes_over(std::function<void()> done);
   void await_handed_over(Millis until, std::function<void()> done);

@@ -19,6 +19,7 @@ namespace {
 
 constexpr Millis kHandOver = 5'000;  // the longest that a stop waits for the others
 constexpr Millis kHandOverLook = 20;
+constexpr Millis kDeadLetters = 1'000;
 constexpr Millis kHear = 1'000;  // the longest that it waits for what the others say first
 
 }  // namespace
@@ -132,9 +133,20 @@ void ClusterService::hand_over(std::function<void()> done) {
   // Of two nodes that stop at the same time one at least hears so here, and hands its votes to
   // those who stay.
   tell_members(kHear, [this, done = std::move(done)] {
-    await_next_leaders(node_.loop().steady_ms() + kHandOver,
-                       [this, done] { hand_votes_over(done); });
+    await_dead_letters(node_.loop().steady_ms() + kDeadLetters, [this, done] {
+      await_next_leaders(node_.loop().steady_ms() + kHandOver,
+                         [this, done] { hand_votes_over(done); });
+    });
   });
+}
+
+/// Else the next leaders send again those that are kept, and delayed messages.
+void ClusterService::await_dead_letters(Millis until, std::function<void()> done) {
+  App* app = node_.member_app();
+  if (app == nullptr || app->broker().queues().dead_letters().under_way() == 0 ||
+      node_.loop().steady_ms() >= until)
+    return done();
+  after(kHandOverLook, [this, until, done = std::move(done)] { await_dead_letters(until, done); });
 }
 
 /// Else the queues of this node wait until the others have found out that it is gone.

@@ -52,11 +52,11 @@ bool Dispatcher::ready_or_dying(Position p) const {
   return at && at->first == p;
 }
 
-/// False: its body is not here, or the group may have another leader.
+/// False: its body is not here, or the group may have another leader, now or in a moment.
 bool Dispatcher::send_due(Position p) {
   const bool again = dying_.contains(p);  // a queue had refused it
   const Run* run = open_for_a_while(p);
-  if (run == nullptr || !ledger_.may_leave(*run)) return false;
+  if (run == nullptr || !ledger_.may_leave(*run) || host_.holds_back(queue_)) return false;
   const BlockRef block = run->block;
   const MessageView m(block->data() + run->base + side_.offset);
   if (!again) {

@@ -244,6 +244,7 @@ void Dispatcher::bury_kept() {
     unsent_.insert(unsent_later_->pop().position);
     if (unsent_later_->empty()) unsent_later_.reset();
   }
+  if (!unsent_.empty() && host_.holds_back(queue_)) return;
   std::uint32_t waiting = 0;  // for their bodies
   for (auto at = unsent_.begin(); at != unsent_.end() && asked_ + waiting < kDeadLetterWindow;) {
     const Position p = *at;

@@ -405,6 +405,8 @@ class QueueHost {
   /// False while too much is on its way to discs and other nodes: the queue keeps what is to die, and is pumped
   /// when it may go on.
   virtual bool takes_dead_letters(QueueEndpoint&) { return true; }
+  /// The node is about to hand the queue over or to stop: messages that the queue keeps for others stay. A pump comes when that ends.
+  virtual bool holds_back(QueueEndpoint&) { return false; }
   /// The same as dead_letter for a queue that keeps the message until all that it was routed to have it: answered,
   /// never inside this call, by Queue::on_dead_letter.
   virtual void dead_letter_kept(QueueEndpoint&, const Delivery&, DeathReason) {}

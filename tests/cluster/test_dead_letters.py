@@ -1,0 +1,45 @@
+"""Dead letters that are on their way when their queue's node stops in order."""
+
+from harness import case, eq, until
+from traffic import PERSISTENT
+
+COUNT = 8_000
+AT_LEAST_ONCE = {"x-queue-type": "quorum", "x-dead-letter-strategy": "at-least-once",
+                 "x-overflow": "reject-publish"}
+
+
+def expires_now(bed, target_node, arguments):
+    """A backlog in a queue of n1 begins to expire."""
+    bed.channel(target_node).queue_declare("dead", durable=True)
+    channel = bed.channel("n1")
+    channel.queue_declare("q", durable=True, arguments={
+        "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dead", **arguments})
+    channel.tx_select()
+    for n in range(COUNT):
+        channel.basic_publish("", "q", f"{n:<4000}", PERSISTENT)
+        if n % 100 == 99:
+            channel.tx_commit()
+    channel.connection.close()
+    bed.ctl("n1", "set_policy", "ttl", "^q$", '{"message-ttl": 1}')
+
+
+def stop_and_count(bed):
+    bed["n1"].stop()
+    bed.start("n1")
+
+    def lengths():
+        return {row["name"]: row["messages"] for row in bed.rows("n1", "list_queues", "name", "messages")}
+    until(lambda: lengths()["q"] == 0 and lengths()["dead"] >= COUNT, "all have arrived", 30, last=lengths)
+    eq(lengths(), {"q": 0, "dead": COUNT})
+
+
+@case(weight=10, oracle=False, table={"at_most_once": {}, "at_least_once": AT_LEAST_ONCE})
+def test_CLU_13_a_stop_neither_loses_nor_repeats_dead_letters(bed, arguments):
+    expires_now(bed, "n3", arguments)
+    stop_and_count(bed)
+
+
+@case(1, weight=5, oracle=False)
+def test_CLU_13_the_stop_of_a_lone_node_loses_no_dead_letter(bed):
+    expires_now(bed, "n1", {})
+    stop_and_count(bed)
