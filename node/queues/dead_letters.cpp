@@ -60,10 +60,12 @@ void DeadLetters::send_kept(QueueEndpoint& queue, const Delivery& message, Death
   std::erase_if(way.targets,
                 [&](const auto& target) { return kept.accepted.contains(target->def().uid); });
   kept.pending += way.targets.size();
+  kept.sent.clear();
   for (const auto& target : way.targets)
-    publish(way.block, *target, [this, key, attempt, uid = target->def().uid](bool accepted) {
-      settled(key, attempt, uid, accepted);
-    });
+    kept.sent.push_back(
+        publish(way.block, *target, [this, key, attempt, uid = target->def().uid](bool accepted) {
+          settled(key, attempt, uid, accepted);
+        }));
   settled(key, attempt, 0, true);
 }
 
@@ -76,6 +78,7 @@ void DeadLetters::settled(const Key& key, std::uint64_t attempt, metadata::Queue
   if (target != 0 && accepted) kept.accepted.insert(target);
   kept.failed |= !accepted;
   if (--kept.pending != 0) return;
+  kept.sent.clear();
   answers_.push_back({key, !kept.failed});
   owner_.want_turn();
 }
@@ -90,8 +93,12 @@ void DeadLetters::answer() {
   }
 }
 
+/// The next leader sends them again. Much later their queues would not know them as repeats.
 void DeadLetters::forget(metadata::QueueUid queue) {
-  kept_.erase(kept_.lower_bound({queue, 0}), kept_.lower_bound({queue + 1, 0}));
+  const auto first = kept_.lower_bound({queue, 0}), end = kept_.lower_bound({queue + 1, 0});
+  for (auto at = first; at != end; ++at)
+    for (const PublishBatchRef& batch : at->second.sent) batch->withdrawn = true;
+  kept_.erase(first, end);
   told_.erase(queue);
 }
 

@@ -56,6 +56,7 @@ class DeadLetters {
     std::size_t pending{0};
     bool failed{false};
     std::set<metadata::QueueUid> accepted;
+    std::vector<PublishBatchRef> sent;  // with this attempt
   };
   struct Answer {
     Key key;

@@ -67,13 +67,17 @@ void GroupQueue::on_settled(PublishBatch& sent) {
   Sending* const sending = sending_from(sent.origin.sequence);
   if (sending == nullptr || sending->sent.get() != &sent) return;
   if (sent.lost) return lose_leader();
-  outbox_.bytes -= bytes_of(*sending);
   const PublishBatchRef kept = std::move(sending->sent);  // `sent` itself
-  const PublishBatchRef batch = std::move(sending->batch);
-  free_memory(sending->records);
+  answer(*sending, kept->rejected);
+}
+
+void GroupQueue::answer(Sending& sending, std::span<const std::uint32_t> rejected) {
+  outbox_.bytes -= bytes_of(sending);
+  const PublishBatchRef batch = std::move(sending.batch);
+  free_memory(sending.records);
   ++outbox_.answered;
   drop_done(outbox_.all.own(), outbox_.answered, [](const Sending& each) { return !each.batch; });
-  for (const std::uint32_t number : kept->rejected) batch->reject(number);
+  for (const std::uint32_t number : rejected) batch->reject(number);
   batch->answered();
 }
 

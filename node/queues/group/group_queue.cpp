@@ -97,7 +97,7 @@ void GroupQueue::on_serves(std::uint64_t member, std::uint64_t term, const std::
     next = sending->sequence + 1;
     if (!sending->batch || sending->sent) continue;
     host_.waiting_for_leader(-bytes_of(*sending));
-    send(*sending);
+    sending->batch->withdrawn ? answer(*sending, {}) : send(*sending);
   }
   sending_again_ = false;
   for (std::size_t n = waiting_.size(); n > 0 && epoch == epoch_ && !waiting_.empty(); --n) {

@@ -152,6 +152,7 @@ class GroupQueue final : public QueueEndpoint, private Publisher {
 
   void on_settled(PublishBatch& batch) override;
   void send(Sending& sending);
+  void answer(Sending& sending, std::span<const std::uint32_t> rejected);
   void lose_leader();
   void leave_way();
   void attach_consumer(HolderId holder, Relay& relay);

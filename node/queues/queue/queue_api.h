@@ -60,6 +60,7 @@ class PublishBatch {
   bool in_tx{false};            ///< part of a transaction's commit
   std::uint8_t queue_types{0};  ///< of the queues that it goes to: a bit for each metadata::QueueType
   bool lost{false};             ///< with an origin: the queue's leader changed, nobody knows what became of it
+  bool withdrawn{false};        ///< another node sends its messages instead: it is not sent to a new leader
   Origin origin;
   std::vector<std::uint32_t> rejected;  ///< record numbers [0, count) that some queue refused
 

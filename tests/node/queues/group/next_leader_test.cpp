@@ -287,5 +287,29 @@ TEST_F(NextLeaderTest, QUE30_ADeleteIfEmptyWaitsForTheNextLeader) {
   EXPECT_FALSE(exists());
 }
 
+TEST_F(NextLeaderTest, DLY06_AWithdrawnMessageDoesNotReachTheNextLeader) {
+  begin({});
+  auto& publisher = client_on(1);
+  lose_leader();
+  const PublishBatchRef batch(new PublishBatch(nullptr));
+  batch->block = Block::make(256);
+  RecordHeader header{};
+  header.expiration_ms = kNoExpiration;
+  append_record(*batch->block, header, "", "q", std::string(2, '\0'));
+  batch->count = 1;
+  const RecordRef record{0, 0};
+  broker(1).queues().endpoint(uid_)->publish(*batch, {&record, 1});
+  publish(publisher, "q", "behind it");
+  settle();
+  ASSERT_FALSE(batch->settled());
+  batch->withdrawn = true;
+  elect(3);
+  run();
+  EXPECT_TRUE(batch->settled());
+  consume(publisher, "q", "tag");
+  run();
+  EXPECT_EQ(bodies(publisher.receive()), Bodies{"behind it"});
+}
+
 }  // namespace
 }  // namespace warren::broker::test
