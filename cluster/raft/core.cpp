@@ -204,8 +204,7 @@ void Core::persisted(WriteSeq seq) {
   pending_writes_.erase(pending_writes_.begin(), done);
   pending_writes_.rest();
   if (role_ == Role::candidate && election().own_vote_seq && *election().own_vote_seq <= seq) {
-    note_ballot(options_->self, true);
-    count_votes();
+    count_vote(options_->self, true);
   }
   const bool committed = hard_.commit == log_.last_index();  // by the others alone
   if (role_ == Role::leader) committed ? finish_transfer() : maybe_commit();

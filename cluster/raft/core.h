@@ -11,6 +11,7 @@
 #include "cluster/raft/log_index.h"
 #include "cluster/raft/output.h"
 #include "cluster/raft/progress.h"
+#include "cluster/raft/quorum.h"
 #include "cluster/raft/types.h"
 
 #include <boost/container/flat_map.hpp>
@@ -233,8 +234,9 @@ class Core {
     LogBase base;
   };
 
+  using Ballots = std::vector<std::pair<NodeId, bool>>;
   struct Election {
-    std::vector<std::pair<NodeId, bool>> ballots;
+    Ballots pre_votes, votes;
     std::optional<WriteSeq> own_vote_seq;  ///< our own vote counts once this is durable
   };
   struct Leading {
@@ -296,8 +298,10 @@ class Core {
   void on_election_timeout();
   void pre_campaign();
   void campaign(bool transfer);
-  void count_votes();
-  void note_ballot(NodeId node, bool granted);
+  void count_pre_vote(NodeId node, bool granted);
+  void count_vote(NodeId node, bool granted);
+  Tally count(Ballots& ballots, NodeId node, bool granted) const;
+  bool election_waits_for_disc() const;
   void become_leader();
   bool bound_to_leader() const;
   Index claimed_last_index() const;

@@ -32,12 +32,17 @@ Term Core::claimed_last_term() const {
   return log_.last_term();
 }
 
+/// This member's part in an election is not on its disc yet. The next election would wait for the same disc, and end this one.
+bool Core::election_waits_for_disc() const {
+  return leader_ == kNoNode && hard_.term > log_.last_term() && durable_seq_ < last_seq_;
+}
+
 void Core::on_election_timeout() {
   Millis patience = std::max(options_->election_ms, leader_ == kNoNode ? 0 : liveness_->patience_ms(leader_));
   bool heard = leader_ != kNoNode && now_ - leader_contact() < patience;
   // Nobody looked at this member while nodes vouched for its leader (rests): that one may speak for itself first.
   bool rested = options_->quiet && leader_ != kNoNode && now_ - election_at_ > 2 * options_->heartbeat_ms;
-  if (heard || rested) return restart_election_timer();
+  if (heard || rested || election_waits_for_disc()) return restart_election_timer();
   const bool votes = votes_at_all();
   if (!votes) leader_ = kNoNode;  // as those who stand: nobody else would tell it that this one leads no more
   if (!votes || now_ < stand_back_until_) return restart_election_timer();
@@ -72,17 +77,17 @@ void Core::step_down(Millis ms) {
   finish();
 }
 
+/// A candidate stays one meanwhile: the votes of slow discs may still come.
 void Core::pre_campaign() {
-  role_ = Role::pre_candidate;
+  if (role_ != Role::candidate) role_ = Role::pre_candidate;
   leader_ = kNoNode;
-  election_.reset();
-  note_ballot(options_->self, true);
+  election().pre_votes.clear();
   restart_election_timer();
   for (NodeId node : config().members()) {
     if (node == options_->self || !config().is_voter(node)) continue;
     send(node, PreVote{hard_.term + 1, claimed_last_index(), claimed_last_term()});
   }
-  count_votes();
+  count_pre_vote(options_->self, true);
 }
 
 void Core::campaign(bool transfer) {
@@ -101,40 +106,38 @@ void Core::campaign(bool transfer) {
     if (node == options_->self || !config().is_voter(node)) continue;
     send(node, Vote{claimed_last_index(), claimed_last_term(), transfer});
   }
-  if (WARREN_MUTANT(5)) {
-    note_ballot(options_->self, true);
-    count_votes();
-  }
+  if (WARREN_MUTANT(5)) count_vote(options_->self, true);
 }
 
-void Core::note_ballot(NodeId node, bool granted) {
-  for (auto& [voter, said] : election().ballots) {
-    if (voter == node) {
-      said = granted;
-      return;
-    }
+/// With what `node` has said.
+Tally Core::count(Ballots& ballots, NodeId node, bool granted) const {
+  const auto of = [&](NodeId voter) { return std::ranges::find(ballots, voter, &Ballots::value_type::first); };
+  if (const auto known = of(node); known != ballots.end()) {
+    known->second = granted;
+  } else if (config().is_member(node)) {  // whoever else answers must not make this grow
+    ballots.emplace_back(node, granted);
   }
-  // Only members are asked; whoever else answers must not make this grow.
-  if (config().is_member(node)) election().ballots.emplace_back(node, granted);
+  return tally(config(), [&](NodeId voter) {
+    const auto known = of(voter);
+    return known == ballots.end() ? std::nullopt : std::optional(known->second);
+  });
 }
 
-void Core::count_votes() {
-  auto ballot = [&](NodeId node) -> std::optional<bool> {
-    for (const auto& [voter, granted] : election().ballots) {
-      if (voter == node) return granted;
-    }
-    return std::nullopt;
-  };
-  switch (tally(config(), ballot)) {
-    case Tally::pending: return;
-    case Tally::lost: return become_follower(hard_.term, kNoNode);
-    case Tally::won: return role_ == Role::pre_candidate ? campaign(false) : become_leader();
-  }
+void Core::count_pre_vote(NodeId node, bool granted) {
+  const Tally result = count(election().pre_votes, node, granted);
+  if (result == Tally::won) return campaign(false);
+  if (result == Tally::lost && role_ == Role::pre_candidate) become_follower(hard_.term, kNoNode);
+}
+
+void Core::count_vote(NodeId node, bool granted) {
+  const Tally result = count(election().votes, node, granted);
+  if (result == Tally::won) return become_leader();
+  if (result == Tally::lost) become_follower(hard_.term, kNoNode);
 }
 
 void Core::on_pre_vote(const Message& m, const PreVote& ask) {
   bool granted = options_->may_vote && ask.asked > hard_.term &&
-                 LogEnd{ask.last_term, ask.last_index} >= promised() && !bound_to_leader();
+                 LogEnd{ask.last_term, ask.last_index} >= promised() && !bound_to_leader() && !election_waits_for_disc();
   if (WARREN_MUTANT(9) && granted) {
     if (role_ == Role::leader) leave_leadership();
     role_ = Role::follower;
@@ -146,9 +149,8 @@ void Core::on_pre_vote(const Message& m, const PreVote& ask) {
 
 void Core::on_pre_vote_reply(const Message& m, const PreVoteReply& reply) {
   if (!reply.granted && m.term > hard_.term) return become_follower(m.term, kNoNode);
-  if (role_ != Role::pre_candidate || reply.asked != hard_.term + 1) return;
-  note_ballot(m.from, reply.granted);
-  count_votes();
+  const bool asks = role_ == Role::pre_candidate || role_ == Role::candidate;
+  if (asks && reply.asked == hard_.term + 1) count_pre_vote(m.from, reply.granted);
 }
 
 void Core::on_vote(const Message& m, const Vote& ask) {
@@ -167,9 +169,7 @@ void Core::on_vote(const Message& m, const Vote& ask) {
 }
 
 void Core::on_vote_reply(const Message& m, const VoteReply& reply) {
-  if (role_ != Role::candidate) return;
-  note_ballot(m.from, reply.granted);
-  count_votes();
+  if (role_ == Role::candidate) count_vote(m.from, reply.granted);
 }
 
 void Core::on_timeout_now(const Message& m) {

@@ -278,6 +278,8 @@ TEST(SnapshotTest, APieceStoredByWhoIsAboutToStandCounts) {
   };
   chunk(0, false);
   chunk(1, true);
+  lab.collect(lab.at(2));
+  lab.sync_one(lab.at(2));  // the leader's term
   lab.core(2).peer_suspected(node(1), 0);
   lab.core(2).tick(lab.now += 1);
   ASSERT_EQ(lab.core(2).role(), Role::pre_candidate);
