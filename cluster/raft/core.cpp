@@ -115,7 +115,7 @@ void Core::finish() {
     out().writes.push_back(std::move(write));
     write_.reset();
     dirty_ = false;
-    pending_writes_.push_back({last_seq_, log_.last_index()});
+    pending_writes_.push_back({last_seq_, log_.last_index(), now_});
     if (own_vote_due_) election().own_vote_seq = last_seq_;
     own_vote_due_ = false;
   }

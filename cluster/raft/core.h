@@ -217,6 +217,7 @@ class Core {
   struct PendingWrite {
     WriteSeq seq;
     Index last;  ///< durable index once it lands
+    Millis since;
   };
   struct PendingRead {
     std::uint64_t ticket;

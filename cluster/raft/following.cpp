@@ -17,6 +17,8 @@ void Core::on_append(const Message& m, Append& append) {
   contact_ms_ = now_;
   restart_election_timer();
   told_commit_ = std::max(told_commit_, append.commit);
+  const bool late = !pending_writes_.empty() && now_ - pending_writes_.front().since >= options_->heartbeat_ms;
+  if (late && append.entries.empty() && now_ >= stand_back_until_) send(m.from, SignOfLife(append.echo));
   // What is committed here is in the leader's log too; no need to compare it again.
   if (append.prev_index < hard_.commit) {
     Index known = hard_.commit;

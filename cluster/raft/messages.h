@@ -66,6 +66,11 @@ struct AppendReply {
   Index commit{0};  ///< the follower's own
   Echo echo;
 };
+/// A follower whose answers wait for a slow disc still follows. It travels as a refusal of index 0, which promises nothing.
+struct SignOfLife : AppendReply {
+  using Waits = Immediately;
+  explicit SignOfLife(const Echo& of) { echo = of; }
+};
 /// The leader hands over: campaign now.
 struct TimeoutNow {
   using Waits = Immediately;

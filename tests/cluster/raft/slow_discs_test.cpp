@@ -103,5 +103,28 @@ TEST(SlowDiscsTest, AVoterWhoseDiscStandsStillKeepsNobodyWaiting) {
   EXPECT_LT(lab.lose_leader(3'000), 3'000);
 }
 
+TEST(SlowDiscsTest, ALeaderStaysWhileItsFollowersWaitForTheirDiscs) {
+  SlowLab lab({0, 3'000, 3'000}, false);
+  const Term term = lab.core(1).term();
+  const auto index = lab.propose(1, "slow");
+  ASSERT_TRUE(index);
+  lab.pass(2'500);
+  EXPECT_TRUE(lab.core(1).lease_valid(lab.now));
+  EXPECT_LT(lab.core(1).commit_index(), *index) << "no follower has it on disc";
+  EXPECT_EQ(lab.core(1).progress(NodeId(2))->inflight_count(), 0U) << "it was sent again";
+  lab.pass(4'000);
+  EXPECT_EQ(lab.core(1).term(), term);
+  EXPECT_EQ(lab.core(1).commit_index(), *index);
+}
+
+TEST(SlowDiscsTest, AFollowerWhoseDiscStandsStillKeepsNoLeader) {
+  SlowLab lab({0, 1'000'000, 0}, false);
+  lab.isolate(3);
+  ASSERT_TRUE(lab.propose(1, "never committed"));
+  lab.core(2).step_down(1'000'000);
+  lab.pass(3'000);
+  EXPECT_NE(lab.core(1).role(), Role::leader);
+}
+
 }  // namespace
 }  // namespace warren::raft::testing
