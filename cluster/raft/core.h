@@ -63,6 +63,8 @@ class Liveness {
   virtual Millis patience_ms(NodeId) const { return 0; }
   /// What an answer of `peer` takes at the moment.
   virtual Millis round_trip_ms(NodeId) const { return 0; }
+  /// The longest that `peer` has waited for its disc of late; 0 when it is taken for dead.
+  virtual Millis disc_ms(NodeId) const { return 0; }
   /// Much waits to be sent to `peer`, or did a moment ago: that it answers nothing does not mean that something was lost.
   virtual bool crowded(NodeId) const { return false; }
 };
@@ -74,7 +76,7 @@ struct Options {
   Millis lease_ms{300};      ///< a follower that heard its leader this recently supports no other
   Millis heartbeat_ms{100};
   Millis quorum_ms{800};     ///< a leader without contact to a majority for this long gives up
-  Millis transfer_ms{500};   ///< a transfer that took longer is called off
+  Millis transfer_ms{500};   ///< a transfer that took longer, the heir's syncs aside, is called off
   /// Tell idle members at once how far is committed, not with the next heartbeat: for groups whose
   /// followers wait to apply what they proposed.
   bool prompt_commit{false};
@@ -250,6 +252,7 @@ class Core {
     std::vector<std::pair<Index, std::uint64_t>> uncommitted;  ///< own entries not yet committed
     NodeId transferee{};
     Millis transfer_until{0};
+    std::uint32_t heir_disc_ms{0};  ///< when the transfer began
     bool disc_stalls{false};  ///< as transfer() was told
     std::vector<PendingRead> reads;
   };

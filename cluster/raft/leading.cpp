@@ -188,7 +188,11 @@ bool Core::hears_majority() const {
 }
 
 void Core::tick_leader() {
-  if (lead().transferee != kNoNode && now_ >= lead().transfer_until) lead().transferee = kNoNode;
+  if (lead().transferee != kNoNode) {
+    // The heir syncs the last entries and then its vote, each perhaps behind another sync.
+    const Millis syncs = 4 * std::min<Millis>(lead().heir_disc_ms, liveness_->disc_ms(lead().transferee));
+    if (now_ >= lead().transfer_until + syncs) lead().transferee = kNoNode;
+  }
   if (now_ - lead().since >= options_->quorum_ms && !hears_majority()) {
     return become_follower(hard_.term, kNoNode);
   }
@@ -320,6 +324,7 @@ Result<void> Core::transfer(NodeId to, bool disc_stalls) {
   if (lead().transferee != kNoNode) return make_error(Errc::conflict, "already handing over");
   lead().transferee = to;
   lead().transfer_until = now_ + options_->transfer_ms;
+  lead().heir_disc_ms = static_cast<std::uint32_t>(std::min(liveness_->disc_ms(to), 2 * options_->transfer_ms));
   lead().disc_stalls = disc_stalls;
   finish_transfer();
   finish();

@@ -8,6 +8,7 @@ namespace {
 constexpr std::uint16_t kMagic = 0x5752;  // "WR"
 constexpr std::uint8_t kHasHeartbeat = 1;
 constexpr std::uint8_t kHasReply = 2;
+constexpr std::uint8_t kHasDisc = 4;  // behind the heartbeat
 static_assert(raft::kMaxBodyBytes + (1 << 20) < kMaxFrameBytes, "what a core takes must reach its peers");
 
 }  // namespace
@@ -19,7 +20,8 @@ Rope encode_frame(const Frame& frame) {
   ByteWriter out(rope.text());
   out.u16(kMagic);
   out.u8(kFrameVersion);
-  out.u8(static_cast<std::uint8_t>((frame.heartbeat ? kHasHeartbeat : 0) |
+  const bool has_disc = frame.heartbeat && frame.heartbeat->disc_ms != 0;
+  out.u8(static_cast<std::uint8_t>((frame.heartbeat ? kHasHeartbeat : 0) | (has_disc ? kHasDisc : 0) |
                                    (frame.reply ? kHasReply : 0)));
   out.u64(frame.head.cluster);
   out.u64(frame.head.from.value);
@@ -28,6 +30,7 @@ Rope encode_frame(const Frame& frame) {
   if (frame.heartbeat) {
     out.i64(frame.heartbeat->sent_ms);
     out.u64(frame.heartbeat->led_digest);
+    if (has_disc) out.u32(frame.heartbeat->disc_ms);
   }
   if (frame.reply) {
     out.i64(frame.reply->sent_ms);
@@ -55,13 +58,14 @@ Result<Frame> decode_frame(const std::shared_ptr<const std::string>& bytes) {
   if (flags & kHasHeartbeat) {
     Millis sent = in.i64();
     frame.heartbeat = Heartbeat{sent, in.u64()};
+    if (flags & kHasDisc) frame.heartbeat->disc_ms = in.u32();
   }
   if (flags & kHasReply) {
     Millis sent = in.i64();
     frame.reply = HeartbeatReply{sent, in.u64()};
   }
   std::size_t count = in.u32();
-  if (!in.ok() || flags > (kHasHeartbeat | kHasReply) || count > kMaxFrameMessages) {
+  if (!in.ok() || flags > (kHasHeartbeat | kHasReply | kHasDisc) || count > kMaxFrameMessages) {
     return make_error(Errc::corruption, "peer frame: malformed head");
   }
   // No message is shorter than its kind, two nodes, a term and the group.

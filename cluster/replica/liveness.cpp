@@ -98,6 +98,7 @@ HeartbeatReply PeerTable::on_heartbeat(raft::NodeId peer, const Heartbeat& heart
   auto found = peers_.find(peer);
   if (found == peers_.end()) return {heartbeat.sent_ms, 0};
   found->second.silence.heartbeat(now, options_);
+  found->second.disc_ms = heartbeat.disc_ms;
   if (heartbeat.led_digest == found->second.followed) found->second.heard = now;
   return {heartbeat.sent_ms, found->second.followed};
 }
@@ -125,6 +126,7 @@ bool PeerTable::on_down(raft::NodeId peer) {
   if (found == peers_.end() || found->second.suspected) return false;
   found->second.suspected = true;
   found->second.heard = 0;
+  found->second.disc_ms = 0;
   found->second.crowded_until = 0;  // what waited is lost
   return true;
 }
@@ -162,6 +164,11 @@ Millis PeerTable::patience_ms(raft::NodeId peer) const {
 Millis PeerTable::round_trip_ms(raft::NodeId peer) const {
   auto found = peers_.find(peer);
   return found == peers_.end() ? 0 : found->second.round_trip;
+}
+
+Millis PeerTable::disc_ms(raft::NodeId peer) const {
+  auto found = peers_.find(peer);
+  return found == peers_.end() ? 0 : found->second.disc_ms;
 }
 
 bool PeerTable::crowded(raft::NodeId peer) const {

@@ -93,6 +93,7 @@ class PeerTable final : public raft::Liveness {
   Millis confirmed_ms(raft::NodeId peer) const override;
   Millis patience_ms(raft::NodeId peer) const override;
   Millis round_trip_ms(raft::NodeId peer) const override;
+  Millis disc_ms(raft::NodeId peer) const override;
   bool crowded(raft::NodeId peer) const override;
   /// Looks how much waits to be sent to each peer. Call every 20 ms.
   void look_at_backlogs(Millis now, const std::function<std::size_t(raft::NodeId)>& unsent);
@@ -110,6 +111,7 @@ class PeerTable final : public raft::Liveness {
     std::size_t answer{0};
     Millis answered_at{0};
     Millis round_trip{0};  ///< their median: a pause is not distance
+    Millis disc_ms{0};     ///< as its last heartbeat said
     std::uint64_t led{0};
     std::uint64_t followed{0};
     bool suspected{false};

@@ -255,7 +255,7 @@ Result<void> ReplicaNode::transfer(GroupUid uid, raft::NodeId to) {
   if (!group) return make_error(Errc::not_found, "no such group on this node");
   touch(*group);
   group->core().tick(clock_.steady_ms());
-  return group->core().transfer(to, stall_handled_);
+  return group->core().transfer(to, committer_.stalled_ms() >= options_.stall_transfer_ms);
 }
 
 Result<raft::Index> ReplicaNode::change_config(GroupUid uid, raft::Term term,

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "cluster/replica/group.h"
 #include "cluster/replica/liveness.h"
+#include "cluster/replica/sync_times.h"
 #include "cluster/replica/timers.h"
 #include "cluster/replica/transport.h"
 #include "storage/api/committer.h"
@@ -29,7 +30,7 @@ struct ReplicaOptions {
   raft::Options raft;            ///< self and seed are filled in
   GroupOptions group;
   LivenessOptions liveness;
-  Millis stall_transfer_ms{500};   ///< a sync this long: hand leaderships over
+  Millis stall_transfer_ms{500};   ///< a sync this long: hand leaderships to quicker discs
   Millis stall_step_down_ms{2'000};  ///< and this long: give them up, stand for none
   Millis read_timeout_ms{2'000};
   std::size_t max_unsent_bytes{64ULL << 20};  ///< to one peer; beyond it entries are dropped and sent again later
@@ -199,7 +200,7 @@ class ReplicaNode {
   std::list<std::vector<std::function<void()>>> submitted_;
   bool woken_{false};
   bool failed_{false};
-  bool stall_handled_{false};
+  SyncTimes syncs_;
   storage::GroupUid last_local_uid_{kLocalUid};
   std::array<std::uint64_t, static_cast<std::size_t>(FrameRefusal::count)> refused_{};
   std::array<std::uint64_t, static_cast<std::size_t>(raft::Refusal::count)> untrue_{};  ///< what cores refused

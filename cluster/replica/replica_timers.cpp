@@ -1,6 +1,7 @@
 // What is due without a message: heartbeats, elections, groups at rest, a disc that stands still.
 #include <algorithm>
 #include <limits>
+#include <tuple>
 #include <utility>
 
 #include "cluster/replica/replica_node.h"
@@ -96,6 +97,8 @@ void ReplicaNode::tick() {
   for (PeerTable::Due& due : peers_.due(now)) {
     Frame frame;
     frame.heartbeat = due.heartbeat;
+    if (syncs_.longest_ms() != 0 && !transport_.may_be_first_release(due.peer))
+      frame.heartbeat->disc_ms = static_cast<std::uint32_t>(syncs_.longest_ms());
     send(due.peer, std::move(frame));
   }
   while (timers_.any_due(now)) {
@@ -118,17 +121,17 @@ void ReplicaNode::tick() {
   }
 }
 
-/// A disc that stands still must look like a dead node, and better: it can say so in time.
+/// A disc that stands still must look like a dead node, and better: it can say so in time. Nodes
+/// often share their storage: where all wait for it, a move would only add an election.
 void ReplicaNode::watch_disc() {
-  Millis stalled = committer_.stalled_ms();
-  if (stalled < options_.stall_transfer_ms) {
-    stall_handled_ = false;
-    return;
-  }
-  if (!std::exchange(stall_handled_, true)) {
-    logger_.warning(LogArea::storage, "disc stalled ms={}: transferring leaderships", stalled);
-    drain_leaderships();
-  }
+  const Millis stalled = committer_.stalled_ms();
+  if (stalled >= options_.stall_transfer_ms && syncs_.longest_ms() < options_.stall_transfer_ms)
+    logger_.warning(LogArea::storage,
+                    "disc stalled ms={}: transferring leaderships to nodes with quicker discs",
+                    stalled);
+  syncs_.note(stalled, clock_.steady_ms());
+  if (syncs_.passed_another(options_.stall_transfer_ms))
+    drain_leaderships([&](raft::NodeId node) { return 2 * peers_.disc_ms(node) <= stalled; });
   if (stalled < options_.stall_step_down_ms) return;
   for (auto& [uid, group] : groups_) {
     group->core().tick(clock_.steady_ms());
@@ -138,22 +141,25 @@ void ReplicaNode::watch_disc() {
 }
 
 bool ReplicaNode::drain_leaderships(const std::function<bool(raft::NodeId)>& may_lead) {
+  const bool stalls = committer_.stalled_ms() >= options_.stall_transfer_ms;
   bool begun = false;
   for (auto& [uid, group] : groups_) {
     raft::Core& core = group->core();
     if (core.role() != raft::Role::leader) continue;
     raft::NodeId heir{};
-    raft::Index best = 0;
+    std::tuple<bool, bool, raft::Index> best;  // not behind, a quick disc, the longest log
     for (raft::NodeId node : core.config().voters) {
       const raft::Progress* progress = core.progress(node);
-      if (!progress || peers_.suspected(node) || progress->match() < best) continue;
-      if (may_lead && !may_lead(node)) continue;
-      best = progress->match();
+      if (!progress || peers_.suspected(node) || (may_lead && !may_lead(node))) continue;
+      const std::tuple fit(progress->match() >= core.commit_index(),
+                           peers_.disc_ms(node) < options_.stall_transfer_ms, progress->match());
+      if (fit < best) continue;
+      best = fit;
       heir = node;
     }
     core.tick(clock_.steady_ms());
     if (core.transferee() != raft::kNoNode ||
-        (heir != raft::kNoNode && core.transfer(heir, stall_handled_)))
+        (heir != raft::kNoNode && core.transfer(heir, stalls)))
       begun = true;
     touch(*group);
   }

@@ -20,6 +20,8 @@ class Transport {
   virtual void send_ahead(raft::NodeId to, std::string frame) { send(to, std::move(frame)); }
   /// What was sent is of no use any more: it need not go, as far as none of it has gone.
   virtual void drop_unsent(raft::NodeId to) { (void)to; }
+  /// That node runs the first release, or nobody knows yet.
+  virtual bool may_be_first_release(raft::NodeId) const { return false; }
   /// Bytes accepted by send() and not yet given to the network.
   virtual std::size_t unsent_bytes(raft::NodeId to) const = 0;
 };

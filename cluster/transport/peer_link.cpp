@@ -99,6 +99,7 @@ PeerState PeerLink::state() const {
   state.up = up_;
   state.incarnation = incarnation_;
   if (out_) state.address = fmt::format("{}:{}", out_->session().address, out_->session().port);
+  if (out_) state.version = out_->session().proved.version;
   if (!up_) state.last_error = refusals_.last.text;
   // As dial.cpp words them; a host that does not answer is "unavailable", too.
   state.ended = !up_ && refusals_.last.code == Errc::unavailable &&

@@ -94,6 +94,7 @@ struct PeerState {
   Peer peer;
   bool up{false};
   std::uint64_t incarnation{0};  ///< the highest seen; 0: never heard
+  std::uint32_t version{0};      ///< of the protocol on our stream to it; 0: there is none
   std::string address;           ///< of our stream to it, host:port
   std::string last_error;        ///< of the last attempt that failed; empty while up
   bool ended{false};             ///< its host answers, and no process of the node runs there

@@ -26,8 +26,8 @@ const std::vector<OptionSpec>& warren_options() {
        .min = 50,
        .max = 600000,
        .unit = "ms",
-       .doc = "After this long without a completed write, the node transfers its leaderships to followers that can "
-              "take them."},
+       .doc = "After this long without a completed write, the node transfers its leaderships to followers whose "
+              "discs are at least twice as quick."},
       {.key = "warren.journal_bytes",
        .type = size,
        .default_text = "64MiB",

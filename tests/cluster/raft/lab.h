@@ -28,10 +28,12 @@ class HandLiveness final : public Liveness {
   Millis confirmed_ms(NodeId peer) const override { return find(confirmed, peer); }
   Millis patience_ms(NodeId) const override { return patience; }
   Millis round_trip_ms(NodeId) const override { return round_trip; }
+  Millis disc_ms(NodeId) const override { return disc; }
   bool crowded(NodeId) const override { return full; }
   std::map<NodeId, Millis> heard, confirmed;
   Millis round_trip{0};
   Millis patience{0};
+  Millis disc{0};
   bool full{false};  ///< all links
 
  private:

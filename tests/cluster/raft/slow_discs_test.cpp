@@ -126,5 +126,17 @@ TEST(SlowDiscsTest, AFollowerWhoseDiscStandsStillKeepsNoLeader) {
   EXPECT_NE(lab.core(1).role(), Role::leader);
 }
 
+TEST(SlowDiscsTest, AHandOverWaitsForTheSyncsOfTheHeir) {
+  SlowLab lab({700, 700, 700}, true);
+  lab.at(1).liveness.disc = 700;
+  ASSERT_TRUE(lab.propose(1, "last"));
+  ASSERT_TRUE(lab.core(1).transfer(NodeId(3)));
+  for (Millis passed = 0; passed < 8'000; passed += 50) {
+    lab.pass(50);
+    ASSERT_FALSE(lab.propose(1, "would leave the heir behind")) << passed;
+  }
+  EXPECT_TRUE(lab.core(3).effective());
+}
+
 }  // namespace
 }  // namespace warren::raft::testing

@@ -104,6 +104,7 @@ class Nodes {
       owner->wire.push_back({id, to, std::make_shared<const std::string>(std::move(frame))});
     }
     std::size_t unsent_bytes(NodeId) const override { return 0; }
+    bool may_be_first_release(NodeId node) const override { return node == owner->first_release; }
 
     Nodes* owner;
     NodeId id;
@@ -209,6 +210,7 @@ class Nodes {
   std::vector<std::unique_ptr<Node>> nodes;
   std::deque<InFlight> wire;
   ManualClock clock;
+  NodeId first_release{};  ///< what the others take that node for
 
  private:
   ReplicaOptions options_;

@@ -14,7 +14,7 @@ namespace {
 Frame sample() {
   Frame frame;
   frame.head = {5, raft::NodeId(1), raft::NodeId(2), 9};
-  frame.heartbeat = Heartbeat{100, 7};
+  frame.heartbeat = Heartbeat{100, 7, 650};
   frame.reply = HeartbeatReply{90, 8};
   raft::Append append{3, 2, 4, 3, {1, 2}, {raft::Entry{4, 2, raft::EntryKind::data, raft::Slice::of("x")}}};
   frame.messages.push_back({77, {raft::NodeId(1), raft::NodeId(2), 2, append}});
@@ -40,6 +40,14 @@ TEST(FrameTest, EveryTruncationAndAnyTrailingByteIsRefused) {
   std::string bytes = encode_frame(sample()).flat();
   for (std::size_t n = 0; n < bytes.size(); ++n) EXPECT_FALSE(decode(bytes.substr(0, n))) << n;
   EXPECT_FALSE(decode(bytes + "x"));
+}
+
+TEST(FrameTest, AHeartbeatWithoutTheDiscsTimeIsAsInTheFirstRelease) {
+  Frame frame;
+  frame.heartbeat = Heartbeat{100, 7};
+  const std::string bytes = encode_frame(frame).flat();
+  EXPECT_EQ(bytes.substr(0, 4), "WR\1\1");
+  EXPECT_EQ(bytes.size(), 56U);
 }
 
 TEST(FrameTest, AForeignVersionSaysSo) {
