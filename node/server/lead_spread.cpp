@@ -28,6 +28,14 @@ bool LeadSpread::is_calm() const {
          });
 }
 
+/// Of another node: it would hand back what it gets.
+bool LeadSpread::has_slow_disc() const {
+  return std::ranges::any_of(app_.broker().catalogue().members(), [this](const auto& member) {
+    return app_.group()->replica().peers().disc_ms(raft::NodeId(member.first)) >=
+           app_.settings().storage.fsync_transfer_ms;
+  });
+}
+
 /// A node got or lost so many copies that it may lead more, or fewer.
 bool LeadSpread::copies_moved() const {
   const auto& now = app_.broker().catalogue().queue_shares().copies();
@@ -52,6 +60,7 @@ void LeadSpread::tick() {
   }
   if (calm_since_ == 0) calm_since_ = now;
   if (now - calm_since_ < after) return;
+  if (has_slow_disc()) return moves_.clear();
   if (!moves_.empty()) return hand_over_some();
   if (even_ && !copies_moved()) return;
   even_ = false;

@@ -30,6 +30,7 @@ class LeadSpread {
 
  private:
   bool is_calm() const;
+  bool has_slow_disc() const;
   bool copies_moved() const;
   void look();
   void choose(std::shared_ptr<std::deque<broker::LedQueue>> led);
