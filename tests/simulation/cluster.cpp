@@ -478,6 +478,10 @@ void Cluster::inject(const Fault& fault) {
     case FaultKind::clock_jump: m.clock.wall_offset += (fault.b % 2 ? 1 : -1) * 3'600'000; return;
     case FaultKind::clock_stands: return stop_clock(m, fault.ms, fault.b % 2 == 0);
     case FaultKind::sync_fails: return m.disc.fail_sync();
+    case FaultKind::discs_slow:
+      for (auto& each : machines_)
+        if (fault.b != 0 || each.get() == &m) each->disc.slow_down(fault.ms * 1000);
+      return;
     case FaultKind::disc_lost: return lose_disc(m);
     case FaultKind::coup:
       coup_until_ = world_.now() + 4 * fault.ms * 1000;

@@ -56,12 +56,15 @@ class Disc final : public storage::Store, public storage::Committer {
   /// No room for `length`: writes fail, also after a restart.
   void fill(Micros length) { full_until_ = world_.now() + length; }
   void stall(Micros extra) { stall_until_ = std::max(stall_until_, world_.now() + extra); }
+  /// Each sync takes about `each`, for ten seconds.
+  void slow_down(Micros each) { slow_ = {each, world_.now() + 10'000'000}; }
   void fail_next() { fail_next_ = true; }
   /// The next write gets there whole, but its sync says that it failed.
   void fail_sync() { fail_sync_ = true; }
   void heal() {
     fail_next_ = fail_sync_ = false;
     stall_until_ = 0;
+    slow_ = {};
     full_until_ = 0;
     if (!inflight_.empty()) finish_at(world_.now() + 1'000);
   }
@@ -93,6 +96,9 @@ class Disc final : public storage::Store, public storage::Committer {
   Micros inflight_since_{0};
   Micros stall_until_{0};
   Micros full_until_{0};
+  struct {
+    Micros each{0}, until{0};
+  } slow_;
   bool fail_next_{false};
   bool fail_sync_{false};
   bool broken_{false};

@@ -12,7 +12,7 @@ const char* fault_name(FaultKind kind) {
       "isolate", "halves",    "ring",           "swizzle", "heal",       "loss",        "repeat",
       "slow",   "reorder",    "disc_stall",     "disc_error", "disc_damage", "disc_full", "disc_rot",
       "transfer", "membership", "clock_jump", "foreign", "coup",
-      "clock_stands", "sync_fails", "disc_lost", "host_lost", "stop"};
+      "clock_stands", "sync_fails", "discs_slow", "disc_lost", "host_lost", "stop"};
   static_assert(kNames.size() == static_cast<std::size_t>(FaultKind::count));
   return kNames[static_cast<std::size_t>(kind)];
 }
@@ -72,6 +72,9 @@ std::vector<Fault> plan_with(std::span<const FaultKind> kinds, Prng prng, std::u
     const FaultKind kind = kinds[prng.below(kinds.size())];
     plan.push_back({at, kind, prng.below(count), prng.below(count), prng.between(20, 3'000)});
   }
+  const bool slow_discs = prng.chance(1, 4);
+  for (Millis at = prng.between(500, 10'000); slow_discs && at < duration; at += prng.between(5'000, 20'000))
+    plan.push_back({at, FaultKind::discs_slow, prng.below(count), prng.below(3), prng.between(50, 1'200)});
   std::stable_sort(plan.begin(), plan.end(), [](const Fault& a, const Fault& b) { return a.at < b.at; });
   return plan;
 }

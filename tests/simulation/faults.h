@@ -44,6 +44,7 @@ enum class FaultKind {
   // Of rough worlds alone: the plans of all others draw from those above.
   clock_stands,  ///< for `ms`, while its process runs
   sync_fails,    ///< what was written is there all the same
+  discs_slow,    ///< each sync takes `ms` for a while, on one machine or all
   disc_lost,     ///< for good, also while other voters lag
   host_lost,     ///< it never comes back, and perhaps another one with it
   stop,          ///< a planned one; it starts again `ms` after its end

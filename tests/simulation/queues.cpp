@@ -212,6 +212,10 @@ void Queues::inject(const Fault& fault) {
       world_.at(host.paused_until, [this, &host] { resume(host); });
       return;
     case FaultKind::disc_stall: return host.disc.stall(fault.ms * 1000);
+    case FaultKind::discs_slow:
+      for (auto& each : hosts_)
+        if (fault.b != 0 || each.get() == &host) each->disc.slow_down(fault.ms * 1000);
+      return;
     case FaultKind::disc_error: return host.disc.fail_next();
     case FaultKind::disc_full: return host.disc.fill(fault.ms * 1000);
     case FaultKind::clock_jump: host.clock.wall_offset += (fault.b % 2 ? 1 : -1) * 3'600'000; return;
