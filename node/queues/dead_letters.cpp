@@ -22,12 +22,16 @@ class DeadLetterReceipt final : public Publisher {
 
 }  // namespace
 
-PublishBatchRef DeadLetters::publish(const BlockRef& block, QueueEndpoint& target,
+PublishBatchRef DeadLetters::publish(const QueueEndpoint& source, const BlockRef& block,
+                                     QueueEndpoint& target,
                                      std::function<void(bool accepted)> done) {
+  const std::size_t movable = is_movable(source.def()) ? 1 : 0;
   ++under_way_;
+  of_movable_ += movable;
   PublishBatchRef batch(new PublishBatch(
-      std::make_shared<DeadLetterReceipt>([this, done = std::move(done)](bool accepted) {
+      std::make_shared<DeadLetterReceipt>([this, movable, done = std::move(done)](bool accepted) {
         --under_way_;
+        of_movable_ -= movable;
         done(accepted);
       })));
   batch->block = block;
@@ -42,7 +46,7 @@ PublishBatchRef DeadLetters::publish(const BlockRef& block, QueueEndpoint& targe
 void DeadLetters::send(QueueEndpoint& queue, const Delivery& message, DeathReason reason) {
   const Departure way = owner_.depart(queue, message, reason, true);
   for (const auto& target : way.targets)
-    publish(way.block, *target, [this, source = queue.def().uid](bool accepted) {
+    publish(queue, way.block, *target, [this, source = queue.def().uid](bool accepted) {
       if (!accepted) tell_dropped(source);
     });
 }
@@ -62,10 +66,10 @@ void DeadLetters::send_kept(QueueEndpoint& queue, const Delivery& message, Death
   kept.pending += way.targets.size();
   kept.sent.clear();
   for (const auto& target : way.targets)
-    kept.sent.push_back(
-        publish(way.block, *target, [this, key, attempt, uid = target->def().uid](bool accepted) {
-          settled(key, attempt, uid, accepted);
-        }));
+    kept.sent.push_back(publish(queue, way.block, *target,
+                                [this, key, attempt, uid = target->def().uid](bool accepted) {
+                                  settled(key, attempt, uid, accepted);
+                                }));
   settled(key, attempt, 0, true);
 }
 

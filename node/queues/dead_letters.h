@@ -37,12 +37,17 @@ class DeadLetters {
   /// The queue was deleted, or another node leads it.
   void forget(metadata::QueueUid queue);
 
-  /// Until then queues send none that can wait, so that those under way get their answers before
-  /// the node hands its queues over or stops.
-  void hold_back(Millis until) { held_until_ = until; }
-  bool holds_back() const { return clock_.steady_ms() < held_until_; }
+  /// Queues send none that can wait, so that those under way get their answers before the node
+  /// stops; or until then, of queues that it may hand over.
+  void hold_back_all() { holds_all_ = true; }
+  void hold_back_movable(Millis until) { held_until_ = until; }
+  bool holds_back() const { return holds_all_ || clock_.steady_ms() < held_until_; }
+  bool holds_back(const metadata::QueueDef& def) const {
+    return holds_all_ || (is_movable(def) && holds_back());
+  }
   /// Sent, and not answered by all their queues: lost or sent again if this node went now.
   std::size_t under_way() const { return under_way_ + answers_.size(); }
+  std::size_t under_way_of_movable() const { return of_movable_ + answers_.size(); }
 
   /// The queue has more and is to wait until take_waiting().
   void wait(metadata::QueueUid queue) { waiting_.insert(queue); }
@@ -64,8 +69,11 @@ class DeadLetters {
   };
 
   void settled(const Key& key, std::uint64_t attempt, metadata::QueueUid target, bool accepted);
+  static bool is_movable(const metadata::QueueDef& def) {
+    return def.moves() && def.replicas.size() > 1;
+  }
   /// `done` when the target has answered.
-  PublishBatchRef publish(const BlockRef& block, QueueEndpoint& target,
+  PublishBatchRef publish(const QueueEndpoint& source, const BlockRef& block, QueueEndpoint& target,
                           std::function<void(bool accepted)> done);
   bool may_tell(metadata::QueueUid queue);
   void tell_kept(const metadata::QueueDef& def, std::string_view why);
@@ -77,7 +85,8 @@ class DeadLetters {
   Logger& log_;
   std::map<Key, Kept> kept_;  // under way, or some of their queues have them
   std::uint64_t attempts_{0};
-  std::size_t under_way_{0};
+  std::size_t under_way_{0}, of_movable_{0};
+  bool holds_all_{false};
   Millis held_until_{0};
   std::vector<Answer> answers_;
   std::map<metadata::QueueUid, Millis> told_;

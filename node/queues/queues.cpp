@@ -203,7 +203,7 @@ bool Queues::takes_dead_letters(QueueEndpoint& queue) {
 }
 
 bool Queues::holds_back(QueueEndpoint& queue) {
-  if (!dead_letters_.holds_back()) return false;
+  if (!dead_letters_.holds_back(queue.def())) return false;
   dead_letters_.wait(queue.def().uid);
   return true;
 }

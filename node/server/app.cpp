@@ -384,6 +384,7 @@ void App::tick_members() {
   const bool in_cluster = broker_->catalogue().members().size() > 1;
   sockets_->after_pause.tick(loop_.steady_ms(), in_cluster);
   if (!in_cluster) return;
+  if (drain_ && !stopping_ && broker_->queues().dead_letters().holds_back()) hand_over();  // as soon as they have arrived
   broker_->pipes().tick();
   broker_->queues().tick_leaderships();
   loop_.want_turn();
@@ -396,7 +397,7 @@ void App::stop(std::function<void()> done) {
   if (down_) return done();
   stopped_ = std::move(done);
   stopping_ = true;
-  broker_->queues().dead_letters().hold_back(std::numeric_limits<Millis>::max());
+  broker_->queues().dead_letters().hold_back_all();
   if (group_) queue_groups_->hand_leaders_over();  // nobody has to find out that this node is gone
   ports_->close();
   if (shovels_) shovels_->close();

@@ -5,7 +5,6 @@
 #include "node/server/client_ports.h"
 
 #include <algorithm>
-#include <limits>
 
 namespace warren::server {
 
@@ -22,7 +21,7 @@ void App::drain(Millis spread_ms) {
   log_.warning(LogArea::general, "this node enters maintenance mode: it closes client connections and transfers its "
                                  "leaderships");
   ports_->close();
-  if (!resting_) broker_->queues().dead_letters().hold_back(loop_.steady_ms() + kHoldBack);
+  broker_->queues().dead_letters().hold_back_movable(loop_.steady_ms() + kHoldBack);
   drain_ = Drain{loop_.steady_ms(), spread_ms, sockets_->sessions.size()};
   members_changed();
   tick_drain();
@@ -32,6 +31,7 @@ Result<void> App::revive() {
   if (!drain_) return {};
   if (auto open = ports_->open(); !open) return open;
   drain_.reset();
+  broker_->queues().dead_letters().hold_back_movable(0);
   members_changed();
   log_.warning(LogArea::general, "this node has left maintenance mode");
   return {};
@@ -39,7 +39,7 @@ Result<void> App::revive() {
 
 void App::rest() {
   resting_ = true;
-  broker_->queues().dead_letters().hold_back(std::numeric_limits<Millis>::max());
+  broker_->queues().dead_letters().hold_back_all();
   members_changed();
 }
 
@@ -52,7 +52,7 @@ bool App::rests(raft::NodeId node) const {
 void App::hand_over() {
   const Millis now = loop_.steady_ms();
   const broker::DeadLetters& letters = broker_->queues().dead_letters();
-  if (now < hand_over_at_ || (letters.holds_back() && letters.under_way() != 0)) return;
+  if (now < hand_over_at_ || (letters.holds_back() && letters.under_way_of_movable() != 0)) return;
   if (!queue_groups_->hand_leaders_over()) return;
   hand_over_gap_ = std::clamp<Millis>(hand_over_gap_ * 2, kFirstGap, kLastGap);
   hand_over_at_ = now + hand_over_gap_;

@@ -39,6 +39,17 @@ def test_CLU_13_a_stop_neither_loses_nor_repeats_dead_letters(bed, arguments):
     stop_and_count(bed)
 
 
+@case(weight=3, oracle=False)
+def test_CLU_23_a_queue_that_stays_on_a_drained_node_keeps_its_limit(bed):
+    arguments = {"x-max-length": 5, "x-dead-letter-exchange": "amq.fanout"}
+    bed.channel("n1").queue_declare("q", arguments=arguments)
+    channel = bed.channel("n2", confirm=True)
+    bed.ctl("n1", "drain", tool="rabbitmq-upgrade")
+    for n in range(20):
+        channel.basic_publish("", "q", str(n))
+    eq(bed.drain("n2", "q"), [str(n) for n in range(15, 20)])
+
+
 @case(1, weight=5, oracle=False)
 def test_CLU_13_the_stop_of_a_lone_node_loses_no_dead_letter(bed):
     expires_now(bed, "n1", {})
