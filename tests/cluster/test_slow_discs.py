@@ -1,0 +1,74 @@
+"""Syncs that take longer than an election's timeout, as on shared storage: table C.3 of reliability.md."""
+
+import time
+
+from harness import case, eq, until
+from traffic import Publisher, drained, nothing_lost
+
+
+def begin(bed):
+    """A cluster whose discs can be made slow."""
+    for host in bed:
+        host.start(env=bed.slow_disc())
+    for name in ("n2", "n3"):
+        bed.join(name, "n1")
+
+
+def slow_down(bed, ms, *names):
+    for name in names:
+        (bed[name].folder / "run" / "slow-sync").write_text(str(ms))
+
+
+def publishing(bed):
+    """n1 leads the queue, a client of n3 publishes."""
+    begin(bed)
+    bed.channel("n1").queue_declare("q", durable=True)
+    publisher = Publisher(bed, "n3", "q", pause=0.01)
+    publisher.wait_more(5)
+    return publisher
+
+
+def nothing_lost_in_the_end(bed, publisher):
+    slow_down(bed, 0, "n1", "n2", "n3")
+    publisher.wait_more(5)
+    publisher.finish()
+    nothing_lost([publisher], drained(bed, "n3"))
+
+
+@case(start=False, weight=15, oracle=False)
+def test_CLU_17_a_cluster_whose_discs_are_all_slow_keeps_its_leaders(bed):
+    publisher = publishing(bed)
+    slow_down(bed, 600, "n3", "n2", "n1")  # the leader's last: else it has a reason to move
+    publisher.wait_more(3)
+    bed.channel("n2").queue_declare("meanwhile", durable=True)
+    publisher.wait_more(3)
+    nothing_lost_in_the_end(bed, publisher)
+    eq([publisher.nacked, bed.rows("n2", "failover_history")], [0, []])
+
+
+@case(start=False, weight=15, oracle=False, table={"all": (450, "n2", "n3"), "one_survivor": (900, "n2")})
+def test_CLU_17_nodes_with_slow_discs_elect_a_leader(bed, slow):
+    publisher = publishing(bed)
+    slow_down(bed, *slow)
+    publisher.wait_more(1)
+    bed["n1"].kill()
+    publisher.wait_more(3)
+    bed.channel("n2").queue_declare("meanwhile", durable=True)
+    nothing_lost_in_the_end(bed, publisher)
+
+
+@case(start=False, weight=25, oracle=False, conf="warren.rebalance_after = 1000\n")
+def test_CLU_17_leaders_do_not_spread_to_a_slow_disc(bed):
+    begin(bed)
+    slow_down(bed, 700, "n2")
+    for n in range(12):
+        bed.channel("n1").queue_declare(f"q{n}", durable=True)
+    publisher = Publisher(bed, "n3", "q0", pause=0.05)
+
+    def got_queues():
+        return {row["to"] for row in bed.rows("n1", "failover_history")}
+    time.sleep(12)  # time is the subject: each node has looked at the leaders by now
+    eq(got_queues(), set())
+    slow_down(bed, 0, "n2")
+    until(lambda: bed["n2"].node in got_queues(), "the node leads when its disc has recovered", 40, pause=0.5)
+    publisher.finish()
