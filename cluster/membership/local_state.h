@@ -97,7 +97,7 @@ class StateLock {
   int fd_{-1};
 };
 
-/// The file of a data directory. Owner: the node's main thread.
+/// The file of a data directory. One thread writes at a time.
 class StateFile {
  public:
   explicit StateFile(std::string data_dir) : directory_(std::move(data_dir)) {}

@@ -53,14 +53,21 @@ void drain(AdminCall& call) {
   const std::int64_t spread = call.number("spread", call.node.settings().cluster.drain_spread_s);
   if (spread < 0 || spread > 3600)
     return call.sink->fail(Errc::invalid_argument, "--spread must be between 0 and 3600 seconds");
-  if (auto put = call.node.cluster().about_to_rest(); !put) return call.sink->fail(put.error().code, put.error().text);
-  call.app->drain(spread * 1000);
-  constexpr Millis kLongest = 10'000, kToAnswer = 300;
-  const Millis until = call.node.loop().steady_ms() + call.within(kLongest) - kToAnswer;
-  tell_others(call, [call, until] { await_handed_over(call, until); });
+  call.node.cluster().about_to_rest([call, spread](const Result<void>& put) {
+    if (!put) return call.sink->fail(put.error().code, put.error().text);
+    if (!call.goes_on()) return;
+    call.app->drain(spread * 1000);
+    constexpr Millis kLongest = 10'000, kToAnswer = 300;
+    const Millis until = call.node.loop().steady_ms() + call.within(kLongest) - kToAnswer;
+    tell_others(call, [call, until] { await_handed_over(call, until); });
+  });
 }
 
 void revive(AdminCall& call) {
+  if (call.node.state_writer().busy())  // a drain may be about to begin
+    return later(call.node, call.sink, 20, [again = call]() mutable {
+      if (again.goes_on()) revive(again);
+    });
   if (auto back = call.app->revive(); !back) return call.sink->fail(back.error().code, back.error().text);
   tell_others(call, [sink = call.sink] { sink->done(json::object{}); });
 }

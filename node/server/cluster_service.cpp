@@ -255,9 +255,14 @@ void ClusterService::set_peers(const std::vector<metadata::MemberDef>& members) 
 /// The state file follows the catalogue, so that the next start knows whom to call.
 void ClusterService::remember_members() {
   auto now = membership::remembered(state(), node_.member_app()->broker().catalogue(), counted());
+  if (!now && node_.state_writer().failed() && !node_.state_writer().busy()) now = state();
   if (!now) return;
-  if (auto put = put_state(std::move(*now)); !put)
-    node_.log().error(LogArea::cluster, "cannot remember the cluster's members: {}", put.error().text);
+  const auto report = [this](const Result<void>& put) {
+    if (!put) node_.log().error(LogArea::cluster, "cannot remember the cluster's members: {}", put.error().text);
+  };
+  // That its store must be there is on disc before this node goes on.
+  if (now->synced != state().synced) return report(put_state(std::move(*now)));
+  node_.put_local_state_soon(std::move(*now), report);
 }
 
 /// A founder enters itself; a node whose name changed says so. Both only once.

@@ -87,8 +87,8 @@ class ClusterService final : public membership::OperationsEnv {
   /// The other one of two disc nodes is lost: this one goes on with everything, at once (cluster/membership/survivor.h).
   /// `done` with a text for the operator. Errors: conflict, with what to do instead.
   void go_on_alone(std::function<void(Result<std::string>)> done);
-  /// Before others hear that this node needs no vote. Errors: io.
-  Result<void> about_to_rest();
+  /// Notes on disc that the others may go on without this node's vote. Errors: io.
+  void about_to_rest(std::function<void(const Result<void>&)> done);
 
   /// This node stops: its votes go to those who stay. `done` comes when they have them, at once when nobody stays, and
   /// after a few seconds in any case.

@@ -159,16 +159,20 @@ void ClusterService::await_next_leaders(Millis until, std::function<void()> done
 
 void ClusterService::hand_votes_over(std::function<void()> done) {
   if (votes_to_give() == 0) return done();
-  if (auto put = about_to_rest(); !put) warn("this node keeps its vote: " + put.error().text);
-  tell_members(kHandOver, [] {});
-  await_handed_over(node_.loop().steady_ms() + kHandOver, std::move(done));
+  about_to_rest([this, done = std::move(done)](const Result<void>& put) {
+    if (!put) warn("this node keeps its vote: " + put.error().text);
+    tell_members(kHandOver, [] {});
+    await_handed_over(node_.loop().steady_ms() + kHandOver, done);
+  });
 }
 
-Result<void> ClusterService::about_to_rest() {
-  if (state().rested || state().ram || state().alone()) return {};
+void ClusterService::about_to_rest(std::function<void(const Result<void>&)> done) {
+  const App* app = node_.member_app();
+  const bool on_disc = state().rested && app != nullptr && app->draining();
+  if (on_disc || state().ram || state().alone()) return done({});
   membership::LocalState state = this->state();
   state.rested = true;
-  return put_state(std::move(state));
+  node_.put_local_state_soon(std::move(state), std::move(done));
 }
 
 /// This node counts again when the group says so: its own view of the membership may be old.
@@ -178,24 +182,26 @@ void ClusterService::watch_vote() {
   const auto counts = [this] {
     const App* app = node_.member_app();
     const membership::Counted now = counted();
-    return app != nullptr && !now.changing && now.config.is_voter(app->group()->self()) &&
-           !app->rests(app->group()->self());
+    // A write under way may be that of a drain which is about to begin.
+    return app != nullptr && !node_.state_writer().busy() && !now.changing &&
+           now.config.is_voter(app->group()->self()) && !app->rests(app->group()->self());
   };
   if (!counts()) return;
   checks_vote_ = true;
   std::weak_ptr<char> alive = alive_;
-  app->group()->replica().read(kMetadataGroup,
-                               [this, alive, counts](const Result<raft::Index>& read) {
-                                 node_.loop().post([this, alive, counts, ok = read.has_value()] {
-                                   if (alive.expired()) return;
-                                   checks_vote_ = false;
-                                   if (!ok || !counts()) return;
-                                   membership::LocalState state = this->state();
-                                   state.rested = false;
-                                   if (auto put = put_state(std::move(state)); !put)
-                                     warn(put.error().text);
-                                 });
-                               });
+  app->group()->replica().read(
+      kMetadataGroup, [this, alive, counts](const Result<raft::Index>& read) {
+        node_.loop().post([this, alive, counts, ok = read.has_value()] {
+          if (alive.expired()) return;
+          checks_vote_ = false;
+          if (!ok || !counts()) return;
+          membership::LocalState state = this->state();
+          state.rested = false;
+          node_.put_local_state_soon(std::move(state), [this](const Result<void>& put) {
+            if (!put) warn(put.error().text);
+          });
+        });
+      });
 }
 
 void ClusterService::await_handed_over(Millis until, std::function<void()> done) {

@@ -180,7 +180,7 @@ Result<void> Node::load_identity() {
     lock = membership::StateLock::take(settings_.data_dir);
   }
   if (!lock) return lock.error();
-  state_lock_ = std::move(*lock);
+  state_writer_.hold(std::move(*lock));
   membership::StateFile file(settings_.data_dir);
   auto stored = file.read();
   if (!stored) return stored.error();
@@ -248,13 +248,18 @@ void Node::fail(const Error& error) {
 
 Result<void> Node::put_local_state(membership::LocalState state) {
   state.release = release().version;
-  if (auto written = membership::StateFile(settings_.data_dir).write(state); !written) return written;
+  if (auto written = state_writer_.write(membership::StateFile(settings_.data_dir), state); !written) return written;
   state_ = std::move(state);
   identity_.node_id = state_.node_id;
   identity_.cluster_id = membership::to_hex(state_.cluster_id);
   control_->sessions().set_self(identity_);
   cluster_->identity_changed(identity_);
   return {};
+}
+
+void Node::put_local_state_soon(membership::LocalState state, StateWriter::Done done) {
+  state_ = state;
+  state_writer_.write_soon(membership::StateFile(settings_.data_dir), std::move(state), std::move(done));
 }
 
 void Node::start_app(StartMode mode, std::function<void(Result<void>)> done) {

@@ -11,6 +11,7 @@
 #include "node/server/app.h"
 #include "node/server/cluster_service.h"
 #include "node/server/cut_watch.h"
+#include "node/server/state_writer.h"
 
 #include <boost/asio/signal_set.hpp>
 
@@ -53,6 +54,9 @@ class Node final : public transport::Handler {
   const membership::LocalState& local_state() const { return state_; }
   /// Writes the state file; this node is from now on what it says.
   Result<void> put_local_state(membership::LocalState state);
+  /// The same without waiting for the disc, for a node that serves. Requires: its identity and its cluster stay.
+  void put_local_state_soon(membership::LocalState state, StateWriter::Done done);
+  const StateWriter& state_writer() const { return state_writer_; }
   ClusterService& cluster() { return *cluster_; }
   const ClusterService& cluster() const { return *cluster_; }
   CutWatch& cut_watch() { return cut_watch_; }
@@ -117,8 +121,8 @@ class Node final : public transport::Handler {
   std::jthread stop_limit_;  ///< while the node stops; the end of what is below counts, too
   Loop loop_;
   transport::Cookie cookie_;
-  membership::StateLock state_lock_;
   membership::LocalState state_;
+  StateWriter state_writer_{loop_};
   transport::PeerIdentity identity_;
   std::unique_ptr<transport::ControlServer> control_;
   transport::NodeRegistration registration_;

@@ -57,6 +57,17 @@ def test_CLU_17_nodes_with_slow_discs_elect_a_leader(bed, slow):
     nothing_lost_in_the_end(bed, publisher)
 
 
+@case(4, start=False, weight=20, oracle=False)
+def test_CLU_17_no_node_stands_still_for_its_state_file(bed):
+    publisher = publishing(bed)
+    slow_down(bed, 450, "n3", "n2", "n1")
+    bed.ctl("n4", "stop_app")
+    bed.ctl("n4", "join_cluster", bed["n1"].node)
+    bed.ctl("n2", "drain", tool="rabbitmq-upgrade")
+    nothing_lost_in_the_end(bed, publisher)
+    eq(bed.rows("n3", "failover_history"), [])
+
+
 @case(start=False, weight=25, oracle=False, conf="warren.rebalance_after = 1000\n")
 def test_CLU_17_leaders_do_not_spread_to_a_slow_disc(bed):
     begin(bed)
