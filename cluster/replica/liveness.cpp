@@ -171,6 +171,12 @@ Millis PeerTable::disc_ms(raft::NodeId peer) const {
   return found == peers_.end() ? 0 : found->second.disc_ms;
 }
 
+Millis PeerTable::slowest_disc_ms() const {
+  Millis slowest = own_disc_ms_;
+  for (const auto& [node, peer] : peers_) slowest = std::max(slowest, peer.disc_ms);
+  return slowest;
+}
+
 bool PeerTable::crowded(raft::NodeId peer) const {
   auto found = peers_.find(peer);
   return found != peers_.end() && found->second.crowded_until != 0;

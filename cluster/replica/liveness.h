@@ -94,6 +94,9 @@ class PeerTable final : public raft::Liveness {
   Millis patience_ms(raft::NodeId peer) const override;
   Millis round_trip_ms(raft::NodeId peer) const override;
   Millis disc_ms(raft::NodeId peer) const override;
+  /// The longest that this node or a peer has waited for its disc of late.
+  Millis slowest_disc_ms() const;
+  void set_own_disc_ms(Millis ms) { own_disc_ms_ = ms; }
   bool crowded(raft::NodeId peer) const override;
   /// Looks how much waits to be sent to each peer. Call every 20 ms.
   void look_at_backlogs(Millis now, const std::function<std::size_t(raft::NodeId)>& unsent);
@@ -121,6 +124,7 @@ class PeerTable final : public raft::Liveness {
 
   LivenessOptions options_;
   Millis last_evaluation_{0};
+  Millis own_disc_ms_{0};
   std::map<raft::NodeId, Peer> peers_;
 };
 

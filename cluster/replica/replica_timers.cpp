@@ -130,6 +130,7 @@ void ReplicaNode::watch_disc() {
                     "disc stalled ms={}: transferring leaderships to nodes with quicker discs",
                     stalled);
   syncs_.note(stalled, clock_.steady_ms());
+  peers_.set_own_disc_ms(syncs_.longest_ms());
   if (syncs_.passed_another(options_.stall_transfer_ms))
     drain_leaderships([&](raft::NodeId node) { return 2 * peers_.disc_ms(node) <= stalled; });
   if (stalled < options_.stall_step_down_ms) return;

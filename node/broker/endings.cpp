@@ -11,6 +11,7 @@ namespace {
 
 constexpr Millis kAgainMs = 1'000;
 constexpr Millis kWaitMs = 1'000;  // without a majority nobody waits for more
+constexpr int kEndSyncs = 6;       // two changes of the metadata
 
 }  // namespace
 
@@ -184,10 +185,16 @@ void Endings::left(metadata::QueueUid uid) {
   if (vhost != nullptr) vhost->router.put_queue(def->name, uid);
 }
 
+/// What slow discs add to the wait for its end. Of an orphan nothing is being written.
+Millis Endings::syncs_ms(metadata::QueueUid uid) const {
+  const bool under_way = ending_.contains(uid) || unused_.contains(uid);
+  return under_way ? broker_.env().stores().syncs_ms(kEndSyncs) : 0;
+}
+
 void Endings::arm() {
   due_ = again_at_;
   for (const auto& [uid, waiter] : waiters_)
-    if (due_ == 0 || waiter.until < due_) due_ = waiter.until;
+    if (const Millis until = waiter.until + syncs_ms(uid); due_ == 0 || until < due_) due_ = until;
   if (!gone_.empty()) due_ = 1;
   if (due_ != 0) broker_.env().want_turn();
 }
@@ -196,7 +203,7 @@ void Endings::on_timer(Millis now) {
   for (const auto uid : std::exchange(gone_, {})) tell(uid);
   std::vector<std::function<void()>> late;
   for (auto at = waiters_.begin(); at != waiters_.end();) {
-    if (now < at->second.until) {
+    if (now < at->second.until + syncs_ms(at->first)) {
       ++at;
       continue;
     }

@@ -69,6 +69,7 @@ class Endings {
   void close(metadata::QueueUid uid);
   void propose(std::vector<metadata::QueueUid> uids, std::function<void(const Result<void>&)> done);
   void tell(metadata::QueueUid uid);
+  Millis syncs_ms(metadata::QueueUid uid) const;
   void arm();
 
   Broker& broker_;

@@ -158,6 +158,7 @@ class Queues final : public QueueHost,
   void on_session_lost(pipe::MemberId member) override;
   // ---- GroupQueueHost
   Origin origin() const override { return {links_.self, links_.pipes.incarnation(), 0}; }
+  Millis syncs_ms(int count) const override { return links_.stores.syncs_ms(count); }
   void ask_who_leads(metadata::QueueUid uid) override { links_.pipes.ask_who_leads(uid); }
   void go_on_at(std::uint64_t leader, metadata::QueueUid uid, std::uint64_t term,
                 std::uint64_t first) override;

@@ -66,13 +66,15 @@ void move_leads(const AdminCall& call, std::vector<LeadMove> waiting, std::vecto
         });
 }
 
-void await_lead(const AdminCall& call, const LeadMove& move, Millis until) {
+void await_lead(const AdminCall& call, const LeadMove& move, Millis since) {
   if (!call.goes_on()) return;
+  constexpr Millis kLongest = 5'000, kToAnswer = 300;
+  const Millis until = since + call.within(kLongest + call.app->queue_groups().syncs_ms(10)) - kToAnswer;
   if (call.broker().queues().leader_of(move.uid) == move.to) return call.sink->done(json::object{});
   if (call.node.loop().steady_ms() >= until)
     return call.sink->fail(Errc::unavailable, fmt::format("node {} has not taken the lead: its copy is behind or out of reach",
                                                           call.app->member_name(move.to)));
-  later(call.node, call.sink, kLook, [call, move, until] { await_lead(call, move, until); });
+  later(call.node, call.sink, kLook, [call, move, since] { await_lead(call, move, since); });
 }
 
 /// What this node knows of a copy: of its own all, of others what their leader does.
@@ -258,12 +260,10 @@ void hand_over_lead(AdminCall& call, const metadata::QueueDef& def, const std::s
     return call.sink->fail(Errc::unavailable, fmt::format("node {} is down or in maintenance", node));
   if (queue_logs::has_one_vote(def))
     return call.sink->fail(Errc::conflict, "the second of two copies has no vote; it leads when the first one's node is drained or stopped");
-  constexpr Millis kLongest = 5'000, kToAnswer = 300;
-  const Millis until = call.node.loop().steady_ms() + call.within(kLongest) - kToAnswer;
-  const auto begun = [call, until, move = LeadMove{def.uid, leader, to->id}](const Result<void>& result) {
+  const auto begun = [call, since = call.node.loop().steady_ms(), move = LeadMove{def.uid, leader, to->id}](const Result<void>& result) {
     if (!result) return call.sink->fail(result.error().code, result.error().text);
     // A node that asks looks for the outcome itself.
-    call.sink->peer().role == "node" ? call.sink->done(json::object{}) : await_lead(call, move, until);
+    call.sink->peer().role == "node" ? call.sink->done(json::object{}) : await_lead(call, move, since);
   };
   if (raft::NodeId(leader) == call.app->group()->self()) {
     call.node.loop().want_turn();

@@ -39,11 +39,13 @@ std::size_t to_hand_over(const App& app) {
   return left;
 }
 
-void await_handed_over(const AdminCall& call, Millis until) {
+void await_handed_over(const AdminCall& call, Millis since) {
   if (!call.goes_on()) return;
+  constexpr Millis kLongest = 10'000, kToAnswer = 300;
+  const Millis until = since + call.within(kLongest + call.app->queue_groups().syncs_ms(24)) - kToAnswer;
   const std::size_t left = call.app->draining() ? to_hand_over(*call.app) : 0;
   if (left == 0) return call.sink->done(json::object{});
-  if (call.node.loop().steady_ms() < until) return later(call.node, call.sink, 20, [call, until] { await_handed_over(call, until); });
+  if (call.node.loop().steady_ms() < until) return later(call.node, call.sink, 20, [call, since] { await_handed_over(call, since); });
   const std::string text = fmt::format("{} queues still have their leader or a needed vote on this node. Before you stop it, type: "
                                        "rabbitmq-upgrade await_online_quorum_plus_one", left);
   call.sink->done(json::object{{"warnings", json::array{text}}});
@@ -53,13 +55,11 @@ void drain(AdminCall& call) {
   const std::int64_t spread = call.number("spread", call.node.settings().cluster.drain_spread_s);
   if (spread < 0 || spread > 3600)
     return call.sink->fail(Errc::invalid_argument, "--spread must be between 0 and 3600 seconds");
-  call.node.cluster().about_to_rest([call, spread](const Result<void>& put) {
+  call.node.cluster().about_to_rest([call, spread, since = call.node.loop().steady_ms()](const Result<void>& put) {
     if (!put) return call.sink->fail(put.error().code, put.error().text);
     if (!call.goes_on()) return;
     call.app->drain(spread * 1000);
-    constexpr Millis kLongest = 10'000, kToAnswer = 300;
-    const Millis until = call.node.loop().steady_ms() + call.within(kLongest) - kToAnswer;
-    tell_others(call, [call, until] { await_handed_over(call, until); });
+    tell_others(call, [call, since] { await_handed_over(call, since); });
   });
 }
 

@@ -21,7 +21,7 @@ void App::drain(Millis spread_ms) {
   log_.warning(LogArea::general, "this node enters maintenance mode: it closes client connections and transfers its "
                                  "leaderships");
   ports_->close();
-  broker_->queues().dead_letters().hold_back_movable(loop_.steady_ms() + kHoldBack);
+  broker_->queues().dead_letters().hold_back_movable(loop_.steady_ms() + kHoldBack + queue_groups_->syncs_ms(8));
   drain_ = Drain{loop_.steady_ms(), spread_ms, sockets_->sessions.size()};
   members_changed();
   tick_drain();

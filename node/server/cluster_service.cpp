@@ -199,7 +199,7 @@ void ClusterService::app_started() {
 
 void ClusterService::await_vote(std::function<void()> done) {
   constexpr Millis kLongest = 10'000;
-  const Millis until = node_.loop().steady_ms() + kLongest;
+  const Millis until = limit_of(kLongest, 10);
   struct Look {
     static void again(ClusterService& self, Millis until, const std::function<void()>& done) {
       App* app = self.node_.member_app();

@@ -170,9 +170,11 @@ class ClusterService final : public membership::OperationsEnv {
   void await_removed(raft::NodeId node, Millis until, std::function<void(Result<void>)> done);
   /// How this node sees another one that may vote.
   membership::Reachability look(raft::NodeId node) const;
+  /// The time at which `ms` and so many syncs have passed; the syncs count until `last`.
+  Millis limit_of(Millis ms, int syncs, Millis last = INT64_MAX) const;
   void await_dead_letters(Millis until, std::function<void()> done);
   void await_next_leaders(Millis until, std::function<void()> done);
-  void hand_votes_over(std::function<void()> done);
+  void hand_votes_over(Millis last, std::function<void()> done);
   void await_handed_over(Millis until, std::function<void()> done);
   std::size_t votes_to_give() const;
   void watch_vote();

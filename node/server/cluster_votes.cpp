@@ -130,14 +130,23 @@ void ClusterService::hand_over(std::function<void()> done) {
   App* app = node_.member_app();
   if (!ticking_ || app == nullptr || state().ram) return done();
   app->rest();
+  // The rest of a stop needs time, too.
+  const Millis last = node_.loop().steady_ms() + node_.settings().cluster.stop_timeout_ms * 4 / 5;
   // Of two nodes that stop at the same time one at least hears so here, and hands its votes to
   // those who stay.
-  tell_members(kHear, [this, done = std::move(done)] {
-    await_dead_letters(node_.loop().steady_ms() + kDeadLetters, [this, done] {
-      await_next_leaders(node_.loop().steady_ms() + kHandOver,
-                         [this, done] { hand_votes_over(done); });
+  tell_members(kHear, [this, last, done = std::move(done)] {
+    await_dead_letters(limit_of(kDeadLetters, 4, last), [this, last, done] {
+      await_next_leaders(limit_of(kHandOver, 6, last),
+                         [this, last, done] { hand_votes_over(last, done); });
     });
   });
+}
+
+Millis ClusterService::limit_of(Millis ms, int syncs, Millis last) const {
+  const App* app = node_.member_app();
+  const Millis least = node_.loop().steady_ms() + ms;
+  if (app == nullptr || app->group() == nullptr) return least;
+  return std::max(least, std::min(least + app->queue_groups().syncs_ms(syncs), last));
 }
 
 /// Else the next leaders send again those that are kept, and delayed messages.
@@ -157,12 +166,12 @@ void ClusterService::await_next_leaders(Millis until, std::function<void()> done
   after(kHandOverLook, [this, until, done = std::move(done)] { await_next_leaders(until, done); });
 }
 
-void ClusterService::hand_votes_over(std::function<void()> done) {
+void ClusterService::hand_votes_over(Millis last, std::function<void()> done) {
   if (votes_to_give() == 0) return done();
-  about_to_rest([this, done = std::move(done)](const Result<void>& put) {
+  about_to_rest([this, last, done = std::move(done)](const Result<void>& put) {
     if (!put) warn("this node keeps its vote: " + put.error().text);
     tell_members(kHandOver, [] {});
-    await_handed_over(node_.loop().steady_ms() + kHandOver, done);
+    await_handed_over(limit_of(kHandOver, 20, last), done);
   });
 }
 

@@ -68,6 +68,32 @@ def test_CLU_17_no_node_stands_still_for_its_state_file(bed):
     eq(bed.rows("n3", "failover_history"), [])
 
 
+@case(start=False, weight=30, oracle=False)
+def test_CLU_24_nodes_with_slow_discs_hand_their_votes_over(bed):
+    publisher = publishing(bed)
+    slow_down(bed, 900, "n1", "n2", "n3")
+    publisher.wait_more(2)
+    for name in ("n1", "n2"):
+        bed.ctl(name, "stop")
+        bed[name].wait_gone()
+    nothing_lost_in_the_end(bed, publisher)
+    bed.channel("n3").queue_declare("alone", durable=True)
+
+
+@case(start=False, weight=20, oracle=False)
+def test_QUE_06_an_auto_delete_queue_is_gone_before_cancel_ok_on_slow_discs(bed):
+    begin(bed)
+    first, second = bed.channel("n2"), bed.channel("n3", confirm=True)
+    first.queue_declare("q", durable=True, auto_delete=True)
+    tag = first.basic_consume("q", lambda *_: None)
+    slow_down(bed, 800, "n3", "n1", "n2")
+    first.basic_cancel(tag)
+    second.queue_declare("q", durable=True, auto_delete=True)
+    slow_down(bed, 0, "n1", "n2", "n3")
+    second.basic_publish("", "q", "for the new queue")
+    eq(bed.drain("n3", "q"), ["for the new queue"])
+
+
 @case(start=False, weight=25, oracle=False, conf="warren.rebalance_after = 1000\n")
 def test_CLU_17_leaders_do_not_spread_to_a_slow_disc(bed):
     begin(bed)

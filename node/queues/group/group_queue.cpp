@@ -9,6 +9,8 @@ namespace {
 
 /// So long publishers and questions wait for a leader; then nobody can say when there is one.
 constexpr Millis kPatience = 10'000;
+/// And for an election's syncs, each perhaps behind another.
+constexpr int kElectionSyncs = 6;
 /// A leader commits an acknowledgement, or is deposed, long before this has passed: for those that cannot say when.
 constexpr Millis kSettledKept = 3'000;
 /// So many acknowledgements are worth a question of their own; fewer wait for the next tick.
@@ -162,7 +164,7 @@ bool GroupQueue::tick() {
     waiting_.pop_front();
     give_up();
   }
-  if (given_up_ || now - since_ < kPatience) return true;
+  if (given_up_ || now - since_ < kPatience + host_.syncs_ms(kElectionSyncs)) return true;
   given_up_ = true;
   host_.reachable_changed();
   fail_publishes();
@@ -173,7 +175,7 @@ bool GroupQueue::tick() {
 
 void GroupQueue::wait(std::function<void()> again, std::function<void()> give_up, HolderId holder) {
   if (given_up_) return give_up();
-  waiting_.push_back({holder, host_.steady_ms() + kPatience, std::move(again), std::move(give_up)});
+  waiting_.push_back({holder, host_.steady_ms() + kPatience + host_.syncs_ms(kElectionSyncs), std::move(again), std::move(give_up)});
 }
 
 // ---- consuming ------------------------------------------------------------------------------------------

@@ -26,6 +26,8 @@ class GroupQueueHost {
   virtual Millis steady_ms() const = 0;
   /// This node as publishers are known by: sequence 0.
   virtual Origin origin() const = 0;
+  /// QueueStores::syncs_ms.
+  virtual Millis syncs_ms(int count) const = 0;
   /// Asks all members who leads.
   virtual void ask_who_leads(metadata::QueueUid uid) = 0;
   /// The next publish that the leader gets is number `first`: those left out have their answers.

@@ -335,6 +335,11 @@ void QueueGroups::flush() {
   before_turn();
 }
 
+Millis QueueGroups::syncs_ms(int count) const {
+  constexpr Millis kSlowest = 2'000;  // nobody waits longer for a disc that stands still
+  return replica_ == nullptr ? 0 : count * std::min(replica_->peers().slowest_disc_ms(), kSlowest);
+}
+
 bool QueueGroups::hand_leaders_over(const std::function<bool(raft::NodeId)>& may_lead) {
   if (replica_ == nullptr) return false;
   flush();  // the next leaders are to have it

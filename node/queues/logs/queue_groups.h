@@ -77,6 +77,8 @@ class QueueGroups : private broker::CopyOwner {
   void before_turn();
   /// Proposes also what nobody waits for. Before the node stops, or acknowledged messages would come again.
   void flush();
+  /// As QueueStores::syncs_ms.
+  Millis syncs_ms(int count) const;
   /// Those of this node, also the metadata's, to other members. False when there are none. As
   /// ReplicaNode::drain_leaderships.
   bool hand_leaders_over(const std::function<bool(raft::NodeId)>& may_lead = {});

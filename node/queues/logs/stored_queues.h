@@ -34,6 +34,9 @@ class StoredQueues final : public broker::QueueStores {
   std::optional<LedLog> lead_log(metadata::QueueUid uid, std::uint64_t term) override;
   void attach_stream(metadata::QueueUid uid, std::shared_ptr<broker::ServedQueue> stream) override;
   void when_durable(std::function<void()> done) override { journal_.when_durable(std::move(done)); }
+  Millis syncs_ms(int count) const override {
+    return groups_ == nullptr ? 0 : groups_->syncs_ms(count);
+  }
   std::uint64_t log_bytes_in_flight() const override;
   std::uint64_t bytes_for_all_copies(metadata::QueueUid uid) const override {
     return groups_ == nullptr ? 0 : groups_->bytes_for_all_copies(uid);

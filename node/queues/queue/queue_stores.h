@@ -52,6 +52,8 @@ class QueueStores {
   /// `done` when everything given to logs is durable; at once when nothing is under way. A failure
   /// never comes back: it stops the node.
   virtual void when_durable(std::function<void()> done) = 0;
+  /// What so many syncs in a row may take in this cluster at the moment: time limits grow by it.
+  virtual Millis syncs_ms(int /*count*/) const { return 0; }
   /// Bytes handed to logs and not yet durable.
   virtual std::uint64_t log_bytes_in_flight() const = 0;
   /// Bytes of publishes to a queue led here that wait for copies which are away.
