@@ -245,7 +245,9 @@ void ChannelTopology::reply_declare(const std::string& name, bool no_wait, bool 
     if (depth.error == QueueError::home_down && may_wait &&
         broker.endings().judges(queue->def().uid))
       return broker.endings().when_gone(queue->def().uid, anew);
-    if (depth.error == QueueError::gone && again)
+    // The leader may have carried the deletion out first, and looks down then.
+    const bool deleted = depth.error != QueueError::none && broker.catalogue().find_queue(queue->def().uid) == nullptr;
+    if ((depth.error == QueueError::gone || deleted) && again)
       return broker.env().catch_up([anew](bool) { anew(); });
     if (depth.error == QueueError::none)
       answer(depth.value);
