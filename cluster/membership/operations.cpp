@@ -434,16 +434,15 @@ Result<void> Operations::learn(std::vector<metadata::MemberDef> now) {
 void Operations::check_membership(Done done) {
   if (env_.state().alone()) return done(std::string());
   constexpr int kTries = 10;  // more than an election takes
-  check_membership(kTries, std::move(done));
+  check_membership(kTries, "", std::move(done));
 }
 
-void Operations::check_membership(int tries, Done done) {
-  probe(others(), [this, tries, done = std::move(done)](Views answers) {
+void Operations::check_membership(int tries, std::string said_no, Done done) {
+  probe(others(), [this, tries, said_no = std::move(said_no), done = std::move(done)](Views answers) {
     const LocalState& self = env_.state();
-    std::string agrees, gone_on, text = "no other member answers";
-    bool both = false;
+    std::string agrees, disagrees = said_no, gone_on, text = "no other member answers";
+    bool both = false, unsure = false;
     std::vector<metadata::MemberDef> now;
-    bool unsure = false;
     for (const auto& answer : answers) {
       text += fmt::format("; {}: {}", answer.name, answer.view ? "its broker is stopped" : answer.failure);
       if (!answer.view) continue;
@@ -457,23 +456,25 @@ void Operations::check_membership(int tries, Done done) {
       if (!same && member) gone_on = answer.name, both = both_went_on(self, *answer.view);
       if (!same || !answer.view->app_running) continue;
       // Who hears of no leader may not have heard of us either; its word against ours would end a cluster of two.
-      if (!lists_us(list) && !answer.view->led) {
+      if (!lists_us(list)) {
+        if (answer.view->led) disagrees = answer.name;
         unsure = true;
         continue;
       }
-      if (!lists_us(list)) return done(inconsistent(env_.self_name(), answer.name));
       if (auto fit = flags_fit(own_flags(), answer.view->flags); !fit) return done(fit.error());
+      if (answer.name == disagrees) disagrees.clear();
       agrees = answer.name;
       now = list;
     }
-    if (!agrees.empty()) {
+    // Where members differ one is behind: with this node's join, or with its dismissal.
+    const bool differ = !agrees.empty() && !disagrees.empty();
+    if (!disagrees.empty() && (!differ || tries <= 1)) return done(inconsistent(env_.self_name(), disagrees));
+    if (!agrees.empty() && !differ) {
       const auto put = learn(std::move(now));
       return put ? done(agrees) : done(put.error());
     }
-    if (unsure && tries > 1) {
-      env_.after(options_.retry_ms, [this, tries, done] { check_membership(tries - 1, done); });
-      return;
-    }
+    if ((unsure || differ) && tries > 1)
+      return env_.after(options_.retry_ms, [this, tries, disagrees, done] { check_membership(tries - 1, disagrees, done); });
     if (!gone_on.empty()) return done((both ? two_histories : left_behind)(env_.self_name(), gone_on));
     done(make_error(Errc::unavailable, text));
   });

@@ -120,7 +120,8 @@ class Operations {
   void form_round(std::shared_ptr<const PeerSource> source, bool ram, std::int64_t left, Done done);
   void form_step(const std::vector<std::string>& names, bool may_found, bool ram, const Views& answers,
                  const std::function<void(const std::string&)>& again, const Done& done);
-  void check_membership(int tries, Done done);
+  /// `said_no`: a member whose no of an earlier round stands until it says yes.
+  void check_membership(int tries, std::string said_no, Done done);
   std::vector<std::string> others() const;
   FlagView own_flags() const;
   bool runs_here(const PeerAnswer& answer) const;

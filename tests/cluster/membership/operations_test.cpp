@@ -374,6 +374,34 @@ TEST_F(OperationsTest, CLU_11_AForgottenNodeIsToldSo) {
   EXPECT_EQ(identifier(), "inconsistent_cluster");
 }
 
+TEST_F(OperationsTest, CLU_11_MembersThatDifferAreAskedAgain) {
+  auto& one = single("rabbit@n1");
+  join(single("rabbit@n2"), "rabbit@n1");
+  auto& list = world.lists[one.disc.cluster_id];
+  const auto without = list;
+  auto& three = single("rabbit@n3");
+  join(three, "rabbit@n1");
+  const auto with = list;
+  int answers = 0;
+  world.on_answer = [&](const std::string&) { list = ++answers == 2 ? without : with; };
+  three.operations.check_membership(keep());
+  world.run();
+  EXPECT_TRUE(outcome) << "one member was behind with its join";
+  answers = 0;
+  world.on_answer = [&](const std::string&) { list = ++answers == 1 ? with : without; };
+  three.operations.check_membership(keep());
+  world.run();
+  EXPECT_EQ(identifier(), "inconsistent_cluster") << "one member was behind with its dismissal";
+  answers = 0;
+  world.on_answer = [&](const std::string&) {
+    list = ++answers == 1 ? without : with;
+    one.app = answers == 1;
+  };
+  three.operations.check_membership(keep());
+  world.run();
+  EXPECT_EQ(identifier(), "inconsistent_cluster") << "the member that knows of it has stopped";
+}
+
 /// Found by the soak of members (16279): a RAM node that lagged kept the only disc node from starting.
 TEST_F(OperationsTest, CLU_11_WhoHearsOfNoLeaderForgetsNobody) {
   auto& one = single("rabbit@n1");
