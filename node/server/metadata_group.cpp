@@ -296,8 +296,8 @@ std::optional<std::uint64_t> MetadataGroup::applied_sequence(std::uint64_t origi
 
 std::string MetadataGroup::missing() const {
   std::string out;
-  for (const raft::NodeId voter : config().voters) {
-    if (voter == options_.self || !replica_->peers().suspected(voter)) continue;
+  for (const raft::NodeId voter : config().members()) {
+    if (voter == options_.self || !config().is_voter(voter) || !replica_->peers().suspected(voter)) continue;
     const std::string name = name_of_ ? name_of_(voter) : "";
     out += (out.empty() ? "" : ", ") + (name.empty() ? fmt::format("node {:x}", voter.value) : name);
   }
