@@ -43,9 +43,10 @@ def rss_mb(bed, name):
 @case(weight=20, oracle=False)
 def test_CLU_28_a_slow_cable(bed):
     """1 Mbit/s to n3: who floods its queue waits, n1's memory stays, all other work goes on, nobody is held dead."""
-    for name in ("n1", "n3"):
+    # One copy on n3: with more, its leader may leave the slow cable, and nobody has to wait.
+    for name, copies in (("n1", 3), ("n3", 1)):
         channel = bed.channel(name)
-        channel.queue_declare(f"on.{name}", durable=True)
+        channel.queue_declare(f"on.{name}", durable=True, arguments={"x-replicas": copies})
         channel.connection.close()
     near = [Publisher(bed, name, "on.n1") for name in ("n1", "n2")]
     bed.rate(125, "n3")
