@@ -175,8 +175,7 @@ void close_on_others(AdminCall& call, const char* method, std::size_t closed) {
       [sink = call.sink, closed](std::vector<transport::NodeAnswer> answers) {
         std::uint64_t all = closed;
         for (const auto& one : answers) {
-          const auto* said = one.answer ? one.answer->result.if_object() : nullptr;
-          const auto* count = said == nullptr ? nullptr : said->if_contains("closed");
+          const auto* count = said_in(one.answer ? &one.answer->result : nullptr, "closed");
           boost::system::error_code ec;
           if (count != nullptr && count->is_number()) all += count->to_number<std::uint64_t>(ec);
         }

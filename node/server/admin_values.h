@@ -37,6 +37,10 @@ boost::json::array listeners_json(const Node& node);
 boost::json::array feature_flags(const Node& node, const std::vector<membership::FlagView>& others);
 /// What a node says of itself to the others, for cluster_status.
 boost::json::object node_brief_of(Node& node);
+/// What a member said under that name, in its brief or another answer; null when it said nothing.
+inline const boost::json::value* said_in(const boost::json::value* answer, std::string_view name) {
+  return answer == nullptr || !answer->is_object() ? nullptr : answer->get_object().if_contains(name);
+}
 /// One object per active alarm.
 boost::json::array alarms_json(Node& node);
 /// Of this process.

@@ -19,11 +19,6 @@ constexpr Millis kWayBack = 150;   // of the time that a caller waits for all me
 constexpr Millis kAwayWait = 300;  // for members without a stream
 constexpr std::chrono::milliseconds kLeavePoll{50};
 
-/// What a member said of itself under that name; null when it said nothing.
-const json::value* said(const json::value* brief, std::string_view name) {
-  return brief == nullptr || !brief->is_object() ? nullptr : brief->get_object().if_contains(name);
-}
-
 }  // namespace
 
 // ---- what was heard of others ------------------------------------------------------------------------
@@ -35,8 +30,8 @@ void ClusterService::remember_brief(const std::string& name, json::value brief) 
 }
 
 void ClusterService::keep_brief(std::uint64_t member, json::value brief) {
-  const json::value* life = said(&brief, "started_ms");
-  const json::value* batches = said(&brief, "synced_batches");
+  const json::value* life = said_in(&brief, "started_ms");
+  const json::value* batches = said_in(&brief, "synced_batches");
   boost::system::error_code wrong;
   const auto count = batches == nullptr ? 0 : batches->to_number<std::uint64_t>(wrong);
   if (!wrong && life != nullptr && life->is_int64()) marks_.note(member, life->as_int64(), count);
@@ -58,7 +53,7 @@ void ClusterService::ask_briefs() {
       continue;
     }
     caller_->call(member->name, "node_brief", {}, kPatience, [this, id](Result<transport::CallAnswer> answer) {
-      const json::value* running = said(answer ? &answer->result : nullptr, "running");
+      const json::value* running = said_in(answer ? &answer->result : nullptr, "running");
       // A node that is still starting will say something else in a moment.
       if (running == nullptr || *running != json::value(true)) return briefs_.missed(id, node_.loop().steady_ms());
       keep_brief(id, std::move(answer->result));
@@ -79,12 +74,12 @@ const json::value* ClusterService::recent_brief(const std::string& name) const {
 }
 
 bool ClusterService::in_maintenance(std::uint64_t member) const {
-  const json::value* text = said(briefs_.find(member, node_.loop().steady_ms()), "maintenance");
+  const json::value* text = said_in(briefs_.find(member, node_.loop().steady_ms()), "maintenance");
   return text != nullptr && text->is_string() && text->get_string() != "not under maintenance";
 }
 
 bool ClusterService::says(std::uint64_t member, std::string_view flag) const {
-  const json::value* value = said(briefs_.find(member, node_.loop().steady_ms()), flag);
+  const json::value* value = said_in(briefs_.find(member, node_.loop().steady_ms()), flag);
   return value != nullptr && *value == json::value(true);
 }
 
@@ -103,7 +98,7 @@ void ClusterService::tell_members(Millis limit, std::function<void()> done) {
   ask_members(other_names(), "node_changed", {{"brief", node_brief_of(node_)}}, limit,
               [this, done = std::move(done)](const std::vector<transport::NodeAnswer>& answers) {
                 for (const auto& [name, answer] : answers)
-                  if (const json::value* brief = said(answer ? &answer->result : nullptr, "brief"))
+                  if (const json::value* brief = said_in(answer ? &answer->result : nullptr, "brief"))
                     remember_brief(name, *brief);
                 done();
               });

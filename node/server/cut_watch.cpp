@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/server/admin_values.h"
 #include "node/server/node.h"
 
 namespace warren::server {
@@ -14,8 +15,7 @@ constexpr Millis kStallCounts = 30'000;
 
 /// Null for a member that gave no answer, or whose release does not say it.
 const boost::json::value* said_by(const transport::NodeAnswer& member, std::string_view key) {
-  const auto* brief = member.answer ? member.answer->result.if_object() : nullptr;
-  return brief == nullptr ? nullptr : brief->if_contains(key);
+  return said_in(member.answer ? &member.answer->result : nullptr, key);
 }
 
 std::set<std::string> heard_by(const transport::NodeAnswer& member) {
