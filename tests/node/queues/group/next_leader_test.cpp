@@ -42,6 +42,12 @@ class NextLeaderTest : public GroupTest {
     client.receive();
     return client;
   }
+  static void consume_alone(TestClient& client) {
+    amqp::BasicConsume alone;
+    alone.queue = "q";
+    alone.exclusive = true;
+    client.send(1, alone);
+  }
   void carry(MemberId from, MemberId to) {
     turn(node(from));
     for (const auto& frame : std::exchange(net_.wire(from, to), {}))
@@ -229,10 +235,7 @@ TEST_F(NextLeaderTest, CNS03_AnExclusiveNewcomerPutsNoConsumerOut) {
   auto& consumer = waiting_consumer();
   auto& newcomer = client_on(1);
   lose_leader();
-  amqp::BasicConsume alone;
-  alone.queue = "q";
-  alone.exclusive = true;
-  newcomer.send(1, alone);
+  consume_alone(newcomer);
   elect(1);
   run();
   const auto answers = newcomer.receive();
@@ -248,10 +251,7 @@ TEST_F(NextLeaderTest, CNS03_AnExclusiveNewcomerGetsAQueueWithoutConsumers) {
   begin({}, metadata::QueueType::classic);
   auto& newcomer = client_on(3);
   lose_leader();
-  amqp::BasicConsume alone;
-  alone.queue = "q";
-  alone.exclusive = true;
-  newcomer.send(1, alone);
+  consume_alone(newcomer);
   elect(1);
   run();
   EXPECT_EQ(newcomer.receive().at(0).id(), amqp::BasicConsumeOk::kId);
