@@ -27,7 +27,7 @@ class CutWatch {
   /// Another node hears a member that this one misses. No leaders are spread meanwhile.
   bool is_cut() const { return cut_; }
   /// Others may hand their leaderships to this node: it stays, has room, and its disc has not
-  /// stalled lately. An election could not wait for such a disc.
+  /// stalled lately. Such a node would hand them back.
   bool is_fit_to_lead() const;
 
  private:
