@@ -2,33 +2,67 @@
 
 #include <utility>
 
+#include "node/queues/queue/log_codec.h"
+
 namespace warren::queue_logs {
 
-using broker::StreamMachine;
+namespace {
+
+/// The rows of a checkpoint without a queue's head row.
+class RowsWithoutQueueHead final : public replica::RowSource {
+ public:
+  explicit RowsWithoutQueueHead(const replica::RowSource& all) : all_(all) {}
+
+  Result<void> each(const Visit& visit) const override {
+    return all_.each([&](std::string_view key, std::string_view value) {
+      return key == broker::codec::head_key() ? Result<void>{} : visit(key, value);
+    });
+  }
+  Result<raft::Slice> entry(raft::Index index) const override { return all_.entry(index); }
+
+ private:
+  const replica::RowSource& all_;
+};
+
+}  // namespace
+
+void CopyMachine::become_stream() {
+  if (stream_) return;
+  stream_ = std::make_unique<broker::StreamMachine>(
+      [&owner = owner_](const Error& error) { owner.on_unreadable(error); });
+}
+
+void CopyMachine::declare(metadata::QueueType type) {
+  if (type == metadata::QueueType::stream) become_stream();
+}
 
 std::shared_ptr<const broker::StreamIndex> CopyMachine::stream() {
-  if (!stream_) {
-    stream_ = std::make_unique<StreamMachine>(
-        [&owner = owner_](const Error& error) { owner.on_unreadable(error); });
-  }
+  become_stream();
   return stream_->index();
 }
 
 void CopyMachine::apply(const replica::Command& command) {
-  if (!stream_ && broker::stream_record(command.body.bytes) != broker::StreamRecord::none) stream();
+  if (!stream_ && broker::stream_record(command.body.bytes) != broker::StreamRecord::none)
+    become_stream();
   machine().apply(command);
 }
 
+void CopyMachine::checkpoint(replica::RowSink& rows) {
+  if (stream_ && has_queue_head_) rows.erase(broker::codec::head_key());
+  has_queue_head_ = !stream_;
+  machine().checkpoint(rows);
+}
+
 Result<void> CopyMachine::restore(const replica::RowSource& rows, raft::Index index) {
-  // The rows of both kinds differ from the first on.
-  bool is_stream = false;
-  static_cast<void>(rows.each([&](std::string_view key, std::string_view) -> Result<void> {
-    is_stream = broker::StreamIndex::begins_with(key);
-    return make_error(Errc::cancelled, "one is enough");
-  }));
-  stream_.reset();
-  if (is_stream) stream();
-  return machine().restore(rows, index);
+  has_queue_head_ = false;
+  auto read = rows.each([&](std::string_view key, std::string_view) -> Result<void> {
+    if (key == broker::codec::head_key()) has_queue_head_ = true;
+    if (broker::StreamIndex::is_head_key(key)) become_stream();
+    return {};
+  });
+  if (!read) return read;
+  if (!stream_) return queue_.restore(rows, index);
+  return stream_->restore(RowsWithoutQueueHead(rows), index);
 }
 
 }  // namespace warren::queue_logs

@@ -1,10 +1,12 @@
 #pragma once
-// A copy of a queue of whatever kind: its first row or record says which. The catalogue may not
-// know the queue yet when a node opens its groups. Owner: the group's ReplicaNode.
+// A copy of a queue or a stream. The catalogue declares which of them it is. A node may open a
+// group before its catalogue knows the queue; the stored state then names the kind, by the key of
+// the checkpoint's head row and by the type tag of each record. Owner: the group's ReplicaNode.
 
 #include <memory>
 #include <vector>
 
+#include "cluster/metadata/types.h"
 #include "cluster/replica/state_machine.h"
 #include "node/queues/queue/queue_machine.h"
 #include "node/queues/stream/stream_machine.h"
@@ -12,6 +14,8 @@
 namespace warren::queue_logs {
 
 /// Invariant: a log holds records of one kind, from the first to the last.
+/// A copy that knew no kind at a checkpoint has written the head row of an empty queue. A stream
+/// ignores that row, and erases it with its next checkpoint.
 class CopyMachine final : public replica::StateMachine {
  public:
   /// As broker::QueueMachine.
@@ -22,13 +26,15 @@ class CopyMachine final : public replica::StateMachine {
   bool followers_wait() const override { return false; }
   void apply(const replica::Command& command) override;
   bool unfinished() const override { return machine().unfinished(); }
-  void checkpoint(replica::RowSink& rows) override { machine().checkpoint(rows); }
+  void checkpoint(replica::RowSink& rows) override;
   std::vector<raft::Index> live() const override { return machine().live(); }
   raft::Index live_from() const override { return machine().live_from(); }
   Result<void> restore(const replica::RowSource& rows, raft::Index index) override;
   void on_leadership(const replica::Leadership& now) override { queue_.on_leadership(now); }
   void on_rest() override { machine().on_rest(); }
 
+  /// Tells the copy its type as the catalogue has it. A stream stays one for good.
+  void declare(metadata::QueueType type);
   /// Requires: the queue is no stream.
   broker::QueueMachine& queue() { return queue_; }
   /// Requires: it is one.
@@ -43,6 +49,7 @@ class CopyMachine final : public replica::StateMachine {
   bool cool_down() { return !stream_ && queue_.cool_down(); }
 
  private:
+  void become_stream();
   replica::StateMachine& machine() {
     return stream_ ? static_cast<replica::StateMachine&>(*stream_) : queue_;
   }
@@ -53,6 +60,7 @@ class CopyMachine final : public replica::StateMachine {
   broker::CopyOwner& owner_;
   broker::QueueMachine queue_;
   std::unique_ptr<broker::StreamMachine> stream_;
+  bool has_queue_head_{false};  ///< among the stored rows
 };
 
 }  // namespace warren::queue_logs

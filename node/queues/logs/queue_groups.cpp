@@ -25,6 +25,8 @@ std::unique_ptr<replica::StateMachine> QueueGroups::make_machine(storage::GroupU
   CopyOwner& owner = *this;
   auto machine = std::make_unique<CopyMachine>(uid, options_, budget_, owner);
   copies_[uid].machine = machine.get();
+  if (const auto* def = owner_ ? owner_->catalogue().find_queue(uid) : nullptr)
+    machine->declare(def->type);
   return machine;
 }
 
@@ -77,10 +79,12 @@ void QueueGroups::start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwn
 void QueueGroups::keep_copy(const metadata::QueueDef& def) {
   dropped_.erase(def.uid);
   members_->look_at(def.uid);
-  if (copies_.contains(def.uid))
+  if (const auto copy = copies_.find(def.uid); copy != copies_.end()) {
+    copy->second.machine->declare(def.type);
     changed_.insert(def.uid);
-  else if (def.has_copy(links_.self.value))  // one that is to go need not come first
+  } else if (def.has_copy(links_.self.value)) {  // one that is to go need not come first
     wanted_.insert(def.uid);
+  }
   links_.turns.want();
 }
 

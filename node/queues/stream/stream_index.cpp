@@ -186,10 +186,7 @@ void StreamIndex::count_in(const Block& block) {
   bytes_ += block.bytes;
 }
 
-bool StreamIndex::begins_with(std::string_view key) {
-  return !key.empty() &&
-         (key.front() == kBlocks || key.front() == kProducers || key.front() == kHead);
-}
+bool StreamIndex::is_head_key(std::string_view key) { return key == std::string_view(&kHead, 1); }
 
 Result<void> StreamIndex::restored() {
   return blocks_.empty() || blocks_.back().first < next_ ? Result<void>{} : damaged();

@@ -66,8 +66,9 @@ class StreamIndex {
   Result<void> restore(std::string_view key, std::string_view value);
   /// After the last row. Errors: corruption.
   Result<void> restored();
-  /// Is this the first row of a stream's checkpoint? Those of other queues begin otherwise.
-  static bool begins_with(std::string_view key);
+  /// Whether this is the key of the head row, which every checkpoint of a stream has and that of
+  /// no other queue.
+  static bool is_head_key(std::string_view key);
 
   std::size_t memory_bytes() const;
   void check_invariants() const;

@@ -1,0 +1,110 @@
+#include "node/queues/logs/copy_machine.h"
+
+#include <gtest/gtest.h>
+
+#include <map>
+#include <string>
+
+#include "node/queues/stream/stream_codec.h"
+
+namespace warren::queue_logs {
+namespace {
+
+class StoredRows final : public replica::RowSink, public replica::RowSource {
+ public:
+  void put(std::string_view key, std::string value) override {
+    rows[std::string(key)] = std::move(value);
+  }
+  void erase(std::string_view key) override { rows.erase(std::string(key)); }
+  Result<void> each(const Visit& visit) const override {
+    for (const auto& [key, value] : rows)
+      if (auto visited = visit(key, value); !visited) return visited;
+    return {};
+  }
+  Result<raft::Slice> entry(raft::Index) const override {
+    return make_error(Errc::corruption, "no entries");
+  }
+  std::string first_letters() const {
+    std::string out;
+    for (const auto& row : rows) out += row.first.front();
+    return out;
+  }
+
+  std::map<std::string, std::string> rows;
+};
+
+class CopyMachineTest : public testing::Test, public broker::CopyOwner {
+ protected:
+  void on_leadership(metadata::QueueUid, const replica::Leadership&) override {}
+  void on_unreadable(const Error& error) override { ADD_FAILURE() << error.text; }
+  void on_overruled(metadata::QueueUid) override {}
+
+  std::unique_ptr<CopyMachine> make() {
+    return std::make_unique<CopyMachine>(7, options_, budget_, *this);
+  }
+  std::unique_ptr<CopyMachine> reopen() {
+    auto copy = make();
+    const auto restored = copy->restore(stored_, 1);
+    EXPECT_TRUE(restored.has_value()) << (restored ? "" : restored.error().text);
+    return copy;
+  }
+  static void append_three_messages(CopyMachine& copy) {
+    const std::string record =
+        broker::encode_chunk({.first = 1, .count = 3, .segment = true}) + std::string(300, 'm');
+    replica::Command command{.index = 2, .term = 1};
+    command.body.bytes = record;
+    copy.apply(command);
+  }
+
+  broker::QueueOptions options_;
+  broker::MemoryBudget budget_{1 << 20};
+  StoredRows stored_;
+};
+
+TEST_F(CopyMachineTest, REP_8_AnEmptyStreamIsCheckpointedAsAStream) {
+  auto copy = make();
+  copy->declare(metadata::QueueType::stream);
+  copy->checkpoint(stored_);
+  EXPECT_EQ(stored_.first_letters(), "s");
+  reopen()->checkpoint(stored_);
+  EXPECT_EQ(stored_.first_letters(), "s");
+}
+
+TEST_F(CopyMachineTest, REP_8_AStreamErasesTheHeadRowFromTheTimeBeforeItsKindWasKnown) {
+  make()->checkpoint(stored_);
+  ASSERT_EQ(stored_.first_letters(), "h");
+  auto copy = reopen();
+  append_three_messages(*copy);
+  copy->checkpoint(stored_);
+  EXPECT_EQ(stored_.first_letters(), "bs");
+  EXPECT_EQ(reopen()->messages(), 3U);
+}
+
+TEST_F(CopyMachineTest, REP_8_AStoreWithBothHeadRowsOpensWhole) {
+  for (const bool has_messages : {false, true}) {
+    stored_.rows.clear();
+    make()->checkpoint(stored_);
+    auto stream = make();
+    stream->declare(metadata::QueueType::stream);
+    if (has_messages) append_three_messages(*stream);
+    stream->checkpoint(stored_);
+    ASSERT_EQ(stored_.first_letters(), has_messages ? "bhs" : "hs");
+
+    auto copy = reopen();
+    EXPECT_EQ(copy->messages(), has_messages ? 3U : 0U);
+    copy->checkpoint(stored_);
+    EXPECT_EQ(stored_.first_letters(), has_messages ? "bs" : "s");
+  }
+}
+
+TEST_F(CopyMachineTest, REP_8_ASnapshotOfAnEmptyQueueLeavesAStreamAStream) {
+  make()->checkpoint(stored_);
+  auto copy = make();
+  copy->declare(metadata::QueueType::stream);
+  ASSERT_TRUE(copy->restore(stored_, 1).has_value());
+  copy->checkpoint(stored_);
+  EXPECT_EQ(stored_.first_letters(), "s");
+}
+
+}  // namespace
+}  // namespace warren::queue_logs
