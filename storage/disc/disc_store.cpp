@@ -69,9 +69,9 @@ OpenDatabase::~OpenDatabase() {
 }
 
 DiscStore::DiscStore(std::shared_ptr<OpenDatabase> open, std::string path, Logger& log,
-                     std::uint64_t last_number, std::uint32_t last_check)
+                     std::uint64_t last_number, std::uint32_t last_check, const LogSecret& secret)
     : open_(std::move(open)), path_(std::move(path)), log_(log), number_(last_number),
-      synced_through_(last_number), check_(last_check) {}
+      synced_through_(last_number), check_(last_check), secret_(secret.encode()) {}
 
 DiscStore::~DiscStore() { close(); }
 
@@ -93,6 +93,7 @@ void DiscStore::begin_batch(std::size_t bytes) {
   }
   batch_.Clear();
   batch_.PutLogData(BatchStamp{number_ + 1, synced_batches(), check_}.encode());
+  batch_.PutLogData(secret_);
 }
 
 Result<void> DiscStore::commit_batch(OpenDatabase& open, Durability durability) {

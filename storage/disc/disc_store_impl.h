@@ -7,6 +7,7 @@
 #include "storage/disc/disc_store.h"
 #include "storage/disc/floor_table.h"
 #include "storage/disc/log_files.h"
+#include "storage/disc/log_secret.h"
 #include "storage/disc/reclaimer.h"
 #include "storage/disc/watch.h"
 
@@ -57,7 +58,7 @@ struct OpenDatabase {
 class DiscStore final : public Store {
  public:
   DiscStore(std::shared_ptr<OpenDatabase> open, std::string path, Logger& log,
-            std::uint64_t last_number, std::uint32_t last_check);
+            std::uint64_t last_number, std::uint32_t last_check, const LogSecret& secret);
   ~DiscStore() override;
 
   Result<void> write(const WriteBatch& batch, Durability durability) override;
@@ -105,6 +106,7 @@ class DiscStore final : public Store {
   std::uint64_t number_;
   std::atomic<std::uint64_t> synced_through_;  // read by others
   std::uint32_t check_;
+  const std::string secret_;  // encoded
 
   std::mutex retired_mutex_;
   std::vector<GroupUid> retired_;    // to be written with the next batch

@@ -44,6 +44,13 @@ std::string base_mark(const std::string& log, std::uint64_t base) {
   return log + std::string(kBase) + std::to_string(base);
 }
 
+bool write_mark(const std::string& directory, const std::string& path) {
+  const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0640);
+  if (fd < 0) return false;
+  ::close(fd);
+  return sync_directory(directory);
+}
+
 std::uint64_t read_base(const std::string& log) {
   const fs::path path(log);
   const std::string prefix = path.filename().string() + std::string(kBase);
@@ -111,11 +118,7 @@ std::string LogFiles::take_spare() {
 }
 
 bool LogFiles::mark_base(const std::string& log) {
-  const std::string mark = base_mark(log, last_number_.load(std::memory_order_relaxed));
-  const int fd = ::open(mark.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0640);
-  if (fd < 0) return false;
-  ::close(fd);
-  return sync_directory(directory_);
+  return write_mark(directory_, base_mark(log, last_number_.load(std::memory_order_relaxed)));
 }
 
 rocksdb::IOStatus LogFiles::NewWritableFile(const std::string& name,

@@ -61,6 +61,8 @@ class LogFiles final : public rocksdb::FileSystemWrapper {
 
 /// The path of the mark.
 std::string base_mark(const std::string& log, std::uint64_t base);
+/// Makes the empty file `path` in `directory`; synced when it returns true.
+bool write_mark(const std::string& directory, const std::string& path);
 /// Reads the mark of `log` from the names in its directory; 0 when it has none.
 std::uint64_t read_base(const std::string& log);
 /// Removes every mark; synced when it returns. Requires: no log file holds leftovers any more.

@@ -68,6 +68,7 @@ Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions
   if (!state) return state.error();
   const auto scan = check_log(options.path, log);
   if (!scan) return scan.error();
+  const auto secret = LogSecret::renew(options.path, scan->last_file);
 
   const std::size_t write_buffer = options.log_write_buffer_bytes;
   const bool in_memory = replay_in_memory(options);
@@ -111,7 +112,7 @@ Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions
       Reclaimer::Links{*db, open->families, *open->floors, *open->log_files, options.path, open->room, *open->watch, log},
       Reclaimer::Times{options.reclaim_interval, options.idle_interval, options.floors_wait});
   auto store = std::make_unique<DiscStore>(open, options.path, log, scan->last_number,
-                                           scan->last_check);
+                                           scan->last_check, secret);
   if (auto loaded = store->load_retired(); !loaded) return loaded.error();
   if (options.room) options.room->wait(true);
   log.info(LogArea::storage, "store opened path={} log_batches={} log_bytes={}", options.path,

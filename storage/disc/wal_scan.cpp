@@ -3,6 +3,7 @@
 #include "base/crc32c.h"
 #include "storage/disc/batch_stamp.h"
 #include "storage/disc/log_files.h"
+#include "storage/disc/log_secret.h"
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -113,11 +114,13 @@ class Scanner {
   FileWalk walk(std::string_view file);
   bool accept(std::string_view batch, bool may_jump);
   bool later_batch_forbids_cut(std::string_view file, std::size_t from, bool at_tear);
+  std::optional<BatchStamp> genuine_stamp(std::string_view file, const Fragment& first) const;
   bool begins_forbidding_batch(std::string_view file, const Fragment& first, bool at_tear) const;
 
   WalScan out_;
   bool torn_{false};        // the last cut is not (yet) followed by the next batch
   std::uint64_t base_{0};   // of the file being read: batches up to this one are leftovers
+  std::optional<LogSecret> secret_;  // that all batches of the file being read carry
 };
 
 /// Checks number and link of a batch. Between files a jump forward is possible: files whose rows
@@ -125,6 +128,7 @@ class Scanner {
 bool Scanner::accept(std::string_view batch, bool may_jump) {
   const auto stamp = BatchStamp::decode(batch.substr(0, kStampHeadBytes));
   if (!stamp || stamp->number <= base_ || (stamp->sealed && !is_whole(batch))) return false;
+  if (base_ != 0 && secret_ && !secret_->is_in(batch)) return false;  // a body among the leftovers
   const bool next = stamp->number == out_.last_number + 1 && stamp->previous == out_.last_check;
   if (!next && !(may_jump && stamp->number > out_.last_number)) return false;
   out_.last_number = stamp->number;
@@ -164,12 +168,8 @@ FileWalk Scanner::walk(std::string_view file) {
   return result;
 }
 
-/// The stamp of the batch that begins with `first`. Where a block ends within it, only of an intact batch: in a
-/// reused file the next block may go on with another one.
-std::optional<BatchStamp> stamp_behind(std::string_view file, const Fragment& first) {
-  if (first.payload.size() >= kStampHeadBytes) {
-    return BatchStamp::decode(first.payload.substr(0, kStampHeadBytes));
-  }
+/// The batch that begins with `first`, when all its fragments are intact.
+std::optional<std::string> joined_batch(std::string_view file, const Fragment& first) {
   std::string batch(first.payload);
   for (Fragment part = first; part.type != kFull && part.type != kLast;) {
     const std::size_t at = skip_filler(part.end);
@@ -178,45 +178,52 @@ std::optional<BatchStamp> stamp_behind(std::string_view file, const Fragment& fi
     batch.append(more->payload);
     part = *more;
   }
-  return is_whole(batch) ? BatchStamp::decode(batch) : std::nullopt;
+  return batch;
 }
 
-/// Whether the batch that begins with `first` proves, or may prove, that the damaged one (number
-/// last + 1) was acknowledged. `at_tear`: it begins where the damaged one must begin.
+/// Whether a batch may begin at `at`. The test needs no checksum, so that no content makes the
+/// search slow.
+bool may_begin_batch(std::string_view file, std::size_t at) {
+  const auto type = static_cast<unsigned char>(file[at + kHeader - 1]);
+  if (type != kFull && type != kFirst) return false;
+  const bool stamp_crosses_block = kBlock - at % kBlock < kHeader + kStampHeadBytes;
+  return stamp_crosses_block || BatchStamp::decode(file.substr(at + kHeader, kStampHeadBytes));
+}
+
+/// The stamp of the batch that begins with `first`, if this store wrote that batch. Stamp and secret in one intact
+/// fragment prove it, even when a crash tore the rest. Otherwise the batch must be whole: in a reused file the next
+/// block may go on with another one.
+std::optional<BatchStamp> Scanner::genuine_stamp(std::string_view file, const Fragment& first) const {
+  if (secret_ && first.payload.size() >= kSecretHeadBytes) {
+    return secret_->is_in(first.payload) ? BatchStamp::decode(first.payload) : std::nullopt;
+  }
+  const auto batch = joined_batch(file, first);
+  if (!batch || (secret_ && !secret_->is_in(*batch))) return {};
+  const auto stamp = BatchStamp::decode(*batch);
+  return stamp && (!stamp->sealed || is_whole(*batch)) ? stamp : std::nullopt;
+}
+
+/// Whether the batch that begins with `first` proves that the damaged one (number last + 1) was
+/// acknowledged. `at_tear`: it begins where the damaged one must begin.
 bool Scanner::begins_forbidding_batch(std::string_view file, const Fragment& first,
                                       bool at_tear) const {
-  const auto stamp = stamp_behind(file, first);
-  if (!stamp) {
-    // A beginning too short to tell: the torn batch itself, what a reused file held, or a batch of which the rest was
-    // never written; else assume the worst.
-    const bool too_short = first.payload.size() < kStampHeadBytes;
-    const std::size_t rest = skip_filler(first.end);
-    const bool unwritten = rest + kHeader <= file.size() && is_zero(file.substr(rest, kHeader));
-    return !(too_short && (at_tear || base_ != 0 || unwritten));
-  }
-  if (stamp->number <= base_) return false;
+  const auto stamp = genuine_stamp(file, first);
+  if (!stamp || stamp->number <= base_) return false;
+  // An earlier batch in the place of the next one: files were mixed up. Elsewhere it is a body
+  // that holds a copy of this log.
+  if (stamp->number <= out_.last_number) return at_tear;
   const bool is_next = stamp->number == out_.last_number + 1;
   if (at_tear && is_next && stamp->previous == out_.last_check) return false;
-  // Numbered like the missing one or before: nothing is missing, or files were mixed up.
-  return is_next || stamp->number <= out_.last_number || stamp->synced_through > out_.last_number;
+  return is_next || stamp->synced_through > out_.last_number;
 }
 
 /// Looks for intact beginnings of batches behind the damage, at every offset: lengths in damaged
 /// bytes cannot be trusted.
 bool Scanner::later_batch_forbids_cut(std::string_view file, std::size_t from, bool at_tear) {
-  std::size_t at = skip_filler(from);
-  const std::size_t tear = at;
-  while (at + kHeader <= file.size()) {
-    const auto fragment = fragment_at(file, at);
-    if (!fragment) {
-      ++at;
-      continue;
-    }
-    if ((fragment->type == kFull || fragment->type == kFirst) &&
-        begins_forbidding_batch(file, *fragment, at_tear && at == tear)) {
-      return true;
-    }
-    at = fragment->end;
+  const std::size_t tear = skip_filler(from);
+  for (std::size_t at = tear; at + kHeader <= file.size(); ++at) {
+    const auto fragment = may_begin_batch(file, at) ? fragment_at(file, at) : std::nullopt;
+    if (fragment && begins_forbidding_batch(file, *fragment, at_tear && at == tear)) return true;
   }
   return false;
 }
@@ -237,7 +244,10 @@ Result<WalScan> Scanner::run(const std::string& directory) {
   if (failed) return make_error(Errc::io, "cannot list " + directory + ": " + failed.message());
   std::sort(files.begin(), files.end());
 
+  const auto secret = LogSecret::read(directory);
   for (const auto& [number, path] : files) {
+    secret_ = secret && number > secret->last_older_file ? secret : std::nullopt;
+    out_.last_file = number;
     if (auto scanned = scan_file(path); !scanned) return scanned.error();
   }
   return out_;

@@ -415,6 +415,75 @@ TEST_F(DiscReusedLogTest, ASpareOfAnEarlierRunIsNotTakenForDamage) {
   EXPECT_EQ(read(*copy, kMeta, key(2)), "v");
 }
 
+/// Values that hold files in the log's own format.
+class DiscLookalikeTest : public DiscReusedLogTest {
+ protected:
+  /// A manifest, and the log of another store whose batches have higher numbers than any of this test.
+  std::string lookalikes() {
+    const std::string path = dir_.path() + "/other";
+    auto other = must_open(path);
+    for (int i = 0; i < 400; ++i) EXPECT_TRUE(other->write(one_put(kMeta, "k", "v"), Durability::synced).has_value());
+    std::string manifest = content(path + "/CURRENT");
+    manifest.pop_back();
+    return content(path + "/" + manifest) + content(last_wal(path));
+  }
+  void fill_a_spare_with(const std::string& body) {
+    store_ = must_open(dir_.store());
+    for (int round = 0; disc(*store_).reused_logs() == 0; ++round) {
+      ASSERT_LT(round, 50);
+      ASSERT_TRUE(store_->write(one_put(Keyspace::log, log_key(1, 1), body), Durability::synced).has_value());
+      ASSERT_TRUE(disc(*store_).flush_log().has_value());
+    }
+    write_reused(20);
+  }
+  /// As a store of a release that knew no secret.
+  void remove_secret() {
+    for (const auto& entry : std::filesystem::directory_iterator(dir_.store()))
+      if (entry.path().filename().string().starts_with("secret.")) std::filesystem::remove(entry.path());
+    ASSERT_FALSE(LogSecret::read(dir_.store()).has_value());
+  }
+};
+
+TEST_F(DiscLookalikeTest, REP_8_BodiesBehindTheEndOfAReusedLogAreNoEvidence) {
+  fill_a_spare_with(lookalikes());
+  expect_survives(wal(), 6);
+}
+
+TEST_F(DiscLookalikeTest, REP_8_BodiesInATornBatchAreNoEvidence) {
+  make(3, 20);
+  const std::string body = content(last_wal(dir_.store())) + lookalikes();
+  ASSERT_TRUE(store_->write(one_put(kMeta, key(4), body), Durability::synced).has_value());
+  const std::string wal = content(last_wal(dir_.store()));
+  for (std::size_t cut = ends_[2] + 1; cut < wal.size(); cut += 4'001) {
+    SCOPED_TRACE(cut);
+    expect_survives(wal.substr(0, cut), 3);
+  }
+}
+
+TEST_F(DiscLookalikeTest, REP_8_AStoreWithoutASecretOpensWithAManifestInABody) {
+  const std::string both = lookalikes();
+  fill_a_spare_with(std::string(2'000, 'x') + both.substr(0, both.find("wrn2")));
+  remove_secret();
+  expect_survives(wal(), 6);
+}
+
+TEST_F(DiscLookalikeTest, REP_8_DamageIsFoundWithoutASecretAndInTheFilesOfAnEarlierOpening) {
+  make(6, 20);
+  std::string flipped = content(last_wal(dir_.store()));
+  flipped[ends_[2] + 30] ^= 1;
+  const std::string first_log = last_wal(dir_.store());
+  remove_secret();
+  expect_refused(flipped);
+  const std::string killed = crash_copy(dir_.store());
+  store_ = must_open(killed);
+  ASSERT_TRUE(LogSecret::read(killed).has_value());
+  const std::string copy = crash_copy(killed);
+  replace(copy + first_log.substr(dir_.store().size()), flipped);
+  const auto opened = open_at(copy);
+  ASSERT_FALSE(opened.has_value());
+  EXPECT_EQ(opened.error().code, Errc::corruption);
+}
+
 TEST_F(DiscDamageTest, RefusesAStoreWhoseFilesAreGone) {
   make(3, 20);
   for (const auto* name : {"/CURRENT", "MANIFEST"}) {
