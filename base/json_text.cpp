@@ -69,4 +69,10 @@ std::string json_text(const json::value& value) {
   return out;
 }
 
+boost::json::value parsed_json(const std::string& text) {
+  boost::system::error_code ec;
+  auto value = boost::json::parse(text, ec);
+  return ec ? boost::json::value(nullptr) : value;
+}
+
 }  // namespace warren

@@ -11,5 +11,7 @@ namespace warren {
 void append_json(std::string& out, const boost::json::value& value);
 void append_json(std::string& out, const boost::json::object& object);
 std::string json_text(const boost::json::value& value);
+/// JSON text that we stored ourselves; null when it does not parse.
+boost::json::value parsed_json(const std::string& text);
 
 }  // namespace warren

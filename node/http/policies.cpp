@@ -16,7 +16,7 @@ namespace {
 
 /// Values that control methods hand out as JSON text, as JSON.
 json::object opened(json::object row, const char* key) {
-  if (row[key].is_string()) row[key] = server::parsed_json(std::string(row[key].as_string()));
+  if (row[key].is_string()) row[key] = parsed_json(std::string(row[key].as_string()));
   return row;
 }
 
@@ -42,7 +42,7 @@ void get(const CallRef& call) {
   const auto* p = find<is_operator>(call);
   if (p == nullptr) return call->not_found();
   call->ok(json::object{{"vhost", p->vhost}, {"name", p->name}, {"pattern", p->pattern}, {"apply-to", p->apply_to},
-                        {"definition", server::parsed_json(p->definition)}, {"priority", p->priority}});
+                        {"definition", parsed_json(p->definition)}, {"priority", p->priority}});
 }
 
 template <bool is_operator>

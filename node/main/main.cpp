@@ -4,6 +4,7 @@
 #include "node/config/config.h"
 #include "node/http/management.h"
 #include "node/main/allocator.h"
+#include "node/server/admin.h"
 #include "node/server/data_owner.h"
 #include "node/server/node.h"
 
@@ -85,7 +86,7 @@ int server_main(const std::vector<std::string>& args) {
     std::perror("Error: cannot detach");
     return 71;
   }
-  warren::server::Node running(std::move(*config));
+  warren::server::Node running(std::move(*config), warren::server::handle_admin_call);
   warren::http::Management management(running);
   running.on_plugins([&management](const auto& plugins) { return management.apply(plugins); });
   return running.run();

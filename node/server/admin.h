@@ -78,8 +78,6 @@ void add_thread_methods(AdminTable& table);
 void add_message_methods(AdminTable& table);
 void add_shovel_methods(AdminTable& table);
 
-/// Empty when the majorities of the metadata and of all quorum queues outlive this node's stop; else why not.
-std::string quorum_critical_text(const Node& node, const App& app);
 /// Calls `then` on the loop after `ms`, unless nobody waits for the call any more.
 void later(Node& node, const std::shared_ptr<transport::CallSink>& sink, Millis ms, std::function<void()> then);
 class Rates;

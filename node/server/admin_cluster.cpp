@@ -23,58 +23,6 @@ namespace json = boost::json;
 
 namespace {
 
-/// Of the queues that this node leads.
-membership::QueueLosses led_queues(const MetadataGroup& group) {
-  const raft::Core* metadata = group.replica().core(kMetadataGroup);
-  const auto is_up = [&](raft::NodeId node) { return group.answers(node); };
-  membership::QueueLosses out;
-  for (const auto& [config, groups] : group.replica().shared().memberships()) {
-    const bool with_metadata = metadata != nullptr && metadata->role() == raft::Role::leader && metadata->config() == config;
-    out.add(config, groups.led - std::min<std::size_t>(groups.led, with_metadata ? 1 : 0), is_up);
-  }
-  return out;
-}
-
-}  // namespace
-
-/// What a node says of itself for cluster_status.
-json::object node_brief_of(Node& node) {
-  const bool running = node.app() != nullptr;
-  // Also while it stops: asked then, it must not be given its vote back.
-  App* const app = node.member_app();
-  const MetadataGroup* const group = app == nullptr ? nullptr : app->group();
-  const bool rests = group != nullptr && app->rests(group->self());
-  json::array unreachable;
-  json::object incarnations;
-  for (const auto& peer : node.cluster().net().states()) {
-    if (!peer.up) unreachable.push_back(json::value(peer.peer.node_name));
-    incarnations[membership::to_hex(peer.peer.node_id)] = std::max(peer.incarnation, group == nullptr ? 0 : group->incarnation_of(peer.peer.id));
-  }
-  return {{"node_id", membership::to_hex(node.local_state().node_id)},
-          {"running", running},
-          {"version", json::object{{"rabbitmq_name", "RabbitMQ"}, {"rabbitmq_version", kCompatible},
-                                   {"erlang_version", kRuntime}, {"warren_version", kVersion}}},
-          {"cpu_cores", static_cast<std::uint64_t>(sysconf(_SC_NPROCESSORS_ONLN))},
-          {"maintenance", rests ? "marked for maintenance" : "not under maintenance"},
-          {"stops", node.app_stops()},
-          {"alarms", alarms_json(node)},
-          {"disc_stalls", group != nullptr && group->replica().disc_stalls()},
-          {"queues_can_lose", group != nullptr ? led_queues(*group).to_json() : nullptr},
-          {"lost_entries", node.cluster().lost_here()},
-          {"limited_use", node.cluster().limited_use()},
-          {"hears", group == nullptr ? json::value() : json::value_from(heard_members(*app))},
-          {"is_cut", node.cut_watch().is_cut()},
-          {"is_fit_to_lead", node.cut_watch().is_fit_to_lead()},
-          {"incarnations", std::move(incarnations)},
-          {"started_ms", node.started_wall_ms()},
-          {"synced_batches", group != nullptr ? app->store().synced_batches() : 0},
-          {"listeners", listeners_json(node)},
-          {"flags", membership::to_json(node.cluster().flags())},
-          {"unreachable", running ? unreachable : json::array()}};
-}
-
-namespace {
-
 using Sink = std::shared_ptr<transport::CallSink>;
 
 /// The answer of an operation: nothing, or a text for the operator.

@@ -111,44 +111,6 @@ void await_not_critical(AdminCall& call) {
 
 }  // namespace
 
-std::string quorum_critical_text(const Node& node, const App& app) {
-  const MetadataGroup& group = *app.group();
-  const std::string& name = node.settings().node_name;
-  const auto is_up = [&](raft::NodeId id) { return id == group.self() || !group.suspected(id); };
-  const auto up = [&](const std::vector<raft::NodeId>& voters) {
-    return static_cast<std::size_t>(std::count_if(voters.begin(), voters.end(), is_up));
-  };
-  /// A group of one has nobody to wait for.
-  const auto critical = [&](const std::vector<raft::NodeId>& voters) {
-    return voters.size() > 1 && std::find(voters.begin(), voters.end(), group.self()) != voters.end() &&
-           up(voters) - 1 < voters.size() / 2 + 1;
-  };
-  if (const auto voters = group.config().voters; critical(voters))
-    return fmt::format("{} of {} disc nodes are up: the cluster's metadata would lose its majority if node {} failed; "
-                       "stopped in order, it hands its vote over first", up(voters), voters.size(), name);
-  /// The other copies have no votes yet, or not again; or this one is to go and cannot yet.
-  const auto lone = [&](const metadata::QueueDef& def, const raft::Core& core) {
-    const bool shared = !def.has_copy(group.self().value) || (def.replicas.size() > 1 && !queue_logs::has_one_vote(def));
-    return shared && core.config().voters == std::vector{group.self()};
-  };
-  // Memberships are few, queues may be very many.
-  if (std::ranges::none_of(group.replica().shared().memberships(), [&](const auto& one) {
-        return critical(one.first.voters) || one.first.voters == std::vector{group.self()};
-      }))
-    return "";
-  std::size_t queues = 0;
-  const metadata::QueueDef* first = nullptr;
-  for (const auto& [vhost, entry] : app.broker().catalogue().vhosts())
-    entry.each_queue([&](const metadata::QueueDef& def) {
-      const raft::Core* core = def.still_has_copy(group.self().value) ? group.replica().core(def.uid) : nullptr;
-      if (core == nullptr || !(critical(core->config().voters) || lone(def, *core))) return;
-      if (++queues == 1) first = &def;
-    });
-  if (first == nullptr) return "";
-  return fmt::format("{} queues would lose their majority if node {} failed, among them '{}' in vhost '{}'; stopped "
-                     "in order, it hands its votes over first", queues, name, first->name, first->vhost);
-}
-
 void add_maintenance_methods(AdminTable& table) {
   table["drain"] = {Needs::app, drain};
   table["revive"] = {Needs::app, revive};

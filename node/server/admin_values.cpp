@@ -1,11 +1,6 @@
 #include "node/server/admin_values.h"
 
-#include "node/server/client_ports.h"
-
-#include <sys/stat.h>
-
 #include <charconv>
-#include <filesystem>
 #include <type_traits>
 
 namespace warren::server {
@@ -72,12 +67,6 @@ json::object event_json(std::string_view key, const FieldTable& data) {
   return out;
 }
 
-json::value parsed_json(const std::string& text) {
-  boost::system::error_code ec;
-  auto value = json::parse(text, ec);
-  return ec ? json::value(nullptr) : value;
-}
-
 json::array strings_json(const std::vector<std::string>& items) {
   json::array out;
   for (const auto& item : items) out.push_back(json::string(item));
@@ -111,33 +100,6 @@ std::string queue_pid(const Node& node, metadata::QueueUid uid) { return pid_tex
 
 std::string cluster_id_text(const Node& node) { return membership::to_hex(node.local_state().cluster_id); }
 
-json::array listeners_json(const Node& node) {
-  json::array out;
-  const std::string& name = node.settings().node_name;
-  const auto add = [&](const std::string& interface, int port, const char* protocol, const char* purpose) {
-    out.push_back(json::object{{"node", name}, {"protocol", protocol}, {"interface", interface},
-                               {"port", port}, {"purpose", purpose}});
-  };
-  if (node.app() != nullptr)
-    for (const auto& listener : node.app()->ports().listeners())
-      add(listener->interface(), listener->port(), listener->tls() ? "amqp/ssl" : "amqp",
-          listener->tls() ? "AMQP 0-9-1 and AMQP 1.0 over TLS" : "AMQP 0-9-1 and AMQP 1.0");
-  for (const auto& plugin : node.plugin_listeners)
-    add(plugin.interface, plugin.port, plugin.protocol.c_str(), plugin.purpose.c_str());
-  const std::string& own = node.settings().cluster.dist_address;
-  add(own.empty() ? "[::]" : own.find(':') != std::string::npos ? "[" + own + "]" : own, node.control_port(),
-      "clustering", "inter-node and CLI tool communication");
-  return out;
-}
-
-json::array alarms_json(Node& node) {
-  json::array out;
-  if (node.app() == nullptr) return out;
-  for (const auto& [name, resource] : node.app()->broker().alarms().list())
-    out.push_back(json::object{{"type", "resource_limit"}, {"resource", resource}, {"node", name}});
-  return out;
-}
-
 json::array feature_flags(const Node& node, const std::vector<membership::FlagView>& others) {
   json::array flags;
   for (const auto& row : membership::flag_rows(release(), node.cluster().flags(), others))
@@ -145,16 +107,6 @@ json::array feature_flags(const Node& node, const std::vector<membership::FlagVi
                                  {"desc", row.about}, {"doc_url", ""},
                                  {"stability", membership::stability_name(row.stability)}, {"provided_by", "rabbit"}});
   return flags;
-}
-
-std::size_t open_files() {
-  struct stat folder{};  // newer kernels count them; there may be many thousands
-  if (stat("/proc/self/fd", &folder) == 0 && folder.st_size > 0) return static_cast<std::size_t>(folder.st_size);
-  std::error_code ec;
-  std::size_t count = 0;
-  for (std::filesystem::directory_iterator at("/proc/self/fd", ec), end; !ec && at != end; at.increment(ec))
-    ++count;
-  return count;
 }
 
 }  // namespace warren::server

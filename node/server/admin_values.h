@@ -2,8 +2,10 @@
 // Broker values as the control methods show them (docs/control-methods.md §1).
 
 #include "base/field_table.h"
+#include "base/json_text.h"
 #include "node/broker/session.h"
 #include "node/server/node.h"
+#include "node/server/node_brief.h"
 
 #include <boost/json.hpp>
 
@@ -15,8 +17,6 @@ namespace warren::server {
 
 /// A field table as an array of [name, type, value].
 boost::json::array table_json(const FieldTable& table);
-/// JSON text that we stored ourselves; null when it does not parse.
-boost::json::value parsed_json(const std::string& text);
 /// An event as one object: its key as `event`, then its data; lists without the types of their items.
 boost::json::object event_json(std::string_view key, const FieldTable& data);
 boost::json::array strings_json(const std::vector<std::string>& items);
@@ -31,19 +31,7 @@ std::string queue_pid(const Node& node, metadata::QueueUid uid);
 
 std::string cluster_id_text(const Node& node);
 
-/// One object per listener, with protocol and purpose.
-boost::json::array listeners_json(const Node& node);
 /// Feature flags with their states, as far as `others` and this node tell.
 boost::json::array feature_flags(const Node& node, const std::vector<membership::FlagView>& others);
-/// What a node says of itself to the others, for cluster_status.
-boost::json::object node_brief_of(Node& node);
-/// What a member said under that name, in its brief or another answer; null when it said nothing.
-inline const boost::json::value* said_in(const boost::json::value* answer, std::string_view name) {
-  return answer == nullptr || !answer->is_object() ? nullptr : answer->get_object().if_contains(name);
-}
-/// One object per active alarm.
-boost::json::array alarms_json(Node& node);
-/// Of this process.
-std::size_t open_files();
 
 }  // namespace warren::server

@@ -99,7 +99,13 @@ void App::start(std::function<void(Result<void>)> done) {
     });
   });
   ports_ = std::make_unique<ClientPorts>(settings_, *sockets_, log_);
-  shovels_ = std::make_unique<Shovels>(*this, *sockets_);
+  const auto lead = [this](Millis now) {
+    const raft::Core* core = group_->replica().core(kMetadataGroup);
+    if (core == nullptr || !core->effective() || draining()) return Shovels::Lead::none;
+    return core->vouched_for(now) ? Shovels::Lead::confirmed : Shovels::Lead::unconfirmed;
+  };
+  const auto slices = [this](std::function<bool()> step) { in_slices("shovels", std::move(step)); };
+  shovels_ = std::make_unique<Shovels>(Shovels::Links{lead, slices}, *sockets_);
   loop_.on_turn([this] { turn(); });
   if (auto opened = open_group(); !opened) return started(opened);
   group_->boot(

@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/server/admin.h"
+#include "node/server/node_brief.h"
 #include "node/server/cluster_service.h"
 #include "node/server/node.h"
 

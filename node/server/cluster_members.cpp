@@ -1,7 +1,7 @@
 // The cluster service and the other members: what was heard of them, asking all at once, taking them on and off
 // the list.
 
-#include "node/server/admin_values.h"
+#include "node/server/node_brief.h"
 #include "node/server/cluster_service.h"
 #include "node/server/node.h"
 

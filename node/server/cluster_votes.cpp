@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "cluster/membership/survivor.h"
-#include "node/server/admin_values.h"
+#include "node/server/node_brief.h"
 #include "node/server/cluster_service.h"
 #include "node/server/node.h"
 

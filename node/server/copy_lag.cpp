@@ -10,6 +10,7 @@
 #include "cluster/transport/call_args.h"
 #include "node/queues/logs/group_members.h"
 #include "node/server/app.h"
+#include "node/server/node_brief.h"
 
 namespace warren::server {
 

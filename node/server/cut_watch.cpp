@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/server/admin_values.h"
+#include "node/server/node_brief.h"
 #include "node/server/node.h"
 
 namespace warren::server {

@@ -6,7 +6,8 @@
 #include <string>
 
 #include "node/broker/session.h"
-#include "node/server/admin_values.h"
+#include "node/server/node_brief.h"
+#include "node/broker/session.h"
 #include "node/server/node.h"
 
 namespace warren::server {

@@ -3,7 +3,6 @@
 #include "cluster/transport/tls_files.h"
 #include "node/config/advanced.h"
 #include "node/config/plugins.h"
-#include "node/server/admin.h"
 #include "node/server/data_owner.h"
 #include "node/server/foreign_data.h"
 #include "node/server/service_notice.h"
@@ -49,8 +48,9 @@ std::uint64_t incarnation_behind(std::uint64_t last, const Clock& clock) {
 
 }  // namespace
 
-Node::Node(config::Config config)
-    : config_(std::move(config)),
+Node::Node(config::Config config, CallHandler call_handler)
+    : call_handler_(call_handler),
+      config_(std::move(config)),
       settings_(config::make_settings(config_)),
       signals_(loop_.io()) {}
 
@@ -465,7 +465,7 @@ void Node::call(std::string method, boost::json::object args,
                 std::shared_ptr<transport::CallSink> sink) {
   auto work = [this, method = std::move(method), args = std::move(args), sink = std::move(sink)]() mutable {
     loop_.refresh();
-    handle_admin_call(*this, method, std::move(args), sink);
+    call_handler_(*this, method, std::move(args), sink);
     loop_.want_turn();
   };
   loop_.post(std::move(work));

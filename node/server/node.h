@@ -22,7 +22,6 @@
 
 namespace warren::server {
 
-struct AdminCall;
 class Sampler;
 
 /// What of the app is started: all of it, or only the member of the cluster, without clients.
@@ -31,7 +30,11 @@ enum class StartMode : std::uint8_t { serve, member_only };
 /// Owner: the main thread, which runs the loop.
 class Node final : public transport::Handler {
  public:
-  explicit Node(config::Config config);
+  /// Answers a control call, on the loop's thread.
+  using CallHandler = void (*)(Node& node, const std::string& method, boost::json::object args,
+                               const std::shared_ptr<transport::CallSink>& sink);
+
+  Node(config::Config config, CallHandler call_handler);
   ~Node() override;
 
   /// Runs until stopped. Returns the process' exit code; failures are printed.
@@ -115,6 +118,7 @@ class Node final : public transport::Handler {
   void await_signals();
   void fail(const Error& error);
 
+  const CallHandler call_handler_;
   config::Config config_;
   config::Settings settings_;
   std::unique_ptr<config::LogSink> log_;

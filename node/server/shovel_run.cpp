@@ -6,7 +6,7 @@
 #include <ctime>
 #include <utility>
 
-#include "node/server/admin_values.h"
+#include "base/json_text.h"
 
 namespace warren::server {
 

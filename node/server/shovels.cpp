@@ -5,8 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/server/app.h"
-
 namespace warren::server {
 
 namespace {
@@ -19,24 +17,24 @@ constexpr Millis kSettled = 1'000;
 
 }  // namespace
 
-Shovels::Shovels(App& app, SocketShared& sockets) : app_(app), sockets_(sockets) {
-  app.broker().on_parameters([this] { want_review(); });
+Shovels::Shovels(Links links, SocketShared& sockets) : links_(std::move(links)), sockets_(sockets) {
+  sockets_.broker.on_parameters([this] { want_review(); });
 }
 
-Shovels::~Shovels() { app_.broker().on_parameters({}); }
+Shovels::~Shovels() { sockets_.broker.on_parameters({}); }
 
 bool Shovels::may_run() {
-  const raft::Core* core = open_ ? app_.group()->replica().core(kMetadataGroup) : nullptr;
-  if (core == nullptr || !core->effective() || app_.draining()) {
+  const Millis now = sockets_.loop.steady_ms();
+  const Lead lead = open_ ? links_.lead(now) : Lead::none;
+  if (lead == Lead::none) {
     leads_since_ = 0;
     return false;
   }
-  const Millis now = sockets_.loop.steady_ms();
-  if (core->vouched_for(now)) {
+  if (lead == Lead::confirmed) {
     sure_at_ = now;
     if (leads_since_ == 0) leads_since_ = now;
   }
-  const bool alone = app_.broker().catalogue().members().size() < 2;
+  const bool alone = sockets_.broker.catalogue().members().size() < 2;
   return leads_since_ != 0 && now - sure_at_ <= kDoubt && (alone || now - leads_since_ >= kSettled);
 }
 
@@ -78,7 +76,7 @@ void Shovels::want_review() {
 
 void Shovels::review() {
   std::map<Key, metadata::ParameterDef> wanted;
-  for (auto& parameter : app_.broker().catalogue().parameters())
+  for (auto& parameter : sockets_.broker.catalogue().parameters())
     if (parameter.component == shovel::kComponent)
       wanted.emplace(Key(parameter.vhost, parameter.name), std::move(parameter));
   for (auto at = shovels_.begin(); at != shovels_.end();) {
@@ -90,7 +88,7 @@ void Shovels::review() {
   const bool starts = !to_start_.empty();
   to_start_ = std::move(wanted);
   if (starts || to_start_.empty()) return;
-  app_.in_slices("shovels", [this, alive = std::weak_ptr<char>(alive_)] {
+  links_.in_slices([this, alive = std::weak_ptr<char>(alive_)] {
     return !alive.expired() && start_next();
   });
 }
@@ -106,7 +104,7 @@ bool Shovels::start_next() {
 Shovels::Runs::iterator Shovels::drop(Runs::iterator at) {
   const Key key = at->first;
   const auto next = shovels_.erase(at);
-  auto& events = app_.broker().events();
+  auto& events = sockets_.broker.events();
   if (!events.on()) return next;
   FieldTable data;
   data.set("name", FieldValue(key.second));
@@ -117,7 +115,7 @@ Shovels::Runs::iterator Shovels::drop(Runs::iterator at) {
 
 void Shovels::finished(const Key& key) {
   const auto run = shovels_.find(key);
-  const auto all = app_.broker().catalogue().parameters();
+  const auto all = sockets_.broker.catalogue().parameters();
   // Somebody may have set another one under that name: it is to begin.
   if (run == shovels_.end() ||
       std::find(all.begin(), all.end(), run->second->parameter()) == all.end())
@@ -126,7 +124,7 @@ void Shovels::finished(const Key& key) {
       LogArea::general,
       "shovel '{}' in vhost '{}' has moved all that it was to move, and is deleted", key.second,
       key.first);
-  app_.broker().apply(
+  sockets_.broker.apply(
       metadata::DeleteParameter{key.first, std::string(shovel::kComponent), key.second},
       [](const Result<void>&) {});  // without a majority it is asked for again
 }
@@ -141,7 +139,7 @@ bool Shovels::restart(const std::string& vhost, const std::string& name) {
 std::vector<boost::json::object> Shovels::rows() const {
   std::vector<boost::json::object> out;
   if (leads_since_ == 0) return out;
-  for (const auto& parameter : app_.broker().catalogue().parameters()) {
+  for (const auto& parameter : sockets_.broker.catalogue().parameters()) {
     if (parameter.component != shovel::kComponent) continue;
     const auto running = shovels_.find({parameter.vhost, parameter.name});
     out.push_back(running == shovels_.end() ? waiting_shovel_row(parameter)

@@ -14,13 +14,20 @@
 
 namespace warren::server {
 
-class App;
-
 /// Owner: the app, on the loop's thread. Invariant: shovels_ is empty on a member that does not
 /// lead.
 class Shovels {
  public:
-  Shovels(App& app, SocketShared& sockets);
+  /// How this member stands in the metadata group.
+  enum class Lead : std::uint8_t { none, unconfirmed, confirmed };
+  struct Links {
+    /// `none` also in maintenance; `confirmed` while a majority vouches for the leader.
+    std::function<Lead(Millis now)> lead;
+    /// Runs `step` between turns until it returns false or the app stops.
+    std::function<void(std::function<bool()> step)> in_slices;
+  };
+
+  Shovels(Links links, SocketShared& sockets);
   ~Shovels();
   Shovels(const Shovels&) = delete;
   Shovels& operator=(const Shovels&) = delete;
@@ -51,7 +58,7 @@ class Shovels {
   void finished(const Key& key);
   Runs::iterator drop(Runs::iterator at);
 
-  App& app_;
+  const Links links_;
   SocketShared& sockets_;
   Runs shovels_;
   std::map<Key, metadata::ParameterDef> to_start_;
