@@ -53,10 +53,12 @@ function(together variable prefix)
 endfunction()
 
 # warren_room(<name> [DEPS target...] [TOGETHER [ALONE file...]] [EXCEPT file...]): every .cpp of the current folder but
-# those, found anew at each configure. TOGETHER: several at once, but for those that are ALONE.
+# those, found anew at each configure. TOGETHER: several at once, but for those that are ALONE. FOLDERS: these
+# folders below it belong to the room, too.
 function(warren_room name)
-  cmake_parse_arguments(ARG "TOGETHER" "" "DEPS;ALONE;EXCEPT" ${ARGN})
-  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cpp)
+  cmake_parse_arguments(ARG "TOGETHER" "" "DEPS;ALONE;EXCEPT;FOLDERS" ${ARGN})
+  list(TRANSFORM ARG_FOLDERS APPEND /*.cpp)
+  file(GLOB sources CONFIGURE_DEPENDS *.cpp ${ARG_FOLDERS})
   foreach(except ${ARG_EXCEPT})
     list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/${except})
   endforeach()
@@ -75,8 +77,9 @@ endfunction()
 # warren_test(<name> [DEPS target...] [TOGETHER [ALONE file...]]): every *_test.cpp of the current folder in one
 # GoogleTest program; the rest as above.
 function(warren_test name)
-  cmake_parse_arguments(ARG "TOGETHER" "" "DEPS;ALONE" ${ARGN})
-  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_test.cpp)
+  cmake_parse_arguments(ARG "TOGETHER" "" "DEPS;ALONE;FOLDERS" ${ARGN})
+  list(TRANSFORM ARG_FOLDERS APPEND /*_test.cpp)
+  file(GLOB sources CONFIGURE_DEPENDS *_test.cpp ${ARG_FOLDERS})
   if(NOT sources)
     return()
   endif()

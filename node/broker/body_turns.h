@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <map>
 
-#include "node/amqp/connection.h"
+#include "node/wire/amqp091/connection.h"
 
 namespace warren::broker {
 

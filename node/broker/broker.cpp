@@ -1,7 +1,7 @@
 #include "node/broker/broker.h"
 
 #include "base/bytes.h"
-#include "node/amqp/properties.h"
+#include "node/message/properties.h"
 #include "node/broker/channel.h"
 #include "node/broker/session.h"
 

@@ -13,7 +13,7 @@
 #include "node/broker/login_counts.h"
 #include "node/broker/message_counts.h"
 #include "node/queues/pipe/pipes.h"
-#include "node/broker/policy.h"
+#include "node/broker/policies/policy.h"
 #include "node/queues/queue/queue_stores.h"
 #include "node/queues/queues.h"
 #include "node/broker/reply_registry.h"

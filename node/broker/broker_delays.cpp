@@ -5,13 +5,13 @@
 #include <cstring>
 #include <utility>
 
-#include "node/amqp/properties.h"
 #include "node/broker/broker.h"
 #include "node/broker/dead_letter.h"
 #include "node/broker/delivery_headers.h"
-#include "node/broker/queue_arguments.h"
+#include "node/broker/policies/queue_arguments.h"
 #include "node/broker/routing/delay.h"
 #include "node/broker/routing/stable_hash.h"
+#include "node/message/properties.h"
 
 namespace warren::broker {
 

@@ -3,9 +3,9 @@
 
 #include <cstring>
 
-#include "node/amqp/properties.h"
 #include "node/broker/broker.h"
 #include "node/broker/dead_letter.h"
+#include "node/message/properties.h"
 
 namespace warren::broker {
 

@@ -4,8 +4,8 @@
 
 #include "cluster/metadata/argument_table.h"
 #include "cluster/metadata/own.h"
-#include "node/broker/policy.h"
-#include "node/broker/queue_arguments.h"
+#include "node/broker/policies/policy.h"
+#include "node/broker/policies/queue_arguments.h"
 #include "node/broker/session.h"
 
 namespace warren::broker {

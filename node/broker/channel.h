@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "node/amqp/connection.h"
+#include "node/wire/amqp091/connection.h"
 #include "node/broker/channel_calls.h"
 #include "node/broker/channel_deliveries.h"
 #include "node/broker/channel_publisher.h"

@@ -7,10 +7,10 @@
 #include <string>
 #include <string_view>
 
-#include "node/amqp/connection.h"
 #include "node/broker/broker.h"
 #include "node/broker/rights.h"
 #include "node/broker/session.h"
+#include "node/wire/amqp091/connection.h"
 
 namespace warren::broker {
 

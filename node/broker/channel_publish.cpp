@@ -8,7 +8,7 @@
 #include "node/broker/channel_publisher.h"
 #include "node/broker/dead_letter.h"
 #include "node/broker/delivery_headers.h"
-#include "node/broker/policy_definition.h"
+#include "node/broker/policies/policy_definition.h"
 
 namespace warren::broker {
 

@@ -9,12 +9,12 @@
 #include <string_view>
 #include <vector>
 
-#include "node/amqp/properties.h"
 #include "node/broker/channel_calls.h"
 #include "node/broker/channel_confirms.h"
 #include "node/broker/channel_deliveries.h"
 #include "node/broker/channel_transaction.h"
 #include "node/broker/routing/route_cache.h"
+#include "node/message/properties.h"
 
 namespace warren::broker {
 

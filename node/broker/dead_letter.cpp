@@ -1,6 +1,6 @@
 #include "node/broker/dead_letter.h"
 
-#include "node/amqp/properties.h"
+#include "node/message/properties.h"
 
 #include <algorithm>
 #include <map>

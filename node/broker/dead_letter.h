@@ -4,7 +4,7 @@
 // them, x-last-death-* as since 3.13.
 
 #include "base/result.h"
-#include "node/queues/queue/message.h"
+#include "node/message/message.h"
 #include "node/queues/queue/queue_api.h"
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 #include "node/broker/delivery_headers.h"
 
 #include "base/bytes.h"
-#include "node/amqp/properties.h"
+#include "node/message/properties.h"
 #include "node/broker/routing/delay.h"
 
 #include <algorithm>

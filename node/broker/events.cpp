@@ -1,6 +1,6 @@
 #include "node/broker/events.h"
 
-#include "node/amqp/properties.h"
+#include "node/message/properties.h"
 #include "node/broker/session.h"
 
 #include <algorithm>

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "node/broker/broker.h"
-#include "node/broker/policy.h"
+#include "node/broker/policies/policy.h"
 #include "node/queues/logs/groups_owner.h"
 
 namespace warren::broker {

@@ -5,8 +5,8 @@
 #include <string>
 
 #include "cluster/metadata/equivalence.h"
-#include "node/broker/json_values.h"
-#include "node/broker/queue_arguments.h"
+#include "node/broker/definitions/json_values.h"
+#include "node/broker/policies/queue_arguments.h"
 #include "node/broker/routing/exchange_types.h"
 #include "node/shovel/definition.h"
 

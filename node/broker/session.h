@@ -2,7 +2,7 @@
 // A client's connection as the broker sees it: who it is, which virtual host it uses, its channels
 // and exclusive queues. Pure; the socket is behind SessionDriver.
 
-#include "node/amqp/connection.h"
+#include "node/wire/amqp091/connection.h"
 #include "node/broker/broker.h"
 
 #include <memory>

@@ -1,6 +1,6 @@
 // The firehose: copies of what is published and delivered in a traced virtual host (OBS-02).
 
-#include "node/amqp/properties.h"
+#include "node/message/properties.h"
 #include "node/broker/broker.h"
 #include "node/broker/channel_publisher.h"
 #include "node/broker/session.h"

@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "base/result.h"
-#include "cluster/transport/control_client.h"
-#include "cluster/transport/cookie.h"
+#include "cluster/transport/calls/control_client.h"
+#include "cluster/transport/auth/cookie.h"
 #include "node/ctl/command.h"
 
 namespace warren::ctl {

@@ -11,8 +11,8 @@
 #include <iostream>
 #include <thread>
 
-#include "cluster/transport/node_registry.h"
-#include "cluster/transport/tls_files.h"
+#include "cluster/transport/sockets/node_registry.h"
+#include "cluster/transport/sockets/tls_files.h"
 #include "node/config/node_env.h"
 #include "node/ctl/context.h"
 #include "node/ctl/terminal.h"

@@ -11,7 +11,7 @@
 #include <cstring>
 #include <ostream>
 
-#include "cluster/transport/node_registry.h"
+#include "cluster/transport/sockets/node_registry.h"
 
 namespace warren::ctl {
 namespace {

@@ -1,7 +1,7 @@
 #pragma once
 // What is printed when a node cannot be reached: what was tried, what answered, what to do.
 
-#include "cluster/transport/control_client.h"
+#include "cluster/transport/calls/control_client.h"
 #include "node/ctl/context.h"
 
 namespace warren::ctl {

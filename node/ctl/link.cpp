@@ -5,7 +5,7 @@
 #include <charconv>
 #include <ostream>
 
-#include "cluster/transport/node_registry.h"
+#include "cluster/transport/sockets/node_registry.h"
 #include "node/ctl/context.h"
 #include "node/ctl/diagnostics.h"
 

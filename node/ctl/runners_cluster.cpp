@@ -8,7 +8,7 @@
 
 #include "base/json_text.h"
 #include "cluster/membership/recovery.h"
-#include "cluster/transport/node_registry.h"
+#include "cluster/transport/sockets/node_registry.h"
 #include "node/ctl/context.h"
 #include "node/ctl/diagnostics.h"
 #include "node/ctl/runners.h"

@@ -5,7 +5,7 @@
 #include <ostream>
 #include <set>
 
-#include "cluster/transport/node_registry.h"
+#include "cluster/transport/sockets/node_registry.h"
 #include "node/ctl/context.h"
 #include "node/ctl/diagnostics.h"
 #include "node/ctl/format.h"

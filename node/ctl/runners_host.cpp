@@ -6,7 +6,7 @@
 #include <ostream>
 
 #include "base/json_text.h"
-#include "cluster/transport/resolver.h"
+#include "cluster/transport/sockets/resolver.h"
 #include "node/ctl/context.h"
 #include "node/ctl/format.h"
 #include "node/ctl/runners.h"

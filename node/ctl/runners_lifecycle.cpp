@@ -7,7 +7,7 @@
 #include <fstream>
 #include <ostream>
 
-#include "cluster/transport/node_registry.h"
+#include "cluster/transport/sockets/node_registry.h"
 #include "node/ctl/context.h"
 #include "node/ctl/runners.h"
 #include "node/ctl/show.h"

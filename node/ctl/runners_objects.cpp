@@ -17,7 +17,7 @@
 
 #include "base/json_text.h"
 #include "base/lenient_json.h"
-#include "cluster/transport/packed_text.h"
+#include "cluster/transport/calls/packed_text.h"
 #include "node/config/text_file.h"
 #include "node/ctl/context.h"
 #include "node/ctl/external_term.h"

@@ -4,7 +4,7 @@
 #include <ostream>
 
 #include "base/json_text.h"
-#include "cluster/transport/crypto.h"
+#include "cluster/transport/auth/crypto.h"
 #include "node/ctl/context.h"
 #include "node/ctl/format.h"
 #include "node/ctl/runners.h"

@@ -4,5 +4,5 @@ file(READ rabbitmqadmin.py tool)
 file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/generated/node/http/rabbitmqadmin.inc @ONLY
      CONTENT "inline constexpr char kRabbitmqadmin[] = R\"~~(@tool@)~~\";\n")
 
-warren_room(warren_http DEPS warren_server warren_page ZLIB::ZLIB
+warren_room(warren_http DEPS warren_control warren_page ZLIB::ZLIB
             TOGETHER)

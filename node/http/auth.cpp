@@ -1,10 +1,10 @@
 // Logging in and out of the page, and who tried to log in to the broker.
 
 #include "base/json_text.h"
+#include "node/control/admin_values.h"
 #include "node/http/handlers.h"
 #include "node/http/rows.h"
 #include "node/http/session.h"
-#include "node/server/admin_values.h"
 
 namespace warren::http {
 

@@ -1,6 +1,6 @@
 // Bindings: listed, made and removed by the key that names them in a path.
 
-#include "node/broker/definitions.h"
+#include "node/broker/definitions/definitions.h"
 #include "node/broker/rights.h"
 #include "node/http/call.h"
 #include "node/http/handlers.h"

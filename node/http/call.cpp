@@ -6,7 +6,7 @@
 #include "node/http/page.h"
 #include "node/http/session.h"
 #include "node/http/sites.h"
-#include "node/server/admin.h"
+#include "node/control/admin.h"
 
 #include <boost/asio/steady_timer.hpp>
 

@@ -5,7 +5,7 @@
 #include "node/http/listing.h"
 #include "node/http/message.h"
 #include "node/http/routes.h"
-#include "node/server/node.h"
+#include "node/runtime/node.h"
 
 #include <boost/json.hpp>
 

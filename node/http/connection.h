@@ -15,9 +15,9 @@
 #include "base/shares.h"
 #include "node/http/gzip.h"
 #include "node/http/message.h"
-#include "node/server/handshakes.h"
-#include "node/server/node.h"
-#include "node/server/tls.h"
+#include "node/net/handshakes.h"
+#include "node/net/tls.h"
+#include "node/runtime/node.h"
 
 namespace warren::http {
 

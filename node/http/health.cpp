@@ -4,7 +4,7 @@
 #include "node/http/call.h"
 #include "node/http/handlers.h"
 #include "node/http/rows.h"
-#include "node/server/client_ports.h"
+#include "node/net/client_ports.h"
 
 #include <charconv>
 

@@ -4,8 +4,8 @@
 
 #include "base/result.h"
 #include "node/http/message.h"
-#include "node/server/name_filter.h"
-#include "node/server/ranking.h"
+#include "node/stats/name_filter.h"
+#include "node/stats/ranking.h"
 
 #include <boost/json.hpp>
 

@@ -2,7 +2,7 @@
 
 #include "node/http/call.h"
 #include "node/http/metrics.h"
-#include "node/server/sampler.h"
+#include "node/stats/sampler.h"
 
 #include <algorithm>
 

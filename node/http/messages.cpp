@@ -1,14 +1,14 @@
 // Publishing one message, and taking some from a queue.
 
-#include "node/amqp/text_properties.h"
+#include "node/message/text_properties.h"
 #include "node/broker/dead_letter.h"
-#include "node/broker/definitions.h"
+#include "node/broker/definitions/definitions.h"
 #include "base/text.h"
 #include "node/broker/delivery_headers.h"
 #include "node/broker/rights.h"
 #include "node/http/call.h"
 #include "node/http/handlers.h"
-#include "node/server/message_row.h"
+#include "node/control/message_row.h"
 
 #include <algorithm>
 

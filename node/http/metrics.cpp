@@ -2,11 +2,11 @@
 
 #include <boost/json.hpp>
 
+#include "node/control/admin.h"
 #include "node/http/call.h"
 #include "node/http/metrics_node.h"
 #include "node/http/metrics_objects.h"
 #include "node/http/metrics_topology.h"
-#include "node/server/admin.h"
 
 namespace warren::http {
 

@@ -6,7 +6,7 @@
 #include <functional>
 
 #include "node/http/message.h"
-#include "node/server/node.h"
+#include "node/runtime/node.h"
 
 namespace warren::http {
 

@@ -7,10 +7,10 @@
 #include <string>
 
 #include "base/release.h"
-#include "node/server/admin_values.h"
-#include "node/server/figures.h"
-#include "node/server/sampler.h"
-#include "node/server/version.h"
+#include "node/control/admin_values.h"
+#include "node/runtime/version.h"
+#include "node/stats/figures.h"
+#include "node/stats/sampler.h"
 
 namespace warren::http {
 

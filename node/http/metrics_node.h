@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "node/http/metrics_text.h"
-#include "node/server/node.h"
+#include "node/runtime/node.h"
 
 namespace warren::http {
 

@@ -9,9 +9,9 @@
 #include "cluster/metadata/walk.h"
 #include "node/access/patterns.h"
 #include "node/broker/channel.h"
+#include "node/control/admin_values.h"
 #include "node/http/metrics_text.h"
-#include "node/server/admin_values.h"
-#include "node/server/queue_looks.h"
+#include "node/stats/queue_looks.h"
 
 namespace warren::http {
 

@@ -4,7 +4,7 @@
 #include "node/http/call.h"
 #include "node/http/handlers.h"
 #include "node/http/rows.h"
-#include "node/server/admin_values.h"
+#include "node/control/admin_values.h"
 
 #include <algorithm>
 #include <array>

@@ -1,12 +1,12 @@
 // Policies, operator policies, parameters and definitions.
 
-#include "node/broker/definitions.h"
+#include "node/broker/definitions/definitions.h"
 #include "node/broker/rights.h"
 #include "node/http/call.h"
 #include "node/http/handlers.h"
 #include "node/http/session.h"
-#include "node/server/admin.h"
-#include "node/server/admin_values.h"
+#include "node/control/admin.h"
+#include "node/control/admin_values.h"
 
 namespace warren::http {
 

@@ -5,13 +5,13 @@
 
 #include "base/json_text.h"
 #include "cluster/metadata/walk.h"
+#include "node/control/admin.h"
+#include "node/control/await_leaders.h"
+#include "node/control/rates.h"
 #include "node/http/call.h"
 #include "node/http/handlers.h"
 #include "node/http/rows.h"
-#include "node/server/admin.h"
-#include "node/server/await_leaders.h"
-#include "node/server/queue_columns.h"
-#include "node/server/rates.h"
+#include "node/stats/queue_columns.h"
 
 namespace warren::http {
 

@@ -4,7 +4,7 @@
 
 #include <charconv>
 
-#include "cluster/transport/crypto.h"
+#include "cluster/transport/auth/crypto.h"
 #include "node/http/message.h"
 
 namespace warren::http {

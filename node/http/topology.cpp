@@ -1,12 +1,12 @@
 // Queues and exchanges: listed, declared, deleted, purged.
 
-#include "node/broker/definitions.h"
+#include "node/broker/definitions/definitions.h"
 #include "node/broker/rights.h"
 #include "node/http/call.h"
 #include "node/http/handlers.h"
 #include "node/http/listing.h"
 #include "node/http/rows.h"
-#include "node/server/admin.h"
+#include "node/control/admin.h"
 
 #include <map>
 

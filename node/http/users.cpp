@@ -2,7 +2,7 @@
 
 #include "node/http/call.h"
 #include "node/http/handlers.h"
-#include "node/server/admin_values.h"
+#include "node/control/admin_values.h"
 #include "cluster/metadata/walk.h"
 
 #include <algorithm>

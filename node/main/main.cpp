@@ -4,9 +4,9 @@
 #include "node/config/config.h"
 #include "node/http/management.h"
 #include "node/main/allocator.h"
-#include "node/server/admin.h"
-#include "node/server/data_owner.h"
-#include "node/server/node.h"
+#include "node/control/admin.h"
+#include "node/runtime/data_owner.h"
+#include "node/runtime/node.h"
 
 #ifdef WARREN_WITH_PERF
 #include "node/perf/perf.h"

@@ -3,7 +3,7 @@
 // frames for the load itself.
 
 #include "base/result.h"
-#include "node/amqp/codec.h"
+#include "node/wire/amqp091/codec.h"
 #include "node/perf/options.h"
 
 #include <string>

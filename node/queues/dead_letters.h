@@ -14,7 +14,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "cluster/metadata/types.h"
-#include "node/queues/queue/message.h"
+#include "node/message/message.h"
 #include "node/queues/queue/queue_api.h"
 
 namespace warren::broker {

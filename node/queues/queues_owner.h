@@ -8,7 +8,7 @@
 #include "base/block.h"
 #include "base/clock.h"
 #include "cluster/metadata/types.h"
-#include "node/queues/queue/message.h"
+#include "node/message/message.h"
 #include "node/queues/queue/queue_api.h"
 #include "node/queues/queue/queue_settings.h"
 

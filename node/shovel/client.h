@@ -9,7 +9,7 @@
 
 #include "base/clock.h"
 #include "base/field_table.h"
-#include "node/amqp/output.h"
+#include "node/wire/amqp091/output.h"
 
 namespace warren::shovel {
 

@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "base/table_json.h"
-#include "node/amqp/text_properties.h"
+#include "node/message/text_properties.h"
 
 namespace warren::shovel {
 

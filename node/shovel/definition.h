@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/field_table.h"
-#include "node/amqp/properties.h"
+#include "node/message/properties.h"
 #include "node/shovel/uri.h"
 
 namespace warren::shovel {

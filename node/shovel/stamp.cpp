@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "node/amqp/text_properties.h"
+#include "node/message/text_properties.h"
 
 namespace warren::shovel {
 

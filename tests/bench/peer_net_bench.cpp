@@ -1,8 +1,8 @@
 // Two processes on loopback with a PeerNet each: round trip of a small frame, CPU of small frames,
 // throughput of 64 KiB frames, memory that idle peers add.
 
-#include "cluster/transport/control_server.h"
-#include "cluster/transport/peer_net.h"
+#include "cluster/transport/calls/control_server.h"
+#include "cluster/transport/peers/peer_net.h"
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>

@@ -1,7 +1,7 @@
 // Nanoseconds per route, scan and cache hit. Prints a line each; judges nothing.
 
 #include "base/prng.h"
-#include "node/amqp/properties.h"
+#include "node/message/properties.h"
 #include "node/broker/routing/route_cache.h"
 #include "node/broker/routing/vhost_router.h"
 

@@ -50,9 +50,9 @@ warren_fuzz(handshake warren_transport)
 warren_fuzz(grpc_wire warren_calls)
 # Single files of rooms that would bring half the server along.
 warren_fuzz(control warren_broker)
-target_sources(fuzz_control PRIVATE ${CMAKE_SOURCE_DIR}/cluster/transport/call_args.cpp)
+target_sources(fuzz_control PRIVATE ${CMAKE_SOURCE_DIR}/cluster/transport/calls/call_args.cpp)
 warren_fuzz(proxy_header warren_base)
-target_sources(fuzz_proxy_header PRIVATE ${CMAKE_SOURCE_DIR}/node/server/proxy_header.cpp)
+target_sources(fuzz_proxy_header PRIVATE ${CMAKE_SOURCE_DIR}/node/net/proxy_header.cpp)
 
 # Writes the committed binary inputs; built and run by hand.
 add_executable(fuzz_corpus EXCLUDE_FROM_ALL make_corpus.cpp)

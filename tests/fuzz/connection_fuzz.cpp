@@ -2,9 +2,9 @@
 // sometimes busy, sometimes fail and sometimes shut the publish gate. Checks the promises that
 // connection.h makes to handlers and driver.
 
-#include "node/amqp/codec.h"
-#include "node/amqp/connection.h"
-#include "node/amqp/properties.h"
+#include "node/wire/amqp091/codec.h"
+#include "node/wire/amqp091/connection.h"
+#include "node/message/properties.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <array>

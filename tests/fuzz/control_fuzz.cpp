@@ -3,8 +3,8 @@
 
 #include "base/assert.h"
 #include "cluster/metadata/catalogue.h"
-#include "cluster/transport/call_args.h"
-#include "node/broker/definitions.h"
+#include "cluster/transport/calls/call_args.h"
+#include "node/broker/definitions/definitions.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <boost/json/serialize.hpp>

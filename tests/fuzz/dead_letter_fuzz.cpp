@@ -1,7 +1,7 @@
 // Dead letters of messages with arbitrary valid properties: always decodable, never with an
 // expiration or BCC, the latest death in front; chains of deaths stay bounded.
 
-#include "node/amqp/properties.h"
+#include "node/message/properties.h"
 #include "node/broker/dead_letter.h"
 #include "tests/fuzz/fuzz.h"
 

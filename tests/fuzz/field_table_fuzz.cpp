@@ -2,7 +2,7 @@
 // without decoding accepts exactly the same bytes.
 
 #include "base/field_table.h"
-#include "node/amqp/properties.h"
+#include "node/message/properties.h"
 #include "tests/fuzz/fuzz.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -1,7 +1,7 @@
 // What a tool hears from whoever listens on a node's port: HTTP/2 frames, in pieces. A call ends,
 // with an answer or an error, and an answer that came whole is found.
 
-#include "cluster/transport/grpc_wire.h"
+#include "cluster/transport/sockets/grpc_wire.h"
 #include "tests/fuzz/fuzz.h"
 
 namespace {

@@ -2,8 +2,8 @@
 // no answer of a false server is believed.
 
 #include "base/clock.h"
-#include "cluster/transport/client_handshake.h"
-#include "cluster/transport/session_table.h"
+#include "cluster/transport/auth/client_handshake.h"
+#include "cluster/transport/auth/session_table.h"
 #include "tests/fuzz/fuzz.h"
 
 namespace {

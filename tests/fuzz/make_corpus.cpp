@@ -5,10 +5,10 @@
 #include "cluster/raft/codec.h"
 #include "cluster/replica/frame.h"
 #include "cluster/replica/records.h"
-#include "node/amqp/codec.h"
-#include "node/amqp/properties.h"
+#include "node/wire/amqp091/codec.h"
+#include "node/message/properties.h"
 #include "node/queues/queue/log_codec.h"
-#include "node/queues/queue/message.h"
+#include "node/message/message.h"
 #include "node/queues/queue/transfers.h"
 #include "node/queues/stream/stream_index.h"
 

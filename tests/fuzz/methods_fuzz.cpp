@@ -1,6 +1,6 @@
 // Every method that a client may send: what decodes encodes to a frame that decodes equal.
 
-#include "node/amqp/codec.h"
+#include "node/wire/amqp091/codec.h"
 #include "tests/fuzz/fuzz.h"
 
 using namespace warren::amqp;

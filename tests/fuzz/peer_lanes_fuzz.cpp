@@ -1,7 +1,7 @@
 // The byte stream between nodes: any cutting gives the same frames or the same refusal, and what is
 // held never exceeds what came.
 
-#include "cluster/transport/lane_codec.h"
+#include "cluster/transport/peers/lane_codec.h"
 #include "tests/fuzz/fuzz.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -2,8 +2,8 @@
 // queue arguments. What is accepted can be applied.
 
 #include "base/field_table.h"
-#include "node/broker/policy_definition.h"
-#include "node/broker/queue_arguments.h"
+#include "node/broker/policies/policy_definition.h"
+#include "node/broker/policies/queue_arguments.h"
 #include "node/queues/stream/stream_start.h"
 #include "tests/fuzz/fuzz.h"
 

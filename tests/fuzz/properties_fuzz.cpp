@@ -1,6 +1,6 @@
 // Property bytes: scan and decoder agree, encoding is stable, headers are added without harm.
 
-#include "node/amqp/properties.h"
+#include "node/message/properties.h"
 #include "node/broker/delivery_headers.h"
 #include "tests/fuzz/fuzz.h"
 

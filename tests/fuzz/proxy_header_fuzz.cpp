@@ -1,7 +1,7 @@
 // The first bytes of connections while proxy_protocol is on: any cutting gives the same answer, and never is
 // more than the bound waited for.
 
-#include "node/server/proxy_header.h"
+#include "node/net/proxy_header.h"
 #include "tests/fuzz/fuzz.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -2,8 +2,8 @@
 // The surroundings of a whole broker for fuzzing: a disc that is memory, a clock that is a number,
 // and a client's end of a connection that checks every frame it gets.
 
-#include "node/amqp/codec.h"
-#include "node/amqp/properties.h"
+#include "node/wire/amqp091/codec.h"
+#include "node/message/properties.h"
 #include "node/broker/broker.h"
 #include "node/broker/session.h"
 #include "tests/fuzz/fuzz.h"

@@ -3,7 +3,7 @@
 file(GLOB simulation_sources CONFIGURE_DEPENDS *.cpp)
 list(FILTER simulation_sources EXCLUDE REGEX "_test.cpp$|_main.cpp$")
 together(together shipped ALONE members_host.cpp members_net.cpp
-         SOURCES ${simulation_sources} ${CMAKE_SOURCE_DIR}/node/server/recovery_plan.cpp)
+         SOURCES ${simulation_sources})
 add_library(warren_simulation STATIC ${together})
 target_link_libraries(warren_simulation PUBLIC warren_replica warren_membership warren_metadata warren_storage_disc warren_queue_logs warren_broker)
 

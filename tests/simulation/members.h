@@ -1,7 +1,7 @@
 #pragma once
 // Hosts whose membership changes while faults happen: they join, leave, are forgotten and change their type
 // through the shipped cluster/membership, each with the catalogue's group as shipped, put together as
-// node/server does. One truth and one checker for every cluster that comes into being.
+// a real node does. One truth and one checker for every cluster that comes into being.
 
 #include "cluster/membership/duties.h"
 #include "cluster/membership/leader_search.h"
@@ -70,7 +70,7 @@ class Members {
     membership::Counted counted() const;
     bool knows(const Host& other) const { return peers.contains(other.file.node_id); }
 
-    // as node/server answers and acts
+    // as a real node answers and acts
     membership::NodeView view() const;
     void admit(const membership::JoinRequest& request, Answer answer);
     void dismiss(const std::string& node_id, std::function<void(Result<void>)> done);

@@ -1,4 +1,4 @@
-// One host: its process, its app, and the hands it lends to cluster/membership, as node/server has them.
+// One host: its process, its app, and the hands it lends to cluster/membership, as a real node has them.
 #include "cluster/membership/duties.h"
 #include "cluster/membership/reconcile.h"
 #include "tests/simulation/members.h"

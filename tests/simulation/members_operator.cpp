@@ -133,7 +133,7 @@ void Members::change_type(Host& host, bool ram) {
   });
 }
 
-/// As node/server does it: the list says who is meant, the target says whether it runs.
+/// As a real node does it: the list says who is meant, the target says whether it runs.
 void Members::forget(Host& at, Host& target) {
   const auto may = membership::may_forget(at.members(), at.name, target.name, false);
   if (!may || target.busy) return;

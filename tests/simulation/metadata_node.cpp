@@ -172,7 +172,7 @@ void MetadataNode::change(const Commands& commands, std::function<void(const Res
   change->submitting = false;
 }
 
-/// As in node/server: what was made is told when all who serve have carried it out.
+/// As in a real node: what was made is told when all who serve have carried it out.
 void MetadataNode::answered(const std::shared_ptr<Change>& change, const Results& results) {
   Checker& checker = group_.checker;
   if (std::exchange(change->answered, true)) {

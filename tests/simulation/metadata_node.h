@@ -1,6 +1,6 @@
 #pragma once
 // The metadata group as one node of the simulated cluster has it: machine, proposer and fence as
-// shipped, put together as node/server does it, and the clients who are connected to this node.
+// shipped, put together as a real node does it, and the clients who are connected to this node.
 
 #include "cluster/metadata/fence.h"
 #include "cluster/metadata/proposer.h"

@@ -3,7 +3,7 @@
 #include <string>
 
 #include "base/field_table.h"
-#include "node/amqp/properties.h"
+#include "node/message/properties.h"
 #include "tests/simulation/world.h"
 
 namespace warren::simulation {

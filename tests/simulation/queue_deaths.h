@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <unordered_set>
 
-#include "node/queues/queue/message.h"
+#include "node/message/message.h"
 
 namespace warren::simulation {
 

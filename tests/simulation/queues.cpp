@@ -60,7 +60,7 @@ Queues::Queues(World& world, std::uint64_t seed, StoreKind store, Scene scene)
         on(host, [&host, packet] { host.replica->on_frame(packet->sender, {packet, &packet->bytes}); });
       }) {
   Prng prng(seed ^ 0xC0FFEE);
-  raft_.prompt_commit = prng.chance(3, 4);  // as node/server has it
+  raft_.prompt_commit = prng.chance(3, 4);  // as a real node has it
   if (prng.chance(1, 3)) raft_.max_append_bytes = 300;
   if (prng.chance(1, 2)) {
     group_options_.checkpoint_entries = 1 + prng.below(40);

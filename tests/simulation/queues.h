@@ -1,10 +1,10 @@
 #pragma once
 // Queues with several copies as their clients see them while everything around them fails. Each host runs the shipped
-// broker, its pipes, its queue groups and the replica below, put together as node/server does; the catalogue is one
+// broker, its pipes, its queue groups and the replica below, put together as a real node does; the catalogue is one
 // list that everybody hears of in its time (the catalogue's own group has its plot in cluster.h).
 
 #include "node/broker/broker.h"
-#include "node/queues/logs/copy_places.h"
+#include "cluster/placement/copy_places.h"
 #include "node/queues/logs/journal.h"
 #include "node/queues/logs/queue_groups.h"
 #include "node/queues/logs/stored_queues.h"

@@ -1,14 +1,14 @@
 // What is lost for good: discs with what they held, and hosts that never come back. What the node
-// does about it is node/server's (cluster_service.cpp, admin_recover.cpp); the operator types what
+// does about it is the node's (cluster_service.cpp, admin_recover.cpp); the operator types what
 // docs/clustering.md says.
 #include <algorithm>
 #include <set>
 #include <utility>
 
 #include "cluster/membership/duties.h"
+#include "cluster/placement/recovery_plan.h"
 #include "cluster/raft/quorum.h"
 #include "node/queues/logs/group_members.h"
-#include "node/server/recovery_plan.h"
 #include "tests/simulation/queues.h"
 
 namespace warren::simulation {

@@ -1,4 +1,4 @@
-// One host: its process as node/server puts it together, and the catalogue's list that all hosts hear of.
+// One host: its process as a real node puts it together, and the catalogue's list that all hosts hear of.
 #include "tests/simulation/queues.h"
 
 #include "node/broker/groups_owner.h"

@@ -4,8 +4,8 @@
 #include <charconv>
 #include <limits>
 
-#include "node/amqp/properties.h"
 #include "node/broker/routing/header_fields.h"
+#include "node/message/properties.h"
 
 namespace warren::broker::routing {
 

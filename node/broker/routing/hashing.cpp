@@ -1,6 +1,6 @@
 #include "node/broker/routing/hashing.h"
 
-#include "node/amqp/properties.h"
+#include "node/message/properties.h"
 #include "node/broker/routing/header_fields.h"
 #include "node/broker/routing/stable_hash.h"
 

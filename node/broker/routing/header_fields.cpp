@@ -1,7 +1,7 @@
 #include "node/broker/routing/header_fields.h"
 
 #include "base/bytes.h"
-#include "node/amqp/properties.h"
+#include "node/message/properties.h"
 
 #include <algorithm>
 

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/queues/queue/message.h"
+#include "node/message/message.h"
 
 namespace warren::queue_logs {
 

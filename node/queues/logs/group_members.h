@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "cluster/membership/majority.h"
+#include "cluster/placement/copy_places.h"
 #include "cluster/replica/replica_node.h"
-#include "node/queues/logs/copy_places.h"
 #include "node/queues/logs/groups_owner.h"
 
 namespace warren::queue_logs {

@@ -7,7 +7,7 @@
 #include "base/field_table.h"
 #include "base/result.h"
 #include "cluster/metadata/types.h"
-#include "node/queues/queue/message.h"
+#include "node/message/message.h"
 #include "node/queues/queue/queue_settings.h"
 
 #include <array>

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "node/queues/queue/message.h"
+#include "node/message/message.h"
 
 namespace warren::broker {
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "node/amqp/properties.h"
+#include "node/message/properties.h"
 
 namespace warren::broker {
 

@@ -1,1 +1,1 @@
-warren_test(transport_test DEPS warren_transport)
+warren_test(transport_test DEPS warren_transport FOLDERS auth calls peers sockets)

@@ -13,8 +13,8 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "cluster/transport/cookie.h"
-#include "cluster/transport/handshake.h"
+#include "cluster/transport/auth/cookie.h"
+#include "cluster/transport/auth/handshake.h"
 
 namespace warren::transport {
 

@@ -1,1 +1,1 @@
-warren_test(broker_test DEPS warren_broker)
+warren_test(broker_test DEPS warren_broker FOLDERS definitions policies)

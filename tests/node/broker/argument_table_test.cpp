@@ -10,8 +10,8 @@
 #include <tuple>
 #include <utility>
 
-#include "node/broker/policy.h"
-#include "node/broker/queue_arguments.h"
+#include "node/broker/policies/policy.h"
+#include "node/broker/policies/queue_arguments.h"
 
 namespace warren::broker {
 namespace {

@@ -3,11 +3,11 @@
 // hand, and clients are Sessions that are fed frames and whose output is read back as frames.
 
 #include "node/access/passwords.h"
-#include "node/amqp/properties.h"
+#include "node/message/properties.h"
 #include "node/broker/broker.h"
 #include "node/broker/session.h"
 #include "base/prng.h"
-#include "tests/node/amqp/connection_fixture.h"
+#include "tests/node/wire/amqp091/connection_fixture.h"
 #include "tests/node/queues/queue/queue_fixture.h"
 
 #include <gtest/gtest.h>

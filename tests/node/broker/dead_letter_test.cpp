@@ -3,7 +3,7 @@
 
 #include "node/broker/dead_letter.h"
 
-#include "node/amqp/properties.h"
+#include "node/message/properties.h"
 
 #include <gtest/gtest.h>
 

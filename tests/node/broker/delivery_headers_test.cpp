@@ -3,7 +3,7 @@
 #include "node/broker/delivery_headers.h"
 
 #include "base/bytes.h"
-#include "node/amqp/properties.h"
+#include "node/message/properties.h"
 
 #include <gtest/gtest.h>
 

@@ -10,8 +10,8 @@
 #include <sstream>
 
 #include "base/clock.h"
-#include "cluster/transport/control_server.h"
-#include "cluster/transport/node_registry.h"
+#include "cluster/transport/calls/control_server.h"
+#include "cluster/transport/sockets/node_registry.h"
 #include "node/ctl/context.h"
 #include "tests/cluster/transport/support.h"
 

@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "node/amqp/codec.h"
-#include "node/amqp/output.h"
-#include "node/amqp/properties.h"
+#include "node/message/properties.h"
+#include "node/wire/amqp091/codec.h"
+#include "node/wire/amqp091/output.h"
 
 namespace warren::shovel::test {
 

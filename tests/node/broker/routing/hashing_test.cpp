@@ -3,7 +3,7 @@
 #include "node/broker/routing/hashing.h"
 
 #include "base/prng.h"
-#include "node/amqp/properties.h"
+#include "node/message/properties.h"
 #include "node/broker/routing/stable_hash.h"
 #include "router_fixture.h"
 

@@ -6,7 +6,7 @@
 #include <memory>
 #include <vector>
 
-#include "node/queues/queue/message.h"
+#include "node/message/message.h"
 
 namespace warren::queue_logs {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "node/queues/queue/message.h"
+#include "node/message/message.h"
 
 namespace warren::broker {
 namespace {

@@ -1,6 +1,6 @@
 // What readers of a stream get, and what is kept for them. Source: protocols STR-1 to STR-13.
 
-#include "node/amqp/properties.h"
+#include "node/message/properties.h"
 #include "tests/node/queues/stream/stream_fixture.h"
 
 namespace warren::broker::test {

@@ -1,0 +1,220 @@
+#include "cluster/transport/peers/direct.h"
+
+#include <sys/socket.h>
+#include <sys/uio.h>
+
+#include <array>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/post.hpp>
+#include <boost/asio/read.hpp>
+#include <boost/asio/write.hpp>
+#include <cerrno>
+#include <chrono>
+#include <cstring>
+#include <utility>
+
+#include "cluster/transport/auth/crypto.h"
+#include "cluster/transport/auth/direct_greeting.h"
+#include "cluster/transport/peers/peer_streams.h"
+#include "cluster/transport/sockets/send_backlog.h"
+
+namespace warren::transport {
+namespace {
+
+using Tcp = boost::asio::ip::tcp;
+using boost::system::error_code;
+
+constexpr std::chrono::milliseconds kGreetingDeadline{2'000};
+/// What one turn of the loop reads or writes of one peer.
+constexpr std::size_t kTurnBytes = 256u << 10;
+
+Tcp family_of(int fd) {
+  sockaddr_storage own{};
+  socklen_t size = sizeof own;
+  ::getsockname(fd, reinterpret_cast<sockaddr*>(&own), &size);
+  return own.ss_family == AF_INET6 ? Tcp::v6() : Tcp::v4();
+}
+
+/// As send(): as much of `message` from `offset` on as the socket takes.
+ssize_t send_from(int fd, const Rope& message, std::size_t offset) {
+  std::array<iovec, 64> pieces;
+  msghdr head{};
+  head.msg_iov = pieces.data();
+  message.each(offset, [&](std::string_view piece) {
+    pieces[head.msg_iovlen++] = {const_cast<char*>(piece.data()), piece.size()};
+    return head.msg_iovlen < pieces.size();
+  });
+  return ::sendmsg(fd, &head, MSG_DONTWAIT | MSG_NOSIGNAL);
+}
+
+}  // namespace
+
+// ---- the end that writes
+
+DirectOut::DirectOut(std::shared_ptr<PeerNetCore> core, std::shared_ptr<OutStream> stream)
+    : core_(std::move(core)),
+      stream_(std::move(stream)),
+      socket_(*core_->options.loop.io),
+      timer_(*core_->options.loop.io) {}
+
+void DirectOut::connect(Session& session, std::uint64_t number, std::function<void(bool)> done) {
+  done_ = std::move(done);
+  error_code failed;
+  const auto address = boost::asio::ip::make_address(session.address, failed);
+  if (failed) return finish(false);
+  DirectGreeting greeting;
+  greeting.session_id = session.proved.session_id;
+  greeting.number = ++session.counter;
+  greeting.stream = number;
+  const std::string request = direct_request(number);
+  const auto proof = [&](const char* method) {
+    return call_proof(session.proved.key, greeting.session_id, greeting.number, method, request);
+  };
+  greeting.proof = proof(kDirectMethod);
+  greeting_ = greeting_bytes(greeting);
+  answer_ = proof(kDirectLabel);
+  timer_.expires_after(kGreetingDeadline);
+  timer_.async_wait([self = shared_from_this(), where = session.address](error_code ended) {
+    if (ended || !self->done_) return;
+    self->core_->swallowed(where);
+    self->finish(false);
+  });
+  socket_.async_connect({address, session.port}, [self = shared_from_this()](error_code refused) {
+    refused ? self->finish(false) : self->greet();
+  });
+}
+
+void DirectOut::greet() {
+  error_code none;
+  socket_.non_blocking(true, none);
+  const int fd = socket_.native_handle();
+  send_promptly(fd);
+  hold_back(fd, stream_->pace().backlog_bytes());
+  boost::asio::async_write(socket_, boost::asio::buffer(greeting_),
+                           [self = shared_from_this()](error_code broke, std::size_t) {
+                             broke ? self->finish(false) : self->check_answer();
+                           });
+}
+
+void DirectOut::check_answer() {
+  greeting_.resize(answer_.size());
+  boost::asio::async_read(socket_, boost::asio::buffer(greeting_),
+                          [self = shared_from_this()](error_code broke, std::size_t) {
+                            self->finish(!broke && equal_secret(self->greeting_, self->answer_));
+                          });
+}
+
+void DirectOut::finish(bool taken) {
+  const auto done = std::exchange(done_, nullptr);
+  if (!done) return;
+  timer_.cancel();
+  greeting_.clear();
+  done(taken);
+}
+
+void DirectOut::write_soon() {
+  if (std::exchange(waiting_, true)) return;
+  // Behind the handlers that are ready: what they send goes with it.
+  boost::asio::post(socket_.get_executor(), [self = shared_from_this()] { self->write(); });
+}
+
+/// The pace of the link follows from how long a message had to wait.
+void DirectOut::wrote() {
+  using std::chrono::steady_clock, std::chrono::milliseconds;
+  milliseconds waited{0};
+  if (waits_since_)
+    waited = std::chrono::duration_cast<milliseconds>(steady_clock::now() - *waits_since_);
+  waits_since_.reset();
+  if (stream_->pace().wrote(message_.size(), waited))
+    hold_back(socket_.native_handle(), stream_->pace().backlog_bytes());
+}
+
+void DirectOut::write() {
+  waiting_ = false;
+  std::size_t written = 0;
+  while (stream_ != nullptr) {
+    if (sent_ == message_.size()) {
+      if (sent_ > 0) wrote();
+      sent_ = 0;
+      message_.clear();
+      if (!stream_->next_write(message_)) return;
+    }
+    if (written >= kTurnBytes) return write_soon();
+    const ssize_t n = send_from(socket_.native_handle(), message_, sent_);
+    if (n >= 0) {
+      sent_ += static_cast<std::size_t>(n);
+      written += static_cast<std::size_t>(n);
+    } else if (errno == EAGAIN) {
+      waiting_ = true;
+      if (!waits_since_) waits_since_ = std::chrono::steady_clock::now();
+      socket_.async_wait(Tcp::socket::wait_write, [self = shared_from_this()](error_code closed) {
+        if (!closed) self->write();
+      });
+      return;
+    } else if (errno != EINTR) {
+      return stream_->direct_broke(std::strerror(errno));
+    }
+  }
+}
+
+void DirectOut::close() {
+  done_ = nullptr;
+  stream_ = nullptr;
+  timer_.cancel();
+  error_code none;
+  socket_.close(none);
+}
+
+// ---- the end that reads
+
+DirectIn::DirectIn(std::shared_ptr<PeerNetCore> core, std::string answer)
+    : core_(std::move(core)), socket_(*core_->options.loop.io), answer_(std::move(answer)) {}
+
+bool DirectIn::take(int fd) {
+  error_code failed;
+  socket_.assign(family_of(fd), fd, failed);
+  return !failed;
+}
+
+void DirectIn::begin(std::shared_ptr<InStream> stream) {
+  const ssize_t n =
+      ::send(socket_.native_handle(), answer_.data(), answer_.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+  if (n != static_cast<ssize_t>(answer_.size())) return close();
+  stream_ = std::move(stream);
+  stream_->take_direct(shared_from_this());
+}
+
+void DirectIn::read_on() {
+  if (stream_ == nullptr || std::exchange(waiting_, true)) return;
+  socket_.async_wait(Tcp::socket::wait_read, [self = shared_from_this()](error_code closed) {
+    self->waiting_ = false;
+    if (closed) return;
+    self->core_->enter([&self] { self->read(); });
+  });
+}
+
+void DirectIn::read() {
+  if (stream_ == nullptr) return;
+  std::vector<char>& buffer = core_->buffer;
+  buffer.resize(kTurnBytes);
+  const ssize_t n = ::recv(socket_.native_handle(), buffer.data(), buffer.size(), MSG_DONTWAIT);
+  if (n < 0 && (errno == EAGAIN || errno == EINTR)) return read_on();
+  if (n <= 0) {
+    // The other side gave this connection up before it wrote anything: it goes on over gRPC.
+    if (!heard_) return close();
+    return stream_->direct_broke(n == 0 ? "its connection ended" : std::strerror(errno));
+  }
+  heard_ = true;
+  std::vector<LaneFrame> frames;
+  const Result<> decoded = reader_.feed({buffer.data(), static_cast<std::size_t>(n)}, frames);
+  if (!decoded) return stream_->direct_broke(decoded.error().text);
+  if (stream_->take_frames(std::move(frames))) read_on();
+}
+
+void DirectIn::close() {
+  stream_ = nullptr;
+  error_code none;
+  socket_.close(none);
+}
+
+}  // namespace warren::transport

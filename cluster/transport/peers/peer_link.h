@@ -1,0 +1,124 @@
+#pragma once
+// One peer: dialling it, the pair of streams, what waits to be sent. Private to cluster/transport.
+//
+// Up means that both streams stand. When one breaks the other is given up with it, so that both
+// nodes see the same pairs: a frame of an earlier pair never arrives after the down of that pair.
+
+#include <grpcpp/alarm.h>
+
+#include <memory>
+#include <mutex>
+#include <string>
+
+#include "cluster/transport/auth/direct_greeting.h"
+#include "cluster/transport/peers/peer_core.h"
+#include "cluster/transport/peers/peer_streams.h"
+
+namespace warren::transport {
+
+class PeerLink : public std::enable_shared_from_this<PeerLink> {
+ public:
+  /// `former`: of the same node under another name, by which it may be reached still; null = there was none.
+  PeerLink(std::shared_ptr<PeerNetCore> core, Peer peer, PeerLink* former = nullptr);
+
+  /// Whom it is about; never changes.
+  const Peer& peer() const { return peer_; }
+  bool closed() const { return closed_; }
+
+  // ---- by the loop
+  void start();
+  /// Cuts the peer off for good. `tell`: with on_peer_down when it was up.
+  void close(const std::string& why, bool tell);
+  void send(Lane lane, Rope frame);
+  /// Takes out what has not begun to go.
+  void drop_unsent(Lane lane);
+  std::size_t unsent(Lane lane) const;
+  bool up() const;
+  PeerState state() const;
+  /// The loop knows of this pair, and may send on it; or it took these frames, and others may come.
+  void loop_has(const PeerEvent& event);
+  /// Gives the pair up when nothing came since `limit` ms, though it is read. 0: only begins to count anew.
+  void end_silence(Millis now, Millis limit);
+
+  // ---- by the acceptor
+  /// Takes over the peer's stream; an older one is given up.
+  /// Errors: conflict when `incarnation` is behind one already seen, or the process has forgotten frames that it sent
+  /// (kPutBack); already_exists when the node lives elsewhere, and this is a copy; cancelled when closed.
+  Result<> attach(const std::shared_ptr<InStream>& stream, const v1::StreamOpen& open,
+                  const v1::StreamAccept& answer, const std::string& name, const std::string& address);
+  /// The peer's stream for which a direct connection greets; null: it does not stand any more.
+  std::shared_ptr<InStream> attach(const DirectGreeting& greeting) const;
+
+  // ---- by the streams, with the lock held
+  void out_ended(OutStream* stream, const std::string& why);
+  void out_accepted(OutStream* stream, std::uint64_t incarnation);
+  /// What the stream writes next, at most about `most`; the one before has been written. False:
+  /// nothing.
+  bool next_write(const OutStream* stream, Rope& message, std::size_t most);
+  void out_done(OutStream* stream, const grpc::Status& status);
+  /// Answers whether to go on reading now.
+  bool in_frames(InStream* stream, std::vector<LaneFrame> frames);
+  void in_broke(InStream* stream, const std::string& why);
+
+  std::mutex& lock() { return lock_; }
+
+ private:
+  // Under the lock:
+  void dial_now();
+  void dial_later();
+  void set_timer(Millis ms);
+  void on_timer(std::uint64_t number);
+  void on_dialled(Result<std::shared_ptr<Session>> outcome);
+  void refused(const Error& why);
+  void note_clock(Millis skew_ms);
+  void pump();
+  void maybe_up();
+  /// Where the node gives signs of life, if that is not where this stream of it comes from: one of the two is a copy.
+  std::string lives_elsewhere(const std::string& name, const std::string& address) const;
+  /// Gives up what stands of the pair; tells the loop when it was up.
+  void fall(const std::string& why);
+  bool in_accept_wait() const { return out_ != nullptr && !out_ready_; }
+
+  const std::shared_ptr<PeerNetCore> core_;
+  const Peer peer_;
+  const std::uint64_t number_{++core_->links_made};
+
+  mutable std::mutex lock_;
+  std::atomic<bool> closed_{false};
+  bool dialling_{false};
+  std::shared_ptr<OutStream> out_;
+  bool out_ready_{false};
+  bool writing_{false};
+  std::array<std::size_t, kLanes> in_flight_{};
+  LaneWriter waiting_;
+  std::shared_ptr<InStream> in_;
+  bool reading_{false};
+  std::size_t untaken_{0};
+  bool heard_{false};      ///< since end_silence() looked last
+  Millis heard_at_{0};     ///< when that was seen
+  bool up_{false};
+  std::uint64_t pair_{0};       ///< number of this pair of streams, or of the last one
+  std::uint64_t loop_pair_{0};  ///< the last one the loop was told of
+  std::uint64_t incarnation_{0};
+  std::uint64_t out_incarnation_{0};
+  struct {
+    std::string name, address;
+  } caller_;  ///< what it called itself last, and from where: a renamed or moved node is found by that
+  bool by_called_{true};   ///< the next dial goes to that name, else to the one that the cluster knows
+  std::string dialled_;    ///< the name of the last dial
+  std::uint16_t port_{0};  ///< where it was last
+  Millis backoff_ms_{0};
+  std::unique_ptr<grpc::Alarm> alarm_;
+  std::uint64_t timer_{0};
+  struct {
+    Error last{Errc::internal, ""};
+    Millis told_ms{0};
+    std::uint64_t count{0};
+  } refusals_;
+  struct {
+    std::uint64_t incarnation{0}, link{0}, frames{0};
+  } peer_sent_;  ///< at least so many frames, over that link of that process
+  PeerState counts_;
+};
+
+}  // namespace warren::transport

@@ -1,0 +1,137 @@
+#pragma once
+// The two gRPC streams of a pair of nodes: the one we open and the one we accept. They move bytes,
+// over a direct connection where both sides have one, and say when they break; PeerLink decides.
+// Private to cluster/transport.
+
+#include <grpcpp/generic/generic_stub.h>
+#include <grpcpp/grpcpp.h>
+
+#include <memory>
+#include <string>
+
+#include "cluster/transport/calls/dial.h"
+#include "cluster/transport/peers/direct.h"
+#include "cluster/transport/peers/lane_codec.h"
+#include "cluster/transport/peers/write_pace.h"
+#include "proto/transport.pb.h"
+
+namespace warren::transport {
+
+class PeerLink;
+
+inline constexpr char kStreamMethod[] = "/warren.transport.v1.Peers/Stream";
+inline constexpr char kAcceptLabel[] = "warren stream accept";
+inline constexpr std::uint32_t kStreamVersion = 2;
+
+/// What the acceptor's proof covers.
+std::string accept_text(const std::string& open, const v1::StreamAccept& accept);
+
+/// The stream we open and write. Calls into its link come on gRPC threads; every method but those
+/// is called under the link's lock. Lives until gRPC is done with it.
+class OutStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer> {
+ public:
+  static std::shared_ptr<OutStream> open(std::shared_ptr<PeerNetCore> core,
+                                         std::shared_ptr<PeerLink> link,
+                                         std::shared_ptr<Session> session, v1::StreamOpen open);
+
+  /// Asks the link for messages until it has none. By the loop. Requires: accepted, no write under
+  /// way.
+  void write();
+  void cancel();
+  const Session& session() const { return *session_; }
+  /// Who carries the frames, for people.
+  const char* carrier() const { return direct_ ? "direct" : "grpc"; }
+  /// Why we gave it up, when it was us.
+  std::string own_reason;
+
+  void OnReadDone(bool ok) override;
+  void OnWriteDone(bool ok) override;
+  void OnDone(const grpc::Status& status) override;
+
+  // ---- by the direct connection, on the loop, without the lock
+  bool next_write(Rope& message);
+  WritePace& pace() { return pace_; }
+  void direct_broke(const std::string& why);
+
+ private:
+  OutStream(std::shared_ptr<PeerNetCore> core, std::shared_ptr<PeerLink> link,
+            std::shared_ptr<Session> session)
+      : core_(std::move(core)),
+        link_(std::move(link)),
+        session_(std::move(session)),
+        stub_(session_->channel) {}
+  /// The acceptor's first message. Errors: corruption, unauthenticated.
+  Result<v1::StreamAccept> check_accept() const;
+  void accepted(const v1::StreamAccept& accept);
+  void write_next();
+  void end_direct();
+
+  std::shared_ptr<PeerNetCore> core_;
+  std::shared_ptr<PeerLink> link_;
+  std::shared_ptr<OutStream> self_;
+  std::shared_ptr<Session> session_;
+  grpc::GenericStub stub_;
+  grpc::ClientContext context_;
+  grpc::ByteBuffer read_, written_;
+  std::string open_bytes_;
+  std::shared_ptr<DirectOut> direct_;  ///< carries all frames, if it stands
+  std::uint64_t number_{0};
+  WritePace pace_;  ///< of whoever writes: the direct connection, else gRPC under the lock
+  std::chrono::steady_clock::time_point began_{};  ///< the write that gRPC has
+  bool accepted_{false};
+  bool cancelled_{false};
+};
+
+/// The stream we accept and read.
+class InStream final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer> {
+ public:
+  /// How it was opened: number within its session, and by which process of the peer.
+  struct Opening {
+    std::string session_id;
+    std::uint64_t number{0};
+    std::uint64_t incarnation{0};
+  };
+
+  InStream(grpc::CallbackServerContext* context, std::shared_ptr<PeerNetCore> core,
+           std::shared_ptr<PeerLink> link, Opening opening)
+      : core_(std::move(core)),
+        link_(std::move(link)),
+        context_(context),
+        opening_(std::move(opening)) {}
+  void keep(std::shared_ptr<InStream> self) { self_ = std::move(self); }
+
+  // Under the link's lock:
+  void accept(const v1::StreamAccept& answer);
+  void read();
+  void cancel();
+  const Opening& opening() const { return opening_; }
+
+  void OnReadDone(bool ok) override;
+  void OnWriteDone(bool ok) override;
+  void OnCancel() override;
+  void OnDone() override;
+
+  // ---- by the direct connection, on the loop, without the lock
+  void take_direct(std::shared_ptr<DirectIn> direct);
+  /// Answers whether more are wanted now.
+  bool take_frames(std::vector<LaneFrame> frames);
+  void direct_broke(const std::string& why);
+
+ private:
+  void end();
+  void end_direct();
+
+  std::shared_ptr<PeerNetCore> core_;
+  std::shared_ptr<PeerLink> link_;
+  std::shared_ptr<InStream> self_;
+  grpc::CallbackServerContext* context_;
+  const Opening opening_;
+  std::shared_ptr<DirectIn> direct_;
+  LaneReader reader_;
+  grpc::ByteBuffer read_, written_;
+  bool reading_{false};  ///< gRPC will call OnReadDone()
+  bool ended_{false};
+  bool cancelled_{false};
+};
+
+}  // namespace warren::transport

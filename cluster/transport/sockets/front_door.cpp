@@ -1,0 +1,319 @@
+#include "cluster/transport/sockets/front_door.h"
+
+#include <arpa/inet.h>
+#include <fcntl.h>
+#include <linux/tcp.h>  // its tcp_info counts bytes; netinet/tcp.h has another one
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <charconv>
+#include <chrono>
+#include <cstring>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "cluster/transport/auth/direct_greeting.h"
+#include "cluster/transport/sockets/grpc_common.h"
+#include "cluster/transport/sockets/send_backlog.h"
+#include "cluster/transport/sockets/socket_address.h"
+
+namespace warren::transport {
+namespace {
+
+constexpr std::uint64_t kWakeId = 0;
+constexpr std::uint64_t kListenerId = 1;
+constexpr std::uint64_t kFirstStranger = 2;
+constexpr std::uint8_t kEstablished = 1;  // tcp_info::tcpi_state
+constexpr int kEventsAtOnce = 64;
+constexpr int kAcceptsAtOnce = 64;
+constexpr std::chrono::milliseconds kRest{100};  // when there are no descriptors
+// Who says nothing for so long is gRPC's, which ends it in its own time.
+constexpr std::chrono::milliseconds kSilence{1'000};
+
+struct Where {
+  sockaddr_storage address{};
+  socklen_t size{0};
+};
+
+std::optional<Where> numeric(const std::string& address, std::uint16_t port) {
+  Where where;
+  auto* v4 = reinterpret_cast<sockaddr_in*>(&where.address);
+  auto* v6 = reinterpret_cast<sockaddr_in6*>(&where.address);
+  if (::inet_pton(AF_INET6, address.c_str(), &v6->sin6_addr) == 1) {
+    v6->sin6_family = AF_INET6;
+    v6->sin6_port = htons(port);
+    where.size = sizeof *v6;
+    return where;
+  }
+  if (::inet_pton(AF_INET, address.c_str(), &v4->sin_addr) != 1) return std::nullopt;
+  v4->sin_family = AF_INET;
+  v4->sin_port = htons(port);
+  where.size = sizeof *v4;
+  return where;
+}
+
+bool silent_for_long(std::chrono::steady_clock::time_point since) {
+  return std::chrono::steady_clock::now() - since >= kSilence;
+}
+
+/// -1 with errno.
+int listen_at(const Where& where) {
+  const int fd = ::socket(where.address.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+  if (fd < 0) return -1;
+  const int on = 1, off = 0;
+  ::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+  if (where.address.ss_family == AF_INET6)
+    ::setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
+  if (::bind(fd, reinterpret_cast<const sockaddr*>(&where.address), where.size) == 0 &&
+      ::listen(fd, SOMAXCONN) == 0)
+    return fd;
+  const int error = errno;
+  ::close(fd);
+  errno = error;
+  return -1;
+}
+
+}  // namespace
+
+FrontDoor::FrontDoor(const Clock& clock, Logger& log, FrontDoorLimits limits)
+    : clock_(clock),
+      log_(log),
+      limits_(limits),
+      next_(kFirstStranger),
+      places_(limits.strangers_max, 0) {}
+
+FrontDoor::~FrontDoor() {
+  stop();
+  for (const int fd : {listener_, epoll_, wake_})
+    if (fd >= 0) ::close(fd);
+}
+
+Result<std::uint16_t> FrontDoor::open(const std::string& address, std::uint16_t port) {
+  const auto where = numeric(address, port);
+  if (!where) return make_error(Errc::invalid_argument, "not a numeric address");
+  listener_ = listen_at(*where);
+  if (listener_ < 0 && errno == EAFNOSUPPORT && address == "::")  // a host without IPv6
+    listener_ = listen_at(*numeric("0.0.0.0", port));
+  if (listener_ < 0) return make_error(Errc::io, std::strerror(errno));
+  sockaddr_storage bound{};
+  socklen_t size = sizeof bound;
+  ::getsockname(listener_, reinterpret_cast<sockaddr*>(&bound), &size);
+  return port_of(bound);
+}
+
+void FrontDoor::start(std::unique_ptr<Acceptor> acceptor, OnDirect on_direct) {
+  acceptor_ = std::move(acceptor);
+  on_direct_ = std::move(on_direct);
+  epoll_ = ::epoll_create1(EPOLL_CLOEXEC);
+  wake_ = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+  epoll_event event{};
+  event.events = EPOLLIN;
+  event.data.u64 = kWakeId;
+  ::epoll_ctl(epoll_, EPOLL_CTL_ADD, wake_, &event);
+  event.data.u64 = kListenerId;
+  ::epoll_ctl(epoll_, EPOLL_CTL_ADD, listener_, &event);
+  thread_ = std::thread([this] { serve(); });
+}
+
+void FrontDoor::stop() {
+  if (!thread_.joinable()) return;
+  const std::uint64_t one = 1;
+  (void)!::write(wake_, &one, sizeof one);
+  thread_.join();
+  ::close(std::exchange(listener_, -1));
+  const std::lock_guard guard(lock_);
+  while (!strangers_.empty()) forget(strangers_.begin()->first);
+}
+
+void FrontDoor::serve() {
+  for (;;) {
+    std::array<epoll_event, kEventsAtOnce> events;
+    const int count = ::epoll_wait(epoll_, events.data(), kEventsAtOnce,
+                                   silent_ > 0 ? int{kSilence.count()} : -1);
+    for (int i = 0; i < count; ++i) {
+      const Id id = events[static_cast<std::size_t>(i)].data.u64;
+      if (id == kWakeId) return;
+      if (id != kListenerId) {
+        {
+          const std::lock_guard guard(lock_);
+          look_at(id);
+        }
+        greet(id);
+      } else if (!let_in()) {
+        std::this_thread::sleep_for(kRest);
+      }
+    }
+    if (silent_ > 0) greet_silent();
+  }
+}
+
+/// False: this host has nothing left for more connections.
+bool FrontDoor::let_in() {
+  for (int i = 0; i < kAcceptsAtOnce; ++i) {
+    const int fd = ::accept4(listener_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    if (fd < 0) return errno != EMFILE && errno != ENFILE && errno != ENOBUFS && errno != ENOMEM;
+    send_promptly(fd);
+    watch(fd);
+  }
+  return true;
+}
+
+void FrontDoor::give_to_grpc(int fd) {
+  Acceptor::NewConnectionParameters connection;
+  connection.listener_fd = listener_;
+  connection.fd = fd;
+  acceptor_->HandleNewConnection(&connection);
+}
+
+/// By its first bytes a connection goes where it belongs. Nothing of them is taken from gRPC.
+void FrontDoor::greet(Id id) {
+  std::array<char, kDirectGreetingBytes> first;
+  int fd = -1;
+  Greets how = Greets::unclear;
+  {
+    const std::lock_guard guard(lock_);
+    const auto found = strangers_.find(id);
+    if (found == strangers_.end() || found->second.silent < 0) return;
+    const ssize_t n =
+        ::recv(found->second.silent, first.data(), first.size(), MSG_PEEK | MSG_DONTWAIT);
+    if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR)) return forget(id);
+    if (n > 0) how = greets({first.data(), static_cast<std::size_t>(n)});
+    if (how == Greets::unclear && !silent_for_long(found->second.since)) return;
+    fd = std::exchange(found->second.silent, -1);
+    --silent_;
+  }
+  // Without the lock: gRPC and the streams may call trust().
+  how == Greets::directly ? take_direct(id, fd) : give_to_grpc(fd);
+}
+
+void FrontDoor::greet_silent() {
+  std::vector<Id> silent;
+  {
+    const std::lock_guard guard(lock_);
+    for (const auto& [id, stranger] : strangers_)
+      if (stranger.silent >= 0 && silent_for_long(stranger.since)) silent.push_back(id);
+  }
+  for (const Id id : silent) greet(id);
+}
+
+void FrontDoor::take_direct(Id id, int fd) {
+  std::array<char, kDirectGreetingBytes> greeting;
+  const ssize_t n = ::recv(fd, greeting.data(), greeting.size(), MSG_DONTWAIT);
+  const bool taken = n == ssize_t{kDirectGreetingBytes} && on_direct_ &&
+                     on_direct_(fd, {greeting.data(), greeting.size()});
+  if (!taken) ::close(fd);
+  const std::lock_guard guard(lock_);
+  if (strangers_.contains(id)) forget(id);
+}
+
+void FrontDoor::watch(int fd) {
+  sockaddr_storage peer{};
+  socklen_t size = sizeof peer;
+  if (::getpeername(fd, reinterpret_cast<sockaddr*>(&peer), &size) != 0) {
+    ::close(fd);
+    return;
+  }
+  Stranger stranger;
+  // The same socket under a number that stays ours when gRPC closes its own.
+  stranger.fd = ::fcntl(fd, F_DUPFD_CLOEXEC, 0);
+  if (stranger.fd < 0) {
+    ::close(fd);
+    return;
+  }
+  stranger.address = host_of(peer);
+  stranger.port = port_of(peer);
+  stranger.silent = fd;
+  stranger.since = std::chrono::steady_clock::now();
+  const std::lock_guard guard(lock_);
+  const Id id = next_++;
+  ++silent_;
+  epoll_event event{};
+  event.events = EPOLLIN | EPOLLRDHUP | EPOLLET;  // whenever something came, whoever reads it
+  event.data.u64 = id;
+  ::epoll_ctl(epoll_, EPOLL_CTL_ADD, stranger.fd, &event);
+  const std::string address = stranger.address;
+  strangers_.emplace(id, std::move(stranger));
+  const auto gone = places_.take(address, id, clock_.steady_ms());
+  if (gone) cut(*gone, "too many connections have not proved the cookie");
+}
+
+void FrontDoor::look_at(Id id) {
+  const auto found = strangers_.find(id);
+  if (found == strangers_.end()) return;
+  Stranger& stranger = found->second;
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  if (::getsockopt(stranger.fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0 ||
+      info.tcpi_state != kEstablished)
+    return forget(id);
+  sum_ += info.tcpi_bytes_received - stranger.bytes;
+  stranger.bytes = info.tcpi_bytes_received;
+  places_.heard(id, clock_.steady_ms());
+  if (stranger.bytes > allowed(stranger.address))
+    return cut(id, "it sent too much without proving the cookie");
+  if (sum_ <= limits_.sum_bytes_max) return;
+  const auto most = std::max_element(
+      strangers_.begin(), strangers_.end(),
+      [](const auto& one, const auto& other) { return one.second.bytes < other.second.bytes; });
+  cut(most->first, "connections that have not proved the cookie sent too much together");
+}
+
+std::uint64_t FrontDoor::allowed(const std::string& address) const {
+  const auto proved = neighbours_.find(address);
+  const bool known =
+      proved != neighbours_.end() && clock_.steady_ms() - proved->second < limits_.neighbour_ms;
+  return known ? limits_.neighbour_bytes_max : limits_.stranger_bytes_max;
+}
+
+void FrontDoor::cut(Id id, const char* why) {
+  const auto found = strangers_.find(id);
+  if (found == strangers_.end()) return;
+  ::shutdown(found->second.fd, SHUT_RDWR);  // gRPC sees its end and frees what it kept
+  if (places_.worth_a_line(clock_.steady_ms())) {
+    log_.warning(LogArea::cluster,
+                 "connection to the inter-node port closed: address={} bytes={} reason=\"{}\"; "
+                 "further ones are closed without a line for ten minutes",
+                 found->second.address, found->second.bytes, why);
+  }
+  forget(id);
+}
+
+void FrontDoor::forget(Id id) {
+  const auto found = strangers_.find(id);
+  ::epoll_ctl(epoll_, EPOLL_CTL_DEL, found->second.fd, nullptr);  // close alone would not end it
+  ::close(found->second.fd);
+  if (found->second.silent >= 0) {
+    ::close(found->second.silent);
+    --silent_;
+  }
+  sum_ -= found->second.bytes;
+  strangers_.erase(found);
+  places_.leave(id);
+}
+
+void FrontDoor::trust(const std::string& peer) {
+  std::string address = peer_address(peer);
+  address = address.substr(0, address.find('%'));
+  std::uint16_t port = 0;
+  const std::string digits = peer.substr(peer.rfind(':') + 1);
+  std::from_chars(digits.data(), digits.data() + digits.size(), port);
+  const std::lock_guard guard(lock_);
+  if (neighbours_.size() >= limits_.neighbours_max && !neighbours_.contains(address)) {
+    neighbours_.erase(std::min_element(
+        neighbours_.begin(), neighbours_.end(),
+        [](const auto& one, const auto& other) { return one.second < other.second; }));
+  }
+  neighbours_[address] = clock_.steady_ms();
+  for (const auto& [id, stranger] : strangers_) {
+    if (stranger.port != port || stranger.address != address) continue;
+    return forget(id);
+  }
+}
+
+}  // namespace warren::transport

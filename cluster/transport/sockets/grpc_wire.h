@@ -1,0 +1,80 @@
+#pragma once
+// gRPC's calls over HTTP/2 on one connection, one call at a time: what the tools need of it.
+// Loading gRPC itself takes longer than a health check may. Private to cluster/transport. Source:
+// gRPC's PROTOCOL-HTTP2.md.
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "cluster/transport/sockets/socket_stream.h"
+
+struct nghttp2_session;
+
+namespace warren::transport {
+
+/// The kind of failure that a status code of gRPC stands for.
+Errc errc_of_status(int code);
+
+/// Owner: one thread.
+class GrpcWire {
+ public:
+  using Time = SocketStream::Clock::time_point;
+  /// Names in small letters; the values of those that end in "-bin" are any bytes.
+  using Metadata = std::vector<std::pair<std::string, std::string>>;
+
+  /// `authority`: host and port, as the server sees them.
+  GrpcWire(std::unique_ptr<SocketStream> socket, std::string authority);
+
+  /// Begins a call with its only message. An answer that is still under way is given up.
+  /// Errors: as SocketStream's.
+  Result<> begin(std::string_view path, const Metadata& metadata, std::string_view message,
+                 Time deadline);
+  /// The next message of the answer, or nothing behind the last. Errors: what the server answered
+  /// instead; timeout; unavailable when the connection broke or nothing is heard; exhausted;
+  /// corruption.
+  Result<std::optional<std::string>> next(Time deadline);
+  /// A call of one message that is answered with one.
+  Result<std::string> ask(std::string_view path, std::string_view message, Time deadline);
+  /// No further call can be made here, or it was silent for so long that the node may have closed
+  /// it.
+  bool over() const {
+    return over_ || SocketStream::Clock::now() - heard_ > std::chrono::minutes(1);
+  }
+
+ private:
+  struct Callbacks;  ///< of nghttp2
+  struct End {
+    void operator()(nghttp2_session* session) const;
+  };
+
+  Result<> flush(Time deadline);
+  Result<> hear(Time deadline);
+  Result<> take(Time deadline);
+  void give_up();
+  void on_end(std::uint32_t reason);
+
+  std::unique_ptr<SocketStream> socket_;
+  const std::string authority_;
+  std::unique_ptr<nghttp2_session, End> http_;
+  std::string in_;
+  Time heard_;
+  bool pinged_{false};
+  bool over_{false};
+
+  // the call under way
+  std::int32_t stream_{0};
+  std::string question_;
+  std::size_t asked_{0};  ///< bytes of it that are sent
+  std::string data_;
+  int status_{-1};
+  std::string text_;  ///< of the status
+  bool ended_{true};
+  Error failure_{Errc::internal, ""};
+};
+
+}  // namespace warren::transport

@@ -1,1 +1,0 @@
-warren_room(warren_amqp DEPS warren_base)

@@ -1,0 +1,147 @@
+// Where new queues go (broker/placement.h), and proposals on their way to the group.
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+#include "cluster/placement/copy_places.h"
+#include "cluster/placement/placement.h"
+#include "cluster/raft/quorum.h"
+#include "node/app/app.h"
+#include "node/broker/policies/queue_arguments.h"
+
+namespace warren::server {
+
+namespace {
+constexpr std::uint32_t kMostCopies = 7;
+}
+
+/// A durable queue lives where there is a disc, an exclusive one with its client; for others,
+/// whoever declares them may say, or the policy, or the setting.
+void App::place(metadata::QueueDef& def) const {
+  if (def.home == 0) def.home = identity_.self.value;
+  if (def.exclusive || def.home != identity_.self.value) return;
+  const broker::AppliedPolicies policies = broker_->policies_for(def);
+  std::string locator = broker::queue_locator(def, policies);
+  if (locator.empty()) locator = settings_.queues.leader_locator;
+  if (def.type != metadata::QueueType::classic && !locator.empty() && locator != "client-local")
+    locator = "balanced";
+  const bool spread = !locator.empty() && locator != "client-local";
+  const auto named =
+      has_copies(def) ? broker::effective_copies(def, policies).nodes : std::vector<std::string>();
+  const bool elsewhere = !named.empty() && std::ranges::count(named, settings_.node_name) == 0;
+  if (!spread && !elsewhere && !(identity_.ram && def.durable)) return;
+  std::vector<broker::Place> places;
+  for (const auto& [id, member] : broker_->catalogue().members()) {
+    const bool self = id == identity_.self.value;
+    places.push_back(
+        {id, member.ram, !group_->answers(raft::NodeId(id)),
+         self ? spread && draining() : identity_.in_maintenance && identity_.in_maintenance(id)});
+  }
+  // A copy on a node that the policy names leads, if one of them is up.
+  const auto led_there = [&](const broker::Place& place) {
+    const auto* member = broker_->catalogue().find_member(place.id);
+    return !place.ram && !place.away && !place.in_maintenance &&
+           std::ranges::count(named, member->name) > 0;
+  };
+  if (std::ranges::any_of(places, led_there)) std::erase_if(places, std::not_fn(led_there));
+  const auto fit = broker::fit_members(places, def.durable);
+  auto queues = broker_->catalogue().queue_shares().homes();
+  for (const auto& [member, count] : placing_) queues[member] += count;
+  def.home = broker::place_queue(locator, identity_.self.value, fit, queues,
+                                 std::hash<std::string>{}(def.name));
+}
+
+bool App::is_lost(raft::NodeId node) const {
+  const std::int64_t after = settings_.queues.replica_replace_after_ms;
+  if (after == 0 || after == config::kInfinity || node == identity_.self ||
+      !group_->suspected(node))
+    return false;
+  return group_->replica().peers().silent_for(node, after, loop_.steady_ms());
+}
+
+/// What arguments and policies say, else the setting.
+std::uint32_t App::wanted_copies(const metadata::QueueDef& def) const {
+  const broker::CopyWishes wishes = broker::effective_copies(def, broker_->policies_for(def));
+  if (wishes.on_all_nodes) return kMostCopies;
+  const int set = settings_.queues.replicas;
+  const int usual = def.type == metadata::QueueType::quorum ? settings_.queues.quorum_initial_size
+                    : set == 2                              ? 3
+                                                            : set;
+  return static_cast<std::uint32_t>(wishes.copies.value_or(usual));
+}
+
+/// Of a queue that exists a policy changes the number of copies, and a setting only adds some.
+/// Those of quorum queues and streams are also changed by hand, which holds as long as no policy
+/// says a number.
+queue_logs::CopyPlan App::copy_plan(const metadata::QueueDef& def) const {
+  const broker::AppliedPolicies policies = broker_->policies_for(def);
+  const broker::CopyWishes wishes = broker::effective_copies(def, policies);
+  const bool said = wishes.copies || wishes.on_all_nodes,
+             classic = def.type == metadata::QueueType::classic;
+  const bool by_policy = said && !wishes.initial && !broker::effective_copies(def, {}).copies;
+  queue_logs::CopyPlan plan{def.copies, {}};
+  if (by_policy || (classic && said))
+    plan.copies = wanted_copies(def);
+  else if (classic)
+    plan.copies = std::max(def.copies, wanted_copies(def));
+  const auto& copies = broker_->catalogue().queue_shares().copies();
+  for (const auto& [id, member] : broker_->catalogue().members()) {
+    if (member.ram) continue;
+    const raft::NodeId node(id);
+    const auto found = copies.find(id);
+    plan.places.push_back({id, found == copies.end() ? 0 : found->second,
+                           (node != identity_.self && group_->suspected(node)) || rests(node),
+                           is_lost(node), std::ranges::count(wishes.nodes, member.name) > 0});
+  }
+  return plan;
+}
+
+/// Is this a queue with copies, and do all members of the cluster know what that is?
+bool App::has_copies(const metadata::QueueDef& def) const {
+  const auto& flags = broker_->catalogue().cluster().flags;
+  const char* flag = def.type == metadata::QueueType::quorum   ? "replicated_queues"
+                     : def.type == metadata::QueueType::stream ? broker::kStreamFlag
+                                                               : "replicated_classic_queues";
+  return def.durable && !def.exclusive &&
+         std::find(flags.begin(), flags.end(), flag) != flags.end();
+}
+
+/// A durable queue has copies on its home and on other disc nodes.
+void App::place_copies(metadata::QueueDef& def) const {
+  if (!has_copies(def)) return;
+  def.copies = wanted_copies(def);
+  def.replicas = {def.home};
+  const auto answers = [this](raft::NodeId node) { return group_->answers(node); };
+  queue_logs::CopyPlan plan = copy_plan(def);
+  for (queue_logs::CopyPlace& place : plan.places)
+    place.away = place.away || !answers(raft::NodeId(place.node));
+  def.replicas = queue_logs::first_copies(def, plan, raft::has_quorum(group_->config(), answers));
+}
+
+void App::propose(std::vector<metadata::Command> commands,
+                  std::function<void(std::vector<Result<void>>)> done) {
+  // Queues on their way count like those that are there, or a burst of declares would all go to one
+  // node.
+  std::map<std::uint64_t, std::size_t> placed;
+  for (auto& command : commands) {
+    auto* declare = std::get_if<metadata::DeclareQueue>(&command);
+    if (declare == nullptr) continue;
+    place(declare->def);
+    place_copies(declare->def);
+    ++placed[declare->def.home];
+    ++placing_[declare->def.home];
+  }
+  if (placed.empty()) return group_->propose(commands, std::move(done));
+  group_->propose(commands, [this, placed = std::move(placed),
+                             done = std::move(done)](std::vector<Result<void>> results) {
+    for (const auto& [home, count] : placed) {
+      const auto found = placing_.find(home);
+      if (found != placing_.end() && (found->second -= std::min(found->second, count)) == 0)
+        placing_.erase(found);
+    }
+    if (done) done(std::move(results));
+  });
+}
+
+}  // namespace warren::server

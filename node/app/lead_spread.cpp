@@ -1,0 +1,131 @@
+#include "node/app/lead_spread.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "cluster/metadata/walk.h"
+#include "node/app/app.h"
+#include "node/net/loop.h"
+#include "node/queues/logs/group_members.h"
+
+namespace warren::server {
+namespace {
+
+constexpr Millis kLookEvery = 10'000;
+constexpr std::size_t kMovesAtOnce = 8;  // with each tick: other queues are served between
+constexpr std::size_t kQueuesAtOnce = 64;
+
+}  // namespace
+
+bool LeadSpread::is_calm() const {
+  const auto& members = app_.broker().catalogue().members();
+  return members.size() > 1 &&
+         std::all_of(members.begin(), members.end(), [this](const auto& member) {
+           const raft::NodeId node(member.first);
+           return !app_.rests(node) && !(is_cut_ && is_cut_(node.value)) &&
+                  (node == app_.group()->self() || !app_.group()->suspected(node));
+         });
+}
+
+/// Of another node: it would hand back what it gets.
+bool LeadSpread::has_slow_disc() const {
+  return std::ranges::any_of(app_.broker().catalogue().members(), [this](const auto& member) {
+    return app_.group()->replica().peers().disc_ms(raft::NodeId(member.first)) >=
+           app_.settings().storage.fsync_transfer_ms;
+  });
+}
+
+/// A node got or lost so many copies that it may lead more, or fewer.
+bool LeadSpread::copies_moved() const {
+  const auto& now = app_.broker().catalogue().queue_shares().copies();
+  const auto differs = [](const auto& some, const auto& others) {
+    return std::any_of(some.begin(), some.end(), [&others](const auto& entry) {
+      const auto found = others.find(entry.first);
+      const std::size_t other = found == others.end() ? 0 : found->second;
+      return entry.second > other + 2 + entry.second / 5;
+    });
+  };
+  return differs(now, copies_) || differs(copies_, now);
+}
+
+void LeadSpread::tick() {
+  const std::int64_t after = app_.settings().queues.rebalance_after_ms;
+  const Millis now = app_.steady_ms();
+  if (after == config::kInfinity || !is_calm()) {
+    calm_since_ = 0;
+    even_ = false;
+    moves_.clear();
+    return;
+  }
+  if (calm_since_ == 0) calm_since_ = now;
+  if (now - calm_since_ < after) return;
+  if (has_slow_disc()) return moves_.clear();
+  if (!moves_.empty()) return hand_over_some();
+  if (even_ && !copies_moved()) return;
+  even_ = false;
+  // Who has no copy cannot lead.
+  if (looking_ || app_.queue_groups().members().even_out() || now < look_at_) return;
+  look_at_ = now + kLookEvery;
+  copies_ = app_.broker().catalogue().queue_shares().copies();
+  look();
+}
+
+void LeadSpread::look() {
+  looking_ = true;
+  // No vector: one that grows is copied as a whole now and then, by the event loop.
+  auto led = std::make_shared<std::deque<broker::LedQueue>>();
+  loop_.chores().add("lead_spread", [this, led = std::move(led), life = app_.life(),
+                                     walk = metadata::VhostWalk<>(app_.broker().catalogue()),
+                                     delays = metadata::VhostWalk<>(
+                                         app_.broker().catalogue())]() mutable {
+    if (life.expired()) return false;
+    const auto& broker = app_.broker();
+    const auto look_at = [&](const auto&, const auto& def) {
+      const std::uint64_t leader = def.moves() ? broker.queues().leader_of(def.uid) : 0;
+      // Of two copies of a classic queue one has no vote.
+      const bool may_move = !queue_logs::has_one_vote(def);
+      if (leader != 0)
+        led->push_back({def.uid, leader, may_move ? def.replicas : std::vector<std::uint64_t>()});
+    };
+    const bool more =
+        walk.some(broker.catalogue(), &metadata::Vhost::queues, kQueuesAtOnce, look_at) ||
+        delays.some(broker.catalogue(), &metadata::Vhost::delays, kQueuesAtOnce, look_at);
+    if (more) return true;
+    choose(std::move(led));
+    return false;
+  });
+}
+
+/// Counts, chooses and frees the list beside the loop.
+void LeadSpread::choose(std::shared_ptr<std::deque<broker::LedQueue>> led) {
+  loop_.background().run(
+      [this, led = std::move(led), self = app_.group()->self().value, life = app_.life()] {
+        const std::vector<broker::LedQueue> queues(std::make_move_iterator(led->begin()),
+                                                   std::make_move_iterator(led->end()));
+        auto moves = broker::is_lopsided(queues) ? broker::even_out(queues)
+                                                 : std::vector<broker::LeadMove>();
+        const bool even = moves.empty();
+        std::erase_if(moves, [&](const auto& move) { return move.from != self; });
+        return [this, life, even, moves = std::move(moves)]() mutable {
+          if (life.expired()) return;
+          looking_ = false;
+          even_ = even;
+          moves_ = std::move(moves);
+          if (!moves_.empty())
+            app_.broker().log().info(LogArea::queue,
+                                     "this node hands {} queues over to nodes that lead fewer",
+                                     moves_.size());
+        };
+      });
+}
+
+void LeadSpread::hand_over_some() {
+  for (std::size_t n = 0; n < kMovesAtOnce && !moves_.empty(); ++n) {
+    (void)app_.queue_groups().hand_over(moves_.back().uid, raft::NodeId(moves_.back().to));
+    moves_.pop_back();
+  }
+  loop_.want_turn();
+}
+
+}  // namespace warren::server

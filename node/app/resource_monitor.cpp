@@ -1,0 +1,97 @@
+#include "node/app/resource_monitor.h"
+
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <fstream>
+
+namespace warren::server {
+
+namespace {
+
+std::uint64_t physical_memory() {
+  const auto pages = static_cast<std::uint64_t>(sysconf(_SC_PHYS_PAGES));
+  std::uint64_t total = pages * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
+  // A container's limit counts as the machine's memory.
+  for (const char* path : {"/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes"}) {
+    std::ifstream in(path);
+    std::uint64_t limit = 0;
+    if (in >> limit && limit > 0) total = std::min(total, limit);
+  }
+  return total;
+}
+
+}  // namespace
+
+std::uint64_t default_disk_limit(std::uint64_t disc_bytes) {
+  constexpr std::uint64_t kMiB = 1u << 20;
+  const std::uint64_t large = std::max(2048 * kMiB, disc_bytes / 50);
+  const std::uint64_t needed = 256 * kMiB;
+  return std::min(disc_bytes / 2, std::max(needed, std::min(large, disc_bytes / 4)));
+}
+
+ResourceMonitor::ResourceMonitor(const config::AlarmSettings& settings, std::string data_dir)
+    : settings_(settings),
+      data_dir_(std::move(data_dir)),
+      memory_total_(settings.memory_total ? static_cast<std::uint64_t>(*settings.memory_total)
+                                          : physical_memory()) {
+  struct statvfs fs {};
+  if (statvfs(data_dir_.c_str(), &fs) == 0) disk_total_ = std::uint64_t{fs.f_blocks} * fs.f_frsize;
+}
+
+std::uint64_t ResourceMonitor::memory_limit() const {
+  if (settings_.memory_absolute) return static_cast<std::uint64_t>(*settings_.memory_absolute);
+  return static_cast<std::uint64_t>(settings_.memory_relative * static_cast<double>(memory_total_));
+}
+
+std::uint64_t ResourceMonitor::disk_limit() const {
+  if (settings_.disk_relative)
+    return static_cast<std::uint64_t>(*settings_.disk_relative * static_cast<double>(memory_total_));
+  if (settings_.disk_absolute) return static_cast<std::uint64_t>(*settings_.disk_absolute);
+  return default_disk_limit(disk_total_);
+}
+
+void ResourceMonitor::set_memory_limit(std::optional<double> relative,
+                                       std::optional<std::int64_t> absolute) {
+  settings_.memory_absolute = absolute;
+  if (relative) settings_.memory_relative = *relative;
+  memory_due_ = 0;
+}
+
+void ResourceMonitor::set_disk_limit(std::optional<double> memory_relative,
+                                     std::optional<std::int64_t> absolute) {
+  settings_.disk_relative = memory_relative;
+  settings_.disk_absolute = absolute;
+  disk_due_ = 0;
+}
+
+namespace {
+
+/// Again before the fastest client, or disc, could have used up what is left. In an alarm there is no hurry, and what
+/// comes and goes every moment helps nobody.
+Millis next_look(std::uint64_t from, std::uint64_t to, Millis at_most) {
+  constexpr std::uint64_t kBytesPerMs = 2'000'000;
+  constexpr Millis kAlarm = 1'000;
+  if (from >= to) return std::min(at_most, kAlarm);
+  return std::min(std::max<Millis>(static_cast<Millis>((to - from) / kBytesPerMs), 20), at_most);
+}
+
+}  // namespace
+
+void ResourceMonitor::check(Millis now) {
+  if (now >= memory_due_) {
+    std::ifstream in("/proc/self/statm");
+    std::uint64_t pages = 0, resident = 0;
+    if (in >> pages >> resident) memory_used_ = resident * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
+    memory_due_ = now + next_look(memory_used_, memory_limit(), settings_.memory_interval_ms);
+  }
+  if (now >= disk_due_) {
+    struct statvfs fs {};
+    disk_known_ = statvfs(data_dir_.c_str(), &fs) == 0;
+    if (disk_known_) disk_free_ = std::uint64_t{fs.f_bavail} * fs.f_frsize;
+    disk_due_ = now + next_look(disk_limit(), disk_free_, 10'000);
+  }
+}
+
+}  // namespace warren::server

@@ -1,0 +1,136 @@
+#include "node/bridges/local_link.h"
+
+#include <fmt/format.h>
+
+#include <array>
+#include <utility>
+
+namespace warren::server {
+
+namespace {
+
+constexpr std::size_t kStep = 32 << 10;  // bytes each way between two looks at the sockets
+constexpr std::size_t kLocalPieces = 64;
+
+/// Whoever may set a shovel may have it read and write in the whole vhost, as in RabbitMQ. A URI
+/// with a user gives it the rights of that one.
+access::Identity identity_of(const shovel::Uri& uri) {
+  if (uri.user) return {*uri.user};
+  access::TokenLogin login;
+  login.user = "none";
+  login.tags = {"impersonator"};  // messages keep their user_id
+  for (const char* scope : {"configure:*/*", "read:*/*/*", "write:*/*/*"})
+    login.scopes.push_back(*access::parse_scope(scope));
+  return access::Identity(std::make_shared<const access::TokenLogin>(std::move(login)));
+}
+
+broker::PeerInfo peer_of(const shovel::Uri& uri, const std::string& name) {
+  broker::PeerInfo peer;
+  peer.loopback = true;
+  peer.name = name;
+  if (!uri.password) peer.known = identity_of(uri);  // else it logs in as everybody does
+  return peer;
+}
+
+/// Takes up to `most` bytes from the front.
+void take(amqp::Output& output, std::string& to, std::size_t most) {
+  while (!output.empty() && to.size() < most) {
+    std::array<std::string_view, kLocalPieces> pieces;
+    const std::size_t count = output.gather(pieces);
+    std::size_t taken = 0;
+    for (std::size_t i = 0; i < count && to.size() < most; ++i) {
+      const std::string_view part = pieces[i].substr(0, most - to.size());
+      to += part;
+      taken += part.size();
+    }
+    output.consume(taken);
+  }
+}
+
+}  // namespace
+
+LocalLink::LocalLink(SocketShared& shared, LinkUser& user, const shovel::Uri& uri,
+                     const std::string& name)
+    : shared_(shared), user_(&user) {
+  session_.emplace(shared.broker, *this, peer_of(uri, name), shared.limits);
+}
+
+void LocalLink::begin() {
+  shared_.loop.post([self = shared_from_this()] {
+    if (self->user_ == nullptr) return;
+    self->shared_.loop.refresh();
+    self->user_->on_connected();
+    self->want_step();
+  });
+}
+
+void LocalLink::want_step() {
+  if (wanted_ || user_ == nullptr) return;
+  wanted_ = true;
+  shared_.loop.post([self = shared_from_this()] {
+    self->wanted_ = false;
+    if (self->user_ == nullptr) return;
+    self->shared_.loop.refresh();
+    self->step();
+  });
+}
+
+void LocalLink::step() {
+  const LongTurns::Watch watch(shared_.loop.long_turns(), "shovel");
+  const bool more = to_session();
+  if (from_session() || more) want_step();
+}
+
+bool LocalLink::to_session() {
+  amqp::Connection& connection = session_->connection();
+  if (connection.paused() || session_->output_bytes() > connection.output_max()) return false;
+  amqp::Output* output = user_->output();
+  if (output == nullptr) return false;
+  const std::size_t before = kept_.size();
+  take(*output, kept_, before + kStep);
+  session_->traffic().recv_oct += kept_.size() - before;
+  std::size_t done = 0;
+  while (done < kept_.size() && !connection.finished()) {
+    const std::size_t taken =
+        connection.on_bytes(std::string_view(kept_).substr(done), shared_.loop.steady_ms());
+    done += taken;
+    if (taken == 0 || connection.paused()) break;
+  }
+  kept_.erase(0, done);
+  if (done > 0) session_->touch();
+  return !output->empty() && !connection.paused();
+}
+
+bool LocalLink::from_session() {
+  if (!user_->reads()) return false;
+  amqp::Output& output = session_->connection().output();
+  incoming_.clear();
+  take(output, incoming_, kStep);
+  if (incoming_.empty()) {
+    std::string().swap(incoming_);
+    if (!session_->connection().finished()) return false;
+    std::exchange(user_, nullptr)->on_failed("the connection was closed");
+    return false;
+  }
+  session_->traffic().send_oct += incoming_.size();
+  session_->connection().on_sent(shared_.loop.steady_ms());
+  session_->on_output_drained();
+  user_->on_bytes(incoming_);
+  return user_ != nullptr && (!output.empty() || session_->connection().finished());
+}
+
+void LocalLink::tick() {
+  if (user_ == nullptr) return;
+  session_->tick();
+  want_step();
+}
+
+void LocalLink::close() {
+  if (user_ == nullptr) return;
+  if (!session_->connection().finished()) to_session();
+  user_ = nullptr;
+  // The session may be on the stack of whoever closes it.
+  shared_.loop.post([self = shared_from_this()] { self->session_.reset(); });
+}
+
+}  // namespace warren::server

@@ -1,0 +1,45 @@
+#pragma once
+// A shovel's connection to the broker of its own node: a session without a socket.
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "node/bridges/shovel_link.h"
+#include "node/broker/session.h"
+#include "node/net/socket_session.h"
+
+namespace warren::server {
+
+/// Owner: the loop's thread. Bytes go in steps of their own, so that neither side is called by the
+/// other, and sockets are served between them.
+class LocalLink final : public ShovelLink,
+                        public broker::SessionDriver,
+                        public std::enable_shared_from_this<LocalLink> {
+ public:
+  LocalLink(SocketShared& shared, LinkUser& user, const shovel::Uri& uri, const std::string& name);
+
+  void begin();
+  void send() override { want_step(); }
+  void receive() override { want_step(); }
+  void tick() override;
+  void close() override;
+  void want_write() override { want_step(); }
+  void want_read() override { want_step(); }
+
+ private:
+  void want_step();
+  void step();
+  /// Both: true when there is more to do at once.
+  bool to_session();
+  bool from_session();
+
+  SocketShared& shared_;
+  LinkUser* user_;  ///< null: closed
+  std::optional<broker::Session> session_;
+  std::string kept_;      ///< from the user, and not taken by the session
+  std::string incoming_;  ///< on its way to the user
+  bool wanted_{false};
+};
+
+}  // namespace warren::server

@@ -1,0 +1,223 @@
+#include "node/bridges/shovel_run.h"
+
+#include <fmt/chrono.h>
+#include <fmt/format.h>
+
+#include <ctime>
+#include <utility>
+
+#include "base/json_text.h"
+
+namespace warren::server {
+
+namespace json = boost::json;
+using shovel::End;
+using State = shovel::Status::State;
+
+namespace {
+
+constexpr Millis kAskAgain = 5'000;  // for the end of a parameter that could not be deleted
+
+std::string local_time(std::int64_t seconds) {
+  return fmt::format("{:%Y-%m-%d %H:%M:%S}", fmt::localtime(static_cast<std::time_t>(seconds)));
+}
+
+const char* state_name(State state) {
+  switch (state) {
+    case State::starting: return "starting";
+    case State::running: return "running";
+    case State::terminated: break;
+  }
+  return "terminated";
+}
+
+json::object row_of(const metadata::ParameterDef& parameter, State state, const std::string& why) {
+  return {{"name", parameter.name},
+          {"vhost", parameter.vhost},
+          {"type", "dynamic"},
+          {"state", state_name(state)},
+          {"source", ""},
+          {"destination", ""},
+          {"termination_reason", why}};
+}
+
+std::string place(const shovel::Source& from) {
+  return from.queue.empty() ? fmt::format("exchange '{}'", from.exchange)
+                            : fmt::format("queue '{}'", from.queue);
+}
+
+std::string place(const shovel::Destination& to) {
+  if (to.queue) return fmt::format("queue '{}'", *to.queue);
+  return to.exchange ? fmt::format("exchange '{}'", *to.exchange) : "the exchanges of the messages";
+}
+
+}  // namespace
+
+/// One end of the shovel at its link.
+class ShovelRun::Port final : public LinkUser {
+ public:
+  Port(ShovelRun& run, End end) : run_(run), end_(end) {}
+
+  void on_connected() override { run_.shovel_->connected(end_, now()), run_.go_on(); }
+  void on_failed(const std::string& why) override {
+    run_.shovel_->failed(end_, why, now());
+    run_.go_on();
+  }
+  void on_bytes(std::string_view bytes) override {
+    run_.shovel_->on_bytes(end_, bytes, now());
+    run_.go_on();
+  }
+  amqp::Output* output() override { return run_.shovel_->output(end_); }
+  bool reads() const override { return run_.shovel_->reads(end_); }
+
+  std::shared_ptr<ShovelLink> link;
+
+ private:
+  Millis now() const { return run_.shared_.loop.steady_ms(); }
+  ShovelRun& run_;
+  const End end_;
+};
+
+ShovelRun::ShovelRun(SocketShared& shared, const metadata::ParameterDef& parameter,
+                     std::function<void()> done)
+    : shared_(shared),
+      parameter_(parameter),
+      done_(std::move(done)),
+      ports_{std::make_unique<Port>(*this, End::source),
+             std::make_unique<Port>(*this, End::destination)},
+      changed_s_(wall_s()) {
+  auto definition =
+      shovel::read_definition(parameter.vhost, parameter.name, parsed_json(parameter.value));
+  if (!definition) {
+    fault_ = definition.error().text;
+    tell();
+    return;
+  }
+  shovel::ShovelHost& host = *this;
+  shovel_.emplace(host, std::move(*definition), shared.broker.options().cluster_name);
+  shovel_->start(shared.loop.steady_ms());
+}
+
+ShovelRun::~ShovelRun() {
+  if (shovel_) shovel_->stop();
+}
+
+void ShovelRun::connect(End end, const shovel::Uri& uri) {
+  const std::string name =
+      fmt::format("shovel '{}' in vhost '{}' ({})", parameter_.name, parameter_.vhost,
+                  end == End::source ? "source" : "destination");
+  Port& port = *ports_[static_cast<std::size_t>(end)];
+  port.link = open_link(shared_, port, uri, name);
+}
+
+void ShovelRun::disconnect(End end) {
+  Port& port = *ports_[static_cast<std::size_t>(end)];
+  if (const auto link = std::exchange(port.link, nullptr)) link->close();
+}
+
+void ShovelRun::go_on() {
+  for (const End end : {End::source, End::destination}) {
+    const std::shared_ptr<ShovelLink> link = ports_[static_cast<std::size_t>(end)]->link;
+    const amqp::Output* output = shovel_->output(end);
+    if (link == nullptr || output == nullptr) continue;
+    if (!output->empty()) link->send();
+    if (shovel_->reads(end)) link->receive();
+  }
+}
+
+void ShovelRun::tick() {
+  if (!shovel_) return;
+  for (const auto& port : ports_)
+    if (const std::shared_ptr<ShovelLink> link = port->link) link->tick();
+  shovel_->on_tick(shared_.loop.steady_ms());
+  go_on();
+  if (finished_ && shared_.loop.steady_ms() - finished_at_ > kAskAgain) finished();
+}
+
+void ShovelRun::restart() {
+  if (!shovel_ || finished_) return;
+  shovel_->stop();
+  shovel_->start(shared_.loop.steady_ms());
+  go_on();
+}
+
+void ShovelRun::finished() {
+  finished_ = true;
+  finished_at_ = shared_.loop.steady_ms();
+  shared_.loop.post([this, alive = std::weak_ptr<char>(alive_)] {
+    if (!alive.expired()) done_();
+  });
+}
+
+void ShovelRun::status_changed() {
+  changed_s_ = wall_s();
+  tell();
+}
+
+void ShovelRun::tell() const {
+  const json::object shown = row();
+  const std::string state(shown.at("state").get_string());
+  const std::string reason(shown.at("termination_reason").get_string());
+  Logger& log = shared_.broker.log();
+  if (shovel_ && shovel_->status().state == State::running) {
+    const auto& definition = shovel_->definition();
+    log.info(LogArea::general, "shovel '{}' in vhost '{}' runs: from {} at {} to {} at {}",
+             parameter_.name, parameter_.vhost, place(definition.source),
+             shovel_->uri(End::source)->shown, place(definition.destination),
+             shovel_->uri(End::destination)->shown);
+  } else {
+    const auto delay = shovel_ ? shovel_->definition().reconnect_delay_s : 0;
+    log.warning(LogArea::general, "shovel '{}' in vhost '{}' does not run: {}{}", parameter_.name,
+                parameter_.vhost, reason,
+                delay > 0 ? fmt::format(" (it tries again every {} s)", delay) : "");
+  }
+  auto& events = shared_.broker.events();
+  if (!events.on()) return;
+  FieldTable data;
+  data.set("name", FieldValue(parameter_.name));
+  data.set("vhost", FieldValue(parameter_.vhost));
+  data.set("status", FieldValue(state));
+  if (!reason.empty()) data.set("reason", FieldValue(reason));
+  events.emit("shovel.worker.status", std::move(data));
+}
+
+json::object ShovelRun::row() const {
+  if (!shovel_) {
+    json::object row = row_of(parameter_, State::terminated, fault_);
+    row["last_changed"] = local_time(changed_s_);
+    return row;
+  }
+  const shovel::Status status = shovel_->status();
+  const auto& definition = shovel_->definition();
+  json::object row = row_of(parameter_, status.state, status.reason);
+  if (status.blocked) row["state"] = "blocked";
+  row["last_changed"] = local_time(changed_s_);
+  row["source"] = shovel_->uri(End::source)->shown;
+  row["destination"] = shovel_->uri(End::destination)->shown;
+  row["source_protocol"] = row["destination_protocol"] = "amqp091";
+  if (definition.source.queue.empty()) {
+    row["source_exchange"] = definition.source.exchange;
+    row["source_exchange_key"] = definition.source.exchange_key;
+  } else {
+    row["source_queue"] = definition.source.queue;
+  }
+  const auto& to = definition.destination;
+  if (to.queue) row["destination_queue"] = *to.queue;
+  if (to.exchange) row["destination_exchange"] = *to.exchange;
+  if (to.exchange_key) row["destination_exchange_key"] = *to.exchange_key;
+  row["forwarded"] = status.forwarded;
+  row["pending"] = status.pending;
+  row["refused"] = status.refused;
+  if (status.remaining) row["remaining"] = *status.remaining;
+  return row;
+}
+
+json::object waiting_shovel_row(const metadata::ParameterDef& parameter) {
+  return row_of(parameter, State::starting, {});
+}
+
+json::object idle_shovel_row(const metadata::ParameterDef& parameter, const std::string& why) {
+  return row_of(parameter, State::terminated, why);
+}
+
+}  // namespace warren::server

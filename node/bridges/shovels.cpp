@@ -1,0 +1,150 @@
+#include "node/bridges/shovels.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace warren::server {
+
+namespace {
+
+/// A deposed leader that is cut off stops its shovels when nobody has confirmed it for this long
+/// ...
+constexpr Millis kDoubt = 500;
+/// ... and its successor, which cannot lead before that lease is over, begins so much later.
+constexpr Millis kSettled = 1'000;
+
+}  // namespace
+
+Shovels::Shovels(Links links, SocketShared& sockets) : links_(std::move(links)), sockets_(sockets) {
+  sockets_.broker.on_parameters([this] { want_review(); });
+}
+
+Shovels::~Shovels() { sockets_.broker.on_parameters({}); }
+
+bool Shovels::may_run() {
+  const Millis now = sockets_.loop.steady_ms();
+  const Lead lead = open_ ? links_.lead(now) : Lead::none;
+  if (lead == Lead::none) {
+    leads_since_ = 0;
+    return false;
+  }
+  if (lead == Lead::confirmed) {
+    sure_at_ = now;
+    if (leads_since_ == 0) leads_since_ = now;
+  }
+  const bool alone = sockets_.broker.catalogue().members().size() < 2;
+  return leads_since_ != 0 && now - sure_at_ <= kDoubt && (alone || now - leads_since_ >= kSettled);
+}
+
+void Shovels::close() {
+  open_ = false;
+  look();
+}
+
+void Shovels::look() {
+  const bool may = may_run();
+  if (may == runs_) return;
+  runs_ = may;
+  may ? want_review() : end();
+}
+
+void Shovels::tick() {
+  look();
+  for (const auto& [key, run] : shovels_) run->tick();
+}
+
+void Shovels::end() {
+  if (!shovels_.empty())
+    sockets_.broker.log().info(LogArea::general, "{} shovels stop on this node", shovels_.size());
+  shovels_.clear();
+  to_start_.clear();
+}
+
+/// Called while the catalogue changes, perhaps by thousands of parameters: what follows from it
+/// waits.
+void Shovels::want_review() {
+  if (std::exchange(review_wanted_, true)) return;
+  sockets_.loop.post([this, alive = std::weak_ptr<char>(alive_)] {
+    if (alive.expired()) return;
+    review_wanted_ = false;
+    sockets_.loop.refresh();
+    if (runs_) review();
+  });
+}
+
+void Shovels::review() {
+  std::map<Key, metadata::ParameterDef> wanted;
+  for (auto& parameter : sockets_.broker.catalogue().parameters())
+    if (parameter.component == shovel::kComponent)
+      wanted.emplace(Key(parameter.vhost, parameter.name), std::move(parameter));
+  for (auto at = shovels_.begin(); at != shovels_.end();) {
+    const auto found = wanted.find(at->first);
+    const bool stays = found != wanted.end() && found->second == at->second->parameter();
+    if (stays) wanted.erase(found);
+    at = stays ? std::next(at) : drop(at);
+  }
+  const bool starts = !to_start_.empty();
+  to_start_ = std::move(wanted);
+  if (starts || to_start_.empty()) return;
+  links_.in_slices(
+      [this, alive = std::weak_ptr<char>(alive_)] { return !alive.expired() && start_next(); });
+}
+
+bool Shovels::start_next() {
+  if (to_start_.empty()) return false;
+  const auto next = to_start_.extract(to_start_.begin());
+  shovels_[next.key()] = std::make_unique<ShovelRun>(sockets_, next.mapped(),
+                                                     [this, key = next.key()] { finished(key); });
+  return !to_start_.empty();
+}
+
+Shovels::Runs::iterator Shovels::drop(Runs::iterator at) {
+  const Key key = at->first;
+  const auto next = shovels_.erase(at);
+  auto& events = sockets_.broker.events();
+  if (!events.on()) return next;
+  FieldTable data;
+  data.set("name", FieldValue(key.second));
+  data.set("vhost", FieldValue(key.first));
+  events.emit("shovel.worker.removed", std::move(data));
+  return next;
+}
+
+void Shovels::finished(const Key& key) {
+  const auto run = shovels_.find(key);
+  const auto all = sockets_.broker.catalogue().parameters();
+  // Somebody may have set another one under that name: it is to begin.
+  if (run == shovels_.end() ||
+      std::find(all.begin(), all.end(), run->second->parameter()) == all.end())
+    return;
+  sockets_.broker.log().info(
+      LogArea::general,
+      "shovel '{}' in vhost '{}' has moved all that it was to move, and is deleted", key.second,
+      key.first);
+  sockets_.broker.apply(
+      metadata::DeleteParameter{key.first, std::string(shovel::kComponent), key.second},
+      [](const Result<void>&) {});  // without a majority it is asked for again
+}
+
+bool Shovels::restart(const std::string& vhost, const std::string& name) {
+  const auto running = shovels_.find({vhost, name});
+  if (running == shovels_.end()) return false;
+  running->second->restart();
+  return true;
+}
+
+std::vector<boost::json::object> Shovels::rows() const {
+  std::vector<boost::json::object> out;
+  if (leads_since_ == 0) return out;
+  for (const auto& parameter : sockets_.broker.catalogue().parameters()) {
+    if (parameter.component != shovel::kComponent) continue;
+    const auto running = shovels_.find({parameter.vhost, parameter.name});
+    out.push_back(running == shovels_.end() ? waiting_shovel_row(parameter)
+                                            : running->second->row());
+  }
+  return out;
+}
+
+}  // namespace warren::server

@@ -1,0 +1,73 @@
+#pragma once
+// The shovels of the cluster: all run on the member that leads its metadata, and on no other.
+
+#include <boost/json/object.hpp>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "cluster/metadata/catalogue.h"
+#include "node/bridges/shovel_run.h"
+
+namespace warren::server {
+
+/// Owner: the app, on the loop's thread. Invariant: shovels_ is empty on a member that does not
+/// lead.
+class Shovels {
+ public:
+  /// How this member stands in the metadata group.
+  enum class Lead : std::uint8_t { none, unconfirmed, confirmed };
+  struct Links {
+    /// `none` also in maintenance; `confirmed` while a majority vouches for the leader.
+    std::function<Lead(Millis now)> lead;
+    /// Runs `step` between turns until it returns false or the app stops.
+    std::function<void(std::function<bool()> step)> in_slices;
+  };
+
+  Shovels(Links links, SocketShared& sockets);
+  ~Shovels();
+  Shovels(const Shovels&) = delete;
+  Shovels& operator=(const Shovels&) = delete;
+
+  /// The app serves: from now on they may run, until close().
+  void open() { open_ = true; }
+  void close();
+  /// Whether this member is to run them: some 20 times a second in a cluster.
+  void look();
+  /// Twice a second.
+  void tick();
+
+  /// A row for each that this member runs, or is about to; none on others.
+  std::vector<boost::json::object> rows() const;
+  /// False: it does not run here.
+  bool restart(const std::string& vhost, const std::string& name);
+
+ private:
+  using Key = std::pair<std::string, std::string>;  ///< vhost and name
+  using Runs = std::map<Key, std::unique_ptr<ShovelRun>>;
+
+  bool may_run();
+  void end();
+  /// The parameters have changed, or this member begins to lead: soon the shovels are as they say.
+  void want_review();
+  void review();
+  bool start_next();
+  void finished(const Key& key);
+  Runs::iterator drop(Runs::iterator at);
+
+  const Links links_;
+  SocketShared& sockets_;
+  Runs shovels_;
+  std::map<Key, metadata::ParameterDef> to_start_;
+  bool review_wanted_{false};
+  bool open_{false};
+  bool runs_{false};
+  Millis leads_since_{0};  ///< 0 = it does not, for sure
+  Millis sure_at_{0};      ///< the others confirmed that it leads
+  std::shared_ptr<char> alive_{std::make_shared<char>()};
+};
+
+}  // namespace warren::server

@@ -1,0 +1,143 @@
+#include "node/broker/definitions/json_values.h"
+
+#include "base/lenient_json.h"
+#include "node/broker/definitions/definitions.h"
+
+#include <boost/json/stream_parser.hpp>
+#include <fmt/format.h>
+
+#include <charconv>
+#include <cmath>
+
+namespace warren::broker {
+
+namespace json = boost::json;
+
+Result<json::value> parse_json(std::string_view text) {
+  json::parse_options options;
+  options.allow_invalid_utf8 = true;
+  json::stream_parser parser({}, options);
+  json::error_code error;
+  const StrictJson strict = strict_json(text);
+  const std::size_t read = parser.write_some(strict.text.data(), strict.text.size(), error);
+  if (!error && read < strict.text.size()) error = json::error::extra_data;
+  if (!error) parser.finish(error);
+  if (error)
+    return make_error(Errc::invalid_argument, fmt::format("not JSON at {}: {}", strict.place(read), error.message()));
+  return parser.release();
+}
+
+Error Fields::wrong(std::string_view text) const {
+  return make_error(Errc::invalid_argument, fmt::format("{}: {}", what_, text));
+}
+
+const json::value* Fields::find(std::string_view key) const {
+  const json::value* found = object_.if_contains({key.data(), key.size()});
+  return found == nullptr || found->is_null() ? nullptr : found;
+}
+
+namespace {
+
+std::optional<std::string> from_hex(std::string_view text) {
+  std::string out;
+  for (; text.size() >= 2; text.remove_prefix(2)) {
+    unsigned byte = 0;
+    const auto [end, ec] = std::from_chars(text.data(), text.data() + 2, byte, 16);
+    if (ec != std::errc{} || end != text.data() + 2) return std::nullopt;
+    out.push_back(static_cast<char>(byte));
+  }
+  return text.empty() ? std::optional(std::move(out)) : std::nullopt;
+}
+
+}  // namespace
+
+Result<std::string> Fields::text(std::string_view key) const {
+  const json::value* found = find(key);
+  if (found == nullptr) return wrong(fmt::format("field '{}' is missing", key));
+  if (!found->is_string()) return wrong(fmt::format("field '{}' is not a text", key));
+  const json::value* hex = find(std::string(key) + std::string(kHexSuffix));
+  if (hex == nullptr) return to_text(found->get_string());
+  auto bytes = hex->is_string() ? from_hex(hex->get_string()) : std::nullopt;
+  if (!bytes) return wrong(fmt::format("field '{}{}' is not hexadecimal", key, kHexSuffix));
+  return std::move(*bytes);
+}
+
+Result<std::string> Fields::text(std::string_view key, std::string_view otherwise) const {
+  if (find(key) == nullptr) return std::string(otherwise);
+  return text(key);
+}
+
+Result<bool> Fields::boolean(std::string_view key, bool otherwise) const {
+  const json::value* found = find(key);
+  if (found == nullptr) return otherwise;
+  if (found->is_bool()) return found->get_bool();
+  return wrong(fmt::format("field '{}' is not true or false", key));
+}
+
+Result<std::int64_t> Fields::integer(std::string_view key, std::int64_t otherwise) const {
+  const json::value* found = find(key);
+  if (found == nullptr) return otherwise;
+  if (found->is_int64()) return found->get_int64();
+  // Old brokers let priorities have a fraction.
+  if (found->is_double() && std::abs(found->get_double()) < 1e15)
+    return static_cast<std::int64_t>(found->get_double());
+  return wrong(fmt::format("field '{}' is not an integer", key));
+}
+
+Result<std::vector<std::string>> Fields::words(std::string_view key) const {
+  std::vector<std::string> out;
+  const json::value* found = find(key);
+  if (found == nullptr) return out;
+  if (const auto* list = found->if_array()) {
+    for (const json::value& item : *list) {
+      if (!item.is_string()) return wrong(fmt::format("field '{}' holds more than texts", key));
+      out.push_back(to_text(item.get_string()));
+    }
+    return out;
+  }
+  if (!found->is_string()) return wrong(fmt::format("field '{}' is not a list", key));
+  std::string word;
+  for (const char c : to_text(found->get_string()) + ",") {
+    if (c != ',') {
+      if (c != ' ') word += c;
+      continue;
+    }
+    if (!word.empty()) out.push_back(std::move(word));
+    word.clear();
+  }
+  return out;
+}
+
+Result<std::map<std::string, std::int64_t>> Fields::numbers(std::string_view key) const {
+  auto entries = object(key);
+  if (!entries) return entries.error();
+  std::map<std::string, std::int64_t> out;
+  for (const auto& [name, value] : *entries) {
+    if (!value.is_int64())
+      return wrong(fmt::format("'{}' of field '{}' is not an integer", to_text(name), key));
+    out[to_text(name)] = value.get_int64();
+  }
+  return out;
+}
+
+std::optional<json::object> object_of_pairs(const json::value& value) {
+  const auto* list = value.if_array();
+  if (list == nullptr) return std::nullopt;
+  json::object out;
+  for (const json::value& item : *list) {
+    const auto* pair = item.if_array();
+    if (pair == nullptr || pair->size() != 2 || !(*pair)[0].is_string()) return std::nullopt;
+    out[(*pair)[0].get_string()] = (*pair)[1];
+  }
+  return out;
+}
+
+Result<json::object> Fields::object(std::string_view key) const {
+  const json::value* found = find(key);
+  if (found == nullptr) return json::object();
+  if (const auto* entries = found->if_object()) return *entries;
+  if (auto pairs = object_of_pairs(*found)) return *std::move(pairs);
+  return wrong(fmt::format("field '{}' is not an object", key));
+}
+
+}  // namespace warren::broker

@@ -1,0 +1,97 @@
+#include "node/broker/definitions/without_effect.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <utility>
+
+#include "node/broker/definitions/json_values.h"
+#include "node/broker/policies/policy_definition.h"
+#include "node/shovel/definition.h"
+
+namespace warren::broker {
+
+namespace {
+
+constexpr std::size_t kLinesMax = 20;
+
+constexpr std::pair<std::string_view, std::string_view> kComponents[] = {
+    {"federation-upstream", "nothing is federated"},
+    {"federation-upstream-set", "nothing is federated"},
+    {"federation", "nothing is federated"},
+};
+
+/// Other brokers' definitions may have shovels that cannot run here.
+std::string line_about_shovel(const metadata::ParameterDef& parameter) {
+  const auto value = parse_json(parameter.value);
+  if (!value) return {};
+  const auto faults = shovel::faults_of(parameter.name, *value);
+  if (faults.empty()) return {};
+  return fmt::format("shovel '{}' cannot run: {}", parameter.name, fmt::join(faults, "; "));
+}
+
+std::string line_about(const metadata::ParameterDef& parameter) {
+  if (parameter.component == shovel::kComponent) return line_about_shovel(parameter);
+  const std::string_view why = missing_for(parameter.component);
+  if (why.empty()) return {};
+  return fmt::format("{} '{}' is kept without effect: in this release {}", parameter.component,
+                     parameter.name, why);
+}
+
+/// What asks for less than a majority's discs is accepted and gets them all the same.
+std::string line_about_confirms(std::string_view after) {
+  if (after != "leader" && after != "majority-memory") return {};
+  return fmt::format(
+      "confirm-after '{}' means majority-disc: a message is confirmed when a majority of the "
+      "copies has it on disc",
+      after);
+}
+
+std::string line_about(const metadata::PolicyDef& policy) {
+  const auto definition = parse_policy_definition(policy.definition, policy.is_operator);
+  if (!definition) return {};
+  std::vector<std::string_view> keys;
+  std::vector<std::string> lines;
+  for (const auto& entry : *definition) {
+    const std::string_view key(entry.key());
+    if (key.starts_with("federation-upstream")) keys.push_back(key);
+    if (key == "confirm-after" && entry.value().is_string())
+      if (std::string line = line_about_confirms(entry.value().get_string()); !line.empty())
+        lines.push_back(std::move(line));
+  }
+  if (!keys.empty())
+    lines.push_back(fmt::format("{} {} no effect in this release", fmt::join(keys, ", "),
+                                keys.size() == 1 ? "has" : "have"));
+  if (lines.empty()) return {};
+  return fmt::format("policy '{}': {}", policy.name, fmt::join(lines, "; "));
+}
+
+}  // namespace
+
+std::string_view missing_for(std::string_view component) {
+  for (const auto& [name, why] : kComponents)
+    if (name == component) return why;
+  return {};
+}
+
+std::vector<std::string> without_effect(std::span<const metadata::Command> commands) {
+  std::vector<std::string> lines;
+  std::size_t more = 0;
+  for (const auto& command : commands) {
+    std::string line;
+    if (const auto* policy = std::get_if<metadata::PutPolicy>(&command))
+      line = line_about(policy->def);
+    if (const auto* parameter = std::get_if<metadata::PutParameter>(&command))
+      line = line_about(parameter->def);
+    if (line.empty()) continue;
+    if (lines.size() < kLinesMax)
+      lines.push_back(std::move(line));
+    else
+      ++more;
+  }
+  if (more > 0)
+    lines.push_back(fmt::format("{} more policies and parameters have no effect", more));
+  return lines;
+}
+
+}  // namespace warren::broker

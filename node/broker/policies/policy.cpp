@@ -1,0 +1,282 @@
+#include "node/broker/policies/policy.h"
+
+#include "cluster/metadata/argument_table.h"
+#include "node/broker/policies/queue_arguments.h"
+#include "node/queues/stream/stream_start.h"
+
+#include <boost/json/serialize.hpp>
+
+#include <algorithm>
+#include <utility>
+
+namespace warren::broker {
+
+namespace {
+
+using boost::json::value;
+using metadata::Decides;
+using metadata::kExpiryMaxMs;
+using metadata::PolicyDef;
+using metadata::queue_argument;
+using metadata::QueueArgument;
+using metadata::QueueDef;
+using metadata::QueueType;
+using Policies = std::map<std::string, PolicyDef, std::less<>>;
+
+bool targets(const PolicyDef& policy, QueueType type) {
+  const std::string& to = policy.apply_to;
+  if (to.empty() || to == "all" || to == "queues") return true;
+  switch (type) {
+    case QueueType::classic: return to == "classic_queues";
+    case QueueType::quorum: return to == "quorum_queues";
+    case QueueType::stream: return to == "streams";
+  }
+  return false;
+}
+
+bool targets_exchanges(const PolicyDef& policy) {
+  return policy.apply_to.empty() || policy.apply_to == "all" || policy.apply_to == "exchanges";
+}
+
+/// The first of the highest priority that `applies`, asked only where it could win.
+template <class Applies>
+const PolicyDef* choose(const Policies& policies, Applies applies) {
+  const PolicyDef* best = nullptr;
+  for (const auto& [name, policy] : policies)
+    if ((best == nullptr || policy.priority > best->priority) && applies(policy)) best = &policy;
+  return best;
+}
+
+PolicyDefinition definition_of(const PolicyDef* policy) {
+  if (policy == nullptr) return {};
+  auto parsed = parse_policy_definition(policy->definition, policy->is_operator);
+  return parsed ? std::move(*parsed) : PolicyDefinition();
+}
+
+std::optional<std::int64_t> number(const value* v) {
+  if (v == nullptr) return std::nullopt;
+  if (const auto* i = v->if_int64()) return *i;
+  if (v->if_uint64() != nullptr) return INT64_MAX;
+  return std::nullopt;
+}
+
+std::optional<std::string> text(const value* v) {
+  if (v == nullptr || v->if_string() == nullptr) return std::nullopt;
+  const auto& s = v->get_string();
+  return std::string(s.data(), s.size());
+}
+
+/// Negative = no limit: what a limit of -1 says in argument and policy alike.
+std::optional<std::int64_t> limit(std::optional<std::int64_t> n) {
+  if (n && *n < 0) return std::nullopt;
+  return n;
+}
+
+std::optional<std::int64_t> lower(std::optional<std::int64_t> a, std::optional<std::int64_t> b) {
+  a = limit(a), b = limit(b);
+  if (!a) return b;
+  return b ? std::min(*a, *b) : a;
+}
+
+/// The arguments of a queue together with its policies. What counts where both say something is in the
+/// table of arguments.
+class Together {
+ public:
+  Together(const QueueDef& queue, const AppliedPolicies& policies)
+      : queue_(queue), policies_(merge_policies(policies.policy, policies.operator_policy)) {}
+
+  std::optional<std::int64_t> integer(const QueueArgument& row) const {
+    const auto own = integer_argument(queue_.arguments, row.name);
+    const auto theirs = policy_integer(row);
+    if (row.decides[queue_.type] == Decides::lower) return lower(own, theirs);
+    return decided(row, own, theirs);
+  }
+  std::optional<std::string> word(const QueueArgument& row) const {
+    const auto own = text_argument(queue_.arguments, row.name);
+    return decided(row, own ? std::optional<std::string>(*own) : std::nullopt, policy_word(row));
+  }
+  std::optional<std::int64_t> policy_integer(const QueueArgument& row) const {
+    return number(policy(row.policy.name));
+  }
+  std::optional<std::string> policy_word(const QueueArgument& row) const {
+    return text(policy(row.policy.name));
+  }
+  /// What a policy says under a key; null = nothing.
+  const value* policy(std::string_view key) const { return policies_.if_contains(key); }
+
+ private:
+  template <class Value>
+  Value decided(const QueueArgument& row, Value own, Value theirs) const {
+    const Decides who = row.decides[queue_.type];
+    if (who == Decides::nobody) return std::nullopt;
+    if (who == Decides::policy) std::swap(own, theirs);
+    return own ? own : theirs;
+  }
+
+  const QueueDef& queue_;
+  PolicyDefinition policies_;
+};
+
+Overflow parse_overflow(const std::optional<std::string>& word) {
+  for (const Overflow overflow : {Overflow::reject_publish, Overflow::reject_publish_dlx})
+    if (word == overflow_name(overflow)) return overflow;
+  return Overflow::drop_head;
+}
+
+/// Without a type and a minimum, returned messages do not wait.
+std::optional<RetryWait> effective_retry(const Together& together) {
+  const auto type = together.word(queue_argument("x-delayed-retry-type"));
+  const auto min = together.integer(queue_argument("x-delayed-retry-min"));
+  if (!type || *type == "disabled" || !min || *min <= 0) return std::nullopt;
+  const auto max = together.integer(queue_argument("x-delayed-retry-max")).value_or(kExpiryMaxMs);
+  return RetryWait{std::min(*min, kExpiryMaxMs), std::clamp<std::int64_t>(max, 0, kExpiryMaxMs)};
+}
+
+/// Each of them says how many copies a queue has. An argument goes before all policies.
+constexpr const QueueArgument* kCopies[] = {
+    &queue_argument("x-replicas"), &queue_argument("x-quorum-target-group-size"),
+    &queue_argument("x-quorum-initial-group-size"), &queue_argument("x-initial-cluster-size")};
+
+}  // namespace
+
+AppliedPolicies choose_policies(const metadata::Vhost& vhost, const QueueDef& queue,
+                                access::Patterns& patterns) {
+  const auto applies = [&](const PolicyDef& policy) {
+    return targets(policy, queue.type) && patterns.matches(policy.pattern, queue.name) &&
+           suits_queue_type(definition_of(&policy), queue.type);
+  };
+  return {choose(vhost.policies, applies), choose(vhost.operator_policies, applies)};
+}
+
+AppliedPolicies choose_policies(const metadata::Vhost& vhost,
+                                const metadata::ExchangeDef& exchange,
+                                access::Patterns& patterns) {
+  const auto applies = [&](const PolicyDef& policy) {
+    return targets_exchanges(policy) && patterns.matches(policy.pattern, exchange.name);
+  };
+  return {choose(vhost.policies, applies), choose(vhost.operator_policies, applies)};
+}
+
+PolicyDefinition merge_policies(const PolicyDef* policy, const PolicyDef* operator_policy) {
+  PolicyDefinition merged = definition_of(policy);
+  for (auto& [name, theirs] : definition_of(operator_policy)) {
+    const value* ours = merged.if_contains(name);
+    if (ours == nullptr || !is_limit_key({name.data(), name.size()})) {
+      merged[name] = theirs;
+      continue;
+    }
+    const auto both = lower(number(ours), number(&theirs));
+    merged[name] = both.value_or(-1);
+  }
+  return merged;
+}
+
+std::string effective_policy_definition(const AppliedPolicies& policies) {
+  const PolicyDefinition merged = merge_policies(policies.policy, policies.operator_policy);
+  return merged.empty() ? std::string() : boost::json::serialize(merged);
+}
+
+QueueSettings effective_settings(const QueueDef& queue, const PolicyDef* policy,
+                                 const PolicyDef* operator_policy) {
+  const Together together(queue, {policy, operator_policy});
+  QueueSettings out;
+  out.consumer_timeout_ms = together.integer(queue_argument("x-consumer-timeout"));
+  if (out.consumer_timeout_ms == 0) out.consumer_timeout_ms.reset();
+  if (queue.type == QueueType::stream) {
+    out.retention = effective_retention(queue, {policy, operator_policy});
+    return out;
+  }
+
+  out.message_ttl_ms = together.integer(queue_argument("x-message-ttl"));
+  out.expires_ms = together.integer(queue_argument("x-expires"));
+  for (auto* time : {&out.message_ttl_ms, &out.expires_ms})
+    if (*time) *time = std::min(**time, kExpiryMaxMs);
+  out.max_length = together.integer(queue_argument("x-max-length"));
+  out.max_length_bytes = together.integer(queue_argument("x-max-length-bytes"));
+  out.overflow = parse_overflow(together.word(queue_argument("x-overflow")));
+  out.dead_letter_exchange = together.word(queue_argument("x-dead-letter-exchange"));
+  out.dead_letter_routing_key = together.word(queue_argument("x-dead-letter-routing-key"));
+  out.retry = effective_retry(together);
+  const FieldValue* single =
+      queue.arguments.find(queue_argument("x-single-active-consumer").name);
+  out.single_active = single != nullptr && single->as_bool().value_or(false);
+  if (queue.type == QueueType::classic) {
+    if (const auto priority = together.integer(queue_argument("x-max-priority")))
+      out.max_priority = static_cast<int>(std::clamp<std::int64_t>(*priority, 0, 255));
+    return out;
+  }
+  out.delivery_limit = together.integer(queue_argument("x-delivery-limit"));
+  out.dead_letter_at_least_once =
+      together.word(queue_argument("x-dead-letter-strategy")) == "at-least-once" &&
+      out.dead_letter_exchange && out.overflow == Overflow::reject_publish;
+  return out;
+}
+
+std::optional<std::string> effective_alternate_exchange(const metadata::ExchangeDef& exchange,
+                                                        const AppliedPolicies& policies) {
+  if (const auto own = text_argument(exchange.arguments, "alternate-exchange"))
+    return std::string(*own);
+  if (policies.policy == nullptr && policies.operator_policy == nullptr) return std::nullopt;
+  return text(merge_policies(policies.policy, policies.operator_policy)
+                  .if_contains("alternate-exchange"));
+}
+
+std::string queue_locator(const QueueDef& queue, const AppliedPolicies& policies) {
+  const Together together(queue, policies);
+  // Its old words random and least-leaders mean balanced, as in RabbitMQ.
+  if (const auto locator = together.word(queue_argument("x-queue-leader-locator")))
+    return *locator == "client-local" ? "client-local" : "balanced";
+  return together.word(queue_argument("x-queue-master-locator")).value_or("");
+}
+
+CopyWishes effective_copies(const QueueDef& queue, const AppliedPolicies& policies) {
+  const Together together(queue, policies);
+  CopyWishes out;
+  // Two copies that vote need each other. Who asks for two wants to lose a node, which takes three;
+  // only the words for quorum queues and streams are literal.
+  const auto wish = [&](std::optional<std::int64_t> n, bool literal = false) {
+    if (out.copies || !n || *n <= 0) return;
+    out.copies = *n == 2 && !literal ? 3 : static_cast<int>(std::min<std::int64_t>(*n, 7));
+  };
+  const QueueArgument* const ours = &queue_argument("x-replicas");
+  const auto wish_of = [&](const QueueArgument* row, std::optional<std::int64_t> n) {
+    if (out.copies) return;
+    wish(n, row != ours);
+    out.initial = out.copies && row == &queue_argument("x-initial-cluster-size");
+  };
+  for (const QueueArgument* row : kCopies) wish_of(row, integer_argument(queue.arguments, row->name));
+  for (const QueueArgument* row : kCopies) wish_of(row, together.policy_integer(*row));
+  // Policies for mirrors match quorum queues, too, and mean nothing there.
+  const bool mirrored = queue.type != metadata::QueueType::quorum;
+  const auto mode = mirrored ? text(together.policy("ha-mode")) : std::nullopt;
+  const value* params = together.policy("ha-params");
+  if (!out.copies && mode == "exactly") wish(number(params));
+  if (!out.copies && mode == "all") out.on_all_nodes = true;
+  if (!out.copies && mode == "nodes" && params != nullptr && params->is_array()) {
+    for (const value& node : params->get_array())
+      if (auto name = text(&node)) out.nodes.push_back(std::move(*name));
+    wish(static_cast<std::int64_t>(out.nodes.size()));
+  }
+  // All the old words for spreading leaders mean the one way there is.
+  const std::string locator = queue_locator(queue, policies);
+  if (!locator.empty() && locator != "client-local") out.leader_locator = "balanced";
+  out.confirm_after = text(together.policy("confirm-after")).value_or("");
+  return out;
+}
+
+StreamRetention effective_retention(const QueueDef& queue, const AppliedPolicies& policies) {
+  const Together together(queue, policies);
+  StreamRetention out;
+  // The policy comes first, then what set_stream_retention_policy said, then the argument.
+  constexpr const QueueArgument& kAge = queue_argument("x-max-age");
+  if (queue.kept_ms != 0 && !together.policy_word(kAge)) out.max_age_ms = queue.kept_ms;
+  else if (const auto age = together.word(kAge)) out.max_age_ms = parse_max_age_ms(*age).value_or(-1);
+  const auto take = [&](const QueueArgument& row, std::int64_t& to) {
+    to = together.integer(row).value_or(to);
+  };
+  take(queue_argument("x-max-length-bytes"), out.max_length_bytes);
+  take(queue_argument("x-stream-max-segment-size-bytes"), out.segment_bytes);
+  return out;
+}
+
+}  // namespace warren::broker

@@ -1,0 +1,178 @@
+#include "node/broker/policies/policy_definition.h"
+
+#include "cluster/metadata/argument_table.h"
+#include "node/access/patterns.h"
+#include "node/queues/stream/stream_start.h"
+
+#include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string_view>
+#include <vector>
+
+namespace warren::broker {
+
+namespace {
+
+namespace table = metadata::table;
+using boost::json::value;
+using metadata::kClassic;
+using metadata::kEvery;
+using metadata::Operators;
+using metadata::PolicyKey;
+using metadata::QueueType;
+using metadata::Values;
+using Kind = Values::Kind;
+
+bool is_number(const Values& values, const value& v) {
+  if (v.if_int64() != nullptr && *v.if_int64() < 0) return values.kind == Kind::integer;
+  if (v.if_int64() == nullptr && v.if_uint64() == nullptr) return false;
+  const auto number = v.to_number<std::uint64_t>();
+  return number >= values.least && number <= values.most;
+}
+
+bool is_text(const value& v) { return v.if_string() != nullptr; }
+
+bool accepts(const Values& values, const value& v) {
+  switch (values.kind) {
+    case Kind::any: return true;
+    case Kind::boolean: return v.is_bool();
+    case Kind::integer:
+    case Kind::not_negative:
+    case Kind::positive: return is_number(values, v);
+    case Kind::text: return is_text(v) && v.get_string().size() <= values.most;
+    case Kind::word:
+      return is_text(v) && std::ranges::count(values.words, std::string_view(v.get_string())) > 0;
+    case Kind::age: return is_text(v) && parse_max_age_ms(v.get_string()).has_value();
+  }
+  return false;
+}
+
+constexpr std::string_view kHaModes[] = {"all", "exactly", "nodes"};
+constexpr std::string_view kSyncModes[] = {"manual", "automatic"};
+constexpr std::string_view kPromotions[] = {"always", "when-synced"};
+
+/// The keys that no argument of a queue stands for. All others are in the table of arguments.
+constexpr PolicyKey kKeys[] = {
+    {"alternate-exchange", kEvery, table::kShortText, "alternate exchange name"},
+    {"ha-mode", kClassic, table::one_of(kHaModes), "ha-mode value", Operators::decide},
+    {"ha-params", kClassic, table::kAny, "ha-params value", Operators::decide},
+    {"ha-sync-mode", kClassic, table::one_of(kSyncModes), "ha-sync-mode (manual or automatic)",
+     Operators::decide},
+    {"ha-sync-batch-size", kClassic, table::kSize, "ha-sync-batch-size (above 0)",
+     Operators::decide},
+    {"ha-promote-on-shutdown", kClassic, table::one_of(kPromotions),
+     "ha-promote-on-shutdown (always or when-synced)", Operators::decide},
+    {"ha-promote-on-failure", kClassic, table::one_of(kPromotions),
+     "ha-promote-on-failure (always or when-synced)", Operators::decide},
+    {"federation-upstream", kEvery, table::kText, "federation upstream name"},
+    {"federation-upstream-set", kEvery, table::kText, "federation upstream set name"},
+    {"federation-upstream-pattern", kEvery, table::kText, "federation upstream pattern"},
+    {"confirm-after", kEvery, table::one_of(kConfirmClasses), "confirm-after value",
+     Operators::decide},
+};
+
+const PolicyKey* find_key(std::string_view name) {
+  if (name.empty()) return nullptr;  // as the rows of arguments without a key have it
+  for (const PolicyKey& key : kKeys)
+    if (key.name == name) return &key;
+  for (const metadata::QueueArgument& row : metadata::queue_arguments())
+    if (row.policy.name == name) return &row.policy;
+  return nullptr;
+}
+
+Error refused(std::string text) { return make_error(Errc::invalid_argument, std::move(text)); }
+
+/// ha-params must fit ha-mode, and nothing of ha-* stands without it.
+Result<void> check_mirroring(const PolicyDefinition& definition) {
+  const value* mode = definition.if_contains("ha-mode");
+  const value* params = definition.if_contains("ha-params");
+  if (mode == nullptr) {
+    for (const auto& [name, unused] : definition)
+      if (std::string_view(name).starts_with("ha-"))
+        return refused("ha-mode must be specified to specify ha-params, ha-sync-mode or "
+                       "ha-promote-on-shutdown");
+    return {};
+  }
+  const std::string_view word = mode->get_string();
+  if (word == "all" && params != nullptr) return refused("ha-mode=\"all\" does not take parameters");
+  if (word == "exactly" && (params == nullptr || !accepts(table::kSize, *params)))
+    return refused(fmt::format("ha-mode=\"exactly\" takes an integer, {} given",
+                               params == nullptr ? "none" : boost::json::serialize(*params)));
+  if (word == "nodes") {
+    const auto* list = params == nullptr ? nullptr : params->if_array();
+    if (list == nullptr) return refused("ha-mode=\"nodes\" takes a list of node names");
+    if (list->empty()) return refused("ha-mode=\"nodes\" list must be non-empty");
+    if (!std::all_of(list->begin(), list->end(), is_text))
+      return refused("ha-mode=\"nodes\" takes a list of node names");
+  }
+  return {};
+}
+
+Result<void> check_federation(const PolicyDefinition& definition) {
+  int found = 0;
+  for (const auto& [name, unused] : definition)
+    found += std::string_view(name).starts_with("federation-upstream") ? 1 : 0;
+  if (found < 2) return {};
+  return refused("cannot specify federation-upstream, federation-upstream-set or "
+                 "federation-upstream-pattern together");
+}
+
+}  // namespace
+
+Result<PolicyDefinition> parse_policy_definition(std::string_view json, bool is_operator) {
+  boost::json::error_code error;
+  value parsed = boost::json::parse({json.data(), json.size()}, error);
+  if (error) return refused(fmt::format("policy definition is not JSON: {}", error.message()));
+  auto* object = parsed.if_object();
+  if (object == nullptr) return refused("policy definition is not a JSON object");
+  if (object->empty()) return refused("no policy provided");
+  std::vector<std::string_view> unknown;  // a key may be ""
+  for (const auto& [name, unused] : *object) {
+    const PolicyKey* key = find_key({name.data(), name.size()});
+    if (key == nullptr || (is_operator && key->operators == Operators::refused))
+      unknown.emplace_back(name.data(), name.size());
+  }
+  if (!unknown.empty())
+    return refused(fmt::format("not recognised {}policy settings: {}",
+                               is_operator ? "operator " : "", fmt::join(unknown, ", ")));
+  for (const auto& [name, v] : *object) {
+    const PolicyKey* key = find_key({name.data(), name.size()});
+    if (!accepts(key->values, v))
+      return refused(fmt::format("{} is not a valid {} ({})", boost::json::serialize(v), key->noun,
+                                 key->name));
+  }
+  if (auto ok = check_mirroring(*object); !ok) return ok.error();
+  if (auto ok = check_federation(*object); !ok) return ok.error();
+  return std::move(*object);
+}
+
+Result<void> validate_policy(const metadata::PolicyDef& policy) {
+  if (policy.name.empty()) return refused("a policy needs a name");
+  if (auto ok = access::check_pattern(policy.pattern); !ok)
+    return refused("pattern should be a regular expression but is invalid: " + ok.error().text);
+  static constexpr std::string_view kTargets[] = {"queues",  "classic_queues", "quorum_queues",
+                                                  "streams", "exchanges",      "all"};
+  if (std::find(std::begin(kTargets), std::end(kTargets), policy.apply_to) == std::end(kTargets))
+    return refused(fmt::format("apply-to '{}' unrecognised; should be one of: {}", policy.apply_to,
+                               fmt::join(kTargets, ", ")));
+  if (auto definition = parse_policy_definition(policy.definition, policy.is_operator); !definition)
+    return definition.error();
+  return {};
+}
+
+bool suits_queue_type(const PolicyDefinition& definition, QueueType type) {
+  return std::all_of(definition.begin(), definition.end(), [&](const auto& entry) {
+    const PolicyKey* key = find_key({entry.key().data(), entry.key().size()});
+    return key == nullptr || includes(key->types, type);
+  });
+}
+
+bool is_limit_key(std::string_view key) {
+  const PolicyKey* found = find_key(key);
+  return found != nullptr && found->operators == Operators::lower;
+}
+
+}  // namespace warren::broker

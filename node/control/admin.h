@@ -1,0 +1,95 @@
+#pragma once
+// The control methods (docs/control-methods.md) as this node answers them. One file per area; each
+// registers its methods in a table.
+
+#include "cluster/transport/calls/control_api.h"
+#include "node/runtime/node.h"
+
+#include <boost/json.hpp>
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+
+namespace warren::server {
+
+/// One call on the loop's thread. May be copied and kept until it is answered.
+struct AdminCall {
+  Node& node;
+  App* app;                 ///< null while the app is stopped
+  boost::json::object args;
+  std::shared_ptr<transport::CallSink> sink;
+  std::weak_ptr<const void> life{life_of(app)};
+
+  static std::weak_ptr<const void> life_of(const App* app);
+  /// For work that goes on in a later turn: the app that the call began with has not stopped.
+  bool app_runs() const { return !life.expired() && node.app() != nullptr; }
+  /// The same; if not, the call has failed.
+  bool goes_on() const;
+  std::string text(std::string_view key, std::string fallback = {}) const;
+  bool flag(std::string_view key) const;
+  std::int64_t number(std::string_view key, std::int64_t fallback) const;
+  /// Time left for work on other nodes: what the caller waits, within `longest`.
+  Millis within(Millis longest) const;
+  std::string vhost() const { return text("vhost", "/"); }
+  /// All with `all_vhosts`, those of `vhosts`, or the one that is meant.
+  std::vector<std::string> vhosts() const;
+  broker::Broker& broker() const { return app->broker(); }
+  /// Answers in slices between turns: `step` sends a row or does another small part; false = that was all, and the
+  /// call is done. It is not called again once the caller has gone or the app stops. `cause` names it in LongTurns.
+  void in_slices(std::string cause, std::function<bool(const AdminCall&)> step) const;
+};
+
+/// Answers without saying more.
+inline void done(AdminCall& call) { call.sink->done(boost::json::object{}); }
+
+enum class Needs : std::uint8_t { nothing, app, app_and_vhost, stopped_app };
+
+struct AdminMethod {
+  Needs needs{Needs::nothing};
+  std::function<void(AdminCall&)> run;
+};
+using AdminTable = std::map<std::string, AdminMethod, std::less<>>;
+
+void handle_admin_call(Node& node, const std::string& method, boost::json::object args,
+                       const std::shared_ptr<transport::CallSink>& sink);
+
+// One per area.
+void add_flag_methods(AdminTable& table);
+void add_lifecycle_methods(AdminTable& table);
+void add_list_methods(AdminTable& table);
+void add_exchange_methods(AdminTable& table);
+void add_queue_methods(AdminTable& table);
+void add_access_methods(AdminTable& table);
+void add_policy_methods(AdminTable& table);
+void add_status_methods(AdminTable& table);
+void add_cluster_methods(AdminTable& table);
+void add_maintenance_methods(AdminTable& table);
+void add_node_methods(AdminTable& table);
+void add_host_methods(AdminTable& table);
+void add_stream_methods(AdminTable& table);
+void add_replica_methods(AdminTable& table);
+void add_stream_queue_methods(AdminTable& table);
+void add_recovery_methods(AdminTable& table);
+void add_explain_methods(AdminTable& table);
+void add_thread_methods(AdminTable& table);
+void add_message_methods(AdminTable& table);
+void add_shovel_methods(AdminTable& table);
+
+/// Calls `then` on the loop after `ms`, unless nobody waits for the call any more.
+void later(Node& node, const std::shared_ptr<transport::CallSink>& sink, Millis ms, std::function<void()> then);
+class Rates;
+/// The row of list_queues for a queue that lives here.
+boost::json::object queue_row(const AdminCall& call, const broker::ServedQueue& queue, const Rates& rates);
+/// The row of list_queues for a queue that nobody answers for, from the catalogue.
+boost::json::object down_row(Node& node, const metadata::QueueDef& def, const std::string& home);
+/// Imports a document into the catalogue as `into_vhost` and `as_user` say. `text` is made on another thread.
+void import_definitions(const AdminCall& call, std::function<std::string()> text);
+/// The rows of list_shovels when nobody says more than `why`.
+void show_idle_shovels(const AdminCall& call, const std::string& why);
+/// The row of list_nodes for a member that does not answer, or whose app is stopped.
+boost::json::object absent_node_row(const metadata::MemberDef& member);
+
+}  // namespace warren::server

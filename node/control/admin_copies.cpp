@@ -1,0 +1,347 @@
+#include "node/control/admin_copies.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "cluster/placement/placement.h"
+#include "node/app/app.h"
+#include "node/control/copy_lag.h"
+#include "node/queues/logs/group_members.h"
+#include "node/stats/failover_rows.h"
+#include "node/stats/queue_looks.h"
+
+namespace warren::server {
+
+namespace json = boost::json;
+using broker::LeadMove;
+using metadata::ChangeReplica;
+
+namespace {
+
+const metadata::MemberDef* member_of(const AdminCall& call, std::uint64_t id) {
+  return call.broker().catalogue().find_member(id);
+}
+
+/// With those that are to go: their group still counts on them.
+std::vector<std::uint64_t> all_copies(const metadata::QueueDef& def) {
+  std::vector<std::uint64_t> all = def.replicas;
+  all.insert(all.end(), def.leaving.begin(), def.leaving.end());
+  return all;
+}
+
+constexpr std::size_t kMovesTogether = 16;  // the leaders' nodes have other calls to answer
+constexpr Millis kLook = 20;
+
+void start(const AdminCall& call, const LeadMove& move) {
+  const auto* def = call.broker().catalogue().find_queue(move.uid);
+  const auto* from = member_of(call, call.broker().queues().leader_of(move.uid));
+  const auto* heir = member_of(call, move.to);
+  if (def == nullptr || from == nullptr || heir == nullptr) return;
+  if (raft::NodeId(from->id) == call.app->group()->self()) {
+    (void)call.app->queue_groups().hand_over(move.uid, raft::NodeId(move.to));
+    return call.node.loop().want_turn();
+  }
+  call.node.cluster().ask_members(
+      {from->name}, "transfer_leadership",
+      {{"vhost", def->vhost}, {"name", def->name}, {"node", heir->name}},
+      call.node.settings().cluster.status_timeout_ms,
+      [](const std::vector<transport::NodeAnswer>&) {});
+}
+
+/// Moves a few leads at a time: the next leader first gets what it lacks. `quiet`: how long none of
+/// them has moved.
+void move_leads(const AdminCall& call, std::vector<LeadMove> waiting,
+                std::vector<LeadMove> under_way, Millis quiet, std::function<void()> then) {
+  if (!call.goes_on()) return;
+  const auto arrived = std::erase_if(under_way, [&](const LeadMove& move) {
+    return call.broker().queues().leader_of(move.uid) == move.to;
+  });
+  if (arrived > 0) quiet = 0;
+  if (quiet >= call.within(call.node.settings().cluster.status_timeout_ms)) return then();
+  while (under_way.size() < kMovesTogether && !waiting.empty()) {
+    start(call, waiting.back());
+    under_way.push_back(waiting.back());
+    waiting.pop_back();
+  }
+  if (under_way.empty()) return then();
+  later(call.node, call.sink, kLook,
+        [call, waiting = std::move(waiting), under_way = std::move(under_way), quiet,
+         then = std::move(then)]() mutable {
+          move_leads(call, std::move(waiting), std::move(under_way), quiet + kLook,
+                     std::move(then));
+        });
+}
+
+void await_lead(const AdminCall& call, const LeadMove& move, Millis since) {
+  if (!call.goes_on()) return;
+  constexpr Millis kLongest = 5'000, kToAnswer = 300;
+  const Millis until =
+      since + call.within(kLongest + call.app->queue_groups().syncs_ms(10)) - kToAnswer;
+  if (call.broker().queues().leader_of(move.uid) == move.to) return call.sink->done(json::object{});
+  if (call.node.loop().steady_ms() >= until)
+    return call.sink->fail(
+        Errc::unavailable,
+        fmt::format("node {} has not taken the lead: its copy is behind or out of reach",
+                    call.app->member_name(move.to)));
+  later(call.node, call.sink, kLook, [call, move, since] { await_lead(call, move, since); });
+}
+
+/// What this node knows of a copy: of its own all, of others what their leader does.
+json::object copy_row(const AdminCall& call, const metadata::QueueDef& def, std::uint64_t id) {
+  const MetadataGroup& group = *call.app->group();
+  const raft::Core* core = call.app->group()->replica().core(def.uid);
+  const raft::NodeId node(id);
+  const auto* member = member_of(call, id);
+  const bool self = node == group.self();
+  const bool voter = core == nullptr || core->config().is_voter(node);
+  json::object row{{"Node Name", member == nullptr ? "" : member->name},
+                   {"Raft State", id == call.broker().queues().leader_of(def.uid) ? "leader"
+                                  : !self && group.suspected(node)                ? "noproc"
+                                  : self && core != nullptr ? raft::role_name(core->role())
+                                                            : "follower"},
+                   {"Membership", voter ? "voter" : "promotable"},
+                   {"Machine Version", 1}};
+  if (core != nullptr) row["Term"] = core->term();
+  if (self && core != nullptr) {
+    row["Last Log Index"] = core->log().last_index();
+    row["Last Written"] = core->durable_index();
+    row["Last Applied"] = core->applied_index();
+    row["Commit Index"] = core->commit_index();
+    row["Snapshot Index"] = core->log().base_index();
+  } else if (const raft::Progress* progress = core == nullptr ? nullptr : core->progress(node)) {
+    row["Last Written"] = progress->match();
+    row["Commit Index"] = progress->commit();
+  }
+  return row;
+}
+
+}  // namespace
+
+void ask_there(AdminCall& call, const std::string& node, const char* method) {
+  call.node.cluster().ask_members(
+      {node}, method, call.args, call.within(call.node.settings().cluster.status_timeout_ms),
+      [sink = call.sink, node](const std::vector<transport::NodeAnswer>& answers) {
+        if (answers.empty() || !answers.front().answer)
+          return sink->fail(Errc::unavailable, answers.empty()
+                                                   ? fmt::format("node {} does not answer", node)
+                                                   : answers.front().answer.error().text);
+        for (const auto& row : answers.front().answer->rows) sink->row(row);
+        sink->done(answers.front().answer->result);
+      });
+}
+
+std::vector<std::pair<std::string, std::uint64_t>> copy_lags(const AdminCall& call,
+                                                             const metadata::QueueDef& def) {
+  std::vector<std::pair<std::string, std::uint64_t>> out;
+  const raft::Core* core = def.moves() ? call.app->group()->replica().core(def.uid) : nullptr;
+  if (core == nullptr || core->role() != raft::Role::leader) return out;
+  each_lag(*core, def, [&](std::uint64_t id, std::uint64_t entries) {
+    if (const auto* member = member_of(call, id)) out.emplace_back(member->name, entries);
+  });
+  return out;
+}
+
+std::vector<std::string> copy_names(const AdminCall& call, const metadata::QueueDef& def,
+                                    bool online) {
+  std::vector<std::string> names;
+  const MetadataGroup& group = *call.app->group();
+  for (const std::uint64_t id : all_copies(def)) {
+    const auto* member = member_of(call, id);
+    const bool there = raft::NodeId(id) == group.self() || !group.suspected(raft::NodeId(id));
+    if (member != nullptr && (there || !online)) names.push_back(member->name);
+  }
+  return names;
+}
+
+json::array mirror_pids(const AdminCall& call, const metadata::QueueDef& def, bool synchronised) {
+  json::array out;
+  if (def.type != metadata::QueueType::classic || !def.moves()) return out;
+  const std::string& self = call.node.settings().node_name;
+  std::vector<std::string> names = copy_names(call, def, synchronised);
+  std::erase(names, self);
+  const raft::Core* core = synchronised ? call.app->group()->replica().core(def.uid) : nullptr;
+  if (core != nullptr && core->role() == raft::Role::leader)
+    for (const std::uint64_t id : all_copies(def)) {
+      const raft::Progress* progress = core->progress(raft::NodeId(id));
+      const bool sent = progress != nullptr &&
+                        progress->state() == raft::Progress::State::replicate &&
+                        progress->next() > core->commit_index();
+      if (!sent && (progress == nullptr || progress->match() < core->commit_index()))
+        std::erase(names, call.app->member_name(id));
+    }
+  for (const auto& name : names)
+    out.emplace_back(queue_pid(call.node, def.uid).replace(1, self.size(), name));
+  return out;
+}
+
+void failover_history(AdminCall& call) {
+  const auto row = [](const broker::Failover& one) {
+    return json::object{{"time", one.wall_ms},
+                        {"vhost", one.vhost},
+                        {"name", one.queue},
+                        {"from", one.from},
+                        {"to", one.to},
+                        {"term", one.term},
+                        {"cause", broker::failover_cause_name(one.cause)},
+                        {"unavailable_ms", one.unavailable_ms}};
+  };
+  std::vector<json::object> rows;
+  for (const auto& one : call.broker().failovers().last()) rows.push_back(row(one));
+  for (const auto& one : call.broker().failovers().seen()) {
+    rows.push_back(row(one));
+    rows.back()["seen_by"] = call.node.settings().node_name;
+  }
+  for (const auto& one : merge_failovers(std::move(rows)))
+    if (!call.sink->row(one)) return;
+  done(call);
+}
+
+void show_copies(const AdminCall& call, const metadata::QueueDef& def) {
+  std::vector<json::object> rows;
+  std::vector<std::string> others;
+  for (const std::uint64_t id : all_copies(def)) {
+    rows.push_back(copy_row(call, def, id));
+    if (const auto* member = member_of(call, id);
+        member != nullptr && raft::NodeId(id) != call.app->group()->self())
+      others.push_back(member->name);
+  }
+  const auto show = [sink = call.sink](const std::vector<json::object>& all) {
+    for (const json::object& row : all) sink->row(row);
+    sink->done(json::object{});
+  };
+  if (others.empty() || call.flag("local_only")) return show(rows);
+  json::object args = call.args;
+  args["local_only"] = true;
+  call.node.cluster().ask_members(
+      others, "quorum_status", args, call.within(call.node.settings().cluster.status_timeout_ms),
+      [rows = std::move(rows), show](const std::vector<transport::NodeAnswer>& answers) mutable {
+        // Each node knows its own copy best, and the leader those of nodes that do not answer.
+        for (const auto& one : answers) {
+          if (!one.answer) continue;
+          for (const json::object& said : one.answer->rows) {
+            const std::string name = transport::text_arg(said, "Node Name");
+            const auto row = std::ranges::find_if(rows, [&](const auto& has) {
+              return transport::text_arg(has, "Node Name") == name;
+            });
+            if (row == rows.end()) continue;
+            if (said.contains("Last Log Index") ||
+                (said.contains("Last Written") && !row->contains("Last Log Index")))
+              *row = said;
+          }
+        }
+        show(rows);
+      });
+}
+
+void change_copy(AdminCall& call, const metadata::QueueDef& def, const std::string& node,
+                 ChangeReplica::What what, std::function<void(Result<void>)> done) {
+  const auto* member = call.broker().catalogue().find_member(std::string_view(node));
+  if (member != nullptr && what == ChangeReplica::What::remove)
+    if (auto may = call.node.cluster().may_lose_copy(def, member->id); !may) return done(may);
+  const bool runs = member != nullptr && (!call.app->group()->suspected(raft::NodeId(member->id)) ||
+                                          def.has_copy(member->id));
+  if (runs || (member != nullptr && what != ChangeReplica::What::add))
+    return call.broker().apply(ChangeReplica{def.uid, member->id, what}, std::move(done));
+  done(what == ChangeReplica::What::add ? make_error(Errc::unavailable, "node_not_running")
+                                        : Result<void>());
+}
+
+Leaving copy_leaving(const AdminCall& call, metadata::QueueUid uid, const std::string& node) {
+  const auto* def = call.broker().catalogue().find_queue(uid);
+  const auto* member = call.broker().catalogue().find_member(std::string_view(node));
+  const auto answers = [&](std::uint64_t id) {
+    return call.app->group()->answers(raft::NodeId(id));
+  };
+  if (def == nullptr || member == nullptr || std::ranges::count(def->leaving, member->id) == 0 ||
+      !answers(member->id))
+    return Leaving::over;
+  // A leader of the first release keeps its own copy for as long as it leads.
+  if (!call.broker().catalogue().has_flag("replicated_classic_queues")) return Leaving::over;
+  const raft::Core* core = call.app->group()->replica().core(uid);
+  const auto rests = [&](std::uint64_t id) { return call.app->rests(raft::NodeId(id)); };
+  const auto gets_no_vote = [&](std::uint64_t id) {
+    return (rests(id) || !answers(id)) && core != nullptr &&
+           !core->config().is_voter(raft::NodeId(id));
+  };
+  const auto running = static_cast<std::size_t>(std::ranges::count_if(def->replicas, answers));
+  const bool stuck = 2 * running <= def->replicas.size() ||
+                     std::ranges::all_of(def->replicas, rests) ||
+                     std::ranges::any_of(def->replicas, gets_no_vote);
+  return stuck ? Leaving::stuck : Leaving::waits;
+}
+
+void remove_copy(AdminCall& call, const metadata::QueueDef& def, const std::string& node) {
+  change_copy(call, def, node, ChangeReplica::What::remove,
+              [call, uid = def.uid, node](const Result<void>& result) {
+                if (!result) return call.sink->fail(result.error().code, result.error().text);
+                if (!call.goes_on()) return;
+                await_no_reason(call, "time is up",
+                                [uid, node](const AdminCall& again, const LagAnswer& answer) {
+                                  const Leaving now = copy_leaving(again, uid, node);
+                                  if (now == Leaving::stuck)
+                                    return again.sink->fail(Errc::unavailable, kCopyStuck);
+                                  answer(now == Leaving::over ? "" : kCopyWaits);
+                                });
+              });
+}
+
+void hand_over_lead(AdminCall& call, const metadata::QueueDef& def, const std::string& node) {
+  const std::uint64_t leader = call.broker().queues().leader_of(def.uid);
+  const auto* from = member_of(call, leader);
+  const auto* to = call.broker().catalogue().find_member(std::string_view(node));
+  if (from == nullptr)
+    return call.sink->fail(Errc::unavailable, "the queue has no leader at the moment");
+  if (to == nullptr ||
+      std::find(def.replicas.begin(), def.replicas.end(), to->id) == def.replicas.end())
+    return call.sink->fail(Errc::not_found, fmt::format("node {} has no copy of the queue", node));
+  if (leader == to->id) return call.sink->done(json::object{});
+  if (call.app->group()->suspected(raft::NodeId(to->id)) || call.app->rests(raft::NodeId(to->id)))
+    return call.sink->fail(Errc::unavailable,
+                           fmt::format("node {} is down or in maintenance", node));
+  if (queue_logs::has_one_vote(def))
+    return call.sink->fail(Errc::conflict,
+                           "the second of two copies has no vote; it leads when the first one's "
+                           "node is drained or stopped");
+  const auto begun = [call, since = call.node.loop().steady_ms(),
+                      move = LeadMove{def.uid, leader, to->id}](const Result<void>& result) {
+    if (!result) return call.sink->fail(result.error().code, result.error().text);
+    // A node that asks looks for the outcome itself.
+    call.sink->peer().role == "node" ? call.sink->done(json::object{})
+                                     : await_lead(call, move, since);
+  };
+  if (raft::NodeId(leader) == call.app->group()->self()) {
+    call.node.loop().want_turn();
+    return begun(call.app->queue_groups().hand_over(def.uid, raft::NodeId(to->id)));
+  }
+  call.node.cluster().ask_members(
+      {from->name}, "transfer_leadership", call.args,
+      call.within(call.node.settings().cluster.status_timeout_ms),
+      [begun](const std::vector<transport::NodeAnswer>& answers) {
+        begun(answers.front().answer ? Result<void>() : answers.front().answer.error());
+      });
+}
+
+void even_out_leads(const AdminCall& call, const std::vector<metadata::QueueDef>& queues,
+                    std::function<void()> then) {
+  const MetadataGroup& group = *call.app->group();
+  std::vector<broker::LedQueue> led;
+  for (const metadata::QueueDef& def : queues) {
+    const std::uint64_t leader = call.broker().queues().leader_of(def.uid);
+    if (leader == 0) continue;
+    std::vector<std::uint64_t> fit;
+    for (const std::uint64_t id : def.replicas) {
+      if (id != leader && def.type == metadata::QueueType::classic && def.replicas.size() == 2)
+        continue;  // it has no vote
+      const bool self = raft::NodeId(id) == group.self();
+      if (self ? !call.app->draining()
+               : !group.suspected(raft::NodeId(id)) && !call.node.cluster().in_maintenance(id))
+        fit.push_back(id);
+    }
+    led.push_back({def.uid, leader, std::move(fit)});
+  }
+  move_leads(call, broker::even_out(std::move(led)), {}, 0, std::move(then));
+}
+
+}  // namespace warren::server

@@ -1,0 +1,170 @@
+// Listings of exchanges: what they are, what came into them, and what they hold back.
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "cluster/metadata/walk.h"
+#include "cluster/transport/calls/call_args.h"
+#include "node/broker/routing/exchange_types.h"
+#include "node/control/admin.h"
+#include "node/control/admin_values.h"
+#include "node/control/rates.h"
+#include "node/stats/sampler.h"
+
+namespace warren::server {
+
+namespace json = boost::json;
+
+namespace {
+
+/// Delayed messages by vhost and exchange, as other nodes tell.
+using DelayedMessages = std::map<std::pair<std::string, std::string>, std::uint64_t>;
+
+/// Nothing when another node leads the exchange's queue.
+std::optional<std::uint64_t> delayed_here(const AdminCall& call, const metadata::QueueDef& def) {
+  const auto queue = call.broker().queues().queue(def.uid);
+  if (!queue) return std::nullopt;
+  const auto stats = queue->stats();
+  return stats.ready + stats.unacked;
+}
+
+json::object exchange_row(const AdminCall& call, const metadata::ExchangeDef& def,
+                          const DelayedMessages& delayed) {
+  const auto* policy = call.broker().policies_for(def).policy;
+  json::object row{{"name", def.name},
+                   {"vhost", def.vhost},
+                   {"type", def.type},
+                   {"durable", def.durable},
+                   {"auto_delete", def.auto_delete},
+                   {"internal", def.internal},
+                   {"arguments", table_json(def.arguments)},
+                   {"policy", policy == nullptr ? "" : policy->name},
+                   {"user_who_performed_action", def.user}};
+  if (def.type != broker::routing::kDelayedType) return row;
+  const auto* queue = call.broker().catalogue().find_delay(def.vhost, def.name);
+  const auto found = delayed.find({def.vhost, def.name});
+  if (const auto here = queue == nullptr ? std::nullopt : delayed_here(call, *queue))
+    row["messages_delayed"] = *here;
+  else if (found != delayed.end())
+    row["messages_delayed"] = found->second;
+  return row;
+}
+
+/// The default exchange stands in no catalogue; listings show it all the same.
+json::object default_exchange_row(const std::string& vhost) {
+  return {{"name", ""},
+          {"vhost", vhost},
+          {"type", "direct"},
+          {"durable", true},
+          {"auto_delete", false},
+          {"internal", false},
+          {"arguments", json::array{}},
+          {"policy", ""},
+          {"user_who_performed_action", "rmq-internal"}};
+}
+
+void show_exchanges(const AdminCall& call, const DelayedMessages& delayed) {
+  if (call.args.contains("name")) {  // only this one
+    const std::string name = call.text("name");
+    const auto* def = call.broker().catalogue().find_exchange(call.vhost(), name);
+    if (def != nullptr)
+      call.sink->row(exchange_row(call, *def, delayed));
+    else if (name.empty())
+      call.sink->row(default_exchange_row(call.vhost()));
+    return call.sink->done(json::object{});
+  }
+  call.in_slices(
+      "list_exchanges", [vhosts = call.vhosts(), at = std::size_t{0}, begun = false, delayed,
+                         walk = metadata::Walk<std::string>()](const AdminCall& call) mutable {
+        const auto* vhost =
+            at < vhosts.size() ? call.broker().catalogue().find_vhost(vhosts[at]) : nullptr;
+        if (vhost != nullptr && !begun && !vhost->exchanges.contains(""))
+          call.sink->row(default_exchange_row(vhosts[at]));
+        begun = true;
+        if (vhost != nullptr && walk.some(vhost->exchanges, 1, [&](const auto&, const auto& def) {
+              call.sink->row(exchange_row(call, def, delayed));
+            }))
+          return true;
+        begun = false;
+        walk = {};
+        return ++at < vhosts.size();
+      });
+}
+
+void list_delayed(AdminCall& call) {
+  call.in_slices("list_delayed", [walk = metadata::VhostWalk<>(call.vhosts())](
+                                     const AdminCall& call) mutable {
+    return walk.some(
+        call.broker().catalogue(), &metadata::Vhost::delays, 16,
+        [&](const auto& name, const auto& def) {
+          if (const auto count = delayed_here(call, def))
+            call.sink->row({{"vhost", def.vhost}, {"name", name}, {"messages_delayed", *count}});
+        });
+  });
+}
+
+/// Each node knows the messages of the exchanges whose queues it leads. Of what nobody tells in
+/// time there is no number.
+void list_exchanges(AdminCall& call) {
+  const auto vhosts = call.vhosts();
+  const bool any = std::any_of(vhosts.begin(), vhosts.end(), [&](const std::string& name) {
+    const auto* vhost = call.broker().catalogue().find_vhost(name);
+    return vhost != nullptr && !vhost->delays.empty();
+  });
+  const auto others = call.node.cluster().other_names();
+  if (!any || others.empty()) return show_exchanges(call, {});
+  json::object args = call.args;
+  args.erase("columns");  // they are the caller's
+  call.node.cluster().ask_members(
+      others, "list_delayed", args, call.within(call.node.settings().cluster.status_timeout_ms),
+      [call](const std::vector<transport::NodeAnswer>& answers) {
+        DelayedMessages delayed;
+        for (const auto& one : answers)
+          if (one.answer)
+            for (const auto& row : one.answer->rows)
+              delayed[{transport::text_arg(row, "vhost"), transport::text_arg(row, "name")}] =
+                  row.at("messages_delayed").to_number<std::uint64_t>();
+        if (!call.sink->closed() && call.node.app() == call.app) show_exchanges(call, delayed);
+      });
+}
+
+/// What came into exchanges through this node, and where it went: rows of those that were published
+/// to.
+void list_exchange_counts(AdminCall& call) {
+  call.in_slices("list_exchange_counts", [vhosts = call.vhosts(), at = std::size_t{0},
+                                          rates = Rates(call),
+                                          walk = metadata::Walk<std::string>()](
+                                             const AdminCall& call) mutable {
+    auto* vhost = at < vhosts.size() ? call.broker().vhost(vhosts[at]) : nullptr;
+    if (vhost != nullptr &&
+        walk.some(vhost->exchanges, 1, [&](const std::string& name, const auto& counts) {
+          if (counts->publish_in == 0 || (call.args.contains("name") && name != call.text("name")))
+            return;
+          json::object stats;
+          rates.put(stats, ExchangeColumns::stats,
+                    std::array{static_cast<std::int64_t>(counts->publish_in),
+                               static_cast<std::int64_t>(counts->publish_out)},
+                    rates.wanted() ? rates.sampler()->exchange(vhosts[at], name) : nullptr,
+                    RangeOf::msg_rates);
+          call.sink->row(
+              {{"vhost", vhosts[at]}, {"name", name}, {"message_stats", std::move(stats)}});
+        }))
+      return true;
+    walk = {};
+    return ++at < vhosts.size();
+  });
+}
+
+}  // namespace
+
+void add_exchange_methods(AdminTable& table) {
+  table["list_exchanges"] = {Needs::app_and_vhost, list_exchanges};
+  table["list_exchange_counts"] = {Needs::app_and_vhost, list_exchange_counts};
+  table["list_delayed"] = {Needs::app_and_vhost, list_delayed};
+}
+
+}  // namespace warren::server

@@ -1,0 +1,356 @@
+// Listings: bindings, connections, channels, consumers.
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "cluster/metadata/walk.h"
+#include "node/broker/channel.h"
+#include "node/control/admin.h"
+#include "node/control/admin_values.h"
+#include "node/control/rates.h"
+#include "node/stats/sampler.h"
+
+namespace warren::server {
+
+namespace json = boost::json;
+
+namespace {
+
+void list_bindings(AdminCall& call) {
+  const auto row = [](const AdminCall& call, const std::string& source,
+                      const std::string& destination, bool to_queue, const std::string& key,
+                      json::array arguments) {
+    call.sink->row({{"source_name", source},
+                    {"source_kind", "exchange"},
+                    {"destination_name", destination},
+                    {"destination_kind", to_queue ? "queue" : "exchange"},
+                    {"routing_key", key},
+                    {"arguments", std::move(arguments)},
+                    {"vhost", call.vhost()}});
+  };
+  call.in_slices("list_bindings", [row, implicit = true, queues = metadata::Walk<std::string>(),
+                                   bindings = metadata::Walk<metadata::BindingKey>()](
+                                      const AdminCall& call) mutable {
+    const auto* vhost = call.broker().catalogue().find_vhost(call.vhost());
+    if (vhost == nullptr) return false;
+    if (implicit) {
+      implicit = queues.some(vhost->queues, 1, [&](const auto& name, const auto&) {
+        row(call, "", name, true, name, {});
+      });
+      return true;
+    }
+    return bindings.some(vhost->bindings, 1, [&](const auto&, const auto& def) {
+      row(call, def.source, def.destination, def.to_queue, def.routing_key,
+          table_json(def.arguments));
+    });
+  });
+}
+
+void show_connection(const AdminCall& call, const broker::Session& session) {
+  const auto& peer = session.peer();
+  const auto& connection = session.connection();
+  const auto& traffic = session.traffic();
+  if (connection.state() == amqp::ConnectionState::header) return;  // said nothing yet (CON-28)
+  json::object row{{"pid", connection_pid(call.node, session)},
+                   {"name", session.name()},
+                   {"port", peer.port},
+                   {"host", peer.host},
+                   {"peer_port", peer.peer_port},
+                   {"peer_host", peer.peer_host},
+                   {"ssl", peer.tls},
+                   {"ssl_protocol", peer.tls_protocol},
+                   {"ssl_key_exchange", peer.tls_key_exchange},
+                   {"ssl_cipher", peer.tls_cipher},
+                   {"ssl_hash", peer.tls_hash},
+                   {"peer_cert_subject", peer.cert_subject},
+                   {"peer_cert_issuer", peer.cert_issuer},
+                   {"peer_cert_validity", peer.cert_validity},
+                   {"state", session.state_name()},
+                   {"channels", connection.channel_count()},
+                   {"protocol", "{0,9,1}"},
+                   {"auth_mechanism", session.mechanism()},
+                   {"user", session.user()},
+                   {"vhost", session.vhost_name().empty() ? "none" : session.vhost_name()},
+                   {"timeout", connection.heartbeat_s()},
+                   {"frame_max", connection.frame_max()},
+                   {"channel_max", connection.channel_max()},
+                   {"client_properties", table_json(connection.client_properties())},
+                   {"recv_cnt", traffic.recv_cnt},
+                   {"send_cnt", traffic.send_cnt},
+                   {"send_pend", session.output_bytes()},
+                   {"connected_at", session.connected_at()},
+                   {"user_provided_name", session.user_provided_name()},
+                   {"opened", !session.vhost_name().empty()},
+                   {"node", call.node.settings().node_name}};
+  const Rates rates(call);
+  rates.put(row, TrafficColumns::stats,
+            std::array{static_cast<std::int64_t>(traffic.recv_oct),
+                       static_cast<std::int64_t>(traffic.send_oct)},
+            rates.wanted() ? rates.sampler()->connection(session.id()) : nullptr,
+            RangeOf::data_rates);
+  call.sink->row(row);
+}
+
+void list_connections(AdminCall& call) {
+  call.in_slices(
+      "list_connections", [walk = metadata::Walk<std::uint64_t>()](const AdminCall& call) mutable {
+        return walk.some(call.broker().sessions(), 1,
+                         [&](auto, const auto* session) { show_connection(call, *session); });
+      });
+}
+
+void show_channel(const AdminCall& call, const broker::Session& session, std::uint16_t number,
+                  const broker::Channel& channel) {
+  const auto info = channel.info();
+  json::object row{{"pid", channel_pid(call.node, session, number)},
+                   {"connection", connection_pid(call.node, session)},
+                   {"name", channel.name()},
+                   {"number", number},
+                   {"user", session.user()},
+                   {"vhost", session.vhost_name()},
+                   {"transactional", info.transactional},
+                   {"confirm", info.confirm},
+                   {"consumer_count", info.consumers},
+                   {"messages_unacknowledged", info.unacked},
+                   {"messages_uncommitted", info.uncommitted},
+                   {"acks_uncommitted", info.acks_uncommitted},
+                   {"messages_unconfirmed", info.unconfirmed},
+                   {"prefetch_count", info.prefetch},
+                   {"global_prefetch_count", info.global_prefetch},
+                   {"state", "running"},
+                   {"node", call.node.settings().node_name}};
+  if (const Rates rates(call); rates.wanted()) {
+    json::object done;
+    rates.put(done, MessageColumns::stats, values_of(channel.counts()),
+              rates.sampler()->channel(session.id(), number), RangeOf::msg_rates);
+    row["message_stats"] = std::move(done);
+  }
+  call.sink->row(row);
+}
+
+void list_channels(AdminCall& call) {
+  struct Place {
+    std::uint64_t session{0};
+    std::vector<std::uint16_t> channels;  // of it, still to be shown; the last first
+  };
+  call.in_slices("list_channels", [place = Place(), ended = false,
+                                   walk = metadata::Walk<std::uint64_t>()](
+                                      const AdminCall& call) mutable {
+    const auto& sessions = call.broker().sessions();
+    if (!place.channels.empty()) {
+      const std::uint16_t number = place.channels.back();
+      place.channels.pop_back();
+      const auto session = sessions.find(place.session);
+      const auto* handler =
+          session == sessions.end() ? nullptr : session->second->connection().channel(number);
+      if (handler != nullptr)
+        show_channel(call, *session->second, number, static_cast<const broker::Channel&>(*handler));
+      return true;
+    }
+    if (ended) return false;
+    ended = !walk.some(sessions, 1, [&](std::uint64_t id, const broker::Session* session) {
+      place.session = id;
+      session->connection().for_each_channel(
+          [&](std::uint16_t number, const auto&) { place.channels.push_back(number); });
+      std::reverse(place.channels.begin(), place.channels.end());
+    });
+    return true;
+  });
+}
+
+void show_consumer(const AdminCall& call, const metadata::QueueDef& def,
+                   const broker::ConsumerInfo& consumer) {
+  const auto& spec = consumer.spec;
+  // Its client may be on another node than the queue.
+  const auto* client = spec.node == 0 ? nullptr : call.broker().catalogue().find_member(spec.node);
+  call.sink->row({{"queue_name", def.name},
+                  {"vhost", def.vhost},
+                  {"channel_pid", consumer_pid(call.node, spec)},
+                  {"channel_name", spec.channel_name},
+                  {"user", spec.user},
+                  {"node", client == nullptr ? call.node.settings().node_name : client->name},
+                  {"consumer_tag", spec.tag},
+                  {"ack_required", !spec.no_ack},
+                  {"exclusive", spec.exclusive},
+                  {"prefetch_count", spec.prefetch},
+                  {"active", consumer.active},
+                  {"activity_status", consumer.activity_status},
+                  {"arguments", table_json(spec.arguments)},
+                  {"consumer_timeout", call.broker().consumer_timeout(def)}});
+}
+
+void list_consumers(AdminCall& call) {
+  struct Place {
+    std::shared_ptr<broker::ServedQueue> queue;
+    std::vector<broker::ConsumerInfo> consumers;
+    std::size_t at{0};
+  };
+  call.in_slices("list_consumers",
+                 [place = Place(), ended = false,
+                  walk = metadata::Walk<metadata::QueueUid>()](const AdminCall& call) mutable {
+                   if (place.at < place.consumers.size()) {
+                     show_consumer(call, place.queue->def(), place.consumers[place.at++]);
+                     return true;
+                   }
+                   if (ended) return false;
+                   place = {};
+                   ended =
+                       !walk.some(call.broker().queues().served(), 1,
+                                  [&](auto, const std::shared_ptr<broker::ServedQueue>& queue) {
+                                    const auto& def = queue->def();
+                                    if (!call.flag("all_vhosts") && def.vhost != call.vhost())
+                                      return;
+                                    if (call.args.contains("name") && def.name != call.text("name"))
+                                      return;
+                                    place = {queue, queue->consumers(), 0};
+                                  });
+                   return true;
+                 });
+}
+
+std::size_t close_sessions(AdminCall& call, const std::function<bool(broker::Session&)>& chosen,
+                           std::size_t limit) {
+  const std::string reason = call.text("reason");
+  std::vector<broker::Session*> doomed;
+  for (const auto& [id, session] : call.broker().sessions())
+    if (doomed.size() < limit && chosen(*session)) doomed.push_back(session);
+  for (broker::Session* session : doomed)
+    session->close(amqp::ReplyCode::connection_forced, reason);
+  return doomed.size();
+}
+
+/// After this node's part: all others do the same with theirs, at once; silent ones are not waited
+/// for.
+void close_on_others(AdminCall& call, const char* method, std::size_t closed) {
+  const auto others = call.node.cluster().other_names();
+  if (call.flag("local_only") || others.empty())
+    return call.sink->done(json::object{{"closed", closed}});
+  json::object args = call.args;
+  args["local_only"] = true;
+  call.node.cluster().ask_members(
+      others, method, args, call.within(call.node.settings().cluster.status_timeout_ms),
+      [sink = call.sink, closed](std::vector<transport::NodeAnswer> answers) {
+        std::uint64_t all = closed;
+        for (const auto& one : answers) {
+          const auto* count = said_in(one.answer ? &one.answer->result : nullptr, "closed");
+          boost::system::error_code ec;
+          if (count != nullptr && count->is_number()) all += count->to_number<std::uint64_t>(ec);
+        }
+        sink->done(json::object{{"closed", all}});
+      });
+}
+
+void close_connection(AdminCall& call) {
+  const std::string pid = call.text("pid");
+  const auto closed = close_sessions(
+      call,
+      [&](broker::Session& s) { return connection_pid(call.node, s) == pid || s.name() == pid; },
+      1);
+  if (closed > 0) return call.sink->done(json::object{{"closed", closed}});
+  close_on_others(call, "close_connection", 0);
+}
+
+void close_all_connections(AdminCall& call) {
+  const bool global = call.flag("global");
+  const auto limit = call.number("limit", 0);
+  const auto closed = close_sessions(
+      call, [&](broker::Session& s) { return global || s.vhost_name() == call.vhost(); },
+      limit <= 0 ? SIZE_MAX : static_cast<std::size_t>(limit));
+  // A limit is of the node that is asked: several at once could not keep to it.
+  if (limit > 0) return call.sink->done(json::object{{"closed", closed}});
+  close_on_others(call, "close_all_connections", closed);
+}
+
+void close_all_user_connections(AdminCall& call) {
+  const auto closed = close_sessions(
+      call, [&](broker::Session& s) { return s.user() == call.text("username"); }, SIZE_MAX);
+  close_on_others(call, "close_all_user_connections", closed);
+}
+
+void purge_queue(AdminCall& call) {
+  const std::string name = call.text("name");
+  auto queue = call.broker().endpoint(call.vhost(), name);
+  if (!queue)
+    return call.sink->fail(Errc::not_found,
+                           fmt::format("no queue '{}' in vhost '{}'", name, call.vhost()));
+  queue->purge([sink = call.sink, broker = &call.broker(),
+                queue](const broker::Asked<std::uint64_t>& removed) {
+    if (removed.error != broker::QueueError::none)
+      return sink->fail(Errc::unavailable, broker->home_down_text(queue->def()));
+    sink->done(json::object{{"purged", removed.value}});
+  });
+}
+
+template <bool paused>
+void pause_queue(AdminCall& call) {
+  const std::string name = call.text("name");
+  auto queue = call.broker().endpoint(call.vhost(), name);
+  if (!queue)
+    return call.sink->fail(Errc::not_found,
+                           fmt::format("no queue '{}' in vhost '{}'", name, call.vhost()));
+  const bool lasts = queue->def().moves() && call.broker().catalogue().has_flag("paused_queues");
+  if (lasts)
+    return call.broker().apply(metadata::PauseQueue{queue->def().uid, paused},
+                               [sink = call.sink](const Result<void>& result) {
+                                 result ? sink->done(json::object{})
+                                        : sink->fail(result.error().code, result.error().text);
+                               });
+  // The question waits for a leader, and its answer shows that the queue can be reached.
+  queue->ask_depth([call, queue](const broker::Asked<broker::QueueDepth>& depth) {
+    if (depth.error != broker::QueueError::none)
+      return call.sink->fail(Errc::unavailable, call.broker().home_down_text(queue->def()));
+    queue->set_paused(paused);
+    json::object answer;
+    if (paused && queue->def().durable && !queue->def().exclusive)
+      answer["warnings"] = json::array{
+          "the pause ends when the queue's leader or copies change, or its node restarts: the "
+          "feature flag "
+          "paused_queues or replicated_classic_queues is not enabled"};
+    call.sink->done(answer);
+  });
+}
+
+void delete_queue(AdminCall& call) {
+  const std::string name = call.text("name");
+  auto queue = call.broker().endpoint(call.vhost(), name);
+  if (!queue)
+    return call.sink->fail(Errc::not_found,
+                           fmt::format("no queue '{}' in vhost '{}'", name, call.vhost()));
+  const broker::DeleteIf condition{call.flag("if_unused"), call.flag("if_empty")};
+  call.broker().delete_queue(
+      queue, condition,
+      [sink = call.sink, &broker = call.broker(), queue](const broker::QueueDeletion& end) {
+        const auto& def = queue->def();
+        switch (end.refused) {
+          case broker::QueueError::none: break;
+          case broker::QueueError::not_empty:
+            return sink->fail(Errc::conflict, fmt::format("queue '{}' in vhost '{}' is not empty",
+                                                          def.name, def.vhost));
+          case broker::QueueError::in_use:
+            return sink->fail(Errc::conflict, fmt::format("queue '{}' in vhost '{}' is in use",
+                                                          def.name, def.vhost));
+          default: return sink->fail(Errc::unavailable, broker.home_down_text(def));
+        }
+        if (!end.result) return sink->fail(end.result.error().code, end.result.error().text);
+        sink->done(json::object{{"messages", end.messages}});
+      });
+}
+
+}  // namespace
+
+void add_list_methods(AdminTable& table) {
+  table["list_bindings"] = {Needs::app_and_vhost, list_bindings};
+  table["list_connections"] = {Needs::app, list_connections};
+  table["list_channels"] = {Needs::app, list_channels};
+  table["list_consumers"] = {Needs::app_and_vhost, list_consumers};
+  table["close_connection"] = {Needs::app, close_connection};
+  table["close_all_connections"] = {Needs::app, close_all_connections};
+  table["close_all_user_connections"] = {Needs::app, close_all_user_connections};
+  table["purge_queue"] = {Needs::app_and_vhost, purge_queue};
+  table["pause_queue"] = {Needs::app_and_vhost, pause_queue<true>};
+  table["resume_queue"] = {Needs::app_and_vhost, pause_queue<false>};
+  table["delete_queue"] = {Needs::app_and_vhost, delete_queue};
+}
+
+}  // namespace warren::server

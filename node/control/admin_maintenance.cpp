@@ -1,0 +1,139 @@
+// Control methods around planned stops: maintenance, and whether this node may go.
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "cluster/membership/votes.h"
+#include "node/app/app.h"
+#include "node/control/admin.h"
+#include "node/control/admin_values.h"
+#include "node/control/copy_lag.h"
+#include "node/queues/logs/group_members.h"
+
+namespace warren::server {
+
+namespace {
+
+namespace json = boost::json;
+using membership::Need;
+
+/// `then` comes when the others know that this node takes no leaders, or takes them again. Who does
+/// not answer learns it when it asks next.
+void tell_others(const AdminCall& call, std::function<void()> then) {
+  call.node.cluster().tell_members(call.within(call.node.settings().cluster.status_timeout_ms),
+                                   std::move(then));
+}
+
+/// Groups whose lead or vote another node could take from this one, and has not yet.
+std::size_t to_hand_over(const App& app) {
+  const MetadataGroup& group = *app.group();
+  const membership::Look look = [&](raft::NodeId node) {
+    const auto* member = app.broker().catalogue().find_member(node.value);
+    return membership::Reachability{group.answers(node), false,
+                                    app.rests(node) || member == nullptr || member->ram};
+  };
+  const auto stays = [&](raft::NodeId node) { return look(node).connected && !look(node).rests; };
+  std::size_t left = 0;
+  for (const auto& [config, groups] : group.replica().shared().memberships())
+    if (std::ranges::any_of(config.members(), stays))
+      left +=
+          membership::has_to_give(config, false, group.self(), look) ? groups.groups : groups.led;
+  return left;
+}
+
+void await_handed_over(const AdminCall& call, Millis since) {
+  if (!call.goes_on()) return;
+  constexpr Millis kLongest = 10'000, kToAnswer = 300;
+  const Millis until =
+      since + call.within(kLongest + call.app->queue_groups().syncs_ms(24)) - kToAnswer;
+  const std::size_t left = call.app->draining() ? to_hand_over(*call.app) : 0;
+  if (left == 0) return call.sink->done(json::object{});
+  if (call.node.loop().steady_ms() < until)
+    return later(call.node, call.sink, 20, [call, since] { await_handed_over(call, since); });
+  const std::string text = fmt::format(
+      "{} queues still have their leader or a needed vote on this node. Before you stop it, type: "
+      "rabbitmq-upgrade await_online_quorum_plus_one",
+      left);
+  call.sink->done(json::object{{"warnings", json::array{text}}});
+}
+
+void drain(AdminCall& call) {
+  const std::int64_t spread = call.number("spread", call.node.settings().cluster.drain_spread_s);
+  if (spread < 0 || spread > 3600)
+    return call.sink->fail(Errc::invalid_argument, "--spread must be between 0 and 3600 seconds");
+  call.node.cluster().about_to_rest(
+      [call, spread, since = call.node.loop().steady_ms()](const Result<void>& put) {
+        if (!put) return call.sink->fail(put.error().code, put.error().text);
+        if (!call.goes_on()) return;
+        call.app->drain(spread * 1000);
+        tell_others(call, [call, since] { await_handed_over(call, since); });
+      });
+}
+
+void revive(AdminCall& call) {
+  if (call.node.state_writer().busy())  // a drain may be about to begin
+    return later(call.node, call.sink, 20, [again = call]() mutable {
+      if (again.goes_on()) revive(again);
+    });
+  if (auto back = call.app->revive(); !back)
+    return call.sink->fail(back.error().code, back.error().text);
+  tell_others(call, [sink = call.sink] { sink->done(json::object{}); });
+}
+
+/// What makes the question moot; empty = it stands.
+std::string moot(const Node& node, const App& app) {
+  const std::string& name = node.settings().node_name;
+  if (app.draining())
+    return fmt::format("Node {} seems to be in maintenance mode, the check does not apply", name);
+  if (app.group()->config().members().size() < 2)
+    return fmt::format(
+        "Node {} seems to be the only one in a single node cluster, the check does not apply",
+        name);
+  return "";
+}
+
+/// A node in maintenance is to stop, whoever else is down. It waits only for copies that are
+/// catching up.
+void ask_critical(const AdminCall& call, Need need, LagAnswer done) {
+  const bool draining = call.app->draining();
+  if (call.broker().catalogue().members().size() < 2) return done("");
+  if (draining || need == Need::other_copy)
+    return ask_lag(call, {.need = need, .only_running = draining}, std::move(done));
+  ask_quorum_critical(call, need, std::move(done));
+}
+
+template <Need need>
+void check_critical(AdminCall& call) {
+  ask_critical(call, need, [call](std::string why) {
+    if (!why.empty()) return call.sink->fail(Errc::unavailable, std::move(why));
+    const char* none = need == Need::other_copy
+                           ? "classic mirrored queues without online synchronised mirrors"
+                           : "quorum queues with minimum quorum";
+    std::string text = moot(call.node, *call.app);
+    if (text.empty())
+      text = fmt::format("Node {} reported no {}", call.node.settings().node_name, none);
+    call.sink->done(json::object{{"message", std::move(text)}});
+  });
+}
+
+template <Need need>
+void await_not_critical(AdminCall& call) {
+  await_no_reason(
+      call, "time is up, and the node is still critical",
+      [](const AdminCall& again, LagAnswer done) { ask_critical(again, need, std::move(done)); });
+}
+
+}  // namespace
+
+void add_maintenance_methods(AdminTable& table) {
+  table["drain"] = {Needs::app, drain};
+  table["revive"] = {Needs::app, revive};
+  table["check_if_node_is_quorum_critical"] = {Needs::app, check_critical<Need::majority>};
+  table["check_if_node_is_mirror_sync_critical"] = {Needs::app, check_critical<Need::other_copy>};
+  table["await_online_quorum_plus_one"] = {Needs::app, await_not_critical<Need::plus_one>};
+  table["await_online_synchronized_mirror"] = {Needs::app, await_not_critical<Need::other_copy>};
+  table["member_lag"] = {Needs::app, member_lag};
+}
+
+}  // namespace warren::server

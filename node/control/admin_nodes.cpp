@@ -1,0 +1,250 @@
+// A row per node of the cluster: what /api/nodes shows, and the sums behind /api/overview and
+// /api/vhosts.
+
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <map>
+
+#include "base/release.h"
+#include "cluster/metadata/walk.h"
+#include "node/broker/routing/exchange_types.h"
+#include "node/broker/session.h"
+#include "node/control/admin.h"
+#include "node/control/admin_values.h"
+#include "node/control/rates.h"
+#include "node/runtime/version.h"
+#include "node/stats/sampler.h"
+
+namespace warren::server {
+
+namespace json = boost::json;
+
+namespace {
+
+/// What can be declared, for the choices of pages and tools.
+json::array exchange_types(const broker::Broker& broker) {
+  json::array out;
+  for (const auto& [name, description] : broker::routing::exchange_types())
+    if (broker::routing::check_exchange_type(name, broker.catalogue().cluster().flags))
+      out.push_back(json::object{{"name", name}, {"description", description}, {"enabled", true}});
+  return out;
+}
+
+using Sums = std::map<std::string, VhostSums>;
+
+/// By vhost, since not everybody may see every vhost.
+json::object vhosts_json(const AdminCall& call, const Sums& sums, const Rates& rates) {
+  using V = VhostColumns;
+  json::object out;
+  for (const auto& [name, sum] : sums) {
+    json::object row{
+        {"consumers", sum.consumers}, {"connections", sum.connections}, {"channels", sum.channels}};
+    const Track* track = rates.wanted() ? rates.sampler()->vhost(name) : nullptr;
+    std::array<std::int64_t, V::count> values{};
+    values[V::ready] = static_cast<std::int64_t>(sum.ready);
+    values[V::unacked] = static_cast<std::int64_t>(sum.unacked);
+    values[V::messages] = values[V::ready] + values[V::unacked];
+    rates.put(row, V::lengths, values, track, RangeOf::lengths);
+    for (const auto& column : V::traffic)
+      values[column.at] = track == nullptr ? 0 : track->value(column.at);
+    if (rates.wanted()) rates.put(row, V::traffic, values, track, RangeOf::data_rates);
+    if (const auto* vhost = call.broker().vhost(name)) {
+      json::object done;
+      rates.put(done, MessageColumns::stats, values_of(vhost->messages), track, RangeOf::msg_rates,
+                V::first_message_count);
+      row["message_stats"] = std::move(done);
+    }
+    out[name] = std::move(row);
+  }
+  return out;
+}
+
+json::object totals(const AdminCall& call, const Sums& sums, const Rates& rates) {
+  const auto& all = call.broker().totals.messages;
+  const auto done = values_of(all);
+  json::object stats, churn;
+  for (const auto& column : MessageColumns::stats) stats[column.name] = done[column.at];
+  rates.put(churn, NodeColumns::churn, values_of(call.node),
+            rates.wanted() ? &rates.sampler()->node() : nullptr, RangeOf::msg_rates);
+  return {{"vhosts", vhosts_json(call, sums, rates)},
+          {"message_stats", std::move(stats)},
+          {"churn_rates", std::move(churn)}};
+}
+
+json::array cluster_links(Node& node) {
+  json::array out;
+  const auto& peers = node.app()->group()->replica().peers();
+  for (const auto& peer : node.cluster().net().states()) {
+    if (!peer.up) continue;
+    const auto colon = peer.address.rfind(':');
+    out.push_back(json::object{
+        {"name", peer.peer.node_name},
+        {"peer_addr", peer.address.substr(0, colon)},
+        {"peer_port", colon == std::string::npos ? "" : peer.address.substr(colon + 1)},
+        {"rtt_ms", peers.round_trip_ms(peer.peer.id)},
+        {"stats",
+         json::object{{"send_bytes", peer.bytes_sent}, {"recv_bytes", peer.bytes_received}}}});
+  }
+  return out;
+}
+
+json::array applications() {
+  return {
+      json::object{{"name", "rabbit"}, {"description", "RabbitMQ"}, {"version", kCompatible}},
+      json::object{{"name", "warren"}, {"description", "Warren"}, {"version", release().version}}};
+}
+
+json::array mechanisms(const broker::Broker& broker) {
+  json::array out;
+  const auto& wanted = broker.options().mechanisms;
+  for (const char* name : {"PLAIN", "AMQPLAIN"})
+    out.push_back(json::object{{"name", name},
+                               {"description", "SASL mechanism"},
+                               {"enabled", wanted.empty() || std::find(wanted.begin(), wanted.end(),
+                                                                       name) != wanted.end()}});
+  return out;
+}
+
+json::object long_turns_json(const LongTurns& turns) {
+  json::object out;
+  for (const auto& [cause, row] : turns.rows())
+    if (row.too_long > 0)
+      out[cause] = json::object{{"count", row.too_long}, {"worst_us", row.worst_us}};
+  return out;
+}
+
+json::object node_row(const AdminCall& call, const Sums& sums) {
+  Node& node = call.node;
+  const auto& settings = node.settings();
+  call.app->check_resources();  // what is due: just after the start nothing has been read yet
+  auto& monitor = call.app->monitor();
+  rlimit files{};
+  getrlimit(RLIMIT_NOFILE, &files);
+  json::array cut, contexts;
+  for (const auto& peer : node.cluster().net().states())
+    if (!peer.up) cut.push_back(json::value(peer.peer.node_name));
+  for (const auto& plugin : node.plugin_listeners)
+    contexts.push_back(json::object{{"node", settings.node_name},
+                                    {"description", "RabbitMQ Management"},
+                                    {"path", "/"},
+                                    {"ip", plugin.interface},
+                                    {"protocol", plugin.protocol},
+                                    {"ssl_opts", json::array{}},
+                                    {"port", std::to_string(plugin.port)}});
+  json::object row{{"name", settings.node_name},
+                   {"type", node.local_state().ram ? "ram" : "disc"},
+                   {"running", true},
+                   {"os_pid", std::to_string(getpid())},
+                   {"uptime", node.uptime_ms()},
+                   {"mem_limit", monitor.memory_limit()},
+                   {"mem_alarm", monitor.memory_alarm()},
+                   {"mem_calculation_strategy", "rss"},
+                   {"disk_free_limit", monitor.disk_limit()},
+                   {"disk_free_alarm", monitor.disk_alarm()},
+                   {"fd_total", static_cast<std::uint64_t>(files.rlim_cur)},
+                   {"sockets_total", static_cast<std::uint64_t>(files.rlim_cur)},
+                   {"proc_total", 1048576},
+                   {"run_queue", 0},
+                   {"processors", static_cast<std::int64_t>(sysconf(_SC_NPROCESSORS_ONLN))},
+                   {"partitions", std::move(cut)},
+                   {"net_ticktime", settings.cluster.net_ticktime_ms / 1000},
+                   {"enabled_plugins", strings_json(node.running_plugins())},
+                   {"applications", applications()},
+                   {"exchange_types", exchange_types(call.broker())},
+                   {"auth_mechanisms", mechanisms(call.broker())},
+                   {"log_files", strings_json(node.log().places())},
+                   {"db_dir", settings.data_dir},
+                   {"config_files", strings_json(node.config().files())},
+                   {"cluster_links", cluster_links(node)},
+                   {"contexts", std::move(contexts)},
+                   {"rates_mode", settings.http.rates_mode},
+                   {"being_drained", call.app->draining()},
+                   {"queues_led", call.broker().queues().served().size()},
+                   {"long_turns", long_turns_json(node.loop().long_turns())},
+                   {"listeners", listeners_json(node)}};
+  const Rates rates(call);
+  const Track* track = rates.wanted() ? &rates.sampler()->node() : nullptr;
+  const auto values = values_of(node);
+  rates.put(row, NodeColumns::stats, values, track, RangeOf::node_stats);
+  if (rates.wanted()) rates.put(row, NodeColumns::churn, values, track, RangeOf::node_stats);
+  // Of RabbitMQ's own store and runtime; tools want to find them.
+  static constexpr Column kNone[] = {{"gc_num", 0},
+                                     {"gc_bytes_reclaimed", 0},
+                                     {"io_sync_count", 0},
+                                     {"io_reopen_count", 0},
+                                     {"io_seek_count", 0},
+                                     {"mnesia_ram_tx_count", 0},
+                                     {"mnesia_disk_tx_count", 0},
+                                     {"msg_store_read_count", 0},
+                                     {"msg_store_write_count", 0},
+                                     {"queue_index_read_count", 0},
+                                     {"queue_index_write_count", 0}};
+  rates.put(row, kNone, std::array<std::int64_t, 1>{}, nullptr, RangeOf::node_stats);
+  for (const char* name :
+       {"io_read_avg_time", "io_write_avg_time", "io_sync_avg_time", "io_seek_avg_time"}) {
+    row[name] = 0.0;
+    if (rates.wanted()) row[std::string(name) + "_details"] = json::object{{"rate", 0.0}};
+  }
+  row["totals"] = totals(call, sums, rates);
+  return row;
+}
+
+/// Adds all queues and clients up, in slices; of very many the sampler has done so lately.
+void list_nodes(AdminCall& call) {
+  constexpr std::size_t kAddedUp = 5000;
+  struct Work {
+    Sums sums;
+    metadata::Walk<metadata::QueueUid> queues;
+    metadata::Walk<std::uint64_t> sessions;
+    bool queues_done{false};
+  };
+  auto work = std::make_shared<Work>();
+  if (call.broker().queues().served().size() > kAddedUp && call.node.sampler &&
+      call.node.sampler->has_sums()) {
+    call.sink->row(node_row(call, call.node.sampler->sums()));
+    return call.sink->done(json::object{});
+  }
+  call.in_slices("list_nodes", [work](const AdminCall& call) {
+    if (!work->queues_done) {
+      work->queues_done =
+          !work->queues.some(call.broker().queues().served(), 32, [&](auto, const auto& queue) {
+            if (queue->def().delays) return;
+            const auto stats = queue->stats();
+            VhostSums& sum = work->sums[queue->def().vhost];
+            sum.ready += stats.ready;
+            sum.unacked += stats.unacked;
+            sum.consumers += stats.consumers;
+          });
+      return true;
+    }
+    if (work->sessions.some(call.broker().sessions(), 64,
+                            [&](auto, const broker::Session* session) {
+                              if (session->vhost_name().empty()) return;  // not opened yet
+                              VhostSums& sum = work->sums[session->vhost_name()];
+                              ++sum.connections;
+                              sum.channels += session->connection().channel_count();
+                            }))
+      return true;
+    call.sink->row(node_row(call, work->sums));
+    return false;
+  });
+}
+
+}  // namespace
+
+json::object absent_node_row(const metadata::MemberDef& member) {
+  return {{"name", member.name}, {"type", member.ram ? "ram" : "disc"}, {"running", false}};
+}
+
+void add_node_methods(AdminTable& table) {
+  table["list_nodes"] = {Needs::app, list_nodes};
+  table["reset_samples"] = {Needs::app, [](AdminCall& call) {
+                              if (call.node.sampler) call.node.sampler->forget();
+                              call.sink->done(boost::json::object{});
+                            }};
+}
+
+}  // namespace warren::server

@@ -1,0 +1,270 @@
+// Policies, operator policies, runtime parameters and definitions.
+
+#include "cluster/metadata/row_walk.h"
+#include "cluster/transport/calls/packed_text.h"
+#include "node/broker/definitions/definitions.h"
+#include "node/broker/policies/policy_definition.h"
+#include "node/broker/definitions/without_effect.h"
+#include "node/control/admin.h"
+#include "node/control/admin_values.h"
+
+#include <sys/random.h>
+
+#include <deque>
+
+#include <fmt/format.h>
+
+namespace warren::server {
+
+namespace json = boost::json;
+
+namespace {
+
+/// The answer to a change that is made. What of it has no effect the caller hears, and the log has it.
+json::object made(Node& node, const std::vector<std::string>& without_effect) {
+  if (without_effect.empty()) return {};
+  for (const auto& line : without_effect) node.log().warning(LogArea::general, "{}", line);
+  return {{"warnings", strings_json(without_effect)}};
+}
+
+void apply(AdminCall& call, const metadata::Command& command) {
+  auto idle = broker::without_effect({&command, 1});
+  call.broker().apply(command, [&node = call.node, sink = call.sink, idle = std::move(idle)](Result<void> result) {
+    if (!result) return sink->fail(result.error().code, result.error().text);
+    sink->done(made(node, idle));
+  });
+}
+
+std::string json_text(AdminCall& call, std::string_view key) {
+  const auto* value = call.args.if_contains(key);
+  return value == nullptr ? "" : json::serialize(*value);
+}
+
+json::object policy_row(const metadata::PolicyDef& policy) {
+  return {{"vhost", policy.vhost}, {"name", policy.name}, {"pattern", policy.pattern},
+          {"apply-to", policy.apply_to}, {"definition", policy.definition},
+          {"priority", policy.priority}};
+}
+
+template <bool is_operator>
+void list_policies(AdminCall& call) {
+  const auto* vhost = call.broker().catalogue().find_vhost(call.vhost());
+  for (const auto& [name, policy] : is_operator ? vhost->operator_policies : vhost->policies)
+    if (!call.sink->row(policy_row(policy))) return;
+  done(call);
+}
+
+template <bool is_operator>
+void set_policy(AdminCall& call) {
+  metadata::PolicyDef policy;
+  policy.vhost = call.vhost();
+  policy.name = call.text("name");
+  policy.pattern = call.text("pattern");
+  policy.apply_to = call.text("apply_to", is_operator ? "queues" : "all");
+  policy.definition = json_text(call, "definition");
+  policy.priority = call.number("priority", 0);
+  policy.is_operator = is_operator;
+  if (auto valid = broker::validate_policy(policy); !valid)
+    return call.sink->fail(valid.error().code, valid.error().text);
+  apply(call, metadata::PutPolicy{std::move(policy)});
+}
+
+template <bool is_operator>
+void clear_policy(AdminCall& call) {
+  apply(call, metadata::DeletePolicy{call.vhost(), call.text("name"), is_operator});
+}
+
+void list_policies_that_match(AdminCall& call) {
+  const auto* vhost = call.broker().catalogue().find_vhost(call.vhost());
+  const std::string name = call.text("name");
+  const std::string kind = call.text("object_type", "queue");
+  std::vector<const metadata::PolicyDef*> hits;
+  for (const auto& [key, policy] : vhost->policies) {
+    const bool fits = policy.apply_to == "all" ||
+                      (kind == "exchange" ? policy.apply_to == "exchanges" : policy.apply_to != "exchanges");
+    if (fits && call.broker().access().patterns().matches(policy.pattern, name)) hits.push_back(&policy);
+  }
+  std::stable_sort(hits.begin(), hits.end(), [](auto* a, auto* b) { return a->priority > b->priority; });
+  for (const auto* policy : hits) call.sink->row(policy_row(*policy));
+  done(call);
+}
+
+// ---- parameters ---------------------------------------------------------------------------------
+
+void apply_if(AdminCall& call, const Result<metadata::Command>& command) {
+  if (!command) return call.sink->fail(command.error().code, command.error().text);
+  apply(call, *command);
+}
+
+void set_parameter(AdminCall& call) {
+  apply_if(call, broker::put_parameter_command(
+                  call.broker().catalogue(),
+                  {call.vhost(), call.text("component"), call.text("name"), json_text(call, "value")}));
+}
+
+void clear_parameter(AdminCall& call) {
+  apply_if(call, broker::delete_parameter_command(call.broker().catalogue(), call.vhost(),
+                                               call.text("component"), call.text("name")));
+}
+
+void set_global_parameter(AdminCall& call) {
+  const metadata::ParameterDef parameter{"", "", call.text("name"), json_text(call, "value")};
+  call.broker().apply_all(broker::put_global_parameter(parameter), [sink = call.sink](const Result<void>& result) {
+    if (!result) return sink->fail(result.error().code, result.error().text);
+    sink->done(json::object{});
+  });
+}
+
+void clear_global_parameter(AdminCall& call) {
+  apply(call, metadata::DeleteParameter{"", "", call.text("name")});
+}
+
+void list_parameters(AdminCall& call) {
+  for (const auto& p : broker::listed_parameters(call.broker().catalogue()))
+    if (p.vhost == call.vhost())
+      call.sink->row({{"component", p.component}, {"name", p.name}, {"value", p.value}});
+  done(call);
+}
+
+void list_global_parameters(AdminCall& call) {
+  call.sink->row({{"name", "cluster_name"}, {"value", json::serialize(json::value(call.broker().options().cluster_name))}});
+  for (const auto& p : call.broker().catalogue().parameters())
+    if (p.vhost.empty() && p.component.empty() && p.name != "cluster_name")
+      call.sink->row({{"name", p.name}, {"value", p.value}});
+  done(call);
+}
+
+// ---- definitions --------------------------------------------------------------------------------
+
+void export_all(AdminCall& call) {
+  struct Work {
+    explicit Work(const metadata::Catalogue& catalogue) : document(catalogue, {}) {}
+    broker::DefinitionsExport document;
+    std::string text;
+  };
+  auto work = std::make_shared<Work>(call.broker().catalogue());
+  call.in_slices("export_definitions", [work](const AdminCall& call) {
+    if (work->document.next(work->text)) return true;
+    if (!call.sink->done_text(work->text)) call.sink->done(parsed_json(work->text));
+    return false;
+  });
+}
+
+/// `packed`: a long document, as transport::pack_text makes it.
+void import_packed(const AdminCall& asked, const std::shared_ptr<const json::string>& packed) {
+  constexpr std::size_t kMost = 512 << 20;
+  json::object options;
+  for (const char* key : {"into_vhost", "as_user"}) options[key] = asked.text(key);
+  const AdminCall call{asked.node, asked.app, std::move(options), asked.sink};
+  asked.node.loop().background().run([call, packed] {
+    auto text = std::make_shared<Result<std::string>>(transport::unpack_text(*packed, kMost));
+    return [call, text] {
+      if (!call.goes_on()) return;
+      if (!*text) return call.sink->fail(text->error().code, "definitions: " + text->error().text);
+      import_definitions(call, [text] { return std::move(**text); });
+    };
+  });
+}
+
+void import_all(AdminCall& call) {
+  if (auto* packed = call.args.if_contains("packed_definitions"); packed != nullptr && packed->is_string())
+    return import_packed(call, std::make_shared<const json::string>(std::move(packed->get_string())));
+  // A text is the document as somebody wrote it; anything else is the document itself.
+  auto* given = call.args.if_contains("definitions");
+  auto document = std::make_shared<json::value>(given == nullptr ? json::value() : std::move(*given));
+  import_definitions(call, [document] {
+    return document->is_string() ? std::string(document->get_string()) : json::serialize(*document);
+  });
+}
+
+/// In pieces: one growing list would be copied as a whole now and then, by the event loop.
+using CopiedRows = std::deque<std::vector<metadata::RowChange>>;
+
+/// A copy of the catalogue that had these rows.
+Result<metadata::Catalogue> catalogue_of(const CopiedRows& pieces) {
+  metadata::Catalogue catalogue;
+  for (const auto& rows : pieces)
+    for (const auto& row : rows)
+      if (auto read = catalogue.restore_row(row.key, *row.value); !read) return read.error();
+  (void)catalogue.restored();
+  return catalogue;
+}
+
+constexpr std::size_t kChangesShown = 1'000;
+
+json::object preview(const Result<std::vector<metadata::Command>>& commands, const Result<metadata::Catalogue>& catalogue) {
+  if (!commands) return {{"ok", false}, {"fault", commands.error().text}};
+  json::object out = broker::preview_changes(*commands, *catalogue, kChangesShown);
+  out["ok"] = true;
+  return out;
+}
+
+}  // namespace
+
+void import_definitions(const AdminCall& call, std::function<std::string()> text) {
+  broker::ImportOptions options;
+  options.vhost = call.text("into_vhost");
+  options.user = call.text("as_user");
+  options.left_out = std::make_shared<std::vector<std::string>>();
+  options.password_hashing = call.node.settings().access.password_hashing;
+  options.default_queue_type = call.broker().options().default_queue_type;
+  if (call.flag("skip_if_unchanged")) options.source = "import_definitions";
+  options.random = [](std::span<std::uint8_t> into) {
+    for (std::size_t got = 0; got < into.size();)
+      if (const ssize_t n = getrandom(into.data() + got, into.size() - got, 0); n > 0) got += static_cast<std::size_t>(n);
+  };
+  // Reading a large document and trying it takes seconds: on a copy of the catalogue, and beside the loop.
+  struct Copy {
+    explicit Copy(const metadata::Catalogue& catalogue) : walk(catalogue) {}
+    metadata::RowWalk walk;
+    CopiedRows rows;
+  };
+  const AdminCall answer{call.node, call.app, {}, call.sink};
+  auto begin = [call = answer, options, dry_run = call.flag("dry_run"), text = std::move(text)](CopiedRows rows) {
+    call.node.loop().background().run([call, options, dry_run, text, rows = std::move(rows)] {
+      using Commands = Result<std::vector<metadata::Command>>;
+      const auto catalogue = catalogue_of(rows);
+      const auto commands = std::make_shared<Commands>(
+          catalogue ? broker::import_definitions(text(), *catalogue, options) : Commands(catalogue.error()));
+      if (dry_run)
+        return std::function<void()>([call, answer = preview(*commands, catalogue)] { call.sink->done(answer); });
+      auto idle = *commands ? broker::without_effect(**commands) : std::vector<std::string>();
+      idle.insert(idle.end(), options.left_out->begin(), options.left_out->end());
+      return std::function<void()>([call, commands, idle = std::move(idle)] {
+        if (!call.goes_on()) return;
+        if (!*commands) return call.sink->fail(commands->error().code, commands->error().text);
+        call.broker().apply_all(std::move(**commands), [&node = call.node, sink = call.sink, idle](const Result<void>& result) {
+          result ? sink->done(made(node, idle)) : sink->fail(result.error().code, result.error().text);
+        });
+        call.node.loop().want_turn();
+      });
+    });
+  };
+  call.node.loop().chores().add("import_definitions", [call = answer, begin = std::move(begin),
+                                                       copy = std::make_shared<Copy>(call.broker().catalogue())] {
+    if (!call.goes_on()) return false;
+    if (copy->walk.next(copy->rows.emplace_back())) return true;
+    begin(std::move(copy->rows));
+    return false;
+  });
+}
+
+void add_policy_methods(AdminTable& table) {
+  table["list_policies"] = {Needs::app_and_vhost, list_policies<false>};
+  table["list_operator_policies"] = {Needs::app_and_vhost, list_policies<true>};
+  table["set_policy"] = {Needs::app_and_vhost, set_policy<false>};
+  table["set_operator_policy"] = {Needs::app_and_vhost, set_policy<true>};
+  table["clear_policy"] = {Needs::app_and_vhost, clear_policy<false>};
+  table["clear_operator_policy"] = {Needs::app_and_vhost, clear_policy<true>};
+  table["list_policies_that_match"] = {Needs::app_and_vhost, list_policies_that_match};
+  table["set_parameter"] = {Needs::app_and_vhost, set_parameter};
+  table["clear_parameter"] = {Needs::app_and_vhost, clear_parameter};
+  table["list_parameters"] = {Needs::app_and_vhost, list_parameters};
+  table["set_global_parameter"] = {Needs::app, set_global_parameter};
+  table["clear_global_parameter"] = {Needs::app, clear_global_parameter};
+  table["list_global_parameters"] = {Needs::app, list_global_parameters};
+  table["export_definitions"] = {Needs::app, export_all};
+  table["import_definitions"] = {Needs::app, import_all};
+}
+
+}  // namespace warren::server

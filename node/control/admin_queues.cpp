@@ -1,0 +1,344 @@
+// Queues in lists: whole rows, and only the keys that a list is sorted by.
+
+#include <algorithm>
+#include <limits>
+#include <set>
+#include <utility>
+
+#include "cluster/metadata/walk.h"
+#include "node/control/admin.h"
+#include "node/control/admin_copies.h"
+#include "node/control/admin_values.h"
+#include "node/control/rates.h"
+#include "node/stats/name_filter.h"
+#include "node/stats/queue_columns.h"
+#include "node/stats/sampler.h"
+
+namespace warren::server {
+
+namespace json = boost::json;
+
+namespace {
+
+std::string name_of(const metadata::PolicyDef* policy) {
+  return policy == nullptr ? "" : policy->name;
+}
+
+/// When a message to the queue is confirmed. A majority's discs are the least that is waited for.
+std::string confirm_after(const Node& node, const metadata::QueueDef& def,
+                          const broker::AppliedPolicies& policies) {
+  if (!def.durable) return "";
+  std::string said;
+  if (policies.policy != nullptr || policies.operator_policy != nullptr)
+    said = broker::effective_copies(def, policies).confirm_after;
+  if (said.empty()) said = node.settings().queues.confirm_after;
+  return said == "all-disc" ? said : "majority-disc";
+}
+
+/// What every member knows of a queue.
+json::object definition_row(const Node& node, const metadata::QueueDef& def) {
+  const auto policies = node.app()->broker().policies_for(def);
+  return {
+      {"name", def.name},
+      {"vhost", def.vhost},
+      {"durable", def.durable},
+      {"auto_delete", def.auto_delete},
+      {"exclusive", def.exclusive},
+      {"arguments", table_json(def.arguments)},
+      {"policy", name_of(policies.policy)},
+      {"operator_policy", name_of(policies.operator_policy)},
+      {"confirm_after", confirm_after(node, def, policies)},
+      {"effective_policy_definition", parsed_json(broker::effective_policy_definition(policies))}};
+}
+
+}  // namespace
+
+json::object queue_row(const AdminCall& call, const broker::ServedQueue& queue,
+                       const Rates& rates) {
+  const auto* known = call.broker().catalogue().find_queue(queue.def().uid);
+  const auto& def = known == nullptr ? queue.def() : *known;  // its copies change while it lives
+  const auto stats = queue.stats();
+  const std::string& node = call.node.settings().node_name;
+  // What waits behind a turn could not be delivered: its consumers are at their limits.
+  const double capacity = stats.consumers == 0 || stats.ready != 0 ? 0.0 : 1.0;
+  json::object row = definition_row(call.node, def);
+  row.insert(
+      {{"pid", queue_pid(call.node, def.uid)},
+       {"type", metadata::queue_type_name(def.type)},
+       {"messages_ready_ram", stats.ready_ram},
+       {"messages_unacknowledged_ram", stats.unacked_ram},
+       {"messages_ram", stats.ready_ram + stats.unacked_ram},
+       {"messages_persistent", stats.persistent},
+       {"messages_paged_out", stats.ready + stats.unacked - stats.ready_ram - stats.unacked_ram},
+       {"message_bytes_paged_out",
+        stats.ready_bytes + stats.unacked_bytes -
+            std::min(stats.ready_bytes + stats.unacked_bytes, stats.bytes_ram)},
+       {"message_bytes", stats.ready_bytes + stats.unacked_bytes},
+       {"message_bytes_ready", stats.ready_bytes},
+       {"message_bytes_unacknowledged", stats.unacked_bytes},
+       {"message_bytes_ram", stats.bytes_ram},
+       {"message_bytes_persistent", stats.persistent_bytes},
+       {"disk_reads", 0},
+       {"disk_writes", 0},
+       {"consumers", stats.consumers},
+       {"consumer_utilisation", capacity},
+       {"consumer_capacity", capacity},
+       {"memory", stats.memory_bytes},
+       {"state", stats.state},
+       {"node", node},
+       {"leader", node},
+       {"members", strings_json(def.moves() ? copy_names(call, def) : std::vector{node})},
+       {"online", strings_json(def.moves() ? copy_names(call, def, true) : std::vector{node})},
+       {"slave_pids", mirror_pids(call, def, false)},
+       {"synchronised_slave_pids", mirror_pids(call, def, true)}});
+  row["mirror_pids"] = row["slave_pids"];  // two names for each
+  row["synchronised_mirror_pids"] = row["synchronised_slave_pids"];
+  row["head_message_timestamp"] =
+      stats.head_timestamp ? json::value(*stats.head_timestamp) : json::value(nullptr);
+  constexpr Millis kIdleMs = 1'000;
+  if (call.node.loop().wall_ms() - stats.idle_since >= kIdleMs)
+    row["idle_since"] = stats.idle_since;
+  row["owner_pid"] = nullptr;
+  if (def.exclusive)
+    if (auto owner = call.broker().sessions().find(def.owner_connection);
+        owner != call.broker().sessions().end()) {
+      row["owner_pid"] = connection_pid(call.node, *owner->second);
+      row["owner_pid_details"] = json::object{{"name", owner->second->name()},
+                                              {"peer_host", owner->second->peer().peer_host},
+                                              {"peer_port", owner->second->peer().peer_port}};
+    }
+  const auto values = values_of(stats);
+  const Past past = rates.wanted() ? rates.sampler()->queues().past(def.uid) : Past{};
+  rates.put(row, QueueColumns::lengths, values, past, RangeOf::lengths);
+  json::object done;
+  // The management leaves out what never happened, and of most queues that is all.
+  if (!rates.wanted() || stats.counters != broker::QueueCounters{})
+    rates.put(done, QueueColumns::stats, values, past, RangeOf::msg_rates);
+  row["message_stats"] = std::move(done);
+  row["exclusive_consumer_tag"] = stats.exclusive_consumer_tag;
+  row["exclusive_consumer_pid"] = nullptr;
+  if (!stats.exclusive_consumer_tag.empty())
+    for (const auto& consumer : queue.consumers())
+      if (consumer.spec.exclusive)
+        row["exclusive_consumer_pid"] = consumer_pid(call.node, consumer.spec);
+  row["single_active_consumer_tag"] = stats.single_active_tag;
+  return row;
+}
+
+json::object down_row(Node& node, const metadata::QueueDef& def, const std::string& home) {
+  json::object row = definition_row(node, def);
+  row.insert({{"type", metadata::queue_type_name(def.type)}, {"node", home}, {"state", "down"}});
+  const App& app = *node.app();
+  const auto& catalogue = app.broker().catalogue();
+  Millis silent = -1;  // of the missing nodes the one that went last: with it the queue went, too
+  const auto answers = [&](std::uint64_t id) {
+    const raft::NodeId peer(id);
+    const auto* member = catalogue.find_member(id);
+    const bool asked_in_vain = member != nullptr && member->name == home;
+    if (peer == app.group()->self() || (!asked_in_vain && !app.group()->suspected(peer)))
+      return true;
+    const Millis ms = app.group()->replica().peers().silence_ms(peer, node.loop().steady_ms());
+    silent = silent < 0 ? ms : std::min(silent, ms);
+    return false;
+  };
+  json::array members, online;
+  for (const std::uint64_t copy : def.replicas) {
+    const auto* member = catalogue.find_member(copy);
+    if (member == nullptr) continue;
+    members.emplace_back(member->name);
+    if (answers(copy)) online.emplace_back(member->name);
+  }
+  if (!def.moves() && def.home != 0) answers(def.home);
+  if (silent >= 0) row["stale_since"] = node.loop().wall_ms() - silent;
+  if (!def.moves()) return row;
+  // As RabbitMQ has it: a classic queue that nobody serves is down.
+  const bool quorum = def.type == metadata::QueueType::quorum;
+  if (quorum && !online.empty() && online.size() <= def.replicas.size() / 2)
+    row["state"] = "minority";
+  row["members"] = std::move(members);
+  row["online"] = std::move(online);
+  return row;
+}
+
+namespace {
+
+/// A queue without a leader, or whose last one has left the cluster, is on no node's list. A
+/// listing of the cluster shows it as the asked node sees it.
+bool leaderless(const AdminCall& call, const metadata::QueueDef& def) {
+  if (!def.moves() || call.flag("local_only") || call.flag("local") || call.flag("online"))
+    return false;
+  const std::uint64_t leader = call.broker().queues().leader_of(def.uid);
+  return leader == 0 || call.broker().catalogue().find_member(leader) == nullptr;
+}
+
+/// How far the copies on other nodes are.
+json::array copies_json(const AdminCall& call, const metadata::QueueDef& def) {
+  json::array out;
+  for (const auto& [node, lag] : copy_lags(call, def))
+    out.push_back(json::object{{"node", node}, {"lag_entries", lag}});
+  return out;
+}
+
+/// The row of a queue that lives here, or of one that nobody leads.
+void show(const AdminCall& call, const metadata::QueueDef& def, const Rates& rates) {
+  if (auto queue = call.broker().queues().served(def.uid)) {
+    json::object row = queue_row(call, *queue, rates);
+    if (call.args.contains("name"))
+      row["copies"] = copies_json(call, def);  // who asks for one wants to know it well
+    call.sink->row(row);
+  } else if (leaderless(call, def)) {
+    call.sink->row(down_row(call.node, def, ""));
+  }
+}
+
+void show(const AdminCall& call, const std::string& vhost, const std::string& name) {
+  if (const auto* def = call.broker().catalogue().find_queue(vhost, name))
+    show(call, *def, Rates(call));
+}
+
+/// Those of `names`: [[vhost, name], ...]. Deleted queues are left out.
+void list_named(const AdminCall& call, const json::array& names) {
+  call.in_slices("list_queues", [names, at = std::size_t{0}](const AdminCall& call) mutable {
+    if (at == names.size()) return false;
+    const auto* pair = names[at++].if_array();
+    if (pair != nullptr && pair->size() == 2 && (*pair)[0].is_string() && (*pair)[1].is_string())
+      show(call, std::string((*pair)[0].get_string()), std::string((*pair)[1].get_string()));
+    return true;
+  });
+}
+
+void list_queues(AdminCall& call) {
+  if (call.flag("offline"))  // those of members that do not answer are added to these
+    return call.in_slices("list_queues", [walk = metadata::VhostWalk<>(call.vhosts())](
+                                             const AdminCall& call) mutable {
+      return walk.some(call.broker().catalogue(), &metadata::Vhost::queues, 64,
+                       [&](const auto&, const auto& def) {
+                         if (!call.broker().queues().served(def.uid) && leaderless(call, def))
+                           call.sink->row(down_row(call.node, def, ""));
+                       });
+    });
+  if (call.args.contains("name")) {  // only this one
+    show(call, call.vhost(), call.text("name"));
+    return call.sink->done(json::object{});
+  }
+  if (const auto* names = call.args.if_contains("names"); names != nullptr && names->is_array())
+    return list_named(call, names->get_array());
+  call.in_slices(
+      "list_queues", [walk = metadata::VhostWalk<>(call.vhosts())](const AdminCall& call) mutable {
+        return walk.some(call.broker().catalogue(), &metadata::Vhost::queues, 1,
+                         [&](const auto&, const auto& def) { show(call, def, Rates(call)); });
+      });
+}
+
+// ---- keys only ----------------------------------------------------------------------------------
+
+/// The keys of the queues that live here: [vhost, name, key] as `rows`, the first `limit` in order
+/// of `column`. The caller puts those of all members together, and asks for the rows that it needs.
+struct Ranks {
+  const NameFilter names;
+  const std::optional<std::size_t> rate;
+  const std::optional<FigureColumn> column;
+  Ranking<char> best;
+  bool reverse;
+  std::set<std::string, std::less<>> vhosts;
+  std::optional<metadata::QueueUid> last{};  ///< looked at
+
+  bool some(const AdminCall& call);
+  void look(const AdminCall& call, metadata::QueueUid uid, const broker::ServedQueue& queue,
+            QueueLooks::Rows::const_iterator& row);
+  SortKey key_of(const broker::ServedQueue& queue, const QueueLook* look, const Track* track) const;
+};
+
+SortKey Ranks::key_of(const broker::ServedQueue& queue, const QueueLook* look,
+                      const Track* track) const {
+  if (rate) return SortKey::of(track == nullptr ? 0.0 : track->rate(*rate));
+  if (!column) return {};
+  if (look == nullptr || column->number == nullptr) return column->key(queue.stats());
+  return SortKey::of(column->number(look->figures, look->counters));
+}
+
+/// A few queues. False: that was the last. They come in the direction of the order: names often
+/// follow the time of their declaration, and then few of those with equal keys have to be replaced.
+bool Ranks::some(const AdminCall& call) {
+  constexpr std::size_t kStep = 64;
+  const auto& queues = call.broker().queues().served();
+  QueueLooks::Rows::const_iterator row;
+  if (call.node.sampler) row = call.node.sampler->queues().rows().end();
+  if (reverse) {
+    auto at = last ? queues.lower_bound(*last) : queues.end();
+    for (std::size_t n = 0; n < kStep && at != queues.begin(); ++n) {
+      --at;
+      look(call, at->first, *at->second, row);
+      last = at->first;
+    }
+    return at != queues.begin();
+  }
+  auto at = last ? queues.upper_bound(*last) : queues.begin();
+  for (std::size_t n = 0; n < kStep && at != queues.end(); ++n, ++at) {
+    look(call, at->first, *at->second, row);
+    last = at->first;
+  }
+  return at != queues.end();
+}
+
+/// Of many queues what the sampler saw last is read: it is all in one place. `row`: that of the
+/// queue before this one, as a rule next to its own.
+void Ranks::look(const AdminCall& call, metadata::QueueUid uid, const broker::ServedQueue& queue,
+                 QueueLooks::Rows::const_iterator& row) {
+  constexpr std::size_t kMany = 1000;
+  const QueueLook* seen = nullptr;
+  const Track* track = nullptr;
+  if (call.node.sampler && rate) {
+    track = call.node.sampler->queues().track(uid);
+  } else if (call.node.sampler && call.broker().queues().served().size() > kMany) {
+    const auto& rows = call.node.sampler->queues().rows();
+    if (row != rows.end() && (!reverse || row != rows.begin())) reverse ? --row : ++row;
+    if (row == rows.end() || row->first != uid) row = rows.find(uid);
+    if (row != rows.end()) seen = row->second.look.get();
+  }
+  const SortKey key = key_of(queue, seen, track);
+  if (!best.takes(key)) return;
+  const auto& def = queue.def();
+  if (!def.delays && best.takes(key, def.vhost, def.name) && vhosts.contains(def.vhost) &&
+      names.wants(def.name))
+    best.add(key, {def.vhost, def.name}, 0);
+}
+
+json::value key_json(const SortKey& key) {
+  if (key.kind == SortKey::Kind::none) return nullptr;
+  return key.kind == SortKey::Kind::number ? json::value(key.number) : json::value(key.text);
+}
+
+void list_queue_ranks(AdminCall& call) {
+  const auto limit = call.number("limit", 0);
+  const auto vhosts = call.vhosts();
+  auto ranks = std::make_shared<Ranks>(
+      Ranks{NameFilter(call.text("filter"), call.flag("use_regex")),
+            rate_column(call.text("sort")),
+            figure_column(call.text("sort")),
+            Ranking<char>(limit <= 0 ? std::numeric_limits<std::size_t>::max()
+                                     : static_cast<std::size_t>(limit),
+                          call.flag("reverse")),
+            call.flag("reverse"),
+            {vhosts.begin(), vhosts.end()}});
+  call.in_slices("list_queue_ranks", [ranks, read = false](const AdminCall& call) mutable {
+    if (!read) {
+      read = !ranks->some(call);
+      return true;
+    }
+    if (ranks->best.empty()) return false;
+    const auto next = ranks->best.take();
+    call.sink->row(
+        {{"vhost", next.place.vhost}, {"name", next.place.name}, {"key", key_json(next.key)}});
+    return true;
+  });
+}
+
+}  // namespace
+
+void add_queue_methods(AdminTable& table) {
+  table["list_queues"] = {Needs::app_and_vhost, list_queues};
+  table["list_queue_ranks"] = {Needs::app_and_vhost, list_queue_ranks};
+}
+
+}  // namespace warren::server

@@ -1,0 +1,280 @@
+// force_recover: queues that lost most of their copies for good go on with the one that has the
+// most.
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <set>
+#include <utility>
+
+#include "cluster/placement/recovery_plan.h"
+#include "node/access/patterns.h"
+#include "node/app/app.h"
+#include "node/control/admin.h"
+#include "node/control/await_leaders.h"
+#include "node/queues/logs/group_members.h"
+
+namespace warren::server {
+
+namespace {
+
+namespace json = boost::json;
+using metadata::QueueUid;
+
+constexpr std::size_t kLooks = 200;  // copies looked at before others have their turn
+constexpr Millis kPause = 1;
+constexpr std::size_t kAwaited = 1'000;
+
+/// From JSON of another node: a missing value, or one of another kind, counts as 0.
+std::uint64_t count_of(const json::object& row, std::string_view key) {
+  const json::value* value = row.if_contains(key);
+  return value != nullptr && value->is_int64() && value->get_int64() > 0
+             ? static_cast<std::uint64_t>(value->get_int64())
+             : 0;
+}
+
+json::value number(std::uint64_t value) { return static_cast<std::int64_t>(value); }
+
+bool of_a_node(const AdminCall& call) {
+  if (call.sink->peer().role == "node") return true;
+  call.sink->fail(Errc::permission_denied, "only nodes may call this method");
+  return false;
+}
+
+// ---- each node's part ---------------------------------------------------------------------------
+
+using Reports = std::map<QueueUid, std::vector<CopyReport>>;
+
+/// Copies here whose group has no leader, some at a time.
+void find_leaderless(const AdminCall& call, QueueUid behind, std::shared_ptr<Reports> found,
+                     std::function<void()> then) {
+  if (!call.goes_on()) return;
+  auto& members = call.app->queue_groups().members();
+  for (std::size_t n = 0; n < kLooks; ++n) {
+    behind = members.next_to_look_at(call.broker().queues().leaderless(), behind);
+    if (behind == 0) return then();
+    const auto copy = members.without_leader(behind);
+    if (!copy) continue;
+    (*found)[behind].push_back({call.node.settings().node_name, copy->end, copy->committed,
+                                copy->messages, copy->rest.voters, copy->rest.gone.size(),
+                                copy->rest.lost});
+  }
+  later(call.node, call.sink, kPause,
+        [call, behind, found = std::move(found), then = std::move(then)]() mutable {
+          find_leaderless(call, behind, found, std::move(then));
+        });
+}
+
+void member_leaderless_copies(AdminCall& call) {
+  if (!of_a_node(call)) return;
+  auto found = std::make_shared<Reports>();
+  find_leaderless(call, 0, found, [sink = call.sink, found] {
+    for (const auto& [uid, copies] : *found)
+      for (const CopyReport& copy : copies)
+        sink->row({{"uid", number(uid)},
+                   {"term", number(copy.end.term)},
+                   {"index", number(copy.end.index)},
+                   {"committed", number(copy.committed)},
+                   {"messages", number(copy.messages)},
+                   {"voters", number(copy.voters)},
+                   {"gone", number(copy.gone)},
+                   {"lost", copy.lost}});
+    sink->done(json::object{});
+  });
+}
+
+Result<void> take_copy_over(const AdminCall& call, QueueUid uid, raft::LogEnd end) {
+  const auto* def = call.broker().catalogue().find_queue(uid);
+  auto done = call.app->queue_groups().members().take_over(uid, end);
+  if (done && def != nullptr)
+    call.node.log().warning(
+        LogArea::queue,
+        "force_recover: queue '{}' in vhost '{}' continues with this node's copy, which ends at "
+        "index {} of term {}; messages that only the lost copies had are lost",
+        def->name, def->vhost, end.index, end.term);
+  call.node.loop().want_turn();
+  return done;
+}
+
+void member_recover_copy(AdminCall& call) {
+  if (!of_a_node(call)) return;
+  const auto done = take_copy_over(call, count_of(call.args, "uid"),
+                                   {count_of(call.args, "term"), count_of(call.args, "index")});
+  done ? call.sink->done(json::object{}) : call.sink->fail(done.error().code, done.error().text);
+}
+
+// ---- the node that is asked ---------------------------------------------------------------------
+
+/// One call of force_recover, from the first question to the last answer.
+class Recovery : public std::enable_shared_from_this<Recovery> {
+ public:
+  explicit Recovery(const AdminCall& call) : call_(call), reports_(std::make_shared<Reports>()) {}
+
+  void run() {
+    find_leaderless(call_, 0, reports_, [self = shared_from_this()] { self->ask_others(); });
+  }
+
+ private:
+  Millis limit() const { return call_.within(call_.node.settings().cluster.status_timeout_ms); }
+
+  void ask_others() {
+    answered_.insert(call_.node.settings().node_name);
+    call_.node.cluster().ask_members(
+        call_.node.cluster().other_names(), "member_leaderless_copies", {}, limit(),
+        [self = shared_from_this()](const std::vector<transport::NodeAnswer>& answers) {
+          for (const auto& one : answers) self->take(one);
+          self->choose();
+        });
+  }
+
+  void take(const transport::NodeAnswer& one) {
+    if (!one.answer) return;
+    answered_.insert(one.node_name);
+    for (const json::object& row : one.answer->rows) {
+      const json::value* lost = row.if_contains("lost");
+      (*reports_)[count_of(row, "uid")].push_back({one.node_name,
+                                                   {count_of(row, "term"), count_of(row, "index")},
+                                                   count_of(row, "committed"),
+                                                   count_of(row, "messages"),
+                                                   count_of(row, "voters"),
+                                                   count_of(row, "gone"),
+                                                   lost != nullptr && *lost == true});
+    }
+  }
+
+  void choose() {
+    if (call_.node.app() != call_.app)
+      return call_.sink->fail(Errc::unavailable, "the broker on this node was stopped");
+    const std::string from = call_.text("from");
+    for (const auto& [uid, copies] : *reports_) {
+      const auto* def = call_.broker().catalogue().find_queue(uid);
+      if (def == nullptr || !patterns_.matches(call_.text("vhost_pattern", ".*"), def->vhost) ||
+          !patterns_.matches(call_.text("queue", ".*"), def->name))
+        continue;
+      std::vector<std::string> holders;
+      for (const auto* list : {&def->replicas, &*def->leaving})
+        for (const std::uint64_t id : *list)
+          if (const auto* member = call_.broker().catalogue().find_member(id))
+            holders.push_back(member->name);
+      const auto choice = choose_copy(copies, holders, answered_);
+      if (choice && (from.empty() || (choice->copy != nullptr && choice->copy->node == from)))
+        waiting_.emplace_back(uid, *choice);
+    }
+    token_ = plan_token(waiting_);
+    if (call_.flag("dry_run") || token_.empty() || call_.text("token") == token_) return next();
+    call_.sink->fail(
+        Errc::conflict,
+        call_.text("token").empty()
+            ? "messages may be lost: type the same command with --dry-run, which shows them and "
+              "prints the token that the command needs"
+            : "this token was printed for other queues, or they or their copies have changed "
+              "since: type the same command with --dry-run again");
+  }
+
+  /// One queue behind the other: a row for each.
+  void next() {
+    if (waiting_.empty())
+      return await_leaders(call_.node, std::move(recovered_),
+                           [self = shared_from_this()] { self->end(); });
+    const QueueUid uid = waiting_.back().first;
+    const Choice choice = std::move(waiting_.back().second);
+    waiting_.pop_back();
+    if (!choice.obstacle.empty() || call_.flag("dry_run")) {
+      tell(uid, choice.copy, choice.obstacle, true);
+      return later(call_.node, call_.sink, 0, [self = shared_from_this()] { self->next(); });
+    }
+    const auto done = [self = shared_from_this(), uid,
+                       copy = choice.copy](const Result<void>& result) {
+      if (result && self->recovered_.size() < kAwaited) self->recovered_.push_back(uid);
+      self->tell(uid, copy, result ? std::string() : result.error().text, false);
+      self->next();
+    };
+    if (choice.copy->node == call_.node.settings().node_name) {
+      if (call_.node.app() != call_.app)
+        return call_.sink->fail(Errc::unavailable, "the broker on this node was stopped");
+      const auto result = take_copy_over(call_, uid, choice.copy->end);
+      return later(call_.node, call_.sink, 0, [done, result] { done(result); });
+    }
+    call_.node.cluster().ask_members({choice.copy->node}, "member_recover_copy",
+                                     {{"uid", number(uid)},
+                                      {"term", number(choice.copy->end.term)},
+                                      {"index", number(choice.copy->end.index)}},
+                                     limit(),
+                                     [done](const std::vector<transport::NodeAnswer>& answers) {
+                                       const auto& answer = answers.front().answer;
+                                       done(answer ? Result<void>() : Result<void>(answer.error()));
+                                     });
+  }
+
+  void end() {
+    if (failed_ > 0)
+      return call_.sink->fail(
+          Errc::unavailable,
+          fmt::format("{} queues without a leader {} recovered: see the column result", failed_,
+                      call_.flag("dry_run") ? "cannot be" : "were not"));
+    if (!told_)
+      return call_.sink->done({{"message", "No such queue has lost the majority of its copies"}});
+    if (!call_.flag("dry_run")) return call_.sink->done(json::object{});
+    call_.sink->done({{"message", fmt::format("To recover them, type the same command with "
+                                              "--token {} instead of --dry-run",
+                                              token_)}});
+  }
+
+  void tell(QueueUid uid, const CopyReport* copy, const std::string& obstacle, bool dry) {
+    const auto* def =
+        call_.node.app() == call_.app ? call_.broker().catalogue().find_queue(uid) : nullptr;
+    if (def == nullptr) return;
+    told_ = true;
+    failed_ += obstacle.empty() ? 0 : 1;
+    const CopyReport none;
+    const CopyReport& shown = copy == nullptr ? none : *copy;
+    const std::string result =
+        !obstacle.empty()
+            ? "error: " + obstacle
+            : fmt::format(
+                  "{} with {} messages; messages that only the {} lost copies had after index {} "
+                  "are lost",
+                  dry ? "can go on" : "goes on", shown.messages, shown.gone, shown.end.index);
+    call_.sink->row({{"vhost", def->vhost},
+                     {"name", def->name},
+                     {"node", shown.node},
+                     {"last_index", number(shown.end.index)},
+                     {"last_term", number(shown.end.term)},
+                     {"committed", number(shown.committed)},
+                     {"messages", number(shown.messages)},
+                     {"result", result},
+                     {"token", dry && obstacle.empty() ? token_ : std::string()}});
+  }
+
+  AdminCall call_;
+  access::Patterns patterns_;
+  std::shared_ptr<Reports> reports_;
+  std::set<std::string> answered_;
+  std::vector<std::pair<QueueUid, Choice>> waiting_;
+  std::vector<QueueUid> recovered_;  ///< the first of them: clients can use them with the answer
+  std::string token_;                ///< of what is waiting at first
+  std::size_t failed_{0};
+  bool told_{false};  ///< there was something to recover
+};
+
+void force_recover(AdminCall& call) {
+  for (const char* pattern : {"vhost_pattern", "queue"})
+    if (auto valid = access::check_pattern(call.text(pattern, ".*")); !valid)
+      return call.sink->fail(valid.error().code, valid.error().text);
+  const std::string from = call.text("from");
+  if (!from.empty() && call.broker().catalogue().find_member(std::string_view(from)) == nullptr)
+    return call.sink->fail(Errc::not_found, fmt::format("the cluster has no node '{}'", from));
+  std::make_shared<Recovery>(call)->run();
+}
+
+}  // namespace
+
+void add_recovery_methods(AdminTable& table) {
+  table["force_recover"] = {Needs::app, force_recover};
+  table["member_leaderless_copies"] = {Needs::app, member_leaderless_copies};
+  table["member_recover_copy"] = {Needs::app, member_recover_copy};
+}
+
+}  // namespace warren::server

@@ -1,0 +1,379 @@
+// What a node says of itself: status, cluster_status, environment, alarms, listeners, logs, checks.
+
+#include "cluster/metadata/walk.h"
+#include "node/control/admin.h"
+#include "node/control/admin_values.h"
+#include "node/net/client_ports.h"
+#include "node/net/tls.h"
+#include "node/runtime/version.h"
+
+#include <sys/resource.h>
+#include <sys/utsname.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <deque>
+#include <fmt/format.h>
+#include <fstream>
+
+namespace warren::server {
+
+namespace json = boost::json;
+
+namespace {
+
+json::object totals(const AdminCall& call) {
+  std::uint64_t connections = 0;
+  for (const auto& [id, session] : call.broker().sessions()) connections += session->vhost_name().empty() ? 0 : 1;
+  return {{"connection_count", connections}, {"queue_count", call.broker().queues().served().size()},
+          {"virtual_host_count", call.broker().catalogue().vhosts().size()}};
+}
+
+/// What the queues need, and all else. `then` answers the call.
+void add_up_memory(const AdminCall& call, const char* cause, std::function<void(const AdminCall&, json::object)> then) {
+  call.in_slices(cause, [then = std::move(then), walk = metadata::Walk<metadata::QueueUid>(),
+                         queues = std::uint64_t{0}](const AdminCall& call) mutable {
+    const auto add = [&](const auto&, const auto& queue) { queues += queue->stats().memory_bytes; };
+    if (walk.some(call.broker().queues().served(), 64, add)) return true;
+    const std::uint64_t rss = call.app->monitor().memory_used();
+    then(call, {{"queue_procs", queues}, {"other_system", rss > queues ? rss - queues : 0},
+                {"total", json::object{{"rss", rss}, {"allocated", rss}, {"erlang", rss}}}, {"strategy", "rss"}});
+    return false;
+  });
+}
+
+void status(AdminCall& call) {
+  const auto& settings = call.node.settings();
+  utsname os{};
+  uname(&os);
+  rlimit files{};
+  getrlimit(RLIMIT_NOFILE, &files);
+  json::object tags;
+  for (const auto& [key, value] : settings.cluster.node_tags) tags[key] = value;
+  json::object out{
+      {"node", settings.node_name}, {"app_running", call.app != nullptr}, {"os", os.sysname},
+      {"pid", getpid()}, {"product_name", "Warren"}, {"product_version", kVersion},
+      {"rabbitmq_version", kCompatible}, {"erlang_version", kRuntime}, {"crypto_lib_version", "OpenSSL 3"},
+      {"uptime", call.node.uptime_ms() / 1000},
+      {"is_under_maintenance", call.app != nullptr && call.app->draining()}, {"run_queue", 0},
+      {"processes", json::object{{"used", 1}, {"limit", 1}}},
+      {"net_ticktime", settings.cluster.net_ticktime_ms / 1000}, {"tags", tags}, {"alarms", alarms_json(call.node)},
+      {"listeners", listeners_json(call.node)}, {"data_directory", settings.data_dir},
+      {"raft_data_directory", settings.data_dir + "/store"},
+      {"config_files", strings_json(call.node.config().files())},
+      {"log_files", strings_json(call.node.log().places())}, {"active_plugins", strings_json(call.node.running_plugins())},
+      {"enabled_plugin_file", settings.enabled_plugins_file},
+      {"file_descriptors",
+       json::object{{"total_limit", static_cast<std::uint64_t>(files.rlim_cur)}, {"total_used", open_files()},
+                    {"sockets_limit", static_cast<std::uint64_t>(files.rlim_cur)},
+                    {"sockets_used", call.app ? call.broker().sessions().size() : 0}}}};
+  if (call.app != nullptr) {
+    const auto& monitor = call.app->monitor();
+    const auto& limits = monitor.settings();
+    out["vm_memory_calculation_strategy"] = "rss";
+    out["vm_memory_high_watermark_setting"] =
+        limits.memory_absolute ? json::object{{"absolute", *limits.memory_absolute}}
+                               : json::object{{"relative", limits.memory_relative}};
+    out["vm_memory_high_watermark_limit"] = monitor.memory_limit();
+    out["disk_free_limit"] = monitor.disk_limit();
+    out["disk_free"] = monitor.disk_free();
+  }
+  if (call.app == nullptr) return call.sink->done(out);
+  add_up_memory(call, "status", [out = std::move(out)](const AdminCall& call, json::object memory) mutable {
+    out["memory"] = std::move(memory);
+    out["totals"] = totals(call);
+    call.sink->done(out);
+  });
+}
+
+void environment(AdminCall& call) {
+  json::array settings;
+  for (const auto& entry : call.node.config().entries())
+    settings.push_back(json::object{{"key", entry.key}, {"value", entry.shown()},
+                                    {"source", entry.origin.text()}});
+  for (const auto& variable : call.node.config().env().variables)
+    settings.push_back(json::object{{"key", variable.name}, {"value", variable.value},
+                                    {"source", variable.origin.text()}});
+  call.sink->done(json::object{{"settings", settings}});
+}
+
+void set_env(AdminCall& call) {
+  if (auto set = call.node.set_env(call.text("name"), call.text("value")); !set) return call.sink->fail(set.error().code, set.error().text);
+  done(call);
+}
+
+void version_info(AdminCall& call) {
+  call.sink->done(json::object{{"product_name", "Warren"}, {"product_version", kVersion},
+                               {"rabbitmq_version", kCompatible}, {"runtime", kRuntime}});
+}
+
+void listeners(AdminCall& call) { call.sink->done(json::object{{"listeners", listeners_json(call.node)}}); }
+
+void alarms(AdminCall& call) {
+  json::array all = alarms_json(call.node);
+  json::array local;
+  for (const auto& alarm : all)
+    if (alarm.at("node").as_string() == call.node.settings().node_name) local.push_back(alarm);
+  call.sink->done(json::object{{"alarms", std::move(all)}, {"local", std::move(local)}});
+}
+
+void message(AdminCall& call, std::string text) { call.sink->done(json::object{{"message", std::move(text)}}); }
+
+void metadata_initialized(AdminCall& call) {
+  if (call.app == nullptr) return call.sink->fail(Errc::unavailable, "the metadata store is not open");
+  message(call, "Metadata store on node " + call.node.settings().node_name + " is initialized");
+}
+
+// ---- limits and logs ----------------------------------------------------------------------------
+
+/// "1GB", "512MiB" or a number, in bytes.
+std::optional<std::int64_t> bytes_of(const json::value* value) {
+  if (value == nullptr) return std::nullopt;
+  if (value->is_int64()) return value->as_int64();
+  if (value->is_uint64()) return static_cast<std::int64_t>(value->as_uint64());
+  if (!value->is_string()) return std::nullopt;
+  const std::string text(value->as_string());
+  std::size_t end = 0;
+  std::int64_t number = 0;
+  try {
+    number = std::stoll(text, &end);
+  } catch (const std::exception&) {
+    return std::nullopt;
+  }
+  const std::string unit = text.substr(end);
+  static const std::map<std::string, std::int64_t> kUnits{
+      {"", 1}, {"B", 1}, {"b", 1}, {"k", 1000}, {"kB", 1000}, {"KB", 1000}, {"kb", 1000}, {"kiB", 1024},
+      {"KiB", 1024}, {"M", 1000000}, {"m", 1000000}, {"MB", 1000000}, {"mb", 1000000}, {"MiB", 1 << 20},
+      {"G", 1000000000}, {"g", 1000000000}, {"GB", 1000000000}, {"gb", 1000000000}, {"GiB", 1 << 30},
+      {"T", 1000000000000}, {"TB", 1000000000000}, {"tb", 1000000000000}, {"TiB", 1LL << 40},
+      {"PB", 1000000000000000}, {"PiB", 1LL << 50}};
+  const auto found = kUnits.find(unit);
+  if (found == kUnits.end() || number < 0 || number > INT64_MAX / found->second) return std::nullopt;
+  return number * found->second;
+}
+
+std::optional<double> share_of(const json::value* value) {
+  if (value == nullptr) return std::nullopt;
+  if (value->is_double()) return value->as_double();
+  if (value->is_int64()) return static_cast<double>(value->as_int64());
+  if (value->is_uint64()) return static_cast<double>(value->as_uint64());
+  return std::nullopt;
+}
+
+void set_memory_limit(AdminCall& call) {
+  const auto relative = share_of(call.args.if_contains("relative"));
+  const auto absolute = bytes_of(call.args.if_contains("absolute"));
+  if (!relative && !absolute)
+    return call.sink->fail(Errc::invalid_argument, "expected a fraction of memory or a size such as 1GB");
+  call.app->monitor().set_memory_limit(relative, absolute);
+  call.app->check_resources();
+  done(call);
+}
+
+void set_disk_limit(AdminCall& call) {
+  const auto relative = share_of(call.args.if_contains("mem_relative"));
+  const auto absolute = bytes_of(call.args.if_contains("absolute"));
+  if (!relative && !absolute)
+    return call.sink->fail(Errc::invalid_argument, "expected a size such as 1GB or a multiple of memory");
+  call.app->monitor().set_disk_limit(relative, absolute);
+  call.app->check_resources();
+  done(call);
+}
+
+/// An alarm raised by hand is a limit out of reach, until it is cleared or another limit is set.
+/// Owner: the table of methods.
+class HandAlarms {
+ public:
+  void change(AdminCall& call) {
+    const std::string resource = call.text("resource");
+    if (resource != "memory" && resource != "disk")
+      return call.sink->fail(Errc::invalid_argument,
+                             fmt::format("unknown resource '{}': expected memory or disk", resource));
+    resource == "memory" ? memory(call.app->monitor(), call.flag("active"))
+                         : disk(call.app->monitor(), call.flag("active"));
+    call.app->check_resources();
+    done(call);
+  }
+
+ private:
+  static constexpr std::int64_t kNoMemory = 0, kAllDisk = INT64_MAX;
+
+  void memory(ResourceMonitor& monitor, bool active) {
+    if ((monitor.settings().memory_absolute == kNoMemory) == active) return;
+    if (!active) return monitor.set_memory_limit(memory_before_.memory_relative, memory_before_.memory_absolute);
+    memory_before_ = monitor.settings();
+    monitor.set_memory_limit({}, kNoMemory);
+  }
+  void disk(ResourceMonitor& monitor, bool active) {
+    const bool raised = !monitor.settings().disk_relative && monitor.settings().disk_absolute == kAllDisk;
+    if (raised == active) return;
+    if (!active) return monitor.set_disk_limit(disk_before_.disk_relative, disk_before_.disk_absolute);
+    disk_before_ = monitor.settings();
+    monitor.set_disk_limit({}, kAllDisk);
+  }
+
+  config::AlarmSettings memory_before_, disk_before_;
+};
+
+void set_log_level(AdminCall& call) {
+  const auto level = config::parse_log_level(call.text("level"));
+  if (!level) return call.sink->fail(Errc::invalid_argument, fmt::format("unknown log level '{}'", call.text("level")));
+  const std::string category = call.text("category");
+  if (category.empty() || category == "default") {
+    call.node.log().set_level(*level);
+    return done(call);
+  }
+  const auto area = config::parse_log_area(category);
+  if (!area) return call.sink->fail(Errc::invalid_argument, fmt::format("unknown log category '{}'", category));
+  call.node.log().set_level(*area, *level);
+  done(call);
+}
+
+void rotate_logs(AdminCall& call) {
+  if (auto rotated = call.node.log().rotate(); !rotated)
+    return call.sink->fail(rotated.error().code, rotated.error().text);
+  done(call);
+}
+
+void log_location(AdminCall& call) {
+  call.sink->done(json::object{{"locations", strings_json(call.node.log().places())}});
+}
+
+/// The last lines of a file, read from its end: what is before them may be gigabytes.
+std::deque<std::string> last_lines(const std::string& path, std::size_t wanted) {
+  constexpr std::streamoff kMost = 4 << 20;
+  std::ifstream in(path, std::ios::ate);
+  const std::streamoff size = in.tellg();
+  in.seekg(std::max<std::streamoff>(0, size - kMost));
+  std::string line;
+  if (size > kMost) std::getline(in, line);  // its beginning is missing
+  std::deque<std::string> lines;
+  while (std::getline(in, line)) {
+    lines.push_back(line);
+    if (lines.size() > wanted) lines.pop_front();
+  }
+  return lines;
+}
+
+void log_tail(AdminCall& call) {
+  // Waits for the log's thread, too.
+  const auto wanted = static_cast<std::size_t>(std::max<std::int64_t>(0, call.number("number", 50)));
+  call.node.loop().background().run([&log = call.node.log(), path = call.node.settings().logs.path, wanted, sink = call.sink] {
+    log.flush();
+    json::array out;
+    for (const auto& line : last_lines(path, wanted)) out.push_back(json::string(line));
+    return [sink, out = std::move(out)] { sink->done(json::object{{"lines", out}}); };
+  });
+}
+
+void memory_breakdown(AdminCall& call) {
+  add_up_memory(call, "memory_breakdown", [](const AdminCall& call, json::object parts) {
+    parts.erase("total");
+    parts.erase("strategy");
+    call.sink->done(json::object{{"memory", std::move(parts)}, {"total", call.app->monitor().memory_used()}});
+  });
+}
+
+void cookie_hash(AdminCall& call) {
+  call.sink->done(json::object{{"hash", call.node.cookie().erlang_hash()}});
+}
+
+/// Checks the chain that the TLS listeners show to clients.
+void certificate_expiration(AdminCall& call) {
+  static constexpr std::pair<std::string_view, int> kUnits[] = {
+      {"days", 1}, {"weeks", 7}, {"months", 30}, {"years", 365}};
+  const std::string unit = call.text("unit", "weeks");
+  int days = 0;
+  for (const auto& [name, length] : kUnits)
+    if (unit == name || unit + "s" == name) days = length;
+  const std::int64_t within = call.number("within", 4);
+  if (days == 0 || within < 0 || within > 10'000)
+    return call.sink->fail(Errc::invalid_argument, "--within needs a number, --unit days, weeks, months or years");
+  const auto& settings = call.node.settings();
+  const std::set<std::string> files{settings.tls.cert_file, settings.http.tls_port ? settings.http.tls.cert_file : "",
+                                    settings.http.metrics_tls_port ? settings.http.metrics_tls.cert_file : ""};
+  std::string lines;
+  for (const std::string& file : files) {
+    if (file.empty()) continue;
+    auto ending = ending_certificates(file, static_cast<int>(within) * days);
+    if (!ending) return call.sink->fail(ending.error().code, ending.error().text);
+    for (const auto& line : *ending) lines += "\n" + line;
+  }
+  if (lines.empty()) return done(call);
+  call.sink->fail(Errc::unavailable, fmt::format("Certificates that expire within {} {}:{}", within, unit, lines));
+}
+
+void suspend_listeners(AdminCall& call) {
+  call.app->ports().close();
+  done(call);
+}
+
+void resume_listeners(AdminCall& call) {
+  if (call.app->draining())
+    return call.sink->fail(Errc::conflict, "the node is in maintenance mode; `rabbitmq-upgrade revive` ends it");
+  if (auto resumed = call.app->ports().open(); !resumed)
+    return call.sink->fail(resumed.error().code, resumed.error().text);
+  if (!call.app->ports().paused()) return done(call);
+  call.sink->done(json::object{{"warnings", json::array{"The node is in a minority: it listens when it reaches a majority again."}}});
+}
+
+/// Those of `all` that are not among `others`.
+json::array without(const std::vector<std::string>& all, const std::vector<std::string>& others) {
+  json::array out;
+  for (const auto& name : all)
+    if (std::find(others.begin(), others.end(), name) == others.end()) out.emplace_back(name);
+  return out;
+}
+
+void plugins_changed(AdminCall& call) {
+  const std::vector<std::string> before = call.node.running_plugins();
+  call.node.use_plugins_file();
+  if (auto applied = call.node.plugins_changed(); !applied)
+    return call.sink->fail(applied.error().code, applied.error().text);
+  const std::vector<std::string>& after = call.node.running_plugins();
+  call.sink->done(json::object{{"started", without(after, before)}, {"stopped", without(before, after)}});
+}
+
+void list_plugins(AdminCall& call) {
+  for (const auto& name : call.node.running_plugins())
+    call.sink->row({{"name", name}, {"version", kCompatible}, {"running", true}});
+  if (!call.node.settings().enabled_plugins) return done(call);
+  call.sink->done(json::object{{"enabled_by_variable", strings_json(call.node.enabled_plugins())}});
+}
+
+void plugin_directories(AdminCall& call) {
+  call.sink->done(json::object{{"plugin_archives_directory", ""}, {"plugin_expansion_directory", ""},
+                               {"enabled_plugins_file", call.node.settings().enabled_plugins_file}});
+}
+
+}  // namespace
+
+void add_status_methods(AdminTable& table) {
+  table["status"] = {Needs::nothing, status};
+  table["environment"] = {Needs::nothing, environment};
+  table["set_env"] = {Needs::app, set_env};
+  table["version_info"] = {Needs::nothing, version_info};
+  table["listeners"] = {Needs::nothing, listeners};
+  table["alarms"] = {Needs::nothing, alarms};
+  table["list_deprecated_features"] = {Needs::app, done};
+  table["check_virtual_hosts"] = {Needs::app, done};
+  table["check_certificate_expiration"] = {Needs::nothing, certificate_expiration};
+  table["check_if_metadata_store_initialized"] = {Needs::nothing, metadata_initialized};
+  table["set_vm_memory_high_watermark"] = {Needs::app, set_memory_limit};
+  table["set_disk_free_limit"] = {Needs::app, set_disk_limit};
+  table["set_resource_alarm"] = {Needs::app, [hand = std::make_shared<HandAlarms>()](AdminCall& call) { hand->change(call); }};
+  table["set_log_level"] = {Needs::nothing, set_log_level};
+  table["rotate_logs"] = {Needs::nothing, rotate_logs};
+  table["log_location"] = {Needs::nothing, log_location};
+  table["log_tail"] = {Needs::nothing, log_tail};
+  table["memory_breakdown"] = {Needs::app, memory_breakdown};
+  table["erlang_cookie_hash"] = {Needs::nothing, cookie_hash};
+  table["suspend_listeners"] = {Needs::app, suspend_listeners};
+  table["resume_listeners"] = {Needs::app, resume_listeners};
+  table["force_gc"] = {Needs::nothing, done};
+  table["plugins_changed"] = {Needs::nothing, plugins_changed};
+  table["list_plugins"] = {Needs::nothing, list_plugins};
+  table["plugin_directories"] = {Needs::nothing, plugin_directories};
+}
+
+}  // namespace warren::server

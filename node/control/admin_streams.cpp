@@ -1,0 +1,90 @@
+// Answers that go on until the caller has gone or its time is over: the log and the broker's events.
+
+#include "node/access/patterns.h"
+#include "node/control/admin.h"
+#include "node/control/admin_values.h"
+#include "node/control/log_follower.h"
+
+#include <boost/asio/steady_timer.hpp>
+
+#include <chrono>
+
+namespace warren::server {
+
+namespace json = boost::json;
+
+namespace {
+
+constexpr std::chrono::milliseconds kLookEvery{250};
+
+/// Calls `step` every kLookEvery. Bound: the call's own backlog; a caller that reads too slowly is refused.
+/// Owner: its timer, on the loop's thread.
+class Stream : public std::enable_shared_from_this<Stream> {
+ public:
+  /// False ends the answer.
+  using Step = std::function<bool(transport::CallSink& sink)>;
+
+  Stream(AdminCall& call, Step step)
+      : loop_(call.node.loop()), sink_(call.sink), step_(std::move(step)), timer_(loop_.io()) {
+    const std::int64_t seconds = call.number("duration_s", -1);
+    if (seconds >= 0) end_at_ = loop_.steady_ms() + std::min<std::int64_t>(seconds, kLongest_s) * 1000;
+  }
+
+  void go() {
+    if (sink_->closed()) return;
+    if (!step_(*sink_) || (end_at_ && loop_.steady_ms() >= *end_at_)) return sink_->done(json::object{});
+    timer_.expires_after(kLookEvery);
+    timer_.async_wait([self = shared_from_this()](boost::system::error_code failed) {
+      if (failed) return;
+      self->loop_.refresh();
+      self->go();
+    });
+  }
+
+ private:
+  static constexpr std::int64_t kLongest_s = 1'000'000'000;
+
+  Loop& loop_;
+  std::shared_ptr<transport::CallSink> sink_;
+  Step step_;
+  boost::asio::steady_timer timer_;
+  std::optional<Millis> end_at_;
+};
+
+void log_tail_stream(AdminCall& call) {
+  const auto& logs = call.node.settings().logs;
+  if (!logs.file.on) return call.sink->fail(Errc::unavailable, "this node writes no log file");
+  auto opened = LogFollower::open(logs.path);
+  if (!opened) return call.sink->fail(opened.error().code, opened.error().text);
+  auto log = std::make_shared<LogFollower>(std::move(*opened));
+  std::make_shared<Stream>(call, [log](transport::CallSink& sink) {
+    log->read([&](std::string_view line) { sink.row({{"line", json::string_view(line)}}); });
+    return true;
+  })->go();
+}
+
+void consume_event_stream(AdminCall& call) {
+  const std::string pattern = call.text("pattern", ".*");
+  if (auto checked = access::check_pattern(pattern); !checked)
+    return call.sink->fail(checked.error().code, checked.error().text);
+  auto patterns = std::make_shared<access::Patterns>(1);
+  auto listener = std::make_shared<const broker::Events::Listener>(
+      [sink = call.sink, pattern, patterns](std::string_view key, const FieldTable& data) {
+        if (patterns->matches(pattern, key)) sink->row({{"event", event_json(key, data)}});
+      });
+  call.broker().events().listen(listener);
+  // The broker that it listens to ends with its app; each start of one has another number.
+  const std::uint64_t incarnation = call.node.local_state().incarnation;
+  std::make_shared<Stream>(call, [&node = call.node, incarnation, listener](transport::CallSink&) {
+    return node.app() != nullptr && node.local_state().incarnation == incarnation;
+  })->go();
+}
+
+}  // namespace
+
+void add_stream_methods(AdminTable& table) {
+  table["log_tail_stream"] = {Needs::nothing, log_tail_stream};
+  table["consume_event_stream"] = {Needs::app, consume_event_stream};
+}
+
+}  // namespace warren::server

@@ -1,0 +1,304 @@
+#include "node/control/copy_lag.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "cluster/transport/calls/call_args.h"
+#include "node/app/app.h"
+#include "node/queues/logs/group_members.h"
+#include "node/runtime/node_brief.h"
+
+namespace warren::server {
+
+namespace {
+
+namespace json = boost::json;
+using membership::Need;
+
+constexpr Millis kGrace = 1'000;
+
+/// A member's number takes all 64 bits; the numbers of a call have a sign.
+std::int64_t as_arg(raft::NodeId member) { return static_cast<std::int64_t>(member.value); }
+
+std::uint64_t number_of(const json::object& args, std::string_view key) {
+  return static_cast<std::uint64_t>(transport::number_arg(args, key, 0));
+}
+
+/// What leaders have found.
+struct Lag {
+  std::uint64_t led{0};      ///< groups that they looked at
+  std::uint64_t waiting{0};  ///< of them, those that do not meet the need
+  storage::GroupUid first{0};
+  raft::NodeId awaited{};  ///< by the first
+
+  void add(const Lag& more) {
+    led += more.led;
+    waiting += more.waiting;
+    // A queue says more to people than the metadata does.
+    if (more.waiting == 0 || (first != 0 && first != kMetadataGroup)) return;
+    first = more.first;
+    awaited = more.awaited;
+  }
+  json::object to_json() const {
+    return {{"led", led}, {"waiting", waiting}, {"first", first}, {"awaited", as_arg(awaited)}};
+  }
+  static Lag from_json(const json::object& said) {
+    return {number_of(said, "led"), number_of(said, "waiting"), number_of(said, "first"),
+            raft::NodeId(number_of(said, "awaited"))};
+  }
+};
+
+// ---- a leader's part ----------------------------------------------------------------------------
+
+/// The copies that a queue has, and those that it is about to get: they come a few at a time.
+std::vector<raft::NodeId> planned_copies(const App& app, const metadata::QueueDef& def) {
+  std::vector<raft::NodeId> copies(def.replicas.begin(), def.replicas.end());
+  if (copies.size() >= def.copies) return copies;
+  const broker::CopyWishes wishes = broker::effective_copies(def, app.broker().policies_for(def));
+  const auto wanted = std::min<std::size_t>(
+      def.copies, wishes.copies.value_or(def.copies));  // a policy may want fewer by now
+  for (const auto& [id, member] : app.broker().catalogue().members()) {
+    if (copies.size() >= wanted) break;
+    const raft::NodeId node(id);
+    if (!member.ram && !def.has_copy(id) && app.group()->answers(node) && !app.rests(node))
+      copies.push_back(node);
+  }
+  return copies;
+}
+
+/// Looks at the groups that this node leads, some with each turn, and again at those whose copies
+/// may catch up in time.
+class LagLook : public std::enable_shared_from_this<LagLook> {
+ public:
+  LagLook(const AdminCall& call, LagQuestion question, raft::NodeId node, Millis grace,
+          std::function<void(const Lag&)> done)
+      : call_(call),
+        question_(question),
+        node_(node),
+        until_(call.node.loop().steady_ms() + grace),
+        done_(std::move(done)) {}
+
+  void begin() {
+    if (question_.queue == 0 && question_.need != Need::other_copy) look_first(kMetadataGroup);
+    if (question_.queue == 0) return walk(0);
+    look_first(question_.queue);
+    look_again(0);
+  }
+
+ private:
+  static constexpr std::size_t kLooks = 500;  // below a millisecond
+  static constexpr Millis kPause = 20;
+
+  struct Open {
+    storage::GroupUid uid;
+    raft::Index wanted;
+  };
+
+  const raft::Core* led(storage::GroupUid uid) const {
+    const raft::Core* core = call_.app->group()->replica().core(uid);
+    return core != nullptr && core->role() == raft::Role::leader ? core : nullptr;
+  }
+
+  std::optional<raft::NodeId> awaited(const Open& open, const raft::Core& core) const {
+    const MetadataGroup& group = *call_.app->group();
+    const auto* def = call_.broker().catalogue().find_queue(open.uid);
+    std::vector<raft::NodeId> copies;
+    if (def != nullptr &&
+        (question_.need != Need::other_copy || def->type == metadata::QueueType::classic))
+      copies = planned_copies(*call_.app, *def);
+    return membership::awaited_copy(
+        question_.need, node_, core.config(), copies, [&](raft::NodeId node) {
+          const raft::Progress* progress = core.progress(node);
+          return membership::Reachability{
+              group.answers(node),
+              node == group.self() || (progress != nullptr && progress->match() >= open.wanted)};
+        });
+  }
+
+  /// True when the group has to be looked at again.
+  bool stays_open(const Open& open) {
+    const raft::Core* core = led(open.uid);
+    if (core == nullptr) --lag_.led;
+    const auto copy = core == nullptr ? std::nullopt : awaited(open, *core);
+    const bool runs = copy && call_.app->group()->answers(*copy);
+    if (!copy || (question_.only_running && !runs)) return false;
+    if (runs && call_.node.loop().steady_ms() < until_) return true;
+    lag_.add({0, 1, open.uid, *copy});
+    return false;
+  }
+
+  void look_first(storage::GroupUid uid) {
+    const raft::Core* core = led(uid);
+    if (core == nullptr) return;
+    ++lag_.led;
+    // A new leader does not know yet how much is committed.
+    const Open open{uid, core->effective() ? core->commit_index() : core->log().last_index()};
+    if (stays_open(open)) open_.push_back(open);
+  }
+
+  void walk(metadata::QueueUid behind) {
+    for (std::size_t n = 0; n < kLooks; ++n) {
+      behind = call_.app->queue_groups().members().next_to_look_at({}, behind);
+      if (behind == 0) return after(0, &LagLook::look_again, 0);
+      look_first(behind);
+    }
+    after(0, &LagLook::walk, behind);
+  }
+
+  void look_again(std::uint64_t at) {
+    for (std::size_t n = 0; n < kLooks && at < open_.size(); ++n) {
+      if (stays_open(open_[at])) {
+        ++at;
+      } else {
+        open_[at] = open_.back();
+        open_.pop_back();
+      }
+    }
+    if (open_.empty()) return done_(lag_);
+    at < open_.size() ? after(0, &LagLook::look_again, at) : after(kPause, &LagLook::look_again, 0);
+  }
+
+  void after(Millis ms, void (LagLook::*step)(std::uint64_t), std::uint64_t from) {
+    later(call_.node, call_.sink, ms, [self = shared_from_this(), step, from] {
+      if (self->call_.goes_on()) ((*self).*step)(from);
+    });
+  }
+
+  const AdminCall call_;
+  const LagQuestion question_;
+  const raft::NodeId node_;
+  const Millis until_;
+  const std::function<void(const Lag&)> done_;
+  std::vector<Open> open_;
+  Lag lag_;
+};
+
+// ---- the node that is asked ---------------------------------------------------------------------
+
+std::string in_words(const AdminCall& call, Need need, const Lag& lag) {
+  const auto* def = call.broker().catalogue().find_queue(lag.first);
+  std::string whose = lag.first == kMetadataGroup ? "the cluster's metadata" : "a queue";
+  if (def != nullptr) whose = fmt::format("queue '{}' in vhost '{}'", def->name, def->vhost);
+  if (lag.waiting > 1) whose += fmt::format(" and {} more", lag.waiting - 1);
+  const std::string& self = call.node.settings().node_name;
+  const std::string awaited = call.app->member_name(lag.awaited.value);
+  if (need == Need::all_copies || awaited == self)
+    return fmt::format("node {} is still catching up with {}", awaited, whose);
+  const std::string why = fmt::format("the copy on {} is behind or out of reach", awaited);
+  if (need == Need::other_copy)
+    return fmt::format("only node {} has all messages of {}: {}", self, whose, why);
+  return fmt::format("without node {}, {} would have to wait: {}", self, whose, why);
+}
+
+/// Collects what this node and the others say.
+struct Asking {
+  AdminCall call;
+  LagQuestion question;
+  LagAnswer done;
+  Lag lag{};
+  std::string silent{};  ///< a member that runs and gave no answer
+  int missing{2};
+
+  void take(const transport::NodeAnswer& one) {
+    const json::object* said = one.answer ? one.answer->result.if_object() : nullptr;
+    if (said != nullptr) return lag.add(Lag::from_json(*said));
+    if (one.answer || one.answer.error().code != Errc::unsupported)
+      silent = one.node_name;
+    else
+      ++lag.led;  // it may be the leader
+  }
+
+  void arrived() {
+    if (--missing > 0 || !call.goes_on()) return;
+    if (lag.waiting > 0) return done(in_words(call, question.need, lag));
+    if (question.queue != 0) return done(lag.led == 0 ? "the queue has no leader" : "");
+    // A health check does not fail because another node is busy; a command that waits asks again.
+    if (question.need == Need::plus_one && !silent.empty())
+      return done(fmt::format("node {} does not say how far the copies of its queues are", silent));
+    done("");
+  }
+};
+
+}  // namespace
+
+void member_lag(AdminCall& call) {
+  const std::int64_t need = call.number("need", 0);
+  if (need < static_cast<int>(Need::majority) || need > static_cast<int>(Need::own_copy))
+    return call.sink->fail(Errc::unsupported, "this node does not know what is asked");
+  const LagQuestion question{static_cast<Need>(need), number_of(call.args, "queue"),
+                             call.flag("only_running")};
+  std::make_shared<LagLook>(call, question, raft::NodeId(number_of(call.args, "member")),
+                            std::clamp<Millis>(call.number("grace", 0), 0, kGrace),
+                            [sink = call.sink](const Lag& lag) { sink->done(lag.to_json()); })
+      ->begin();
+}
+
+void ask_lag(const AdminCall& call, LagQuestion question, LagAnswer done) {
+  const MetadataGroup& group = *call.app->group();
+  const Millis limit = call.within(kGrace + call.node.settings().cluster.status_timeout_ms);
+  const Millis grace = std::min(kGrace, limit / 2);
+  std::vector<std::string> others;
+  if (question.need != Need::other_copy)  // that is about queues which this node leads
+    for (const auto& [id, member] : call.broker().catalogue().members())
+      if (raft::NodeId(id) != group.self() && group.answers(raft::NodeId(id)))
+        others.push_back(member.name);
+  const auto asking = std::make_shared<Asking>(Asking{call, question, std::move(done)});
+  const json::object args{{"need", static_cast<int>(question.need)},
+                          {"queue", question.queue},
+                          {"only_running", question.only_running},
+                          {"member", as_arg(group.self())},
+                          {"grace", grace}};
+  call.node.cluster().ask_members(others, "member_lag", args, limit,
+                                  [asking](const std::vector<transport::NodeAnswer>& answers) {
+                                    for (const auto& one : answers) asking->take(one);
+                                    asking->arrived();
+                                  });
+  std::make_shared<LagLook>(call, question, group.self(), grace, [asking](const Lag& lag) {
+    asking->lag.add(lag);
+    asking->arrived();
+  })->begin();
+}
+
+void ask_quorum_critical(const AdminCall& call, Need need, LagAnswer done) {
+  std::string why = quorum_critical_text(call.node, *call.app);
+  why.empty() ? ask_lag(call, {need}, std::move(done)) : done(std::move(why));
+}
+
+// ---- commands that wait -------------------------------------------------------------------------
+
+namespace {
+
+struct Awaiting {
+  AdminCall call;
+  std::string late;
+  std::function<void(const AdminCall&, LagAnswer)> ask;
+  Millis until;
+};
+
+void ask_again(const std::shared_ptr<const Awaiting>& all) {
+  constexpr Millis kPause = 200;
+  if (!all->call.goes_on()) return;
+  all->ask(all->call, [all, began = all->call.node.loop().steady_ms()](const std::string& why) {
+    const AdminCall& call = all->call;
+    if (why.empty()) return call.sink->done(json::object{});
+    const Millis now = call.node.loop().steady_ms();
+    if (now + (now - began) >= all->until)  // the next answer would come too late
+      return call.sink->fail(Errc::unavailable, all->late + ": " + why);
+    later(call.node, call.sink, kPause, [all] { ask_again(all); });
+  });
+}
+
+}  // namespace
+
+void await_no_reason(const AdminCall& call, std::string late,
+                     std::function<void(const AdminCall&, LagAnswer)> ask) {
+  constexpr Millis kLongest = 3'600'000, kToAnswer = 500;
+  const Millis until = call.node.loop().steady_ms() + call.within(kLongest) - kToAnswer;
+  ask_again(std::make_shared<Awaiting>(Awaiting{call, std::move(late), std::move(ask), until}));
+}
+
+}  // namespace warren::server

@@ -1,0 +1,58 @@
+#include "node/control/message_row.h"
+
+#include <algorithm>
+
+#include "base/text.h"
+#include "cluster/transport/auth/crypto.h"
+#include "node/broker/definitions/definitions.h"
+#include "node/message/text_properties.h"
+
+namespace warren::server {
+
+namespace json = boost::json;
+
+json::object properties_json(std::string_view wire) {
+  json::object out;
+  const auto decoded = amqp::decode_properties(wire);
+  if (!decoded) return out;
+  const amqp::BasicProperties& p = *decoded;
+  const auto put = [&out](const char* name, const auto& value) {
+    if (value) out[name] = *value;
+  };
+  for (const auto& [name, property] : amqp::kTextProperties) put(name, p.*property);
+  if (p.headers) out["headers"] = broker::table_to_json(*p.headers);
+  put("delivery_mode", p.delivery_mode);
+  put("priority", p.priority);
+  put("timestamp", p.timestamp);
+  return out;
+}
+
+json::object message_row(const broker::MessageView& message, const PayloadPart& part) {
+  const std::string_view body = message.body();
+  std::string_view shown = body.substr(std::min(part.from, body.size()), part.most);
+  std::string_view text = shown;
+  // A character has four bytes at most: the last one may have been cut.
+  for (int i = 0; i < 3 && text.size() + part.from < body.size() && !is_utf8(text); ++i)
+    text.remove_suffix(std::min<std::size_t>(1, text.size()));
+  const bool is_text = is_utf8(text);
+  return {{"arrived_at", message.timestamp_ms()},
+          {"exchange", json::string(message.exchange())},
+          {"routing_key", json::string(message.routing_key())},
+          {"properties", properties_json(message.props())},
+          {"payload_bytes", body.size()},
+          {"payload", is_text ? std::string(text) : transport::to_base64(shown)},
+          {"payload_encoding", is_text ? "string" : "base64"}};
+}
+
+bool message_has(const broker::MessageView& message, std::string_view word) {
+  constexpr std::size_t kSearched = 64 * 1024;
+  const auto in = [word](std::string_view text) {
+    std::string small(text.substr(0, kSearched));
+    for (char& c : small)
+      if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+    return small.find(word) != std::string::npos;
+  };
+  return word.empty() || in(message.routing_key()) || in(message.props()) || in(message.body());
+}
+
+}  // namespace warren::server

@@ -1,0 +1,96 @@
+#include "node/control/queue_facts.h"
+
+#include <fmt/format.h>
+
+#include "node/app/app.h"
+#include "node/broker/channel.h"
+#include "node/broker/session.h"
+#include "node/control/admin_copies.h"
+#include "node/stats/sampler.h"
+
+namespace warren::server {
+
+namespace {
+
+/// A client of another node is known there alone: of it the queue knows what it holds.
+ConsumerFacts facts_of(const AdminCall& call, const broker::ConsumerInfo& info) {
+  const auto& spec = info.spec;
+  ConsumerFacts out{fmt::format("'{}' on {}", spec.tag, spec.channel_name), info.active,
+                    spec.prefetch, info.unacked};
+  const auto& sessions = call.broker().sessions();
+  const auto found = sessions.find(spec.connection);
+  const auto* group = call.app->group();
+  const bool here =
+      spec.node == 0 || (group != nullptr && raft::NodeId(spec.node) == group->self());
+  if (!here || found == sessions.end()) return out;
+  const broker::Session& session = *found->second;
+  if (const std::string name = session.user_provided_name(); !name.empty())
+    out.who = fmt::format("{} ({})", name, session.peer().peer_host);
+  if (!session.output_open()) out.unread_bytes = session.output_bytes();
+  session.connection().for_each_channel([&](std::uint16_t, const amqp::ChannelHandler& handler) {
+    const auto& channel = static_cast<const broker::Channel&>(handler);
+    if (channel.name() != spec.channel_name) return;
+    const auto channel_info = channel.info();
+    if (channel_info.unacked_since != 0 && info.unacked > 0)
+      out.oldest_ms = call.node.loop().steady_ms() - channel_info.unacked_since;
+    out.shares_prefetch =
+        channel_info.global_prefetch != 0 && channel_info.unacked >= channel_info.global_prefetch;
+  });
+  return out;
+}
+
+/// Which length limit keeps messages out now.
+std::string reached_limit(const broker::QueueSettings& settings, const broker::QueueStats& stats) {
+  if (settings.overflow == broker::Overflow::drop_head) return {};
+  const auto reached = [](const std::optional<std::int64_t>& limit, std::uint64_t now) {
+    return limit && *limit >= 0 && now >= static_cast<std::uint64_t>(*limit);
+  };
+  if (reached(settings.max_length, stats.ready))
+    return fmt::format("max-length {}", *settings.max_length);
+  if (reached(settings.max_length_bytes, stats.ready_bytes))
+    return fmt::format("max-length-bytes {}", *settings.max_length_bytes);
+  return {};
+}
+
+std::vector<std::string> copies_behind(const AdminCall& call, const metadata::QueueDef& def) {
+  std::vector<std::string> out;
+  for (const auto& [node, lag] : copy_lags(call, def))
+    if (lag > 0) out.push_back(fmt::format("the one on {} lacks {} entries", node, lag));
+  return out;
+}
+
+}  // namespace
+
+QueueFacts facts_of(const AdminCall& call, const broker::ServedQueue& queue) {
+  auto& broker = call.broker();
+  const auto stats = queue.stats();
+  QueueFacts out;
+  out.state = stats.state;
+  if (broker.alarms().any()) out.alarm = broker.alarms().reason();
+  if (const auto plain =
+          broker.queues().queue(queue.def().uid)) {  // what a stream holds waits for nobody
+    out.ready = stats.ready;
+    const auto& settings = plain->settings();
+    out.limit = reached_limit(settings, stats);
+    out.dead_letters = settings.dead_letter_at_least_once ? plain->dead_letters() : 0;
+    out.dead_letter_exchange = settings.dead_letter_exchange.value_or("");
+    out.single_active = settings.single_active;
+    if (const auto* former = plain->former_consumer()) out.former = *former;
+  }
+  for (const auto& consumer : queue.consumers()) out.consumers.push_back(facts_of(call, consumer));
+  out.now_ms = call.node.loop().wall_ms();
+  out.behind = copies_behind(call, queue.def());
+  if (!call.node.sampler) return out;  // rates are known while a plugin shows them
+  const NodeTotals& totals = call.node.sampler->totals();
+  out.held_up = totals.blocked_by_flow;
+  out.confirm_s = totals.commit_s;
+  out.sync_s = totals.sync_s;
+  if (const Track* track = call.node.sampler->queues().track(queue.def().uid)) {
+    out.in = track->rate(QueueColumns::publish);
+    out.out = track->rate(QueueColumns::deliver_get);
+    out.died = track->rate(QueueColumns::died);
+  }
+  return out;
+}
+
+}  // namespace warren::server

@@ -1,0 +1,11 @@
+#pragma once
+// Gathers what this node knows of a queue that lives here, for queue_reasons.
+
+#include "node/control/admin.h"
+#include "node/stats/queue_reasons.h"
+
+namespace warren::server {
+
+QueueFacts facts_of(const AdminCall& call, const broker::ServedQueue& queue);
+
+}  // namespace warren::server

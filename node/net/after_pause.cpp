@@ -1,0 +1,21 @@
+#include "node/net/after_pause.h"
+
+#include <utility>
+
+namespace warren::server {
+
+void AfterPause::tick(Millis now, bool in_cluster) {
+  (void)holds(now);
+  ran_at_ = in_cluster && catch_up_ ? now : 0;
+}
+
+void AfterPause::begin(Millis now) {
+  ran_at_ = now;
+  catch_up_([this, number = ++asked_](bool caught_up) {
+    if (caught_up && number != asked_) return;  // the node has stood still again since
+    answered_ = asked_;
+    for (const auto& go_on : std::exchange(waiting_, {})) go_on();
+  });
+}
+
+}  // namespace warren::server

@@ -1,0 +1,96 @@
+#include "node/net/chores.h"
+
+#include <algorithm>
+#include <ctime>
+
+namespace warren::server {
+
+namespace {
+
+/// Of this thread alone: on a busy host other programs would else count as our turns.
+std::int64_t cpu_us() {
+  timespec now{};
+  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
+  return std::int64_t{now.tv_sec} * 1'000'000 + now.tv_nsec / 1000;
+}
+
+}  // namespace
+
+LongTurns::Watch::Watch(LongTurns& turns, std::string_view cause)
+    : turns_(turns), cause_(cause), begin_us_(cpu_us()) {}
+
+LongTurns::Watch::~Watch() { turns_.add(cause_, cpu_us() - begin_us_); }
+
+void LongTurns::add(std::string_view cause, std::int64_t took_us) {
+  auto found = rows_.find(cause);
+  if (found == rows_.end())
+    found = rows_.try_emplace(rows_.size() < kCausesMax ? std::string(cause) : "other").first;
+  Row& row = found->second;
+  ++row.turns;
+  row.too_long += took_us > kLimitUs ? 1 : 0;
+  row.worst_us = std::max(row.worst_us, took_us);
+  row.total_us += took_us;
+  if (took_us > kStallUs) stalls_.add_us(took_us);
+}
+
+void Chores::add(std::string cause, Step step) {
+  chores_.push_back({std::move(cause), std::move(step)});
+  want_slice();
+}
+
+void Chores::want_slice() {
+  if (wanted_ || chores_.empty()) return;
+  wanted_ = true;
+  post_([this] {
+    wanted_ = false;
+    slice();
+  });
+}
+
+void Chores::slice() {
+  Chore chore = std::move(chores_.front());
+  chores_.pop_front();
+  bool more = true;
+  {
+    const LongTurns::Watch watch(turns_, chore.cause);
+    // By the steady clock: time that other processes take delays our clients as well.
+    const auto end = std::chrono::steady_clock::now() + kSlice;
+    do more = chore.step();
+    while (more && std::chrono::steady_clock::now() < end);
+    if (!more) chore.step = nullptr;  // its objects are freed within the watch
+  }
+  if (more) chores_.push_back(std::move(chore));
+  want_slice();
+}
+
+void Background::run(Work work) {
+  const std::lock_guard guard(lock_);
+  if (!thread_.joinable()) thread_ = std::thread([this] { serve(); });
+  waiting_.push_back(std::move(work));
+  wake_.notify_one();
+}
+
+void Background::serve() {
+  std::unique_lock guard(lock_);
+  for (;;) {
+    wake_.wait(guard, [this] { return ends_ || !waiting_.empty(); });
+    if (ends_) return;
+    Work work = std::move(waiting_.front());
+    waiting_.pop_front();
+    guard.unlock();
+    post_(work());
+    work = nullptr;
+    guard.lock();
+  }
+}
+
+Background::~Background() {
+  {
+    const std::lock_guard guard(lock_);
+    ends_ = true;
+  }
+  wake_.notify_one();
+  if (thread_.joinable()) thread_.join();
+}
+
+}  // namespace warren::server

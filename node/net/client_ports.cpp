@@ -1,0 +1,113 @@
+#include "node/net/client_ports.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <utility>
+
+namespace warren::server {
+
+Result<void> ClientPorts::open() {
+  if (!paused_ && listeners_.empty()) {
+    if (auto listening = listen(); !listening) {
+      stop_listening();
+      return listening;
+    }
+  }
+  opened_ = true;
+  return {};
+}
+
+void ClientPorts::close() {
+  opened_ = false;
+  stop_listening();
+}
+
+void ClientPorts::stop_listening() {
+  for (auto& listener : listeners_) listener->close();
+  listeners_.clear();
+}
+
+void ClientPorts::follow_majority(bool outvoted) {
+  const bool pause = outvoted && settings_.cluster.partition_handling == "pause_minority";
+  const bool changed = std::exchange(paused_, pause) != pause;
+  if (changed && pause) {
+    log_.warning(LogArea::cluster,
+                 "this node is in a minority and pauses (pause_minority): it closes client "
+                 "connections, and takes none until it reaches a majority again");
+    stop_listening();
+    send_away("Node is in a minority");
+  }
+  if (changed && !pause) log_.warning(LogArea::cluster, "this node's pause has ended");
+  if (pause || !opened_ || !listeners_.empty()) return;
+  const auto again = open();
+  const bool told = std::exchange(failed_, !again);
+  if (!again && !told)
+    log_.error(LogArea::general, "this node takes no clients, and keeps trying: {}",
+               again.error().text);
+}
+
+void ClientPorts::send_away(const std::string& reason, std::size_t may_stay) {
+  std::vector<std::shared_ptr<SocketSession>> open;
+  for (auto& [key, socket] : sockets_.sessions)
+    if (socket->session() == nullptr ||
+        socket->session()->connection().state() < amqp::ConnectionState::closing)
+      open.push_back(socket);
+  for (std::size_t i = 0; i + may_stay < open.size(); ++i) {
+    if (auto* session = open[i]->session())
+      session->close(amqp::ReplyCode::connection_forced,
+                     "broker forced connection closure with reason '" + reason + "'");
+    else
+      open[i]->drop(reason);
+  }
+  sockets_.loop.want_turn();
+}
+
+Result<void> ClientPorts::listen() {
+  std::shared_ptr<TlsContext> tls;
+  for (const auto& wanted : settings_.listeners) {
+    if (wanted.tls && !tls) {
+      auto made = TlsContext::make(settings_.tls);
+      if (!made) return made.error();
+      tls = *made;
+    }
+  }
+  for (const auto& wanted : settings_.listeners) {
+    auto listener =
+        std::make_unique<Listener>(sockets_, settings_.sockets, wanted.tls ? tls : nullptr);
+    if (auto opened = listener->open(wanted.address, wanted.port); !opened) return opened;
+    log_.info(LogArea::general, "started {} listener on {}:{}", wanted.tls ? "TLS" : "TCP",
+              listener->interface(), listener->port());
+    listeners_.push_back(std::move(listener));
+  }
+  return {};
+}
+
+void ClientPorts::renew_certificates() {
+  constexpr Millis kEvery = 10'000;
+  if (sockets_.loop.steady_ms() < certificates_due_) return;
+  certificates_due_ = sockets_.loop.steady_ms() + kEvery;
+  const bool any = std::any_of(listeners_.begin(), listeners_.end(),
+                               [](const auto& listener) { return listener->tls(); });
+  if (!any) return;
+  std::string now;
+  for (const auto& file :
+       {settings_.tls.cert_file, settings_.tls.key_file, settings_.tls.ca_file}) {
+    std::error_code missing;
+    const auto changed = std::filesystem::last_write_time(file, missing);
+    now += std::to_string(missing ? 0 : changed.time_since_epoch().count()) + " ";
+  }
+  const std::string before = std::exchange(certificates_, now);
+  if (before.empty() || before == now) return;
+  auto tls = TlsContext::make(settings_.tls);
+  if (!tls) {
+    // Half of the files may be there yet: the next change is looked at again.
+    log_.warning(LogArea::general, "the certificate's files have changed and cannot be used: {}",
+                 tls.error().text);
+    return;
+  }
+  for (auto& listener : listeners_)
+    if (listener->tls()) listener->renew(*tls);
+  log_.info(LogArea::general, "new TLS connections get the renewed certificate");
+}
+
+}  // namespace warren::server

@@ -1,0 +1,52 @@
+#pragma once
+// The ports on which a node takes AMQP clients. Owner: the app, on the loop's thread.
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/log.h"
+#include "node/config/settings.h"
+#include "node/net/listener.h"
+
+namespace warren::server {
+
+/// Invariant: the ports listen while they are opened and not paused, unless that has failed.
+class ClientPorts {
+ public:
+  /// Requires: all references outlive it.
+  ClientPorts(const config::Settings& settings, SocketShared& sockets, Logger& log)
+      : settings_(settings), sockets_(sockets), log_(log) {}
+
+  /// Opens all or none; in a pause, when that ends. Repeat: does nothing. Errors: those of a
+  /// listener or of its certificate.
+  Result<void> open();
+  /// Connections that stand go on.
+  void close();
+  /// Closes connections with 320, all but `may_stay` of them.
+  void send_away(const std::string& reason, std::size_t may_stay = 0);
+  /// Now and then. With `cluster_partition_handling = pause_minority` an outvoted node sends its
+  /// clients away and takes no new ones, so that they go to the majority.
+  void follow_majority(bool outvoted);
+  bool paused() const { return paused_; }
+  const std::vector<std::unique_ptr<Listener>>& listeners() const { return listeners_; }
+  /// Now and then. An operator renews a certificate by putting the new files there; connections
+  /// that stand keep the old one.
+  void renew_certificates();
+
+ private:
+  Result<void> listen();
+  void stop_listening();
+
+  const config::Settings& settings_;
+  SocketShared& sockets_;
+  Logger& log_;
+  std::vector<std::unique_ptr<Listener>> listeners_;
+  bool opened_{false};
+  bool paused_{false};
+  bool failed_{false};        ///< to listen again behind a pause, and the log has said so
+  std::string certificates_;  ///< when their files were changed, as last looked at
+  Millis certificates_due_{0};
+};
+
+}  // namespace warren::server

@@ -1,0 +1,86 @@
+#pragma once
+// The event loop of a shard: one thread, one io_context. Work is done in turns: whatever the ready
+// sockets brought, then one pass over queues, outputs and the journal.
+
+#include "base/clock.h"
+#include "node/queues/logs/turns.h"
+#include "node/net/chores.h"
+
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/post.hpp>
+
+#include <functional>
+#include <utility>
+
+namespace warren::server {
+
+/// Owner: the thread that calls run(); `post` may be called from any thread, all else only there.
+class Loop final : public Clock {
+ public:
+  using Executor = boost::asio::io_context::executor_type;
+
+  Loop() : io_(1) { refresh(); }
+
+  /// Runs until stop().
+  void run() { io_.run(); }
+  void stop() { io_.stop(); }
+  boost::asio::io_context& io() { return io_; }
+
+  /// Runs `work` on the loop's thread, soon.
+  template <class F>
+  void post(F&& work) {
+    boost::asio::post(io_, std::forward<F>(work));
+  }
+
+  /// What one turn's end does; set once before run().
+  void on_turn(std::function<void()> turn) { turn_ = std::move(turn); }
+  /// Asks for a turn's end behind the handlers that are ready now; repeated calls cost nothing.
+  void want_turn() {
+    if (turn_wanted_) return;
+    turn_wanted_ = true;
+    boost::asio::post(io_, [this] {
+      turn_wanted_ = false;
+      refresh();  // the process may have slept since: a leader must not deliver by what was true then
+      if (turn_) turn_();  // a peer may speak before the first app has said what a turn does
+    });
+  }
+
+  /// For the rooms that know no loop. What is posted finds the clocks read.
+  queue_logs::Turns turns() {
+    return {[this] { want_turn(); }, [this](std::function<void()> work) {
+              post([this, work = std::move(work)] {
+                refresh();
+                work();
+              });
+            }};
+  }
+
+  /// Work that may take longer than a turn should.
+  Chores& chores() { return chores_; }
+  /// The same for work that cannot be cut into steps: on a thread of its own.
+  Background& background() { return background_; }
+  LongTurns& long_turns() { return long_turns_; }
+
+  /// Reads the clocks; each handler that may have waited calls it first.
+  void refresh();
+  Millis steady_ms() const override { return steady_; }
+  Millis wall_ms() const override { return wall_; }
+
+ private:
+  boost::asio::io_context io_;
+  std::function<void()> turn_;
+  bool turn_wanted_{false};
+  LongTurns long_turns_;
+  std::function<void(std::function<void()>)> posting_ = [this](std::function<void()> work) {
+    post([this, work = std::move(work)] {
+      refresh();
+      work();
+    });
+  };
+  Chores chores_{posting_, long_turns_};
+  Background background_{posting_};  // the last: its thread posts until it has ended
+  Millis steady_{0};
+  Millis wall_{0};
+};
+
+}  // namespace warren::server

@@ -1,0 +1,109 @@
+#pragma once
+// A client's socket: reads into the loop's one buffer, feeds the session, writes what it has to say.
+// An idle connection holds no buffer at all.
+
+#include "base/shares.h"
+#include "node/broker/session.h"
+#include "node/net/after_pause.h"
+#include "node/net/handshakes.h"
+#include "node/net/loop.h"
+#include "node/net/proxy_header.h"
+#include "node/net/read_size.h"
+#include "node/net/tls.h"
+
+#include <boost/asio/ip/tcp.hpp>
+
+#include <limits>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace warren::server {
+
+class SocketSession;
+
+inline constexpr std::size_t kStrangersMax = 4096;
+inline constexpr Millis kStrangerPatience = 1'000;  ///< see base/shares.h
+
+/// What all sockets of a loop share. Owner: the loop.
+struct SocketShared {
+  Loop& loop;
+  broker::Broker& broker;
+  amqp::ConnectionLimits limits;
+  /// Sockets get no descriptor above this: the store and the tools need some always.
+  int descriptor_max{std::numeric_limits<int>::max()};
+  bool out_of_descriptors{false};
+  CertLogin cert_login{};
+  bool proxy_protocol{false};  ///< every connection begins with a PROXY header
+  Millis tls_handshake_ms{5'000};  ///< for that and the PROXY header
+  /// Sockets without an opened connection (warren.unauthenticated_connections).
+  Shares<SocketSession*> strangers{kStrangersMax, kStrangerPatience};
+  std::size_t read_max{256 << 10};  ///< bytes read from a connection at once
+  /// Bytes kept of the last read come first, the socket fills the rest.
+  std::vector<char> buffer = std::vector<char>(256 << 10);
+  std::map<SocketSession*, std::shared_ptr<SocketSession>> sessions;
+  Handshakes handshakes{loop};
+  AfterPause after_pause{};
+};
+
+/// Owner: the loop's thread; kept alive by SocketShared::sessions until closed.
+class SocketSession final : public broker::SessionDriver,
+                            public std::enable_shared_from_this<SocketSession> {
+ public:
+  using Socket = boost::asio::basic_stream_socket<boost::asio::ip::tcp, Loop::Executor>;
+
+  SocketSession(SocketShared& shared, Socket socket, std::shared_ptr<TlsContext> tls);
+
+  void start();
+  void want_write() override;
+  void want_read() override;
+  broker::Session* session() { return session_ ? &*session_ : nullptr; }
+  /// Twice a second.
+  void tick();
+  /// Closes without a word.
+  void drop(const std::string& why);
+
+ private:
+  static constexpr std::size_t kReadUntrustedMax = 8 << 10;  // before connection.open, whose frames are small
+
+  void wait_readable();
+  void on_readable();
+  bool feed(std::string_view bytes);
+  bool feed_tls(std::string_view ciphertext);
+  void hand_over(std::string_view ciphertext);
+  bool take_plain(const Result<void>& decrypted, const std::string& plain, std::size_t before);
+  void read_on(bool open);
+  std::optional<std::size_t> take_proxy_header(std::string_view bytes);
+  void begin_session();
+  void note_opened();
+  bool take_place(const std::string& address);
+  void write_some();
+  bool send(std::string_view first_piece);
+  void wait_writable();
+  void close();
+  broker::PeerInfo peer_info() const;
+  /// Who does not read what he asked for is not read either (gets, returns, closes).
+  bool output_full() const;
+  void look_for_peer();
+
+  SocketShared& shared_;
+  Socket socket_;
+  std::unique_ptr<TlsFilter> tls_;  // null also while a step of the handshake is under way beside the loop
+  std::optional<broker::Session> session_;
+  std::string kept_;          // read, not yet taken by the session
+  std::optional<ProxyHeader> proxy_;
+  Millis opened_;             // less what the handshake waited for us
+  Millis finished_{0};        // when the connection was found finished, output still waiting
+  ReadSize read_size_;
+  bool awaits_proxy_{false};
+  bool handed_over_{false};   // tls_, for a step of the handshake
+  bool reading_{false};
+  bool writing_{false};       // waits for the socket to take more
+  bool closed_{false};
+  bool feeding_{false};
+  bool opened_counted_{false};
+  bool output_pause_{false};  // not read until the output has drained
+};
+
+}  // namespace warren::server

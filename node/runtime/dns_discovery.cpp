@@ -1,0 +1,83 @@
+// Peers that others name (CLU-21): DNS by the addresses of a seed name and the names they lead back to, or Kubernetes.
+// Both block, so they run apart; what the names mean is decided in cluster/membership/discovery.h.
+
+#include "node/runtime/cluster_service.h"
+#include "node/runtime/kubernetes.h"
+#include "node/runtime/node.h"
+
+namespace warren::server {
+
+namespace {
+
+constexpr Millis kKubernetesMs = 15'000;
+
+/// Blocks. Errors: what the resolver says of the seed; addresses without a name are told and left out.
+Result<std::vector<std::string>> hosts_behind(const std::string& seed, std::vector<std::string>& nameless) {
+  auto addresses = transport::resolve_host(seed);
+  if (!addresses) return addresses.error();
+  std::vector<std::string> hosts;
+  for (const auto& address : *addresses) {
+    auto name = transport::name_of_address(address);
+    if (name) hosts.push_back(std::move(*name));
+    else nameless.push_back(name.error().text);
+  }
+  return hosts;
+}
+
+}  // namespace
+
+void ClusterService::discover(const membership::PeerSource::Found& found) {
+  const std::string& how = node_.settings().cluster.discovery;
+  if (how == "dns" || how == "k8s") return dns_peers().find(found);
+  found(node_.settings().cluster.peers);
+}
+
+membership::PeerSource ClusterService::dns_peers() {
+  membership::PeerSource source;
+  source.grows = true;
+  source.size_hint = static_cast<std::size_t>(node_.settings().cluster.size_hint);
+  source.find = [this](const membership::PeerSource::Found& found) {
+    const std::string seed = node_.settings().cluster.dns_hostname;
+    const bool by_dns = node_.settings().cluster.discovery == "dns";
+    if (by_dns && seed.empty())
+      return found(make_error(Errc::invalid_argument, "cluster_formation.peer_discovery_backend is dns, but "
+                                                      "cluster_formation.dns.hostname is not set"));
+    std::weak_ptr<char> alive = alive_;
+    const auto job = [this, alive, seed, by_dns, kubernetes = config::kubernetes_settings(node_.config()), found,
+                      &loop = node_.loop()] {
+      std::vector<std::string> nameless;
+      auto hosts = by_dns ? hosts_behind(seed, nameless) : ask_kubernetes(kubernetes, kKubernetesMs);
+      loop.post([this, alive, by_dns, found, hosts = std::move(hosts), nameless = std::move(nameless)] {
+        if (alive.expired()) return;
+        node_.loop().refresh();
+        for (const auto& text : nameless)
+          if (news_of_round(text)) warn("peer discovery: " + text);
+        if (!hosts) {
+          if (!by_dns && news_of_round("event: " + hosts.error().text)) tell_pod_event(hosts.error().text, true);
+          return found(hosts.error());
+        }
+        found(membership::peers_on_hosts(*hosts, self_name()));
+      });
+    };
+    if (!workers_.run(job)) found(make_error(Errc::unavailable, "too many look-ups of names are under way"));
+  };
+  return source;
+}
+
+/// Of a node that asks Kubernetes for its peers: `kubectl get events` shows it. Nothing depends on it.
+void ClusterService::tell_pod_event(std::string message, bool warning) {
+  const std::string self = self_name();
+  const std::string host = self.substr(self.find('@') + 1);
+  KubernetesEvent event{host.substr(0, host.find('.')), std::move(message), warning, node_.loop().wall_ms()};
+  std::weak_ptr<char> alive = alive_;
+  workers_.run([this, alive, event = std::move(event), kubernetes = config::kubernetes_settings(node_.config()),
+                &loop = node_.loop()] {
+    const auto told = tell_kubernetes(kubernetes, event, kKubernetesMs);
+    if (told) return;
+    loop.post([this, alive, why = told.error().text] {
+      if (!alive.expired()) say("Kubernetes does not take this node's event: " + why);
+    });
+  });
+}
+
+}  // namespace warren::server

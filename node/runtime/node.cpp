@@ -1,0 +1,474 @@
+#include "node/runtime/node.h"
+
+#include "cluster/transport/sockets/tls_files.h"
+#include "node/config/advanced.h"
+#include "node/config/plugins.h"
+#include "node/runtime/data_owner.h"
+#include "node/runtime/foreign_data.h"
+#include "node/runtime/service_notice.h"
+#include "node/runtime/stop_limit.h"
+#include "node/runtime/version.h"
+
+#include <sys/random.h>
+#include <unistd.h>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <csignal>
+#include <cstdio>
+#include <filesystem>
+#include <fstream>
+#include <iterator>
+#include <thread>
+
+namespace warren::server {
+
+namespace fs = std::filesystem;
+
+namespace {
+
+constexpr int kLockAttempts = 20;
+constexpr std::chrono::milliseconds kLockPause{50};
+
+void random_bytes(char* into, std::size_t size) {
+  for (std::size_t got = 0; got < size;) {
+    const ssize_t n = getrandom(into + got, size - got, 0);
+    if (n > 0) got += static_cast<std::size_t>(n);
+  }
+}
+
+std::uint64_t incarnation_behind(std::uint64_t last, const Clock& clock) {
+  std::uint32_t chance = 0;
+  random_bytes(reinterpret_cast<char*>(&chance), sizeof chance);
+  return membership::next_incarnation(last, clock.wall_ms(), chance);
+}
+
+}  // namespace
+
+Node::Node(config::Config config, CallHandler call_handler)
+    : config_(std::move(config)),
+      settings_(config::make_settings(config_)),
+      control_{call_handler, nullptr},
+      signals_(loop_.io()) {}
+
+Node::~Node() = default;
+
+int Node::run() {
+  (void)service_notice();  // reads the environment, which must happen before there are threads
+  booting_ = true;
+  std::signal(SIGPIPE, SIG_IGN);  // whoever reads the console may go, and the broker stays
+  started_ = {loop_.wall_ms(), loop_.steady_ms()};
+  if (auto ready = prepare(); !ready) {
+    fail(ready.error());
+    return exit_code_;
+  }
+  print_banner();
+  await_signals();
+  const auto notice = std::make_shared<StartNotice>(loop_.io());
+  notice->go_on();
+  start_app(StartMode::serve, [this, notice](const Result<void>& started) {
+    booting_ = false;
+    notice->end();
+    if (stopping_) return;
+    if (!started) {
+      fail(started.error());
+      return loop_.stop();
+    }
+    write_pid_file();
+    forget_succession(settings_.data_dir);
+    service_notice().ready();
+    std::printf(" completed with %zu plugins.\n", running_plugins().size());
+    std::fflush(stdout);
+    log_->info(LogArea::general, "Server startup complete; node {} is up", settings_.node_name);
+  });
+  loop_.run();
+  cluster_->stop();
+  if (exit_code_ != 0) return exit_code_;
+  control_.server->stop();
+  if (!settings_.keep_pid_file) {
+    std::error_code ignored;
+    fs::remove(settings_.pid_file, ignored);
+  }
+  log_->flush();
+  return exit_code_;
+}
+
+Result<void> Node::prepare() {
+  auto succession = succeed_rabbitmq({settings_.data_dir, settings_.definitions});
+  if (!succession) return succession.error();
+  if (!succession->definitions.empty()) settings_.definitions.push_back(succession->definitions);
+  std::error_code ec;
+  fs::create_directories(settings_.data_dir, ec);
+  if (ec)
+    return make_error(Errc::io, "cannot make the data directory " + settings_.data_dir + ": " + ec.message());
+  const bool was_open = close_to_others(settings_.data_dir);
+  storage::make_room_to_start(settings_.data_dir + "/store");
+  if (!settings_.logs.path.empty())
+    fs::create_directories(fs::path(settings_.logs.path).parent_path(), ec);
+  auto log = config::LogSink::open(settings_.logs, settings_.node_name);
+  if (!log) return log.error();
+  log_ = std::move(*log);
+  for (const auto& line : config_.warnings()) log_->warning(LogArea::general, "{}", line);
+  if (was_open)
+    log_->warning(LogArea::general, "other users of this host could look into {}; its mode was changed, so that only "
+                                    "its owner and group can",
+                  settings_.data_dir);
+  if (!succession->moved_to.empty())
+    log_->warning(LogArea::general, "RabbitMQ's data was moved to {}; {} is loaded instead", succession->moved_to,
+                  settings_.definitions.back());
+
+  transport::CookieSearch search;
+  if (settings_.cookie) search.environment = *settings_.cookie;
+  search.files = {settings_.cookie_file};
+  search.create = true;
+  auto cookie = transport::find_cookie(search);
+  if (!cookie) return cookie.error();
+  cookie_ = std::move(*cookie);
+  if (!cookie_.warning.empty()) log_->warning(LogArea::general, "{}", cookie_.warning);
+
+  const auto tls = transport::tls_files([this, environment = config::process_environment()](const std::string& name) {
+    return config::look_up(environment, config_.env(), name).value_or("");
+  });
+  if (auto used = transport::use_tls(tls); !used) return used;
+  if (!tls.empty())
+    log_->info(LogArea::cluster, "connections of other nodes and of the tools must use TLS, certificate {}",
+               tls.certificate);
+
+  if (auto loaded = load_identity(); !loaded) return loaded;
+  control_.server = std::make_unique<transport::ControlServer>(*this, loop_, *log_);
+  transport::ControlServerOptions options;
+  if (!settings_.cluster.dist_address.empty()) options.address = settings_.cluster.dist_address;
+  options.port = settings_.cluster.dist_port;
+  options.limits.clock_skew_ms = settings_.cluster.clock_skew_max_ms;
+  options.cookies = {cookie_};
+  options.identity = identity_;
+  cluster_ = std::make_unique<ClusterService>(*this);
+  cluster_->open(identity_, {cookie_});
+  options.modules = {cluster_->net().module()};
+  options.on_cookies = [this](std::vector<transport::Cookie> cookies) {
+    loop_.post([this, cookies = std::move(cookies)] { cluster_->cookies_changed(cookies); });
+  };
+  auto port = control_.server->start(std::move(options));
+  if (!port) return port.error();
+  cluster_->net().start(*port);  // from now on peers are dialled
+
+  transport::NodeEntry entry;
+  entry.name = settings_.node_name;
+  entry.port = *port;
+  entry.amqp_port = settings_.listeners.empty() ? std::uint16_t{0} : settings_.listeners.front().port;
+  entry.pid = getpid();
+  entry.cookie_file = cookie_.file;
+  auto registered = transport::NodeRegistration::publish(entry, transport::registry_directories());
+  if (!registered) {
+    if (registered.error().code == Errc::already_exists) return registered.error();
+    log_->warning(LogArea::general, "the tools on this host cannot find this node without its port: {}", registered.error().text);
+  } else {
+    registration_ = std::move(*registered);
+  }
+  return {};
+}
+
+/// Who this node is and where it belongs (architecture §3): read, or made with the data directory.
+Result<void> Node::load_identity() {
+  // A tool holds it for moments only.
+  auto lock = membership::StateLock::take(settings_.data_dir);
+  for (int again = 0; !lock && lock.error().code == Errc::conflict && again < kLockAttempts; ++again) {
+    std::this_thread::sleep_for(kLockPause);
+    lock = membership::StateLock::take(settings_.data_dir);
+  }
+  if (!lock) return lock.error();
+  state_writer_.hold(std::move(*lock));
+  membership::StateFile file(settings_.data_dir);
+  auto stored = file.read();
+  if (!stored) return stored.error();
+  if (*stored) {
+    state_ = std::move(**stored);
+  } else {
+    state_.node_id = membership::make_id(random_bytes);
+  }
+  if (auto may = membership::may_use_data(release(), state_.flags, state_.release); !may)
+    return make_error(may.error().code, may.error().text + " (" + settings_.data_dir + ")");
+  state_.release = release().version;
+  state_.incarnation = incarnation_behind(state_.incarnation, loop_);
+  if (auto written = file.write(state_); !written) return written;
+  identity_.node_name = settings_.node_name;
+  identity_.product_version = release().version;
+  identity_.node_id = state_.node_id;
+  identity_.cluster_id = membership::to_hex(state_.cluster_id);
+  return {};
+}
+
+void Node::write_pid_file() {
+  if (settings_.pid_file.empty()) return;
+  std::ofstream out(settings_.pid_file, std::ios::trunc);
+  out << getpid() << "\n";
+  if (!out) log_->warning(LogArea::general, "cannot write the pid file {}", settings_.pid_file);
+}
+
+void Node::print_banner() {
+  std::printf("\n  Warren %s (RabbitMQ %s compatible)\n\n", kVersion.data(), kCompatible);
+  std::printf("  Node:        %s\n", settings_.node_name.c_str());
+  std::printf("  Data:        %s\n", settings_.data_dir.c_str());
+  std::printf("  Logs:       ");
+  for (const auto& place : log_->places()) std::printf(" %s", place.c_str());
+  std::printf("\n  Config:     ");
+  if (config_.files().empty()) std::printf(" (none)");
+  for (const auto& file : config_.files()) std::printf(" %s", file.c_str());
+  std::printf("\n\n  Starting broker...");
+  std::fflush(stdout);
+}
+
+void Node::await_signals() {
+  signals_.add(SIGINT);
+  signals_.add(SIGTERM);
+  signals_.add(SIGHUP);
+  signals_.async_wait([this](boost::system::error_code ec, int number) {
+    if (ec) return;
+    if (number == SIGHUP) {
+      if (auto rotated = log_->rotate(); !rotated)
+        log_->error(LogArea::general, "{}", rotated.error().text);
+      return await_signals();
+    }
+    shut_down(number == SIGINT ? "SIGINT" : "SIGTERM");
+  });
+}
+
+void Node::fail(const Error& error) {
+  if (log_) {
+    log_->error(LogArea::general, "BOOT FAILED: {}", error.text);
+    log_->flush();
+  }
+  std::fprintf(stderr, "\nBOOT FAILED\n===========\nError: %s\n\n", error.text.c_str());
+  exit_code_ = error.code == Errc::invalid_argument || error.code == Errc::not_found ? 78 : 1;
+  if (control_.server) control_.server->stop();
+}
+
+Result<void> Node::put_local_state(membership::LocalState state) {
+  state.release = release().version;
+  if (auto written = state_writer_.write(membership::StateFile(settings_.data_dir), state); !written) return written;
+  state_ = std::move(state);
+  identity_.node_id = state_.node_id;
+  identity_.cluster_id = membership::to_hex(state_.cluster_id);
+  control_.server->sessions().set_self(identity_);
+  cluster_->identity_changed(identity_);
+  return {};
+}
+
+void Node::put_local_state_soon(membership::LocalState state, StateWriter::Done done) {
+  state_ = state;
+  state_writer_.write_soon(membership::StateFile(settings_.data_dir), std::move(state), std::move(done));
+}
+
+void Node::start_app(StartMode mode, std::function<void(Result<void>)> done) {
+  if (!stop_waiters_.empty()) return done(make_error(Errc::conflict, "the broker on this node is stopping; try again"));
+  if (app_running_) return done({});
+  start_waiters_.push_back(std::move(done));
+  if (start_waiters_.size() > 1) return;  // on its way
+  if (app_) return app_started(make_error(Errc::conflict, "the broker on this node is stopping; try again"));
+  prepare_and_launch(mode);
+}
+
+void Node::prepare_and_launch(StartMode mode) {
+  cluster_->before_app([this, mode](const Result<void>& ready) {
+    if (!ready) return app_started(ready);
+    launch(mode);
+  });
+}
+
+void Node::outrun(std::uint64_t known) {
+  if (member_app() == nullptr || app_stops()) return;
+  state_.incarnation = known + 1;
+  app_->stop([] {});  // its start fails, and launch() hears of that
+}
+
+/// With what to do: nobody can help this node.
+Error Node::only_copy_damaged(const Error& damage) const {
+  return make_error(damage.code, fmt::format(
+      "{}. No other node has what is stored here. Restore {} from a copy that was made while the node was stopped. To "
+      "give the data up, type 'rabbitmqctl force_reset' while the node is stopped, then start it empty", damage.text,
+      settings_.data_dir));
+}
+
+void Node::launch(StartMode mode) {
+  if (started_before_) {
+    // What the last app proposed must not be taken for the first proposals of this one.
+    membership::LocalState next = state_;
+    next.incarnation = incarnation_behind(next.incarnation, loop_);
+    if (auto put = put_local_state(std::move(next)); !put) return app_started(put);
+  }
+  started_before_ = true;
+  AppIdentity identity;
+  identity.self = raft::NodeId(membership::member_number(state_.node_id));
+  identity.cluster = membership::cluster_number(state_.cluster_id);
+  identity.incarnation = state_.incarnation;
+  identity.joins = !state_.alone();
+  identity.synced = state_.synced;
+  identity.taking_over = state_.taking_over;
+  identity.ram = state_.ram;
+  identity.serves = mode == StartMode::serve;
+  identity.introduction = membership::introduction(state_, settings_.node_name, settings_.cluster.name,
+                                                   membership::founding_flags(release()), {}, {});
+  identity.consensus = &cluster_->net().lane(transport::Lane::consensus);
+  identity.in_maintenance = [this](std::uint64_t member) { return cluster_->in_maintenance(member); };
+  identity.disc_stalls = [this](std::uint64_t member) { return cluster_->says(member, "disc_stalls"); };
+  identity.stops = [this](std::uint64_t member) { return cluster_->says(member, "stops"); };
+  identity.is_cut = [this](std::uint64_t member) { return cluster_->says(member, "is_cut"); };
+  identity.used_elsewhere = [this](std::string_view kind, std::string_view name) {
+    std::uint64_t sum = 0;
+    for (const std::string& other : cluster_->other_names()) sum += used_in(cluster_->recent_brief(other), kind, name);
+    return sum;
+  };
+  identity.queues = &cluster_->net().lane(transport::Lane::queues);
+  identity.metadata = &cluster_->net().lane(transport::Lane::metadata);
+  app_ = std::make_unique<App>(loop_, settings_, identity, *log_, [this](const Error& error) {
+    // Fail-stop: nothing that was not synced may be confirmed, so nothing more is said at all.
+    log_->error(LogArea::storage, "the store failed, the node stops at once: {}", error.text);
+    log_->flush();
+    std::fprintf(stderr, "the store failed: %s\n", error.text.c_str());
+    std::_Exit(1);
+  });
+  // An app that fails to start calls from its own members.
+  app_->start([this, mode, which = app_.get(), run = state_.incarnation](Result<void> result) {
+    // The state file follows the catalogue; a crash in between leaves it behind.
+    if (result) result = membership::may_use_data(release(), which->broker().catalogue().cluster().flags, "");
+    if (result) {
+      which->broker().on_members([this, which] {
+        cluster_->members_changed();
+        which->members_changed();
+      });
+      cluster_->app_started();
+      app_running_ = mode == StartMode::serve;
+      return cluster_->await_vote([this, result] { app_started(result); });
+    }
+    app_failed_ = true;
+    loop_.post([this, mode, which, run, result] {
+      drop_app(which);
+      if (state_.incarnation != run && !stopping_) {  // outrun()
+        cluster_->net().set_incarnation(state_.incarnation);
+        return prepare_and_launch(mode);
+      }
+      // What is damaged may have been acknowledged, votes too: never again under the old identity.
+      const bool others = !state_.alone() && !state_.ram && !state_.taking_over;
+      if (result.error().code != Errc::corruption || stopping_) return app_started(result);
+      if (!others) return app_started(state_.alone() ? only_copy_damaged(result.error()) : result.error());
+      cluster_->rebuild(result.error(), [this, mode](const Result<void>& rebuilt) {
+        if (!rebuilt) return app_started(rebuilt);
+        prepare_and_launch(mode);
+      });
+    });
+  });
+  if (!app_running_) cluster_->app_opened();
+}
+
+void Node::app_started(const Result<void>& result) {
+  if (app_running_) {
+    if (auto plugins = plugins_changed(); !plugins)
+      log_->error(LogArea::general, "plugins: {}", plugins.error().text);
+    // Lines are logged on any thread; the exchange belongs to the loop.
+    log_->set_exchange_hook([this](LogLevel level, LogArea, std::string line) {
+      loop_.post([this, level, line = std::move(line)]() mutable {
+        if (app_running_) app_->publish_log_line(level, std::move(line));
+      });
+    });
+  }
+  for (auto& done : std::exchange(start_waiters_, {})) done(result);
+}
+
+std::vector<std::string> Node::enabled_plugins() const {
+  if (settings_.enabled_plugins) return *settings_.enabled_plugins;
+  const auto names = config::read_enabled_plugins(settings_.enabled_plugins_file);
+  if (!names) return {};
+  return {names->begin(), names->end()};
+}
+
+Result<void> Node::set_env(const std::string& key, const std::string& value) {
+  auto changed = config::with_env(config_, key, value);
+  if (!changed) return changed.error();
+  config_ = std::move(*changed);
+  const bool plugins_file = !settings_.enabled_plugins;
+  settings_ = config::make_settings(config_);
+  if (plugins_file) use_plugins_file();
+  app_->settings_changed();
+  log_->info(LogArea::general, "{} = {} until this node stops", key, value);
+  return {};
+}
+
+Result<void> Node::plugins_changed() {
+  if (!app_running_) return {};
+  // A file that broke since the start changes nothing.
+  if (!settings_.enabled_plugins)
+    if (auto read = config::read_enabled_plugins(settings_.enabled_plugins_file); !read) return read.error();
+  const auto given = enabled_plugins();
+  const auto needed = config::with_dependencies({given.begin(), given.end()});
+  const std::vector<std::string> names(needed.begin(), needed.end());
+  app_->apply_plugins(names);
+  plugins_.running.clear();
+  for (const auto& name : names)
+    if (const auto* plugin = config::find_plugin(name); plugin != nullptr && plugin->missing.empty())
+      plugins_.running.push_back(name);
+  if (!plugins_.hook) return {};
+  return plugins_.hook(names);
+}
+
+void Node::stop_app(std::function<void()> done) {
+  if (!app_) return done();
+  stop_waiters_.push_back(std::move(done));
+  if (stop_waiters_.size() > 1) return;  // on its way
+  cluster_->hand_over([this, which = app_.get()] {
+    // It may have ended meanwhile.
+    if (app_.get() == which) return end_app();
+    for (auto& done : std::exchange(stop_waiters_, {})) done();
+  });
+}
+
+void Node::end_app() {
+  if (app_running_ && plugins_.hook) (void)plugins_.hook({});
+  plugins_.running.clear();
+  app_running_ = false;
+  app_->stop([this, which = app_.get()] {
+    // The app is on the stack of whoever tells us; it goes with the next turn.
+    loop_.post([this, which] {
+      drop_app(which);
+      for (auto& done : std::exchange(stop_waiters_, {})) done();
+    });
+  });
+}
+
+void Node::drop_app(const App* which) {
+  if (app_.get() != which) return;
+  loop_.on_turn([] {});
+  cluster_->app_stopped();
+  app_.reset();
+  app_failed_ = false;
+}
+
+void Node::shut_down(const std::string& why) {
+  if (stopping_) return;
+  stopping_ = true;
+  service_notice().stopping();
+  log_->info(LogArea::general, "node {} stops: {}", settings_.node_name, why);
+  const Millis limit = settings_.cluster.stop_timeout_ms;
+  stop_limit_ = limit_stop(limit, [this, limit] {
+    log_->error(LogArea::general,
+                "the node has not stopped within {} ms (warren.stop_timeout) and ends at once; the next start takes longer",
+                limit);
+    log_->flush();
+    std::_Exit(0);  // whoever asked for the stop does not want it started again
+  });
+  stop_app([this] { loop_.stop(); });
+}
+
+void Node::call(std::string method, boost::json::object args,
+                std::shared_ptr<transport::CallSink> sink) {
+  auto work = [this, method = std::move(method), args = std::move(args), sink = std::move(sink)]() mutable {
+    loop_.refresh();
+    control_.handler(*this, method, std::move(args), sink);
+    loop_.want_turn();
+  };
+  loop_.post(std::move(work));
+}
+
+}  // namespace warren::server

@@ -1,0 +1,168 @@
+#include "node/runtime/node_brief.h"
+
+#include <fmt/format.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <filesystem>
+
+#include "cluster/membership/node_view.h"
+#include "cluster/membership/queue_losses.h"
+#include "node/net/client_ports.h"
+#include "node/queues/logs/group_members.h"
+#include "node/runtime/node.h"
+#include "node/runtime/version.h"
+
+namespace warren::server {
+
+namespace json = boost::json;
+
+namespace {
+
+/// Of the queues that this node leads.
+membership::QueueLosses led_queues(const MetadataGroup& group) {
+  const raft::Core* metadata = group.replica().core(kMetadataGroup);
+  const auto is_up = [&](raft::NodeId node) { return group.answers(node); };
+  membership::QueueLosses out;
+  for (const auto& [config, groups] : group.replica().shared().memberships()) {
+    const bool with_metadata = metadata != nullptr && metadata->role() == raft::Role::leader &&
+                               metadata->config() == config;
+    out.add(config, groups.led - std::min<std::size_t>(groups.led, with_metadata ? 1 : 0), is_up);
+  }
+  return out;
+}
+
+}  // namespace
+
+json::object node_brief_of(Node& node) {
+  const bool running = node.app() != nullptr;
+  // Also while it stops: asked then, it must not be given its vote back.
+  App* const app = node.member_app();
+  const MetadataGroup* const group = app == nullptr ? nullptr : app->group();
+  const bool rests = group != nullptr && app->rests(group->self());
+  json::array unreachable;
+  json::object incarnations;
+  for (const auto& peer : node.cluster().net().states()) {
+    if (!peer.up) unreachable.push_back(json::value(peer.peer.node_name));
+    incarnations[membership::to_hex(peer.peer.node_id)] =
+        std::max(peer.incarnation, group == nullptr ? 0 : group->incarnation_of(peer.peer.id));
+  }
+  return {{"node_id", membership::to_hex(node.local_state().node_id)},
+          {"running", running},
+          {"version", json::object{{"rabbitmq_name", "RabbitMQ"},
+                                   {"rabbitmq_version", kCompatible},
+                                   {"erlang_version", kRuntime},
+                                   {"warren_version", kVersion}}},
+          {"cpu_cores", static_cast<std::uint64_t>(sysconf(_SC_NPROCESSORS_ONLN))},
+          {"maintenance", rests ? "marked for maintenance" : "not under maintenance"},
+          {"stops", node.app_stops()},
+          {"alarms", alarms_json(node)},
+          {"disc_stalls", group != nullptr && group->replica().disc_stalls()},
+          {"queues_can_lose", group != nullptr ? led_queues(*group).to_json() : nullptr},
+          {"lost_entries", node.cluster().lost_here()},
+          {"limited_use", node.cluster().limited_use()},
+          {"hears", group == nullptr ? json::value() : json::value_from(heard_members(*app))},
+          {"is_cut", node.cut_watch().is_cut()},
+          {"is_fit_to_lead", node.cut_watch().is_fit_to_lead()},
+          {"incarnations", std::move(incarnations)},
+          {"started_ms", node.started_wall_ms()},
+          {"synced_batches", group != nullptr ? app->store().synced_batches() : 0},
+          {"listeners", listeners_json(node)},
+          {"flags", membership::to_json(node.cluster().flags())},
+          {"unreachable", running ? unreachable : json::array()}};
+}
+
+json::array listeners_json(const Node& node) {
+  json::array out;
+  const std::string& name = node.settings().node_name;
+  const auto add = [&](const std::string& interface, int port, const char* protocol,
+                       const char* purpose) {
+    out.push_back(json::object{{"node", name},
+                               {"protocol", protocol},
+                               {"interface", interface},
+                               {"port", port},
+                               {"purpose", purpose}});
+  };
+  if (node.app() != nullptr)
+    for (const auto& listener : node.app()->ports().listeners())
+      add(listener->interface(), listener->port(), listener->tls() ? "amqp/ssl" : "amqp",
+          listener->tls() ? "AMQP 0-9-1 and AMQP 1.0 over TLS" : "AMQP 0-9-1 and AMQP 1.0");
+  for (const auto& plugin : node.plugin_listeners)
+    add(plugin.interface, plugin.port, plugin.protocol.c_str(), plugin.purpose.c_str());
+  const std::string& own = node.settings().cluster.dist_address;
+  add(own.empty()                          ? "[::]"
+      : own.find(':') != std::string::npos ? "[" + own + "]"
+                                           : own,
+      node.control_port(), "clustering", "inter-node and CLI tool communication");
+  return out;
+}
+
+json::array alarms_json(Node& node) {
+  json::array out;
+  if (node.app() == nullptr) return out;
+  for (const auto& [name, resource] : node.app()->broker().alarms().list())
+    out.push_back(json::object{{"type", "resource_limit"}, {"resource", resource}, {"node", name}});
+  return out;
+}
+
+std::size_t open_files() {
+  struct stat folder {};  // newer kernels count them; there may be many thousands
+  if (stat("/proc/self/fd", &folder) == 0 && folder.st_size > 0)
+    return static_cast<std::size_t>(folder.st_size);
+  std::error_code ec;
+  std::size_t count = 0;
+  for (std::filesystem::directory_iterator at("/proc/self/fd", ec), end; !ec && at != end;
+       at.increment(ec))
+    ++count;
+  return count;
+}
+
+std::string quorum_critical_text(const Node& node, const App& app) {
+  const MetadataGroup& group = *app.group();
+  const std::string& name = node.settings().node_name;
+  const auto is_up = [&](raft::NodeId id) { return id == group.self() || !group.suspected(id); };
+  const auto up = [&](const std::vector<raft::NodeId>& voters) {
+    return static_cast<std::size_t>(std::count_if(voters.begin(), voters.end(), is_up));
+  };
+  /// A group of one has nobody to wait for.
+  const auto critical = [&](const std::vector<raft::NodeId>& voters) {
+    return voters.size() > 1 &&
+           std::find(voters.begin(), voters.end(), group.self()) != voters.end() &&
+           up(voters) - 1 < voters.size() / 2 + 1;
+  };
+  if (const auto voters = group.config().voters; critical(voters))
+    return fmt::format(
+        "{} of {} disc nodes are up: the cluster's metadata would lose its majority if node {} "
+        "failed; "
+        "stopped in order, it hands its vote over first",
+        up(voters), voters.size(), name);
+  /// The other copies have no votes yet, or not again; or this one is to go and cannot yet.
+  const auto lone = [&](const metadata::QueueDef& def, const raft::Core& core) {
+    const bool shared = !def.has_copy(group.self().value) ||
+                        (def.replicas.size() > 1 && !queue_logs::has_one_vote(def));
+    return shared && core.config().voters == std::vector{group.self()};
+  };
+  // Memberships are few, queues may be very many.
+  if (std::ranges::none_of(group.replica().shared().memberships(), [&](const auto& one) {
+        return critical(one.first.voters) || one.first.voters == std::vector{group.self()};
+      }))
+    return "";
+  std::size_t queues = 0;
+  const metadata::QueueDef* first = nullptr;
+  for (const auto& [vhost, entry] : app.broker().catalogue().vhosts())
+    entry.each_queue([&](const metadata::QueueDef& def) {
+      const raft::Core* core =
+          def.still_has_copy(group.self().value) ? group.replica().core(def.uid) : nullptr;
+      if (core == nullptr || !(critical(core->config().voters) || lone(def, *core))) return;
+      if (++queues == 1) first = &def;
+    });
+  if (first == nullptr) return "";
+  return fmt::format(
+      "{} queues would lose their majority if node {} failed, among them '{}' in vhost '{}'; "
+      "stopped "
+      "in order, it hands its votes over first",
+      queues, name, first->name, first->vhost);
+}
+
+}  // namespace warren::server

@@ -1,0 +1,1 @@
+warren_room(warren_stats DEPS warren_runtime TOGETHER)

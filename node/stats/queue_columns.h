@@ -1,0 +1,33 @@
+#pragma once
+// What lists of queues can be sorted by, read from the queue without making its row.
+
+#include <functional>
+#include <optional>
+#include <string_view>
+
+#include "node/broker/broker.h"
+#include "node/stats/ranking.h"
+
+namespace warren::server {
+
+/// A column that every member knows of every queue, since it comes from the definition; else
+/// nothing.
+using DefColumn = std::function<SortKey(const broker::Broker&, const metadata::QueueDef&)>;
+std::optional<DefColumn> definition_column(std::string_view column);
+
+/// A column that only the queue itself knows: a number, or its state.
+struct FigureColumn {
+  using Number = double (*)(const broker::QueueFigures&, const broker::QueueCounters&);
+  Number number{nullptr};  ///< null: the state
+
+  SortKey key(const broker::QueueStats& stats) const {
+    return number == nullptr ? SortKey::of(stats.state)
+                             : SortKey::of(number(stats, stats.counters));
+  }
+};
+std::optional<FigureColumn> figure_column(std::string_view column);
+
+/// How fast a column of figures changes: its place in QueueColumns.
+std::optional<std::size_t> rate_column(std::string_view column);
+
+}  // namespace warren::server

@@ -1,0 +1,148 @@
+#include "node/stats/queue_reasons.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace warren::server {
+
+namespace {
+
+constexpr double kSlow_s = 0.1;     // a confirm that clients notice
+constexpr double kRateNoise = 0.1;  // messages a second
+constexpr std::size_t kNamed = 3;   // consumers in one reason
+
+std::string milliseconds(double seconds) { return fmt::format("{:.1f} ms", seconds * 1000); }
+
+std::string held_by(const ConsumerFacts& one) {
+  std::string out = fmt::format("{} holds {}", one.who, one.held);
+  if (one.oldest_ms > 0) out += ", the oldest for " + span_text(one.oldest_ms);
+  return out;
+}
+
+/// Those who have held a message for longest first.
+std::string named_holders(std::vector<const ConsumerFacts*> all) {
+  std::stable_sort(all.begin(), all.end(),
+                   [](const auto* a, const auto* b) { return a->oldest_ms > b->oldest_ms; });
+  std::string out;
+  for (std::size_t i = 0; i < std::min(all.size(), kNamed); ++i)
+    out += (i == 0 ? "" : "; ") + held_by(*all[i]);
+  return all.size() <= kNamed ? out : fmt::format("{}; and {} more", out, all.size() - kNamed);
+}
+
+std::string messages_wait(std::uint64_t ready) {
+  return ready == 1 ? "1 message waits" : fmt::format("{} messages wait", ready);
+}
+
+std::string nobody_consumes(const QueueFacts& facts) {
+  std::string out = messages_wait(facts.ready) + " and nobody consumes";
+  if (!facts.former) return out;
+  const auto& [tag, channel, cancelled, left_ms] = *facts.former;
+  const std::string ago = span_text(std::max<Millis>(0, facts.now_ms - left_ms));
+  return out + fmt::format(": the last consumer, '{}' on {}, {} {} ago", tag, channel,
+                           cancelled ? "was cancelled" : "ended with its channel", ago);
+}
+
+/// What keeps the consumers from taking the messages that wait.
+std::string consumers_wait(const QueueFacts& facts) {
+  std::vector<const ConsumerFacts*> active, full, sharing, unread;
+  for (const auto& one : facts.consumers) {
+    if (!one.active) continue;
+    active.push_back(&one);
+    if (one.prefetch != 0 && one.held >= one.prefetch)
+      full.push_back(&one);
+    else if (one.shares_prefetch)
+      sharing.push_back(&one);
+    else if (one.unread_bytes > 0)
+      unread.push_back(&one);
+  }
+  const std::string wait = messages_wait(facts.ready);
+  if (active.empty()) return wait + " until one of the consumers becomes the single active one";
+  if (full.size() == active.size() && facts.single_active)
+    return fmt::format(
+        "{} for the single active consumer, which holds as many unacknowledged messages as its "
+        "prefetch allows ({}): {}; {} others stand by",
+        wait, active[0]->prefetch, held_by(*active[0]), facts.consumers.size() - 1);
+  if (full.size() == active.size())
+    return fmt::format(
+        "{}: each active consumer ({}) holds as many unacknowledged messages as its prefetch "
+        "allows: {}",
+        wait, active.size(), named_holders(full));
+  if (!sharing.empty())
+    return fmt::format("{}: the prefetch of a whole channel is used up: {}", wait,
+                       named_holders(sharing));
+  if (!unread.empty())
+    return fmt::format("{}: {} does not read from its connection, {} KiB wait to be sent", wait,
+                       unread[0]->who, unread[0]->unread_bytes / 1024);
+  return wait +
+         " although the consumers' prefetch allows more: clients do not read from their "
+         "connections, or the "
+         "prefetch of a whole channel is used up";
+}
+
+/// What holds publishers to this queue up.
+void blocked(const QueueFacts& facts, std::vector<std::string>& out) {
+  if (!facts.alarm.empty()) out.push_back("publishers to all queues are blocked: " + facts.alarm);
+  if (!facts.limit.empty())
+    out.push_back(fmt::format("it is full ({}) and refuses messages", facts.limit));
+  if (facts.held_up > 0)
+    out.push_back(fmt::format(
+        "{} publishing connections wait: more is on its way to discs and other nodes than these "
+        "take (flow control)",
+        facts.held_up));
+}
+
+/// The time from a publish to its confirm: a majority of the copies on disc.
+void confirms(const QueueFacts& facts, QueueReasons& out) {
+  const bool slow = facts.confirm_s > kSlow_s, slow_disc = facts.sync_s > kSlow_s;
+  const std::string disc = "a synced write to this node's disc takes " + milliseconds(facts.sync_s);
+  const std::string confirm = "a confirm takes " + milliseconds(facts.confirm_s);
+  if (slow_disc) out.reasons.push_back(disc + " on average: it holds confirms up");
+  if (slow && !slow_disc && !facts.behind.empty())
+    out.reasons.push_back(
+        fmt::format("{} on average, and copies hold it up: {}", confirm, facts.behind.front()));
+  else if (slow && !slow_disc)
+    out.reasons.push_back(confirm + " on average");
+  if (facts.confirm_s > 0 && !slow) out.ruled_out.push_back(confirm);
+  if (facts.sync_s > 0 && !slow_disc) out.ruled_out.push_back(disc);
+}
+
+}  // namespace
+
+std::string span_text(Millis span) {
+  constexpr Millis kSecond = 1000, kMinute = 60 * kSecond, kHour = 60 * kMinute, kDay = 24 * kHour;
+  for (const auto& [unit, name] : {std::pair{kDay, "d"}, {kHour, "h"}, {kMinute, "min"}})
+    if (span >= 2 * unit) return fmt::format("{} {}", span / unit, name);
+  return fmt::format("{} s", span / kSecond);
+}
+
+QueueReasons why_slow(const QueueFacts& facts) {
+  QueueReasons out;
+  auto& reasons = out.reasons;
+  if (facts.state == "crashed")
+    reasons.emplace_back("the queue cannot read its messages from the store: see the node's log");
+  blocked(facts, reasons);
+  if (facts.state == "paused")
+    reasons.emplace_back("deliveries are paused; `rabbitmqctl resume_queue` ends that");
+  if (facts.ready > 0 && facts.consumers.empty())
+    reasons.push_back(nobody_consumes(facts));
+  else if (facts.ready > 0 && facts.state == "running")
+    reasons.push_back(consumers_wait(facts));
+  if (facts.died > kRateNoise && facts.died > facts.out)
+    reasons.push_back(fmt::format(
+        "more messages leave unconsumed ({:.1f}/s: expired, dropped or rejected) than consumers "
+        "get ({:.1f}/s)",
+        facts.died, facts.out));
+  if (facts.dead_letters > 0)
+    reasons.push_back(
+        fmt::format("{} dead letters are kept until the queues behind exchange '{}' have them",
+                    facts.dead_letters, facts.dead_letter_exchange));
+  confirms(facts, out);
+  if (facts.ready > 0 && facts.in > facts.out + facts.died + kRateNoise)
+    reasons.push_back(fmt::format("more messages come in ({:.1f}/s) than go out ({:.1f}/s)",
+                                  facts.in, facts.out + facts.died));
+  return out;
+}
+
+}  // namespace warren::server

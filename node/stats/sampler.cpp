@@ -1,0 +1,311 @@
+#include "node/stats/sampler.h"
+
+#include <algorithm>
+#include <bit>
+#include <chrono>
+
+#include "node/broker/channel.h"
+
+namespace warren::server {
+
+namespace {
+
+constexpr std::size_t kMemoryMax = 64 << 20;  // of all tracks; beyond, the oldest samples go first
+constexpr Millis kUnaskedMs = 60'000;
+
+std::int64_t steady_us() {
+  return std::chrono::duration_cast<std::chrono::microseconds>(
+             std::chrono::steady_clock::now().time_since_epoch())
+      .count();
+}
+
+/// No counter falls below what it was.
+void keep_up(broker::QueueCounters& counters, const broker::QueueCounters& before) {
+  using All = std::array<std::uint64_t, sizeof(before) / sizeof(std::uint64_t)>;
+  auto all = std::bit_cast<All>(counters);
+  const auto least = std::bit_cast<All>(before);
+  std::transform(all.begin(), all.end(), least.begin(), all.begin(),
+                 [](auto one, auto other) { return std::max(one, other); });
+  counters = std::bit_cast<broker::QueueCounters>(all);
+}
+
+}  // namespace
+
+double RecentMean::take(std::span<const Durations> all) {
+  double count = 0, sum_s = 0;
+  for (const Durations& times : all) {
+    for (std::size_t i = 0; i <= Durations::kBoundsUs.size(); ++i)
+      count += static_cast<double>(times.count(i));
+    sum_s += times.sum_s();
+  }
+  const double more = count - std::exchange(count_, count);
+  const double took_s = sum_s - std::exchange(sum_s_, sum_s);
+  return more > 0 ? took_s / more : 0;
+}
+
+Sampler::Sampler(Node& node) : node_(node), timer_(node.loop().io()) {}
+
+Sampler::~Sampler() {
+  // A list that took long may have held it while the next one began.
+  if (node_.sampler == nullptr && !app_.expired() && node_.app() != nullptr)
+    node_.app()->broker().queues().watch(false);
+}
+
+Sampler& Sampler::of(Node& node) {
+  if (!node.sampler) {
+    node.sampler = std::make_shared<Sampler>(node);
+    node.sampler->begin_round();
+  }
+  node.sampler->asked_ms_ = node.loop().steady_ms();
+  return *node.sampler;
+}
+
+void Sampler::forget() {
+  forget_before_ = round_ + 1;
+  queues_.forget_tracks();
+  node_track_ = Track(NodeColumns::count, kGlobalRetention);
+}
+
+void Sampler::stop() {
+  running_ = false;
+  if (node_.sampler.get() == this) node_.sampler = nullptr;
+}
+
+void Sampler::arm() {
+  const std::int64_t took_ms = (steady_us() - steady_us_) / 1000;
+  timer_.expires_after(std::chrono::milliseconds(
+      std::max<std::int64_t>(50, node_.settings().http.sample_interval_ms - took_ms)));
+  timer_.async_wait([weak = weak_from_this()](boost::system::error_code ec) {
+    const auto self = weak.lock();
+    if (ec || !self || !self->running_) return;
+    self->node_.loop().refresh();
+    if (!self->kept_ && self->node_.loop().steady_ms() - self->asked_ms_ > kUnaskedMs)
+      return self->stop();
+    self->begin_round();
+  });
+}
+
+void Sampler::begin_round() {
+  const std::int64_t now = steady_us();
+  seconds_ = steady_us_ == 0 ? 0 : static_cast<double>(now - steady_us_) / 1e6;
+  steady_us_ = now;
+  before_ms_ = std::exchange(wall_ms_, node_.loop().wall_ms());
+  if (app_.expired()) {  // another one: its connections begin with the same numbers
+    connections_.clear(), channels_.clear(), traffic_.clear();
+    totals_ = {};
+    if (node_.app() != nullptr) app_ = node_.app()->life();
+  }
+  ++round_;
+  phase_ = 0;
+  session_walk_ = {}, connection_sweep_ = {};
+  channel_sweep_ = {}, exchange_sweep_ = {}, vhost_walk_ = {}, vhost_sweep_ = {};
+  next_sums_.clear();
+  next_totals_ = {};
+  if (App* app = node_.app(); app != nullptr) {
+    state_walk_ = metadata::VhostWalk<>(app->broker().catalogue());
+    former_queues_ = app->broker().queues().former();
+    queues_.begin_round(*app, {round_, seconds_, wall_ms_ / 1000, before_ms_ / 1000,
+                               node_.loop().steady_ms(), share_});
+  }
+  next_memory_bytes_ = 0;
+  node_.loop().chores().add("samples", [weak = weak_from_this()] {
+    const auto self = weak.lock();
+    if (!self || !self->running_) return false;
+    if (self->node_.app() != nullptr && self->step()) return true;
+    self->arm();
+    return false;
+  });
+}
+
+/// One small part of the round; false when it has ended.
+bool Sampler::step() {
+  switch (phase_) {
+    case 0: phase_ += queues_.step(*node_.app()) ? 0 : 1; return true;
+    case 1: phase_ += look_at_sessions() ? 0 : 1; return true;
+    case 2: phase_ += look_at_vhosts() ? 0 : 1; return true;
+    case 3: phase_ += look_at_states() ? 0 : 1; return true;
+    case 4: phase_ += sweep(connections_, connection_sweep_) ? 0 : 1; return true;
+    case 5: phase_ += sweep(channels_, channel_sweep_) ? 0 : 1; return true;
+    case 6: phase_ += sweep(exchanges_, exchange_sweep_) ? 0 : 1; return true;
+    case 7: phase_ += sweep(vhosts_, vhost_sweep_) ? 0 : 1; return true;
+    default: end_round(); return false;
+  }
+}
+
+template <class Map, class Key>
+void Sampler::look(Map& map, const Key& key, std::span<const std::int64_t> values) {
+  auto found = map.find(key);
+  const bool forgotten = found != map.end() && found->second.seen < forget_before_;
+  if (forgotten) {
+    map.erase(found);
+    found = map.end();
+  }
+  if (found == map.end()) {
+    // What never counted anything needs no track.
+    if (std::all_of(values.begin(), values.end(), [](std::int64_t value) { return value == 0; }))
+      return;
+    found = map.try_emplace(key, values.size(), std::span<const Retention>(kBasicRetention)).first;
+    // It came into being since the last look, or this is the first: then nobody knows how fast.
+    if (round_ > 1 && !forgotten)
+      found->second.look(std::vector<std::int64_t>(values.size()), 0, before_ms_ / 1000);
+  }
+  found->second.look(values, seconds_, wall_ms_ / 1000);
+  found->second.seen = round_;
+}
+
+template <class Map, class Key>
+bool Sampler::sweep(Map& map, metadata::Walk<Key>& walk) {
+  constexpr std::size_t kStep = 32;
+  std::array<std::optional<Key>, kStep> gone;
+  std::size_t count = 0;
+  const bool more = walk.some(map, kStep, [&](const Key& key, Track& track) {
+    if (track.seen != round_) gone[count++] = key;
+    if (share_ < 1) track.shorten(share_, wall_ms_ / 1000);
+    next_memory_bytes_ += track.memory_bytes() + 64;
+  });
+  for (std::size_t i = 0; i < count; ++i) map.erase(*gone[i]);
+  return more;
+}
+
+bool Sampler::look_at_states() {
+  const auto& broker = node_.app()->broker();
+  const auto* group = node_.app()->group();
+  const auto& members = broker.catalogue().members();
+  if (group == nullptr || std::none_of(members.begin(), members.end(), [&](const auto& member) {
+        return raft::NodeId(member.first) != group->self() &&
+               group->suspected(raft::NodeId(member.first));
+      })) {
+    std::uint64_t queues = 0;  // none is down, and the broker knows those without a leader
+    for (const auto& [name, vhost] : broker.catalogue().vhosts()) queues += vhost.queues.size();
+    next_totals_.without_majority = broker.queues().leaderless().size();
+    next_totals_.running = queues - std::min(queues, next_totals_.without_majority);
+    return false;
+  }
+  return state_walk_.some(
+      broker.catalogue(), &metadata::Vhost::queues, 64, [&](const auto&, const auto& def) {
+        const std::uint64_t there = def.moves() ? broker.queues().leader_of(def.uid) : def.home;
+        if (def.moves() && there == 0)
+          ++next_totals_.without_majority;
+        else if (there != 0 && group != nullptr && raft::NodeId(there) != group->self() &&
+                 group->suspected(raft::NodeId(there)))
+          ++next_totals_.down;
+        else
+          ++next_totals_.running;
+      });
+}
+
+bool Sampler::look_at_sessions() {
+  return session_walk_.some(
+      node_.app()->broker().sessions(), 1, [&](std::uint64_t id, broker::Session* session) {
+        const auto& traffic = session->traffic();
+        if (session->vhost_name().empty()) return;  // not opened yet
+        VhostSums& sum = next_sums_[session->vhost_name()];
+        ++sum.connections;
+        sum.channels += session->connection().channel_count();
+        ++next_totals_.connections;
+        next_totals_.pending_bytes += session->output_bytes();
+        const auto gate = session->connection().gate();
+        next_totals_.blocked_by_alarm += gate == amqp::PublishGate::alarm ? 1 : 0;
+        next_totals_.blocked_by_flow += gate == amqp::PublishGate::flow ? 1 : 0;
+        const std::array bytes{static_cast<std::int64_t>(traffic.recv_oct),
+                               static_cast<std::int64_t>(traffic.send_oct)};
+        const Track* before = connection(id);
+        auto& all = traffic_[session->vhost_name()];
+        for (std::size_t i = 0; i < bytes.size(); ++i)
+          all[i] += bytes[i] - (before == nullptr ? 0 : before->value(i));
+        look(connections_, id, bytes);
+        session->connection().for_each_channel([&](std::uint16_t number,
+                                                   const amqp::ChannelHandler& handler) {
+          const auto& channel = static_cast<const broker::Channel&>(handler);
+          const auto counts = values_of(channel.counts());
+          // Less than before: the number belongs to another channel since the last look.
+          if (const Track* old = this->channel(id, number);
+              old != nullptr &&
+              old->value(MessageColumns::publish) > counts[MessageColumns::publish])
+            channels_.erase(ChannelId{id, number});
+          look(channels_, ChannelId{id, number}, counts);
+          const auto info = channel.info();
+          ++next_totals_.channels;
+          next_totals_.publishers += channel.counts().publish > 0 ? 1 : 0;
+          next_totals_.unacked += info.unacked;
+          next_totals_.unconfirmed += info.unconfirmed;
+          next_totals_.uncommitted += info.uncommitted;
+          next_totals_.acks_uncommitted += info.acks_uncommitted;
+          next_totals_.prefetch += info.prefetch;
+          next_totals_.channel_consumers += info.consumers;
+          if (const Millis since = info.unacked_since;
+              since != 0 && (next_totals_.unacked_since == 0 || since < next_totals_.unacked_since))
+            next_totals_.unacked_since = since;
+        });
+      });
+}
+
+bool Sampler::look_at_vhosts() {
+  auto& broker = node_.app()->broker();
+  return vhost_walk_.some(
+      broker.catalogue().vhosts(), 1, [&](const std::string& name, const auto&) {
+        const auto* runtime = broker.vhost(name);
+        if (runtime == nullptr) return;
+        VhostSums& sum = next_sums_[name];
+        if (const auto found = queues_.vhosts().find(name); found != queues_.vhosts().end()) {
+          const VhostQueues& held = found->second;
+          sum.ready = held.ready, sum.unacked = held.unacked;
+          sum.consumers = held.consumers, sum.queues = held.queues;
+        }
+        std::array<std::int64_t, VhostColumns::count> values{};
+        values[VhostColumns::ready] = static_cast<std::int64_t>(sum.ready);
+        values[VhostColumns::unacked] = static_cast<std::int64_t>(sum.unacked);
+        values[VhostColumns::messages] = static_cast<std::int64_t>(sum.ready + sum.unacked);
+        const auto messages = values_of(runtime->messages);
+        std::copy(messages.begin(), messages.end(),
+                  values.begin() + VhostColumns::first_message_count);
+        const auto traffic = traffic_.find(name);
+        if (traffic != traffic_.end())
+          std::copy(traffic->second.begin(), traffic->second.end(),
+                    values.begin() + VhostColumns::recv_oct);
+        auto found = vhosts_.find(name);
+        if (found != vhosts_.end() && found->second.seen < forget_before_) {
+          vhosts_.erase(found);
+          found = vhosts_.end();
+        }
+        if (found == vhosts_.end())
+          found = vhosts_
+                      .try_emplace(name, VhostColumns::count,
+                                   std::span<const Retention>(kGlobalRetention))
+                      .first;
+        found->second.look(values, seconds_, wall_ms_ / 1000);
+        found->second.seen = round_;
+        for (const auto& [exchange, counts] : runtime->exchanges)
+          look(exchanges_, ExchangeName{name, exchange},
+               std::array{static_cast<std::int64_t>(counts->publish_in),
+                          static_cast<std::int64_t>(counts->publish_out)});
+      });
+}
+
+void Sampler::end_round() {
+  next_totals_.commit_s = confirms_.take(node_.app()->broker().totals.confirm_times);
+  if (const Durations* syncs = node_.app()->committer().sync_times())
+    next_totals_.sync_s = syncs_.take({syncs, 1});
+  node_track_.look(values_of(node_), seconds_, wall_ms_ / 1000);
+  ++rounds_done_;
+  next_totals_.queues = queues_.totals();
+  // A queue that went during the round may be missing on both sides: a sum may be late, but never
+  // falls.
+  for (std::size_t type = 0; type < former_queues_.size(); ++type) {
+    auto& sum = next_totals_.queues.by_type[type];
+    sum += former_queues_[type];
+    keep_up(sum, totals_.queues.by_type[type]);
+  }
+  next_memory_bytes_ += queues_.memory_bytes();
+  totals_ = next_totals_;
+  sums_ = std::move(next_sums_);
+  next_sums_.clear();
+  memory_bytes_ = next_memory_bytes_;
+  // A tenth less each round until it fits, and slowly back again.
+  if (memory_bytes_ > kMemoryMax)
+    share_ = std::max(0.05, share_ * 0.9);
+  else if (memory_bytes_ < kMemoryMax / 2)
+    share_ = std::min(1.0, share_ * 1.05);
+}
+
+}  // namespace warren::server

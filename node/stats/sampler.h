@@ -1,0 +1,156 @@
+#pragma once
+// Looks at what the node's queues, channels, connections and exchanges have counted, every few
+// seconds and in slices, so that lists and charts can say how things move. There only while a
+// plugin shows it.
+
+#include <array>
+#include <boost/asio/steady_timer.hpp>
+#include <map>
+#include <memory>
+#include <span>
+#include <string>
+#include <utility>
+
+#include "node/runtime/node.h"
+#include "node/stats/figures.h"
+#include "node/stats/queue_looks.h"
+#include "node/stats/track.h"
+
+namespace warren::server {
+
+/// Of a vhost: messages in queues, what clients did, bytes.
+struct VhostColumns {
+  enum : std::size_t {
+    ready,
+    unacked,
+    messages,
+    first_message_count,
+    recv_oct = first_message_count + MessageColumns::count,
+    send_oct,
+    count
+  };
+  static constexpr Column lengths[] = {
+      {"messages", messages}, {"messages_ready", ready}, {"messages_unacknowledged", unacked}};
+  static constexpr Column traffic[] = {{"recv_oct", recv_oct}, {"send_oct", send_oct}};
+};
+
+/// What all queues of a vhost that live here hold, and its clients here.
+struct VhostSums {
+  std::uint64_t ready{0}, unacked{0}, consumers{0}, queues{0}, connections{0}, channels{0};
+};
+
+/// What all queues and channels here had at the last look. Counters never fall: what is deleted
+/// stays in the sum.
+struct NodeTotals {
+  QueueTotals queues;  ///< counters also of those that are gone
+  std::uint64_t connections{0}, channels{0}, publishers{0};
+  std::uint64_t unacked{0}, unconfirmed{0}, uncommitted{0}, acks_uncommitted{0}, prefetch{0},
+      channel_consumers{0};
+  std::uint64_t pending_bytes{0};
+  std::uint64_t blocked_by_alarm{0}, blocked_by_flow{0};  ///< publishers' connections
+  Millis unacked_since{0};                                ///< of the oldest delivery; 0 = none
+  // From a publish to its confirm, and of the disc's synced writes: means since the look before.
+  double commit_s{0}, sync_s{0};
+  /// Of all queues of the cluster, as this node sees them.
+  std::uint64_t running{0}, without_majority{0}, down{0};
+};
+
+/// What was added to a histogram since somebody looked.
+class RecentMean {
+ public:
+  /// 0 = nothing.
+  double take(std::span<const Durations> all);
+
+ private:
+  double count_{0}, sum_s_{0};
+};
+
+/// Owner: the loop's thread.
+class Sampler : public std::enable_shared_from_this<Sampler> {
+ public:
+  explicit Sampler(Node& node);
+  ~Sampler();
+
+  /// The node's sampler, begun now when there is none. One that no plugin keeps ends when nobody
+  /// has asked for a minute.
+  static Sampler& of(Node& node);
+  /// Until it is let go of, whoever asks.
+  void keep(bool kept) { kept_ = kept; }
+  /// Rates and samples begin anew with the next look.
+  void forget();
+
+  using ExchangeName = std::pair<std::string, std::string>;   ///< vhost and name
+  using ChannelId = std::pair<std::uint64_t, std::uint16_t>;  ///< session and number
+  const QueueLooks& queues() const { return queues_; }
+  /// Null while an object was not looked at yet.
+  const Track* exchange(const std::string& vhost, const std::string& name) const {
+    return find(exchanges_, ExchangeName{vhost, name});
+  }
+  const Track* connection(std::uint64_t session) const { return find(connections_, session); }
+  const Track* channel(std::uint64_t session, std::uint16_t number) const {
+    return find(channels_, ChannelId{session, number});
+  }
+  const Track* vhost(const std::string& name) const { return find(vhosts_, name); }
+  const Track& node() const { return node_track_; }
+  /// Sums of the last round; for nodes with so many queues that nobody should add them up for each
+  /// question.
+  const std::map<std::string, VhostSums>& sums() const { return sums_; }
+  const NodeTotals& totals() const { return totals_; }
+  bool has_sums() const { return rounds_done_ > 0; }
+  std::size_t memory_bytes() const { return memory_bytes_; }
+
+ private:
+  template <class Map, class Key>
+  static const Track* find(const Map& map, const Key& key) {
+    const auto found = map.find(key);
+    return found == map.end() ? nullptr : &found->second;
+  }
+  template <class Map, class Key>
+  void look(Map& map, const Key& key, std::span<const std::int64_t> values);
+  /// Forgets tracks of objects that are gone. False when all were looked at.
+  template <class Map, class Key>
+  bool sweep(Map& map, metadata::Walk<Key>& walk);
+
+  void arm();
+  void stop();
+  void begin_round();
+  bool step();
+  bool look_at_sessions();
+  bool look_at_vhosts();
+  bool look_at_states();
+  void end_round();
+
+  Node& node_;
+  std::weak_ptr<const void> app_;
+  boost::asio::steady_timer timer_;
+  bool running_{true}, kept_{false};
+  Millis asked_ms_{0};
+  std::uint64_t round_{0}, rounds_done_{0};
+  std::uint64_t forget_before_{0};  ///< tracks of earlier rounds do not count
+  std::int64_t steady_us_{0};       ///< when the round began
+  double seconds_{0};               ///< since the one before it
+  Millis wall_ms_{0}, before_ms_{0};
+  int phase_{0};
+  metadata::Walk<std::uint64_t> session_walk_, connection_sweep_;
+  metadata::Walk<ChannelId> channel_sweep_;
+  metadata::Walk<ExchangeName> exchange_sweep_;
+  metadata::Walk<std::string> vhost_walk_, vhost_sweep_;
+  metadata::VhostWalk<> state_walk_{std::vector<std::string>()};
+
+  QueueLooks queues_;
+  std::map<std::uint64_t, Track> connections_;
+  std::map<ChannelId, Track> channels_;
+  std::map<ExchangeName, Track> exchanges_;
+  std::map<std::string, Track> vhosts_;
+  Track node_track_{NodeColumns::count, kGlobalRetention};
+  std::map<std::string, VhostSums> sums_, next_sums_;
+  NodeTotals totals_, next_totals_;
+  std::map<std::string, std::array<std::int64_t, TrafficColumns::count>>
+      traffic_;  ///< by vhost, also of closed connections
+  RecentMean confirms_, syncs_;
+  std::size_t memory_bytes_{0}, next_memory_bytes_{0};
+  double share_{1};                                     ///< of what is usually kept
+  std::array<broker::QueueCounters, 3> former_queues_;  ///< of queues that went before this round
+};
+
+}  // namespace warren::server

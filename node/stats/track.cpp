@@ -1,0 +1,76 @@
+#include "node/stats/track.h"
+
+#include <algorithm>
+
+namespace warren::server {
+
+Track::Track(std::size_t columns, std::span<const Retention> kept)
+    : kept_(kept), values_(columns), rates_(columns), series_(kept.size(), Series(columns)) {
+  measure();
+}
+
+void Track::look(std::span<const std::int64_t> values, double seconds, std::int64_t wall_s) {
+  for (std::size_t i = 0; i < values.size(); ++i) {
+    const std::int64_t change = looked_ ? values[i] - values_[i] : 0;
+    rates_[i] = seconds > 0 ? static_cast<float>(static_cast<double>(change) / seconds) : 0;
+    values_[i] = values[i];
+  }
+  looked_ = true;
+  rests_ = false;
+  add_samples(wall_s);
+}
+
+void Track::rest(std::int64_t wall_s) {
+  if (rests_) return;
+  std::fill(rates_.begin(), rates_.end(), 0.F);
+  add_samples(wall_s);
+  // A series takes one sample a step, so the last values may have to wait for the next.
+  rests_ = std::all_of(series_.begin(), series_.end(),
+                       [this](const Series& one) { return one.ends_with(values_); });
+}
+
+void Track::add_samples(std::int64_t wall_s) {
+  for (std::size_t i = 0; i < kept_.size(); ++i) {
+    const Tick tick = wall_s / kept_[i].step_s;
+    // The clock was set back: there would be no sample until it is so late again.
+    if (tick < series_[i].last_tick() - 1) series_[i] = Series(values_.size());
+    if (!series_[i].empty() && tick <= series_[i].last_tick()) continue;
+    series_[i].add(tick, values_);
+    series_[i].drop_before(tick - kept_[i].keep_s / kept_[i].step_s);
+  }
+  measure();
+}
+
+void Track::shorten(double share, std::int64_t wall_s) {
+  for (std::size_t i = 0; i < kept_.size(); ++i)
+    series_[i].drop_before(
+        (wall_s - static_cast<std::int64_t>(static_cast<double>(kept_[i].keep_s) * share)) /
+        kept_[i].step_s);
+  measure();
+}
+
+bool Track::still() const {
+  return rests_ &&
+         std::all_of(series_.begin(), series_.end(), [](const Series& one) { return one.still(); });
+}
+
+Track::Samples Track::samples(std::size_t column, SampleRange range, std::int64_t wall_s) const {
+  // The densest series that reaches back so far and has a sample for each step.
+  std::size_t best = kept_.size() - 1;
+  for (std::size_t i = 0; i < kept_.size(); ++i)
+    if (kept_[i].keep_s >= range.age_s) {
+      best = i;
+      break;
+    }
+  const std::int64_t step = std::max(range.step_s, kept_[best].step_s);
+  const std::int64_t end = wall_s / step * step;
+  return {end, series_[best].read(column, end / kept_[best].step_s, step / kept_[best].step_s,
+                                  range.count())};
+}
+
+void Track::measure() {
+  memory_bytes_ = sizeof *this + values_.capacity() * (sizeof(std::int64_t) + sizeof(float));
+  for (const auto& one : series_) memory_bytes_ += one.memory_bytes();
+}
+
+}  // namespace warren::server

@@ -1,0 +1,1 @@
+warren_test(placement_test DEPS warren_placement)

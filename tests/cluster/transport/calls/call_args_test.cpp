@@ -1,0 +1,32 @@
+// Arguments of control calls, as nodes and tools give them.
+#include "cluster/transport/calls/call_args.h"
+
+#include <gtest/gtest.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <limits>
+
+namespace warren::transport {
+namespace {
+
+namespace json = boost::json;
+
+constexpr std::int64_t kMost = std::numeric_limits<std::int64_t>::max();
+
+TEST(CallArgs, ANumberOfAnyType) {
+  const json::object args{{"int", -5},
+                          {"size", std::size_t{100}},
+                          {"huge", std::numeric_limits<std::uint64_t>::max()},
+                          {"real", 2.5},
+                          {"text", "7"}};
+  EXPECT_EQ(number_arg(args, "int", 1), -5);
+  EXPECT_EQ(number_arg(args, "size", 1), 100) << "a node that asks itself makes no text of it";
+  EXPECT_EQ(number_arg(args, "huge", 1), kMost);
+  EXPECT_EQ(number_arg(args, "real", 1), 2);
+  EXPECT_EQ(number_arg(args, "text", 1), 1);
+  EXPECT_EQ(number_arg(args, "none", 1), 1);
+}
+
+}  // namespace
+}  // namespace warren::transport

@@ -1,0 +1,1 @@
+warren_test(control_test DEPS warren_control)

@@ -1,0 +1,1 @@
+warren_test(net_test DEPS warren_net)

@@ -1,1 +1,0 @@
-warren_test(server_test DEPS warren_server warren_storage_faulty)

@@ -1,0 +1,1 @@
+warren_test(stats_test DEPS warren_stats)

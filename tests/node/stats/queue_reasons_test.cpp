@@ -1,0 +1,133 @@
+#include "node/stats/queue_reasons.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+namespace warren::server {
+namespace {
+
+using testing::AllOf;
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::IsEmpty;
+
+constexpr Millis kMinute = 60'000;
+
+QueueFacts waiting(std::vector<ConsumerFacts> consumers) {
+  QueueFacts facts;
+  facts.ready = 40;
+  facts.consumers = std::move(consumers);
+  return facts;
+}
+
+ConsumerFacts busy(std::string who, Millis oldest) {
+  return {std::move(who), true, 20, 20, oldest};
+}
+
+TEST(QueueReasons, AQueueThatNothingHoldsUpHasNone) {
+  QueueFacts facts;
+  facts.in = facts.out = 100;
+  facts.confirm_s = 0.0004;
+  facts.sync_s = 0.0003;
+  const auto why = why_slow(facts);
+  EXPECT_THAT(why.reasons, IsEmpty());
+  EXPECT_THAT(why.ruled_out, ElementsAre("a confirm takes 0.4 ms", HasSubstr("disc takes 0.3 ms")));
+}
+
+TEST(QueueReasons, WhatBlocksPublishersComesFirst) {
+  auto facts = waiting({});
+  facts.alarm = "low on memory";
+  facts.limit = "max-length 40";
+  facts.held_up = 3;
+  EXPECT_THAT(why_slow(facts).reasons,
+              ElementsAre("publishers to all queues are blocked: low on memory",
+                          "it is full (max-length 40) and refuses messages",
+                          HasSubstr("3 publishing connections wait"),
+                          "40 messages wait and nobody consumes"));
+}
+
+TEST(QueueReasons, NamesTheLastConsumerAndHowItEnded) {
+  auto facts = waiting({});
+  facts.now_ms = 20 * kMinute;
+  facts.former =
+      broker::FormerConsumer{"ctag1", "127.0.0.1:5 -> 127.0.0.1:6 (1)", true, 6 * kMinute};
+  EXPECT_THAT(why_slow(facts).reasons,
+              ElementsAre(AllOf(HasSubstr("'ctag1'"), HasSubstr("was cancelled 14 min ago"))));
+  facts.former->cancelled = false;
+  EXPECT_THAT(why_slow(facts).reasons, ElementsAre(HasSubstr("ended with its channel 14 min ago")));
+}
+
+TEST(QueueReasons, NamesWhoHoldsTheOldestMessages) {
+  EXPECT_THAT(
+      why_slow(waiting({busy("a", kMinute), busy("b", 14 * kMinute)})).reasons,
+      ElementsAre(
+          AllOf(HasSubstr("each active consumer (2)"),
+                HasSubstr("b holds 20, the oldest for 14 min; a holds 20, the oldest for 60 s"))));
+}
+
+TEST(QueueReasons, ASingleActiveConsumerIsNamed) {
+  auto facts = waiting({busy("a", 0), {"b", false, 20, 0}});
+  facts.single_active = true;
+  EXPECT_THAT(why_slow(facts).reasons,
+              ElementsAre(AllOf(HasSubstr("the single active consumer"),
+                                HasSubstr("a holds 20; 1 others stand by"))));
+}
+
+TEST(QueueReasons, AChannelsSharedPrefetchAndAClientThatDoesNotReadAreToldApart) {
+  ConsumerFacts one{"a", true, 0, 5};
+  one.shares_prefetch = true;
+  EXPECT_THAT(why_slow(waiting({one})).reasons,
+              ElementsAre(HasSubstr("prefetch of a whole channel is used up: a holds 5")));
+  one.shares_prefetch = false;
+  one.unread_bytes = 600 << 10;
+  EXPECT_THAT(why_slow(waiting({one})).reasons,
+              ElementsAre(HasSubstr("a does not read from its connection, 600 KiB wait")));
+}
+
+TEST(QueueReasons, PausedAndCrashedQueuesSaySo) {
+  auto facts = waiting({busy("a", 0)});
+  facts.state = "paused";
+  EXPECT_THAT(why_slow(facts).reasons, ElementsAre(HasSubstr("resume_queue")));
+  facts.state = "crashed";
+  EXPECT_THAT(why_slow(facts).reasons, ElementsAre(HasSubstr("cannot read its messages")));
+}
+
+TEST(QueueReasons, MessagesThatDieFasterThanTheyAreConsumed) {
+  QueueFacts facts;
+  facts.in = 12, facts.died = 10, facts.out = 2;
+  EXPECT_THAT(why_slow(facts).reasons, ElementsAre(AllOf(HasSubstr("10.0/s"), HasSubstr("2.0/s"))));
+  facts.died = 1;
+  EXPECT_THAT(why_slow(facts).reasons, IsEmpty());
+}
+
+TEST(QueueReasons, DeadLettersThatNobodyTakes) {
+  QueueFacts facts;
+  facts.dead_letters = 7;
+  facts.dead_letter_exchange = "dead";
+  EXPECT_THAT(why_slow(facts).reasons,
+              ElementsAre(AllOf(HasSubstr("7 dead letters"), HasSubstr("'dead'"))));
+}
+
+TEST(QueueReasons, SlowConfirmsAreTheDiscsOrACopys) {
+  QueueFacts facts;
+  facts.confirm_s = 0.4;
+  facts.sync_s = 0.3;
+  facts.behind = {"the one on rabbit@b lacks 12 entries"};
+  EXPECT_THAT(why_slow(facts).reasons, ElementsAre(HasSubstr("this node's disc takes 300.0 ms")));
+  facts.sync_s = 0.001;
+  EXPECT_THAT(why_slow(facts).reasons,
+              ElementsAre(AllOf(HasSubstr("400.0 ms"), HasSubstr("rabbit@b lacks 12"))));
+  facts.behind.clear();
+  EXPECT_THAT(why_slow(facts).reasons, ElementsAre("a confirm takes 400.0 ms on average"));
+}
+
+TEST(QueueReasons, MoreComesInThanGoesOut) {
+  auto facts = waiting({busy("a", 0)});
+  facts.in = 96, facts.out = 35;
+  EXPECT_THAT(why_slow(facts).reasons,
+              ElementsAre(HasSubstr("each active consumer"),
+                          "more messages come in (96.0/s) than go out (35.0/s)"));
+}
+
+}  // namespace
+}  // namespace warren::server
