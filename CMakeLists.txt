@@ -11,6 +11,7 @@ if(NOT CMAKE_BUILD_TYPE)
 endif()
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1")
 
+option(WARREN_WERROR "Treat warnings as errors, as tests/run does" OFF)
 option(WARREN_SANITIZE "Build with AddressSanitizer and UndefinedBehaviorSanitizer" OFF)
 option(WARREN_FUZZ "Build the libFuzzer targets (needs clang)" OFF)
 

@@ -1,1 +1,1 @@
-warren_room(warren_base DEPS fmt::fmt Boost::headers Boost::json)
+warren_room(warren_base DEPS fmt::fmt Boost::headers Boost::json TOGETHER)

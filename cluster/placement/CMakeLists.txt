@@ -1,1 +1,1 @@
-warren_room(warren_placement DEPS warren_metadata warren_raft)
+warren_room(warren_placement DEPS warren_metadata warren_raft TOGETHER)

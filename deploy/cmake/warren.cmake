@@ -2,7 +2,8 @@
 
 add_library(warren_flags INTERFACE)
 target_include_directories(warren_flags INTERFACE ${CMAKE_SOURCE_DIR})
-target_compile_options(warren_flags INTERFACE -Wall -Wextra -Wpedantic -Werror -Wno-missing-field-initializers)
+target_compile_options(warren_flags INTERFACE -Wall -Wextra -Wpedantic -Wno-missing-field-initializers
+  $<$<BOOL:${WARREN_WERROR}>:-Werror>)
 if(WARREN_SANITIZE)
   target_compile_options(warren_flags INTERFACE -fsanitize=address,undefined -fno-sanitize-recover=undefined -O1
     -Wno-maybe-uninitialized)  # g++ 12 finds some in std::regex then
@@ -48,7 +49,7 @@ function(together variable prefix)
     math(EXPR number "${number} + 1")
   endwhile()
   # Anonymous namespaces are still private to the program, though not to their file.
-  set_source_files_properties(${files} PROPERTIES COMPILE_OPTIONS -Wno-subobject-linkage)
+  set_source_files_properties(${files} PROPERTIES COMPILE_OPTIONS $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
   set(${variable} ${files} ${alone} PARENT_SCOPE)
 endfunction()
 

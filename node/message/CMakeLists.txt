@@ -1,1 +1,1 @@
-warren_room(warren_message DEPS warren_base)
+warren_room(warren_message DEPS warren_base TOGETHER)

@@ -1,1 +1,1 @@
-warren_room(warren_group DEPS warren_base warren_queue warren_pipe)
+warren_room(warren_group DEPS warren_base warren_queue warren_pipe TOGETHER)

@@ -1,1 +1,1 @@
-warren_room(warren_queue DEPS warren_base warren_raft)
+warren_room(warren_queue DEPS warren_base warren_raft TOGETHER)
