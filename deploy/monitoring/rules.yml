@@ -2,7 +2,8 @@ groups:
   - name: warren
     rules:
       - alert: NodeDown
-        expr: up{job="metrics"} == 0
+        # The job is "metrics" in prometheus.yml. The ServiceMonitor names it after the Kubernetes service.
+        expr: up{job=~"metrics|warren"} == 0
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} does not answer"}
