@@ -78,6 +78,9 @@ def test_drill_judges_times(bed):
     row.gaps.deliveries = 0.3
     eq([row.failures(), row.failures(times=False)], [["LATE"], []])
     shows(report.table([row]), r"^kill +200 ms +300 ms +250 ms +- +0 +0 +0 +LATE$")
+    shows(report.last_line([row], 6), "^6 messages were confirmed; none lost, .* budget was missed: kill$")
+    row.lost = 1
+    eq(report.last_line([row], 6), "6 messages were confirmed; not as it should be: kill")
 
 
 # -- as it is typed --------------------------------------------------------------------------------

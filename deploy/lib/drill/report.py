@@ -60,6 +60,17 @@ def table(rows, times=True):
     return "\n".join([text[0], "-" * max(map(len, text)), *text[1:]])
 
 
+def last_line(rows: list[Row], confirmed: int, times: bool = True) -> str:
+    """Says first whether messages came to harm: a missed budget is no loss."""
+    head = f"{confirmed} messages were confirmed; "
+    failed = [row.name for row in rows if row.failures(times)]
+    if any(row.failures(times=False) for row in rows):
+        return head + "not as it should be: " + ", ".join(failed)
+    if failed:
+        return head + "none lost, doubled or out of order, but a budget was missed: " + ", ".join(failed)
+    return head + "none was lost, doubled or out of order" + (", and no budget was missed" if times else "")
+
+
 def notes(rows, times=True):
     """What the figures do not say."""
     found = [f"{row.name}: {row.note}" for row in rows if row.note]
