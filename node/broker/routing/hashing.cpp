@@ -139,10 +139,7 @@ bool ModulusHashMatcher::add(const BindingRef& b) {
   auto& keys = bindings_[{std::string(b.dest_name), b.dest}];
   const bool fresh = keys.empty();
   if (!keys[std::string(b.key)].add(b.dest, b.args)) return false;
-  if (fresh) {
-    order_.clear();
-    for (const auto& [dest, unused] : bindings_) order_.push_back(dest.second);
-  }
+  if (fresh) order_.clear();
   return true;
 }
 
@@ -154,12 +151,14 @@ bool ModulusHashMatcher::remove(const BindingRef& b) {
   if (key->second.empty()) at->second.erase(key);
   if (at->second.empty()) {
     bindings_.erase(at);
-    std::erase(order_, b.dest);
+    order_.clear();
   }
   return true;
 }
 
 void ModulusHashMatcher::route(const RouteInput& input, Matches& out) {
+  if (order_.empty())  // made when it is needed: many changes in a row cost one pass
+    for (const auto& [dest, unused] : bindings_) order_.push_back(dest.second);
   if (!order_.empty()) out.add(order_[stable_hash(input.key) % order_.size()]);
 }
 

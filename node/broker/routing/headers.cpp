@@ -59,29 +59,21 @@ bool HeaderPattern::matches(const std::vector<HeaderField>& fields, std::uint64_
   return !any_;
 }
 
-bool HeadersMatcher::before(const Entry& e, const BindingRef& b) {
-  return std::tuple(e.dest, e.args, std::string_view(e.key)) < std::tuple(b.dest, b.args, b.key);
-}
-
-std::vector<HeadersMatcher::Entry>::iterator HeadersMatcher::position(const BindingRef& b) {
-  return std::lower_bound(entries_.begin(), entries_.end(), b, before);
-}
-
-bool HeadersMatcher::is_at(std::vector<Entry>::iterator at, const BindingRef& b) {
-  return at != entries_.end() && at->dest == b.dest && at->args == b.args && at->key == b.key;
-}
-
 bool HeadersMatcher::add(const BindingRef& b) {
-  const auto at = position(b);
-  if (is_at(at, b)) return false;
-  entries_.insert(at, Entry{b.dest, b.args, std::string(b.key), HeaderPattern(b.arguments)});
-  return true;
+  const auto [place, is_new] = places_.emplace(Identity(b.dest, b.args, b.key), entries_.size());
+  if (is_new) entries_.push_back(Entry{b.dest, HeaderPattern(b.arguments), place});
+  return is_new;
 }
 
 bool HeadersMatcher::remove(const BindingRef& b) {
-  const auto at = position(b);
-  if (!is_at(at, b)) return false;
-  entries_.erase(at);
+  const auto place = places_.find(Identity(b.dest, b.args, b.key));
+  if (place == places_.end()) return false;
+  if (const std::size_t gap = place->second; gap + 1 != entries_.size()) {
+    entries_[gap] = std::move(entries_.back());
+    entries_[gap].place->second = gap;
+  }
+  entries_.pop_back();
+  places_.erase(place);
   return true;
 }
 
@@ -94,7 +86,7 @@ void HeadersMatcher::route(const RouteInput& input, Matches& out) {
 }
 
 void HeadersMatcher::each(const UseBinding& use) const {
-  for (const Entry& entry : entries_) use(entry.dest, entry.args);
+  for (const auto& [binding, at] : places_) use(std::get<0>(binding), std::get<1>(binding));
 }
 
 }  // namespace warren::broker::routing

@@ -4,7 +4,9 @@
 #include "node/broker/routing/header_fields.h"
 #include "node/broker/routing/matcher.h"
 
+#include <map>
 #include <string>
+#include <tuple>
 
 namespace warren::broker::routing {
 
@@ -29,7 +31,8 @@ class HeaderPattern {
 /// pattern cannot match.
 std::uint64_t header_marks(const std::vector<HeaderField>& fields);
 
-/// Cost: a look at one word per binding, a merge per binding that may match.
+/// Cost: a look at one word per binding, a merge per binding that may match. Adding or removing a
+/// binding takes logarithmic time.
 class HeadersMatcher final : public Matcher {
  public:
   bool add(const BindingRef& binding) override;
@@ -39,17 +42,16 @@ class HeadersMatcher final : public Matcher {
   bool beyond_key() const override { return true; }
 
  private:
+  using Identity = std::tuple<DestId, std::uint32_t, std::string>;  // dest, args, key
+  using Places = std::map<Identity, std::size_t>;
   struct Entry {
     DestId dest;
-    std::uint32_t args;
-    std::string key;
     HeaderPattern pattern;
+    Places::iterator place;
   };
-  static bool before(const Entry& entry, const BindingRef& binding);
-  std::vector<Entry>::iterator position(const BindingRef& binding);
-  bool is_at(std::vector<Entry>::iterator at, const BindingRef& binding);
 
-  std::vector<Entry> entries_;       // by (dest, args, key)
+  std::vector<Entry> entries_;       // in no order; the last one fills a gap
+  Places places_;                    // where each binding is in entries_
   std::vector<HeaderField> fields_;  // scratch of route()
 };
 
