@@ -6,6 +6,7 @@
 #include <cmath>
 #include <iterator>
 
+#include "base/json_limits.h"
 #include "base/text.h"
 
 namespace warren {
@@ -71,7 +72,7 @@ std::string json_text(const json::value& value) {
 
 boost::json::value parsed_json(const std::string& text) {
   boost::system::error_code ec;
-  auto value = boost::json::parse(text, ec);
+  auto value = boost::json::parse(text, ec, {}, deep_json());
   return ec ? boost::json::value(nullptr) : value;
 }
 

@@ -9,6 +9,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "base/json_limits.h"
 #include "base/text.h"
 
 namespace warren {
@@ -18,6 +19,18 @@ namespace json = boost::json;
 namespace {
 
 constexpr std::size_t kNameBytes = 255;
+
+/// As FieldTable::decode counts: the values of the outermost table have depth 0.
+bool fits_depth(const json::value& value, std::size_t depth) {
+  if (depth > kValueDepthMax) return false;
+  if (const auto* list = value.if_array())
+    for (const json::value& item : *list)
+      if (!fits_depth(item, depth + 1)) return false;
+  if (const auto* object = value.if_object())
+    for (const auto& entry : *object)
+      if (!fits_depth(entry.value(), depth + 1)) return false;
+  return true;
+}
 
 Result<FieldValue> to_field(const json::value& value) {
   switch (value.kind()) {
@@ -94,6 +107,10 @@ Result<FieldTable> json_to_table(const json::object& object) {
       return make_error(Errc::invalid_argument,
                         fmt::format("the name of argument '{}...' is longer than {} bytes",
                                     std::string_view(name.substr(0, 32)), kNameBytes));
+    // A deeper table could be encoded and never decoded, in the cluster's log for example.
+    if (!fits_depth(value, 0))
+      return make_error(Errc::invalid_argument, fmt::format("'{}' is nested deeper than {} levels",
+                                                            std::string(name), kValueDepthMax));
     auto field = to_field(value);
     if (!field)
       return make_error(field.error().code,

@@ -1,5 +1,6 @@
 // Users, permissions, virtual hosts and their limits.
 
+#include "base/lenient_values.h"
 #include "node/access/passwords.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
@@ -231,11 +232,14 @@ void list_vhosts(AdminCall& call) {
   for (const auto& [name, vhost] : call.broker().catalogue().vhosts()) {
     const auto& def = vhost.def;
     const std::string& node = call.node.settings().node_name;
+    json::object facts{{"description", def.description}, {"tags", strings_json(def.tags)}};
+    if (!def.default_queue_type.empty()) facts["default_queue_type"] = def.default_queue_type;
+    if (def.protected_from_deletion) facts["protected_from_deletion"] = true;
     call.sink->row({{"name", name}, {"description", def.description}, {"tags", strings_json(def.tags)},
                     {"default_queue_type", def.default_queue_type.empty() ? "undefined" : def.default_queue_type},
                     {"protected_from_deletion", def.protected_from_deletion}, {"tracing", def.tracing},
                     {"cluster_state", json::object{{node, "running"}}},
-                    {"metadata", json::object{{"description", def.description}, {"tags", strings_json(def.tags)}}}});
+                    {"metadata", std::move(facts)}});
   }
   done(call);
 }
@@ -256,14 +260,22 @@ void read_vhost_metadata(AdminCall& call, metadata::VhostDef& def) {
   if (call.args.contains("default_queue_type")) def.default_queue_type = call.text("default_queue_type");
 }
 
+/// False after the call was failed.
+bool default_queue_type_ok(AdminCall& call) {
+  const std::string type = call.text("default_queue_type");
+  if (type.empty() || type == "undefined" || metadata::parse_queue_type(type)) return true;
+  call.sink->fail(Errc::invalid_argument, fmt::format("Unsupported queue type: '{}'", type));
+  return false;
+}
+
 void add_vhost(AdminCall& call) {
+  if (!default_queue_type_ok(call)) return;
   metadata::VhostDef def;
   def.name = call.text("name");
   if (const auto* existing = call.broker().catalogue().find_vhost(def.name)) def = existing->def;
   read_vhost_metadata(call, def);
-  const auto& type = def.default_queue_type;
-  if (!type.empty() && type != "classic" && type != "quorum" && type != "stream" && type != "undefined")
-    return call.sink->fail(Errc::invalid_argument, fmt::format("Unsupported queue type: '{}'", type));
+  if (const auto* given = call.args.if_contains("protected_from_deletion"))
+    def.protected_from_deletion = lenient_bool(*given).value_or(def.protected_from_deletion);
   apply(call, metadata::PutVhost{std::move(def)});
 }
 
@@ -275,6 +287,7 @@ void delete_vhost(AdminCall& call) {
 }
 
 void update_vhost_metadata(AdminCall& call) {
+  if (!default_queue_type_ok(call)) return;
   change_vhost(call, call.text("name"), [&](metadata::VhostDef& def) { read_vhost_metadata(call, def); });
 }
 
@@ -294,12 +307,14 @@ void trace(AdminCall& call) {
 Result<std::map<std::string, std::int64_t>> limits_of(AdminCall& call, const char* kind) {
   std::map<std::string, std::int64_t> limits;
   const auto* value = call.args.if_contains("definition");
+  if (value != nullptr && value->is_array() && value->get_array().empty()) return limits;
   if (value == nullptr || !value->is_object())
     return make_error(Errc::invalid_argument, "the definition is not a JSON object");
   for (const auto& [name, limit] : value->as_object()) {
-    if (!limit.is_int64() && !limit.is_uint64())
+    const auto number = lenient_integer(limit);
+    if (!number)
       return make_error(Errc::invalid_argument, fmt::format("the value of '{}' is not an integer", std::string_view(name)));
-    limits[name] = limit.is_int64() ? limit.as_int64() : static_cast<std::int64_t>(limit.as_uint64());
+    limits[name] = *number;
   }
   if (auto valid = access::check_limit_names(kind, limits); !valid) return valid.error();
   return limits;

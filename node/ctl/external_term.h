@@ -14,7 +14,7 @@ namespace warren::ctl {
 /// Longer texts, packed or unpacked, are refused.
 inline constexpr std::size_t kExternalBytesMax = std::size_t{256} << 20;
 /// Nesting deeper than this is refused.
-inline constexpr int kExternalDepthMax = 64;
+inline constexpr int kExternalDepthMax = 160;
 
 /// Strings become binaries, as RabbitMQ keeps them; null, true and false atoms, and so the keys of the
 /// outermost object, by which RabbitMQ knows its parts.

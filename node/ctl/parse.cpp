@@ -7,6 +7,7 @@
 #include <charconv>
 #include <cstdlib>
 
+#include "base/json_limits.h"
 #include "node/ctl/format.h"
 #include "node/ctl/suggest.h"
 
@@ -255,7 +256,7 @@ std::optional<ParseFailure> set_argument(const ArgumentSpec& spec, const std::st
     args[spec.name] = word;
   } else if (spec.kind == ArgumentSpec::Kind::json) {
     boost::system::error_code error;
-    json::value value = json::parse(word, error);
+    json::value value = json::parse(word, error, {}, deep_json());
     // Kept as text under the same key; the runner says that it is not JSON, after the banner as
     // users know it.
     args[spec.name + "_text"] = word;

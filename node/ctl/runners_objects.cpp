@@ -16,6 +16,7 @@
 #include <sstream>
 
 #include "base/json_text.h"
+#include "base/json_limits.h"
 #include "base/lenient_json.h"
 #include "cluster/transport/calls/packed_text.h"
 #include "node/config/text_file.h"
@@ -73,7 +74,7 @@ Result<json::value> from_json(const std::string& text) {
   if (!plain) return plain.error();
   const StrictJson strict = strict_json(*plain);
   boost::system::error_code error;
-  json::stream_parser parser;
+  json::stream_parser parser({}, deep_json());
   const std::size_t read = parser.write_some(strict.text.data(), strict.text.size(), error);
   if (!error && read < strict.text.size()) error = json::error::extra_data;
   if (!error) parser.finish(error);

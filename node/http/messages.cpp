@@ -3,6 +3,7 @@
 #include "node/message/text_properties.h"
 #include "node/broker/dead_letter.h"
 #include "node/broker/definitions/definitions.h"
+#include "base/lenient_values.h"
 #include "base/text.h"
 #include "node/broker/delivery_headers.h"
 #include "node/broker/rights.h"
@@ -36,7 +37,7 @@ Result<void> read_properties(const json::object& from, amqp::BasicProperties& ou
   const auto number = [&](const char* name, std::int64_t most) -> std::optional<std::int64_t> {
     const auto* given = from.if_contains(name);
     if (given == nullptr || given->is_null()) return std::nullopt;
-    if (given->is_int64() && given->as_int64() >= 0 && given->as_int64() <= most) return given->as_int64();
+    if (const auto n = lenient_integer(*given); n && *n >= 0 && *n <= most) return n;
     wrong = name;
     return std::nullopt;
   };

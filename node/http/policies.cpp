@@ -1,5 +1,6 @@
 // Policies, operator policies, parameters and definitions.
 
+#include "base/lenient_values.h"
 #include "node/broker/definitions/definitions.h"
 #include "node/broker/rights.h"
 #include "node/http/call.h"
@@ -52,12 +53,13 @@ void put(const CallRef& call) {
   for (const char* key : {"pattern", "definition"})
     if (!body.contains(key)) return call->fail(400, "bad_request", std::string("key_missing: ") + key);
   if (!body["pattern"].is_string()) return call->fail(400, "bad_request", "pattern is not a string");
-  if (body.contains("priority") && !body["priority"].is_int64() && !body["priority"].is_uint64())
-    return call->fail(400, "bad_request", "priority is not an integer");
+  const json::value given = body["priority"];
+  const auto priority = given.is_null() ? std::optional<std::int64_t>(0) : lenient_integer(given);
+  if (!priority) return call->fail(make_error(Errc::invalid_argument, "priority is not an integer"));
   json::object args{{"vhost", call->at("vhost")}, {"name", call->at("name")}, {"pattern", body["pattern"]},
                     {"definition", body["definition"]}};
   if (body.contains("apply-to")) args["apply_to"] = body["apply-to"];
-  if (body.contains("priority")) args["priority"] = body["priority"];
+  args["priority"] = *priority;
   const bool existed = find<is_operator>(call) != nullptr;
   call->run(is_operator ? "set_operator_policy" : "set_policy", args,
             [call, existed] { call->created_or_updated(existed); });

@@ -1,5 +1,6 @@
 // Virtual hosts, and limits of virtual hosts and users.
 
+#include "base/lenient_values.h"
 #include "node/http/call.h"
 #include "node/http/handlers.h"
 #include "node/http/rows.h"
@@ -70,7 +71,7 @@ void put_vhost(const CallRef& call) {
   if (body.contains("defaultqueuetype")) body["default_queue_type"] = body["defaultqueuetype"];
   body["name"] = name;
   const bool existed = call->broker().catalogue().find_vhost(name) != nullptr;
-  const bool tracing = body.contains("tracing") && body["tracing"] == true;
+  const bool tracing = body.contains("tracing") && lenient_bool(body["tracing"]).value_or(false);
   const auto trace = [call, name, existed, tracing, given = body.contains("tracing")] {
     if (!given) return call->created_or_updated(existed);
     call->run(tracing ? "trace_on" : "trace_off", {{"vhost", name}},
@@ -120,7 +121,7 @@ bool read_value(const CallRef& call, json::value& out) {
   json::object body;
   if (!call->read_body(body)) return false;
   const auto* value = body.if_contains("value");
-  if (value == nullptr || !(value->is_int64() || value->is_uint64()))
+  if (value == nullptr || !lenient_integer(*value))
     return call->fail(400, "bad_request", "value is not an integer"), false;
   out = *value;
   return true;

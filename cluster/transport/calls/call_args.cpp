@@ -5,6 +5,8 @@
 #include <cmath>
 #include <limits>
 
+#include "base/json_limits.h"
+
 namespace warren::transport {
 
 namespace json = boost::json;
@@ -29,7 +31,7 @@ bool is_finite(const json::value& value) {
 
 Result<json::object> parse_call_args(std::string_view text) {
   json::error_code error;
-  json::parse_options parsing;
+  json::parse_options parsing = deep_json();
   parsing.allow_invalid_utf8 = true;  // names are bytes
   json::value args = json::parse({text.data(), text.size()}, error, {}, parsing);
   if (error || !args.is_object())

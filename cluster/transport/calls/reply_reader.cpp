@@ -1,10 +1,12 @@
 #include "cluster/transport/calls/reply_reader.h"
 
+#include "base/json_limits.h"
+
 namespace warren::transport {
 namespace {
 
 boost::json::value parse(const std::string& text, boost::system::error_code& error) {
-  boost::json::parse_options options;
+  boost::json::parse_options options = deep_json();
   options.allow_invalid_utf8 = true;  // names need not be UTF-8
   return boost::json::parse(text, error, {}, options);
 }

@@ -63,11 +63,11 @@ json::object to_json(const metadata::UserDef& def) {
 json::object to_json(const metadata::VhostDef& def) {
   json::object facts{{"description", def.description}, {"tags", list_of(def.tags)}};
   if (!def.default_queue_type.empty()) facts["default_queue_type"] = def.default_queue_type;
+  if (def.protected_from_deletion) facts["protected_from_deletion"] = true;
   json::object out = names_json({{"name", def.name}});
   for (const auto& entry : facts) out.insert(entry);
   out["metadata"] = std::move(facts);
   if (def.tracing) out["tracing"] = true;
-  if (def.protected_from_deletion) out["protected_from_deletion"] = true;
   return out;
 }
 
@@ -249,8 +249,12 @@ std::optional<json::object> DefinitionsExport::queue(const metadata::QueueDef& d
   out["durable"] = def.durable;
   out["auto_delete"] = def.auto_delete;
   json::object arguments = table_to_json(def.arguments);
-  // A type that came from a default must not change with the next server's default.
-  if (def.type != metadata::QueueType::classic && !arguments.contains("x-queue-type"))
+  // A type that came from a default must not change with the next server's default, and a classic
+  // queue must not take a default that its vhost got later.
+  constexpr auto kClassic = metadata::QueueType::classic;
+  const auto* vhost = catalogue_.find_vhost(def.vhost);
+  const auto usual = metadata::parse_queue_type(vhost->def.default_queue_type).value_or(kClassic);
+  if ((def.type != kClassic || usual != kClassic) && !arguments.contains("x-queue-type"))
     arguments["x-queue-type"] = metadata::queue_type_name(def.type);
   out["arguments"] = std::move(arguments);
   return out;

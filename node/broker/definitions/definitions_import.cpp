@@ -29,6 +29,13 @@ namespace {
 /// The global parameter with what came from each source: {source: hash}.
 constexpr const char* kImported = "imported_definition_hash_value";
 
+/// RabbitMQ 4 names a queue type by its module in some places, and no type by "undefined".
+std::string plain_queue_type(std::string word) {
+  for (const char* type : {"classic", "quorum", "stream"})
+    if (word == fmt::format("rabbit_{}_queue", type)) return type;
+  return word == "undefined" ? "" : word;
+}
+
 class Importer {
  public:
   Importer(const json::object& document, const metadata::Catalogue& catalogue,
@@ -66,7 +73,7 @@ class Importer {
  private:
   Result<void> each(const char* key, Result<void> (Importer::*take)(Fields&)) {
     const json::value* section = document_.if_contains(key);
-    if (section == nullptr || section->is_null()) return {};
+    if (section == nullptr || section->is_null() || *section == json::value(json::object())) return {};
     const auto* list = section->if_array();
     if (list == nullptr)
       return make_error(Errc::invalid_argument, fmt::format("'{}' is not a list", key));
@@ -181,7 +188,7 @@ class Importer {
       WARREN_TAKE(def.protected_from_deletion,
                   from.boolean("protected_from_deletion", def.protected_from_deletion));
     }
-    if (def.default_queue_type == "undefined") def.default_queue_type.clear();
+    def.default_queue_type = plain_queue_type(def.default_queue_type);
     if (!def.default_queue_type.empty() && !metadata::parse_queue_type(def.default_queue_type))
       return fields.wrong(fmt::format("unknown queue type '{}'", def.default_queue_type));
     WARREN_TAKE(def.tracing, fields.boolean("tracing", def.tracing));
@@ -264,6 +271,7 @@ class Importer {
     if (def.name.empty() || def.name.starts_with("amq.")) return {};
     if (work_.find_exchange(def.vhost, def.name) != nullptr) return {};
     WARREN_TAKE(def.type, fields.text("type"));
+    if (def.type == "x-delayed-exchange") def.type = routing::kDelayedType;  // as LavinMQ exports it
     WARREN_TAKE(def.durable, fields.boolean("durable", true));
     WARREN_TAKE(def.auto_delete, fields.boolean("auto_delete", false));
     WARREN_TAKE(def.internal, fields.boolean("internal", false));
@@ -285,6 +293,14 @@ class Importer {
     if (auto ok = arguments(fields, def.arguments); !ok) return ok;
     std::string type;
     WARREN_TAKE(type, fields.text("type", ""));
+    if (const auto argument = text_argument(def.arguments, "x-queue-type")) {
+      const std::string plain = plain_queue_type(std::string(*argument));
+      if (plain.empty())
+        def.arguments.erase("x-queue-type");
+      else
+        def.arguments.set("x-queue-type", FieldValue(plain));
+    }
+    type = plain_queue_type(type);
     if (!type.empty() && def.arguments.find("x-queue-type") == nullptr)
       def.arguments.set("x-queue-type", FieldValue(type));
     def.user = options_.user;

@@ -1,6 +1,8 @@
 #include "node/broker/definitions/json_values.h"
 
+#include "base/json_limits.h"
 #include "base/lenient_json.h"
+#include "base/lenient_values.h"
 #include "node/broker/definitions/definitions.h"
 
 #include <boost/json/stream_parser.hpp>
@@ -14,7 +16,7 @@ namespace warren::broker {
 namespace json = boost::json;
 
 Result<json::value> parse_json(std::string_view text) {
-  json::parse_options options;
+  json::parse_options options = deep_json();
   options.allow_invalid_utf8 = true;
   json::stream_parser parser({}, options);
   json::error_code error;
@@ -70,14 +72,14 @@ Result<std::string> Fields::text(std::string_view key, std::string_view otherwis
 Result<bool> Fields::boolean(std::string_view key, bool otherwise) const {
   const json::value* found = find(key);
   if (found == nullptr) return otherwise;
-  if (found->is_bool()) return found->get_bool();
+  if (const auto value = lenient_bool(*found)) return *value;
   return wrong(fmt::format("field '{}' is not true or false", key));
 }
 
 Result<std::int64_t> Fields::integer(std::string_view key, std::int64_t otherwise) const {
   const json::value* found = find(key);
   if (found == nullptr) return otherwise;
-  if (found->is_int64()) return found->get_int64();
+  if (const auto number = lenient_integer(*found)) return *number;
   // Old brokers let priorities have a fraction.
   if (found->is_double() && std::abs(found->get_double()) < 1e15)
     return static_cast<std::int64_t>(found->get_double());
@@ -113,9 +115,10 @@ Result<std::map<std::string, std::int64_t>> Fields::numbers(std::string_view key
   if (!entries) return entries.error();
   std::map<std::string, std::int64_t> out;
   for (const auto& [name, value] : *entries) {
-    if (!value.is_int64())
+    const auto number = lenient_integer(value);
+    if (!number)
       return wrong(fmt::format("'{}' of field '{}' is not an integer", to_text(name), key));
-    out[to_text(name)] = value.get_int64();
+    out[to_text(name)] = *number;
   }
   return out;
 }

@@ -1,0 +1,40 @@
+#pragma once
+// How deeply JSON may be nested. Every reader of JSON that holds arguments, headers or parameters
+// uses these limits, so that a value that one entry point accepted can be read by all others.
+
+#include <algorithm>
+#include <boost/json/array.hpp>
+#include <boost/json/object.hpp>
+#include <boost/json/parse_options.hpp>
+#include <boost/json/value.hpp>
+#include <cstddef>
+
+namespace warren {
+
+/// Levels of lists and objects in a value that a client stores, as in an AMQP field table.
+inline constexpr std::size_t kValueDepthMax = 64;
+/// Levels in a document. A listing that names the types of a table's fields needs two levels for
+/// each level of the table, and some more for the row around it.
+inline constexpr std::size_t kJsonDepthMax = 2 * kValueDepthMax + 32;
+
+/// The options of a parser that reads documents up to that depth.
+inline boost::json::parse_options deep_json() {
+  boost::json::parse_options options;
+  options.max_depth = kJsonDepthMax;
+  return options;
+}
+
+/// The number of lists and objects that lie one within the other; 0 for a plain value.
+inline std::size_t json_depth(const boost::json::value& value) {
+  std::size_t deepest = 0;
+  if (const auto* list = value.if_array()) {
+    for (const auto& item : *list) deepest = std::max(deepest, json_depth(item));
+  } else if (const auto* object = value.if_object()) {
+    for (const auto& entry : *object) deepest = std::max(deepest, json_depth(entry.value()));
+  } else {
+    return 0;
+  }
+  return deepest + 1;
+}
+
+}  // namespace warren
