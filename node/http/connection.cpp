@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <boost/asio/write.hpp>
 #include <chrono>
@@ -83,14 +84,19 @@ void Connection::next_request() {
   parser_.emplace();
   parser_->eager(true);
   parser_->header_limit(kHeaderMax);
-  parser_->body_limit(kBodyMax);
-  header_seen_ = false;
+  parser_->body_limit(body_max());
+  header_seen_ = trusted_ = false;
+  asked_ = {};
   be_patient();
   if (input_.empty()) {
     input_.shrink_to_fit();  // idle connections hold nothing
     return read();
   }
   parse();
+}
+
+std::size_t Connection::body_max() const {
+  return static_cast<std::size_t>(service_->node.config().get_int("management.http.max_body_size"));
 }
 
 void Connection::be_patient() {
@@ -146,6 +152,8 @@ void Connection::taken(bool fine) {
 }
 
 void Connection::parse() {
+  // Some clients send an empty line behind a body (RFC 9112, 2.2).
+  if (!parser_->got_some()) input_.erase(0, input_.find_first_not_of("\r\n"));
   error_code ec;
   while (!input_.empty() && !parser_->is_done()) {
     const std::size_t used = parser_->put(asio::buffer(input_), ec);
@@ -156,37 +164,78 @@ void Connection::parse() {
   if (ec == beast::error::need_more) ec = {};
   if (ec) return refuse(ec);
   if (parser_->is_header_done() && !header_seen_ && !on_header()) return;
-  if (!parser_->is_done()) return read();
-  run();
+  if (parser_->is_done()) return run();
+  if (header_seen_ && parser_->chunked()) {
+    // Chunk data has been taken, so the rest is an unfinished chunk size or trailer.
+    if (input_.size() > kHeaderMax) return refuse(beast::error::header_limit);
+    if (!admit_body(parser_->get().body().size())) return;
+  }
+  read();
 }
 
 void Connection::refuse(error_code ec) {
-  keep_alive_ = false;
   if (ec == beast::error::body_limit)
-    return write(
-        error_response(413, "payload_too_large", "the body is larger than 10000000 bytes"));
+    return refuse(error_response(
+        413, "payload_too_large",
+        fmt::format("the body is larger than {} bytes (management.http.max_body_size)",
+                    body_max())));
   if (ec == beast::error::header_limit)
-    return write(error_response(431, "header_too_large", "the header is larger than 16384 bytes"));
-  write(error_response(400, "bad_request", "malformed HTTP"));
+    return refuse(error_response(431, "header_too_large", "the header is larger than 16384 bytes"));
+  refuse(error_response(400, "bad_request", "malformed HTTP"));
 }
 
-/// Before the body: strangers may not make us hold a large one. False: answered.
+/// Answers a request that has not been read to its end. The connection cannot carry another one.
+void Connection::refuse(Response response) {
+  keep_alive_ = false;
+  unread_ = true;
+  parser_.reset();
+  std::string().swap(input_);
+  write(std::move(response));
+}
+
+/// Closing a socket with unread bytes resets the connection, and a client that is still sending
+/// would never see the answer (RFC 9112, 9.6). The timer of the answer bounds the wait.
+void Connection::discard_input() {
+  socket_.async_wait(Socket::wait_read, [self = shared_from_this()](error_code ec) {
+    if (ec || !self->service_->open) return self->close();
+    std::array<char, kPieceBytes> bytes;
+    const std::size_t got = self->socket_.read_some(asio::buffer(bytes), ec);
+    if (ec != asio::error::would_block && (ec || got == 0)) return self->close();
+    self->discard_input();
+  });
+}
+
+/// A client without valid credentials may not make the node hold a large body. A chunked body is
+/// judged as it grows. False: answered.
+bool Connection::admit_body(std::size_t bytes) {
+  if (bytes <= kBodyUnauthenticatedMax) return true;
+  trusted_ = trusted_ || service_->trusts(described());
+  if (trusted_ && reserve(bytes)) return true;
+  refuse(trusted_ ? error_response(503, "unavailable",
+                                   "too many large requests are under way; try again")
+                  : wrong_login());
+  return false;
+}
+
+/// Before the body. False: answered, or the answer comes first.
 bool Connection::on_header() {
   header_seen_ = true;
-  const auto length = parser_->content_length();
-  const bool large = parser_->chunked() || (length && *length > kBodyUnauthenticatedMax);
-  if (large && !service_->trusts(described())) {
-    keep_alive_ = false;
-    write(wrong_login());
-    return false;
+  const auto& message = parser_->get();
+  old_version_ = message.version() < 11;
+  // The end of a body in another coding cannot be found (RFC 9112, 6.1 and 6.3).
+  if (const auto coding = message.find(beast::field::transfer_encoding); coding != message.end()) {
+    const bool only_chunked = message.count(beast::field::transfer_encoding) == 1 &&
+                              boost::beast::iequals(coding->value(), "chunked");
+    if (!only_chunked) {
+      refuse(parser_->chunked()
+                 ? error_response(501, "not_implemented", "the only transfer coding is chunked")
+                 : error_response(400, "bad_request", "the last transfer coding must be chunked"));
+      return false;
+    }
   }
-  if (large && !reserve(length ? static_cast<std::size_t>(*length) : kBodyMax)) {
-    keep_alive_ = false;
-    write(error_response(503, "unavailable", "too many large requests are under way; try again"));
-    return false;
-  }
-  if (parser_->is_done() ||
-      !beast::token_list(parser_->get()[beast::field::expect]).exists("100-continue"))
+  if (!admit_body(static_cast<std::size_t>(parser_->content_length().value_or(0)))) return false;
+  if (parser_->is_done() || old_version_ ||
+      !beast::token_list(message[beast::field::expect]).exists("100-continue"))
     return true;
   static constexpr std::string_view kContinue = "HTTP/1.1 100 Continue\r\n\r\n";
   send(std::string(kContinue), [this] { parse(); });
@@ -198,12 +247,12 @@ bool Connection::reserve(std::size_t bytes) {
   Service& service = *service_;
   service.bodies -= std::exchange(reserved_, 0);
   if (service.bodies == 0) service.bodies_refused = false;
-  if (bytes > 0 && service.bodies + bytes > kBodiesMax) {
+  if (bytes > 0 && service.bodies + bytes > std::max(kBodiesMax, body_max())) {
     if (!std::exchange(service.bodies_refused, true))
       service.node.log().warning(
           LogArea::general,
           "HTTP: large requests are refused (503) while others have {} bytes under way",
-          kBodiesMax);
+          service.bodies);
     return false;
   }
   reserved_ = bytes;
@@ -239,7 +288,7 @@ Request Connection::described() const {
 void Connection::run() {
   Request request = described();
   keep_alive_ = parser_->keep_alive();
-  chunked_ = parser_->get().version() >= 11;
+  chunked_ = !old_version_;
   asked_ = request;
   const auto target = parser_->get().target();
   if (!parse_target({target.data(), target.size()}, request))
@@ -268,6 +317,7 @@ void Connection::write(Response response) {
       response.status,
       std::string(beast::obsolete_reason(static_cast<beast::status>(response.status))),
       response.lasting ? "public, max-age=31536000, immutable" : "no-cache");
+  head_ += "date: " + http_date(service_->node.loop().wall_ms() / 1000) + "\r\n";
   if (response.gzip) head_ += "content-encoding: gzip\r\n";
   if (response.gzip || response.live) asked_.gzip = false;
   for (const auto& [name, value] : response.headers) head_ += name + ": " + value + "\r\n";
@@ -278,7 +328,7 @@ void Connection::write(Response response) {
   if (response.status == 204) piece_.clear(), more_ = nullptr;
   if (more_) return go_on();
   if (response.status == 204) {
-    head_ += keep_alive_ ? "\r\n" : "connection: close\r\n\r\n";
+    end_head();
   } else {
     begin_body(true);
   }
@@ -306,7 +356,14 @@ void Connection::begin_body(bool whole) {
   else
     keep_alive_ = false;
   chunked_ = chunked_ && !whole;
-  head_ += keep_alive_ ? "\r\n" : "connection: close\r\n\r\n";
+  end_head();
+}
+
+/// A client of HTTP/1.0 waits for the connection to close unless it is told otherwise.
+void Connection::end_head() {
+  if (!keep_alive_) head_ += "connection: close\r\n";
+  if (keep_alive_ && old_version_) head_ += "connection: keep-alive\r\n";
+  head_ += "\r\n";
 }
 
 /// The next piece of a long answer, made in slices.
@@ -376,6 +433,11 @@ void Connection::send_some(std::function<void()> then) {
 
 void Connection::answered() {
   std::string().swap(piece_);
+  if (unread_ && !last_) {
+    error_code ignored;
+    socket_.shutdown(Socket::shutdown_send, ignored);
+    return discard_input();
+  }
   if (!keep_alive_) return close();
   next_request();
   service_->node.loop().want_turn();

@@ -23,8 +23,8 @@ namespace warren::http {
 
 inline constexpr std::size_t kConnectionsMax = 256;
 inline constexpr Millis kSilenceMin = 1'000;  ///< see base/shares.h
-inline constexpr std::size_t kBodyMax = 10'000'000;
-inline constexpr std::size_t kBodiesMax = 64'000'000;  ///< large ones of a port under way at once
+/// Of a port's large bodies under way at once; the limit of one body counts if it is higher.
+inline constexpr std::size_t kBodiesMax = 64'000'000;
 inline constexpr std::size_t kHeaderMax = 16 * 1024;
 
 class Connection;
@@ -67,7 +67,11 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   void taken(bool fine);
   void parse();
   void refuse(boost::system::error_code ec);
+  void refuse(Response response);
+  void discard_input();
   bool on_header();
+  bool admit_body(std::size_t bytes);
+  std::size_t body_max() const;
   bool reserve(std::size_t bytes);
   Request described() const;
   void run();
@@ -75,6 +79,7 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   void go_on();
   bool fill();
   void begin_body(bool whole);
+  void end_head();
   void send(std::string bytes, std::function<void()> then);
   void transmit(std::string bytes, std::function<void()> then);
   void send_some(std::function<void()> then);
@@ -97,9 +102,12 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   std::string peer_host_;
   bool loopback_{false};
   bool header_seen_{false};
+  bool trusted_{false};  ///< the credentials of this request allow a large body
+  bool unread_{false};   ///< it was refused, and the client may still be sending it
   bool keep_alive_{false};
-  bool serving_{false};  ///< we owe an answer
-  bool last_{false};     ///< whose place is somebody else's
+  bool old_version_{false};  ///< the request is of HTTP/1.0
+  bool serving_{false};      ///< we owe an answer
+  bool last_{false};         ///< whose place is somebody else's
   bool chunked_{false};
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cctype>
 #include <cstdint>
+#include <ctime>
 
 namespace warren::http {
 
@@ -157,6 +158,14 @@ std::optional<std::pair<std::string, std::string>> parse_basic(std::string_view 
   const auto colon = text->find(':');
   if (colon == std::string::npos) return std::nullopt;
   return std::pair{text->substr(0, colon), text->substr(colon + 1)};
+}
+
+std::string http_date(std::int64_t unix_seconds) {
+  const auto time = static_cast<std::time_t>(unix_seconds);
+  std::tm parts{};
+  gmtime_r(&time, &parts);
+  char text[64];  // the process never leaves the C locale, so the names are English
+  return {text, std::strftime(text, sizeof text, "%a, %d %b %Y %H:%M:%S GMT", &parts)};
 }
 
 std::string base64_encode(std::string_view bytes) {

@@ -79,6 +79,9 @@ std::optional<std::string_view> parse_bearer(std::string_view header);
 /// User and password of a Basic authorization header.
 std::optional<std::pair<std::string, std::string>> parse_basic(std::string_view header);
 
+/// A time as the header Date has it: "Sun, 06 Nov 1994 08:49:37 GMT".
+std::string http_date(std::int64_t unix_seconds);
+
 std::string base64_encode(std::string_view bytes);
 std::optional<std::string> base64_decode(std::string_view text);
 
