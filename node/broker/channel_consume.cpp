@@ -6,6 +6,7 @@
 
 #include "node/broker/channel_deliveries.h"
 #include "node/broker/delivery_headers.h"
+#include "node/broker/policies/consumer_arguments.h"
 #include "node/queues/stream/stream_start.h"
 
 namespace warren::broker {
@@ -196,6 +197,8 @@ void ChannelDeliveries::on_consume(std::string_view arguments) {
                           method.kId);
   auto queue = names_.named_queue(name, method.kId);
   if (!queue) return;
+  if (auto fits = validate_consumer_arguments(queue->def(), *table); !fits)
+    return channel_.error(fits.error(), method.kId);
   if (is_stream(queue->def()) && !may_read_stream(queue->def(), method.no_ack, *table)) return;
   if (queue->def().type != metadata::QueueType::classic && shared_prefetch_ != 0)
     return channel_.error(ReplyCode::not_implemented,

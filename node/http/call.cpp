@@ -2,8 +2,10 @@
 
 #include "node/http/call.h"
 
+#include "base/json_limits.h"
 #include "base/json_text.h"
 #include "node/http/page.h"
+#include "node/http/refusals.h"
 #include "node/http/session.h"
 #include "node/http/sites.h"
 #include "node/control/admin.h"
@@ -163,18 +165,8 @@ void Call::fail(int status, std::string_view error, std::string_view reason) {
 }
 
 void Call::fail(const Error& error) {
-  switch (error.code) {
-    case Errc::not_found: return fail(404, "Object Not Found", error.text);
-    case Errc::permission_denied:
-    case Errc::unauthenticated: return fail(401, "not_authorised", error.text);
-    case Errc::unavailable:
-    case Errc::timeout: return fail(503, "unavailable", error.text);
-    case Errc::unsupported: return fail(501, "not_implemented", error.text);
-    case Errc::io:
-    case Errc::corruption:
-    case Errc::internal: return fail(500, "internal_error", error.text);
-    default: return fail(400, "bad_request", error.text);
-  }
+  const ApiRefusal refusal = refusal_for(request, error);
+  fail(refusal.status, refusal.error, refusal.reason);
 }
 
 void Call::not_found() { fail(404, "Object Not Found", "Not Found"); }
@@ -335,7 +327,8 @@ void Call::apply(const metadata::Command& command, std::function<void()> then) {
 bool Call::read_body(json::object& out) {
   if (request.body.empty()) return true;
   boost::system::error_code ec;
-  auto value = json::parse(request.body, ec);
+  auto value = json::parse(request.body, ec, {}, deep_json());
+  if (!ec && value.is_array() && value.get_array().empty()) return true;  // PHP's empty object
   if (!ec && value.is_object()) {
     out = std::move(value.as_object());
     return true;
@@ -404,7 +397,8 @@ bool vhost_allowed(Call& call, const Route& route) {
   if (!call.parameters.contains("vhost")) return true;
   const std::string vhost = call.at("vhost");
   if (call.broker().catalogue().find_vhost(vhost) == nullptr) {
-    call.not_found();
+    const ApiRefusal refusal = refusal_for_missing_vhost(call.request);
+    call.fail(refusal.status, refusal.error, refusal.reason);
     return false;
   }
   const bool enters = call.broker().access().can_access_vhost(call.user, vhost);
@@ -432,7 +426,7 @@ void dispatch(const CallRef& call) {
   }
   call->parameters = std::move(match.parameters);
   if (!call->has_tag(match.route->tag))
-    return call->fail(401, "not_authorised", "User does not have the required tag");
+    return call->fail(401, "not_authorised", missing_tag_reason(call->tags, match.route->tag));
   if (vhost_allowed(*call, *match.route)) match.route->run(call);
 }
 
@@ -483,6 +477,8 @@ void handle(server::Node& node, Request request, std::function<void(Response)> a
     if (!user) {
       if (!asked.authorization.empty())
         node.log().warning(LogArea::general, "HTTP access denied: {}", user.error().text);
+      if (user.error().code == Errc::permission_denied && parse_basic(asked.authorization))
+        return call->fail(401, "not_authorised", "User can only log in via localhost");
       return call->respond(login_failed(asked));
     }
     call->user = std::move(*user);
