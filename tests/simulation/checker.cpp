@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "cluster/replica/records.h"
+
 namespace warren::simulation {
 namespace {
 
@@ -60,6 +62,12 @@ void Checker::observe(NodeId node, GroupUid group, const raft::Core& core, bool 
   GroupFacts& facts = facts_of(group);
   Seen& seen = facts.seen_of(node);
   if (fresh) seen = Seen{};
+  check_durable(node, group, core, seen);
+  if (core.term() == seen.term && seen.vote != raft::kNoNode && core.vote() != seen.vote) {
+    fail("one-vote-per-term", fmt::format("node {} group {} takes back its vote of term {}", node.value,
+                                          group, core.term()));
+  }
+  seen.vote = core.vote();
   bool effective = core.effective();
   if (core.term() == seen.term && core.role() == seen.role && core.commit_index() == seen.commit &&
       effective == seen.effective) {
@@ -78,6 +86,18 @@ void Checker::observe(NodeId node, GroupUid group, const raft::Core& core, bool 
   seen.term = core.term();
   seen.role = core.role();
   seen.effective = effective;
+}
+
+/// An entry that replaces another one is not durable in the step in which it comes: its write has only begun.
+void Checker::check_durable(NodeId node, GroupUid group, const raft::Core& core, Seen& seen) {
+  const Index durable = core.durable_index();
+  const bool replaced = seen.durable.term != 0 && seen.durable.index > core.log().base_index() &&
+                        !core.log().matches(seen.durable.index, seen.durable.term);
+  if (replaced && durable >= seen.durable.index) {
+    fail("durable-is-written", fmt::format("node {} group {} counts index {} as durable, which it has just replaced",
+                                           node.value, group, seen.durable.index));
+  }
+  seen.durable = {core.log().term(durable).value_or(0), durable};
 }
 
 void Checker::check_new_leader(NodeId node, GroupUid group, GroupFacts& facts,
@@ -106,6 +126,12 @@ void Checker::check_commit(NodeId node, GroupUid group, GroupFacts& facts, const
   if (core.commit_index() < seen.commit) {
     fail("commit-monotonic", fmt::format("node {} group {} commit went from {} to {}", node.value,
                                          group, seen.commit, core.commit_index()));
+  }
+  // Raft paper 5.4.2: a leader commits entries of former terms only with one of its own.
+  const bool led = seen.role == raft::Role::leader && seen.term == core.term();
+  if (led && core.log().term(core.commit_index()).value_or(core.term()) != core.term()) {
+    fail("commit-own-term", fmt::format("node {} group {} commits index {} of a former term", node.value,
+                                        group, core.commit_index()));
   }
   Index from = std::max(seen.commit + 1, core.log().base_index());
   for (Index i = from; i <= core.commit_index(); ++i) {
@@ -139,6 +165,18 @@ void Checker::voted(NodeId node, GroupUid group, Term term, NodeId for_whom) {
   if (!fresh && at->second != for_whom) {
     fail("one-vote-per-term", fmt::format("node {} group {} voted in term {} for {} and {}",
                                           node.value, group, term, at->second.value, for_whom.value));
+  }
+}
+
+void Checker::vote_is_stored(NodeId node, GroupUid group, Term term, NodeId for_whom,
+                             const storage::Store& disc) {
+  const auto row = disc.get(storage::Keyspace::hard_state, replica::group_key(group));
+  if (!row || !*row) return;
+  const auto record = replica::decode_record(**row);
+  if (!record || record->hard.term > term) return;
+  if (record->hard.term < term || record->hard.vote != for_whom) {
+    fail("vote-is-durable", fmt::format("node {} group {} votes in term {} before that is on disc",
+                                        node.value, group, term));
   }
 }
 

@@ -37,6 +37,9 @@ class Checker {
   void observe(NodeId node, GroupUid group, const raft::Core& core, bool fresh);
   /// A vote left the node (its own candidacy, or a granted reply).
   void voted(NodeId node, GroupUid group, Term term, NodeId for_whom);
+  /// The same vote must be on the node's disc by then.
+  void vote_is_stored(NodeId node, GroupUid group, Term term, NodeId for_whom,
+                      const storage::Store& disc);
   /// A client got a success for what it proposed under `fence`.
   void acknowledged(GroupUid group, Index index, Term fence, std::uint64_t body);
   Index acknowledged_upto(GroupUid group) { return facts_of(group).last_acknowledged; }
@@ -65,6 +68,8 @@ class Checker {
   struct Seen {
     Index commit{0};
     Term term{0};
+    NodeId vote{};
+    raft::LogEnd durable;  ///< the last entry that counted as durable
     raft::Role role{raft::Role::follower};
     bool effective{false};
   };
@@ -89,6 +94,7 @@ class Checker {
     }
   };
 
+  void check_durable(NodeId node, GroupUid group, const raft::Core& core, Seen& seen);
   void check_new_leader(NodeId node, GroupUid group, GroupFacts& facts, const raft::Core& core);
   void check_commit(NodeId node, GroupUid group, GroupFacts& facts, const raft::Core& core,
                     Seen& seen);

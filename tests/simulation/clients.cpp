@@ -1,6 +1,7 @@
 // Who uses the cluster: clients that propose and read, the operator who changes and repairs memberships.
 #include "cluster/raft/quorum.h"
 #include "tests/simulation/cluster.h"
+#include "tests/simulation/lookalike.h"
 
 #include <algorithm>
 
@@ -47,6 +48,7 @@ void Cluster::client_propose(Machine& m, GroupUid group, Term fence) {
     std::uint64_t count = world_.prng.chance(1, 8) ? 1 + world_.prng.below(8) : 1;
     for (std::uint64_t i = 0; i < count; ++i) {
       std::string text = fmt::format("+{}", ++next_text_);
+      if (store_ == StoreKind::disc && next_text_ % 2 == 0) text += batch_of_another_store();
       if (bulky_ && world_.prng.chance(1, 4)) text.resize(world_.prng.below(60'000), 'x');
       if (!removable.empty() && world_.prng.chance(1, 2)) {
         std::size_t at = world_.prng.below(removable.size());

@@ -296,7 +296,8 @@ void Cluster::plot(Machine& m, GroupUid group, const raft::Core& core) {
     for (NodeId node : core.config().voters) {
       const raft::Progress* progress = core.progress(node);
       if (!progress || progress->state() != raft::Progress::State::snapshot) continue;
-      return cut_off(m.slot, world_.prng.between(0, 5'000), world_.prng.between(300'000, 1'500'000));
+      const Micros length = world_.prng.between(300'000, 1'500'000);
+      return cut_off(m.slot, world_.prng.between(0, 5'000), length);
     }
   }
   if (core.term() <= led_[group]) return;
@@ -406,10 +407,15 @@ std::shared_ptr<const Packet> Cluster::inspect_sent(Machine& from, std::string b
 
 /// Promises that leave a machine must already be on its disc.
 void Cluster::inspect_message(Machine& from, GroupUid group, const raft::Message& m) {
+  const auto voted = [&](NodeId for_whom) {
+    checker_.voted(from.id, group, m.term, for_whom);
+    // A read of a rotten disc would find the damage in the node's place.
+    if (!from.disc.rotten()) checker_.vote_is_stored(from.id, group, m.term, for_whom, from.disc);
+  };
   if (auto* reply = std::get_if<raft::VoteReply>(&m.payload)) {
-    if (reply->granted) checker_.voted(from.id, group, m.term, m.to);
+    if (reply->granted) voted(m.to);
   } else if (auto* ask = std::get_if<raft::Vote>(&m.payload)) {
-    checker_.voted(from.id, group, m.term, from.id);
+    voted(from.id);
     if (!from.disc.holds(group, ask->last_index)) {
       checker_.fail("candidacy-is-durable", fmt::format("n{} g{} stands with a log to {} that is not on disc",
                                                         from.id.value, group, ask->last_index));

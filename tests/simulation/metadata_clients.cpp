@@ -27,6 +27,19 @@ BindingDef any_binding(Prng& prng) {
   return def;
 }
 
+/// The binding is the same before and after these commands, but its queue is another one.
+std::vector<Command> renew_bound_queue(NodeId home, bool exists) {
+  QueueDef queue;
+  queue.vhost = "/";
+  queue.name = "renewed";
+  queue.home = home.value;
+  std::vector<Command> commands;
+  if (exists) commands.emplace_back(DeleteQueue{queue.vhost, queue.name, 0});
+  commands.emplace_back(DeclareQueue{queue});
+  commands.emplace_back(Bind{BindingDef{queue.vhost, "amq.fanout", queue.name}});
+  return commands;
+}
+
 }  // namespace
 
 void MetadataNode::act() {
@@ -37,6 +50,8 @@ void MetadataNode::act() {
     return end_connection(*std::next(connections_.begin(), static_cast<std::ptrdiff_t>(prng.below(connections_.size()))));
   }
   Commands commands{random_command()};
+  if (group_.one_binding && prng.chance(1, 4))
+    commands = renew_bound_queue(self_, keeper_.catalogue().find_queue("/", "renewed") != nullptr);
   while (prng.chance(1, 8)) commands.push_back(random_command());
   change(commands, [](const Results&) {});
 }

@@ -51,6 +51,7 @@ void Cluster::plan_metadata(Prng& prng) {
             on(m, [&m, from, frame] { m.metadata->on_frame(from, frame); });
           }});
   app_restarts_ = prng.chance(1, 2);
+  metadata_->one_binding = prng.chance(1, 3);
   world_.after(100'000, [this] { metadata_loop(); });
 }
 

@@ -26,6 +26,7 @@ struct MetadataGroup {
   metadata::ProposerOptions proposer;  ///< self and incarnation are filled in
   Millis patience_ms{3'000};
   bool real_members{false};  ///< the list is that of the nodes there are: clients leave it alone
+  bool one_binding{false};   ///< clients often delete, declare and bind the same queue
   Index answered_upto{0};  ///< the newest change whose caller was told
   std::uint64_t lost_answers{0}, refusals{0}, answers{0}, fenced{0};
 };

@@ -282,7 +282,7 @@ void Queues::change_queues() {
     passing_ = catalogue_.next_uid();  // as metadata::Proposer
     std::vector<std::uint64_t> replicas = some_copies(world_.prng, size_);
     // Those that run found the group (App::place_copies).
-    std::ranges::stable_partition(replicas, [this](std::uint64_t place) { return !hosts_[place - 1]->away; });
+    std::stable_partition(replicas.begin(), replicas.end(), [this](std::uint64_t place) { return !hosts_[place - 1]->away; });
     for (std::uint64_t& place : replicas) place = hosts_[place - 1]->id.value;
     metadata::QueueDef def = queue_def(passing_, std::move(replicas));
     def.name = "passing";

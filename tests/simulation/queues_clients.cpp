@@ -73,7 +73,10 @@ void Queues::Client::act() {
       for (std::uint64_t n = prng.below(1 + held_.size()); n > 0; --n) settle(prng.below(held_.size()), Settle::ack);
       return;
     case 10:
-      if (!held_.empty()) settle(prng.below(held_.size()), prng.chance(1, 2) ? Settle::requeue : rejects());
+      if (!held_.empty()) {
+        const Settle how = prng.chance(1, 2) ? Settle::requeue : rejects();
+        settle(prng.below(held_.size()), how);
+      }
       return;
     case 11: full_ = full_ || prng.chance(1, 4); return;
     case 12: return get();

@@ -109,7 +109,15 @@ Result<void> StoreMedium::open() {
   return reopen();
 }
 
+/// For the mutant whose store cannot tell its own batches from those in a message body.
+void remove_log_secret(const std::string& store) {
+  std::error_code failed;
+  for (const auto& entry : fs::directory_iterator(store, failed))
+    if (entry.path().filename().string().starts_with("secret.")) fs::remove(entry.path(), failed);
+}
+
 Result<void> StoreMedium::reopen() {
+  if (WARREN_MUTANT(25)) remove_log_secret(folder_ + "/store");
   files_ = std::make_shared<LossyFiles>();
   env_ = rocksdb::NewCompositeEnv(files_);
   storage::DiscOptions options;

@@ -1,118 +1,134 @@
 #pragma once
-// How a gate of mutants is passed: each bug is switched on in a process of its own, and seeds run
-// until one breaks. An assertion counts as noticed, too.
+// The gate of mutants: each bug is switched on in a process of its own, and seeds run until one
+// breaks an invariant or an assertion. The gate counts seeds, so its verdict is the same on a slow
+// machine and on a fast one.
 
 #include <gtest/gtest.h>
 #include <sys/resource.h>
+#include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <csignal>
 #include <cstdio>
 #include <cstdlib>
-#include <cstring>
-#include <ctime>
+#include <optional>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "cluster/raft/mutant.h"
 #include "tests/simulation/cluster.h"
 
 namespace warren::simulation {
 
+/// The runs in which a mutant is looked for.
+struct Search {
+  Scene scene{Scene::cluster};
+  Plot plot{Plot::chance};  ///< Only seeds with this plot run; `chance` takes every seed.
+  StoreKind store{StoreKind::rows};
+  /// Makes faults that provoke the bug. Without it, a seed has its usual plan.
+  std::vector<Fault> (*plan)(std::uint64_t seed, Millis chaos_ms){nullptr};
+  Millis chaos_ms{RunOptions().chaos_ms};
+};
+
 struct Mutant {
   int number;
   const char* what;
-  Plot plot{Plot::chance};  ///< which seeds are tried: all, or those with the plot that suits it
-  std::uint64_t hint{0};    ///< tried first: it found this one before; then the search goes on
-  StoreKind store{StoreKind::rows};
-  Scene scene{Scene::cluster};
+  Search search{};
 };
 
-struct Finding {
-  bool found{false};
-  std::uint64_t seed{0};
-  std::uint64_t runs{0};
-  std::uint64_t steps{0};
-  char invariant[48]{};
+/// A mutant that this many seeds do not find has survived. A few seeds find most mutants.
+inline constexpr std::uint64_t kSeedsPerMutant = 2'000;
+
+struct Outcome {
+  enum class Kind { passed, broke, abandoned } kind{Kind::passed};
+  std::string invariant;
 };
 
-/// In the child: runs seeds until one breaks or the CPU budget is gone; reports after every seed.
-inline void hunt(const Mutant& mutant, double budget, int out) {
-  raft::active_mutant = mutant.number;
-  Finding finding;
-  for (std::uint64_t next = 0; static_cast<double>(std::clock()) / CLOCKS_PER_SEC < budget;
-       ++next) {
-    std::uint64_t seed = next + 1;
-    if (next == 0 && mutant.hint != 0) {
-      seed = mutant.hint;
-    } else if (mutant.plot != Plot::chance) {
-      for (seed = next * 6 + 1; plot_of(seed) != mutant.plot;) ++seed;
-    }
-    finding.seed = seed;
-    ++finding.runs;
-    // Written before the run, so that a crash still tells its seed.
-    if (write(out, &finding, sizeof finding) != sizeof finding) _exit(3);
-    RunOptions options;
-    options.seed = seed;
-    options.store = mutant.store;
-    options.scene = mutant.scene;
-    options.plan = plan_for(seed, options.chaos_ms, mutant.scene);
-    RunResult result = run_once(options);
-    finding.steps += result.steps;
-    if (!result.failed) continue;
-    finding.found = true;
-    std::snprintf(finding.invariant, sizeof finding.invariant, "%s",
-                  result.violation.invariant.c_str());
-    break;
-  }
-  if (write(out, &finding, sizeof finding) != sizeof finding) _exit(3);
-  _exit(0);
+inline RunOptions options_of(const Search& search, std::uint64_t seed) {
+  RunOptions options;
+  options.seed = seed;
+  options.store = search.store;
+  options.scene = search.scene;
+  options.chaos_ms = search.chaos_ms;
+  options.plan = search.plan ? search.plan(seed, search.chaos_ms)
+                             : plan_for(seed, search.chaos_ms, search.scene);
+  return options;
 }
 
-inline Finding hunt_in_child(const Mutant& mutant, double budget) {
+/// Runs in the child, and writes the name of the broken invariant to `out`.
+[[noreturn]] inline void run_and_exit(const RunOptions& options, int mutant, int out) {
+  // A mutant may loop for ever. The timer ends such a run, which then counts for nothing.
+  constexpr itimerval kWatchdog{{0, 0}, {120, 0}};
+  constexpr rlimit kNoCore{0, 0};
+  if (std::freopen("/dev/null", "w", stderr) == nullptr) _exit(3);
+  setitimer(ITIMER_VIRTUAL, &kWatchdog, nullptr);
+  setrlimit(RLIMIT_CORE, &kNoCore);
+  raft::active_mutant = mutant;
+  const RunResult result = run_once(options);
+  const std::string& name = result.violation.invariant;
+  _exit(write(out, name.data(), name.size()) < 0 ? 3 : result.failed ? 1 : 0);
+}
+
+/// Runs one seed in a process of its own. Mutant 0 is the code as it is shipped.
+inline Outcome run_in_child(const RunOptions& options, int mutant) {
   int ends[2];
   if (pipe(ends) != 0) std::abort();
   std::fflush(nullptr);
-  pid_t child = fork();
-  if (child == 0) {
-    close(ends[0]);
-    if (std::freopen("/dev/null", "w", stderr) == nullptr) _exit(3);
-    // A mutant may spin for ever: the kernel ends it a while after its budget.
-    auto seconds = static_cast<rlim_t>(budget * 2 + 20);
-    rlimit limit{seconds, seconds};
-    setrlimit(RLIMIT_CPU, &limit);
-    rlimit no_core{0, 0};
-    setrlimit(RLIMIT_CORE, &no_core);
-    hunt(mutant, static_cast<double>(std::clock()) / CLOCKS_PER_SEC + budget, ends[1]);
-  }
+  const pid_t child = fork();
+  if (child < 0) std::abort();
+  if (child == 0) run_and_exit(options, mutant, ends[1]);
   close(ends[1]);
-  Finding last, next;
-  while (read(ends[0], &next, sizeof next) == sizeof next) last = next;
+  char name[64];
+  const ssize_t length = read(ends[0], name, sizeof name);
   close(ends[0]);
   int status = 0;
   waitpid(child, &status, 0);
   if (WIFSIGNALED(status)) {
-    last.found = true;
-    bool spun = WTERMSIG(status) == SIGXCPU || WTERMSIG(status) == SIGKILL;
-    std::snprintf(last.invariant, sizeof last.invariant, spun ? "spins" : "assertion");
+    const bool was_ended = WTERMSIG(status) == SIGVTALRM || WTERMSIG(status) == SIGKILL;
+    return {was_ended ? Outcome::Kind::abandoned : Outcome::Kind::broke, "assertion"};
   }
-  return last;
+  if (WEXITSTATUS(status) == 0) return {};
+  if (WEXITSTATUS(status) != 1 || length <= 0) return {Outcome::Kind::abandoned, ""};
+  return {Outcome::Kind::broke, std::string(name, static_cast<std::size_t>(length))};
 }
 
-/// Expects that every one of them is noticed, and prints by which invariant.
+struct Finding {
+  std::uint64_t seed{0};
+  std::uint64_t runs{0};
+  std::string invariant;
+};
+
+/// The first seed from `seed` on that breaks with the mutant and passes without it.
+inline std::optional<Finding> hunt(const Mutant& mutant, std::uint64_t seed) {
+  const Search& search = mutant.search;
+  for (std::uint64_t runs = 1; runs <= kSeedsPerMutant; ++runs, ++seed) {
+    while (search.plot != Plot::chance && plot_of(seed) != search.plot) ++seed;
+    const RunOptions options = options_of(search, seed);
+    const Outcome outcome = run_in_child(options, mutant.number);
+    if (outcome.kind != Outcome::Kind::broke) continue;
+    const Outcome shipped = run_in_child(options, 0);
+    if (shipped.kind == Outcome::Kind::passed) return Finding{seed, runs, outcome.invariant};
+    fmt::print("NOTE seed {} of mutant {} does not pass without the mutant either: {}\n", seed,
+               mutant.number, shipped.invariant);
+  }
+  return std::nullopt;
+}
+
+/// Expects that every mutant is noticed, and prints by which invariant.
 inline void expect_noticed(std::span<const Mutant> mutants) {
   const char* only = std::getenv("WARREN_MUTANT_ONLY");
-  double budget = std::getenv("WARREN_LONG") ? 600 : 100;  // of a slow machine
-  std::string table = "mutant  seed   runs      steps  invariant                   bug\n";
+  const char* first = std::getenv("WARREN_SEED");
+  fmt::print("mutant  seed   runs  invariant                   bug\n");
   for (const Mutant& mutant : mutants) {
     if (only && std::atoi(only) != mutant.number) continue;
-    Finding finding = hunt_in_child(mutant, budget);
-    table += fmt::format("{:>6} {:>5} {:>6} {:>10}  {:<26}  {}\n", mutant.number, finding.seed,
-                         finding.runs, finding.steps,
-                         finding.found ? finding.invariant : "SURVIVES", mutant.what);
-    EXPECT_TRUE(finding.found) << "mutant " << mutant.number << " survives: " << mutant.what;
+    const auto found = hunt(mutant, first ? std::strtoull(first, nullptr, 10) : 1);
+    const Finding shown = found.value_or(Finding{0, kSeedsPerMutant, "SURVIVES"});
+    fmt::print("{:>6} {:>5} {:>6}  {:<26}  {}\n", mutant.number, shown.seed, shown.runs,
+               shown.invariant, mutant.what);
+    EXPECT_TRUE(found.has_value()) << "mutant " << mutant.number << " survives: " << mutant.what;
   }
-  fmt::print("{}", table);
 }
 
 }  // namespace warren::simulation

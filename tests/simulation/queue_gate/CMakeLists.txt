@@ -1,8 +1,16 @@
-# The queues' files with places for bugs are compiled again, with the bugs in them. As objects of the program they take
-# the place of the library's.
+# The files with places for the queues' bugs are compiled again, with the bugs in them. As objects of the program they
+# take the place of the library's. A file that its library compiles together with others brings those along.
 warren_test(queue_gate_test DEPS warren_simulation)
-target_sources(queue_gate_test PRIVATE
-  ${CMAKE_SOURCE_DIR}/cluster/raft/mutant.cpp ${CMAKE_SOURCE_DIR}/cluster/metadata/apply_topology.cpp
-  ${CMAKE_SOURCE_DIR}/node/queues/queue/ledger.cpp
-  ${CMAKE_SOURCE_DIR}/node/queues/queue/ledger_copy.cpp ${CMAKE_SOURCE_DIR}/node/queues/queue/queue.cpp)
+set(mutated "/(apply_topology|ledger|ledger_copy|queue|queue_machine|copy_machine)\\.cpp")
+foreach(room warren_metadata warren_queue warren_queue_logs)
+  get_target_property(units ${room} SOURCES)
+  foreach(unit ${units})
+    file(STRINGS ${unit} included REGEX "^#include .*${mutated}")
+    if(included OR unit MATCHES "${mutated}$")
+      target_sources(queue_gate_test PRIVATE ${unit})
+    endif()
+  endforeach()
+endforeach()
+target_sources(queue_gate_test PRIVATE ${CMAKE_SOURCE_DIR}/cluster/raft/mutant.cpp)
 target_compile_definitions(queue_gate_test PRIVATE WARREN_RAFT_MUTANTS)
+target_compile_options(queue_gate_test PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)

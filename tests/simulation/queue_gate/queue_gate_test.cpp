@@ -6,7 +6,7 @@ namespace warren::simulation {
 namespace {
 
 constexpr Mutant queue_mutant(int number, const char* what) {
-  return {number, what, Plot::chance, 0, StoreKind::rows, Scene::queues};
+  return {number, what, {.scene = Scene::queues}};
 }
 
 constexpr Mutant kMutants[] = {
