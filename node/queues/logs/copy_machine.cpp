@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "cluster/raft/mutant.h"
 #include "node/queues/queue/log_codec.h"
 
 namespace warren::queue_logs {
@@ -33,7 +34,7 @@ void CopyMachine::become_stream() {
 }
 
 void CopyMachine::declare(metadata::QueueType type) {
-  if (type == metadata::QueueType::stream) become_stream();
+  if (type == metadata::QueueType::stream && !WARREN_MUTANT(64)) become_stream();
 }
 
 std::shared_ptr<const broker::StreamIndex> CopyMachine::stream() {
@@ -48,7 +49,7 @@ void CopyMachine::apply(const replica::Command& command) {
 }
 
 void CopyMachine::checkpoint(replica::RowSink& rows) {
-  if (stream_ && has_queue_head_) rows.erase(broker::codec::head_key());
+  if (stream_ && has_queue_head_ && !WARREN_MUTANT(64)) rows.erase(broker::codec::head_key());
   has_queue_head_ = !stream_;
   machine().checkpoint(rows);
 }
@@ -62,6 +63,7 @@ Result<void> CopyMachine::restore(const replica::RowSource& rows, raft::Index in
   });
   if (!read) return read;
   if (!stream_) return queue_.restore(rows, index);
+  if (WARREN_MUTANT(64)) return stream_->restore(rows, index);
   return stream_->restore(RowsWithoutQueueHead(rows), index);
 }
 
