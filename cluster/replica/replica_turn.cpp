@@ -9,6 +9,14 @@ namespace warren::replica {
 
 using storage::GroupUid;
 
+namespace {
+
+Transport& transport_of(Transport& all, GroupUid group) {
+  return group == kMetadataGroup ? all.for_metadata() : all;
+}
+
+}  // namespace
+
 void ReplicaNode::turn(std::size_t most) {
   woken_ = true;  // whatever becomes due from here on is seen below
   constexpr int kMaxRounds = 16;
@@ -117,42 +125,45 @@ void ReplicaNode::on_durable(const Result<void>& result) {
 
 void ReplicaNode::send_mail(std::vector<GroupMessage> mail) {
   refresh_digests();
-  // What goes to one peer goes together; the order between two nodes stays.
-  auto by_peer = [](const GroupMessage& a, const GroupMessage& b) {
-    return a.message.to < b.message.to;
-  };
+  // Messages to one peer go together, those of the metadata first and in frames of their own. The
+  // order within a group stays.
+  const auto route = [](const GroupMessage& m) { return std::pair(m.message.to, m.group != kMetadataGroup); };
+  const auto by_peer = [&](const GroupMessage& a, const GroupMessage& b) { return route(a) < route(b); };
   if (!std::is_sorted(mail.begin(), mail.end(), by_peer)) {
     std::stable_sort(mail.begin(), mail.end(), by_peer);
   }
   Frame frame, ahead;
   std::size_t bytes = 0;
   raft::NodeId to{};
+  const Transport* current = nullptr;
   auto flush = [&] {
     if (!frame.messages.empty()) send(to, std::exchange(frame, Frame{}));
     if (!ahead.messages.empty()) send(to, std::exchange(ahead, Frame{}), true);
     bytes = 0;
   };
   for (GroupMessage& m : mail) {
-    if (m.message.to != to) {
+    const Transport& transport = transport_of(transport_, m.group);
+    if (m.message.to != to || &transport != current) {
       flush();
       to = m.message.to;
+      current = &transport;
     }
     std::size_t size = 64;
     if (auto* append = std::get_if<raft::Append>(&m.message.payload)) {
       for (const raft::Entry& entry : append->entries) size += entry.bytes();
       // The peer takes less than we give: leave it behind rather than fill memory for it.
-      if (!append->entries.empty() && transport_.unsent_bytes(to) > options_.max_unsent_bytes) {
+      if (!append->entries.empty() && transport.unsent_bytes(to) > options_.max_unsent_bytes) {
         continue;
       }
       // Signs of life of a leader pass what it sent before: on a slow link that takes long.
-      if (append->entries.empty() && transport_.unsent_bytes(to) > kBacklogBytes) {
+      if (append->entries.empty() && transport.unsent_bytes(to) > kBacklogBytes) {
         ahead.messages.push_back(std::move(m));
         if (ahead.messages.size() >= kMaxFrameMessages) flush();
         continue;
       }
     } else if (auto* chunk = std::get_if<raft::SnapshotChunk>(&m.message.payload)) {
       size += chunk->body.bytes.size();
-      if (transport_.unsent_bytes(to) > options_.max_unsent_bytes) continue;
+      if (transport.unsent_bytes(to) > options_.max_unsent_bytes) continue;
     }
     if (bytes + size > options_.max_frame_bytes || frame.messages.size() >= kMaxFrameMessages) flush();
     bytes += size;
@@ -164,8 +175,10 @@ void ReplicaNode::send_mail(std::vector<GroupMessage> mail) {
 void ReplicaNode::send(raft::NodeId to, Frame frame, bool ahead) {
   frame.head = FrameHead{options_.cluster, options_.self, to, options_.incarnation};
   // Who sends a large message is not dead meanwhile.
-  if (frame.messages.empty() || ahead) transport_.send_ahead(to, encode_frame(frame).flat());
-  else transport_.send_rope(to, encode_frame(frame));
+  if (frame.messages.empty()) return transport_.send_ahead(to, encode_frame(frame).flat());
+  Transport& transport = transport_of(transport_, frame.messages.front().group);
+  if (ahead) transport.send_ahead(to, encode_frame(frame).flat());
+  else transport.send_rope(to, encode_frame(frame));
 }
 
 void ReplicaNode::refresh_digests() {

@@ -3,11 +3,15 @@
 
 #include "base/rope.h"
 #include "cluster/raft/types.h"
+#include "storage/api/store.h"
 
 #include <string>
 #include <utility>
 
 namespace warren::replica {
+
+/// The group that replicates the catalogue.
+inline constexpr storage::GroupUid kMetadataGroup = storage::GroupUid{1} << 62;
 
 /// Best effort: a frame may be lost with its stream, never changed. Never blocks, never calls back.
 class Transport {
@@ -20,6 +24,8 @@ class Transport {
   virtual void send_ahead(raft::NodeId to, std::string frame) { send(to, std::move(frame)); }
   /// What was sent is of no use any more: it need not go, as far as none of it has gone.
   virtual void drop_unsent(raft::NodeId to) { (void)to; }
+  /// The transport for the messages of the metadata group. Its frames are not ordered with this one's.
+  virtual Transport& for_metadata() { return *this; }
   /// That node runs the first release, or nobody knows yet.
   virtual bool may_be_first_release(raft::NodeId) const { return false; }
   /// Bytes accepted by send() and not yet given to the network.

@@ -71,6 +71,7 @@ class PeerModule final : public RpcModule,
     answer.set_incarnation(core->incarnation);
     answer.set_stream_version(kStreamVersion);
     answer.set_direct(asked.open.direct() && core->goes_direct());
+    answer.set_metadata_over_grpc(asked.open.metadata_over_grpc());
     answer.set_proof(sessions_->answer_proof(asked.session_id, asked.number, kAcceptLabel,
                                              accept_text(asked.open_bytes, answer)));
     const Result<> attached = (*link)->attach(stream, asked.open, answer, asked.peer.node_name, asked.address);

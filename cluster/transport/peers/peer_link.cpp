@@ -55,16 +55,16 @@ void PeerLink::close(const std::string& why, bool tell) {
   if (in_) in_->cancel();
   out_ = nullptr;
   in_ = nullptr;
-  waiting_.clear();
+  outboxes_ = {};
 }
 
-void PeerLink::send(Lane lane, Rope frame) {
+void PeerLink::send(Traffic traffic, Lane lane, Rope frame) {
   const std::lock_guard guard(lock_);
   // What is sent before the loop knows of a new pair was meant for the one before it.
   if (!up_ || pair_ != loop_pair_) return;
-  const auto index = static_cast<std::size_t>(lane);
-  const std::size_t unsent = waiting_.bytes(lane) + in_flight_[index];
-  const bool full = unsent > core_->options.unsent_max_bytes + waiting_.largest(lane);
+  Outbox& outbox = outboxes_[carrier_index(traffic)];
+  const std::size_t unsent = outbox.unsent(lane);
+  const bool full = unsent > core_->options.unsent_max_bytes + outbox.waiting.largest(lane);
   if (full || frame.size() > kFrameMaxBytes) {
     // Leaving out one frame in the middle would break the promise of order without anyone knowing.
     return fall(fmt::format("{} bytes wait on the {} lane, and {} more exceed its limit ({} in all, {} in one frame)", unsent,
@@ -72,18 +72,24 @@ void PeerLink::send(Lane lane, Rope frame) {
   }
   ++counts_.frames_sent;
   counts_.bytes_sent += frame.size();
-  waiting_.add(lane, std::move(frame));
-  pump();
+  counts_.bytes_sent_over[carrier_index(traffic)] += frame.size();
+  outbox.waiting.add(lane, std::move(frame));
+  pump(out_->carrier(traffic));
 }
 
-void PeerLink::drop_unsent(Lane lane) {
+void PeerLink::drop_unsent(Traffic traffic, Lane lane) {
   const std::lock_guard guard(lock_);
-  waiting_.drop(lane);
+  if (up_) outboxes_[carrier_index(traffic)].waiting.drop(lane);
+}
+
+std::size_t PeerLink::unsent(Traffic traffic, Lane lane) const {
+  const std::lock_guard guard(lock_);
+  return up_ ? outboxes_[carrier_index(traffic)].unsent(lane) : 0;
 }
 
 std::size_t PeerLink::unsent(Lane lane) const {
   const std::lock_guard guard(lock_);
-  return waiting_.bytes(lane) + in_flight_[static_cast<std::size_t>(lane)];
+  return unsent_on_both(lane);
 }
 
 bool PeerLink::up() const {
@@ -106,7 +112,7 @@ PeerState PeerLink::state() const {
                 (refusals_.last.text.find(": Connection refused") != std::string::npos ||
                  refusals_.last.text.find("no node of that name runs on its host") != std::string::npos);
   for (std::size_t lane = 0; lane < kLanes; ++lane)
-    state.unsent_bytes[lane] = waiting_.bytes(static_cast<Lane>(lane)) + in_flight_[lane];
+    state.unsent_bytes[lane] = unsent_on_both(static_cast<Lane>(lane));
   return state;
 }
 
@@ -121,9 +127,20 @@ void PeerLink::loop_has(const PeerEvent& event) {
 
 void PeerLink::end_silence(Millis now, Millis limit) {
   const std::lock_guard guard(lock_);
-  if (std::exchange(heard_, false) || !up_ || !reading_ || limit == 0) heard_at_ = now;
-  if (now - heard_at_ <= limit || limit == 0) return;
-  fall(fmt::format("nothing was heard from it for {} ms", now - heard_at_));
+  if (up_) keep_grpc_alive(now);
+  if (!up_ || !reading_ || limit == 0) return silence_.restart(now);
+  if (const auto silence = silence_.check(now, limit))
+    fall(fmt::format("nothing was heard from it for {} ms (carrier: {})", silence->ms, carrier_name(silence->carrier)));
+}
+
+/// Metadata may rest for hours, and the heartbeats take the direct connection.
+void PeerLink::keep_grpc_alive(Millis now) {
+  constexpr Millis kKeepalivesPerLimit = 5;
+  const bool apart = out_->carrier(Traffic::metadata) != out_->carrier(Traffic::queues);
+  if (!apart || now - keepalive_at_ < core_->options.silence_ms / kKeepalivesPerLimit) return;
+  keepalive_at_ = now;
+  outboxes_[carrier_index(Traffic::metadata)].keepalive_due = true;
+  pump(Carrier::grpc);
 }
 
 // ---- dialling
@@ -215,8 +232,6 @@ void PeerLink::on_dialled(Result<std::shared_ptr<Session>> outcome) {
     open.set_port(core_->own_port);
   }
   out_ready_ = false;
-  writing_ = false;
-  in_flight_ = {};
   set_timer(kAcceptDeadlineMs);
   out_ = OutStream::open(core_, shared_from_this(), session, std::move(open));
 }
@@ -285,6 +300,7 @@ Result<> PeerLink::attach(const std::shared_ptr<InStream>& stream, const v1::Str
   by_called_ = true;
   if (open.port() > 0 && open.port() <= 65535) port_ = static_cast<std::uint16_t>(open.port());
   in_ = stream;
+  silence_.begin(open.metadata_over_grpc());
   reading_ = false;
   stream->accept(answer);
   if (out_ == nullptr) {
@@ -299,7 +315,7 @@ Result<> PeerLink::attach(const std::shared_ptr<InStream>& stream, const v1::Str
 /// A node that moved has left its old place: there is nothing to be heard from there any more.
 std::string PeerLink::lives_elsewhere(const std::string& name, const std::string& address) const {
   constexpr Millis kSignOfLife = 1'000;
-  if (!up_ || (!heard_ && core_->clock.steady_ms() - heard_at_ > kSignOfLife)) return {};
+  if (!up_ || !silence_.heard_within(core_->clock.steady_ms(), kSignOfLife)) return {};
   return name == caller_.name && address == caller_.address ? std::string() : caller_.address;
 }
 
@@ -340,8 +356,9 @@ void PeerLink::maybe_up() {
   up_ = true;
   ++pair_;
   refusals_.count = 0;
-  core_->log.info(LogArea::cluster, "peer up: peer={} address={}:{} incarnation={} frames={}",
-                  peer_.node_name, out_->session().address, out_->session().port, incarnation_, out_->carrier());
+  core_->log.info(LogArea::cluster, "peer up: peer={} address={}:{} incarnation={} frames={} metadata={}",
+                  peer_.node_name, out_->session().address, out_->session().port, incarnation_,
+                  carrier_name(out_->carrier(Traffic::queues)), carrier_name(out_->carrier(Traffic::metadata)));
   core_->tell({PeerEvent::Kind::up, shared_from_this(), {}, 0, incarnation_, {}, pair_});
   if (untaken_ <= core_->options.untaken_max_bytes) {
     reading_ = true;
@@ -364,25 +381,28 @@ void PeerLink::fall(const std::string& why) {
   }
   out_ = nullptr;
   out_ready_ = false;
-  writing_ = false;
-  in_flight_ = {};
-  waiting_.clear();
+  outboxes_ = {};
   backoff_ms_ = 0;
   dial_later();
 }
 
-void PeerLink::pump() {
-  if (writing_ || !out_ready_ || waiting_.empty()) return;
-  writing_ = true;
-  out_->write();
+void PeerLink::pump(Carrier carrier) {
+  Outbox& outbox = outboxes_[static_cast<std::size_t>(carrier)];
+  if (outbox.writing || !out_ready_ || outbox.empty()) return;
+  outbox.writing = true;
+  out_->write(carrier);
 }
 
-bool PeerLink::next_write(const OutStream* stream, Rope& message, std::size_t most) {
+bool PeerLink::next_write(const OutStream* stream, Carrier carrier, Rope& message, std::size_t most) {
   if (stream != out_.get()) return false;
-  in_flight_ = {};
-  writing_ = !waiting_.empty();
-  if (writing_) message = waiting_.next(in_flight_, std::move(message), most);
-  return writing_;
+  Outbox& outbox = outboxes_[static_cast<std::size_t>(carrier)];
+  outbox.in_flight = {};
+  outbox.writing = !outbox.empty();
+  if (std::exchange(outbox.keepalive_due, false))
+    message.clear();  // a keepalive is a message without bytes
+  else if (outbox.writing)
+    message = outbox.waiting.next(outbox.in_flight, std::move(message), most);
+  return outbox.writing;
 }
 
 void PeerLink::out_ended(OutStream* stream, const std::string& why) {
@@ -402,9 +422,12 @@ void PeerLink::out_done(OutStream* stream, const grpc::Status& status) {
   dial_later();
 }
 
-bool PeerLink::in_frames(InStream* stream, std::vector<LaneFrame> frames) {
+bool PeerLink::in_frames(InStream* stream, std::vector<LaneFrame> frames, std::optional<Arrival> arrival) {
   if (stream != in_.get() || !up_) return false;
-  heard_ = true;
+  if (arrival == Arrival::keepalive)
+    silence_.heard_keepalive();
+  else if (arrival)
+    silence_.heard(arrival == Arrival::grpc ? Carrier::grpc : Carrier::direct);
   std::size_t bytes = 0;
   for (const LaneFrame& frame : frames) bytes += frame.bytes.size() + sizeof frame;
   if (!frames.empty()) {
@@ -414,7 +437,8 @@ bool PeerLink::in_frames(InStream* stream, std::vector<LaneFrame> frames) {
     untaken_ += bytes;
     core_->tell({PeerEvent::Kind::frames, shared_from_this(), std::move(frames), bytes, 0, {}});
   }
-  reading_ = untaken_ <= core_->options.untaken_max_bytes;
+  // Only loop_has() begins to read again, since it does so for both carriers.
+  reading_ = reading_ && untaken_ <= core_->options.untaken_max_bytes;
   return reading_;
 }
 

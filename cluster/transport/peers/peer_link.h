@@ -29,15 +29,18 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   void start();
   /// Cuts the peer off for good. `tell`: with on_peer_down when it was up.
   void close(const std::string& why, bool tell);
-  void send(Lane lane, Rope frame);
+  void send(Traffic traffic, Lane lane, Rope frame);
   /// Takes out what has not begun to go.
-  void drop_unsent(Lane lane);
+  void drop_unsent(Traffic traffic, Lane lane);
+  std::size_t unsent(Traffic traffic, Lane lane) const;
+  /// On both carriers together.
   std::size_t unsent(Lane lane) const;
   bool up() const;
   PeerState state() const;
   /// The loop knows of this pair, and may send on it; or it took these frames, and others may come.
   void loop_has(const PeerEvent& event);
-  /// Gives the pair up when nothing came since `limit` ms, though it is read. 0: only begins to count anew.
+  /// Gives the pair up when a carrier brought nothing since `limit` ms, though it is read. 0: only begins to count anew.
+  /// Also sends the keepalives by which the peer judges our gRPC stream.
   void end_silence(Millis now, Millis limit);
 
   // ---- by the acceptor
@@ -50,20 +53,35 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   std::shared_ptr<InStream> attach(const DirectGreeting& greeting) const;
 
   // ---- by the streams, with the lock held
+  enum class Arrival : std::uint8_t { grpc, keepalive, direct };
   void out_ended(OutStream* stream, const std::string& why);
   void out_accepted(OutStream* stream, std::uint64_t incarnation);
   /// What the stream writes next, at most about `most`; the one before has been written. False:
   /// nothing.
-  bool next_write(const OutStream* stream, Rope& message, std::size_t most);
+  bool next_write(const OutStream* stream, Carrier carrier, Rope& message, std::size_t most);
   void out_done(OutStream* stream, const grpc::Status& status);
   /// Answers whether to go on reading now.
-  bool in_frames(InStream* stream, std::vector<LaneFrame> frames);
+  bool in_frames(InStream* stream, std::vector<LaneFrame> frames, std::optional<Arrival> arrival);
   void in_broke(InStream* stream, const std::string& why);
 
   std::mutex& lock() { return lock_; }
 
  private:
+  /// The frames that wait for one carrier.
+  struct Outbox {
+    LaneWriter waiting;
+    std::array<std::size_t, kLanes> in_flight{};
+    bool writing{false};
+    bool keepalive_due{false};
+
+    bool empty() const { return waiting.empty() && !keepalive_due; }
+    std::size_t unsent(Lane lane) const { return waiting.bytes(lane) + in_flight[static_cast<std::size_t>(lane)]; }
+  };
+
   // Under the lock:
+  std::size_t carrier_index(Traffic traffic) const { return static_cast<std::size_t>(out_->carrier(traffic)); }
+  std::size_t unsent_on_both(Lane lane) const { return outboxes_[0].unsent(lane) + outboxes_[1].unsent(lane); }
+  void keep_grpc_alive(Millis now);
   void dial_now();
   void dial_later();
   void set_timer(Millis ms);
@@ -71,7 +89,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   void on_dialled(Result<std::shared_ptr<Session>> outcome);
   void refused(const Error& why);
   void note_clock(Millis skew_ms);
-  void pump();
+  void pump(Carrier carrier);
   void maybe_up();
   /// Where the node gives signs of life, if that is not where this stream of it comes from: one of the two is a copy.
   std::string lives_elsewhere(const std::string& name, const std::string& address) const;
@@ -88,14 +106,12 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   bool dialling_{false};
   std::shared_ptr<OutStream> out_;
   bool out_ready_{false};
-  bool writing_{false};
-  std::array<std::size_t, kLanes> in_flight_{};
-  LaneWriter waiting_;
+  std::array<Outbox, kCarriers> outboxes_;  ///< empty unless the pair is up
+  Millis keepalive_at_{0};
   std::shared_ptr<InStream> in_;
   bool reading_{false};
   std::size_t untaken_{0};
-  bool heard_{false};      ///< since end_silence() looked last
-  Millis heard_at_{0};     ///< when that was seen
+  SilenceWatch silence_;
   bool up_{false};
   std::uint64_t pair_{0};       ///< number of this pair of streams, or of the last one
   std::uint64_t loop_pair_{0};  ///< the last one the loop was told of

@@ -16,7 +16,11 @@ namespace {
 
 class LaneTransport final : public replica::Transport {
  public:
-  LaneTransport(PeerNetCore& core, Lane lane) : core_(core), lane_(lane) {}
+  LaneTransport(PeerNetCore& core, Lane lane, Traffic traffic) : core_(core), lane_(lane), traffic_(traffic) {
+    if (lane == Lane::consensus && traffic == Traffic::queues)
+      metadata_ = std::make_unique<LaneTransport>(core, lane, Traffic::metadata);
+  }
+  Transport& for_metadata() override { return metadata_ ? *metadata_ : *this; }
   void send(raft::NodeId to, std::string frame) override { send_rope(to, Rope(std::move(frame))); }
   void send_rope(raft::NodeId to, Rope frame) override { send(to, lane_, std::move(frame)); }
   void send_ahead(raft::NodeId to, std::string frame) override {
@@ -24,7 +28,7 @@ class LaneTransport final : public replica::Transport {
   }
   void drop_unsent(raft::NodeId to) override {
     const auto found = core_.links.find(to);
-    if (found != core_.links.end()) found->second->drop_unsent(lane_);
+    if (found != core_.links.end()) found->second->drop_unsent(traffic_, lane_);
   }
   bool may_be_first_release(raft::NodeId node) const override {
     const auto found = core_.links.find(node);
@@ -32,17 +36,21 @@ class LaneTransport final : public replica::Transport {
   }
   std::size_t unsent_bytes(raft::NodeId to) const override {
     const auto found = core_.links.find(to);
-    return found == core_.links.end() ? 0 : found->second->unsent(lane_);
+    if (found == core_.links.end()) return 0;
+    // A backlog of the metadata, too, says that the peer's silence is no loss.
+    return metadata_ ? found->second->unsent(lane_) : found->second->unsent(traffic_, lane_);
   }
 
  private:
   void send(raft::NodeId to, Lane lane, Rope frame) {
     const auto found = core_.links.find(to);
-    if (found != core_.links.end()) found->second->send(lane, std::move(frame));
+    if (found != core_.links.end()) found->second->send(traffic_, lane, std::move(frame));
   }
 
   PeerNetCore& core_;
   const Lane lane_;
+  const Traffic traffic_;
+  std::unique_ptr<LaneTransport> metadata_;
 };
 
 }  // namespace
@@ -157,8 +165,11 @@ PeerNet::PeerNet(PeerNetOptions options, PeerEvents events, Post post, const Clo
   WARREN_ASSERT(!core_->options.cookies.empty());
   if (core_->options.registry.empty()) core_->options.registry = registry_directories();
   core_->module = make_peer_module(core_);
-  for (std::size_t lane = 0; lane < kLanes; ++lane)
-    core_->lanes[lane] = std::make_unique<LaneTransport>(*core_, static_cast<Lane>(lane));
+  for (std::size_t index = 0; index < kLanes; ++index) {
+    const auto lane = static_cast<Lane>(index);
+    core_->lanes[index] =
+        std::make_unique<LaneTransport>(*core_, lane, lane == Lane::metadata ? Traffic::metadata : Traffic::queues);
+  }
 }
 
 PeerNet::~PeerNet() { stop(); }

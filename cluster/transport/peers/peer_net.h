@@ -5,7 +5,8 @@
 //
 // A peer is *up* while both directions stand. Between on_peer_up and on_peer_down every frame sent
 // while up is delivered, whole, once and in order per lane; what was under way at on_peer_down may
-// be lost. Lanes are not ordered among each other.
+// be lost. Lanes are not ordered among each other. Metadata travels over gRPC: the metadata lane, and what
+// the consensus lane's for_metadata() takes. The rest takes a direct connection where there is one.
 
 #include <array>
 #include <cstdint>
@@ -21,6 +22,7 @@
 #include "cluster/transport/auth/cookie.h"
 #include "cluster/transport/auth/handshake.h"
 #include "cluster/transport/peers/lane_codec.h"
+#include "cluster/transport/peers/silence_watch.h"
 
 namespace boost::asio {
 class io_context;
@@ -66,7 +68,7 @@ struct PeerNetOptions {
   Millis refused_redial_max_ms{5'000};  ///< after a refusal that only an operator ends
   Millis dial_deadline_ms{3'000};
   Millis clock_skew_ms{kClockSkewWarnMs};  ///< of a peer; beyond it a line warns
-  /// Nothing of a peer for so long, and its streams are given up; 0: only gRPC's pings, within 5 s. Requires: peers
+  /// Nothing on one of a peer's connections for so long, and its streams are given up; 0: only gRPC's pings, within 5 s. Requires: peers
   /// that always have something to say (heartbeats), and end_silent() again and again.
   Millis silence_ms{0};
   PeerLoop loop;  ///< without `io`, and with TLS, gRPC carries all frames
@@ -100,6 +102,7 @@ struct PeerState {
   bool ended{false};             ///< its host answers, and no process of the node runs there
   Millis skew_ms{0};             ///< its clock less ours, at the last handshake
   std::uint64_t frames_sent{0}, bytes_sent{0}, frames_received{0}, bytes_received{0};
+  std::array<std::uint64_t, kCarriers> bytes_sent_over{};  ///< bytes_sent, by Carrier
   std::uint64_t downs{0};
   std::array<std::size_t, kLanes> unsent_bytes{};
 };

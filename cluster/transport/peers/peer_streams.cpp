@@ -37,6 +37,7 @@ std::string accept_text(const std::string& open, const v1::StreamAccept& accept)
   to.u64(accept.incarnation());
   to.u32(accept.stream_version());
   if (accept.direct()) to.u8(1);  // only to those who know the field
+  if (accept.metadata_over_grpc()) to.u8(2);
   return text;
 }
 
@@ -46,6 +47,7 @@ std::shared_ptr<OutStream> OutStream::open(std::shared_ptr<PeerNetCore> core,
                                            std::shared_ptr<PeerLink> link,
                                            std::shared_ptr<Session> session, v1::StreamOpen open) {
   open.set_direct(core->goes_direct(session->address));
+  open.set_metadata_over_grpc(true);
   std::shared_ptr<OutStream> stream(
       new OutStream(std::move(core), std::move(link), std::move(session)));
   stream->self_ = stream;
@@ -59,11 +61,11 @@ std::shared_ptr<OutStream> OutStream::open(std::shared_ptr<PeerNetCore> core,
   return stream;
 }
 
-void OutStream::write() { direct_ ? direct_->write_soon() : write_next(); }
+void OutStream::write(Carrier carrier) { carrier == Carrier::direct ? direct_->write_soon() : write_next(); }
 
 void OutStream::write_next() {
   Rope message;
-  if (!link_->next_write(this, message, pace_.bytes())) return;
+  if (!link_->next_write(this, Carrier::grpc, message, grpc_pace_.bytes())) return;
   began_ = std::chrono::steady_clock::now();
   written_ = buffer_of(std::move(message).flat());
   StartWrite(&written_);
@@ -95,6 +97,7 @@ Result<v1::StreamAccept> OutStream::check_accept() const {
 /// The link may write once it is known over what.
 void OutStream::accepted(const v1::StreamAccept& accept) {
   if (cancelled_) return;
+  metadata_over_grpc_ = accept.metadata_over_grpc();
   if (!accept.direct() || !core_->goes_direct())
     return link_->out_accepted(this, accept.incarnation());
   direct_ = std::make_shared<DirectOut>(core_, self_);
@@ -109,7 +112,7 @@ void OutStream::accepted(const v1::StreamAccept& accept) {
 
 bool OutStream::next_write(Rope& message) {
   const std::lock_guard guard(link_->lock());
-  return link_->next_write(this, message, pace_.bytes());
+  return link_->next_write(this, Carrier::direct, message, pace_.bytes());
 }
 
 void OutStream::direct_broke(const std::string& why) {
@@ -144,7 +147,7 @@ void OutStream::OnReadDone(bool ok) {
 void OutStream::OnWriteDone(bool ok) {
   const std::lock_guard guard(link_->lock());
   if (!ok) return;  // the end follows
-  pace_.wrote(written_.Length(), std::chrono::duration_cast<std::chrono::milliseconds>(
+  grpc_pace_.wrote(written_.Length(), std::chrono::duration_cast<std::chrono::milliseconds>(
                                      std::chrono::steady_clock::now() - began_));
   write_next();
 }
@@ -167,6 +170,10 @@ void InStream::accept(const v1::StreamAccept& answer) {
 
 void InStream::read() {
   if (direct_) core_->post([direct = direct_] { direct->read_on(); });
+  read_grpc();
+}
+
+void InStream::read_grpc() {
   if (!std::exchange(reading_, true)) StartRead(&read_);
 }
 
@@ -184,12 +191,12 @@ void InStream::take_direct(std::shared_ptr<DirectIn> direct) {
   const std::lock_guard guard(link_->lock());
   if (ended_ || cancelled_) return core_->post([direct] { direct->close(); });
   direct_ = std::move(direct);
-  if (link_->in_frames(this, {})) read();
+  if (link_->in_frames(this, {}, std::nullopt)) read();
 }
 
 bool InStream::take_frames(std::vector<LaneFrame> frames) {
   const std::lock_guard guard(link_->lock());
-  return link_->in_frames(this, std::move(frames));
+  return link_->in_frames(this, std::move(frames), PeerLink::Arrival::direct);
 }
 
 void InStream::direct_broke(const std::string& why) {
@@ -207,6 +214,7 @@ void InStream::end() {
 void InStream::OnReadDone(bool ok) {
   std::vector<LaneFrame> frames;
   Result<> decoded{};
+  const auto arrival = ok && read_.Length() == 0 ? PeerLink::Arrival::keepalive : PeerLink::Arrival::grpc;
   if (ok) {
     std::vector<grpc::Slice> slices;
     if (!read_.Dump(&slices).ok()) ok = false;
@@ -223,7 +231,7 @@ void InStream::OnReadDone(bool ok) {
     cancel();
     return end();
   }
-  if (link_->in_frames(this, std::move(frames))) read();
+  if (link_->in_frames(this, std::move(frames), arrival)) read_grpc();
 }
 
 void InStream::OnWriteDone(bool ok) {

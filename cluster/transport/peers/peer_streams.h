@@ -1,6 +1,6 @@
 #pragma once
-// The two gRPC streams of a pair of nodes: the one we open and the one we accept. They move bytes,
-// over a direct connection where both sides have one, and say when they break; PeerLink decides.
+// The two gRPC streams of a pair of nodes: the one we open and the one we accept. They move metadata
+// themselves, and the other frames over a direct connection where both sides have one. They say when they break; PeerLink decides.
 // Private to cluster/transport.
 
 #include <grpcpp/generic/generic_stub.h>
@@ -12,6 +12,7 @@
 #include "cluster/transport/calls/dial.h"
 #include "cluster/transport/peers/direct.h"
 #include "cluster/transport/peers/lane_codec.h"
+#include "cluster/transport/peers/silence_watch.h"
 #include "cluster/transport/peers/write_pace.h"
 #include "proto/transport.pb.h"
 
@@ -22,6 +23,9 @@ class PeerLink;
 inline constexpr char kStreamMethod[] = "/warren.transport.v1.Peers/Stream";
 inline constexpr char kAcceptLabel[] = "warren stream accept";
 inline constexpr std::uint32_t kStreamVersion = 2;
+
+/// The part of the node that a frame belongs to. The heartbeats between nodes go with the queues.
+enum class Traffic : std::uint8_t { metadata, queues };
 
 /// What the acceptor's proof covers.
 std::string accept_text(const std::string& open, const v1::StreamAccept& accept);
@@ -34,13 +38,15 @@ class OutStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::B
                                          std::shared_ptr<PeerLink> link,
                                          std::shared_ptr<Session> session, v1::StreamOpen open);
 
-  /// Asks the link for messages until it has none. By the loop. Requires: accepted, no write under
-  /// way.
-  void write();
+  /// Asks the link for the messages of a carrier until it has none. By the loop. Requires: accepted, no write under
+  /// way on that carrier.
+  void write(Carrier carrier);
   void cancel();
   const Session& session() const { return *session_; }
-  /// Who carries the frames, for people.
-  const char* carrier() const { return direct_ ? "direct" : "grpc"; }
+  /// The connection that carries this traffic. It stays the same once the stream is accepted.
+  Carrier carrier(Traffic traffic) const {
+    return direct_ && (traffic == Traffic::queues || !metadata_over_grpc_) ? Carrier::direct : Carrier::grpc;
+  }
   /// Why we gave it up, when it was us.
   std::string own_reason;
 
@@ -74,10 +80,12 @@ class OutStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::B
   grpc::ClientContext context_;
   grpc::ByteBuffer read_, written_;
   std::string open_bytes_;
-  std::shared_ptr<DirectOut> direct_;  ///< carries all frames, if it stands
+  std::shared_ptr<DirectOut> direct_;
   std::uint64_t number_{0};
-  WritePace pace_;  ///< of whoever writes: the direct connection, else gRPC under the lock
+  WritePace pace_;       ///< of the direct connection
+  WritePace grpc_pace_;  ///< under the lock
   std::chrono::steady_clock::time_point began_{};  ///< the write that gRPC has
+  bool metadata_over_grpc_{false};  ///< an older peer wants all frames on one connection
   bool accepted_{false};
   bool cancelled_{false};
 };
@@ -118,6 +126,7 @@ class InStream final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::By
   void direct_broke(const std::string& why);
 
  private:
+  void read_grpc();
   void end();
   void end_direct();
 

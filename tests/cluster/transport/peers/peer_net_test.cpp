@@ -204,7 +204,8 @@ TEST_F(PeerWorld, CLU_28_SilenceEndsAPairAndTrafficKeepsIt) {
   a->net->end_silent();
   for (std::size_t i = 1; i <= 5; ++i) {  // ten times the limit, and always something said
     b->send(*a, Lane::consensus, "beat");
-    ASSERT_TRUE(loop.turn([&] { return a->frame_count == i; }));
+    b->send(*a, Lane::metadata, "beat");
+    ASSERT_TRUE(loop.turn([&] { return a->frame_count == 2 * i; }));
     a->clock.advance(900);
     a->net->end_silent();
     a->clock.advance(900);
