@@ -1,12 +1,13 @@
 /** The frame around every page: who is logged in, where one can go, whether the figures are current. */
 
 import { useEffect } from "preact/hooks";
-import { time } from "./format";
+import { time, visible } from "./format";
 import { opened, useKeys } from "./keys";
 import { silentSince, streaming, useLive } from "./live";
 import { logOut } from "./login";
+import { type Entry, entries } from "./menu";
 import type { Overview as Totals } from "./model";
-import { type Entry, entries, loadRest, rest } from "./pages";
+import { loadRest, rest } from "./pages";
 import { useVhosts } from "./pages/choices";
 import { Login } from "./pages/login";
 import { Overview } from "./pages/overview";
@@ -28,7 +29,7 @@ function VhostChoice() {
       <option value="">all virtual hosts</option>
       {names.map((name) => (
         <option key={name} value={name}>
-          {name}
+          {visible(name)}
         </option>
       ))}
     </select>
@@ -43,7 +44,10 @@ function Banner(props: { totals: Totals | undefined }) {
   }, [live]);
   return (
     <header>
-      <strong class="cluster">{props.totals?.cluster_name ?? "Warren"}</strong>
+      <span class="product">
+        {props.totals?.product_name ?? "Warren"} {props.totals?.product_version}
+      </span>
+      <strong class="cluster">{visible(props.totals?.cluster_name ?? "")}</strong>
       <span class={silent ? "bad" : "faint"} role="status">
         {silent
           ? `▲ not live since ${time(silent)}: ${props.totals?.node ?? "the node"} does not answer, trying again`
@@ -108,7 +112,7 @@ function Menu(props: { shown: Entry[] }) {
 function Frame() {
   const shown = entries.filter((entry) => may(entry.tag));
   useKeys(shown);
-  const totals = useLive<Totals>("/overview?columns=cluster_name,node", 5000);
+  const totals = useLive<Totals>("/overview?columns=cluster_name,node,product_name,product_version", 5000);
   const { parts, query } = route.value;
   const cluster = totals.data?.cluster_name ?? "Warren";
   const others = rest.value;

@@ -62,3 +62,19 @@ export function table(of: Record<string, unknown> | undefined): string {
     .map(([key, one]) => `${key}: ${value(one)}`)
     .join(", ");
 }
+
+/** A name with signs for what a browser would hide: blanks at its ends or in a row, line feeds and other control characters. */
+export function visible(name = ""): string {
+  return name
+    .replace(/^ +| +$| {2,}/g, (blanks) => "␣".repeat(blanks.length))
+    .replace(/[\p{Cc}\p{Zl}\p{Zp}\u00a0\u200b\u202a-\u202e\u2066-\u2069\ufeff]/gu, (sign) => {
+      const code = sign.charCodeAt(0);
+      if (code < 0x20) return String.fromCharCode(0x2400 + code);
+      return `\\u${code.toString(16).padStart(4, "0")}`;
+    });
+}
+
+/** A sum is unknown when one of its parts is. */
+export function total(parts: (number | undefined)[]): number | undefined {
+  return parts.includes(undefined) ? undefined : parts.reduce<number>((all, one) => all + (one ?? 0), 0);
+}

@@ -2,7 +2,7 @@
 
 import { signal } from "@preact/signals";
 import { useLayoutEffect } from "preact/hooks";
-import type { Entry } from "./pages";
+import type { Entry } from "./menu";
 import { go } from "./router";
 
 /** The dialog that a key has opened. */

@@ -1,15 +1,21 @@
 /** What the management API answers, as far as the page reads it. Anything may be missing: of a silent node, or before a first sample. */
 
 export interface Rate {
-  rate: number;
-  /** Newest first. */
-  samples?: { sample: number; timestamp: number }[];
+  rate?: number;
+  /** Newest first; null where the figure is not known. */
+  samples?: { sample: number | null; timestamp: number }[];
 }
 
 /** `publish` and `publish_details` and so on. */
 export type Stats = { [name: string]: number | Rate | undefined };
 
-export interface Overview {
+/** Why totals lack figures. */
+export interface Gaps {
+  unavailable_queues?: number;
+  absent_nodes?: string[];
+}
+
+export interface Overview extends Gaps {
   cluster_name: string;
   node: string;
   product_name?: string;
@@ -179,7 +185,7 @@ export interface Permission {
   read: string;
 }
 
-export interface Vhost {
+export interface Vhost extends Gaps {
   name: string;
   description?: string;
   tags?: string[];

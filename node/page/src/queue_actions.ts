@@ -1,7 +1,7 @@
 /** What can be done to queues as a whole: to one, or to all that are chosen. */
 
 import { path, remove } from "./api";
-import { count } from "./format";
+import { count, total, visible } from "./format";
 import type { Queue } from "./model";
 import { inTurn } from "./parts/choose";
 import { confirm } from "./parts/confirm";
@@ -9,9 +9,6 @@ import { shell } from "./shell";
 
 export const addressOf = (queue: Queue) => `/queues${path(queue.vhost, queue.name)}`;
 export const nameOf = (queue: Queue) => queue.name;
-
-const sum = (queues: Queue[], of: (queue: Queue) => number | undefined) =>
-  queues.reduce((all, queue) => all + (of(queue) ?? 0), 0);
 
 /** One queue by its name, several by their number. */
 const called = (queues: Queue[]) =>
@@ -21,12 +18,15 @@ const listed = (queues: Queue[]) =>
   queues.length === 1
     ? {}
     : {
-        about: `${queues.slice(0, 20).map(nameOf).join(", ")}${queues.length > 20 ? ` and ${count(queues.length - 20)} more` : ""}`,
+        about: `${queues.slice(0, 20).map(nameOf).map(visible).join(", ")}${queues.length > 20 ? ` and ${count(queues.length - 20)} more` : ""}`,
       };
 
 const typed = (queues: Queue[], needed: boolean) => (needed ? { name: called(queues) } : {});
 
-const messages = (number: number) => `${count(number)} ${number === 1 ? "message" : "messages"}`;
+const messages = (number: number | undefined) =>
+  number === undefined
+    ? "an unknown number of messages"
+    : `${count(number)} ${number === 1 ? "message" : "messages"}`;
 
 const command = (queues: Queue[], word: string) =>
   queues.length === 1 && queues[0]
@@ -34,11 +34,11 @@ const command = (queues: Queue[], word: string) =>
     : {};
 
 export function purge(queues: Queue[], done: () => void): void {
-  const ready = sum(queues, (queue) => queue.messages_ready);
+  const ready = total(queues.map((queue) => queue.messages_ready));
   confirm({
-    what: `Purge ${messages(ready)} from ${called(queues)}`,
+    what: `Purge ${messages(ready)} from ${visible(called(queues))}`,
     ...listed(queues),
-    ...typed(queues, ready > 0),
+    ...typed(queues, ready !== 0),
     ...command(queues, "purge_queue"),
     go: async (tell) => {
       await inTurn(queues, (queue) => remove(`${addressOf(queue)}/contents`), nameOf, tell);
@@ -48,12 +48,12 @@ export function purge(queues: Queue[], done: () => void): void {
 }
 
 export function removeQueues(queues: Queue[], done: () => void): void {
-  const held = sum(queues, (queue) => queue.messages);
-  const takers = sum(queues, (queue) => queue.consumers);
+  const held = total(queues.map((queue) => queue.messages));
+  const takers = total(queues.map((queue) => queue.consumers));
   confirm({
-    what: `Delete ${called(queues)}${held ? ` with ${messages(held)}` : ""}`,
+    what: `Delete ${visible(called(queues))}${held !== 0 ? ` with ${messages(held)}` : ""}`,
     ...listed(queues),
-    ...typed(queues, held > 0 || takers > 0),
+    ...typed(queues, held !== 0 || takers !== 0),
     ...command(queues, "delete_queue"),
     go: async (tell) => {
       await inTurn(queues, (queue) => remove(addressOf(queue)), nameOf, tell);

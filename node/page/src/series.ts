@@ -24,7 +24,7 @@ export const detailsOf = (line: Line) => line.stats?.[`${line.name}_details`] as
 /** Until the node has looked again it repeats the newest samples: that would read as a halt. */
 function repeated(lines: Line[]): boolean {
   const all = lines.flatMap((line) => detailsOf(line) ?? []);
-  const moving = all.some((details) => details.rate !== 0);
+  const moving = all.some((details) => Boolean(details.rate));
   return moving && all.every(({ samples }) => samples?.[0]?.sample === samples?.[1]?.sample);
 }
 
@@ -34,15 +34,15 @@ export function series(lines: Line[], what: Kind): (number | null)[][] {
   const skipped = repeated(lines) ? 1 : 0;
   const byLine = lines.map((line) => {
     const samples = (detailsOf(line)?.samples ?? []).slice(skipped).reverse();
-    const points = new Map<number, number>();
+    const points = new Map<number, number | null>();
     samples.forEach((sample, i) => {
       const before = samples[i - 1];
       if (what === "level") points.set(sample.timestamp, sample.sample);
-      else if (before && sample.timestamp > before.timestamp)
-        points.set(
-          sample.timestamp,
-          Math.max(0, ((sample.sample - before.sample) * 1000) / (sample.timestamp - before.timestamp)),
-        );
+      else if (before && sample.timestamp > before.timestamp) {
+        // A counter that fell began anew, so nobody knows how fast it went.
+        const more = sample.sample === null || before.sample === null ? -1 : sample.sample - before.sample;
+        points.set(sample.timestamp, more < 0 ? null : (more * 1000) / (sample.timestamp - before.timestamp));
+      }
     });
     for (const at of points.keys()) times.add(at);
     return points;

@@ -1,12 +1,14 @@
 /** Is all well? What needs somebody, worst first, each with what it means and the page that shows it. */
 
-import { count, rate } from "./format";
-import type { Node, Queue } from "./model";
+import { count, rate, visible } from "./format";
+import { type Node, type Queue, rateOf } from "./model";
 
 export interface Finding {
   text: string;
   to: string[];
   action: string;
+  /** Clients are not served. */
+  outage?: true;
 }
 
 /** What may still be lost, as `cluster_status` says it. Only the nodes know who has a vote, and where the copies are. */
@@ -18,12 +20,50 @@ const AWAY = new Set(["down", "minority", "stopped", "crashed"]);
 
 const growth = (queue: Queue) => queue.messages_details?.rate ?? 0;
 
-/** Those that serve nobody, then those that grow most. */
-const worstFirst = (a: Queue, b: Queue) =>
-  Number(AWAY.has(b.state ?? "")) - Number(AWAY.has(a.state ?? "")) || growth(b) - growth(a);
+export const isAway = (queue: Queue) => AWAY.has(queue.state ?? "");
 
-export function verdict(nodes: Node[], queues: Queue[], tolerance?: Tolerance): Finding[] {
+/** Messages wait and nobody takes them. A stream keeps its messages for readers that come later. */
+export const lacksConsumer = (queue: Queue) => queue.type !== "stream" && queue.consumers === 0;
+
+/** The queue grows, and its consumers hold messages: they take no more, or acknowledge none. */
+export const isHeldUp = (queue: Queue) =>
+  queue.type !== "stream" &&
+  growth(queue) > 0 &&
+  (queue.messages_unacknowledged ?? 0) > 0 &&
+  ((queue.messages_ready ?? 0) > 0 || !rateOf(queue.message_stats, "ack"));
+
+const titleOf = (queue: Queue) => `${visible(queue.name)} (${visible(queue.vhost)})`;
+
+const about = (queue: Queue, text: string): Finding => ({
+  text: `${titleOf(queue)} ${text}`,
+  to: ["queues", queue.vhost, queue.name],
+  action: "open queue",
+});
+
+/** Of more queues than this that serve nobody, one line tells. */
+const NAMED = 3;
+
+function outages(away: Queue[], tolerance: Tolerance | undefined, unavailable: number): Finding[] {
   const found: Finding[] = [];
+  if (tolerance?.text.includes("no majority"))
+    found.push({ text: "The cluster has lost its majority", to: ["nodes"], action: "open nodes" });
+  const all = Math.max(away.length, unavailable);
+  if (all > NAMED || all > away.length)
+    found.push({
+      text: `${count(all)} ${all === 1 ? "queue serves" : "queues serve"} nobody`,
+      to: ["queues"],
+      action: "open queues",
+    });
+  else found.push(...away.map((queue) => about(queue, `serves nobody: ${queue.state}`)));
+  return found.map((one) => ({ ...one, outage: true }));
+}
+
+/** `listed` may name a queue twice. `unavailable`: how many queues serve nobody, listed or not. */
+export function verdict(nodes: Node[], listed: Queue[], tolerance?: Tolerance, unavailable = 0): Finding[] {
+  const queues = [
+    ...new Map(listed.map((queue) => [JSON.stringify([queue.vhost, queue.name]), queue])).values(),
+  ];
+  const found = outages(queues.filter(isAway), tolerance, unavailable);
   for (const node of nodes) {
     const to = ["nodes", node.name];
     const add = (text: string) => found.push({ text: `${node.name} ${text}`, to, action: "open node" });
@@ -38,17 +78,12 @@ export function verdict(nodes: Node[], queues: Queue[], tolerance?: Tolerance): 
     if (node.partitions?.length) add(`does not reach ${node.partitions.join(", ")}`);
     if (node.being_drained) add("is in maintenance: it takes no clients");
   }
-  const seen = new Set<string>();
-  for (const queue of [...queues].sort(worstFirst)) {
-    const name = `${queue.name} (${queue.vhost})`;
-    if (seen.has(name)) continue;
-    seen.add(name);
-    const add = (text: string) =>
-      found.push({ text: `${name} ${text}`, to: ["queues", queue.vhost, queue.name], action: "open queue" });
-    if (AWAY.has(queue.state ?? "")) add(`serves nobody: ${queue.state}`);
-    else if (queue.consumers === 0 && growth(queue) > 0)
-      add(
-        `holds ${count(queue.messages)} ${queue.messages === 1 ? "message" : "messages"}, grows by ${rate(growth(queue))}/s and has no consumer`,
+  for (const queue of queues.filter((one) => !isAway(one)).sort((a, b) => growth(b) - growth(a))) {
+    const grows = `holds ${count(queue.messages)} ${queue.messages === 1 ? "message" : "messages"}, grows by ${rate(growth(queue))}/s`;
+    if (lacksConsumer(queue) && growth(queue) > 0) found.push(about(queue, `${grows} and has no consumer`));
+    else if (isHeldUp(queue))
+      found.push(
+        about(queue, `${grows}, and consumers hold ${count(queue.messages_unacknowledged)} unacknowledged`),
       );
   }
   return found;

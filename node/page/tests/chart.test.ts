@@ -35,3 +35,10 @@ test("samples that the node repeats until its next look are no halt", () => {
   const repeated = { ...line, stats: { publish: 31, publish_details: { rate: 4, samples } } };
   assert.deepEqual(series([repeated], "rate"), series([line], "rate"));
 });
+
+test("an unknown sample is a gap, and so is the rate beside it or across a counter that began anew", () => {
+  const samples = [5, 0, 90, 80, null, 10].map((sample, at) => ({ sample, timestamp: 30_000 - at * 5000 }));
+  const broken = { ...line, stats: { publish_details: { rate: 0, samples } } };
+  assert.deepEqual(series([broken], "level")[1], [10, null, 80, 90, 0, 5]);
+  assert.deepEqual(series([broken], "rate")[1], [null, null, 2, null, 1]);
+});

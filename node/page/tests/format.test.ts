@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { bytes, count, duration, rate } from "../src/format";
+import { bytes, count, duration, rate, total, visible } from "../src/format";
 
 test("a figure that is missing is a dash, never NaN", () => {
   for (const show of [count, rate, bytes, duration]) {
@@ -19,4 +19,13 @@ test("sizes, rates and times read as people say them", () => {
   assert.equal(duration(1404), "1.4 s");
   assert.equal(duration(12_404), "12 s");
   assert.equal(duration(90_061_000), "1 d 1 h");
+});
+
+test("names that differ only in blanks or line feeds look different", () => {
+  const names = ["a b", " a b", "a b ", "a  b", "a\nb", "a\tb", "a\u00a0b", "größe"];
+  assert.deepEqual(names.map(visible), ["a b", "␣a b", "a b␣", "a␣␣b", "a␊b", "a␉b", "a\\u00a0b", "größe"]);
+});
+
+test("a sum with an unknown part is unknown", () => {
+  assert.deepEqual([total([1, 2]), total([1, undefined]), total([])], [3, undefined, 0]);
 });

@@ -3,7 +3,7 @@ import test from "node:test";
 import { pageOf } from "../src/found";
 import type { Binding, Permission } from "../src/model";
 import { perSecond } from "../src/moving";
-import { points } from "../src/parts/trend";
+import { stretches } from "../src/parts/trend";
 import { MOST, picture } from "../src/picture";
 import { allows, summary } from "../src/rights";
 import { shell } from "../src/shell";
@@ -13,12 +13,16 @@ test("a rate is the difference between answers; a sum that lost a node has none"
   assert.equal(perSecond([seen(1000, 5), seen(3000, 205)], "publish"), 100);
   assert.equal(perSecond([seen(1000, 5), seen(1200, 205)], "publish"), undefined);
   assert.equal(perSecond([seen(1000, 205), seen(3000, 5)], "publish"), undefined);
+  const returned = [{ ...seen(1000, 5), source: "rabbit@b" }, seen(3000, 90_005)];
+  assert.equal(perSecond(returned, "publish"), undefined);
 });
 
 test("a trend is drawn from the oldest sample to the newest", () => {
-  const sample = (timestamp: number, level: number) => ({ timestamp, sample: level });
-  assert.equal(points([sample(2, 10), sample(1, 0)]), "0,19.0 90,1.0");
-  assert.equal(points([sample(1, 0)]), undefined);
+  const sample = (timestamp: number, level: number | null) => ({ timestamp, sample: level });
+  assert.deepEqual(stretches([sample(2, 10), sample(1, 0)]), ["0,19.0 90,1.0"]);
+  assert.deepEqual(stretches([sample(1, 0)]), []);
+  const broken = [10, 10, null, 10, 10, null, 0].map((level, at) => sample(at, level));
+  assert.deepEqual(stretches(broken), ["0,1.0 15,1.0", "45,1.0 60,1.0"]);
 });
 
 test("permissions are judged as the broker does", () => {

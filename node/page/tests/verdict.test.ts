@@ -28,11 +28,48 @@ test("each trouble is named with the page that shows it", () => {
   assert.deepEqual(
     found.map((one) => one.text),
     [
+      "q (/) serves nobody: down",
       "rabbit@a does not answer. Fault tolerance: can lose 0 more disc nodes",
       "rabbit@b is short of disc space: publishers wait",
-      "q (/) serves nobody: down",
       "invoices (/) holds 38,830 messages, grows by 96/s and has no consumer",
     ],
   );
   assert.deepEqual(found[3]?.to, ["queues", "/", "invoices"]);
+});
+
+const texts = (...given: Parameters<typeof verdict>) => verdict(...given).map((one) => one.text);
+
+test("an outage comes first, and many queues do not hide the nodes", () => {
+  const away = ["a", "b", "c", "d"].map((name) => queue({ name, state: "minority" }));
+  const found = verdict(
+    [node({ running: false })],
+    away,
+    { text: "no majority: 1 of 3 disc nodes run" },
+    250,
+  );
+  assert.deepEqual(
+    found.map((one) => [one.text.split(".")[0], one.outage]),
+    [
+      ["The cluster has lost its majority", true],
+      ["250 queues serve nobody", true],
+      ["rabbit@a does not answer", undefined],
+    ],
+  );
+});
+
+const growing = { messages: 50, messages_details: { rate: 10 } };
+
+test("a stream without a reader is normal", () => {
+  assert.deepEqual(texts([], [queue({ ...growing, type: "stream", consumers: 0 })]), []);
+});
+
+test("a queue that grows while its consumer holds messages is not", () => {
+  const acks = { message_stats: { ack_details: { rate: 100 } } };
+  assert.deepEqual(
+    texts([], [queue({ ...growing, ...acks, messages_ready: 48, messages_unacknowledged: 2 })]),
+    ["invoices (/) holds 50 messages, grows by 10/s, and consumers hold 2 unacknowledged"],
+  );
+  const delivered = { ...growing, messages_ready: 0, messages_unacknowledged: 50 };
+  assert.equal(texts([], [queue(delivered)]).length, 1);
+  assert.deepEqual(texts([], [queue({ ...delivered, ...acks })]), []);
 });

@@ -1,7 +1,7 @@
 /** Bindings as a table, seen from one of their ends. */
 
 import { path, remove } from "../api";
-import { table } from "../format";
+import { table, visible } from "../format";
 import type { Binding } from "../model";
 import { Link } from "../parts/basics";
 import { confirm } from "../parts/confirm";
@@ -47,7 +47,7 @@ export function Bindings(props: {
         {
           id: "key",
           title: "Routing key",
-          cell: (one) => <code>{one.routing_key}</code>,
+          cell: (one) => <code>{visible(one.routing_key)}</code>,
           by: (one) => one.routing_key,
         },
         { id: "arguments", title: "Arguments", cell: (one) => table(one.arguments), wide: true },

@@ -1,15 +1,15 @@
 /** Which channel holds messages that nobody acknowledges. */
 
 import { path } from "../api";
-import { count, NONE, rate } from "../format";
+import { count, NONE, rate, visible } from "../format";
 import { useLive } from "../live";
 import { type Channel, rateOf } from "../model";
 import { useMoving } from "../moving";
 import { Facts, Link, Missing, Trouble } from "../parts/basics";
 import { type Column, Filter, matching, Table } from "../parts/table";
 import { vhost } from "../router";
-import type { PageProps } from ".";
 import { Consumers } from "./consumers";
+import type { PageProps } from "./props";
 
 const modeOf = (one: Channel) => (one.confirm ? "confirms" : one.transactional ? "transactions" : "plain");
 
@@ -20,7 +20,7 @@ export const channelColumns: Column<Channel>[] = [
     cell: (one) => <Link to={["channels", one.name]}>{one.name}</Link>,
     by: (one) => one.name,
   },
-  { id: "user", title: "User", cell: (one) => one.user, by: (one) => one.user, wide: true },
+  { id: "user", title: "User", cell: (one) => visible(one.user), by: (one) => one.user, wide: true },
   {
     id: "mode",
     title: "Mode",

@@ -1,16 +1,16 @@
 /** One connection, with its channels. */
 
 import { path, remove } from "../api";
-import { bytes, NONE, time, value } from "../format";
+import { bytes, NONE, time, value, visible } from "../format";
 import { useLive } from "../live";
 import type { Channel, Connection } from "../model";
 import { Facts, Link, Missing, State, Trouble } from "../parts/basics";
 import { confirm } from "../parts/confirm";
 import { Table } from "../parts/table";
 import { go } from "../router";
-import type { PageProps } from ".";
 import { channelColumns } from "./channels";
 import { closeConnections, connectionTone } from "./connections";
+import type { PageProps } from "./props";
 
 export function ConnectionPage({ names: [name = ""] }: PageProps) {
   const address = `/connections${path(name)}`;
@@ -22,7 +22,8 @@ export function ConnectionPage({ names: [name = ""] }: PageProps) {
   return (
     <>
       <h1>
-        Connection {one?.user_provided_name || name} {one?.user_provided_name && <small>{name}</small>}
+        Connection {visible(one?.user_provided_name || name)}{" "}
+        {one?.user_provided_name && <small>{name}</small>}
       </h1>
       <p class="buttons">
         <button

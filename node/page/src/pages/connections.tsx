@@ -1,7 +1,7 @@
 /** Who is connected, and from where. */
 
 import { path, remove } from "../api";
-import { bytes, count, NONE } from "../format";
+import { bytes, count, NONE, total, visible } from "../format";
 import { useLive } from "../live";
 import type { Connection } from "../model";
 import { Link, State, type Tone, Trouble } from "../parts/basics";
@@ -24,8 +24,14 @@ const columns: Column<Connection>[] = [
     cell: (one) => <Link to={["connections", one.name]}>{clientOf(one)}</Link>,
     by: clientOf,
   },
-  { id: "user", title: "User", cell: (one) => one.user, by: (one) => one.user, wide: true },
-  { id: "in_vhost", title: "Virtual host", cell: (one) => one.vhost, by: (one) => one.vhost, wide: true },
+  { id: "user", title: "User", cell: (one) => visible(one.user), by: (one) => one.user, wide: true },
+  {
+    id: "in_vhost",
+    title: "Virtual host",
+    cell: (one) => visible(one.vhost),
+    by: (one) => one.vhost,
+    wide: true,
+  },
   {
     id: "address",
     title: "Address",
@@ -90,8 +96,7 @@ export function grouped(rows: Connection[], by: string): Group[] {
   return [...found].map(([name, connections]) => ({ name, connections }));
 }
 
-const sum = (group: Group, of: (one: Connection) => number | undefined) =>
-  group.connections.reduce((all, one) => all + (of(one) ?? 0), 0);
+const sum = (group: Group, of: (one: Connection) => number | undefined) => total(group.connections.map(of));
 
 const groupColumns = (by: string): Column<Group>[] => [
   {

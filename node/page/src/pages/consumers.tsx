@@ -1,7 +1,7 @@
 /** Who takes messages, by the name that the client gives itself. */
 
 import { path } from "../api";
-import { count } from "../format";
+import { count, visible } from "../format";
 import { useLive } from "../live";
 import type { Connection, Consumer } from "../model";
 import { Link, State } from "../parts/basics";
@@ -46,7 +46,7 @@ export function Consumers(props: { consumers: Consumer[] | undefined; of: "queue
               cell: (one) =>
                 one.queue && <Link to={["queues", one.queue.vhost, one.queue.name]}>{one.queue.name}</Link>,
             },
-        { id: "tag", title: "Tag", cell: (one) => one.consumer_tag, wide: true },
+        { id: "tag", title: "Tag", cell: (one) => visible(one.consumer_tag), wide: true },
         {
           id: "holds",
           title: "Acknowledges",

@@ -2,7 +2,7 @@
 
 import { useState } from "preact/hooks";
 import { fetchApi, path, requestText } from "../api";
-import { count } from "../format";
+import { count, visible } from "../format";
 import { Table } from "../parts/table";
 import { vhost } from "../router";
 
@@ -97,8 +97,8 @@ export function Definitions() {
               columns={[
                 { id: "action", title: "Change", cell: (one) => one.action },
                 { id: "kind", title: "Kind", cell: (one) => one.kind.replaceAll("_", " ") },
-                { id: "name", title: "Name", cell: (one) => one.name },
-                { id: "vhost", title: "Virtual host", cell: (one) => one.vhost },
+                { id: "name", title: "Name", cell: (one) => visible(one.name) },
+                { id: "vhost", title: "Virtual host", cell: (one) => visible(one.vhost) },
               ]}
               rows={file.preview.changes}
               id={(one) => `${one.kind} ${one.vhost} ${one.name}`}

@@ -3,7 +3,7 @@
 import { useState } from "preact/hooks";
 import { path, post, remove } from "../api";
 import { readArguments } from "../arguments";
-import { rate, table } from "../format";
+import { rate, table, visible } from "../format";
 import { useLive } from "../live";
 import type { Binding, Exchange, Explanation, Page, Queue } from "../model";
 import { useMoving } from "../moving";
@@ -12,9 +12,9 @@ import { Bound } from "../parts/bound";
 import { confirm } from "../parts/confirm";
 import { PublishForm } from "../parts/publish";
 import { go } from "../router";
-import type { PageProps } from ".";
 import { Bindings } from "./bindings";
 import { shownName } from "./exchanges";
+import type { PageProps } from "./props";
 
 /** Asks the node where a message would go; nothing is published. */
 function Route(props: { vhost: string; exchange: string; headers: boolean }) {
@@ -141,7 +141,7 @@ export function ExchangePage({ names: [vhost = "", name = ""] }: PageProps) {
   return (
     <>
       <h1>
-        Exchange {isDefault ? shownName("") : name} <small>in {vhost}</small>
+        Exchange {isDefault ? shownName("") : visible(name)} <small>in {visible(vhost)}</small>
       </h1>
       <Trouble error={live.error} at={live.at} />
       {one && (

@@ -2,14 +2,14 @@
 
 import { path, put } from "../api";
 import { readArguments } from "../arguments";
-import { rate } from "../format";
+import { rate, visible } from "../format";
 import { useLive } from "../live";
 import { type Exchange, rateOf } from "../model";
 import { Field, Fold, Form, Link, Trouble } from "../parts/basics";
 import { type Column, Filter, matching, Table } from "../parts/table";
 import { vhost as chosenVhost } from "../router";
-import type { PageProps } from ".";
 import { likelyVhost, useVhosts } from "./choices";
+import type { PageProps } from "./props";
 
 export const shownName = (name: string) => name || "(default exchange)";
 
@@ -22,7 +22,13 @@ const columns: Column<Exchange>[] = [
     ),
     by: (one) => one.name,
   },
-  { id: "in_vhost", title: "Virtual host", cell: (one) => one.vhost, by: (one) => one.vhost, wide: true },
+  {
+    id: "in_vhost",
+    title: "Virtual host",
+    cell: (one) => visible(one.vhost),
+    by: (one) => one.vhost,
+    wide: true,
+  },
   { id: "type", title: "Type", cell: (one) => one.type, by: (one) => one.type },
   {
     id: "features",

@@ -1,7 +1,7 @@
 /** "What was that at three o'clock?": queues that changed their leader. */
 
 import { events, type Failover, told } from "../failovers";
-import { count, duration, NONE, time } from "../format";
+import { count, duration, NONE, time, visible } from "../format";
 import { useFailovers } from "../marks";
 import { Link, Trouble } from "../parts/basics";
 import { Filter, matching, Table } from "../parts/table";
@@ -45,7 +45,7 @@ export function Failovers() {
             cell: (one) => <Link to={["queues", one.vhost, one.name]}>{one.name}</Link>,
             by: (one) => one.name,
           },
-          { id: "vhost", title: "Virtual host", cell: (one) => one.vhost, wide: true },
+          { id: "vhost", title: "Virtual host", cell: (one) => visible(one.vhost), wide: true },
           {
             id: "from",
             title: "From",

@@ -2,7 +2,7 @@
 
 import { useEffect, useState } from "preact/hooks";
 import { get, path, remove } from "../api";
-import { bytes, count, duration, NONE, time } from "../format";
+import { bytes, count, duration, NONE, time, visible } from "../format";
 import { useLive } from "../live";
 import type { Message, Queue } from "../model";
 import { Fold, Link, Trouble } from "../parts/basics";
@@ -11,10 +11,10 @@ import { confirm } from "../parts/confirm";
 import { Cells, type Column } from "../parts/table";
 import { refine, route } from "../router";
 import { settings } from "../settings";
-import type { PageProps } from ".";
 import { GetMessages } from "./get_messages";
 import { FIRST_BYTES, type Looked, OpenedMessage } from "./message";
 import { MoveForm } from "./move";
+import type { PageProps } from "./props";
 
 const age = (message: Message) => (message.arrived_at ? duration(Date.now() - message.arrived_at) : NONE);
 
@@ -216,7 +216,7 @@ export function MessagesPage({ names: [vhost = "", name = ""] }: PageProps) {
   return (
     <>
       <h1>
-        Messages in <Link to={["queues", vhost, name]}>{name}</Link> <small>in {vhost}</small>
+        Messages in <Link to={["queues", vhost, name]}>{name}</Link> <small>in {visible(vhost)}</small>
       </h1>
       <p>
         Looking takes nothing out.

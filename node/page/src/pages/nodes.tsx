@@ -3,7 +3,7 @@
 import { useState } from "preact/hooks";
 import { path, post, put } from "../api";
 import { reach, troubles } from "../cluster";
-import { bytes, duration, time } from "../format";
+import { bytes, duration, time, visible } from "../format";
 import { useLive } from "../live";
 import type { Explanation, Node } from "../model";
 import { Command, Facts, Fold, Gauge, Trouble } from "../parts/basics";
@@ -14,8 +14,8 @@ import { Table } from "../parts/table";
 import { may } from "../session";
 import { shell } from "../shell";
 import type { Tolerance } from "../verdict";
-import type { PageProps } from ".";
 import { NodeState, nodeColumns } from "./node_columns";
+import type { PageProps } from "./props";
 
 /** Two clusters that cannot see each other look alike from each side: the view of every node is shown. */
 function Matrix(props: { nodes: Node[] }) {
@@ -24,7 +24,7 @@ function Matrix(props: { nodes: Node[] }) {
     <Table
       caption="Who reaches whom"
       columns={[
-        { id: "from", title: "Who reaches whom", cell: (node) => node.name },
+        { id: "from", title: "Who reaches whom", cell: (node) => visible(node.name) },
         ...nodes.map((to) => ({
           id: to.name,
           title: to.name,

@@ -1,10 +1,11 @@
 /** Is all well? A verdict, what moves, the nodes. */
 
 import { path } from "../api";
-import { count, rate } from "../format";
-import { useLive } from "../live";
+import { count, rate, visible } from "../format";
+import { type Live, useLive } from "../live";
 import {
   countOf,
+  type Gaps,
   type Node,
   type Page,
   type Queue,
@@ -23,7 +24,8 @@ import { may } from "../session";
 import { type Tolerance, verdict } from "../verdict";
 import { nodeColumns } from "./node_columns";
 
-const SHOWN = "columns=name,vhost,state,consumers,messages,messages_ready,messages_details.rate";
+const SHOWN =
+  "columns=name,vhost,type,state,consumers,messages,messages_ready,messages_unacknowledged,messages_details.rate,message_stats.ack_details.rate";
 
 /** The queues that grow most, and those in the state that the alphabet puts first: crashed, down, minority. */
 function useWorst(): { growing: Queue[] | undefined; away: Queue[] | undefined } {
@@ -36,21 +38,25 @@ function useWorst(): { growing: Queue[] | undefined; away: Queue[] | undefined }
 
 const MOST = 8;
 
-function Verdict(props: { nodes: Node[] | undefined; queues: Queue[] | undefined }) {
+function Verdict(props: { nodes: Node[] | undefined; queues: Queue[] | undefined; gaps: Gaps | undefined }) {
   const { nodes, queues } = props;
   const tolerance = useLive<Tolerance>(nodes?.some((node) => !node.running) ? "/fault-tolerance" : null);
   if ((!nodes && may("monitoring")) || !queues) return <p class="verdict faint">Looking …</p>;
-  const found = verdict(nodes ?? [], queues, tolerance.data);
+  const found = verdict(nodes ?? [], queues, tolerance.data, props.gaps?.unavailable_queues);
+  const outage = found[0]?.outage;
+  // Users who may not see the nodes hear of absent ones from the totals.
+  for (const name of nodes ? [] : (props.gaps?.absent_nodes ?? []))
+    found.push({ text: `${name} does not answer`, to: ["queues"], action: "open queues" });
   if (found.length === 0)
     return <p class="verdict good">● All is well: every node answers, no alarm, no queue is stuck.</p>;
   return (
-    <section class="verdict warn" aria-label="What needs you">
+    <section class={`verdict ${outage ? "bad" : "warn"}`} aria-label="What needs you">
       <h2>
-        ▲ {found.length} {found.length === 1 ? "thing needs" : "things need"} you
+        {outage ? "✖ Outage:" : "▲"} {found.length} {found.length === 1 ? "thing needs" : "things need"} you
       </h2>
       <ul aria-live="polite">
         {found.slice(0, MOST).map((one) => (
-          <li key={one.text.replace(/[\d.,]+/g, "")}>
+          <li key={one.text.replace(/[\d.,]+/g, "")} class={one.outage ? "outage" : undefined}>
             {one.text} <Link to={one.to}>{one.action}</Link>
           </li>
         ))}
@@ -61,15 +67,14 @@ function Verdict(props: { nodes: Node[] | undefined; queues: Queue[] | undefined
 }
 
 /** Queued messages and message rates: of everything, or of one virtual host. */
-function Movement() {
+function Movement(props: { all: Live<Totals & Vhost> }) {
+  const { all } = props;
   const name = vhost.value;
-  const all = useLive<Totals & Vhost>(
-    `${name ? `/vhosts${path(name)}` : "/overview"}?${samplesQuery()}`,
-    1000,
-  );
+  const absent = all.data?.absent_nodes?.join(", ") ?? "";
+  const unavailable = all.data?.unavailable_queues;
   const stats = all.data?.message_stats;
   const queued = name ? (all.data as Stats | undefined) : all.data?.queue_totals;
-  const newest = useMoving(stats, all.at);
+  const newest = useMoving(stats, all.at, `${name} ${absent}`);
   const lost = (newest("drop_unroutable") ?? 0) + (newest("return_unroutable") ?? 0);
   return (
     <>
@@ -78,8 +83,16 @@ function Movement() {
         queued={queued}
         stats={stats}
         at={all.at}
+        source={`${name} ${absent}`}
         also={{ title: "confirm", colour: 4, name: "confirm" }}
       />
+      {unavailable && (
+        <p class="faint">
+          The number of queued messages is unknown while {count(unavailable)}{" "}
+          {unavailable === 1 ? "queue is" : "queues are"} unavailable.
+        </p>
+      )}
+      {absent && <p class="faint">Rates, connections, channels and consumers do not include {absent}.</p>}
       {lost > 0 && <p class="warn">▲ {rate(lost)} messages/s reach no queue.</p>}
       {all.data?.object_totals && <Objects totals={all.data} />}
     </>
@@ -119,7 +132,7 @@ function Growing(props: { queues: Queue[] | undefined }) {
             title: "Queue",
             cell: (one) => <Link to={["queues", one.vhost, one.name]}>{one.name}</Link>,
           },
-          { id: "vhost", title: "Virtual host", cell: (one) => one.vhost, wide: true },
+          { id: "vhost", title: "Virtual host", cell: (one) => visible(one.vhost), wide: true },
           { id: "queued", title: "Ready", cell: (one) => count(one.messages_ready), number: true },
           { id: "growth", title: "More /s", cell: (one) => rate(one.messages_details?.rate), number: true },
           { id: "takers", title: "Consumers", cell: (one) => count(one.consumers), number: true },
@@ -171,13 +184,17 @@ function PortsAndChurn() {
 export function Overview() {
   const nodes = useLive<Node[]>(may("monitoring") ? "/nodes" : null, 1000);
   const { growing, away } = useWorst();
+  const all = useLive<Totals & Vhost>(
+    `${vhost.value ? `/vhosts${path(vhost.value)}` : "/overview"}?${samplesQuery()}`,
+    1000,
+  );
   return (
     <>
       <h1>
-        Overview {vhost.value && <small>of {vhost.value}</small>} <RangeChoice />
+        Overview {vhost.value && <small>of {visible(vhost.value)}</small>} <RangeChoice />
       </h1>
-      <Verdict nodes={nodes.data} queues={growing && away && [...away, ...growing]} />
-      <Movement />
+      <Verdict nodes={nodes.data} queues={growing && away && [...away, ...growing]} gaps={all.data} />
+      <Movement all={all} />
       <Growing queues={growing} />
       {may("monitoring") && (
         <>

@@ -3,7 +3,7 @@
 import { useState } from "preact/hooks";
 import { path, put, remove } from "../api";
 import { readArguments, writeArguments } from "../arguments";
-import { count, table } from "../format";
+import { count, table, visible } from "../format";
 import { useLive } from "../live";
 import type { Page, Policy, Queue } from "../model";
 import { Field, Form, Link, Trouble } from "../parts/basics";
@@ -27,8 +27,14 @@ function List(props: {
     <Table
       caption={props.title}
       columns={[
-        { id: "vhost", title: "Virtual host", cell: (one) => one.vhost, by: (one) => one.vhost, wide: true },
-        { id: "name", title: "Name", cell: (one) => one.name, by: (one) => one.name },
+        {
+          id: "vhost",
+          title: "Virtual host",
+          cell: (one) => visible(one.vhost),
+          by: (one) => one.vhost,
+          wide: true,
+        },
+        { id: "name", title: "Name", cell: (one) => visible(one.name), by: (one) => one.name },
         { id: "pattern", title: "Pattern", cell: (one) => <code>{one.pattern}</code> },
         { id: "apply", title: "Applies to", cell: (one) => one["apply-to"], wide: true },
         { id: "definition", title: "Definition", cell: (one) => table(one.definition) },

@@ -3,7 +3,7 @@
 import { useState } from "preact/hooks";
 import { path, post, remove } from "../api";
 import { readArguments } from "../arguments";
-import { bytes, count, duration, value } from "../format";
+import { bytes, count, duration, value, visible } from "../format";
 import { useLive } from "../live";
 import type { Binding, Exchange, Explanation, Node, Queue, Stats } from "../model";
 import { Facts, Field, Fold, Form, Link, Missing, queueTone, State, Trouble } from "../parts/basics";
@@ -17,17 +17,18 @@ import { go, href } from "../router";
 import { may } from "../session";
 import { settings } from "../settings";
 import { shell } from "../shell";
-import type { PageProps } from ".";
+import { isAway } from "../verdict";
 import { Bindings } from "./bindings";
 import { Consumers } from "./consumers";
 import { MoveForm } from "./move";
+import type { PageProps } from "./props";
 
-function Why(props: { address: string }) {
+function Why(props: { address: string; away: boolean }) {
   const why = useLive<Explanation>(`/explain/queue${props.address}`, 2000).data;
   if (!why) return null;
   return (
-    <section class={`verdict ${why.ok ? "good" : "warn"}`} aria-label="Why is it slow?">
-      <h2>{why.ok ? "● Nothing holds it up" : "▲ Why is it slow?"}</h2>
+    <section class={`verdict ${props.away ? "bad" : why.ok ? "good" : "warn"}`} aria-label="Why is it slow?">
+      <h2>{props.away ? "✖ It serves nobody" : why.ok ? "● Nothing holds it up" : "▲ Why is it slow?"}</h2>
       {why.reasons.length > 0 && (
         <ol aria-live="polite">
           {why.reasons.map((reason) => (
@@ -174,7 +175,7 @@ function Settings(props: { queue: Queue }) {
     <Table
       caption="Settings and where each comes from"
       columns={[
-        { id: "setting", title: "Setting", cell: (one) => one.name },
+        { id: "setting", title: "Setting", cell: (one) => visible(one.name) },
         {
           id: "value",
           title: "Value",
@@ -200,6 +201,7 @@ function Charts(props: { queue: Queue; at: number }) {
       queued={queue as unknown as Stats}
       stats={queue.message_stats}
       at={props.at}
+      source={queue.node ?? ""}
       also={{ title: "redeliver", colour: 7, name: "redeliver" }}
       queue={[queue.vhost, queue.name]}
     />
@@ -218,7 +220,7 @@ export function QueuePage({ names: [vhost = "", name = ""] }: PageProps) {
   return (
     <>
       <h1>
-        Queue {name} <small>in {vhost}</small> <RangeChoice most={3600} />
+        Queue {visible(name)} <small>in {visible(vhost)}</small> <RangeChoice most={3600} />
       </h1>
       <Trouble error={live.error} at={live.at} />
       {queue && (
@@ -245,7 +247,7 @@ export function QueuePage({ names: [vhost = "", name = ""] }: PageProps) {
             <PublishForm vhost={vhost} exchange="amq.default" routingKey={name} done={live.again} />
           )}
           {tool === "move" && <MoveForm from={[queue]} done={live.again} />}
-          <Why address={address} />
+          <Why address={address} away={isAway(queue)} />
           <Charts queue={queue} at={live.at} />
           <Facts
             of={[

@@ -1,16 +1,18 @@
 /** What the list of queues can show of each. */
 
-import { bytes, count, rate } from "../format";
+import { bytes, count, rate, visible } from "../format";
 import { type Queue, rateOf } from "../model";
 import { Link, queueTone, State } from "../parts/basics";
 import type { Column } from "../parts/table";
 import { Trend } from "../parts/trend";
+import { isHeldUp, lacksConsumer } from "../verdict";
 
 function StateOf(props: { queue: Queue }) {
   const { queue } = props;
   const tone = queueTone(queue.state);
-  if (tone !== "bad" && queue.consumers === 0 && (queue.messages ?? 0) > 0)
+  if (tone !== "bad" && lacksConsumer(queue) && (queue.messages ?? 0) > 0)
     return <State tone="warn">no consumer</State>;
+  if (tone !== "bad" && isHeldUp(queue)) return <State tone="warn">held up</State>;
   return <State tone={tone}>{queue.state ?? "unknown"}</State>;
 }
 
@@ -33,7 +35,7 @@ export const COLUMNS: QueueColumn[] = [
   {
     id: "vhost",
     title: "Virtual host",
-    cell: (queue) => queue.vhost,
+    cell: (queue) => visible(queue.vhost),
     by: (queue) => queue.vhost,
     wide: true,
     width: "8em",
@@ -55,7 +57,8 @@ export const COLUMNS: QueueColumn[] = [
     by: (queue) => queue.state,
     width: "10em",
     narrow: "3.6em",
-    needs: "state,consumers,messages",
+    needs:
+      "type,state,consumers,messages,messages_ready,messages_unacknowledged,messages_details.rate,message_stats.ack_details.rate",
   },
   {
     id: "messages_ready",
@@ -149,7 +152,7 @@ export const COLUMNS: QueueColumn[] = [
   {
     id: "policy",
     title: "Policy",
-    cell: (queue) => queue.policy,
+    cell: (queue) => visible(queue.policy),
     by: (queue) => queue.policy,
     wide: true,
     width: "9em",

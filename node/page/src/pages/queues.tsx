@@ -11,9 +11,9 @@ import { LongTable } from "../parts/long";
 import { Filter, orderOf } from "../parts/table";
 import { purge, removeQueues } from "../queue_actions";
 import { refine, route, vhost } from "../router";
-import type { PageProps } from ".";
 import { likelyVhost, useVhosts } from "./choices";
 import { MoveForm } from "./move";
+import type { PageProps } from "./props";
 import { COLUMNS } from "./queue_columns";
 
 /** The columns of this view: those of the address, else the usual ones. */

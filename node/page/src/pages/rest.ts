@@ -1,7 +1,6 @@
 /** Every page but the first: loaded while the first is looked at, so that they open also when the node has just died. */
 
 import type { ComponentType } from "preact";
-import type { PageProps } from ".";
 import { ChannelPage, Channels } from "./channels";
 import { ConnectionPage } from "./connection";
 import { Connections } from "./connections";
@@ -12,6 +11,7 @@ import { Failovers } from "./failovers";
 import { MessagesPage } from "./messages";
 import { NodePage, Nodes } from "./nodes";
 import { Policies } from "./policies";
+import type { PageProps } from "./props";
 import { QueuePage } from "./queue";
 import { Queues } from "./queues";
 import { Shovels } from "./shovels";

@@ -1,7 +1,7 @@
 /** Shovels: what moves messages, whether it runs, and if not, why. */
 
 import { path, put, remove } from "../api";
-import { count, NONE } from "../format";
+import { count, NONE, visible } from "../format";
 import { useLive } from "../live";
 import type { Shovel } from "../model";
 import { Field, Fold, Form, State, type Tone, Trouble } from "../parts/basics";
@@ -46,11 +46,11 @@ export function Shovels() {
           {
             id: "vhost",
             title: "Virtual host",
-            cell: (one) => one.vhost,
+            cell: (one) => visible(one.vhost),
             by: (one) => one.vhost,
             wide: true,
           },
-          { id: "name", title: "Name", cell: (one) => one.name, by: (one) => one.name },
+          { id: "name", title: "Name", cell: (one) => visible(one.name), by: (one) => one.name },
           {
             id: "state",
             title: "State",

@@ -1,6 +1,7 @@
 /** One user: tags, password, and what may be done in each virtual host. */
 
 import { get, path, put, remove } from "../api";
+import { visible } from "../format";
 import { useLive } from "../live";
 import { type Permission, tagsOf, type User } from "../model";
 import { Field, Fold, Form, Missing, Trouble } from "../parts/basics";
@@ -8,8 +9,8 @@ import { confirm } from "../parts/confirm";
 import { Table } from "../parts/table";
 import { go } from "../router";
 import { shell } from "../shell";
-import type { PageProps } from ".";
 import { likelyVhost, useVhosts } from "./choices";
+import type { PageProps } from "./props";
 import { TAGS } from "./users";
 
 /** Gives a user what another has, in every virtual host. */
@@ -51,8 +52,8 @@ function TopicPermissions(props: { name: string; vhosts: string[] }) {
       <Table
         caption="Topic permissions"
         columns={[
-          { id: "vhost", title: "Virtual host", cell: (one) => one.vhost },
-          { id: "exchange", title: "Exchange", cell: (one) => one.exchange },
+          { id: "vhost", title: "Virtual host", cell: (one) => visible(one.vhost) },
+          { id: "exchange", title: "Exchange", cell: (one) => visible(one.exchange) },
           { id: "write", title: "Write", cell: (one) => <code>{one.write || "nothing"}</code> },
           { id: "read", title: "Read", cell: (one) => <code>{one.read || "nothing"}</code> },
           {
@@ -105,14 +106,19 @@ export function UserPage({ names: [name = ""] }: PageProps) {
   const one = user.data;
   return (
     <>
-      <h1>User {name}</h1>
+      <h1>User {visible(name)}</h1>
       <Trouble error={user.error ?? permissions.error} at={user.at} />
       <p>Tags: {one ? tagsOf(one).join(", ") || "none" : "…"}</p>
       <h2>Permissions</h2>
       <Table
         caption="Permissions"
         columns={[
-          { id: "vhost", title: "Virtual host", cell: (each) => each.vhost, by: (each) => each.vhost },
+          {
+            id: "vhost",
+            title: "Virtual host",
+            cell: (each) => visible(each.vhost),
+            by: (each) => each.vhost,
+          },
           { id: "configure", title: "Configure", cell: (each) => <code>{each.configure || "nothing"}</code> },
           { id: "write", title: "Write", cell: (each) => <code>{each.write || "nothing"}</code> },
           { id: "read", title: "Read", cell: (each) => <code>{each.read || "nothing"}</code> },

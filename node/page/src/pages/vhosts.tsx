@@ -2,7 +2,7 @@
 
 import type { ComponentChildren } from "preact";
 import { path, put, remove } from "../api";
-import { count, rate } from "../format";
+import { count, rate, visible } from "../format";
 import { useLive } from "../live";
 import { type Permission, rateOf, type Vhost } from "../model";
 import { Facts, Field, Fold, Form, Link, Missing, State, Trouble } from "../parts/basics";
@@ -11,12 +11,12 @@ import { Table } from "../parts/table";
 import { summary } from "../rights";
 import { go } from "../router";
 import { shell } from "../shell";
-import type { PageProps } from ".";
 import { likelyVhost, useVhosts } from "./choices";
+import type { PageProps } from "./props";
 
 const removeVhost = (one: Vhost, done: () => void) =>
   confirm({
-    what: `Delete virtual host ${one.name} with its queues and ${count(one.messages ?? 0)} messages`,
+    what: `Delete virtual host ${visible(one.name)} with its queues and ${one.messages === undefined ? "an unknown number of" : count(one.messages)} messages`,
     name: one.name,
     command: shell("rabbitmqctl", "delete_vhost", one.name),
     go: async () => {
@@ -108,7 +108,7 @@ export function VhostPage({ names: [name = ""] }: PageProps) {
   const one = live.data;
   return (
     <>
-      <h1>Virtual host {name}</h1>
+      <h1>Virtual host {visible(name)}</h1>
       <Trouble error={live.error} at={live.at} />
       {one && (
         <Facts

@@ -3,11 +3,15 @@
 import type { ComponentChildren } from "preact";
 import { useId, useRef, useState } from "preact/hooks";
 import type { ApiError } from "../api";
-import { bytes, count, NONE, time } from "../format";
+import { bytes, count, NONE, time, visible } from "../format";
 import { href } from "../router";
 
 export function Link(props: { to: string[]; query?: Record<string, string>; children: ComponentChildren }) {
-  return <a href={href(props.to, props.query)}>{props.children}</a>;
+  return (
+    <a href={href(props.to, props.query)}>
+      {typeof props.children === "string" ? visible(props.children) : props.children}
+    </a>
+  );
 }
 
 export type Tone = "good" | "warn" | "bad" | "idle";
@@ -60,7 +64,7 @@ export function Missing(props: { kind: string; names: string[]; list: string }) 
     <>
       <h1>There is no such {props.kind}</h1>
       <p>
-        No {props.kind} is called {props.names.at(-1)}
+        No {props.kind} is called {visible(props.names.at(-1) ?? "")}
         {props.names.length > 1 ? ` in the virtual host ${props.names[0]}` : ""}. It may have been deleted.{" "}
         <Link to={[props.list]}>All {props.list}</Link>
       </p>
@@ -108,7 +112,7 @@ export function Field(props: {
             const [value, label] = typeof option === "string" ? [option, option] : option;
             return (
               <option key={value} value={value} selected={value === props.value}>
-                {label}
+                {visible(label)}
               </option>
             );
           })}

@@ -31,6 +31,14 @@ function flags(marks: () => Mark[], colour: () => string) {
   };
 }
 
+/** The samples between two gaps, which no line would show. */
+function alone(plot: uPlot, line: number): number[] {
+  const values = plot.data[line] ?? [];
+  return Array.from(values, (_, at) => at).filter(
+    (at) => values[at] != null && values[at - 1] == null && values[at + 1] == null,
+  );
+}
+
 function Plot(props: { data: uPlot.AlignedData; lines: Line[]; marks: Mark[] }) {
   const place = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | null>(null);
@@ -54,7 +62,7 @@ function Plot(props: { data: uPlot.AlignedData; lines: Line[]; marks: Mark[] }) 
         height: HEIGHT,
         legend: { show: false },
         cursor: { drag: { x: false, y: false } },
-        scales: { y: { range: (_, __, most) => [0, Math.max(1, most * 1.1)] } },
+        scales: { y: { range: (_, __, most) => [0, Math.max(1, (most ?? 0) * 1.1)] } },
         axes: [
           {
             ...axis,
@@ -70,7 +78,7 @@ function Plot(props: { data: uPlot.AlignedData; lines: Line[]; marks: Mark[] }) 
             label: line.title,
             stroke: colour(`--c${line.colour}`),
             width: 2,
-            points: { show: false },
+            points: { show: true, size: 4, filter: alone },
           })),
         ],
         hooks: {

@@ -17,8 +17,12 @@ export interface Destruction {
   go: (tell: (text: string) => void) => Promise<void>;
 }
 
-/** What of a name a keyboard has: no line ends and other control characters. */
-const typeable = (name: string) => name.replace(/\p{Cc}/gu, "");
+/** What of a name a keyboard has: no line ends, other control characters, or blanks that cannot be seen. */
+const typeable = (name: string) =>
+  name
+    .replace(/\p{Cc}/gu, "")
+    .replace(/ +/g, " ")
+    .trim();
 
 const asked = signal<Destruction | null>(null);
 
@@ -88,7 +92,7 @@ export function ConfirmDialog() {
             <button
               type="submit"
               class="danger"
-              disabled={busy || (now.name !== undefined && typed !== typeable(now.name))}
+              disabled={busy || (now.name !== undefined && typeable(typed) !== typeable(now.name))}
             >
               {now.what}
             </button>

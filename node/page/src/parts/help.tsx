@@ -1,6 +1,6 @@
 /** Which keys do what. */
 
-import { entries } from "../pages";
+import { entries } from "../menu";
 import { may } from "../session";
 import { Dialog } from "./dialog";
 

@@ -18,13 +18,15 @@ export function MessageCharts(props: {
   stats: Stats | undefined;
   /** When the figures were read. */
   at: number;
+  /** Changes when the counters come from other nodes. */
+  source: string;
   /** One more rate that says something here. */
   also: Line;
   /** Virtual host and name, when it is one queue. */
   queue?: [string, string];
 }) {
   const { queued, stats } = props;
-  const newest = useMoving(stats, props.at);
+  const newest = useMoving(stats, props.at, props.source);
   const marks = useMarks(...(props.queue ?? []));
   return (
     <div class="charts">

@@ -2,8 +2,9 @@
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import { get } from "../api";
+import { visible } from "../format";
 import { type Hit, pageOf } from "../found";
-import { entries } from "../pages";
+import { entries } from "../menu";
 import { href } from "../router";
 import { may } from "../session";
 import { Dialog } from "./dialog";
@@ -73,11 +74,11 @@ export function Search(props: { close: () => void }) {
           {hits?.map((hit) => (
             <li key={`${hit.kind} ${hit.vhost} ${hit.name}`}>
               <a href={pageOf(hit)} onClick={props.close}>
-                {hit.user_provided_name || hit.name || "(default exchange)"}
+                {visible(hit.user_provided_name || hit.name || "(default exchange)")}
               </a>{" "}
               <small>
                 {hit.kind}
-                {hit.vhost ? ` in ${hit.vhost}` : ""}
+                {hit.vhost ? ` in ${visible(hit.vhost)}` : ""}
               </small>
             </li>
           ))}

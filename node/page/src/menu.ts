@@ -1,0 +1,28 @@
+/** The entries of the menu. */
+
+import type { may } from "./session";
+
+export interface Entry {
+  title: string;
+  to: string[];
+  key: string;
+  tag: Parameters<typeof may>[0];
+  /** A list of things that live in a virtual host. */
+  vhost?: true;
+}
+
+export const entries: Entry[] = [
+  { title: "Overview", to: [], key: "o", tag: "management", vhost: true },
+  { title: "Connections", to: ["connections"], key: "c", tag: "management", vhost: true },
+  { title: "Channels", to: ["channels"], key: "h", tag: "management", vhost: true },
+  { title: "Exchanges", to: ["exchanges"], key: "e", tag: "management", vhost: true },
+  { title: "Queues", to: ["queues"], key: "q", tag: "management", vhost: true },
+  { title: "Nodes", to: ["nodes"], key: "n", tag: "monitoring" },
+  { title: "Failovers", to: ["failovers"], key: "f", tag: "management" },
+  { title: "Users", to: ["users"], key: "u", tag: "administrator" },
+  { title: "Virtual Hosts", to: ["vhosts"], key: "v", tag: "administrator" },
+  { title: "Policies", to: ["policies"], key: "p", tag: "management", vhost: true },
+  { title: "Shovels", to: ["shovels"], key: "s", tag: "monitoring", vhost: true },
+  { title: "Limits", to: ["limits"], key: "l", tag: "administrator" },
+  { title: "Definitions", to: ["definitions"], key: "d", tag: "administrator" },
+];
