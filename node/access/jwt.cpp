@@ -94,7 +94,7 @@ bool fits(EVP_PKEY* key, const Algorithm& algorithm) {
 Result<json::object> read_object(std::string_view encoded, const char* what) {
   auto text = from_base64url(encoded);
   if (!text) return make_error(Errc::invalid_argument, fmt::format("the token's {} is not base64url", what));
-  json::error_code error;
+  boost::system::error_code error;
   json::value value = json::parse({text->data(), text->size()}, error);
   if (error || !value.is_object())
     return make_error(Errc::invalid_argument, fmt::format("the token's {} is not a JSON object", what));

@@ -19,6 +19,7 @@ std::shared_ptr<rocksdb::TableFactory> table_format(const std::shared_ptr<rocksd
   table.block_cache = cache;
   table.block_size = block_size;
   table.cache_index_and_filter_blocks = true;  // bounded by the cache, not by the number of files
+  table.format_version = 5;  // later libraries default to formats that RocksDB 7.8 cannot read
   table.checksum = rocksdb::kCRC32c;
   return std::shared_ptr<rocksdb::TableFactory>(rocksdb::NewBlockBasedTableFactory(table));
 }

@@ -3,6 +3,7 @@
 #include "storage/disc/watch.h"
 
 #include <rocksdb/sst_file_reader.h>
+#include <rocksdb/version.h>
 
 #include <chrono>
 #include <string>
@@ -33,7 +34,11 @@ Result<void> check_tables(rocksdb::DB& db, rocksdb::Env* env, Logger& log) {
       out = make_error(is_damage(status) ? Errc::corruption : Errc::io,
                        "the table file " + path + " is damaged: " + status.ToString());
   }
+#if ROCKSDB_MAJOR >= 9
+  (void)db.EnableFileDeletions();
+#else
   (void)db.EnableFileDeletions(false);
+#endif
   return out;
 }
 

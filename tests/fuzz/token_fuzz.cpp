@@ -40,7 +40,7 @@ const TokenVerifier& verifier() {
 }
 
 void claims(std::string_view text) {
-  boost::json::error_code error;
+  boost::system::error_code error;
   const auto value = boost::json::parse({text.data(), text.size()}, error);
   if (error || !value.is_object()) return;
   const auto login = verifier().read_claims(value.get_object(), 1000);

@@ -30,7 +30,7 @@ bool is_finite(const json::value& value) {
 }  // namespace
 
 Result<json::object> parse_call_args(std::string_view text) {
-  json::error_code error;
+  boost::system::error_code error;
   json::parse_options parsing = deep_json();
   parsing.allow_invalid_utf8 = true;  // names are bytes
   json::value args = json::parse({text.data(), text.size()}, error, {}, parsing);

@@ -19,7 +19,7 @@ Result<json::value> parse_json(std::string_view text) {
   json::parse_options options = deep_json();
   options.allow_invalid_utf8 = true;
   json::stream_parser parser({}, options);
-  json::error_code error;
+  boost::system::error_code error;
   const StrictJson strict = strict_json(text);
   const std::size_t read = parser.write_some(strict.text.data(), strict.text.size(), error);
   if (!error && read < strict.text.size()) error = json::error::extra_data;

@@ -77,7 +77,7 @@ TEST_F(LogFormatTest, JsonIsValidWhateverTheText) {
         std::string{"gr\xc3\xbc\xc3\x9f \xf0\x9f\x90\x87"}, std::string{"\xed\xa0\x80"}}) {
     const auto json = line(text, true);
     EXPECT_EQ(std::count(json.begin(), json.end(), '\n'), 1);
-    boost::json::error_code failed;
+    boost::system::error_code failed;
     const auto value = boost::json::parse(json, failed);
     ASSERT_FALSE(failed) << json;
     EXPECT_EQ(value.at("level").as_string(), "warning");
