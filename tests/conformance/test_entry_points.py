@@ -2,6 +2,7 @@
 
 import json
 
+from amqp_wire import Typed
 from harness import case, eq, has
 
 OURS = "the limits are our own"
@@ -59,6 +60,17 @@ def test_OBS_03_the_deepest_header_passes_the_api(env):
     got = env.http("POST", f"/api/queues/{vhost}/q/get", {"count": 2, "ackmode": "ack_requeue_false",
                                                           "encoding": "auto"})[1]
     eq([row["properties"] for row in got], [{"priority": 3, "headers": {"deep": nested(64)}}])
+
+
+@case(oracle=False, reason="3.10 makes the binding a second time")
+def test_POL_07_an_import_does_not_repeat_a_binding_of_a_client(env):
+    vhost = env.vhost()
+    ch = env.ch(vhost=vhost)
+    ch.declare("q", durable=True)
+    ch.bind("q", "amq.headers", arguments={"size": Typed("I", 5), "colour": "red"})
+    document = exported(env, vhost)
+    eq(env.http("POST", "/api/definitions", document)[0], 204)
+    eq(exported(env, vhost), document)
 
 
 @case(oracle=False, reason="default queue types are 3.11")

@@ -1,4 +1,5 @@
 #include "base/lenient_json.h"
+#include "cluster/metadata/equivalence.h"
 #include "node/access/access.h"
 #include "node/access/patterns.h"
 #include "node/broker/definitions/definitions.h"
@@ -338,7 +339,27 @@ class Importer {
     }
     if (source != nullptr)
       if (auto ok = routing::validate_binding(*source, def); !ok) return named(fields, ok.error());
+    if (exists_with_other_types(def)) return {};
     return emit(fields, metadata::Bind{std::move(def)});
+  }
+
+  /// JSON has one kind of integer and AMQP has many. A binding that a client made with another one
+  /// than the import chooses must not be made a second time.
+  bool exists_with_other_types(const metadata::BindingDef& def) {
+    if (def.arguments.empty()) return false;
+    if (!as_imported_) {
+      as_imported_.emplace();
+      for (const auto& [name, vhost] : work_.vhosts())
+        for (const auto& [key, existing] : vhost.bindings) {
+          if (existing.arguments.empty()) continue;
+          auto table = json_to_table(table_to_json(existing.arguments));
+          if (!table) continue;
+          metadata::BindingDef plain = existing;
+          plain.arguments = std::move(*table);
+          as_imported_->emplace(name, metadata::binding_key(metadata::normalised(std::move(plain))));
+        }
+    }
+    return as_imported_->contains({def.vhost, metadata::binding_key(metadata::normalised(def))});
   }
 
   void leave_out(const std::string& binding, const char* missing) {
@@ -363,6 +384,8 @@ class Importer {
   const ImportOptions& options_;
   std::vector<metadata::Command> commands_;
   std::pair<std::string_view, std::size_t> fault_;
+  /// The bindings with arguments that were there before, as an import would make them; by vhost.
+  std::optional<std::set<std::pair<std::string, metadata::BindingKey>>> as_imported_;
 };
 
 }  // namespace
