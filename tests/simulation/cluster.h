@@ -27,6 +27,8 @@ enum class Scene {
   queues,   ///< quorum queues and their clients (queues.h)
   damaged_queues,  ///< the same; discs are damaged, and hosts never come back (queues_damage.cpp)
   planned_stops,   ///< the same in clusters of two to five hosts, which stop in order (queues_stops.cpp)
+  mixed_queues,    ///< the queues, and beside them streams, delays, deduplication and idle queues (queue_kinds.h)
+  lone_survivor,   ///< the same on two hosts, of which one goes on alone at times (queues_survivor.cpp)
 };
 
 struct RunOptions {
@@ -55,6 +57,10 @@ struct RunResult {
   std::uint64_t rebuilt{0}, gone{0}, recovered{0};
   /// Of planned stops: their number, and how often others were found to serve the queues of the stopped node.
   std::uint64_t stopped{0}, went_on{0};
+  /// Of mixed queues: messages read after the last restart by the queue's name, and how often an idle copy came to rest.
+  std::map<std::string, std::uint64_t> read_back;
+  std::uint64_t rests{0};
+  std::uint64_t went_alone{0};  ///< queues that one of two nodes led alone
   std::deque<std::string> trace;
 };
 /// One run from start to end. The same options give the same result, step for step.

@@ -108,4 +108,24 @@ std::vector<Fault> plan_stops(std::uint64_t seed, int machines, Millis duration)
   return plan;
 }
 
+std::vector<Fault> plan_steady_clocks(std::uint64_t seed, int machines, Millis duration) {
+  std::vector<Fault> plan = plan_faults(seed, machines, duration);
+  std::erase_if(plan, [](const Fault& fault) { return fault.kind == FaultKind::clock_jump; });
+  return plan;
+}
+
+std::vector<Fault> plan_lost_partner(std::uint64_t seed, Millis duration) {
+  constexpr std::array kBefore{FaultKind::heal, FaultKind::slow, FaultKind::transfer, FaultKind::cut_both};
+  Prng prng(mix(seed, 0xA107E));
+  std::vector<Fault> plan;
+  for (Millis at = prng.between(500, 4'000); at + 1'000 < duration; at += prng.between(2'000, 7'000)) {
+    const std::uint64_t lost = prng.below(2);
+    plan.push_back({at, kBefore[prng.below(kBefore.size())], lost, 1 - lost, 0});
+    at += prng.between(1, 800);
+    plan.push_back({at, FaultKind::host_lost, lost, 0, prng.between(1'000, 3'000)});
+    plan.push_back({at + 1, FaultKind::heal, 0, 0, 0});
+  }
+  return plan;
+}
+
 }  // namespace warren::simulation

@@ -70,5 +70,9 @@ std::vector<Fault> plan_rough(std::uint64_t seed, int machines, Millis duration)
 std::vector<Fault> plan_damage(std::uint64_t seed, int machines, Millis duration);
 /// Hosts stop in order, perhaps several at a time, over a network that is slow at worst.
 std::vector<Fault> plan_stops(std::uint64_t seed, int machines, Millis duration);
+/// The usual plan without jumps of the wall clock, by which delayed messages are due.
+std::vector<Fault> plan_steady_clocks(std::uint64_t seed, int machines, Millis duration);
+/// One of two hosts is lost again and again, sometimes after it was cut off from the other.
+std::vector<Fault> plan_lost_partner(std::uint64_t seed, Millis duration);
 
 }  // namespace warren::simulation

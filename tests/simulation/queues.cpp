@@ -54,7 +54,8 @@ std::vector<std::uint64_t> some_copies(Prng& prng, std::uint64_t hosts) {
 
 Queues::Queues(World& world, std::uint64_t seed, StoreKind store, Scene scene)
     : planned_(scene == Scene::planned_stops),
-      size_(planned_ ? 2 + Prng(mix(seed, 0x512E)).below(kHosts - 1) : kHosts),
+      pair_(scene == Scene::lone_survivor),
+      size_(pair_ ? 2 : planned_ ? 2 + Prng(mix(seed, 0x512E)).below(kHosts - 1) : kHosts),
       world_(world), network_(world, [this](int to, const std::shared_ptr<const Packet>& packet) {
         Host& host = *hosts_[static_cast<std::size_t>(to)];
         on(host, [&host, packet] { host.replica->on_frame(packet->sender, {packet, &packet->bytes}); });
@@ -72,6 +73,9 @@ Queues::Queues(World& world, std::uint64_t seed, StoreKind store, Scene scene)
   if (Prng(seed ^ 0xFA2).chance(1, 10)) network_.distance_us = prng.between(50'000, 250'000);
   constexpr std::array<Micros, 4> kGaps{1'000, 4'000, 15'000, 60'000};
   client_gap_us_ = kGaps[prng.below(kGaps.size())];
+  const bool has_kinds = scene >= Scene::mixed_queues;
+  if (has_kinds) client_gap_us_ = std::max<Micros>(client_gap_us_, 15'000);
+  raft_.quiet = has_kinds;  // as a real node has it: idle groups come to rest
   for (int slot = 0; slot < kHosts; ++slot) hosts_.push_back(std::make_unique<Host>(*this, slot, store));
   const auto host = [this](int slot) -> Host& { return *hosts_[static_cast<std::size_t>(slot)]; };
   lanes_ = std::make_unique<Lanes>(
@@ -135,12 +139,14 @@ Queues::Queues(World& world, std::uint64_t seed, StoreKind store, Scene scene)
   classic.replicas.clear();
   truths_[5] = std::make_shared<QueueTruth>(world_, classic, false);
   first.commands.emplace_back(metadata::DeclareQueue{std::move(classic)});
+  if (has_kinds) kinds_ = std::make_unique<QueueKinds>(world_, seed, size_, first.commands);
   agreed(std::make_shared<const Change>(std::move(first)));
   if (scene == Scene::damaged_queues) damage_ = std::make_unique<Prng>(mix(seed, 0xDA3A6E));
   for (auto& each : hosts_) each->start();
   client_loop();
   operator_loop();
   if (damage_) operator_of_losses();
+  if (kinds_) kinds_loop();
 }
 
 bool Queues::drops(QueueUid uid) const {
@@ -169,6 +175,7 @@ Queues::~Queues() {
 }
 
 void Queues::connect(Host& host) {
+  if (kinds_) kinds_->connect(host.slot, *host.broker);
   for (const QueueUid uid : {QueueUid{5}, QueueUid{7}, QueueUid{9}})
     for (std::uint64_t n = world_.prng.below(3); n > 0; --n)
       host.clients.push_back(std::make_unique<Client>(*this, host.slot, uid, next_client_++));
@@ -188,6 +195,13 @@ void Queues::client_loop() {
     if (world_.prng.chance(1, 20)) visit(host);
     if (!host.clients.empty()) host.clients[world_.prng.below(host.clients.size())]->act();
   });
+}
+
+void Queues::kinds_loop() {
+  if (quiet_) return;
+  world_.after(world_.prng.between(1, 80'000), [this] { kinds_loop(); });
+  Host& host = *hosts_[world_.prng.below(size_)];
+  on(host, [this, &host] { kinds_->act(host.slot); });
 }
 
 // ---- faults ---------------------------------------------------------------------------------------------
@@ -223,14 +237,22 @@ void Queues::inject(const Fault& fault) {
       if (Host* leader = leader_of(fault.b % 2 ? 7 : 9)) network_.isolate(leader->slot, kHosts, fault.ms * 1000);
       return;
     case FaultKind::transfer:
-      for (const auto& [uid, truth] : truths_)
+      for (const QueueUid uid : all_groups())
         if (Host* leader = leader_of(uid))
-          on(*leader, [leader, uid = uid, to = hosts_[fault.b % kHosts]->id] { (void)leader->replica->transfer(uid, to); });
+          on(*leader, [leader, uid, to = hosts_[fault.b % kHosts]->id] { (void)leader->replica->transfer(uid, to); });
       return;
     case FaultKind::membership: return change_copies(fault.b);
     case FaultKind::stop: return stop_as_planned(host, fault.ms * 1000);
-    default: return damage_ ? inject_damage(host, fault) : void();
+    default:
+      if (pair_ && fault.kind == FaultKind::host_lost) return lose_one_of_two(host, fault.ms * 1000);
+      return damage_ ? inject_damage(host, fault) : void();
   }
+}
+
+std::vector<QueueUid> Queues::all_groups() const {
+  std::vector<QueueUid> uids = kinds_ ? kinds_->groups() : std::vector<QueueUid>();
+  for (const auto& [uid, truth] : truths_) uids.push_back(uid);
+  return uids;
 }
 
 /// As App::stop.
@@ -370,13 +392,18 @@ std::string Queues::unequal(QueueUid uid) {
   const auto machine = [uid](const Host& host) -> broker::QueueMachine& {
     return static_cast<WatchedMachine*>(host.replica->machine(uid))->queue();
   };
+  const bool is_stream = catalogue_.find_queue(uid)->type == metadata::QueueType::stream;
+  const auto extent = [uid](const Host& host) {
+    const auto stream = host.groups->stream(uid);
+    return std::tuple(stream->first(), stream->next(), stream->bytes());
+  };
   for (const NodeId member : core.config().members()) {
     if (hosts_[static_cast<std::size_t>(slot_of(member))]->gone) continue;
     const Host& other = *hosts_[static_cast<std::size_t>(slot_of(member))];
     const raft::Core* copy = other.replica->core(uid);
     if (!copy || copy->applied_index() != core.applied_index()) return fmt::format("n{} is behind", member.value);
-    if (machine(other).unfinished() || machine(*leader).unfinished()) return "a record is applied in part";
-    if (machine(other).all_rows() != machine(*leader).all_rows())
+    if (!is_stream && (machine(other).unfinished() || machine(*leader).unfinished())) return "a record is applied in part";
+    if (is_stream ? extent(other) != extent(*leader) : machine(other).all_rows() != machine(*leader).all_rows())
       throw Violation{"replica-equality", fmt::format("q{}: n{} and n{} differ at {}", uid, leader->id.value, member.value, core.applied_index())};
   }
   return "";
@@ -405,22 +432,38 @@ std::string Queues::unsettled() {
   }
   if (passing_ != 0) return fmt::format("q{} is there still", passing_);
   if (deaths_.due() != 0) return fmt::format("{} dead letters of q7 did not come to q9", deaths_.due());
+  if (kinds_) {
+    if (auto what = kinds_->unanswered(); !what.empty()) return what;
+    for (const QueueUid uid : kinds_->groups())
+      if (auto why = unequal(uid); !why.empty()) return fmt::format("q{}: {}", uid, why);
+  }
   return damage_ ? uncopied() : "";
+}
+
+void Queues::wait_for(const std::string& why, Micros end) {
+  if (world_.now() >= end) throw Violation{"liveness", why + "; " + describe(7) + "; " + describe(9)};
+  world_.run(world_.now() + 50'000);
 }
 
 void Queues::demand(Millis within) {
   const int patience = network_.distance_us == 0 ? 1 : 3;  // a snapshot in small pieces has a long way then
-  const Micros end = world_.now() + patience * within * 1000;
+  const Micros allowed = patience * within * 1000, end = world_.now() + allowed;
   const std::uint64_t before = confirms_;
-  const auto wait = [&](const std::string& why) {
-    if (world_.now() >= end) throw Violation{"liveness", why + "; " + describe(7) + "; " + describe(9)};
-    world_.run(world_.now() + 50'000);
-  };
-  while (anybody() == nullptr) wait("no node runs");
+  while (anybody() == nullptr) wait_for("no node runs", end);
   if (std::all_of(hosts_.begin(), hosts_.end(), [](const auto& host) { return host->clients.empty(); }))
     anybody()->clients.push_back(std::make_unique<Client>(*this, anybody()->slot, 7, next_client_++));
-  while (confirms_ == before) wait("nothing is confirmed any more");
+  while (confirms_ == before) wait_for("nothing is confirmed any more", end);
   quiet_ = true;
+  drain(end);
+  check_confirmed();
+  restart_all();
+  drain(world_.now() + allowed);
+  check_confirmed();
+  if (kinds_) read_kinds(allowed);
+}
+
+/// Clients take what is left, until nothing is unsettled.
+void Queues::drain(Micros end) {
   std::uint64_t life = 0;
   const Host* taker = nullptr;
   for (std::string why = "it began"; !why.empty(); why = unsettled()) {
@@ -434,8 +477,11 @@ void Queues::demand(Millis within) {
       on(*host, [&host] {
         for (auto& client : host->clients) client->acknowledge_all();
       });
-    wait(why);
+    wait_for(why, end);
   }
+}
+
+void Queues::check_confirmed() {
   for (const auto& [uid, id] : confirmed_) {
     const bool gone = drops(uid) || truth(uid).is_deleted() || truth(uid).purged(id) || truth(uid).lost(id) || came_.contains({uid, id});
     const bool dead = uid == 7 && truth(9).takes_dead_letters() && (came_.contains({9, id}) || truth(9).purged(id) || truth(9).lost(id) || deaths_.has_left(id));
@@ -454,6 +500,9 @@ void Queues::add_to(RunResult& result) const {
   result.recovered += recovered_;
   result.stopped += stopped_;
   result.went_on += went_on_;
+  result.rests += rests_;
+  result.went_alone += went_alone_;
+  if (kinds_) result.read_back = kinds_->read();
 }
 
 }  // namespace warren::simulation

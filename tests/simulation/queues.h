@@ -12,6 +12,7 @@
 #include "tests/simulation/disc.h"
 #include "tests/simulation/lanes.h"
 #include "tests/simulation/network.h"
+#include "tests/simulation/queue_kinds.h"
 #include "tests/simulation/queue_truth.h"
 
 #include <deque>
@@ -36,7 +37,8 @@ class Queues {
 
   void inject(const Fault& fault);
   void heal_all();
-  /// Throws a violation unless every queue serves again, ends empty, and has kept all that it confirmed.
+  /// Throws a violation unless every queue serves again, ends empty, and has kept all that it confirmed;
+  /// first as the faults left the cluster, and then once more after a restart of all nodes.
   void demand(Millis within);
   void add_to(RunResult& result) const;
 
@@ -56,6 +58,7 @@ class Queues {
     void act();
     /// Everything that it holds is done with.
     void acknowledge_all();
+    void leave_backlog();
     /// Publishes without an answer; "" when it wants nothing more.
     std::string waits_for() const;
     /// The leader of that queue must have it as a consumer.
@@ -215,6 +218,7 @@ class Queues {
   void tell(Host& host);
   bool with_majority(int slot) const;
   void client_loop();
+  void kinds_loop();
   void operator_loop();
   void connect(Host& host);
   /// Has one copy, on its home.
@@ -252,6 +256,15 @@ class Queues {
   void end_as_planned(Host& host, Micros away, std::size_t left);
   bool somebody_stays(const Host& host, QueueUid uid) const;
 
+  // ---- queues_survivor.cpp
+  bool has_followed_survivor() const;
+  void lose_one_of_two(Host& lost, Micros alone);
+  void go_on_alone(Host& survivor, NodeId lost);
+
+  // ---- queues_restart.cpp
+  void restart_all();
+  void read_kinds(Micros within);
+
   // ---- queues_expiry.cpp
   void let_expire(metadata::QueueDef& def);
   bool expires(QueueUid uid) const { return uid != 0 && uid == passing_ && expires_ != 0; }
@@ -263,6 +276,7 @@ class Queues {
   void change_copies(std::uint64_t random);
   void change_queues();
   void visit(Host& host);
+  std::vector<QueueUid> all_groups() const;
   Host* leader_of(QueueUid uid);
   /// How long a leader that is deposed may go on.
   Micros lease() const;
@@ -270,11 +284,15 @@ class Queues {
   Micros led_for(const Host& leader, QueueUid uid) const;
   QueueTruth& truth(QueueUid uid) { return *truths_.at(uid); }
   // the end
+  void wait_for(const std::string& why, Micros end);
+  void drain(Micros end);
+  void check_confirmed();
   std::string unsettled();
   std::string unequal(QueueUid uid);
   std::string describe(QueueUid uid);
 
   const bool planned_;        ///< hosts stop in order, and the catalogue has its majority meanwhile
+  const bool pair_;           ///< two hosts, of which one goes on alone at times, also with the catalogue
   const std::uint64_t size_;  ///< so many hosts there are
   World& world_;
   Network network_;
@@ -301,6 +319,9 @@ class Queues {
   std::uint32_t next_client_{1};
   std::unique_ptr<Prng> damage_;  ///< chance of its own: a new fault must not change what other seeds do
   std::uint64_t disturbances_{0}, stopped_{0}, went_on_{0};
+  std::unique_ptr<QueueKinds> kinds_;           ///< null in the scenes without them
+  std::map<QueueUid, raft::Index> went_on_at_;  ///< the entries with which the last survivor went on alone
+  std::uint64_t rests_{0}, went_alone_{0};
   bool calm_{false};
   bool quiet_{false};  ///< nothing new is published
   std::uint64_t confirms_{0}, refused_{0}, deliveries_{0}, again_{0}, rebuilt_{0}, gone_{0}, recovered_{0};

@@ -51,7 +51,9 @@ class Queues::WatchedGroups final : public queue_logs::QueueGroups {
  public:
   WatchedGroups(Links links, Queues& all) : QueueGroups(std::move(links)), log_(links.log), all_(all) {}
   std::unique_ptr<replica::StateMachine> make_machine(storage::GroupUid uid) override {
-    return std::make_unique<WatchedMachine>(QueueGroups::make_machine(uid), all_.truths_.at(uid), log_);
+    const auto truth = all_.truths_.find(uid);
+    return std::make_unique<WatchedMachine>(QueueGroups::make_machine(uid), uid,
+                                            truth == all_.truths_.end() ? nullptr : truth->second, log_, all_.rests_);
   }
 
  private:
@@ -185,6 +187,7 @@ void Queues::Host::stop(bool silent) {
   all.disturbed();
   ++life;
   clients.clear();  // they hold queues, which use all of the following
+  if (all.kinds_) all.kinds_->disconnect(slot);
   replica.reset();
   kept.reset();
   broker.reset();
@@ -266,7 +269,7 @@ void Queues::Host::propose(std::vector<metadata::Command> commands,
 }
 
 bool Queues::with_majority(int slot) const {
-  if (planned_) return true;
+  if (planned_ || pair_) return true;
   std::size_t seen = 1;
   for (const auto& other : hosts_)
     if (other->slot != slot && other->awake() && !network_.cut(slot, other->slot) && !network_.cut(other->slot, slot)) ++seen;

@@ -14,32 +14,44 @@ namespace warren::simulation {
 
 class WatchedMachine final : public replica::StateMachine {
  public:
+  /// `truth` is null for the queues of QueueKinds, whose discs are never damaged. `rests` counts the calls of on_rest.
   /// Requires: `machine` is a queue_logs::CopyMachine.
-  WatchedMachine(std::unique_ptr<replica::StateMachine> machine, std::shared_ptr<QueueTruth> truth, Logger& log)
-      : machine_(std::move(machine)), truth_(std::move(truth)), log_(log) {}
+  WatchedMachine(std::unique_ptr<replica::StateMachine> machine, std::uint64_t uid, std::shared_ptr<QueueTruth> truth,
+                 Logger& log, std::uint64_t& rests)
+      : machine_(std::move(machine)), uid_(uid), truth_(std::move(truth)), log_(log), rests_(rests) {}
 
   bool followers_wait() const override { return machine_->followers_wait(); }
   void apply(const replica::Command& command) override {
-    if (!machine_->unfinished()) truth_->applied(command.index, command.body.bytes);  // else it comes again
+    if (truth_ && !machine_->unfinished()) truth_->applied(command.index, command.body.bytes);  // else it comes again
     machine_->apply(command);
   }
   bool unfinished() const override { return machine_->unfinished(); }
   void checkpoint(replica::RowSink& rows) override { machine_->checkpoint(rows); }
   std::vector<raft::Index> live() const override { return machine_->live(); }
+  raft::Index live_from() const override { return machine_->live_from(); }
+  bool passes(const raft::Slice& entry) const override { return machine_->passes(entry); }
+  void on_rest() override {
+    ++rests_;
+    machine_->on_rest();
+  }
   Result<void> restore(const replica::RowSource& rows, raft::Index index) override {
-    return machine_->restore(rows, index);
+    auto restored = machine_->restore(rows, index);
+    // The node may hide this failure, when it rebuilds the copy from the others.
+    if (!restored && !truth_ && restored.error().code == Errc::corruption)
+      throw Violation{"checkpoint-restores", fmt::format("q{}: {}", uid_, restored.error().text)};
+    return restored;
   }
   Result<void> check(const replica::RowSource& rows, raft::Index index) const override {
     return machine_->check(rows, index);
   }
   void on_leadership(const replica::Leadership& now) override {
-    if (now.effective) truth_->led();
+    if (truth_ && now.effective) truth_->led();
     machine_->on_leadership(now);
   }
   void on_members(const raft::Config& config) override {
     std::string members;
     for (const raft::NodeId id : config.members()) members += fmt::format(" n{}{}", id.value, config.is_voter(id) ? "" : "?");
-    log_.info(LogArea::raft, "members of q{}:{}", truth_->queue(), members);
+    log_.info(LogArea::raft, "members of q{}:{}", uid_, members);
     machine_->on_members(config);
   }
 
@@ -47,8 +59,10 @@ class WatchedMachine final : public replica::StateMachine {
 
  private:
   std::unique_ptr<replica::StateMachine> machine_;
+  const std::uint64_t uid_;
   const std::shared_ptr<QueueTruth> truth_;
   Logger& log_;
+  std::uint64_t& rests_;
 };
 
 }  // namespace warren::simulation

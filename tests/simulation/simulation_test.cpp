@@ -1,16 +1,19 @@
-// The shipped core under random faults: thirty simulated hours, or what five minutes of all cores allow.
+// The shipped core under random faults: thirty simulated hours, or what four minutes of all cores allow.
 // WARREN_LONG=1 runs ten minutes, however many hours that makes.
 #include "tests/simulation/cluster.h"
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <cstdlib>
 #include <ctime>
+#include <initializer_list>
 #include <map>
 #include <mutex>
 #include <thread>
+#include <vector>
 
 namespace warren::simulation {
 namespace {
@@ -22,7 +25,7 @@ constexpr double kWantedHours = 30;
 #ifdef __SANITIZE_ADDRESS__
 constexpr int kSecondsMax = 60;  // ten times slower: the hours are for the build without
 #else
-constexpr int kSecondsMax = 300;
+constexpr int kSecondsMax = 240;
 #endif
 
 std::string story(const RunOptions& options, const RunResult& result) {
@@ -102,99 +105,85 @@ TEST(SimulationTest, NoInvariantBreaksInRoughWorlds) {
   EXPECT_GT(sum.restores, 0u);
 }
 
-/// Hosts join, leave, are forgotten and change their type meanwhile.
-TEST(SimulationTest, MembersComeAndGoWithoutLosingTheirCluster) {
-  RunResult sum;
-  double begin = cpu_seconds();
-  std::uint64_t runs = 0;
-  for (std::uint64_t seed = 1; cpu_seconds() - begin < (long_run() ? 120 : 8); ++seed, ++runs) {
-    RunOptions options;
-    options.seed = seed;
-    options.scene = Scene::members;
-    options.plan = plan_for(seed, options.chaos_ms);
-    RunResult result = run_once(options);
-    ASSERT_FALSE(result.failed) << story(options, result) << " --members";
-    sum.simulated_ms += result.simulated_ms;
-    sum.joined += result.joined, sum.left += result.left, sum.forgotten += result.forgotten;
-    sum.changed_type += result.changed_type, sum.resumed += result.resumed;
-  }
-  fmt::print("members: runs={} simulated_hours={:.1f} joined={} left={} forgotten={} changed_type={} wipes_resumed={}\n",
-             runs, static_cast<double>(sum.simulated_ms) / 3.6e6, sum.joined, sum.left, sum.forgotten,
-             sum.changed_type, sum.resumed);
-  EXPECT_GT(sum.joined, 0u);
-  EXPECT_GT(sum.left, 0u);
-  EXPECT_GT(sum.forgotten, 0u);
-  EXPECT_GT(sum.changed_type, 0u);
+void add(RunResult& sum, const RunResult& run) {
+  for (const auto counter :
+       {&RunResult::acks, &RunResult::reads, &RunResult::again, &RunResult::refused, &RunResult::joined, &RunResult::left,
+        &RunResult::forgotten, &RunResult::changed_type, &RunResult::rebuilt, &RunResult::gone, &RunResult::recovered,
+        &RunResult::stopped, &RunResult::went_on, &RunResult::rests, &RunResult::went_alone})
+    sum.*counter += run.*counter;
+  for (const auto& [queue, messages] : run.read_back) sum.read_back[queue] += messages;
+  sum.simulated_ms += run.simulated_ms;
+  sum.failed |= run.failed;
 }
 
-/// Seeds from 1 on with all cores for so long, or until one breaks; gives their sums.
-RunResult run_seeds(const RunOptions& kind, int seconds, const char* argument, std::uint64_t& runs) {
-  using Wall = std::chrono::steady_clock;
-  const char* chosen = std::getenv("WARREN_SEED");
-  const auto end = Wall::now() + std::chrono::seconds(seconds);
-  std::atomic<std::uint64_t> next{chosen ? std::strtoull(chosen, nullptr, 10) : 1};
+/// Runs `count` seeds from `first` on with all cores, and adds their results to `sum`.
+void run_round(const RunOptions& kind, std::uint64_t first, std::uint64_t count, const char* argument, RunResult& sum) {
+  std::atomic<std::uint64_t> next{first};
   std::mutex mutex;
-  RunResult sum;
   auto work = [&] {
-    while (Wall::now() < end) {
-      RunOptions options = kind;
-      options.seed = next++;
+    for (RunOptions options = kind; (options.seed = next++) < first + count;) {
       options.plan = plan_for(options.seed, options.chaos_ms, options.scene);
       const RunResult result = run_once(options);
       std::lock_guard lock(mutex);
-      ++runs;
-      sum.acks += result.acks, sum.reads += result.reads, sum.again += result.again;
-      sum.refused += result.refused, sum.simulated_ms += result.simulated_ms;
-      sum.rebuilt += result.rebuilt, sum.gone += result.gone, sum.recovered += result.recovered;
-      sum.stopped += result.stopped, sum.went_on += result.went_on;
+      add(sum, result);
       EXPECT_FALSE(result.failed) << story(options, result) << ' ' << argument;
-      if (result.failed) return;
+      if (sum.failed) return;
     }
   };
   std::vector<std::thread> workers;
   for (unsigned i = 0; i < std::max(1u, std::thread::hardware_concurrency()); ++i) workers.emplace_back(work);
   for (std::thread& worker : workers) worker.join();
+}
+
+/// Runs `count` seeds, none of which may break. Each of the `wanted` events must have happened: more rounds of as many
+/// seeds follow until it has. No clock takes part, so every machine runs the same seeds.
+RunResult run_seeds(const RunOptions& kind, std::uint64_t count, const char* argument,
+                    std::initializer_list<std::uint64_t RunResult::*> wanted) {
+  constexpr std::uint64_t kRoundsMax = 20;
+  const char* chosen = std::getenv("WARREN_SEED");
+  const std::uint64_t first = chosen ? std::strtoull(chosen, nullptr, 10) : 1;
+  if (long_run()) count *= 30;
+  if (const char* seeds = std::getenv("WARREN_SEED_COUNT")) count = std::strtoull(seeds, nullptr, 10);
+  RunResult sum;
+  const auto all_happened = [&] { return std::ranges::all_of(wanted, [&](auto counter) { return sum.*counter > 0; }); };
+  std::uint64_t runs = 0;
+  for (; runs < kRoundsMax * count && !sum.failed && !all_happened(); runs += count)
+    run_round(kind, first + runs, count, argument, sum);
+  fmt::print("{}: runs={} simulated_minutes={:.1f}\n", argument, runs, static_cast<double>(sum.simulated_ms) / 6e4);
+  EXPECT_TRUE(sum.failed || all_happened()) << "an event that the test is about never happened";
   return sum;
+}
+
+/// Hosts join, leave, are forgotten and change their type meanwhile.
+TEST(SimulationTest, MembersComeAndGoWithoutLosingTheirCluster) {
+  run_seeds({.scene = Scene::members}, 80, "--members",
+            {&RunResult::joined, &RunResult::left, &RunResult::forgotten, &RunResult::changed_type});
 }
 
 /// Publishers and consumers of quorum queues meanwhile: what they were promised holds.
 TEST(SimulationTest, QuorumQueuesKeepTheirWord) {
-  RunOptions options;
-  options.scene = Scene::queues;
-  std::uint64_t runs = 0;
-  const RunResult sum = run_seeds(options, long_run() ? 300 : 15, "--queues", runs);
-  fmt::print("quorum queues: runs={} simulated_hours={:.1f} confirmed={} delivered={} redelivered={} refused={}\n", runs,
-             static_cast<double>(sum.simulated_ms) / 3.6e6, sum.acks, sum.reads, sum.again, sum.refused);
-  EXPECT_GT(sum.acks, 0u);
-  EXPECT_GT(sum.reads, 0u);
-  EXPECT_GT(sum.again, 0u);
+  run_seeds({.scene = Scene::queues}, 48, "--queues", {&RunResult::acks, &RunResult::reads, &RunResult::again});
 }
 
 /// Discs are damaged, and hosts never come back: what a majority had confirmed is there all the same.
 TEST(SimulationTest, QuorumQueuesOutliveDamagedDiscsAndLostHosts) {
-  RunOptions options;
-  options.scene = Scene::damaged_queues;
-  std::uint64_t runs = 0;
-  const RunResult sum = run_seeds(options, long_run() ? 300 : 5, "--damaged-queues", runs);
-  fmt::print("damaged queues: runs={} simulated_hours={:.1f} confirmed={} nodes_rebuilt={} nodes_lost={} queues_recovered={}\n", runs,
-             static_cast<double>(sum.simulated_ms) / 3.6e6, sum.acks, sum.rebuilt, sum.gone, sum.recovered);
-  EXPECT_GT(sum.acks, 0u);
-  EXPECT_GT(sum.rebuilt, 0u);
-  EXPECT_GT(sum.gone, 0u);
-  EXPECT_GT(sum.recovered, 0u);
+  run_seeds({.scene = Scene::damaged_queues}, 20, "--damaged-queues",
+            {&RunResult::acks, &RunResult::rebuilt, &RunResult::gone, &RunResult::recovered});
 }
 
 /// Nodes of small clusters stop in order, also several at a time: whoever stays serves their queues.
 TEST(SimulationTest, QueuesGoOnWhenTheirNodesStopInOrder) {
-  RunOptions options;
-  options.scene = Scene::planned_stops;
-  std::uint64_t runs = 0;
-  const RunResult sum = run_seeds(options, long_run() ? 300 : 5, "--planned-stops", runs);
-  fmt::print("planned stops: runs={} simulated_hours={:.1f} confirmed={} nodes_stopped={} queues_went_on={}\n", runs,
-             static_cast<double>(sum.simulated_ms) / 3.6e6, sum.acks, sum.stopped, sum.went_on);
-  EXPECT_GT(sum.acks, 0u);
-  EXPECT_GT(sum.stopped, 0u);
-  EXPECT_GT(sum.went_on, 0u);
+  run_seeds({.scene = Scene::planned_stops}, 20, "--planned-stops", {&RunResult::acks, &RunResult::stopped, &RunResult::went_on});
+}
+
+TEST(SimulationTest, REP_8_EveryKindOfQueueKeepsItsMessagesAcrossIdleTimesAndARestart) {
+  const RunResult sum = run_seeds({.scene = Scene::mixed_queues}, 16, "--mixed-queues", {&RunResult::acks, &RunResult::rests});
+  EXPECT_EQ(sum.read_back.size(), 6u);
+  for (const auto& [queue, messages] : sum.read_back) EXPECT_GT(messages, 0u) << queue;
+}
+
+TEST(SimulationTest, OneOfTwoNodesGoesOnAloneWithAllConfirmedMessages) {
+  run_seeds({.scene = Scene::lone_survivor}, 12, "--lone-survivor", {&RunResult::acks, &RunResult::went_alone});
 }
 
 /// The leader has just started, and takes the node that has gone for one that stays when it hears that the third one stops.
@@ -209,13 +198,7 @@ TEST(SimulationTest, VotesAreTakenWhenANodeFallsSilentDuringAStop) {
 
 /// Everything again over the shipped store, on real files that lose what was not synced.
 TEST(SimulationTest, NoInvariantBreaksOverTheShippedStore) {
-  RunOptions options;
-  options.store = StoreKind::disc;
-  std::uint64_t runs = 0;
-  const RunResult sum = run_seeds(options, long_run() ? 300 : 8, "--store disc", runs);
-  fmt::print("over the shipped store: runs={} simulated_minutes={:.1f} acks={}\n", runs,
-             static_cast<double>(sum.simulated_ms) / 6e4, sum.acks);
-  EXPECT_GT(sum.acks, 0u);
+  run_seeds({.store = StoreKind::disc}, 16, "--store disc", {&RunResult::acks});
 }
 
 TEST(SimulationTest, ASeedIsARunOverTheShippedStore) {
