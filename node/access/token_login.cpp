@@ -14,6 +14,7 @@ namespace {
 constexpr std::int64_t kClockLeewayS = 60;  // for nbf: whose clock is a little ahead is no attacker
 constexpr std::string_view kNameless = "unknown";
 constexpr std::string_view kTagPrefix = "tag:";
+constexpr std::size_t kExpandedScopeMax = 2048;  // three names of 255 bytes, percent-encoded, fit
 
 std::string_view text_of(const json::string& text) { return {text.data(), text.size()}; }
 
@@ -54,33 +55,101 @@ Result<std::optional<std::int64_t>> date_of(const json::object& claims, const ch
   return std::optional(static_cast<std::int64_t>(std::floor(value)));
 }
 
-/// Tokens of Keycloak list scopes per resource.
-void add_keycloak_scopes(const json::object& claims, std::vector<std::string>& out) {
-  const auto* permissions = find_claim(claims, "authorization.permissions");
-  if (permissions == nullptr || !permissions->is_array()) return;
-  for (const auto& one : permissions->get_array()) {
-    const auto* scopes = one.is_object() ? one.get_object().if_contains("scopes") : nullptr;
-    if (scopes != nullptr) add_texts(*scopes, out);
+/// Adds the scopes at a path of names with dots between them. The path leads through objects and lists of
+/// objects. It ends at a list or text of scopes, or at an object that has one under the server's id and
+/// without its prefix.
+void add_scopes_at(const json::value& value, std::string_view path, const ResourceServer& server,
+                   std::vector<std::string>& out) {
+  if (path.empty() && !value.is_object()) return add_texts(value, out);
+  if (const auto* list = value.if_array())
+    for (const auto& one : *list) add_scopes_at(one, path, server, out);
+  if (!value.is_object()) return;
+  for (const auto& member : value.get_object()) {
+    const std::string_view name(member.key());
+    if (path.empty() && name == server.resource_server_id) {
+      std::vector<std::string> bare;
+      add_texts(member.value(), bare);
+      for (const auto& one : bare) out.push_back(*server.scope_prefix + one);
+    } else if (!path.empty() && path.starts_with(name) && (path == name || path[name.size()] == '.')) {
+      add_scopes_at(member.value(), path.substr(std::min(path.size(), name.size() + 1)), server, out);
+    }
   }
+}
+
+std::vector<std::string> scopes_of(const json::object& claims, const ResourceServer& server) {
+  std::vector<std::string> scopes;
+  if (const auto* own = claims.if_contains("scope")) add_texts(*own, scopes);
+  std::vector<std::string> paths{"authorization.permissions.scopes"};  // of Keycloak
+  add_words(server.additional_scopes_key, paths);
+  const json::value all = claims;
+  for (const auto& path : paths) add_scopes_at(all, path, server, scopes);
+  const std::size_t given = scopes.size();  // an alias does not lead to another
+  for (std::size_t i = 0; i < given; ++i) {
+    const auto alias = server.scope_aliases.find(scopes[i]);
+    if (alias != server.scope_aliases.end()) scopes.insert(scopes.end(), alias->second.begin(), alias->second.end());
+  }
+  return scopes;
+}
+
+std::string user_of(const json::object& claims, const ResourceServer& server) {
+  std::vector<std::string> names = server.username_claims;
+  names.insert(names.end(), {"sub", "client_id"});
+  for (const auto& name : names) {
+    const auto* found = find_claim(claims, name);
+    if (found != nullptr && found->is_string() && !found->get_string().empty())
+      return std::string(text_of(found->get_string()));
+  }
+  return std::string(kNameless);
+}
+
+/// Replaces each `{name}` for which `value_of` has a text. The text is percent-encoded, so that it matches only
+/// itself. A scope that becomes too long is empty.
+template <class ValueOf>
+std::string with_variables(std::string_view scope, const ValueOf& value_of) {
+  constexpr std::string_view kHex = "0123456789ABCDEF";
+  std::string out;
+  while (true) {
+    const auto close = scope.find('}');
+    if (close == scope.npos) return out.append(scope);
+    const auto open = scope.rfind('{', close);
+    const std::optional<std::string_view> value =
+        open == scope.npos ? std::nullopt : value_of(scope.substr(open + 1, close - open - 1));
+    out += scope.substr(0, value ? open : close + 1);
+    scope.remove_prefix(close + 1);
+    if (!value) continue;
+    if (out.size() + value->size() > kExpandedScopeMax) return {};
+    for (const char c : *value) {
+      const auto byte = static_cast<unsigned char>(c);
+      out += {'%', kHex[byte / 16U], kHex[byte % 16U]};
+    }
+  }
+}
+
+template <class Allows>
+bool any_scope(const TokenLogin& login, std::string_view vhost, const Allows& allows) {
+  const auto fits = [&](const Scope& scope) { return scope.vhost.matches(vhost) && allows(scope); };
+  const auto variable = [&](std::string_view name) { return name == "vhost" ? std::optional(vhost) : std::nullopt; };
+  return std::any_of(login.scopes.begin(), login.scopes.end(), fits) ||
+         std::any_of(login.vhost_scopes.begin(), login.vhost_scopes.end(), [&](const std::string& text) {
+           const auto scope = parse_scope(with_variables(text, variable));
+           return scope && fits(*scope);
+         });
 }
 
 }  // namespace
 
 bool TokenLogin::enters(std::string_view vhost) const {
-  return std::any_of(scopes.begin(), scopes.end(), [&](const Scope& s) { return s.vhost.matches(vhost); });
+  return any_scope(*this, vhost, [](const Scope&) { return true; });
 }
 
 bool TokenLogin::can(std::string_view vhost, Permission permission, std::string_view resource_name) const {
-  return std::any_of(scopes.begin(), scopes.end(), [&](const Scope& s) {
-    return s.permission == permission && s.vhost.matches(vhost) && s.name.matches(resource_name);
-  });
+  return any_scope(*this, vhost, [&](const Scope& s) { return s.permission == permission && s.name.matches(resource_name); });
 }
 
 bool TokenLogin::can_use_topic(std::string_view vhost, std::string_view exchange, std::string_view routing_key,
                                Permission permission) const {
-  return std::any_of(scopes.begin(), scopes.end(), [&](const Scope& s) {
-    return s.permission == permission && s.routing_key && s.vhost.matches(vhost) && s.name.matches(exchange) &&
-           s.routing_key->matches(routing_key);
+  return any_scope(*this, vhost, [&](const Scope& s) {
+    return s.permission == permission && s.routing_key && s.name.matches(exchange) && s.routing_key->matches(routing_key);
   });
 }
 
@@ -97,8 +166,13 @@ Result<std::shared_ptr<const TokenVerifier>> TokenVerifier::make(TokenOptions op
   if (!options.default_key.empty() && !made->keys_.contains(options.default_key))
     return make_error(Errc::invalid_argument,
                       fmt::format("the default signing key '{}' is not among the signing keys", options.default_key));
-  made->prefix_ = options.scope_prefix.value_or(
-      options.resource_server_id.empty() ? std::string() : options.resource_server_id + ".");
+  made->servers_ = options.resource_servers;
+  const auto& root_id = options.resource_server_id;
+  const bool listed = std::any_of(made->servers_.begin(), made->servers_.end(),
+                                  [&](const ResourceServer& one) { return one.resource_server_id == root_id; });
+  if (made->servers_.empty() || (!root_id.empty() && !listed)) made->servers_.push_back(options);
+  for (ResourceServer& server : made->servers_)
+    if (!server.scope_prefix) server.scope_prefix = server.resource_server_id.empty() ? "" : server.resource_server_id + ".";
   made->options_ = std::move(options);
   return std::shared_ptr<const TokenVerifier>(made);
 }
@@ -133,64 +207,48 @@ Result<TokenLogin> TokenVerifier::read_claims(const json::object& claims, std::i
   if (!begins) return begins.error();
   if (*begins && **begins > now_s + kClockLeewayS)
     return refused(fmt::format("the token is not valid before {} (the time is {})", **begins, now_s));
-  if (!audience_is_right(claims))
-    return refused(fmt::format("the token is not for '{}' (claim aud)", options_.resource_server_id));
-  login.user = user_of(claims);
-  for (const auto& full : scopes_of(claims)) {
-    if (!full.starts_with(prefix_)) continue;
-    const std::string_view scope = std::string_view(full).substr(prefix_.size());
-    if (scope.starts_with(kTagPrefix)) login.tags.emplace_back(scope.substr(kTagPrefix.size()));
-    else if (auto parsed = parse_scope(scope)) login.scopes.push_back(std::move(*parsed));
+  if (options_.require_expiry && !login.expires_s) return refused("the token has no claim exp (auth_oauth2.require_exp)");
+  const auto server = server_of(claims);
+  if (!server) return server.error();
+  login.user = user_of(claims, **server);
+  const std::string& prefix = *(*server)->scope_prefix;
+  const auto claim = [&](std::string_view name) -> std::optional<std::string_view> {
+    const auto* found = name == "vhost" ? nullptr : claims.if_contains({name.data(), name.size()});
+    if (found == nullptr || !found->is_string()) return std::nullopt;
+    return text_of(found->get_string());
+  };
+  for (const auto& full : scopes_of(claims, **server)) {
+    if (!full.starts_with(prefix)) continue;
+    const std::string_view scope = std::string_view(full).substr(prefix.size());
+    if (scope.starts_with(kTagPrefix)) {
+      login.tags.emplace_back(scope.substr(kTagPrefix.size()));
+      continue;
+    }
+    std::string expanded = with_variables(scope, claim);
+    if (expanded.find("{vhost}") != expanded.npos) login.vhost_scopes.push_back(std::move(expanded));
+    else if (auto parsed = parse_scope(expanded)) login.scopes.push_back(std::move(*parsed));
   }
   std::sort(login.tags.begin(), login.tags.end());
   login.tags.erase(std::unique(login.tags.begin(), login.tags.end()), login.tags.end());
   return login;
 }
 
-bool TokenVerifier::audience_is_right(const json::object& claims) const {
-  if (!options_.verify_audience || options_.resource_server_id.empty()) return true;
+/// With several resource servers the audience also selects the rules, so it is needed even if it is not verified.
+Result<const ResourceServer*> TokenVerifier::server_of(const json::object& claims) const {
+  const ResourceServer* first = &servers_.front();
+  if (servers_.size() == 1 && (!options_.verify_audience || first->resource_server_id.empty())) return first;
   std::vector<std::string> audience;
   if (const auto* found = claims.if_contains("aud")) add_texts(*found, audience);
-  return std::find(audience.begin(), audience.end(), options_.resource_server_id) != audience.end();
-}
-
-/// A claim of the operator's choice: a list or text of scopes, or an object that has one under our id and
-/// without our prefix.
-void TokenVerifier::add_claim(const json::value& claim, std::vector<std::string>& scopes) const {
-  if (!claim.is_object()) return add_texts(claim, scopes);
-  const auto* ours = claim.get_object().if_contains(options_.resource_server_id);
-  if (ours == nullptr) return;
-  std::vector<std::string> bare;
-  add_texts(*ours, bare);
-  for (const auto& one : bare) scopes.push_back(prefix_ + one);
-}
-
-std::vector<std::string> TokenVerifier::scopes_of(const json::object& claims) const {
-  std::vector<std::string> scopes;
-  if (const auto* own = claims.if_contains("scope")) add_texts(*own, scopes);
-  std::vector<std::string> more;
-  add_words(options_.additional_scopes_key, more);
-  for (const auto& name : more)
-    if (const auto* found = find_claim(claims, name)) add_claim(*found, scopes);
-  add_keycloak_scopes(claims, scopes);
-  const std::size_t given = scopes.size();  // an alias does not lead to another
-  for (std::size_t i = 0; i < given; ++i) {
-    const auto alias = options_.scope_aliases.find(scopes[i]);
-    if (alias != options_.scope_aliases.end())
-      scopes.insert(scopes.end(), alias->second.begin(), alias->second.end());
+  const ResourceServer* named = nullptr;
+  std::string ids;
+  for (const ResourceServer& server : servers_) {
+    ids += (ids.empty() ? "'" : " or '") + server.resource_server_id + "'";
+    if (std::find(audience.begin(), audience.end(), server.resource_server_id) == audience.end()) continue;
+    if (named != nullptr) return make_error(Errc::unauthenticated, "the token is for more than one resource server (claim aud)");
+    named = &server;
   }
-  return scopes;
-}
-
-std::string TokenVerifier::user_of(const json::object& claims) const {
-  std::vector<std::string> names = options_.username_claims;
-  names.insert(names.end(), {"client_id", "sub"});
-  for (const auto& name : names) {
-    const auto* found = find_claim(claims, name);
-    if (found != nullptr && found->is_string() && !found->get_string().empty())
-      return std::string(text_of(found->get_string()));
-  }
-  return std::string(kNameless);
+  if (named == nullptr) return make_error(Errc::unauthenticated, fmt::format("the token is not for {} (claim aud)", ids));
+  return named;
 }
 
 }  // namespace warren::access

@@ -16,13 +16,19 @@
 
 namespace warren::access {
 
-struct TokenOptions {
+/// One audience of tokens, and how its claims are read.
+struct ResourceServer {
   std::string resource_server_id;           ///< who a token must be for (`aud`); "" = not looked at
-  bool verify_audience{true};
   std::optional<std::string> scope_prefix;  ///< scopes of ours begin with it; default: the id and a dot
   std::string additional_scopes_key;        ///< claims with more scopes, separated by spaces
-  std::vector<std::string> username_claims; ///< looked at before client_id and sub
+  std::vector<std::string> username_claims; ///< looked at before sub and client_id
   std::map<std::string, std::vector<std::string>> scope_aliases;
+};
+
+struct TokenOptions : ResourceServer {
+  bool verify_audience{true};
+  bool require_expiry{false};
+  std::vector<ResourceServer> resource_servers;  ///< further audiences; with any, an empty id is none
   std::map<std::string, std::string> signing_keys;  ///< key id -> PEM text
   std::string default_key;                  ///< id of the key for tokens that name none
   std::vector<std::string> algorithms;      ///< only these; empty: all that the keys can do
@@ -33,6 +39,7 @@ struct TokenLogin {
   std::string user;
   std::vector<std::string> tags;
   std::vector<Scope> scopes;
+  std::vector<std::string> vhost_scopes;  ///< those with `{vhost}`, which is replaced at each check
   std::optional<std::int64_t> expires_s;  ///< Unix time; nothing = never
 
   bool enters(std::string_view vhost) const;
@@ -55,13 +62,10 @@ class TokenVerifier {
 
  private:
   TokenVerifier() = default;
-  bool audience_is_right(const boost::json::object& claims) const;
-  std::vector<std::string> scopes_of(const boost::json::object& claims) const;
-  void add_claim(const boost::json::value& claim, std::vector<std::string>& scopes) const;
-  std::string user_of(const boost::json::object& claims) const;
+  Result<const ResourceServer*> server_of(const boost::json::object& claims) const;
 
   TokenOptions options_;
-  std::string prefix_;
+  std::vector<ResourceServer> servers_;  ///< never empty; each has its scope_prefix
   std::map<std::string, SigningKey, std::less<>> keys_;
 };
 

@@ -114,8 +114,8 @@ TEST(TokenLoginTest, CON32_times) {
 }
 
 TEST(TokenLoginTest, ACC12_names) {
-  EXPECT_EQ(read(R"({"aud":"mq","sub":"s","client_id":"c"})")->user, "c");
-  EXPECT_EQ(read(R"({"aud":"mq","sub":"s","client_id":""})")->user, "s");
+  EXPECT_EQ(read(R"({"aud":"mq","sub":"s","client_id":"c"})")->user, "s");
+  EXPECT_EQ(read(R"({"aud":"mq","sub":"","client_id":"c"})")->user, "c");
   EXPECT_EQ(read(R"({"aud":"mq","client_id":5})")->user, "unknown");
   TokenOptions with = options();
   with.username_claims = {"user_name", "who.mail"};
@@ -145,6 +145,46 @@ TEST(TokenLoginTest, ACC12_scopes_from_other_claims) {
   EXPECT_FALSE(read(R"({"aud":"mq","scope":"reader"})", with)->enters("w"));
   with.scope_prefix = "";
   EXPECT_TRUE(allows(R"({"aud":"mq","scope":"read:v/q"})"));
+}
+
+TEST(TokenLoginTest, ACC12_the_audience_selects_one_resource_server) {
+  TokenOptions with = options();
+  with.resource_server_id.clear();
+  with.resource_servers.resize(1);
+  with.resource_servers[0].resource_server_id = "prod";
+  EXPECT_FALSE(read(R"({"aud":"dev"})", with));
+  EXPECT_FALSE(read(R"({"aud":""})", with));
+  with.resource_server_id = "mq";
+  const auto login = read(R"({"aud":"prod","scope":"prod.read:v/q mq.read:w/q"})", with);
+  ASSERT_TRUE(login);
+  EXPECT_TRUE(login->enters("v"));
+  EXPECT_FALSE(login->enters("w"));
+  EXPECT_TRUE(read(R"({"aud":"mq"})", with));
+  EXPECT_FALSE(read(R"({"aud":["mq","prod"]})", with));
+  with.require_expiry = true;
+  EXPECT_FALSE(read(R"({"aud":"mq"})", with));
+}
+
+TEST(TokenLoginTest, ACC12_variables_in_scopes_match_only_themselves) {
+  const auto login = read(R"({"aud":"mq","sub":"*","team":"a/b","n":1,
+                             "scope":"mq.read:*/q-{sub} mq.write:*/{vhost}.{team}/* mq.configure:*/{n}"})");
+  ASSERT_TRUE(login);
+  EXPECT_TRUE(login->can("v", Permission::read, "q-*"));
+  EXPECT_FALSE(login->can("v", Permission::read, "q-ann"));
+  EXPECT_TRUE(login->can("/", Permission::write, "/.a/b"));
+  EXPECT_TRUE(login->can_use_topic("v", "v.a/b", "k", Permission::write));
+  EXPECT_FALSE(login->can("w", Permission::write, "v.a/b"));
+  EXPECT_FALSE(login->can("v", Permission::configure, "1"));
+}
+
+TEST(TokenLoginTest, ACC12_a_path_of_claims_leads_through_lists) {
+  TokenOptions with = options();
+  with.additional_scopes_key = "groups.scopes https://a.example/roles";
+  const auto login = read(R"({"aud":"mq","groups":[{"scopes":["mq.read:a/q"]},7,{"scopes":"mq.read:b/q"},{"other":"mq.read:c/q"}],
+                             "https://a.example/roles":["mq.read:d/q"]})", with);
+  ASSERT_TRUE(login);
+  EXPECT_TRUE(login->enters("a") && login->enters("b") && login->enters("d"));
+  EXPECT_FALSE(login->enters("c"));
 }
 
 TEST(TokenVerifierTest, ACC12_signatures_and_keys) {
