@@ -26,7 +26,9 @@ TlsClientSettings tls_settings(const shovel::Uri& uri) {
   out.cert_file = uri.option("certfile");
   out.key_file = uri.option("keyfile");
   out.key_password = uri.option("password");
-  out.verify_peer = uri.option("verify") == "verify_peer";
+  out.verify_peer = uri.verifies_peer();
+  out.versions = config::split_list(uri.option("versions"), ',');
+  out.ciphers = config::split_list(uri.option("ciphers"), ',');
   out.depth = static_cast<int>(uri.number("depth", 10, 100));
   const std::string name = uri.option("server_name_indication");
   out.server_name = name.empty() ? uri.host : name == "disable" ? std::string() : name;
@@ -88,7 +90,8 @@ void SocketLink::begin_tls() {
       if (!settings.verify_peer)
         self->shared_.broker.log().warning(
             LogArea::connection,
-            "a shovel does not check the certificate of {}: its URI has no verify=verify_peer",
+            "a shovel does not check the certificate of {}: its URI has neither cacertfile nor "
+            "verify=verify_peer, or has verify=verify_none",
             self->uri_.shown);
       self->tls_ = std::make_unique<TlsFilter>(**context, settings.server_name);
       self->shake_hands({});

@@ -56,14 +56,6 @@ std::string time_text(const ASN1_TIME* time) {
 Result<std::shared_ptr<TlsContext>> TlsContext::make(const config::TlsSettings& settings) {
   SSL_CTX* raw = SSL_CTX_new(TLS_server_method());
   std::shared_ptr<TlsContext> context(new TlsContext(raw));
-  int lowest = TLS1_2_VERSION, highest = TLS1_3_VERSION;
-  for (std::size_t i = 0; i < settings.versions.size(); ++i) {
-    const int version = protocol_version(settings.versions[i]);
-    lowest = i == 0 ? version : std::min(lowest, version);
-    highest = i == 0 ? version : std::max(highest, version);
-  }
-  SSL_CTX_set_min_proto_version(raw, lowest);
-  SSL_CTX_set_max_proto_version(raw, highest);
   SSL_CTX_set_mode(raw, SSL_MODE_RELEASE_BUFFERS);
   if (settings.honor_cipher_order) SSL_CTX_set_options(raw, SSL_OP_CIPHER_SERVER_PREFERENCE);
   if (!settings.key_password.empty())
@@ -77,20 +69,7 @@ Result<std::shared_ptr<TlsContext>> TlsContext::make(const config::TlsSettings& 
     return refuse("ssl_options.cacertfile '" + settings.ca_file + "' cannot be used");
   if (!settings.ca_file.empty())
     SSL_CTX_set_client_CA_list(raw, SSL_load_client_CA_file(settings.ca_file.c_str()));
-  // OpenSSL keeps the suites of TLS 1.3 apart from those before; who names only one kind wants only that.
-  std::string suites, ciphers;
-  for (const auto& cipher : settings.ciphers) {
-    std::string& list = cipher.starts_with("TLS_") ? suites : ciphers;
-    list += (list.empty() ? "" : ":") + cipher;
-  }
-  if (!settings.ciphers.empty()) {
-    if (!suites.empty() && SSL_CTX_set_ciphersuites(raw, suites.c_str()) != 1)
-      return refuse("ssl_options.ciphers '" + suites + "' cannot be used");
-    if (!ciphers.empty() && SSL_CTX_set_cipher_list(raw, ciphers.c_str()) != 1)
-      return refuse("ssl_options.ciphers '" + ciphers + "' cannot be used");
-    if (ciphers.empty()) SSL_CTX_set_min_proto_version(raw, std::max(lowest, TLS1_3_VERSION));
-    if (suites.empty()) SSL_CTX_set_max_proto_version(raw, std::min(highest, TLS1_2_VERSION));
-  }
+  if (auto limited = context->limit_to(settings.versions, settings.ciphers); !limited) return limited.error();
   int verify = SSL_VERIFY_NONE;
   if (settings.verify_peer) verify = SSL_VERIFY_PEER;
   if (settings.verify_peer && settings.fail_if_no_peer_cert) verify |= SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
@@ -99,6 +78,35 @@ Result<std::shared_ptr<TlsContext>> TlsContext::make(const config::TlsSettings& 
   static constexpr unsigned char kSessionContext[] = "warren";
   SSL_CTX_set_session_id_context(raw, kSessionContext, sizeof kSessionContext - 1);
   return context;
+}
+
+Result<void> TlsContext::limit_to(const std::vector<std::string>& versions, const std::vector<std::string>& cipher_names) {
+  SSL_CTX* raw = context_;
+  int lowest = TLS1_2_VERSION, highest = TLS1_3_VERSION;
+  for (std::size_t i = 0; i < versions.size(); ++i) {
+    const int version = protocol_version(versions[i]);
+    if (version == TLS1_VERSION && versions[i] != "tlsv1")
+      return make_error(Errc::invalid_argument, "a version of TLS is tlsv1.3, tlsv1.2, tlsv1.1 or tlsv1");
+    lowest = i == 0 ? version : std::min(lowest, version);
+    highest = i == 0 ? version : std::max(highest, version);
+  }
+  SSL_CTX_set_min_proto_version(raw, lowest);
+  SSL_CTX_set_max_proto_version(raw, highest);
+  // OpenSSL keeps the suites of TLS 1.3 apart from those before; who names only one kind wants only that.
+  std::string suites, ciphers;
+  for (const auto& cipher : cipher_names) {
+    std::string& list = cipher.starts_with("TLS_") ? suites : ciphers;
+    list += (list.empty() ? "" : ":") + cipher;
+  }
+  if (!cipher_names.empty()) {
+    if (!suites.empty() && SSL_CTX_set_ciphersuites(raw, suites.c_str()) != 1)
+      return refuse("ssl_options.ciphers '" + suites + "' cannot be used");
+    if (!ciphers.empty() && SSL_CTX_set_cipher_list(raw, ciphers.c_str()) != 1)
+      return refuse("ssl_options.ciphers '" + ciphers + "' cannot be used");
+    if (ciphers.empty()) SSL_CTX_set_min_proto_version(raw, std::max(lowest, TLS1_3_VERSION));
+    if (suites.empty()) SSL_CTX_set_max_proto_version(raw, std::min(highest, TLS1_2_VERSION));
+  }
+  return {};
 }
 
 TlsContext::~TlsContext() { SSL_CTX_free(context_); }

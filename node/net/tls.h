@@ -24,6 +24,7 @@ struct TlsClientSettings {
   std::string server_name;  ///< asked for, and to be in a certificate that is verified
   bool verify_peer{false};
   int depth{10};
+  std::vector<std::string> versions, ciphers;  ///< as in config::TlsSettings
 };
 
 /// Certificates and rules of a TLS listener; shared by its connections.
@@ -39,6 +40,7 @@ class TlsContext {
 
  private:
   explicit TlsContext(ssl_ctx_st* context) : context_(context) {}
+  Result<void> limit_to(const std::vector<std::string>& versions, const std::vector<std::string>& cipher_names);
   ssl_ctx_st* context_;
 };
 

@@ -31,7 +31,8 @@ bool is_address(const std::string& name) {
 Result<std::shared_ptr<TlsContext>> TlsContext::make_client(const TlsClientSettings& settings) {
   SSL_CTX* raw = SSL_CTX_new(TLS_client_method());
   std::shared_ptr<TlsContext> context(new TlsContext(raw));
-  SSL_CTX_set_min_proto_version(raw, TLS1_2_VERSION);
+  if (auto limited = context->limit_to(settings.versions, settings.ciphers); !limited)
+    return limited.error();
   SSL_CTX_set_mode(raw, SSL_MODE_RELEASE_BUFFERS);
   if (!settings.ca_file.empty()) {
     if (SSL_CTX_load_verify_locations(raw, settings.ca_file.c_str(), nullptr) != 1)

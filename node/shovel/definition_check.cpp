@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
 
 #include "base/json_text.h"
 #include "node/shovel/definition.h"
@@ -19,8 +20,17 @@ constexpr std::size_t kNameMax = 255;
 
 std::string_view view(const json::string& text) { return {text.data(), text.size()}; }
 
-/// A value as RabbitMQ's texts show it.
-std::string shown(const json::value& value) {
+/// Faults go to the log and to users who may not read the parameter.
+bool may_hold_password(std::string text) {
+  for (char& c : text) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  constexpr std::array kSigns{"://", "@", "pass", "pwd", "secret", "token", "uri", "url", "cred"};
+  return std::any_of(kSigns.begin(), kSigns.end(),
+                     [&](const char* sign) { return text.find(sign) != std::string::npos; });
+}
+
+/// A value as RabbitMQ's texts show it, unless it or its key suggests a password.
+std::string shown(const json::value& value, std::string_view key = {}) {
+  if (may_hold_password(std::string(key) + " " + json_text(value))) return "(hidden)";
   if (const auto* text = value.if_string()) return fmt::format("<<\"{}\">>", view(*text));
   if (const auto* list = value.if_array()) {
     std::string out;
@@ -96,21 +106,19 @@ std::string protocol(std::string_view key, const json::value& value) {
                      shown(value));
 }
 
-std::string one_uri(const json::string& text) {
-  const auto uri = parse_uri(view(text));
+std::string one_uri(std::string_view key, const json::value& value) {
+  if (!value.is_string()) return fmt::format("{} should be binary or a list of binaries", key);
+  const auto uri = parse_uri(view(value.get_string()));
   if (uri) return {};
-  return fmt::format("\"{}\" not a valid URI: {}", without_login(view(text)), uri.error().text);
+  return fmt::format("{} is not a valid URI: {}", key, uri.error().text);
 }
 
 std::string uris(std::string_view key, const json::value& value) {
-  if (const auto* one = value.if_string()) return one_uri(*one);
   const auto* list = value.if_array();
-  if (list == nullptr) return fmt::format("{} should be list, actually was {}", key, shown(value));
+  if (list == nullptr) return one_uri(key, value);
   if (list->empty()) return fmt::format("{} names no URI", key);
   for (const auto& item : *list)
-    if (std::string fault = item.is_string() ? one_uri(item.get_string()) : text(key, item);
-        !fault.empty())
-      return fault;
+    if (std::string fault = one_uri(key, item); !fault.empty()) return fault;
   return {};
 }
 
@@ -142,8 +150,8 @@ void check_terms(std::string_view where, const std::array<Term, n>& terms, const
     const bool is_known =
         std::any_of(terms.begin(), terms.end(), [&](const Term& t) { return t.key == wanted; });
     if (!is_known)
-      unknown +=
-          fmt::format("{}{{<<\"{}\">>,{}}}", unknown.empty() ? "" : ",", wanted, shown(value));
+      unknown += fmt::format("{}{{<<\"{}\">>,{}}}", unknown.empty() ? "" : ",", wanted,
+                             shown(value, wanted));
   }
   if (!unknown.empty())
     faults.push_back(fmt::format("Unrecognised terms [{}] in {}", unknown, where));

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cctype>
 #include <charconv>
 
 namespace warren::shovel {
@@ -70,8 +71,30 @@ Result<void> read_host(std::string_view text, Uri& uri) {
     uri.host = text;
   }
   if (!port.empty() && (!read_number(port, uri.port) || uri.port == 0))
-    return wrong(fmt::format("'{}' is no port", port));
+    return wrong(
+        "the port is not a number from 1 to 65535, or the password is not percent-encoded");
+  if (!port.empty() && uri.host.empty()) return wrong("it has a port and no host");
   if (uri.port == 0) uri.port = uri.tls ? kTlsPort : kPort;
+  return {};
+}
+
+/// Other unknown options are ignored, as in RabbitMQ.
+Result<void> check_tls_options(const Uri& uri) {
+  for (const auto& [name, value] : uri.options) {
+    if (name == "verify" && value != "verify_peer" && value != "verify_none")
+      return wrong("option verify is verify_peer or verify_none");
+    if (name == "cacertfile" && value.empty()) return wrong("option cacertfile is empty");
+    if (name == "verify" || name == "cacertfile" || name == "versions" || name == "password")
+      continue;
+    std::string letters;
+    for (const char c : name)
+      if (std::isalpha(static_cast<unsigned char>(c)) != 0)
+        letters += static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+    if (value.starts_with("verify") || letters.starts_with("ver") || letters.starts_with("ca") ||
+        letters.starts_with("crl") || letters.find("verif") != std::string::npos ||
+        letters.find("cacert") != std::string::npos)
+      return wrong("an option for checking certificates is unknown; use verify and cacertfile");
+  }
   return {};
 }
 
@@ -80,7 +103,8 @@ Result<void> read_options(std::string_view text, Uri& uri) {
     const auto rest = cut(text, '&');
     const auto value = cut(text, '=');
     auto name = decoded(text), content = decoded(value.value_or(""));
-    if (!name || !content) return wrong("an option is not percent-encoded");
+    if (!name || !content || name->find('@') != std::string::npos)
+      return wrong("an option is not percent-encoded");
     uri.options[std::move(*name)] = std::move(*content);
     text = rest.value_or("");
   }
@@ -89,12 +113,17 @@ Result<void> read_options(std::string_view text, Uri& uri) {
     std::uint32_t number = 0;
     const std::string given = uri.option(name);
     if (!given.empty() && !read_number(given, number))
-      return wrong(fmt::format("option {} is not an integer: '{}'", name, given));
+      return wrong(fmt::format("option {} is not an integer", name));
   }
-  return {};
+  return uri.tls ? check_tls_options(uri) : Result<void>();
 }
 
 }  // namespace
+
+bool Uri::verifies_peer() const {
+  const std::string verify = option("verify");
+  return tls && (verify == "verify_peer" || (verify.empty() && !option("cacertfile").empty()));
+}
 
 std::string Uri::option(std::string_view name) const {
   const auto found = options.find(name);
@@ -113,8 +142,7 @@ Result<Uri> parse_uri(std::string_view text) {
   std::string scheme(text.substr(0, colon));
   for (char& c : scheme)
     if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  if (scheme != "amqp" && scheme != "amqps")
-    return wrong(fmt::format("the scheme is amqp or amqps, not {}", scheme));
+  if (scheme != "amqp" && scheme != "amqps") return wrong("the scheme is amqp or amqps");
   Uri uri;
   uri.tls = scheme == "amqps";
   std::string_view place = text.substr(colon + 3);
@@ -128,7 +156,7 @@ Result<Uri> parse_uri(std::string_view text) {
   if (uri.tls && uri.is_here()) return wrong("amqps needs a host");
   if (path) {
     auto vhost = path->find('/') == std::string_view::npos ? decoded(*path) : std::nullopt;
-    if (!vhost) return wrong(fmt::format("'{}' is no vhost: '/' is written %2f", *path));
+    if (!vhost) return wrong("the vhost is not percent-encoded: '/' is written %2f");
     uri.vhost = std::move(*vhost);
   }
   if (auto ok = read_options(options, uri); !ok) return ok.error();

@@ -22,13 +22,17 @@ struct Uri {
   std::string shown;  ///< for people: as it was given, without login and options
 
   bool is_here() const { return host.empty(); }
+  /// Whether the broker's certificate is checked: with verify_peer, or with a cacertfile and no
+  /// verify_none.
+  bool verifies_peer() const;
   /// "" when it is not given.
   std::string option(std::string_view name) const;
   /// The number that an option gives, at most `most`; `otherwise` when it is not given.
   std::uint32_t number(std::string_view name, std::uint32_t otherwise, std::uint32_t most) const;
 };
 
-/// Errors: invalid_argument; the text never holds the password.
+/// Errors: invalid_argument; the text holds no part of the URI, because a password with an
+/// unescaped character may be in any of them.
 Result<Uri> parse_uri(std::string_view text);
 
 /// A text that may be a URI, without what stands before its host.
