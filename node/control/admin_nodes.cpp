@@ -199,12 +199,13 @@ void list_nodes(AdminCall& call) {
     Sums sums;
     metadata::Walk<metadata::QueueUid> queues;
     metadata::Walk<std::uint64_t> sessions;
+    metadata::Walk<std::string> vhosts;
     bool queues_done{false};
   };
   auto work = std::make_shared<Work>();
   if (call.broker().queues().served().size() > kAddedUp && call.node.sampler &&
-      call.node.sampler->has_sums()) {
-    call.sink->row(node_row(call, call.node.sampler->sums()));
+      call.node.sampler->sums() != nullptr) {
+    call.sink->row(node_row(call, *call.node.sampler->sums()));
     return call.sink->done(json::object{});
   }
   call.in_slices("list_nodes", [work](const AdminCall& call) {
@@ -228,7 +229,33 @@ void list_nodes(AdminCall& call) {
                               sum.channels += session->connection().channel_count();
                             }))
       return true;
+    // A vhost's counters stay in the totals when its last queue or client has left this node.
+    if (work->vhosts.some(call.broker().catalogue().vhosts(), 64,
+                          [&](const std::string& name, const auto&) {
+                            const auto* vhost = call.broker().vhost(name);
+                            if (vhost != nullptr && values_of(vhost->messages) != MessageValues{})
+                              work->sums.try_emplace(name);
+                          }))
+      return true;
     call.sink->row(node_row(call, work->sums));
+    return false;
+  });
+}
+
+/// This node's part of the cluster's totals, for the history that each member keeps.
+void member_totals(AdminCall& call) {
+  const auto sampler = Sampler::of(call.node).shared_from_this();
+  const auto age_ms = sampler->history().age_ms();
+  if (!age_ms) return call.sink->fail(Errc::unavailable, "this node has no current samples");
+  call.in_slices("samples", [sampler, age_ms,
+                             walk = metadata::Walk<std::string>()](const AdminCall& call) mutable {
+    if (walk.some(call.broker().catalogue().vhosts(), 16,
+                  [&](const std::string& name, const auto&) {
+                    if (const auto row = sampler->history().own_row(name); !row.empty())
+                      call.sink->row(row);
+                  }))
+      return true;
+    call.sink->done(json::object{{"age_ms", *age_ms}});
     return false;
   });
 }
@@ -241,6 +268,7 @@ json::object absent_node_row(const metadata::MemberDef& member) {
 
 void add_node_methods(AdminTable& table) {
   table["list_nodes"] = {Needs::app, list_nodes};
+  table["member_totals"] = {Needs::app, member_totals};
   table["reset_samples"] = {Needs::app, [](AdminCall& call) {
                               if (call.node.sampler) call.node.sampler->forget();
                               call.sink->done(boost::json::object{});

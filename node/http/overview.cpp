@@ -2,6 +2,7 @@
 
 #include "base/release.h"
 #include "node/http/call.h"
+#include "node/http/cluster_sums.h"
 #include "node/http/handlers.h"
 #include "node/http/rows.h"
 #include "node/control/admin_values.h"
@@ -53,7 +54,7 @@ json::object retention(std::string_view rates_mode) {
 
 /// What is on nodes comes from their rows; queues and exchanges from the catalogue, which has also those of
 /// nodes that are down.
-json::object overview_json(const CallRef& call, const NodeSums& sums, json::value types) {
+json::object overview_json(const CallRef& call, const NodeSums& sums, const VhostTotals& all, json::value types) {
   auto& broker = call->broker();
   const auto& settings = call->node.settings();
   std::uint64_t exchanges = 0, queues = 0;
@@ -70,10 +71,10 @@ json::object overview_json(const CallRef& call, const NodeSums& sums, json::valu
           {"node_tags", tags_json(settings.cluster.node_tags)}, {"erlang_version", "C++20"},
           {"erlang_full_version", "C++20"}, {"disable_stats", settings.http.disable_stats},
           {"default_queue_type", broker.options().default_queue_type}, {"is_op_policy_updating_enabled", true},
-          {"enable_queue_totals", false}, {"message_stats", sums.all.message_stats}, {"churn_rates", sums.churn_rates},
-          {"queue_totals", sums.all.lengths},
-          {"object_totals", json::object{{"channels", sums.all.channels}, {"connections", sums.all.connections},
-                                         {"consumers", sums.all.consumers}, {"exchanges", exchanges},
+          {"enable_queue_totals", false}, {"message_stats", all.message_stats}, {"churn_rates", sums.churn_rates},
+          {"queue_totals", all.lengths},
+          {"object_totals", json::object{{"channels", all.channels}, {"connections", all.connections},
+                                         {"consumers", all.consumers}, {"exchanges", exchanges},
                                          {"queues", queues}}},
           {"release_series_support_status", "supported"},
           {"statistics_db_event_queue", 0}, {"node", settings.node_name},
@@ -90,9 +91,11 @@ bool is_member(const CallRef& call, const std::string& name) {
 }  // namespace
 
 void overview(const CallRef& call) {
-  call->gather({"list_nodes", call->with_rates({})}, [call](const json::array& rows) {
-    const NodeSums sums = sum_nodes(rows, [&](std::string_view vhost) { return watches(call, vhost); });
-    call->ok(overview_json(call, sums, exchange_types(call, rows)));
+  ClusterSums::gather(call, [call](std::string_view vhost) { return watches(call, vhost); }, [call](const auto& cluster) {
+    const ClusterSums::Totals all = cluster->all();
+    json::object answer = overview_json(call, cluster->sums(), all, exchange_types(call, cluster->nodes()));
+    cluster->explain_gaps(answer, all);
+    call->ok(std::move(answer));
   });
 }
 

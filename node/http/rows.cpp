@@ -60,8 +60,10 @@ json::array sum_samples(const json::array& a, const json::array& b) {
     const auto* other = i < b.size() ? b[i].if_object() : nullptr;
     if (one == nullptr && other == nullptr) continue;
     json::object sum = one == nullptr ? *other : *one;
-    if (one != nullptr && other != nullptr && number_at(*one, "timestamp") == number_at(*other, "timestamp"))
-      sum["sample"] = number_at(*one, "sample") + number_at(*other, "sample");
+    if (one != nullptr && other != nullptr && number_at(*one, "timestamp") == number_at(*other, "timestamp")) {
+      const bool known = column_or_null(*one, "sample").is_number() && column_or_null(*other, "sample").is_number();
+      sum["sample"] = known ? json::value(number_at(*one, "sample") + number_at(*other, "sample")) : json::value();
+    }
     out.push_back(std::move(sum));
   }
   return out;

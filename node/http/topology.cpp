@@ -3,6 +3,7 @@
 #include "node/broker/definitions/definitions.h"
 #include "node/broker/rights.h"
 #include "node/http/call.h"
+#include "node/http/cluster_sums.h"
 #include "node/http/handlers.h"
 #include "node/http/listing.h"
 #include "node/http/rows.h"
@@ -177,7 +178,13 @@ void with_exchange_stats(const CallRef& call, const json::object& which, std::fu
                if (const auto* more = row.if_contains("message_stats"); more != nullptr && more->is_object())
                  add_counters((*stats)[{std::string(text_at(row, "vhost")), std::string(text_at(row, "name"))}], more->get_object());
              },
-             [stats, then = std::move(then)] { then(*stats); });
+             [call, stats, then = std::move(then)] {
+               const auto* group = call->app().group();
+               for (const auto& [id, member] : call->broker().catalogue().members())
+                 if (raft::NodeId(id) != group->self() && group->suspected(raft::NodeId(id)))
+                   for (auto& [exchange, counters] : *stats) blank_samples(counters);
+               then(*stats);
+             });
 }
 
 void put_stats(json::object& row, const ExchangeStats& stats) {

@@ -2,6 +2,7 @@
 
 #include "base/lenient_values.h"
 #include "node/http/call.h"
+#include "node/http/cluster_sums.h"
 #include "node/http/handlers.h"
 #include "node/http/rows.h"
 
@@ -11,17 +12,16 @@ namespace json = boost::json;
 
 namespace {
 
-json::object vhost_json(const json::object& from, const json::array& nodes, const NodeSums& sums) {
+json::object vhost_json(const json::object& from, const ClusterSums& cluster) {
   json::object row = from;
-  for (const char* name : {"messages", "messages_ready", "messages_unacknowledged"}) row[name] = 0;
-  if (const auto found = sums.vhosts.find(text_at(from, "name")); found != sums.vhosts.end()) {
-    for (const json::object* part : {&found->second.lengths, &found->second.traffic})
-      for (const auto& [name, value] : *part) row[name] = value;
-    if (!found->second.message_stats.empty()) row["message_stats"] = found->second.message_stats;
-  }
+  const ClusterSums::Totals totals = cluster.of(std::string(text_at(from, "name")));
+  for (const json::object* part : {&totals.lengths, &totals.traffic})
+    for (const auto& [name, value] : *part) row[name] = value;
+  if (!totals.message_stats.empty()) row["message_stats"] = totals.message_stats;
+  cluster.explain_gaps(row, totals);
   // Every node has every vhost; those that do not run are left out, as nobody can say.
   json::object state;
-  for (const auto& node : nodes)
+  for (const auto& node : cluster.nodes())
     if (const auto* one = node.if_object(); one != nullptr && one->contains("totals"))
       state[text_at(*one, "name")] = "running";
   row["cluster_state"] = std::move(state);
@@ -31,13 +31,12 @@ json::object vhost_json(const json::object& from, const json::array& nodes, cons
 }  // namespace
 
 void list_vhosts(const CallRef& call) {
-  call->gather({"list_nodes", call->with_rates({})}, [call](const json::array& nodes) {
+  ClusterSums::gather(call, [call](std::string_view vhost) { return watches(call, vhost); }, [call](const auto& cluster) {
     auto rows = std::make_shared<json::array>(call->rows("list_vhosts", {}));
-    auto sums = std::make_shared<NodeSums>(sum_nodes(nodes, [call](std::string_view vhost) { return watches(call, vhost); }));
-    call->list([call, rows, sums, nodes, at = std::size_t{0}](Listing& out) mutable {
+    call->list([call, rows, cluster, at = std::size_t{0}](Listing& out) mutable {
       if (at == rows->size()) return false;
       const json::object& row = (*rows)[at++].get_object();
-      if (watches(call, text_at(row, "name"))) out.add(vhost_json(row, nodes, *sums));
+      if (watches(call, text_at(row, "name"))) out.add(vhost_json(row, *cluster));
       return true;
     });
   });
@@ -46,10 +45,9 @@ void list_vhosts(const CallRef& call) {
 void get_vhost(const CallRef& call) {
   if (!watches(call, call->at("name")))
     return call->fail(401, "not_authorised", "User not authorised to access virtual host");
-  call->gather({"list_nodes", call->with_rates({})}, [call](const json::array& nodes) {
-    const NodeSums sums = sum_nodes(nodes, [&](std::string_view vhost) { return vhost == call->at("name"); });
+  ClusterSums::gather(call, [call](std::string_view vhost) { return vhost == call->at("name"); }, [call](const auto& cluster) {
     for (const auto& row : call->rows("list_vhosts", {}))
-      if (text_at(row.as_object(), "name") == call->at("name")) return call->ok(vhost_json(row.as_object(), nodes, sums));
+      if (text_at(row.as_object(), "name") == call->at("name")) return call->ok(vhost_json(row.as_object(), *cluster));
     call->not_found();
   });
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <limits>
 #include <type_traits>
 
 #include "node/stats/figures.h"
@@ -60,6 +61,18 @@ const Track* QueueLooks::track(metadata::QueueUid uid) const {
   return found == tracks_.end() || found->second.seen < forget_before_ ? nullptr : &found->second;
 }
 
+Past QueueLooks::past(metadata::QueueUid uid) const {
+  Past past(track(uid));
+  const auto row = rows_.find(uid);
+  past.since_s =
+      row == rows_.end() ? std::numeric_limits<std::int64_t>::max() : row->second.since_s;
+  if (row != rows_.end() && past.track == nullptr) {
+    const QueueValues values = values_of(row->second.look->figures, row->second.look->counters);
+    past.still.assign(values.begin(), values.end());
+  }
+  return past;
+}
+
 void QueueLooks::begin_round(App& app, const LookRound& round) {
   round_ = round;
   const bool other = app_.expired();
@@ -109,7 +122,7 @@ bool QueueLooks::step(App& app) {
 void QueueLooks::look_at(App& app, metadata::QueueUid uid) {
   const auto queue = app.broker().queues().served(uid);
   if (queue && queue->def().delays) return;  // an exchange's, and in no list
-  const auto found = rows_.find(uid);
+  auto found = rows_.find(uid);
   if (!queue) {
     if (found != rows_.end()) forget(found);
     return;
@@ -130,12 +143,20 @@ void QueueLooks::look_at(App& app, metadata::QueueUid uid) {
                core->log().base_index()};
     note_copies(def, *core);
   }
+  // Its counters began anew: another node has led it since the last look, or the app has restarted.
+  if (found != rows_.end() && now.counters.publish < found->second.look->counters.publish) {
+    forget(found);
+    found = rows_.end();
+  }
   const QueueLook* before = found == rows_.end() ? nullptr : found->second.look.get();
   follow(uid, before, now);
   VhostQueues& vhost = before == nullptr ? vhosts_[def.vhost] : *found->second.vhost;
   if (before == nullptr) ++totals_.count, ++vhost.queues;
   count(before == nullptr ? kNothing : *before, now, vhost);
-  rows_.insert_or_assign(uid, Row{kept(now), &vhost});
+  const std::int64_t step = kBasicRetention[0].step_s;
+  const std::int64_t since_s =
+      before == nullptr ? round_.wall_s / step * step : found->second.since_s;
+  rows_.insert_or_assign(uid, Row{kept(now), &vhost, since_s});
 }
 
 /// How the queue's figures move.

@@ -82,6 +82,7 @@ class QueueLooks {
   struct Row {
     std::shared_ptr<const QueueLook> look;  ///< idle queues share theirs
     VhostQueues* vhost;
+    std::int64_t since_s;  ///< of the first look; before it, the queue was elsewhere or nowhere
   };
   using Rows = std::map<metadata::QueueUid, Row>;
 
@@ -96,10 +97,7 @@ class QueueLooks {
   const std::map<std::string, VhostQueues>& vhosts() const { return vhosts_; }
   /// Null for queues that have not changed for as long as samples are kept.
   const Track* track(metadata::QueueUid uid) const;
-  Past past(metadata::QueueUid uid) const {
-    const Track* known = track(uid);
-    return known != nullptr ? Past(known) : Past(rows_.contains(uid));
-  }
+  Past past(metadata::QueueUid uid) const;
   std::size_t memory_bytes() const { return memory_bytes_; }
 
  private:

@@ -43,7 +43,8 @@ double RecentMean::take(std::span<const Durations> all) {
   return more > 0 ? took_s / more : 0;
 }
 
-Sampler::Sampler(Node& node) : node_(node), timer_(node.loop().io()) {}
+Sampler::Sampler(Node& node)
+    : node_(node), timer_(node.loop().io()), history_(std::make_shared<TotalsPoll>(node)) {}
 
 Sampler::~Sampler() {
   // A list that took long may have held it while the next one began.
@@ -63,6 +64,7 @@ Sampler& Sampler::of(Node& node) {
 void Sampler::forget() {
   forget_before_ = round_ + 1;
   queues_.forget_tracks();
+  history_->forget();
   node_track_ = Track(NodeColumns::count, kGlobalRetention);
 }
 
@@ -72,9 +74,12 @@ void Sampler::stop() {
 }
 
 void Sampler::arm() {
-  const std::int64_t took_ms = (steady_us() - steady_us_) / 1000;
-  timer_.expires_after(std::chrono::milliseconds(
-      std::max<std::int64_t>(50, node_.settings().http.sample_interval_ms - took_ms)));
+  // Just behind the next multiple of the interval: all nodes look at the same moments, and no step
+  // of a series is skipped.
+  constexpr Millis kBehindMs = 50;
+  const Millis interval = std::max<Millis>(1, node_.settings().http.sample_interval_ms);
+  timer_.expires_after(
+      std::chrono::milliseconds(interval - node_.loop().wall_ms() % interval + kBehindMs));
   timer_.async_wait([weak = weak_from_this()](boost::system::error_code ec) {
     const auto self = weak.lock();
     if (ec || !self || !self->running_) return;
@@ -147,7 +152,8 @@ void Sampler::look(Map& map, const Key& key, std::span<const std::int64_t> value
     found = map.try_emplace(key, values.size(), std::span<const Retention>(kBasicRetention)).first;
     // It came into being since the last look, or this is the first: then nobody knows how fast.
     if (round_ > 1 && !forgotten)
-      found->second.look(std::vector<std::int64_t>(values.size()), 0, before_ms_ / 1000);
+      found->second.look(std::vector<std::int64_t>(values.size()), 0,
+                         before_ms_ / 1000 - kBasicRetention[1].keep_s);
   }
   found->second.look(values, seconds_, wall_ms_ / 1000);
   found->second.seen = round_;
@@ -287,7 +293,6 @@ void Sampler::end_round() {
   if (const Durations* syncs = node_.app()->committer().sync_times())
     next_totals_.sync_s = syncs_.take({syncs, 1});
   node_track_.look(values_of(node_), seconds_, wall_ms_ / 1000);
-  ++rounds_done_;
   next_totals_.queues = queues_.totals();
   // A queue that went during the round may be missing on both sides: a sum may be late, but never
   // falls.
@@ -296,7 +301,7 @@ void Sampler::end_round() {
     sum += former_queues_[type];
     keep_up(sum, totals_.queues.by_type[type]);
   }
-  next_memory_bytes_ += queues_.memory_bytes();
+  next_memory_bytes_ += queues_.memory_bytes() + history_->memory_bytes();
   totals_ = next_totals_;
   sums_ = std::move(next_sums_);
   next_sums_.clear();
@@ -306,6 +311,9 @@ void Sampler::end_round() {
     share_ = std::max(0.05, share_ * 0.9);
   else if (memory_bytes_ < kMemoryMax / 2)
     share_ = std::min(1.0, share_ * 1.05);
+  history_->sampled(wall_ms_);
+  // A sampler that runs only for the others does not ask back, or they would keep each other alive.
+  if (kept_) history_->poll(share_);
 }
 
 }  // namespace warren::server

@@ -7,6 +7,7 @@
 #include <boost/asio/steady_timer.hpp>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <utility>
@@ -14,6 +15,7 @@
 #include "node/runtime/node.h"
 #include "node/stats/figures.h"
 #include "node/stats/queue_looks.h"
+#include "node/stats/totals_poll.h"
 #include "node/stats/track.h"
 
 namespace warren::server {
@@ -93,10 +95,10 @@ class Sampler : public std::enable_shared_from_this<Sampler> {
   const Track* vhost(const std::string& name) const { return find(vhosts_, name); }
   const Track& node() const { return node_track_; }
   /// Sums of the last round; for nodes with so many queues that nobody should add them up for each
-  /// question.
-  const std::map<std::string, VhostSums>& sums() const { return sums_; }
+  /// question. Null before the first round has ended.
+  const std::map<std::string, VhostSums>* sums() const { return sums_ ? &*sums_ : nullptr; }
   const NodeTotals& totals() const { return totals_; }
-  bool has_sums() const { return rounds_done_ > 0; }
+  const TotalsPoll& history() const { return *history_; }
   std::size_t memory_bytes() const { return memory_bytes_; }
 
  private:
@@ -125,7 +127,7 @@ class Sampler : public std::enable_shared_from_this<Sampler> {
   boost::asio::steady_timer timer_;
   bool running_{true}, kept_{false};
   Millis asked_ms_{0};
-  std::uint64_t round_{0}, rounds_done_{0};
+  std::uint64_t round_{0};
   std::uint64_t forget_before_{0};  ///< tracks of earlier rounds do not count
   std::int64_t steady_us_{0};       ///< when the round began
   double seconds_{0};               ///< since the one before it
@@ -143,7 +145,9 @@ class Sampler : public std::enable_shared_from_this<Sampler> {
   std::map<ExchangeName, Track> exchanges_;
   std::map<std::string, Track> vhosts_;
   Track node_track_{NodeColumns::count, kGlobalRetention};
-  std::map<std::string, VhostSums> sums_, next_sums_;
+  std::optional<std::map<std::string, VhostSums>> sums_;
+  std::map<std::string, VhostSums> next_sums_;
+  std::shared_ptr<TotalsPoll> history_;
   NodeTotals totals_, next_totals_;
   std::map<std::string, std::array<std::int64_t, TrafficColumns::count>>
       traffic_;  ///< by vhost, also of closed connections

@@ -71,9 +71,9 @@ void Series::drop_before(Tick tick) {
   begin_ = 0;
 }
 
-std::vector<std::int64_t> Series::read(std::size_t column, Tick last, Tick step,
-                                       std::size_t count) const {
-  std::vector<std::int64_t> out(count);
+std::vector<std::int64_t> Series::read(std::size_t column, Tick last, Tick step, std::size_t count,
+                                       std::int64_t before) const {
+  std::vector<std::int64_t> out(count, before);
   if (empty() || count == 0) return out;
   // From the oldest on, since records only say what changed.
   std::size_t left = count;

@@ -26,8 +26,9 @@ class Series {
   /// Forgets how it came to the values at that tick.
   void drop_before(Tick tick);
   /// The values of one column at `count` ticks up to `last`, `step` apart, the newest first. Before
-  /// the first sample there was nothing: 0.
-  std::vector<std::int64_t> read(std::size_t column, Tick last, Tick step, std::size_t count) const;
+  /// the first sample they are `before`.
+  std::vector<std::int64_t> read(std::size_t column, Tick last, Tick step, std::size_t count,
+                                 std::int64_t before = 0) const;
   std::size_t memory_bytes() const;
   bool empty() const { return first_tick_ == 0; }
   Tick last_tick() const { return last_tick_; }

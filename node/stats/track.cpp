@@ -11,7 +11,8 @@ Track::Track(std::size_t columns, std::span<const Retention> kept)
 
 void Track::look(std::span<const std::int64_t> values, double seconds, std::int64_t wall_s) {
   for (std::size_t i = 0; i < values.size(); ++i) {
-    const std::int64_t change = looked_ ? values[i] - values_[i] : 0;
+    const bool known = looked_ && values[i] != kUnknownFigure && values_[i] != kUnknownFigure;
+    const std::int64_t change = known ? values[i] - values_[i] : 0;
     rates_[i] = seconds > 0 ? static_cast<float>(static_cast<double>(change) / seconds) : 0;
     values_[i] = values[i];
   }
@@ -62,10 +63,17 @@ Track::Samples Track::samples(std::size_t column, SampleRange range, std::int64_
       best = i;
       break;
     }
-  const std::int64_t step = std::max(range.step_s, kept_[best].step_s);
-  const std::int64_t end = wall_s / step * step;
-  return {end, series_[best].read(column, end / kept_[best].step_s, step / kept_[best].step_s,
-                                  range.count())};
+  const auto [step_s, keep_s] = kept_[best];
+  Samples out{wall_s / range.step_s * range.step_s, {}};
+  const Tick newest = out.end_s / step_s;
+  const auto ticks = static_cast<std::size_t>(std::min(range.age_s, keep_s) / step_s) + 2;
+  const auto kept = series_[best].read(column, newest, 1, ticks, kUnknownFigure);
+  out.values.reserve(range.count());
+  for (std::int64_t time_s = out.end_s; out.values.size() < range.count(); time_s -= range.step_s) {
+    const auto back = static_cast<std::size_t>(newest - time_s / step_s);
+    out.values.push_back(back < kept.size() ? kept[back] : kUnknownFigure);
+  }
+  return out;
 }
 
 void Track::measure() {

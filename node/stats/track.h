@@ -11,6 +11,9 @@
 
 namespace warren::server {
 
+/// Stands for a figure that is not known. No figure is negative.
+inline constexpr std::int64_t kUnknownFigure = -1;
+
 /// A range of samples that somebody asks for: `age` seconds back, one each `step`.
 struct SampleRange {
   std::int64_t age_s{0}, step_s{0};
@@ -40,10 +43,10 @@ class Track {
   /// Nothing has changed for as long as details are kept.
   bool still() const;
 
-  /// Change per second between the last two looks.
+  /// Change per second between the last two looks; 0 when one of them is unknown.
   double rate(std::size_t column) const { return rates_[column]; }
   std::int64_t value(std::size_t column) const { return values_[column]; }
-  /// The newest first; `end_s` is the time of the newest.
+  /// The newest first; `end_s` is the time of the newest. Those before the first look are unknown.
   struct Samples {
     std::int64_t end_s;
     std::vector<std::int64_t> values;
@@ -69,11 +72,11 @@ class Track {
 /// What is known of the past of an object's figures.
 struct Past {
   const Track* track{nullptr};
-  bool still{false};  ///< without a track: they were always the same; else nothing is known
+  std::vector<std::int64_t> still;  ///< without a track: the figures that it has had all the time
+  std::int64_t since_s{0};          ///< nothing is known of the time before
 
   Past() = default;
   Past(const Track* track) : track(track) {}
-  explicit Past(bool still) : still(still) {}
 };
 
 }  // namespace warren::server

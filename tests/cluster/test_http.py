@@ -291,7 +291,9 @@ def read_all(bed, away):
         eq((overview["object_totals"]["queues"], overview["object_totals"]["connections"]), (3, 2))
         eq({row["node"] for row in overview["listeners"]}, {bed[n].node for n in left})
         vhost = read(bed, name, "vhosts/%2F")
-        eq((vhost["messages"], set(vhost["cluster_state"])), (2, {bed[n].node for n in left}))
+        eq(set(vhost["cluster_state"]), {bed[n].node for n in left})
+        if not bed.oracle:  # RabbitMQ leaves the queue that is down out of the total
+            eq((vhost.get("messages"), vhost["unavailable_queues"]), (None, 1))
         read(bed, name, "connections/nobody", code=404)
         read(bed, name, "exchanges")
         read(bed, name, "bindings")

@@ -112,6 +112,12 @@ TEST(Rows, RatesAndSamplesOfNodesAddUp) {
       "samples":[{"sample":7,"timestamp":2000},{"sample":1,"timestamp":1000}]}})"));
 }
 
+TEST(Rows, ASumWithAnUnknownSampleIsUnknown) {
+  auto sum = parsed(R"({"samples":[{"sample":3,"timestamp":2000},{"sample":null,"timestamp":1000}]})").as_object();
+  add_counters(sum, parsed(R"({"samples":[{"sample":null,"timestamp":2000},{"sample":1,"timestamp":1000}]})").as_object());
+  EXPECT_EQ(sum, parsed(R"({"samples":[{"sample":null,"timestamp":2000},{"sample":null,"timestamp":1000}]})"));
+}
+
 TEST(Rows, CountersThatNeverCountedAreAbsent) {
   EXPECT_FALSE(queue_json(parsed(R"({"message_stats":{"publish":0,"publish_details":{"rate":0.0}}})").as_object())
                    .contains("message_stats"));

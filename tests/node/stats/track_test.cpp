@@ -39,6 +39,24 @@ TEST(Track, RestsOnlyWhenAllSamplesHaveTheLastValue) {
   EXPECT_EQ(track.samples(0, {3600, 60}, 1080).values.front(), 50);
 }
 
+TEST(Track, KnowsNothingOfTheTimeBeforeItsFirstLookOrBeyondWhatItKeeps) {
+  Track track(1, kBasicRetention);
+  track.look(Values{7}, 0, 100'000);
+  using All = std::vector<std::int64_t>;
+  EXPECT_EQ(track.samples(0, {10, 5}, 100'005).values, (All{7, 7, kUnknownFigure}));
+  EXPECT_EQ(track.samples(0, {20'000, 10'000}, 120'000).values,
+            (All{7, kUnknownFigure, kUnknownFigure}));
+}
+
+TEST(Track, SamplesBelongToTheirTimesWhateverTheStep) {
+  Track track(1, kBasicRetention);
+  for (std::int64_t now = 6000; now <= 9600; now += 5) track.look(Values{now}, 5, now);
+  const auto fine = track.samples(0, {3600, 30}, 9600).values;
+  EXPECT_EQ(fine[2], 9540);
+  EXPECT_EQ(fine.back(), 6000);
+  EXPECT_EQ(track.samples(0, {24, 12}, 9600).values, (std::vector<std::int64_t>{9600, 9585, 9575}));
+}
+
 TEST(Track, IsStillWhenItsLastChangeIsForgotten) {
   Track track(1, kBasicRetention);
   track.look(Values{0}, 0, 600);
@@ -46,7 +64,7 @@ TEST(Track, IsStillWhenItsLastChangeIsForgotten) {
   for (std::int64_t now = 610; now <= 700; now += 5) track.rest(now);
   track.shorten(1, 4000);
   EXPECT_FALSE(track.still());
-  EXPECT_EQ(track.samples(0, {3600, 60}, 4000).values.back(), 0);
+  EXPECT_EQ(track.samples(0, {3360, 60}, 4000).values.back(), 0);
   track.shorten(1, 4500);
   EXPECT_TRUE(track.still());
   EXPECT_EQ(track.samples(0, kMinute, 4500).values, std::vector<std::int64_t>(13, 5));

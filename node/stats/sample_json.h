@@ -1,0 +1,24 @@
+#pragma once
+// Samples as the management API shows them. An unknown sample is null. Pure.
+
+#include <boost/json/object.hpp>
+#include <cstdint>
+#include <optional>
+
+#include "node/stats/sampled_times.h"
+#include "node/stats/track.h"
+
+namespace warren::server {
+
+/// The range that the arguments `<name>_age` and `<name>_incr` ask for, if it is a sensible one.
+std::optional<SampleRange> sample_range(const boost::json::object& args, const char* name);
+
+/// Puts `samples` into `details`, and `avg` and `avg_rate` of those that are known. Samples before
+/// `since_s` and outside `times` are unknown.
+void put_samples(boost::json::object& details, const Track::Samples& samples, SampleRange range,
+                 const SampledTimes& times, std::int64_t since_s = 0);
+
+/// Two digits behind the point are all that a look every few seconds can tell.
+double rounded_rate(double rate);
+
+}  // namespace warren::server

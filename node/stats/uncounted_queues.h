@@ -1,0 +1,49 @@
+#pragma once
+// Finds the virtual hosts whose messages cannot be added up from what the members have reported: a
+// queue has no leader or is on a member that did not answer, or its leader changed meanwhile, so
+// that two members or none have counted it.
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "cluster/metadata/walk.h"
+#include "node/broker/broker.h"
+
+namespace warren::server {
+
+/// Owner: the loop's thread.
+class UncountedQueues {
+ public:
+  struct Reports {
+    std::vector<std::string> absent;  ///< the members that did not answer
+    Millis oldest_wall_ms{0};         ///< no figure was read before this time
+    /// Queues from this uid on were just declared, and are empty while they elect their first
+    /// leader.
+    metadata::QueueUid new_from{0};
+  };
+  UncountedQueues(const broker::Broker& broker, const Reports& reports);
+
+  /// Looks at a few queues. False when all have been looked at.
+  bool step(const broker::Broker& broker);
+
+  /// The number of queues that nobody serves or that no answer covers, by virtual host.
+  const std::map<std::string, std::uint64_t>& unavailable() const { return unavailable_; }
+  bool leader_moved(const std::string& vhost) const { return all_moved_ || moved_.contains(vhost); }
+  bool any_leader_moved() const { return !moved_.empty(); }
+
+ private:
+  void look(const broker::Broker& broker, const metadata::QueueDef& def);
+
+  std::set<std::uint64_t> absent_;
+  metadata::QueueUid new_from_;
+  std::optional<metadata::VhostWalk<>> walk_;
+  std::map<std::string, std::uint64_t> unavailable_;
+  std::set<std::string> moved_;
+  bool all_moved_{false};
+};
+
+}  // namespace warren::server
