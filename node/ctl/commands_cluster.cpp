@@ -12,7 +12,7 @@ constexpr std::string_view kQuorumColumns =
     "Machine_Version=number";
 
 constexpr std::string_view kFailoverColumns =
-    "time=number vhost name from=atom to=atom cause=atom unavailable_ms=number";
+    "time=time vhost name from=atom to=atom cause=atom unavailable_ms=number";
 
 const Command kTable[] = {
     {.name = "cluster_status",

@@ -18,7 +18,7 @@ namespace json = boost::json;
 
 /// A column of a listing and what its values are.
 struct Column {
-  enum class Kind { text, atom, boolean, number, pid, table, atoms, pids, json, encoded, host };
+  enum class Kind { text, atom, boolean, number, pid, table, atoms, pids, json, encoded, host, time };
   std::string name;
   Kind kind{Kind::text};
 };

@@ -1,4 +1,6 @@
 // Cells and terms out of JSON values.
+#include <cstdlib>
+#include <ctime>
 #include <fmt/format.h>
 
 #include <sstream>
@@ -91,7 +93,7 @@ std::vector<Column> columns_of(std::string_view spec) {
       {"atom", Kind::atom}, {"bool", Kind::boolean}, {"number", Kind::number},
       {"pid", Kind::pid},   {"table", Kind::table},  {"atoms", Kind::atoms},
       {"pids", Kind::pids}, {"json", Kind::json},    {"host", Kind::host},
-      {"encoded", Kind::encoded}};
+      {"encoded", Kind::encoded}, {"time", Kind::time}};
   std::vector<Column> out;
   std::istringstream in{std::string(spec)};
   for (std::string word; in >> word;) {
@@ -125,8 +127,21 @@ std::string table_text(const json::value& table) {
   return "[" + out + "]";
 }
 
+/// Milliseconds since 1970 in local time, as the log writes it: 2026-03-01 15:04:05.123+01:00.
+static std::string date_text(std::int64_t unix_ms) {
+  const auto seconds = static_cast<std::time_t>(unix_ms / 1000);
+  std::tm local{};
+  if (unix_ms < 0 || ::localtime_r(&seconds, &local) == nullptr) return std::to_string(unix_ms);
+  const long offset_min = std::abs(local.tm_gmtoff) / 60;
+  return fmt::format("{:04}-{:02}-{:02} {:02}:{:02}:{:02}.{:03}{}{:02}:{:02}", local.tm_year + 1900,
+                     local.tm_mon + 1, local.tm_mday, local.tm_hour, local.tm_min, local.tm_sec,
+                     unix_ms % 1000, local.tm_gmtoff < 0 ? '-' : '+', offset_min / 60,
+                     offset_min % 60);
+}
+
 std::string cell_text(const Column& column, const json::value& value) {
   if (value.is_null()) return {};
+  if (column.kind == Kind::time && value.is_int64()) return date_text(value.get_int64());
   if (column.kind == Kind::table) return table_text(value);
   if (column.kind == Kind::json || column.kind == Kind::encoded) return json::serialize(value);
   if ((column.kind == Kind::atoms || column.kind == Kind::pids) && value.is_array())
