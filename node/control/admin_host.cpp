@@ -1,6 +1,7 @@
 // What a node's host gives it: names, network interfaces, environment, TLS.
 
 #include "cluster/transport/sockets/resolver.h"
+#include "cluster/transport/sockets/tls_files.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
 #include "node/net/tls.h"
@@ -14,6 +15,7 @@
 #include <algorithm>
 #include <fmt/format.h>
 #include <fstream>
+#include <map>
 
 namespace warren::server {
 
@@ -134,13 +136,20 @@ std::string certificates_in(const std::string& path) {
 
 /// Those of every listener with TLS.
 void certificates(AdminCall& call) {
-  const auto& tls = call.node.settings().tls;
+  const auto& settings = call.node.settings();
+  const auto& between = transport::tls_in_use();
+  const std::map<std::string_view, std::pair<std::string, std::string>> files{
+      {"amqp/ssl", {settings.tls.cert_file, settings.tls.ca_file}},
+      {"https", {settings.http.tls.cert_file, settings.http.tls.ca_file}},
+      {"https/prometheus", {settings.http.metrics_tls.cert_file, settings.http.metrics_tls.ca_file}},
+      {"clustering", {between.certificate, between.ca}}};
   json::array out;
   for (const auto& listener : listeners_json(call.node)) {
-    if (listener.at("protocol").as_string() != "amqp/ssl") continue;
+    const auto found = files.find(listener.at("protocol").as_string());
+    if (found == files.end() || found->second.first.empty()) continue;
     json::object one = listener.as_object();
-    one["certfile"] = certificates_in(tls.cert_file);
-    one["cacertfile"] = certificates_in(tls.ca_file);
+    one["certfile"] = certificates_in(found->second.first);
+    one["cacertfile"] = certificates_in(found->second.second);
     out.push_back(std::move(one));
   }
   call.sink->done(json::object{{"certificates", std::move(out)}});

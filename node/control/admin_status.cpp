@@ -1,6 +1,7 @@
 // What a node says of itself: status, cluster_status, environment, alarms, listeners, logs, checks.
 
 #include "cluster/metadata/walk.h"
+#include "cluster/transport/sockets/tls_files.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
 #include "node/net/client_ports.h"
@@ -278,7 +279,7 @@ void cookie_hash(AdminCall& call) {
   call.sink->done(json::object{{"hash", call.node.cookie().erlang_hash()}});
 }
 
-/// Checks the chain that the TLS listeners show to clients.
+/// Checks the chains that the TLS listeners show to clients, and the chain and the CA between nodes.
 void certificate_expiration(AdminCall& call) {
   static constexpr std::pair<std::string_view, int> kUnits[] = {
       {"days", 1}, {"weeks", 7}, {"months", 30}, {"years", 365}};
@@ -291,7 +292,8 @@ void certificate_expiration(AdminCall& call) {
     return call.sink->fail(Errc::invalid_argument, "--within needs a number, --unit days, weeks, months or years");
   const auto& settings = call.node.settings();
   const std::set<std::string> files{settings.tls.cert_file, settings.http.tls_port ? settings.http.tls.cert_file : "",
-                                    settings.http.metrics_tls_port ? settings.http.metrics_tls.cert_file : ""};
+                                    settings.http.metrics_tls_port ? settings.http.metrics_tls.cert_file : "",
+                                    transport::tls_in_use().certificate, transport::tls_in_use().ca};
   std::string lines;
   for (const std::string& file : files) {
     if (file.empty()) continue;

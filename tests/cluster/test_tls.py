@@ -56,6 +56,19 @@ def test_CLU_27_tls_between_nodes(bed):
     check(answer.isdigit() and int(answer) < 16, "answers in the clear:", plain)  # an alert is 7 bytes
 
 
+@case(count=1, joined=False, start=False, oracle=False)
+def test_CLU_27_certificate_checks_include_the_one_between_nodes(bed):
+    """The certificate and its CA end in two days."""
+    use(bed, "n1", "ours")
+    bed.start("n1")
+    tool = {"tool": "rabbitmq-diagnostics"}
+    bed.ctl("n1", "check_certificate_expiration", "--within", "1", "--unit", "days", **tool)
+    text = bed.ctl("n1", "check_certificate_expiration", "--within", "1", "--unit", "weeks", code=69, **tool).text
+    check("CN=member" in text and "CN=ours" in text, text)
+    text = bed.ctl("n1", "certificates", **tool).text
+    check("clustering" in text and "BEGIN CERTIFICATE" in text and "PRIVATE" not in text, text)
+
+
 @case(joined=False, start=False, oracle=False, table={"plain": None, "other CA": "theirs"})
 def test_CLU_27_who_does_not_fit_stays_outside(bed, theirs):
     """Neither a node without TLS nor one with another CA's certificate gets in; it is told what to look at."""
