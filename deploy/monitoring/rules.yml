@@ -45,6 +45,11 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "{{ $value }} queues serve nobody: state {{ $labels.state }}"}
+      - alert: ShovelTerminated
+        expr: sum(warren_shovels_by_state{state=~"terminated|starting"}) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $value }} shovels do not run: rabbitmqctl shovel_status says which and why"}
       - alert: CopiesFallBehind
         expr: max by (peer) (warren_replica_lag_entries) > 100000
         for: 10m

@@ -1,5 +1,6 @@
 #include "node/http/metrics.h"
 
+#include <algorithm>
 #include <boost/json.hpp>
 
 #include "node/control/admin.h"
@@ -7,6 +8,7 @@
 #include "node/http/metrics_node.h"
 #include "node/http/metrics_objects.h"
 #include "node/http/metrics_topology.h"
+#include "node/http/rows.h"
 
 namespace warren::http {
 
@@ -54,6 +56,17 @@ void detailed(Response& response, server::Node& node, const Request& request) {
   };
 }
 
+/// Shovels run on one member, so the others report none.
+void put_shovel_states(MetricsText& text, server::Node& node) {
+  const auto rows = Call(node, {}, nullptr).rows("list_shovels", {{"local_only", true}});
+  text.family("warren_shovels_by_state", Metric::gauge, "Shovels that this node is to run");
+  for (const char* state : {"starting", "running", "blocked", "terminated"}) {
+    const auto count = std::ranges::count_if(
+        rows, [state](const auto& row) { return text_at(row.get_object(), "state") == state; });
+    text.series(labels({{"state", state}}), static_cast<double>(count));
+  }
+}
+
 void memory_breakdown(server::Node& node, const std::function<void(Response)>& answer) {
   auto call = std::make_shared<Call>(node, Request{}, answer);
   call->ask(node.settings().node_name, "memory_breakdown",
@@ -94,9 +107,11 @@ void handle_metrics(server::Node& node, const Request& request,
   if (which.empty()) {
     put_identity(text, node, "aggregated");
     put_all_sums(text, node);
+    put_shovel_states(text, node);
   } else if (which == "per-object") {
     put_identity(text, node, "per-object");
     put_common(text, node);
+    put_shovel_states(text, node);
     with_objects(response, node, {});
   } else if (which == "detailed") {
     detailed(response, node, request);
