@@ -459,7 +459,14 @@ void handle_for(server::Node& node, Request request, const access::Identity& use
 }
 
 void handle(server::Node& node, Request request, std::function<void(Response)> answer) {
-  strip_prefix(request.path, node.settings().http.path_prefix);
+  const std::string last = request.path.empty() ? "" : request.path.back();
+  if (strip_prefix(request.path, node.settings().http.path_prefix) && request.path.empty() && !request.ends_in_slash &&
+      request.method == "GET") {
+    Response moved;  // the page names its files and the API relative to its own address
+    moved.status = 301;
+    moved.headers.emplace_back("location", "./" + quote_plus(last) + "/");
+    return answer(std::move(moved));
+  }
   if (const auto refusal = refuse_page(request, node.settings().http.cors_origins); refusal.status != 0)
     return answer(error_response(refusal.status, refusal.status == 403 ? "forbidden" : "unsupported_media_type", refusal.reason));
   if (auto page = page_response(request)) return answer(std::move(*page));

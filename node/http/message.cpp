@@ -110,6 +110,7 @@ static bool names_exchange(const std::vector<std::string>& path) {
 }
 
 bool parse_target(std::string_view target, Request& out) {
+  out.ends_in_slash = target.substr(0, target.find('?')).ends_with('/');
   target = without_host(target);
   const auto mark = target.find('?');
   std::string_view path = target.substr(0, mark);
@@ -126,12 +127,14 @@ bool parse_target(std::string_view target, Request& out) {
   return true;
 }
 
-void strip_prefix(std::vector<std::string>& path, std::string_view prefix) {
+bool strip_prefix(std::vector<std::string>& path, std::string_view prefix) {
   Request parts;
-  if (!parse_target(prefix, parts) || parts.path.size() > path.size()) return;
+  if (!parse_target(prefix, parts) || parts.path.empty() || parts.path.size() > path.size()) return false;
   const auto rest = path.begin() + static_cast<std::ptrdiff_t>(parts.path.size());
-  if (std::equal(parts.path.begin(), parts.path.end(), path.begin()) && (rest == path.end() || *rest == "api"))
-    path.erase(path.begin(), rest);
+  if (!std::equal(parts.path.begin(), parts.path.end(), path.begin())) return false;
+  if (rest != path.end() && *rest != "api" && *rest != "assets" && *rest != "cli") return false;
+  path.erase(path.begin(), rest);
+  return true;
 }
 
 namespace {

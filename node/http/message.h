@@ -17,6 +17,7 @@ struct Request {
   std::string method;                      ///< GET, PUT, ...; HEAD arrives as GET with `head`
   bool head{false};
   std::vector<std::string> path;           ///< segments, percent-decoded: {"api", "queues", "/"}
+  bool ends_in_slash{false};               ///< the path as it was written
   std::map<std::string, std::string> query;  ///< the last of each name
   std::vector<std::pair<std::string, std::string>> pairs;  ///< all of them
   std::string authorization;               ///< the header's value
@@ -71,8 +72,8 @@ std::string quote_plus(std::string_view text);
 /// escaped slashes are not. False when an escape is malformed.
 bool parse_target(std::string_view target, Request& out);
 
-/// Takes "/any/prefix" off a path that has it before "api" or its end.
-void strip_prefix(std::vector<std::string>& path, std::string_view prefix);
+/// Takes "/any/prefix" off a path that has it before "api", the page's files or its end. False when it has not.
+bool strip_prefix(std::vector<std::string>& path, std::string_view prefix);
 
 /// The token of a Bearer authorization header; nothing when it is none.
 std::optional<std::string_view> parse_bearer(std::string_view header);

@@ -114,6 +114,12 @@ def test_OBS_03_path_prefix(env, prefix):
                                 plugins=("rabbitmq_management",)).start()
     env.undo(node.stop)
     until(lambda: ask(node, "GET", prefix + "/api/overview")[0] == 200, "the API behind its prefix")
+    if env.oracle:
+        return
+    eq([ask(node, "GET", prefix + path)[0] for path in ("", "/", "/cli/rabbitmqadmin", "/other")],
+       [301, 200, 200, 404])
+    for file in re.findall(r'(?:src|href)="(assets/[^"]+)"', ask(node, "GET", prefix + "/")[1]):
+        eq(ask(node, "GET", f"{prefix}/{file}")[0], 200, file)
 
 
 # -- lists ---------------------------------------------------------------------------------------
