@@ -17,6 +17,34 @@ endif()
 
 option(WARREN_UNITY "Compile several files of a large room at once: four times faster, for all of it" ON)
 
+option(WARREN_PCH "Precompile the headers of libraries: reading them is most of a compilation" ON)
+
+# warren_headers(<name> [OPTIONS option...] [DEPS target...] [HEADERS header...]): precompiles the standard library, fmt
+# and these headers. Options and definitions must be those of the users, or the compiler refuses the result.
+function(warren_headers name)
+  if(NOT WARREN_PCH)
+    return()
+  endif()
+  cmake_parse_arguments(ARG "" "" "OPTIONS;DEPS;HEADERS" ${ARGN})
+  file(CONFIGURE OUTPUT ${name}.cpp CONTENT "")
+  add_library(${name} OBJECT ${CMAKE_CURRENT_BINARY_DIR}/${name}.cpp)
+  target_compile_options(${name} PRIVATE ${ARG_OPTIONS})
+  target_link_libraries(${name} PRIVATE warren_flags fmt::fmt Boost::json ${ARG_DEPS})
+  target_precompile_headers(${name} PRIVATE
+    <algorithm> <array> <charconv> <chrono> <deque> <filesystem> <functional> <list> <map> <memory> <optional> <ranges>
+    <set> <span> <string> <variant> <vector> <fmt/format.h> ${ARG_HEADERS})
+endfunction()
+
+# warren_use_headers(<name> target...): these targets begin with the headers that warren_headers precompiled.
+function(warren_use_headers name)
+  if(NOT WARREN_PCH)
+    return()
+  endif()
+  foreach(target ${ARGN})
+    target_precompile_headers(${target} REUSE_FROM ${name})
+  endforeach()
+endfunction()
+
 # together(<variable> <prefix> [ALONE file...] SOURCES source...): instead of the sources, files <prefix>_N.cpp that
 # include eight of them each. Two of them must not define the same name, not even in anonymous namespaces. ALONE: the
 # names of those that do.
@@ -90,5 +118,6 @@ function(warren_test name)
   add_executable(${name} ${sources})
   target_compile_options(${name} PRIVATE -O0)
   target_link_libraries(${name} PRIVATE ${ARG_DEPS} GTest::gmock GTest::gtest_main)
+  warren_use_headers(warren_test_headers ${name})
   add_test(NAME ${name} COMMAND ${name})
 endfunction()

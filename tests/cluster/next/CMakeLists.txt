@@ -1,10 +1,9 @@
 # The same program as an earlier release and two later ones: only the object that says what this release is differs
 # (base/release.h). For tests/cluster/test_upgrade.py; in build/next/RELEASE/.
 function(warren_release_program name protocol_min protocol_max)
-  add_executable(warren_${name} ${CMAKE_SOURCE_DIR}/node/main/main.cpp ${CMAKE_SOURCE_DIR}/node/main/allocator.cpp release.cpp)
-  get_target_property(definitions warren COMPILE_DEFINITIONS)
+  add_executable(warren_${name} $<TARGET_OBJECTS:warren> release.cpp)
   get_target_property(libraries warren LINK_LIBRARIES)
-  target_compile_definitions(warren_${name} PRIVATE ${definitions}
+  target_compile_definitions(warren_${name} PRIVATE
     WARREN_TEST_VERSION="${name}" WARREN_TEST_PROTOCOL_MIN=${protocol_min} WARREN_TEST_PROTOCOL_MAX=${protocol_max}
     WARREN_TEST_EARLIER=$<VERSION_LESS:${name},${PROJECT_VERSION}>)
   target_link_libraries(warren_${name} PRIVATE ${libraries})
@@ -13,7 +12,7 @@ function(warren_release_program name protocol_min protocol_max)
   add_custom_command(TARGET warren_${name} POST_BUILD
     COMMAND ${CMAKE_COMMAND} -E create_symlink warren_${name} ${folder}/rabbitmq-server)
   # Its tools, which speak its protocol.
-  add_executable(warren_${name}_ctl ${CMAKE_SOURCE_DIR}/node/main/tools.cpp release.cpp)
+  add_executable(warren_${name}_ctl $<TARGET_OBJECTS:warren-ctl> release.cpp)
   get_target_property(definitions warren_${name} COMPILE_DEFINITIONS)
   get_target_property(options warren-ctl LINK_OPTIONS)
   target_compile_definitions(warren_${name}_ctl PRIVATE ${definitions})
