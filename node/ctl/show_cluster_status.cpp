@@ -162,10 +162,12 @@ std::string basics(const json::value& status) {
 std::string version_lines(const json::value& status) {
   std::string out;
   for (const auto& item : map_at(status, "versions")) {
-    out += fmt::format("{}: {} {} on Erlang {}\n", std::string_view(item.key()),
+    const std::string release = text_at(item.value(), "warren_version");
+    out += fmt::format("{}: {} {} on Erlang {}{}\n", std::string_view(item.key()),
                        text_at(item.value(), "rabbitmq_name"),
                        text_at(item.value(), "rabbitmq_version"),
-                       text_at(item.value(), "erlang_version"));
+                       text_at(item.value(), "erlang_version"),
+                       release.empty() ? "" : " (Warren " + release + ")");
   }
   return out;
 }

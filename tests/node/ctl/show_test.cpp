@@ -12,7 +12,7 @@ json::object two_hosts() {
   return json::parse(R"({
     "cluster_name": "rabbit@centos7", "disk_nodes": ["rabbit@centos7"], "ram_nodes": ["rabbit@centos72"],
     "running_nodes": ["rabbit@centos7", "rabbit@centos72"],
-    "versions": {"rabbit@centos7": {"rabbitmq_name": "RabbitMQ", "rabbitmq_version": "3.10.8", "erlang_version": "25.2.3"}},
+    "versions": {"rabbit@centos7": {"rabbitmq_name": "RabbitMQ", "rabbitmq_version": "3.10.8", "erlang_version": "25.2.3", "warren_version": "0.3.0"}},
     "maintenance_status": {"rabbit@centos7": "not under maintenance", "rabbit@centos72": "not under maintenance"},
     "alarms": [], "partitions": {},
     "listeners": {"rabbit@centos7": [{"node": "rabbit@centos7", "interface": "[::]", "port": 25672, "protocol": "clustering",
@@ -40,7 +40,7 @@ TEST_F(ShowTest, ClusterStatusForPeople) {
       "Disk Nodes\n\nrabbit@centos7\n\n"
       "RAM Nodes\n\nrabbit@centos72\n\n"
       "Running Nodes\n\nrabbit@centos7\nrabbit@centos72\n\n"
-      "Versions\n\nrabbit@centos7: RabbitMQ 3.10.8 on Erlang 25.2.3\n\n"
+      "Versions\n\nrabbit@centos7: RabbitMQ 3.10.8 on Erlang 25.2.3 (Warren 0.3.0)\n\n"
       "Maintenance status\n\nNode: rabbit@centos7, status: not under maintenance\n"
       "Node: rabbit@centos72, status: not under maintenance\n\n"
       "Alarms\n\n(none)\n\n"
