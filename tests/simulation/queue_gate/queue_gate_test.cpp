@@ -15,6 +15,7 @@ constexpr Mutant kMutants[] = {
     queue_mutant(61, "a message is confirmed before the group has it"),
     queue_mutant(62, "a message is delivered before the group has it"),
     queue_mutant(63, "a new leader forgets what may have been delivered"),
+    {64, "a follower checkpoints an empty stream as a queue", {.scene = Scene::mixed_queues}},
 };
 
 TEST(QueueMutantGate, EveryCataloguedBugIsNoticed) { expect_noticed(kMutants); }
