@@ -1,0 +1,38 @@
+// A leader that is cut off answers clients for a moment longer. A queue must not expire as if those
+// clients had not used it.
+#include "tests/node/queues/group/group_fixture.h"
+
+namespace warren::broker::test {
+namespace {
+
+class FormerLeaderTest : public GroupTest {
+ protected:
+  void declare_expiring(metadata::QueueType type) {
+    FieldTable arguments;
+    arguments.set("x-expires", FieldValue(std::int64_t{2'000}));
+    declare(std::move(arguments), type);
+    elect(1);
+    run();
+  }
+  bool exists_after(Millis time) {
+    for (; time > 0; time -= 500) pass(500);
+    return broker(3).queues().endpoint(uid_) != nullptr;
+  }
+};
+
+TEST_F(FormerLeaderTest, QUE13_TheNextLeaderAllowsForDeclaresThatTheFormerOneAnswers) {
+  declare_expiring(metadata::QueueType::classic);
+  elect(2);
+  run();
+  EXPECT_TRUE(exists_after(4'000));
+  EXPECT_FALSE(exists_after(2'000));
+}
+
+TEST_F(FormerLeaderTest, QUE13_TheFirstLeaderLetsTheQueueExpireInTime) {
+  declare_expiring(metadata::QueueType::classic);
+  EXPECT_TRUE(exists_after(1'500));
+  EXPECT_FALSE(exists_after(1'000));
+}
+
+}  // namespace
+}  // namespace warren::broker::test
