@@ -1,5 +1,6 @@
 #include "node/config/discovery.h"
 
+#include <arpa/inet.h>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -19,6 +20,21 @@ struct Pod {
   std::int64_t number{0};
 };
 
+bool is_ip_address(const std::string& text) {
+  in6_addr ignored{};
+  return ::inet_pton(AF_INET, text.c_str(), &ignored) == 1 ||
+         ::inet_pton(AF_INET6, text.c_str(), &ignored) == 1;
+}
+
+/// Whether a host begins with an address that has dashes for its dots or colons.
+bool is_dashed_address(const std::string& host) {
+  std::string dots = host.substr(0, host.find('.'));
+  std::string colons = dots;
+  std::replace(dots.begin(), dots.end(), '-', '.');
+  std::replace(colons.begin(), colons.end(), '-', ':');
+  return host.find('.') != std::string::npos && (is_ip_address(dots) || is_ip_address(colons));
+}
+
 Pod parts_of(const std::string& name) {
   const std::size_t host = name.find('@') + 1;
   const std::size_t end = std::min(name.find('.', host), name.size());
@@ -28,7 +44,7 @@ Pod parts_of(const std::string& name) {
   pod.domain = name.substr(end);
   const bool numbered =
       digits < end && end - digits < 10 && digits > host + 1 && name[digits - 1] == '-';
-  if (!numbered) return pod;
+  if (!numbered || is_dashed_address(name.substr(host))) return pod;
   pod.stem = name.substr(0, digits);
   pod.number = std::stoll(name.substr(digits, end - digits));
   return pod;
@@ -94,6 +110,17 @@ KubernetesSettings kubernetes_settings(const Config& config) {
   out.service = text("service_name");
   out.by_ip = text("address_type") == "ip";
   out.hostname_suffix = text("hostname_suffix");
+  if (!config.is_given(
+          "cluster_formation.k8s.address_type")) {  // the other nodes are named as this one is
+    std::string host = config.env().host_part();
+    if (host.ends_with(out.hostname_suffix)) host.resize(host.size() - out.hostname_suffix.size());
+    out.dashed = is_dashed_address(config.env().host_part());
+    out.by_ip = out.dashed || is_ip_address(host);
+    out.by_pod_name = !out.by_ip;
+    const std::size_t dot = host.find('.');
+    if (out.hostname_suffix.empty() && !is_ip_address(host) && dot != std::string::npos)
+      out.hostname_suffix = host.substr(dot);
+  }
   out.token_file = text("token_path");
   out.ca_file = text("cert_path");
   out.namespace_file = text("namespace_path");

@@ -29,7 +29,9 @@ struct KubernetesSettings {
   std::string host, service, hostname_suffix;
   std::uint16_t port{443};
   bool tls{true};
-  bool by_ip{false};  ///< the nodes' names have addresses, not host names
+  bool by_ip{false};   ///< the nodes' names have addresses, not host names
+  bool dashed{false};  ///< with by_ip: as in a pod's DNS name, `10-1-2-3.default.pod.cluster.local`
+  bool by_pod_name{false};  ///< an endpoint without a host name is named after its pod
   std::string token_file, ca_file, namespace_file;
 };
 

@@ -4,6 +4,7 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 
+#include <algorithm>
 #include <boost/asio/buffer.hpp>
 #include <boost/beast/http/parser.hpp>
 #include <boost/beast/http/string_body.hpp>
@@ -195,6 +196,9 @@ Result<std::vector<std::string>> hosts_of_endpoints(std::string_view text,
       for (const json::value& address : addresses->get_array()) {
         const json::value* host =
             address.is_object() ? address.get_object().if_contains(field) : nullptr;
+        // The pods of a Deployment have no host name in an endpoint. Theirs is the pod's name.
+        if (host == nullptr && settings.by_pod_name)
+          host = address.find_pointer("/targetRef/name", error);
         if (host == nullptr || !host->is_string())
           return make_error(
               Errc::not_found,
@@ -202,7 +206,11 @@ Result<std::vector<std::string>> hosts_of_endpoints(std::string_view text,
                   "an endpoint of service {} has no {}: set cluster_formation.k8s.address_type "
                   "to what the nodes are named after",
                   settings.service, field));
-        hosts.push_back(std::string(host->get_string()) + settings.hostname_suffix);
+        std::string name(host->get_string());
+        if (settings.dashed)
+          std::replace_if(
+              name.begin(), name.end(), [](char c) { return c == '.' || c == ':'; }, '-');
+        hosts.push_back(name + settings.hostname_suffix);
       }
     }
   }
