@@ -60,6 +60,13 @@ bool encode(const Term& term, std::string& out) {
       put(out, bits, 8);
       return true;
     }
+    case Term::Kind::opaque: return false;
+    case Term::Kind::map:
+      out += 't';
+      put(out, term.items.size(), 4);
+      for (const Term& pair : term.items)
+        if (!encode(pair.items[0], out) || !encode(pair.items[1], out)) return false;
+      return true;
     case Term::Kind::tuple:
     case Term::Kind::list:
       if (!term.is_list() && term.items.size() > 255) return false;
@@ -108,6 +115,16 @@ class Decoder {
       }
       case 'j': return list(0, Term::Kind::list, depth);
       case 'h': return list(take(1), Term::Kind::tuple, depth);
+      case 't': {
+        Term out;
+        out.kind = Term::Kind::map;
+        for (std::uint64_t size = take(4); size > 0; --size) {
+          auto pair = list(2, Term::Kind::tuple, depth);
+          if (!pair) return std::nullopt;
+          out.items.push_back(std::move(*pair));
+        }
+        return short_ ? std::nullopt : std::optional<Term>(std::move(out));
+      }
       case 'l': {
         auto out = list(take(4), Term::Kind::list, depth);
         if (take(1) != 'j') return std::nullopt;  // a list that ends in something else

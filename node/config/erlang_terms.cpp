@@ -5,171 +5,223 @@
 #include <algorithm>
 #include <cctype>
 
+#include "node/config/term_scanner.h"
+#include "node/config/values.h"
+
 namespace warren::config {
 
 namespace {
 
-bool atom_char(char c) {
-  return std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '_' || c == '@';
-}
-
 /// One pass over the text. Owner: parse_term's stack.
-class Parser {
+class TermParser {
  public:
-  Parser(std::string_view text, const std::string& file) : text_(text), file_(file) {}
+  TermParser(std::string_view text, const std::string& file) : in_(text, file) {}
 
   Result<Term> run() {
     auto term = parse(0);
     if (!term) return term;
-    skip();
-    if (!take('.')) return wrong("a full stop is missing at the end");
-    skip();
-    if (at_ < text_.size()) return wrong("unexpected text after the full stop");
+    if (!in_.take(".")) return in_.wrong("a full stop is missing at the end");
+    in_.skip();
+    if (!in_.at_end()) return in_.wrong("unexpected text after the full stop");
     return term;
   }
 
  private:
-  Error wrong(std::string_view what) const {
-    return make_error(Errc::invalid_argument, fmt::format("{}:{}: {}", file_, line_, what));
-  }
-  char peek() const { return at_ < text_.size() ? text_[at_] : '\0'; }
-  char next() {
-    const char c = text_[at_++];
-    if (c == '\n') ++line_;
-    return c;
-  }
-  bool take(char c) {
-    if (peek() != c || at_ >= text_.size()) return false;
-    next();
-    return true;
-  }
-  void skip() {
-    while (at_ < text_.size()) {
-      if (std::isspace(static_cast<unsigned char>(peek())) != 0) {
-        next();
-      } else if (peek() == '%') {
-        while (at_ < text_.size() && peek() != '\n') next();
-      } else {
-        break;
-      }
-    }
-  }
-
   Result<Term> parse(int depth) {
-    if (depth > kTermDepthMax) return wrong("the term is nested too deeply");
-    skip();
+    if (depth > kTermDepthMax) return in_.wrong("the term is nested too deeply");
+    in_.skip();
     Term term;
-    term.line = line_;
-    if (at_ >= text_.size()) return wrong("the text ends inside a term");
-    const char c = peek();
-    if (c == '[') return sequence(std::move(term), Term::Kind::list, ']', depth);
-    if (c == '{') return sequence(std::move(term), Term::Kind::tuple, '}', depth);
-    if (c == '"') {
-      term.kind = Term::Kind::string;
-      return quoted(std::move(term), '"');
+    term.line = in_.line();
+    if (in_.at_end()) return in_.wrong("the text ends inside a term");
+    const char c = in_.peek();
+    if (in_.take("[")) return sequence(std::move(term), Term::Kind::list, "]", depth);
+    if (in_.take("{")) return sequence(std::move(term), Term::Kind::tuple, "}", depth);
+    if (in_.take("#")) {
+      if (!in_.take("{")) return in_.wrong("a map begins with #{");
+      return sequence(std::move(term), Term::Kind::map, "}", depth);
     }
-    if (c == '\'') {
-      term.kind = Term::Kind::atom;
-      return quoted(std::move(term), '\'');
+    if (in_.take("(")) {
+      auto inner = parse(depth + 1);
+      if (inner && !in_.take(")")) return in_.wrong("a ) is missing");
+      return inner;
     }
-    if (text_.substr(at_).starts_with("<<")) return binary(std::move(term));
-    if (std::isdigit(static_cast<unsigned char>(c)) != 0 || c == '-' || c == '+') {
-      return number(std::move(term));
-    }
-    if (c >= 'a' && c <= 'z') {
-      while (at_ < text_.size() && atom_char(peek())) term.text.push_back(next());
+    if (in_.take("<<")) return binary(std::move(term), depth);
+    if (c == '~') return in_.sigil();
+    if (c == '"' || c == '\'') {
+      auto text = in_.quoted(false);
+      if (!text) return text.error();
+      term.kind = c == '"' ? Term::Kind::string : Term::Kind::atom;
+      term.text = std::move(*text);
       return term;
     }
-    return wrong(fmt::format("'{}' does not begin a term", c));
+    if (std::isdigit(static_cast<unsigned char>(c)) != 0 || c == '$' || c == '-' || c == '+') return number();
+    if ((c < 'a' || c > 'z') && c != '\xC3') return in_.wrong(fmt::format("'{}' does not begin a term", c));
+    term.text = in_.word();
+    in_.skip();
+    const bool named = std::islower(static_cast<unsigned char>(in_.peek())) != 0 || in_.peek() == '\'';
+    if (term.text == "fun" && named) return function(std::move(term), depth);
+    return term;
   }
 
-  Result<Term> sequence(Term term, Term::Kind kind, char end, int depth) {
+  Result<Term> sequence(Term term, Term::Kind kind, std::string_view end, int depth) {
     term.kind = kind;
-    next();
-    skip();
-    if (take(end)) return term;
+    if (in_.take(end)) return term;
     while (true) {
       auto item = parse(depth + 1);
+      if (item && kind == Term::Kind::map) item = association(std::move(*item), depth);
       if (!item) return item;
       term.items.push_back(std::move(item.value()));
-      skip();
-      if (take(end)) return term;
-      if (!take(',')) return wrong(fmt::format("a comma or {} is missing", end));
+      if (in_.take(end)) return term;
+      if (kind == Term::Kind::list && in_.take("|")) return tail(std::move(term), depth);
+      if (!in_.take(",")) return in_.wrong(fmt::format("a comma or {} is missing", end));
     }
   }
 
-  Result<Term> quoted(Term term, char end) {
-    next();
-    while (at_ < text_.size() && peek() != end) {
-      char c = next();
-      if (c == '\\' && at_ < text_.size()) {
-        c = next();
-        if (c == 'n') c = '\n';
-        if (c == 't') c = '\t';
-        if (c == 's') c = ' ';
-      }
-      term.text.push_back(c);
+  Result<Term> association(Term key, int depth) {
+    if (!in_.take("=>")) return in_.wrong("=> is missing behind the key of a map");
+    auto value = parse(depth + 1);
+    if (!value) return value;
+    Term pair;
+    pair.kind = Term::Kind::tuple;
+    pair.line = key.line;
+    pair.items.push_back(std::move(key));
+    pair.items.push_back(std::move(*value));
+    return pair;
+  }
+
+  /// `[a | [b]]` is `[a, b]`.
+  Result<Term> tail(Term list, int depth) {
+    auto rest = parse(depth + 1);
+    if (!rest) return rest;
+    if (!in_.take("]")) return in_.wrong("a ] is missing behind the tail of a list");
+    if (rest->is_list()) {
+      for (Term& item : rest->items) list.items.push_back(std::move(item));
+      return list;
     }
-    if (!take(end)) {
-      line_ = term.line;
-      return wrong(fmt::format("a {} is never closed", end));
+    list.text = show_term(list);
+    list.text.insert(list.text.size() - 1, "|" + show_term(*rest));
+    list.kind = Term::Kind::opaque;
+    list.items.clear();
+    return list;
+  }
+
+  /// `fun module:function/arity`.
+  Result<Term> function(Term term, int depth) {
+    term.kind = Term::Kind::opaque;
+    term.text += ' ';
+    for (const std::string_view behind : {":", "/", ""}) {
+      const auto part = parse(depth + 1);
+      if (!part) return part;
+      if (!part->is_scalar() || !in_.take(behind)) return in_.wrong("fun module:function/arity is expected");
+      term.text += show_term(*part) + std::string(behind);
     }
     return term;
   }
 
-  Result<Term> binary(Term term) {
+  Result<Term> number() {
+    const bool negative = in_.take("-");
+    if (!negative) in_.take("+");
+    in_.skip();
+    auto term = in_.number();
+    if (term && negative) term->text.insert(term->text.begin(), '-');
+    return term;
+  }
+
+  Result<Term> binary(Term term, int depth) {
     term.kind = Term::Kind::binary;
-    next();
-    next();
-    skip();
-    if (peek() == '"') {
-      auto whole = quoted(std::move(term), '"');
-      if (!whole) return whole;
-      term = std::move(whole.value());
-      skip();
-      if (peek() == '/') {
-        while (at_ < text_.size() && peek() != '>') next();
-      }
+    if (in_.take(">>")) return term;
+    while (true) {
+      if (auto done = segment(term, depth); !done) return done.error();
+      if (in_.take(">>")) break;
+      if (!in_.take(",")) return in_.wrong("a comma or >> is missing");
     }
-    if (!take('>') || !take('>')) return wrong("only binaries of the form <<\"text\">> are read");
+    if (term.kind == Term::Kind::opaque) term.text = "<<...>>";
     return term;
   }
 
-  Result<Term> number(Term term) {
-    term.kind = Term::Kind::integer;
-    if (peek() == '-' || peek() == '+') {
-      const char sign = next();
-      if (sign == '-') term.text.push_back(sign);
+  /// `value:size/type-type`. A segment that is neither text nor whole bytes makes the binary opaque.
+  Result<void> segment(Term& binary, int depth) {
+    Term value;
+    in_.skip();
+    if (in_.peek() == '"') {
+      auto text = in_.quoted(true);
+      if (!text) return text.error();
+      value.kind = Term::Kind::string;
+      value.text = std::move(*text);
+    } else {
+      auto read = parse(depth + 1);
+      if (!read) return read.error();
+      if (!read->is_scalar() || read->kind == Term::Kind::atom) return in_.wrong("a binary holds strings and numbers");
+      value = std::move(*read);
     }
-    while (at_ < text_.size()) {
-      const char c = peek();
-      const bool fraction = c == '.' && at_ + 1 < text_.size() &&
-                            std::isdigit(static_cast<unsigned char>(text_[at_ + 1])) != 0;
-      if (fraction || c == 'e' || c == 'E') {
-        term.kind = Term::Kind::decimal;
-      } else if (c == '_') {
-        next();
-        continue;
-      } else if (std::isdigit(static_cast<unsigned char>(c)) == 0 &&
-                 !(c == '-' && term.kind == Term::Kind::decimal)) {
-        break;
-      }
-      term.text.push_back(next());
+    std::string size = "8";
+    if (in_.take(":")) {
+      const auto given = parse(depth + 1);
+      if (!given) return given.error();
+      size = given->text;
     }
-    if (term.text.empty() || term.text == "-") return wrong("a sign without a number");
-    return term;
+    bool utf8 = false, little = false, plain = true;
+    for (bool more = in_.take("/"); more; more = in_.take("-")) {
+      in_.skip();
+      const std::string type = in_.word();
+      if (type == "unit" && in_.take(":") && !number()) return in_.wrong("a number is missing behind unit:");
+      utf8 = utf8 || type == "utf8";
+      little = little || type == "little";
+      plain = plain && type != "unit" && type != "float" && type != "utf16" && type != "utf32";
+    }
+    const auto bits = parse_integer(size);
+    const auto code = parse_integer(value.text);
+    const bool is_text = value.kind == Term::Kind::string || value.kind == Term::Kind::binary;
+    if (!plain || !bits || *bits % 8 != 0 || *bits < 0 || *bits > 64 || (is_text ? *bits != 8 : !code)) {
+      binary.kind = Term::Kind::opaque;
+    } else if (is_text) {
+      binary.text += value.text;
+    } else if (utf8) {
+      append_code_point(binary.text, static_cast<std::uint32_t>(*code) & 0x1FFFFFU);
+    } else {
+      for (std::int64_t done = 0; done < *bits; done += 8)
+        binary.text += static_cast<char>(*code >> (little ? done : *bits - 8 - done));
+    }
+    return {};
   }
 
-  std::string_view text_;
-  const std::string& file_;
-  std::size_t at_{0};
-  int line_{1};
+  TermScanner in_;
 };
 
 }  // namespace
 
 Result<Term> parse_term(std::string_view text, const std::string& file) {
-  return Parser{text, file}.run();
+  return TermParser{text, file}.run();
+}
+
+std::optional<std::string> text_of_term(const Term& term) {
+  if (term.is_scalar()) return term.text;
+  if (!term.is_list()) return std::nullopt;
+  std::string out;
+  for (const Term& item : term.items) {
+    const auto code = parse_integer(item.text);
+    if (item.kind != Term::Kind::integer || !code || *code < 0 || *code > 0x10FFFF) return std::nullopt;
+    append_code_point(out, static_cast<std::uint32_t>(*code));
+  }
+  return out;
+}
+
+std::optional<std::string> address_of_term(const Term& term) {
+  if (term.is_scalar() && term.kind != Term::Kind::atom) return term.text;
+  if (term.kind == Term::Kind::atom) {
+    if (term.text == "any" || term.text == "auto") return "";
+    return term.text == "loopback" ? "127.0.0.1" : term.text;
+  }
+  const bool short_form = term.is_tuple(4);
+  if (!short_form && !term.is_tuple(8)) return std::nullopt;
+  std::string out;
+  for (const Term& item : term.items) {
+    const auto part = parse_integer(item.text);
+    if (!part || *part < 0 || *part > (short_form ? 0xFF : 0xFFFF)) return std::nullopt;
+    if (!out.empty()) out += short_form ? '.' : ':';
+    out += short_form ? std::to_string(*part) : fmt::format("{:x}", *part);
+  }
+  return out;
 }
 
 namespace {
@@ -198,7 +250,14 @@ std::string show_term(const Term& term) {
     case Term::Kind::binary: return "<<" + quoted(term.text, '"') + ">>";
     case Term::Kind::atom: return is_plain_atom(term.text) ? term.text : quoted(term.text, '\'');
     case Term::Kind::integer:
+    case Term::Kind::opaque:
     case Term::Kind::decimal: return term.text;
+    case Term::Kind::map: {
+      std::string pairs;
+      for (const auto& pair : term.items)
+        pairs += (pairs.empty() ? "" : ",") + show_term(pair.items[0]) + " => " + show_term(pair.items[1]);
+      return "#{" + pairs + "}";
+    }
     case Term::Kind::list:
     case Term::Kind::tuple: break;
   }

@@ -119,11 +119,11 @@ Result<std::int64_t> parse_size(std::string_view text) {
   if (unit.empty() || unit == "b") return value;
   const std::size_t power = std::string_view{"kmgtp"}.find(unit.front());
   const std::string_view rest = std::string_view{unit}.substr(1);
-  if (power == std::string_view::npos || (rest != "" && rest != "b" && rest != "ib")) {
+  if (power == std::string_view::npos || (rest != "" && rest != "b" && rest != "i" && rest != "ib")) {
     return make_error(
         Errc::invalid_argument,
-        fmt::format("'{}' is not a size: the unit '{}' is none of k, kB, kiB, M, MB, MiB, G, GB, "
-                    "GiB, T, TB, TiB, P, PB, PiB",
+        fmt::format("'{}' is not a size: the unit '{}' is none of k, M, G, T and P, alone or "
+                    "followed by B, i or iB",
                     text, written));
   }
   std::int64_t factor = 1;

@@ -25,7 +25,8 @@ Result<double> parse_decimal(std::string_view text);
 Result<bool> parse_flag(std::string_view text);
 /// 1..65535.
 Result<std::uint16_t> parse_port(std::string_view text);
-/// Bytes. `k`, `kiB`, `M`, `MiB`, `G`, `GiB`, `T`, `TiB`, `P`, `PiB` count in 1024s; `kB`, `MB`,
+/// Bytes. `k`, `kiB`, `M`, `MiB`, `G`, `GiB`, `T`, `TiB`, `P`, `PiB` count in 1024s, as do
+/// `Ki`, `Mi`, `Gi`, `Ti` and `Pi`; `kB`, `MB`,
 /// `GB`, `TB`, `PB` in 1000s; letters in either case.
 Result<std::int64_t> parse_size(std::string_view text);
 /// A time in `base_unit` ("ms" or "s"): a bare number counts in it; `ms`, `s`, `m`, `h`, `d` may

@@ -108,7 +108,7 @@ TEST(ErlangTermsTest, ReadsEveryKindAndShowsItAgain) {
 
 TEST(ErlangTermsTest, RefusesWhatIsNoTerm) {
   for (const char* bad : {"", "[", "[a", "[a,]", "[a] ", "[a]. [b].", "{a b}.", "\"abc.", "Var.",
-                          "<<1,2>>.", "-.", "a,b."}) {
+                          "<<1,>>.", "-.", "a,b."}) {
     EXPECT_FALSE(parse_term(bad, "f").has_value()) << bad;
   }
   EXPECT_FALSE(parse_term(std::string(100000, '['), "f").has_value());
