@@ -96,6 +96,8 @@ Result<Identity> Access::authenticate(std::string_view user, std::string_view pa
 
 Result<Identity> Access::authenticate(const SaslClaim& claim, bool peer_is_loopback, std::int64_t now_s) const {
   if (claim.password) return authenticate(claim.user, *claim.password, peer_is_loopback, now_s);
+  if (claim.anonymous && !options_.anonymous_password.empty())
+    return authenticate(claim.user, options_.anonymous_password, peer_is_loopback, now_s);
   const bool asked = std::find(options_.backends.begin(), options_.backends.end(), Backend::internal) !=
                      options_.backends.end();
   if (!asked || catalogue_.find_user(claim.user) == nullptr)

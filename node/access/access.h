@@ -5,6 +5,7 @@
 #include "base/result.h"
 #include "cluster/metadata/catalogue.h"
 #include "node/access/patterns.h"
+#include "node/access/restrictions.h"
 #include "node/access/sasl.h"
 #include "node/access/token_login.h"
 
@@ -27,6 +28,8 @@ struct AccessOptions {
   std::vector<Backend> backends{Backend::internal};  ///< asked in order; the first that agrees counts
   std::shared_ptr<const TokenVerifier> tokens;       ///< of oauth2; null: nobody has a token
   std::uint32_t match_limit{kMatchLimit};            ///< steps of one pattern of a permission
+  std::string anonymous_password;                    ///< of the user of ANONYMOUS; "" = not checked
+  Restrictions restrictions;
 };
 
 /// Who somebody is, and where their rights come from: the catalogue, or the token of their login.

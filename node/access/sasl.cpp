@@ -68,7 +68,7 @@ Result<SaslClaim> parse_sasl(std::string_view mechanism, std::string_view respon
                       fmt::format("unknown authentication mechanism '{}'", mechanism.substr(0, 64)));
   if (mechanism == "PLAIN") return parse_plain(response);
   if (mechanism == "AMQPLAIN") return parse_amqplain(response);
-  if (mechanism == "ANONYMOUS") return SaslClaim{context.anonymous_user, std::nullopt};
+  if (mechanism == "ANONYMOUS") return SaslClaim{context.anonymous_user, std::nullopt, true};
   if (!context.certificate_user)
     return make_error(Errc::unauthenticated, "EXTERNAL needs a client certificate with a name");
   return SaslClaim{*context.certificate_user, std::nullopt};

@@ -15,6 +15,7 @@ namespace warren::access {
 struct SaslClaim {
   std::string user;
   std::optional<std::string> password;
+  bool anonymous{false};
 };
 
 /// What this listener knows and allows.

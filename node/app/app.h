@@ -6,6 +6,7 @@
 #include "node/broker/broker.h"
 #include "node/broker/session.h"
 #include "node/config/config.h"
+#include "node/config/protection_settings.h"
 #include "node/config/settings.h"
 #include "node/queues/logs/journal.h"
 #include "node/queues/logs/queue_groups.h"
@@ -51,6 +52,7 @@ struct AppIdentity {
   std::function<bool(std::uint64_t member)> disc_stalls;     ///< the same
   std::function<bool(std::uint64_t member)> stops;           ///< the same
   std::function<bool(std::uint64_t member)> is_cut;          ///< the same; see cut_watch.h
+  config::ProtectionSettings protection;  ///< whom it trusts, and what it refuses
   /// Of a limit that holds for the cluster (limited_use.h): what the other nodes have.
   std::function<std::uint64_t(std::string_view kind, std::string_view name)> used_elsewhere;
 };

@@ -4,6 +4,8 @@
 #include "node/net/socket_session.h"
 
 #include "node/access/passwords.h"
+#include "node/bridges/shovels.h"
+#include "node/config/plugins.h"
 #include "node/net/tls.h"
 
 #include <algorithm>
@@ -16,6 +18,12 @@ namespace {
 
 std::uint64_t positive_or_none(std::int64_t value) {
   return value == config::kInfinity || value < 0 ? 0 : static_cast<std::uint64_t>(value);
+}
+
+access::ResourceServer resource_server_of(const config::ResourceServerSettings& from) {
+  access::ResourceServer out{from.resource_server_id, from.scope_prefix, from.additional_scopes_key, from.username_claims, {}};
+  for (const auto& [alias, scopes] : from.scope_aliases) out.scope_aliases[alias] = config::split_list(scopes, ' ');
+  return out;
 }
 
 }  // namespace
@@ -47,6 +55,10 @@ broker::BrokerOptions App::broker_options() const {
   options.access.loopback_users = {settings_.access.loopback_users.begin(),
                                    settings_.access.loopback_users.end()};
   options.access.match_limit = static_cast<std::uint32_t>(settings_.access.regex_match_limit);
+  options.access.anonymous_password = identity_.protection.anonymous_password;
+  const auto& restrictions = identity_.protection.restrictions;
+  options.access.restrictions = {restrictions.denied_features, restrictions.disabled_queue_types,
+                                 restrictions.parameter_limits, restrictions.default_vhost_limits};
   options.access.backends.clear();
   for (const auto& name : settings_.access.backends)
     options.access.backends.push_back(name == "oauth2" ? access::Backend::oauth2 : access::Backend::internal);
@@ -69,21 +81,19 @@ Result<std::shared_ptr<const access::TokenVerifier>> App::token_verifier() const
   const auto& names = settings_.access.backends;
   if (std::find(names.begin(), names.end(), "oauth2") == names.end())
     return std::shared_ptr<const access::TokenVerifier>();
-  const auto& from = settings_.access.tokens;
+  const auto& from = identity_.protection.oauth;
   access::TokenOptions options;
-  options.resource_server_id = from.resource_server_id;
+  static_cast<access::ResourceServer&>(options) = resource_server_of(from);
+  for (const auto& server : from.resource_servers) options.resource_servers.push_back(resource_server_of(server));
   options.verify_audience = from.verify_audience;
-  options.scope_prefix = from.scope_prefix;
-  options.additional_scopes_key = from.additional_scopes_key;
-  options.username_claims = from.username_claims;
+  options.require_expiry = from.require_expiry;
   options.default_key = from.default_key;
   options.algorithms = from.algorithms;
-  for (const auto& [alias, scopes] : from.scope_aliases) {
-    std::istringstream words(scopes);
-    auto& list = options.scope_aliases[alias];
-    for (std::string word; words >> word;) list.push_back(word);
-  }
   for (const auto& [id, path] : from.signing_keys) {
+    if (path.find("-----BEGIN") != std::string::npos) {  // {pem, Text} of advanced.config
+      options.signing_keys[id] = path;
+      continue;
+    }
     std::ifstream in(path, std::ios::binary);
     std::ostringstream text;
     if (in) text << in.rdbuf();
@@ -93,7 +103,7 @@ Result<std::shared_ptr<const access::TokenVerifier>> App::token_verifier() const
   }
   auto made = access::TokenVerifier::make(std::move(options));
   if (!made) return make_error(made.error().code, "auth_oauth2: " + made.error().text);
-  if (from.resource_server_id.empty())
+  if (from.resource_server_id.empty() && from.resource_servers.empty())
     log_.warning(LogArea::general, "auth_oauth2.resource_server_id is not set: tokens issued for other services are "
                                    "accepted too");
   return made;
@@ -166,6 +176,8 @@ metadata::DeclareExchange own_exchange(const char* name) {
 }  // namespace
 
 void App::apply_plugins(const std::vector<std::string>& enabled) {
+  shovels_->configure(identity_.protection.shovels,
+                      config::with_dependencies({enabled.begin(), enabled.end()}).contains("rabbitmq_shovel"));
   if (broker_->vhost("/") == nullptr) return;
   const auto propose = [this](metadata::Command command) {
     broker_->apply(command, [this](const Result<void>& result) {

@@ -34,14 +34,29 @@ const char* state_name(State state) {
 json::object row_of(const metadata::ParameterDef& parameter, State state, const std::string& why) {
   return {{"name", parameter.name},
           {"vhost", parameter.vhost},
-          {"type", "dynamic"},
+          {"type", parameter.component.empty() ? "static" : "dynamic"},
           {"state", state_name(state)},
           {"source", ""},
           {"destination", ""},
           {"termination_reason", why}};
 }
 
+/// Names the URIs whose broker is not authenticated although they ask for TLS. Empty if none does.
+std::string tls_warning(const shovel::Definition& definition) {
+  std::string out;
+  for (const auto* uris : {&definition.source.uris, &definition.destination.uris})
+    for (const shovel::Uri& uri : *uris) {
+      const bool has_tls_options =
+          uri.options.contains("cacertfile") || uri.option("verify") == "verify_peer";
+      if (uri.verifies_peer() || uri.is_here() || (!uri.tls && !has_tls_options)) continue;
+      out += fmt::format("{}does not verify the certificate of {}{}", out.empty() ? "" : "; ",
+                         uri.shown, uri.tls ? "" : ", because TLS needs amqps://");
+    }
+  return out;
+}
+
 std::string place(const shovel::Source& from) {
+  if (from.queue.empty() && !from.declarations.empty()) return "the queue that it declares";
   return from.queue.empty() ? fmt::format("exchange '{}'", from.exchange)
                             : fmt::format("queue '{}'", from.queue);
 }
@@ -79,15 +94,17 @@ class ShovelRun::Port final : public LinkUser {
 };
 
 ShovelRun::ShovelRun(SocketShared& shared, const metadata::ParameterDef& parameter,
-                     std::function<void()> done)
+                     const shovel::Defaults& defaults, std::function<void()> done)
     : shared_(shared),
       parameter_(parameter),
       done_(std::move(done)),
       ports_{std::make_unique<Port>(*this, End::source),
              std::make_unique<Port>(*this, End::destination)},
       changed_s_(wall_s()) {
-  auto definition =
-      shovel::read_definition(parameter.vhost, parameter.name, parsed_json(parameter.value));
+  const json::value value = parsed_json(parameter.value);
+  auto definition = parameter.component.empty()
+                        ? shovel::read_static_definition(parameter.name, value, defaults)
+                        : shovel::read_definition(parameter.vhost, parameter.name, value, defaults);
   if (!definition) {
     fault_ = definition.error().text;
     tell();
@@ -205,6 +222,8 @@ json::object ShovelRun::row() const {
   if (to.queue) row["destination_queue"] = *to.queue;
   if (to.exchange) row["destination_exchange"] = *to.exchange;
   if (to.exchange_key) row["destination_exchange_key"] = *to.exchange_key;
+  if (const std::string warning = tls_warning(definition); !warning.empty())
+    row["warning"] = warning;
   row["forwarded"] = status.forwarded;
   row["pending"] = status.pending;
   row["refused"] = status.refused;

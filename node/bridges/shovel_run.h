@@ -18,9 +18,10 @@ namespace warren::server {
 /// Owner: the loop's thread.
 class ShovelRun final : private shovel::ShovelHost {
  public:
+  /// A `parameter` without a component stands for a static shovel.
   /// `done`: it has moved what it was made for, and its parameter is to go. Called from the loop.
   ShovelRun(SocketShared& shared, const metadata::ParameterDef& parameter,
-            std::function<void()> done);
+            const shovel::Defaults& defaults, std::function<void()> done);
   ~ShovelRun() override;
   ShovelRun(const ShovelRun&) = delete;
   ShovelRun& operator=(const ShovelRun&) = delete;

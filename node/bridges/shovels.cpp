@@ -23,9 +23,17 @@ Shovels::Shovels(Links links, SocketShared& sockets) : links_(std::move(links)),
 
 Shovels::~Shovels() { sockets_.broker.on_parameters({}); }
 
+void Shovels::configure(const config::ShovelSettings& settings, bool plugin_enabled) {
+  static_enabled_ = plugin_enabled;
+  if (defaults_) return;
+  defaults_ = shovel::Defaults{settings.predeclared, settings.tls_options};
+  for (const auto& [name, value] : settings.static_shovels)
+    static_definitions_.push_back({"/", "", name, value});
+}
+
 bool Shovels::may_run() {
   const Millis now = sockets_.loop.steady_ms();
-  const Lead lead = open_ ? links_.lead(now) : Lead::none;
+  const Lead lead = open_ && defaults_ ? links_.lead(now) : Lead::none;
   if (lead == Lead::none) {
     leads_since_ = 0;
     return false;
@@ -40,7 +48,19 @@ bool Shovels::may_run() {
 
 void Shovels::close() {
   open_ = false;
+  review_static();
   look();
+}
+
+bool Shovels::review_static() {
+  if (!open_ || !static_enabled_) {
+    static_runs_.clear();
+    return false;
+  }
+  if (static_runs_.size() < static_definitions_.size())
+    static_runs_.push_back(std::make_unique<ShovelRun>(
+        sockets_, static_definitions_[static_runs_.size()], *defaults_, [] {}));
+  return static_runs_.size() < static_definitions_.size();
 }
 
 void Shovels::look() {
@@ -53,6 +73,11 @@ void Shovels::look() {
 void Shovels::tick() {
   look();
   for (const auto& [key, run] : shovels_) run->tick();
+  for (const auto& run : static_runs_) run->tick();
+  if (review_static())
+    links_.in_slices([this, alive = std::weak_ptr<char>(alive_)] {
+      return !alive.expired() && review_static();
+    });
 }
 
 void Shovels::end() {
@@ -95,7 +120,7 @@ void Shovels::review() {
 bool Shovels::start_next() {
   if (to_start_.empty()) return false;
   const auto next = to_start_.extract(to_start_.begin());
-  shovels_[next.key()] = std::make_unique<ShovelRun>(sockets_, next.mapped(),
+  shovels_[next.key()] = std::make_unique<ShovelRun>(sockets_, next.mapped(), *defaults_,
                                                      [this, key = next.key()] { finished(key); });
   return !to_start_.empty();
 }
@@ -130,13 +155,17 @@ void Shovels::finished(const Key& key) {
 
 bool Shovels::restart(const std::string& vhost, const std::string& name) {
   const auto running = shovels_.find({vhost, name});
-  if (running == shovels_.end()) return false;
-  running->second->restart();
-  return true;
+  ShovelRun* run = running == shovels_.end() ? nullptr : running->second.get();
+  for (const auto& one : static_runs_)
+    if (run == nullptr && one->parameter().vhost == vhost && one->parameter().name == name)
+      run = one.get();
+  if (run != nullptr) run->restart();
+  return run != nullptr;
 }
 
 std::vector<boost::json::object> Shovels::rows() const {
   std::vector<boost::json::object> out;
+  for (const auto& run : static_runs_) out.push_back(run->row());
   if (leads_since_ == 0) return out;
   for (const auto& parameter : sockets_.broker.catalogue().parameters()) {
     if (parameter.component != shovel::kComponent) continue;

@@ -1,16 +1,19 @@
 #pragma once
-// The shovels of the cluster: all run on the member that leads its metadata, and on no other.
+// The shovels of this node. All dynamic shovels run on the member that leads the cluster's
+// metadata, and on no other. A static shovel runs on each node whose settings have it.
 
 #include <boost/json/object.hpp>
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "cluster/metadata/catalogue.h"
 #include "node/bridges/shovel_run.h"
+#include "node/config/protection_settings.h"
 
 namespace warren::server {
 
@@ -35,6 +38,8 @@ class Shovels {
   /// The app serves: from now on they may run, until close().
   void open() { open_ = true; }
   void close();
+  /// No shovel runs before this is called. Static ones run only while their plugin is enabled.
+  void configure(const config::ShovelSettings& settings, bool plugin_enabled);
   /// Whether this member is to run them: some 20 times a second in a cluster.
   void look();
   /// Twice a second.
@@ -50,6 +55,8 @@ class Shovels {
   using Runs = std::map<Key, std::unique_ptr<ShovelRun>>;
 
   bool may_run();
+  /// Starts one more static shovel, or stops them all. Returns whether others wait for their start.
+  bool review_static();
   void end();
   /// The parameters have changed, or this member begins to lead: soon the shovels are as they say.
   void want_review();
@@ -60,6 +67,10 @@ class Shovels {
 
   const Links links_;
   SocketShared& sockets_;
+  std::optional<shovel::Defaults> defaults_;
+  std::vector<metadata::ParameterDef> static_definitions_;
+  std::vector<std::unique_ptr<ShovelRun>> static_runs_;
+  bool static_enabled_{false};
   Runs shovels_;
   std::map<Key, metadata::ParameterDef> to_start_;
   bool review_wanted_{false};

@@ -50,6 +50,7 @@ struct Counted {
 
 /// QUE-33, EXC-23: what is new must have room; what exists may always be declared again.
 Result<void> Broker::check_limits(std::span<const metadata::Command> commands) const {
+  if (auto allowed = options_.access.restrictions.check(commands, catalogue_); !allowed) return allowed;
   Counted queues{options_.queues_max}, exchanges{options_.exchanges_max}, vhosts{options_.vhosts_max};
   if (!queues.limit && !exchanges.limit && !vhosts.limit) return {};
   vhosts.now = catalogue_.vhosts().size();
@@ -87,6 +88,7 @@ void Broker::apply(const metadata::Command& command, std::function<void(Result<v
     end_own(gone->uids);
     if (gone->uids.empty()) return done({});
   }
+  options_.access.restrictions.add_default_limits(all, catalogue_, access_.patterns());
   add_delays(all);
   env_.propose(std::move(all), [done = std::move(done)](std::vector<Result<void>> results) {
     for (auto& result : results)
@@ -98,6 +100,7 @@ void Broker::apply(const metadata::Command& command, std::function<void(Result<v
 void Broker::apply_all(std::vector<metadata::Command> commands, std::function<void(Result<void>)> done) {
   if (commands.empty()) return done({});
   if (auto room = check_limits(commands); !room) return done(std::move(room));
+  options_.access.restrictions.add_default_limits(commands, catalogue_, access_.patterns());
   add_delays(commands);
   apply_rest(std::make_shared<std::vector<metadata::Command>>(std::move(commands)), 0, std::move(done));
 }

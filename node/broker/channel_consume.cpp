@@ -162,7 +162,7 @@ void ChannelDeliveries::on_qos(std::string_view arguments) {
     return channel_.error(ReplyCode::not_implemented,
                           "prefetch_size!=0 (" + std::to_string(method.prefetch_size) + ")",
                           method.kId);
-  if (method.global) {
+  if (method.global && channel_.broker().options().access.restrictions.permit("global_qos")) {
     if (shared_prefetch_ == 0 && method.prefetch_count != 0) {
       // What is out already counts from now on.
       shared_unacked_ = 0;

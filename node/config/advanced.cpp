@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/config/advanced_plugins.h"
 #include "node/config/decryption.h"
 #include "node/config/erlang_terms.h"
 #include "node/config/option_table.h"
@@ -93,6 +94,9 @@ constexpr std::pair<const char*, const char*> kRenamed[] = {
     {"quorum_compute_checksums", "quorum_queue.compute_checksums"},
     {"classic_queue_default_version", "classic_queue.default_version"},
     {"msg_store_shutdown_timeout", "message_store_shutdown_timeout"},
+    {"classic_queues_enabled", "queue_types.classic.enabled"},
+    {"quorum_queues_enabled", "queue_types.quorum.enabled"},
+    {"stream_queues_enabled", "queue_types.stream.enabled"},
     {"log_root", "log.dir"},
     {"product_name", "product.name"},
     {"product_version", "product.version"},
@@ -136,10 +140,8 @@ class Translator {
 
   Result<void> application(const std::string& name, const Term& settings) {
     if (name == "kernel") return kernel(settings);
-    if (name != "rabbit" && name != "rabbitmq_management" && name != "rabbitmq_prometheus") {
-      note(settings, fmt::format("settings of {} have no effect here", name));
-      return {};
-    }
+    if (name != "rabbit" && name != "rabbitmq_management" && name != "rabbitmq_prometheus")
+      return plugins_.application(name, settings);
     for (const auto& setting : settings.items) {
       if (!setting.is_tuple(2) || !setting.items[0].is_scalar()) {
         return wrong(setting,
@@ -162,16 +164,28 @@ class Translator {
       const std::string& key = setting.items[0].text;
       const Term& value = setting.items[1];
       const auto* found = std::find_if(std::begin(kOfKernel), std::end(kOfKernel), [&](const auto& pair) { return key == pair.first; });
-      if (found == std::end(kOfKernel)) {
+      if (key == "inet_dist_listen_options") {
+        for (const auto& option : value.items) {
+          if (!option.is_tuple(2) || (option.items[0].text != "ip" && option.items[0].text != "ifaddr"))
+            note(option, fmt::format("{}: {} has no effect here", key, show_term(option)));
+          else if (auto done = address("distribution.listener.interface", option.items[1]); !done)
+            return done;
+        }
+      } else if (found == std::end(kOfKernel)) {
         note(setting, fmt::format("kernel's {} has no effect here", key));
-      } else if (value.is_scalar()) {
+      } else if (key != "inet_dist_use_interface") {
         line(found->second, value);
-      } else {  // {127,0,0,1}
-        std::string address;
-        for (const auto& part : value.items) address += (address.empty() ? "" : ".") + part.text;
-        line(found->second, address, value.line);
+      } else if (auto done = address(found->second, value); !done) {
+        return done;
       }
     }
+    return {};
+  }
+
+  Result<void> address(const std::string& key, const Term& value) {
+    const auto text = address_of_term(value);
+    if (!text) return wrong(value, fmt::format("{}: {} is not an IP address", key, show_term(value)));
+    line(key, *text, value.line);
     return {};
   }
 
@@ -208,8 +222,9 @@ class Translator {
     int number = 0;
     for (const auto& item : list.items) {
       const std::string key = fmt::format("{}.{}", kind, ++number);
-      if (item.is_tuple(2) && item.items[0].is_scalar() && item.items[1].is_scalar()) {
-        line(key, "[" + item.items[0].text + "]:" + item.items[1].text, item.line);
+      const auto place = item.is_tuple(2) || item.is_tuple(3) ? address_of_term(item.items[0]) : std::nullopt;
+      if (place && item.items[1].is_scalar()) {
+        line(key, "[" + (*place == "auto" ? "" : *place) + "]:" + item.items[1].text, item.line);
       } else if (item.is_scalar()) {
         line(key, item);
       } else {
@@ -234,13 +249,16 @@ class Translator {
       } else if (key.ends_with(".linger") && value.is_tuple(2)) {
         line(key + ".on", value.items[0]);
         line(key + ".timeout", value.items[1]);
-      } else if (value.is_scalar() && find_option(key) != nullptr) {
-        line(key, value);
+      } else if (key.ends_with(".ip") && find_option(key) != nullptr) {
+        if (auto done = address(key, value); !done) return done.error();
+      } else if (text_of_term(value) && find_option(key) != nullptr) {
+        line(key, *text_of_term(value), value.line);
       } else if (std::find(std::begin(kOfErlang), std::end(kOfErlang), item.items[0].text) != std::end(kOfErlang)) {
         note(item, fmt::format("{} = {} has no effect here", key, show_term(value)));
       } else {
-        return make_error(Errc::unsupported, fmt::format("{}:{}: this server does not read {} = {}",
-                                                         file_, item.line, key, show_term(value)));
+        const bool secret = key.ends_with(".key") || key.ends_with(".password") || key.ends_with("_keys");
+        return make_error(Errc::unsupported, fmt::format("{}:{}: this server does not read {} = {}", file_, item.line,
+                                                         key, secret ? "(hidden)" : show_term(value)));
       }
     }
     return true;
@@ -263,12 +281,9 @@ class Translator {
   Result<bool> names(const std::string& key, const Term& list) {
     if (!list.is_list()) return wrong(list, key + " must be a list");
     out_.replaces.push_back(key + ".$name");
-    if (list.items.empty() && find_option(key) != nullptr) line(key, "none", list.line);
-    for (const auto& item : list.items) {
-      std::string part;
-      for (const char c : item.text) part += c == '.' ? std::string{"\\."} : std::string{c};
-      line(key + "." + part, "true", item.line);
-    }
+    if (list.items.empty() && key == "loopback_users") line(key, "none", list.line);
+    if (list.items.empty() && key == "default_user_tags") line(key + ".administrator", "false", list.line);
+    for (const auto& item : list.items) line(key + "." + key_part(item.text), "true", item.line);
     return true;
   }
 
@@ -290,6 +305,7 @@ class Translator {
       line(key, value.items[0]);
       return true;
     }
+    if (plugins_.nested_setting(key, value)) return true;
     if (key == "log_levels") return log_levels(value);
     if (key == "log") return log(value);
     if (key == "default_consumer_prefetch") {
@@ -308,8 +324,9 @@ class Translator {
       return true;
     }
     const OptionSpec* spec = find_option(key);
-    if (spec == nullptr || !value.is_scalar()) return false;
-    line(key, value);
+    const auto text = text_of_term(value);
+    if (spec == nullptr || !text || (value.is_list() && spec->type != OptionType::text)) return false;
+    line(key, *text, value.line);
     return true;
   }
 
@@ -424,6 +441,7 @@ class Translator {
       return item.items[0].text.starts_with("ssl");
     });
     if (!tls) return properties(prefix + ".tcp", plain);
+    line(prefix + ".ssl.port", prefix == "management" ? "15672" : "15692", value.line);  // unless it names one
     if (auto done = properties(prefix + ".ssl", plain); !done) return done;
     return properties(prefix + ".ssl", tls_options);
   }
@@ -432,16 +450,13 @@ class Translator {
     const std::string prefix = app == "rabbitmq_management" ? "management" : "prometheus";
     if ((key == "listener" || key == "tcp_config") && value.is_list()) return listener(prefix, value);
     if (key == "ssl_config" && value.is_list()) return properties(prefix + ".ssl", value);
-    if (value.is_scalar() && find_option(prefix + "." + key) != nullptr) {
-      line(prefix + "." + key, value);
-    } else {
-      note(value, fmt::format("{}'s {} has no effect here", app, key));
-    }
+    plugins_.http_setting(prefix, key, value);
     return true;
   }
 
   const std::string& file_;
   AdvancedText out_;
+  PluginTranslator plugins_{file_, out_};
 };
 
 }  // namespace

@@ -100,7 +100,9 @@ Result<ConfText> parse_conf(std::string_view text, const std::string& file, cons
     }
     auto value = value_of(line.substr(equals + 1), where, out.notes);
     if (!value) return value.error();
-    if (value.value().empty()) {
+    // The prefix of scopes is the one value that may be empty, written as ''.
+    const bool empty_prefix = key.ends_with(".scope_prefix") && trim(line.substr(equals + 1)).starts_with("''");
+    if (value.value().empty() && !empty_prefix) {
       return make_error(Errc::invalid_argument, fmt::format("{}: {} has no value", where, key));
     }
     if (value.value().starts_with("encrypted:")) {

@@ -141,6 +141,7 @@ Config::Config(NodeEnv env) : env_(std::move(env)) {
 const Entry& Config::entry(std::string_view key) const {
   const auto it = plain_.find(key);
   WARREN_ASSERT(it != plain_.end());
+  if (reads_ != nullptr) reads_->emplace(key);
   return it->second;
 }
 
@@ -180,6 +181,7 @@ bool Config::is_given(std::string_view key) const {
 std::vector<std::pair<std::string, Entry>> Config::get_all(std::string_view pattern) const {
   const std::size_t fixed = pattern.find('$');
   WARREN_ASSERT(fixed != std::string_view::npos);
+  if (reads_ != nullptr) reads_->emplace(pattern);
   std::vector<std::pair<std::string, Entry>> found;
   for (const auto& [key, entry] : given_) {
     if (entry.spec->key == pattern) found.emplace_back(key.substr(fixed), entry);
@@ -218,6 +220,11 @@ void Config::unset(std::string_view key) {
 }
 
 std::vector<Entry> Config::entries() const {
+  if (reads_ != nullptr) {  // a listing reads no option in particular
+    Config plain = *this;
+    plain.reads_ = nullptr;
+    return plain.entries();
+  }
   std::vector<Entry> all;
   for (const auto& group : option_groups()) {
     for (const auto& spec : *group.options) {

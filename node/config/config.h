@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -70,6 +71,8 @@ class Config {
   const std::vector<std::string>& warnings() const { return warnings_; }
   void add_file(std::string path) { files_.push_back(std::move(path)); }
   void warn(std::string line);
+  /// From now on the table's key of each option that is read is added to `keys`. Requires: it outlives this.
+  void record_reads(std::set<std::string>& keys) { reads_ = &keys; }
 
  private:
   const Entry& entry(std::string_view key) const;
@@ -79,6 +82,7 @@ class Config {
   std::map<std::string, Entry, std::less<>> given_;  ///< of `$` options, by concrete key
   std::vector<std::string> files_;
   std::vector<std::string> warnings_;
+  std::set<std::string>* reads_{nullptr};
 };
 
 /// A `key=value` from the command line.

@@ -80,8 +80,11 @@ of a running node and where it came from.
 
 An unknown key, a value out of range, or two values that contradict each other stop the start; the message names the file, the line and
 the nearest key. Keys of plugins that are not part of this server (`mqtt.*`, `stomp.*`, …) are accepted with a warning.
+A setting that asks for encryption, an address, a login check or a denial either works or stops the start; see
+[protective settings](protective-settings.md). [Erlang terms and arguments](erlang-settings.md) describes `advanced.config` and the variables
+that hold arguments for Erlang.
 
-Sizes may have a unit: `k`, `M`, `G`, `T`, `P` and `kiB`, `MiB`, … count in 1024s, `kB`, `MB`, … in 1000s. Times may have `ms`, `s`, `m`, `h` or `d`;
+Sizes may have a unit: `k`, `M`, `G`, `T`, `P` as well as `Ki`, `Mi`, … and `kiB`, `MiB`, … count in 1024s, `kB`, `MB`, … in 1000s. Times may have `ms`, `s`, `m`, `h` or `d`;
 a bare number counts in the unit of the table. True is `true`, `on` or `yes`.
 
 )";

@@ -12,7 +12,9 @@
 #include "node/config/discovery.h"
 #include "node/config/erl_args.h"
 #include "node/config/image_variables.h"
+#include "node/config/legacy_listener.h"
 #include "node/config/plugins.h"
+#include "node/config/protection.h"
 #include "node/config/settings.h"
 #include "node/config/text_file.h"
 #include "node/config/values.h"
@@ -37,6 +39,8 @@ class Loader {
   Result<void> apply_variables();
   Result<void> apply_image_variables();
   Result<void> apply_erlang_arguments();
+  Result<void> apply_terms(const AdvancedText& text, const Origin* origin);
+  Result<void> apply_legacy_listener();
   std::string listeners_given() const;
   Result<void> apply_log_levels(const std::string& spec, const Origin& origin);
   std::vector<std::string> further_files() const;
@@ -53,21 +57,29 @@ class Loader {
   const FileSystem& files_;
   Config out_;
   std::set<std::string> foreign_seen_;
+  std::vector<UnreadSetting> unread_, legacy_tls_options_;
   std::vector<std::string> without_effect_;  ///< what was asked for and does nothing here, each once
 };
 
 Result<void> Loader::apply(const std::string& key, const std::string& value, const Origin& origin) {
   const OptionSpec* spec = find_option(key);
+  if (key.starts_with(kLegacyTlsPrefix)) {
+    legacy_tls_options_.push_back({key, value, origin});
+    return {};
+  }
   if (spec == nullptr) {
     for (const auto& foreign : foreign_prefixes()) {
       if (!key.starts_with(foreign.prefix)) continue;
       // Close to a key of ours it is a slip of the pen, not a key of a plugin.
-      const std::string near = nearest_key(key);
+      const std::string near = key.ends_with(".crl_check") ? "" : nearest_key(key);
       if (!near.empty() && near.size() + 1 >= key.size() && near.size() <= key.size() + 1 &&
           near.substr(0, near.rfind('.')) == key.substr(0, key.rfind('.'))) {
         break;
       }
-      if (foreign_seen_.insert(foreign.prefix).second) {
+      unread_.push_back({key, value, origin});
+      if (std::string_view(foreign.feature).starts_with("parts of")) {
+        no_effect(fmt::format("{}: {} configures {} that this server does not have", origin.text(), key, foreign.feature));
+      } else if (foreign_seen_.insert(foreign.prefix).second) {
         no_effect(fmt::format("{}: {}* configures {}, which this server does not have", origin.text(),
                                    foreign.prefix, foreign.feature));
       }
@@ -107,13 +119,30 @@ Result<void> Loader::read_terms(const std::string& path) {
   auto parsed = parse_advanced(text.value(), path, [this](const std::string& name) { return files_.read(name); });
   if (!parsed) return parsed.error();
   out_.add_file(path);
-  for (const auto& note : parsed.value().notes) no_effect(note);
-  for (const auto& pattern : parsed.value().replaces) out_.clear_all(pattern);
-  for (const auto& line : parsed.value().lines) {
-    if (auto done = apply(line.key, line.value, Origin{OriginKind::file, line.where()}); !done) {
-      return done.error();
-    }
+  return apply_terms(*parsed, nullptr);
+}
+
+/// Without an `origin` each line has that of its file.
+Result<void> Loader::apply_terms(const AdvancedText& text, const Origin* origin) {
+  for (const auto& note : text.notes) no_effect(note);
+  for (const auto& pattern : text.replaces) {
+    out_.clear_all(pattern);
+    out_.unset(pattern.substr(0, pattern.find(".$")));
   }
+  for (const auto& line : text.lines)
+    if (auto done = apply(line.key, line.value, origin ? *origin : Origin{OriginKind::file, line.where()}); !done) return done;
+  return {};
+}
+
+Result<void> Loader::apply_legacy_listener() {
+  const auto settings = legacy_listener_settings(out_, legacy_tls_options_);
+  if (!settings) return settings.error();
+  for (const auto& setting : *settings)
+    if (auto done = apply(setting.key, setting.value, setting.origin); !done) return done;
+  if (out_.get_bool("management.listener.ssl")) return {};
+  for (const auto& option : legacy_tls_options_) no_effect(fmt::format("{}: {}. The listener has no TLS", option.origin.text(), option.key));
+  if (out_.has_value("management.listener.port") && out_.get_int("management.listener.port") != out_.get_int("management.tcp.port"))
+    no_effect(origin_of("management.listener.port") + ". management.tcp.port takes precedence");
   return {};
 }
 
@@ -184,17 +213,15 @@ Result<void> Loader::apply_log_levels(const std::string& spec, const Origin& ori
 
 /// What people gave to Erlang's command line, which is stronger than all files.
 Result<void> Loader::apply_erlang_arguments() {
-  for (const char* name : {"SERVER_ERL_ARGS", "SERVER_ADDITIONAL_ERL_ARGS"}) {
-    const VariableValue* given = out_.env().variable(name);
-    if (given == nullptr || given->origin.kind == OriginKind::default_value) continue;
-    auto parsed = parse_erlang_arguments(given->value, given->origin.text());
+  for (const VariableValue& given : out_.env().erlang_arguments) {
+    auto parsed = parse_erlang_arguments(given.value, given.origin.text());
     if (!parsed) return parsed.error();
+    if (parsed->tls_between_nodes && !look_up(env_, out_.env(), "RABBITMQ_CLUSTER_TLS_CERTFILE"))
+      return make_error(Errc::unsupported, given.origin.text() + ": -proto_dist asks for TLS between nodes. Set "
+                        "RABBITMQ_CLUSTER_TLS_CACERTFILE, RABBITMQ_CLUSTER_TLS_CERTFILE and RABBITMQ_CLUSTER_TLS_KEYFILE");
     for (const auto& argument : parsed->ignored)
-      no_effect(fmt::format("{}: {}. There is no Erlang runtime", given->origin.text(), argument));
-    for (const auto& note : parsed->settings.notes) no_effect(note);
-    for (const auto& pattern : parsed->settings.replaces) out_.clear_all(pattern);
-    for (const auto& line : parsed->settings.lines)
-      if (auto done = apply(line.key, line.value, given->origin); !done) return done.error();
+      no_effect(fmt::format("{}: {}. There is no Erlang runtime", given.origin.text(), argument));
+    if (auto done = apply_terms(parsed->settings, &given.origin); !done) return done;
   }
   return {};
 }
@@ -237,7 +264,7 @@ Result<void> Loader::apply_variables() {
     }
   }
   for (const char* name :
-       {"DEFAULT_USER", "DEFAULT_PASS", "DEFAULT_VHOST", "MOTD_FILE", "LOG_BASE"}) {
+       {"DEFAULT_USER", "DEFAULT_PASS", "DEFAULT_VHOST", "LOG_BASE"}) {
     const VariableValue* given = node.variable(name);
     if (given == nullptr || given->origin.kind == OriginKind::default_value) continue;
     std::string key = std::string_view{name} == "LOG_BASE" ? "log.dir" : name;
@@ -379,16 +406,20 @@ Result<void> Loader::check_plugins() {
     names = std::move(*read);
   }
   for (const auto& plugin : plugins_without_effect(names)) no_effect("plugin " + plugin);
-  return {};
+  if (!with_dependencies(names).contains("rabbitmq_shovel") && !out_.get_all("shovel.static.$name").empty())
+    no_effect("static shovels run only while the plugin rabbitmq_shovel is enabled");
+  return check_protection(out_, unread_, names);
 }
 
 /// Who may let people in must be plain: a backend that is not here is left out, never stood in for.
 Result<void> Loader::check_backends() {
   const auto unsupported = [](std::string text) { return make_error(Errc::unsupported, std::move(text)); };
   std::map<std::string, std::string> authn;
+  for (const auto& [number, entry] : out_.get_all("auth_backends.$num")) authn[number] = entry.text;
   for (const auto& [name, entry] : out_.get_all("auth_backends.$num.$name")) {
     const std::string number = name.substr(0, name.find('.'));
     if (name.ends_with(".authn")) authn[number] = entry.text;
+    else if (!name.ends_with(".authz")) return unsupported(origin_of(entry.key) + ": the two halves are authn and authz");
   }
   for (const auto& [name, entry] : out_.get_all("auth_backends.$num.$name")) {
     const std::string& other = authn[name.substr(0, name.find('.'))];
@@ -440,10 +471,12 @@ Result<Config> Loader::run(const std::vector<Override>& overrides) {
       return done.error();
     }
   }
+  if (auto done = apply_legacy_listener(); !done) return done.error();
   if (auto done = check(); !done) return done.error();
   if (auto done = check_discovery(); !done) return done.error();
   if (auto done = check_backends(); !done) return done.error();
   if (auto done = check_plugins(); !done) return done.error();
+  if (auto done = set_implied_options(out_); !done) return done.error();
   tell_without_effect();
   return std::move(out_);
 }

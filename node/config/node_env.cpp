@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "node/config/env_conf.h"
+#include "node/config/erl_args.h"
 #include "node/config/image_variables.h"
 #include "node/config/text_file.h"
 #include "node/config/values.h"
@@ -74,6 +75,7 @@ class Resolver {
   Result<void> take_ports();
   void take_paths();
   void take_logs();
+  void take_erlang_arguments();
   void take_rest();
   Result<std::uint16_t> take_port(const std::string& name, std::uint16_t fallback);
   bool take_flag(const std::string& name);
@@ -231,6 +233,20 @@ void Resolver::take_logs() {
   out_.log_levels_origin = out_.variables.back().origin;
 }
 
+void Resolver::take_erlang_arguments() {
+  for (const std::string name : {"ERL_AFLAGS", "SERVER_ERL_ARGS", "SERVER_ADDITIONAL_ERL_ARGS", "SERVER_START_ARGS",
+                                 "ERL_FLAGS", "ERL_ZFLAGS"}) {
+    auto found = find(name);
+    if (const auto own = env_.find(name); !found && name.starts_with("ERL_") && own != env_.end())
+      found = Found{own->second, Origin{OriginKind::environment, name}};
+    if (!found) continue;
+    out_.erlang_arguments.push_back({name, found->value, found->origin});
+    if (auto cookie = cookie_of_arguments(found->value)) out_.cookie = std::move(cookie);
+  }
+  if (const auto found = find("CTL_ERL_ARGS"); found && !find("ERLANG_COOKIE"))
+    out_.tools_cookie = cookie_of_arguments(found->value);
+}
+
 void Resolver::take_rest() {
   out_.cookie_file = choose_cookie_file(files_, host_);
   if (auto cookie = find("ERLANG_COOKIE")) {
@@ -246,7 +262,9 @@ void Resolver::take_rest() {
     if (!found) continue;
     const bool secret = std::string_view{spec.name} == "DEFAULT_PASS";
     if (secret) out_.default_pass = found->value;
-    out_.variables.push_back({full, secret ? "(hidden)" : found->value, found->origin});
+    const auto holds = [&](const char* word) { return found->value.find(word) != std::string::npos; };
+    const bool secret_argument = full.ends_with("_ARGS") && (holds("cookie") || holds("pass") || holds("://"));
+    out_.variables.push_back({full, secret || secret_argument ? "(hidden)" : found->value, found->origin});
   }
   std::vector<std::string> names;
   for (const auto& spec : known_variables()) names.push_back(std::string{kPrefix} + spec.name);
@@ -273,6 +291,7 @@ Result<NodeEnv> Resolver::run(std::string_view node_override) {
   if (auto done = take_ports(); !done) return done.error();
   take_paths();
   take_logs();
+  take_erlang_arguments();
   take_rest();
   const auto rank = [](const VariableValue& value) {
     const auto& table = known_variables();
@@ -340,7 +359,7 @@ Result<NodeEnv> resolve_node_env(const EnvView& env, const FileSystem& files, co
 
 std::optional<std::string> look_up(const EnvView& env, const NodeEnv& node, std::string_view name) {
   if (const auto it = env.find(name); it != env.end() && !it->second.empty()) return it->second;
-  if (name == "RABBITMQ_ERLANG_COOKIE") return node.cookie;
+  if (name == "RABBITMQ_ERLANG_COOKIE") return node.tools_cookie ? node.tools_cookie : node.cookie;
   if (!name.starts_with(kPrefix)) return std::nullopt;
   const VariableValue* found = node.variable(name.substr(std::string_view{kPrefix}.size()));
   if (found == nullptr || found->origin.kind != OriginKind::env_conf) return std::nullopt;

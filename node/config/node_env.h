@@ -73,6 +73,10 @@ struct NodeEnv {
   std::string cookie_file;
   std::optional<std::string> cookie;  ///< RABBITMQ_ERLANG_COOKIE: overrides the file
 
+  std::optional<std::string> tools_cookie;  ///< `-setcookie` in RABBITMQ_CTL_ERL_ARGS
+  /// The variables that hold Erlang's arguments for the server, the weakest first.
+  std::vector<VariableValue> erlang_arguments;
+
   std::string default_pass;  ///< RABBITMQ_DEFAULT_PASS; hidden in `variables`
 
   std::vector<VariableValue> variables;  ///< every known variable, in the table's order

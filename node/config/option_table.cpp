@@ -69,6 +69,7 @@ const std::vector<OptionGroup>& option_groups() {
       {"Cluster", &cluster_options()},
       {"Logs", &log_options()},
       {"Management and metrics", &plugin_options()},
+      {"Shovels", &shovel_options()},
       {"Warren's own", &warren_options()},
   };
   return groups;

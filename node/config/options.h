@@ -12,6 +12,7 @@ const std::vector<OptionSpec>& oauth2_options();
 const std::vector<OptionSpec>& cluster_options();
 const std::vector<OptionSpec>& log_options();
 const std::vector<OptionSpec>& plugin_options();
+const std::vector<OptionSpec>& shovel_options();
 const std::vector<OptionSpec>& warren_options();
 
 }  // namespace warren::config

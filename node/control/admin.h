@@ -77,6 +77,7 @@ void add_explain_methods(AdminTable& table);
 void add_thread_methods(AdminTable& table);
 void add_message_methods(AdminTable& table);
 void add_shovel_methods(AdminTable& table);
+void add_deprecated_feature_methods(AdminTable& table);
 
 /// Calls `then` on the loop after `ms`, unless nobody waits for the call any more.
 void later(Node& node, const std::shared_ptr<transport::CallSink>& sink, Millis ms, std::function<void()> then);

@@ -228,7 +228,16 @@ void cluster_status(AdminCall& call) {
 
 // ---- operators ---------------------------------------------------------------------------------------------
 
+/// Answers the call if it asks for a RAM node and the settings deny those.
+bool refuses_ram(AdminCall& call) {
+  const bool denied = call.text("node_type", "disc") == "ram" &&
+                      config::make_protection_settings(call.node.config()).restrictions.denied_features.contains("ram_node_type");
+  if (denied) call.sink->fail(Errc::invalid_argument, "RAM nodes are denied by deprecated_features.permit.ram_node_type = false");
+  return denied;
+}
+
 void join_cluster(AdminCall& call) {
+  if (refuses_ram(call)) return;
   call.node.cluster().operations().join(call.text("node"), call.text("node_type", "disc") == "ram", to(call.sink));
 }
 
@@ -236,6 +245,7 @@ void reset(AdminCall& call) { call.node.cluster().operations().reset(false, to(c
 void force_reset(AdminCall& call) { call.node.cluster().operations().reset(true, to(call.sink)); }
 
 void change_type(AdminCall& call) {
+  if (refuses_ram(call)) return;
   call.node.cluster().operations().change_type(call.text("node_type") == "ram", to(call.sink));
 }
 

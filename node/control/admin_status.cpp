@@ -357,7 +357,7 @@ void add_status_methods(AdminTable& table) {
   table["version_info"] = {Needs::nothing, version_info};
   table["listeners"] = {Needs::nothing, listeners};
   table["alarms"] = {Needs::nothing, alarms};
-  table["list_deprecated_features"] = {Needs::app, done};
+  add_deprecated_feature_methods(table);
   table["check_virtual_hosts"] = {Needs::app, done};
   table["check_certificate_expiration"] = {Needs::nothing, certificate_expiration};
   table["check_if_metadata_store_initialized"] = {Needs::nothing, metadata_initialized};

@@ -12,7 +12,7 @@ constexpr std::string_view kShovelColumns =
     "name vhost type=atom state=atom termination_reason source source_protocol source_queue "
     "source_exchange source_exchange_key destination destination_protocol destination_queue "
     "destination_exchange destination_exchange_key remaining=number pending=number "
-    "forwarded=number last_changed node=atom";
+    "forwarded=number last_changed node=atom warning";
 
 const Command kTable[] = {
     {.name = "add_vhost",

@@ -25,6 +25,10 @@ void revive_node(const CallRef&);
 void node_log(const CallRef&);
 void enable_feature_flag(const CallRef&);
 
+// deprecated_features.cpp
+void list_deprecated_features(const CallRef&);
+void list_used_deprecated_features(const CallRef&);
+
 // auth.cpp
 void log_in(const CallRef&);
 void log_out(const CallRef&);

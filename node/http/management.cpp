@@ -1,7 +1,7 @@
 #include "node/http/management.h"
 
+#include "node/http/api_guard.h"
 #include "node/http/call.h"
-#include "node/http/metrics.h"
 #include "node/stats/sampler.h"
 
 #include <algorithm>
@@ -30,17 +30,17 @@ Result<void> Management::open(Listeners& to, Service service, const Listener::Pl
 
 Result<void> Management::open_api() {
   const auto& settings = node_.settings().http;
-  const auto service = [&node = node_] {
+  const auto service = [&node = node_, guard = guard_] {
     return Service{node,
-                   [&node](Request request, std::function<void(Response)> answer) {
-                     handle(node, std::move(request), std::move(answer));
+                   [guard](Request request, std::function<void(Response)> answer) {
+                     guard->serve(std::move(request), std::move(answer));
                    },
-                   [&node](const Request& request) { return credentials_ok(node, request); }, nullptr};
+                   [guard](const Request& request) { return guard->trusts(request); }, nullptr};
   };
   Result<void> opened;
   if (settings.port) opened = open(api_, service(), {settings.address, *settings.port, nullptr}, "http", "HTTP API");
   if (opened && settings.tls_port)
-    opened = open(api_, service(), {settings.tls_address, *settings.tls_port, &settings.tls}, "https", "HTTP API over TLS (HTTPS)");
+    opened = open(api_, service(), {settings.tls_address, *settings.tls_port, &guard_->settings().api_tls}, "https", "HTTP API over TLS (HTTPS)");
   if (!opened) return opened;
   for (const auto& one : shown_api_)
     node_.log().info(LogArea::general, "Management plugin: {} listener started on port {}",
@@ -50,19 +50,19 @@ Result<void> Management::open_api() {
 
 Result<void> Management::open_metrics() {
   const auto& settings = node_.settings().http;
-  const auto service = [&node = node_] {
+  const auto service = [&node = node_, guard = guard_] {
     return Service{node,
-                   [&node](const Request& request, const std::function<void(Response)>& answer) {
-                     handle_metrics(node, request, answer);
+                   [guard](const Request& request, const std::function<void(Response)>& answer) {
+                     guard->serve_metrics(request, answer);
                    },
                    [](const Request&) { return false; }, nullptr};
   };
   Result<void> opened;
-  if (settings.metrics_port)
+  if (settings.metrics_port && !guard_->settings().metrics_only_tls)
     opened = open(metrics_, service(), {settings.metrics_address, *settings.metrics_port, nullptr}, "http/prometheus",
                   "Prometheus exporter API over HTTP");
   if (opened && settings.metrics_tls_port)
-    opened = open(metrics_, service(), {settings.metrics_tls_address, *settings.metrics_tls_port, &settings.metrics_tls},
+    opened = open(metrics_, service(), {settings.metrics_tls_address, *settings.metrics_tls_port, &guard_->settings().metrics_tls},
                   "https/prometheus", "Prometheus exporter API over TLS (HTTPS)");
   if (!opened) return opened;
   for (const auto& one : shown_metrics_)

@@ -2,6 +2,7 @@
 // Which ports serve HTTP: those of the management API while the plugin rabbitmq_management is enabled, that of
 // the metrics while rabbitmq_prometheus is, and while the app runs; otherwise none.
 
+#include "node/http/api_guard.h"
 #include "node/http/listener.h"
 #include "node/runtime/node.h"
 
@@ -14,7 +15,7 @@ namespace warren::http {
 /// Owner: the loop's thread. May go before the node does.
 class Management {
  public:
-  explicit Management(server::Node& node) : node_(node) {}
+  explicit Management(server::Node& node) : node_(node), guard_(std::make_shared<const ApiGuard>(node)) {}
   ~Management();
   /// Opens or closes the listeners as the enabled plugins ask.
   /// Errors: io (a port is taken), invalid_argument (address, certificate).
@@ -29,6 +30,7 @@ class Management {
   void show_listeners();
 
   server::Node& node_;
+  std::shared_ptr<const ApiGuard> guard_;  ///< shared with the listeners, which may end later
   Listeners api_, metrics_;
   std::vector<server::Node::PluginListener> shown_api_, shown_metrics_;
 };

@@ -24,6 +24,8 @@ const std::vector<Route>& all_routes() {
       {"GET", "/cluster-name", kAny, get_cluster_name},
       {"PUT", "/cluster-name", kAdmin, put_cluster_name},
       {"GET", "/extensions", kAny, no_extensions},
+      {"GET", "/deprecated-features", kAny, list_deprecated_features},
+      {"GET", "/deprecated-features/used", kAny, list_used_deprecated_features},
       {"GET", "/feature-flags", kAdmin, list_feature_flags},
       {"PUT", "/feature-flags/:name/enable", kAdmin, enable_feature_flag},
       {"GET", "/nodes", kMonitors, list_nodes},

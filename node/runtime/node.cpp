@@ -301,6 +301,7 @@ void Node::launch(StartMode mode) {
   }
   started_before_ = true;
   AppIdentity identity;
+  identity.protection = config::make_protection_settings(config_);
   identity.self = raft::NodeId(membership::member_number(state_.node_id));
   identity.cluster = membership::cluster_number(state_.cluster_id);
   identity.incarnation = state_.incarnation;

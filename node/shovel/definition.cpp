@@ -116,7 +116,7 @@ std::vector<std::string> Definition::vhosts_here() const {
 }
 
 Result<Definition> read_definition(std::string_view vhost, std::string_view name,
-                                   const json::value& value) {
+                                   const json::value& value, const Defaults& defaults) {
   if (const auto faults = faults_of(name, value); !faults.empty())
     return make_error(Errc::invalid_argument,
                       fmt::format("Validation failed\n\n{}", fmt::join(faults, "\n")));
@@ -131,6 +131,34 @@ Result<Definition> read_definition(std::string_view vhost, std::string_view name
   if (mode == "no-ack") out.ack_mode = AckMode::no_ack;
   if (const auto* delay = all.if_contains("reconnect-delay"))
     out.reconnect_delay_s = static_cast<std::uint32_t>(delay->get_int64());
+  if (!all.contains("src-predeclared")) out.source.predeclared = defaults.predeclared;
+  if (!all.contains("dest-predeclared")) out.destination.predeclared = defaults.predeclared;
+  for (auto* end : {&out.source.uris, &out.destination.uris})
+    for (Uri& uri : *end)
+      if (uri.tls) uri.options.insert(defaults.tls_options.begin(), defaults.tls_options.end());
+  return out;
+}
+
+Result<Definition> read_static_definition(std::string_view name, json::value value,
+                                          const Defaults& defaults) {
+  const auto take = [&](const char* key) -> Result<std::vector<Declaration>> {
+    const json::value* list = value.is_object() ? value.get_object().if_contains(key) : nullptr;
+    if (list == nullptr) return std::vector<Declaration>();
+    auto read = read_declarations(*list);
+    value.get_object().erase(key);
+    return read;
+  };
+  auto at_source = take("src-declarations");
+  if (!at_source) return at_source.error();
+  auto at_destination = take("dest-declarations");
+  if (!at_destination) return at_destination.error();
+  auto out = read_definition("/", name, value, defaults);
+  if (!out) return out;
+  if (out->source.delete_after.kind != DeleteAfter::Kind::never)
+    return make_error(Errc::invalid_argument, "a static shovel cannot delete itself");
+  out->is_static = true;
+  out->source.declarations = std::move(*at_source);
+  out->destination.declarations = std::move(*at_destination);
   return out;
 }
 

@@ -4,6 +4,7 @@
 
 #include <boost/json/value.hpp>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -11,6 +12,7 @@
 
 #include "base/field_table.h"
 #include "node/message/properties.h"
+#include "node/shovel/declaration.h"
 #include "node/shovel/uri.h"
 
 namespace warren::shovel {
@@ -37,6 +39,7 @@ struct Source {
   bool predeclared{false};  ///< the queue must be there
   std::uint16_t prefetch{1000};
   DeleteAfter delete_after;
+  std::vector<Declaration> declarations;  ///< of a static shovel
 };
 
 struct Destination {
@@ -46,11 +49,13 @@ struct Destination {
   FieldTable queue_arguments;
   bool predeclared{false};
   bool forward_headers{false}, timestamp_header{false};
-  amqp::BasicProperties properties;  ///< those that are set replace the message's
+  amqp::BasicProperties properties;       ///< those that are set replace the message's
+  std::vector<Declaration> declarations;  ///< of a static shovel
 };
 
 struct Definition {
   std::string vhost, name;
+  bool is_static{false};  ///< from the settings; an empty source queue is the last declared one
   Source source;
   Destination destination;
   AckMode ack_mode{AckMode::on_confirm};
@@ -60,9 +65,19 @@ struct Definition {
   std::vector<std::string> vhosts_here() const;
 };
 
+/// The settings of the node for what a definition leaves out.
+struct Defaults {
+  bool predeclared{false};
+  std::map<std::string, std::string> tls_options;  ///< of amqps URIs
+};
+
 /// Errors: invalid_argument: "Validation failed" and a line about each fault.
 Result<Definition> read_definition(std::string_view vhost, std::string_view name,
-                                   const boost::json::value& value);
+                                   const boost::json::value& value, const Defaults& defaults = {});
+
+/// The same for a static shovel, which may also have `src-declarations` and `dest-declarations`.
+Result<Definition> read_static_definition(std::string_view name, boost::json::value value,
+                                          const Defaults& defaults = {});
 
 /// What is wrong with a value, a line each, as RabbitMQ says it; empty when nothing is.
 std::vector<std::string> faults_of(std::string_view name, const boost::json::value& value);

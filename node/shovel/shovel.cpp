@@ -70,7 +70,8 @@ void Shovel::on_open(End end) {
   if (end == End::source) return connect(End::destination);
   phase_ = Phase::preparing;
   stamp_.emplace(definition_, cluster_, *uri(End::source), *uri(End::destination));
-  prepare_destination();
+  queue_.clear();
+  declare(End::source, 0);
 }
 
 void Shovel::failed(End end, const std::string& why, Millis now) {

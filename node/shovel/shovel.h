@@ -95,6 +95,8 @@ class Shovel {
   };
   /// `done` with the number of messages that wait in it.
   void ensure_queue(End end, const Wanted& wanted, std::function<void(std::uint32_t)> done);
+  /// Sends the declarations of an end from number `next` on: the source's, then the destination's.
+  void declare(End end, std::size_t next);
   void prepare_destination();
   void prepare_source();
   void declare_own_queue();

@@ -27,6 +27,17 @@ void Shovel::ensure_queue(End end, const Wanted& wanted, std::function<void(std:
       });
 }
 
+void Shovel::declare(End end, std::size_t next) {
+  const bool at_source = end == End::source;
+  const auto& all =
+      at_source ? definition_.source.declarations : definition_.destination.declarations;
+  if (next == all.size()) return at_source ? declare(End::destination, 0) : prepare_destination();
+  send_declaration(*side(end).client, all[next], [this, end, next](const std::string& queue) {
+    if (end == End::source && !queue.empty()) queue_ = queue;
+    declare(end, next + 1);
+  });
+}
+
 void Shovel::prepare_destination() {
   const Destination& to = definition_.destination;
   const auto confirm = [this](std::uint32_t) {
@@ -41,6 +52,7 @@ void Shovel::prepare_destination() {
 
 void Shovel::prepare_source() {
   const Source& from = definition_.source;
+  if (from.queue.empty() && !queue_.empty()) return consume(queue_, 0);
   if (from.queue.empty()) return declare_own_queue();
   ensure_queue(End::source, {from.queue, from.queue_arguments, from.predeclared},
                [this](std::uint32_t messages) { consume(definition_.source.queue, messages); });

@@ -28,9 +28,9 @@ Stamp::Stamp(const Definition& definition, std::string_view cluster, const Uri& 
   const Source& from = definition.source;
   const Destination& to = definition.destination;
   put(forward_, "shovelled-by", cluster);
-  put(forward_, "shovel-type", "dynamic");
+  put(forward_, "shovel-type", definition.is_static ? "static" : "dynamic");
   put(forward_, "shovel-name", definition.name);
-  put(forward_, "shovel-vhost", definition.vhost);
+  if (!definition.is_static) put(forward_, "shovel-vhost", definition.vhost);
   put(forward_, "src-uri", source.shown);
   put(forward_, "dest-uri", destination.shown);
   if (!from.queue.empty()) {

@@ -10,7 +10,7 @@ using HabitsTest = ConfigFixture;
 
 TEST_F(HabitsTest, SettingsOfErlangsCommandLineAreTheStrongest) {
   env["RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS"] =
-      "-rabbit consumer_timeout 7200000 channel_max 64 +S 4:4 -kernel shell_history enabled "
+      "-rabbit consumer_timeout 7200000 channel_max 64 +S 4:4 +A 8 -kernel shell_history enabled "
       "-rabbit default_user '<<\"kevin\">>' -setcookie secret";
   files.add("/etc/rabbitmq/advanced.config", "[{rabbit, [{channel_max, 5}]}].");
   const auto config = with("channel_max = 100\nheartbeat = 33\n");

@@ -1,0 +1,215 @@
+#include "node/config/advanced_plugins.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "node/config/option_table.h"
+#include "node/config/static_shovels.h"
+
+namespace warren::config {
+
+namespace {
+
+using NamePair = std::pair<std::string_view, std::string_view>;
+
+constexpr std::array<NamePair, 5> kHttpNames{{
+    {"content_security_policy", "csp.policy"},
+    {"strict_transport_security", "hsts.policy"},
+    {"disable_management_stats", "disable_stats"},
+    {"cors_allow_origins", "cors.allow_origins"},
+    {"cors_max_age", "cors.max_age"},
+}};
+
+constexpr std::array<NamePair, 5> kNestedNames{{
+    {"permit_deprecated_features", "deprecated_features.permit"},
+    {"default_limits", "default_limits"},
+    {"runtime_parameters", "runtime_parameters"},
+    {"cluster_tags", "cluster_tags"},
+    {"node_tags", "node_tags"},
+}};
+
+/// Applications whose settings are checked one by one.
+constexpr std::array<std::string_view, 7> kReviewedApplications{"rabbitmq_auth_backend_oauth2",
+                                                                "rabbitmq_trust_store",
+                                                                "rabbitmq_web_dispatch",
+                                                                "rabbitmq_event_exchange",
+                                                                "amqp_client",
+                                                                "ssl",
+                                                                "crypto"};
+
+bool is_named_pair(const Term& term) { return term.is_tuple(2) && term.items[0].is_scalar(); }
+
+/// A list of texts, or one text, as words with spaces between them.
+std::string joined_words(const Term& value) {
+  std::string out = value.text;
+  for (const Term& item : value.items) out += (out.empty() ? "" : " ") + item.text;
+  return out;
+}
+
+}  // namespace
+
+std::string key_part(std::string_view name) {
+  std::string out;
+  for (const char c : name) {
+    if (c == '.') out += '\\';
+    out += c;
+  }
+  return out;
+}
+
+void PluginTranslator::line(const std::string& key, const std::string& text, const Term& at) {
+  out_.lines.push_back({key, text, file_, at.line});
+}
+
+Error PluginTranslator::refusal(const Term& at, std::string_view what) const {
+  return make_error(Errc::unsupported, fmt::format("{}:{}: {}", file_, at.line, what));
+}
+
+void PluginTranslator::flatten(const std::string& key, const Term& value) {
+  const auto text = text_of_term(value);
+  if (value.is_scalar() || (text && find_option(key) != nullptr)) return line(key, *text, value);
+  if (!value.is_list() && !value.is_map()) return line(key, show_term(value), value);
+  const OptionSpec* element = find_option(key + ".1");
+  const bool is_sequence = element != nullptr && std::string_view(element->key).ends_with("$num");
+  if (is_sequence && element->key == key + ".$num") out_.replaces.emplace_back(element->key);
+  int number = 0;
+  for (const Term& item : value.items) {
+    if (is_named_pair(item))
+      flatten(key + "." + key_part(item.items[0].text), item.items[1]);
+    else if (item.kind == Term::Kind::atom && !is_sequence)
+      line(key + "." + key_part(item.text), "true", item);  // `name` is short for {name, true}
+    else
+      flatten(fmt::format("{}.{}", key, ++number), item);
+  }
+}
+
+void PluginTranslator::http_setting(const std::string& prefix, const std::string& key,
+                                    const Term& value) {
+  const auto* renamed = std::find_if(kHttpNames.begin(), kHttpNames.end(),
+                                     [&](const NamePair& pair) { return pair.first == key; });
+  flatten(fmt::format("{}.{}", prefix,
+                      renamed == kHttpNames.end() ? std::string_view(key) : renamed->second),
+          value);
+}
+
+bool PluginTranslator::nested_setting(const std::string& key, const Term& value) {
+  if (!value.is_list() && !value.is_map()) return false;
+  if (key == "definitions") {
+    for (const Term& item : value.items) {
+      if (!is_named_pair(item)) continue;
+      const std::string& name = item.items[0].text;
+      flatten("definitions." + (name == "local_path" ? "local.path" : name), item.items[1]);
+    }
+    return true;
+  }
+  const auto* found = std::find_if(kNestedNames.begin(), kNestedNames.end(),
+                                   [&](const NamePair& pair) { return pair.first == key; });
+  if (found != kNestedNames.end()) flatten(std::string(found->second), value);
+  return found != kNestedNames.end();
+}
+
+Result<void> PluginTranslator::signing_keys(const Term& keys) {
+  for (const Term& key : keys.items) {
+    const bool is_pem = is_named_pair(key) && is_named_pair(key.items[1]) &&
+                        key.items[1].items[0].text.starts_with("pem");
+    if (!is_pem)
+      return refusal(key,
+                     "signing_keys: this server reads {pem, Text} and {pem_file, Path} with a "
+                     "public key. See auth_oauth2.signing_keys");
+    line("auth_oauth2.signing_keys." + key_part(key.items[0].text), key.items[1].items[1].text,
+         key);
+  }
+  return {};
+}
+
+/// `prefix` is `auth_oauth2`, or that of one resource server.
+Result<void> PluginTranslator::oauth2(const std::string& prefix, const std::string& key,
+                                      const Term& value) {
+  const bool is_root = prefix == "auth_oauth2";
+  if (key == "signing_keys" && is_root) return signing_keys(value);
+  if (key == "extra_scopes_source") {
+    line(prefix + ".additional_scopes_key", joined_words(value), value);
+    return {};
+  }
+  if (key != "key_config" && key != "scope_aliases" && key != "resource_servers") {
+    flatten(prefix + "." + key, value);
+    return {};
+  }
+  if (!value.is_list() && !value.is_map()) return refusal(value, key + " must be a list or a map");
+  for (const Term& item : value.items) {
+    if (!is_named_pair(item)) return refusal(item, key + " must hold pairs of name and value");
+    const std::string& name = item.items[0].text;
+    if (key == "key_config") {
+      if (auto done = oauth2(prefix, name, item.items[1]); !done) return done;
+    } else if (key == "scope_aliases") {
+      line(prefix + ".scope_aliases." + key_part(name), joined_words(item.items[1]), item);
+    } else {
+      const std::string server = prefix + ".resource_servers." + key_part(name);
+      line(server + ".id", name, item);
+      for (const Term& part : item.items[1].items) {
+        if (!is_named_pair(part)) return refusal(part, "{key, value} is expected");
+        if (auto done = oauth2(server, part.items[0].text, part.items[1]); !done) return done;
+      }
+    }
+  }
+  return {};
+}
+
+Result<void> PluginTranslator::setting(const std::string& app, const std::string& key,
+                                       const Term& value) {
+  if (app == "rabbitmq_auth_backend_oauth2") return oauth2("auth_oauth2", key, value);
+  if (app == "rabbitmq_web_dispatch" && key == "auth_backends")
+    return refusal(value,
+                   "rabbitmq_web_dispatch's auth_backends: the HTTP API has no backends of its "
+                   "own. Use auth_backends, or management.disable_basic_auth");
+  if (app == "crypto" && key == "fips_mode" && value.text == "true")
+    return refusal(value,
+                   "crypto's fips_mode has no effect here. Enable the FIPS provider in OpenSSL's "
+                   "configuration (OPENSSL_CONF), and remove this setting");
+  // Versions before 1.2 are off unless ssl_options.versions names them.
+  const bool limits_tls = app == "ssl" && (key == "versions" || key == "protocol_version");
+  if (limits_tls && joined_words(value).find("tlsv1.2") == std::string::npos)
+    return refusal(value, fmt::format("ssl's {} has no effect here. Use ssl_options.versions and "
+                                      "management.ssl.versions",
+                                      key));
+  if (app == "rabbitmq_trust_store")
+    flatten("trust_store." + key, value);
+  else if (app == "amqp_client")
+    flatten("amqp_client." + key, value);
+  else if (app == "rabbitmq_event_exchange" && key == "vhost")
+    flatten("event_exchange.vhost", value);
+  else
+    out_.notes.push_back(
+        fmt::format("{}:{}: {}'s {} has no effect here", file_, value.line, app, key));
+  return {};
+}
+
+Result<void> PluginTranslator::application(const std::string& name, const Term& settings) {
+  const bool is_shovel = name == "rabbitmq_shovel";
+  if (!is_shovel && std::find(kReviewedApplications.begin(), kReviewedApplications.end(), name) ==
+                        kReviewedApplications.end()) {
+    out_.notes.push_back(
+        fmt::format("{}:{}: settings of {} have no effect here", file_, settings.line, name));
+    return {};
+  }
+  for (const Term& item : settings.items) {
+    if (!is_named_pair(item)) return refusal(item, "{key, value} is expected");
+    const std::string& key = item.items[0].text;
+    if (!is_shovel) {
+      if (auto done = setting(name, key, item.items[1]); !done) return done;
+    } else if (key != "shovels" && key != "defaults") {
+      flatten("shovel." + (key == "max_local_shovel_credit" ? "local.max_credit" : key),
+              item.items[1]);
+    }
+  }
+  if (!is_shovel) return {};
+  auto shovels = static_shovel_lines(settings, file_);
+  if (!shovels) return shovels.error();
+  out_.lines.insert(out_.lines.end(), shovels->begin(), shovels->end());
+  return {};
+}
+
+}  // namespace warren::config

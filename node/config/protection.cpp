@@ -1,0 +1,197 @@
+#include "node/config/protection.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <string_view>
+
+#include "node/config/protection_settings.h"
+#include "node/config/values.h"
+
+namespace warren::config {
+
+namespace {
+
+constexpr std::string_view kTlsOptionsWithoutRisk =
+    "honor_ecc_order|reuse_sessions|secure_renegotiate|client_renegotiation|log_alert|log_level|dh|"
+    "dhfile|"
+    "bypass_pem_cache|hibernate_after|compress|*_timeout|max_keepalive|max_connections|"
+    "cowboy_opts.*";
+constexpr std::string_view kClientTlsOptionsWithoutRisk =
+    "fail_if_no_peer_cert|honor_cipher_order|customize_hostname_check*";
+/// These only concern the fetching of keys, the web page's redirects, or scopes that add rights.
+constexpr std::string_view kTokenOptionsWithoutRisk =
+    "https.*|*_endpoint|discovery_endpoint_*|resource_server_type|*.resource_server_type|"
+    "resource_servers.*.index|cacertfile|peer_verification|depth|hostname_verification|"
+    "fail_if_no_peer_cert|crl_check";
+constexpr std::string_view kKnownDeprecatedFeatures =
+    "transient_nonexcl_queues|global_qos|queue_master_locator|classic_queue_mirroring|"
+    "ram_node_type|management_metrics_collection|amqp_*";
+
+bool matches_any(std::string_view patterns, std::string_view name) {
+  const auto all = split_list(patterns, '|');
+  return std::any_of(all.begin(), all.end(),
+                     [&](const std::string& pattern) { return glob_match(pattern, name); });
+}
+
+bool has_token_backend(const Config& config) {
+  const auto backends = known_auth_backends(config);
+  return std::find(backends.begin(), backends.end(), "oauth2") != backends.end();
+}
+
+std::string fault_of_tls_option(std::string_view prefix, std::string_view name,
+                                std::string_view value) {
+  const bool client = prefix.starts_with("amqp_client");
+  if (matches_any(kTlsOptionsWithoutRisk, name) ||
+      (client && matches_any(kClientTlsOptionsWithoutRisk, name)) ||
+      (name == "crl_check" && value == "false"))
+    return {};
+  if (name.starts_with("crl_"))
+    return fmt::format(
+        "certificate revocation lists are not read. Limit the trusted certificates with "
+        "{}cacertfile",
+        prefix);
+  return fmt::format(
+      "this option of TLS is not supported. Use {}certfile, keyfile, cacertfile, verify, versions "
+      "and ciphers",
+      prefix);
+}
+
+/// Empty if the node may start without the setting.
+std::string fault_of_unread(const Config& config, const UnreadSetting& setting) {
+  const std::string_view key = setting.key;
+  for (const std::string_view prefix :
+       {"management.ssl.", "prometheus.ssl.", "amqp_client.ssl_options."})
+    if (key.starts_with(prefix))
+      return fault_of_tls_option(prefix, key.substr(prefix.size()), setting.value);
+  if (constexpr std::string_view kTokens = "auth_oauth2."; key.starts_with(kTokens)) {
+    if (!has_token_backend(config) ||
+        matches_any(kTokenOptionsWithoutRisk, key.substr(kTokens.size())))
+      return {};
+    return "tokens would be checked without this setting. Give the keys as "
+           "auth_oauth2.signing_keys.<key id>, which hold for all resource servers, and the "
+           "audience as auth_oauth2.resource_server_id";
+  }
+  if (key.starts_with("trust_store."))
+    return "there is no trust store. Put the certificates to trust into ssl_options.cacertfile, "
+           "and set ssl_options.verify = verify_peer and ssl_options.fail_if_no_peer_cert = true";
+  if (setting.value == "false") return {};
+  if (key == "management.oauth_disable_basic_auth")
+    return "the web page has no login through an identity provider. Use "
+           "management.disable_basic_auth to refuse passwords";
+  if (key.starts_with("management.restrictions."))
+    return "the restrictions of this server are management.restrictions.operator_policy_changes."
+           "disabled and management.restrictions.quorum_queue_replica_operations.disabled";
+  if (key.starts_with("prometheus.auth")) return "use prometheus.authentication.enabled = true";
+  if (key == "definitions.https.url" || key == "definitions.url")
+    return "definitions are not fetched over HTTPS, and the default user would be created in their "
+           "place. Download the file and name it in definitions.local.path";
+  return {};
+}
+
+/// The `$name` part of a key such as `queue_types.$name.enabled`, and what follows it.
+std::string_view variable_part(const Entry& entry) {
+  return std::string_view(entry.key).substr(std::string_view(entry.spec->key).find('$'));
+}
+
+std::string fault_of_denial(const Config& config, const Entry& entry) {
+  const std::string_view row = entry.spec->key;
+  const bool denies = entry.value == OptionValue{false};
+  if (row == "deprecated_features.permit.$name" && denies) {
+    if (!matches_any(kKnownDeprecatedFeatures, variable_part(entry)))
+      return "this feature is not known. `rabbitmqctl list_deprecated_features` lists the names";
+    if (variable_part(entry) == "ram_node_type" &&
+        config.get_string("cluster_formation.node_type") == "ram")
+      return "it contradicts cluster_formation.node_type = ram";
+  }
+  if (row == "queue_types.$name.enabled" && denies &&
+      !matches_any("classic.*|quorum.*|stream.*", variable_part(entry)))
+    return "the queue types are classic, quorum and stream";
+  if (row == "default_limits.vhosts.$name.$name" && !entry.key.ends_with(".pattern")) {
+    if (!matches_any("*.max?connections|*.max?queues", entry.key))
+      return "a default limit has pattern, max_connections and max_queues";
+    if (const auto number = parse_integer(entry.text); !number) return number.error().text;
+  }
+  if (row == "prevent_startup_if_node_was_reset" && !denies)
+    return "this server does not have the check. A node that lost its data must be removed with "
+           "`rabbitmqctl forget_cluster_node` before it can join again; remove the setting";
+  return {};
+}
+
+/// Empty if the setting works as it is meant.
+std::string fault_of_entry(const Config& config, const Entry& entry,
+                           const std::set<std::string>& plugins) {
+  const std::string& key = entry.key;
+  if (key == "definitions.import_backend" && entry.text.find("http") != std::string::npos)
+    return "definitions are not fetched over HTTPS, and the default user would be created in their "
+           "place. Download the file and name it in definitions.local.path";
+  const bool remote_syslog = (key == "log.syslog.transport" && entry.text == "tls") ||
+                             (matches_any("log.syslog.host|log.syslog.ip", key) &&
+                              !matches_any("localhost|127.*|::1", entry.text));
+  if (remote_syslog && config.get_bool("log.syslog"))
+    return "this server writes to the host's syslog only. Let the host's syslog daemon forward "
+           "the lines, and keep log.syslog = true";
+  if (key == "event_exchange.vhost" && entry.text != "/" &&
+      plugins.contains("rabbitmq_event_exchange"))
+    return "events are always published in the virtual host /. Limit who reads amq.rabbitmq.event "
+           "there with `rabbitmqctl set_permissions`, and remove the setting";
+  for (const std::string prefix : {"management.ssl.", "prometheus.ssl."})
+    if (key == prefix + "fail_if_no_peer_cert" && config.get_bool(key) &&
+        config.get_string(prefix + "verify") != "verify_peer")
+      return fmt::format("it needs {}verify = verify_peer", prefix);
+  if (key == "auth_oauth2.verify_aud" && config.get_bool(key) && has_token_backend(config)) {
+    const OAuthSettings tokens = make_protection_settings(config).oauth;
+    if (tokens.resource_server_id.empty() && tokens.resource_servers.empty())
+      return "it needs auth_oauth2.resource_server_id";
+  }
+  if (std::string_view(entry.spec->key).ends_with("scope_aliases.$num.$name") &&
+      !matches_any("*.alias|*.scope", key))
+    return "a numbered alias has the parts alias and scope";
+  if (key.starts_with("listeners.ssl.") && entry.text != "none" &&
+      plugins.contains("rabbitmq_trust_store"))
+    return "the plugin rabbitmq_trust_store is enabled, and there is no trust store. Put the "
+           "certificates to trust into ssl_options.cacertfile, set ssl_options.verify = "
+           "verify_peer "
+           "and ssl_options.fail_if_no_peer_cert = true, and disable the plugin";
+  return fault_of_denial(config, entry);
+}
+
+}  // namespace
+
+Result<void> check_protection(const Config& config, const std::vector<UnreadSetting>& unread,
+                              const std::set<std::string>& plugins) {
+  const auto refusal = [](const Origin& origin, const std::string& key, const std::string& fault) {
+    return make_error(Errc::unsupported, fmt::format("{}: {}: {}", origin.text(), key, fault));
+  };
+  for (const UnreadSetting& setting : unread)
+    if (const std::string fault = fault_of_unread(config, setting); !fault.empty())
+      return refusal(setting.origin, setting.key, fault);
+  for (const Entry& entry : config.entries()) {
+    if (entry.origin.kind == OriginKind::default_value) continue;
+    if (const std::string fault = fault_of_entry(config, entry, plugins); !fault.empty())
+      return refusal(entry.origin, entry.key, fault);
+  }
+  return {};
+}
+
+Result<void> set_implied_options(Config& config) {
+  Result<void> done;
+  const auto imply = [&](const char* key, const std::string& value, const char* cause) {
+    if (done) done = config.set(key, value, Origin{OriginKind::file, cause});
+  };
+  // The token is part of connection.start-ok, and identity providers issue tokens of several kB.
+  constexpr std::int64_t kFrameWithToken = 16'384;
+  if (has_token_backend(config) && !config.is_given("initial_frame_max"))
+    imply("initial_frame_max",
+          std::to_string(std::min(config.get_int("frame_max"), kFrameWithToken)), "auth_backends");
+  const std::int64_t sockets = config.get_int("ranch_connection_max");
+  const std::int64_t connections = config.get_int("connection_max");
+  if (sockets > 0 && sockets != kInfinity && (connections == 0 || sockets < connections))
+    imply("connection_max", std::to_string(sockets), "ranch_connection_max");
+  for (const auto& [name, entry] : config.get_all("deprecated_features.permit.$name"))
+    if (name == "management_metrics_collection" && entry.value == OptionValue{false})
+      imply("management.disable_stats", "true", "deprecated_features");
+  return done;
+}
+
+}  // namespace warren::config

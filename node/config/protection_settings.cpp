@@ -1,0 +1,188 @@
+#include "node/config/protection_settings.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace warren::config {
+
+namespace {
+
+/// A key behind the fixed beginning of its row, cut at the first dot that is not escaped.
+struct NamedEntry {
+  std::string name, rest, text;
+};
+
+NamedEntry named_entry(std::string_view key, std::string text) {
+  NamedEntry out{{}, {}, std::move(text)};
+  std::size_t at = 0;
+  for (; at < key.size() && key[at] != '.'; ++at) {
+    if (key.substr(at).starts_with("\\.")) ++at;
+    out.name += key[at];
+  }
+  if (at < key.size()) out.rest = key.substr(at + 1);
+  return out;
+}
+
+std::vector<NamedEntry> named_entries(const Config& config, const std::string& pattern) {
+  std::vector<NamedEntry> out;
+  for (const auto& [key, entry] : config.get_all(pattern))
+    out.push_back(named_entry(key, entry.text));
+  return out;
+}
+
+/// Reads `<alias> = <scopes>`, and the pairs `<n>.alias = <alias>` and `<n>.scope = <scopes>`.
+void add_scope_aliases(const std::vector<NamedEntry>& entries,
+                       std::map<std::string, std::string>& out) {
+  std::map<std::string, std::string> aliases, scopes;
+  for (const NamedEntry& entry : entries)
+    (entry.rest.empty() ? out : entry.rest == "alias" ? aliases : scopes)[entry.name] = entry.text;
+  for (const auto& [number, alias] : aliases) out[alias] = scopes[number];
+}
+
+/// A resource server has the top-level settings, unless it has its own.
+std::vector<ResourceServerSettings> resource_servers_of(const Config& config,
+                                                        const ResourceServerSettings& root) {
+  std::map<std::string, std::vector<NamedEntry>> given;
+  for (const char* row :
+       {"id", "scope_prefix", "additional_scopes_key", "preferred_username_claims.$num",
+        "scope_aliases.$name", "scope_aliases.$num.$name"})
+    for (NamedEntry& entry :
+         named_entries(config, std::string("auth_oauth2.resource_servers.$name.") + row))
+      given[entry.name].push_back(named_entry(entry.rest, std::move(entry.text)));
+  std::vector<ResourceServerSettings> out;
+  for (const auto& [name, entries] : given) {
+    ResourceServerSettings server = root;
+    server.resource_server_id = name;
+    std::vector<std::string> claims;
+    std::vector<NamedEntry> aliases;
+    for (const NamedEntry& entry : entries) {
+      if (entry.name == "id" && !entry.text.empty()) server.resource_server_id = entry.text;
+      if (entry.name == "scope_prefix") server.scope_prefix = entry.text;
+      if (entry.name == "additional_scopes_key") server.additional_scopes_key = entry.text;
+      if (entry.name == "preferred_username_claims") claims.push_back(entry.text);
+      if (entry.name == "scope_aliases") aliases.push_back(named_entry(entry.rest, entry.text));
+    }
+    if (!claims.empty()) server.username_claims = std::move(claims);
+    if (!aliases.empty()) server.scope_aliases.clear();
+    add_scope_aliases(aliases, server.scope_aliases);
+    out.push_back(std::move(server));
+  }
+  return out;
+}
+
+std::set<std::string> names_set_to_false(const Config& config, std::string_view pattern) {
+  std::set<std::string> out;
+  for (const auto& [key, entry] : config.get_all(pattern))
+    if (!std::get<bool>(entry.value)) out.insert(named_entry(key, {}).name);
+  return out;
+}
+
+OAuthSettings oauth_settings(const Config& c) {
+  OAuthSettings out;
+  out.resource_server_id = c.get_string("auth_oauth2.resource_server_id");
+  out.verify_audience = c.get_bool("auth_oauth2.verify_aud");
+  out.require_expiry = c.get_bool("auth_oauth2.require_exp");
+  if (c.is_given("auth_oauth2.scope_prefix"))
+    out.scope_prefix = c.get_string("auth_oauth2.scope_prefix");
+  out.additional_scopes_key = c.get_string("auth_oauth2.additional_scopes_key");
+  out.default_key = c.get_string("auth_oauth2.default_key");
+  for (const NamedEntry& entry : named_entries(c, "auth_oauth2.preferred_username_claims.$num"))
+    out.username_claims.push_back(entry.text);
+  for (const NamedEntry& entry : named_entries(c, "auth_oauth2.signing_keys.$name"))
+    out.signing_keys[entry.name] = entry.text;
+  for (const NamedEntry& entry : named_entries(c, "auth_oauth2.algorithms.$name"))
+    out.algorithms.push_back(entry.text);
+  add_scope_aliases(named_entries(c, "auth_oauth2.scope_aliases.$name"), out.scope_aliases);
+  add_scope_aliases(named_entries(c, "auth_oauth2.scope_aliases.$num.$name"), out.scope_aliases);
+  out.resource_servers = resource_servers_of(c, out);
+  return out;
+}
+
+RestrictionSettings restriction_settings(const Config& c) {
+  RestrictionSettings out;
+  out.denied_features = names_set_to_false(c, "deprecated_features.permit.$name");
+  out.disabled_queue_types = names_set_to_false(c, "queue_types.$name.enabled");
+  for (const auto& [key, entry] : c.get_all("runtime_parameters.limits.$name"))
+    out.parameter_limits[key] = std::get<std::int64_t>(entry.value);
+  std::string last;
+  for (NamedEntry& entry : named_entries(c, "default_limits.vhosts.$name.$name")) {
+    if (std::exchange(last, entry.name) != entry.name)
+      out.default_vhost_limits.emplace_back(".*", std::map<std::string, std::int64_t>());
+    auto& [pattern, limits] = out.default_vhost_limits.back();
+    std::replace(entry.rest.begin(), entry.rest.end(), '_', '-');
+    if (entry.rest == "pattern")
+      pattern = entry.text;
+    else if (const auto number = parse_integer(entry.text))
+      limits[entry.rest] = *number;
+  }
+  return out;
+}
+
+ShovelSettings shovel_settings(const Config& c) {
+  ShovelSettings out;
+  out.predeclared = c.get_bool("shovel.topology.predeclared");
+  for (const NamedEntry& entry : named_entries(c, "shovel.static.$name"))
+    out.static_shovels[entry.name] = entry.text;
+  const std::string prefix = "amqp_client.ssl_options.";
+  for (const char* name : {"cacertfile", "certfile", "keyfile", "password", "verify", "depth",
+                           "server_name_indication"})
+    if (c.has_value(prefix + name))
+      out.tls_options[name] = std::string_view(name) == "depth"
+                                  ? std::to_string(c.get_int(prefix + name))
+                                  : c.get_string(prefix + name);
+  for (const char* name : {"versions", "ciphers"})
+    for (const NamedEntry& entry : named_entries(c, prefix + name + ".$num")) {
+      std::string& list = out.tls_options[name];
+      list += (list.empty() ? "" : ",") + entry.text;
+    }
+  return out;
+}
+
+void add_tls_limits(const Config& c, const std::string& prefix, TlsSettings& out) {
+  out.depth = static_cast<int>(c.get_int(prefix + "depth"));
+  out.honor_cipher_order = c.get_bool(prefix + "honor_cipher_order");
+  for (const NamedEntry& entry : named_entries(c, prefix + "versions.$num"))
+    out.versions.push_back(entry.text);
+  for (const NamedEntry& entry : named_entries(c, prefix + "ciphers.$num"))
+    out.ciphers.push_back(entry.text);
+}
+
+HttpGuardSettings http_guard_settings(const Config& c) {
+  HttpGuardSettings out;
+  out.passwords_refused = c.get_bool("management.disable_basic_auth");
+  out.operator_policies_locked =
+      c.get_bool("management.restrictions.operator_policy_changes.disabled");
+  out.replicas_locked =
+      c.get_bool("management.restrictions.quorum_queue_replica_operations.disabled");
+  for (const auto& [key, header] :
+       {std::pair{"management.hsts.policy", "strict-transport-security"},
+        std::pair{"management.csp.policy", "content-security-policy"},
+        std::pair{"management.headers.frame_options", "x-frame-options"},
+        std::pair{"management.headers.xss_protection", "x-xss-protection"}}) {
+    std::string value = c.get_string(key);
+    std::replace_if(
+        value.begin(), value.end(), [](char one) { return one == '\r' || one == '\n'; }, ' ');
+    if (!value.empty()) out.security_headers.emplace_back(header, std::move(value));
+  }
+  out.metrics_need_login = c.get_bool("prometheus.authentication.enabled");
+  out.metrics_only_tls = c.get_string("prometheus.tcp.listener") == "none";
+  const Settings settings = make_settings(c);
+  out.api_tls = settings.http.tls;
+  out.metrics_tls = settings.http.metrics_tls;
+  add_tls_limits(c, "management.ssl.", out.api_tls);
+  add_tls_limits(c, "prometheus.ssl.", out.metrics_tls);
+  if (!c.has_value("management.ssl.certfile")) {  // the listener uses ssl_options
+    if (out.api_tls.versions.empty()) out.api_tls.versions = settings.tls.versions;
+    if (out.api_tls.ciphers.empty()) out.api_tls.ciphers = settings.tls.ciphers;
+  }
+  return out;
+}
+
+}  // namespace
+
+ProtectionSettings make_protection_settings(const Config& config) {
+  return {oauth_settings(config), config.get_string("anonymous_login_pass"),
+          restriction_settings(config), shovel_settings(config), http_guard_settings(config)};
+}
+
+}  // namespace warren::config

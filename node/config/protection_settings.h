@@ -1,0 +1,72 @@
+#pragma once
+// The settings that decide whom the node trusts and what it refuses: tokens, restrictions, the
+// guards of the HTTP ports, and shovels. Values, read at the start only.
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "node/config/settings.h"
+
+namespace warren::config {
+
+/// One audience of tokens, and how its claims are read.
+struct ResourceServerSettings {
+  std::string resource_server_id;
+  std::optional<std::string> scope_prefix;  ///< set: instead of the id and a dot
+  std::string additional_scopes_key;
+  std::vector<std::string> username_claims;
+  std::map<std::string, std::string> scope_aliases;  ///< alias -> scopes with spaces between
+  bool operator==(const ResourceServerSettings&) const = default;
+};
+
+/// auth_oauth2.*; the keys are still in their files.
+struct OAuthSettings : ResourceServerSettings {
+  bool verify_audience{true};
+  bool require_expiry{false};
+  std::vector<ResourceServerSettings> resource_servers;  ///< further audiences
+  std::map<std::string, std::string> signing_keys;       ///< key id -> file, or PEM text
+  std::string default_key;
+  std::vector<std::string> algorithms;
+  bool operator==(const OAuthSettings&) const = default;
+};
+
+/// What the node refuses to every user.
+struct RestrictionSettings {
+  std::set<std::string> denied_features, disabled_queue_types;
+  std::map<std::string, std::int64_t> parameter_limits;  ///< by component
+  /// A pattern of names, and the limits of a new virtual host that matches it.
+  std::vector<std::pair<std::string, std::map<std::string, std::int64_t>>> default_vhost_limits;
+};
+
+struct ShovelSettings {
+  bool predeclared{false};
+  std::map<std::string, std::string> tls_options;     ///< defaults, by their names in a URI
+  std::map<std::string, std::string> static_shovels;  ///< name -> JSON
+};
+
+struct HttpGuardSettings {
+  bool passwords_refused{false};  ///< the API takes tokens only
+  bool operator_policies_locked{false}, replicas_locked{false};
+  std::vector<std::pair<std::string, std::string>> security_headers;
+  bool metrics_need_login{false};
+  bool metrics_only_tls{false};
+  TlsSettings api_tls, metrics_tls;  ///< those of HttpSettings, with their versions and ciphers
+};
+
+struct ProtectionSettings {
+  OAuthSettings oauth;
+  std::string anonymous_password;  ///< empty: not checked
+  RestrictionSettings restrictions;
+  ShovelSettings shovels;
+  HttpGuardSettings http_guard;
+};
+
+/// Total: load_config has checked everything.
+ProtectionSettings make_protection_settings(const Config& config);
+
+}  // namespace warren::config

@@ -1,0 +1,33 @@
+#pragma once
+// What the settings forbid over HTTP, checked before a request reaches its handler: passwords,
+// changes of operator policies and of copies, and metrics without a login. Owner: the loop's
+// thread.
+
+#include <functional>
+
+#include "node/config/protection_settings.h"
+#include "node/http/message.h"
+#include "node/runtime/node.h"
+
+namespace warren::http {
+
+/// Immutable. Requires: the node outlives it.
+class ApiGuard {
+ public:
+  explicit ApiGuard(server::Node& node)
+      : node_(node), settings_(config::make_protection_settings(node.config()).http_guard) {}
+
+  const config::HttpGuardSettings& settings() const { return settings_; }
+  /// Answers a request to the management port, with the headers that the settings ask for.
+  void serve(Request request, std::function<void(Response)> answer) const;
+  /// Whether a request to the management port may send a large body.
+  bool trusts(const Request& request) const;
+  /// Answers a request to the metrics port.
+  void serve_metrics(const Request& request, const std::function<void(Response)>& answer) const;
+
+ private:
+  server::Node& node_;
+  const config::HttpGuardSettings settings_;
+};
+
+}  // namespace warren::http
