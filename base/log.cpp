@@ -26,6 +26,7 @@ const char* log_area_name(LogArea area) {
     case LogArea::storage: return "storage";
     case LogArea::access: return "access";
     case LogArea::ctl: return "ctl";
+    case LogArea::audit: return "audit";
     case LogArea::count: break;
   }
   return "unknown";

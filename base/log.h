@@ -13,7 +13,7 @@ namespace warren {
 enum class LogLevel : int { debug = 0, info = 1, notice = 2, warning = 3, error = 4, critical = 5, none = 6 };
 
 /// The areas whose level can be set apart (`log.connection.level`, ...).
-enum class LogArea : int { general = 0, connection, channel, queue, raft, cluster, storage, access, ctl, count };
+enum class LogArea : int { general = 0, connection, channel, queue, raft, cluster, storage, access, ctl, audit, count };
 
 /// Where log lines go. Thread safety: `write` and `enabled` may be called from any thread.
 class Logger {

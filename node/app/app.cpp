@@ -212,7 +212,7 @@ void App::seed() {
   if (!commands) return started(commands.error());
   broker_->apply_all(std::move(*commands), [this](const Result<void>& result) {
     loop_.post([this, result] { started(result); });
-  });
+  }, {kInternalUser, "", "boot"});
 }
 
 /// Each file or folder behind the one before it, as later ones may refer to earlier ones.
@@ -239,7 +239,7 @@ void App::load_definitions(std::size_t next) {
       log_.info(LogArea::general, "definitions of {} loaded", path);
       load_definitions(next + 1);
     });
-  });
+  }, {kInternalUser, "", "boot", path});
 }
 
 void App::publish_log_line(LogLevel level, std::string line) {

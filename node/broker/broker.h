@@ -2,6 +2,7 @@
 // The broker of one node without sockets, threads or discs: catalogue, routing tables, queues and
 // the sessions that use them, wired together.
 
+#include "base/audit.h"
 #include "base/log.h"
 #include "cluster/metadata/owner.h"
 #include "cluster/metadata/walk.h"
@@ -128,6 +129,8 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   void apply(const metadata::Command& command, std::function<void(Result<void>)> done);
   /// Proposes several; one answer, as `apply`. Stops at the first error; what was before it stays.
   void apply_all(std::vector<metadata::Command> commands, std::function<void(Result<void>)> done);
+  /// The same in the actor's name, which events and the audit log give (attribution.cpp).
+  void apply_all(std::vector<metadata::Command> commands, std::function<void(Result<void>)> done, const Actor& actor);
   /// `done` when everything given to logs so far is durable.
   void when_durable(std::function<void()> done) { env_.stores().when_durable(std::move(done)); }
   /// A client wants the queue deleted, wherever it lives. The caller has looked whether it may.

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "node/broker/attribution.h"
+
 namespace warren::broker {
 
 using amqp::MethodId;
@@ -119,17 +121,18 @@ void ChannelCalls::apply(const metadata::Command& command, MethodId method,
   auto resume = suspend();
   const bool deletes = std::holds_alternative<metadata::DeleteQueue>(command) ||
                        std::holds_alternative<metadata::DeleteExchange>(command);
-  broker().apply(command, [this, alive = alive(), method, deletes, then = std::move(then),
-                           resume = std::move(resume)](Result<void> result) {
-    if (alive.expired()) return;
-    // Somebody else was quicker: gone is what was asked for.
-    const bool gone = deletes && !result && result.error().code == Errc::not_found;
-    if (!result && !gone)
-      error(result.error(), method);
-    else
-      then();
-    resume();
-  });
+  apply_as(broker(), actor_of(session_), command,
+           [this, alive = alive(), method, deletes, then = std::move(then),
+            resume = std::move(resume)](Result<void> result) {
+             if (alive.expired()) return;
+             // Somebody else was quicker: gone is what was asked for.
+             const bool gone = deletes && !result && result.error().code == Errc::not_found;
+             if (!result && !gone)
+               error(result.error(), method);
+             else
+               then();
+             resume();
+           });
 }
 
 std::string ChannelCalls::where(std::string_view kind, std::string_view name) const {

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "cluster/metadata/equivalence.h"
+#include "node/broker/attribution.h"
 #include "node/broker/rights.h"
 
 namespace warren::broker {
@@ -329,7 +330,7 @@ void ChannelTopology::on_queue_purge(std::string_view arguments) {
                           "purge of a stream: " + channel_.where("queue", name), method.kId);
   const bool no_wait = method.no_wait;
   QueueEndpoint& endpoint = *queue;
-  endpoint.purge([this, alive = channel_.alive(), queue, no_wait,
+  purge_as(channel_.broker(), actor_of(channel_.session()), endpoint, [this, alive = channel_.alive(), queue, no_wait,
                   resume = channel_.suspend()](const Asked<std::uint64_t>& removed) {
     if (alive.expired()) return;
     amqp::QueuePurgeOk ok;
@@ -368,7 +369,7 @@ void ChannelTopology::on_queue_delete(std::string_view arguments) {
             (method.if_unused ? "if-unused" : "if-empty") + " flag set are not supported by " +
             metadata::queue_type_name(type) + " queues",
         id);
-  channel_.broker().delete_queue(queue, {method.if_unused, method.if_empty},
+  delete_queue_as(channel_.broker(), actor_of(channel_.session()), queue, {method.if_unused, method.if_empty},
                                  [this, alive = channel_.alive(), queue, ok,
                                   resume = channel_.suspend()](const QueueDeletion& end) {
                                    if (alive.expired()) return;

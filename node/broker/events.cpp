@@ -1,9 +1,12 @@
 #include "node/broker/events.h"
 
 #include "node/message/properties.h"
+#include "node/broker/command_lines.h"
 #include "node/broker/session.h"
 
 #include <algorithm>
+#include <map>
+#include <utility>
 
 namespace warren::broker {
 
@@ -17,9 +20,13 @@ FieldTable texts(Pairs pairs) {
   return table;
 }
 
+FieldTable performed_by(const std::string& user, FieldTable data) {
+  data.set("user_who_performed_action", FieldValue(user.empty() ? std::string(kInternalUser) : user));
+  return data;
+}
+
 FieldTable describe(const metadata::QueueDef& def) {
-  FieldTable t = texts({{"name", def.name}, {"vhost", def.vhost}, {"type", metadata::queue_type_name(def.type)},
-                        {"user_who_performed_action", def.user}});
+  FieldTable t = texts({{"name", def.name}, {"vhost", def.vhost}, {"type", metadata::queue_type_name(def.type)}});
   t.set("durable", FieldValue(def.durable));
   t.set("auto_delete", FieldValue(def.auto_delete));
   t.set("exclusive", FieldValue(def.exclusive));
@@ -28,8 +35,7 @@ FieldTable describe(const metadata::QueueDef& def) {
 }
 
 FieldTable describe(const metadata::ExchangeDef& def) {
-  FieldTable t = texts({{"name", def.name}, {"vhost", def.vhost}, {"type", def.type},
-                        {"user_who_performed_action", def.user}});
+  FieldTable t = texts({{"name", def.name}, {"vhost", def.vhost}, {"type", def.type}});
   t.set("durable", FieldValue(def.durable));
   t.set("auto_delete", FieldValue(def.auto_delete));
   t.set("internal", FieldValue(def.internal));
@@ -64,9 +70,10 @@ using Found = std::vector<std::pair<std::string, FieldTable>>;
 /// Compares a command with the catalogue as it stands before it.
 struct CommandEvents {
   const metadata::Catalogue& catalogue;
+  const std::string& author;
   Found found;
 
-  void add(const char* key, FieldTable data) { found.emplace_back(key, std::move(data)); }
+  void add(const char* key, FieldTable data) { found.emplace_back(key, performed_by(author, std::move(data))); }
 
   void operator()(const metadata::PutUser& c) {
     const auto* old = catalogue.find_user(c.def.name);
@@ -124,24 +131,31 @@ struct CommandEvents {
 
 }  // namespace
 
+struct Events::Registered {
+  std::vector<std::weak_ptr<const Listener>> listeners;
+  std::multimap<std::string, std::string> authors;  ///< by subject, the oldest first; "" = taken
+};
+
+Events::Events(Broker& broker) : broker_(broker), registered_(std::make_shared<Registered>()) {}
+
 VhostRuntime* Events::exchange_home() const {
   VhostRuntime* vhost = broker_.vhost("/");
   return vhost != nullptr && vhost->router.has_exchange(kEventExchange) ? vhost : nullptr;
 }
 
 void Events::listen(const std::shared_ptr<const Listener>& listener) {
-  std::erase_if(listeners_, [](const auto& one) { return one.expired(); });
-  listeners_.push_back(listener);
+  std::erase_if(registered_->listeners, [](const auto& one) { return one.expired(); });
+  registered_->listeners.push_back(listener);
 }
 
 bool Events::on() const {
   return exchange_home() != nullptr ||
-         std::any_of(listeners_.begin(), listeners_.end(), [](const auto& one) { return !one.expired(); });
+         std::any_of(registered_->listeners.begin(), registered_->listeners.end(), [](const auto& one) { return !one.expired(); });
 }
 
 void Events::emit(std::string_view key, FieldTable data) {
   data.set("timestamp_in_ms", FieldValue(static_cast<std::int64_t>(broker_.wall_ms())));
-  for (const auto& one : listeners_)
+  for (const auto& one : registered_->listeners)
     if (const auto listener = one.lock()) (*listener)(key, data);
   VhostRuntime* vhost = exchange_home();
   if (vhost == nullptr) return;
@@ -154,31 +168,58 @@ void Events::emit(std::string_view key, FieldTable data) {
                            amqp::encode_properties(properties), {});
 }
 
-Found Events::of_command(const metadata::Command& command) const {
+std::shared_ptr<const void> Events::expect(std::string subject, std::string user) {
+  const auto entry = registered_->authors.emplace(std::move(subject), std::move(user));
+  return std::shared_ptr<const void>(&*entry, [all = registered_, entry](const void*) { all->authors.erase(entry); });
+}
+
+std::string Events::take_author(const metadata::Command& command) {
+  if (registered_->authors.empty()) return {};
+  // A deletion with a condition is proposed by uid.
+  const auto* several = std::get_if<metadata::DeleteQueues>(&command);
+  const auto* queue = several != nullptr && several->uids.size() == 1 ? broker_.catalogue().find_queue(several->uids[0]) : nullptr;
+  const auto line = queue != nullptr ? command_line(metadata::DeleteQueue{queue->vhost, queue->name, 0}) : command_line(command);
+  if (!line) return {};
+  for (auto [at, end] = registered_->authors.equal_range(line->subject()); at != end; ++at)
+    if (!at->second.empty()) return std::exchange(at->second, {});
+  return {};
+}
+
+Events::Change Events::of_command(const metadata::Command& command) {
   if (!on()) return {};
-  CommandEvents events{broker_.catalogue(), {}};
+  // An effect may end a connection, whose queues then go by commands within this one.
+  std::shared_ptr<const std::string> author(new std::string(take_author(command)),
+                                            [this, outer = author_](const std::string* own) {
+                                              author_ = outer;
+                                              delete own;
+                                            });
+  author_ = author.get();
+  CommandEvents events{broker_.catalogue(), *author, {}};
   std::visit(events, command);
-  return std::move(events.found);
+  return {std::move(events.found), std::move(author)};
 }
 
 void Events::of_effect(const metadata::Effect& effect, bool fresh) {
   if (!on()) return;
+  const std::string author = author_ == nullptr ? std::string() : *author_;
   if (const auto* e = std::get_if<metadata::QueuePut>(&effect); e != nullptr && fresh && !e->def->delays)
-    emit("queue.created", describe(e->def));
+    emit("queue.created", performed_by(author.empty() ? e->def->user : author, describe(e->def)));
   if (const auto* e = std::get_if<metadata::QueueDeleted>(&effect); e != nullptr && !e->def->delays)
-    emit("queue.deleted", describe(e->def));
+    emit("queue.deleted", performed_by(author, describe(e->def)));
   if (const auto* e = std::get_if<metadata::ExchangePut>(&effect); e != nullptr && fresh)
-    emit("exchange.created", describe(e->def));
+    emit("exchange.created", performed_by(author.empty() ? e->def.user : author, describe(e->def)));
   if (const auto* e = std::get_if<metadata::ExchangeDeleted>(&effect))
-    emit("exchange.deleted", texts({{"name", e->name}, {"vhost", e->vhost}}));
-  if (const auto* e = std::get_if<metadata::BindingPut>(&effect)) emit("binding.created", describe(e->def));
-  if (const auto* e = std::get_if<metadata::BindingDeleted>(&effect)) emit("binding.deleted", describe(e->def));
+    emit("exchange.deleted", performed_by(author, texts({{"name", e->name}, {"vhost", e->vhost}})));
+  if (const auto* e = std::get_if<metadata::BindingPut>(&effect))
+    emit("binding.created", performed_by(author, describe(e->def)));
+  if (const auto* e = std::get_if<metadata::BindingDeleted>(&effect))
+    emit("binding.deleted", performed_by(author, describe(e->def)));
   if (const auto* e = std::get_if<metadata::VhostDeleted>(&effect))
-    emit("vhost.deleted", texts({{"name", e->name}}));
+    emit("vhost.deleted", performed_by(author, texts({{"name", e->name}})));
 }
 
 void Events::connection(const Session& session, bool created) {
-  if (on()) emit(created ? "connection.created" : "connection.closed", describe(session));
+  if (on()) emit(created ? "connection.created" : "connection.closed", performed_by(session.user(), describe(session)));
 }
 
 void Events::channel(const Session& session, std::uint16_t number, bool created) {
@@ -186,7 +227,7 @@ void Events::channel(const Session& session, std::uint16_t number, bool created)
   FieldTable data = texts({{"connection", session.name()}, {"user", session.user()}, {"vhost", session.vhost_name()},
                            {"name", session.name() + " (" + std::to_string(number) + ")"}});
   data.set("number", FieldValue(static_cast<std::int32_t>(number)));
-  emit(created ? "channel.created" : "channel.closed", std::move(data));
+  emit(created ? "channel.created" : "channel.closed", performed_by(session.user(), std::move(data)));
 }
 
 void Events::consumer(const Session& session, std::uint16_t channel, const std::string& tag,
@@ -195,7 +236,7 @@ void Events::consumer(const Session& session, std::uint16_t channel, const std::
   FieldTable data = texts({{"consumer_tag", tag}, {"queue", queue.name}, {"vhost", queue.vhost},
                            {"channel", session.name() + " (" + std::to_string(channel) + ")"}});
   data.set("ack_required", FieldValue(ack_required));
-  emit(created ? "consumer.created" : "consumer.deleted", std::move(data));
+  emit(created ? "consumer.created" : "consumer.deleted", performed_by(session.user(), std::move(data)));
 }
 
 void Events::login(const Session& session, std::string_view user, bool success, std::string_view why) {

@@ -22,7 +22,7 @@ inline constexpr std::string_view kEventExchange = "amq.rabbitmq.event";
 /// Owner: the broker. Loss: events are not confirmed and not replayed.
 class Events {
  public:
-  explicit Events(Broker& broker) : broker_(broker) {}
+  explicit Events(Broker& broker);
 
   /// Hears every event, on the broker's thread; must not act on the broker.
   using Listener = std::function<void(std::string_view key, const FieldTable& data)>;
@@ -34,9 +34,16 @@ class Events {
   /// Publishes and tells one event. Shape of the message: data in the headers, timestamp in ms beside it, empty body.
   void emit(std::string_view key, FieldTable data);
 
+  /// The events of the next command with this subject (AuditLine::subject) name `user`, as long as the result is kept.
+  std::shared_ptr<const void> expect(std::string subject, std::string user);
+
+  /// The events of one command. As long as it lives, the events of effects name the command's user.
+  struct Change : std::vector<std::pair<std::string, FieldTable>> {
+    std::shared_ptr<const std::string> author;
+  };
   /// What a command is about to change that its effects will not tell: call before it is applied,
   /// and emit what it gives when it succeeded.
-  std::vector<std::pair<std::string, FieldTable>> of_command(const metadata::Command& command) const;
+  Change of_command(const metadata::Command& command);
   void of_effect(const metadata::Effect& effect, bool fresh);
 
   void connection(const Session& session, bool created);
@@ -50,8 +57,13 @@ class Events {
   /// The default virtual host while it has the exchange, else null.
   VhostRuntime* exchange_home() const;
 
+  /// The user who was expected to give this command, once; "" when the broker gives it.
+  std::string take_author(const metadata::Command& command);
+
+  struct Registered;  ///< listeners and expected users
   Broker& broker_;
-  std::vector<std::weak_ptr<const Listener>> listeners_;
+  std::shared_ptr<Registered> registered_;
+  const std::string* author_{nullptr};  ///< of the innermost command that is being carried out
 };
 
 }  // namespace warren::broker

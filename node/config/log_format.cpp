@@ -1,5 +1,6 @@
 #include "node/config/log_format.h"
 
+#include "base/audit.h"
 #include "base/text.h"
 
 #include <fmt/core.h>
@@ -65,6 +66,7 @@ std::string format_log_line(bool json, LogLevel level, LogArea area, std::int64_
         fmt::format("{{\"time\":\"{}\",\"level\":\"{}\",\"domain\":\"rabbitmq.{}\",\"msg\":", time,
                     log_level_name(level), log_area_name(area));
     append_json_string(out, text);
+    if (area == LogArea::audit) out += ",\"audit\":" + audit_line_json(text);
     out += ",\"node\":";
     append_json_string(out, node);
     out += "}\n";

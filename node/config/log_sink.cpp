@@ -79,8 +79,8 @@ class LineFormatter final : public spdlog::formatter {
 
 class FileSink final : public spdlog::sinks::base_sink<std::mutex> {
  public:
-  FileSink(LogFile file, bool json, std::string node)
-      : file_(std::move(file)), json_(json), node_(std::move(node)) {}
+  FileSink(LogFile file, bool json, bool audit_json, std::string node)
+      : file_(std::move(file)), json_(json), audit_json_(audit_json), node_(std::move(node)) {}
 
   Result<void> rotate() {
     const std::lock_guard lock{mutex_};
@@ -93,13 +93,14 @@ class FileSink final : public spdlog::sinks::base_sink<std::mutex> {
 
  protected:
   void sink_it_(const spdlog::details::log_msg& msg) override {
-    file_.write(formatted(msg, json_, node_), spdlog::log_clock::to_time_t(msg.time));
+    const bool json = json_ || (audit_json_ && area_of(msg) == LogArea::audit);
+    file_.write(formatted(msg, json, node_), spdlog::log_clock::to_time_t(msg.time));
   }
   void flush_() override {}
 
  private:
   LogFile file_;
-  bool json_;
+  bool json_, audit_json_;
   std::string node_;
 };
 
@@ -144,13 +145,29 @@ int facility_of(const std::string& name) {
   return LOG_DAEMON;
 }
 
+Result<std::shared_ptr<FileSink>> open_file_sink(const LogSettings& settings, const std::string& path, bool json,
+                                                 const std::string& node) {
+  LogFile::Options options{path, settings.rotate_size, std::nullopt, settings.rotate_count};
+  if (!settings.rotate_date.empty()) {
+    options.rotate_date = parse_rotation_date(settings.rotate_date);
+    if (!options.rotate_date) {
+      return make_error(Errc::invalid_argument,
+                        "log.file.rotation.date: '" + settings.rotate_date +
+                            "' is not of the form $D0, $H, $W0, $W5D16, $M1 or $M1D16");
+    }
+  }
+  auto file = LogFile::open(std::move(options), std::time(nullptr));
+  if (!file) return file.error();
+  return std::make_shared<FileSink>(std::move(file.value()), json, settings.audit_json, node);
+}
+
 }  // namespace
 
 struct LogSink::Parts {
   LogSettings settings;
   std::string node;
   std::array<std::atomic<int>, kAreas> levels{};
-  std::shared_ptr<FileSink> file;
+  std::shared_ptr<FileSink> file, audit_file;
   std::shared_ptr<spdlog::details::thread_pool> pool;
   std::array<std::shared_ptr<spdlog::async_logger>, kAreas> loggers;
   std::vector<std::string> places;
@@ -183,20 +200,9 @@ Result<std::unique_ptr<LogSink>> LogSink::open(const LogSettings& settings, std:
   }
   std::vector<spdlog::sink_ptr> sinks;
   if (settings.file.on) {
-    LogFile::Options options{settings.path, settings.rotate_size, std::nullopt,
-                             settings.rotate_count};
-    if (!settings.rotate_date.empty()) {
-      options.rotate_date = parse_rotation_date(settings.rotate_date);
-      if (!options.rotate_date) {
-        return make_error(Errc::invalid_argument,
-                          "log.file.rotation.date: '" + settings.rotate_date +
-                              "' is not of the form $D0, $H, $W0, $W5D16, $M1 or $M1D16");
-      }
-    }
-    auto file = LogFile::open(std::move(options), std::time(nullptr));
+    auto file = open_file_sink(settings, settings.path, settings.file.json, parts->node);
     if (!file) return file.error();
-    parts->file =
-        std::make_shared<FileSink>(std::move(file.value()), settings.file.json, parts->node);
+    parts->file = std::move(file.value());
     parts->add_output(sinks, parts->file, settings.file);
     parts->places.push_back(settings.path);
   }
@@ -229,10 +235,20 @@ Result<std::unique_ptr<LogSink>> LogSink::open(const LogSettings& settings, std:
         std::min(parts->lowest_output, static_cast<int>(settings.exchange.level));
     parts->places.emplace_back("<exchange>");
   }
+  std::vector<spdlog::sink_ptr> audit_sinks = sinks;
+  if (!settings.audit_path.empty() && !(settings.file.on && settings.audit_path == settings.path)) {
+    auto file = open_file_sink(settings, settings.audit_path, false, parts->node);
+    if (!file) return file.error();
+    parts->audit_file = std::move(file.value());
+    std::erase(audit_sinks, parts->file);
+    audit_sinks.push_back(parts->audit_file);
+    parts->places.push_back(settings.audit_path);
+  }
   parts->pool = std::make_shared<spdlog::details::thread_pool>(kLogQueueLength, 1);
   for (std::size_t i = 0; i < kAreas; ++i) {
+    const auto& outputs = static_cast<LogArea>(i) == LogArea::audit ? audit_sinks : sinks;
     parts->loggers[i] = std::make_shared<spdlog::async_logger>(
-        log_area_name(static_cast<LogArea>(i)), sinks.begin(), sinks.end(), parts->pool,
+        log_area_name(static_cast<LogArea>(i)), outputs.begin(), outputs.end(), parts->pool,
         spdlog::async_overflow_policy::overrun_oldest);
     parts->loggers[i]->set_level(spdlog::level::trace);
     parts->loggers[i]->flush_on(to_spdlog(LogLevel::info));
@@ -243,7 +259,8 @@ Result<std::unique_ptr<LogSink>> LogSink::open(const LogSettings& settings, std:
 bool LogSink::enabled(LogLevel level, LogArea area) const {
   const int value = static_cast<int>(level);
   return value >= parts_->levels[static_cast<std::size_t>(area)].load(std::memory_order_relaxed) &&
-         value >= parts_->lowest_output && level != LogLevel::none;
+         (value >= parts_->lowest_output || (area == LogArea::audit && parts_->audit_file)) &&
+         level != LogLevel::none;
 }
 
 void LogSink::write(LogLevel level, LogArea area, std::string_view line) {
@@ -269,7 +286,9 @@ void LogSink::write(LogLevel level, LogArea area, std::string_view line) {
 }
 
 void LogSink::set_level(LogLevel level) {
-  for (auto& own : parts_->levels) own.store(static_cast<int>(level), std::memory_order_relaxed);
+  for (std::size_t i = 0; i < kAreas; ++i) {
+    if (const auto area = static_cast<LogArea>(i); area != LogArea::audit) set_level(area, level);
+  }
 }
 
 void LogSink::set_level(LogArea area, LogLevel level) {
@@ -282,9 +301,10 @@ LogLevel LogSink::level(LogArea area) const {
 }
 
 Result<void> LogSink::rotate() {
-  if (!parts_->file) return {};
   flush();
-  return parts_->file->rotate();
+  const Result<void> audit = parts_->audit_file ? parts_->audit_file->rotate() : Result<void>();
+  const Result<void> main = parts_->file ? parts_->file->rotate() : Result<void>();
+  return main ? audit : main;
 }
 
 void LogSink::set_exchange_hook(ExchangeHook hook) {
@@ -303,7 +323,8 @@ void LogSink::flush() {
 }
 
 std::uint64_t LogSink::lost() const {
-  return parts_->pool->overrun_counter() + (parts_->file ? parts_->file->lost() : 0);
+  return parts_->pool->overrun_counter() + (parts_->file ? parts_->file->lost() : 0) +
+         (parts_->audit_file ? parts_->audit_file->lost() : 0);
 }
 
 std::vector<std::string> LogSink::places() const { return parts_->places; }

@@ -34,7 +34,7 @@ class LogSink final : public Logger {
   bool enabled(LogLevel level, LogArea area) const override;
   void write(LogLevel level, LogArea area, std::string_view line) override;
 
-  /// `set_log_level`: of all areas (their own levels are given up), or of one.
+  /// `set_log_level`: of all areas but the audit log (their own levels are given up), or of one.
   void set_level(LogLevel level);
   void set_level(LogArea area, LogLevel level);
   LogLevel level(LogArea area) const;

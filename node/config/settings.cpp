@@ -282,6 +282,9 @@ LogSettings logs(const Config& c) {
   } else {
     out.path = dir + "/" + (file.empty() || file == "false" ? c.env().node_name + ".log" : file);
   }
+  if (const std::string audit = c.get_string("log.audit.file"); !audit.empty() && audit != "false")
+    out.audit_path = audit.starts_with('/') ? audit : dir + "/" + audit;
+  out.audit_json = c.get_string("log.audit.formatter") == "json";
   out.rotate_size = c.get_int("log.file.rotation.size");
   out.rotate_date = c.get_string("log.file.rotation.date");
   out.rotate_count = static_cast<int>(c.get_int("log.file.rotation.count"));
@@ -296,6 +299,7 @@ LogSettings logs(const Config& c) {
   };
   area(LogArea::connection, "connection");
   area(LogArea::channel, "channel");
+  area(LogArea::audit, "audit");
   area(LogArea::queue, "queue");
   area(LogArea::raft, "ra");
   area(LogArea::cluster, "cluster");

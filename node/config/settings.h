@@ -154,6 +154,8 @@ struct LogSettings {
   std::int64_t rotate_size{0};  ///< 0: never by size
   std::string rotate_date;      ///< empty: never by date
   int rotate_count{0};
+  std::string audit_path;  ///< the audit log's own file; empty: its lines go to `path`
+  bool audit_json{false};
   bool console_stderr{false};
   std::string colors;  ///< auto, on, off
   std::string syslog_identity, syslog_facility;

@@ -9,6 +9,7 @@
 #include "cluster/transport/calls/call_args.h"
 #include "node/broker/policies/policy.h"
 #include "node/control/admin_values.h"
+#include "node/control/audited_call.h"
 #include "node/control/await_leaders.h"
 #include "node/stats/failover_rows.h"
 
@@ -306,6 +307,7 @@ void carry_out(Node& node, const std::string& method, json::object args,
     all->ask();
     call.sink = std::move(all);
   }
+  call.sink = audited(node.log(), method, call.args, std::move(call.sink));
   const LongTurns::Watch watch(node.loop().long_turns(), method);
   found->second.run(call);
 }

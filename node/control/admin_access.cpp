@@ -2,6 +2,7 @@
 
 #include "base/lenient_values.h"
 #include "node/access/passwords.h"
+#include "node/broker/attribution.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
 
@@ -13,9 +14,9 @@ namespace json = boost::json;
 
 namespace {
 
-/// Applies a command and answers.
+/// Applies a command in the name of the caller, and answers.
 void apply(AdminCall& call, const metadata::Command& command) {
-  call.broker().apply(command, [sink = call.sink](Result<void> result) {
+  broker::apply_as(call.broker(), call.sink->caller().for_events(), command, [sink = call.sink](Result<void> result) {
     if (!result) return sink->fail(result.error().code, result.error().text);
     sink->done(json::object{});
   });
@@ -25,7 +26,7 @@ void apply_each(AdminCall& call, const std::vector<metadata::Command>& commands)
   call.broker().apply_all(commands, [sink = call.sink](Result<void> result) {
     if (!result) return sink->fail(result.error().code, result.error().text);
     sink->done(json::object{});
-  });
+  }, call.sink->caller().for_events());
 }
 
 /// The named user; null after the call was failed.

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "cluster/metadata/walk.h"
+#include "node/broker/attribution.h"
 #include "node/broker/channel.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
@@ -318,8 +319,8 @@ void delete_queue(AdminCall& call) {
     return call.sink->fail(Errc::not_found,
                            fmt::format("no queue '{}' in vhost '{}'", name, call.vhost()));
   const broker::DeleteIf condition{call.flag("if_unused"), call.flag("if_empty")};
-  call.broker().delete_queue(
-      queue, condition,
+  broker::delete_queue_as(
+      call.broker(), call.sink->caller().for_events(), queue, condition,
       [sink = call.sink, &broker = call.broker(), queue](const broker::QueueDeletion& end) {
         const auto& def = queue->def();
         switch (end.refused) {

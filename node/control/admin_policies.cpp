@@ -2,6 +2,7 @@
 
 #include "cluster/metadata/row_walk.h"
 #include "cluster/transport/calls/packed_text.h"
+#include "node/broker/attribution.h"
 #include "node/broker/definitions/definitions.h"
 #include "node/broker/policies/policy_definition.h"
 #include "node/broker/definitions/without_effect.h"
@@ -29,7 +30,8 @@ json::object made(Node& node, const std::vector<std::string>& without_effect) {
 
 void apply(AdminCall& call, const metadata::Command& command) {
   auto idle = broker::without_effect({&command, 1});
-  call.broker().apply(command, [&node = call.node, sink = call.sink, idle = std::move(idle)](Result<void> result) {
+  broker::apply_as(call.broker(), call.sink->caller().for_events(), command,
+                   [&node = call.node, sink = call.sink, idle = std::move(idle)](Result<void> result) {
     if (!result) return sink->fail(result.error().code, result.error().text);
     sink->done(made(node, idle));
   });
@@ -112,7 +114,7 @@ void set_global_parameter(AdminCall& call) {
   call.broker().apply_all(broker::put_global_parameter(parameter), [sink = call.sink](const Result<void>& result) {
     if (!result) return sink->fail(result.error().code, result.error().text);
     sink->done(json::object{});
-  });
+  }, call.sink->caller().for_events());
 }
 
 void clear_global_parameter(AdminCall& call) {
@@ -235,7 +237,7 @@ void import_definitions(const AdminCall& call, std::function<std::string()> text
         if (!*commands) return call.sink->fail(commands->error().code, commands->error().text);
         call.broker().apply_all(std::move(**commands), [&node = call.node, sink = call.sink, idle](const Result<void>& result) {
           result ? sink->done(made(node, idle)) : sink->fail(result.error().code, result.error().text);
-        });
+        }, call.sink->caller());  // each object gets a line of the audit log
         call.node.loop().want_turn();
       });
     });

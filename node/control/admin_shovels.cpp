@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "node/bridges/shovels.h"
+#include "node/broker/attribution.h"
 #include "node/control/admin.h"
 
 namespace warren::server {
@@ -48,12 +49,12 @@ void restart_shovel(AdminCall& call) {
 void delete_shovel(AdminCall& call) {
   const std::string name = call.text("name");
   metadata::DeleteParameter command{call.vhost(), std::string(shovel::kComponent), name};
-  call.broker().apply(command,
-                      [sink = call.sink, none = not_found(call)](const Result<void>& result) {
-                        if (result) return sink->done(json::object{});
-                        const Error& error = result.error();
-                        sink->fail(error.code, error.code == Errc::not_found ? none : error.text);
-                      });
+  broker::apply_as(call.broker(), call.sink->caller().for_events(), command,
+                   [sink = call.sink, none = not_found(call)](const Result<void>& result) {
+                     if (result) return sink->done(json::object{});
+                     const Error& error = result.error();
+                     sink->fail(error.code, error.code == Errc::not_found ? none : error.text);
+                   });
 }
 
 }  // namespace

@@ -180,7 +180,7 @@ void add_super_stream(AdminCall& call) {
     commands.emplace_back(metadata::DeclareQueue{std::move(stream)});
     commands.emplace_back(metadata::Bind{std::move(binding)});
   }
-  call.broker().apply_all(std::move(commands), answer(call));
+  call.broker().apply_all(std::move(commands), answer(call), call.sink->caller().for_events());
 }
 
 void delete_super_stream(AdminCall& call) {
@@ -199,7 +199,7 @@ void delete_super_stream(AdminCall& call) {
       commands.emplace_back(metadata::DeleteQueue{vhost, queue->name, queue->uid});
   }
   commands.emplace_back(metadata::DeleteExchange{vhost, name, false});
-  call.broker().apply_all(std::move(commands), answer(call));
+  call.broker().apply_all(std::move(commands), answer(call), call.sink->caller().for_events());
 }
 
 }  // namespace

@@ -4,11 +4,14 @@
 
 #include "base/json_limits.h"
 #include "base/json_text.h"
+#include "node/broker/attribution.h"
+#include "node/http/collector.h"
 #include "node/http/page.h"
 #include "node/http/refusals.h"
 #include "node/http/session.h"
 #include "node/http/sites.h"
 #include "node/control/admin.h"
+#include "node/control/audited_call.h"
 
 #include <boost/asio/steady_timer.hpp>
 
@@ -21,51 +24,10 @@ namespace json = boost::json;
 
 namespace {
 
-/// Keeps what a control method answers.
-class Collector final : public transport::CallSink {
- public:
-  explicit Collector(std::function<void(Collector&)> on_end) : on_end_(std::move(on_end)) {}
-
-  bool row(const json::object& row) override {
-    if (ended) return false;
-    on_row ? on_row(row) : rows.push_back(row);
-    return true;
-  }
-  void done(const json::value& value) override {
-    if (ended) return;
-    result = value;
-    finish();
-  }
-  void fail(Errc code, std::string text) override {
-    if (ended) return;
-    error = Error{code, std::move(text)};
-    finish();
-  }
-  bool closed() const override { return ended; }
-  Millis deadline_ms() const override { return 0; }
-  const transport::PeerIdentity& peer() const override { return peer_; }
-
-  bool ended{false};
-  std::function<void(const json::object&)> on_row;  ///< takes them instead of `rows`
-  json::array rows;
-  json::value result;
-  std::optional<Error> error;
-
- private:
-  void finish() {
-    ended = true;
-    on_row = nullptr;
-    if (on_end_) std::exchange(on_end_, nullptr)(*this);
-  }
-
-  std::function<void(Collector&)> on_end_;
-  transport::PeerIdentity peer_;
-};
-
-std::shared_ptr<Collector> collect(server::Node& node, std::string_view method, const json::object& args,
+std::shared_ptr<Collector> collect(const Call& call, std::string_view method, const json::object& args,
                                    std::function<void(Collector&)> on_end) {
-  auto sink = std::make_shared<Collector>(std::move(on_end));
-  server::handle_admin_call(node, std::string(method), args, sink);
+  auto sink = std::make_shared<Collector>(call, std::move(on_end));
+  server::handle_admin_call(call.node, std::string(method), args, sink);
   return sink;
 }
 
@@ -172,15 +134,15 @@ void Call::fail(const Error& error) {
 void Call::not_found() { fail(404, "Object Not Found", "Not Found"); }
 
 json::array Call::rows(std::string_view method, const json::object& args) {
-  return std::move(collect(node, method, args, nullptr)->rows);
+  return std::move(collect(*this, method, args, nullptr)->rows);
 }
 
 json::value Call::result(std::string_view method, const json::object& args) {
-  return std::move(collect(node, method, args, nullptr)->result);
+  return std::move(collect(*this, method, args, nullptr)->result);
 }
 
 void Call::each(const Question& question, std::function<void(const json::object&)> row, std::function<void()> end) {
-  auto sink = std::make_shared<Collector>([self = shared_from_this(), end = std::move(end)](Collector& got) {
+  auto sink = std::make_shared<Collector>(*this, [self = shared_from_this(), end = std::move(end)](Collector& got) {
     if (got.error) return self->fail(*got.error);
     if (!self->serving()) return self->fail(503, "unavailable", "the broker on this node is stopping");
     end();
@@ -225,7 +187,7 @@ void Call::ask(const std::string& member, const std::string& method,
                                 then(std::move(answer));
                               });
   }
-  collect(node, method, {}, [self = shared_from_this(), then = std::move(then)](Collector& got) {
+  collect(*this, method, {}, [self = shared_from_this(), then = std::move(then)](Collector& got) {
     then(got.error ? Result<json::value>(*got.error) : Result<json::value>(std::move(got.result)));
   });
 }
@@ -238,9 +200,15 @@ void Call::ask_rows(const std::string& member, const std::string& method, const 
     });
   node.cluster().ask_members(
       {member}, method, args, node.settings().cluster.status_timeout_ms,
-      [self = shared_from_this(), member, then = std::move(then)](std::vector<transport::NodeAnswer> answers) {
+      [self = shared_from_this(), member, line = server::call_line(method, args),
+       then = std::move(then)](std::vector<transport::NodeAnswer> answers) mutable {
         if (answers.empty()) return then(make_error(Errc::not_found, "there is no node " + member));
-        if (!answers[0].answer) return then(answers[0].answer.error());
+        if (line) line->add("node", member);
+        if (!answers[0].answer) {
+          if (line) line->write_failed(self->node.log(), actor_of(*self), answers[0].answer.error().code);
+          return then(answers[0].answer.error());
+        }
+        if (line) line->write(self->node.log(), actor_of(*self));
         json::array rows;
         for (auto& row : answers[0].answer->rows) rows.push_back(std::move(row));
         then(std::move(rows));
@@ -289,20 +257,20 @@ void Call::watch(std::string text) {
 }
 
 void Call::attempt(std::string_view method, const json::object& args, std::function<void(Outcome)> then) {
-  collect(node, method, args, [self = shared_from_this(), then = std::move(then)](Collector& got) {
+  collect(*this, method, args, [self = shared_from_this(), then = std::move(then)](Collector& got) {
     then({std::move(got.error), std::move(got.rows), std::move(got.result)});
   });
 }
 
 std::shared_ptr<transport::CallSink> Call::sink(std::function<void()> then) {
-  return std::make_shared<Collector>([self = shared_from_this(), then = std::move(then)](Collector& got) {
+  return std::make_shared<Collector>(*this, [self = shared_from_this(), then = std::move(then)](Collector& got) {
     if (got.error) return self->fail(*got.error);
     then();
   });
 }
 
 std::shared_ptr<transport::CallSink> Call::passing_on() {
-  return std::make_shared<Collector>([self = shared_from_this()](Collector& got) {
+  return std::make_shared<Collector>(*this, [self = shared_from_this()](Collector& got) {
     if (got.error) return self->fail(*got.error);
     if (!got.result.is_object()) return self->fail(500, "internal_error", "the node gave no answer");
     self->ok(std::move(got.result.as_object()));
@@ -318,7 +286,7 @@ void Call::run(std::string_view method, const json::object& args, std::function<
 }
 
 void Call::apply(const metadata::Command& command, std::function<void()> then) {
-  broker().apply(command, [self = shared_from_this(), then = std::move(then)](Result<void> result) {
+  broker::apply_as(broker(), actor_of(*this), command, [self = shared_from_this(), then = std::move(then)](Result<void> result) {
     if (!result) return self->fail(result.error());
     then();
   });

@@ -63,7 +63,8 @@ void delete_connection(const CallRef& call) {
     if (!call->has_tag(Tag::administrator) && text_at(row, "user") != call->user.name)
       return call->fail(401, "not_authorised", "User not authorised to close this connection");
     // By its pid: two nodes may have connections of the same name.
-    call->run("close_connection", {{"pid", text_at(row, "pid")}, {"reason", close_reason(call)}},
+    call->run("close_connection", {{"pid", text_at(row, "pid")}, {"connection", text_at(row, "name")},
+                                   {"username", text_at(row, "user")}, {"reason", close_reason(call)}},
               [call] { call->no_content(); });
   });
 }

@@ -191,6 +191,9 @@ struct Taking : std::enable_shared_from_this<Taking> {
       // Nobody saw them when the time was over before.
       queue->settle(holder, positions, call->answered() ? broker::Settle::unseen : how);
       queue->release(holder);
+      if (!call->answered() && how != broker::Settle::requeue && !positions.empty())
+        AuditLine("get_messages").add("vhost", call->at("vhost")).add("name", call->at("name"))
+            .add_number("removed", static_cast<std::int64_t>(positions.size())).write(call->node.log(), actor_of(*call));
     }
     call->list(std::move(messages));
   }

@@ -8,6 +8,7 @@
 #include "node/http/session.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
+#include "node/control/audited_call.h"
 
 namespace warren::http {
 
@@ -195,6 +196,7 @@ void post_definitions(const CallRef& call) {
   json::object args{{"as_user", call->user.name}, {"dry_run", dry_run}};
   if (call->parameters.contains("vhost")) args["into_vhost"] = call->at("vhost");
   auto answer = dry_run ? call->passing_on() : call->sink([call] { call->no_content(); });
+  answer = server::audited(call->node.log(), "import_definitions", args, std::move(answer));
   server::import_definitions(
       server::AdminCall{call->node, call->node.app(), std::move(args), std::move(answer)},
       [call] {

@@ -109,7 +109,7 @@ void delete_users(const CallRef& call) {
   call->broker().apply_all(commands, [call](Result<void> result) {
     if (!result) return call->fail(result.error());
     call->no_content();
-  });
+  }, actor_of(*call));
 }
 
 // ---- permissions --------------------------------------------------------------------------------

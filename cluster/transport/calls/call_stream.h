@@ -90,8 +90,9 @@ class CallReactor final : public grpc::ServerWriteReactor<control::v1::CallReply
 /// The node's side of the call: drops unwanted columns, turns JSON into bytes.
 class StreamSink final : public CallSink {
  public:
-  StreamSink(std::shared_ptr<CallState> state, std::set<std::string, std::less<>> columns)
-      : state_(std::move(state)), columns_(std::move(columns)) {}
+  StreamSink(std::shared_ptr<CallState> state, std::set<std::string, std::less<>> columns,
+             Actor caller = {})
+      : state_(std::move(state)), columns_(std::move(columns)), caller_(std::move(caller)) {}
   ~StreamSink() override;
   StreamSink(const StreamSink&) = delete;
   StreamSink& operator=(const StreamSink&) = delete;
@@ -106,10 +107,12 @@ class StreamSink final : public CallSink {
   bool closed() const override { return state_->closed(); }
   Millis deadline_ms() const override { return state_->deadline_ms; }
   const PeerIdentity& peer() const override { return state_->peer; }
+  Actor caller() const override { return caller_; }
 
  private:
   std::shared_ptr<CallState> state_;
   std::set<std::string, std::less<>> columns_;
+  const Actor caller_;
 };
 
 }  // namespace warren::transport

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include "base/audit.h"
 #include "base/clock.h"
 #include "base/result.h"
 #include "cluster/transport/auth/handshake.h"
@@ -32,6 +33,8 @@ class CallSink {
   virtual Millis deadline_ms() const = 0;
   /// Who called, as proved by the handshake.
   virtual const PeerIdentity& peer() const = 0;
+  /// The caller as the audit log and events name it; nobody when it is another node.
+  virtual Actor caller() const { return {}; }
 };
 
 /// Answers control calls.

@@ -127,7 +127,9 @@ class ControlService final : public control::v1::Control::CallbackService {
         *peer, request->deadline_ms(), options_.call_backlog_max_bytes, sessions_.self().node_name,
         std::move(*seal));
     auto* reactor = new CallReactor(state, calls_);
-    auto sink = std::make_shared<StreamSink>(state, wanted_columns(*args));
+    Actor caller;
+    if (peer->role == "ctl") caller = {kCliUser, peer_address(context->peer()), "cli", peer->node_name};
+    auto sink = std::make_shared<StreamSink>(state, wanted_columns(*args), std::move(caller));
     if (request->method() == "locate_node") {
       locate(*args, *sink, *peer, peer_address(context->peer()));
     } else if (request->method() == "cluster_doctor") {
@@ -194,6 +196,7 @@ class ControlService final : public control::v1::Control::CallbackService {
       if (options_.on_cookies) options_.on_cookies(taken->cookies);
       log_.info(LogArea::cluster, "cookie rotation: step={} by={} state=\"{}\"", step,
                 sink->peer().node_name, taken->message);
+      AuditLine("rotate_cookie").add("step", step).write(log_, sink->caller());
     }
     sink->done(boost::json::object{{"message", taken->message}});
   }

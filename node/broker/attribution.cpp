@@ -1,0 +1,126 @@
+#include "node/broker/attribution.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "node/broker/command_lines.h"
+#include "node/broker/session.h"
+
+namespace warren::broker {
+
+std::shared_ptr<Attribution> Attribution::begin(Broker& broker, const Actor& actor,
+                                                std::span<const metadata::Command> commands) {
+  if (actor.user.empty()) return nullptr;
+  const bool events = broker.events().on();
+  const bool client = actor.via != "cli" && actor.via != "http" && actor.via != "boot";
+  std::shared_ptr<Attribution> out;
+  for (const metadata::Command& command : commands) {
+    const auto level = client && is_routine_command(command) ? LogLevel::debug : LogLevel::info;
+    if (!events && !(actor.audited() && broker.log().enabled(level, LogArea::audit))) continue;
+    auto line = command_line(command);
+    if (!line) continue;
+    if (!out) out = std::make_shared<Attribution>(broker.log(), actor);
+    auto ticket = events ? broker.events().expect(line->subject(), actor.user) : nullptr;
+    out->entries_.push_back({std::move(*line), level, std::move(ticket)});
+  }
+  return out;
+}
+
+void Attribution::end(const Result<void>& result) {
+  const std::vector<Entry> entries = std::exchange(entries_, {});
+  for (const Entry& entry : entries) {
+    if (result)
+      entry.line.write(log_, actor_, entry.level);
+    else  // of several commands, those before the one that was refused have been carried out
+      entry.line.write_failed(
+          log_, actor_, entries.size() > 1 ? Errc::cancelled : result.error().code, entry.level);
+  }
+}
+
+/// The commands go in batches, so that no turn makes the lines of a whole import.
+void Broker::apply_all(std::vector<metadata::Command> commands,
+                       std::function<void(Result<void>)> done, const Actor& actor) {
+  if (commands.empty()) return done({});
+  if (auto room = check_limits(commands); !room) return done(std::move(room));
+  add_delays(commands);
+  struct Batches : std::enable_shared_from_this<Batches> {
+    Broker* broker{nullptr};
+    Actor actor;
+    std::vector<metadata::Command> commands;
+    std::function<void(Result<void>)> done;
+
+    void go_on(std::size_t from) {
+      constexpr std::size_t kBatch = 128;
+      const auto rest = std::span(commands).subspan(from);
+      const auto part = rest.first(std::min(kBatch, rest.size()));
+      const auto attribution = Attribution::begin(*broker, actor, part);
+      broker->apply_rest(
+          std::make_shared<std::vector<metadata::Command>>(std::make_move_iterator(part.begin()),
+                                                           std::make_move_iterator(part.end())),
+          0,
+          [self = shared_from_this(), attribution, next = from + part.size()](Result<void> result) {
+            if (attribution) attribution->end(result);
+            if (!result || next == self->commands.size()) return self->done(std::move(result));
+            self->go_on(next);
+          });
+    }
+  };
+  const auto batches = std::make_shared<Batches>();
+  batches->broker = this;
+  batches->actor = actor;
+  batches->commands = std::move(commands);
+  batches->done = std::move(done);
+  batches->go_on(0);
+}
+
+Actor actor_of(const Session& session) {
+  return {session.user(), session.peer().peer_host, "amqp", session.name()};
+}
+
+void apply_as(Broker& broker, const Actor& actor, const metadata::Command& command,
+              std::function<void(Result<void>)> done) {
+  auto attribution = Attribution::begin(broker, actor, {&command, 1});
+  if (!attribution) return broker.apply(command, std::move(done));
+  broker.apply(command, [attribution, done = std::move(done)](Result<void> result) {
+    attribution->end(result);
+    done(std::move(result));
+  });
+}
+
+void delete_queue_as(Broker& broker, const Actor& actor,
+                     const std::shared_ptr<QueueEndpoint>& queue, DeleteIf condition,
+                     Endings::Done done) {
+  const AuditLine line =
+      *command_line(metadata::DeleteQueue{queue->def().vhost, queue->def().name, 0});
+  auto ticket = broker.events().on() ? broker.events().expect(line.subject(), actor.user) : nullptr;
+  broker.delete_queue(
+      queue, condition,
+      [&log = broker.log(), actor, line, ticket, done = std::move(done)](const QueueDeletion& end) {
+        if (end.refused == QueueError::none && end.result)
+          AuditLine(line)
+              .add_number("messages", static_cast<std::int64_t>(end.messages))
+              .write(log, actor);
+        else if (end.refused == QueueError::none)
+          line.write_failed(log, actor, end.result.error().code);
+        done(end);
+      });
+}
+
+void purge_as(Broker& broker, const Actor& actor, QueueEndpoint& queue,
+              std::function<void(const Asked<std::uint64_t>&)> done) {
+  AuditLine line("purge_queue");
+  line.add("vhost", queue.def().vhost).add("name", queue.def().name);
+  queue.purge([&log = broker.log(), actor, line,
+               done = std::move(done)](const Asked<std::uint64_t>& removed) {
+    if (removed.error == QueueError::none)
+      AuditLine(line)
+          .add_number("purged", static_cast<std::int64_t>(removed.value))
+          .write(log, actor);
+    else if (removed.error == QueueError::home_down)
+      line.write_failed(log, actor, Errc::unavailable);
+    done(removed);
+  });
+}
+
+}  // namespace warren::broker

@@ -1,0 +1,52 @@
+#pragma once
+// Changes that are made in a user's name. The events of such a change name the user, and the audit
+// log gets its line when the outcome is known.
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "base/audit.h"
+#include "node/broker/broker.h"
+
+namespace warren::broker {
+
+/// The actor of one proposal, from before it is proposed until it is answered.
+/// Owner: the proposal's callback, on the broker's thread.
+class Attribution {
+ public:
+  /// Null when neither events nor the audit log want to know.
+  static std::shared_ptr<Attribution> begin(Broker& broker, const Actor& actor,
+                                            std::span<const metadata::Command> commands);
+  Attribution(Logger& log, Actor actor) : log_(log), actor_(std::move(actor)) {}
+
+  void end(const Result<void>& result);
+
+ private:
+  struct Entry {
+    AuditLine line;
+    LogLevel level;
+    std::shared_ptr<const void> ticket;  ///< of Events::expect
+  };
+
+  Logger& log_;
+  const Actor actor_;
+  std::vector<Entry> entries_;
+};
+
+Actor actor_of(const Session& session);
+
+/// Broker::apply in the actor's name.
+void apply_as(Broker& broker, const Actor& actor, const metadata::Command& command,
+              std::function<void(Result<void>)> done);
+/// Broker::delete_queue in the actor's name.
+void delete_queue_as(Broker& broker, const Actor& actor,
+                     const std::shared_ptr<QueueEndpoint>& queue, DeleteIf condition,
+                     Endings::Done done);
+/// QueueEndpoint::purge in the actor's name.
+void purge_as(Broker& broker, const Actor& actor, QueueEndpoint& queue,
+              std::function<void(const Asked<std::uint64_t>&)> done);
+
+}  // namespace warren::broker

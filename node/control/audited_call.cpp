@@ -1,0 +1,129 @@
+#include "node/control/audited_call.h"
+
+#include <algorithm>
+#include <atomic>
+#include <boost/json.hpp>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "cluster/transport/calls/call_args.h"
+
+namespace warren::server {
+
+namespace json = boost::json;
+
+namespace {
+
+bool only_reads(std::string_view method, const json::object& args) {
+  // clang-format off
+  static const std::set<std::string_view> methods{
+      "alarms", "authenticate_user", "browse_messages", "cancel_sync_queue", "certificates",
+      "cipher_suites", "cluster_probe", "command_line_arguments", "consume_event_stream",
+      "discover_peers", "environment", "erlang_cookie_hash", "explain", "export_definitions",
+      "failover_history", "force_gc", "listeners", "log_location", "log_tail", "log_tail_stream",
+      "lost_entries", "maybe_stuck", "memory_breakdown", "node_brief", "os_env", "peek", "ping",
+      "plugin_directories", "reclaim_quorum_memory", "resolve_hostname", "resolver_info",
+      "runtime_thread_stats", "status", "sync_queue", "tls_versions", "version_info"};
+  // clang-format on
+  // Other methods ignore `dry_run`, which the body of an HTTP request may hold all the same.
+  if (method == "import_definitions" || method == "force_recover")
+    return transport::flag_arg(args, "dry_run");
+  return methods.contains(method) || method.starts_with("list_") || method.starts_with("check_") ||
+         method.starts_with("await_") || method.starts_with("is_") || method.ends_with("_status");
+}
+
+// In the order of a line. `value` is not among them: it may be a URI with a password.
+// clang-format off
+constexpr std::string_view kAuditedArguments[] = {
+    "username", "vhost", "into_vhost", "name", "queue", "component", "exchange", "connection", "pid",
+    "node", "node_type", "pairs", "tags", "configure", "write", "read", "pattern", "definition",
+    "priority", "apply_to", "description", "default_queue_type", "limit", "policy", "target",
+    "vhost_pattern", "queue_pattern", "strategy", "count", "partitions", "global", "offline",
+    "relative", "absolute", "mem_relative", "resource", "active", "level", "category", "enabled",
+    "reason"};
+// clang-format on
+constexpr std::string_view kAuditedResults[] = {"purged", "messages", "moved", "closed"};
+
+void add_audited_value(AuditLine& line, std::string_view key, const json::value* value) {
+  if (value == nullptr || value->is_null()) return;
+  const auto is_text = [](const json::value& one) { return one.is_string(); };
+  boost::system::error_code no_integer;
+  const auto integer = value->to_number<std::int64_t>(no_integer);
+  if (value->is_string()) {
+    line.add(key, value->get_string());
+  } else if (value->is_bool()) {
+    line.add_flag(key, value->get_bool());
+  } else if (!no_integer) {
+    line.add_number(key, integer);
+  } else if (value->is_array() && std::ranges::all_of(value->get_array(), is_text)) {
+    std::string words;
+    for (const auto& word : value->get_array())
+      words.append(words.empty() ? "" : ",").append(std::string_view(word.get_string()));
+    line.add(key, words);
+  } else if (value->is_double()) {
+    line.add(key, fmt::format("{}", value->get_double()));
+  } else {
+    line.add(key, json::serialize(*value));
+  }
+}
+
+class AuditedSink final : public transport::CallSink {
+ public:
+  AuditedSink(Logger& log, AuditLine line, std::shared_ptr<transport::CallSink> sink)
+      : log_(log), line_(std::move(line)), sink_(std::move(sink)) {}
+  /// Work whose caller has gone may be dropped half done.
+  ~AuditedSink() override {
+    if (!ended_) line_.write_failed(log_, caller(), Errc::cancelled);
+  }
+
+  bool row(const json::object& row) override { return sink_->row(row); }
+  void done(const json::value& result) override {
+    if (!ended_.exchange(true)) {
+      if (const auto* figures = result.if_object())
+        for (const auto key : kAuditedResults)
+          add_audited_value(line_, key, figures->if_contains(key));
+      line_.write(log_, caller());
+    }
+    sink_->done(result);
+  }
+  void fail(Errc code, std::string text) override {
+    if (!ended_.exchange(true)) line_.write_failed(log_, caller(), code);
+    sink_->fail(code, std::move(text));
+  }
+  bool closed() const override { return sink_->closed(); }
+  Millis deadline_ms() const override { return sink_->deadline_ms(); }
+  const transport::PeerIdentity& peer() const override { return sink_->peer(); }
+  Actor caller() const override { return sink_->caller(); }
+
+ private:
+  Logger& log_;
+  AuditLine line_;
+  const std::shared_ptr<transport::CallSink> sink_;
+  std::atomic<bool> ended_{false};
+};
+
+}  // namespace
+
+std::optional<AuditLine> call_line(std::string_view method, const json::object& args) {
+  if (only_reads(method, args)) return std::nullopt;
+  AuditLine line(method);
+  for (const auto key : kAuditedArguments) add_audited_value(line, key, args.if_contains(key));
+  if (method == "put_user")  // it replaces the user, with or without a password
+    line.add_flag("can_log_in",
+                  args.contains("password") || !transport::text_arg(args, "password_hash").empty());
+  return line;
+}
+
+std::shared_ptr<transport::CallSink> audited(Logger& log, std::string_view method,
+                                             const json::object& args,
+                                             std::shared_ptr<transport::CallSink> sink) {
+  auto line = call_line(method, args);
+  if (!line || !sink->caller().audited()) return sink;
+  // The call that turns the audit log off could not be written after it has ended.
+  if (method == "set_log_level" && transport::text_arg(args, "category") == "audit")
+    AuditLine(*line).add("outcome", "requested").write(log, sink->caller());
+  return std::make_shared<AuditedSink>(log, std::move(*line), std::move(sink));
+}
+
+}  // namespace warren::server
