@@ -7,6 +7,19 @@
 
 namespace warren::raft {
 
+namespace {
+
+/// The leader has an entry of `term` at `index`, where another one is committed here. That is so only when a member
+/// lost what it had acknowledged. Terms never fall, so this shows also where the log is compacted.
+template <class Log>
+bool contradicts_commit(const Log& log, Index commit, Index index, Term term) {
+  if (index == 0 || index > commit) return false;
+  if (const auto own = log.term(index)) return *own != term;
+  return term > log.term(commit).value_or(term);
+}
+
+}  // namespace
+
 void Core::on_append(const Message& m, Append& append) {
   if (role_ == Role::leader) return refuse(Refusal::second_leader);
   if (leader_ != kNoNode && leader_ != m.from) return refuse(Refusal::second_leader);
@@ -19,7 +32,11 @@ void Core::on_append(const Message& m, Append& append) {
   told_commit_ = std::max(told_commit_, append.commit);
   const bool late = !pending_writes_.empty() && now_ - pending_writes_.front().since >= options_->heartbeat_ms;
   if (late && append.entries.empty() && now_ >= stand_back_until_) send(m.from, SignOfLife(append.echo));
-  // What is committed here is in the leader's log too; no need to compare it again.
+  const auto contradicts = [this](const Entry& e) { return contradicts_commit(log_, hard_.commit, e.index, e.term); };
+  if (contradicts_commit(log_, hard_.commit, append.prev_index, append.prev_term) ||
+      (append.prev_index < hard_.commit && std::ranges::any_of(append.entries, contradicts)))
+    return refuse(Refusal::committed_conflict);
+  // What is committed here is in the leader's log too.
   if (append.prev_index < hard_.commit) {
     Index known = hard_.commit;
     if (append.last_index <= known) return acknowledge(m.from, known, append.echo);
@@ -106,6 +123,7 @@ void Core::on_snapshot_chunk(const Message& m, SnapshotChunk& chunk) {
   contact_ms_ = now_;
   restart_election_timer();
   told_commit_ = std::max(told_commit_, chunk.base.index);
+  if (contradicts_commit(log_, hard_.commit, chunk.base.index, chunk.base.term)) return refuse(Refusal::committed_conflict);
   if (chunk.base.index <= hard_.commit || log_.matches(chunk.base.index, chunk.base.term)) {
     staging_.reset();
     set_commit(chunk.base.index);

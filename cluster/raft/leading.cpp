@@ -209,6 +209,9 @@ void Core::on_append_reply(const Message& m, const AppendReply& reply) {
   if (found == lead().progress.end()) return refuse(Refusal::not_member);
   Progress& progress = found->second;
   if (reply.match > log_.last_index() || reply.echo.sent_ms > now_ || reply.echo.round > lead().round) {
+    // It has committed more than this log holds. The next heartbeat names the end of this log, which shows it the conflict.
+    const bool ahead = reply.ok && reply.commit > log_.last_index() && progress.state() == Progress::State::probe;
+    if (ahead && progress.lost() == 0) progress = Progress(log_.last_index() + 1);
     return refuse(Refusal::impossible_index);
   }
   progress.confirmed(reply.echo.round, reply.echo.sent_ms, reply.commit);

@@ -34,6 +34,28 @@ TEST(LostEntriesTest, AVoterGetsThemAgainAndIsNamed) {
   EXPECT_EQ(lab.at(3).applied.back(), "with the two that are left");
 }
 
+/// Else the member would acknowledge entries that it does not have, and the leader would take it
+/// for the one that lost some.
+TEST(LostEntriesTest, REP_7_AMemberKeepsCommittedEntriesThatTheOthersLost) {
+  Lab lab(3);
+  lab.elect(1);
+  lab.run(300);
+  const Index early = lab.core(1).log().last_index();
+  for (int i = 0; i < 10; ++i) ASSERT_TRUE(lab.propose(1, std::to_string(i)));
+  lab.run(300);
+  const LogEnd end = lab.core(1).log().end();
+  lab.isolate(1);
+  for (int id : {2, 3}) lose_behind(lab, id, early);
+  lab.run(5'000);
+  const int leader = lab.core(2).role() == Role::leader ? 2 : 3;
+  ASSERT_TRUE(lab.propose(leader, "another history"));
+  lab.heal();
+  lab.run(1'000);
+  EXPECT_GT(lab.core(1).refused(Refusal::committed_conflict), 0u);
+  EXPECT_EQ(lab.core(1).log().end(), end);
+  EXPECT_EQ(lab.core(leader).progress(node(1))->lost(), 0u);
+}
+
 /// Else an entry would be confirmed that is on the discs of a minority.
 TEST(LostEntriesTest, TheyCountForNoCommitThatComesLater) {
   Lab lab(5);

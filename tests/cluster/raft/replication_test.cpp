@@ -311,11 +311,11 @@ TEST(ReplicationTest, NonsenseFromAPeerIsCountedAndChangesNothing) {
   EXPECT_EQ(core.log().last_index(), last);
   EXPECT_EQ(other.log().last_index(), last);
   // In order by itself, but of an older term than what is committed before it.
-  const auto refused = other.refused(Refusal::wrong_term);
+  const auto refused = other.refused(Refusal::committed_conflict);
   std::vector<Entry> old;
   for (Index i = 2; i <= last + 1; ++i) old.push_back(data(i, 1, "old"));
   other.step(message(1, 2, term, append(1, 1, 1, std::move(old))));
-  EXPECT_EQ(other.refused(Refusal::wrong_term), refused + 1);
+  EXPECT_EQ(other.refused(Refusal::committed_conflict), refused + 1);
   EXPECT_EQ(other.log().last_index(), last);
 }
 
