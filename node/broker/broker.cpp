@@ -1,5 +1,6 @@
 #include "node/broker/broker.h"
 
+#include "node/broker/rights.h"
 #include "base/bytes.h"
 #include "node/message/properties.h"
 #include "node/broker/channel.h"
@@ -83,6 +84,13 @@ void Broker::apply(const metadata::Command& command, std::function<void(Result<v
   if (auto room = check_limits({&command, 1}); !room) return done(std::move(room));
   if (auto fits = check_against_own(command); !fits) return done(std::move(fits));
   if (decides(command)) return decide(command, std::move(done));
+  if (const auto* bind = std::get_if<metadata::Bind>(&command); bind != nullptr && binding_exists(catalogue_, bind->def)) {
+    // A binding that exists needs no majority, also when the majority turns out to be lost only now.
+    if (env_.lacks_majority()) return done({});
+    done = [this, def = bind->def, answer = std::move(done)](Result<void> result) {
+      answer(!result && env_.lacks_majority() && binding_exists(catalogue_, def) ? Result<void>() : std::move(result));
+    };
+  }
   std::vector<metadata::Command> all{command};
   if (auto* gone = std::get_if<metadata::DeleteQueues>(&all.front()); gone != nullptr && !gone->uids.empty()) {
     end_own(gone->uids);

@@ -22,10 +22,13 @@ std::string clean(std::string_view name) {
   return out;
 }
 
-/// There is no such binding: an unbind has nothing to do, whoever asks (EXC-20).
-bool is_unbound(const metadata::Catalogue& catalogue, const metadata::BindingDef& def) {
-  const auto* vhost = catalogue.find_vhost(def.vhost);
-  return vhost == nullptr || !vhost->bindings.contains(metadata::binding_key(metadata::normalised(def)));
+/// Without a majority, a client that declares a queue again does not wait for a node that is down.
+bool is_out_of_reach(Broker& broker, const QueueEndpoint& queue) {
+  if (!broker.env().lacks_majority()) return false;
+  const metadata::QueueDef& def = queue.def();
+  const std::uint64_t node = def.moves() ? broker.queues().leader_of(def.uid) : def.home;
+  return !queue.reachable() || (def.moves() && node == 0) ||
+         (node != broker.options().self && broker.env().suspects(node));
 }
 
 }  // namespace
@@ -230,7 +233,7 @@ void ChannelTopology::reply_declare(const std::string& name, bool no_wait, bool 
     channel_.reply(ok);
   };
   auto queue = channel_.broker().endpoint(channel_.vhost_name(), name);
-  if (!queue ||
+  if (!queue || (again && is_out_of_reach(channel_.broker(), *queue)) ||
       (made && queue->def().moves() && channel_.broker().queues().leader_of(queue->def().uid) == 0))
     return answer({});
   QueueEndpoint& endpoint = *queue;
@@ -252,6 +255,8 @@ void ChannelTopology::reply_declare(const std::string& name, bool no_wait, bool 
       return broker.env().catch_up([anew](bool) { anew(); });
     if (depth.error == QueueError::none)
       answer(depth.value);
+    else if (depth.error == QueueError::home_down && again && broker.env().lacks_majority())
+      answer({});
     else
       queue_error(depth.error, queue->def(), amqp::QueueDeclare::kId);
     resume();
@@ -312,7 +317,7 @@ void ChannelTopology::bind(metadata::BindingDef def, bool remove, MethodId id, b
   // Without an end there is no binding either: that is what was asked for. Nor does a lock matter then.
   if (!allowed && (allowed.error().code == Errc::not_found
                        ? !there
-                       : allowed.error().code == Errc::already_exists && is_unbound(catalogue, def)))
+                       : allowed.error().code == Errc::already_exists && !binding_exists(catalogue, def)))
     return channel_.nothing_to_delete(id, ok);
   if (!allowed) return channel_.error(allowed.error(), id);
   channel_.apply(metadata::Unbind{std::move(def)}, id, ok);

@@ -30,10 +30,12 @@ Error reserved(const char* kind, std::string_view name) {
                     fmt::format("{} name '{}' contains reserved prefix 'amq.*'", kind, name));
 }
 
-/// The queue is the client's to use, and its node answers.
-Result<void> at_hand(const Broker& broker, const Asker& asker, const QueueEndpoint& queue) {
+/// The queue is the client's to use, and its node answers. The second does not matter when the
+/// client only `repeats` a declaration on a node without a majority.
+Result<void> at_hand(Broker& broker, const Asker& asker, const QueueEndpoint& queue,
+                     bool repeats = false) {
   if (auto own = may_use_queue(broker, asker, queue.def()); !own) return own;
-  if (queue.reachable()) return {};
+  if (queue.reachable() || (repeats && broker.env().lacks_majority())) return {};
   return make_error(Errc::not_found, broker.home_down_text(queue.def()));
 }
 
@@ -46,8 +48,8 @@ Result<void> may_forward(Broker& broker, const Asker& asker, const std::string& 
   return access.require(asker.who, vhost, Permission::write, ResourceKind::exchange, to);
 }
 
-Result<void> may_change_binding(Broker& broker, const Asker& asker,
-                                const metadata::BindingDef& def) {
+Result<void> may_change_binding(Broker& broker, const Asker& asker, const metadata::BindingDef& def,
+                                bool repeats = false) {
   if (def.source.empty() || (!def.to_queue && def.destination.empty())) return default_exchange();
   auto& access = broker.access();
   const auto kind = def.to_queue ? ResourceKind::queue : ResourceKind::exchange;
@@ -65,7 +67,7 @@ Result<void> may_change_binding(Broker& broker, const Asker& asker,
   if (!def.to_queue && broker.catalogue().find_exchange(def.vhost, def.destination) == nullptr)
     return missing("exchange", def.destination, def.vhost);
   if (queue)
-    if (auto usable = at_hand(broker, asker, *queue); !usable) return usable;
+    if (auto usable = at_hand(broker, asker, *queue, repeats); !usable) return usable;
   if (source->type != "topic") return {};
   return access.require_topic(asker.who, def.vhost, def.source, def.routing_key, Permission::read);
 }
@@ -123,7 +125,7 @@ Result<std::shared_ptr<QueueEndpoint>> may_declare_queue(Broker& broker, const A
                                            ResourceKind::queue, def.name);
   if (!configure) return configure.error();
   if (auto existing = broker.endpoint(def.vhost, def.name)) {
-    if (auto usable = at_hand(broker, asker, *existing); !usable) return usable.error();
+    if (auto usable = at_hand(broker, asker, *existing, true); !usable) return usable.error();
     if (auto same = check_equivalence(existing->def(), def, broker.catalogue().cluster()); !same)
       return same.error();
     return existing;
@@ -137,8 +139,15 @@ Result<std::shared_ptr<QueueEndpoint>> may_declare_queue(Broker& broker, const A
   return std::shared_ptr<QueueEndpoint>();
 }
 
+bool binding_exists(const metadata::Catalogue& catalogue, const metadata::BindingDef& def) {
+  const auto* vhost = catalogue.find_vhost(def.vhost);
+  return vhost != nullptr &&
+         vhost->bindings.contains(metadata::binding_key(metadata::normalised(def)));
+}
+
 Result<void> may_bind(Broker& broker, const Asker& asker, const metadata::BindingDef& def) {
-  if (auto ok = may_change_binding(broker, asker, def); !ok) return ok;
+  const bool repeats = broker.env().lacks_majority() && binding_exists(broker.catalogue(), def);
+  if (auto ok = may_change_binding(broker, asker, def, repeats); !ok) return ok;
   return routing::validate_binding(*broker.catalogue().find_exchange(def.vhost, def.source), def);
 }
 

@@ -220,8 +220,9 @@ def test_RQ_03_without_a_majority_nothing_is_confirmed_and_consumers_wait(bed):
         return row["state"], row["online"]
     until(lambda: state() == ("minority", [bed["n1"].node]), "it is seen", 20, last=state)
     eq(get(bed, "n1", "queues/%2F/q")["state"], "minority")
+    bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)  # it exists: FRC-6
     with closes(404, "has no leader"):
-        bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)
+        bed.channel("n1").queue_declare("q", passive=True)
     try:
         fill(bed, "n1", 1, 2)
         check(False, "confirmed by one of three")
