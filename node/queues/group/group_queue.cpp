@@ -14,6 +14,8 @@ constexpr int kElectionSyncs = 6;
 /// A leader commits an acknowledgement, or is deposed, long before this has passed: for those that
 /// cannot say when.
 constexpr Millis kSettledKept = 3'000;
+/// A leader without a majority steps down long before this has passed.
+constexpr Millis kTermKept = 3'000;
 /// So many acknowledgements are worth a question of their own; fewer wait for the next tick.
 constexpr std::size_t kSettledAsk = 1 << 13;
 /// Who hears of no leader asks for one as often.
@@ -45,6 +47,11 @@ GroupQueue::~GroupQueue() {
 
 std::optional<Attachment> GroupQueue::on_leads(std::uint64_t member, std::uint64_t term,
                                                LeaderWay way) {
+  // force_recover may go on from a copy that missed the terms of the lost ones. So the last term
+  // binds this node only while a deposed leader could still take itself for the leader.
+  const bool term_is_over =
+      !serving_ && (attached_ ? given_up_ : host_.steady_ms() - since_ >= kTermKept);
+  if (term_is_over && member != leader_) term_ = 0;
   // Who asks twice before it serves has lost with a session what it was told.
   const bool again = term == term_ && attached_;
   if (deleted_ || term < term_ || (again && serving_)) return std::nullopt;
