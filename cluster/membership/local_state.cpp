@@ -154,6 +154,8 @@ std::string encode(const LocalState& state) {
   for (const auto& name : state.forget) forget.push_back(json::value(name));
   json::array formerly;
   for (const auto& id : state.formerly) formerly.push_back(json::value(to_hex(id)));
+  json::array left_behind;
+  for (const auto& id : state.left_behind) left_behind.push_back(json::value(to_hex(id)));
   json::array flags;
   for (const auto& flag : state.flags) flags.push_back(json::value(flag));
   return json::serialize(json::object{{"format", kFormat},
@@ -163,12 +165,15 @@ std::string encode(const LocalState& state) {
                                       {"cluster_name", state.cluster_name},
                                       {"ram", state.ram},
                                       {"wipe", state.wipe},
+                                      {"keep_store", state.keep_store},
                                       {"synced", state.synced},
                                       {"joining_as", to_hex(state.joining_as)},
                                       {"joining_cluster", to_hex(state.joining_cluster)},
                                       {"force_boot", state.force_boot},
                                       {"forget", std::move(forget)},
                                       {"taking_over", state.taking_over},
+                                      {"recovers_queues", state.recovers_queues},
+                                      {"left_behind", std::move(left_behind)},
                                       {"rested", state.rested},
                                       {"formerly", std::move(formerly)},
                                       {"members", std::move(members)},
@@ -209,12 +214,17 @@ Result<LocalState> decode(std::string_view text) {
   state.force_boot = flag_of(*from, "force_boot");
   state.taking_over = flag_of(*from, "taking_over");
   state.rested = flag_of(*from, "rested");
-  std::vector<std::string> formerly;
-  if (!take_names(*from, "formerly", formerly)) return damaged("formerly is no list of ids");
-  for (const auto& text : formerly) {
-    auto id = from_hex(text);
-    if (!id || id->size() != kIdBytes) return damaged("no valid id in formerly");
-    state.formerly.push_back(std::move(*id));
+  state.recovers_queues = flag_of(*from, "recovers_queues");
+  state.keep_store = text_of(*from, "keep_store");
+  if (!state.keep_store.empty() && state.keep_store != kDamagedStore) state.keep_store = kKeptStore;
+  for (const auto& [key, into] : {std::pair{"formerly", &state.formerly}, {"left_behind", &state.left_behind}}) {
+    std::vector<std::string> texts;
+    if (!take_names(*from, key, texts)) return damaged(fmt::format("{} is no list of ids", key));
+    for (const auto& text : texts) {
+      auto id = from_hex(text);
+      if (!id || id->size() != kIdBytes) return damaged(fmt::format("no valid id in {}", key));
+      into->push_back(std::move(*id));
+    }
   }
   if (!take_names(*from, "forget", state.forget)) return damaged("forget is no list of names");
   if (!take_names(*from, "flags", state.flags)) return damaged("flags is no list of names");

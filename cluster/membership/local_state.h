@@ -18,6 +18,10 @@ namespace warren::membership {
 
 inline constexpr std::size_t kIdBytes = 16;
 inline constexpr std::size_t kFormerlyMost = 16;
+inline constexpr std::size_t kLeftBehindMost = 256;
+/// Why a node keeps the store that it gives up; the word becomes part of the folder's name.
+inline constexpr const char* kDamagedStore = "damaged";
+inline constexpr const char* kKeptStore = "kept";
 
 /// Invariants: `node_id` has 16 bytes; a founded cluster has an id of 16 bytes and lists this node.
 struct LocalState {
@@ -29,6 +33,8 @@ struct LocalState {
   /// The data belong to a cluster that was left: wipe them before anything else. Survives a crash
   /// between the decision and the wiping.
   bool wipe{false};
+  /// With `wipe`: the store is renamed instead of deleted. kDamagedStore, kKeptStore, or empty.
+  std::string keep_store;
   /// This node's store holds the metadata group: if it is found missing, it was lost.
   bool synced{false};
   /// The node id under which a join was begun, and the cluster that was asked, which may list it by now;
@@ -38,14 +44,18 @@ struct LocalState {
   /// An operator's last resort (recovery.h), for the next start: go on without the others, ...
   bool force_boot{false};
   std::vector<std::string> forget;  ///< ... or without these, by name
-  /// The next start takes the metadata group over for this node alone, and the others off its list.
+  /// The next start takes the metadata group over for this node alone, and takes everybody who is not in `members` off its list.
   bool taking_over{false};
+  /// This node took over for several survivors, and some queues may still lack a leader.
+  bool recovers_queues{false};
   /// This node handed its vote over, or is about to: the others may have gone on without it. Until it is a voter
   /// again it does not go on without them.
   bool rested{false};
-  /// Ids that this cluster had before one of two nodes went on alone, the newest last: who knows one of them still
-  /// belongs here.
+  /// Ids that this cluster had before some of its nodes went on without the others, the newest last: a listed node that
+  /// knows one of them still belongs here.
   std::vector<std::string> formerly;
+  /// Node ids that forced starts removed, the newest last. An old checkpoint of the catalogue may still list them.
+  std::vector<std::string> left_behind;
   std::vector<metadata::MemberDef> members;  ///< as last known, this node among them
   std::vector<std::string> flags;  ///< feature flags that are on, as last known
   std::string release;             ///< the one that used the data directory last; "" = of before this was kept

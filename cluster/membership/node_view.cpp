@@ -43,7 +43,45 @@ Error strange(const char* what) {
   return make_error(Errc::corruption, std::string("the peer's answer is not understood: ") + what);
 }
 
+json::array ids_to_json(const std::vector<std::string>& ids) {
+  json::array out;
+  for (const auto& id : ids) out.push_back(json::value(to_hex(id)));
+  return out;
+}
+
+/// Earlier releases send no such list. False when it is something else.
+bool take_ids(const json::object& from, const char* key, std::size_t most, std::vector<std::string>& into) {
+  const json::value* value = from.if_contains(key);
+  if (value == nullptr) return true;
+  const json::array* list = value->if_array();
+  if (list == nullptr || list->size() > most) return false;
+  for (const auto& item : *list) {
+    auto id = item.is_string() ? from_hex({item.get_string().data(), item.get_string().size()}) : std::nullopt;
+    if (!id || id->size() != kIdBytes) return false;
+    into.push_back(std::move(*id));
+  }
+  return true;
+}
+
 }  // namespace
+
+json::object to_json(const MetadataCopy& copy) {
+  return {{"known", copy.known}, {"open", copy.open}, {"led", copy.led}, {"forces", copy.forces},
+          {"claims", copy.claims}, {"term", copy.end.term}, {"index", copy.end.index},
+          {"config", to_hex(raft::encode_config(copy.config))}};
+}
+
+std::optional<MetadataCopy> copy_from_json(const json::value& value) {
+  const json::object* from = value.if_object();
+  if (from == nullptr || !from->contains("term") || !from->contains("index")) return std::nullopt;
+  boost::system::error_code no_term, no_index;
+  const raft::LogEnd end{from->at("term").to_number<std::uint64_t>(no_term),
+                         from->at("index").to_number<std::uint64_t>(no_index)};
+  auto config = raft::decode_config(from_hex(text_of(*from, "config")).value_or(""));
+  if (no_term || no_index || !config) return std::nullopt;
+  return MetadataCopy{flag_of(*from, "known"), flag_of(*from, "open"), flag_of(*from, "led"), flag_of(*from, "forces"),
+                      flag_of(*from, "claims"), end, std::move(*config)};
+}
 
 json::array members_to_json(const std::vector<metadata::MemberDef>& members) {
   json::array out;
@@ -69,12 +107,12 @@ Result<std::vector<metadata::MemberDef>> members_from_json(const json::value& va
 }
 
 json::object to_json(const NodeView& view) {
-  json::array formerly;
-  for (const auto& id : view.formerly) formerly.push_back(json::value(to_hex(id)));
   return {{"name", view.name}, {"node_id", to_hex(view.node_id)}, {"cluster_id", to_hex(view.cluster_id)},
           {"cluster_name", view.cluster_name}, {"version", view.version}, {"ram", view.ram},
           {"app_running", view.app_running}, {"led", view.led}, {"joining", view.joining},
-          {"formerly", std::move(formerly)}, {"members", members_to_json(view.members)},
+          {"formerly", ids_to_json(view.formerly)}, {"members", members_to_json(view.members)},
+          {"left_behind", ids_to_json(view.left_behind)},
+          {"metadata", view.copy ? json::value(to_json(*view.copy)) : json::value()},
           {"flags", to_json(view.flags)}};
 }
 
@@ -121,15 +159,9 @@ Result<NodeView> view_from_json(const json::value& value) {
   view.app_running = flag_of(*from, "app_running");
   view.led = from->if_contains("led") == nullptr || flag_of(*from, "led");
   view.joining = flag_of(*from, "joining");
-  if (const json::value* formerly = from->if_contains("formerly"); formerly != nullptr) {  // older releases: none
-    const json::array* list = formerly->if_array();
-    if (list == nullptr || list->size() > kFormerlyMost) return strange("former ids");
-    for (const auto& item : *list) {
-      auto id = item.is_string() ? from_hex({item.get_string().data(), item.get_string().size()}) : std::nullopt;
-      if (!id || id->size() != kIdBytes) return strange("former ids");
-      view.formerly.push_back(std::move(*id));
-    }
-  }
+  if (!take_ids(*from, "formerly", kFormerlyMost, view.formerly)) return strange("former ids");
+  if (!take_ids(*from, "left_behind", kLeftBehindMost, view.left_behind)) return strange("removed nodes");
+  if (const json::value* copy = from->if_contains("metadata")) view.copy = copy_from_json(*copy);
   const json::value* members = from->if_contains("members");
   if (members == nullptr) return strange("members");
   auto list = members_from_json(*members);
@@ -145,7 +177,7 @@ Result<NodeView> view_from_json(const json::value& value) {
 
 json::object to_json(const Admission& admission) {
   return {{"cluster_id", to_hex(admission.cluster_id)}, {"cluster_name", admission.cluster_name},
-          {"members", members_to_json(admission.members)}};
+          {"members", members_to_json(admission.members)}, {"formerly", ids_to_json(admission.formerly)}};
 }
 
 Result<Admission> admission_from_json(const json::value& value) {
@@ -156,7 +188,9 @@ Result<Admission> admission_from_json(const json::value& value) {
   if (!id || members == nullptr) return strange("cluster");
   auto list = members_from_json(*members);
   if (!list) return list.error();
-  return Admission{*id, text_of(*from, "cluster_name"), std::move(*list)};
+  Admission admission{*id, text_of(*from, "cluster_name"), std::move(*list)};
+  if (!take_ids(*from, "formerly", kFormerlyMost, admission.formerly)) return strange("former ids");
+  return admission;
 }
 
 json::object to_json(const JoinRequest& request) {

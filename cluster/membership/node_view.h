@@ -12,6 +12,10 @@ boost::json::object to_json(const NodeView& view);
 /// Errors: corruption, when a peer answered something else.
 Result<NodeView> view_from_json(const boost::json::value& value);
 
+boost::json::object to_json(const MetadataCopy& copy);
+/// Nothing when the value is none.
+std::optional<MetadataCopy> copy_from_json(const boost::json::value& value);
+
 boost::json::array members_to_json(const std::vector<metadata::MemberDef>& members);
 Result<std::vector<metadata::MemberDef>> members_from_json(const boost::json::value& value);
 
@@ -19,6 +23,7 @@ Result<std::vector<metadata::MemberDef>> members_from_json(const boost::json::va
 struct Admission {
   std::string cluster_id, cluster_name;
   std::vector<metadata::MemberDef> members;
+  std::vector<std::string> formerly{};  ///< as in LocalState
 };
 boost::json::object to_json(const Admission& admission);
 Result<Admission> admission_from_json(const boost::json::value& value);

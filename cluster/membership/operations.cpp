@@ -98,6 +98,7 @@ Result<void> Operations::become(LocalState state) {
   if (auto put = env_.put_state(state); !put) return put;
   if (auto wiped = env_.wipe_data(); !wiped) return wiped;
   state.wipe = false;
+  state.keep_store.clear();
   return env_.put_state(std::move(state));
 }
 
@@ -139,9 +140,9 @@ Result<void> Operations::check_admission(const Admission& admission) {
 void Operations::enter(const std::string& target, const std::string& cluster_id, bool ram,
                        const Former& former, Done done) {
   if (auto begun = begin_join(cluster_id); !begun) return done(begun.error());
-  const JoinRequest request{env_.self_name(), env_.state().joining_as, ram, former.node_id, own_flags(), former.lost};
+  const JoinRequest request{env_.self_name(), env_.state().joining_as, ram, former.node_id, own_flags(), former.keep != nullptr};
   env_.ask(target, "member_join", to_json(request), options_.command_ms,
-           [this, ram, done = std::move(done)](Result<json::value> answer) {
+           [this, ram, keep = former.keep, done = std::move(done)](Result<json::value> answer) {
              if (!answer) return done(answer.error());
              auto admission = admission_from_json(*answer);
              if (!admission) return done(admission.error());
@@ -152,6 +153,8 @@ void Operations::enter(const std::string& target, const std::string& cluster_id,
              state.cluster_name = admission->cluster_name;
              state.ram = ram;
              state.members = admission->members;
+             state.formerly = admission->formerly;
+             if (keep != nullptr) state.keep_store = keep;
              if (auto became = become(std::move(state)); !became) return done(became.error());
              done(std::string());
            });
@@ -304,15 +307,15 @@ void Operations::change_type_through(const std::string& through, bool to_ram, Do
   });
 }
 
-void Operations::rebuild(Done done) {
+void Operations::rebuild(Done done, const char* keep) {
   done = begin("rebuild from the other members", std::move(done));
   if (!done) return;
-  probe(others(), [this, done = std::move(done)](Views answers) {
+  probe(others(), [this, keep, done = std::move(done)](Views answers) {
     const LocalState& self = env_.state();
     std::string failures;
     for (const auto& answer : answers) {
       if (runs_here(answer) && lists_us(answer.view->members))
-        return enter(answer.name, self.cluster_id, false, {self.node_id, true}, done);
+        return enter(answer.name, self.cluster_id, false, {self.node_id, keep}, done);
       failures += fmt::format("{}{}: {}", failures.empty() ? "" : "; ", answer.name,
                               answer.view ? "its broker is stopped" : answer.failure);
     }
@@ -356,7 +359,7 @@ void Operations::form(PeerSource source, bool ram, Done done) {
 
 void Operations::form_round(std::shared_ptr<const PeerSource> source, bool ram, std::int64_t left, Done done) {
   const auto again = [=, this](const std::string& why) {
-    if (left == 0) return done(make_error(Errc::unavailable, "peer discovery gave up: this node " + why));
+    if (left == 0 || interrupted_) return done(make_error(Errc::unavailable, "peer discovery gave up: this node " + why));
     env_.after(options_.retry_ms, [=, this] { form_round(source, ram, left < 0 ? left : left - 1, done); });
   };
   source->find([=, this](Result<std::vector<std::string>> names) {
@@ -396,22 +399,9 @@ void Operations::form_step(const std::vector<std::string>& names, bool may_found
   });
 }
 
-void Operations::recover(Done done) {
-  if (!env_.state().force_boot && env_.state().forget.empty()) return done(std::string());
-  probe(others(), [this, done = std::move(done)](Views answers) {
-    const Recovery plan = plan_recovery(env_.state(), env_.self_name(), answers);
-    if (plan.kind == Recovery::Kind::alone) {
-      env_.warn(plan.text);
-      const auto put = env_.put_state(taken_over(env_.state(), env_.new_id()));
-      return put ? done(std::string()) : done(put.error());
-    }
-    env_.say(plan.text);
-    if (!env_.state().force_boot) return done(std::string());  // who is to be forgotten waits for a majority
-    LocalState state = env_.state();
-    state.force_boot = false;
-    const auto put = env_.put_state(std::move(state));
-    return put ? done(std::string()) : done(put.error());
-  });
+void Operations::rejoin(const std::string& target, const std::string& cluster_id, Done done) {
+  done = begin("join " + target + " after force_boot", std::move(done));
+  if (done) enter(target, cluster_id, false, {env_.state().node_id, kKeptStore}, std::move(done));
 }
 
 /// The list as a member that runs has it: whoever we knew may have gone, or come back under another id, and
@@ -453,7 +443,8 @@ void Operations::check_membership(int tries, std::string said_no, Done done) {
       const bool same = answer.view->cluster_id == self.cluster_id;
       // Who went on without us says so also while its broker is stopped or not up yet: what is left must not become a
       // second cluster meanwhile.
-      if (!same && member) gone_on = answer.name, both = both_went_on(self, *answer.view);
+      const bool earlier = std::ranges::count(self.formerly, answer.view->cluster_id) != 0;  // it has yet to follow
+      if (!same && member && !earlier) gone_on = answer.name, both = both_went_on(self, *answer.view);
       if (!same || !answer.view->app_running) continue;
       // Who hears of no leader may not have heard of us either; its word against ours would end a cluster of two.
       if (!lists_us(list)) {
@@ -475,7 +466,8 @@ void Operations::check_membership(int tries, std::string said_no, Done done) {
     }
     if ((unsure || differ) && tries > 1)
       return env_.after(options_.retry_ms, [this, tries, disagrees, done] { check_membership(tries - 1, disagrees, done); });
-    if (!gone_on.empty()) return done((both ? two_histories : left_behind)(env_.self_name(), gone_on));
+    if (!gone_on.empty())
+      return done(both ? two_histories(env_.self_name(), gone_on) : left_behind(self, env_.self_name(), gone_on));
     done(make_error(Errc::unavailable, text));
   });
 }

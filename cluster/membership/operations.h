@@ -74,16 +74,17 @@ class Operations {
   void change_type(bool to_ram, Done done);
   /// This node's store is damaged or gone, and with it what it voted: it comes back as another member of the same
   /// name, and has all it needs from the others. Errors: unavailable when none of them runs; conflict when queues
-  /// live only here.
-  void rebuild(Done done);
+  /// live only here. The store is kept under the label `keep`.
+  void rebuild(Done done, const char* keep = kDamagedStore);
+  /// Joins the cluster of `target`, which went on without this node, as a new member. The store is kept.
+  void rejoin(const std::string& target, const std::string& cluster_id, Done done);
   /// Takes the list of members from `seed`, which must list this node.
   void update_nodes(const std::string& seed, Done done);
   /// First start: founds or joins according to the configured peers; nothing when already in a cluster.
   void form(const std::vector<std::string>& configured, bool ram, Done done);
   void form(PeerSource source, bool ram, Done done);
-  /// Carries out what force_boot or forget_cluster_node --offline asked of this start: asks the others
-  /// whether it is needed, and if so makes the state that of a node that goes on alone.
-  void recover(Done done);
+  /// Asks all other members what they are. This node follows one that went on with it (survivor.h).
+  void probe_members(std::function<void(std::vector<PeerAnswer>)> done) { probe(others(), std::move(done)); }
   /// Asks the reachable members whether this node is still one. Errors: inconsistent_cluster.
   /// Takes over whom the list names now.
   void check_membership(Done done);
@@ -91,6 +92,9 @@ class Operations {
   /// `also`: names of nodes that may be members.
   void ask_for_members(const std::set<std::string>& also, std::function<void(std::vector<metadata::MemberDef>)> done);
 
+  /// While this is set, a start that waits for other nodes ends with an error after its current round.
+  void interrupt(bool on) { interrupted_ = on; }
+  bool interrupted() const { return interrupted_; }
   bool busy() const { return busy_; }
   /// What an operation under way is doing, for status; "" when none is.
   const std::string& doing() const { return doing_; }
@@ -111,7 +115,7 @@ class Operations {
   /// What a node was that comes back under another id.
   struct Former {
     std::string node_id;
-    bool lost{false};
+    const char* keep{nullptr};  ///< it gives its store up by itself, and keeps it under this label
   };
   void enter(const std::string& target, const std::string& cluster_id, bool ram, const Former& former, Done done);
   Result<void> become(LocalState state);
@@ -131,6 +135,7 @@ class Operations {
   OperationsEnv& env_;
   OperationsOptions options_;
   bool busy_{false};
+  bool interrupted_{false};
   std::string doing_;
 };
 

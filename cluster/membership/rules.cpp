@@ -94,12 +94,10 @@ CanLose can_lose(std::size_t voters, std::size_t running, std::size_t waiting) {
   const std::size_t majority = voters / 2 + 1;
   const auto nodes = [](std::size_t n) { return fmt::format("{} disc node{}", n, n == 1 ? "" : "s"); };
   if (voters == 2 && running == 1 && waiting == 0)
-    return {0, 0, "no majority: 1 of 2 disc nodes runs, 2 needed; changes fail until the other is back; if it is lost for "
-                  "good: 'rabbitmqctl go_on_alone' on the one that runs"};
+    return {0, 0, "no majority: 1 of 2 disc nodes runs, 2 needed; changes fail until the other is back"};
   if (running < majority)
-    return {0, 0, fmt::format("no majority: {} of {} run, {} needed; changes fail until they are back; if the missing "
-                              "nodes are lost for good: force_boot, or forget_cluster_node --offline",
-                              running, nodes(voters), majority)};
+    return {0, 0, fmt::format("no majority: {} of {} run, {} needed; changes fail until they are back", running,
+                              nodes(voters), majority)};
   CanLose out{running - majority, running - 1, {}};
   out.text = fmt::format("can lose {} more disc node{}", out.nodes, out.nodes == 1 ? "" : "s");
   if (voters == 1 && waiting == 0) out.text += ": this is the only one";

@@ -5,11 +5,24 @@
 #include "base/result.h"
 #include "cluster/membership/feature_flags.h"
 #include "cluster/membership/local_state.h"
+#include "cluster/raft/config.h"
 
+#include <optional>
 #include <string>
 #include <string_view>
 
 namespace warren::membership {
+
+/// A node's copy of the metadata, and the node's part in a forced start (forced_start.h).
+struct MetadataCopy {
+  bool known{false};   ///< the process has read its store; `end` and `config` mean nothing otherwise
+  bool open{false};    ///< its broker runs or is starting
+  bool led{false};     ///< it knows a leader
+  bool forces{false};  ///< it was forced, and has waited long enough
+  bool claims{false};  ///< it takes over, or is about to
+  raft::LogEnd end;
+  raft::Config config;
+};
 
 /// What another node said of itself when it was asked.
 struct NodeView {
@@ -25,6 +38,8 @@ struct NodeView {
   bool joining{false};      ///< it starts for the first time and looks for peers
   std::vector<metadata::MemberDef> members;
   FlagView flags;           ///< with name and version of the node again
+  std::vector<std::string> left_behind{};  ///< as in LocalState
+  std::optional<MetadataCopy> copy{};      ///< earlier releases do not send it
 };
 
 enum class JoinVerdict : std::uint8_t { join, already_member };

@@ -5,15 +5,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "cluster/membership/recovery.h"
-
 namespace warren::membership {
 
 namespace {
 
-Error refused(const std::string& why, const std::string& self_name) {
-  return make_error(Errc::conflict,
-                    fmt::format("cannot_go_on_alone: {}; {}", why, way_out(self_name)));
+Error refused(const std::string& why) {
+  return make_error(Errc::conflict, "cannot_go_on_alone: " + why);
 }
 
 bool has(const std::vector<std::string>& ids, const std::string& id) {
@@ -34,25 +31,24 @@ Result<metadata::MemberDef> may_go_on_alone(const LocalState& self, const std::s
   }
   if (discs == 1 && other == nullptr)
     return make_error(Errc::conflict, "cannot_go_on_alone: this is the only disc node");
-  if (self.ram) return refused("a RAM node has no data of its own to go on with", self_name);
+  if (self.ram)
+    return refused(self_name + " is a RAM node, which has no data of its own to go on with");
   const auto& voters = counted.config.voters;
   const bool pair = discs == 2 && other != nullptr && !counted.config.joint() &&
                     voters.size() == 2 && counted.config.is_voter(number) &&
                     counted.config.is_voter(raft::NodeId(other->id));
   if (!pair && discs == 2)
     return refused(
-        "this node has no vote on the cluster's metadata at the moment, so it may lack changes",
-        self_name);
+        "this node has no vote on the cluster's metadata at the moment, so it may lack changes");
   if (!pair)
-    return refused(fmt::format("the cluster has {} disc nodes, and those that do not answer may "
-                               "have changes that this node lacks",
-                               discs),
-                   self_name);
+    return refused(
+        fmt::format("the cluster has {} disc nodes, and those that do not answer may "
+                    "have changes that this node lacks",
+                    discs));
   if (self.rested)
     return refused(
         "this node had handed its vote over and had not got it back: the other node may have "
-        "accepted changes without it",
-        self_name);
+        "accepted changes without it");
   return *other;
 }
 
@@ -77,8 +73,14 @@ void follow_survivor(OperationsEnv& env, const std::vector<PeerAnswer>& answers)
     LocalState state = env.state();
     state.cluster_id = answer.view->cluster_id;
     state.formerly = answer.view->formerly;
+    state.left_behind = answer.view->left_behind;
+    std::erase_if(state.members,
+                  [&](const auto& member) { return has(state.left_behind, member.node_id); });
+    const char* news = state.members.size() == env.state().members.size()
+                           ? " went on alone while this node was down; this node follows it"
+                           : " went on without the lost nodes; this node follows it";
     const auto put = env.put_state(std::move(state));
-    env.say(put ? answer.name + " went on alone while this node was down; this node follows it"
+    env.say(put ? answer.name + news
                 : "cannot follow " + answer.name +
                       ", which went on without this node: " + put.error().text);
   }

@@ -12,7 +12,7 @@
 namespace warren::membership {
 
 /// May this node go on without the other one? The other.
-/// Errors: conflict, with the reason and what to do instead.
+/// Errors: conflict, with the reason.
 Result<metadata::MemberDef> may_go_on_alone(const LocalState& self, const std::string& self_name,
                                             const metadata::Catalogue& catalogue,
                                             const Counted& counted);

@@ -2,7 +2,7 @@
 
 #include "base/bytes.h"
 #include "base/free_pages.h"
-#include "cluster/membership/recovery.h"
+#include "cluster/membership/advice.h"
 #include "cluster/replica/takeover.h"
 #include "node/message/properties.h"
 #include "node/broker/session.h"
@@ -127,7 +127,7 @@ void App::start(std::function<void(Result<void>)> done) {
       [this](const std::string& why) {
         log_.info(LogArea::cluster, "waiting for the cluster's metadata: {} (the lines 'peer not reached' say why). If those nodes were "
                   "renamed, type 'rabbitmqctl -n {} rename_cluster_node OLD NEW' on each stopped node; otherwise start them; {}",
-                  why, settings_.node_name, membership::way_out(settings_.node_name));
+                  why, settings_.node_name, membership::way_out({settings_.node_name, identity_.ram, identity_.synced}));
       });
 }
 
@@ -162,9 +162,10 @@ void App::started(Result<void> result) {
 
 namespace {
 
-/// The other members are lost: the metadata and every queue with a copy here go on with what this node has.
-Result<void> take_over_groups(storage::Store& store, raft::NodeId self, Logger& log) {
-  if (auto taken = replica::take_over(store, kMetadataGroup, self); !taken) return taken;
+/// The majority is lost: the metadata goes on with what this node has. So does every queue with a copy here, unless
+/// other survivors may have better copies.
+Result<void> take_over_groups(storage::Store& store, raft::NodeId self, bool alone, Logger& log) {
+  if (auto taken = replica::take_over(store, kMetadataGroup, self); !taken || !alone) return taken;
   const auto queues = replica::take_over_all(store, self);
   if (!queues) return queues.error();
   if (*queues > 0)
@@ -194,7 +195,7 @@ Result<void> App::open_group() {
     return member == nullptr ? std::string() : member->name;
   });
   if (identity_.taking_over)
-    if (auto taken = take_over_groups(*store_, identity_.self, log_); !taken) return taken;
+    if (auto taken = take_over_groups(*store_, identity_.self, !identity_.joins, log_); !taken) return taken;
   if (auto opened = group_->open(); !opened) return opened;
   if (group_->has_group()) return {};
   if (identity_.synced)

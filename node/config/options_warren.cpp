@@ -281,6 +281,20 @@ const std::vector<OptionSpec>& warren_options() {
        .unit = "ms",
        .doc = "How long a stop may take before the process ends at once. No confirmed message is lost by that, but the "
               "next start takes longer."},
+      {.key = "warren.force_boot_wait",
+       .type = duration,
+       .default_text = "30000",
+       .max = 3600000,
+       .unit = "ms",
+       .doc = "How long a node that starts after `force_boot` waits for a majority before it goes on without the nodes "
+              "that do not answer."},
+      {.key = "warren.kept_stores",
+       .type = integer,
+       .default_text = "5",
+       .min = 1,
+       .max = 1000,
+       .doc = "How many stores that it has given up a node keeps in its data directory. Beyond that it deletes the "
+              "oldest."},
       {.key = "warren.compat_level",
        .type = choice,
        .default_text = "3.10",

@@ -2,6 +2,7 @@
 
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
+#include "node/runtime/last_resort.h"
 #include "node/runtime/version.h"
 
 #include "cluster/membership/node_view.h"
@@ -149,7 +150,8 @@ class StatusReport {
     const auto& settings = node_.settings().cluster;
     json::object tags;
     for (const auto& [key, value] : settings.cluster_tags) tags[key] = value;
-    const auto can_lose = membership::can_lose(voters, voters_running, disc.size() - voters);
+    auto can_lose = membership::can_lose(voters, voters_running, disc.size() - voters);
+    if (2 * voters_running <= voters) can_lose.text += "; " + membership::way_out(situation_of(node_));
     json::object out{{"cluster_name", name()},
                      {"cluster_id", membership::to_hex(node_.local_state().cluster_id)},
                      {"cluster_tags", tags},
@@ -279,7 +281,7 @@ void discover_peers(AdminCall& call) {
   });
 }
 
-/// For the next start; nothing changes now (cluster/membership/recovery.h).
+/// For the start that is under way, or the next one (cluster/membership/forced_start.h).
 void force_boot(AdminCall& call) {
   membership::LocalState state = call.node.local_state();
   if (auto may = membership::may_force_boot(state); !may) return call.sink->fail(may.error().code, may.error().text);
@@ -287,11 +289,18 @@ void force_boot(AdminCall& call) {
   state.force_boot = true;
   auto put = call.node.cluster().put_state(std::move(state));
   if (!put) return call.sink->fail(put.error().code, put.error().text);
-  call.node.cluster().warn("force_boot: the next start goes on without the other members unless a majority answers");
+  call.node.cluster().warn("force_boot: if no majority forms at the start, this node goes on with the members that answer");
   call.sink->done(json::object{});
 }
 
-void go_on_alone(AdminCall& call) { call.node.cluster().go_on_alone(to(call.sink)); }
+void go_on_alone(AdminCall& call) {
+  const membership::Situation now = situation_of(call.node);
+  const bool needs_other_way = !now.may_go_on_alone && call.broker().env().lacks_majority();
+  call.node.cluster().go_on_alone([answer = to(call.sink), now, needs_other_way](Result<std::string> result) {
+    if (result || !needs_other_way) return answer(std::move(result));
+    answer(make_error(result.error().code, result.error().text + "; " + membership::way_out(now)));
+  });
+}
 
 void set_cluster_name(AdminCall& call) {
   const metadata::ParameterDef name{"", "", "cluster_name", json::serialize(json::value(call.text("name")))};
@@ -314,7 +323,7 @@ void forget_member(Node& node, const Sink& sink, const metadata::MemberDef& memb
   if (!costs.refusal.empty()) return sink->fail(Errc::unavailable, std::move(costs.refusal));
   node.cluster().dismiss(member.node_id, [&node, sink, warnings = std::move(costs.warnings)](const Result<void>& removed) {
     if (!removed && removed.error().code == Errc::timeout)
-      return sink->fail(Errc::timeout, removed.error().text + "; " + membership::way_out(node.cluster().self_name()));
+      return sink->fail(Errc::timeout, removed.error().text + "; " + membership::way_out(situation_of(node)));
     if (!removed) return sink->fail(removed.error().code, removed.error().text);
     for (const std::string& text : warnings) node.cluster().warn(text);
     sink->done(warnings.empty() ? json::object{} : json::object{{"warnings", strings_json(warnings)}});

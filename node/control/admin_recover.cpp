@@ -14,6 +14,7 @@
 #include "node/app/app.h"
 #include "node/control/admin.h"
 #include "node/control/await_leaders.h"
+#include "node/control/lost_queues.h"
 #include "node/queues/logs/group_members.h"
 
 namespace warren::server {
@@ -269,9 +270,27 @@ void force_recover(AdminCall& call) {
   std::make_shared<Recovery>(call)->run();
 }
 
+/// For force_boot --dry-run. The broker may still wait at its start.
+void force_boot_losses(AdminCall& call) {
+  const App* app = call.node.member_app();
+  if (app == nullptr || app->group() == nullptr)
+    return call.sink->fail(Errc::unavailable, "the broker on this node is stopped");
+  std::vector<std::string> staying;
+  if (const json::value* list = call.args.if_contains("staying");
+      list != nullptr && list->is_array())
+    for (const json::value& id : list->get_array())
+      if (id.is_string()) staying.emplace_back(id.get_string());
+  for (const auto* queue :
+       membership::queues_lost(app->broker().catalogue(), member_numbers(staying)))
+    if (!call.sink->row(queue_name_row(*queue)))
+      return call.sink->fail(Errc::exhausted, "the list of queues is too long for one answer");
+  call.sink->done(json::object{});
+}
+
 }  // namespace
 
 void add_recovery_methods(AdminTable& table) {
+  table["force_boot_losses"] = {Needs::nothing, force_boot_losses};
   table["force_recover"] = {Needs::app, force_recover};
   table["member_leaderless_copies"] = {Needs::app, member_leaderless_copies};
   table["member_recover_copy"] = {Needs::app, member_recover_copy};

@@ -1,5 +1,6 @@
 // Membership, replicas, maintenance.
 #include "node/ctl/command.h"
+#include "node/ctl/last_resort.h"
 #include "node/ctl/runners.h"
 
 namespace warren::ctl {
@@ -70,8 +71,16 @@ const Command kTable[] = {
     {.name = "force_boot",
      .group = Group::cluster,
      .summary = "Lets the node start without the cluster members that do not answer",
+     .options = "dry-run!",
      .flags = kApp | kCheck,
      .run = run_force_boot},
+    {.name = "export_kept_messages",
+     .group = Group::cluster,
+     .summary = "Prints the messages of a store that a node of this host has given up, as lines of JSON",
+     .arguments = "store",
+     .options = "queue=str",
+     .flags = kLocal | kVhost,
+     .run = run_export_kept_messages},
     {.name = "go_on_alone",
      .group = Group::cluster,
      .summary = "Lets this disc node go on, without a restart, after the only other disc node is lost",

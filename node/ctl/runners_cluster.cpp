@@ -11,6 +11,7 @@
 #include "cluster/transport/sockets/node_registry.h"
 #include "node/ctl/context.h"
 #include "node/ctl/diagnostics.h"
+#include "node/ctl/last_resort.h"
 #include "node/ctl/runners.h"
 
 namespace warren::ctl {
@@ -88,6 +89,8 @@ int run_change_type(Context& context, const Invocation& invocation) {
 
 int run_force_boot(Context& context, const Invocation& invocation) {
   const auto state = state_of_stopped(context, invocation);
+  if (invocation.flag("dry_run"))
+    return preview_force_boot(context, invocation, state ? std::optional(state->value) : std::nullopt);
   if (!state) return run_plain(context, invocation);
   if (auto may = membership::may_force_boot(state->value); !may)
     return print_error(context, invocation, may.error());

@@ -1,5 +1,5 @@
 add_executable(warren main.cpp allocator.cpp)
-target_link_libraries(warren PRIVATE warren_http $<TARGET_NAME_IF_EXISTS:warren_perf>)
+target_link_libraries(warren PRIVATE warren_http warren_offline $<TARGET_NAME_IF_EXISTS:warren_perf>)
 if(TARGET warren_perf)
   target_compile_definitions(warren PRIVATE WARREN_WITH_PERF)
 endif()

@@ -5,6 +5,7 @@
 #include "node/http/management.h"
 #include "node/main/allocator.h"
 #include "node/control/admin.h"
+#include "node/offline/store_tool.h"
 #include "node/runtime/data_owner.h"
 #include "node/runtime/node.h"
 
@@ -28,7 +29,7 @@ namespace {
 
 constexpr std::string_view kUsage =
     "usage: rabbitmq-server [-detached] [-n NODE] [--set key=value ...]\n"
-    "       warren server|ctl|perf ...\n";
+    "       warren server|ctl|perf|store ...\n";
 
 /// As a daemon: no terminal, own session, output to nowhere. The parent returns at once.
 bool detach() {
@@ -110,6 +111,7 @@ int main(int argc, char** argv) {
   if (name == "warren") {
     const std::string word = args.empty() ? "" : args.front();
     if (word == "server") return server_main({args.begin() + 1, args.end()});
+    if (word == "store") return warren::server::store_tool_main({args.begin() + 1, args.end()});
 #ifdef WARREN_WITH_PERF
     if (word == "perf") return warren::perf::perf_main(argc - 1, argv + 1);
 #endif

@@ -27,7 +27,8 @@ json::array ClusterService::lost_here() const {
   const App* app = node_.member_app();
   if (app == nullptr || app->group() == nullptr) return ids;
   for (const auto& [id, lost] : app->group()->replica().lost_entries())
-    ids.push_back(json::value(fmt::format("{:x}", id.value)));
+    if (id != app->group()->self())  // there the other members lost entries (last_resort.h)
+      ids.push_back(json::value(fmt::format("{:x}", id.value)));
   for (const std::uint64_t id : marks_.lost()) ids.push_back(json::value(fmt::format("{:x}", id)));
   return ids;
 }
@@ -162,11 +163,12 @@ Result<void> ClusterService::come_back_as_new() {
   // The caller is answered first.
   node_.loop().post([this] {
     node_.stop_app([this] {
-      operations_.rebuild([this](const Result<std::string>& rebuilt) {
+      const auto start = [this](const Result<std::string>& rebuilt) {
         if (!rebuilt)
           warn("this node could not join again as a new member: " + rebuilt.error().text);
         start_again();
-      });
+      };
+      operations_.rebuild(start, membership::kKeptStore);
     });
   });
   return {};

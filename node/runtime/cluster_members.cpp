@@ -3,6 +3,7 @@
 
 #include "node/runtime/node_brief.h"
 #include "node/runtime/cluster_service.h"
+#include "node/runtime/last_resort.h"
 #include "node/runtime/node.h"
 
 #include <algorithm>
@@ -167,6 +168,11 @@ membership::NodeView ClusterService::view() const {
   const bool known = app != nullptr && !app->broker().catalogue().members().empty();
   view.members = known ? membership::kept_in_touch(state().members, app->broker().catalogue(), counted())
                        : state().members;
+  // A node that was left behind must never find itself listed: it would follow with a log that has diverged.
+  if (state().taking_over) view.members = state().members;
+  view.left_behind = state().left_behind;
+  std::erase_if(view.members, [&](const auto& member) { return std::ranges::count(view.left_behind, member.node_id) != 0; });
+  view.copy = last_resort_->report();
   return view;
 }
 
@@ -193,7 +199,7 @@ void ClusterService::admit(const membership::JoinRequest& request,
   if (auto may = may_go(replaces); !may) return done(may.error());
   if (request.lost) {
     if (auto may = membership::may_replace_lost(node_.app()->broker().catalogue(), replaces); !may) return done(may.error());
-    warn(request.name + " lost its data and joins again as a new member");
+    warn(request.name + " has given up its store and joins again as a new member");
   }
   std::weak_ptr<char> alive = alive_;
   std::vector<metadata::Command> commands = membership::keep_other_copies(node_.app()->broker().catalogue(), {replaces});
@@ -203,7 +209,7 @@ void ClusterService::admit(const membership::JoinRequest& request,
     if (alive.expired()) return;
     const auto answer = [this, done](const Result<void>& removed) {
       if (!removed) return done(removed.error());
-      done(membership::Admission{state().cluster_id, state().cluster_name, members()});
+      done(membership::Admission{state().cluster_id, state().cluster_name, members(), state().formerly});
     };
     if (replaces == 0) return answer({});
     await_removed(raft::NodeId(replaces), node_.loop().steady_ms() + node_.settings().cluster.metadata_timeout_ms,

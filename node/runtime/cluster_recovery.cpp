@@ -2,11 +2,14 @@
 // when a change of the members cannot be agreed on.
 
 #include "node/runtime/cluster_service.h"
+#include "node/runtime/kept_stores.h"
+#include "node/runtime/last_resort.h"
 #include "node/runtime/node.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <utility>
 
 namespace warren::server {
@@ -19,26 +22,44 @@ constexpr Millis kAgainMs = 3'000;
 
 }  // namespace
 
-/// This node took the group over: the others go off the list, and with them the queues that lived there.
+Result<void> ClusterService::wipe_data() {
+  const std::string store = node_.settings().data_dir + "/store";
+  std::error_code ec;
+  if (state().keep_store.empty() || !std::filesystem::exists(store, ec)) {
+    if (!ec) std::filesystem::remove_all(store, ec);
+    if (ec) return make_error(Errc::io, "cannot delete " + store + ": " + ec.message());
+    return {};
+  }
+  const auto most = static_cast<std::size_t>(node_.config().get_int("warren.kept_stores"));
+  const auto kept = keep_store(node_.settings().data_dir, state().keep_store, most);
+  if (!kept) return kept.error();
+  warn(fmt::format("the former store is kept in {0}. It may hold messages that the cluster lacks: 'rabbitmqctl "
+                   "export_kept_messages {0}' prints its messages. Delete the folder when it is no longer needed",
+                   kept->path));
+  for (const std::string& path : kept->deleted)
+    warn(fmt::format("deleted {}, because this node keeps only {} former stores (warren.kept_stores)", path, most));
+  return {};
+}
+
+/// This node took the group over: all but the survivors go off the list, and with them the queues that lived there.
 void ClusterService::leave_behind() {
   if (!state().taking_over) return;
   auto& broker = node_.member_app()->broker();
-  std::vector<std::uint64_t> others;
+  std::vector<std::uint64_t> others, staying;
+  for (const auto& member : state().members) staying.push_back(member.id);
   for (const auto& member : members()) {
-    if (member.node_id == state().node_id) continue;
+    if (std::ranges::count(staying, member.id) != 0) continue;
     warn(fmt::format("node {} is removed from the cluster", member.name));
     others.push_back(member.id);
   }
   std::vector<metadata::Command> commands = membership::keep_other_copies(broker.catalogue(), others);
   for (const std::uint64_t id : others) commands.emplace_back(metadata::RemoveMember{id});
-  const std::uint64_t self = membership::member_number(state().node_id);
-  const auto stays = [self](const metadata::QueueDef& queue) {
-    return queue.moves() ? queue.still_has_copy(self) : queue.home == self;
-  };
-  std::size_t lost = 0;
-  for (const auto& [name, vhost] : broker.catalogue().vhosts())
-    for (const auto& [queue_name, queue] : vhost.queues) lost += stays(queue) ? 0 : 1;
-  if (lost > 0) warn(fmt::format("{} queues without a copy on this node are deleted", lost));
+  constexpr std::size_t kNamed = 1'000;
+  const auto lost = membership::queues_lost(broker.catalogue(), staying);
+  for (std::size_t i = 0; i < std::min(lost.size(), kNamed); ++i)
+    warn(fmt::format("{} '{}' in vhost '{}' is lost: no remaining node has a copy",
+                     lost[i]->delays ? "the store of delayed exchange" : "queue", lost[i]->name, lost[i]->vhost));
+  if (!lost.empty()) warn(fmt::format("{} queues without a copy on a remaining node are deleted", lost.size()));
   std::weak_ptr<char> alive = alive_;
   const auto finish = [this, alive](const Result<void>& removed) {
     if (alive.expired() || node_.member_app() == nullptr) return;
@@ -104,9 +125,8 @@ Result<void> ClusterService::majority_runs() const {
   if (2 * up > voters.size()) return {};
   return make_error(Errc::unavailable,
                     fmt::format("no_majority: {} of {} disc nodes run, {} are needed to change the list of members; "
-                                "missing: {}. Start them{}, or {}", up, voters.size(), voters.size() / 2 + 1, missing,
-                                voters.size() == 2 ? ", or let this one go on without it: 'rabbitmqctl go_on_alone'" : "",
-                                membership::way_out(self_name())));
+                                "missing: {}. Start them; {}", up, voters.size(), voters.size() / 2 + 1, missing,
+                                membership::way_out(situation_of(node_))));
 }
 
 }  // namespace warren::server

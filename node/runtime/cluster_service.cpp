@@ -3,8 +3,8 @@
 #include "cluster/membership/duties.h"
 #include "cluster/membership/reconcile.h"
 #include "cluster/metadata/absence.h"
+#include "node/runtime/last_resort.h"
 #include "node/runtime/node.h"
-#include "storage/disc/disc_store.h"
 
 #include <fmt/format.h>
 #include <sys/random.h>
@@ -12,7 +12,6 @@
 #include <algorithm>
 #include <utility>
 #include <chrono>
-#include <filesystem>
 
 namespace warren::server {
 
@@ -37,7 +36,8 @@ membership::OperationsOptions operations_options(const config::ClusterSettings& 
 }  // namespace
 
 ClusterService::ClusterService(Node& node)
-    : node_(node), operations_(*this, operations_options(node.settings().cluster)), timer_(node.loop().io()),
+    : node_(node), operations_(*this, operations_options(node.settings().cluster)),
+      last_resort_(std::make_unique<LastResort>(node, *this, operations_)), timer_(node.loop().io()),
       hooks_(node.loop(), node.log(), {node.settings().cluster.on_leader_elected, node.settings().cluster.on_leader_lost,
                                        node.settings().cluster.hook_timeout_ms}) {}
 
@@ -118,9 +118,10 @@ void ClusterService::cookies_changed(const std::vector<transport::Cookie>& cooki
 
 void ClusterService::before_app(std::function<void(Result<void>)> done) {
   if (state().wipe) {
-    say("deletes the data of the cluster that this node left");
+    if (state().keep_store.empty()) say("deletes the data of the cluster that this node left");
     membership::LocalState clean = state();
     clean.wipe = false;
+    clean.keep_store.clear();
     if (auto wiped = wipe_data(); !wiped) return done(wiped);
     if (auto put = put_state(std::move(clean)); !put) return done(put);
   }
@@ -128,7 +129,7 @@ void ClusterService::before_app(std::function<void(Result<void>)> done) {
   const auto formed = [this, done = std::move(done)](Result<std::string> formed) {
     if (!formed) return done(formed.error());
     if (node_.settings().cluster.discovery == "k8s") tell_pod_event(fmt::format("Node {} is registered", self_name()), false);
-    operations_.recover([this, done](Result<std::string> recovered) {
+    last_resort_->before_start([this, done](Result<std::string> recovered) {
       if (!recovered) return done(recovered.error());
       check_then_dial(done);
     });
@@ -139,7 +140,8 @@ void ClusterService::before_app(std::function<void(Result<void>)> done) {
 
 /// A node that was forgotten learns it before it does anything in a cluster's name.
 void ClusterService::check_then_dial(std::function<void(Result<void>)> done) {
-  if (state().alone()) return done({});
+  if (state().taking_over) set_peers(state().members);
+  if (state().alone() || state().taking_over) return done({});
   operations_.check_membership([this, done = std::move(done)](Result<std::string> known) {
     if (!known && known.error().code == Errc::conflict) return done(known.error());
     if (!known) say("starts without confirmation of its membership: " + known.error().text);
@@ -150,9 +152,7 @@ void ClusterService::check_then_dial(std::function<void(Result<void>)> done) {
 
 void ClusterService::rebuild(const Error& damage, std::function<void(Result<void>)> done) {
   warn("the store cannot be used; this node tries to join again as a new member: " + damage.text);
-  set_aside_ = true;
   operations_.rebuild([this, damage, done = std::move(done)](const Result<std::string>& rebuilt) {
-    set_aside_ = false;
     if (rebuilt) return done({});
     done(make_error(damage.code, fmt::format(
         "{}. It cannot be rebuilt from the other members at the moment: {}. Start this node again when the other "
@@ -176,6 +176,7 @@ bool ClusterService::still_starts(std::uint64_t start) const {
 void ClusterService::search_while_starting(std::uint64_t start) {
   if (!still_starts(start)) return;
   search_leader();
+  last_resort_->tick(false);
   after(kTickAlone.count(), [this, start] {
     ask_for_later_runs(start);
     search_while_starting(start);
@@ -188,6 +189,7 @@ void ClusterService::app_started() {
   if (state().force_boot && !state().taking_over) {
     membership::LocalState state = this->state();
     state.force_boot = false;
+    say("force_boot: the request is dropped, because the cluster has a majority");
     if (auto put = put_state(std::move(state)); !put) warn(put.error().text);
   }
   leave_behind();
@@ -211,10 +213,15 @@ void ClusterService::await_vote(std::function<void()> done) {
       self.after(kTick.count(), [&self, until, done] { again(self, until, done); });
     }
   };
-  Look::again(*this, until, done);
+  last_resort_->hold(true);
+  Look::again(*this, until, [this, done = std::move(done)] {
+    last_resort_->hold(false);
+    done();
+  });
 }
 
 void ClusterService::app_stopped() {
+  last_resort_->closed();
   absent_.clear();
   ++starts_;
   search_.reset();
@@ -287,6 +294,7 @@ void ClusterService::arm() {
     call_back_lost();
     if (lingering_) members_changed();
     search_leader();
+    last_resort_->tick(true);
     watch_peers();
     watch_vote();
     tell_news();
@@ -391,7 +399,8 @@ void ClusterService::drop_queues_of(std::uint64_t member) {
 void ClusterService::reconcile() {
   App* app = node_.member_app();
   MetadataGroup* group = app == nullptr ? nullptr : app->group();
-  if (group == nullptr || !group->leads()) return;
+  // A restart takes the group over again while the state file says so: until then nobody else may get a vote.
+  if (group == nullptr || !group->leads() || state().taking_over) return;
   const auto look = [&](raft::NodeId node) {
     membership::Reachability now = this->look(node);
     now.caught_up = membership::caught_up(*group->replica().core(kMetadataGroup), node);
@@ -411,20 +420,6 @@ const std::string& ClusterService::self_name() const { return node_.settings().n
 const membership::LocalState& ClusterService::state() const { return node_.local_state(); }
 Result<void> ClusterService::put_state(membership::LocalState state) {
   return node_.put_local_state(std::move(state));
-}
-
-Result<void> ClusterService::wipe_data() {
-  const std::string store = node_.settings().data_dir + "/store";
-  std::error_code ec;
-  if (std::exchange(set_aside_, false) && std::filesystem::exists(store, ec)) {
-    auto moved = storage::set_aside_damaged_store(store);
-    if (!moved) return moved.error();
-    warn("the damaged store is kept in " + *moved + "; it is not needed and can be deleted");
-    return {};
-  }
-  std::filesystem::remove_all(store, ec);
-  if (ec) return make_error(Errc::io, "cannot delete " + store + ": " + ec.message());
-  return {};
 }
 
 std::string ClusterService::new_id() {

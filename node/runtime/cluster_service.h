@@ -28,6 +28,7 @@
 
 namespace warren::server {
 
+class LastResort;
 class Node;
 
 /// Owner: the loop's thread.
@@ -186,6 +187,7 @@ class ClusterService final : public membership::OperationsEnv {
   Node& node_;
   membership::Operations operations_;
   membership::LeaderSearch search_{operations_};
+  std::unique_ptr<LastResort> last_resort_;
   std::unique_ptr<transport::PeerNet> net_;
   std::unique_ptr<transport::PeerCaller> caller_;
   transport::Workers workers_;  ///< for names of a first start
@@ -193,7 +195,6 @@ class ClusterService final : public membership::OperationsEnv {
   boost::asio::steady_timer timer_;
   RoleHooks hooks_;
   bool ticking_{false};
-  bool set_aside_{false};  ///< the next wipe keeps the files under another name
   std::uint64_t starts_{0};
   bool checks_vote_{false};
   struct {

@@ -31,25 +31,37 @@ std::optional<Owner> owner_of(std::string folder) {
   return std::nullopt;
 }
 
-Result<void> act_as_owner(std::string_view node_override) {
+namespace {
+
+/// `other_home`: for a user that the system has no entry for.
+Result<void> become_owner(const std::string& folder, const std::string& other_home) {
   if (::geteuid() != 0) return {};
-  const auto node = config::this_node_env(node_override);
-  if (!node) return {};  // the start itself says what is wrong
-  const auto owner = owner_of(node->data_dir);
+  const auto owner = owner_of(folder);
   if (!owner || owner->user == 0) return {};
   const passwd* user = ::getpwuid(owner->user);
-  const std::string home = user != nullptr ? user->pw_dir : node->data_base;
+  const std::string home = user != nullptr ? user->pw_dir : other_home;
   const gid_t group = user != nullptr ? user->pw_gid : owner->group;
   const bool grouped =
       user != nullptr ? ::initgroups(user->pw_name, group) == 0 : ::setgroups(1, &group) == 0;
   if (!grouped || ::setgid(group) != 0 || ::setuid(owner->user) != 0)
     return make_error(
         Errc::permission_denied,
-        fmt::format("{} belongs to user {}, and this process cannot become that user's: {}",
-                    node->data_dir, owner->user, std::strerror(errno)));
+        fmt::format("{} belongs to user {}, and this process cannot become that user's: {}", folder,
+                    owner->user, std::strerror(errno)));
   ::setenv("HOME", home.c_str(), 1);
   return {};
 }
+
+}  // namespace
+
+Result<void> act_as_owner(std::string_view node_override) {
+  if (::geteuid() != 0) return {};
+  const auto node = config::this_node_env(node_override);
+  if (!node) return {};  // the start itself says what is wrong
+  return become_owner(node->data_dir, node->data_base);
+}
+
+Result<void> act_as_owner_of(const std::string& folder) { return become_owner(folder, folder); }
 
 void make_files_private() { ::umask(::umask(kUmask) | kUmask); }
 

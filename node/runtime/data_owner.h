@@ -25,6 +25,9 @@ std::optional<Owner> owner_of(std::string folder);
 /// permission_denied.
 Result<void> act_as_owner(std::string_view node_override);
 
+/// The same for the owner of `folder`.
+Result<void> act_as_owner_of(const std::string& folder);
+
 /// From here on, only the user and group of this process can read the files that it makes. A
 /// stricter umask stays.
 void make_files_private();

@@ -73,11 +73,15 @@ int Node::run() {
     booting_ = false;
     notice->end();
     if (stopping_) return;
-    if (!started) {
+    if (!started && !app_stops()) {
       fail(started.error());
       return loop_.stop();
     }
     write_pid_file();
+    if (!started) {
+      service_notice().ready();
+      return log_->info(LogArea::general, "the broker was stopped while it started; start_app starts it");
+    }
     forget_succession(settings_.data_dir);
     service_notice().ready();
     std::printf(" completed with %zu plugins.\n", running_plugins().size());
@@ -272,7 +276,9 @@ void Node::start_app(StartMode mode, std::function<void(Result<void>)> done) {
 }
 
 void Node::prepare_and_launch(StartMode mode) {
+  cluster_->operations().interrupt(app_stops());
   cluster_->before_app([this, mode](const Result<void>& ready) {
+    if (app_stops()) return app_started(make_error(Errc::unavailable, "the app was stopped while it started"));
     if (!ready) return app_started(ready);
     launch(mode);
   });
@@ -349,11 +355,11 @@ void Node::launch(StartMode mode) {
       drop_app(which);
       if (state_.incarnation != run && !stopping_) {  // outrun()
         cluster_->net().set_incarnation(state_.incarnation);
-        return prepare_and_launch(mode);
+        if (!app_stops()) return prepare_and_launch(mode);
       }
       // What is damaged may have been acknowledged, votes too: never again under the old identity.
       const bool others = !state_.alone() && !state_.ram && !state_.taking_over;
-      if (result.error().code != Errc::corruption || stopping_) return app_started(result);
+      if (result.error().code != Errc::corruption || app_stops() || stopping_) return app_started(result);
       if (!others) return app_started(state_.alone() ? only_copy_damaged(result.error()) : result.error());
       cluster_->rebuild(result.error(), [this, mode](const Result<void>& rebuilt) {
         if (!rebuilt) return app_started(rebuilt);
@@ -376,6 +382,11 @@ void Node::app_started(const Result<void>& result) {
     });
   }
   for (auto& done : std::exchange(start_waiters_, {})) done(result);
+  // A stop that came before there was an app has waited for this.
+  loop_.post([this] {
+    if (app_ || !start_waiters_.empty()) return;
+    for (auto& done : std::exchange(stop_waiters_, {})) done();
+  });
 }
 
 std::vector<std::string> Node::enabled_plugins() const {
@@ -415,8 +426,9 @@ Result<void> Node::plugins_changed() {
 }
 
 void Node::stop_app(std::function<void()> done) {
-  if (!app_) return done();
+  if (!app_ && (start_waiters_.empty() || stopping_)) return done();
   stop_waiters_.push_back(std::move(done));
+  if (!app_) return cluster_->operations().interrupt(true);
   if (stop_waiters_.size() > 1) return;  // on its way
   cluster_->hand_over([this, which = app_.get()] {
     // It may have ended meanwhile.

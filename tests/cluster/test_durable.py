@@ -133,7 +133,8 @@ def force_recover(bed):
     bed.ctl("n2", "force_recover", "--token", rows[0]["token"])
 
 
-@case(2, weight=8, oracle=False, table={"force_boot": force_boot, "force_recover": force_recover})
+@case(2, conf="warren.force_boot_wait = 1000\n", weight=8, oracle=False,
+      table={"force_boot": force_boot, "force_recover": force_recover})
 def test_D4_the_second_copy_goes_on_when_it_is_told_to(bed, tell):
     """The node with the only vote is lost for good: the other has everything, and may be told to use it."""
     until(lambda: bed.running("n2") == {"n1", "n2"}, "both run")

@@ -11,6 +11,7 @@ from traffic import PERSISTENT
 
 QUORUM = {"x-queue-type": "quorum"}
 ALONE = "THIS NODE GOES ON ALONE"
+SHORT = "warren.force_boot_wait = 1000\n"
 
 
 def filled(bed, name="n1"):
@@ -36,7 +37,7 @@ def anew(bed, name, by):
     bed.join(name, by)
 
 
-@case(3, weight=15, oracle=False)
+@case(3, conf=SHORT, weight=15, oracle=False)
 def test_CLU_14_force_boot_of_a_stopped_node(bed):
     """Two of three are lost. The third serves its own copy, counts as the whole cluster, grows again."""
     for name in ("n1", "n2", "n3"):
@@ -67,7 +68,7 @@ def test_CLU_14_force_boot_of_a_stopped_node(bed):
     eq(sorted(row["name"] for row in bed.rows("n3", "list_queues", "name")), ["at.n1", "at.n2", "at.n3", "new"])
 
 
-@case(3, weight=15, oracle=False)
+@case(3, conf=SHORT, weight=15, oracle=False)
 def test_CLU_14_force_boot_keeps_quorum_queues(bed):
     """Every copy on the survivor goes on: those that others led, too, and the next nodes get theirs."""
     for name in ("n1", "n2", "n3"):
@@ -143,16 +144,15 @@ def test_CLU_14_force_boot_is_not_needed(bed):
     bed.until_running(("n1", "n2", "n3"), {"n1", "n2", "n3"})
 
 
-@case(2, weight=10, oracle=False)
+@case(2, conf=SHORT, weight=10, oracle=False)
 def test_CLU_14_force_boot_of_a_waiting_node(bed):
-    """Typed while the node waits for the other; it goes on alone after its next start."""
+    """Typed while the node waits for the other; it goes on alone without another start."""
     filled(bed)
     bed.power_off("n1", "n2")
     bed.start("n1", wait=False)
     until(lambda: "waiting for the cluster's metadata" in bed["n1"].tail(8000), "n1 waits", 30)
     bed.ctl("n1", "force_boot")
-    bed["n1"].kill()
-    bed.start("n1")
+    bed["n1"].wait_ready(60)
     eq((bed.members("n1"), bed.drain("n1", "at.n1")), ({"n1"}, ["kept"]))
 
 

@@ -179,9 +179,7 @@ TEST(RulesTest, HowManyLossesAreSurvivedIsSaid) {
   EXPECT_EQ(can_lose(3, 2).nodes, 0U);
   EXPECT_EQ(can_lose(5, 5).nodes, 2U);
   EXPECT_NE(can_lose(3, 1).text.find("no majority"), std::string::npos);
-  EXPECT_NE(can_lose(3, 1).text.find("force_boot"), std::string::npos);
-  EXPECT_NE(can_lose(2, 1).text.find("go_on_alone"), std::string::npos);
-  EXPECT_EQ(can_lose(2, 1).text.find("force_boot"), std::string::npos);
+  EXPECT_NE(can_lose(2, 1).text.find("no majority"), std::string::npos);
   EXPECT_EQ(can_lose(3, 2).may_stop, 1U);
   EXPECT_EQ(can_lose(3, 1).may_stop, 0U);
   EXPECT_NE(can_lose(1, 1).text.find("the only one"), std::string::npos);

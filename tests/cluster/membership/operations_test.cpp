@@ -461,16 +461,11 @@ TEST_F(OperationsTest, CLU_14_WhoIsLeftBehindIsToldSoUnlessItsClusterRuns) {
   join(two, "rabbit@n1");
   join(three, "rabbit@n1");
   for (auto* node : {&one, &two}) node->disc.members = three.disc.members;
-  one.disc.synced = one.disc.force_boot = true;
   one.app = two.app = three.app = false;
   two.up = three.up = false;
-  const LocalState before = one.disc;
-  one.operations.recover(keep());
-  world.run();
-  ASSERT_TRUE(outcome) << outcome.error().text;
-  EXPECT_EQ(one.warned.size(), 1U);
-  EXPECT_NE(one.disc.cluster_id, before.cluster_id);
-  EXPECT_TRUE(one.disc.taking_over);
+  Recovery plan;
+  for (const auto& member : one.disc.members) (member.name == one.name ? plan.survivors : plan.removed).push_back(member);
+  one.disc = taken_over(one.disc, world.fresh_id(), plan);
   world.started(one);
   two.up = true;
   two.operations.check_membership(keep());
@@ -484,19 +479,17 @@ TEST_F(OperationsTest, CLU_14_WhoIsLeftBehindIsToldSoUnlessItsClusterRuns) {
   EXPECT_TRUE(outcome) << outcome.error().text;
 }
 
-TEST_F(OperationsTest, CLU_14_ForceBootIsForgottenWhenAMajorityAnswers) {
+TEST_F(OperationsTest, FRC_3_ASurvivorThatHasYetToFollowKeepsNobodyFromStarting) {
   auto& one = single("rabbit@n1");
   auto& two = single("rabbit@n2");
   join(two, "rabbit@n1");
-  one.disc.members = two.disc.members;
-  one.disc.synced = one.disc.force_boot = true;
-  one.app = false;
-  const std::string cluster = one.disc.cluster_id;
-  one.operations.recover(keep());
+  Recovery plan;
+  plan.survivors = two.disc.members;
+  one.disc = taken_over(one.disc, world.fresh_id(), plan);
+  one.app = two.app = false;
+  one.operations.check_membership(keep());
   world.run();
-  ASSERT_TRUE(outcome);
-  EXPECT_EQ(one.disc.cluster_id, cluster);
-  EXPECT_TRUE(!one.disc.force_boot && !one.disc.taking_over && one.warned.empty());
+  EXPECT_EQ(outcome.error().code, Errc::unavailable) << outcome.error().text;
 }
 
 TEST_F(OperationsTest, CLU_11_AStrangerUnderAMembersNameSaysNothing) {

@@ -24,65 +24,65 @@ LocalState first_of(std::vector<metadata::MemberDef> members) {
   return out;
 }
 
+/// A copy whose log ends at `index`, of a group with these voters.
+MetadataCopy copy_of(const std::vector<int>& voters, raft::Index index = 10) {
+  MetadataCopy copy;
+  copy.known = copy.open = true;
+  copy.end = {1, index};
+  for (const int n : voters) copy.config.voters.emplace_back(member(n).id);
+  return copy;
+}
+
 PeerAnswer down(int n) { return {name_of(n), std::nullopt, "no answer"}; }
-PeerAnswer up(int n, bool app = true, int cluster = 100) {
+PeerAnswer up(int n, std::optional<MetadataCopy> copy, int cluster = 100) {
   NodeView view;
   view.name = name_of(n);
   view.node_id = id_of(n);
   view.cluster_id = id_of(cluster);
-  view.app_running = app;
+  view.copy = std::move(copy);
   return {view.name, view, {}};
 }
 
 using Kind = Recovery::Kind;
 
-TEST(RecoveryTest, CLU_14_NothingHappensUnasked) {
-  const LocalState two = first_of({member(1), member(2)});
-  EXPECT_EQ(plan_recovery(two, "rabbit@n1", {down(2)}).kind, Kind::none);
-}
-
 TEST(RecoveryTest, CLU_14_ForceBootGoesOnAloneOnlyWithoutAMajority) {
-  LocalState three = first_of({member(1), member(2), member(3)});
-  three.force_boot = true;
-  const Recovery alone = plan_recovery(three, "rabbit@n1", {down(2), down(3)});
-  EXPECT_EQ(alone.kind, Kind::alone);
-  EXPECT_EQ(alone.left_behind.size(), 2u);
-  for (const char* said : {"rabbit@n2", "rabbit@n3", "lost", "1 of 3", "join_cluster rabbit@n1"})
+  const LocalState three = first_of({member(1), member(2), member(3)});
+  const MetadataCopy own = copy_of({1, 2, 3});
+  const Recovery alone = plan_recovery(three, own, {down(2), down(3)});
+  EXPECT_EQ(alone.kind, Kind::take_over);
+  EXPECT_EQ(alone.removed.size(), 2u);
+  for (const char* said : {"rabbit@n2", "rabbit@n3", "lost", "joins rabbit@n1"})
     EXPECT_NE(alone.text.find(said), std::string::npos) << said << " not in " << alone.text;
-  EXPECT_EQ(plan_recovery(three, "rabbit@n1", {up(2), down(3)}).kind, Kind::ordinary);
-  EXPECT_EQ(plan_recovery(three, "rabbit@n1", {up(2, false), down(3)}).kind, Kind::ordinary)
+  EXPECT_EQ(plan_recovery(three, own, {up(2, own), down(3)}).kind, Kind::not_needed);
+  MetadataCopy stopped = own;
+  stopped.open = false;
+  EXPECT_EQ(plan_recovery(three, own, {up(2, stopped), down(3)}).kind, Kind::not_needed)
       << "a stopped broker can be started: nothing needs to be forced";
-  EXPECT_EQ(plan_recovery(three, "rabbit@n1", {up(2, true, 50), down(3)}).kind, Kind::alone)
-      << "a node of another cluster is no majority of this one";
-  PeerAnswer stranger = up(2);
+  EXPECT_EQ(plan_recovery(three, own, {up(2, std::nullopt), down(3)}).kind, Kind::not_needed) << "an earlier release";
+  EXPECT_EQ(plan_recovery(three, own, {up(2, own, 50), down(3)}).kind, Kind::join) << "the member went on";
+  PeerAnswer stranger = up(2, own, 50);
   stranger.view->node_id = id_of(9);
-  EXPECT_EQ(plan_recovery(three, "rabbit@n1", {stranger, down(3)}).kind, Kind::alone) << "a wiped node";
+  EXPECT_EQ(plan_recovery(three, own, {stranger, down(3)}).kind, Kind::take_over) << "a wiped node";
 }
 
 TEST(RecoveryTest, CLU_14_RamNodesAreNoMajority) {
-  LocalState mixed = first_of({member(1), member(2), member(3, true)});
-  mixed.force_boot = true;
-  EXPECT_EQ(plan_recovery(mixed, "rabbit@n1", {down(2), up(3)}).kind, Kind::alone);
-  LocalState only_disc = first_of({member(1), member(2, true)});
-  only_disc.force_boot = true;
-  EXPECT_EQ(plan_recovery(only_disc, "rabbit@n1", {down(2)}).kind, Kind::ordinary) << "it is the majority";
+  const LocalState mixed = first_of({member(1), member(2), member(3, true)});
+  const Recovery plan = plan_recovery(mixed, copy_of({1, 2}), {down(2), up(3, copy_of({1, 2}, 99))});
+  EXPECT_EQ(plan.kind, Kind::take_over);
+  EXPECT_EQ(plan.survivors, (std::vector{member(1), member(3, true)}));
+  const LocalState only_disc = first_of({member(1), member(2, true)});
+  EXPECT_EQ(plan_recovery(only_disc, copy_of({1}), {down(2)}).kind, Kind::not_needed) << "it is the majority";
 }
 
-TEST(RecoveryTest, CLU_10_ForgettingOfflineIsAloneOnlyWhenNobodyStays) {
-  LocalState two = first_of({member(1), member(2)});
-  two.forget = {"rabbit@n2"};
-  EXPECT_EQ(plan_recovery(two, "rabbit@n1", {down(2)}).kind, Kind::alone);
-  EXPECT_EQ(plan_recovery(two, "rabbit@n1", {up(2)}).kind, Kind::ordinary);
-  LocalState three = first_of({member(1), member(2), member(3)});
-  three.forget = {"rabbit@n3"};
-  const Recovery waits = plan_recovery(three, "rabbit@n1", {down(2), down(3)});
-  EXPECT_EQ(waits.kind, Kind::ordinary);
-  EXPECT_NE(waits.text.find("force_boot"), std::string::npos);
-  three.forget = {"rabbit@n3", "rabbit@n2"};
-  EXPECT_EQ(plan_recovery(three, "rabbit@n1", {down(2), down(3)}).kind, Kind::alone);
-  LocalState with_ram = first_of({member(1), member(2), member(3, true)});
-  with_ram.forget = {"rabbit@n2"};
-  EXPECT_EQ(plan_recovery(with_ram, "rabbit@n1", {down(2), down(3)}).kind, Kind::alone);
+TEST(RecoveryTest, FRC_3_TheVotersOfTheNewestCopyCount) {
+  const LocalState three = first_of({member(1), member(2), member(3)});
+  const Recovery behind = plan_recovery(three, copy_of({1, 2, 3}), {up(2, copy_of({3}, 12)), down(3)});
+  EXPECT_EQ(behind.kind, Kind::wait);
+  EXPECT_EQ(behind.removed, std::vector{member(3)});
+  EXPECT_EQ(plan_recovery(three, copy_of({3}, 12), {up(2, copy_of({1, 2, 3})), down(3)}).kind, Kind::take_over);
+  const Recovery unread = plan_recovery(three, copy_of({3}, 12), {up(2, MetadataCopy{}), down(3)});
+  EXPECT_EQ(unread.kind, Kind::wait);
+  EXPECT_NE(unread.text.find("-n rabbit@n2 start_app"), std::string::npos);
 }
 
 TEST(RecoveryTest, WhoMayBeAsked) {
@@ -107,7 +107,9 @@ TEST(RecoveryTest, TheSurvivorKeepsItsIdInAClusterOfItsOwn) {
   LocalState three = first_of({member(1), member(2), member(3)});
   three.force_boot = true;
   three.forget = {"rabbit@n2"};
-  const LocalState after = taken_over(three, id_of(77));
+  const LocalState after = taken_over(three, id_of(77), plan_recovery(three, copy_of({1, 2, 3}), {}));
+  EXPECT_EQ(after.formerly, std::vector{three.cluster_id});
+  EXPECT_EQ(after.left_behind, (std::vector{id_of(2), id_of(3)}));
   EXPECT_EQ(after.node_id, three.node_id);
   EXPECT_EQ(after.cluster_id, id_of(77));
   EXPECT_EQ(after.members, std::vector<metadata::MemberDef>{member(1)});

@@ -621,8 +621,8 @@ TEST(TableTest, EveryRowOfTheCommandTableIsWellFormed) {
       optional = optional || argument.optional;
     }
     for (const OptionSpec& option : options_of(*command)) {
-      // force_recover does more than check the line: it says what would be lost.
-      if (command->name == "force_recover" && option.name == "dry-run") continue;
+      // These two do more than check the line: they say what would be lost.
+      if ((command->name == "force_recover" || command->name == "force_boot") && option.name == "dry-run") continue;
       for (const GlobalOption& global : global_options())
         EXPECT_NE(option.name, global.name) << command->name;
     }

@@ -1,0 +1,1 @@
+warren_room(warren_offline DEPS warren_control TOGETHER)

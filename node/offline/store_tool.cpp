@@ -1,0 +1,92 @@
+#include "node/offline/store_tool.h"
+
+#include <fmt/format.h>
+
+#include <boost/json.hpp>
+#include <cstdio>
+#include <filesystem>
+
+#include "cluster/membership/node_view.h"
+#include "cluster/membership/recovery.h"
+#include "node/control/lost_queues.h"
+#include "node/control/message_row.h"
+#include "node/offline/stored_data.h"
+#include "node/runtime/data_owner.h"
+#include "storage/disc/disc_store.h"
+
+namespace warren::server {
+
+namespace {
+
+constexpr int kStoreUsage = 64, kStoreUnreadable = 65;
+
+int store_failure(const std::string& text) {
+  std::fprintf(stderr, "Error: %s\n", text.c_str());
+  return kStoreUnreadable;
+}
+
+void print_json_line(const boost::json::object& row) {
+  const std::string line = boost::json::serialize(row) + "\n";
+  std::fwrite(line.data(), 1, line.size(), stdout);
+}
+
+int print_stored_messages(const storage::Store& store, const metadata::Catalogue& catalogue,
+                          const std::vector<std::string>& only) {
+  int code = 0;
+  bool found = only.empty();
+  for (const auto& [name, vhost] : catalogue.vhosts())
+    vhost.each_queue([&](const metadata::QueueDef& queue) {
+      if (!only.empty() && (queue.vhost != only[0] || queue.name != only[1])) return;
+      found = true;
+      const auto read = each_stored_message(store, queue, [&](const broker::MessageView& message) {
+        boost::json::object row = queue_name_row(queue);
+        for (auto& field : message_row(message, {0, message.body_size()}))
+          row[field.key()] = std::move(field.value());
+        print_json_line(row);
+      });
+      if (!read)
+        code = store_failure(fmt::format("queue '{}' in vhost '{}' was exported only in part: {}",
+                                         queue.name, queue.vhost, read.error().text));
+    });
+  if (found) return code;
+  return store_failure(fmt::format("the store has no queue '{}' in vhost '{}'", only[1], only[0]));
+}
+
+}  // namespace
+
+int store_tool_main(const std::vector<std::string>& args) {
+  const bool messages = (args.size() == 2 || args.size() == 4) && args[0] == "messages";
+  if (!messages && (args.size() < 3 || args[0] != "losses")) {
+    std::fputs("usage: warren store messages DIR [VHOST QUEUE]\n", stderr);
+    return kStoreUsage;
+  }
+  storage::DiscOptions options;
+  options.path = args[1];
+  if (std::error_code failed; !std::filesystem::exists(options.path + "/CURRENT", failed))
+    return store_failure(options.path + (failed ? ": " + failed.message() : " is not a store"));
+  // Opening a store writes files into it, and its node must be able to read them.
+  if (auto as_owner = act_as_owner_of(options.path); !as_owner)
+    return store_failure(as_owner.error().text);
+  make_files_private();
+  NullLogger log;
+  const auto store = storage::open_disc_store(std::move(options), log);
+  if (!store) return store_failure(store.error().text);
+  const auto stored = read_stored_metadata(**store);
+  const std::vector<std::string> rest(args.begin() + 2, args.end());
+  int code = 0;
+  if (!stored) {
+    code = store_failure(stored.error().text);
+  } else if (messages) {
+    code = print_stored_messages(**store, stored->catalogue, rest);
+  } else {
+    print_json_line(membership::to_json(stored->copy));
+    for (const auto* queue : membership::queues_lost(stored->catalogue, member_numbers(rest)))
+      print_json_line(queue_name_row(*queue));
+  }
+  (*store)->close();
+  if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0)
+    return store_failure("the output could not be written");
+  return code;
+}
+
+}  // namespace warren::server

@@ -1,0 +1,67 @@
+#include "node/runtime/kept_stores.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <charconv>
+#include <cstdint>
+#include <cstring>
+#include <filesystem>
+#include <utility>
+
+namespace warren::server {
+
+namespace {
+
+/// The kept stores by their numbers, the oldest first.
+std::vector<std::pair<std::uint64_t, std::string>> numbered_stores(const std::string& data_dir) {
+  std::vector<std::pair<std::uint64_t, std::string>> found;
+  std::error_code failed;
+  for (std::filesystem::directory_iterator at(data_dir, failed), end; !failed && at != end;
+       at.increment(failed)) {
+    const std::string name = at->path().filename().string();
+    if (!name.starts_with("store.damaged-") && !name.starts_with("store.kept-")) continue;
+    std::uint32_t number = 0;
+    const char* const last = name.data() + name.size();
+    const auto parsed = std::from_chars(name.data() + name.find('-') + 1, last, number);
+    if (parsed.ec == std::errc() && parsed.ptr == last)
+      found.emplace_back(number, at->path().string());
+  }
+  std::ranges::sort(found);
+  return found;
+}
+
+Result<void> sync_data_directory(const std::string& path) {
+  const int directory = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  const bool synced = directory >= 0 && ::fsync(directory) == 0;
+  const int why = errno;
+  if (directory >= 0) ::close(directory);
+  if (synced) return {};
+  return make_error(Errc::io, fmt::format("cannot sync {}: {}", path, std::strerror(why)));
+}
+
+}  // namespace
+
+Result<KeptStore> keep_store(const std::string& data_dir, std::string_view label,
+                             std::size_t most) {
+  const auto older = numbered_stores(data_dir);
+  KeptStore kept;
+  kept.path =
+      fmt::format("{}/store.{}-{}", data_dir, label, older.empty() ? 1 : older.back().first + 1);
+  std::error_code failed;
+  std::filesystem::rename(data_dir + "/store", kept.path, failed);
+  if (failed)
+    return make_error(Errc::io,
+                      fmt::format("cannot move the store to {}: {}", kept.path, failed.message()));
+  if (auto synced = sync_data_directory(data_dir); !synced) return synced.error();
+  for (std::size_t i = 0; i + most <= older.size(); ++i) {
+    std::filesystem::remove_all(older[i].second, failed);
+    if (!failed) kept.deleted.push_back(older[i].second);
+  }
+  return kept;
+}
+
+}  // namespace warren::server

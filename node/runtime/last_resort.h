@@ -1,0 +1,57 @@
+#pragma once
+// What a node does when its cluster has no majority, or has gone on with another history: it
+// carries out a forced start, follows one, or gives its store up and joins again.
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "cluster/membership/advice.h"
+#include "cluster/membership/duties.h"
+#include "cluster/membership/forced_start.h"
+#include "node/runtime/queue_recovery.h"
+
+namespace warren::server {
+
+class Node;
+
+/// This node as it is now, for membership::way_out().
+membership::Situation situation_of(const Node& node);
+
+/// Owner: the cluster service, on the loop's thread.
+class LastResort {
+ public:
+  LastResort(Node& node, membership::OperationsEnv& env, membership::Operations& operations);
+
+  /// Call before the store is opened. Errors: as membership::ForcedStart::before_start.
+  void before_start(membership::Done done);
+  /// Call at least once a second while the store is open. `started`: the broker has started.
+  void tick(bool started);
+  /// The broker is not restarted while somebody waits for the end of its start.
+  void hold(bool held) { held_ = held; }
+  /// Call just before the app goes.
+  void closed();
+  membership::MetadataCopy report() const { return forced_.report(); }
+
+ private:
+  membership::MetadataCopy copy() const;
+  void remember_copy();
+  bool must_drop_memory() const;
+  bool must_give_store_up();
+  void restart();
+
+  Node& node_;
+  membership::OperationsEnv& env_;
+  membership::Operations& operations_;
+  membership::ForcedStart forced_;
+  QueueRecovery queues_;
+  membership::MetadataCopy last_copy_;  ///< while the store is closed, ...
+  std::string last_copy_of_;            ///< ... for as long as the node has this id
+  std::vector<std::string> left_behind_at_start_;
+  Millis rejoin_not_before_{0};
+  bool started_{false};
+  bool held_{false};
+  bool rejoins_{false};  ///< at the next start, as a new member
+};
+
+}  // namespace warren::server

@@ -1,0 +1,71 @@
+#include "node/runtime/queue_recovery.h"
+
+#include <fmt/format.h>
+
+#include <memory>
+#include <utility>
+
+#include "cluster/transport/calls/call_args.h"
+#include "node/runtime/node.h"
+
+namespace warren::server {
+
+/// Takes the answer of one call. A dry run that finds something to recover is followed by the
+/// real call, with its token.
+class QueueRecovery::Answer final : public transport::CallSink {
+ public:
+  explicit Answer(QueueRecovery& owner) : owner_(owner) {}
+
+  bool row(const boost::json::object& row) override {
+    const auto text = [&row](const char* key) { return transport::text_arg(row, key, ""); };
+    if (!text("token").empty()) token_ = text("token");
+    if (obstacle_.empty() && text("result").starts_with("error: "))
+      obstacle_ = fmt::format("queue '{}' in vhost '{}' is not recovered yet: {}", text("name"),
+                              text("vhost"), text("result"));
+    return true;
+  }
+  void done(const boost::json::value&) override { end(); }
+  void fail(Errc, std::string) override { end(); }
+  bool closed() const override { return false; }
+  Millis deadline_ms() const override { return 0; }
+  const transport::PeerIdentity& peer() const override { return peer_; }
+
+ private:
+  void end() {
+    owner_.running_ = false;
+    if (!obstacle_.empty()) owner_.node_.cluster().say_of_round("force_boot: " + obstacle_);
+    if (!token_.empty()) owner_.run({{"token", token_}});
+  }
+
+  QueueRecovery& owner_;
+  transport::PeerIdentity peer_;
+  std::string token_, obstacle_;
+};
+
+void QueueRecovery::tick() {
+  constexpr int kQuickRounds = 120;
+  constexpr Millis kQuickMs = 500, kSlowMs = 10'000;
+  const membership::LocalState& state = node_.local_state();
+  const Millis now = node_.loop().steady_ms();
+  if (!state.recovers_queues || state.taking_over || node_.app() == nullptr) return;
+  if (running_ || now < next_round_) return;
+  next_round_ = now + (rounds_ < kQuickRounds ? kQuickMs : kSlowMs);
+  if (!node_.app()->broker().queues().leaderless().empty()) {
+    if (rounds_ < kQuickRounds) ++rounds_;
+    return run({{"dry_run", true}});
+  }
+  rounds_ = 0;
+  membership::LocalState next = state;
+  next.recovers_queues = false;
+  node_.put_local_state_soon(std::move(next), [this](const Result<void>& put) {
+    if (!put) return node_.cluster().warn(put.error().text);
+    node_.cluster().say("force_boot: the recovery is complete, and every queue has a leader");
+  });
+}
+
+void QueueRecovery::run(boost::json::object args) {
+  running_ = true;
+  node_.call("force_recover", std::move(args), std::make_shared<Answer>(*this));
+}
+
+}  // namespace warren::server

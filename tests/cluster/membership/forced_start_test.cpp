@@ -1,0 +1,285 @@
+// Forced starts among nodes of one process, on a virtual clock. Questions and answers take time,
+// so that the nodes decide from answers that are no longer true.
+
+#include "cluster/membership/forced_start.h"
+
+#include <gtest/gtest.h>
+
+#include <map>
+#include <memory>
+#include <random>
+#include <set>
+
+#include "cluster/membership/advice.h"
+
+namespace warren::membership {
+namespace {
+
+namespace json = boost::json;
+
+constexpr Millis kWait = 30'000;
+
+std::string forced_id(int n) {
+  return std::string(6, 0) + static_cast<char>(n / 256) + static_cast<char>(n) + std::string(8, 0);
+}
+
+struct ForcedWorld;
+
+struct ForcedNode final : OperationsEnv {
+  ForcedNode(ForcedWorld& in, std::string called, Millis wait_ms)
+      : world(in),
+        name(std::move(called)),
+        forced({*this, operations, [this] { return copy; }, [this] { restart(); }}, wait_ms) {}
+
+  void start();
+  void restart();
+  NodeView view() const {
+    NodeView out;
+    out.name = name;
+    out.node_id = disc.node_id;
+    out.cluster_id = disc.cluster_id;
+    out.formerly = disc.formerly;
+    out.left_behind = disc.left_behind;
+    out.members = disc.members;
+    out.app_running = copy.led;
+    out.flags = flag_view(release(), name, {});
+    out.copy = forced.report();
+    return out;
+  }
+
+  const std::string& self_name() const override { return name; }
+  const LocalState& state() const override { return disc; }
+  Result<void> put_state(LocalState state) override {
+    disc = decode(encode(state)).value();
+    return {};
+  }
+  Result<void> wipe_data() override {
+    wipes.push_back(disc.keep_store);
+    return {};
+  }
+  std::string new_id() override;
+  void ask(const std::string& node, std::string method, json::object args, Millis deadline,
+           Answer answer) override;
+  void after(Millis delay, std::function<void()> then) override;
+  void start_quietly(std::function<void(Result<void>)> done) override { done({}); }
+  void stop_quietly(std::function<void()> done) override { done(); }
+  std::vector<std::string> queues_with_messages() const override { return {}; }
+  void say(const std::string& text) override { log += text + "\n"; }
+  void say_of_round(const std::string& text) override { say(text); }
+  void warn(const std::string& text) override { say(text); }
+
+  ForcedWorld& world;
+  std::string name, log;
+  LocalState disc;
+  MetadataCopy copy;
+  bool up{false};
+  int take_overs{0};
+  std::vector<std::string> wipes;  ///< the label of each store that was given up
+  Operations operations{*this, {}};
+  ForcedStart forced;
+};
+
+/// Consensus is left out: a node that took over leads, and its followers know a leader.
+struct ForcedWorld {
+  ForcedWorld(int count, Millis wait_ms, unsigned seed = 1) : chance(seed) {
+    std::vector<metadata::MemberDef> members;
+    std::vector<raft::NodeId> voters;
+    for (int n = 1; n <= count; ++n) {
+      members.push_back(
+          {member_number(forced_id(n)), forced_id(n), "rabbit@n" + std::to_string(n)});
+      voters.emplace_back(members.back().id);
+    }
+    for (const auto& member : members) {
+      auto& node = *nodes.emplace_back(std::make_unique<ForcedNode>(*this, member.name, wait_ms));
+      node.disc.node_id = member.node_id;
+      node.disc.cluster_id = forced_id(100);
+      node.disc.members = members;
+      node.disc.synced = true;
+      node.copy.end = {1, 10};
+      node.copy.config = raft::make_config(voters);
+    }
+  }
+  ForcedNode& operator[](std::size_t n) { return *nodes.at(n - 1); }
+  void force(std::size_t n) {
+    (*this)[n].disc.force_boot = true;
+    (*this)[n].start();
+  }
+  Millis latency() { return std::uniform_int_distribution<Millis>(1, 900)(chance); }
+  void run(Millis ms) {
+    for (const Millis end = now + ms; now < end; now += 50) {
+      while (!events.empty() && events.begin()->first <= now)
+        events.extract(events.begin()).mapped()();
+      for (const auto& node : nodes) {
+        if (!node->copy.open) continue;
+        for (const auto& other : nodes)
+          if (other->copy.led && other->disc.cluster_id == node->disc.cluster_id)
+            node->copy.led = true;
+        node->forced.tick(now);
+      }
+    }
+  }
+  Result<json::value> answer(ForcedNode& at, const std::string& method, const json::object& args) {
+    if (method == "cluster_probe") return json::value(to_json(at.view()));
+    const JoinRequest request = join_request_from_json(args).value();
+    at.disc.members.push_back({member_number(request.node_id), request.node_id, request.name});
+    return json::value(
+        to_json(Admission{at.disc.cluster_id, "c", at.disc.members, at.disc.formerly}));
+  }
+
+  std::vector<std::unique_ptr<ForcedNode>> nodes;
+  std::multimap<Millis, std::function<void()>> events;
+  std::mt19937 chance;
+  Millis now{0};
+  int ids{100};
+};
+
+void ForcedNode::start() {
+  up = true;
+  forced.before_start([this](const Result<std::string>& ready) {
+    ASSERT_TRUE(ready) << ready.error().text;
+    copy.known = copy.open = true;
+    if (!std::exchange(disc.taking_over, false)) return;
+    ++take_overs;
+    copy.led = true;
+  });
+}
+
+void ForcedNode::restart() {
+  copy.open = false;
+  forced.reset();
+  after(world.latency(), [this] { start(); });
+}
+
+std::string ForcedNode::new_id() { return forced_id(++world.ids); }
+
+void ForcedNode::after(Millis delay, std::function<void()> then) {
+  world.events.emplace(world.now + delay, std::move(then));
+}
+
+void ForcedNode::ask(const std::string& node, std::string method, json::object args, Millis,
+                     Answer answer) {
+  after(world.latency(), [=, this] {
+    Result<json::value> said = make_error(Errc::unavailable, "no answer");
+    for (const auto& other : world.nodes)
+      if (other->name == node && other->up) said = world.answer(*other, method, args);
+    after(world.latency(), [answer, said] { answer(said); });
+  });
+}
+
+bool has_text(const std::string& text, const char* part) {
+  return text.find(part) != std::string::npos;
+}
+
+TEST(ForcedStartTest, CLU_14_NothingHappensUnasked) {
+  ForcedWorld world(3, kWait);
+  world[1].start();
+  world.run(3 * kWait);
+  EXPECT_EQ(world[1].disc.cluster_id, forced_id(100));
+}
+
+TEST(ForcedStartTest, FRC_1_AForcedNodeWaitsBeforeItGoesOnAlone) {
+  ForcedWorld world(3, kWait);
+  world.force(1);
+  world.run(kWait);
+  EXPECT_EQ(world[1].disc.cluster_id, forced_id(100));
+  world.run(10'000);
+  EXPECT_EQ(world[1].take_overs, 1);
+  EXPECT_TRUE(world[1].disc.alone() && !world[1].disc.force_boot);
+  EXPECT_TRUE(has_text(world[1].log, "GOES ON ALONE, without rabbit@n2, rabbit@n3"));
+}
+
+TEST(ForcedStartTest, FRC_1_AMajorityThatComesInTimeIsNotForced) {
+  ForcedWorld world(3, kWait);
+  world.force(1);
+  world.run(kWait - 5'000);
+  world.force(2);
+  world.run(3 * kWait);
+  for (const std::size_t n : {1U, 2U}) EXPECT_EQ(world[n].disc.cluster_id, forced_id(100));
+}
+
+TEST(ForcedStartTest, FRC_2_LateNodesJoinTheSuccessorAndKeepTheirStores) {
+  ForcedWorld world(3, kWait);
+  world.force(1);
+  world.run(60'000);
+  world.force(2);
+  world.run(60'000);
+  world[1].up = false;  // the third knows the successor by a node that has a new id
+  world.force(3);
+  world.run(60'000);
+  for (const std::size_t n : {2U, 3U}) {
+    EXPECT_EQ(world[n].disc.cluster_id, world[1].disc.cluster_id);
+    EXPECT_EQ(world[n].wipes, std::vector<std::string>{kKeptStore});
+    EXPECT_TRUE(world[n].take_overs == 0 && !world[n].disc.force_boot);
+  }
+}
+
+TEST(ForcedStartTest, FRC_2_ANodeWaitsForASuccessorWhoseBrokerIsStopped) {
+  ForcedWorld world(3, kWait);
+  world.force(1);
+  world.run(60'000);
+  world[1].copy.open = world[1].copy.led = false;
+  world.force(2);
+  world.run(3 * kWait);
+  EXPECT_TRUE(world[2].take_overs == 0 && world[2].wipes.empty());
+  world[1].copy.open = world[1].copy.led = true;
+  world.run(10'000);
+  EXPECT_EQ(world[2].disc.cluster_id, world[1].disc.cluster_id);
+}
+
+TEST(ForcedStartTest, FRC_2_ForcedNodesThatReachEachOtherFormOneCluster) {
+  for (unsigned seed = 1; seed <= 60; ++seed) {
+    SCOPED_TRACE("seed " + std::to_string(seed));
+    ForcedWorld world(7, 0, seed);
+    for (const std::size_t n : {1U, 2U, 3U}) {
+      world[n].copy.end.index += world.chance() % 2;
+      world.force(n);
+      world.run(3 * world.latency());
+    }
+    world.run(40'000);
+    EXPECT_EQ(world[1].take_overs + world[2].take_overs + world[3].take_overs, 1);
+    for (const std::size_t n : {2U, 3U})
+      EXPECT_EQ(world[n].disc.cluster_id, world[1].disc.cluster_id);
+  }
+}
+
+TEST(ForcedStartTest, FRC_3_TheSurvivorWithTheNewestMetadataTakesOver) {
+  ForcedWorld world(5, kWait);
+  world[2].copy.end = {1, 11};
+  world[2].start();
+  world.force(1);
+  world.run(2 * kWait);
+  EXPECT_TRUE(world[1].take_overs == 0 && world[2].take_overs == 1);
+  EXPECT_EQ(world[1].disc.cluster_id, world[2].disc.cluster_id);
+  EXPECT_TRUE(world[1].wipes.empty() && world[2].disc.recovers_queues);
+  for (const std::size_t n : {1U, 2U}) EXPECT_EQ(world[n].disc.members.size(), 2U);
+}
+
+TEST(ForcedStartTest, CLU_10_ForgettingOfflineWaitsOnlyForNodesThatWereNotNamed) {
+  ForcedWorld world(5, kWait);
+  world[1].disc.forget = {"rabbit@n3", "rabbit@n4", "rabbit@n5"};
+  world[1].start();
+  world.run(2 * kWait);
+  EXPECT_EQ(world[1].disc.cluster_id, forced_id(100));
+  world[2].start();
+  world.run(15'000);
+  EXPECT_EQ(world[1].take_overs + world[2].take_overs, 1);
+  EXPECT_EQ(world[1].disc.members.size(), 2U);
+}
+
+TEST(AdviceTest, FRC_5_OnlyCommandsThatWorkOnTheNodeAreAdvised) {
+  const std::string waiting = way_out({"n1"});
+  EXPECT_TRUE(has_text(waiting, "-n n1 force_boot") && !has_text(waiting, "go_on_alone"));
+  const std::string serving = way_out({"n1", false, true, true});
+  EXPECT_LT(serving.find("stop_app"), serving.find("force_boot"));
+  EXPECT_FALSE(has_text(serving, "go_on_alone"));
+  EXPECT_TRUE(has_text(way_out({"n1", false, true, true, true}), "-n n1 go_on_alone"));
+  const std::string last_copy = way_out({"n1", true, true, true});
+  EXPECT_LT(last_copy.find("export_definitions"), last_copy.find("stop_app"));
+  EXPECT_FALSE(has_text(last_copy, "force_boot"));
+  const std::string elsewhere = way_out({"n1", true, true, true, false, "n2"});
+  EXPECT_TRUE(has_text(elsewhere, "-n n2 force_boot") && !has_text(elsewhere, "-n n1"));
+  EXPECT_FALSE(has_text(way_out({"n1", false, false}), "force_boot"));
+}
+
+}  // namespace
+}  // namespace warren::membership
