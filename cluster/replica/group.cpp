@@ -164,7 +164,10 @@ Result<bool> Group::drain(Turn& turn, Millis now) {
   if (auto done = drive_transfers(turn, now); !done) return done.error();
   // A few bytes are not worth keeping: idle groups are many, and the store has them.
   constexpr std::uint64_t kTiny = 512;
-  std::uint64_t keep = cache_.bytes() <= kTiny ? 0 : context_.options.cache_bytes;
+  // A group of one member sends nothing, and has no timer that would empty its cache later.
+  const bool wanted = cache_.bytes() > kTiny && !core_->config().single() &&
+                      context_.cached_bytes <= context_.options.all_caches_bytes;
+  const std::uint64_t keep = wanted ? context_.options.cache_bytes : 0;
   cache_.evict(std::min(core_->applied_index(), core_->durable_index()), keep);
   bool more = !install_ && core_->applied_index() < core_->apply_limit();
   return more || !released_.empty() || (reads_ && !reads_->fresh.empty());

@@ -32,6 +32,7 @@ struct GroupOptions {
   std::uint64_t trailing_entries{1'024};  ///< kept behind a checkpoint for members a little behind
   std::uint64_t laggard_entries{65'536};  ///< a member further behind gets a snapshot
   std::uint64_t cache_bytes{1ULL << 20};
+  std::uint64_t all_caches_bytes{32ULL << 20};  ///< of all groups; beyond it they keep only what is under way
   std::size_t apply_per_turn{1'024};
   std::size_t chunk_bytes{1ULL << 20};
   std::size_t chunks_inflight{4};  ///< of one snapshot; at most raft::kMaxChunksInFlight
@@ -60,6 +61,8 @@ struct GroupContext {
   /// Bytes of snapshot pieces in memory, all groups together.
   std::uint64_t transfer_bytes{0};
   RebuildRate rebuild{};
+  /// Bytes of entries in the log caches, all groups together.
+  std::uint64_t cached_bytes{0};
 };
 
 using ProposeDone = std::function<void(Result<raft::Index>)>;
@@ -223,7 +226,7 @@ class Group final : public raft::LogSizes {
   GroupRecord record_;
   std::unique_ptr<StateMachine> machine_;
   std::optional<raft::Core> core_;  ///< from open() on
-  LogCache cache_;
+  LogCache cache_{context_.cached_bytes};
   mutable Seldom<boost::container::flat_map<raft::Index, raft::Entry>> sized_;  ///< read since the last turn, for bytes()
   raft::Index last_written_{0};
   Seldom<std::vector<raft::Held>> held_;

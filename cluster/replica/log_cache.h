@@ -14,32 +14,38 @@ namespace warren::replica {
 /// A contiguous run of entries. Bounded by the owner through evict().
 class LogCache {
  public:
+  /// `all_bytes` adds up the caches of a node, and outlives this one.
+  explicit LogCache(std::uint64_t& all_bytes) : all_bytes_(all_bytes) {}
+  ~LogCache() { clear(); }
+  LogCache(const LogCache&) = delete;
+  LogCache& operator=(const LogCache&) = delete;
+
   /// Requires: follows the last entry held, or nothing is held.
   void append(const raft::Entry& entry) {
     if (!entries_.empty() && entry.index != entries_.back().index + 1) {
       if (WARREN_MUTANT(14) && entry.index <= entries_.back().index) return;
-      entries_.clear();
-      bytes_ = 0;
+      clear();
     }
     bytes_ += entry.bytes();
+    all_bytes_ += entry.bytes();
     entries_.push_back(entry);
   }
   void truncate(raft::Index from) {
     if (WARREN_MUTANT(14)) return;
     while (!entries_.empty() && entries_.back().index >= from) {
-      bytes_ -= entries_.back().bytes();
+      subtract(entries_.back().bytes());
       entries_.pop_back();
     }
   }
   void clear() {
     entries_.clear();
-    bytes_ = 0;
+    subtract(bytes_);
   }
   /// Lets go of entries up to `upto` while more than `keep_bytes` are held.
   void evict(raft::Index upto, std::uint64_t keep_bytes) {
     auto end = entries_.begin();
     for (; end != entries_.end() && end->index <= upto && bytes_ > keep_bytes; ++end) {
-      bytes_ -= end->bytes();
+      subtract(end->bytes());
     }
     entries_.erase(entries_.begin(), end);
     entries_.rest();
@@ -53,6 +59,12 @@ class LogCache {
   std::uint64_t bytes() const { return bytes_; }
 
  private:
+  void subtract(std::uint64_t bytes) {
+    bytes_ -= bytes;
+    all_bytes_ -= bytes;
+  }
+
+  std::uint64_t& all_bytes_;
   Seldom<std::vector<raft::Entry>> entries_;
   std::uint64_t bytes_{0};
 };
