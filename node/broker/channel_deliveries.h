@@ -88,9 +88,6 @@ class ChannelDeliveries {
   /// Unsubscribes; the consumer, ended or about to be, stays until the queue let it go.
   void leave(ChannelConsumer& consumer, std::function<void()> then);
   bool may_read_stream(const metadata::QueueDef& def, bool no_ack, const FieldTable& arguments);
-  /// False when some of [from, to) is of a stream, which takes nothing back; the error has gone
-  /// out.
-  bool may_give_back(std::size_t from, std::size_t to, amqp::MethodId method);
   void on_subscribed(const std::string& tag, const metadata::QueueDef& def, bool no_ack,
                      bool no_wait, QueueError refused);
   void consume_replies(std::string tag, bool no_ack, bool no_wait);

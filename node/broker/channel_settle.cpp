@@ -36,7 +36,6 @@ void ChannelDeliveries::on_recover(MethodId id, std::string_view arguments) {
   amqp::BasicRecover method;
   if (!channel_.read(arguments, method)) return;
   if (!method.requeue) return channel_.error(ReplyCode::not_implemented, "requeue=false", id);
-  if (!may_give_back(0, unacked_.size(), id)) return;
   settle_range(0, unacked_.size(), Settle::requeue);
   trim_unacked();
   if (id == amqp::BasicRecover::kId) channel_.reply(amqp::BasicRecoverOk{});
@@ -53,7 +52,6 @@ void ChannelDeliveries::settle(std::uint64_t tag, bool multiple, Settle how, Met
     to = at + 1;
     if (!multiple) from = at;
   }
-  if (how != Settle::ack && !may_give_back(from, to, method)) return;
   if (transactional_) return keep_settle(from, to, how);
   settle_range(from, to, how);
   trim_unacked();

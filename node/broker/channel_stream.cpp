@@ -5,7 +5,6 @@
 
 namespace warren::broker {
 
-using amqp::MethodId;
 using amqp::ReplyCode;
 
 /// Whether a consumer of a stream asks for what there is; else the error has gone out.
@@ -26,19 +25,6 @@ bool ChannelDeliveries::may_read_stream(const metadata::QueueDef& def, bool no_a
   if (!start) return refuse(ReplyCode::precondition_failed, start.error().text);
   const auto filter = parse_stream_filter(arguments, stream);
   return filter || refuse(ReplyCode::precondition_failed, filter.error().text);
-}
-
-bool ChannelDeliveries::may_give_back(std::size_t from, std::size_t to, MethodId method) {
-  for (std::size_t at = from; at < to; ++at) {
-    const Unacked& u = unacked_[at];
-    if (u.queue == nullptr || !is_stream(u.queue->def())) continue;
-    channel_.error(ReplyCode::not_implemented,
-                   "basic.nack and basic.reject not supported by stream queues " +
-                       channel_.where("queue", u.queue->def().name),
-                   method);
-    return false;
-  }
-  return true;
 }
 
 }  // namespace warren::broker

@@ -97,13 +97,14 @@ def test_STR_05_no_automatic_acknowledgement(env):
         ch.consume(q, no_ack=True)
 
 
-@case(table={"nack": lambda ch, tag: ch.nack(tag), "reject": lambda ch, tag: ch.reject(tag, requeue=False)})
-def test_STR_05_nothing_is_given_back(env, refuse):
-    q, _ = _stream(env, 1)
-    ch, got = _read(env, q, "first")
-    with closes_connection(540, "NOT_IMPLEMENTED - basic.nack and basic.reject not supported by stream"):
-        refuse(ch, got[0].delivery_tag)
-        ch.sync()
+@case(oracle=False,
+      table={"nack": lambda ch, tag: ch.nack(tag), "reject": lambda ch, tag: ch.reject(tag, requeue=False)})
+def test_STR_05_a_rejection_makes_room(env, refuse):
+    """RabbitMQ 3.10 closes the connection; 4.2 takes it for an acknowledgement."""
+    q, _ = _stream(env, 2)
+    ch, got = _read(env, q, "first", prefetch=1)
+    refuse(ch, got[0].delivery_tag)
+    eq(_numbers([ch.delivery()]), [1])
 
 
 @case()
