@@ -20,8 +20,9 @@ void ClientSide::subscribe(const metadata::QueueDef& queue, ConsumerSpec spec, C
                            std::function<void(QueueError)> done) {
   if (!reachable_) return done(QueueError::home_down);
   const HolderId holder = spec.holder;
-  Consumer& consumer = consumers_[holder];
-  consumer.uid = queue.uid;
+  Consumer fresh{};
+  fresh.uid = queue.uid;
+  Consumer& consumer = consumers_.emplace(holder, std::move(fresh));
   consumer.sink = &sink;
   consumer.no_ack = spec.no_ack;
   consumer.stream = queue.type == metadata::QueueType::stream;
@@ -236,7 +237,8 @@ void ClientSide::settle(metadata::QueueUid uid, HolderId holder, std::span<const
 
 void ClientSide::release(metadata::QueueUid uid, HolderId holder) {
   consumers_.erase(holder);
-  std::erase_if(requests_, [&](const auto& r) { return r.second.holder == holder && r.second.uid == uid; });
+  for (const std::uint64_t id : requests_.ids_of(uid))
+    if (requests_.at(id).holder == holder) requests_.erase(id);
   if (!reachable_) return;
   Out out = op(Op::release);
   out.num(uid);

@@ -49,6 +49,7 @@ void ClientSide::publish(const metadata::QueueDef& queue, PublishBatch& batch,
   if (last_whole_ && last_cut_ == link_.cuts() && !unanswered_.empty() && unanswered_.back().batch == &batch) {
     Unanswered& entry = unanswered_.back();
     entry.parts.push_back(std::move(part));
+    unanswered_ids_.add(queue.uid, entry.id);
     return write_publish(entry, entry.parts.back(), false);
   }
   Unanswered entry{next_id_++, PublishBatchRef(&batch), batch.block, {}};
@@ -56,6 +57,7 @@ void ClientSide::publish(const metadata::QueueDef& queue, PublishBatch& batch,
     if (BlockRef chosen = chosen_records(*batch.block, part.records)) entry.block = std::move(chosen);
   const bool whole = entry.block == batch.block;
   entry.parts.push_back(std::move(part));
+  unanswered_ids_.add(queue.uid, entry.id);
   unanswered_bytes_ += entry.block->size();
   unanswered_.push_back(std::move(entry));
   write_publish(unanswered_.back(), unanswered_.back().parts.back(), true);
@@ -94,6 +96,7 @@ std::vector<std::uint32_t> ClientSide::numbers_of(const Part& part, const Publis
 void ClientSide::answer_part(Unanswered& entry, Part& part, std::span<const std::uint32_t> rejected) {
   if (part.done) return;
   part.done = true;
+  unanswered_ids_.remove(part.uid, entry.id);
   for (const std::uint32_t number : rejected)
     if (number < entry.batch->count) entry.batch->reject(number);
   answered_.push_back(entry.batch);
@@ -192,15 +195,11 @@ void ClientSide::get(metadata::QueueUid uid, HolderId holder, bool no_ack,
   out.u8(no_ack ? 1 : 0);
 }
 
-void ClientSide::fail_requests(const std::function<bool(const Request&)>& which, QueueError error) {
+void ClientSide::fail_requests(const std::vector<std::uint64_t>& ids, QueueError error) {
   std::vector<Answer> failed;
-  for (auto it = requests_.begin(); it != requests_.end();) {
-    if (!which(it->second)) {
-      ++it;
-      continue;
-    }
-    failed.push_back(std::move(it->second.done));
-    it = requests_.erase(it);
+  for (const std::uint64_t id : ids) {
+    failed.push_back(std::move(requests_.at(id).done));
+    requests_.erase(id);
   }
   In nothing({});
   for (Answer& answer : failed) answer(error, nothing, nullptr);
@@ -234,63 +233,56 @@ void ClientSide::tell_alarms(const std::string& node, const std::vector<std::str
 // ---- ends -------------------------------------------------------------------------------------------
 
 /// Who hears that one has left may close its channel, and others of them are gone then.
-void ClientSide::cancel_consumers(const std::function<bool(const Consumer&)>& which) {
-  std::vector<HolderId> holders;
-  for (const auto& [holder, consumer] : consumers_)
-    if (which(consumer)) holders.push_back(holder);
+void ClientSide::cancel_consumers(const std::vector<HolderId>& holders) {
   for (const HolderId holder : holders) {
     const auto found = consumers_.find(holder);
-    if (found == consumers_.end() || !which(found->second)) continue;
+    if (found == consumers_.end() || found->second.stage == Stage::asked) continue;  // it hears it as the answer
     take_rest(found->second, holder);
     const Consumer gone = std::move(found->second);
     consumers_.erase(found);
-    if (gone.stage == Stage::leaving)
-      gone.left();
-    else if (gone.stage == Stage::attached)
-      gone.sink->cancelled();  // who only asked hears it as the answer
+    gone.stage == Stage::leaving ? gone.left() : gone.sink->cancelled();
+  }
+}
+
+void ClientSide::each_unanswered(metadata::QueueUid uid, const std::function<void(Unanswered&, Part&)>& each) {
+  for (const std::uint64_t id : unanswered_ids_.ids_of(uid)) {
+    Unanswered& entry = *find_unanswered(id);
+    for (Part& part : entry.parts)
+      if (part.uid == uid && !part.done) each(entry, part);
   }
 }
 
 void ClientSide::forget(metadata::QueueUid uid) {
-  for (Unanswered& entry : unanswered_)
-    for (Part& part : entry.parts)
-      // Confirmed, as RabbitMQ does it: a message in a deleted queue is gone with the queue.
-      if (part.uid == uid) answer_part(entry, part, {});
+  // Confirmed, as RabbitMQ does it: a message in a deleted queue is gone with the queue.
+  each_unanswered(uid, [this](Unanswered& entry, Part& part) { answer_part(entry, part, {}); });
   tell_answered();
-  cancel_consumers([uid](const Consumer& c) { return c.uid == uid && c.stage != Stage::asked; });
-  fail_requests([uid](const Request& r) { return r.uid == uid; }, QueueError::gone);
+  cancel_consumers(consumers_.ids_of(uid));
+  fail_requests(requests_.ids_of(uid), QueueError::gone);
 }
 
 void ClientSide::refuse(metadata::QueueUid uid) {
-  for (Unanswered& entry : unanswered_)
-    for (Part& part : entry.parts)
-      if (part.uid == uid && !part.done) answer_part(entry, part, numbers_of(part, *entry.batch));
+  each_unanswered(uid, [this](Unanswered& entry, Part& part) { answer_part(entry, part, numbers_of(part, *entry.batch)); });
   forget(uid);
 }
 
 void ClientSide::leave(metadata::QueueUid uid) {
-  for (Unanswered& entry : unanswered_)
-    for (Part& part : entry.parts)
-      if (part.uid == uid && !part.done) {
-        entry.batch->lost = true;
-        answer_part(entry, part, {});
-      }
+  each_unanswered(uid, [this](Unanswered& entry, Part& part) {
+    entry.batch->lost = true;
+    answer_part(entry, part, {});
+  });
   tell_answered();
   std::vector<std::function<void()>> left;
   std::set<HolderId> holders;
-  for (auto it = consumers_.begin(); it != consumers_.end();) {
-    if (it->second.uid != uid) {
-      ++it;
-      continue;
-    }
-    take_rest(it->second, it->first);
-    if (it->second.stage == Stage::leaving) left.push_back(std::move(it->second.left));
-    holders.insert(it->first);
-    it = consumers_.erase(it);
+  for (const HolderId holder : consumers_.ids_of(uid)) {
+    Consumer& consumer = consumers_.at(holder);
+    take_rest(consumer, holder);
+    if (consumer.stage == Stage::leaving) left.push_back(std::move(consumer.left));
+    holders.insert(holder);
+    consumers_.erase(holder);
   }
   // A get that is on its way still may find the queue led there again: nobody waits for what it brings.
-  for (const auto& [id, request] : requests_)
-    if (request.uid == uid && request.holder != 0) holders.insert(request.holder);
+  for (const std::uint64_t id : requests_.ids_of(uid))
+    if (const HolderId holder = requests_.at(id).holder; holder != 0) holders.insert(holder);
   for (const HolderId holder : holders) {
     if (!reachable_) break;
     Out out = op(Op::release);
@@ -298,7 +290,7 @@ void ClientSide::leave(metadata::QueueUid uid) {
     out.num(holder);
   }
   for (const auto& done : left) done();
-  fail_requests([uid](const Request& r) { return r.uid == uid; }, QueueError::home_down);
+  fail_requests(requests_.ids_of(uid), QueueError::home_down);
 }
 
 void ClientSide::attach(metadata::QueueUid uid, std::uint64_t term, const Attachment& attachment) {
@@ -339,8 +331,8 @@ void ClientSide::on_loss(Loss loss) {
       answer_part(entry, part, numbers_of(part, *entry.batch));
     }
   if (loss != Loss::node_down) resend();  // before anything new
-  cancel_consumers([](const Consumer& c) { return c.stage != Stage::asked; });
-  fail_requests([](const Request&) { return true; }, QueueError::home_down);
+  cancel_consumers(consumers_.ids());
+  fail_requests(requests_.ids(), QueueError::home_down);
   tell_answered();
 }
 

@@ -2,6 +2,7 @@
 // This node's clients and the queues of one peer: what they publish, consume and ask goes out over
 // the link and comes back as answers. Owner: Pipes.
 
+#include "node/queues/pipe/by_queue.h"
 #include "node/queues/pipe/host.h"
 #include "node/queues/pipe/link.h"
 
@@ -129,8 +130,10 @@ class ClientSide {
   /// Tells the home node what the channel's shared prefetch leaves, `exactly` or when it has used half of what it knows of.
   void allow(Consumer& consumer, HolderId holder, bool exactly);
   void finish_leaving(HolderId holder);
-  void fail_requests(const std::function<bool(const Request&)>& which, QueueError error);
-  void cancel_consumers(const std::function<bool(const Consumer&)>& which);
+  void fail_requests(const std::vector<std::uint64_t>& ids, QueueError error);
+  void cancel_consumers(const std::vector<HolderId>& holders);
+  /// Calls `each` for the parts of publishes to this queue that have no answer.
+  void each_unanswered(metadata::QueueUid uid, const std::function<void(Unanswered&, Part&)>& each);
 
   MemberId peer_;
   Link& link_;
@@ -140,6 +143,7 @@ class ClientSide {
 
   std::uint64_t next_id_{1};
   std::deque<Unanswered> unanswered_;
+  QueueIndex unanswered_ids_;  ///< of the parts that are not done
   std::size_t unanswered_bytes_{0};
   std::size_t done_{0};  ///< of unanswered_
   std::vector<PublishBatchRef> answered_;  ///< to be told
@@ -147,8 +151,8 @@ class ClientSide {
   std::uint64_t last_cut_{0};  ///< when this is the number of the link's cuts
 
   std::uint64_t next_request_{1};
-  std::map<std::uint64_t, Request> requests_;
-  std::map<HolderId, Consumer> consumers_;
+  ByQueue<Request> requests_;
+  ByQueue<Consumer> consumers_;
   std::vector<HolderId> resumed_;
   std::set<HolderId> crowded_;
 };

@@ -72,6 +72,7 @@ class HomeSide {
   void on_loss(Loss loss);
   /// A queue that lives here has come.
   void queue_appeared(metadata::QueueUid uid);
+  void queue_deleted(metadata::QueueUid uid) { used_.erase(uid); }
   void tick(Millis now);
   /// Writes the answers of this turn.
   void end_turn();

@@ -295,6 +295,10 @@ void Pipes::queue_appeared(metadata::QueueUid uid) {
   for (auto& [id, p] : peers_) p->home.queue_appeared(uid);
 }
 
+void Pipes::queue_deleted(metadata::QueueUid uid) {
+  for (auto& [id, p] : peers_) p->home.queue_deleted(uid);
+}
+
 bool Pipes::end_queue(MemberId home, metadata::QueueUid uid, DeleteIf condition,
                       std::function<void(const QueueDeletion&)> done) {
   Peer& at = peer(home);

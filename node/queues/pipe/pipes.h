@@ -115,6 +115,7 @@ class Pipes {
   void tell_serves(MemberId member, metadata::QueueUid uid, std::uint64_t term);
   void ask_who_leads(metadata::QueueUid uid);
   void queue_appeared(metadata::QueueUid uid);
+  void queue_deleted(metadata::QueueUid uid);
   /// Has a queue deleted by the member that serves it, if the condition holds there. False: that member's release cannot.
   bool end_queue(MemberId home, metadata::QueueUid uid, DeleteIf condition, std::function<void(const QueueDeletion&)> done);
   /// Direct replies to channels of another node (CNS-23).
