@@ -90,7 +90,8 @@ std::shared_ptr<ServedQueue> Queues::make_queue(metadata::QueueUid uid, std::uin
   const metadata::KeptDef& def = group->second->kept_def();
   const QueueSettings settings = links_.owner.settings_for(*def);
   if (led->stream) {
-    auto stream = std::make_shared<StreamQueue>(*def, settings, *this, *led->log, led->stream);
+    auto stream =
+        std::make_shared<StreamQueue>(*def, settings, *this, *led->log, led->stream, budget_);
     served_.emplace(uid, stream);
     figures_changed(uid);
     links_.stores.attach_stream(uid, stream);

@@ -6,7 +6,9 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <utility>
 
+#include "node/queues/queue/options.h"
 #include "node/queues/stream/stream_codec.h"
 
 namespace warren::broker {
@@ -21,10 +23,15 @@ struct CachedChunk {
   Position end() const { return first + count; }
 };
 
-/// Owner: a StreamQueue. Memory: at most `most` bytes of each of both.
+/// Owner: a StreamQueue. Memory: at most `most` bytes of each of both kinds, and an eighth of that
+/// while the node's queues are over their budget. The chunks count towards that budget.
 class ChunkCache {
  public:
-  explicit ChunkCache(std::size_t most) : most_(most) {}
+  /// `budget` outlives the cache.
+  ChunkCache(std::size_t most, MemoryBudget& budget) : most_(most), budget_(budget) {}
+  ~ChunkCache() { clear(); }
+  ChunkCache(const ChunkCache&) = delete;
+  ChunkCache& operator=(const ChunkCache&) = delete;
 
   /// The next chunk of the stream.
   void append(LogIndex entry, CachedChunk chunk);
@@ -34,11 +41,21 @@ class ChunkCache {
   const CachedChunk* find(LogIndex entry) const;
   /// A reader of this entry is at the end: it costs no disc.
   bool is_new(LogIndex entry) const { return !new_.empty() && new_.front().first <= entry; }
+  /// Every reader has passed the new chunks up to this entry.
+  void drop_new_through(LogIndex entry);
   void clear();
+  /// The stream is in use. take_used() tells whether it was since its last call.
+  void mark_used() { used_ = true; }
+  bool take_used() { return std::exchange(used_, false); }
   std::size_t memory_bytes() const { return new_bytes_ + old_bytes_; }
 
  private:
+  std::size_t limit() const { return budget_.over() ? most_ / 8 : most_; }
+  void drop_oldest_new();
+
   std::size_t most_;
+  MemoryBudget& budget_;
+  bool used_{false};
   std::deque<std::pair<LogIndex, CachedChunk>> new_;
   std::map<LogIndex, CachedChunk> old_;
   std::deque<LogIndex> old_order_;  ///< as they came

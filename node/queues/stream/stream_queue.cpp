@@ -22,14 +22,15 @@ constexpr Millis kClockBehindMs = 10;
 }  // namespace
 
 StreamQueue::StreamQueue(metadata::QueueDef def, QueueSettings settings, QueueHost& host,
-                         QueueLog& log, std::shared_ptr<const StreamIndex> index)
+                         QueueLog& log, std::shared_ptr<const StreamIndex> index,
+                         MemoryBudget& memory)
     : def_(std::move(def)),
       retention_(settings.retention),
       host_(host),
       log_(log),
       index_(std::move(index)),
       taken_{index_->producers(), index_->transfers()},
-      cache_(kCacheBytes),
+      cache_(kCacheBytes, memory),
       next_(index_->next()),
       last_(index_->last_entry()),
       durable_(last_),
@@ -116,6 +117,11 @@ void StreamQueue::on_durable(LogIndex up_to) {
 
 // ---- retention ----------------------------------------------------------------------------------
 
+/// Requires: there is a maximum age. It may be as large as a Millis can be.
+Millis StreamQueue::ms_until_too_old(const StreamIndex::Segment& segment) const {
+  return retention_.max_age_ms - std::max<Millis>(0, host_.wall_ms() - segment.last_ms);
+}
+
 /// Whole segments, never the last.
 void StreamQueue::drop_old() {
   const auto& segments = index_->segments();
@@ -124,8 +130,7 @@ void StreamQueue::drop_old() {
   for (; gone + 1 < segments.size(); ++gone) {
     const bool long_enough = retention_.max_length_bytes < 0 ||
                              bytes <= static_cast<std::uint64_t>(retention_.max_length_bytes);
-    const bool young = retention_.max_age_ms < 0 ||
-                       segments[gone].last_ms + retention_.max_age_ms > host_.wall_ms();
+    const bool young = retention_.max_age_ms < 0 || ms_until_too_old(segments[gone]) > 0;
     if (long_enough && young) break;
     bytes -= segments[gone].bytes;
   }
@@ -337,6 +342,11 @@ void StreamQueue::pump() {
     if (step == Step::turn_used) break;
   }
   next_reader_ = at == readers_.end() ? 0 : at->first + 1;
+  LogIndex passed = durable_;
+  for (const auto& [holder, reader] : readers_)
+    passed = std::min(passed, reader.entry != 0 ? reader.entry - 1 : reader.through);
+  cache_.drop_new_through(passed);
+  cache_.mark_used();
   if (more) want_pump();
   if (budget_.awaited()) want_timer();
 }
@@ -352,7 +362,7 @@ void StreamQueue::want_timer() {
   const Millis now = host_.steady_ms();
   if (budget_.awaited()) return host_.want_timer(*this, now + 1);
   if (retention_.max_age_ms < 0 || index_->segments().size() < 2) return;
-  const Millis due = index_->segments().front().last_ms + retention_.max_age_ms - host_.wall_ms();
+  const Millis due = ms_until_too_old(index_->segments().front());
   constexpr Millis kSoon = 100, kLate = 60'000;
   host_.want_timer(*this, now + std::clamp(due, kSoon, kLate));
 }
@@ -366,6 +376,20 @@ void StreamQueue::on_timer() {
 
 void StreamQueue::trim() {
   if (!over()) cache_.clear();
+}
+
+/// A reader that has stopped inside a chunk reads it again when it goes on.
+void StreamQueue::shrink_if_idle() {
+  if (over() || cache_.take_used()) return;
+  cache_.clear();
+  waiting_.shrink();
+  for (auto& [holder, reader] : readers_) {
+    reader.held.shrink();
+    if (reader.chunk.count == 0) continue;
+    reader.wanted = reader.chunk.first;
+    reader.entry = reader.through;
+    reader.chunk = {};
+  }
 }
 
 void StreamQueue::set_paused(bool paused) {

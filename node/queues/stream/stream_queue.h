@@ -25,10 +25,10 @@ namespace warren::broker {
 /// 3. it holds at most its prefetch.
 class StreamQueue final : public ServedQueue {
  public:
-  /// `index`: what this member's copy knows; it goes on with the group. `host` and `log` outlive
-  /// the queue.
+  /// `index`: what this member's copy knows; it goes on with the group. `host`, `log` and `memory`
+  /// outlive the queue.
   StreamQueue(metadata::QueueDef def, QueueSettings settings, QueueHost& host, QueueLog& log,
-              std::shared_ptr<const StreamIndex> index);
+              std::shared_ptr<const StreamIndex> index, MemoryBudget& memory);
 
   // ---- QueueEndpoint, ServedQueue
   using ServedQueue::subscribe, ServedQueue::unsubscribe, ServedQueue::take_over;
@@ -91,6 +91,7 @@ class StreamQueue final : public ServedQueue {
   };
   enum class Step : std::uint8_t { waits, share_used, turn_used };
 
+  void shrink_if_idle() override;
   void append(PublishBatch& batch, std::span<const RecordRef> records);
   bool came_again(const PublishBatch& batch, std::span<const RecordRef> records) const;
   void answer_at(LogIndex entry, PublishBatch& batch, std::span<const RecordRef> records);
@@ -103,6 +104,7 @@ class StreamQueue final : public ServedQueue {
   bool wants(const Reader& reader) const;
   void want_pump();
   void want_timer();
+  Millis ms_until_too_old(const StreamIndex::Segment& segment) const;
   void drop_old();
   void end(QueueError why);
   /// Deleted or deposed.

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <functional>
 
 #include "node/message/properties.h"
 
@@ -86,6 +87,7 @@ Result<StreamFilter> parse_stream_filter(const FieldTable& arguments, std::strin
                      fmt::format("expected text or a list of texts, got {}", each.type_name()));
     out.values.push_back(*text);
   }
+  std::sort(out.values.begin(), out.values.end());
   return out;
 }
 
@@ -96,7 +98,7 @@ bool StreamFilter::passes(std::string_view properties) const {
   amqp::RawPair pair;
   for (std::string_view pairs = scan.headers; amqp::take_pair(pairs, pair);)
     if (pair.name == kFilterValue && pair.value.tag == 'S')
-      return std::find(values.begin(), values.end(), pair.value.payload) != values.end();
+      return std::binary_search(values.begin(), values.end(), pair.value.payload, std::less<>());
   return match_unfiltered;
 }
 

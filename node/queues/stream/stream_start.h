@@ -43,8 +43,8 @@ Result<StreamStart> parse_stream_start(const FieldTable& arguments,
 
 /// Messages whose header x-stream-filter-value is one of these. Without values: all messages.
 struct StreamFilter {
-  std::vector<std::string> values;
-  bool match_unfiltered{false};  ///< also those without the header
+  std::vector<std::string> values;  ///< sorted
+  bool match_unfiltered{false};     ///< also those without the header
   /// `properties` as the message has them.
   bool passes(std::string_view properties) const;
 };

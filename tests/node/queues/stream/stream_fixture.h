@@ -43,7 +43,7 @@ class StreamTest : public ::testing::Test {
   void lead() {
     if (queue_) queue_->on_deposed();
     log_.records.resize(committed_);
-    queue_ = std::make_unique<StreamQueue>(def_, settings_, host_, log_, machine_.index());
+    queue_ = std::make_unique<StreamQueue>(def_, settings_, host_, log_, machine_.index(), budget_);
     EXPECT_TRUE(queue_->take_over());
   }
   void settings(StreamRetention retention) {
@@ -118,6 +118,7 @@ class StreamTest : public ::testing::Test {
 
   metadata::QueueDef def_;
   QueueSettings settings_;
+  MemoryBudget budget_;
   FakeHost host_;
   Log log_;
   StreamMachine machine_{[](const Error& error) { ADD_FAILURE() << error.text; }};

@@ -93,6 +93,74 @@ TEST_F(StreamTest, STR_09_old_segments_go_by_age_without_new_messages) {
   EXPECT_EQ(machine_.index()->messages(), 1U);
 }
 
+TEST_F(StreamTest, STR_09_the_largest_age_drops_nothing) {
+  for (const std::int64_t age : {*parse_max_age_ms("292471208Y"), std::int64_t{INT64_MAX}}) {
+    settings({age, -1, 100});
+    for (int i = 0; i < 5; ++i) publish({std::string(200, 'x')});
+    run();
+    host_.clock.advance(100'000);
+    queue_->on_timer();
+    run();
+  }
+  EXPECT_EQ(machine_.index()->messages(), 10U);
+}
+
+TEST_F(StreamTest, ChunksThatAllReadersHavePassedLeaveMemory) {
+  FakeSink fast, slow;
+  ASSERT_EQ(queue_->subscribe(spec(1, "next"), fast), QueueError::none);
+  ASSERT_EQ(queue_->subscribe(spec(2, "next", 1), slow), QueueError::none);
+  for (int i = 0; i < 10; ++i) publish({std::string(10'000, 'x')});
+  run();
+  EXPECT_GE(budget_.used(), 90'000U) << "they count towards the memory of all queues";
+  queue_->unsubscribe(2);
+  queue_->pump();
+  EXPECT_EQ(fast.got.size(), 10U);
+  EXPECT_EQ(budget_.used(), 0U);
+}
+
+TEST_F(StreamTest, AStreamKeepsLessWhileAllQueuesAreOverTheBudget) {
+  budget_ = MemoryBudget(0);
+  FakeSink slow;
+  ASSERT_EQ(queue_->subscribe(spec(1, "next", 1), slow), QueueError::none);
+  for (int i = 0; i < 40; ++i) publish({std::string(100'000, 'x')});
+  EXPECT_LE(budget_.used(), 1U << 20);
+  EXPECT_EQ(read("first").size(), 40U);
+  queue_.reset();
+  EXPECT_EQ(budget_.used(), 0U);
+}
+
+TEST_F(StreamTest, AnIdleStreamKeepsNoChunkAndItsReaderGoesOn) {
+  FakeSink sink;
+  ASSERT_EQ(queue_->subscribe(spec(1, "next", 1), sink), QueueError::none);
+  publish({"a", "b", "c"});
+  publish({"d"});
+  ServedQueue& served = *queue_;
+  for (Position p = 1; p <= 4; ++p) {
+    run();
+    for (int i = 0; i < 2; ++i) served.shrink_if_idle();
+    EXPECT_EQ(budget_.used(), 0U);
+    queue_->settle(1, {&p, 1}, Settle::ack);
+  }
+  EXPECT_EQ(sink.bodies(), (Bodies{"a", "b", "c", "d"}));
+}
+
+/// Each value against each message would be billions of comparisons.
+TEST_F(StreamTest, STR_13_many_filter_values_are_searched) {
+  constexpr int kValues = 100'000;
+  FieldArray values;
+  for (int i = kValues; i > 0; --i) values.emplace_back(std::to_string(2 * i));
+  FieldTable arguments;
+  arguments.set("x-stream-filter", FieldValue(std::move(values)));
+  const auto filter = parse_stream_filter(arguments);
+  ASSERT_TRUE(filter);
+  amqp::BasicProperties properties;
+  properties.headers = FieldTable();
+  for (int i = 1; i <= 2 * kValues; i += 5) {
+    properties.headers->set("x-stream-filter-value", FieldValue(std::to_string(i)));
+    ASSERT_EQ(filter->passes(amqp::encode_properties(properties)), i % 2 == 0) << i;
+  }
+}
+
 TEST_F(StreamTest, STR_09_a_reader_behind_goes_on_at_the_new_start) {
   settings({-1, -1, 100});
   for (int i = 0; i < 10; ++i) publish({std::string(200, static_cast<char>('a' + i))});
