@@ -107,7 +107,7 @@ class FakeGroup {
     std::unique_ptr<QueueMachine> machine;
     LogIndex applied{0};
   };
-  const QueueOptions options_;
+  const QueueOptions options_{};
   MemoryBudget budget_;
   ReadingOwner copy_owner_;
   std::map<MemberId, Copy> copies_;

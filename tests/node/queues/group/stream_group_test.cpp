@@ -131,7 +131,7 @@ TEST_F(StreamGroupTest, STR_03_an_unreadable_offset_ends_the_channel_only) {
   EXPECT_NE(close.reply_text.find("'bogus'"), std::string_view::npos);
 }
 
-TEST_F(StreamGroupTest, STR_05_automatic_acknowledgement_and_nack_end_the_connection) {
+TEST_F(StreamGroupTest, STR_05_automatic_acknowledgement_is_refused_and_a_nack_acknowledges) {
   auto& automatic = client_on(1);
   ask(automatic, amqp::BasicQos{0, 5, false});
   auto answer = ask(automatic, consume_method("first", true));
@@ -145,9 +145,10 @@ TEST_F(StreamGroupTest, STR_05_automatic_acknowledgement_and_nack_end_the_connec
   amqp::BasicNack nack;
   nack.delivery_tag = 1;
   nack.requeue = true;
-  answer = ask(reader, nack);
-  ASSERT_EQ(answer.id(), amqp::ConnectionClose::kId);
-  EXPECT_EQ(answer.frame.as<amqp::ConnectionClose>().reply_code, 540);
+  reader.send(1, nack);
+  run();
+  EXPECT_TRUE(reader.receive().empty());
+  EXPECT_EQ(stats().counters.ack, 1U);
 }
 
 }  // namespace

@@ -111,7 +111,7 @@ TEST_F(QueueDepartures, QUE12_PerMessageTtlWithoutQueueTtlSurvivesARestart) {
   make(durable);
   publish({{"a", true, 0, 100}});
   run();
-  queue_->checkpoint();
+  checkpoint();
   restart();
   run();
   EXPECT_EQ(ready(), 1u);
@@ -360,7 +360,7 @@ TEST_F(QueueDepartures, DLX01_RejectedWithItsBodyOnDisc) {
   settle(1, {sink.got[0].position, sink.got[3].position}, Settle::reject);
   EXPECT_EQ(unacked(), 5u) << "still there until the exchange has it";
   queue_->check_invariants();
-  queue_->checkpoint();
+  checkpoint();
   run();
   EXPECT_EQ(dead_bodies(), (Bodies{"0", "3"}));
   EXPECT_EQ(unacked(), 3u);
@@ -413,7 +413,7 @@ TEST_F(QueueDepartures, CNS18_CountsSurviveARestart) {
   EXPECT_EQ(second.got[0].delivery_count, 1u);
   settle(2, {second.got[0].position}, Settle::requeue);
   run();
-  queue_->checkpoint();
+  checkpoint();
   restart();
   FakeSink& third = consume(3, prefetch(1));
   run();
@@ -428,7 +428,7 @@ TEST_F(QueueDepartures, QUE16_PrioritiesHighFirstFifoInside) {
   run();
   restart();
   publish({{"f4", true, 4}, {"g0", true, 0}});
-  queue_->checkpoint();
+  checkpoint();
   restart();
   FakeSink& sink = consume(1, auto_ack());
   run();

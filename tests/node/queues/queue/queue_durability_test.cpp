@@ -4,23 +4,31 @@
 namespace warren::broker::test {
 namespace {
 
-class QueueDurability : public QueueTest {};
+class JournalDurability : public QueueTest {};
 
-TEST_F(QueueDurability, PUB03_TransientIsConfirmedAtOnce) {
+/// The parameter: the queue is in the journal, not in a group.
+class QueueDurability : public QueueTest, public ::testing::WithParamInterface<bool> {
+ protected:
+  Kind logged() const { return GetParam() ? journal : durable; }
+};
+INSTANTIATE_TEST_SUITE_P(Logs, QueueDurability, ::testing::Bool(),
+                         [](const auto& test) { return test.param ? "journal" : "group"; });
+
+TEST_P(QueueDurability, PUB03_TransientIsConfirmedAtOnce) {
   make();
   publish({{"a"}}, 1);
   EXPECT_TRUE(publisher_.is_settled(1));
 }
 
-TEST_F(QueueDurability, PUB03_NonPersistentOnDurableIsConfirmedAtOnceAndNotLogged) {
-  make(durable);
+TEST_P(QueueDurability, PUB03_NonPersistentOnDurableIsConfirmedAtOnceAndNotLogged) {
+  make(logged());
   publish({{"a", false}}, 1);
   EXPECT_TRUE(publisher_.is_settled(1));
   EXPECT_EQ(log_->appends, 0);
 }
 
-TEST_F(QueueDurability, PUB03_PersistentIsConfirmedOnlyWhenDurable) {
-  make(durable);
+TEST_P(QueueDurability, PUB03_PersistentIsConfirmedOnlyWhenDurable) {
+  make(logged());
   publish({{"a"}}, 1);
   publish({{"b"}, {"c"}}, 2);
   FakeSink& sink = consume(1, auto_ack());
@@ -34,8 +42,8 @@ TEST_F(QueueDurability, PUB03_PersistentIsConfirmedOnlyWhenDurable) {
   EXPECT_EQ(sink.got.size(), 3u);
 }
 
-TEST_F(QueueDurability, ConsumedBeforeDurable) {
-  make(durable);
+TEST_P(QueueDurability, ConsumedBeforeDurable) {
+  make(logged());
   FakeSink& sink = consume(1, auto_ack());
   publish({{"a"}}, 1);
   queue_->pump();
@@ -47,8 +55,8 @@ TEST_F(QueueDurability, ConsumedBeforeDurable) {
   EXPECT_EQ(ready(), 0u);
 }
 
-TEST_F(QueueDurability, QUE36_PersistentSurviveOthersDoNot) {
-  make(durable);
+TEST_P(QueueDurability, QUE36_PersistentSurviveOthersDoNot) {
+  make(logged());
   publish({{"p1", true}, {"n1", false}, {"p2", true}});
   publish({{"n2", false}});
   restart();
@@ -60,17 +68,17 @@ TEST_F(QueueDurability, QUE36_PersistentSurviveOthersDoNot) {
   EXPECT_EQ(queue_->stats().persistent, 0u);
 }
 
-TEST_F(QueueDurability, QUE36_QuorumKeepsEverything) {
+TEST_P(QueueDurability, QUE36_QuorumKeepsEverything) {
   def_.type = metadata::QueueType::quorum;
-  make(durable);
+  make(logged());
   publish({{"n", false}}, 1);
   EXPECT_FALSE(publisher_.is_settled(1));
   restart();
   EXPECT_EQ(get(), "n");
 }
 
-TEST_F(QueueDurability, UnsyncedIsLostSyncedIsNot) {
-  make(durable);
+TEST_P(QueueDurability, UnsyncedIsLostSyncedIsNot) {
+  make(logged());
   publish({"a", "b"});
   sync();
   publish({"c"});
@@ -82,8 +90,8 @@ TEST_F(QueueDurability, UnsyncedIsLostSyncedIsNot) {
   EXPECT_EQ(sink.bodies(), (Bodies{"a", "b", "d"}));
 }
 
-TEST_F(QueueDurability, CNS17_RedeliveredAfterACrashOnlyIfMaybeDelivered) {
-  make(durable);
+TEST_P(QueueDurability, CNS17_RedeliveredAfterACrashOnlyIfMaybeDelivered) {
+  make(logged());
   options_.watermark_reserve = 2;
   publish_numbered(0, 10);
   sync();
@@ -98,8 +106,8 @@ TEST_F(QueueDurability, CNS17_RedeliveredAfterACrashOnlyIfMaybeDelivered) {
   EXPECT_FALSE(again.got[9].redelivered);
 }
 
-TEST_F(QueueDurability, NeverDeliveredIsNeverFlagged) {
-  make(durable);
+TEST_P(QueueDurability, NeverDeliveredIsNeverFlagged) {
+  make(logged());
   publish_numbered(0, 5);
   restart();
   FakeSink& sink = consume(1, auto_ack());
@@ -108,8 +116,8 @@ TEST_F(QueueDurability, NeverDeliveredIsNeverFlagged) {
   EXPECT_EQ(sink.got.size(), 5u);
 }
 
-TEST_F(QueueDurability, RemovalsOfATurnAreOneRecord) {
-  make(durable);
+TEST_P(QueueDurability, RemovalsOfATurnAreOneRecord) {
+  make(logged());
   consume(1, auto_ack());
   publish_numbered(0, 100);
   publish_numbered(100, 100);
@@ -118,8 +126,8 @@ TEST_F(QueueDurability, RemovalsOfATurnAreOneRecord) {
   EXPECT_EQ(log_->lazy, 1);
 }
 
-TEST_F(QueueDurability, ACheckpointStandsForEverythingBefore) {
-  make(durable);
+TEST_P(QueueDurability, ACheckpointStandsForEverythingBefore) {
+  make(logged());
   publish_numbered(0, 10);
   publish_numbered(10, 10);
   FakeSink& sink = consume(1, prefetch(15));
@@ -127,7 +135,7 @@ TEST_F(QueueDurability, ACheckpointStandsForEverythingBefore) {
   const auto p = sink.positions();
   settle(1, {p[0], p[1], p[5], p[12]});
   run();
-  queue_->checkpoint();
+  checkpoint();
   settle(1, {p[6]});
   run();
   restart();
@@ -137,9 +145,9 @@ TEST_F(QueueDurability, ACheckpointStandsForEverythingBefore) {
   EXPECT_EQ(queue_->stats().ready_bytes, 6u + 2u * 9u) << "2 3 4 7 8 9, and nine of two digits";
 }
 
-TEST_F(QueueDurability, CheckpointsAreWrittenByVolume) {
+TEST_F(JournalDurability, CheckpointsAreWrittenByVolume) {
   options_.checkpoint_bytes = 4096;
-  make(durable);
+  make(journal);
   consume(1, auto_ack());
   for (int i = 0; i < 100; ++i) {
     publish({{std::string(100, 'x')}});
@@ -151,10 +159,10 @@ TEST_F(QueueDurability, CheckpointsAreWrittenByVolume) {
   EXPECT_EQ(ready(), 0u);
 }
 
-TEST_F(QueueDurability, ACheckpointWithManyReturnsIsOnePass) {
+TEST_F(JournalDurability, ACheckpointWithManyReturnsIsOnePass) {
   constexpr int kBatches = 30'000, kTogether = 16;  // each with each would be seven billion
   def_.type = metadata::QueueType::quorum;
-  make(durable);
+  make(journal);
   std::vector<Position> odd, even;
   for (int i = 0; i < kBatches; ++i) publish_numbered(0, kTogether);
   for (Position p = 1; p <= kBatches * kTogether; ++p) (p % 2 != 0 ? odd : even).push_back(p);
@@ -168,16 +176,16 @@ TEST_F(QueueDurability, ACheckpointWithManyReturnsIsOnePass) {
   queue_->unsubscribe(1);
   settle(1, odd);
   settle(1, even, Settle::requeue);
-  queue_->checkpoint();
+  checkpoint();
   restart();
   EXPECT_EQ(ready(), even.size());
 }
 
-TEST_F(QueueDurability, BacklogLeavesMemoryAndComesBack) {
+TEST_P(QueueDurability, BacklogLeavesMemoryAndComesBack) {
   options_.resident_bytes_max = 8192;
   options_.resident_bytes_min = 1024;
   options_.read_ahead_bytes = 1024;
-  make(durable);
+  make(logged());
   Bodies expected;
   for (int i = 0; i < 200; ++i) {
     const std::string body = std::to_string(i) + std::string(100, '.');
@@ -201,9 +209,9 @@ TEST_F(QueueDurability, BacklogLeavesMemoryAndComesBack) {
   EXPECT_EQ(budget_.used(), 0u);
 }
 
-TEST_F(QueueDurability, UnackedBodiesLeaveMemoryToo) {
+TEST_P(QueueDurability, UnackedBodiesLeaveMemoryToo) {
   options_.resident_bytes_max = 4096;
-  make(durable);
+  make(logged());
   FakeSink& sink = consume(1);
   Bodies expected;
   for (int i = 0; i < 200; ++i) {
@@ -220,8 +228,8 @@ TEST_F(QueueDurability, UnackedBodiesLeaveMemoryToo) {
   EXPECT_LE(budget_.used(), 4096u + 200u);
 }
 
-TEST_F(QueueDurability, APurgeIsAnsweredWhenItHolds) {
-  make(durable);
+TEST_P(QueueDurability, APurgeIsAnsweredWhenItHolds) {
+  make(logged());
   publish_numbered(0, 6);
   run();
   std::optional<std::uint64_t> removed;
@@ -234,8 +242,8 @@ TEST_F(QueueDurability, APurgeIsAnsweredWhenItHolds) {
   EXPECT_EQ(ready(), 0U);
 }
 
-TEST_F(QueueDurability, SettlementsAreKnownToHold) {
-  make(durable);
+TEST_P(QueueDurability, SettlementsAreKnownToHold) {
+  make(logged());
   FakeSink& sink = consume(1);
   publish_numbered(0, 3);
   run();
@@ -253,8 +261,8 @@ TEST_F(QueueDurability, SettlementsAreKnownToHold) {
   EXPECT_EQ(ready(), 1U);
 }
 
-TEST_F(QueueDurability, AnIdleQueueIsSmall) {
-  make(durable);
+TEST_P(QueueDurability, AnIdleQueueIsSmall) {
+  make(logged());
   EXPECT_LE(queue_->stats().memory_bytes, 2048u);
   FakeSink& sink = consume(1, prefetch(100));
   for (int i = 0; i < 100; ++i) publish_numbered(i, 10);
@@ -270,8 +278,8 @@ TEST_F(QueueDurability, AnIdleQueueIsSmall) {
   EXPECT_LE(queue_->stats().memory_bytes, 4096u);
 }
 
-TEST_F(QueueDurability, DamagedBodiesStopTheQueue) {
-  make(durable);
+TEST_P(QueueDurability, DamagedBodiesStopTheQueue) {
+  make(logged());
   publish({"a"});
   restart();
   log_->records.begin()->second.back() ^= 1;
@@ -281,8 +289,8 @@ TEST_F(QueueDurability, DamagedBodiesStopTheQueue) {
   EXPECT_EQ(queue_->stats().state, "crashed");
 }
 
-TEST_F(QueueDurability, DamagedRecordsAreRefused) {
-  make(durable);
+TEST_F(JournalDurability, DamagedRecordsAreRefused) {
+  make(journal);
   publish({"a", "b"});
   sync();
   const std::string good = log_->records.begin()->second;

@@ -3,6 +3,7 @@
 // a hand-moved clock, consumers that remember what they got.
 
 #include "node/queues/queue/queue.h"
+#include "tests/node/queues/queue/fake_copy.h"
 
 #include <gtest/gtest.h>
 
@@ -16,9 +17,18 @@
 
 namespace warren::broker::test {
 
-/// A log in memory. Nothing is durable until sync(); crash() loses what was not.
+/// A log in memory. Nothing is durable until sync(); crash() loses what was not. It is the
+/// journal of a node until lead() makes it the log of a group whose only member is this node.
 class FakeLog final : public QueueLog {
  public:
+  /// Starts the node's copy from what is on the disc, and gives its ledger for the next leader.
+  std::shared_ptr<Ledger> lead() {
+    copy = std::make_unique<FakeCopy>(rows, covers, records);
+    return copy->lead(last);
+  }
+  bool replicated() const override { return copy != nullptr; }
+  bool shared() const override { return copy == nullptr; }
+  bool alone() const override { return copy != nullptr; }
   LogIndex append(std::string head, std::string_view tail, BlockRef) override {
     ++appends;
     head.append(tail);
@@ -46,6 +56,7 @@ class FakeLog final : public QueueLog {
   /// Everything up to `index` reaches the disc, with the checkpoints written by then.
   void sync(LogIndex index) {
     durable = std::max(durable, index);
+    if (copy) copy->apply(records, durable);
     while (!pending_.empty() && pending_.front().after <= durable) {
       auto& c = pending_.front();
       for (auto& [key, value] : c.rows) {
@@ -58,6 +69,12 @@ class FakeLog final : public QueueLog {
       });
       pending_.pop_front();
     }
+  }
+  /// The copy writes a checkpoint of what is durable, and the entries that it does not need go.
+  void checkpoint_copy() {
+    ++checkpoints;
+    covers = durable;
+    copy->checkpoint(rows, records);
   }
   /// The machine loses power.
   void crash() {
@@ -78,6 +95,7 @@ class FakeLog final : public QueueLog {
   LogIndex last{0}, durable{0}, covers{0};
   std::deque<LogIndex> reads;
   int appends{0}, lazy{0}, checkpoints{0};
+  std::unique_ptr<FakeCopy> copy;  ///< null: a journal
 
  private:
   std::deque<Pending> pending_;
@@ -250,16 +268,34 @@ inline PublishBatchRef make_batch(Publisher& publisher, const std::vector<Messag
 
 class QueueTest : public ::testing::Test {
  protected:
-  enum Kind { transient, durable };
+  /// `durable`: a group of one copy, as on a lone node. `journal`: a durable queue of the first release.
+  enum Kind { transient, durable, journal };
 
   Queue& make(Kind kind = transient, QueueSettings settings = {}) {
     settings_ = std::move(settings);
     def_.vhost = "/";
     def_.name = "q";
-    def_.durable = kind == durable;
-    log_ = kind == durable ? std::make_unique<FakeLog>() : nullptr;
-    queue_ = std::make_unique<Queue>(def_, settings_, host_, log_.get(), budget_, options_);
+    def_.durable = kind != transient;
+    queue_.reset();
+    log_ = kind != transient ? std::make_unique<FakeLog>() : nullptr;
+    if (kind == durable)
+      lead_copy();
+    else
+      queue_ = std::make_unique<Queue>(def_, settings_, host_, log_.get(), budget_, options_);
     return *queue_;
+  }
+  void lead_copy() {
+    queue_ = std::make_unique<Queue>(def_, settings_, host_, *log_, log_->lead(), budget_, options_);
+    while (!queue_->take_over()) {
+    }
+    queue_->check_invariants();
+  }
+  /// Writes a checkpoint; a copy writes it of what is durable.
+  void checkpoint() {
+    if (!log_->copy) return queue_->checkpoint();
+    queue_->pump();
+    sync();
+    log_->checkpoint_copy();
   }
   /// Loses power and starts again from what is on the disc.
   void crash() {
@@ -274,15 +310,15 @@ class QueueTest : public ::testing::Test {
     start();
   }
   void start() {
+    replayed_ = static_cast<int>(std::distance(log_->records.upper_bound(log_->covers), log_->records.end()));
+    if (log_->copy) return lead_copy();
     queue_ = std::make_unique<Queue>(def_, settings_, host_, log_.get(), budget_, options_);
     const std::vector<std::pair<std::string, std::string>> rows(log_->rows.begin(),
                                                                 log_->rows.end());
     if (!rows.empty()) {
       ASSERT_TRUE(queue_->restore(rows));
     }
-    replayed_ = 0;
-    for (const auto& [index, record] : log_->records) {
-      if (index > log_->covers) ++replayed_;  // the others are given too, and have to be ignored
+    for (const auto& [index, record] : log_->records) {  // also those that have to be ignored
       ASSERT_TRUE(queue_->replay(index, record, nullptr));
     }
     queue_->recovered();

@@ -480,7 +480,12 @@ class Model : public Publisher, public QueueHost {
     std::map<int, std::uint32_t> counts;
   };
   std::set<int> who_comes_back() {
-    FakeLog log = log_;
+    FakeLog log;
+    log.records = log_.records;
+    log.rows = log_.rows;
+    log.last = log_.last;
+    log.durable = log_.durable;
+    log.covers = log_.covers;
     MemoryBudget budget;
     FakeHost host;
     QueueSettings settings = settings_;

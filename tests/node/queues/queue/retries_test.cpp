@@ -74,7 +74,7 @@ TEST_F(RetriesTest, QUE_23_TheTimeSurvivesACrash) {
     host_.clock.advance(400);
     EXPECT_EQ(ready(), 2u);
     EXPECT_EQ(get(), std::nullopt);
-    queue_->checkpoint();
+    checkpoint();
   }
   advance(200);
   EXPECT_EQ(get(), "a");
