@@ -42,6 +42,7 @@ void Queues::keep_or_drop_copy(const metadata::QueueDef& def) {
 
 void Queues::drop_group(const metadata::QueueDef& def) {
   early_leaders_.erase(def.uid);
+  leaderships_.deleted(def.uid);
   const auto found = groups_.extract(def.uid);
   if (found.empty()) return;
   found.mapped()->on_deleted();
@@ -84,9 +85,7 @@ std::shared_ptr<ServedQueue> Queues::make_queue(metadata::QueueUid uid, std::uin
   if (!led) return nullptr;
   // Those behind the copy's end stay: their positions are not given again.
   if (led->ledger)
-    std::erase_if(holdings, [&, end = led->ledger->recorded().next](const Holding& held) {
-      return held.position >= led->disputed && held.position < end;
-    });
+    leaderships_.void_disputed(uid, {led->disputed, led->ledger->recorded().next}, holdings);
   const metadata::KeptDef& def = group->second->kept_def();
   const QueueSettings settings = links_.owner.settings_for(*def);
   if (led->stream) {

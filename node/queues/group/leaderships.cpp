@@ -53,6 +53,21 @@ void Leaderships::serve_if_ready(metadata::QueueUid uid) {
   host_.want_leadership_turn();
 }
 
+void Leaderships::void_disputed(metadata::QueueUid uid, Range now, std::vector<Holding>& holdings) {
+  constexpr Position kLostLead = Position{1} << 30;
+  if (now.first < now.end) {
+    Range& all = disputed_.try_emplace(uid, now).first->second;
+    all = {std::min(all.first, now.first), std::max(all.end, now.end)};
+  }
+  // Clients name what they hold to every later leader, too.
+  if (const auto found = disputed_.find(uid); found != disputed_.end())
+    std::erase_if(holdings, [range = found->second](const Holding& held) {
+      return held.position >= range.first && held.position < range.end;
+    });
+  // The queue gives no position up to an acknowledged one again.
+  if (now.first != ~Position{0}) holdings.push_back({0, now.end + kLostLead, 0});
+}
+
 void Leaderships::go_on() {
   if (taken_over_.empty()) return;
   // One step of one queue: others wait for this turn.

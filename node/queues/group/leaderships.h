@@ -4,6 +4,7 @@
 
 #include "base/seldom.h"
 #include "node/queues/pipe/host.h"
+#include "node/queues/queue/interval_set.h"
 #include "node/queues/queue/options.h"
 #include "node/queues/queue/served_queue.h"
 
@@ -45,6 +46,11 @@ class Leaderships {
   void won(metadata::QueueUid uid, std::uint64_t term);
   /// It does so no longer, or the queue is gone.
   void lost(metadata::QueueUid uid) { led_.erase(uid); }
+  void deleted(metadata::QueueUid uid) { disputed_.erase(uid); }
+  /// Takes out the holdings that may be of other messages than the queue's. A copy that went on alone may hold other messages
+  /// at the positions `now` than the lost copy has delivered, and the lost copy may have used many positions behind them.
+  /// `now.first` is QueueStores::LedLog::disputed.
+  void void_disputed(metadata::QueueUid uid, Range now, std::vector<Holding>& holdings);
   void on_attach(pipe::MemberId member, metadata::QueueUid uid, std::uint64_t term, Attachment attachment);
   void on_session_lost(pipe::MemberId member);
   /// Every 50 ms or so.
@@ -72,6 +78,7 @@ class Leaderships {
   const std::uint64_t self_;
   const QueueOptions& options_;
   std::map<metadata::QueueUid, Led> led_;
+  std::map<metadata::QueueUid, Range> disputed_;
   std::set<metadata::QueueUid> unserved_;  ///< of led_, and perhaps a few that are served by now
   std::set<metadata::QueueUid> taken_over_;  ///< the same, while that goes on
 };

@@ -194,18 +194,29 @@ Run* Ledger::open(Cursor& cursor, Position p) {
 
 bool Ledger::may_deliver(const Run& run, Position p, std::uint32_t reserve) {
   if (!may_leave(run) && !WARREN_MUTANT(62)) return false;
-  if (!run.logged() || run.covered) return true;
+  if (!needs_watermark(run)) return true;
   // Reserve on when half is used, so that a drain does not wait for the disc; but not again and
   // again for a little more.
   constexpr Position kBeyond = 64;  // a queue polled by basic.get: not one sync per message
-  const Position target = std::min(next_ + kBeyond, p + reserve);
+  // Messages that are not logged have no record on which the watermark could ride: it is reserved for those to come.
+  const Position target = run.logged() ? std::min(next_ + kBeyond, p + reserve) : p + reserve;
   if (p + reserve / 2 >= watermark_ && target > watermark_ &&
-      (p >= watermark_ || target - watermark_ >= reserve / 4)) {
-    watermark_ = target;
-    append_record(codec::encode_watermark(watermark_), {}, nullptr);
-    watermarks_.push_back({last_index_, watermark_});
-  }
+      (p >= watermark_ || target - watermark_ >= reserve / 4))
+    raise_watermark(target);
   return p < watermark_durable_;
+}
+
+void Ledger::raise_watermark(Position to) {
+  watermark_ = to;
+  append_record(codec::encode_watermark(watermark_), {}, nullptr);
+  watermarks_.push_back({last_index_, watermark_});
+}
+
+void Ledger::skip(Position known) {
+  constexpr Position kMost = Position{1} << 47;  // more is nobody's
+  if (known < next_ || known >= kMost) return;
+  next_ = known + 1 + options_->watermark_reserve;  // one record serves for its neighbours, too
+  raise_watermark(next_);
 }
 
 void Ledger::cool(Position p) {

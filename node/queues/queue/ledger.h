@@ -110,12 +110,11 @@ class Ledger {
   std::size_t one_run(const PublishBatch& batch, std::span<const RecordRef> records) const;
   /// Will any of them be logged? Who published a batch is told with the last run for which that is so.
   bool logs_any(const PublishBatch& batch, std::span<const RecordRef> records) const;
-  /// Clients know this position from a former leader: it is not given again.
-  void skip(Position known) {
-    constexpr Position kMost = Position{1} << 47;  // more is nobody's
-    if (known < kMost) next_ = std::max(next_, known + 1);
-  }
-  /// Answers the batch when the log is durable up to `index`; with `records`, when they may be confirmed.
+  /// Clients may know this position from a former leader: neither this leader nor a later one gives
+  /// it again.
+  void skip(Position known);
+  /// Answers the batch when the log is durable up to `index`; with `records`, when they may be
+  /// confirmed.
   void answer_at(LogIndex index, PublishBatch& batch, std::span<const RecordRef> records = {});
   LogIndex last_index() const { return last_index_; }
   /// What is known of messages that may come again.
@@ -135,7 +134,7 @@ class Ledger {
     return !committed_only_ || (!all_logged_ && log_->alone()) || ((!run.logged() || run.index <= durable_) && log_->surely_leads());
   }
   Position deliverable_end(const Run& run) const {
-    return !run.logged() || run.covered ? run.end() : watermark_durable_;
+    return needs_watermark(run) ? watermark_durable_ : run.end();
   }
   /// The body of `p` is not needed for a while: its run leaves memory if it can.
   void cool(Position p);
@@ -259,6 +258,12 @@ class Ledger {
   };
 
   LogIndex append_record(std::string head, std::string_view tail, BlockRef keep);
+  /// A client of another node may hold a message that is not logged after this node has lost it.
+  /// The watermark keeps the next leader from giving its position to another message.
+  bool needs_watermark(const Run& run) const {
+    return run.logged() ? !run.covered : copy_ && !log_->alone();
+  }
+  void raise_watermark(Position to);
   void gone(std::uint64_t run_id, Position first, std::uint64_t n, std::uint64_t body_bytes);
   void let_go(std::uint64_t run_id, Position first, std::uint64_t n);
   void note_removed(Position first, Position end, std::uint64_t body_bytes);
@@ -305,7 +310,7 @@ class Ledger {
   LogIndex awaited_{0};  ///< the last that was not appended lazily: a sync of it holds for all before
   LogIndex durable_{0};
   ChunkRing<Waiting, 4> waiting_;
-  Position watermark_{0};          ///< as appended
+  Position watermark_{0};  ///< as appended
   Position watermark_durable_{0};
   ChunkRing<std::pair<LogIndex, Position>, 3> watermarks_;  ///< appended, not durable
 

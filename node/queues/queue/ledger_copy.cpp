@@ -20,7 +20,8 @@ Ledger::Ledger(metadata::QueueUid queue, const QueueOptions& options, MemoryBudg
       copy_(new Copy{options, budget}) {}
 
 void Ledger::serve(const Recorded& from) {
-  next_ = from.next;
+  // A former leader may have delivered messages up to the watermark that no record holds.
+  next_ = copy_ ? std::max(from.next, from.watermark) : from.next;
   watermark_ = watermark_durable_ = WARREN_MUTANT(63) ? 0 : from.watermark;
   any_expiration_ = from.any_expiration;
   logged_ = from.tally;

@@ -589,9 +589,37 @@ TEST_F(ClassicCopyTest, APositionThatAClientKnowsIsNotGivenAgain) {
   FakeSink& again = consume(5);
   queue_->pump();
   commit();
-  EXPECT_EQ(again.positions(), std::vector<Position>{2});
+  ASSERT_EQ(again.bodies(), Bodies{"new"});
+  EXPECT_GT(again.got.front().position, 1U);
   settle(5, {1});
   EXPECT_EQ(queue_->stats().unacked, 1U) << "an acknowledgement of what is lost";
+}
+
+TEST_F(ClassicCopyTest, APositionIsNotGivenAgainByALeaderThatHearsNothingOfItsClient) {
+  lead_alone(1);
+  group_->neighbours = true;
+  publish({{"lost", false}});
+  FakeSink& sink = consume(5);
+  queue_->pump();
+  EXPECT_TRUE(sink.got.empty()) << "the disc does not know yet that its position is taken";
+  commit();
+  ASSERT_EQ(sink.positions(), std::vector<Position>{1});
+  const LogIndex records = group_->last;
+  for (int i = 0; i < 1'000; ++i) {
+    publish({{"lost", false}});
+    queue_->pump();
+  }
+  EXPECT_EQ(sink.got.size(), 1'001U);
+  EXPECT_EQ(group_->last, records) << "one record reserves many positions";
+  queue_->on_deposed();
+  lead_alone(2);
+  publish({{"confirmed"}});
+  commit();
+  queue_->on_deposed();
+  std::vector<Holding> acknowledged;
+  for (const Position p : sink.positions()) acknowledged.push_back({0, p, 4});
+  lead(3, acknowledged);
+  EXPECT_EQ(queue_->stats().ready, 1U);
 }
 
 TEST_F(ClassicCopyTest, PrioritiesOutliveTheirLeader) {
