@@ -3,6 +3,15 @@
 // make them survive. It decides nothing: the Dispatcher tells it what came and what went.
 // Owner: the queue's thread. Pure.
 
+#include <boost/container/deque.hpp>
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <span>
+#include <utility>
+#include <vector>
+
 #include "base/seldom.h"
 #include "node/queues/queue/log_codec.h"
 #include "node/queues/queue/options.h"
@@ -11,16 +20,6 @@
 #include "node/queues/queue/repeats.h"
 #include "node/queues/queue/run_table.h"
 #include "node/queues/queue/transfers.h"
-
-#include <boost/container/deque.hpp>
-
-#include <functional>
-#include <map>
-#include <memory>
-#include <set>
-#include <span>
-#include <utility>
-#include <vector>
 
 namespace warren::broker {
 
@@ -66,14 +65,16 @@ class LiveSource {
   virtual void live_in(Position first, Position end, std::vector<Range>& out) = 0;
 };
 
-/// What the records of a log say, up to the last one read. The same on every member of a group at the same index.
+/// What the records of a log say, up to the last one read. The same on every member of a group at
+/// the same index.
 struct Recorded {
   LogIndex index{0};
   Position next{1};
   Position watermark{0};
   bool any_expiration{false};
-  bool unfinished{false};  ///< the record behind `index` is replayed in part: it comes again, in another turn, before the next one
-  Tally tally;  ///< of what lives
+  bool unfinished{false};  ///< the record behind `index` is replayed in part: it comes again, in
+                           ///< another turn, before the next one
+  Tally tally;             ///< of what lives
   IntervalSet live;
   Seldom<std::map<Position, codec::Returns>> failures;
   Producers producers;
@@ -81,13 +82,14 @@ struct Recorded {
   std::uint64_t hint{0};  ///< run of the last record read
 };
 
-/// Two uses. The ledger of a queue in one place reads its records once, at the start. The ledger of a copy reads them as
-/// long as the copy lives (`Recorded`), and while this member leads, the queue is served from it too: what the queue does
-/// shows at once, what its records say when the group has agreed on them (ledger_copy.cpp).
-/// Invariants: 1. a message is removed once; 2. records are appended in the order of what happened;
+/// Two uses. The ledger of a queue in one place reads its records once, at the start. The ledger of
+/// a copy reads them as long as the copy lives (`Recorded`), and while this member leads, the queue
+/// is served from it too: what the queue does shows at once, what its records say when the group
+/// has agreed on them (ledger_copy.cpp). Invariants: 1. a message is removed once; 2. records are
+/// appended in the order of what happened;
 /// 3. a run without a block is in the log or in a page; 4. log == nullptr: nothing is logged;
-/// 5. a copy's logged runs are there until the records say that none of their messages lives; those that are not logged
-/// go with the leader.
+/// 5. a copy's logged runs are there until the records say that none of their messages lives; those
+/// that are not logged go with the leader.
 class Ledger {
  public:
   using Rows = std::vector<std::pair<std::string, std::optional<std::string>>>;
@@ -102,13 +104,15 @@ class Ledger {
 
   // ---- messages come
   /// Adds one run; at most Run::kMaxCount records. `deliverable` = a consumer may get them before
-  /// anything else is logged. `origin`: with the last run of a batch. Returns the index to wait for, 0 = none.
+  /// anything else is logged. `origin`: with the last run of a batch. Returns the index to wait
+  /// for, 0 = none.
   LogIndex append(const PublishBatch& batch, std::span<const RecordRef> records, const Scan& scan,
                   std::vector<std::uint8_t> levels, bool deliverable, const Origin& origin = {});
   Position next() const { return next_; }
   /// How many of these can be one run.
   std::size_t one_run(const PublishBatch& batch, std::span<const RecordRef> records) const;
-  /// Will any of them be logged? Who published a batch is told with the last run for which that is so.
+  /// Will any of them be logged? Who published a batch is told with the last run for which that is
+  /// so.
   bool logs_any(const PublishBatch& batch, std::span<const RecordRef> records) const;
   /// Clients may know this position from a former leader: neither this leader nor a later one gives
   /// it again.
@@ -127,11 +131,13 @@ class Ledger {
   /// True when a delivery of `p` cannot be forgotten; else reserves that many positions, and
   /// on_durable will tell.
   bool may_deliver(const Run& run, Position p, std::uint32_t reserve);
-  /// The same when nobody is told whether a message was delivered before. What has not been agreed on may be gone with
-  /// this process: then another member leads without it, or the node of its publisher sends it again, and it would come
-  /// as new twice. A classic queue of a node that is alone has none to wait for. Without a run: of a message that the queue refuses.
+  /// The same when nobody is told whether a message was delivered before. What has not been agreed
+  /// on may be gone with this process: then another member leads without it, or the node of its
+  /// publisher sends it again, and it would come as new twice. A classic queue of a node that is
+  /// alone has none to wait for. Without a run: of a message that the queue refuses.
   bool may_leave(const Run& run = {}) const {
-    return !committed_only_ || (!all_logged_ && log_->alone()) || ((!run.logged() || run.index <= durable_) && log_->surely_leads());
+    return !committed_only_ || (!all_logged_ && log_->alone()) ||
+           ((!run.logged() || run.index <= durable_) && log_->surely_leads());
   }
   Position deliverable_end(const Run& run) const {
     return needs_watermark(run) ? watermark_durable_ : run.end();
@@ -149,10 +155,12 @@ class Ledger {
   void remove_range(Position first, Position end, std::uint64_t body_bytes);
   /// Removes neighbours inside one run. Requires: they live.
   void remove_span(std::uint64_t run_id, Position first, std::uint64_t n, std::uint64_t body_bytes);
-  /// Removes everything but the ranges `stay` (ascending), which hold `logged` in logged runs. Of a copy one record says
-  /// so at once, and its runs are let go of when that is replayed, a bounded number at a time; all others by discard().
+  /// Removes everything but the ranges `stay` (ascending), which hold `logged` in logged runs. Of a
+  /// copy one record says so at once, and its runs are let go of when that is replayed, a bounded
+  /// number at a time; all others by discard().
   void purge(const std::vector<Range>& stay, const Tally& logged);
-  /// Lets go of purged messages from `range.first` on, of `left` runs at most; gives the position where it stopped.
+  /// Lets go of purged messages from `range.first` on, of `left` runs at most; gives the position
+  /// where it stopped.
   Position discard(Range range, std::size_t& left);
   /// True when `p` is in the log.
   bool logged(Position p) const;
@@ -161,19 +169,23 @@ class Ledger {
   std::uint32_t failures(Position p) const;
   void set_failures(Position p, codec::Returns returns);
   /// What is known of each message that came back and lives.
-  const std::map<Position, codec::Returns>& returned() const { return copy_ ? recorded_->failures : failures_; }
+  const std::map<Position, codec::Returns>& returned() const {
+    return copy_ ? recorded_->failures : failures_;
+  }
 
   // ---- end of turn
   /// Messages that are gone here, while a new leader would still have them.
   std::uint64_t removals_in_doubt() const;
   bool has_pending() const { return !removed_.empty() || !counted_.empty(); }
-  /// What was told until now goes to the log, and soon. Gives the index to wait for; 0 = it is durable.
-  /// `anyway`: there is a new record to wait for, also when nothing was told.
+  /// What was told until now goes to the log, and soon. Gives the index to wait for; 0 = it is
+  /// durable. `anyway`: there is a new record to wait for, also when nothing was told.
   LogIndex hurry(bool anyway = false);
   /// Appends the removals and returns of this turn; closes gaps; writes a checkpoint when due.
   void end_turn(LiveSource& live, std::uint64_t reader_run);
   /// Gives up bodies beyond the budget. `reader_run` = where fresh messages are delivered from.
-  void trim(std::uint64_t reader_run) { pager_.trim(durable_, reader_run); }
+  void trim(std::uint64_t reader_run, Pager::Keep keep = Pager::Keep::floor) {
+    pager_.trim(durable_, reader_run, keep);
+  }
   /// Writes a checkpoint now, if something has been logged or removed since the last one.
   void checkpoint(LiveSource& live) {
     if (last_index_ != covers_ || !dirty_.empty()) write_checkpoint(live);
@@ -188,10 +200,12 @@ class Ledger {
   bool failed() const { return failed_; }
   /// Answers every batch still waiting, as accepted, or as lost.
   void answer_all(bool lost = false);
-  /// The queue is deleted: lets go of a bounded number of its messages. False = there are none left.
+  /// The queue is deleted: lets go of a bounded number of its messages. False = there are none
+  /// left.
   bool forget_some();
 
-  // ---- what the records say: restore, then replay in order; of a queue in one place then recovered
+  // ---- what the records say: restore, then replay in order; of a queue in one place then
+  // recovered
   Result<void> restore(const std::vector<std::pair<std::string, std::string>>& rows);
   /// `levels` = priority levels of the queue.
   Result<void> replay(LogIndex index, std::string_view record, unsigned levels);
@@ -204,8 +218,8 @@ class Ledger {
   Rows changed_rows();
   /// All of it.
   std::vector<std::pair<std::string, std::string>> all_rows() const;
-  /// Gives back the memory of what is empty. True: it is a copy, and what is left is the same as of a ledger that is made
-  /// anew from all_rows().
+  /// Gives back the memory of what is empty. True: it is a copy, and what is left is the same as of
+  /// a ledger that is made anew from all_rows().
   bool rest();
   /// Ascending indexes of records that hold live messages.
   /// `from_bytes`: only those whose messages take so many.
@@ -217,8 +231,8 @@ class Ledger {
     MemoryBudget& budget;
     bool all_logged;  ///< also transient messages that no other member would have
   };
-  /// A queue is served from here on, in the time that this takes with one message. `overruled`: somebody else's record
-  /// came: the caller has to follow() at once, without another call before.
+  /// A queue is served from here on, in the time that this takes with one message. `overruled`:
+  /// somebody else's record came: the caller has to follow() at once, without another call before.
   void lead(const Owner& owner, std::function<void()> overruled);
   bool led() const { return led_; }
   bool is_copy() const { return copy_ != nullptr; }
@@ -249,8 +263,8 @@ class Ledger {
     PublishBatchRef batch;
   };
 
-  /// What was found in a record of this leader when it appended it: read again, each message would come from memory that
-  /// nobody has looked at since.
+  /// What was found in a record of this leader when it appended it: read again, each message would
+  /// come from memory that nobody has looked at since.
   struct Appended {
     LogIndex index;
     std::uint64_t body_bytes;
@@ -295,7 +309,7 @@ class Ledger {
   QueueLog* log_;
   const QueueOptions* options_;
   bool all_logged_;
-  bool led_{false};  ///< a copy that a queue is served from
+  bool led_{false};      ///< a copy that a queue is served from
   bool committed_only_;  ///< deliver nothing that is not durable
   bool failed_{false};
   bool any_expiration_{false};
@@ -307,7 +321,8 @@ class Ledger {
   std::uint64_t hint_{0};  ///< run of the last removal
 
   LogIndex last_index_{0};
-  LogIndex awaited_{0};  ///< the last that was not appended lazily: a sync of it holds for all before
+  LogIndex awaited_{
+      0};  ///< the last that was not appended lazily: a sync of it holds for all before
   LogIndex durable_{0};
   ChunkRing<Waiting, 4> waiting_;
   Position watermark_{0};  ///< as appended
@@ -320,7 +335,7 @@ class Ledger {
   Repeats repeats_;
   codec::ReturnedMessages counted_;  ///< not yet in the log
 
-  Tally logged_;  ///< live messages in logged runs
+  Tally logged_;                        ///< live messages in logged runs
   std::unique_ptr<Recorded> recorded_;  ///< of a queue in one place only while it is brought up
   Seldom<std::set<std::uint64_t>> dirty_;
   std::uint64_t dirty_last_{~std::uint64_t{0}};
@@ -331,10 +346,11 @@ class Ledger {
     const QueueOptions& options;  ///< while nobody serves it
     MemoryBudget& budget;
     std::function<void()> overruled{};
-    Seldom<boost::container::deque<std::pair<LogIndex, std::vector<Range>>>> unrecorded{};  ///< removals that the group has not agreed on
+    Seldom<boost::container::deque<std::pair<LogIndex, std::vector<Range>>>>
+        unrecorded{};  ///< removals that the group has not agreed on
     Seldom<boost::container::deque<Appended>> appended{};
     std::vector<PublishBatchRef> unanswered{};
-    bool unlogged{false};  ///< there are runs that only the leader's queue has
+    bool unlogged{false};     ///< there are runs that only the leader's queue has
     std::uint64_t purged{0};  ///< logged messages that a record on its way takes out
   };
   const std::unique_ptr<Copy> copy_;  ///< null: of a queue in one place

@@ -79,7 +79,7 @@ void Pager::evict(Run& run) {
   }
 }
 
-void Pager::trim(LogIndex durable, std::uint64_t reader) {
+void Pager::trim(LogIndex durable, std::uint64_t reader, Keep what) {
   if (log_ == nullptr && pages_ == nullptr) return;
   if (boundary_ != kNone) {
     trimmed_ = std::max({trimmed_, boundary_, runs_.front_id()});
@@ -90,7 +90,8 @@ void Pager::trim(LogIndex durable, std::uint64_t reader) {
       if (run.live != 0 && can_leave(run, durable)) evict(run);
     }
   }
-  if (wants_whole_runs()) page_out(reader);
+  const std::size_t floor = what == Keep::floor ? options_->resident_bytes_min : 0;
+  if (wants_whole_runs() && resident_bytes_ > floor) page_out(reader);
   // Without a log only what is in a page may go: else this would look at every unsettled message in vain.
   if (!full() || (log_ == nullptr && paged_here_ == 0)) return;
   behind_ = std::max(behind_, runs_.front_id());
@@ -104,7 +105,6 @@ void Pager::trim(LogIndex durable, std::uint64_t reader) {
 
 /// From the end of the backlog; then what consumers hold.
 void Pager::page_out(std::uint64_t reader) {
-  if (resident_bytes_ <= options_->resident_bytes_min) return;
   if (boundary_ != kNone) {
     paged_out_ = std::max({paged_out_, boundary_, runs_.front_id()});
     for (; paged_out_ < runs_.end_id(); ++paged_out_)

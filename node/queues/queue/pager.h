@@ -41,8 +41,10 @@ class Pager {
   void revived(const Run& run, std::uint64_t n) {
     if (run.block) resident_messages_ += n;
   }
-  /// The log is durable up to here; `reader` = run of the next fresh message.
-  void trim(LogIndex durable, std::uint64_t reader);
+  /// What a queue keeps in memory while all queues together are over their budget.
+  enum class Keep : std::uint8_t { floor, nothing };
+  /// The log is durable up to here; `reader` = run of the next fresh message. Keep::nothing follows start_cold().
+  void trim(LogIndex durable, std::uint64_t reader, Keep what = Keep::floor);
   /// Nobody serves the queue: gives up a bounded number of bodies. False when none are left.
   bool cool_down();
   /// The run was read out of turn; the next trim looks at it again.

@@ -260,7 +260,12 @@ void Queue::on_page_written(PageId page, bool success) {
 
 void Queue::trim() {
   if (over()) return;
-  ledger_.trim(dispatcher_.reader_run());
+  // The floor is for queues in use: the floors of a thousand idle ones are more than the budget.
+  if (use_ == Use::shrunk && ledger_.pager().resident_bytes() != 0) {
+    use_ = Use::cold;
+    ledger_.pager().start_cold();
+  }
+  ledger_.trim(dispatcher_.reader_run(), use_ == Use::cold ? Pager::Keep::nothing : Pager::Keep::floor);
   note_change();
 }
 

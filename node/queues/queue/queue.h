@@ -2,6 +2,12 @@
 // One queue: its Ledger (which messages there are) and its Dispatcher (who gets them) behind the
 // seam that channels see. Owner: the queue's thread. Pure: the host gives it time and turns.
 
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
 #include "cluster/metadata/kept_def.h"
 #include "node/queues/queue/browser.h"
 #include "node/queues/queue/dispatcher.h"
@@ -10,25 +16,20 @@
 #include "node/queues/queue/queue_api.h"
 #include "node/queues/queue/served_queue.h"
 
-#include <memory>
-#include <string>
-#include <string_view>
-#include <utility>
-#include <vector>
-
 namespace warren::broker {
 
 /// Order of life: construct; with a log: restore (when there is a checkpoint), replay every record
-/// behind it, recovered; from a copy's ledger: take_over until it is done; then any call. After on_deleted every call is
-/// a no-op that answers at once.
+/// behind it, recovered; from a copy's ledger: take_over until it is done; then any call. After
+/// on_deleted every call is a no-op that answers at once.
 class Queue final : public ServedQueue {
  public:
   /// `log` nullptr = transient. `host`, `log`, `budget` and `options` outlive the queue.
   Queue(metadata::KeptDef def, QueueSettings settings, QueueHost& host, QueueLog* log,
         MemoryBudget& budget, const QueueOptions& options);
-  /// Of a queue with several copies, while this member leads it: from the ledger that its copy keeps.
-  Queue(metadata::KeptDef def, QueueSettings settings, QueueHost& host, QueueLog& log, std::shared_ptr<Ledger> copy,
-        MemoryBudget& budget, const QueueOptions& options);
+  /// Of a queue with several copies, while this member leads it: from the ledger that its copy
+  /// keeps.
+  Queue(metadata::KeptDef def, QueueSettings settings, QueueHost& host, QueueLog& log,
+        std::shared_ptr<Ledger> copy, MemoryBudget& budget, const QueueOptions& options);
   ~Queue() override;
 
   const metadata::QueueDef& def() const override { return *def_; }
@@ -76,7 +77,8 @@ class Queue final : public ServedQueue {
   /// bytes stay in memory.
   void on_page_written(PageId page, bool success);
   void trim() override;
-  /// Answers QueueHost::dead_letter_kept: all who got the message have it, or it has to be sent again.
+  /// Answers QueueHost::dead_letter_kept and dead_letter_awaited: all who got the message have it,
+  /// or it has to be sent again.
   void on_dead_letter(Position position, bool accepted);
   /// max_priority and single_active are fixed with the queue.
   void apply_settings(QueueSettings settings) override;
@@ -128,13 +130,14 @@ class Queue final : public ServedQueue {
   const std::shared_ptr<Ledger> kept_ledger_;  ///< a copy has it too
   Ledger& ledger_;
   mutable Dispatcher dispatcher_;
-  /// Each shrink_if_idle() behind a pump leads to the next one.
-  enum class Use : std::uint8_t { wants_pump, pumped, idle, shrunk };
+  /// Each shrink_if_idle() behind a pump leads to the next one, up to `shrunk`. Then trim() leads
+  /// to `cold`.
+  enum class Use : std::uint8_t { wants_pump, pumped, idle, shrunk, cold };
   Use use_{Use::shrunk};
-  bool changed_{true};   ///< since somebody looked at the figures
+  bool changed_{true};                 ///< since somebody looked at the figures
   QueueError over_{QueueError::none};  ///< gone: it is deleted; home_down: another member leads
   bool closed_{false};
-  std::unique_ptr<TakeOver> take_over_;     ///< while it goes on
+  std::unique_ptr<TakeOver> take_over_;  ///< while it goes on
   Millis timer_at_{0};
   Millis idle_since_;
 };

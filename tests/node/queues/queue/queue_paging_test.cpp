@@ -215,5 +215,24 @@ TEST_F(QueuePaging, PurgedAndDeletedPagesAreGivenBack) {
   EXPECT_TRUE(pages_.pages.empty());
 }
 
+TEST_F(QueuePaging, AnIdleQueueKeepsNoBodyWhileAllAreOverTheBudget) {
+  for (const Kind kind : {transient, durable}) {
+    make(kind);
+    for (int i = 0; i < 4; ++i) publish_one(i, true);
+    run();
+    budget_.add(kBudget);  // of other queues
+    queue_->trim();
+    turn();
+    EXPECT_GT(queue_->stats().bytes_ram, 0U) << "a queue in use keeps its floor";
+    ServedQueue& served = *queue_;
+    for (int i = 0; i < 2; ++i) served.shrink_if_idle();
+    queue_->trim();
+    turn();
+    EXPECT_EQ(queue_->stats().bytes_ram, 0U);
+    budget_.sub(kBudget);
+    for (int i = 0; i < 4; ++i) EXPECT_EQ(get_paged(), body(i));
+  }
+}
+
 }  // namespace
 }  // namespace warren::broker::test
