@@ -2,6 +2,7 @@
 // (x-delayed-message), or to leave out those that came before (x-message-deduplication). It is made
 // behind the exchange and goes with it (cluster/metadata), and what is due leaves it as a dead
 // letter that is kept.
+#include <algorithm>
 #include <cstring>
 #include <utility>
 
@@ -73,7 +74,8 @@ Millis Broker::due_ms(const QueueEndpoint& queue, const MessageView& message) co
   if ((message.flags() & kRemembered) == 0) return since + routing::delay_of(scan.headers);
   if (const auto ttl = routing::milliseconds_of(scan.headers, routing::kKeyTtlHeader); ttl != 0)
     return since + ttl;
-  return since + integer_argument(queue.def().arguments, "x-cache-ttl").value_or(kForever);
+  const auto ttl = integer_argument(queue.def().arguments, "x-cache-ttl");
+  return since + std::min(ttl.value_or(kForever), kForever);
 }
 
 MessageKey Broker::key_of(const MessageView& message) const {

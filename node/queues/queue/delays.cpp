@@ -10,6 +10,7 @@ namespace {
 
 constexpr std::uint64_t kWindow = Transfers::kKept;  // sent, and a new leader would send them again
 constexpr std::uint32_t kStepsPerPump = 32;          // two for each message; a turn has some pumps
+constexpr std::uint32_t kKeysPerPump = 256;          // expired keys that are forgotten
 constexpr std::size_t kReadAhead = 64;               // due messages whose bodies are read together
 constexpr Millis kClockCheck = 10'000;               // the wall clock may be set
 
@@ -20,17 +21,18 @@ bool Dispatcher::pump_delays() {
   if (reading_->unread.end != 0 && !read_again()) return wants_pump_;
   Delays& d = *delays();
   const std::uint64_t in_doubt = ledger_.removals_in_doubt();
+  std::uint32_t forgotten = 0;
+  for (; forgotten < kKeysPerPump && !d.remembered.empty() &&
+         d.remembered.first_to_expire().at <= now_wall_;
+       ++forgotten)
+    forget(d.remembered.first_to_expire().position);
+  wants_pump_ |= forgotten == kKeysPerPump;
   std::uint32_t steps = 0;
   for (; steps < kStepsPerPump && asked_ + in_doubt < kWindow; ++steps) {
     for (; steps < kStepsPerPump && d.due.size() < kReadAhead && !d.index.empty() &&
            d.index.front().at <= now_wall_;
-         ++steps) {
-      const Position p = d.index.pop().position;
-      if (d.remembered.contains(p))
-        forget(p);
-      else if (ready_or_dying(p))
-        d.due.push_back(p);
-    }
+         ++steps)
+      d.due.push_back(d.index.pop().position);
     if (d.due.empty()) break;
     if (!send_due(d.due.front())) {
       waits_ = true;
@@ -43,13 +45,6 @@ bool Dispatcher::pump_delays() {
   log_remembered();
   wants_pump_ |= steps >= kStepsPerPump;
   return wants_pump_;
-}
-
-/// Not a key that was forgotten before its time.
-bool Dispatcher::ready_or_dying(Position p) const {
-  if (settings_->remembers == 0 || dying_.contains(p)) return true;
-  const auto at = ready_.next_from(p);
-  return at && at->first == p;
 }
 
 /// False: its body is not here, or the group may have another leader, now or in a moment.
@@ -75,12 +70,15 @@ bool Dispatcher::send_due(Position p) {
 }
 
 Millis Dispatcher::next_due(Millis now) const {
+  const Delays* d = delays();
+  if (d == nullptr || reading_->unread.end != 0) return kNever;
+  Millis wait = kNever;
   // What is due already has its turn, or waits for an answer or a body, which brings one.
-  if (!delays() || delays()->index.empty() || !delays()->due.empty() || reading_->unread.end != 0)
-    return kNever;
-  const Millis wait = delays()->index.front().at - host_.wall_ms();
-  if (wait <= 0 && (waits_ || asked_ >= kWindow)) return kNever;
-  return now + std::clamp<Millis>(wait, 0, kClockCheck);
+  if (!d->index.empty() && d->due.empty()) wait = d->index.front().at - host_.wall_ms();
+  if (wait <= 0 && (waits_ || asked_ >= kWindow)) wait = kNever;
+  if (!d->remembered.empty())
+    wait = std::min(wait, d->remembered.first_to_expire().at - host_.wall_ms());
+  return wait == kNever ? kNever : now + std::clamp<Millis>(wait, 0, kClockCheck);
 }
 
 }  // namespace warren::broker

@@ -80,7 +80,8 @@ void Dispatcher::add_run(PublishBatch& batch, std::span<const RecordRef> records
   const LogIndex at = ledger_.append(batch, records, scan, std::move(levels), soon, last ? batch.origin : Origin{});
   if (reading_) {
     for (std::size_t i = 0; i < records.size(); ++i) note(MessageView(batch.block->data() + records[i].offset), first + i);
-    if (delays() != nullptr && delays()->index.front().position >= first) wants_pump_ = true;  // for the timer
+    if (delays() != nullptr && (delays()->index.empty() || delays()->index.front().position >= first))
+      wants_pump_ = true;  // for the timer
   }
   if (at != 0) {
     index = at;

@@ -18,6 +18,15 @@
 #include <set>
 #include <vector>
 
+#include "base/seldom.h"
+#include "node/queues/queue/consumers.h"
+#include "node/queues/queue/dead_letter_backlog.h"
+#include "node/queues/queue/due_index.h"
+#include "node/queues/queue/ledger.h"
+#include "node/queues/queue/queue_api.h"
+#include "node/queues/queue/ready_index.h"
+#include "node/queues/queue/remembered_keys.h"
+
 namespace warren::broker {
 
 /// The timestamp property in encoded properties (flags and values); nothing when absent.
@@ -196,7 +205,7 @@ class Dispatcher final : public LiveSource {
   struct Delays {
     DueIndex index;
     boost::container::deque<Position> due;  ///< out of the index, in order: their bodies are read
-    std::set<Position> remembered;          ///< no messages but keys of former ones
+    RememberedKeys remembered;              ///< no messages but keys of former ones
     std::vector<std::string> to_remember;   ///< in this turn
   };
   /// Such a queue knows more of each message than its place: when it is due, or its key.
@@ -214,7 +223,6 @@ class Dispatcher final : public LiveSource {
   // delays.cpp
   Delays* delays() const { return reading_ ? reading_->delays.get() : nullptr; }
   bool pump_delays();
-  bool ready_or_dying(Position p) const;
   bool send_due(Position p);
   Millis next_due(Millis now) const;
   // duplicates.cpp

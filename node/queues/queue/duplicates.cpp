@@ -72,11 +72,11 @@ void Dispatcher::log_remembered() {
   LogIndex index = 0;
   add_run(*batch, records, index, true);
   while (delays()->remembered.size() > static_cast<std::uint64_t>(settings_->remembers))
-    forget(*delays()->remembered.begin());
+    forget(delays()->remembered.oldest());
 }
 
 void Dispatcher::forget(Position p) {
-  delays()->remembered.erase(p);
+  delays()->remembered.remove(p);
   ready_.take(*ready_.next_from(p));
   if (ledger_.logged(p)) persistent_.sub(1, 0);
   ledger_.remove(p, 0);

@@ -14,11 +14,13 @@ constexpr std::uint32_t kReadPerPump = 4096;  // messages; then others run
 }  // namespace
 
 void Dispatcher::note(const MessageView& m, Position p) {
-  if (settings_->delays) delays()->index.push({host_.due_ms(queue_, m), p});
+  if (settings_->delays && settings_->deduplicates && (m.flags() & kRemembered) != 0)
+    delays()->remembered.add(p, host_.due_ms(queue_, m));
+  else if (settings_->delays)
+    delays()->index.push({host_.due_ms(queue_, m), p});
   if (!settings_->deduplicates) return;
   if (const MessageKey key = host_.key_of(m); key != MessageKey())
     ledger_.repeats().keys().add(key, p);
-  if (settings_->delays && (m.flags() & kRemembered) != 0) delays()->remembered.insert(p);
 }
 
 void Dispatcher::begin_reading_again() {

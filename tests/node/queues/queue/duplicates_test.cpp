@@ -39,6 +39,22 @@ TEST_F(DuplicatesTest, QUE_37_AKeyIsInTheQueueOnce) {
   EXPECT_EQ(ready(), 4u);
 }
 
+TEST_F(DuplicatesTest, KeysThatLeftTheCacheTakeNoMemory) {
+  begin(2);
+  const auto memory_after = [this](int messages) {
+    for (int i = 0; i < messages; ++i) {
+      publish({Message{"a", true, static_cast<std::uint8_t>(1 + i % 10)}});
+      run();
+      EXPECT_EQ(sent(), Bodies{"a"});
+    }
+    ServedQueue& served = *queue_;
+    for (int i = 0; i < 2; ++i) served.shrink_if_idle();
+    return queue_->stats().memory_bytes;
+  };
+  const std::uint64_t early = memory_after(10);
+  EXPECT_LT(memory_after(1'000), early + 8'000) << "an expiry time takes 16 bytes";
+}
+
 TEST_F(DuplicatesTest, ADuplicateIsConfirmedWithItsOriginal) {
   begin();
   publish({Message{"a", true, 1}}, 1);
