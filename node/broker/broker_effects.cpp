@@ -206,7 +206,7 @@ QueueSettings Broker::settings_for(const metadata::QueueDef& kept) const {
   settings.deduplicates = settings.remembers != 0 || (once != nullptr && once->as_bool().value_or(false) &&
                                                       catalogue_.has_flag("message_deduplication"));
   if (!delays_messages()) settings.retry.reset();  // an older member could not read when a message may go again
-  settings.marks_dead = settings.dead_letter_at_least_once && delays_messages();  // which stands in the same place
+  settings.marks_dead = settings.dead_letter_exchange && delays_messages();  // which stands in the same place
   return settings;
 }
 

@@ -1,6 +1,7 @@
 #include "node/queues/dead_letters.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "node/queues/queues.h"
@@ -9,6 +10,10 @@ namespace warren::broker {
 namespace {
 
 constexpr Millis kTellAgain = 60'000;
+
+bool outlives_its_node(const metadata::QueueDef& def) {
+  return def.moves() || (def.durable && !def.exclusive);
+}
 
 /// Waits for one queue that a dead letter went to.
 class DeadLetterReceipt final : public Publisher {
@@ -44,33 +49,82 @@ PublishBatchRef DeadLetters::publish(const QueueEndpoint& source, const BlockRef
 }
 
 void DeadLetters::send(QueueEndpoint& queue, const Delivery& message, DeathReason reason) {
-  const Departure way = owner_.depart(queue, message, reason, true);
+  send_to_all(queue, owner_.depart(queue, message, reason, true));
+}
+
+void DeadLetters::send_to_all(const QueueEndpoint& queue, const Departure& way) {
   for (const auto& target : way.targets)
     publish(queue, way.block, *target, [this, source = queue.def().uid](bool accepted) {
       if (!accepted) tell_dropped(source);
     });
 }
 
-/// Each queue gets it once: who accepted an attempt is left out of the next.
-void DeadLetters::send_kept(QueueEndpoint& queue, const Delivery& message, DeathReason reason) {
+bool DeadLetters::send_awaited(QueueEndpoint& queue, const Delivery& message, DeathReason reason) {
   const Key key{queue.def().uid, message.position};
+  Departure way = owner_.depart(queue, message, reason, true);
+  leave_out_reached(key, way);
+  // The journal of a node writes the removal and the dead letter in one batch.
+  const auto awaited = [&](const auto& target) {
+    return outlives_its_node(target->def()) &&
+           !(queues_.is_home(queue.def()) && queues_.is_home(target->def()));
+  };
+  if (std::ranges::none_of(way.targets, awaited)) {
+    forget_reached(key);
+    send_to_all(queue, way);
+    return false;
+  }
+  Kept kept;
+  kept.once = true;
+  attempt(queue, message.position, way, std::move(kept));
+  return true;
+}
+
+void DeadLetters::send_kept(QueueEndpoint& queue, const Delivery& message, DeathReason reason) {
   Departure way = owner_.depart(queue, message, reason, false);
-  Kept& kept = kept_[key];
-  const std::uint64_t attempt = kept.attempt = ++attempts_;
-  kept.pending = 1;
-  kept.failed = way.targets.empty() && kept.accepted.empty() &&
-                !queue.def().delays;  // DLY-4: those are dropped
+  const bool reached_some = leave_out_reached({queue.def().uid, message.position}, way);
+  Kept kept;
+  kept.failed = way.targets.empty() && !reached_some && !queue.def().delays;  // DLY-4: dropped
   if (kept.failed) tell_kept(queue.def(), "they are routed to no queue");
-  std::erase_if(way.targets,
-                [&](const auto& target) { return kept.accepted.contains(target->def().uid); });
-  kept.pending += way.targets.size();
-  kept.sent.clear();
+  attempt(queue, message.position, way, std::move(kept));
+}
+
+void DeadLetters::attempt(const QueueEndpoint& queue, Position position, const Departure& way,
+                          Kept kept) {
+  const Key key{queue.def().uid, position};
+  const std::uint64_t number = kept.attempt = ++attempts_;
+  kept.pending = 1 + way.targets.size();
+  Kept& stored = kept_[key] = std::move(kept);
   for (const auto& target : way.targets)
-    kept.sent.push_back(publish(queue, way.block, *target,
-                                [this, key, attempt, uid = target->def().uid](bool accepted) {
-                                  settled(key, attempt, uid, accepted);
-                                }));
-  settled(key, attempt, 0, true);
+    stored.sent.push_back(publish(queue, way.block, *target,
+                                  [this, key, number, uid = target->def().uid](bool accepted) {
+                                    settled(key, number, uid, accepted);
+                                  }));
+  settled(key, number, 0, true);
+}
+
+bool DeadLetters::is_down(metadata::QueueUid target) const {
+  const auto queue = queues_.endpoint(target);
+  return queue && outlives_its_node(queue->def()) && !queue->reachable();
+}
+
+bool DeadLetters::leave_out_reached(const Key& key, Departure& way) const {
+  bool any = false;
+  for (auto at = reached_.lower_bound({key.first, 0});
+       at != reached_.end() && at->first.first == key.first; ++at) {
+    if (!at->second.contains(key.second)) continue;
+    any = true;
+    std::erase_if(way.targets,
+                  [&](const auto& target) { return target->def().uid == at->first.second; });
+  }
+  return any;
+}
+
+void DeadLetters::forget_reached(const Key& key) {
+  for (auto at = reached_.lower_bound({key.first, 0});
+       at != reached_.end() && at->first.first == key.first;) {
+    at->second.erase(key.second, key.second + 1);
+    at = at->second.empty() ? reached_.erase(at) : std::next(at);
+  }
 }
 
 void DeadLetters::settled(const Key& key, std::uint64_t attempt, metadata::QueueUid target,
@@ -79,30 +133,42 @@ void DeadLetters::settled(const Key& key, std::uint64_t attempt, metadata::Queue
   // The queue was deleted, or led by another member since.
   if (found == kept_.end() || found->second.attempt != attempt) return;
   Kept& kept = found->second;
-  if (target != 0 && accepted) kept.accepted.insert(target);
-  kept.failed |= !accepted;
+  const bool dropped = !accepted && kept.once && !is_down(target);
+  if (dropped) tell_dropped(key.first);
+  if (!accepted && !dropped)
+    kept.failed = true;
+  else if (target != 0)
+    kept.done.push_back(target);
   if (--kept.pending != 0) return;
-  kept.sent.clear();
+  if (kept.failed) {
+    for (const auto uid : kept.done) reached_[{key.first, uid}].insert(key.second, key.second + 1);
+  } else {
+    forget_reached(key);
+  }
   answers_.push_back({key, !kept.failed});
+  kept_.erase(found);
   owner_.want_turn();
 }
 
 void DeadLetters::answer() {
   for (const Answer& answer : std::exchange(answers_, {})) {
     const auto queue = queues_.queue(answer.key.first);
-    if (answer.accepted || !queue) kept_.erase(answer.key);
     if (!queue) continue;
     if (!answer.accepted) tell_kept(queue->def(), "not all target queues accept them");
     queue->on_dead_letter(answer.key.second, answer.accepted);
   }
 }
 
-/// The next leader sends them again. Much later their queues would not know them as repeats.
-void DeadLetters::forget(metadata::QueueUid queue) {
+/// The next leader sends them again. Much later their queues would not know them as repeats. With
+/// the default strategy, the dead letters of a deleted queue stay on their way.
+void DeadLetters::forget(metadata::QueueUid queue, Why why) {
   const auto first = kept_.lower_bound({queue, 0}), end = kept_.lower_bound({queue + 1, 0});
-  for (auto at = first; at != end; ++at)
+  for (auto at = first; at != end; ++at) {
+    if (why == Why::deleted && at->second.once) continue;
     for (const PublishBatchRef& batch : at->second.sent) batch->withdrawn = true;
+  }
   kept_.erase(first, end);
+  reached_.erase(reached_.lower_bound({queue, 0}), reached_.lower_bound({queue + 1, 0}));
   told_.erase(queue);
 }
 
@@ -119,7 +185,7 @@ void DeadLetters::tell_dropped(metadata::QueueUid queue) {
   if (!source || !may_tell(queue)) return;
   log_.warning(LogArea::queue,
                "dead letters of queue '{}' in vhost '{}' are dropped: a queue that they go to is "
-               "full, is down, or takes no messages of their size",
+               "full, is transient and down, or takes no messages of their size",
                source->def().name, source->def().vhost);
 }
 

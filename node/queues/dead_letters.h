@@ -1,6 +1,6 @@
 #pragma once
 // Dead letters of this node's queues, and messages of delayed exchanges that are due: where they
-// go, and, at least once, whether they came there.
+// go, and whether they came there.
 
 #include <cstdint>
 #include <functional>
@@ -15,12 +15,13 @@
 #include "base/log.h"
 #include "cluster/metadata/types.h"
 #include "node/message/message.h"
+#include "node/queues/queue/interval_set.h"
 #include "node/queues/queue/queue_api.h"
+#include "node/queues/queues_owner.h"
 
 namespace warren::broker {
 
 class Queues;
-class QueuesOwner;
 
 /// Owner: the queues.
 class DeadLetters {
@@ -30,12 +31,16 @@ class DeadLetters {
 
   /// At most once: the queue has let go of it.
   void send(QueueEndpoint& queue, const Delivery& message, DeathReason reason);
+  /// The default strategy, for a message in a log. True: the queue keeps the message until it hears
+  /// that every target has taken or refused it. A durable target that is down does neither.
+  bool send_awaited(QueueEndpoint& queue, const Delivery& message, DeathReason reason);
   /// At least once: the queue hears whether it came, and keeps it until then.
   void send_kept(QueueEndpoint& queue, const Delivery& message, DeathReason reason);
   /// Tells queues what became of theirs. Once per turn.
   void answer();
   /// The queue was deleted, or another node leads it.
-  void forget(metadata::QueueUid queue);
+  enum class Why : std::uint8_t { deleted, deposed };
+  void forget(metadata::QueueUid queue, Why why);
 
   /// Queues send none that can wait, so that those under way get their answers before the node
   /// stops; or until then, of queues that it may hand over.
@@ -60,14 +65,21 @@ class DeadLetters {
     std::uint64_t attempt{0};  // answers to others, of a leadership before this one, do not count
     std::size_t pending{0};
     bool failed{false};
-    std::set<metadata::QueueUid> accepted;
-    std::vector<PublishBatchRef> sent;  // with this attempt
+    bool once{false};  // a target that refuses the dead letter is not asked again
+    std::vector<metadata::QueueUid> done;  // targets that need no further attempt
+    std::vector<PublishBatchRef> sent;     // with this attempt
   };
   struct Answer {
     Key key;
     bool accepted;
   };
 
+  void send_to_all(const QueueEndpoint& queue, const Departure& way);
+  void attempt(const QueueEndpoint& queue, Position position, const Departure& way, Kept kept);
+  bool is_down(metadata::QueueUid target) const;
+  /// Takes the targets out that an earlier attempt has reached. True: there was such an attempt.
+  bool leave_out_reached(const Key& key, Departure& way) const;
+  void forget_reached(const Key& key);
   void settled(const Key& key, std::uint64_t attempt, metadata::QueueUid target, bool accepted);
   static bool is_movable(const metadata::QueueDef& def) {
     return def.moves() && def.replicas.size() > 1;
@@ -83,7 +95,9 @@ class DeadLetters {
   QueuesOwner& owner_;
   const Clock& clock_;
   Logger& log_;
-  std::map<Key, Kept> kept_;  // under way, or some of their queues have them
+  std::map<Key, Kept> kept_;  // under way
+  /// By source and target: messages that are to be sent again, but not to this target.
+  std::map<std::pair<metadata::QueueUid, metadata::QueueUid>, IntervalSet> reached_;
   std::uint64_t attempts_{0};
   std::size_t under_way_{0}, of_movable_{0};
   bool holds_all_{false};

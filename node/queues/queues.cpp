@@ -89,7 +89,7 @@ void Queues::drop(const metadata::QueueDef& def) {
   timers_.set(def.uid, 0);
   queue->on_deleted();
   if (queue->forget_some()) deleted_.push_back(queue);
-  dead_letters_.forget(def.uid);
+  dead_letters_.forget(def.uid, DeadLetters::Why::deleted);
   if (def.moves()) return drop_group(def);
   if (is_logged(def)) links_.stores.close_log(def.uid, true);
 }

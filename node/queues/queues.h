@@ -122,6 +122,10 @@ class Queues final : public QueueHost,
   void dead_letter(QueueEndpoint& queue, const Delivery& message, DeathReason reason) override {
     dead_letters_.send(queue, message, reason);
   }
+  bool dead_letter_awaited(QueueEndpoint& queue, const Delivery& message,
+                           DeathReason reason) override {
+    return dead_letters_.send_awaited(queue, message, reason);
+  }
   bool takes_dead_letters(QueueEndpoint& queue) override;
   bool holds_back(QueueEndpoint& queue) override;
   void dead_letter_kept(QueueEndpoint& queue, const Delivery& message,

@@ -74,7 +74,7 @@ void Queues::deposed(metadata::QueueUid uid) {
   found.mapped()->on_deposed();
   if (const auto group = groups_.find(uid); group != groups_.end())
     group->second->on_deposed(links_.self);
-  dead_letters_.forget(uid);
+  dead_letters_.forget(uid, DeadLetters::Why::deposed);
 }
 
 std::shared_ptr<ServedQueue> Queues::make_queue(metadata::QueueUid uid, std::uint64_t term,
@@ -83,7 +83,6 @@ std::shared_ptr<ServedQueue> Queues::make_queue(metadata::QueueUid uid, std::uin
   if (group == groups_.end()) return nullptr;
   const auto led = links_.stores.lead_log(uid, term);
   if (!led) return nullptr;
-  // Those behind the copy's end stay: their positions are not given again.
   if (led->ledger)
     leaderships_.void_disputed(uid, {led->disputed, led->ledger->recorded().next}, holdings);
   const metadata::KeptDef& def = group->second->kept_def();

@@ -25,8 +25,7 @@ void QueueDeaths::came(std::uint64_t id, broker::MessageView letter) {
     throw Violation{invariant,
                     fmt::format("the dead letter of {}.{} {}", id >> 32, id & 0xFFFFFFFF, why)};
   };
-  if (!came_.insert(id).second) fail("dead-letter-once", "came twice");
-  if (!left_.contains(id)) fail("dead-letter-follows-removal", "came before the message was gone");
+  came_.insert(id);  // before its message is removed, and again when a leader fell in between
   const std::string reason = reason_of(letter);
   if (reason.empty() || (reason == "rejected" && !rejected_.contains(id)))
     fail("dead-letter-has-cause", "came for no reason");

@@ -1,6 +1,6 @@
 #pragma once
-// Dead letters that one queue sends to another at most once: the oracle for what the logs of both
-// may say of them.
+// Dead letters that one queue sends to another with the default strategy: the oracle for what the
+// logs of both may say of them.
 
 #include <cstddef>
 #include <cstdint>
@@ -15,7 +15,7 @@ namespace warren::simulation {
 class QueueDeaths {
  public:
   /// A node or a stream ended, or a queue has another leader: dead letters on their way may be
-  /// lost.
+  /// refused.
   void disturbed() { due_.clear(); }
 
   /// By a client.
@@ -25,7 +25,7 @@ class QueueDeaths {
   /// The message is no longer in its queue, and has `died` unless it was acknowledged or purged.
   void left(std::uint64_t id, bool died) {
     left_.insert(id);
-    if (died) due_.insert(id);
+    if (died && !came_.contains(id)) due_.insert(id);
   }
   void came(std::uint64_t id, broker::MessageView letter);
   /// A group goes on without a part of its log: messages and dead letters may come again.

@@ -248,7 +248,7 @@ bool Dispatcher::pump() {
   if (reading_ && reading_->unread.end != 0) read_again();
   if (resting_) wake();
   bool bound = false;
-  if (!dying_.empty()) keeps_dead_letters() ? bury_kept() : bury_waiting();
+  if (dying_count() != 0) bury_dying();
   if (ttl_active()) bound |= expire_heads() == Step::bound;
   if (!gets_.empty()) serve_gets();  // these waited already, consumers had their turn before them
   const bool awaited = !bound && (deliver_ready() || !gets_.empty());
@@ -258,7 +258,7 @@ bool Dispatcher::pump() {
   }
   if (ttl_active()) {
     bound |= expire_heads() == Step::bound;
-    if (ready_.empty() && unacked_.count == 0 && dying_.empty() && !resting_) ledger_.no_expiration();
+    if (ready_.empty() && unacked_.count == 0 && dying_count() == 0 && !resting_) ledger_.no_expiration();
   }
   bound |= departed_ >= kBuryPerPump || purged_ != nullptr;
   if (bound) wants_pump_ = true;

@@ -3,13 +3,6 @@
 // (expiry, length limit, rejection). What must survive it tells the Ledger.
 // Owner: the queue's thread. Pure: time comes from the host.
 
-#include "base/seldom.h"
-#include "node/queues/queue/consumers.h"
-#include "node/queues/queue/due_index.h"
-#include "node/queues/queue/ledger.h"
-#include "node/queues/queue/queue_api.h"
-#include "node/queues/queue/ready_index.h"
-
 #include <boost/container/deque.hpp>
 #include <functional>
 #include <list>
@@ -38,8 +31,8 @@ struct TakeOver {
   std::size_t looked_at{0};  ///< of these
   Subscribers subscribers;
   IntervalSet held;
-  Position next{0};          ///< from here on nothing is ready yet
-  Position returned{0};      ///< up to here it is known what rests
+  Position next{0};      ///< from here on nothing is ready yet
+  Position returned{0};  ///< up to here it is known what rests
   /// These holders are gone.
   void forget(HolderId first, HolderId end) {
     for (std::size_t i = looked_at; i < holdings.size(); ++i)
@@ -47,10 +40,12 @@ struct TakeOver {
   }
 };
 
-/// Invariants: 1. every live message is in exactly one of: ready, resting, held by one holder, dying;
+/// Invariants: 1. every live message is in exactly one of: ready, resting, held by one holder,
+/// dying;
 /// 2. ready_, unacked_ and persistent_ add up what these hold; 3. nothing is delivered whose
-/// delivery could be forgotten (Ledger::may_deliver); 4. while dead letters are kept (at-least-once), each
-/// dying message is with the host, in unsent_, or once in unsent_later_; else these two are empty.
+/// delivery could be forgotten (Ledger::may_deliver); 4. each dying message is in the backlog, or
+/// in dying_ and then with the host, in unsent_.now, or once in unsent_.later (delayed messages: in
+/// none of these two).
 class Dispatcher final : public LiveSource {
  public:
   Dispatcher(const metadata::QueueDef& def, const KeptSettings& settings, QueueHost& host,
@@ -64,11 +59,13 @@ class Dispatcher final : public LiveSource {
     PublishBatchRef batch;
     std::vector<RecordRef> records;
   };
-  /// True when it is not known yet whether these are duplicates: they are kept until take_held_up() gives them.
+  /// True when it is not known yet whether these are duplicates: they are kept until take_held_up()
+  /// gives them.
   bool holds_up(PublishBatch& batch, std::span<const RecordRef> records);
   std::vector<HeldUp> take_held_up(bool all = false);
   void recovered(const IntervalSet& live);
-  /// The same of a copy's ledger, and clients hold some of it; a bounded step. False = there is more.
+  /// The same of a copy's ledger, and clients hold some of it; a bounded step. False = there is
+  /// more.
   bool take_over(TakeOver& rest);
 
   // ---- consumers
@@ -80,17 +77,19 @@ class Dispatcher final : public LiveSource {
   void release_range(HolderId first, HolderId end);
   /// Ready messages are gone at once; what they hold is let go of in the next turns.
   std::uint64_t purge();
-  /// Cancels every consumer and answers every waiting get: the queue is gone, or has another leader.
+  /// Cancels every consumer and answers every waiting get: the queue is gone, or has another
+  /// leader.
   void close(QueueError why = QueueError::gone);
 
   // ---- turns
   /// Expires, delivers, drops; true when it stopped at a bound and wants another turn.
   bool pump();
-  /// Gives waiting consumers what came in this turn. With RabbitMQ they have it at once; who looks at the
-  /// queue between a publish and the pump must not see the difference.
+  /// Gives waiting consumers what came in this turn. With RabbitMQ they have it at once; who looks
+  /// at the queue between a publish and the pump must not see the difference.
   void catch_up();
   bool had_its_turn() const { return had_its_turn_; }
-  /// Gives a ready message to `holder`, as get() does with the first one. None: it does not wait here.
+  /// Gives a ready message to `holder`, as get() does with the first one. None: it does not wait
+  /// here.
   Peeked take(HolderId holder, Position p, const std::function<void(const Delivery&)>& taken);
   /// No deliveries to consumers until resumed (QUE-35); basic.get goes on.
   void set_paused(bool paused) {
@@ -112,9 +111,9 @@ class Dispatcher final : public LiveSource {
   /// A body that was asked for is here, or more may be delivered.
   void on_progress();
   void on_dead_letter(Position p, bool accepted);
-  /// Dead letters wait for a record of their removal: it goes to the log now.
+  /// Dead letters of refused publishes wait for a record: it goes to the log now.
   void log_departures();
-  /// The group has agreed that these messages are gone: now their dead letters may go.
+  /// The group has agreed on that record: now these dead letters may go.
   void send_departures(LogIndex durable);
 
   // ---- looking
@@ -126,7 +125,9 @@ class Dispatcher final : public LiveSource {
   QueueDepth depth() const;
   Consumers& consumers() { return consumers_; }
   void fill(QueueStats& stats);
-  std::uint64_t dying_count() const { return dying_.size(); }
+  std::uint64_t dying_count() const {
+    return dying_.size() + (backlog_ ? backlog_->all().count : 0);
+  }
   /// Of a queue with several copies.
   const FormerConsumer* former_consumer() const {
     return leading_ && consumers_.empty() ? leading_->former_consumer.get() : nullptr;
@@ -150,19 +151,17 @@ class Dispatcher final : public LiveSource {
   struct Dying {
     Held held;
     DeathReason reason;
-    bool asked{false};             ///< at-least-once: the host has it and will answer
+    bool asked{false};             ///< the host has it and will answer
     std::uint8_t failed_times{0};  ///< saturates
+    bool sent_once{false};         ///< it is counted as a dead letter of the default strategy
   };
 
-  /// A dead letter of a queue with several copies. Sent earlier, the next leader could send it again.
+  /// The dead letter of a publish that a leader in doubt has refused. The next leader may take the
+  /// publish.
   struct Departure {
-    LogIndex index;  ///< of the record that removes the message, or one behind it
-    Position position;
+    LogIndex index;  ///< of a record behind the refusal
     BlockRef block;
     MessageView message;
-    bool redelivered;
-    std::uint32_t failures;
-    DeathReason reason;
   };
 
   // dispatcher.cpp
@@ -180,7 +179,8 @@ class Dispatcher final : public LiveSource {
   void drop_holder_if_idle(HolderId id);
   void let_go(const Held& held);
   void release(HolderId holder);
-  /// Messages that come back together. A classic queue drops those beyond its limit at once (QUE-14).
+  /// Messages that come back together. A classic queue drops those beyond its limit at once
+  /// (QUE-14).
   struct Returning {
     bool limited{false};
     Tally awaited;  ///< consumers would have these already, if the log were faster
@@ -191,10 +191,15 @@ class Dispatcher final : public LiveSource {
   void drop_beyond_length(Returning& together);
   void consumer_left(const Consumer& consumer, bool cancelled);
   bool expects_exclusive() const {
-    return leading_ && leading_->exclusive_expected != 0 && host_.steady_ms() < leading_->active_expected_until;
+    return leading_ && leading_->exclusive_expected != 0 &&
+           host_.steady_ms() < leading_->active_expected_until;
   }
-  bool expects_consumers() const { return leading_ && (leading_->consumers_expected != 0 || leading_->consumers_again != 0); }
-  std::uint64_t consumer_count() const { return consumers_.size() + (leading_ ? leading_->consumers_again : 0); }
+  bool expects_consumers() const {
+    return leading_ && (leading_->consumers_expected != 0 || leading_->consumers_again != 0);
+  }
+  std::uint64_t consumer_count() const {
+    return consumers_.size() + (leading_ ? leading_->consumers_again : 0);
+  }
   bool shuts_out(const ConsumerSpec& spec) const;
   void end_if_unused();
   Held held_of(const MessageView& m, Position p, unsigned level) const;
@@ -228,7 +233,8 @@ class Dispatcher final : public LiveSource {
   // duplicates.cpp
   bool came_again(const PublishBatch& batch, std::span<const RecordRef> records) const;
   LogIndex as_safe_as_all();
-  std::vector<RecordRef> without_duplicates(const PublishBatch& batch, std::span<const RecordRef> records);
+  std::vector<RecordRef> without_duplicates(const PublishBatch& batch,
+                                            std::span<const RecordRef> records);
   void remember(const MessageView& m);
   void log_remembered();
   void forget(Position p);
@@ -247,7 +253,9 @@ class Dispatcher final : public LiveSource {
   void rest_again(Position p, Millis until);
   std::uint64_t resting() const { return resting_ ? resting_->messages.size() : 0; }
   // departures.cpp
-  bool ttl_active() const { return settings_->message_ttl_ms.has_value() || ledger_.any_expiration(); }
+  bool ttl_active() const {
+    return settings_->message_ttl_ms.has_value() || ledger_.any_expiration();
+  }
   /// The wall time at which a message dies; kNever.
   Millis expiry(const MessageView& m) const;
   bool expired(const MessageView& m, Position p) const;
@@ -258,28 +266,39 @@ class Dispatcher final : public LiveSource {
                  DeathReason reason);
   void bury(const Held& held, DeathReason reason);
   void count_death(DeathReason reason);
+  void bury_dying();
+  void refill_from_backlog();
+  const Run* open_to_send(const Held& held);
+  void send_once(Dying dying, const Run& run);
   void bury_waiting();
   void bury_kept();
   void take_out(const Held& held);
   void keep_dying(const Held& held, DeathReason reason);
-  std::map<Position, Dying>::iterator forget_dying(std::map<Position, Dying>::iterator it);
+  void add_dying(const Dying& dying);
+  Dying forget_dying(std::map<Position, Dying>::iterator it);
+  std::uint64_t dying_bytes() const {
+    return dying_bytes_ + (backlog_ ? backlog_->all().bytes : 0);
+  }
   bool keeps_dead_letters() const { return settings_->dead_letter_at_least_once; }
   bool may_bury() const {
     return !settings_->dead_letter_exchange || keeps_dead_letters() ||
-           ((!leading_ || leading_->departures.size() < kDepartures) && host_.takes_dead_letters(queue_));
+           (asked_ + unsent_.now.size() < kDepartures && host_.takes_dead_letters(queue_));
   }
-  void dead_letter(const Delivery& d, DeathReason reason);
   LogIndex log_refusals();
   std::vector<RecordRef> admit(PublishBatch& batch, std::span<const RecordRef> records);
 
   static constexpr Millis kNever = INT64_MAX;
   static constexpr LogIndex kNotLogged = ~LogIndex{0};
-  static constexpr std::size_t kTakeOverStep = 4096;   ///< holdings, or stretches of messages: a millisecond
-  static constexpr std::uint32_t kBuryPerPump = 4096;  ///< dropped in one turn; then others run
-  static constexpr std::uint32_t kDeadLetterWindow = 32;   ///< kept and sent, not answered
-  static constexpr std::size_t kDepartures = 4 * kBuryPerPump;
-  static constexpr Millis kActiveExpected = 3'000;  ///< so long its node may take to subscribe it again
-  static constexpr Millis kDeadLetterRetry = 1'000;        ///< doubled each time, up to 64 s
+  static constexpr std::size_t kTakeOverStep =
+      4096;  ///< holdings, or stretches of messages: a millisecond
+  static constexpr std::uint32_t kBuryPerPump = 4096;     ///< dropped in one turn; then others run
+  static constexpr std::uint32_t kDeadLetterWindow = 32;  ///< kept and sent, not answered
+  static constexpr std::size_t kDepartures =
+      4 * kBuryPerPump;                              ///< the same with the default strategy
+  static constexpr std::size_t kDyingListed = 1024;  ///< kept one by one; more go into the backlog
+  static constexpr Millis kActiveExpected =
+      3'000;  ///< so long its node may take to subscribe it again
+  static constexpr Millis kDeadLetterRetry = 1'000;  ///< doubled each time, up to 64 s
 
   const metadata::QueueDef& def_;
   const KeptSettings& settings_;
@@ -287,10 +306,10 @@ class Dispatcher final : public LiveSource {
   Ledger& ledger_;
   QueueEndpoint& queue_;
   bool quorum_ : 1;
-  bool all_kept_ : 1;          ///< what is logged survives, also when it was published as transient
+  bool all_kept_ : 1;  ///< what is logged survives, also when it was published as transient
   bool paused_ : 1 {false};
   bool wants_pump_ : 1 {false};
-  bool waits_ : 1 {false};     ///< for a body or for durability; on_progress ends it
+  bool waits_ : 1 {false};  ///< for a body or for durability; on_progress ends it
   bool had_consumer_ : 1 {false};
   bool had_its_turn_ : 1 {false};
   std::uint8_t top_level_;     ///< highest priority level
@@ -299,23 +318,30 @@ class Dispatcher final : public LiveSource {
 
   ReadyIndex ready_;
   std::unique_ptr<std::list<ReadyIndex>> purged_;  ///< were ready; null = none
-  std::vector<Cursor> cursors_;  ///< one per level
-  Cursor side_;                  ///< for messages that are not at a head
+  std::vector<Cursor> cursors_;                    ///< one per level
+  Cursor side_;                                    ///< for messages that are not at a head
   Consumers consumers_;
   Seldom<std::map<HolderId, Holder>> holders_;
   std::list<PendingGet> gets_;
-  Seldom<std::map<Position, Dying>> dying_;  ///< to be dead-lettered once their bodies are read, or kept until then
-  Seldom<std::set<Position>> unsent_;                       ///< of dying_, at-least-once: to be sent now
-  std::unique_ptr<DueIndex> unsent_later_;          ///< the same, but not before their steady times; null: none
-  std::uint64_t dying_bytes_{0};
+  Seldom<std::map<Position, Dying>>
+      dying_;  ///< their dead letters are still to be sent, or have not arrived
+  struct Unsent {
+    Seldom<std::set<Position>> now;
+    std::unique_ptr<DueIndex> later;  ///< not before their steady times; null: none
+  };
+  Unsent unsent_;                               ///< of dying_
+  std::unique_ptr<DeadLetterBacklog> backlog_;  ///< further dying messages; null: none
+  std::uint64_t dying_bytes_{0};                ///< of dying_
 
   struct Leading {
     Seldom<boost::container::deque<Departure>> departures;
     Millis active_expected_until{0};
     HolderId exclusive_expected{0};  ///< the former leader's exclusive consumer, which comes back
-    /// So many are still to come back. Until then the queue drops nothing that they would have taken, and is not unused.
+    /// So many are still to come back. Until then the queue drops nothing that they would have
+    /// taken, and is not unused.
     std::uint32_t consumers_expected{0};
-    std::uint32_t consumers_again{0};  ///< of them, those that clients take for subscribed: they count as if they were
+    std::uint32_t consumers_again{
+        0};  ///< of them, those that clients take for subscribed: they count as if they were
     std::unique_ptr<FormerConsumer> former_consumer;
   };
   std::unique_ptr<Leading> leading_;  ///< of a queue with several copies
@@ -328,12 +354,12 @@ class Dispatcher final : public LiveSource {
   Tally persistent_;
   Tally persistent_unacked_;
   std::unique_ptr<QueueCounters> counters_;  ///< null: nothing has happened
-  Position fresh_from_{1};   ///< below it, messages were there in an earlier turn
-  Millis now_wall_{0};       ///< of this turn
+  Position fresh_from_{1};                   ///< below it, messages were there in an earlier turn
+  Millis now_wall_{0};                       ///< of this turn
   Millis now_steady_{0};
   Millis head_expiry_{kNever};
-  Millis last_used_;         ///< steady
-  Millis expiry_told_{0};    ///< steady: when the host heard last that the queue is unused
+  Millis last_used_;       ///< steady
+  Millis expiry_told_{0};  ///< steady: when the host heard last that the queue is unused
 };
 
 }  // namespace warren::broker

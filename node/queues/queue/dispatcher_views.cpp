@@ -16,7 +16,8 @@ Millis Dispatcher::next_timer() {
   if (settings_->expires_ms && consumers_.empty())
     at = std::min(at, std::max(last_used_, expiry_told_) + *settings_->expires_ms);
   if (consumers_.expects() || expects_consumers()) at = std::min(at, leading_->active_expected_until);
-  if (unsent_later_) at = std::min(at, unsent_later_->front().at);
+  if (unsent_.later) at = std::min(at, unsent_.later->front().at);
+  if (backlog_ && backlog_->retry_at() != 0) at = std::min(at, backlog_->retry_at());
   at = std::min(at, next_due(now));
   if (resting_) at = std::min(at, now + std::max<Millis>(0, resting_->index.front().at - host_.wall_ms()));
   return at == kNever ? 0 : std::max<Millis>(at, 1);
@@ -81,9 +82,9 @@ Peeked Dispatcher::show(Position p, bool returned, const std::function<void(cons
 
 void Dispatcher::fill(QueueStats& stats) {
   stats.ready = ready_.count() + resting();
-  stats.unacked = unacked_.count + dying_.size();
+  stats.unacked = unacked_.count + dying_count();
   stats.ready_bytes = ready_bytes_;
-  stats.unacked_bytes = unacked_.bytes + dying_bytes_;
+  stats.unacked_bytes = unacked_.bytes + dying_bytes();
   stats.persistent = persistent_.count;
   stats.persistent_bytes = persistent_.bytes;
   const std::uint64_t ram = ledger_.pager().resident_messages();
@@ -113,7 +114,8 @@ void Dispatcher::fill(QueueStats& stats) {
   constexpr std::size_t kDyingNodes = sizeof(Dying) + 2 * sizeof(Position) + 10 * sizeof(void*);  // in two trees
   stats.memory_bytes = sizeof *this + ready_.memory_bytes() + ledger_.memory_bytes() + dying_.size() * kDyingNodes;
   if (resting_) stats.memory_bytes += sizeof *resting_ + resting_->index.memory_bytes() + resting() * 8 * sizeof(void*);
-  if (delays() != nullptr) stats.memory_bytes += sizeof *delays() + delays()->index.memory_bytes();
+  if (backlog_) stats.memory_bytes += backlog_->memory_bytes();
+  if (const Delays* d = delays()) stats.memory_bytes += sizeof *d + d->index.memory_bytes() + d->remembered.memory_bytes();
   for (const auto& [id, holder] : holders_)
     stats.memory_bytes += sizeof holder + holder.held.memory_bytes();
 }
@@ -123,7 +125,7 @@ void Dispatcher::shrink() {
   for (auto& [id, holder] : holders_) holder.held.shrink();
   holders_.rest();
   dying_.rest();
-  unsent_.rest();
+  unsent_.now.rest();
   if (leading_) leading_->departures.rest();
 }
 
@@ -177,6 +179,7 @@ void Dispatcher::live_in(Position first, Position end, std::vector<Range>& out) 
   ready_.each_in(first, end, [&](const Range& r) { out.push_back(r); });
   for (auto it = dying_.lower_bound(first); it != dying_.end() && it->first < end; ++it)
     add(it->first);
+  if (backlog_) backlog_->each(first, end, [&](const Range& r) { out.push_back(r); });
   if (resting_)
     for (auto it = resting_->messages.lower_bound(first); it != resting_->messages.end() && it->first < end; ++it)
       add(it->first);
@@ -215,10 +218,11 @@ void Dispatcher::check_invariants() const {
     dying_bytes += dying.held.body_bytes;
   }
   WARREN_ASSERT(asked == asked_ && dying_bytes == dying_bytes_);
-  std::set<Position> unsent = unsent_;
-  if (unsent_later_)
-    for (const auto& [at, position] : *unsent_later_) WARREN_ASSERT(unsent.insert(position).second);
-  WARREN_ASSERT(unsent.size() == (keeps_dead_letters() ? dying_.size() - asked : 0));
+  if (backlog_) backlog_->each(0, ~Position{0}, [&](const Range& r) { add(r.first, r.end); });
+  std::set<Position> unsent = unsent_.now;
+  if (unsent_.later)
+    for (const auto& [at, position] : *unsent_.later) WARREN_ASSERT(unsent.insert(position).second);
+  WARREN_ASSERT(unsent.size() == (delays() == nullptr ? dying_.size() - asked : 0));
   for (const Position position : unsent) WARREN_ASSERT(dying_.contains(position) && !dying_.at(position).asked);
   const auto same = [](const Tally& a, const Tally& b) {
     return a.count == b.count && a.bytes == b.bytes;

@@ -15,20 +15,29 @@ std::uint64_t Dispatcher::purge() {
   wants_pump_ = true;
   if (removed == 0) return 0;
   Tally logged = unacked_logged_;
-  std::vector<Position> positions;
+  std::vector<Range> pieces;
   persistent_ = persistent_unacked_;
   for (const auto& [position, dying] : dying_) {
-    positions.push_back(position);
+    pieces.push_back({position, position + 1});
     if (dying.held.logged) logged.add(1, dying.held.body_bytes);
     if (dying.held.persistent) persistent_.add(1, dying.held.body_bytes);
   }
+  if (backlog_) {
+    backlog_->each(0, ~Position{0}, [&](const Range& piece) { pieces.push_back(piece); });
+    logged.add(backlog_->logged().count, backlog_->logged().bytes);
+    persistent_.add(backlog_->persistent().count, backlog_->persistent().bytes);
+  }
   for (const auto& [id, holder] : holders_)
-    holder.held.each([&](const Held& held) { positions.push_back(held.position); });
-  std::sort(positions.begin(), positions.end());
+    holder.held.each([&](const Held& held) {
+      const Position p = held.position;
+      pieces.push_back({p, p + 1});
+    });
+  std::sort(pieces.begin(), pieces.end(),
+            [](const Range& a, const Range& b) { return a.first < b.first; });
   std::vector<Range> stay;
-  for (const Position p : positions) {
-    if (stay.empty() || stay.back().end != p) stay.push_back({p, p});
-    ++stay.back().end;
+  for (const Range& piece : pieces) {
+    if (stay.empty() || stay.back().end != piece.first) stay.push_back(piece);
+    stay.back().end = piece.end;
   }
   ledger_.purge(stay, logged);
   if (!purged_) purged_ = std::make_unique<std::list<ReadyIndex>>();

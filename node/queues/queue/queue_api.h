@@ -400,9 +400,14 @@ class QueueHost {
   /// Calls Queue::on_timer() at or after `at` (steady); the latest call counts; 0 = never.
   virtual void want_timer(QueueEndpoint& queue, Millis at) = 0;
   /// Publishes a dead message to the queue's dead-letter exchange (routing, x-death, cycles are the
-  /// host's business). Called before the message is removed, in the same loop turn, so that both
-  /// reach the store in one batch.
+  /// host's business). Called before the message is removed, in the same loop turn.
   virtual void dead_letter(QueueEndpoint& queue, const Delivery& message, DeathReason reason) = 0;
+  /// The same for a message that is in the queue's log. True: a crash could lose the dead letter, so the queue keeps the
+  /// message until Queue::on_dead_letter, which never comes inside this call.
+  virtual bool dead_letter_awaited(QueueEndpoint& queue, const Delivery& message, DeathReason reason) {
+    dead_letter(queue, message, reason);
+    return false;
+  }
   /// False while too much is on its way to discs and other nodes: the queue keeps what is to die, and is pumped
   /// when it may go on.
   virtual bool takes_dead_letters(QueueEndpoint&) { return true; }

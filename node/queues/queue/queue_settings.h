@@ -56,8 +56,8 @@ struct QueueSettings {
   bool single_active{false};
   std::optional<std::int64_t> delivery_limit;  ///< >= 0; nothing = as often as it takes
   std::optional<std::int64_t> consumer_timeout_ms;
-  bool dead_letter_at_least_once{false};  ///< only with reject_publish and a dead letter exchange
-  bool marks_dead{false};  ///< with it: the log says which messages are kept as dead letters
+  bool dead_letter_at_least_once{false};  ///< only with a dead letter exchange
+  bool marks_dead{false};  ///< the log says which messages are kept as dead letters
   std::optional<RetryWait> retry;  ///< nothing = returned messages are ready at once
   bool deduplicates{false};   ///< takes no message with the key of another one that is in it
   std::int64_t remembers{0};  ///< keys of messages that have left it

@@ -295,25 +295,27 @@ TEST_F(PurgeTest, QUE31_ALeaderThatFallsInTheMiddleEndsItAsAFollower) {
   queue_->check_invariants();
 }
 
-TEST_F(CopyTest, ADeadLetterGoesWhenTheGroupKnowsThatItsMessageIsGone) {
+TEST_F(CopyTest, DLX07_AMessageStaysUntilItsDeadLetterHasArrived) {
+  host_.awaits = true;
   settings_.dead_letter_exchange = "dlx";
-  settings_.message_ttl_ms = 10;
+  settings_.message_ttl_ms = 0;
   lead(2);
   publish({{"a"}, {"b"}});
   queue_->pump();
+  EXPECT_TRUE(host_.kept.empty()) << "the group may never have these messages";
   commit();
-  host_.clock.advance(20);
-  queue_->on_timer();
+  ASSERT_EQ(host_.kept.size(), 2U);
   EXPECT_EQ(queue_->stats().ready, 0U);
-  EXPECT_TRUE(host_.dead.empty()) << "the next leader would send them again";
+  queue_->on_dead_letter(std::exchange(host_.kept, {}).front().position, true);
+  queue_->pump();
   commit();
-  EXPECT_EQ(host_.dead,
-            (std::vector<Dead>{{"a", DeathReason::expired}, {"b", DeathReason::expired}}));
   queue_->on_deposed();
+  read_ = agreed_;
   lead(3);
-  queue_->on_timer();
-  commit();
-  EXPECT_EQ(host_.dead.size(), 2U);
+  for (int i = 0; i < 3; ++i) commit();
+  ASSERT_EQ(host_.kept.size(), 1U);
+  EXPECT_EQ(host_.kept.front().body, "b");
+  EXPECT_EQ(host_.kept.front().reason, DeathReason::expired);
 }
 
 TEST_F(CopyTest, AMessageThatStaysKeepsNoPlaceForThoseBehindIt) {

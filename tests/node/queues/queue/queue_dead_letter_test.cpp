@@ -182,6 +182,77 @@ TEST_F(QueueDeadLetters, QUE21_APolicyMayEndIt) {
   EXPECT_EQ(unacked(), 0u);
 }
 
+TEST_F(QueueDeadLetters, DLX07_ManyWithoutATargetTakeLittleMemory) {
+  constexpr int kMessages = 4'000;
+  make_kept(100);
+  for (int from = 0; from < kMessages; from += 500) publish_numbered(from, 500);
+  run();
+  advance(100);
+  const auto answer_all = [this](bool accepted) {
+    std::set<std::string> seen;
+    while (!host_.kept.empty()) {
+      for (const auto& k : std::exchange(host_.kept, {})) {
+        EXPECT_TRUE(seen.insert(k.body).second) << k.body << " came twice in one round";
+        queue_->on_dead_letter(k.position, accepted);
+      }
+      queue_->pump();
+    }
+    run();
+    return seen.size();
+  };
+  EXPECT_EQ(answer_all(false), std::size_t{kMessages}) << "each one is tried";
+  EXPECT_EQ(unacked(), std::uint64_t{kMessages});
+  const QueueStats stats = queue_->stats();
+  EXPECT_LT(stats.memory_bytes - stats.bytes_ram, 100'000U) << "one by one they take 130 bytes each";
+  publish({"purged"});
+  queue_->purge([](Asked<std::uint64_t> removed) { EXPECT_EQ(removed.value, 1U); });
+  run();
+  advance(1'000);
+  EXPECT_EQ(answer_all(true), std::size_t{kMessages}) << "each one is tried again";
+  EXPECT_EQ(unacked(), 0U);
+  EXPECT_EQ(queue_->stats().unacked_bytes + queue_->stats().persistent_bytes, 0U);
+  EXPECT_EQ(queue_->stats().counters.kept[DeathReason::expired], std::uint64_t{kMessages});
+  restart();
+  EXPECT_EQ(ready(), 0U);
+}
+
+TEST_F(QueueDeadLetters, QUE21_KeptOnesDoNotEmptyAQueueThatDropsItsHead) {
+  QueueSettings s;
+  s.dead_letter_exchange = "dlx";
+  s.dead_letter_at_least_once = true;
+  s.max_length = 2;
+  make(durable, s);
+  publish({"a", "b", "c", "d"});
+  run();
+  EXPECT_EQ(kept_bodies(), (Bodies{"a", "b"}));
+  EXPECT_EQ(ready(), 2U);
+}
+
+TEST_F(QueueDeadLetters, DLX07_ACrashDoublesADeadLetterOfTheDefaultStrategy) {
+  host_.awaits = true;
+  for (const Kind kind : {durable, journal}) {
+    QueueSettings s;
+    s.dead_letter_exchange = "dlx";
+    s.message_ttl_ms = 100;
+    make(kind, s);
+    publish({"a", "b"});
+    run();
+    advance(100);
+    ASSERT_EQ(kept_bodies(), (Bodies{"a", "b"}));
+    EXPECT_EQ(queue_->stats().counters.dead_lettered[DeathReason::expired], 2U);
+    queue_->on_dead_letter(std::exchange(host_.kept, {}).front().position, true);
+    checkpoint();
+    run();
+    crash();
+    run();
+    EXPECT_EQ(kept_bodies(), Bodies{"b"});
+    answer(true);
+    EXPECT_EQ(queue_->stats().counters.died(), 1U);
+    restart();
+    EXPECT_EQ(ready(), 0U);
+  }
+}
+
 TEST_F(QueueDeadLetters, DeletedMeanwhile) {
   make_kept();
   publish({"a"});

@@ -157,6 +157,11 @@ class FakeHost final : public QueueHost {
     dead.push_back({std::string(d.message.body()), reason});
     if (on_dead) on_dead(d);
   }
+  bool dead_letter_awaited(QueueEndpoint& queue, const Delivery& d, DeathReason reason) override {
+    awaits ? dead_letter_kept(queue, d, reason) : dead_letter(queue, d, reason);
+    return awaits;
+  }
+  bool awaits{false};  ///< dead letters go to a durable queue: they are in `kept`, to be answered
   void dead_letter_kept(QueueEndpoint&, const Delivery& d, DeathReason reason) override {
     kept.push_back({d.position, std::string(d.message.body()), reason});
   }
