@@ -69,8 +69,9 @@ inline constexpr QueueArgument kRows[] = {
     {"x-dead-letter-routing-key",       kNotStream,  kText,     {kNotStream},  kArgument,
      {"dead-letter-routing-key", kNotStream, kShortText, "dead letter routing key"},
      "x-dead-letter-exchange", "routing_key_but_no_dlx_defined"},
-    {"x-dead-letter-strategy",          kQuorum,     kStrategy, {kQuorum},     kArgument,
-     {"dead-letter-strategy", kQuorum, kStrategy, "dead letter strategy"}},
+    // RabbitMQ has it for quorum queues only. The first release does not compare it on classic ones.
+    {"x-dead-letter-strategy",          kNotStream,  kStrategy, {kQuorum},     kArgument,
+     {"dead-letter-strategy", kNotStream, kStrategy, "dead letter strategy"}},
     {"x-max-length",                    kNotStream,  kCount,    {kNotStream},  kLower,
      {"max-length", kNotStream, kCount, "maximum length", Operators::lower}},
     {"x-max-length-bytes",              kEvery,      kCount,    {kEvery},      kLowerNotOnStreams,

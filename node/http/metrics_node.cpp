@@ -44,7 +44,8 @@ void put_dead_letters(MetricsText& text, const std::array<broker::QueueCounters,
     for (const std::size_t type : {kClassic, kQuorum}) {
       if (type == kClassic && reason == DeathReason::delivery_limit) continue;
       const auto& all = by_type[type];
-      if (type == kQuorum && reason != DeathReason::maxlen)
+      // RabbitMQ has no such series for classic queues: they appear once they count.
+      if ((type == kQuorum && reason != DeathReason::maxlen) || all.kept[reason] != 0)
         series(type, "at_least_once", all.kept[reason]);
       series(type, "at_most_once", all.dead_lettered[reason]);
       series(type, "disabled", all.dropped[reason]);
@@ -56,6 +57,8 @@ void put_dead_letters(MetricsText& text, const std::array<broker::QueueCounters,
   dead("delivery_limit", "Messages that died because of the delivery limit",
        DeathReason::delivery_limit);
   family("confirmed", "Dead-lettered messages that all target queues have confirmed");
+  if (by_type[kClassic].dead_letter_confirmed != 0)
+    series(kClassic, "at_least_once", by_type[kClassic].dead_letter_confirmed);
   series(kQuorum, "at_least_once", by_type[kQuorum].dead_letter_confirmed);
 }
 

@@ -200,15 +200,17 @@ QueueSettings effective_settings(const QueueDef& queue, const PolicyDef* policy,
   const FieldValue* single =
       queue.arguments.find(queue_argument("x-single-active-consumer").name);
   out.single_active = single != nullptr && single->as_bool().value_or(false);
+  // Quorum queues need reject-publish for it, as in RabbitMQ.
+  out.dead_letter_at_least_once =
+      together.word(queue_argument("x-dead-letter-strategy")) == "at-least-once" &&
+      out.dead_letter_exchange &&
+      (queue.type == QueueType::classic || out.overflow == Overflow::reject_publish);
   if (queue.type == QueueType::classic) {
     if (const auto priority = together.integer(queue_argument("x-max-priority")))
       out.max_priority = static_cast<int>(std::clamp<std::int64_t>(*priority, 0, 255));
     return out;
   }
   out.delivery_limit = together.integer(queue_argument("x-delivery-limit"));
-  out.dead_letter_at_least_once =
-      together.word(queue_argument("x-dead-letter-strategy")) == "at-least-once" &&
-      out.dead_letter_exchange && out.overflow == Overflow::reject_publish;
   return out;
 }
 

@@ -156,7 +156,7 @@ TEST(Policy, POL03_a_key_unknown_to_the_queue_type_keeps_the_policy_off) {
       {R"({"max-length-bytes":1})", true, true, true},
       {R"({"overflow":"drop-head"})", true, true, false},
       {R"({"dead-letter-exchange":"x"})", true, true, false},
-      {R"({"dead-letter-strategy":"at-least-once"})", false, true, false},
+      {R"({"dead-letter-strategy":"at-least-once"})", true, true, false},  // RabbitMQ: not classic
       {R"({"delivery-limit":1})", false, true, false},
       {R"({"queue-mode":"lazy"})", true, false, false},
       {R"({"queue-version":1})", true, true, true},
@@ -299,6 +299,15 @@ TEST(Settings, QUE21_at_least_once_needs_its_conditions) {
   EXPECT_FALSE(effective_settings(def, nullptr, nullptr).dead_letter_at_least_once);
   def.arguments.set("x-overflow", "reject-publish");
   EXPECT_TRUE(effective_settings(def, nullptr, nullptr).dead_letter_at_least_once);
+}
+
+TEST(Settings, QUE21_classic_queues_take_at_least_once_with_every_overflow) {
+  QueueDef def = queue("q", QueueType::classic);
+  const PolicyDef kept = policy("p", R"({"dead-letter-strategy":"at-least-once"})");
+  EXPECT_FALSE(effective_settings(def, &kept, nullptr).dead_letter_at_least_once);
+  def.arguments.set("x-dead-letter-exchange", "x");
+  EXPECT_TRUE(effective_settings(def, &kept, nullptr).dead_letter_at_least_once);
+  EXPECT_FALSE(effective_settings(def, nullptr, nullptr).dead_letter_at_least_once);
 }
 
 TEST(Settings, QUE28_consumer_timeout) {
