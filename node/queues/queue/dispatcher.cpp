@@ -319,6 +319,8 @@ bool Dispatcher::try_get(PendingGet& get) {
   if (ttl_active() && consumers_.next() == nullptr) fresh_from_ = ledger_.next();
   if (ttl_active() && expire_heads() != Step::done) return false;  // the head now may be delivered
   if (ready_.empty()) {
+    // The answer promises that x-expires begins anew, so no other member may lead by now.
+    if (settings_->expires_ms && !ledger_.may_leave()) return false;
     ++counters().get_empty;
     get.done(result);
     return true;

@@ -20,6 +20,21 @@ class FormerLeaderTest : public GroupTest {
   }
 };
 
+TEST_F(FormerLeaderTest, QUE13_AnEmptyGetWaitsWhileAnotherMemberMayLead) {
+  declare_expiring(metadata::QueueType::quorum);
+  auto& client = client_on(1);
+  queue_.in_doubt = true;
+  client.send(1, amqp::BasicGet{0, "q", false});
+  run();
+  EXPECT_TRUE(client.receive().empty());
+  queue_.in_doubt = false;
+  commit();
+  run();
+  const auto answers = client.receive();
+  ASSERT_EQ(answers.size(), 1U);
+  EXPECT_EQ(answers.front().id(), amqp::BasicGetEmpty::kId);
+}
+
 TEST_F(FormerLeaderTest, QUE13_TheNextLeaderAllowsForDeclaresThatTheFormerOneAnswers) {
   declare_expiring(metadata::QueueType::classic);
   elect(2);
