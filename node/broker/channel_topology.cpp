@@ -184,6 +184,10 @@ void ChannelTopology::on_queue_declare(std::string_view arguments, int tried) {
   if (channel_.wait_for_end(name)) return;
   const auto existing = may_declare_queue(channel_.broker(), channel_.asker(), def, generated);
   if (!existing) return channel_.error(existing.error(), id);
+  if (!*existing && !def.durable && !def.exclusive) {  // RabbitMQ closes the connection (QUE-07)
+    const auto ok = channel_.broker().options().access.restrictions.permit("transient_nonexcl_queues");
+    if (!ok) return channel_.error(ReplyCode::internal_error, ok.error().text, id);
+  }
   last_queue_ = name;
   if (!*existing)
     return channel_.apply(metadata::DeclareQueue{std::move(def)}, id,
