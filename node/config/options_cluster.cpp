@@ -88,9 +88,9 @@ const std::vector<OptionSpec>& cluster_options() {
        .doc = "Service whose endpoints are the nodes."},
       {.key = "cluster_formation.k8s.address_type",
        .type = choice,
-       .default_text = "hostname",
        .choices = "hostname|ip",
-       .doc = "Which of an endpoint's fields stands in the node's name."},
+       .doc = "Which field of an endpoint is the host in a node's name. Unset: the other nodes are named as this node "
+              "is, after the pod's IP address, its DNS name with dashes, or its host name."},
       {.key = "cluster_formation.k8s.hostname_suffix",
        .doc = "What comes behind it there.",
        .example = "cluster_formation.k8s.hostname_suffix = .rabbitmq.default.svc.cluster.local"},
