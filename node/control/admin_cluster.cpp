@@ -308,7 +308,8 @@ void set_cluster_name(AdminCall& call) {
                           [sink = call.sink](const Result<void>& result) {
                             if (!result) return sink->fail(result.error().code, result.error().text);
                             sink->done(json::object{});
-                          });
+                          },
+                          call.sink->caller().for_events());
 }
 
 /// `can_start`: its process runs, and only its broker is stopped. Elections have time `until` then.

@@ -24,7 +24,8 @@ bool only_reads(std::string_view method, const json::object& args) {
       "failover_history", "force_gc", "listeners", "log_location", "log_tail", "log_tail_stream",
       "lost_entries", "maybe_stuck", "memory_breakdown", "node_brief", "os_env", "peek", "ping",
       "plugin_directories", "reclaim_quorum_memory", "resolve_hostname", "resolver_info",
-      "runtime_thread_stats", "status", "sync_queue", "tls_versions", "version_info"};
+      "runtime_thread_stats", "status", "sync_queue", "tls_versions", "version_info",
+      "force_boot_losses"};
   // clang-format on
   // Other methods ignore `dry_run`, which the body of an HTTP request may hold all the same.
   if (method == "import_definitions" || method == "force_recover")
