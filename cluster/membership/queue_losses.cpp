@@ -24,7 +24,11 @@ void QueueLosses::add(const raft::Config& config, std::size_t queues,
   if (queues != 0) count(config.joint() ? std::min(nodes, spare(config.outgoing)) : nodes, queues);
 }
 
-json::value QueueLosses::to_json() const { return json::array(queues_.begin(), queues_.end()); }
+json::value QueueLosses::to_json() const {
+  json::array out(queues_.begin(), queues_.end());
+  if (on_one_disc_ != 0) out.emplace_back(json::object{{"on_one_disc", on_one_disc_}});
+  return out;
+}
 
 void QueueLosses::add(const json::value& said) {
   const json::array* counts = said.if_array();
@@ -33,6 +37,10 @@ void QueueLosses::add(const json::value& said) {
     boost::system::error_code wrong;
     const auto queues = (*counts)[nodes].to_number<std::uint32_t>(wrong);
     if (!wrong) count(nodes, queues);
+    const json::object* more = (*counts)[nodes].if_object();
+    if (more == nullptr || !more->contains("on_one_disc")) continue;
+    const auto on_one_disc = more->at("on_one_disc").to_number<std::uint32_t>(wrong);
+    if (!wrong) add_on_one_disc(on_one_disc);
   }
 }
 
@@ -43,9 +51,14 @@ QueueLosses::Least QueueLosses::least(std::size_t durable, std::size_t metadata)
   const auto first = std::ranges::find_if(all.queues_, [](std::size_t n) { return n != 0; });
   if (first == all.queues_.end()) return {metadata, {}};
   const auto nodes = static_cast<std::size_t>(first - all.queues_.begin());
-  if (nodes >= metadata) return {nodes, {}};
-  return {nodes, fmt::format("; {} queue{} can lose {}", *first, *first == 1 ? "" : "s",
-                             nodes == 0 ? "none" : fmt::format("only {}", nodes))};
+  Least out{nodes, {}};
+  if (nodes < metadata)
+    out.text = fmt::format("; {} queue{} can lose {}", *first, *first == 1 ? "" : "s",
+                           nodes == 0 ? "none" : fmt::format("only {}", nodes));
+  if (on_one_disc_ == 1) out.text += "; 1 queue with several copies confirms on one disc";
+  if (on_one_disc_ > 1)
+    out.text += fmt::format("; {} queues with several copies confirm on one disc", on_one_disc_);
+  return out;
 }
 
 }  // namespace warren::membership

@@ -190,7 +190,11 @@ Result<void> Group::read_pieces(raft::NodeId to, Transfer& transfer, Millis now)
   const GroupOptions& options = context_.options;
   std::size_t window = std::min<std::size_t>(options.chunks_inflight, raft::kMaxChunksInFlight);
   const auto& config = core_->config();
-  const bool rebuilds = !machine_->followers_wait() && !config.is_voter(to) && config.voters.size() > 1;
+  const auto stands_in = [&](raft::NodeId node) { return node != to && !context_.peers.suspected(node); };
+  // A new copy may vote before it has anything. Nobody waits for it while the others are a majority.
+  const bool needless = !config.is_voter(to) ||
+                        (core_->progress(to)->next() == 1 && core_->effective() && raft::has_quorum(config, stands_in));
+  const bool rebuilds = !machine_->followers_wait() && needless && config.voters.size() > 1;
   while (!transfer.all_read && transfer.pieces.size() < window && context_.transfer_bytes < options.transfer_bytes &&
          (!rebuilds || context_.rebuild.has_room(options.rebuild_bytes_per_s, now))) {
     auto piece = transfer.from->read(context_.store, record_.log_uid, transfer.position, options.chunk_bytes, record_.bare_to);

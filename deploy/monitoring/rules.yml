@@ -50,6 +50,11 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations: {summary: "{{ $value }} shovels do not run: rabbitmqctl shovel_status says which and why"}
+      - alert: QueuesOnOneDisc
+        expr: sum(warren_queues_on_one_disc) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $value }} queues with several copies confirm messages on one disc: start the missing nodes"}
       - alert: CopiesFallBehind
         expr: max by (peer) (warren_replica_lag_entries) > 100000
         for: 10m

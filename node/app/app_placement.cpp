@@ -121,6 +121,10 @@ void App::place_copies(metadata::QueueDef& def) const {
 
 void App::propose(std::vector<metadata::Command> commands,
                   std::function<void(std::vector<Result<void>>)> done) {
+  for (const auto& command : commands)
+    if (const auto* policy = std::get_if<metadata::PutPolicy>(&command))
+      if (auto known = broker::check_policy_flags(policy->def, broker_->catalogue()); !known)
+        return done(std::vector<Result<void>>(commands.size(), known));
   // Queues on their way count like those that are there, or a burst of declares would all go to one
   // node.
   std::map<std::uint64_t, std::size_t> placed;

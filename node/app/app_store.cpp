@@ -124,7 +124,10 @@ void App::come_up() {
 Result<void> App::bring_up() {
   if (auto adopted = adopt_logs(); !adopted) return adopted;
   auto restored = stores_->restore([this] {
-    queue_groups_->start(group_->replica(), std::make_unique<broker::GroupsOwner>(*broker_));
+    queue_groups_->start(
+        group_->replica(), std::make_unique<broker::GroupsOwner>(*broker_),
+        {.least_discs = static_cast<std::size_t>(settings_.queues.min_confirm_discs),
+         .patience_ms = settings_.storage.fsync_deadline_ms + settings_.cluster.suspect_max_ms});
     broker_->bring_up();
   });
   if (!restored) return restored;

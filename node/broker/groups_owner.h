@@ -25,6 +25,9 @@ class GroupsOwner final : public queue_logs::GroupsOwner {
   std::string confirm_after(const metadata::QueueDef& def) const override {
     return effective_copies(def, broker_.policies_for(def)).confirm_after;
   }
+  std::size_t min_confirm_discs(const metadata::QueueDef& def) const override {
+    return effective_copies(def, broker_.policies_for(def)).min_confirm_discs;
+  }
   void won(metadata::QueueUid uid, std::uint64_t term) override { broker_.queues().won(uid, term); }
   void deposed(metadata::QueueUid uid) override { broker_.queues().deposed(uid); }
 

@@ -216,6 +216,14 @@ const std::vector<OptionSpec>& cluster_options() {
       {.key = "raft.data_dir",
        .state = OptionState::accepted,
        .doc = "All queues live in the one store."},
+      {.key = "warren.min_confirm_discs",
+       .type = integer,
+       .default_text = "1",
+       .min = 1,
+       .max = 7,
+       .scope = OptionScope::cluster,
+       .doc = "A durable queue refuses publishes while a confirm would stand on fewer discs than this, or than the number of "
+              "copies that it is to have, whichever is less. The policy key `min-confirm-discs` takes precedence."},
   };
   return table;
 }

@@ -187,6 +187,7 @@ QueueSettings queues(const Config& c) {
   out.replica_replace_after_ms = c.get_int("warren.replica_replace_after");
   out.rebuild_rate = c.get_int("warren.rebuild_rate");
   out.confirm_after = c.get_string("warren.confirm_after");
+  out.min_confirm_discs = c.get_int("warren.min_confirm_discs");
   out.default_consumer_prefetch =
       static_cast<std::uint16_t>(c.get_int("warren.default_consumer_prefetch"));
   const auto stamp = [&](const std::string& key) -> std::optional<bool> {

@@ -104,6 +104,7 @@ struct QueueSettings {
   std::int64_t rebalance_after_ms{60000};         ///< kInfinity: never
   std::int64_t rebuild_rate{50 << 20};
   std::string confirm_after;
+  std::int64_t min_confirm_discs{1};
   std::uint16_t default_consumer_prefetch{0};  ///< 0: unlimited
   std::optional<bool> stamp_time;              ///< set: put the time on messages; true: overwrite
   std::optional<bool> stamp_node;              ///< the same for the routing node

@@ -95,7 +95,9 @@ json::object copy_row(const AdminCall& call, const metadata::QueueDef& def, std:
   const raft::NodeId node(id);
   const auto* member = member_of(call, id);
   const bool self = node == group.self();
-  const bool voter = core == nullptr || core->config().is_voter(node);
+  const bool filling =
+      core != nullptr && group.answers(node) && queue_logs::lacks_membership(*core, node);
+  const bool voter = core == nullptr || (core->config().is_voter(node) && !filling);
   json::object row{{"Node Name", member == nullptr ? "" : member->name},
                    {"Raft State", id == call.broker().queues().leader_of(def.uid) ? "leader"
                                   : !self && group.suspected(node)                ? "noproc"

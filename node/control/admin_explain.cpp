@@ -1,21 +1,23 @@
-// Control methods that look closer: `explain` says why something does not move, `peek` shows a message where it is.
-
-#include "node/message/properties.h"
-#include "node/queues/logs/group_members.h"
-#include "node/message/message.h"
-#include "node/queues/stream/stream_start.h"
-#include "node/control/admin.h"
-#include "node/control/admin_copies.h"
-#include "node/control/admin_values.h"
-#include "node/app/app.h"
-#include "node/control/copy_lag.h"
-#include "node/control/queue_facts.h"
+// Control methods that look closer: `explain` says why something does not move, `peek` shows a
+// message where it is.
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>
 #include <utility>
+
+#include "node/app/app.h"
+#include "node/control/admin.h"
+#include "node/control/admin_copies.h"
+#include "node/control/admin_values.h"
+#include "node/control/copy_lag.h"
+#include "node/control/copy_reasons.h"
+#include "node/control/queue_facts.h"
+#include "node/message/message.h"
+#include "node/message/properties.h"
+#include "node/queues/logs/group_members.h"
+#include "node/queues/stream/stream_start.h"
 
 namespace warren::server {
 
@@ -26,11 +28,14 @@ using metadata::QueueDef;
 
 constexpr std::size_t kShown = 10;  // of a list in a text
 
-/// The answer of `explain`: what is, then what stands in the way; the tool exits with 1 when anything does.
-void answer(const std::shared_ptr<transport::CallSink>& sink, std::string text, const std::vector<std::string>& reasons,
+/// The answer of `explain`: what is, then what stands in the way; the tool exits with 1 when
+/// anything does.
+void answer(const std::shared_ptr<transport::CallSink>& sink, std::string text,
+            const std::vector<std::string>& reasons,
             const std::vector<std::string>& ruled_out = {}) {
   for (const auto& reason : reasons) text += "\n- " + reason;
-  json::object out{{"ok", reasons.empty()}, {"text", std::move(text)}, {"reasons", strings_json(reasons)}};
+  json::object out{
+      {"ok", reasons.empty()}, {"text", std::move(text)}, {"reasons", strings_json(reasons)}};
   if (!ruled_out.empty()) out["ruled_out"] = strings_json(ruled_out);
   sink->done(out);
 }
@@ -38,13 +43,16 @@ void answer(const std::shared_ptr<transport::CallSink>& sink, std::string text, 
 /// At most kShown of them, in quotes, and how many more there are.
 std::string listed(const std::vector<std::string>& names) {
   std::string out;
-  for (std::size_t i = 0; i < std::min(names.size(), kShown); ++i) out += fmt::format("{}'{}'", i == 0 ? "" : ", ", names[i]);
+  for (std::size_t i = 0; i < std::min(names.size(), kShown); ++i)
+    out += fmt::format("{}'{}'", i == 0 ? "" : ", ", names[i]);
   return names.size() <= kShown ? out : fmt::format("{} and {} more", out, names.size() - kShown);
 }
 
 // ---- explain queue ------------------------------------------------------------------------------
 
-std::string copies_text(std::size_t count) { return fmt::format("{} {}", count, count == 1 ? "copy" : "copies"); }
+std::string copies_text(std::size_t count) {
+  return fmt::format("{} {}", count, count == 1 ? "copy" : "copies");
+}
 
 bool is_away(const AdminCall& call, std::uint64_t id) {
   const MetadataGroup& group = *call.app->group();
@@ -57,8 +65,10 @@ std::vector<std::string> missing_copies(const AdminCall& call, const QueueDef& d
   for (const std::uint64_t id : def.replicas) {
     if (!is_away(call, id)) continue;
     const auto* member = call.broker().catalogue().find_member(id);
-    const Millis silent = call.app->group()->replica().peers().silence_ms(raft::NodeId(id), call.node.loop().steady_ms());
-    out.push_back(fmt::format("the copy on {} has been missing for {} s", member == nullptr ? "a former node" : member->name,
+    const Millis silent = call.app->group()->replica().peers().silence_ms(
+        raft::NodeId(id), call.node.loop().steady_ms());
+    out.push_back(fmt::format("the copy on {} has been missing for {} s",
+                              member == nullptr ? "a former node" : member->name,
                               (silent + 500) / 1000));
   }
   return out;
@@ -69,41 +79,61 @@ std::string remedy(const AdminCall& call, const QueueDef& def) {
   std::string away;
   std::size_t down = 0;
   for (const std::uint64_t id : def.replicas)
-    if (const auto* member = call.broker().catalogue().find_member(id); member != nullptr && is_away(call, id))
+    if (const auto* member = call.broker().catalogue().find_member(id);
+        member != nullptr && is_away(call, id))
       away += (down++ == 0 ? "" : ", ") + member->name;
   if (down == 0) return {};
-  const char* lost = down == def.replicas.size() ? "the queue is lost with it, since no other node has a copy"
-                                                 : "'rabbitmqctl force_recover --dry-run' then shows what the other copies hold";
-  return fmt::format("start {}{}; if a node is lost for good, remove it with 'rabbitmqctl forget_cluster_node': {}",
-                     down == 1 ? "" : "one of ", away, lost);
+  const char* lost =
+      down == def.replicas.size()
+          ? "the queue is lost with it, since no other node has a copy"
+          : "'rabbitmqctl force_recover --dry-run' then shows what the other copies hold";
+  return fmt::format(
+      "start {}{}; if a node is lost for good, remove it with 'rabbitmqctl forget_cluster_node': "
+      "{}",
+      down == 1 ? "" : "one of ", away, lost);
 }
 
-/// Nobody leads it, so nobody can be asked: what this node knows of the reason. `core`: its copy's, if it has one.
-void explain_leaderless(const AdminCall& call, const QueueDef& def, const raft::Core* core, std::vector<std::string> reasons = {}) {
+/// Nobody leads it, so nobody can be asked: what this node knows of the reason. `core`: its copy's,
+/// if it has one.
+void explain_leaderless(const AdminCall& call, const QueueDef& def, const raft::Core* core,
+                        std::vector<std::string> reasons = {}) {
   for (auto& missing : missing_copies(call, def)) reasons.push_back(std::move(missing));
-  if (const auto copy = call.app->queue_groups().members().without_leader(def.uid); copy && copy->rest.lost)
-    reasons.push_back(fmt::format("{} nodes that had copies have left the cluster, and the remaining copies are no "
-                                  "majority: 'rabbitmqctl force_recover --dry-run' shows what can be recovered", copy->rest.gone.size()));
-  else if (std::string todo = remedy(call, def); !todo.empty())
+  if (core != nullptr)
+    for (auto& why : why_no_leader(call, def, *core)) reasons.push_back(std::move(why));
+  if (const auto copy = call.app->queue_groups().members().without_leader(def.uid);
+      copy && copy->rest.lost)
+    reasons.push_back(fmt::format(
+        "{} nodes that had copies have left the cluster, and the remaining copies are no "
+        "majority: 'rabbitmqctl force_recover --dry-run' shows what can be recovered",
+        copy->rest.gone.size()));
+  else if (std::string todo = remedy(call, def);
+           !todo.empty() && (core == nullptr || core->role() != raft::Role::leader))
     reasons.push_back(std::move(todo));
   if (reasons.empty()) reasons.emplace_back("its copies have not agreed on a leader yet");
-  std::string text = fmt::format("queue '{}' in vhost '{}' has no leader; its {} {}", def.name, def.vhost, copies_text(def.replicas.size()),
-                                 def.replicas.size() == 1 ? "is" : "are");
+  std::string text =
+      fmt::format("queue '{}' in vhost '{}' has no leader; its {} {}", def.name, def.vhost,
+                  copies_text(def.replicas.size()), def.replicas.size() == 1 ? "is" : "are");
   if (core != nullptr) text += fmt::format(" in term {},", core->term());
   const auto nodes = copy_names(call, def);
-  text += nodes.empty() ? " on no node of this cluster" : fmt::format(" on {}", fmt::join(nodes, ", "));
-  if (const auto* last = call.broker().catalogue().find_member(call.broker().queues().leader_of(def.uid)); last != nullptr)
+  text +=
+      nodes.empty() ? " on no node of this cluster" : fmt::format(" on {}", fmt::join(nodes, ", "));
+  if (const auto* last =
+          call.broker().catalogue().find_member(call.broker().queues().leader_of(def.uid));
+      last != nullptr)
     text += fmt::format("; {} led it last", last->name);
   answer(call.sink, std::move(text), reasons);
 }
 
-/// The node to ask instead of this one, which has no copy and does not know the term: the leader's, or any with a copy.
+/// The node to ask instead of this one, which has no copy and does not know the term: the leader's,
+/// or any with a copy.
 const metadata::MemberDef* node_with_copy(const AdminCall& call, const QueueDef& def) {
   std::uint64_t there = call.broker().queues().leader_of(def.uid);
   if (is_away(call, there)) there = 0;
   for (const std::uint64_t id : def.replicas)
-    if (there == 0 && !is_away(call, id)) there = id;
-  return there == call.app->group()->self().value ? nullptr : call.broker().catalogue().find_member(there);
+    if (there == 0 && !is_away(call, id) && raft::NodeId(id) != call.app->group()->self())
+      there = id;
+  return there == call.app->group()->self().value ? nullptr
+                                                  : call.broker().catalogue().find_member(there);
 }
 
 /// Another node knows more. When it does not answer, this one says what it knows.
@@ -112,24 +142,31 @@ void explain_there(AdminCall& call, const std::string& node, metadata::QueueUid 
   call.node.cluster().ask_members(
       {node}, "explain", call.args, call.within(call.node.settings().cluster.status_timeout_ms),
       [call, node, uid](const std::vector<transport::NodeAnswer>& answers) {
-        if (!answers.empty() && answers.front().answer) return call.sink->done(answers.front().answer->result);
+        if (!answers.empty() && answers.front().answer)
+          return call.sink->done(answers.front().answer->result);
         if (!call.goes_on()) return;
         const auto* def = call.broker().catalogue().find_queue(uid);
         if (def == nullptr) return call.sink->fail(Errc::not_found, "the queue has been deleted");
         const std::string silent = fmt::format("{} does not answer", node);
-        if (def->moves()) return explain_leaderless(call, *def, call.app->group()->replica().core(uid), {silent});
-        answer(call.sink, fmt::format("queue '{}' in vhost '{}' cannot be asked", def->name, def->vhost),
+        if (def->moves())
+          return explain_leaderless(call, *def, call.app->group()->replica().core(uid), {silent});
+        answer(call.sink,
+               fmt::format("queue '{}' in vhost '{}' cannot be asked", def->name, def->vhost),
                {silent, call.broker().home_down_text(*def)});
       });
 }
 
 /// Its node knows what holds it up.
-void explain_here(const AdminCall& call, const broker::ServedQueue& queue, const std::string& copies) {
+void explain_here(const AdminCall& call, const broker::ServedQueue& queue,
+                  const std::string& copies) {
   const auto stats = queue.stats();
-  const QueueReasons why = why_slow(facts_of(call, queue));
-  std::string text = fmt::format("queue '{}' in vhost '{}': {} ready, {} unacknowledged, {} consumers{}{}", queue.def().name,
-                                 queue.def().vhost, stats.ready, stats.unacked, stats.consumers, copies,
-                                 why.reasons.empty() ? "; no problem found" : "");
+  QueueReasons why = why_slow(facts_of(call, queue));
+  const DiscNotes discs = disc_notes(call, queue.def().uid);
+  if (!discs.refusal.empty()) why.reasons.insert(why.reasons.begin(), discs.refusal);
+  std::string text = fmt::format(
+      "queue '{}' in vhost '{}': {} ready, {} unacknowledged, {} consumers{}{}", queue.def().name,
+      queue.def().vhost, stats.ready, stats.unacked, stats.consumers, copies,
+      why.reasons.empty() && discs.warning.empty() ? "; no problem found" : discs.warning);
   answer(call.sink, std::move(text), why.reasons, why.ruled_out);
 }
 
@@ -138,23 +175,38 @@ void explain_queue(AdminCall& call) {
   const auto* known = call.broker().catalogue().find_queue(call.vhost(), name);
   const auto queue = call.broker().endpoint(call.vhost(), name);
   if (known == nullptr || !queue)
-    return call.sink->fail(Errc::not_found, fmt::format("no queue '{}' in vhost '{}'", name, call.vhost()));
+    return call.sink->fail(Errc::not_found,
+                           fmt::format("no queue '{}' in vhost '{}'", name, call.vhost()));
   const QueueDef& def = *known;  // the endpoint's does not follow its copies
   const bool asked = call.flag("asked");
-  const auto* home = call.broker().catalogue().find_member(def.moves() ? call.broker().queues().leader_of(def.uid) : def.home);
+  const auto* home = call.broker().catalogue().find_member(
+      def.moves() ? call.broker().queues().leader_of(def.uid) : def.home);
   std::string copies;
   if (def.moves()) {
     const raft::Core* core = call.app->group()->replica().core(def.uid);
-    if (core == nullptr) {
-      if (const auto* node = node_with_copy(call, def); node != nullptr && !asked) return explain_there(call, node->name, def.uid);
-      return explain_leaderless(call, def, nullptr);
+    if (core == nullptr ||
+        core->config().voters.empty()) {  // a copy that is being filled knows no members yet
+      if (const auto* node = node_with_copy(call, def); node != nullptr && !asked)
+        return explain_there(call, node->name, def.uid);
+      return explain_leaderless(call, def, core);
     }
-    if (home == nullptr || core->leader() == raft::kNoNode) return explain_leaderless(call, def, core);
-    copies = fmt::format("; led by {}, term {}, {}", home->name, core->term(), copies_text(def.replicas.size()));
+    // An elected copy serves nobody until a majority has its first entry, and only its node knows
+    // what that waits for.
+    const auto* elected = call.broker().catalogue().find_member(core->leader().value);
+    if (core->role() == raft::Role::leader && !core->effective())
+      return explain_leaderless(call, def, core);
+    if (elected != nullptr && elected != home && core->role() != raft::Role::leader && !asked)
+      return explain_there(call, elected->name, def.uid);
+    if (home == nullptr || core->leader() == raft::kNoNode)
+      return explain_leaderless(call, def, core);
+    copies = fmt::format("; led by {}, term {}, {}", home->name, core->term(),
+                         copies_text(def.replicas.size()));
     for (const auto& missing : missing_copies(call, def)) copies += ", " + missing;
   }
-  if (const auto here = call.broker().queues().served(def.uid)) return explain_here(call, *here, copies);
-  if (home != nullptr && queue->reachable() && !asked) return explain_there(call, home->name, def.uid);
+  if (const auto here = call.broker().queues().served(def.uid))
+    return explain_here(call, *here, copies);
+  if (home != nullptr && queue->reachable() && !asked)
+    return explain_there(call, home->name, def.uid);
   answer(call.sink, fmt::format("queue '{}' in vhost '{}' cannot be asked", def.name, def.vhost),
          {call.broker().home_down_text(def)});
 }
@@ -165,8 +217,10 @@ void explain_route(AdminCall& call) {
   const std::string exchange = call.text("subject"), key = call.text("routing_key");
   auto* vhost = call.broker().vhost(call.vhost());
   std::vector<metadata::QueueUid> uids;
-  if (vhost == nullptr || vhost->router.route(exchange, key, {}, {}, uids) == broker::routing::Routed::no_exchange)
-    return call.sink->fail(Errc::not_found, fmt::format("no exchange '{}' in vhost '{}'", exchange, call.vhost()));
+  if (vhost == nullptr ||
+      vhost->router.route(exchange, key, {}, {}, uids) == broker::routing::Routed::no_exchange)
+    return call.sink->fail(Errc::not_found,
+                           fmt::format("no exchange '{}' in vhost '{}'", exchange, call.vhost()));
   std::vector<std::string> queues, keys;
   for (const auto uid : uids)
     if (const auto* def = call.broker().catalogue().find_queue(uid)) queues.push_back(def->name);
@@ -179,7 +233,8 @@ void explain_route(AdminCall& call) {
   std::vector<std::string> reasons;
   if (queues.empty())
     reasons.push_back(keys.empty() ? "nothing is bound to the exchange"
-                                   : fmt::format("none of its {} bindings matches; their keys: {}", keys.size(), listed(keys)));
+                                   : fmt::format("none of its {} bindings matches; their keys: {}",
+                                                 keys.size(), listed(keys)));
   answer(call.sink, std::move(text), reasons);
 }
 
@@ -192,7 +247,9 @@ void explain_stop_here(const AdminCall& call, std::string critical) {
   } last, kept, deleted;
   for (const auto& [uid, queue] : call.broker().queues().served()) {
     const auto* def = catalogue.find_queue(uid);  // the served queue's does not follow its copies
-    const auto runs_elsewhere = [&](std::uint64_t id) { return id != call.app->group()->self().value && !is_away(call, id); };
+    const auto runs_elsewhere = [&](std::uint64_t id) {
+      return id != call.app->group()->self().value && !is_away(call, id);
+    };
     if (def == nullptr || std::ranges::any_of(def->replicas, runs_elsewhere)) continue;
     Lone& lone = def->replicas.size() > 1 ? last : def->durable && !def->exclusive ? kept : deleted;
     ++lone.queues;
@@ -202,24 +259,30 @@ void explain_stop_here(const AdminCall& call, std::string critical) {
   if (!critical.empty()) reasons.push_back(std::move(critical));
   const auto tell = [&](const Lone& lone, std::string_view fate) {
     if (lone.queues > 0)
-      reasons.push_back(fmt::format("{} queues with {} ready messages have their {}", lone.queues, lone.ready, fate));
+      reasons.push_back(fmt::format("{} queues with {} ready messages have their {}", lone.queues,
+                                    lone.ready, fate));
   };
   tell(last, "last running copy here: they are unavailable until this node is back");
   tell(kept, "only copy here: they are unavailable while the node is down");
-  tell(deleted, "only copy here: they are transient or exclusive, and are deleted with their messages");
+  tell(deleted,
+       "only copy here: they are transient or exclusive, and are deleted with their messages");
   answer(call.sink,
-         fmt::format("node {} of {}: {} client connections would be closed{}", call.node.settings().node_name,
-                     std::max<std::size_t>(catalogue.members().size(), 1), call.broker().sessions().size(),
-                     reasons.empty() ? "; it may go" : ""),
+         fmt::format("node {} of {}: {} client connections would be closed{}",
+                     call.node.settings().node_name,
+                     std::max<std::size_t>(catalogue.members().size(), 1),
+                     call.broker().sessions().size(), reasons.empty() ? "; it may go" : ""),
          reasons);
 }
 
 void explain_stop(AdminCall& call) {
   const std::string node = call.text("subject");
   if (node == call.node.settings().node_name)
-    return ask_quorum_critical(call, membership::Need::majority, [call](std::string why) { explain_stop_here(call, std::move(why)); });
+    return ask_quorum_critical(call, membership::Need::majority, [call](std::string why) {
+      explain_stop_here(call, std::move(why));
+    });
   if (call.broker().catalogue().find_member(node) == nullptr)
-    return call.sink->fail(Errc::not_found, fmt::format("{} is not a member of this cluster", node));
+    return call.sink->fail(Errc::not_found,
+                           fmt::format("{} is not a member of this cluster", node));
   ask_there(call, node, "explain");
 }
 
@@ -228,7 +291,8 @@ void explain(AdminCall& call) {
   if (kind == "queue") return explain_queue(call);
   if (kind == "route") return explain_route(call);
   if (kind == "stop") return explain_stop(call);
-  call.sink->fail(Errc::invalid_argument, fmt::format("unknown subject '{}': expected queue, stop or route", kind));
+  call.sink->fail(Errc::invalid_argument,
+                  fmt::format("unknown subject '{}': expected queue, stop or route", kind));
 }
 
 // ---- peek ---------------------------------------------------------------------------------------
@@ -272,12 +336,15 @@ void show(transport::CallSink& sink, const broker::Delivery& delivery) {
 }
 
 /// Looks again while the message is read from disc, until nobody waits any more.
-void peek_here(Node& node, const std::shared_ptr<transport::CallSink>& sink, metadata::QueueUid uid, std::uint64_t position) {
+void peek_here(Node& node, const std::shared_ptr<transport::CallSink>& sink, metadata::QueueUid uid,
+               std::uint64_t position) {
   using broker::Peeked;
   const auto queue = node.app() == nullptr ? nullptr : node.app()->broker().queues().queue(uid);
   if (!queue) return sink->fail(Errc::not_found, "the queue has been deleted");
-  switch (queue->browser().peek(position, [&](const broker::Delivery& delivery) { show(*sink, delivery); })) {
-    case Peeked::none: return sink->fail(Errc::not_found, "Target queue does not have a message at that position");
+  switch (queue->browser().peek(position,
+                                [&](const broker::Delivery& delivery) { show(*sink, delivery); })) {
+    case Peeked::none:
+      return sink->fail(Errc::not_found, "Target queue does not have a message at that position");
     case Peeked::shown: return sink->done(json::object{});
     case Peeked::reading: break;
   }
@@ -287,12 +354,18 @@ void peek_here(Node& node, const std::shared_ptr<transport::CallSink>& sink, met
 void peek(AdminCall& call) {
   const auto* def = call.broker().catalogue().find_queue(call.vhost(), call.text("name"));
   if (def == nullptr)
-    return call.sink->fail(Errc::not_found, fmt::format("Target queue was not found in virtual host '{}'", call.vhost()));
-  if (broker::is_stream(*def)) return call.sink->fail(Errc::invalid_argument, "Cannot peek into a stream queue");
+    return call.sink->fail(
+        Errc::not_found,
+        fmt::format("Target queue was not found in virtual host '{}'", call.vhost()));
+  if (broker::is_stream(*def))
+    return call.sink->fail(Errc::invalid_argument, "Cannot peek into a stream queue");
   const std::int64_t position = call.number("position", 0);
   if (position < 1 || position > kDeepest)
-    return call.sink->fail(Errc::invalid_argument, fmt::format("position value must be a positive integer, at most {}", kDeepest));
-  const auto* home = call.broker().catalogue().find_member(def->moves() ? call.broker().queues().leader_of(def->uid) : def->home);
+    return call.sink->fail(
+        Errc::invalid_argument,
+        fmt::format("position value must be a positive integer, at most {}", kDeepest));
+  const auto* home = call.broker().catalogue().find_member(
+      def->moves() ? call.broker().queues().leader_of(def->uid) : def->home);
   if (home == nullptr || home->name == call.node.settings().node_name)
     return peek_here(call.node, call.sink, def->uid, static_cast<std::uint64_t>(position));
   ask_there(call, home->name, "peek");

@@ -10,6 +10,7 @@
 #include "node/control/admin_copies.h"
 #include "node/control/admin_values.h"
 #include "node/control/rates.h"
+#include "node/queues/logs/confirm_discs.h"
 #include "node/stats/name_filter.h"
 #include "node/stats/queue_columns.h"
 #include "node/stats/sampler.h"
@@ -33,6 +34,13 @@ std::string confirm_after(const Node& node, const metadata::QueueDef& def,
     said = broker::effective_copies(def, policies).confirm_after;
   if (said.empty()) said = node.settings().queues.confirm_after;
   return said == "all-disc" ? said : "majority-disc";
+}
+
+/// The discs that a confirm of a queue served here waits for.
+std::size_t confirm_discs(const AdminCall& call, const metadata::QueueDef& def) {
+  if (!def.moves()) return def.durable && !def.exclusive ? 1 : 0;
+  const auto discs = call.app->queue_groups().confirms().discs_of(def.uid);
+  return discs ? discs->discs : 0;
 }
 
 /// What every member knows of a queue.
@@ -85,6 +93,7 @@ json::object queue_row(const AdminCall& call, const broker::ServedQueue& queue,
        {"consumer_capacity", capacity},
        {"memory", stats.memory_bytes},
        {"state", stats.state},
+       {"confirm_discs", confirm_discs(call, def)},
        {"node", node},
        {"leader", node},
        {"members", strings_json(def.moves() ? copy_names(call, def) : std::vector{node})},

@@ -19,7 +19,8 @@ constexpr std::string_view kQueueColumns =
     "consumer_utilisation=number consumer_capacity=number memory=number state=atom type=atom "
     "leader=atom "
     "members=atoms online=atoms slave_pids=pids synchronised_slave_pids=pids mirror_pids=pids "
-    "synchronised_mirror_pids=pids vhost confirm_after stale_since=number";
+    "synchronised_mirror_pids=pids vhost confirm_after "
+    "confirm_discs=number stale_since=number";
 
 const Command kTable[] = {
     {.name = "list_queues",

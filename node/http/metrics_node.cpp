@@ -414,6 +414,9 @@ void put_own(MetricsText& text, server::Node& node) {
   text.series(labels({{"state", "blocked"}}), blocked ? number(last.running) : 0);
   text.series(labels({{"state", "minority"}}), number(last.without_majority));
   text.series(labels({{"state", "down"}}), number(last.down));
+  text.one("warren_queues_on_one_disc", gauge,
+           "Queues led by this node that have several copies and confirm on one disc",
+           number(node.app()->queue_groups().queues_on_one_disc()));
   if (const Durations* syncs = node.app()->committer().sync_times()) {
     text.family("warren_fsync_seconds", histogram,
                 "Time of synced writes, which confirms wait for");

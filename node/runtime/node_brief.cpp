@@ -21,7 +21,8 @@ namespace json = boost::json;
 namespace {
 
 /// Of the queues that this node leads.
-membership::QueueLosses led_queues(const MetadataGroup& group) {
+membership::QueueLosses led_queues(const App& app) {
+  const MetadataGroup& group = *app.group();
   const raft::Core* metadata = group.replica().core(kMetadataGroup);
   const auto is_up = [&](raft::NodeId node) { return group.answers(node); };
   membership::QueueLosses out;
@@ -30,6 +31,7 @@ membership::QueueLosses led_queues(const MetadataGroup& group) {
                                metadata->config() == config;
     out.add(config, groups.led - std::min<std::size_t>(groups.led, with_metadata ? 1 : 0), is_up);
   }
+  out.add_on_one_disc(app.queue_groups().queues_on_one_disc());
   return out;
 }
 
@@ -59,7 +61,7 @@ json::object node_brief_of(Node& node) {
           {"stops", node.app_stops()},
           {"alarms", alarms_json(node)},
           {"disc_stalls", group != nullptr && group->replica().disc_stalls()},
-          {"queues_can_lose", group != nullptr ? led_queues(*group).to_json() : nullptr},
+          {"queues_can_lose", group != nullptr ? led_queues(*app).to_json() : nullptr},
           {"lost_entries", node.cluster().lost_here()},
           {"limited_use", node.cluster().limited_use()},
           {"hears", group == nullptr ? json::value() : json::value_from(heard_members(*app))},

@@ -263,6 +263,7 @@ CopyWishes effective_copies(const QueueDef& queue, const AppliedPolicies& polici
   const std::string locator = queue_locator(queue, policies);
   if (!locator.empty() && locator != "client-local") out.leader_locator = "balanced";
   out.confirm_after = text(together.policy("confirm-after")).value_or("");
+  out.min_confirm_discs = static_cast<std::size_t>(number(together.policy("min-confirm-discs")).value_or(0));
   return out;
 }
 

@@ -55,6 +55,7 @@ struct CopyWishes {
   std::vector<std::string> nodes;  ///< ha-mode nodes: display names
   std::string leader_locator;      ///< "" = client-local
   std::string confirm_after;       ///< "" = majority-disc
+  std::size_t min_confirm_discs{0};  ///< 0 = the node's setting
   bool initial{false};             ///< a policy says `copies` only of queues that are new
   bool operator==(const CopyWishes&) const = default;
 };

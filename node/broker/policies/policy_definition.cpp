@@ -72,6 +72,8 @@ constexpr PolicyKey kKeys[] = {
     {"federation-upstream-pattern", kEvery, table::kText, "federation upstream pattern"},
     {"confirm-after", kEvery, table::one_of(kConfirmClasses), "confirm-after value",
      Operators::decide},
+    {"min-confirm-discs", kEvery, table::number(Kind::positive, 1, 7), "number of discs (1 to 7)",
+     Operators::decide},
 };
 
 const PolicyKey* find_key(std::string_view name) {
@@ -161,6 +163,13 @@ Result<void> validate_policy(const metadata::PolicyDef& policy) {
   if (auto definition = parse_policy_definition(policy.definition, policy.is_operator); !definition)
     return definition.error();
   return {};
+}
+
+Result<void> check_policy_flags(const metadata::PolicyDef& policy, const metadata::Catalogue& catalogue) {
+  if (catalogue.has_flag("min_confirm_discs")) return {};
+  const auto definition = parse_policy_definition(policy.definition, policy.is_operator);
+  if (!definition || !definition->contains("min-confirm-discs")) return {};
+  return refused(fmt::format("policy '{}': min-confirm-discs needs the feature flag min_confirm_discs", policy.name));
 }
 
 bool suits_queue_type(const PolicyDefinition& definition, QueueType type) {

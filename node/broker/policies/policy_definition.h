@@ -2,7 +2,7 @@
 // The definition of a policy: a JSON object of known keys. Parsing and validation; pure.
 
 #include "base/result.h"
-#include "cluster/metadata/types.h"
+#include "cluster/metadata/catalogue.h"
 
 #include <boost/json/object.hpp>
 
@@ -23,6 +23,10 @@ Result<PolicyDefinition> parse_policy_definition(std::string_view json, bool is_
 /// Checks name, pattern, apply_to and definition of a policy before it becomes a command.
 /// Errors: invalid_argument, with a text for people.
 Result<void> validate_policy(const metadata::PolicyDef& policy);
+
+/// A node of an earlier release ignores a whole policy that has a key which it does not know.
+/// Errors: invalid_argument, naming the feature flag that the key needs.
+Result<void> check_policy_flags(const metadata::PolicyDef& policy, const metadata::Catalogue& catalogue);
 
 /// False when the definition holds a key that queues of this type do not know: such a policy does not
 /// apply to them at all.

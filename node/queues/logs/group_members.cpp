@@ -16,30 +16,76 @@ bool has_one_vote(const metadata::QueueDef& def) {
   return def.type != metadata::QueueType::quorum && def.replicas.size() == 2;
 }
 
+bool lacks_membership(const raft::Core& leader, raft::NodeId node) {
+  const raft::Progress* progress = leader.progress(node);
+  return progress != nullptr && progress->state() != raft::Progress::State::probe &&
+         progress->match() < leader.config_at(leader.commit_index()).first;
+}
+
 namespace {
 
-std::optional<raft::Config> step_of_few(const metadata::QueueDef& def, const raft::Config& now,
-                                        raft::NodeId self, const membership::Look& look) {
-  if (def.type == metadata::QueueType::quorum || now.joint() || look(self).rests ||
-      !def.has_copy(self.value))
+/// The second of two copies of a classic queue or a stream gives its vote up.
+std::optional<raft::Config> step_to_one_vote(const metadata::QueueDef& def, const raft::Config& now,
+                                             raft::NodeId self, const membership::Look& look) {
+  if (!has_one_vote(def) || now.joint() || look(self).rests || !def.has_copy(self.value))
     return std::nullopt;
-  if (has_one_vote(def)) {
-    const bool two = now.voters.size() == 2 && now.learners.empty() && now.is_voter(self);
-    const raft::NodeId other =
-        two && now.voters.front() == self ? now.voters.back() : now.voters.front();
-    if (!two || look(other).rests || !look(other).connected) return std::nullopt;
-    return raft::make_config({self}, {other});
-  }
-  if (now.voters != std::vector{self}) return std::nullopt;
-  std::vector<raft::NodeId> fit, rest;
-  for (const raft::NodeId node : now.learners) {
-    const membership::Reachability there = look(node);
-    const bool ready = there.connected && there.caught_up && !there.rests;
-    (def.has_copy(node.value) && ready ? fit : rest).push_back(node);
-  }
-  if (fit.size() < 2) return std::nullopt;
-  rest.insert(rest.end(), fit.begin() + 1, fit.end());
-  return raft::make_config({self, fit.front()}, std::move(rest));
+  if (now.voters.size() != 2 || !now.learners.empty() || !now.is_voter(self)) return std::nullopt;
+  const raft::NodeId other = now.voters.front() == self ? now.voters.back() : now.voters.front();
+  if (look(other).rests || !look(other).connected) return std::nullopt;
+  return raft::make_config({self}, {other});
+}
+
+/// The member answers the leader, and is being sent more than a moment's entries.
+bool is_being_filled(const raft::Core& leader, raft::NodeId node, const membership::Look& look) {
+  const raft::Progress* progress = leader.progress(node);
+  if (progress == nullptr || progress->state() == raft::Progress::State::probe ||
+      progress->lost() != 0)
+    return false;
+  const membership::Reachability there = look(node);
+  return there.connected && !there.caught_up;
+}
+
+/// Two voters need each other, and three need any two. So a third copy votes while it is still
+/// being filled: no confirm waits for it, and if the leader dies, its vote elects the other
+/// complete copy. The same holds for every even number of voters.
+std::optional<raft::Config> give_early_vote(
+    const std::map<std::uint64_t, metadata::MemberDef>& members, const metadata::QueueDef& def,
+    const raft::Core& leader, const membership::Look& look) {
+  const raft::Config& now = leader.config();
+  const auto stays = [&](raft::NodeId node) {
+    return def.has_copy(node.value) && !members.at(node.value).ram && !look(node).rests;
+  };
+  if (now.joint() || now.voters.size() % 2 != 0 || !std::ranges::all_of(now.voters, stays))
+    return std::nullopt;
+  const auto third = std::ranges::find_if(now.learners, [&](raft::NodeId node) {
+    return stays(node) && is_being_filled(leader, node, look);
+  });
+  if (third == now.learners.end()) return std::nullopt;
+  std::vector<raft::NodeId> voters = now.voters, learners = now.learners;
+  voters.push_back(*third);
+  std::erase(learners, *third);
+  return raft::make_config(std::move(voters), std::move(learners));
+}
+
+/// An early vote ends before a complete copy is removed, or confirms would wait for the filling.
+std::optional<raft::Config> take_early_vote(const metadata::QueueDef& def, const raft::Core& leader,
+                                            const membership::Look& look) {
+  const raft::Config& now = leader.config();
+  const auto goes = [&](raft::NodeId node) { return !def.has_copy(node.value); };
+  const auto runs = [&](raft::NodeId node) {
+    return (node == leader.self() || look(node).connected) && !look(node).rests;
+  };
+  if (now.joint() || now.voters.size() % 2 == 0 || std::ranges::none_of(now.voters, goes) ||
+      !std::ranges::all_of(now.voters, runs))
+    return std::nullopt;
+  const auto early = std::ranges::find_if(now.voters, [&](raft::NodeId node) {
+    return !goes(node) && is_being_filled(leader, node, look) && lacks_membership(leader, node);
+  });
+  if (early == now.voters.end()) return std::nullopt;
+  std::vector<raft::NodeId> voters = now.voters, learners = now.learners;
+  learners.push_back(*early);
+  std::erase(voters, *early);
+  return raft::make_config(std::move(voters), std::move(learners));
 }
 
 }  // namespace
@@ -92,18 +138,21 @@ bool GroupMembers::is_settled(QueueUid uid) {
   const bool rests = links_.rests && links_.rests(links_.self);
   // One whose copy is to go needs another voter to leave it to.
   const bool alone = def->type != metadata::QueueType::quorum && def->has_copy(links_.self.value) &&
+                     def->replicas.size() <= 2 &&
                      core->config().voters == std::vector{links_.self} && !rests;
   const membership::Look look = [&](raft::NodeId node) {
     return membership::Reachability{links_.connected(node), membership::caught_up(*core, node),
                                     links_.rests && links_.rests(node)};
   };
-  auto step = step_of_few(*def, core->config(), links_.self, look);
+  auto step = step_to_one_vote(*def, core->config(), links_.self, look);
+  if (!step) step = take_early_vote(*def, *core, look);
   if (!step)
     step = membership::next_step(members, core->config(), links_.self, [&](raft::NodeId node) {
       membership::Reachability there = look(node);
       there.caught_up = there.caught_up && !alone;  // it gets no vote by itself
       return there;
     });
+  if (!step) step = give_early_vote(members, *def, *core, look);
   if (step) {
     // The entry of the new membership takes an index of its own: the queue goes on behind it.
     if (links_.replica.change_config(uid, core->term(), *step)) links_.skip(uid);

@@ -27,9 +27,13 @@ struct Leaderless {
 };
 
 /// Of two votes both are needed, and either node's end would stop the queue. So classic queues and
-/// streams have one until there are copies for three; then the others get theirs, one right behind
-/// the other. A quorum queue has as many as copies, as its users know it.
+/// streams have one until there are copies for three; then each gets its own as soon as it is up to
+/// date. A quorum queue has as many as copies, as its users know it.
 bool has_one_vote(const metadata::QueueDef& def);
+
+/// The member's copy ends before the committed membership. That is true of a new copy that has its
+/// vote while it is being filled.
+bool lacks_membership(const raft::Core& leader, raft::NodeId node);
 
 /// Pure. Owner: the broker's thread, outside the replica's turn.
 class GroupMembers {

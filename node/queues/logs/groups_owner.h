@@ -1,6 +1,7 @@
 #pragma once
 // What the groups behind queues need of the broker whose queues these are.
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -22,6 +23,8 @@ class GroupsOwner {
   virtual std::uint64_t policy_epoch() const = 0;
   /// When messages of the queue are confirmed, as its policies say; "" = they do not.
   virtual std::string confirm_after(const metadata::QueueDef& def) const = 0;
+  /// The queue refuses publishes with fewer discs, as its policies say; 0 = they do not.
+  virtual std::size_t min_confirm_discs(const metadata::QueueDef& def) const = 0;
   /// This member leads the queue's group since `term`; it does so no longer.
   virtual void won(metadata::QueueUid uid, std::uint64_t term) = 0;
   virtual void deposed(metadata::QueueUid uid) = 0;

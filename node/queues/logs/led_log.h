@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "node/queues/logs/all_copies.h"
+#include "node/queues/logs/confirm_discs.h"
 #include "node/queues/logs/queue_groups.h"
 
 namespace warren::queue_logs {
@@ -40,8 +41,13 @@ class QueueGroups::Log final : public broker::QueueLog {
     if (pending_bytes > kLazyMost) want();
     return index;
   }
+  bool takes(const broker::PublishBatch& batch,
+             std::span<const broker::RecordRef> records) override {
+    return all_.confirms_->takes(uid_, batch, records);
+  }
   void answer_in_all_copies(broker::LogIndex index, broker::PublishBatch& batch,
                             std::span<const broker::RecordRef> records) override {
+    all_.confirms_->add(uid_, index, batch, records);
     if (!shared_) return;
     const bool wished = AllCopies::wished(batch, records);
     if (!wished && (!all_.needs_all_copies(uid_, *this) || AllCopies::are_dead(batch, records)))
@@ -74,6 +80,7 @@ class QueueGroups::Log final : public broker::QueueLog {
   void skip() {
     ++last_;
     look_at_members();
+    all_.confirms_->look_at(uid_);
   }
   void look_at_members() {
     const raft::Core* core = all_.replica_->core(uid_);

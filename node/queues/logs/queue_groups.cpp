@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cluster/membership/votes.h"
+#include "node/queues/logs/confirm_discs.h"
 #include "node/queues/logs/group_members.h"
 #include "node/queues/logs/led_log.h"
 
@@ -42,9 +43,15 @@ void QueueGroups::on_overruled(metadata::QueueUid uid) {
   links_.turns.want();
 }
 
-void QueueGroups::start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwner> owner) {
+void QueueGroups::start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwner> owner,
+                        ConfirmOptions confirms) {
   replica_ = &replica;
   owner_ = std::move(owner);
+  confirms.all_copies = links_.needs_all_copies;
+  confirms_ = std::make_unique<ConfirmDiscs>(
+      ConfirmDiscs::Links{replica, *owner_, links_.clock, links_.connected, links_.stops,
+                          [this](const auto& def) { return links_.plan(def).copies; }},
+      confirms);
   members_ = std::make_unique<GroupMembers>(GroupMembers::Links{
       replica, *owner_, links_.self, links_.connected, links_.rests, links_.plan,
       [this](metadata::QueueUid uid) { return all_proposed(uid); },
@@ -79,6 +86,7 @@ void QueueGroups::start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwn
 void QueueGroups::keep_copy(const metadata::QueueDef& def) {
   dropped_.erase(def.uid);
   members_->look_at(def.uid);
+  confirms_->look_at(def.uid);
   if (const auto copy = copies_.find(def.uid); copy != copies_.end()) {
     copy->second.machine->declare(def.type);
     changed_.insert(def.uid);
@@ -102,6 +110,7 @@ std::optional<broker::QueueStores::LedLog> QueueGroups::lead_log(metadata::Queue
     return std::nullopt;
   const raft::Index last = core->log().last_index();
   found->second.log = std::make_unique<Log>(*this, uid, term, last);
+  confirms_->lead(uid);
   const auto* def = owner_->catalogue().find_queue(uid);
   if (def != nullptr && def->type == metadata::QueueType::stream)
     return broker::QueueStores::LedLog{found->second.log.get(), nullptr,
@@ -126,6 +135,7 @@ void QueueGroups::before_turn() {
   if (!left_.empty()) forget_left();
   for (const auto uid : std::exchange(dropped_, {})) {
     owner_->deposed(uid);  // its queue, if there is one still, speaks through the log
+    confirms_->end(uid);
     if (const auto copy = copies_.extract(uid); !copy.empty()) {
       if (copy.mapped().log) copy.mapped().log->all_copies.end();
       if (copy.mapped().machine->messages() > kFew)
@@ -254,6 +264,7 @@ void QueueGroups::after_turn() {
   if (owner_ == nullptr) return;
   for (const auto uid : std::exchange(durable_, {})) tell_durable(uid);
   for (const auto uid : std::exchange(awaited_, {})) tell_all_copies(uid);
+  confirms_->answer();
   for (const auto uid : std::exchange(changed_, {})) follow_leadership(uid);
 }
 
@@ -268,6 +279,10 @@ void QueueGroups::tell_durable(metadata::QueueUid uid) {
 std::uint64_t QueueGroups::bytes_for_all_copies(metadata::QueueUid uid) const {
   const auto found = copies_.find(uid);
   return found == copies_.end() || !found->second.log ? 0 : found->second.log->all_copies.bytes();
+}
+
+std::size_t QueueGroups::queues_on_one_disc() const {
+  return confirms_ ? confirms_->queues_on_one_disc() : 0;
 }
 
 void QueueGroups::tell_all_copies(metadata::QueueUid uid) {
@@ -309,6 +324,7 @@ void QueueGroups::follow_leadership(metadata::QueueUid uid) {
     const bool leads_on = now.effective && now.term == log->term;
     owner_->deposed(uid);
     std::exchange(found->second.log, nullptr)->all_copies.end();
+    confirms_->end(uid);
     cooling_.insert(uid);
     links_.turns.want();
     // The group still has records on their way that the next queue must know, or it would take
@@ -358,7 +374,8 @@ void QueueGroups::flush_lazy() {
 
 void QueueGroups::tick() {
   if (replica_ == nullptr) return;
-  if (!left_.empty()) links_.turns.want();
+  if (!left_.empty() || confirms_->waits()) links_.turns.want();
+  confirms_->tick();
   members_->step();
   for (const auto uid : std::exchange(unsure_, {})) {
     const auto found = copies_.find(uid);

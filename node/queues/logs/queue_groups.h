@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "cluster/replica/replica_node.h"
+#include "node/queues/logs/confirm_options.h"
 #include "node/queues/logs/copy_machine.h"
 #include "node/queues/logs/groups_owner.h"
 #include "node/queues/logs/turns.h"
@@ -19,6 +20,7 @@
 
 namespace warren::queue_logs {
 
+class ConfirmDiscs;
 class GroupMembers;
 struct CopyPlan;
 
@@ -51,7 +53,7 @@ class QueueGroups : private broker::CopyOwner {
   /// For groups found on disc, and for new ones. The simulator's oracle reads along.
   virtual std::unique_ptr<replica::StateMachine> make_machine(storage::GroupUid uid);
   /// Both exist from here on. Requires: the catalogue is complete.
-  void start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwner> owner);
+  void start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwner> owner, ConfirmOptions confirms = {});
 
   // ---- for StoredQueues
   void keep_copy(const metadata::QueueDef& def);
@@ -96,6 +98,10 @@ class QueueGroups : private broker::CopyOwner {
   std::size_t votes_to_give() const;
   /// Requires: start().
   GroupMembers& members() const { return *members_; }
+  /// Requires: start().
+  ConfirmDiscs& confirms() const { return *confirms_; }
+  /// As ConfirmDiscs; 0 before start().
+  std::size_t queues_on_one_disc() const;
 
  private:
   class Log;
@@ -124,6 +130,7 @@ class QueueGroups : private broker::CopyOwner {
   replica::ReplicaNode* replica_{nullptr};
   std::unique_ptr<GroupsOwner> owner_;  ///< null before start()
   std::unique_ptr<GroupMembers> members_;
+  std::unique_ptr<ConfirmDiscs> confirms_;
   broker::QueueOptions options_;
   broker::MemoryBudget budget_;  ///< of copies that are not led here: they keep no bodies for long
   std::vector<std::shared_ptr<broker::Ledger>> left_;  ///< of copies that went, with their messages

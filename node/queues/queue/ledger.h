@@ -236,8 +236,8 @@ class Ledger {
   void lead(const Owner& owner, std::function<void()> overruled);
   bool led() const { return led_; }
   bool is_copy() const { return copy_ != nullptr; }
-  /// Its checkpoints are made of what the queue says, not of what the records say.
-  bool is_journal() const { return log_ != nullptr && copy_ == nullptr; }
+  /// Null when nothing is logged, and for a copy that nobody serves.
+  QueueLog* log() const { return log_; }
   void overrule() { std::exchange(copy_->overruled, nullptr)(); }
   /// Nobody does so any more: only what the records say stays.
   void follow();

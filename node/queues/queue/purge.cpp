@@ -43,7 +43,7 @@ std::uint64_t Dispatcher::purge() {
   if (!purged_) purged_ = std::make_unique<std::list<ReadyIndex>>();
   purged_->push_back(std::exchange(ready_, ReadyIndex(top_level_ + 1U, quorum_)));
   ready_bytes_ = 0;
-  if (ledger_.is_journal()) let_go_of_purged(SIZE_MAX);
+  if (ledger_.log() != nullptr && !ledger_.is_copy()) let_go_of_purged(SIZE_MAX);
   return removed;
 }
 

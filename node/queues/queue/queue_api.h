@@ -354,8 +354,10 @@ class QueueLog {
   virtual LogIndex append(std::string head, std::string_view tail, BlockRef keep) = 0;
   /// Like append, for records nobody waits for (removals): may be delayed until the next append.
   virtual LogIndex append_lazy(std::string head) = 0;
-  /// These records of the batch end at `index`. Where they are wanted in all copies of the log, the batch gets one answer more,
-  /// when they are there.
+  /// False when these records have to be refused: the log has fewer discs than a confirm needs.
+  virtual bool takes(const PublishBatch&, std::span<const RecordRef>) { return true; }
+  /// These records of the batch end at `index`. Where they are wanted in more copies of the log than a commit needs, the batch
+  /// gets one answer more, when they are there.
   virtual void answer_in_all_copies(LogIndex, PublishBatch&, std::span<const RecordRef>) {}
   /// Asks for a record; answered by Queue::on_read. Bounded by the queue's own read-ahead.
   virtual void read(LogIndex index) = 0;

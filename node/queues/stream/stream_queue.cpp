@@ -52,9 +52,10 @@ void StreamQueue::publish(PublishBatch& batch, std::span<const RecordRef> record
   const Verdict verdict = sequenced ? taken_.producers.look(batch.origin) : Verdict::fresh;
   if (verdict == Verdict::known || (verdict == Verdict::fresh && came_again(batch, records)))
     return answer_at(last_, batch, records);
-  if (!over() && !records.empty() && !closed_ && verdict == Verdict::fresh)
-    return append(batch, records);
-  if (verdict == Verdict::doubtful || (closed_ && !over()))
+  const bool fresh = !over() && !records.empty() && !closed_ && verdict == Verdict::fresh;
+  if (fresh && log_.takes(batch, records)) return append(batch, records);
+  if (fresh && sequenced) taken_.producers.refused(batch.origin);
+  if (fresh || verdict == Verdict::doubtful || (closed_ && !over()))
     for (const RecordRef& record : records) batch.reject(record.number);
   batch.lost |= why_deposed() != QueueError::none || verdict == Verdict::stale;
   batch.answered();

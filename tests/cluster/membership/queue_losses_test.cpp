@@ -47,6 +47,15 @@ TEST(QueueLossesTest, AQueueThatNoLeaderHasCountedCanLoseNone) {
   EXPECT_EQ(losses.least(5, 1).text, "; 1 queue can lose none");
 }
 
+TEST(QueueLossesTest, DSC_2_QueuesOnOneDiscAreAddedUpOverTheLeaders) {
+  QueueLosses leader, all;
+  leader.add_on_one_disc(1);
+  all.add(leader.to_json());
+  EXPECT_EQ(all.least(2, 0).text, "; 1 queue with several copies confirms on one disc");
+  all.add(leader.to_json());
+  EXPECT_EQ(all.least(2, 0).text, "; 2 queues with several copies confirm on one disc");
+}
+
 TEST(QueueLossesTest, WithoutQueuesTheMetadataDecide) {
   QueueLosses losses;
   for (const char* said : {"null", "{}", "[-1]", "[\"1\"]", "[1e30]"})

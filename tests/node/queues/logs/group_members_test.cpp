@@ -137,6 +137,70 @@ TEST_F(GroupMembersTest, ACopyOfADurableQueueVotesWhenThereAreThree) {
   EXPECT_EQ(core.config(), make_config({NodeId(1)}, {NodeId(2)}));
 }
 
+TEST_F(GroupMembersTest, DSC_1_ACopyThatIsUpToDateVotesWithoutTheThird) {
+  declare({1, 2, 3}, metadata::QueueType::classic);
+  nodes.found(kQueue, 1);
+  ASSERT_TRUE(nodes.replica(2).join(kQueue, std::make_unique<ListMachine>()));
+  only({1, 2});
+  nodes.run(1'000);
+  GroupMembers all = members(1);
+  all.look_at(kQueue);
+  for (int i = 0; i < 50; ++i) all.step(), nodes.run(100);
+  EXPECT_EQ(nodes.replica(1).core(kQueue)->config(),
+            make_config({NodeId(1), NodeId(2)}, {NodeId(3)}));
+}
+
+/// Two complete copies, and a third whose link lets no entries pass.
+class EarlyVoteTest : public GroupMembersTest {
+ protected:
+  void SetUp() override {
+    declare({1, 2, 3});
+    nodes.found(kQueue, 2);
+    nodes.run(3'000);
+    propose(200);
+    leader = nodes.leader(kQueue);
+    ASSERT_TRUE(nodes.replica(3).join(kQueue, std::make_unique<ListMachine>()));
+    nodes.lose = [this](const Nodes::InFlight& f) {
+      const bool of_dead = f.from.value == dead || f.to.value == dead;
+      return of_dead || (narrow && f.to.value == 3 && f.frame->size() > 1'000);
+    };
+    look();
+    ASSERT_EQ(config(), make_config({NodeId(1), NodeId(2), NodeId(3)}));
+    ASSERT_LT(nodes.machine(3, kQueue).items.size(), 200U);
+  }
+  void look() {
+    GroupMembers all = members(leader);
+    all.look_at(kQueue);
+    for (int i = 0; i < 100; ++i) all.step(), nodes.run(20);
+  }
+  const raft::Config& config() { return nodes.replica(leader).core(kQueue)->config(); }
+
+  int leader{0};
+  std::uint64_t dead{0};
+  bool narrow{true};
+};
+
+TEST_F(EarlyVoteTest, DSC_4_TheSurvivorFinishesTheNewCopy) {
+  dead = static_cast<std::uint64_t>(leader);
+  nodes.run(3'000);
+  narrow = false;
+  nodes.run(3'000);
+  EXPECT_EQ(nodes.leader(kQueue), 3 - leader);
+  propose(1);
+  nodes.run(300);
+  EXPECT_EQ(nodes.machine(3, kQueue).items.size(), 201U);
+}
+
+TEST_F(EarlyVoteTest, DSC_4_ACompleteCopyGoesOnlyWhenTheNewOneIsComplete) {
+  const NodeId self(static_cast<std::uint64_t>(leader)), other(3 - self.value);
+  put(metadata::ChangeReplica{kQueue, other.value, metadata::ChangeReplica::What::remove});
+  look();
+  EXPECT_EQ(config(), make_config({self, other}, {NodeId(3)}));
+  narrow = false;
+  look();
+  EXPECT_EQ(config(), make_config({self, NodeId(3)}));
+}
+
 /// The catalogue may take the copy of a node that has begun to lead meanwhile.
 TEST_F(GroupMembersTest, TheOnlyVoterOfADurableQueueLeavesItToTheCopyThatStays) {
   declare({1}, metadata::QueueType::classic);

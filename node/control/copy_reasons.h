@@ -1,0 +1,24 @@
+#pragma once
+// The sentences of `explain queue` about votes and discs. Owner: the loop's thread.
+
+#include <string>
+#include <vector>
+
+#include "node/app/app.h"
+#include "node/control/admin.h"
+
+namespace warren::server {
+
+/// Both are empty for a queue that confirms on enough discs.
+struct DiscNotes {
+  std::string warning;  ///< to be appended to the first line: the queue confirms on one disc
+  std::string refusal;  ///< why the queue refuses publishes
+};
+/// Of a queue that this node serves.
+DiscNotes disc_notes(const AdminCall& call, metadata::QueueUid uid);
+
+/// Why the copies that run do not serve the queue, as the copy on this node knows it.
+std::vector<std::string> why_no_leader(const AdminCall& call, const metadata::QueueDef& def,
+                                       const raft::Core& core);
+
+}  // namespace warren::server

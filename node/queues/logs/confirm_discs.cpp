@@ -1,0 +1,192 @@
+#include "node/queues/logs/confirm_discs.h"
+
+#include <algorithm>
+#include <iterator>
+#include <string>
+
+#include "node/queues/logs/all_copies.h"
+
+namespace warren::queue_logs {
+
+using metadata::QueueUid;
+
+namespace {
+
+/// A confirm waits for the majority, and for two discs or `least` as far as copies are in sync.
+std::size_t discs_to_await(const raft::Config& config, std::size_t in_sync, std::size_t least) {
+  return std::max(discs_of_majority(config), std::min(in_sync, std::max<std::size_t>(least, 2)));
+}
+
+}  // namespace
+
+void ConfirmDiscs::lead(QueueUid uid) {
+  end(uid);
+  led_[uid].since = links_.clock.steady_ms();
+  look_at(uid);
+}
+
+void ConfirmDiscs::end(QueueUid uid) {
+  const auto ended = led_.extract(uid);
+  if (ended.empty()) return;
+  awaited_.erase(uid);
+  watched_.erase(uid);
+  note(ended.mapped(), false);
+  for (const Waiting& waiting : ended.mapped().waiting) {
+    waiting.batch->lost = true;
+    waiting.batch->answered();
+  }
+}
+
+void ConfirmDiscs::look_at(QueueUid uid) {
+  if (led_.contains(uid)) watched_.insert(uid);
+}
+
+ConfirmDiscs::Led* ConfirmDiscs::find(QueueUid uid) {
+  const auto found = led_.find(uid);
+  if (found == led_.end()) return nullptr;
+  Led& led = found->second;
+  if (led.policy_epoch == links_.owner.policy_epoch()) return &led;
+  const auto* def = links_.owner.catalogue().find_queue(uid);
+  if (def == nullptr) return &led;
+  led.policy_epoch = links_.owner.policy_epoch();
+  const std::string after = links_.owner.confirm_after(*def);
+  led.all_copies = after.empty() ? options_.all_copies : after == "all-disc";
+  std::size_t least = links_.owner.min_confirm_discs(*def);
+  if (least == 0 && options_.least_discs > 1)
+    least = std::min(options_.least_discs, links_.wanted_copies(*def));
+  led.least = static_cast<std::uint8_t>(std::clamp<std::size_t>(least, 1, raft::kMaxMembers));
+  return &led;
+}
+
+const raft::Core* ConfirmDiscs::leading_core(QueueUid uid) const {
+  const raft::Core* core = links_.replica.core(uid);
+  return core != nullptr && core->role() == raft::Role::leader ? core : nullptr;
+}
+
+/// A queue that has just been declared gets its other copies within a moment, if there are nodes
+/// for them. Its first publishes wait for those copies instead of being refused.
+bool ConfirmDiscs::expects_copies(QueueUid uid, const Led& led, std::size_t least) const {
+  if (links_.clock.steady_ms() - led.since >= options_.patience_ms) return false;
+  const auto& catalogue = links_.owner.catalogue();
+  const auto* def = catalogue.find_queue(uid);
+  if (def == nullptr || links_.wanted_copies(*def) < least) return false;
+  const auto running = std::ranges::count_if(catalogue.members(), [this](const auto& member) {
+    return !member.second.ram && links_.connected(raft::NodeId(member.first));
+  });
+  return static_cast<std::size_t>(running) >= least;
+}
+
+bool ConfirmDiscs::takes(QueueUid uid, const broker::PublishBatch& batch,
+                         std::span<const broker::RecordRef> records) {
+  Led* const led = find(uid);
+  if (led == nullptr || led->least == 1) return true;
+  const raft::Core* core = leading_core(uid);
+  if (core == nullptr) return true;  // The next leader decides.
+  const std::size_t in_sync = led->copies.count(*core, links_.connected);
+  // No publisher would send a refused dead letter again.
+  return discs_to_await(core->config(), in_sync, led->least) >= led->least ||
+         AllCopies::are_dead(batch, records) || expects_copies(uid, *led, led->least);
+}
+
+void ConfirmDiscs::add(QueueUid uid, broker::LogIndex index, broker::PublishBatch& batch,
+                       std::span<const broker::RecordRef> records) {
+  Led* const led = find(uid);
+  const raft::Core* core = links_.replica.core(uid);
+  if (led == nullptr || core == nullptr) return;
+  const std::size_t least = led->least > 1 && !AllCopies::are_dead(batch, records) ? led->least : 1;
+  const raft::Config& config = core->config();
+  if (least == 1 && config.single()) return;
+  // Two voters may become one before the entry is committed; three or more cannot.
+  if (least <= 2 && config.voters.size() > 2) return;
+  batch.expect();
+  Waiting& waiting = led->waiting.emplace_back(
+      Waiting{index, links_.clock.steady_ms(), least, broker::PublishBatchRef(&batch), {}});
+  if (least > 1)
+    for (const broker::RecordRef& record : records) waiting.records.push_back(record.number);
+  awaited_.insert(uid);
+}
+
+/// A node that is about to end, or whose disc has stalled for longer than the patience already,
+/// must not cost each of a thousand queues the whole wait.
+Millis ConfirmDiscs::patience_with(raft::NodeId node) const {
+  constexpr Millis kBrief = 100;
+  const bool hopeless = (links_.stops && links_.stops(node)) ||
+                        links_.replica.peers().disc_ms(node) >= options_.patience_ms - kBrief;
+  return hopeless ? std::min(kBrief, options_.patience_ms) : options_.patience_ms;
+}
+
+void ConfirmDiscs::take_answered(QueueUid uid, Led& led,
+                                 std::vector<broker::PublishBatchRef>& done) {
+  const raft::Core* core = leading_core(uid);
+  if (core == nullptr) return;  // end() follows.
+  std::size_t in_sync = led.copies.count(*core, links_.connected);
+  const auto is_stored = [&](const Waiting& waiting) {
+    const std::size_t discs = discs_to_await(core->config(), in_sync, waiting.least);
+    return index_on_discs(*core, std::max(discs, waiting.least)) >= waiting.index;
+  };
+  auto at = led.waiting.begin();
+  for (; at != led.waiting.end(); ++at) {
+    if (!is_stored(*at)) {
+      const Millis waited = links_.clock.steady_ms() - at->since;
+      led.copies.give_up(*core, at->index,
+                         [&](raft::NodeId node) { return waited >= patience_with(node); });
+      in_sync = led.copies.count(*core, links_.connected);
+    }
+    if (!is_stored(*at)) {
+      if (discs_to_await(core->config(), in_sync, at->least) >= at->least ||
+          expects_copies(uid, led, at->least))
+        break;
+      for (const std::uint32_t number : at->records) at->batch->reject(number);
+    }
+    done.push_back(std::move(at->batch));
+  }
+  led.waiting.erase(led.waiting.begin(), at);
+}
+
+void ConfirmDiscs::answer() {
+  constexpr std::size_t kKept = 4;            // Idle queues are many.
+  std::vector<broker::PublishBatchRef> done;  // A publisher that hears of one may publish again.
+  for (auto at = awaited_.begin(); at != awaited_.end();) {
+    Led& led = led_.at(*at);
+    take_answered(*at, led, done);
+    if (led.waiting.empty() && led.waiting.capacity() > kKept) led.waiting.shrink_to_fit();
+    at = led.waiting.empty() ? awaited_.erase(at) : std::next(at);
+  }
+  for (const broker::PublishBatchRef& batch : done) batch->answered();
+}
+
+void ConfirmDiscs::note(Led& led, bool on_one_disc) {
+  if (std::exchange(led.on_one_disc, on_one_disc) == on_one_disc) return;
+  on_one_disc ? ++on_one_disc_ : --on_one_disc_;
+}
+
+std::optional<QueueDiscs> ConfirmDiscs::discs_of(QueueUid uid) {
+  Led* const led = find(uid);
+  const raft::Core* core = leading_core(uid);
+  const auto* def = links_.owner.catalogue().find_queue(uid);
+  if (led == nullptr || core == nullptr || def == nullptr) return std::nullopt;
+  QueueDiscs out{discs_of_majority(core->config()), led->least};
+  if (out.discs < std::max<std::size_t>(out.least, 2))
+    out.discs =
+        discs_to_await(core->config(), led->copies.count(*core, links_.connected), out.least);
+  if (led->all_copies && out.discs >= out.least)
+    out.discs = std::max(out.discs, def->replicas.size());
+  out.on_one_disc = out.discs == 1 && def->replicas.size() > 1;
+  note(*led, out.on_one_disc);
+  return out;
+}
+
+void ConfirmDiscs::tick() {
+  constexpr std::size_t kLooks = 100;
+  for (std::size_t n = std::min(kLooks, watched_.size()); n > 0; --n) {
+    auto at = watched_.upper_bound(watched_to_);
+    if (at == watched_.end()) at = watched_.begin();
+    watched_to_ = *at;
+    if (!discs_of(watched_to_)) continue;  // end() follows.
+    const raft::Config& config = leading_core(watched_to_)->config();
+    const auto* def = links_.owner.catalogue().find_queue(watched_to_);
+    if (config.voters.size() > 1 || def->replicas.size() < 2) watched_.erase(at);
+  }
+}
+
+}  // namespace warren::queue_logs

@@ -1,0 +1,19 @@
+#pragma once
+// A node's settings for the discs that a confirm waits for.
+
+#include <cstddef>
+
+#include "base/clock.h"
+
+namespace warren::queue_logs {
+
+struct ConfirmOptions {
+  /// A confirm waits for all copies, unless a policy says otherwise (confirm-after).
+  bool all_copies{false};
+  /// The same for min-confirm-discs. It never asks for more copies than a queue is to have.
+  std::size_t least_discs{1};
+  /// A copy that runs and keeps a confirm waiting for this long is no longer waited for.
+  Millis patience_ms{5'000};
+};
+
+}  // namespace warren::queue_logs

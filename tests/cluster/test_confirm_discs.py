@@ -1,0 +1,154 @@
+"""The number of discs that a confirm stands on: rows DSC-1 to DSC-4."""
+
+import json
+import time
+import urllib.request
+
+import pika
+from harness import case, check, eq, shows, until
+from traffic import PERSISTENT
+
+KINDS = {"classic": {}, "quorum": {"x-queue-type": "quorum"}, "stream": {"x-queue-type": "stream"}}
+METRICS = {"RABBITMQ_ENABLED_PLUGINS": "rabbitmq_prometheus"}
+
+
+def declare(bed, kinds=tuple(KINDS)):
+    channel = bed.channel("n1", confirm=True)
+    for kind in kinds:
+        channel.queue_declare(kind, durable=True, arguments=KINDS[kind])
+    return channel
+
+
+def until_discs(bed, wanted):
+    def discs():
+        rows = bed.rows("n1", "list_queues", "name", "confirm_discs")
+        return {row["name"]: row["confirm_discs"] for row in rows}
+    until(lambda: set(discs().values()) == {wanted}, f"confirms wait for {wanted} discs", 60, last=discs)
+
+
+def stop_in_order(bed, *names):
+    for name in names:
+        bed.ctl(name, "stop")
+        bed[name].wait_gone(60)
+
+
+def is_refused(channel, queue, body):
+    try:
+        channel.basic_publish("", queue, body, PERSISTENT)
+    except pika.exceptions.NackError:
+        return True
+    return False
+
+
+@case(2, start=False, weight=10, oracle=False)
+def test_DSC_1_two_disc_nodes_confirm_on_both_discs(bed):
+    """A slow machine can only make the confirms later."""
+    for host in bed:
+        host.start(env=bed.slow_disc())
+    bed.join("n2", "n1")
+    channel = declare(bed, ("classic", "stream"))
+    until_discs(bed, 2)
+    slow = bed["n2"].folder / "run" / "slow-sync"
+    slow.write_text("400")
+    for queue in ("classic", "stream"):
+        began = time.monotonic()
+        channel.basic_publish("", queue, "both", PERSISTENT)
+        check(time.monotonic() - began >= 0.4, queue, "was confirmed before the disc of n2 had the message")
+    slow.write_text("0")
+    bed["n2"].kill()
+    channel.basic_publish("", "classic", "alone", PERSISTENT)
+    until_discs(bed, 1)
+    eq(bed.drain("n1", "classic"), ["both", "alone"])
+
+
+@case(weight=15, oracle=False)
+def test_DSC_1_a_copy_that_is_back_votes_without_the_third(bed):
+    """n1 can hand a queue over only to a voter."""
+    declare(bed)
+    until(lambda: bed.status("n1")["can_lose"]["queues"] == 1, "all vote", 60)
+    bed["n3"].kill()
+    until(lambda: bed.running("n1") == {"n1", "n2"}, "n3 is seen as down", 30)
+    stop_in_order(bed, "n2")
+    until_discs(bed, 1)
+    bed.start("n2")
+    until_discs(bed, 2)
+    for queue in KINDS:
+        until(lambda q=queue: bed.ctl("n1", "transfer_leadership", q, "rabbit@n2", tool="rabbitmq-queues"),
+              f"n2 leads {queue}", 60)
+
+
+@case(weight=15, oracle=False, env=METRICS)
+def test_DSC_2_DSC_3_the_last_of_three_says_so_and_refuses_when_told(bed):
+    def metric():
+        with bed["n1"].network():
+            text = urllib.request.urlopen("http://127.0.0.1:15692/metrics", timeout=30).read().decode()
+        return next(float(line.split()[1]) for line in text.splitlines()
+                    if line.startswith("warren_queues_on_one_disc "))
+
+    channel = declare(bed)
+    until_discs(bed, 2)
+    eq(metric(), 0)
+    check("one disc" not in bed.status("n1")["can_lose"]["text"], "queues are said to be on one disc")
+    stop_in_order(bed, "n3", "n2")
+    until_discs(bed, 1)
+    eq(metric(), 3)
+    shows(bed.ctl("n1", "cluster_status").stdout, "3 queues with several copies confirm on one disc")
+    shows(bed.ctl("n1", "explain", "queue", "classic").text, "it confirms on one disc")
+    eq([is_refused(channel, queue, "one disc") for queue in KINDS], [False] * 3)
+
+    shows(bed.ctl("n1", "set_policy", "two", ".*", '{"min-confirm-discs": 0}', code=None).text, "1 to 7")
+    bed.ctl("n1", "set_policy", "two", ".*", json.dumps({"min-confirm-discs": 2}))
+    eq([is_refused(channel, queue, "refused") for queue in KINDS], [True] * 3)
+    shows(bed.ctl("n1", "explain", "queue", "quorum", code=1).text, "refused: min-confirm-discs is 2")
+    bed.start("n2")
+    until_discs(bed, 2)
+    eq([is_refused(channel, queue, "two discs") for queue in KINDS], [False] * 3)
+    eq(metric(), 0)
+    for queue in ("classic", "quorum"):
+        eq(bed.drain("n2", queue), ["one disc", "two discs"])
+
+
+@case(2, weight=8, oracle=False, conf="warren.min_confirm_discs = 2\n")
+def test_DSC_3_the_setting_holds_for_queues_that_are_to_have_copies(bed):
+    channel = declare(bed, ("classic",))
+    channel.queue_declare("single", durable=True, arguments={"x-replicas": 1})
+    channel.queue_declare("transient")
+    until(lambda: not is_refused(channel, "classic", "two discs"), "the second copy is there", 60)
+    bed["n2"].kill()
+    eq([is_refused(channel, queue, "one disc") for queue in ("classic", "single", "transient")],
+       [True, False, False])
+
+
+@case(weight=25, oracle=False, table={kind: kind for kind in ("classic", "stream")})
+def test_DSC_4_the_survivor_finishes_the_new_copy(bed, queue):
+    """n3 is replaced, and the leader dies while the link to the new node lets hardly anything pass."""
+    channel = declare(bed, (queue,))
+    until(lambda: bed.status("n1")["can_lose"]["queues"] == 1, "all vote", 60)
+    for _ in range(100):
+        channel.basic_publish("", queue, b"x" * 100_000, PERSISTENT)
+    bed.ctl("n3", "stop_app")
+    bed.ctl("n3", "reset")
+    bed.rate(200, "n3")
+    bed.ctl("n3", "join_cluster", "rabbit@n1")
+    bed.ctl("n3", "start_app")
+    until(lambda: (said := bed.status("n2")["can_lose"])["queues"] == said["metadata"] == 1,
+          "n3 has its votes", 60)
+    bed["n1"].kill()
+
+    def explained():
+        return bed.ctl("n2", "explain", "queue", queue, code=None).text
+    until(lambda: "is filling the copy on rabbit@n3" in explained(), "n2 is elected", 30, last=explained)
+    bed.rate(0)
+    until(lambda: not is_refused(bed.channel("n2", confirm=True), queue, "after"), "the queue goes on", 90)
+    row, = bed.rows("n2", "list_queues", "messages")
+    check(row["messages"] >= 101, row)
+
+
+@case(2, weight=8, oracle=False)
+def test_DSC_4_a_survivor_without_a_vote_is_explained(bed):
+    declare(bed, ("classic",))
+    until_discs(bed, 2)
+    bed.channel("n1", confirm=True).basic_publish("", "classic", "on both discs", PERSISTENT)
+    bed["n1"].kill()
+    words = "votes, which are on rabbit@n1; the copy on rabbit@n2 has no vote"
+    until(lambda: words in bed.ctl("n2", "explain", "queue", "classic", code=1).text, "n2 says why", 30)
