@@ -13,6 +13,7 @@ constexpr FeatureFlag kFlags[] = {
     {"classic_mirrored_queue_version", required, "mirrored queues may use either storage version"},
     {"compared_replicas", stable, "a queue that exists is declared again with the same x-replicas"},
     {"connection_queues", stable, "queues named by the server that end with their connection need no majority"},
+    {"copy_digests", stable, "the copies of a queue compare their state, and one that differs is rebuilt"},
     {"delayed_messages", stable, "exchanges of type x-delayed-message hold messages back"},
     {"drop_unroutable_metric", required, "counts published messages that were routed to no queue"},
     {"empty_basic_get_metric", required, "counts basic.get calls on empty queues"},

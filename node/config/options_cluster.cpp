@@ -224,6 +224,15 @@ const std::vector<OptionSpec>& cluster_options() {
        .scope = OptionScope::cluster,
        .doc = "A durable queue refuses publishes while a confirm would stand on fewer discs than this, or than the number of "
               "copies that it is to have, whichever is less. The policy key `min-confirm-discs` takes precedence."},
+      {.key = "warren.copy_compare_interval",
+       .type = duration,
+       .default_text = "60000",
+       .min = 100,
+       .max = 604800000,
+       .unit = "ms",
+       .infinity = true,
+       .doc = "How often this node compares the state of its queue copies with the other copies. A copy that differs from the "
+              "majority is rebuilt."},
   };
   return table;
 }

@@ -10,6 +10,7 @@
 #include "node/control/admin_values.h"
 #include "node/control/copy_lag.h"
 #include "node/queues/logs/group_members.h"
+#include "node/runtime/copy_comparison.h"
 
 namespace warren::server {
 
@@ -134,6 +135,12 @@ void add_maintenance_methods(AdminTable& table) {
   table["await_online_quorum_plus_one"] = {Needs::app, await_not_critical<Need::plus_one>};
   table["await_online_synchronized_mirror"] = {Needs::app, await_not_critical<Need::other_copy>};
   table["member_lag"] = {Needs::app, member_lag};
+  table["copy_digests"] = {Needs::app, [](AdminCall& call) {
+                             call.sink->done(answer_copy_digests(*call.app, call.args));
+                           }};
+  table["set_copy_aside"] = {Needs::app, [](AdminCall& call) {
+                               call.sink->done(answer_set_copy_aside(*call.app, call.args));
+                             }};
 }
 
 }  // namespace warren::server

@@ -417,6 +417,15 @@ void put_own(MetricsText& text, server::Node& node) {
   text.one("warren_queues_on_one_disc", gauge,
            "Queues led by this node that have several copies and confirm on one disc",
            number(node.app()->queue_groups().queues_on_one_disc()));
+  const auto& compared = node.copy_comparison().counts();
+  text.family("warren_copy_comparisons_total", counter,
+              "Comparisons of a copy on this node with the other copies of its queue, by result");
+  text.series(labels({{"result", "agreed"}}), number(compared.agreed));
+  text.series(labels({{"result", "undecided"}}), number(compared.undecided));
+  text.series(labels({{"result", "outvoted"}}), number(compared.outvoted));
+  text.one("warren_outvoted_copies_rebuilt_total", counter,
+           "Copies on this node that were rebuilt because they differed from the majority",
+           number(compared.rebuilt));
   if (const Durations* syncs = node.app()->committer().sync_times()) {
     text.family("warren_fsync_seconds", histogram,
                 "Time of synced writes, which confirms wait for");

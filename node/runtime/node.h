@@ -10,6 +10,7 @@
 #include "node/config/log_sink.h"
 #include "node/app/app.h"
 #include "node/runtime/cluster_service.h"
+#include "node/runtime/copy_comparison.h"
 #include "node/runtime/cut_watch.h"
 #include "node/runtime/state_writer.h"
 
@@ -62,7 +63,8 @@ class Node final : public transport::Handler {
   const StateWriter& state_writer() const { return state_writer_; }
   ClusterService& cluster() { return *cluster_; }
   const ClusterService& cluster() const { return *cluster_; }
-  CutWatch& cut_watch() { return cut_watch_; }
+  CutWatch& cut_watch() { return watches_.cuts; }
+  const CopyComparison& copy_comparison() const { return watches_.copies; }
   /// Null while the app is stopped, or serves no clients (yet).
   App* app() { return app_running_ ? app_.get() : nullptr; }
   const App* app() const { return app_running_ ? app_.get() : nullptr; }
@@ -132,7 +134,10 @@ class Node final : public transport::Handler {
     std::unique_ptr<transport::ControlServer> server;
   } control_;
   transport::NodeRegistration registration_;
-  CutWatch cut_watch_{*this};
+  struct {
+    CutWatch cuts;
+    CopyComparison copies;
+  } watches_{CutWatch(*this), CopyComparison(*this)};
   std::unique_ptr<ClusterService> cluster_;
   std::unique_ptr<App> app_;
   struct {

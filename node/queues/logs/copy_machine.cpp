@@ -46,6 +46,7 @@ void CopyMachine::apply(const replica::Command& command) {
   if (!stream_ && broker::stream_record(command.body.bytes) != broker::StreamRecord::none)
     become_stream();
   machine().apply(command);
+  if (command.index % kMarkEvery.front() == 0 && !unfinished()) mark(command);
 }
 
 void CopyMachine::checkpoint(replica::RowSink& rows) {
@@ -56,6 +57,7 @@ void CopyMachine::checkpoint(replica::RowSink& rows) {
 
 Result<void> CopyMachine::restore(const replica::RowSource& rows, raft::Index index) {
   has_queue_head_ = false;
+  marks_.reset();
   auto read = rows.each([&](std::string_view key, std::string_view) -> Result<void> {
     if (key == broker::codec::head_key()) has_queue_head_ = true;
     if (broker::StreamIndex::is_head_key(key)) become_stream();

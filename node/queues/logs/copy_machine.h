@@ -3,11 +3,14 @@
 // group before its catalogue knows the queue; the stored state then names the kind, by the key of
 // the checkpoint's head row and by the type tag of each record. Owner: the group's ReplicaNode.
 
+#include <array>
+#include <cstdint>
 #include <memory>
 #include <vector>
 
 #include "cluster/metadata/types.h"
 #include "cluster/replica/state_machine.h"
+#include "node/queues/logs/state_digest.h"
 #include "node/queues/queue/queue_machine.h"
 #include "node/queues/stream/stream_machine.h"
 
@@ -48,8 +51,17 @@ class CopyMachine final : public replica::StateMachine {
   /// Gives up bodies that a former leader had, a bounded number of them. False when there are none.
   bool cool_down() { return !stream_ && queue_.cool_down(); }
 
+  /// The digest of what is applied. Requires: not unfinished().
+  std::uint64_t digest();
+  /// The digests at the last indexes that were multiples of kMarkEvery, the newer one first.
+  static constexpr std::array<raft::Index, 2> kMarkEvery{256, 16'384};
+  std::array<StateDigest, 2> marks() const {
+    return marks_ ? *marks_ : std::array<StateDigest, 2>{};
+  }
+
  private:
   void become_stream();
+  void mark(const replica::Command& applied);
   replica::StateMachine& machine() {
     return stream_ ? static_cast<replica::StateMachine&>(*stream_) : queue_;
   }
@@ -60,6 +72,8 @@ class CopyMachine final : public replica::StateMachine {
   broker::CopyOwner& owner_;
   broker::QueueMachine queue_;
   std::unique_ptr<broker::StreamMachine> stream_;
+  std::unique_ptr<std::array<StateDigest, 2>>
+      marks_;                   ///< null before the first: idle copies are many
   bool has_queue_head_{false};  ///< among the stored rows
 };
 

@@ -1,6 +1,7 @@
 #include "node/queues/logs/group_members.h"
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 
 #include "cluster/membership/duties.h"
@@ -18,7 +19,7 @@ bool has_one_vote(const metadata::QueueDef& def) {
 
 bool lacks_membership(const raft::Core& leader, raft::NodeId node) {
   const raft::Progress* progress = leader.progress(node);
-  return progress != nullptr && progress->state() != raft::Progress::State::probe &&
+  return progress != nullptr && progress->confirmed_ms() != 0 &&
          progress->match() < leader.config_at(leader.commit_index()).first;
 }
 
@@ -38,7 +39,7 @@ std::optional<raft::Config> step_to_one_vote(const metadata::QueueDef& def, cons
 /// The member answers the leader, and is being sent more than a moment's entries.
 bool is_being_filled(const raft::Core& leader, raft::NodeId node, const membership::Look& look) {
   const raft::Progress* progress = leader.progress(node);
-  if (progress == nullptr || progress->state() == raft::Progress::State::probe ||
+  if (progress == nullptr || progress->confirmed_ms() == 0 ||
       progress->lost() != 0)
     return false;
   const membership::Reachability there = look(node);
@@ -53,7 +54,8 @@ std::optional<raft::Config> give_early_vote(
     const raft::Core& leader, const membership::Look& look) {
   const raft::Config& now = leader.config();
   const auto stays = [&](raft::NodeId node) {
-    return def.has_copy(node.value) && !members.at(node.value).ram && !look(node).rests;
+    return def.has_copy(node.value) && members.contains(node.value) &&
+           !members.at(node.value).ram && !look(node).rests;
   };
   if (now.joint() || now.voters.size() % 2 != 0 || !std::ranges::all_of(now.voters, stays))
     return std::nullopt;
@@ -97,6 +99,10 @@ void GroupMembers::step() {
     if (wanted_to_ == 0) all_wanted_ = false;
     if (all_wanted_) look_at(wanted_to_);
   }
+  for (auto at = aside_.begin(); at != aside_.end();) {
+    look_at(at->first);
+    at = --at->second.steps == 0 ? aside_.erase(at) : std::next(at);
+  }
   changes_ = 3;  // a copy that comes takes time and room of its node
   for (std::size_t n = std::min(kLooks, unsettled_.size()); n > 0; --n) {
     auto at = unsettled_.upper_bound(looked_at_);
@@ -135,6 +141,8 @@ bool GroupMembers::is_settled(QueueUid uid) {
       members[id].ram = member->ram;  // a member that forgets has no vote
   }
   keep_leaving(*def, core->config(), members);
+  if (const auto aside = aside_.find(uid); aside != aside_.end())
+    members.erase(aside->second.member.value);
   const bool rests = links_.rests && links_.rests(links_.self);
   // One whose copy is to go needs another voter to leave it to.
   const bool alone = def->type != metadata::QueueType::quorum && def->has_copy(links_.self.value) &&
@@ -243,6 +251,16 @@ bool GroupMembers::awaits_next_voter(QueueUid uid) const {
   if (std::ranges::any_of(def->replicas, is_there)) return true;
   const auto change = next_change(*def, links_.plan(*def), links_.self.value);
   return change && change->add != 0 && is_there(change->add);
+}
+
+bool GroupMembers::set_aside(QueueUid uid, raft::NodeId member) {
+  constexpr int kSteps = 60;  // about 3 s
+  const raft::Core* core = links_.replica.core(uid);
+  if (core == nullptr || !core->effective() || member == links_.self) return false;
+  Aside& aside = aside_.try_emplace(uid, Aside{member, kSteps}).first->second;
+  if (aside.member != member) return false;  // One copy of a queue is rebuilt at a time.
+  aside.steps = kSteps;
+  return !core->config().is_member(member) && !core->config_pending();
 }
 
 // ---- without a majority ---------------------------------------------------------

@@ -73,6 +73,11 @@ class GroupMembers {
   /// The only vote is here, and another node is about to get its copy: it can take the vote then.
   bool awaits_next_voter(metadata::QueueUid uid) const;
 
+  /// Takes the member out of the group for some seconds, so that it can replace its copy with an
+  /// empty one. The group then takes it in and fills it as any new copy. True when this node leads
+  /// the group, and the others have agreed to go on without the member.
+  bool set_aside(metadata::QueueUid uid, raft::NodeId member);
+
   // ---- without a majority
   /// Looks for the leader of a copy here; nothing when there is one. A copy that was to go before
   /// it came holds nothing: who looks for the best one need not ask further.
@@ -103,6 +108,11 @@ class GroupMembers {
   /// The catalogue has not answered yet.
   std::shared_ptr<std::set<metadata::QueueUid>> asked_{
       std::make_shared<std::set<metadata::QueueUid>>()};
+  struct Aside {
+    raft::NodeId member;
+    int steps;  ///< until it is taken in again
+  };
+  std::map<metadata::QueueUid, Aside> aside_;
   int changes_{0};  ///< so many more queues may get or lose a copy in this step
 };
 

@@ -146,6 +146,8 @@ void QueueGroups::before_turn() {
     busy_.erase(uid);
     owner_->catalogue().find_queue(uid) == nullptr ? replica_->remove(uid) : replica_->leave(uid);
   }
+  // A founder that has given its copy up comes back as any later member.
+  const auto left = wanted_.empty() ? std::vector<storage::GroupUid>() : replica_->left();
   for (const auto uid : std::exchange(wanted_, {})) {
     const auto* def = owner_->catalogue().find_queue(uid);
     if (def == nullptr || copies_.contains(uid)) continue;
@@ -153,7 +155,7 @@ void QueueGroups::before_turn() {
     for (const std::uint64_t id : def->founders.empty() ? def->replicas : *def->founders)
       members.push_back(raft::NodeId(id));
     const auto begun =
-        has(*def->joined, links_.self.value)
+        has(*def->joined, links_.self.value) || has(left, uid)
             ? replica_->join(uid, make_machine(uid))
             : replica_->found(uid, raft::make_config(std::move(members)), make_machine(uid));
     if (begun && def->home == links_.self.value && def->founders.empty()) replica_->nominate(uid);

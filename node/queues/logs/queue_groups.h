@@ -58,6 +58,11 @@ class QueueGroups : private broker::CopyOwner {
   // ---- for StoredQueues
   void keep_copy(const metadata::QueueDef& def);
   void drop_copy(metadata::QueueUid uid);
+  /// Replaces the copy here with an empty one. Requires: its group has set it aside (GroupMembers).
+  void renew_copy(metadata::QueueUid uid) {
+    drop_copy(uid);
+    wanted_.insert(uid);
+  }
   std::optional<broker::QueueStores::LedLog> lead_log(metadata::QueueUid uid, std::uint64_t term);
   void attach(metadata::QueueUid uid, const std::shared_ptr<broker::ServedQueue>& queue);
   std::uint64_t bytes_in_flight() const { return bytes_in_flight_; }

@@ -14,6 +14,7 @@ constexpr FeatureFlag kFlags[] = {
 #if !WARREN_TEST_EARLIER
     {"compared_replicas", stable, ""},
     {"connection_queues", stable, ""},
+    {"copy_digests", stable, ""},
     {"delayed_messages", stable, ""},
 #endif
     {"drop_unroutable_metric", required, ""},

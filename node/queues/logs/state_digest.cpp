@@ -1,0 +1,58 @@
+#include "node/queues/logs/state_digest.h"
+
+#include <initializer_list>
+
+#include "node/queues/logs/copy_machine.h"
+
+namespace warren::queue_logs {
+
+namespace {
+
+/// The finalizer of SplitMix64, applied to each number in turn.
+std::uint64_t digest_with(std::uint64_t digest, std::initializer_list<std::uint64_t> numbers) {
+  for (const std::uint64_t number : numbers) {
+    digest += number + 0x9E3779B97F4A7C15ULL;
+    digest = (digest ^ (digest >> 30)) * 0xBF58476D1CE4E5B9ULL;
+    digest = (digest ^ (digest >> 27)) * 0x94D049BB133111EBULL;
+    digest ^= digest >> 31;
+  }
+  return digest;
+}
+
+}  // namespace
+
+std::uint64_t digest_of(const broker::Recorded& queue) {
+  constexpr int kOldest = 64;
+  std::uint64_t digest =
+      digest_with(0, {queue.next, queue.watermark, queue.tally.count, queue.tally.bytes,
+                      queue.live.count(), queue.failures.size()});
+  broker::Range range = queue.live.next_from(0);
+  for (int n = 0; n < kOldest && range.end != 0; ++n, range = queue.live.next_from(range.end))
+    digest = digest_with(digest, {range.first, range.end});
+  auto failure = queue.failures.begin();
+  for (int n = 0; n < kOldest && failure != queue.failures.end(); ++n, ++failure)
+    digest = digest_with(digest, {failure->first, failure->second.count});
+  return digest;
+}
+
+std::uint64_t digest_of(const broker::StreamIndex& stream) {
+  return digest_with(1, {stream.first(), stream.next(), stream.bytes()});
+}
+
+std::uint64_t CopyMachine::digest() {
+  if (stream_) return digest_of(*stream_->index());
+  const bool rested = queue_.ledger() == nullptr;
+  (void)queue_.next_position();  // A copy at rest has no ledger before this.
+  const std::uint64_t value = digest_of(queue_.ledger()->recorded());
+  if (rested) queue_.on_rest();
+  return value;
+}
+
+void CopyMachine::mark(const replica::Command& applied) {
+  if (!marks_) marks_ = std::make_unique<std::array<StateDigest, 2>>();
+  const StateDigest now{applied.index, applied.term, digest()};
+  for (std::size_t n = 0; n < kMarkEvery.size(); ++n)
+    if (applied.index % kMarkEvery[n] == 0) (*marks_)[n] = now;
+}
+
+}  // namespace warren::queue_logs

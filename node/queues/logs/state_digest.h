@@ -1,0 +1,26 @@
+#pragma once
+// Digests of the state of a queue's copy. Two sound copies have the same digest at the same log
+// index, whichever checkpoints or snapshots they were restored from. Pure.
+// Other nodes compare these numbers: a change of what goes into them needs a new feature flag.
+
+#include <cstdint>
+
+#include "node/queues/queue/ledger.h"
+#include "node/queues/stream/stream_index.h"
+
+namespace warren::queue_logs {
+
+/// The digest of a copy that has applied the log up to this entry.
+struct StateDigest {
+  std::uint64_t index{0};  ///< 0 = there is none
+  std::uint64_t term{0};
+  std::uint64_t value{0};
+  bool operator==(const StateDigest&) const = default;
+};
+
+/// Covers the number and the bytes of all messages, and the positions and delivery counts of the
+/// oldest. So it takes a bounded time. Bodies have checksums of their own in the store.
+std::uint64_t digest_of(const broker::Recorded& queue);
+std::uint64_t digest_of(const broker::StreamIndex& stream);
+
+}  // namespace warren::queue_logs

@@ -1,0 +1,204 @@
+#include "node/runtime/copy_comparison.h"
+
+#include <algorithm>
+#include <boost/json.hpp>
+#include <chrono>
+#include <set>
+#include <string>
+
+#include "node/queues/logs/copy_audit.h"
+#include "node/queues/logs/group_members.h"
+#include "node/runtime/node.h"
+#include "node/runtime/node_brief.h"
+
+namespace warren::server {
+
+namespace json = boost::json;
+using queue_logs::CopyVerdict;
+using queue_logs::StateDigest;
+
+namespace {
+
+constexpr std::size_t kQueuesPerComparison = 64;  // below a millisecond
+constexpr Millis kComparisonPause = 100, kComparisonAnswer = 2'000;
+
+std::uint64_t unsigned_in(const json::value& value) {
+  boost::system::error_code wrong;
+  const auto number = value.to_number<std::uint64_t>(wrong);
+  return wrong ? 0 : number;
+}
+
+/// The digests of the n-th queue in an answer; none when the answer has another shape.
+std::vector<StateDigest> digests_in(const json::value& answer, std::size_t n) {
+  const json::value* all = said_in(&answer, "digests");
+  if (all == nullptr || !all->is_array() || n >= all->get_array().size()) return {};
+  const json::array* numbers = all->get_array()[n].if_array();
+  std::vector<StateDigest> out;
+  for (std::size_t at = 0; numbers != nullptr && at + 3 <= numbers->size(); at += 3)
+    out.push_back({unsigned_in((*numbers)[at]), unsigned_in((*numbers)[at + 1]),
+                   unsigned_in((*numbers)[at + 2])});
+  return out;
+}
+
+}  // namespace
+
+json::object answer_copy_digests(App& app, const json::object& request) {
+  json::array all;
+  const json::value* queues = request.if_contains("queues");
+  if (queues == nullptr || !queues->is_array()) return {{"digests", all}};
+  replica::ReplicaNode& replica = app.group()->replica();
+  for (const json::value& queue : queues->get_array()) {
+    if (all.size() == kQueuesPerComparison) break;
+    const metadata::QueueUid uid = unsigned_in(queue);
+    const raft::Core* core = uid == kMetadataGroup ? nullptr : replica.core(uid);
+    json::array numbers;
+    if (core != nullptr && app.broker().catalogue().find_queue(uid) != nullptr)
+      for (const StateDigest& digest : queue_logs::digests_of(
+               *core, static_cast<queue_logs::CopyMachine&>(*replica.machine(uid))))
+        for (const std::uint64_t number : {digest.index, digest.term, digest.value})
+          numbers.emplace_back(number);
+    all.emplace_back(std::move(numbers));
+  }
+  return {{"digests", std::move(all)}};
+}
+
+json::object answer_set_copy_aside(App& app, const json::object& request) {
+  const json::value* queue = request.if_contains("queue");
+  const json::value* member = request.if_contains("member");
+  const auto* def =
+      queue == nullptr ? nullptr : app.broker().catalogue().find_queue(unsigned_in(*queue));
+  if (def == nullptr || member == nullptr || !def->has_copy(unsigned_in(*member)))
+    return {{"aside", false}};
+  return {{"aside",
+           app.queue_groups().members().set_aside(def->uid, raft::NodeId(unsigned_in(*member)))}};
+}
+
+CopyComparison::CopyComparison(Node& node)
+    : node_(node),
+      interval_(node.config().get_int("warren.copy_compare_interval")),
+      timer_(node.loop().io()) {
+  if (interval_ != config::kInfinity) after(interval_);
+}
+
+void CopyComparison::after(Millis ms) {
+  timer_.expires_after(std::chrono::milliseconds(ms));
+  timer_.async_wait([this](boost::system::error_code cancelled) {
+    if (!cancelled) step();
+  });
+}
+
+void CopyComparison::step() {
+  App* const app = node_.app();
+  if (app == nullptr || !app->broker().catalogue().has_flag("copy_digests")) {
+    outvoted_.clear();
+    return after(interval_);
+  }
+  node_.loop().refresh();
+  if (!outvoted_.empty()) return rebuild_next(*app);
+  if (!in_pass_ || asked_to_ != 0) return ask_for_digests(*app);
+  in_pass_ = false;
+  logged_ = 0;
+  after(interval_);
+}
+
+void CopyComparison::ask_for_digests(App& app) {
+  const auto& catalogue = app.broker().catalogue();
+  in_pass_ = true;
+  std::vector<metadata::QueueUid> queues;
+  std::set<std::string> others;
+  for (std::size_t n = 0; n < kQueuesPerComparison; ++n) {
+    asked_to_ = app.queue_groups().members().next_to_look_at({}, asked_to_);
+    if (asked_to_ == 0) break;
+    const auto* def = catalogue.find_queue(asked_to_);
+    if (def == nullptr || def->replicas.size() < 2) continue;
+    queues.push_back(asked_to_);
+    for (const std::uint64_t id : def->replicas)
+      if (raft::NodeId(id) != app.group()->self() && app.group()->answers(raft::NodeId(id)))
+        others.insert(app.member_name(id));
+  }
+  if (others.empty()) return after(kComparisonPause);
+  const json::object request{{"queues", json::array(queues.begin(), queues.end())}};
+  node_.cluster().ask_members(
+      {others.begin(), others.end()}, "copy_digests", request, kComparisonAnswer,
+      [this, queues,
+       own = answer_copy_digests(app, request)](const std::vector<transport::NodeAnswer>& answers) {
+        if (node_.app() != nullptr) compare(queues, own, answers);
+        after(kComparisonPause);
+      });
+}
+
+void CopyComparison::compare(const std::vector<metadata::QueueUid>& queues, const json::object& own,
+                             const std::vector<transport::NodeAnswer>& answers) {
+  constexpr int kLoggedPerPass = 10;
+  App& app = *node_.app();
+  const auto& catalogue = app.broker().catalogue();
+  const json::value ours = own;
+  for (std::size_t n = 0; n < queues.size(); ++n) {
+    const auto* def = catalogue.find_queue(queues[n]);
+    if (def == nullptr || !def->has_copy(app.group()->self().value)) continue;
+    std::vector<std::vector<StateDigest>> theirs;
+    for (const transport::NodeAnswer& one : answers)
+      if (const auto* member = catalogue.find_member(std::string_view(one.node_name));
+          one.answer && member != nullptr && def->has_copy(member->id))
+        theirs.push_back(digests_in(one.answer->result, n));
+    const auto verdict = queue_logs::judge_copy(digests_in(ours, n), theirs, def->replicas.size());
+    if (verdict == CopyVerdict::agrees) ++counts_.agreed;
+    if (verdict == CopyVerdict::undecided) ++counts_.undecided;
+    if (verdict == CopyVerdict::undecided && logged_++ < kLoggedPerPass)
+      node_.log().warning(LogArea::queue,
+                          "the copy of queue '{}' in vhost '{}' on this node differs from another "
+                          "copy at the same log index; no majority says which of them is right",
+                          def->name, def->vhost);
+    if (verdict != CopyVerdict::outvoted) continue;
+    outvoted_.push_back(def->uid);
+    ++counts_.outvoted;
+    node_.log().error(LogArea::queue,
+                      "the copy of queue '{}' in vhost '{}' on this node differs from the majority "
+                      "of its copies at the same log index, and is rebuilt",
+                      def->name, def->vhost);
+  }
+}
+
+/// If the copy still differs, the next pass finds it again.
+void CopyComparison::drop_next() {
+  if (!outvoted_.empty()) outvoted_.pop_front();
+  attempts_ = 0;
+}
+
+/// The group first agrees to go on without the copy, so that nothing depends on it when it goes.
+void CopyComparison::rebuild_next(App& app) {
+  constexpr int kAttempts = 100;
+  const metadata::QueueUid uid = outvoted_.front();
+  const auto& catalogue = app.broker().catalogue();
+  const auto* def = catalogue.find_queue(uid);
+  const raft::Core* core = app.group()->replica().core(uid);
+  const raft::NodeId self = app.group()->self();
+  if (def == nullptr || core == nullptr || ++attempts_ > kAttempts) {
+    drop_next();
+    return after(kComparisonPause);
+  }
+  const auto* leader = catalogue.find_member(app.broker().queues().leader_of(uid));
+  if (core->role() == raft::Role::leader) {
+    for (const raft::NodeId heir : core->config().voters)
+      if (heir != self && app.group()->answers(heir) && app.queue_groups().hand_over(uid, heir))
+        break;
+    node_.loop().want_turn();
+  }
+  if (core->role() == raft::Role::leader || leader == nullptr || leader->id == self.value)
+    return after(kComparisonPause);
+  node_.cluster().ask_members(
+      {leader->name}, "set_copy_aside", {{"queue", uid}, {"member", self.value}}, kComparisonAnswer,
+      [this, uid](const std::vector<transport::NodeAnswer>& answers) {
+        const json::value* aside = said_in(
+            !answers.empty() && answers.front().answer ? &answers.front().answer->result : nullptr,
+            "aside");
+        if (node_.app() != nullptr && aside != nullptr && *aside == true) {
+          node_.app()->queue_groups().renew_copy(uid);
+          ++counts_.rebuilt;
+          drop_next();
+        }
+        after(kComparisonPause);
+      });
+}
+
+}  // namespace warren::server

@@ -1,0 +1,62 @@
+#pragma once
+// Now and then this node asks the others for the digests of the queues that it has a copy of. A
+// copy here that differs from the majority is logged, counted and rebuilt.
+// Owner: the runtime, on the loop's thread.
+
+#include <boost/asio/steady_timer.hpp>
+#include <boost/json/object.hpp>
+#include <cstdint>
+#include <deque>
+#include <vector>
+
+#include "base/clock.h"
+#include "cluster/metadata/types.h"
+#include "cluster/transport/calls/peer_caller.h"
+
+namespace warren::server {
+
+class App;
+class Node;
+
+/// The answer to the control method `copy_digests`.
+/// Shape: {"queues": [uid, ...]} gives {"digests": [[index, term, value, ...], ...]}, one list for
+/// each queue; it is empty without a copy here. A request is cut off at the size that nodes send.
+boost::json::object answer_copy_digests(App& app, const boost::json::object& request);
+
+/// The answer to the control method `set_copy_aside`, which a copy's node sends to its leader.
+/// Shape: {"queue": uid, "member": id} gives {"aside": as GroupMembers::set_aside}.
+boost::json::object answer_set_copy_aside(App& app, const boost::json::object& request);
+
+class CopyComparison {
+ public:
+  struct Counts {
+    std::uint64_t agreed{0}, undecided{0}, outvoted{0};
+    std::uint64_t rebuilt{0};
+  };
+
+  /// Requires: the node's loop and configuration exist.
+  explicit CopyComparison(Node& node);
+
+  const Counts& counts() const { return counts_; }
+
+ private:
+  void after(Millis ms);
+  void step();
+  void ask_for_digests(App& app);
+  void compare(const std::vector<metadata::QueueUid>& queues, const boost::json::object& own,
+               const std::vector<transport::NodeAnswer>& answers);
+  void rebuild_next(App& app);
+  void drop_next();
+
+  Node& node_;
+  const Millis interval_;
+  boost::asio::steady_timer timer_;
+  bool in_pass_{false};                      ///< over all copies of this node
+  metadata::QueueUid asked_to_{0};           ///< the pass goes on behind this queue
+  std::deque<metadata::QueueUid> outvoted_;  ///< of the last answer; they are rebuilt first
+  int attempts_{0};                          ///< for the first of them
+  int logged_{0};                            ///< undecided copies of this pass
+  Counts counts_;
+};
+
+}  // namespace warren::server
