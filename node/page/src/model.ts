@@ -83,6 +83,7 @@ export interface Queue {
   members?: string[];
   online?: string[];
   copies?: Copy[];
+  confirm_discs?: number;
   policy?: string;
   operator_policy?: string;
   effective_policy_definition?: Record<string, unknown>;

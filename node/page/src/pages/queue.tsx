@@ -74,6 +74,9 @@ function Copies(props: { queue: Queue; done: () => void }) {
           </li>
         ))}
       </ul>
+      {queue.confirm_discs === 1 && (queue.members?.length ?? 0) > 1 && (
+        <p class="warn">▲ Only one copy runs and is up to date: a confirm stands on one disc.</p>
+      )}
       {may("administrator") && queue.type === "quorum" && (
         <Fold title="Change copies">
           <ChangeCopies {...props} />
