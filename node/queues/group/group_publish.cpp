@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/drop_done.h"
 #include "base/free_memory.h"
 #include "node/queues/group/group_queue.h"
@@ -90,6 +91,23 @@ void GroupQueue::fail_publishes() {
     for (const RecordRef& record : sending.records) sending.batch->reject(record.number);
     sending.batch->answered();
   }
+}
+
+void GroupQueue::check_invariants() const {
+  std::uint64_t sequence = 0;
+  std::size_t answered = 0;
+  std::int64_t bytes = 0;
+  for (const Sending& sending : outbox_.all) {
+    WARREN_ASSERT(sending.sequence > sequence && sending.sequence < next_sequence_);
+    sequence = sending.sequence;
+    answered += sending.batch ? 0 : 1;
+    bytes += bytes_of(sending);
+    WARREN_ASSERT(!sending.sent || (sending.batch && serving_));
+    WARREN_ASSERT(!serving_ || !sending.batch || sending.sent);
+  }
+  WARREN_ASSERT(outbox_.all.empty() || outbox_.all.front().batch);
+  WARREN_ASSERT(answered == outbox_.answered && bytes == outbox_.bytes);
+  WARREN_ASSERT(!serving_ || (attached_ && way_.queue));
 }
 
 }  // namespace warren::broker

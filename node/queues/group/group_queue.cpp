@@ -42,8 +42,7 @@ GroupQueue::~GroupQueue() {
     if (sending.sent) sending.sent->abandon();
 }
 
-// ---- who leads
-// ------------------------------------------------------------------------------------------
+// ---- who leads ----------------------------------------------------------------------------------
 
 std::optional<Attachment> GroupQueue::on_leads(std::uint64_t member, std::uint64_t term,
                                                LeaderWay way) {
@@ -207,8 +206,7 @@ void GroupQueue::wait(std::function<void()> again, std::function<void()> give_up
                       std::move(again), std::move(give_up)});
 }
 
-// ---- consuming
-// ------------------------------------------------------------------------------------------
+// ---- consuming ----------------------------------------------------------------------------------
 
 void GroupQueue::Relay::deliver(const Delivery& delivery) {
   if (spec && !spec->no_ack) {
@@ -416,8 +414,7 @@ void GroupQueue::release(HolderId holder) {
     endings_.push_back({holder, 0, Settle::requeue});
 }
 
-// ---- asking
-// ---------------------------------------------------------------------------------------------
+// ---- asking -------------------------------------------------------------------------------------
 
 template <class T>
 void GroupQueue::ask(void (QueueEndpoint::*question)(std::function<void(Asked<T>)>),
@@ -467,8 +464,7 @@ void GroupQueue::set_paused(bool paused) {
   if (serving_) way_.queue->set_paused(paused);
 }
 
-// ---- the end
-// --------------------------------------------------------------------------------------------
+// ---- the end ------------------------------------------------------------------------------------
 
 /// What waits is answered. Publishes that the queue here has taken count as accepted: they are gone
 /// with it. Those that no leader got, or that are on their way to another node, are refused:
@@ -493,23 +489,6 @@ void GroupQueue::on_deleted() {
     if (relay->spec) relay->asked ? relay->asked(QueueError::gone) : relay->sink->cancelled();
   }
   for (const Waiting& each : waiting) each.again();  // finds it gone
-}
-
-void GroupQueue::check_invariants() const {
-  std::uint64_t sequence = 0;
-  std::size_t answered = 0;
-  std::int64_t bytes = 0;
-  for (const Sending& sending : outbox_.all) {
-    WARREN_ASSERT(sending.sequence > sequence && sending.sequence < next_sequence_);
-    sequence = sending.sequence;
-    answered += sending.batch ? 0 : 1;
-    bytes += bytes_of(sending);
-    WARREN_ASSERT(!sending.sent || (sending.batch && serving_));
-    WARREN_ASSERT(!serving_ || !sending.batch || sending.sent);
-  }
-  WARREN_ASSERT(outbox_.all.empty() || outbox_.all.front().batch);
-  WARREN_ASSERT(answered == outbox_.answered && bytes == outbox_.bytes);
-  WARREN_ASSERT(!serving_ || (attached_ && way_.queue));
 }
 
 }  // namespace warren::broker
