@@ -26,25 +26,31 @@ std::string retired_key(GroupUid uid) {
   return key;
 }
 
-/// Holds the database open as long as it lives.
+Error lost_row(const std::string& doing) {
+  return make_error(Errc::corruption, doing + ": a row was in a damaged block");
+}
+
+/// Holds the database open as long as it lives. Ends with an error where rows are lost, and passes
+/// damaged blocks that hold none of its rows.
 class DiscIterator final : public Iterator {
  public:
   DiscIterator(std::shared_ptr<OpenDatabase> open, Keyspace space, std::string_view from,
                std::string_view to)
-      : open_(std::move(open)), to_(to), bound_(slice(to_)) {
-    rocksdb::ReadOptions read;
-    read.total_order_seek = true;
-    read.fill_cache = false;  // a walk reads every row once
-    if (!to_.empty()) read.iterate_upper_bound = &bound_;
-    at_.reset(open_->db->NewIterator(read, open_->families[static_cast<std::size_t>(space)]));
-    at_->Seek(slice(from));
+      : open_(std::move(open)), space_(space), passed_(from), to_(to), bound_(slice(to_)) {
+    seek();
+    settle();
   }
 
-  bool valid() const override { return at_->Valid(); }
-  void next() override { at_->Next(); }
+  bool valid() const override { return !at_loss_ && at_->Valid(); }
+  void next() override {
+    passed_ = key_behind(space_, key());
+    at_->Next();
+    settle();
+  }
   std::string_view key() const override { return view(at_->key()); }
   std::string_view value() const override { return view(at_->value()); }
   Result<void> status() const override {
+    if (at_loss_) return lost_row("scan");
     const auto status = at_->status();
     if (status.ok()) return {};
     open_->health.report("scan", status);
@@ -52,16 +58,41 @@ class DiscIterator final : public Iterator {
   }
 
  private:
+  void seek() {
+    rocksdb::ReadOptions read;
+    read.total_order_seek = true;
+    read.fill_cache = false;  // a walk reads every row once
+    if (!to_.empty()) read.iterate_upper_bound = &bound_;
+    at_.reset(open_->db->NewIterator(read, open_->families[static_cast<std::size_t>(space_)]));
+    at_->Seek(slice(passed_));
+  }
+
+  /// The lost ranges are looked at last: a block is emptied only after they have its rows.
+  void settle() {
+    constexpr int kDamagedFilesMax = 64;  // that one step can meet
+    for (int files = 0; files < kDamagedFilesMax && !at_->status().ok(); ++files) {
+      if (!open_->scrub->confine_now(at_->status())) return;
+      seek();
+    }
+    if (open_->lost->empty() || !at_->status().ok()) return;
+    const std::string reached = at_->Valid() ? key_behind(space_, key()) : to_;
+    at_loss_ = open_->lost->overlaps(space_, passed_, reached);
+  }
+
   std::shared_ptr<OpenDatabase> open_;
+  const Keyspace space_;
+  std::string passed_;  // all keys before it have been given
   std::string to_;
   rocksdb::Slice bound_;
   std::unique_ptr<rocksdb::Iterator> at_;
+  bool at_loss_{false};
 };
 
 }  // namespace
 
 OpenDatabase::~OpenDatabase() {
   if (db == nullptr) return;
+  scrub->stop();
   reclaimer.reset();
   for (auto* family : families) db->DestroyColumnFamilyHandle(family);
   families.clear();
@@ -70,10 +101,15 @@ OpenDatabase::~OpenDatabase() {
 
 DiscStore::DiscStore(std::shared_ptr<OpenDatabase> open, std::string path, Logger& log,
                      std::uint64_t last_number, std::uint32_t last_check, const LogSecret& secret)
-    : open_(std::move(open)), path_(std::move(path)), log_(log), number_(last_number),
-      synced_through_(last_number), check_(last_check), secret_(secret.encode()) {}
+    : open_(std::move(open)), lost_(open_->lost), scrub_(open_->scrub), path_(std::move(path)),
+      log_(log), number_(last_number), synced_through_(last_number), check_(last_check), secret_(secret.encode()) {}
 
 DiscStore::~DiscStore() { close(); }
+
+Scrub* scrub_of(Store& store) {
+  auto* disc = dynamic_cast<DiscStore*>(&store);
+  return disc == nullptr ? nullptr : &disc->scrub();
+}
 
 Result<std::shared_ptr<OpenDatabase>> DiscStore::usable() const {
   std::shared_ptr<OpenDatabase> open;
@@ -147,7 +183,11 @@ Result<void> DiscStore::write(const WriteBatch& batch, Durability durability) {
   add_retired();
   bytes_written_.fetch_add(batch.bytes(), std::memory_order_relaxed);
   (*open)->log_files->add_bytes(batch.bytes());
-  return commit_batch(**open, durability);
+  if (!(*open)->lost->replaced_by(batch)) return commit_batch(**open, durability);
+  // After a loss of power an older version of the row would pass for the new one.
+  auto written = commit_batch(**open, Durability::synced);
+  if (written) (*open)->lost->note_replaced(batch);
+  return written;
 }
 
 Result<std::optional<std::string>> DiscStore::get(Keyspace space, std::string_view key) const {
@@ -156,8 +196,12 @@ Result<std::optional<std::string>> DiscStore::get(Keyspace space, std::string_vi
   std::string value;
   const auto status = (*open)->db->Get(
       rocksdb::ReadOptions(), (*open)->families[static_cast<std::size_t>(space)], slice(key), &value);
+  // Behind the read: a block is emptied only after its rows are known as lost.
+  if ((*open)->lost->contains(space, key)) return lost_row("read");
   if (status.ok()) return std::optional<std::string>(std::move(value));
   if (status.IsNotFound()) return std::optional<std::string>{};
+  const bool of_group = space == Keyspace::log || space == Keyspace::queue_state;
+  if (of_group && scrub_->confine_later(status)) return lost_row("read");
   (*open)->health.report("read", status);
   return (*open)->health.why();
 }
@@ -177,6 +221,7 @@ void DiscStore::set_floor(GroupUid uid, Floor floor) {
 void DiscStore::retire(GroupUid uid) {
   auto open = usable();
   if (!open || !(*open)->floors->retire(uid)) return;
+  (*open)->lost->forget_log(uid);
   std::lock_guard lock(retired_mutex_);
   retired_.push_back(uid);
 }
@@ -204,17 +249,19 @@ Result<void> DiscStore::load_retired() {
   rocksdb::ReadOptions read;
   read.total_order_seek = true;
   std::unique_ptr<rocksdb::Iterator> rows(open.db->NewIterator(read, open.own()));
-  std::unique_ptr<rocksdb::Iterator> log(
-      open.db->NewIterator(read, open.families[static_cast<std::size_t>(Keyspace::log)]));
+  auto* log_family = open.families[static_cast<std::size_t>(Keyspace::log)];
+  std::unique_ptr<rocksdb::Iterator> log(open.db->NewIterator(read, log_family));
   for (rows->Seek(slice(kRetiredRow)); rows->Valid(); rows->Next()) {
     const auto key = view(rows->key());
     if (!key.starts_with(kRetiredRow) || key.size() != kRetiredRow.size() + 8) break;
     const auto uid = load_be<GroupUid>(key.data() + kRetiredRow.size());
+    open.lost->forget_log(uid);
     if (!has_rows(*log, uid) && log->status().ok()) {
       forgotten_.push_back(uid);
     } else {
       open.floors->retire(uid);
     }
+    if (scrub_->confine_later(log->status())) log.reset(open.db->NewIterator(read, log_family));
   }
   if (!rows->status().ok() || !log->status().ok()) {
     return make_error(Errc::corruption, "cannot read the store's own rows: " +
@@ -310,6 +357,7 @@ void DiscStore::close() {
   if (!last) return;
   last->health.closing();  // a flush that finds no room now has lost nothing
   last->floors->on_wanted(nullptr);
+  last->scrub->stop();
   last->reclaimer->stop();
   rocksdb::CancelAllBackgroundWork(last->db.get(), true);
 }

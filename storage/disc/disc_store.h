@@ -3,6 +3,7 @@
 // Owner: node/main opens it; the committer's thread is the only one that writes.
 
 #include "base/log.h"
+#include "storage/api/scrub.h"
 #include "storage/api/store.h"
 #include "storage/disc/room.h"
 
@@ -35,6 +36,8 @@ struct DiscOptions {
   std::chrono::milliseconds reclaim_interval{15'000};
   /// Who has written hardly anything for so long gets the memory of the write buffers back.
   std::chrono::milliseconds idle_interval{1'000};
+  /// How often all table files are read to find damage; 0 = only when somebody asks.
+  std::chrono::milliseconds scrub_interval{0};
   /// What to do on a full disc; null: a full disc breaks the store.
   std::shared_ptr<Room> room;
   /// Called once, from any thread, when the store breaks: the node must stop. Corruption when files are damaged; the
@@ -49,6 +52,9 @@ struct DiscOptions {
 /// After damage was met in use, all table files are read first: that takes as long as it takes, and is logged.
 /// Repeat: a torn, unacknowledged tail of the write-ahead log is cut off, logged and then gone.
 Result<std::unique_ptr<Store>> open_disc_store(DiscOptions options, Logger& log);
+
+/// Null unless it is a disc store. Lives as long as the store, also after `close`.
+Scrub* scrub_of(Store& store);
 
 /// Renames a damaged directory to `<path>.damaged-<n>`, so that a fresh one can take its place;
 /// returns the new name. Requires: no store is open on it.

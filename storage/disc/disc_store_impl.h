@@ -8,7 +8,9 @@
 #include "storage/disc/floor_table.h"
 #include "storage/disc/log_files.h"
 #include "storage/disc/log_secret.h"
+#include "storage/disc/lost_ranges.h"
 #include "storage/disc/reclaimer.h"
+#include "storage/disc/table_scrub.h"
 #include "storage/disc/watch.h"
 
 #include <rocksdb/db.h>
@@ -33,7 +35,8 @@ Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions
 /// before what its threads report to and before the lock.
 struct OpenDatabase {
   OpenDatabase(DirectoryLock held, const DiscOptions& options, Logger& log)
-      : lock(std::move(held)), health(options.path, options.on_broken, log), room(options.room) {}
+      : lock(std::move(held)), health(options.path, options.on_broken, log), room(options.room),
+        lost(std::make_shared<LostRanges>(options.path)) {}
   ~OpenDatabase();
   OpenDatabase(const OpenDatabase&) = delete;
   OpenDatabase& operator=(const OpenDatabase&) = delete;
@@ -41,6 +44,8 @@ struct OpenDatabase {
   DirectoryLock lock;
   Health health;
   const std::shared_ptr<Room> room;  // may be null
+  const std::shared_ptr<LostRanges> lost;
+  std::shared_ptr<TableScrub> scrub;
   std::shared_ptr<FloorTable> floors = std::make_shared<FloorTable>();
   std::shared_ptr<Watch> watch;
   ChainCheck chain;  // RocksDB keeps a pointer to it
@@ -53,8 +58,8 @@ struct OpenDatabase {
   rocksdb::ColumnFamilyHandle* own() const { return families.back(); }
 };
 
-/// Thread safety and errors: as Store. Any failed read, too, breaks it: the bytes that could not
-/// be read may be needed for a vote.
+/// Thread safety and errors: as Store. A failed read breaks it, too, unless the damage can be
+/// confined to rows of groups (TableScrub).
 class DiscStore final : public Store {
  public:
   DiscStore(std::shared_ptr<OpenDatabase> open, std::string path, Logger& log,
@@ -74,6 +79,7 @@ class DiscStore final : public Store {
   std::uint64_t synced_batches() const override { return synced_through_.load(std::memory_order_relaxed); }
   void close() override;
 
+  Scrub& scrub() { return *scrub_; }
   /// Reads the retired groups back; forgets those of which no row is left. Called once, on open.
   Result<void> load_retired();
   /// For tests: writes what is in memory to tables, through the filter.
@@ -97,6 +103,8 @@ class DiscStore final : public Store {
 
   mutable std::mutex open_mutex_;
   std::shared_ptr<OpenDatabase> open_;  // null once closed
+  const std::shared_ptr<LostRanges> lost_;  // the scrub refers to them
+  const std::shared_ptr<TableScrub> scrub_;
   const std::string path_;
   Logger& log_;
 

@@ -1,4 +1,5 @@
 #include "storage/disc/disc_store_impl.h"
+#include "storage/disc/flush.h"
 #include "storage/disc/rocks_options.h"
 #include "storage/disc/room_files.h"
 #include "storage/disc/table_check.h"
@@ -73,13 +74,18 @@ Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions
   const std::size_t write_buffer = options.log_write_buffer_bytes;
   const bool in_memory = replay_in_memory(options);
   auto open = std::make_shared<OpenDatabase>(std::move(*lock), options, log);
-  open->watch = std::make_shared<Watch>(open->health);
+  if (auto loaded = open->lost->load(); !loaded) return loaded.error();
+  auto* machine = env != nullptr ? env : rocksdb::Env::Default();
+  open->scrub = std::make_shared<TableScrub>(
+      TableScrub::Links{options.path, *machine, *open->lost, open->health, log}, options.scrub_interval);
+  open->watch = std::make_shared<Watch>(open->health, [&scrub = *open->scrub](const rocksdb::Status& status) {
+    return scrub.confine_later(status);
+  });
   const auto cache = rocksdb::NewLRUCache(options.block_cache_bytes, 2);
   auto database = database_options(options, *state != DirectoryState::made);
   database.wal_filter = &open->chain;
   database.listeners.push_back(open->watch);
   database.info_log = std::make_shared<RocksLog>(log);
-  auto* machine = env != nullptr ? env : rocksdb::Env::Default();
   auto files = machine->GetFileSystem();
   if (open->room) files = std::make_shared<RoomFiles>(std::move(files), open->room);
   open->log_files = std::make_shared<LogFiles>(std::move(files), options.path, options.spare_logs_max, open->room);
@@ -111,6 +117,9 @@ Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions
   open->reclaimer = std::make_unique<Reclaimer>(
       Reclaimer::Links{*db, open->families, *open->floors, *open->log_files, options.path, open->room, *open->watch, log},
       Reclaimer::Times{options.reclaim_interval, options.idle_interval, options.floors_wait});
+  open->scrub->run(*db, [&database = *open] {
+    if (database.floors->is_loaded()) (void)flush(*database.db, database.families);  // a failure breaks the store
+  });
   auto store = std::make_unique<DiscStore>(open, options.path, log, scan->last_number,
                                            scan->last_check, secret);
   if (auto loaded = store->load_retired(); !loaded) return loaded.error();

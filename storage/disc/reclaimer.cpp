@@ -176,8 +176,8 @@ std::size_t Reclaimer::run_once() {
     const rocksdb::Slice begin = file.smallest;
     const rocksdb::Slice end = file.largest;
     const auto status = db_.CompactRange(how, &family_, &begin, &end);
-    if (status.IsNoSpace()) {
-      seen_changes_ = 0;  // to be tried again; one of the others may fit
+    if (status.IsNoSpace() || status.IsCorruption()) {
+      seen_changes_ = 0;  // to be tried again, with room or without the damaged block; one of the others may do
       continue;
     }
     if (!status.ok()) {

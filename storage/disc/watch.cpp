@@ -46,7 +46,8 @@ void Health::report(const std::string& doing, const rocksdb::Status& status) {
 
 void Watch::OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* status) {
   // Nothing is lost: the tables that it read are still there, and what it wrote is deleted. RocksDB tries again.
-  if (reason == rocksdb::BackgroundErrorReason::kCompaction && status != nullptr && status->IsNoSpace()) {
+  if (reason == rocksdb::BackgroundErrorReason::kCompaction && status != nullptr &&
+      (status->IsNoSpace() || confine_(*status))) {
     *status = rocksdb::Status::OK();
     return;
   }

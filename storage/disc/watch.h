@@ -13,6 +13,7 @@
 #include <functional>
 #include <mutex>
 #include <string>
+#include <utility>
 
 namespace warren::storage {
 
@@ -45,7 +46,9 @@ class Health {
 
 class Watch final : public rocksdb::EventListener {
  public:
-  explicit Watch(Health& health) : health_(health) {}
+  /// `confine` answers whether the failure is damage that will be taken out of its table file.
+  Watch(Health& health, std::function<bool(const rocksdb::Status&)> confine)
+      : health_(health), confine_(std::move(confine)) {}
 
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* status) override;
   void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason, rocksdb::Status, bool* auto_recovery) override {
@@ -61,6 +64,7 @@ class Watch final : public rocksdb::EventListener {
 
  private:
   Health& health_;
+  const std::function<bool(const rocksdb::Status&)> confine_;
   std::atomic<std::uint64_t> log_bytes_flushed_{0}, expected_{0};
 };
 

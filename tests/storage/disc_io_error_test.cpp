@@ -163,7 +163,7 @@ TEST_F(DiscIoErrorTest, ADamagedTableIsNeverReadAsNothing) {
   }
   store_ = must_open(dir_.store());
   EXPECT_EQ(store_->get(kLog, log_key(1, 1)).error().code, Errc::corruption);
-  EXPECT_EQ(broken_, 1);
+  EXPECT_EQ(broken_, 0) << "the damage concerns one group";
 }
 
 }  // namespace

@@ -1,0 +1,239 @@
+#include "storage/disc/table_scrub.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <fstream>
+#include <optional>
+#include <utility>
+
+namespace warren::storage {
+namespace {
+
+constexpr const char* kScrubTimesFile = "SCRUB";
+constexpr std::uint64_t kScrubBytesPerSecond = 16U << 20;
+constexpr std::uint64_t kHurriedBytesPerSecond = 256U << 20;
+constexpr std::uint64_t kPacedBytes = 1U << 20;
+constexpr std::size_t kUnconfinedShown = 10;
+
+std::int64_t scrub_wall_ms() {
+  using namespace std::chrono;
+  return duration_cast<milliseconds>(system_clock::now().time_since_epoch()).count();
+}
+
+/// The keyspaces in which lost rows concern single groups. Terms and votes are in neither.
+std::optional<Keyspace> confinable_space(const rocksdb::LiveFileMetaData& table) {
+  if (table.column_family_name == "log") return Keyspace::log;
+  if (table.column_family_name == "qs") return Keyspace::queue_state;
+  return std::nullopt;
+}
+
+/// The page cache would answer for the disc.
+void drop_cached_pages(const std::string& path) {
+  const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  if (fd < 0) return;
+  (void)::posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+  ::close(fd);
+}
+
+}  // namespace
+
+TableScrub::TableScrub(Links links, std::chrono::milliseconds interval)
+    : links_(std::move(links)), interval_(interval) {}
+
+TableScrub::~TableScrub() { stop(); }
+
+void TableScrub::run(rocksdb::DB& db, std::function<void()> flush) {
+  db_ = &db;
+  flush_ = std::move(flush);
+  const bool known = static_cast<bool>(std::ifstream(links_.directory + "/" + kScrubTimesFile) >>
+                                       counted_from_ms_ >> state_.last_pass_ms);
+  if (!known) counted_from_ms_ = scrub_wall_ms();
+  state_.checked_ms = counted_from_ms_;
+  thread_ = std::thread([this, known] {
+    if (!known && interval_.count() > 0) save_times();
+    work();
+  });
+}
+
+void TableScrub::stop() {
+  {
+    const std::lock_guard lock(mutex_);
+    stopping_ = true;
+  }
+  wake_.notify_all();
+  if (thread_.joinable()) thread_.join();
+}
+
+std::uint64_t TableScrub::start() {
+  const std::lock_guard lock(mutex_);
+  asked_ = hurried_ = true;
+  wake_.notify_all();
+  // A pass that runs has read some files already, perhaps long ago.
+  return state_.passes + (state_.running ? 2 : 1);
+}
+
+ScrubState TableScrub::state() const {
+  const std::lock_guard lock(mutex_);
+  return state_;
+}
+
+bool TableScrub::confine_later(const rocksdb::Status& status) {
+  const auto block = damaged_block_of(status);
+  if (!block) return false;
+  const std::lock_guard lock(mutex_);
+  suspects_.insert(block->file);
+  wake_.notify_all();
+  return true;
+}
+
+bool TableScrub::confine_now(const rocksdb::Status& status) {
+  const auto block = damaged_block_of(status);
+  return block && confine_file(block->file);
+}
+
+void TableScrub::save_times() {
+  const std::string times = fmt::format("{} {}\n", counted_from_ms_, state().last_pass_ms);
+  (void)replace_file(links_.directory, kScrubTimesFile, times);  // else the next pass comes early
+}
+
+void TableScrub::work() {
+  constexpr std::chrono::milliseconds kLongestWait = std::chrono::hours(1);  // clocks are set
+  std::unique_lock lock(mutex_);
+  while (!stopping_) {
+    counted_from_ms_ = std::clamp<std::int64_t>(counted_from_ms_, 0, scrub_wall_ms());
+    const std::chrono::milliseconds waited(scrub_wall_ms() - counted_from_ms_);
+    const bool due = asked_ || (interval_.count() > 0 && waited >= interval_);
+    if (!due && suspects_.empty()) {
+      wake_.wait_for(
+          lock, interval_.count() > 0 ? std::min(interval_ - waited, kLongestWait) : kLongestWait);
+      continue;
+    }
+    lock.unlock();
+    due ? pass() : confine_suspects();
+    lock.lock();
+  }
+}
+
+void TableScrub::pass() {
+  {
+    const std::lock_guard lock(mutex_);
+    hurried_ = std::exchange(asked_, false);
+    state_.running = true;
+    state_.bytes_read = state_.bytes_total = 0;
+  }
+  flush_();
+  const auto all = tables();
+  std::uint64_t done = 0;
+  std::vector<std::string> unconfined;
+  for (const auto& table : all) {
+    const std::lock_guard lock(mutex_);
+    state_.bytes_total += table.size;
+  }
+  for (const auto& table : all) {
+    confine_suspects();
+    drop_cached_pages(table.directory + "/" + table.relative_filename);
+    const auto sound = examine(table, [this](std::uint64_t bytes) { return pace(bytes); });
+    if (stopping_) return;
+    // A file that was compacted meanwhile has been read, and checked, by that compaction.
+    const bool faulty = !sound && is_live(table.relative_filename);
+    if (faulty) {
+      links_.log.error(LogArea::storage, "scrub found damage that cannot be repaired in place: {}",
+                       sound.error().text);
+      if (unconfined.size() < kUnconfinedShown) unconfined.push_back(sound.error().text);
+    }
+    const std::lock_guard lock(mutex_);
+    state_.faults += faulty ? 1 : 0;
+    state_.bytes_read = done += table.size;
+  }
+  counted_from_ms_ = scrub_wall_ms();
+  {
+    const std::lock_guard lock(mutex_);
+    state_.running = false;
+    state_.last_pass_ms = state_.checked_ms = counted_from_ms_;
+    state_.unconfined = std::move(unconfined);
+    ++state_.passes;
+  }
+  save_times();
+  links_.log.info(LogArea::storage, "scrub finished files={} bytes={}", all.size(), done);
+}
+
+/// Counts bytes before compression, so the disc gives less than the rate.
+bool TableScrub::pace(std::uint64_t bytes) {
+  unpaced_bytes_ += bytes;
+  if (unpaced_bytes_ < kPacedBytes) return true;
+  confine_suspects();
+  std::unique_lock lock(mutex_);
+  const std::uint64_t rate = hurried_ ? kHurriedBytesPerSecond : kScrubBytesPerSecond;
+  const std::chrono::microseconds rest(std::exchange(unpaced_bytes_, 0) * 1'000'000 / rate);
+  return !wake_.wait_for(lock, rest, [this] { return stopping_.load(); });
+}
+
+void TableScrub::confine_suspects() {
+  std::set<std::string> names;
+  {
+    const std::lock_guard lock(mutex_);
+    names.swap(suspects_);
+  }
+  for (const std::string& name : names) confine_file(name);
+}
+
+/// A reader needs the file, so damage that cannot be confined breaks the store.
+bool TableScrub::confine_file(const std::string& name) {
+  for (const auto& table : tables()) {
+    if (table.relative_filename != name) continue;
+    const auto sound = examine(table, [this](std::uint64_t) { return !stopping_; });
+    if (sound || !is_live(name)) return true;
+    if (stopping_) return false;
+    const Error& why = sound.error();
+    links_.health.report("read", why.code == Errc::io ? rocksdb::Status::IOError(why.text)
+                                                      : rocksdb::Status::Corruption(why.text));
+    return false;
+  }
+  return true;
+}
+
+Result<void> TableScrub::examine(const rocksdb::LiveFileMetaData& table, const ReadPace& pace) {
+  const auto space = confinable_space(table);
+  const auto find = [&](const ReadPace& how) {
+    return find_damaged_blocks(links_.env, table, space.value_or(Keyspace::meta), how);
+  };
+  auto damage = find(pace);
+  if (damage && damage->blocks.empty()) return {};
+  if (!damage && damage.error().code != Errc::corruption) return damage.error();
+  // Once more: another thread may have been emptying a block while it was read.
+  const std::lock_guard confine(confine_mutex_);
+  damage = find([this](std::uint64_t) { return !stopping_; });
+  if (!damage) return damage.error();
+  if (damage->blocks.empty()) return {};
+  if (!space)
+    return make_error(Errc::corruption,
+                      fmt::format("the table file {}/{} is damaged at offset {}", table.directory,
+                                  table.relative_filename, damage->blocks.front().offset));
+  if (auto noted = links_.lost.add(damage->rows); !noted) return noted;
+  if (auto emptied = empty_blocks(links_.directory, damage->blocks); !emptied) return emptied;
+  {
+    const std::lock_guard lock(mutex_);
+    state_.faults += damage->blocks.size();
+  }
+  links_.log.error(LogArea::storage,
+                   "damaged blocks taken out of a table file={} blocks={} first_offset={}: check "
+                   "the disc and the memory of this host",
+                   table.relative_filename, damage->blocks.size(), damage->blocks.front().offset);
+  return {};
+}
+
+std::vector<rocksdb::LiveFileMetaData> TableScrub::tables() const {
+  std::vector<rocksdb::LiveFileMetaData> all;
+  db_->GetLiveFilesMetaData(&all);
+  return all;
+}
+
+bool TableScrub::is_live(const std::string& name) const {
+  return std::ranges::any_of(tables(),
+                             [&](const auto& table) { return table.relative_filename == name; });
+}
+
+}  // namespace warren::storage

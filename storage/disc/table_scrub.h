@@ -1,0 +1,89 @@
+#pragma once
+// Reads the table files of an open database on a thread of its own, and confines the damage that
+// it or any other reader finds to the rows of the damaged blocks. Owner: the open database.
+
+#include <rocksdb/db.h>
+#include <rocksdb/env.h>
+
+#include <atomic>
+#include <chrono>
+#include <condition_variable>
+#include <functional>
+#include <mutex>
+#include <set>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "base/log.h"
+#include "storage/api/scrub.h"
+#include "storage/disc/damaged_blocks.h"
+#include "storage/disc/lost_ranges.h"
+#include "storage/disc/watch.h"
+
+namespace warren::storage {
+
+/// Only damage in data blocks of the log and of checkpoints can be confined. Any other damage
+/// breaks the store when a reader needs those bytes; a pass only reports it.
+class TableScrub final : public Scrub {
+ public:
+  struct Links {
+    std::string directory;
+    rocksdb::Env& env;
+    LostRanges& lost;
+    Health& health;
+    Logger& log;
+  };
+
+  /// `interval`: between two passes; 0 = only when asked.
+  TableScrub(Links links, std::chrono::milliseconds interval);
+  ~TableScrub() override;
+
+  /// Starts the thread. `flush` moves what the write-ahead log holds into tables.
+  void run(rocksdb::DB& db, std::function<void()> flush);
+  /// Repeat: does nothing.
+  void stop();
+
+  /// A reader has met this failure. Answers whether it is a damaged block, which the thread then
+  /// confines.
+  bool confine_later(const rocksdb::Status& status);
+  /// The same on the caller's thread, which reads one table file for it. Answers whether the read
+  /// may be tried again.
+  bool confine_now(const rocksdb::Status& status);
+
+  std::uint64_t start() override;
+  ScrubState state() const override;
+  std::vector<LostRows> lost() const override { return links_.lost.all(); }
+  std::uint64_t losses() const override { return links_.lost.additions(); }
+
+ private:
+  void work();
+  void pass();
+  void confine_suspects();
+  bool confine_file(const std::string& name);
+  Result<void> examine(const rocksdb::LiveFileMetaData& table, const ReadPace& pace);
+  bool pace(std::uint64_t bytes);
+  std::vector<rocksdb::LiveFileMetaData> tables() const;
+  bool is_live(const std::string& name) const;
+  void save_times();
+
+  const Links links_;
+  const std::chrono::milliseconds interval_;
+  rocksdb::DB* db_{nullptr};
+  std::function<void()> flush_;
+  std::mutex confine_mutex_;  // one file is changed at a time
+
+  mutable std::mutex mutex_;
+  std::condition_variable wake_;
+  std::atomic<bool> stopping_{false};
+  std::set<std::string> suspects_;   // names of table files
+  bool asked_{false};                // for a pass that has not begun
+  bool hurried_{false};              // somebody waits for the running pass
+  std::int64_t counted_from_ms_{0};  // wall time; the next pass is due an interval later
+  ScrubState state_;
+
+  std::uint64_t unpaced_bytes_{0};  // the thread's own
+  std::thread thread_;
+};
+
+}  // namespace warren::storage
