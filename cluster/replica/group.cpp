@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "cluster/raft/codec.h"
 #include "cluster/raft/mutant.h"
+#include "cluster/replica/copy_repair.h"
 
 #include <algorithm>
 #include <iterator>
@@ -14,16 +15,16 @@ using storage::Keyspace;
 
 Result<std::unique_ptr<Group>> Group::open(GroupContext& context, storage::GroupUid uid,
                                            const GroupRecord& record, raft::LogEnd promised,
-                                           std::unique_ptr<StateMachine> machine, Millis now,
+                                           std::unique_ptr<StateMachine>& machine, Millis now,
                                            bool begins) {
   std::unique_ptr<Group> group(new Group(context, uid, record, std::move(machine)));
   raft::Restored restored;
-  if (!begins)
-    if (auto read = group->read_log(restored); !read) return read.error();
-  if (auto made = group->make_core(std::move(restored), promised, now); !made) return made.error();
-  const auto back = begins ? group->restore_machine(NoRows()) : group->restore_machine(group->rows());
-  if (!back) return back.error();
-  return group;
+  Result<void> opened = begins ? Result<void>() : group->read_log(restored);
+  if (opened) opened = group->make_core(std::move(restored), promised, now);
+  if (opened) opened = begins ? group->restore_machine(NoRows()) : group->restore_machine(group->rows());
+  if (opened) return group;
+  machine = std::move(group->machine_);
+  return opened.error();
 }
 
 Result<void> Group::read_log(raft::Restored& to) {
@@ -170,6 +171,7 @@ Result<bool> Group::drain(Turn& turn, Millis now) {
   const std::uint64_t keep = wanted ? context_.options.cache_bytes : 0;
   cache_.evict(std::min(core_->applied_index(), core_->durable_index()), keep);
   bool more = !install_ && core_->applied_index() < core_->apply_limit();
+  if (more && context_.repair != nullptr) more = !context_.repair->is_unreadable(uid_, core_->applied_index() + 1);
   return more || !released_.empty() || (reads_ && !reads_->fresh.empty());
 }
 
@@ -234,6 +236,7 @@ Result<void> Group::mail(raft::Message message, Turn& turn) {
     if (loose_ != 0) return {};  // to a member that has just joined; sent again with the next heartbeat
     for (Index i = append->prev_index + 1; i <= append->last_index; ++i) {
       auto entry = entry_at(i);
+      if (!entry && is_repaired(entry.error())) return {};  // as if it were lost on its way
       if (!entry) return entry.error();
       append->entries.push_back(std::move(*entry));
     }
@@ -245,7 +248,9 @@ Result<void> Group::mail(raft::Message message, Turn& turn) {
 Result<raft::Entry> Group::entry_at(Index index) const {
   if (const raft::Entry* entry = cache_.find(index)) return *entry;
   if (auto found = sized_.find(index); found != sized_.end()) return found->second;
-  return read_entry(context_.store, record_.log_uid, index, record_.bare_to);
+  auto entry = read_entry(context_.store, record_.log_uid, index, record_.bare_to);
+  if (!entry && is_repaired(entry.error())) context_.repair->on_unreadable(*this, index);
+  return entry;
 }
 
 void Group::on_durable(raft::WriteSeq seq) {
@@ -276,6 +281,7 @@ Result<void> Group::apply_ready() {
   Index limit = std::min(core_->apply_limit(), at + context_.options.apply_per_turn);
   while (at < limit) {
     auto entry = entry_at(++at);
+    if (!entry && is_repaired(entry.error())) return {};
     if (!entry) return entry.error();
     if (entry->kind == raft::EntryKind::data && !std::exchange(skip_one_, false)) {
       machine_->apply(Command{entry->index, entry->term, entry->body});

@@ -26,6 +26,8 @@
 
 namespace warren::replica {
 
+class CopyRepair;
+
 struct GroupOptions {
   std::uint64_t checkpoint_entries{4'096};  ///< entries applied before rows are written
   std::uint64_t checkpoint_bytes{16ULL << 20};
@@ -61,6 +63,7 @@ struct GroupContext {
   /// Bytes of snapshot pieces in memory, all groups together.
   std::uint64_t transfer_bytes{0};
   RebuildRate rebuild{};
+  CopyRepair* repair{nullptr};  ///< null: damage stops the node
   /// Bytes of entries in the log caches, all groups together.
   std::uint64_t cached_bytes{0};
 };
@@ -80,10 +83,10 @@ struct Turn {
 /// unless a checkpoint is in flight; the machine stands at core().applied_index(), also while an install is under way.
 class Group final : public raft::LogSizes {
  public:
-  /// `begins`: nothing of it can be in the store, and is not looked for.
+  /// `begins`: nothing of it can be in the store, and is not looked for. After an error the caller keeps the machine.
   static Result<std::unique_ptr<Group>> open(GroupContext& context, storage::GroupUid uid,
                                              const GroupRecord& record, raft::LogEnd promised,
-                                             std::unique_ptr<StateMachine> machine, Millis now, bool begins);
+                                             std::unique_ptr<StateMachine>& machine, Millis now, bool begins);
 
   raft::Core& core() { return *core_; }
   const raft::Core& core() const { return *core_; }
@@ -125,6 +128,8 @@ class Group final : public raft::LogSizes {
   bool want_checkpoint();
 
  private:
+  friend class CopyRepair;
+
   struct PendingProposal {
     raft::Term term;
     ProposeDone done;
@@ -192,6 +197,7 @@ class Group final : public raft::LogSizes {
   Result<void> mail(raft::Message message, Turn& turn);
   void on_durable(raft::WriteSeq seq);
   Result<void> apply_ready();
+  bool is_repaired(const Error& error) const { return context_.repair != nullptr && error.code == Errc::corruption; }
   void announce();
   void announce_members();
   void ask_reads(Millis now);
@@ -210,6 +216,7 @@ class Group final : public raft::LogSizes {
   Result<void> stage(raft::ChunkOrder& order, Turn& turn);
   Result<void> drive_transfers(Turn& turn, Millis now);
   Result<void> read_pieces(raft::NodeId to, Transfer& transfer, Millis now);
+  void abandon_transfers();
   void put_back(Transfer& transfer);
   void drop_stored(Transfer& transfer);
   void on_snapshot_reply(const raft::Message& m, const raft::SnapshotReply& reply, Millis now);

@@ -1,5 +1,6 @@
 // Checkpoints, the floor of the log, and snapshots to and from other members.
 #include "cluster/raft/mutant.h"
+#include "cluster/replica/copy_repair.h"
 #include "cluster/replica/group.h"
 
 #include <algorithm>
@@ -28,7 +29,10 @@ Result<void> Group::maybe_checkpoint(Turn& turn) {
   const std::vector<Pinned*> pins = pinned();
   KeepingRows keeping(rows, pins, context_.store, record_.log_uid);
   machine_->checkpoint(keeping);
-  if (!keeping.status()) return keeping.status();
+  if (const Result<void>& kept = keeping.status(); !kept) {
+    if (!is_repaired(kept.error()) || !context_.repair->on_rows_unreadable(*this)) return kept;
+    abandon_transfers();
+  }
   auto live = live_entries(*machine_, applied);
   record_.base = core_->describe(WARREN_MUTANT(13) ? core_->commit_index() : applied);
   put_record(turn);
@@ -166,7 +170,8 @@ Result<void> Group::drive_transfers(Turn& turn, Millis now) {
       put_back(transfer);  // others may need the room; what is on the other's disc stays there
       continue;
     }
-    if (auto read = read_pieces(to, transfer, now); !read) return read;
+    if (context_.repair == nullptr || !context_.repair->holds_snapshots_up(uid_))
+      if (auto read = read_pieces(to, transfer, now); !read) return read;
     if (transfer.pieces.empty()) transfer.progress_ms = now;  // waits for its turn, not for the peer
     // On a slow link they wait here: sent again they would fill it.
     bool resend = !transfer.pieces.empty() && transfer.pieces.front().sent_ms != 0 && !context_.peers.crowded(to) &&
@@ -198,7 +203,13 @@ Result<void> Group::read_pieces(raft::NodeId to, Transfer& transfer, Millis now)
   while (!transfer.all_read && transfer.pieces.size() < window && context_.transfer_bytes < options.transfer_bytes &&
          (!rebuilds || context_.rebuild.has_room(options.rebuild_bytes_per_s, now))) {
     auto piece = transfer.from->read(context_.store, record_.log_uid, transfer.position, options.chunk_bytes, record_.bare_to);
+    if (!piece && is_repaired(piece.error()) && context_.repair->on_rows_unreadable(*this)) return {};
     if (!piece) return piece.error();
+    if (piece->unreadable != 0) {
+      if (context_.repair == nullptr) return make_error(Errc::corruption, "log: a live entry cannot be read");
+      context_.repair->on_unreadable(*this, piece->unreadable, true);
+      return {};
+    }
     std::string begin = std::exchange(transfer.position, std::move(piece->next));
     transfer.all_read = transfer.position.empty();
     std::uint64_t bytes = piece->body.size();
@@ -229,6 +240,12 @@ std::vector<Pinned*> Group::pinned() const {
     if (transfer.from && std::find(pins.begin(), pins.end(), transfer.from.get()) == pins.end())
       pins.push_back(transfer.from.get());
   return pins;
+}
+
+/// The members get new snapshots, of a later checkpoint.
+void Group::abandon_transfers() {
+  for (const auto& [to, transfer] : transfers_) core_->snapshot_failed(to);
+  transfers_.clear();
 }
 
 /// Pieces are read again, the same.

@@ -213,16 +213,26 @@ Result<void> erase_rows(const storage::Store& store, storage::GroupUid uid,
   for (; (*rows)->valid(); (*rows)->next()) {
     batch.erase(Keyspace::queue_state, std::string((*rows)->key()));
   }
-  return (*rows)->status();
+  auto status = (*rows)->status();
+  return !status && status.error().code == Errc::corruption ? Result<void>() : status;
 }
 
 Result<void> erase_orphans(storage::Store& store, const std::vector<storage::GroupUid>& used,
                            storage::WriteBatch& batch) {
   storage::GroupUid at = kLocalUid;
+  std::uint64_t damaged = 0;
   while (at >= kLocalUid) {  // not past the last uid
     auto rows = store.scan(Keyspace::queue_state, be64(at), "");
     if (!rows) return rows.error();
-    if (!(*rows)->valid()) return (*rows)->status();
+    if (!(*rows)->valid()) {
+      // Local uids follow each other, so counting on leads past damaged rows.
+      constexpr std::uint64_t kDamagedUidsMax = 4'096;
+      auto status = (*rows)->status();
+      if (status || status.error().code != Errc::corruption) return status;
+      if (++damaged > kDamagedUidsMax) return {};
+      ++at;
+      continue;
+    }
     if ((*rows)->key().size() < 8) return make_error(Errc::corruption, "row: malformed key");
     auto uid = load_be<std::uint64_t>((*rows)->key().data());
     if (!std::binary_search(used.begin(), used.end(), uid)) {
@@ -289,8 +299,8 @@ Result<SnapshotPiece> read_piece(const storage::Store& store, storage::GroupUid 
   raft::Index from = rest.size() == 8 ? load_be<std::uint64_t>(rest.data()) : 0;
   for (raft::Index at = live.next(from); at != 0; at = live.next(at + 1)) {
     auto found = store.get(Keyspace::log, storage::log_key(uid, at));
-    if (!found) return found.error();
-    if (!*found) return make_error(Errc::corruption, "log: a live entry is not there");
+    if (!found && found.error().code != Errc::corruption) return found.error();
+    if (!found || !*found) return SnapshotPiece{{}, {}, at};
     if (at <= bare_to) (*found)->insert(0, raft::encode_entry_head({at, kBareTerm, raft::EntryKind::data, {}}));
     if (full((*found)->size())) {
       piece.next = kEntriesPhase + be64(at);

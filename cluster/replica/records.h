@@ -113,7 +113,7 @@ Result<void> scan_log(const storage::Store& store, storage::GroupUid uid, raft::
 /// interrupted or repeated snapshot left behind. Its log is retired.
 Result<void> erase_orphans(storage::Store& store, const std::vector<storage::GroupUid>& used,
                            storage::WriteBatch& batch);
-/// Adds the erasure of all rows of a uid to `batch`; its log is left to Store::retire.
+/// Adds the erasure of all rows of a uid to `batch`; its log is left to Store::retire. Rows behind a damaged one stay.
 Result<void> erase_rows(const storage::Store& store, storage::GroupUid uid,
                         storage::WriteBatch& batch);
 
@@ -134,6 +134,7 @@ std::shared_ptr<const LiveEntries> live_entries(const StateMachine& machine, raf
 struct SnapshotPiece {
   std::string body;
   std::string next;
+  raft::Index unreadable{0};  ///< a live entry that cannot be read; the piece is void then
 };
 /// Rows as they were before they changed; nothing for those that were not there.
 using FormerRows = std::map<std::string, std::optional<std::string>, std::less<>>;

@@ -2,6 +2,7 @@
 
 #include "base/bytes.h"
 #include "cluster/raft/mutant.h"
+#include "cluster/replica/copy_repair.h"
 
 #include <algorithm>
 #include <limits>
@@ -57,6 +58,8 @@ ReplicaNode::~ReplicaNode() { *alive_ = false; }
 
 Result<void> ReplicaNode::load(const MachineFactory& factory) {
   if (auto promises = load_promises(); !promises) return promises;
+  if (context_.repair != nullptr)
+    if (auto former = context_.repair->load(); !former) return former;
   auto [from, to] = group_key_range();
   auto rows = store_.scan(Keyspace::hard_state, from, to);
   if (!rows) return rows.error();
@@ -106,6 +109,9 @@ Result<void> ReplicaNode::sweep_orphans() {
   for (const auto& [uid, group] : groups_)
     for (const GroupUid kept : {group->record().log_uid, group->record().staging_uid})
       if ((kept & kLocalUid) != 0) used.push_back(kept);
+  if (context_.repair != nullptr)
+    for (const GroupUid uid : context_.repair->damaged())
+      if (const ClosedCopy* closed = context_.repair->closed(uid)) used.push_back(closed->record.log_uid);
   std::sort(used.begin(), used.end());
   Turn turn;
   if (auto erased = erase_orphans(store_, used, turn.batch); !erased) return erased;
@@ -117,7 +123,8 @@ Result<void> ReplicaNode::add(GroupUid uid, const GroupRecord& record,
                               std::unique_ptr<StateMachine> machine, bool begins) {
   const auto promise = promises_.find(uid);
   const raft::LogEnd promised = promise == promises_.end() ? raft::LogEnd{} : promise->second.end;
-  auto group = Group::open(context_, uid, record, promised, std::move(machine), clock_.steady_ms(), begins);
+  auto group = Group::open(context_, uid, record, promised, machine, clock_.steady_ms(), begins);
+  if (!group && context_.repair != nullptr) return context_.repair->hold(uid, record, std::move(machine), group.error());
   if (!group) return group.error();
   groups_[uid] = std::move(*group);
   shared_.update(uid, groups_[uid]->core(), groups_[uid]->share);
@@ -169,8 +176,11 @@ void ReplicaNode::remove(GroupUid uid) {
 
 void ReplicaNode::leave(GroupUid uid) {
   const raft::Core* core = this->core(uid);
-  if (core == nullptr) return;
-  const Promise& promise = promises_[uid] = {core->term(), core->vote(), core->promised()};
+  const ClosedCopy* closed = context_.repair == nullptr ? nullptr : context_.repair->closed(uid);
+  if (core == nullptr && closed == nullptr) return;
+  Promise& promise = promises_[uid];
+  if (core != nullptr) promise = {core->term(), core->vote(), core->promised()};
+  else promise = {closed->record.hard.term, closed->record.hard.vote, std::max(promise.end, closed->survey.end)};
   storage::WriteBatch batch;
   batch.put(Keyspace::hard_state, promise_key(uid), encode_promise(promise));
   drop(uid, std::move(batch));
@@ -186,6 +196,7 @@ std::vector<GroupUid> ReplicaNode::left() const {
 void ReplicaNode::drop(GroupUid uid, storage::WriteBatch batch) {
   Turn turn;
   turn.batch = std::move(batch);
+  if (context_.repair != nullptr) context_.repair->drop(uid, turn);
   auto found = groups_.find(uid);
   if (found == groups_.end()) return turn.batch.empty() ? void() : submit(turn);
   std::shared_ptr<Group> group = std::move(found->second);
@@ -209,8 +220,12 @@ Result<raft::Slice> ReplicaNode::entry(GroupUid uid, raft::Index index) const {
   const Group* group = find(uid);
   if (group == nullptr) return make_error(Errc::not_found, "group: not on this node");
   auto entry = group->entry_at(index);
-  if (!entry) return entry.error();
-  return std::move(entry->body);
+  if (entry) return std::move(entry->body);
+  // A machine whose log is what it keeps has other readers, so one lost entry only holds up those who want it.
+  const bool waits = context_.repair != nullptr && context_.repair->is_unreadable(uid, index) &&
+                     (!context_.repair->is_lost(uid, index) ||
+                      find(uid)->machine().live_from() != StateMachine::kNone);
+  return waits ? make_error(Errc::unavailable, "log: the entry is being repaired") : entry.error();
 }
 
 const raft::Core* ReplicaNode::core(GroupUid uid) const {
@@ -278,6 +293,10 @@ Result<void> ReplicaNode::go_on_alone(GroupUid uid) {
 
 void ReplicaNode::on_frame(raft::NodeId peer, std::shared_ptr<const std::string> bytes) {
   if (failed_) return;
+  if (context_.repair != nullptr && is_repair_frame(*bytes)) {
+    if (!context_.repair->on_frame(peer, bytes)) refuse(FrameRefusal::malformed, peer, 0);
+    return;
+  }
   auto frame = decode_frame(bytes);
   if (!frame) {
     bool foreign = frame.error().code == Errc::unsupported;
@@ -336,6 +355,7 @@ void ReplicaNode::count_refusal(std::uint64_t& count, const char* reason, raft::
 void ReplicaNode::note_lost_entries(raft::NodeId peer, const Group& group) {
   const raft::Progress* progress = group.core().progress(peer);
   if (progress == nullptr || progress->lost() == 0) return;  // a learner: nothing was built on its word
+  if (context_.repair != nullptr && context_.repair->source().is_rebuilding(peer, group.uid(), clock_.steady_ms())) return;
   LostEntries& lost = lost_entries_[peer];
   if (++lost.groups > 1) return;
   lost.group = group.uid();

@@ -127,7 +127,8 @@ class ReplicaNode {
   /// Does what became due, for about `most` groups: one batch to the committer, one frame per peer.
   void turn(std::size_t most = kGroupsPerTurn);
 
-  /// The body of an entry that the group's machine counts as live. Errors: not_found (no such group), corruption, io.
+  /// The body of an entry that the group's machine counts as live. Errors: not_found (no such group), corruption, io;
+  /// unavailable while it is unreadable and a repair may bring it back.
   Result<raft::Slice> entry(storage::GroupUid uid, raft::Index index) const;
   const raft::Core* core(storage::GroupUid uid) const;
   StateMachine* machine(storage::GroupUid uid);
@@ -142,6 +143,8 @@ class ReplicaNode {
   std::uint64_t refused(FrameRefusal why) const { return refused_[static_cast<std::size_t>(why)]; }
 
  private:
+  friend class CopyRepair;
+
   Result<void> add(storage::GroupUid uid, const GroupRecord& record,
                    std::unique_ptr<StateMachine> machine, bool begins = false);
   void drop(storage::GroupUid uid, storage::WriteBatch batch);

@@ -84,6 +84,7 @@ Result<std::size_t> take_over_all(storage::Store& store, raft::NodeId self) {
     storage::WriteBatch batch;
     for (const std::size_t end = std::min(at + kTogether, groups.size()); at < end; ++at) {
       auto added = add_take_over(store, groups[at], self, true, batch);
+      if (!added && added.error().code == Errc::corruption) continue;  // that copy stays out of service
       if (!added) return added.error();
       changed += *added ? 1 : 0;
     }

@@ -1,0 +1,303 @@
+// The repair itself: entries that other members send, and copies that begin anew.
+#include <algorithm>
+#include <utility>
+
+#include "cluster/raft/codec.h"
+#include "cluster/raft/mutant.h"
+#include "cluster/replica/copy_repair.h"
+#include "cluster/replica/replica_node.h"
+
+namespace warren::replica {
+
+using raft::Index;
+using storage::GroupUid;
+using storage::Keyspace;
+
+namespace {
+
+constexpr Millis kRepairAskMs = 500;
+
+Index committed_in(const GroupRecord& record) {
+  return std::max(record.hard.commit, record.base.index);
+}
+
+/// Nothing when the copy cannot tell the term of its own entry.
+std::optional<raft::Term> own_term(const DamagedCopy& copy, const Group* group, Index index) {
+  if (!copy.closed) return group->core().log().term(index);
+  const auto hole = copy.closed->survey.holes.find(index);
+  if (hole == copy.closed->survey.holes.end() || hole->second.least != hole->second.most)
+    return std::nullopt;
+  return hole->second.least;
+}
+
+}  // namespace
+
+void CopyRepair::send(raft::NodeId to, GroupUid uid, decltype(RepairFrame::payload) payload) {
+  if (node_.transport_.unsent_bytes(to) > node_.options_.max_unsent_bytes) return;
+  node_.transport_.send(to,
+                        encode_repair_frame({node_.options_.cluster, to, uid, std::move(payload)}));
+}
+
+void CopyRepair::ask(GroupUid uid, DamagedCopy& copy, Millis now) {
+  const bool in_vain =
+      copy.logged_as_lost && !copy.wants_rebuild && copy.entries.size() <= kRepairIndexesMax;
+  copy.ask_at_ms = now + (in_vain ? kRepairPatienceMs : kRepairAskMs);
+  EntryRequest request;
+  auto at = copy.entries.upper_bound(copy.asked_to);
+  if (at == copy.entries.end()) at = copy.entries.begin();
+  while (at != copy.entries.end() && request.indexes.size() < kRepairIndexesMax) {
+    copy.asked_to = at->first;
+    // A leader may have replaced the entry, or the fault was in memory.
+    const Group* group = node_.find(uid);
+    if (group != nullptr &&
+        read_entry(node_.store_, copy.log_uid, at->first, group->record().bare_to)) {
+      at = copy.entries.erase(at);
+      node_.touch(*node_.find(uid));
+      break;
+    }
+    request.indexes.push_back((at++)->first);
+  }
+  if (!links_.may_ask()) return;
+  for (const raft::NodeId member : copy.others) {
+    if (!request.indexes.empty()) send(member, uid, request);
+    if (copy.wants_rebuild) send(member, uid, RebuildRequest{});
+  }
+}
+
+Result<void> CopyRepair::on_frame(raft::NodeId peer,
+                                  const std::shared_ptr<const std::string>& bytes) {
+  const auto frame = decode_repair_frame(bytes);
+  if (!frame) return frame.error();
+  if (frame->cluster != node_.options_.cluster || frame->to != node_.options_.self)
+    return make_error(Errc::invalid_argument, "repair frame: meant for another node");
+  const GroupUid uid = frame->group;
+  if (const auto* request = std::get_if<EntryRequest>(&frame->payload)) {
+    send(peer, uid, source_.entries(*request, readable_logs(uid)));
+  } else if (const auto* answer = std::get_if<EntryAnswer>(&frame->payload)) {
+    on_entries(peer, uid, *answer);
+  } else if (const auto* state = std::get_if<RebuildAnswer>(&frame->payload)) {
+    on_rebuild_answer(peer, uid, *state);
+  } else {
+    RebuildAnswer own =
+        source_.on_rebuild_request(peer, uid, node_.core(uid), node_.clock_.steady_ms());
+    // A copy without a checkpoint can send no snapshot.
+    if (const auto copy = copies_.find(uid); copy != copies_.end() && copy->second.rows_lost)
+      own.leads = own.votes = false;
+    send(peer, uid, own);
+  }
+  return {};
+}
+
+std::vector<ReadableLog> CopyRepair::readable_logs(GroupUid uid) const {
+  std::vector<ReadableLog> logs;
+  if (const Group* group = node_.find(uid); group != nullptr && !group->install_) {
+    logs.push_back({group->record().log_uid, group->record().bare_to, group->core().apply_limit(),
+                    group->core().durable_index()});
+  } else if (const ClosedCopy* copy = closed(uid)) {
+    logs.push_back({copy->record.log_uid, copy->record.bare_to, committed_in(copy->record),
+                    copy->survey.end.index});
+  }
+  if (const auto former = former_.all().find(uid); former != former_.all().end())
+    logs.push_back(former->second);
+  return logs;
+}
+
+// ---- single entries -----------------------------------------------------------------------------
+
+/// Two entries of one index are the same when both are committed, or when their terms are equal.
+void CopyRepair::on_entries(raft::NodeId peer, GroupUid uid, const EntryAnswer& answer) {
+  const auto found = copies_.find(uid);
+  const Group* group = node_.find(uid);
+  if (found == copies_.end()) return;
+  DamagedCopy& copy = found->second;
+  if (!copy.closed && (group == nullptr || group->record().log_uid != copy.log_uid)) return;
+  if (std::ranges::count(copy.others, peer) == 0) return;
+  const Index committed =
+      copy.closed ? committed_in(copy.closed->record) : group->core().commit_index();
+  std::vector<raft::Entry> good;
+  for (const EntryCopy& theirs : answer.copies) {
+    const auto ours = copy.entries.find(theirs.index);
+    if (ours == copy.entries.end()) continue;
+    const auto term = own_term(copy, group, theirs.index);
+    if (!theirs.entry) {
+      if (!ours->second.lacked_by(peer)) ours->second.lacking.push_back(peer);
+    } else if ((theirs.committed && theirs.index <= committed) || term == theirs.entry->term) {
+      good.push_back(*theirs.entry);
+      good.back().term = term.value_or(theirs.entry->term);
+    }
+  }
+  if (good.empty()) return;
+  counts_.entries_repaired += good.size();
+  node_.logger_.info(LogArea::storage, "entries of {} repaired count={} first_index={} peer={}",
+                     links_.name(uid), good.size(), good.front().index, peer.value);
+  store(uid, copy, good);
+}
+
+void CopyRepair::store(GroupUid uid, DamagedCopy& copy, const std::vector<raft::Entry>& entries) {
+  const Millis now = node_.clock_.steady_ms();
+  const Index bare_to =
+      copy.closed ? copy.closed->record.bare_to : node_.find(uid)->record().bare_to;
+  Turn turn;
+  bool was_lost = false;
+  for (const raft::Entry& entry : entries) {
+    turn.batch.put_shared(Keyspace::log, storage::log_key(copy.log_uid, entry.index),
+                          entry.index <= bare_to ? std::string() : raft::encode_entry_head(entry),
+                          entry.body.bytes, entry.body.owner);
+    if (const auto known = copy.entries.extract(entry.index))
+      was_lost |= copy.is_lost(known.mapped(), now);
+  }
+  // The members answer, so the entries that have not been asked for yet are not lost.
+  copy.since_ms = now;
+  for (auto& [index, entry] : copy.entries) entry.since_ms = now;
+  ++copy.writes;
+  turn.durable.emplace_back([this, uid, log_uid = copy.log_uid, was_lost] {
+    const auto found = copies_.find(uid);
+    if (found == copies_.end() || found->second.log_uid != log_uid) return;
+    DamagedCopy& mended = found->second;
+    mended.review_at_ms = mended.ask_at_ms = 0;
+    if (--mended.writes == 0 && mended.closed && mended.entries.empty() && !mended.rows_lost)
+      return reopen(uid);
+    Group* group = node_.find(uid);
+    if (group == nullptr) return;
+    node_.touch(*group);
+    // A machine that was told of the loss begins anew with a term.
+    if (was_lost && group->core().role() == raft::Role::leader) node_.nominate(uid);
+  });
+  node_.submit(turn);
+}
+
+Result<void> CopyRepair::replace(GroupUid uid, const std::map<Index, std::string>& commands) {
+  const auto found = copies_.find(uid);
+  const Group* group = node_.find(uid);
+  if (found == copies_.end() || (!found->second.closed && group == nullptr))
+    return make_error(Errc::conflict, "the copy is not damaged");
+  DamagedCopy& copy = found->second;
+  const GroupRecord& record = copy.closed ? copy.closed->record : group->record();
+  std::vector<raft::Entry> entries;
+  for (const auto& [index, command] : commands) {
+    if (index > committed_in(record) && !copy.others.empty())
+      return make_error(Errc::conflict, "a lost entry is not known to be committed");
+    raft::Term term = own_term(copy, group, index).value_or(record.base.term);
+    if (copy.closed) {
+      const auto hole = copy.closed->survey.holes.find(index);
+      const auto former = closed_entry(uid, index);
+      if (hole == copy.closed->survey.holes.end() && !former) return former.error();
+      term = former ? former->term : hole->second.least;
+      // Holes before it may have been filled with entries of a later term.
+      if (const auto before = closed_entry(uid, index - 1)) term = std::max(term, before->term);
+      if (!entries.empty()) term = std::max(term, entries.back().term);
+    }
+    entries.push_back({index, term, raft::EntryKind::data, raft::Slice::of(command)});
+  }
+  store(uid, copy, entries);
+  return {};
+}
+
+// ---- whole copies -------------------------------------------------------------------------------
+
+void CopyRepair::on_rebuild_answer(raft::NodeId peer, GroupUid uid, const RebuildAnswer& answer) {
+  const auto found = copies_.find(uid);
+  if (found == copies_.end()) return;
+  DamagedCopy& copy = found->second;
+  const Group* group = node_.find(uid);
+  if (!copy.wants_rebuild || copy.writes != 0 || (copy.entries.empty() && !copy.rows_lost)) return;
+  if (std::ranges::count(copy.others, peer) == 0) return;
+  if (!copy.closed && (group == nullptr || group->record().log_uid != copy.log_uid)) return;
+  if (!copy.closed && group->core().role() == raft::Role::leader) {
+    if (answer.votes) (void)node_.transfer(uid, peer);  // else with the next answer
+    return;
+  }
+  // A member that has no leader may need the vote of this one, and gets it only for such a log.
+  const raft::LogEnd end = copy.closed ? copy.closed->survey.end : group->core().promised();
+  if (answer.leads || (answer.votes && !answer.knows_leader && answer.end >= end))
+    rebuild(uid, copy);
+}
+
+void CopyRepair::rebuild(GroupUid uid, DamagedCopy& copy) {
+  const std::vector<ReadableLog> logs = readable_logs(uid);
+  std::shared_ptr<Group> group;
+  if (!copy.closed) {
+    if (node_.find(uid)->install_) return;  // a snapshot is replacing the log anyway
+    group = std::move(node_.groups_.extract(uid).mapped());
+    node_.shared_.remove(uid, group->share);
+    raft::Core& core = group->core();
+    copy.closed = ClosedCopy{group->record(), {{}, core.promised(), core.config()}, nullptr};
+    copy.closed->record.hard = {core.term(), core.vote(), 0};
+    core.write_failed();
+    group->fail_all(make_error(Errc::unavailable, "the copy is damaged, and is rebuilt"));
+    group->machine().on_leadership({core.term(), raft::kNoNode, false});
+  }
+  Turn turn;
+  const GroupRecord former = std::exchange(copy.closed->record, {});
+  Promise& promise = node_.promises_[uid];
+  promise = {former.hard.term, former.hard.vote, std::max(promise.end, copy.closed->survey.end)};
+  if (WARREN_MUTANT(90)) promise.end = {};
+  turn.batch.put(Keyspace::hard_state, promise_key(uid), encode_promise(promise));
+  if (former_.keep(uid, logs.front(), turn.batch))
+    (void)erase_rows(node_.store_, former.log_uid, turn.batch);
+  else
+    discard_log(former.log_uid, turn);
+  discard_log(former.staging_uid, turn);
+  GroupRecord& record = copy.closed->record;
+  record.log_uid = copy.log_uid = node_.new_uid(turn.batch);
+  record.hard = {former.hard.term, former.hard.vote, 0};
+  turn.batch.put(Keyspace::hard_state, group_key(uid), encode_record(record));
+  copy.entries.clear();
+  copy.rows_lost = copy.wants_rebuild = false;
+  ++copy.writes;
+  ++counts_.copies_rebuilt;
+  node_.logger_.warning(LogArea::storage, "the copy of {} is rebuilt from the other copies",
+                        links_.name(uid));
+  // Behind all that the former group has ordered, which may still use the machine.
+  turn.durable.emplace_back([this, uid, log_uid = record.log_uid, group] {
+    const auto found = copies_.find(uid);
+    if (found == copies_.end() || found->second.log_uid != log_uid) return;
+    if (group) found->second.closed->machine = std::move(group->machine_);
+    reopen(uid);
+  });
+  node_.submit(turn);
+}
+
+/// More damage may turn up; the node then calls hold() again.
+void CopyRepair::reopen(GroupUid uid) {
+  ClosedCopy copy = std::move(*copies_.extract(uid).mapped().closed);
+  if (auto opened = node_.add(uid, copy.record, std::move(copy.machine)); !opened)
+    node_.fail_stop(opened.error());
+  more_losses_ = true;  // those of its live entries were passed over while it was closed
+}
+
+void CopyRepair::discard_log(GroupUid log_uid, Turn& turn) {
+  if (log_uid == 0) return;
+  // Only a broken store refuses, and that refuses the batch, too.
+  (void)erase_rows(node_.store_, log_uid, turn.batch);
+  turn.durable.emplace_back([this, log_uid] { node_.store_.retire(log_uid); });
+}
+
+void CopyRepair::drop(GroupUid uid, Turn& turn) {
+  if (const ClosedCopy* copy = closed(uid)) {
+    turn.batch.erase(Keyspace::hard_state, group_key(uid));
+    discard_log(copy->record.log_uid, turn);
+    discard_log(copy->record.staging_uid, turn);
+  }
+  discard_log(former_.release(uid, turn.batch), turn);
+  copies_.erase(uid);
+}
+
+void CopyRepair::release_former_logs() {
+  std::vector<GroupUid> complete;
+  for (const auto& [uid, log] : former_.all()) {
+    const raft::Core* core = node_.core(uid);
+    if (core != nullptr && core->applied_index() >= std::max<Index>(log.committed, 1) &&
+        core->promised() == core->log().end() && core->durable_index() == core->log().last_index())
+      complete.push_back(uid);
+  }
+  if (complete.empty()) return;
+  Turn turn;
+  for (const GroupUid uid : complete) {
+    discard_log(former_.release(uid, turn.batch), turn);
+    node_.logger_.info(LogArea::storage, "the copy of {} is complete again", links_.name(uid));
+  }
+  node_.submit(turn);
+}
+
+}  // namespace warren::replica

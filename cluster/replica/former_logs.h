@@ -1,0 +1,37 @@
+#pragma once
+// The logs that damaged copies gave up. Each stays on disc until its copy is complete again,
+// because it may hold the last good copy of an entry. Owner: CopyRepair.
+
+#include <map>
+
+#include "base/result.h"
+#include "cluster/replica/records.h"
+#include "storage/api/store.h"
+
+namespace warren::replica {
+
+/// A log as far as its entries can be given to others.
+struct ReadableLog {
+  storage::GroupUid log_uid{0};
+  raft::Index bare_to{0};
+  raft::Index committed{0};
+  raft::Index last{0};
+};
+
+/// Rows in Keyspace::hard_state: "f" and the group's uid. At most one log for each group.
+class FormerLogs {
+ public:
+  /// Errors: corruption, unsupported, io.
+  Result<void> load(const storage::Store& store);
+  /// Answers false, and changes nothing, when the group has a former log already.
+  bool keep(storage::GroupUid group, const ReadableLog& log, storage::WriteBatch& batch);
+  /// Answers the uid to retire once `batch` is durable; 0 when the group has no former log.
+  storage::GroupUid release(storage::GroupUid group, storage::WriteBatch& batch);
+
+  const std::map<storage::GroupUid, ReadableLog>& all() const { return logs_; }
+
+ private:
+  std::map<storage::GroupUid, ReadableLog> logs_;
+};
+
+}  // namespace warren::replica

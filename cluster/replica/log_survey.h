@@ -1,0 +1,28 @@
+#pragma once
+// What is left of a log that cannot be read from its checkpoint to its end.
+
+#include <cstddef>
+#include <map>
+
+#include "base/result.h"
+#include "cluster/replica/records.h"
+
+namespace warren::replica {
+
+inline constexpr std::size_t kUnreadableEntriesMax = 65'536;
+
+struct LogSurvey {
+  /// Terms never fall along a log, so the neighbours of an unreadable entry bound its term.
+  struct Hole {
+    raft::Term least{0};
+    raft::Term most{0};
+  };
+  std::map<raft::Index, Hole> holes;
+  raft::LogEnd end;     ///< at least where the log ended
+  raft::Config config;  ///< the newest membership that can be read
+};
+
+/// Errors: corruption beyond kUnreadableEntriesMax holes, unsupported, io.
+Result<LogSurvey> survey_log(const storage::Store& store, const GroupRecord& record);
+
+}  // namespace warren::replica

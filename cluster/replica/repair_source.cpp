@@ -1,0 +1,49 @@
+#include "cluster/replica/repair_source.h"
+
+namespace warren::replica {
+namespace {
+
+constexpr std::size_t kRepairAnswerBytes = 1U << 20;
+/// Long enough for a member that restarts between its request and the leader's next message.
+constexpr Millis kRebuildAnnouncedMs = 600'000;
+
+}  // namespace
+
+EntryAnswer RepairSource::entries(const EntryRequest& request,
+                                  std::span<const ReadableLog> logs) const {
+  EntryAnswer answer;
+  std::size_t bytes = 0;
+  for (const raft::Index index : request.indexes) {
+    if (bytes >= kRepairAnswerBytes) break;
+    EntryCopy& copy = answer.copies.emplace_back();
+    copy.index = index;
+    for (const ReadableLog& log : logs) {
+      if (index > log.last || copy.committed) continue;
+      auto entry = read_entry(store_, log.log_uid, index, log.bare_to);
+      if (!entry) continue;
+      bytes += entry->bytes();
+      copy.entry = std::move(*entry);
+      copy.committed = index <= log.committed;
+    }
+  }
+  return answer;
+}
+
+RebuildAnswer RepairSource::on_rebuild_request(raft::NodeId member, storage::GroupUid group,
+                                               const raft::Core* core, Millis now) {
+  if (core == nullptr) return {};
+  rebuilding_until_[{member, group}] = now + kRebuildAnnouncedMs;
+  const bool votes = core->config().is_voter(core->self()) && core->promised() == core->log().end();
+  return {core->effective(), votes, core->leader() != raft::kNoNode, core->log().end()};
+}
+
+bool RepairSource::is_rebuilding(raft::NodeId member, storage::GroupUid group, Millis now) const {
+  const auto found = rebuilding_until_.find({member, group});
+  return found != rebuilding_until_.end() && now < found->second;
+}
+
+void RepairSource::forget_old_requests(Millis now) {
+  std::erase_if(rebuilding_until_, [now](const auto& request) { return request.second <= now; });
+}
+
+}  // namespace warren::replica

@@ -1,0 +1,260 @@
+// Copies with unreadable entries and checkpoints repair each other.
+
+#include <gtest/gtest.h>
+
+#include "cluster/raft/mutant.h"
+#include "tests/simulation/bit_flips/rotting_cluster.h"
+
+namespace warren::bit_flips {
+namespace {
+
+class BitFlips : public testing::Test {
+ protected:
+  BitFlips() { publish(10); }
+  void publish(int count) {
+    for (int i = 0; i < count; ++i) {
+      cluster.propose("message " + std::to_string(++published));
+      cluster.run(100);
+    }
+    cluster.run(500);
+  }
+  void restart_all() {
+    for (int n = 1; n <= 3; ++n) cluster.start(n);
+    cluster.run(5'000);
+  }
+  int follower(int which = 1) { return (cluster.leader() + which - 1) % 3 + 1; }
+  Index message(std::size_t number) { return cluster.messages().at(number); }
+  const replica::CopyRepair::Counts& counts(int n) { return cluster.host(n).repair->counts(); }
+
+  RottingCluster cluster{3, 1};
+  int published{0};
+};
+
+TEST_F(BitFlips, REP_1_AnEntryThatTheLeaderCannotReadIsFetched) {
+  cluster.checkpoint();
+  restart_all();
+  const int leader = cluster.leader();
+  const raft::Term term = cluster.core(leader)->term();
+  ASSERT_TRUE(cluster.rot_entry(leader, message(4)));
+  EXPECT_EQ(cluster.host(leader).node->entry(kGroup, message(4)).error().code, Errc::unavailable);
+  cluster.run(200);
+  EXPECT_EQ(cluster.verdict(), "");
+  EXPECT_EQ(cluster.core(leader)->term(), term) << "the queue had to pause";
+  EXPECT_EQ(counts(leader).entries_repaired, 1U);
+}
+
+TEST_F(BitFlips, REP_3_ThreeCopiesThatCannotBeOpenedRepairEachOther) {
+  for (int n = 1; n <= 3; ++n)
+    ASSERT_TRUE(cluster.rot_entry(n, message(2 * static_cast<std::size_t>(n))));
+  ASSERT_TRUE(cluster.rot_entry(1, message(4)));  // which leaves one good copy
+  ASSERT_TRUE(cluster.rot_entry(2, message(9)));  // the end of the log
+  restart_all();
+  EXPECT_EQ(cluster.verdict(), "");
+  for (int n = 1; n <= 3; ++n) EXPECT_EQ(counts(n).copies_rebuilt, 0U);
+}
+
+TEST_F(BitFlips, REP_1_ACopyWithoutItsCheckpointIsRebuiltAndNobodyBlamesItsNode) {
+  cluster.checkpoint();
+  const int hit = follower();
+  ASSERT_TRUE(cluster.rot_rows(hit));
+  cluster.start(hit);
+  EXPECT_EQ(cluster.core(hit), nullptr);
+  publish(3);
+  cluster.run(3'000);
+  EXPECT_EQ(cluster.verdict(), "");
+  EXPECT_EQ(counts(hit).copies_rebuilt, 1U);
+  EXPECT_EQ(cluster.blames, 0);
+  EXPECT_FALSE(
+      cluster.host(hit).store.get(Keyspace::log, storage::log_key(kGroup, message(0))).value())
+      << "the former log is still there";
+}
+
+TEST_F(BitFlips, REP_3_TheLogThatARebuiltCopyGaveUpStillHelpsTheLeader) {
+  cluster.checkpoint();
+  restart_all();
+  const int hit = follower();
+  ASSERT_TRUE(cluster.rot_entry(cluster.leader(), message(5)));
+  ASSERT_TRUE(cluster.rot_entry(follower(2), message(5)));
+  ASSERT_TRUE(cluster.rot_rows(hit));
+  cluster.start(hit);
+  while (counts(hit).copies_rebuilt == 0 && cluster.leader() != 0) cluster.run(20);
+  cluster.run(20);
+  cluster.start(hit);
+  cluster.host(follower(2)).store.start();
+  cluster.run(8'000);
+  EXPECT_EQ(cluster.verdict(), "");
+}
+
+TEST_F(BitFlips, REP_2_ARebuiltCopyKeepsItsVoteAndElectsNoShorterLog) {
+  cluster.checkpoint();
+  const int leader = cluster.leader();
+  const int hit = follower();
+  const int behind = follower(2);
+  cluster.crash(behind);
+  publish(2);
+  const raft::HardState before = cluster.record(hit).hard;
+  ASSERT_TRUE(cluster.rot_rows(hit));
+  cluster.start(hit);
+  for (int step = 0; step < 100 && counts(hit).copies_rebuilt == 0; ++step) cluster.run(20);
+  cluster.crash(leader);
+  cluster.run(100);
+  cluster.start(hit);
+  EXPECT_EQ(cluster.core(hit)->term(), before.term);
+  EXPECT_EQ(cluster.core(hit)->vote(), before.vote);
+  cluster.start(behind);
+  cluster.run(5'000);
+  EXPECT_EQ(cluster.leader(), 0);
+  cluster.start(leader);
+  cluster.run(5'000);
+  EXPECT_EQ(cluster.verdict(), "");
+}
+
+TEST_F(BitFlips, REP_1_ADamagedCopyElectsTheOnlyOtherOneThatRuns) {
+  cluster.checkpoint();
+  const int hit = follower();
+  const int good = follower(2);
+  cluster.crash(cluster.leader());
+  ASSERT_TRUE(cluster.rot_rows(hit));
+  cluster.start(hit);
+  cluster.run(5'000);
+  EXPECT_EQ(cluster.leader(), good);
+}
+
+TEST_F(BitFlips, REP_5_ALeaderWhoseCheckpointTheScrubFindsDamagedHandsOverAndIsRebuilt) {
+  cluster.checkpoint();
+  const int hit = cluster.leader();
+  ASSERT_TRUE(cluster.rot_rows(hit));
+  cluster.host(hit).store.start();
+  cluster.run(5'000);
+  EXPECT_EQ(cluster.verdict(), "");
+  EXPECT_EQ(counts(hit).copies_rebuilt, 1U);
+  EXPECT_EQ(cluster.blames, 0);
+}
+
+TEST_F(BitFlips, REP_4_AMessageWithoutAGoodCopyIsReportedUntilItIsRemoved) {
+  cluster.checkpoint();
+  const Index lost = message(3);
+  for (int n = 1; n <= 3; ++n) ASSERT_TRUE(cluster.rot_entry(n, lost));
+  for (int n = 1; n <= 3; ++n) cluster.host(n).store.start();
+  cluster.run(500);
+  const auto report = cluster.host(cluster.leader()).repair->report(kGroup);
+  ASSERT_TRUE(report);
+  EXPECT_TRUE(report->stuck);
+  EXPECT_EQ(report->lost, std::vector{lost});
+  EXPECT_TRUE(report->silent.empty());
+  cluster.propose("-" + std::to_string(lost));
+  cluster.run(7'000);
+  EXPECT_EQ(cluster.verdict(), "");
+}
+
+TEST_F(BitFlips, REP_4_CopiesThatWereNotAskedAreNamedAndAskedLater) {
+  cluster.checkpoint();
+  cluster.may_ask = false;
+  const int hit = follower();
+  ASSERT_TRUE(cluster.rot_entry(hit, message(3)));
+  cluster.host(hit).store.start();
+  cluster.run(6'000);
+  EXPECT_EQ(cluster.host(hit).repair->report(kGroup).value().silent.size(), 2U);
+  cluster.may_ask = true;
+  cluster.run(6'000);
+  EXPECT_EQ(cluster.verdict(), "");
+}
+
+TEST_F(BitFlips, REP_1_AClosedCopyGoesWithItsQueue) {
+  ASSERT_TRUE(cluster.rot_entry(1, message(3)));
+  cluster.isolated = 1;
+  cluster.start(1);
+  cluster.host(1).node->remove(kGroup);
+  cluster.run(100);
+  cluster.start(1);
+  EXPECT_EQ(cluster.core(1), nullptr);
+  EXPECT_FALSE(cluster.host(1).repair->report(kGroup));
+}
+
+TEST(RepairFrames, CutAndChangedFramesAreRefusedWithoutHarm) {
+  const raft::Entry entry{5, 2, raft::EntryKind::data, raft::Slice::of("body")};
+  const std::string bytes = replica::encode_repair_frame(
+      {1, NodeId(2), kGroup, replica::EntryAnswer{{{5, entry, true}, {6, std::nullopt, false}}}});
+  const auto decode = [](std::string some) {
+    return replica::decode_repair_frame(std::make_shared<const std::string>(std::move(some)));
+  };
+  EXPECT_EQ(replica::encode_repair_frame(decode(bytes).value()), bytes);
+  for (std::size_t at = 0; at < bytes.size(); ++at) {
+    EXPECT_FALSE(decode(bytes.substr(0, at))) << at;
+    std::string changed = bytes;
+    changed[at] = static_cast<char>(~changed[at]);
+    (void)decode(changed);
+  }
+}
+
+/// Each entry is hit on one node at most, so that it has a good copy. Only one node, the victim,
+/// gets damage that may cost it its log.
+void flip_a_bit(RottingCluster& cluster, int victim, std::set<Index>& hit) {
+  const int n = static_cast<int>(cluster.random.between(1, 3));
+  const replica::GroupRecord record = cluster.record(n);
+  const std::vector<Index> messages = cluster.messages();
+  if (messages.empty()) return;
+  const Index index = cluster.random.below(2) == 0 ? messages[cluster.random.below(messages.size())]
+                                                   : record.base.index + cluster.random.below(32);
+  if (n == victim && cluster.random.below(2) == 0) {
+    cluster.rot_rows(n);
+  } else if ((n == victim || index <= record.base.index) && !hit.contains(index)) {
+    if (cluster.rot_entry(n, index)) hit.insert(index);
+  }
+  if (cluster.random.below(2) == 0) cluster.host(n).store.start();
+}
+
+std::string run_with_bit_flips(std::uint64_t seed) {
+  RottingCluster cluster(3, seed);
+  Prng& random = cluster.random;
+  const int victim = static_cast<int>(random.between(1, 3));
+  cluster.loss_percent = random.below(2) * 5;
+  std::set<Index> hit;
+  std::uint64_t rebuilds = 0;
+  for (int step = 0; step < 600 && cluster.truth.violation.empty(); ++step) {
+    const std::uint64_t what = random.below(100);
+    const std::vector<Index> messages = cluster.messages();
+    if (what < 35) {
+      cluster.propose("message " + std::to_string(step));
+    } else if (what < 55 && !messages.empty()) {
+      cluster.propose("-" + std::to_string(messages[random.below(messages.size())]));
+    } else if (what < 65) {
+      flip_a_bit(cluster, victim, hit);
+    } else if (what < 67) {
+      cluster.start(static_cast<int>(random.between(1, 3)));
+    } else if (what < 69) {
+      cluster.isolated = static_cast<int>(random.below(4));
+    }
+    cluster.run(40);
+    // The worst moment to lose the leader is just after a copy has given its log up.
+    const std::uint64_t now = cluster.host(victim).repair->counts().copies_rebuilt;
+    if (now > std::exchange(rebuilds, now) && random.below(2) == 0)
+      cluster.isolated = cluster.leader();
+  }
+  cluster.isolated = 0;
+  cluster.loss_percent = 0;
+  for (int n = 1; n <= 3; ++n) cluster.start(n);
+  cluster.run(6'000);
+  for (int n = 1; n <= 3; ++n) cluster.host(n).store.start();
+  cluster.run(12'000);
+  return cluster.verdict();
+}
+
+constexpr std::uint64_t kSeeds = 40;
+
+TEST(BitFlipRuns, REP_3_NoMessageIsLostWhileOneGoodCopyExists) {
+  for (std::uint64_t seed = 1; seed <= kSeeds; ++seed)
+    EXPECT_EQ(run_with_bit_flips(seed), "") << "seed " << seed;
+}
+
+TEST(BitFlipRuns, REP_2_TheMutantThatVotesForLostEntriesIsNoticed) {
+  raft::active_mutant = 90;
+  std::string verdict;
+  for (std::uint64_t seed = 1; seed <= kSeeds && verdict.empty(); ++seed)
+    verdict = run_with_bit_flips(seed);
+  raft::active_mutant = 0;
+  EXPECT_NE(verdict, "");
+}
+
+}  // namespace
+}  // namespace warren::bit_flips
