@@ -14,6 +14,7 @@ constexpr FeatureFlag kFlags[] = {
     {"compared_replicas", stable, "a queue that exists is declared again with the same x-replicas"},
     {"connection_queues", stable, "queues named by the server that end with their connection need no majority"},
     {"copy_digests", stable, "the copies of a queue compare their state, and one that differs is rebuilt"},
+    {"copy_repair", stable, "a damaged copy of a queue is repaired from the other copies"},
     {"delayed_messages", stable, "exchanges of type x-delayed-message hold messages back"},
     {"drop_unroutable_metric", required, "counts published messages that were routed to no queue"},
     {"empty_basic_get_metric", required, "counts basic.get calls on empty queues"},

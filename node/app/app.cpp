@@ -9,6 +9,7 @@
 #include "node/broker/definitions/without_effect.h"
 #include "cluster/placement/copy_places.h"
 #include "node/net/client_ports.h"
+#include "node/app/data_repair.h"
 #include "node/app/definitions_path.h"
 #include "node/app/lead_spread.h"
 #include "node/bridges/shovels.h"
@@ -319,6 +320,7 @@ void App::tick() {
     broker_->queues().relieve_memory();
     broker_->tick();
     queue_groups_->reconcile();
+    group_->repair().tick();
     if (group_ && !stopping_) lead_spread_->tick();
     tick_drain();
     journal_->flush_lazy();

@@ -2,6 +2,7 @@
 
 #include "cluster/membership/majority.h"
 #include "cluster/raft/quorum.h"
+#include "node/app/data_repair.h"
 
 #include <fmt/format.h>
 
@@ -68,6 +69,7 @@ MetadataGroup::MetadataGroup(GroupOptions options, Links links)
         });
       },
       [&loop] { loop.want_turn(); }, links_.on_failure);
+  repair_ = std::make_unique<DataRepair>(*replica_, links_.store, links_.owner, loop, links_.log);
 }
 
 MetadataGroup::~MetadataGroup() { stop(); }
@@ -160,6 +162,7 @@ void MetadataGroup::turn(bool all) {
   // Outcomes carried out in there may have made room for what waits.
   proposer_.flush();
   replica_->turn(most);
+  if (!all) repair_->tick();
   if (core() != nullptr) fence_.turn(core()->applied_index(), steady_ms());
   if (!ticking_ && replica_->shared().need_clock()) arm();  // a queue has got company
 }

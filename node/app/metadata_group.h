@@ -16,6 +16,8 @@
 
 namespace warren::server {
 
+class DataRepair;
+
 /// Queues' uids are below, uids for snapshots under way above.
 inline constexpr storage::GroupUid kMetadataGroup = storage::GroupUid{1} << 62;
 
@@ -102,6 +104,7 @@ class MetadataGroup final : private metadata::ProposerLink, private metadata::Fe
   void on_leadership(std::function<void(const replica::Leadership&)> hook) { leadership_ = std::move(hook); }
   /// Members' names, for texts; "" = unknown.
   void names(std::function<std::string(raft::NodeId)> name_of) { name_of_ = std::move(name_of); }
+  DataRepair& repair() const { return *repair_; }
   replica::ReplicaNode& replica() { return *replica_; }
   const replica::ReplicaNode& replica() const { return *replica_; }
 
@@ -137,6 +140,7 @@ class MetadataGroup final : private metadata::ProposerLink, private metadata::Fe
   metadata::Proposer proposer_;
   metadata::Fence fence_;
   std::unique_ptr<replica::ReplicaNode> replica_;
+  std::unique_ptr<DataRepair> repair_;
   metadata::Machine* machine_{nullptr};
   std::function<void(const replica::Leadership&)> leadership_;
   std::function<std::string(raft::NodeId)> name_of_;

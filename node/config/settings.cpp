@@ -209,6 +209,7 @@ StorageSettings storage(const Config& c) {
   out.fsync_transfer_ms = c.get_int("warren.fsync_transfer");
   out.journal_bytes = c.get_int("warren.journal_bytes");
   out.write_buffer = c.get_int("warren.store_write_buffer");
+  out.scrub_interval_ms = c.get_int("warren.scrub_interval");
   out.block_cache = c.get_int("warren.store_block_cache");
   return out;
 }

@@ -8,6 +8,7 @@
 #include "cluster/metadata/walk.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/broker/policies/policy.h"
+#include "node/control/admin_damage.h"
 #include "node/control/admin_values.h"
 #include "node/control/audited_call.h"
 #include "node/control/await_leaders.h"
@@ -84,6 +85,7 @@ const AdminTable& methods() {
     add_replica_methods(all);
     add_stream_queue_methods(all);
     add_recovery_methods(all);
+    add_damage_methods(all);
     add_explain_methods(all);
     add_thread_methods(all);
     add_message_methods(all);

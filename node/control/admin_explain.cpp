@@ -10,6 +10,7 @@
 #include "node/app/app.h"
 #include "node/control/admin.h"
 #include "node/control/admin_copies.h"
+#include "node/control/admin_damage.h"
 #include "node/control/admin_values.h"
 #include "node/control/copy_lag.h"
 #include "node/control/copy_reasons.h"
@@ -97,6 +98,7 @@ std::string remedy(const AdminCall& call, const QueueDef& def) {
 /// if it has one.
 void explain_leaderless(const AdminCall& call, const QueueDef& def, const raft::Core* core,
                         std::vector<std::string> reasons = {}) {
+  for (auto& damage : damage_reasons(call, def)) reasons.push_back(std::move(damage));
   for (auto& missing : missing_copies(call, def)) reasons.push_back(std::move(missing));
   if (core != nullptr)
     for (auto& why : why_no_leader(call, def, *core)) reasons.push_back(std::move(why));
@@ -161,6 +163,8 @@ void explain_here(const AdminCall& call, const broker::ServedQueue& queue,
                   const std::string& copies) {
   const auto stats = queue.stats();
   QueueReasons why = why_slow(facts_of(call, queue));
+  if (const auto* def = call.broker().catalogue().find_queue(queue.def().uid))
+    if (auto damage = damage_reasons(call, *def); !damage.empty()) why.reasons = std::move(damage);
   const DiscNotes discs = disc_notes(call, queue.def().uid);
   if (!discs.refusal.empty()) why.reasons.insert(why.reasons.begin(), discs.refusal);
   std::string text = fmt::format(

@@ -8,6 +8,7 @@
 #include "cluster/metadata/walk.h"
 #include "node/control/admin.h"
 #include "node/control/admin_copies.h"
+#include "node/control/admin_damage.h"
 #include "node/control/admin_values.h"
 #include "node/control/rates.h"
 #include "node/queues/logs/confirm_discs.h"
@@ -92,7 +93,7 @@ json::object queue_row(const AdminCall& call, const broker::ServedQueue& queue,
        {"consumer_utilisation", capacity},
        {"consumer_capacity", capacity},
        {"memory", stats.memory_bytes},
-       {"state", stats.state},
+       {"state", is_damaged_here(call.node, def) ? "damaged" : stats.state},
        {"confirm_discs", confirm_discs(call, def)},
        {"node", node},
        {"leader", node},
@@ -164,6 +165,7 @@ json::object down_row(Node& node, const metadata::QueueDef& def, const std::stri
   const bool quorum = def.type == metadata::QueueType::quorum;
   if (quorum && !online.empty() && online.size() <= def.replicas.size() / 2)
     row["state"] = "minority";
+  if (is_damaged_here(node, def)) row["state"] = "damaged";
   row["members"] = std::move(members);
   row["online"] = std::move(online);
   return row;

@@ -8,6 +8,7 @@
 
 #include "base/release.h"
 #include "node/control/admin_values.h"
+#include "node/http/metrics_damage.h"
 #include "node/runtime/version.h"
 #include "node/stats/figures.h"
 #include "node/stats/sampler.h"
@@ -431,6 +432,7 @@ void put_own(MetricsText& text, server::Node& node) {
                 "Time of synced writes, which confirms wait for");
     text.durations(labels({{"store", "data"}}), *syncs);
   }
+  put_damage(text, node);
   text.family("warren_confirm_seconds", histogram, "From a publish to its confirm; exact to 4 ms");
   for (std::size_t i = 0; i < kQueueTypes.size(); ++i)
     text.durations(labels({{"queue_type", kQueueTypes[i]}}), broker.totals.confirm_times[i]);

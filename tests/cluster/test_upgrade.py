@@ -59,7 +59,7 @@ def test_CLU_25_flags_of_one_release(bed):
     check({"quorum_queue", "implicit_default_bindings", "user_limits"} <= {row["name"] for row in rows}, rows)
     eq({row["state"] for row in rows}, {"enabled"})
     eq([row["name"] for row in rows if row["stability"] != "required"],
-       ["compared_replicas", "connection_queues", "copy_digests", "delayed_messages",
+       ["compared_replicas", "connection_queues", "copy_digests", "copy_repair", "delayed_messages",
         "message_deduplication", "min_confirm_discs",
         "paused_queues", "replicated_classic_queues", "replicated_queues", "replicated_streams"])
     for which in ("quorum_queue", "all"):

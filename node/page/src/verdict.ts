@@ -16,7 +16,7 @@ export interface Tolerance {
   text: string;
 }
 
-const AWAY = new Set(["down", "minority", "stopped", "crashed"]);
+const AWAY = new Set(["down", "minority", "stopped", "crashed", "damaged"]);
 
 const growth = (queue: Queue) => queue.messages_details?.rate ?? 0;
 

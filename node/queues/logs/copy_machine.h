@@ -38,6 +38,9 @@ class CopyMachine final : public replica::StateMachine {
 
   /// Tells the copy its type as the catalogue has it. A stream stays one for good.
   void declare(metadata::QueueType type);
+  /// While it is held back, a leader serves no queue from this copy (queue_repair.h).
+  void hold_back(bool held) { held_back_ = held; }
+  bool is_held_back() const { return held_back_; }
   /// Requires: the queue is no stream.
   broker::QueueMachine& queue() { return queue_; }
   /// Requires: it is one.
@@ -73,7 +76,8 @@ class CopyMachine final : public replica::StateMachine {
   broker::QueueMachine queue_;
   std::unique_ptr<broker::StreamMachine> stream_;
   std::unique_ptr<std::array<StateDigest, 2>>
-      marks_;                   ///< null before the first: idle copies are many
+      marks_;  ///< null before the first: idle copies are many
+  bool held_back_{false};
   bool has_queue_head_{false};  ///< among the stored rows
 };
 

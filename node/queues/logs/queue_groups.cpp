@@ -253,6 +253,11 @@ void QueueGroups::read(metadata::QueueUid uid, Log& log) {
     const auto fetch = [this, uid](raft::Index at) { return replica_->entry(uid, at); };
     auto body = fetch(index);
     if (body) body = broker::whole_record(index, std::move(*body), fetch);
+    if (!body && body.error().code == Errc::unavailable) {  // until another copy has sent it
+      log.reads.push_back(index);
+      busy_.insert(uid);
+      continue;
+    }
     links_.turns.post([queue = log.queue, index, body = std::move(body)] {
       const auto reader = queue.lock();
       if (!reader) return;
@@ -336,7 +341,7 @@ void QueueGroups::follow_leadership(metadata::QueueUid uid) {
   } else if (!now.effective) {
     owner_->deposed(uid);  // perhaps it was still listening to the others
   }
-  if (now.effective) {
+  if (now.effective && !found->second.machine->is_held_back()) {
     members_->look_at(uid);
     owner_->won(uid, now.term);
   }

@@ -243,7 +243,7 @@ bool Dispatcher::pump() {
   if (purged_) let_go_of_purged(ledger_.options().removals_per_turn);
   now_wall_ = host_.wall_ms();
   now_steady_ = host_.steady_ms();
-  if (ledger_.failed()) return false;
+  if (ledger_.failed()) return serve_gets(), false;
   if (delays() != nullptr) return pump_delays();
   if (reading_ && reading_->unread.end != 0) read_again();
   if (resting_) wake();
@@ -317,8 +317,8 @@ bool Dispatcher::try_get(PendingGet& get) {
   GetResult result;
   // What may not wait at all is there for a consumer only, never for a get (QUE-12).
   if (ttl_active() && consumers_.next() == nullptr) fresh_from_ = ledger_.next();
-  if (ttl_active() && expire_heads() != Step::done) return false;  // the head now may be delivered
-  if (ready_.empty()) {
+  if (ttl_active() && !ledger_.failed() && expire_heads() != Step::done) return false;  // the head now may be delivered
+  if (ready_.empty() || ledger_.failed()) {  // no client waits for a message that cannot be read
     // The answer promises that x-expires begins anew, so no other member may lead by now.
     if (settings_->expires_ms && !ledger_.may_leave()) return false;
     ++counters().get_empty;

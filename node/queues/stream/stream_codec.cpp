@@ -68,6 +68,11 @@ Result<Chunk> decode_chunk(std::string_view record) {
   return chunk;
 }
 
+Result<Chunk> decode_for_reader(std::string_view record) {
+  if (stream_record(record) == StreamRecord::cut) return Chunk();
+  return decode_chunk(record);
+}
+
 std::string encode_cut(Position first) {
   std::string out = head_of(codec::Kind::cut);
   put_varint(out, first);

@@ -28,6 +28,8 @@ struct Chunk {
 std::string encode_chunk(const Chunk& chunk);
 /// Errors: corruption, unsupported.
 Result<Chunk> decode_chunk(std::string_view record);
+/// The same. A cut, which repair_queue puts in the place of a lost chunk, gives an empty chunk.
+Result<Chunk> decode_for_reader(std::string_view record);
 
 /// What was before `first` is not kept any more.
 std::string encode_cut(Position first);

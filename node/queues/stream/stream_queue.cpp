@@ -281,7 +281,7 @@ void StreamQueue::ask_log(LogIndex entry) {
 
 void StreamQueue::on_read(LogIndex entry, BlockRef block, Result<void> result) {
   if (over() || asked_.erase(entry) == 0) return;
-  const auto chunk = result ? decode_chunk(block->bytes()) : Result<Chunk>(result.error());
+  const auto chunk = result ? decode_for_reader(block->bytes()) : Result<Chunk>(result.error());
   // Retention may have dropped it meanwhile.
   if (!chunk) {
     failed_ |= entry >= index_->first_entry();

@@ -15,6 +15,7 @@ constexpr FeatureFlag kFlags[] = {
     {"compared_replicas", stable, ""},
     {"connection_queues", stable, ""},
     {"copy_digests", stable, ""},
+    {"copy_repair", stable, ""},
     {"delayed_messages", stable, ""},
 #endif
     {"drop_unroutable_metric", required, ""},

@@ -623,6 +623,7 @@ TEST(TableTest, EveryRowOfTheCommandTableIsWellFormed) {
     for (const OptionSpec& option : options_of(*command)) {
       // These two do more than check the line: they say what would be lost.
       if ((command->name == "force_recover" || command->name == "force_boot") && option.name == "dry-run") continue;
+      if (command->name == "repair_queue" && option.name == "dry-run") continue;
       for (const GlobalOption& global : global_options())
         EXPECT_NE(option.name, global.name) << command->name;
     }

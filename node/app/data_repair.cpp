@@ -1,0 +1,45 @@
+#include "node/app/data_repair.h"
+
+#include <fmt/format.h>
+
+#include <vector>
+
+#include "node/app/metadata_group.h"
+#include "storage/disc/disc_store.h"
+
+namespace warren::server {
+
+DataRepair::DataRepair(replica::ReplicaNode& replica, storage::Store& store,
+                       metadata::CatalogueOwner& owner, Loop& loop, Logger& log)
+    : owner_(owner),
+      scrub_(storage::scrub_of(store)),
+      copies_(replica, copy_links()),
+      queues_({replica, copies_, loop, log, [&loop] { loop.want_turn(); }}) {}
+
+replica::CopyRepair::Links DataRepair::copy_links() const {
+  const auto holders = [this](storage::GroupUid uid) {
+    std::vector<raft::NodeId> nodes;
+    if (const auto* def = owner_.catalogue().find_queue(uid))
+      for (const std::uint64_t member : def->replicas) nodes.emplace_back(member);
+    return nodes;
+  };
+  return {scrub_, [](storage::GroupUid uid) { return uid != kMetadataGroup; },
+          [this] { return owner_.catalogue().has_flag(kCopyRepairFlag); }, holders,
+          [this](storage::GroupUid uid) { return name_of(uid); }};
+}
+
+void DataRepair::tick() {
+  copies_.tick();
+  queues_.step();
+}
+
+std::string DataRepair::name_of(storage::GroupUid uid) const {
+  if (uid == kMetadataGroup) return "the metadata";
+  const auto* def = owner_.catalogue().find_queue(uid);
+  return def == nullptr ? fmt::format("queue number {}", uid)
+                        : fmt::format("queue '{}' in vhost '{}'", def->name, def->vhost);
+}
+
+bool DataRepair::has_lost_metadata() const { return copies_.counts().indispensable_rows_lost; }
+
+}  // namespace warren::server

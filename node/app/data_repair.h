@@ -1,0 +1,44 @@
+#pragma once
+// What a node does about damaged data: the scrub of its store, the repair of copies from other
+// nodes, and the last resort for queues. Owner: MetadataGroup, on the loop's thread.
+
+#include <string>
+
+#include "cluster/metadata/owner.h"
+#include "cluster/replica/copy_repair.h"
+#include "node/net/loop.h"
+#include "node/queues/logs/queue_repair.h"
+
+namespace warren::server {
+
+/// The feature flag behind which nodes ask each other for entries.
+inline constexpr const char* kCopyRepairFlag = "copy_repair";
+
+class DataRepair {
+ public:
+  /// Requires: `replica` has not loaded its groups yet. All references outlive this.
+  DataRepair(replica::ReplicaNode& replica, storage::Store& store, metadata::CatalogueOwner& owner,
+             Loop& loop, Logger& log);
+
+  /// Call behind each turn of the replica node, and at least every second.
+  void tick();
+
+  /// Null on a RAM node.
+  storage::Scrub* scrub() const { return scrub_; }
+  replica::CopyRepair& copies() { return copies_; }
+  queue_logs::QueueRepair& queues() { return queues_; }
+  /// "queue 'q' in vhost '/'", or as much as is known.
+  std::string name_of(storage::GroupUid uid) const;
+  /// The checkpoint of the metadata is in a damaged block. The node runs on from its memory.
+  bool has_lost_metadata() const;
+
+ private:
+  replica::CopyRepair::Links copy_links() const;
+
+  metadata::CatalogueOwner& owner_;
+  storage::Scrub* const scrub_;
+  replica::CopyRepair copies_;
+  queue_logs::QueueRepair queues_;
+};
+
+}  // namespace warren::server

@@ -1,0 +1,132 @@
+"""Flipped bits in table files: REP-1, REP-3, REP-4 and REP-5."""
+
+import hashlib
+
+from harness import case, check, eq, shows, until
+from traffic import PERSISTENT
+
+ALL = ("n1", "n2", "n3")
+COUNT = 12
+TYPES = {kind: {"x-queue-type": kind} for kind in ("classic", "quorum")}
+
+
+def body(queue: str, number: int) -> str:
+    """Larger than a block, and without repetitions that compression would hide."""
+    return hashlib.shake_128(f"{queue} {number}".encode()).hexdigest(25_000)
+
+
+def bodies(queue: str, without=()) -> list:
+    return [body(queue, number) for number in range(COUNT) if number not in without]
+
+
+def scrub(bed, name: str, code: int = 0) -> str:
+    return bed.ctl(name, "scrub", tool="rabbitmq-diagnostics", code=code).text
+
+
+def fill(bed, queue: str, arguments=None) -> None:
+    channel = bed.channel("n1", confirm=True)
+    channel.queue_declare(queue, durable=True, arguments=arguments)
+    for text in bodies(queue):
+        channel.basic_publish("", queue, text, PERSISTENT)
+    channel.connection.close()
+
+
+def flip(bed, name: str, queue: str, number: int) -> None:
+    """In each table file of the node that holds the message. A scrub has put it there."""
+    mark, hits = body(queue, number).encode(), 0
+    for table in (bed[name].lib / "mnesia" / f"rabbit@{name}" / "store").glob("*.sst"):
+        data = table.read_bytes()
+        found = [at for start in range(20_000, 21_000, 24) if (at := data.find(mark[start:start + 24])) >= 0]
+        if found:
+            with table.open("r+b") as file:
+                file.seek(found[0])
+                file.write(bytes([data[found[0]] ^ 0x10]))
+            hits += 1
+    check(hits, f"message {number} of {queue} is in no table file of {name}")
+
+
+def state(bed, queue: str) -> str:
+    rows = bed.rows("n1", "list_queues", "name", "state")
+    return next(row["state"] for row in rows if row["name"] == queue)
+
+
+def go_on_without(bed, queue: str) -> dict:
+    row, = bed.rows("n1", "repair_queue", queue, options=("--dry-run",))
+    shows(bed.ctl("n1", "repair_queue", queue, code=69).text, "--dry-run")
+    shows(bed.ctl("n1", "repair_queue", queue, "--token", "00000000", code=69).text, "other messages")
+    bed.ctl("n1", "repair_queue", queue, "--token", row["token"])
+    return row
+
+
+@case(weight=20, oracle=False)
+def test_REP_3_one_bit_on_each_of_three_nodes(bed):
+    fill(bed, "q", TYPES["quorum"])
+    for name in ALL:
+        scrub(bed, name)
+    bed.power_off(*ALL)
+    for number, name in enumerate(ALL):
+        flip(bed, name, "q", 3 * number + 1)
+    bed.start(*ALL)
+    check(bed.drain("n1", "q") == bodies("q"), "messages are missing or changed")
+    for name in ALL:
+        check(not list(bed[name].lib.rglob("store.damaged-*")), name, "gave its store up")
+
+
+@case(weight=15, oracle=False)
+def test_REP_5_a_bit_that_nobody_reads_is_repaired(bed):
+    fill(bed, "q")
+    shows(scrub(bed, "n3"), "No damage was found")
+    flip(bed, "n3", "q", 5)
+    shows(scrub(bed, "n3"), "1 damaged blocks were found, and no message is lost")
+    bed["n3"].stop()
+    bed.start("n3")
+    until(lambda: bed.ctl("n1", "transfer_leadership", "q", "rabbit@n3", tool="rabbitmq-queues",
+                          code=None).returncode == 0, "n3 leads", 30)
+    check(bed.drain("n3", "q") == bodies("q"), "messages are missing or changed")
+    eq(bed["n3"].log.joinpath("rabbit@n3.log").read_text().count("repaired count=1"), 1)
+
+
+@case(1, weight=12, oracle=False, table=TYPES)
+def test_REP_4_a_single_node_goes_on_without_the_message(bed, arguments):
+    fill(bed, "hit", arguments)
+    fill(bed, "other")
+    scrub(bed, "n1")
+    bed["n1"].stop()
+    flip(bed, "n1", "hit", 4)
+    bed.start("n1")
+    shows(scrub(bed, "n1", code=69), "queue 'hit' in vhost '/' is damaged")
+    eq([state(bed, "hit"), state(bed, "other")], ["damaged", "running"])
+    shows(bed.ctl("n1", "explain", "queue", "hit", code=1).text,
+          "1 message cannot be read, from position 5 on", "repair_queue")
+    check(bed.drain("n1", "other") == bodies("other"), "the other queue has changed")
+    channel = bed.channel("n1")
+    while channel.basic_get("hit")[0]:
+        pass
+    channel.connection.close()
+    row = go_on_without(bed, "hit")
+    eq([str(row["position"]), str(row["messages"])], ["5", "1"])
+    eq(bed.rows("n1", "list_queues", "name", "state", "message_bytes")[0],
+       {"name": "hit", "state": "running", "message_bytes": (COUNT - 1) * 50_000})
+    bed["n1"].kill()
+    bed.start("n1")
+    shows(scrub(bed, "n1"), "No damage was found")
+    check(bed.drain("n1", "hit") == bodies("hit", without=[4]), "other messages are missing or changed")
+
+
+@case(1, weight=10, oracle=False)
+def test_REP_4_a_stream_goes_on_without_the_message(bed):
+    fill(bed, "s", {"x-queue-type": "stream"})
+    scrub(bed, "n1")
+    bed["n1"].stop()
+    flip(bed, "n1", "s", 4)
+    bed.start("n1")
+    channel, got = bed.channel("n1"), []
+    channel.basic_qos(prefetch_count=100)
+    channel.basic_consume("s", lambda *delivery: got.append(delivery[3].decode()),
+                          arguments={"x-stream-offset": "first"})
+    until(lambda: state(bed, "s") == "damaged", "the stream is damaged", 30)
+    row = go_on_without(bed, "s")
+    eq([str(row["position"]), str(row["messages"])], ["4", "1"])
+    until(lambda: channel.connection.process_data_events(0.1) or len(got) >= COUNT - 1,
+          "the reader goes on", 30)
+    check(got == bodies("s", without=[4]), "other messages are missing or changed")
