@@ -93,6 +93,12 @@ def test_drill_kill_and_cut(bed):
           r"^\d+ messages were confirmed; none was lost")
 
 
+@case(**NOTHING, weight=25)
+def test_drill_flipped_bit(bed):
+    text = drill("--only", "flipped-bit", "--no-times", "--bin", bed.bin)
+    shows(text, r"^flipped-bit n\d .* 0 +0.* 0 +ok$")
+
+
 @case(**NOTHING)
 def test_drill_wrong_options(bed):
     shows(drill("--only", "kill,kil", code=2), "there is no fault `kil`; there are kill, pause, cut")

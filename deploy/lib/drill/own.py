@@ -12,6 +12,7 @@ import subprocess
 import time
 
 import faults
+import flipped_bit
 import hosts
 import pika
 from hosts import ClusterError
@@ -206,6 +207,9 @@ class Cluster:
         host.stop()
         host.bin = self.options.to
         host.start(env=self.env)
+
+    def do_flipped_bit(self, host: hosts.Host) -> None:
+        flipped_bit.play(self, host)
 
     def do_full_disc(self, host):
         faults.fill(host)

@@ -14,7 +14,7 @@ class Fault:
     name: str
     about: str
     budget_ms: int
-    do: str            # what a person types on the host of the chosen node
+    do: str            # what a person types on the host of the chosen node; "" = nobody should
     undo: str = ""     # and to mend it
     each: bool = False   # on every node, one after the other
     blocks: bool = False  # publishers wait while it lasts, as they should: the gap counts from the mending on
@@ -33,6 +33,8 @@ FAULTS = {fault.name: fault for fault in (
     Fault("slow-disc", "each sync of its disc takes a second", 3000,
           f'systemctl set-property --runtime {SERVICE} IOWriteIOPSMax="{DATA} 5"',
           f'systemctl set-property --runtime {SERVICE} IOWriteIOPSMax=""'),
+    Fault("flipped-bit", "a bit flips in a stored message; a scrub finds it, and another copy repairs it",
+          250, ""),
     Fault("full-disc", "another program fills its disc; publishers wait, and go on when there is room", 1000,
           f"fallocate -l $(df --output=avail -B1 {DATA} | tail -1) {DATA}/filler", f"rm {DATA}/filler",
           blocks=True),

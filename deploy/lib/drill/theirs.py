@@ -83,6 +83,10 @@ class Cluster:
 
     def play(self, fault):
         """Says what to break, and measures until it is mended."""
+        if not fault.do:
+            self.rows.append((Row(fault.name, note="it damages data, so it is played only on a cluster of "
+                                                   "the drill's own"), None))
+            return
         names = list(self.nodes)
         victim = names[self.turn % len(names)]
         self.turn += 1
