@@ -333,6 +333,9 @@ void ReplicaNode::on_frame(raft::NodeId peer, std::shared_ptr<const std::string>
       if (auto why = group->core().take_refusal(); why != raft::Refusal::count) {
         count_refusal(untrue_[static_cast<std::size_t>(why)], raft::refusal_name(why), peer, m.group);
         if (why == raft::Refusal::lost_entries) note_lost_entries(peer, *group);
+        // Under this node's own id stand the entries that it has committed and that the other members lost.
+        if (why == raft::Refusal::committed_conflict)
+          lost_entries_.try_emplace(options_.self, LostEntries{m.group, group->core().commit_index(), 1});
       }
       touch(*group);
     }
