@@ -11,8 +11,7 @@ namespace {
 constexpr Millis kPatience = 10'000;
 /// And for an election's syncs, each perhaps behind another.
 constexpr int kElectionSyncs = 6;
-/// A leader commits an acknowledgement, or is deposed, long before this has passed: for those that
-/// cannot say when.
+/// A leader commits an acknowledgement, or is deposed, long before this has passed: for those that cannot say when.
 constexpr Millis kSettledKept = 3'000;
 /// A leader without a majority steps down long before this has passed.
 constexpr Millis kTermKept = 3'000;
@@ -42,10 +41,9 @@ GroupQueue::~GroupQueue() {
     if (sending.sent) sending.sent->abandon();
 }
 
-// ---- who leads ----------------------------------------------------------------------------------
+// ---- who leads ------------------------------------------------------------------------------------------
 
-std::optional<Attachment> GroupQueue::on_leads(std::uint64_t member, std::uint64_t term,
-                                               LeaderWay way) {
+std::optional<Attachment> GroupQueue::on_leads(std::uint64_t member, std::uint64_t term, LeaderWay way) {
   // force_recover may go on from a copy that missed the terms of the lost ones. So the last term
   // binds this node only while a deposed leader could still take itself for the leader.
   const bool term_is_over =
@@ -72,19 +70,16 @@ std::optional<Attachment> GroupQueue::on_leads(std::uint64_t member, std::uint64
     if (!relay->spec) continue;
     // The client of one that ends will most likely subscribe another.
     const bool goes_on = relay->asked || !ends_with_leader(*relay->spec);
-    out.subscribers.add(
-        {relay->active && goes_on ? holder : 0, 1, goes_on && !relay->asked ? 1U : 0U});
+    out.subscribers.add({relay->active && goes_on ? holder : 0, 1, goes_on && !relay->asked ? 1U : 0U});
   }
   out.subscribers.ever = had_consumer_;
   for (const Ending& ending : endings_)
-    if (ending.holder == kRejected)
-      out.holdings.push_back({kRejected, ending.position, ending.body_bytes});
+    if (ending.holder == kRejected) out.holdings.push_back({kRejected, ending.position, ending.body_bytes});
   out.holdings.insert(out.holdings.end(), settled_.begin(), settled_.end());
   return out;
 }
 
-void GroupQueue::on_serves(std::uint64_t member, std::uint64_t term,
-                           const std::shared_ptr<QueueEndpoint>& queue) {
+void GroupQueue::on_serves(std::uint64_t member, std::uint64_t term, const std::shared_ptr<QueueEndpoint>& queue) {
   if (deleted_ || member != leader_ || term != term_ || !attached_ || serving_) return;
   if (queue) way_.queue = queue;
   serving_ = true;
@@ -94,12 +89,11 @@ void GroupQueue::on_serves(std::uint64_t member, std::uint64_t term,
   since_ = host_.steady_ms();  // while it is served: since when
   if (std::exchange(given_up_, false)) host_.reachable_changed();
   const std::uint64_t epoch = ++epoch_;
-  // Whatever a call brings about, all that is left goes on only while this leader does. What is
-  // published meanwhile goes behind.
+  // Whatever a call brings about, all that is left goes on only while this leader does. What is published meanwhile
+  // goes behind.
   sending_again_ = true;
   for (const Ending& ending : std::exchange(endings_, {}))
-    ending.position == 0 ? way_.queue->release(ending.holder)
-                         : way_.queue->settle(ending.holder, {&ending.position, 1}, ending.how);
+    ending.position == 0 ? way_.queue->release(ending.holder) : way_.queue->settle(ending.holder, {&ending.position, 1}, ending.how);
   reject_again();
   // Before the publishes: a queue that refuses beyond a limit takes what a consumer waits for.
   std::vector<HolderId> consumers;
@@ -107,8 +101,7 @@ void GroupQueue::on_serves(std::uint64_t member, std::uint64_t term,
     if (relay->spec) consumers.push_back(holder);
   for (const HolderId holder : consumers) {
     const auto found = relays_.find(holder);
-    if (epoch == epoch_ && found != relays_.end() && found->second->spec)
-      attach_consumer(holder, *found->second);
+    if (epoch == epoch_ && found != relays_.end() && found->second->spec) attach_consumer(holder, *found->second);
   }
   for (std::uint64_t next = 0; epoch == epoch_;) {
     Sending* const sending = sending_from(next);
@@ -162,11 +155,9 @@ bool GroupQueue::tick() {
   if (asked_.forget_at != 0 && now >= asked_.forget_at) forget_asked();
   ask_for_settled();
   if (deleted_) return false;
-  // The former leader may still answer declares, which renew x-expires. This leader hears of none
-  // of them.
+  // The former leader may still answer declares, which renew x-expires. This leader hears of none of them.
   const bool renews = serving_ && !way_.remote && term_ > 1 && def_->replicas.size() > 1 &&
-                      def_->type == metadata::QueueType::classic &&
-                      now - since_ < kFormerLeaderAnswers;
+                      def_->type == metadata::QueueType::classic && now - since_ < kFormerLeaderAnswers;
   if (renews) {
     way_.queue->touched();
     return true;
@@ -195,18 +186,16 @@ bool GroupQueue::tick() {
   host_.reachable_changed();
   fail_publishes();
   fail_subscribes();
-  for (const Waiting& each : std::exchange(waiting_, {}))
-    each.give_up();  // who asks from now on hears it at once, too
+  for (const Waiting& each : std::exchange(waiting_, {})) each.give_up();  // who asks from now on hears it at once, too
   return true;
 }
 
 void GroupQueue::wait(std::function<void()> again, std::function<void()> give_up, HolderId holder) {
   if (given_up_) return give_up();
-  waiting_.push_back({holder, host_.steady_ms() + kPatience + host_.syncs_ms(kElectionSyncs),
-                      std::move(again), std::move(give_up)});
+  waiting_.push_back({holder, host_.steady_ms() + kPatience + host_.syncs_ms(kElectionSyncs), std::move(again), std::move(give_up)});
 }
 
-// ---- consuming ----------------------------------------------------------------------------------
+// ---- consuming ------------------------------------------------------------------------------------------
 
 void GroupQueue::Relay::deliver(const Delivery& delivery) {
   if (spec && !spec->no_ack) {
@@ -215,8 +204,7 @@ void GroupQueue::Relay::deliver(const Delivery& delivery) {
     entry.body_bytes = static_cast<std::uint32_t>(delivery.message.body_size());
     held.add(entry);
   } else if (spec) {
-    queue_.remember_settled(delivery.position,
-                            static_cast<std::uint32_t>(delivery.message.body_size()));
+    queue_.remember_settled(delivery.position, static_cast<std::uint32_t>(delivery.message.body_size()));
   }
   next = delivery.position + 1;
   sink->deliver(delivery);
@@ -230,12 +218,10 @@ GroupQueue::Relay& GroupQueue::relay_of(HolderId holder) {
 
 void GroupQueue::drop_if_idle(HolderId holder) {
   const auto found = relays_.find(holder);
-  if (found != relays_.end() && !found->second->spec && found->second->held.empty())
-    relays_.erase(found);
+  if (found != relays_.end() && !found->second->spec && found->second->held.empty()) relays_.erase(found);
 }
 
-/// The way to a leader that is lost still knows the relays, and tells them so: of one that goes it
-/// must not.
+/// The way to a leader that is lost still knows the relays, and tells them so: of one that goes it must not.
 void GroupQueue::forget_at_lost(HolderId holder) {
   if (!attached_ && way_.queue) way_.queue->release(holder);
 }
@@ -244,12 +230,10 @@ void GroupQueue::remember_settled(Position position, std::uint32_t body_bytes, H
   if (is_stream()) return;
   if (settled_.empty()) host_.want_ticks(def_->uid);
   settled_.push_back({holder, position, body_bytes});
-  if (settled_.size() % kSettledAsk == 0)
-    host_.want_tick_soon(def_->uid);  // this may be within a delivery
+  if (settled_.size() % kSettledAsk == 0) host_.want_tick_soon(def_->uid);  // this may be within a delivery
 }
 
-/// The new leader has them as held: it may know nothing of a dead letter that the former one was
-/// about to send.
+/// The new leader has them as held: it may know nothing of a dead letter that the former one was about to send.
 void GroupQueue::reject_again() {
   std::vector<Position> rejected;
   for (const Holding& holding : settled_)
@@ -279,8 +263,7 @@ void GroupQueue::forget_asked() {
     if (relay->spec) way_.queue->resume(holder);
 }
 
-void GroupQueue::subscribe(ConsumerSpec spec, ConsumerSink& sink,
-                           std::function<void(QueueError)> done) {
+void GroupQueue::subscribe(ConsumerSpec spec, ConsumerSink& sink, std::function<void(QueueError)> done) {
   if (deleted_) return done(QueueError::gone);
   if (given_up_) return done(QueueError::home_down);
   const HolderId holder = spec.holder;
@@ -299,8 +282,7 @@ void GroupQueue::fail_subscribes() {
     asked.push_back(std::exchange(relay->asked, nullptr));
     relay->spec.reset();
   }
-  relays_.erase_if(
-      [](const auto& entry) { return !entry.second->spec && entry.second->held.empty(); });
+  relays_.erase_if([](const auto& entry) { return !entry.second->spec && entry.second->held.empty(); });
   for (const auto& done : asked) done(QueueError::home_down);
 }
 
@@ -325,14 +307,12 @@ void GroupQueue::attach_consumer(HolderId holder, Relay& relay) {
     spec.arguments.set("x-stream-offset", FieldValue(static_cast<std::int64_t>(relay.next - 1)));
   way_.queue->subscribe(std::move(spec), relay, [this, holder, epoch = epoch_](QueueError error) {
     const auto found = relays_.find(holder);
-    if (epoch != epoch_ || found == relays_.end() || !found->second->spec)
-      return;  // the last: it has left meanwhile
+    if (epoch != epoch_ || found == relays_.end() || !found->second->spec) return;  // the last: it has left meanwhile
     if (error == QueueError::home_down) return lose_leader();
     const auto asked = std::exchange(found->second->asked, nullptr);
     if (error == QueueError::none) {
       had_consumer_ = true;
-      const bool exclusive =
-          def_->type == metadata::QueueType::classic && found->second->spec->exclusive;
+      const bool exclusive = def_->type == metadata::QueueType::classic && found->second->spec->exclusive;
       found->second->active = found->second->told_active || exclusive;
       if (asked) asked(error);
       return;
@@ -366,21 +346,19 @@ void GroupQueue::get(HolderId holder, bool no_ack, std::function<void(const GetR
   const auto again = [this, holder, no_ack, done] { get(holder, no_ack, done); };
   const auto give_up = [done, nothing] { done(nothing); };
   if (!serving_) return wait(again, give_up, holder);
-  way_.queue->get(
-      holder, no_ack, [this, holder, no_ack, done, again, give_up](const GetResult& got) {
-        if (got.error == QueueError::home_down && !deleted_) {
-          lose_leader();
-          return wait(again, give_up, holder);
-        }
-        if (got.delivery) {
-          Held entry{};
-          entry.position = got.delivery->position;
-          entry.body_bytes = static_cast<std::uint32_t>(got.delivery->message.body_size());
-          no_ack ? remember_settled(entry.position, entry.body_bytes)
-                 : relay_of(holder).held.add(entry);
-        }
-        done(got);
-      });
+  way_.queue->get(holder, no_ack, [this, holder, no_ack, done, again, give_up](const GetResult& got) {
+    if (got.error == QueueError::home_down && !deleted_) {
+      lose_leader();
+      return wait(again, give_up, holder);
+    }
+    if (got.delivery) {
+      Held entry{};
+      entry.position = got.delivery->position;
+      entry.body_bytes = static_cast<std::uint32_t>(got.delivery->message.body_size());
+      no_ack ? remember_settled(entry.position, entry.body_bytes) : relay_of(holder).held.add(entry);
+    }
+    done(got);
+  });
 }
 
 void GroupQueue::settle(HolderId holder, std::span<const Position> positions, Settle how) {
@@ -393,8 +371,7 @@ void GroupQueue::settle(HolderId holder, std::span<const Position> positions, Se
     if (held && how == Settle::reject) remember_settled(position, held->body_bytes, kRejected);
     if (held && attached_ && !serving_) endings_.push_back({holder, position, how});
     // The next leader is to count the return, and to let the message wait if its policy says so.
-    if (held && !attached_ && how == Settle::requeue && !is_stream())
-      endings_.push_back({kRejected, position, how, held->body_bytes});
+    if (held && !attached_ && how == Settle::requeue && !is_stream()) endings_.push_back({kRejected, position, how, held->body_bytes});
   }
   if (serving_) way_.queue->settle(holder, positions, how);
   drop_if_idle(holder);
@@ -402,9 +379,7 @@ void GroupQueue::settle(HolderId holder, std::span<const Position> positions, Se
 
 void GroupQueue::release(HolderId holder) {
   // A get that still waits would take a message for nobody.
-  const auto its = [holder](const Waiting& each) {
-    return each.holder != 0 && each.holder == holder;
-  };
+  const auto its = [holder](const Waiting& each) { return each.holder != 0 && each.holder == holder; };
   waiting_.erase(std::remove_if(waiting_.begin(), waiting_.end(), its), waiting_.end());
   forget_at_lost(holder);
   const bool had = relays_.erase(holder) != 0;
@@ -414,7 +389,7 @@ void GroupQueue::release(HolderId holder) {
     endings_.push_back({holder, 0, Settle::requeue});
 }
 
-// ---- asking -------------------------------------------------------------------------------------
+// ---- asking ---------------------------------------------------------------------------------------------
 
 template <class T>
 void GroupQueue::ask(void (QueueEndpoint::*question)(std::function<void(Asked<T>)>),
@@ -430,24 +405,15 @@ void GroupQueue::ask(void (QueueEndpoint::*question)(std::function<void(Asked<T>
   });
 }
 
-void GroupQueue::purge(std::function<void(Asked<std::uint64_t>)> done) {
-  ask(&QueueEndpoint::purge, std::move(done));
-}
-void GroupQueue::ask_settled(std::function<void(Asked<bool>)> done) {
-  ask(&QueueEndpoint::ask_settled, std::move(done));
-}
-void GroupQueue::ask_depth(std::function<void(Asked<QueueDepth>)> done) {
-  ask(&QueueEndpoint::ask_depth, std::move(done));
-}
-void GroupQueue::ask_stats(std::function<void(Asked<QueueStats>)> done) {
-  ask(&QueueEndpoint::ask_stats, std::move(done));
-}
+void GroupQueue::purge(std::function<void(Asked<std::uint64_t>)> done) { ask(&QueueEndpoint::purge, std::move(done)); }
+void GroupQueue::ask_settled(std::function<void(Asked<bool>)> done) { ask(&QueueEndpoint::ask_settled, std::move(done)); }
+void GroupQueue::ask_depth(std::function<void(Asked<QueueDepth>)> done) { ask(&QueueEndpoint::ask_depth, std::move(done)); }
+void GroupQueue::ask_stats(std::function<void(Asked<QueueStats>)> done) { ask(&QueueEndpoint::ask_stats, std::move(done)); }
 void GroupQueue::ask_consumers(std::function<void(Asked<std::vector<ConsumerInfo>>)> done) {
   ask(&QueueEndpoint::ask_consumers, std::move(done));
 }
 
-/// The answer to a declare waits for the leader, and the queue may not expire as if nobody had
-/// declared it.
+/// The answer to a declare waits for the leader, and the queue may not expire as if nobody had declared it.
 void GroupQueue::touched() {
   if (deleted_) return;
   const auto again = [this] { touched(); };
@@ -464,11 +430,11 @@ void GroupQueue::set_paused(bool paused) {
   if (serving_) way_.queue->set_paused(paused);
 }
 
-// ---- the end ------------------------------------------------------------------------------------
+// ---- the end --------------------------------------------------------------------------------------------
 
-/// What waits is answered. Publishes that the queue here has taken count as accepted: they are gone
-/// with it. Those that no leader got, or that are on their way to another node, are refused:
-/// whoever deleted the queue only because it was empty could not know of them.
+/// What waits is answered. Publishes that the queue here has taken count as accepted: they are gone with it. Those that no
+/// leader got, or that are on their way to another node, are refused: whoever deleted the queue only because it was empty
+/// could not know of them.
 void GroupQueue::on_deleted() {
   if (std::exchange(deleted_, true)) return;
   for (const Sending& sending : outbox_.all)
