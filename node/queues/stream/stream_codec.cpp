@@ -69,7 +69,7 @@ Result<Chunk> decode_chunk(std::string_view record) {
 }
 
 Result<Chunk> decode_for_reader(std::string_view record) {
-  if (stream_record(record) == StreamRecord::cut) return Chunk();
+  if (stream_record(record) == StreamRecord::cut) return Chunk{.first = 0};
   return decode_chunk(record);
 }
 
