@@ -132,6 +132,42 @@ class FakeEnv : public BrokerEnv, public QueueStores {
   NullLogger null_log;
 };
 
+/// A lone node of a new cluster: each durable queue is a group with one copy, which is elected with the next sync.
+class LoneNodeEnv final : public FakeEnv {
+ public:
+  static constexpr std::uint64_t kSelf = 1;
+
+  void propose(std::vector<metadata::Command> commands,
+               std::function<void(std::vector<Result<void>>)> done) override {
+    for (auto& command : commands) {
+      auto* declare = std::get_if<metadata::DeclareQueue>(&command);
+      if (declare == nullptr || journals || !declare->def.durable || declare->def.exclusive) continue;
+      if (declare->def.type == metadata::QueueType::stream) continue;  // GroupTest has real ones
+      if (declare->def.home == 0) declare->def.home = kSelf;
+      if (declare->def.home == kSelf) declare->def.replicas = {kSelf};
+    }
+    FakeEnv::propose(std::move(commands), std::move(done));
+  }
+  void keep_copy(const metadata::QueueDef& def) override {
+    if (logs.contains(def.uid)) return;
+    logs[def.uid] = std::make_unique<FakeLog>();
+    waiting.push_back([this, uid = def.uid] { broker->queues().won(uid, 1); });
+  }
+  void drop_copy(metadata::QueueUid uid) override {
+    if (logs.contains(uid)) close_log(uid, true);
+  }
+  std::optional<LedLog> lead_log(metadata::QueueUid uid, std::uint64_t) override {
+    FakeLog& log = *logs.at(uid);
+    return LedLog{&log, log.lead()};
+  }
+  void attach_queue(metadata::QueueUid uid, std::shared_ptr<Queue> queue) override {
+    if (!queue->def().moves()) return FakeEnv::attach_queue(uid, std::move(queue));
+    queues[uid] = queue;
+  }
+
+  bool journals{false};  ///< durable queues are declared as the first release did it
+};
+
 /// A method from the server with the content behind it.
 struct Received {
   Frame frame;
@@ -239,6 +275,7 @@ class BrokerTest : public ::testing::Test {
     env_.logs.clear();
     env_.queues.clear();
     env_.waiting.clear();
+    if (options.self == 0) options.self = LoneNodeEnv::kSelf;
     broker_ = std::make_unique<Broker>(env_, std::move(options));
     env_.broker = broker_.get();
     metadata::PutVhost vhost;
@@ -457,7 +494,7 @@ class BrokerTest : public ::testing::Test {
     return all;
   }
 
-  FakeEnv env_;
+  LoneNodeEnv env_;
   std::unique_ptr<Broker> broker_;
   std::vector<std::unique_ptr<TestClient>> clients_;
 };

@@ -439,7 +439,8 @@ TEST_F(ConsumeTest, RepliesNeedAConsumerWithoutAcks) {
 
 class DeadLetteringTest : public ConsumeTest {
  protected:
-  DeadLetteringTest() {
+  explicit DeadLetteringTest(bool journals = false) {
+    env_.journals = journals;
     declare(client, "dead");
     FieldTable arguments;
     arguments.set("x-dead-letter-exchange", FieldValue(""));
@@ -449,7 +450,13 @@ class DeadLetteringTest : public ConsumeTest {
   }
 };
 
-TEST_F(DeadLetteringTest, RejectedMessagesMoveInOneTurn) {
+/// Between groups the removal comes after the dead letter: see NoLossTest.
+class JournalDeadLetteringTest : public DeadLetteringTest {
+ protected:
+  JournalDeadLetteringTest() : DeadLetteringTest(true) {}
+};
+
+TEST_F(JournalDeadLetteringTest, RejectedMessagesMoveInOneTurn) {
   fill(2, "source");
   consume(client, "source", "c");
   (void)take();

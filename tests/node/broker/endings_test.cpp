@@ -12,7 +12,7 @@ class EndingsTest : public BrokerTest {
   EndingsTest() : client(connect()) {
     for (const char id : {'a', 'b', 'c'}) {
       metadata::PutMember member;
-      member.def.id = static_cast<std::uint64_t>(id);
+      member.def.id = id == 'a' ? LoneNodeEnv::kSelf : static_cast<std::uint64_t>(id);
       member.def.node_id = std::string(16, id);
       member.def.name = std::string("rabbit@") + id;
       apply(member);
