@@ -18,6 +18,7 @@ constexpr FeatureFlag kFlags[] = {
     {"delayed_messages", stable, "exchanges of type x-delayed-message hold messages back"},
     {"drop_unroutable_metric", required, "counts published messages that were routed to no queue"},
     {"empty_basic_get_metric", required, "counts basic.get calls on empty queues"},
+    {"extended_arguments", stable, "policies have the keys of RabbitMQ 4, and exchanges the arguments of LavinMQ"},
     {"implicit_default_bindings", required, "bindings to the default exchange are not stored"},
     {"maintenance_mode_status", required, "nodes know which nodes are in maintenance mode"},
     {"message_deduplication", stable, "exchanges and queues leave out messages that came before"},

@@ -36,6 +36,7 @@ struct Values {
   std::span<const std::string_view> words{};
   /// What a declare says to a value of the right type that is not allowed; {} stands for the value.
   std::string_view refusal{};
+  bool also_as_text{false};  ///< of a boolean argument: "true" and "false" will do
 };
 
 /// Which counts when an argument and a policy both say something.

@@ -19,8 +19,9 @@ inline constexpr std::string_view kOverflows[] = {"drop-head", "reject-publish",
 inline constexpr std::string_view kStrategies[] = {"at-most-once", "at-least-once"};
 inline constexpr std::string_view kModes[] = {"default", "lazy"};
 inline constexpr std::string_view kLeaderLocators[] = {"client-local", "balanced", "random",
-                                                       "least-leaders"};
-inline constexpr std::string_view kMasterLocators[] = {"client-local", "random", "min-masters"};
+                                                       "min-masters", "least-leaders"};
+inline constexpr std::string_view kMasterLocators[] = {"client-local", "balanced", "random",
+                                                       "least-leaders", "min-masters"};
 inline constexpr std::string_view kRetries[] = {"disabled", "all", "failed", "returned"};
 
 constexpr Values one_of(std::span<const std::string_view> words, std::string_view refusal = {}) {
@@ -32,6 +33,7 @@ constexpr Values number(Kind kind, std::uint64_t least, std::uint64_t most,
 }
 
 inline constexpr Values kAny{}, kBoolean{Kind::boolean}, kInteger{Kind::integer};
+inline constexpr Values kSwitch{.kind = Kind::boolean, .also_as_text = true};
 inline constexpr Values kText{Kind::text}, kShortText{Kind::text, 0, 255};
 inline constexpr Values kCount{Kind::not_negative}, kSize{Kind::positive, 1};
 inline constexpr Values kTtl =
@@ -88,7 +90,7 @@ inline constexpr QueueArgument kRows[] = {
      {"queue-mode", kClassic, kMode, "queue-mode value"}},
     // A policy with it applies to queues of every type.
     {"x-queue-version",                 kClassic,    kVersion,  {kClassic},    kNobody,
-     {"queue-version", kEvery, kVersion, "queue-version value"}},
+     {"queue-version", kEvery, kVersion, "queue-version value", Operators::decide}},
     {"x-single-active-consumer",        kNotStream,  kBoolean,  {kNotStream},  kArgument},
     // Says the type itself, so it is read before all others and compared together with the type.
     {"x-queue-type",                    kEvery,      kAny,      {kEvery},      kArgument},
@@ -99,18 +101,20 @@ inline constexpr QueueArgument kRows[] = {
     {"x-stream-max-segment-size-bytes", kStream,     kCount,    {kStream},     kPolicy,
      {"stream-max-segment-size-bytes", kStream, kCount, "segment size", Operators::decide}},
     {"x-initial-cluster-size",          kStream,     kSize,     {kStream},     kArgument,
-     {"initial-cluster-size", kStream, kSize, "initial cluster size"}},
+     {"initial-cluster-size", kStream, kCount, "initial cluster size"}},
     // A declare takes every value; an integer counts.
     {"x-delivery-limit",                kQuorum,     kAny,      {kQuorum},     kLower,
      {"delivery-limit", kQuorum, kInteger, "delivery limit", Operators::lower}},
-    // Classic queues take it and do not compare it; a policy with it passes over them.
+    // Classic queues take it and do not compare it.
     {"x-queue-leader-locator",          kEvery,      kLeader,   {kNotClassic}, kArgument,
-     {"queue-leader-locator", kNotClassic, kLeader, "queue leader locator value"}},
+     {"queue-leader-locator", kEvery, kLeader, "queue leader locator value"}},
     {"x-queue-master-locator",          kClassic,    kMaster,   {kClassic},    kArgument,
      {"queue-master-locator", kClassic, kMaster, "queue-master-locator value"}},
 
     // RabbitMQ 3.10 does not know the arguments from here on. Most are not compared.
-    {"x-message-deduplication",         kNotStream,  kBoolean,  {},            kArgument},
+    {"x-message-deduplication",         kNotStream,  kSwitch,   {},            kArgument,
+     {"x-message-deduplication", kNotStream, kBoolean, "deduplication switch"}},
+    {"x-deduplication-header",          kEvery,      kText,     {},            kArgument},
     {"x-delayed-retry-type",            kNotStream,  kRetry,    {},            kArgument,
      {"delayed-retry-type", kNotStream, kRetry, "delayed retry type", Operators::decide}},
     {"x-delayed-retry-min",             kNotStream,  kCount,    {},            kArgument,

@@ -4,6 +4,7 @@
 #include "base/bytes.h"
 #include "node/message/properties.h"
 #include "node/broker/channel.h"
+#include "node/broker/definitions/admission.h"
 #include "node/broker/session.h"
 
 #include <algorithm>
@@ -21,6 +22,7 @@ Broker::Broker(BrokerEnv& env, BrokerOptions options)
     : env_(env),
       options_(std::move(options)),
       access_(catalogue_, options_.access),
+      policies_(env.log()),
       queues_({*this, env, env.log(), env.stores(), pipes_, options_.queue, options_.self, options_.queues_memory}) {
   env_.random({reinterpret_cast<char*>(key_seeds_.data()), sizeof key_seeds_});
 }
@@ -52,6 +54,8 @@ struct Counted {
 /// QUE-33, EXC-23: what is new must have room; what exists may always be declared again.
 Result<void> Broker::check_limits(std::span<const metadata::Command> commands) const {
   if (auto allowed = options_.access.restrictions.check(commands, catalogue_); !allowed) return allowed;
+  for (const auto& command : commands)
+    if (auto admitted = check_admission(command, catalogue_); !admitted) return admitted;
   Counted queues{options_.queues_max}, exchanges{options_.exchanges_max}, vhosts{options_.vhosts_max};
   if (!queues.limit && !exchanges.limit && !vhosts.limit) return {};
   vhosts.now = catalogue_.vhosts().size();

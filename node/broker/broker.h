@@ -14,7 +14,7 @@
 #include "node/broker/login_counts.h"
 #include "node/broker/message_counts.h"
 #include "node/queues/pipe/pipes.h"
-#include "node/broker/policies/policy.h"
+#include "node/broker/policies/policy_index.h"
 #include "node/queues/queue/queue_stores.h"
 #include "node/queues/queues.h"
 #include "node/broker/reply_registry.h"
@@ -107,6 +107,8 @@ struct VhostRuntime {
   bool tracing{false};
   std::uint64_t connections{0};
   MessageCounts messages;
+  /// Lives while the objects get the settings of changed policies; true = another pass must follow.
+  std::weak_ptr<bool> policy_pass;
   std::map<std::string, std::shared_ptr<ExchangeCounts>, std::less<>> exchanges;  ///< those that were published to
   std::shared_ptr<ExchangeCounts> exchange_counts(std::string_view name);
 };
@@ -297,7 +299,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   Departure depart(QueueEndpoint& queue, const Delivery& message, DeathReason reason, bool tell) override;
   Departure route_due(const metadata::QueueDef& delay, Position position, MessageView message);
   Millis due_ms(const QueueEndpoint& queue, const MessageView& message) const override;
-  MessageKey key_of(const MessageView& message) const override;
+  MessageKey key_of(const QueueEndpoint& queue, const MessageView& message) const override;
   void unused(metadata::QueueUid uid) override { endings_.end_unused(uid); }
   void left(metadata::QueueUid uid) override { endings_.left(uid); }
   bool suspects(std::uint64_t member) const override { return env_.suspects(member); }
@@ -328,13 +330,14 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
     metadata::VhostWalk<> queues, exchanges;
   };
   bool apply_policies(PolicyChange& change, std::size_t most);
+  std::optional<std::int64_t> cache_setting(const metadata::QueueDef& delay, std::string_view name) const;
   std::optional<std::string> alternate_for(const metadata::ExchangeDef& def) const;
 
   BrokerEnv& env_;
   BrokerOptions options_;
   metadata::Catalogue catalogue_;
   access::Access access_;
-  mutable access::Patterns patterns_;  // a cache: of policies' patterns
+  mutable PolicyIndex policies_;
   mutable std::map<metadata::QueueUid, AppliedPolicies> applied_;  // a cache: right for this epoch
   std::map<std::string, std::unique_ptr<VhostRuntime>, std::less<>> vhosts_;
   void add_delays(std::vector<metadata::Command>& commands) const;

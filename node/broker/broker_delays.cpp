@@ -8,9 +8,11 @@
 
 #include "node/broker/broker.h"
 #include "node/broker/dead_letter.h"
+#include "node/broker/definitions/admission.h"
 #include "node/broker/delivery_headers.h"
 #include "node/broker/policies/queue_arguments.h"
 #include "node/broker/routing/delay.h"
+#include "node/broker/routing/holding.h"
 #include "node/broker/routing/stable_hash.h"
 #include "node/message/properties.h"
 
@@ -18,18 +20,33 @@ namespace warren::broker {
 
 namespace {
 
-/// What makes the queue of an exchange that holds messages back; nothing for others.
-std::optional<metadata::Command> delay_for(const metadata::ExchangeDef& exchange) {
-  if (routing::flag_of_type(exchange.type).empty()) return std::nullopt;
+/// What makes the queue of an exchange that holds messages back; nothing for others, and while
+/// a member might not know what the queue is for.
+std::optional<metadata::Command> delay_for(const metadata::ExchangeDef& exchange,
+                                           const metadata::Catalogue& catalogue) {
+  const routing::Holding holding = routing::holding_of(exchange);
+  if (!holding.any()) return std::nullopt;
+  if (holding.delays && !catalogue.has_flag(routing::flag_of_type(routing::kDelayedType)))
+    return std::nullopt;
+  if (holding.deduplicates &&
+      !catalogue.has_flag(routing::flag_of_type(routing::kDeduplicatingType)))
+    return std::nullopt;
+  if (holding.by_argument && !catalogue.has_flag(kExtendedArgumentsFlag)) return std::nullopt;
   metadata::QueueDef def;
   def.vhost = exchange.vhost;
   def.name = exchange.name;
   def.type = metadata::QueueType::quorum;
   def.user = exchange.user;
   def.delays = true;
-  for (const char* argument : {"x-cache-size", "x-cache-ttl"})
-    if (const auto* value = exchange.arguments.find(argument)) def.arguments.set(argument, *value);
+  def.arguments = routing::holding_arguments(exchange);
   return metadata::DeclareQueue{std::move(def)};
+}
+
+/// An exchange that only drops duplicates leaves the header x-delay to the exchanges behind it.
+bool honours_delay(const metadata::QueueDef& delay, const metadata::Catalogue& catalogue) {
+  if (delay.arguments.empty()) return true;
+  const auto* exchange = catalogue.find_exchange(delay.vhost, delay.name);
+  return exchange == nullptr || routing::holding_of(*exchange).delays;
 }
 
 }  // namespace
@@ -38,9 +55,7 @@ std::optional<metadata::Command> delay_for(const metadata::ExchangeDef& exchange
 void Broker::add_delays(std::vector<metadata::Command>& commands) const {
   for (std::size_t i = 0; i < commands.size(); ++i) {
     const auto* declare = std::get_if<metadata::DeclareExchange>(&commands[i]);
-    const bool can =
-        declare != nullptr && catalogue_.has_flag(routing::flag_of_type(declare->def.type));
-    auto delay = can ? delay_for(declare->def) : std::nullopt;
+    auto delay = declare != nullptr ? delay_for(declare->def, catalogue_) : std::nullopt;
     if (delay)
       commands.insert(commands.begin() + static_cast<std::ptrdiff_t>(++i), std::move(*delay));
   }
@@ -55,8 +70,7 @@ void Broker::make_missing_delays() {
     std::vector<metadata::Command> commands;
     const bool more = walk.some(
         catalogue_, &metadata::Vhost::exchanges, kAtOnce, [&](const auto&, const auto& def) {
-          auto delay =
-              catalogue_.has_flag(routing::flag_of_type(def.type)) ? delay_for(def) : std::nullopt;
+          auto delay = delay_for(def, catalogue_);
           if (delay && catalogue_.find_delay(def.vhost, def.name) == nullptr)
             commands.push_back(std::move(*delay));
         });
@@ -66,22 +80,34 @@ void Broker::make_missing_delays() {
   });
 }
 
+/// The size or time of an exchange's cache of keys: its policy goes before its argument. Nothing
+/// for an exchange that does not deduplicate.
+std::optional<std::int64_t> Broker::cache_setting(const metadata::QueueDef& delay,
+                                                  std::string_view name) const {
+  if (delay.arguments.find(routing::kCacheSizeArgument) == nullptr) return std::nullopt;
+  if (const auto* exchange = catalogue_.find_exchange(delay.vhost, delay.name))
+    if (const auto number = policy_number(policies_for(*exchange), name)) return number;
+  return integer_argument(delay.arguments, name);
+}
+
 Millis Broker::due_ms(const QueueEndpoint& queue, const MessageView& message) const {
   constexpr Millis kForever = Millis{1} << 48;
   amqp::PropertiesScan scan;
   const auto since = static_cast<Millis>(message.timestamp_ms());
   if (!amqp::scan_properties(message.props(), scan)) return since;
-  if ((message.flags() & kRemembered) == 0) return since + routing::delay_of(scan.headers);
+  if ((message.flags() & kRemembered) == 0)
+    return honours_delay(queue.def(), catalogue_) ? since + routing::delay_of(scan.headers) : since;
   if (const auto ttl = routing::milliseconds_of(scan.headers, routing::kKeyTtlHeader); ttl != 0)
     return since + ttl;
-  const auto ttl = integer_argument(queue.def().arguments, "x-cache-ttl");
+  const auto ttl = cache_setting(queue.def(), routing::kCacheTtlArgument);
   return since + std::min(ttl.value_or(kForever), kForever);
 }
 
-MessageKey Broker::key_of(const MessageView& message) const {
+MessageKey Broker::key_of(const QueueEndpoint& queue, const MessageView& message) const {
   amqp::PropertiesScan scan;
+  if (!amqp::scan_properties(message.props(), scan)) return {};
   const std::string_view key =
-      amqp::scan_properties(message.props(), scan) ? routing::key_of(scan.headers) : "";
+      routing::key_of(scan.headers, routing::key_header_of(queue.def().arguments));
   if (key.empty()) return {};
   return {routing::stable_hash(key, key_seeds_[0]), routing::stable_hash(key, key_seeds_[1])};
 }
@@ -94,7 +120,10 @@ Departure Broker::route_due(const metadata::QueueDef& delay, Position position,
   if (vhost == nullptr || !amqp::scan_properties(message.props(), scan)) return out;
   std::vector<std::string_view> extra;
   if (scan.has_extra_keys && !collect_extra_keys(scan.headers, extra)) extra.clear();
-  const std::string props = after_delay(message.props());
+  const std::string props =
+      honours_delay(delay, catalogue_)
+          ? after_delay(message.props())
+          : without_bcc(message.props()).value_or(std::string(message.props()));
   amqp::PropertiesScan sent;
   if (!amqp::scan_properties(props, sent)) return out;
   std::vector<metadata::QueueUid> uids;

@@ -2,10 +2,9 @@
 
 #include "node/broker/broker.h"
 
-#include "cluster/metadata/argument_table.h"
 #include "cluster/metadata/own.h"
 #include "node/broker/policies/policy.h"
-#include "node/broker/policies/queue_arguments.h"
+#include "node/broker/routing/holding.h"
 #include "node/broker/session.h"
 
 namespace warren::broker {
@@ -23,6 +22,7 @@ Result<metadata::Applied> Broker::commit(const metadata::Command& command, bool 
 Result<metadata::Applied> Broker::change(const metadata::Command& command, bool tell, bool own) {
   auto told = tell ? events_.of_command(command) : decltype(events_.of_command(command)){};
   auto applied = own ? metadata::OwnQueues(catalogue_).apply(command) : catalogue_.apply(command);
+  if (applied && applied->changed) policies_.note(command, catalogue_);
   if (booting_) applied_.clear();
   if (!applied || booting_) return applied;
   carry_out(applied->effects, tell);
@@ -35,6 +35,7 @@ void Broker::replace(metadata::Catalogue next) {
   metadata::OwnQueues(next).keep(catalogue_, options_.self);
   std::swap(catalogue_, next);
   applied_.clear();  // they lay in the former one
+  policies_.clear();
   if (booting_) return;
   carry_out(catalogue_.difference(next), false);
   ask_own();
@@ -95,7 +96,7 @@ void Broker::on(const metadata::QueuePut& effect) {
 void Broker::appear(const metadata::QueueDef& def) {
   if (!def.delays && (def.home == 0 || def.home == options_.self)) ++totals.queues_declared;
   if (VhostRuntime* vhost = this->vhost(def.vhost))
-    def.delays ? vhost->router.set_delay(def.name, def.uid) : vhost->router.put_queue(def.name, def.uid);
+    def.delays ? vhost->router.set_delay(def.name, def.uid, def.arguments) : vhost->router.put_queue(def.name, def.uid);
   if (!def.exclusive || !queues_.is_home(def)) return;
   const auto owner = sessions_.find(def.owner_connection);
   if (owner != sessions_.end() && !owner->second->over())
@@ -135,9 +136,25 @@ void Broker::on(const metadata::PoliciesChanged& effect) {
       return !old->empty();
     });
   // Few objects have the new settings when the command is answered; of many the rest follows between turns.
-  PolicyChange change{metadata::VhostWalk<>({effect.vhost}), metadata::VhostWalk<>({effect.vhost})};
+  VhostRuntime* runtime = vhost(effect.vhost);
+  if (runtime == nullptr) return;
+  // Changes that come during a pass share the next one. Starting anew each time might never reach the last queue.
+  if (const auto under_way = runtime->policy_pass.lock()) {
+    *under_way = true;
+    return;
+  }
+  const PolicyChange whole{metadata::VhostWalk<>({effect.vhost}), metadata::VhostWalk<>({effect.vhost})};
+  PolicyChange change = whole;
   if (!apply_policies(change, kPoliciesAtOnce)) return;
-  env_.in_slices("policies", [this, change = std::move(change)]() mutable { return apply_policies(change, 1); });
+  auto again = std::make_shared<bool>(false);
+  runtime->policy_pass = again;
+  env_.in_slices("policies", [this, whole, change, again]() mutable {
+    if (apply_policies(change, 1)) return true;
+    change = whole;
+    if (std::exchange(*again, false)) return true;
+    again.reset();
+    return false;
+  });
 }
 
 /// False when all objects of the vhost have their settings.
@@ -148,6 +165,8 @@ bool Broker::apply_policies(PolicyChange& change, std::size_t most) {
   if (more) return true;
   return change.exchanges.some(catalogue_, &metadata::Vhost::exchanges, most, [this](const auto& name, const auto& def) {
     if (VhostRuntime* runtime = vhost(def.vhost)) runtime->router.set_alternate(name, alternate_for(def));
+    if (const auto* delay = catalogue_.find_delay(def.vhost, name))
+      if (auto queue = queues_.served(delay->uid)) queue->apply_settings(settings_for(*delay));
   });
 }
 
@@ -183,15 +202,15 @@ void Broker::on(const metadata::MembersChanged&) {
 AppliedPolicies Broker::policies_for(const metadata::QueueDef& def) const {
   const auto* vhost = catalogue_.find_vhost(def.vhost);
   if (vhost == nullptr || def.delays || (vhost->policies.empty() && vhost->operator_policies.empty())) return {};
-  if (def.uid == 0) return choose_policies(*vhost, def, patterns_);  // not declared yet
+  if (def.uid == 0) return policies_.choose(*vhost, def);  // not declared yet
   const auto known = applied_.find(def.uid);
   if (known != applied_.end()) return known->second;
-  return applied_.emplace(def.uid, choose_policies(*vhost, def, patterns_)).first->second;
+  return applied_.emplace(def.uid, policies_.choose(*vhost, def)).first->second;
 }
 
 AppliedPolicies Broker::policies_for(const metadata::ExchangeDef& def) const {
   const auto* vhost = catalogue_.find_vhost(def.vhost);
-  return vhost == nullptr ? AppliedPolicies{} : choose_policies(*vhost, def, patterns_);
+  return vhost == nullptr ? AppliedPolicies{} : policies_.choose(*vhost, def);
 }
 
 QueueSettings Broker::settings_for(const metadata::QueueDef& kept) const {
@@ -201,10 +220,8 @@ QueueSettings Broker::settings_for(const metadata::QueueDef& kept) const {
   QueueSettings settings = def.delays ? QueueSettings() : effective_settings(def, policies_for(def));
   settings.delays = def.delays;
   settings.paused = def.paused;
-  if (def.delays) settings.remembers = integer_argument(def.arguments, "x-cache-size").value_or(0);
-  const FieldValue* once = def.arguments.find(metadata::queue_argument("x-message-deduplication").name);
-  settings.deduplicates = settings.remembers != 0 || (once != nullptr && once->as_bool().value_or(false) &&
-                                                      catalogue_.has_flag("message_deduplication"));
+  if (def.delays) settings.remembers = cache_setting(def, routing::kCacheSizeArgument).value_or(0);
+  settings.deduplicates = settings.remembers != 0 || (settings.deduplicates && catalogue_.has_flag("message_deduplication"));
   if (!delays_messages()) settings.retry.reset();  // an older member could not read when a message may go again
   settings.marks_dead = settings.dead_letter_exchange && delays_messages();  // which stands in the same place
   return settings;

@@ -8,6 +8,7 @@
 #include "node/broker/definitions/json_values.h"
 #include "node/broker/policies/queue_arguments.h"
 #include "node/broker/routing/exchange_types.h"
+#include "node/broker/routing/holding.h"
 #include "node/shovel/definition.h"
 
 namespace warren::broker {
@@ -93,7 +94,9 @@ Result<bool> may_declare_exchange(Broker& broker, const Asker& asker,
       !known)
     return known.error();
   if (const auto* existing = broker.catalogue().find_exchange(def.vhost, def.name)) {
-    if (auto same = check_equivalence(*existing, def); !same) return same.error();
+    const auto asked = routing::comparable_declare(*existing, def);
+    if (!asked) return asked.error();
+    if (auto same = check_equivalence(*existing, *asked); !same) return same.error();
     return true;
   }
   if (def.name.starts_with("amq.")) return reserved("exchange", def.name);

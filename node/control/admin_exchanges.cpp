@@ -9,7 +9,7 @@
 
 #include "cluster/metadata/walk.h"
 #include "cluster/transport/calls/call_args.h"
-#include "node/broker/routing/exchange_types.h"
+#include "node/broker/routing/holding.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
 #include "node/control/rates.h"
@@ -44,7 +44,10 @@ json::object exchange_row(const AdminCall& call, const metadata::ExchangeDef& de
                    {"arguments", table_json(def.arguments)},
                    {"policy", policy == nullptr ? "" : policy->name},
                    {"user_who_performed_action", def.user}};
-  if (def.type != broker::routing::kDelayedType) return row;
+  // The queue of an exchange that deduplicates holds its keys too, so its length is not that
+  // figure.
+  const auto holding = broker::routing::holding_of(def);
+  if (!holding.delays || holding.deduplicates) return row;
   const auto* queue = call.broker().catalogue().find_delay(def.vhost, def.name);
   const auto found = delayed.find({def.vhost, def.name});
   if (const auto here = queue == nullptr ? std::nullopt : delayed_here(call, *queue))

@@ -233,6 +233,9 @@ void put_exchange(const CallRef& call) {
       !read_flag(call, body, "internal", def.internal) || !read_arguments(call, body, def.arguments))
     return;
   if (def.name.size() > 255) return call->fail(400, "bad_request", "the name is longer than 255 bytes");
+  bool delayed = false;  // LavinMQ's API has a field for its argument
+  if (!read_flag(call, body, "delayed", delayed)) return;
+  if (delayed) def.arguments.set("x-delayed-exchange", FieldValue(true));
   const auto exists = broker::may_declare_exchange(call->broker(), {call->user}, def);
   if (!exists && exists.error().code == Errc::unsupported) return call->fail(400, "bad_request", exists.error().text);
   if (!exists) return call->fail(exists.error());

@@ -135,8 +135,8 @@ class Queues final : public QueueHost,
   Millis due_ms(const QueueEndpoint& queue, const MessageView& message) const override {
     return links_.owner.due_ms(queue, message);
   }
-  MessageKey key_of(const MessageView& message) const override {
-    return links_.owner.key_of(message);
+  MessageKey key_of(const QueueEndpoint& queue, const MessageView& message) const override {
+    return links_.owner.key_of(queue, message);
   }
   void want_delete(QueueEndpoint& queue, std::string_view) override {
     links_.owner.unused(queue.def().uid);

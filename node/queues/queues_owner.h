@@ -33,7 +33,7 @@ class QueuesOwner {
                            bool tell) = 0;
   /// As QueueHost::due_ms and key_of.
   virtual Millis due_ms(const QueueEndpoint& queue, const MessageView& message) const = 0;
-  virtual MessageKey key_of(const MessageView& message) const = 0;
+  virtual MessageKey key_of(const QueueEndpoint& queue, const MessageView& message) const = 0;
   /// Nobody needs the queue any more: it may be deleted.
   virtual void unused(metadata::QueueUid uid) = 0;
   /// Another member leads it from now on, and judges that.

@@ -2,6 +2,7 @@
 #include "cluster/metadata/equivalence.h"
 #include "node/access/access.h"
 #include "node/access/patterns.h"
+#include "node/broker/definitions/admission.h"
 #include "node/broker/definitions/definitions.h"
 #include "node/broker/definitions/json_values.h"
 #include "node/broker/definitions/parameters.h"
@@ -98,7 +99,9 @@ class Importer {
     if (!applied)
       return make_error(applied.error().code,
                         fmt::format("{}: {}", of.what(), applied.error().text));
-    if (applied->changed) commands_.push_back(std::move(command));
+    if (!applied->changed) return {};
+    if (auto admitted = check_admission(command, work_); !admitted) return named(of, admitted.error());
+    commands_.push_back(std::move(command));
     return {};
   }
   Error named(const Fields& of, const Error& error) const {

@@ -47,6 +47,21 @@ std::string line_about_confirms(std::string_view after) {
       after);
 }
 
+/// Nothing, unless the keys keep the policy from every type of queue that its apply-to names.
+std::string line_about_queue_types(const metadata::PolicyDef& policy,
+                                   const PolicyDefinition& definition) {
+  std::vector<std::string> reasons;
+  for (const metadata::QueueType type : kQueueTypes) {
+    if (!targets_queues(policy, type)) continue;
+    const auto keys = unsupported_keys(definition, type);
+    if (keys.empty()) return {};
+    reasons.push_back(fmt::format("{} queues do not support {}", metadata::queue_type_name(type),
+                                  fmt::join(keys, ", ")));
+  }
+  if (reasons.empty()) return {};
+  return fmt::format("it applies to no queue, because {}", fmt::join(reasons, ", and "));
+}
+
 std::string line_about(const metadata::PolicyDef& policy) {
   const auto definition = parse_policy_definition(policy.definition, policy.is_operator);
   if (!definition) return {};
@@ -54,7 +69,9 @@ std::string line_about(const metadata::PolicyDef& policy) {
   std::vector<std::string> lines;
   for (const auto& entry : *definition) {
     const std::string_view key(entry.key());
-    if (key.starts_with("federation-upstream")) keys.push_back(key);
+    if (key.starts_with("federation-upstream") || key == "consumer-disconnected-timeout" ||
+        (key == "x-message-deduplication" && policy.apply_to == "exchanges"))
+      keys.push_back(key);
     if (key == "confirm-after" && entry.value().is_string())
       if (std::string line = line_about_confirms(entry.value().get_string()); !line.empty())
         lines.push_back(std::move(line));
@@ -62,6 +79,8 @@ std::string line_about(const metadata::PolicyDef& policy) {
   if (!keys.empty())
     lines.push_back(fmt::format("{} {} no effect in this release", fmt::join(keys, ", "),
                                 keys.size() == 1 ? "has" : "have"));
+  if (std::string line = line_about_queue_types(policy, *definition); !line.empty())
+    lines.push_back(std::move(line));
   if (lines.empty()) return {};
   return fmt::format("policy '{}': {}", policy.name, fmt::join(lines, "; "));
 }

@@ -1,13 +1,13 @@
 #include "node/broker/policies/policy.h"
 
+#include <algorithm>
+#include <boost/json/serialize.hpp>
+#include <utility>
+
+#include "base/lenient_values.h"
 #include "cluster/metadata/argument_table.h"
 #include "node/broker/policies/queue_arguments.h"
 #include "node/queues/stream/stream_start.h"
-
-#include <boost/json/serialize.hpp>
-
-#include <algorithm>
-#include <utility>
 
 namespace warren::broker {
 
@@ -21,31 +21,6 @@ using metadata::queue_argument;
 using metadata::QueueArgument;
 using metadata::QueueDef;
 using metadata::QueueType;
-using Policies = std::map<std::string, PolicyDef, std::less<>>;
-
-bool targets(const PolicyDef& policy, QueueType type) {
-  const std::string& to = policy.apply_to;
-  if (to.empty() || to == "all" || to == "queues") return true;
-  switch (type) {
-    case QueueType::classic: return to == "classic_queues";
-    case QueueType::quorum: return to == "quorum_queues";
-    case QueueType::stream: return to == "streams";
-  }
-  return false;
-}
-
-bool targets_exchanges(const PolicyDef& policy) {
-  return policy.apply_to.empty() || policy.apply_to == "all" || policy.apply_to == "exchanges";
-}
-
-/// The first of the highest priority that `applies`, asked only where it could win.
-template <class Applies>
-const PolicyDef* choose(const Policies& policies, Applies applies) {
-  const PolicyDef* best = nullptr;
-  for (const auto& [name, policy] : policies)
-    if ((best == nullptr || policy.priority > best->priority) && applies(policy)) best = &policy;
-  return best;
-}
 
 PolicyDefinition definition_of(const PolicyDef* policy) {
   if (policy == nullptr) return {};
@@ -78,8 +53,8 @@ std::optional<std::int64_t> lower(std::optional<std::int64_t> a, std::optional<s
   return b ? std::min(*a, *b) : a;
 }
 
-/// The arguments of a queue together with its policies. What counts where both say something is in the
-/// table of arguments.
+/// The arguments of a queue together with its policies. What counts where both say something is in
+/// the table of arguments.
 class Together {
  public:
   Together(const QueueDef& queue, const AppliedPolicies& policies)
@@ -94,6 +69,12 @@ class Together {
   std::optional<std::string> word(const QueueArgument& row) const {
     const auto own = text_argument(queue_.arguments, row.name);
     return decided(row, own ? std::optional<std::string>(*own) : std::nullopt, policy_word(row));
+  }
+  std::optional<bool> boolean(const QueueArgument& row) const {
+    const FieldValue* own = queue_.arguments.find(row.name);
+    const value* theirs = policy(row.policy.name);
+    return decided(row, own == nullptr ? std::nullopt : lenient_bool(*own),
+                   theirs == nullptr ? std::nullopt : lenient_bool(*theirs));
   }
   std::optional<std::int64_t> policy_integer(const QueueArgument& row) const {
     return number(policy(row.policy.name));
@@ -139,24 +120,6 @@ constexpr const QueueArgument* kCopies[] = {
 
 }  // namespace
 
-AppliedPolicies choose_policies(const metadata::Vhost& vhost, const QueueDef& queue,
-                                access::Patterns& patterns) {
-  const auto applies = [&](const PolicyDef& policy) {
-    return targets(policy, queue.type) && patterns.matches(policy.pattern, queue.name) &&
-           suits_queue_type(definition_of(&policy), queue.type);
-  };
-  return {choose(vhost.policies, applies), choose(vhost.operator_policies, applies)};
-}
-
-AppliedPolicies choose_policies(const metadata::Vhost& vhost,
-                                const metadata::ExchangeDef& exchange,
-                                access::Patterns& patterns) {
-  const auto applies = [&](const PolicyDef& policy) {
-    return targets_exchanges(policy) && patterns.matches(policy.pattern, exchange.name);
-  };
-  return {choose(vhost.policies, applies), choose(vhost.operator_policies, applies)};
-}
-
 PolicyDefinition merge_policies(const PolicyDef* policy, const PolicyDef* operator_policy) {
   PolicyDefinition merged = definition_of(policy);
   for (auto& [name, theirs] : definition_of(operator_policy)) {
@@ -197,8 +160,8 @@ QueueSettings effective_settings(const QueueDef& queue, const PolicyDef* policy,
   out.dead_letter_exchange = together.word(queue_argument("x-dead-letter-exchange"));
   out.dead_letter_routing_key = together.word(queue_argument("x-dead-letter-routing-key"));
   out.retry = effective_retry(together);
-  const FieldValue* single =
-      queue.arguments.find(queue_argument("x-single-active-consumer").name);
+  out.deduplicates = together.boolean(queue_argument("x-message-deduplication")).value_or(false);
+  const FieldValue* single = queue.arguments.find(queue_argument("x-single-active-consumer").name);
   out.single_active = single != nullptr && single->as_bool().value_or(false);
   // Quorum queues need reject-publish for it, as in RabbitMQ.
   out.dead_letter_at_least_once =
@@ -219,8 +182,15 @@ std::optional<std::string> effective_alternate_exchange(const metadata::Exchange
   if (const auto own = text_argument(exchange.arguments, "alternate-exchange"))
     return std::string(*own);
   if (policies.policy == nullptr && policies.operator_policy == nullptr) return std::nullopt;
-  return text(merge_policies(policies.policy, policies.operator_policy)
-                  .if_contains("alternate-exchange"));
+  return text(
+      merge_policies(policies.policy, policies.operator_policy).if_contains("alternate-exchange"));
+}
+
+std::optional<std::int64_t> policy_number(const AppliedPolicies& policies, std::string_view key) {
+  if (policies.policy == nullptr && policies.operator_policy == nullptr) return std::nullopt;
+  const PolicyDefinition merged = merge_policies(policies.policy, policies.operator_policy);
+  const value* found = merged.if_contains(key);
+  return found == nullptr ? std::nullopt : lenient_integer(*found);
 }
 
 std::string queue_locator(const QueueDef& queue, const AppliedPolicies& policies) {
@@ -228,7 +198,8 @@ std::string queue_locator(const QueueDef& queue, const AppliedPolicies& policies
   // Its old words random and least-leaders mean balanced, as in RabbitMQ.
   if (const auto locator = together.word(queue_argument("x-queue-leader-locator")))
     return *locator == "client-local" ? "client-local" : "balanced";
-  return together.word(queue_argument("x-queue-master-locator")).value_or("");
+  const std::string master = together.word(queue_argument("x-queue-master-locator")).value_or("");
+  return master == "least-leaders" ? "balanced" : master;
 }
 
 CopyWishes effective_copies(const QueueDef& queue, const AppliedPolicies& policies) {
@@ -246,7 +217,8 @@ CopyWishes effective_copies(const QueueDef& queue, const AppliedPolicies& polici
     wish(n, row != ours);
     out.initial = out.copies && row == &queue_argument("x-initial-cluster-size");
   };
-  for (const QueueArgument* row : kCopies) wish_of(row, integer_argument(queue.arguments, row->name));
+  for (const QueueArgument* row : kCopies)
+    wish_of(row, integer_argument(queue.arguments, row->name));
   for (const QueueArgument* row : kCopies) wish_of(row, together.policy_integer(*row));
   // Policies for mirrors match quorum queues, too, and mean nothing there.
   const bool mirrored = queue.type != metadata::QueueType::quorum;
@@ -263,7 +235,8 @@ CopyWishes effective_copies(const QueueDef& queue, const AppliedPolicies& polici
   const std::string locator = queue_locator(queue, policies);
   if (!locator.empty() && locator != "client-local") out.leader_locator = "balanced";
   out.confirm_after = text(together.policy("confirm-after")).value_or("");
-  out.min_confirm_discs = static_cast<std::size_t>(number(together.policy("min-confirm-discs")).value_or(0));
+  out.min_confirm_discs =
+      static_cast<std::size_t>(number(together.policy("min-confirm-discs")).value_or(0));
   return out;
 }
 
@@ -272,8 +245,10 @@ StreamRetention effective_retention(const QueueDef& queue, const AppliedPolicies
   StreamRetention out;
   // The policy comes first, then what set_stream_retention_policy said, then the argument.
   constexpr const QueueArgument& kAge = queue_argument("x-max-age");
-  if (queue.kept_ms != 0 && !together.policy_word(kAge)) out.max_age_ms = queue.kept_ms;
-  else if (const auto age = together.word(kAge)) out.max_age_ms = parse_max_age_ms(*age).value_or(-1);
+  if (queue.kept_ms != 0 && !together.policy_word(kAge))
+    out.max_age_ms = queue.kept_ms;
+  else if (const auto age = together.word(kAge))
+    out.max_age_ms = parse_max_age_ms(*age).value_or(-1);
   const auto take = [&](const QueueArgument& row, std::int64_t& to) {
     to = together.integer(row).value_or(to);
   };

@@ -1,9 +1,8 @@
 #pragma once
-// Which policy applies to a queue or exchange, and what it makes of its settings together with the
+// What a policy makes of the settings of a queue or exchange, together with the
 // operator policy and the object's own arguments. Pure.
 
 #include "cluster/metadata/catalogue.h"
-#include "node/access/patterns.h"
 #include "node/broker/policies/policy_definition.h"
 #include "node/queues/queue/queue_settings.h"
 
@@ -19,13 +18,6 @@ struct AppliedPolicies {
   const metadata::PolicyDef* policy{nullptr};
   const metadata::PolicyDef* operator_policy{nullptr};
 };
-
-/// Of each kind exactly one applies: the highest priority among those whose pattern occurs in the
-/// name, whose apply-to fits, and whose keys the queue's type knows; of equals the first by name.
-AppliedPolicies choose_policies(const metadata::Vhost& vhost, const metadata::QueueDef& queue,
-                                access::Patterns& patterns);
-AppliedPolicies choose_policies(const metadata::Vhost& vhost, const metadata::ExchangeDef& exchange,
-                                access::Patterns& patterns);
 
 /// Both definitions in one: of limits the lower, of everything else the operator's.
 /// A definition that does not parse counts as empty: validation keeps those out of the catalogue.
@@ -47,6 +39,9 @@ inline QueueSettings effective_settings(const metadata::QueueDef& queue,
 /// Where messages go that an exchange cannot route: argument, else policy.
 std::optional<std::string> effective_alternate_exchange(const metadata::ExchangeDef& exchange,
                                                         const AppliedPolicies& policies);
+
+/// The number that the policies have under a key that no queue argument stands for.
+std::optional<std::int64_t> policy_number(const AppliedPolicies& policies, std::string_view key);
 
 /// How many copies of a queue are wanted and where; old ha-* policies are read as such wishes.
 struct CopyWishes {

@@ -1,16 +1,17 @@
 #include "node/broker/policies/policy_definition.h"
 
-#include "cluster/metadata/argument_table.h"
-#include "node/access/patterns.h"
-#include "node/queues/stream/stream_start.h"
-
-#include <boost/json/parse.hpp>
-#include <boost/json/serialize.hpp>
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
 #include <string_view>
 #include <vector>
+
+#include "base/lenient_values.h"
+#include "cluster/metadata/argument_table.h"
+#include "node/access/patterns.h"
+#include "node/queues/stream/stream_start.h"
 
 namespace warren::broker {
 
@@ -53,6 +54,7 @@ bool accepts(const Values& values, const value& v) {
 constexpr std::string_view kHaModes[] = {"all", "exactly", "nodes"};
 constexpr std::string_view kSyncModes[] = {"manual", "automatic"};
 constexpr std::string_view kPromotions[] = {"always", "when-synced"};
+constexpr std::string_view kPersistences[] = {"memory", "disk"};
 
 /// The keys that no argument of a queue stands for. All others are in the table of arguments.
 constexpr PolicyKey kKeys[] = {
@@ -67,6 +69,13 @@ constexpr PolicyKey kKeys[] = {
      "ha-promote-on-shutdown (always or when-synced)", Operators::decide},
     {"ha-promote-on-failure", kClassic, table::one_of(kPromotions),
      "ha-promote-on-failure (always or when-synced)", Operators::decide},
+    {"stream-filter-size-bytes", kEvery, table::number(Kind::positive, 16, 255),
+     "filter size. Valid range is 16-255"},
+    {"consumer-disconnected-timeout", kEvery, table::kCount, "consumer disconnected timeout"},
+    // For exchanges that deduplicate; check_cache() looks at the two numbers.
+    {"x-cache-size", kEvery, table::kAny, "cache size"},
+    {"x-cache-ttl", kEvery, table::kAny, "cache TTL"},
+    {"x-cache-persistence", kEvery, table::one_of(kPersistences), "cache persistence"},
     {"federation-upstream", kEvery, table::kText, "federation upstream name"},
     {"federation-upstream-set", kEvery, table::kText, "federation upstream set name"},
     {"federation-upstream-pattern", kEvery, table::kText, "federation upstream pattern"},
@@ -94,12 +103,14 @@ Result<void> check_mirroring(const PolicyDefinition& definition) {
   if (mode == nullptr) {
     for (const auto& [name, unused] : definition)
       if (std::string_view(name).starts_with("ha-"))
-        return refused("ha-mode must be specified to specify ha-params, ha-sync-mode or "
-                       "ha-promote-on-shutdown");
+        return refused(
+            "ha-mode must be specified to specify ha-params, ha-sync-mode or "
+            "ha-promote-on-shutdown");
     return {};
   }
   const std::string_view word = mode->get_string();
-  if (word == "all" && params != nullptr) return refused("ha-mode=\"all\" does not take parameters");
+  if (word == "all" && params != nullptr)
+    return refused("ha-mode=\"all\" does not take parameters");
   if (word == "exactly" && (params == nullptr || !accepts(table::kSize, *params)))
     return refused(fmt::format("ha-mode=\"exactly\" takes an integer, {} given",
                                params == nullptr ? "none" : boost::json::serialize(*params)));
@@ -113,13 +124,31 @@ Result<void> check_mirroring(const PolicyDefinition& definition) {
   return {};
 }
 
+/// The deduplication plugin takes its numbers as text, too.
+Result<void> check_cache(const PolicyDefinition& definition) {
+  for (const char* name : {"x-cache-size", "x-cache-ttl"})
+    if (const value* v = definition.if_contains(name); v && lenient_integer(*v).value_or(0) < 1)
+      return refused(fmt::format("{} is not a valid {} ({})", boost::json::serialize(*v),
+                                 find_key(name)->noun, name));
+  return {};
+}
+
+/// A key with its value as RabbitMQ prints it: {<<"key">>,<<"text">>}.
+std::string erlang_entry(std::string_view name, const value& v) {
+  constexpr std::size_t kShownBytes = 200;
+  const std::string shown = boost::json::serialize(v).substr(0, kShownBytes);
+  return fmt::format("{{<<\"{}\">>,{}}}", name.substr(0, kShownBytes),
+                     v.is_string() ? "<<" + shown + ">>" : shown);
+}
+
 Result<void> check_federation(const PolicyDefinition& definition) {
   int found = 0;
   for (const auto& [name, unused] : definition)
     found += std::string_view(name).starts_with("federation-upstream") ? 1 : 0;
   if (found < 2) return {};
-  return refused("cannot specify federation-upstream, federation-upstream-set or "
-                 "federation-upstream-pattern together");
+  return refused(
+      "cannot specify federation-upstream, federation-upstream-set or "
+      "federation-upstream-pattern together");
 }
 
 }  // namespace
@@ -131,15 +160,15 @@ Result<PolicyDefinition> parse_policy_definition(std::string_view json, bool is_
   auto* object = parsed.if_object();
   if (object == nullptr) return refused("policy definition is not a JSON object");
   if (object->empty()) return refused("no policy provided");
-  std::vector<std::string_view> unknown;  // a key may be ""
-  for (const auto& [name, unused] : *object) {
+  std::vector<std::string> unknown;
+  for (const auto& [name, v] : *object) {
     const PolicyKey* key = find_key({name.data(), name.size()});
     if (key == nullptr || (is_operator && key->operators == Operators::refused))
-      unknown.emplace_back(name.data(), name.size());
+      unknown.push_back(erlang_entry({name.data(), name.size()}, v));
   }
   if (!unknown.empty())
-    return refused(fmt::format("not recognised {}policy settings: {}",
-                               is_operator ? "operator " : "", fmt::join(unknown, ", ")));
+    return refused(fmt::format("[{}] are not recognised policy settings{}", fmt::join(unknown, ","),
+                               is_operator ? " for an operator policy" : ""));
   for (const auto& [name, v] : *object) {
     const PolicyKey* key = find_key({name.data(), name.size()});
     if (!accepts(key->values, v))
@@ -147,6 +176,7 @@ Result<PolicyDefinition> parse_policy_definition(std::string_view json, bool is_
                                  key->name));
   }
   if (auto ok = check_mirroring(*object); !ok) return ok.error();
+  if (auto ok = check_cache(*object); !ok) return ok.error();
   if (auto ok = check_federation(*object); !ok) return ok.error();
   return std::move(*object);
 }
@@ -165,18 +195,41 @@ Result<void> validate_policy(const metadata::PolicyDef& policy) {
   return {};
 }
 
-Result<void> check_policy_flags(const metadata::PolicyDef& policy, const metadata::Catalogue& catalogue) {
+Result<void> check_policy_flags(const metadata::PolicyDef& policy,
+                                const metadata::Catalogue& catalogue) {
   if (catalogue.has_flag("min_confirm_discs")) return {};
   const auto definition = parse_policy_definition(policy.definition, policy.is_operator);
   if (!definition || !definition->contains("min-confirm-discs")) return {};
-  return refused(fmt::format("policy '{}': min-confirm-discs needs the feature flag min_confirm_discs", policy.name));
+  return refused(fmt::format(
+      "policy '{}': min-confirm-discs needs the feature flag min_confirm_discs", policy.name));
+}
+
+std::vector<std::string_view> unsupported_keys(const PolicyDefinition& definition, QueueType type) {
+  std::vector<std::string_view> names;
+  for (const auto& [name, unused] : definition)
+    if (const PolicyKey* key = find_key({name.data(), name.size()});
+        key && !includes(key->types, type))
+      names.emplace_back(name.data(), name.size());
+  return names;
 }
 
 bool suits_queue_type(const PolicyDefinition& definition, QueueType type) {
-  return std::all_of(definition.begin(), definition.end(), [&](const auto& entry) {
-    const PolicyKey* key = find_key({entry.key().data(), entry.key().size()});
-    return key == nullptr || includes(key->types, type);
-  });
+  return unsupported_keys(definition, type).empty();
+}
+
+bool targets_queues(const metadata::PolicyDef& policy, QueueType type) {
+  const std::string& to = policy.apply_to;
+  if (to.empty() || to == "all" || to == "queues") return true;
+  switch (type) {
+    case QueueType::classic: return to == "classic_queues";
+    case QueueType::quorum: return to == "quorum_queues";
+    case QueueType::stream: return to == "streams";
+  }
+  return false;
+}
+
+bool targets_exchanges(const metadata::PolicyDef& policy) {
+  return policy.apply_to.empty() || policy.apply_to == "all" || policy.apply_to == "exchanges";
 }
 
 bool is_limit_key(std::string_view key) {

@@ -8,6 +8,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace warren::broker {
 
@@ -31,6 +32,15 @@ Result<void> check_policy_flags(const metadata::PolicyDef& policy, const metadat
 /// False when the definition holds a key that queues of this type do not know: such a policy does not
 /// apply to them at all.
 bool suits_queue_type(const PolicyDefinition& definition, metadata::QueueType type);
+/// Those keys. The views point into the definition.
+std::vector<std::string_view> unsupported_keys(const PolicyDefinition& definition,
+                                               metadata::QueueType type);
+
+inline constexpr metadata::QueueType kQueueTypes[] = {
+    metadata::QueueType::classic, metadata::QueueType::quorum, metadata::QueueType::stream};
+/// Whether the policy's apply-to includes queues of this type, or exchanges.
+bool targets_queues(const metadata::PolicyDef& policy, metadata::QueueType type);
+bool targets_exchanges(const metadata::PolicyDef& policy);
 
 /// How two values of one key become one: the lower limit wins.
 bool is_limit_key(std::string_view key);

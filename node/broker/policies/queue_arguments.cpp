@@ -1,5 +1,6 @@
 #include "node/broker/policies/queue_arguments.h"
 
+#include "base/lenient_values.h"
 #include "cluster/metadata/argument_table.h"
 #include "cluster/metadata/equivalence.h"
 #include "node/queues/stream/stream_start.h"
@@ -51,7 +52,9 @@ Finding check_text(const Values& values, const FieldValue& value) {
 Finding check_value(const Values& values, const FieldValue& value) {
   switch (values.kind) {
     case Kind::any: return std::nullopt;
-    case Kind::boolean: return value.as_bool() ? std::nullopt : unacceptable(value);
+    case Kind::boolean:
+      return (values.also_as_text ? lenient_bool(value) : value.as_bool()) ? std::nullopt
+                                                                           : unacceptable(value);
     case Kind::integer:
     case Kind::not_negative:
     case Kind::positive: return check_number(values, value);
@@ -143,6 +146,11 @@ Result<void> validate_queue_arguments(const QueueDef& def) {
       metadata::kSegmentBytesMax)
     return make_error(Errc::invalid_argument,
                       "Exceeded max value for x-stream-max-segment-size-bytes");
+  // RabbitMQ's text has two spaces. Other types of queues ignore the argument there.
+  const FieldValue* filter = def.arguments.find("x-stream-filter-size-bytes");
+  if (filter != nullptr && def.type == QueueType::stream)
+    if (const std::int64_t bytes = filter->as_int().value_or(0); bytes < 16 || bytes > 255)
+      return make_error(Errc::invalid_argument, "Invalid value for  x-stream-filter-size-bytes");
   return check_properties(def);
 }
 

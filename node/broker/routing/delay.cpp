@@ -35,10 +35,10 @@ std::uint64_t whole_number(const HeaderField& field) {
 
 std::uint32_t delay_of(std::string_view headers) { return milliseconds_of(headers, kDelayHeader); }
 
-std::string_view key_of(std::string_view headers) {
+std::string_view key_of(std::string_view headers, std::string_view name) {
   amqp::RawPair pair;
   while (amqp::take_pair(headers, pair))
-    if (pair.name == kKeyHeader) return pair.value.tag == 'V' ? std::string_view() : pair.bytes;
+    if (pair.name == name) return pair.value.tag == 'V' ? std::string_view() : pair.bytes;
   return {};
 }
 

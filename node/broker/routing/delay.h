@@ -20,6 +20,6 @@ std::uint32_t delay_of(std::string_view headers);
 std::uint32_t milliseconds_of(std::string_view headers, std::string_view name);
 
 /// The type and bytes of the header that tells duplicates; "" = there is none.
-std::string_view key_of(std::string_view headers);
+std::string_view key_of(std::string_view headers, std::string_view name = kKeyHeader);
 
 }  // namespace warren::broker::routing

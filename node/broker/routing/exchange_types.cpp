@@ -4,12 +4,12 @@
 #include "node/broker/routing/fanout.h"
 #include "node/broker/routing/hashing.h"
 #include "node/broker/routing/headers.h"
+#include "node/broker/routing/holding.h"
 #include "node/broker/routing/random.h"
 #include "node/broker/routing/topic.h"
 
 #include <algorithm>
 #include <array>
-#include <limits>
 
 namespace warren::broker::routing {
 
@@ -60,21 +60,6 @@ Result<void> validate_hash(const metadata::ExchangeDef& def) {
                  "': expected message_id, correlation_id or timestamp");
 }
 
-/// The keys that the exchange remembers are in its memory.
-Result<void> validate_cache(const metadata::ExchangeDef& def) {
-  constexpr std::int64_t kMost = 1'000'000;
-  const FieldValue* size = def.arguments.find("x-cache-size");
-  const FieldValue* ttl = def.arguments.find("x-cache-ttl");
-  const auto in = [](const FieldValue* value, std::int64_t most) {
-    const auto number = value == nullptr ? std::nullopt : value->as_int();
-    return number && *number >= 1 && *number <= most;
-  };
-  if (!in(size, kMost)) return refused("Invalid argument, 'x-cache-size' must be an integer from 1 to 1000000");
-  if (ttl != nullptr && !in(ttl, std::numeric_limits<std::uint32_t>::max()))
-    return refused("Invalid argument, 'x-cache-ttl' must be an integer from 1 to 4294967295");
-  return {};
-}
-
 constexpr std::array<ExchangeType, 10> kTypes{{
     {"direct", "AMQP direct exchange, as per the AMQP specification"},
     {"fanout", "AMQP fanout exchange, as per the AMQP specification"},
@@ -113,7 +98,7 @@ Result<void> validate_exchange(const metadata::ExchangeDef& def) {
   const auto type = routing_type(def);
   if (def.type == kDelayedType && !routes(type))
     return refused("Invalid argument, 'x-delayed-type' must be an existing exchange type");
-  if (def.type == kDeduplicatingType) return validate_cache(def);
+  if (auto valid = validate_holding(def); !valid) return valid;
   return type == "x-consistent-hash" ? validate_hash(def) : Result<void>{};
 }
 

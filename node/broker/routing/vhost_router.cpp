@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "node/broker/routing/delay.h"
+#include "node/broker/routing/holding.h"
 #include "node/broker/routing/key_table.h"
 #include "node/broker/routing/matcher.h"
 
@@ -36,6 +37,8 @@ struct Exchange {
   std::optional<std::string> alternate;
   std::unique_ptr<Matcher> matcher;
   QueueUid delay{0};  // holds messages back; 0 = nothing does
+  Holding holding;    // which messages that queue takes
+  std::string key_header;
   std::map<DestId, std::uint32_t> to_exchanges;  // bindings to other exchanges, counted
   std::size_t bindings{0};
   std::uint64_t beyond_key_at{0};  // version for which beyond_key was computed
@@ -196,6 +199,7 @@ void VhostRouter::put_exchange(const metadata::ExchangeDef& def,
     x->matcher = make_matcher(def);
   }
   x->def = def;
+  x->holding = holding_of(def);
   x->alternate = unless_default(std::move(alternate));
 }
 
@@ -219,11 +223,12 @@ void VhostRouter::set_alternate(std::string_view exchange, std::optional<std::st
   x->alternate = std::move(alternate);
 }
 
-void VhostRouter::set_delay(std::string_view exchange, QueueUid uid) {
+void VhostRouter::set_delay(std::string_view exchange, QueueUid uid, const FieldTable& arguments) {
   Exchange* x = t_->find_exchange(exchange);
   if (x == nullptr || x->delay == uid) return;
   ++t_->version;
   x->delay = uid;
+  x->key_header = key_header_of(arguments);
 }
 
 void VhostRouter::put_queue(std::string_view name, QueueUid uid) {
@@ -294,12 +299,14 @@ Routed VhostRouter::route(std::string_view exchange, std::string_view routing_ke
   const bool internal = t.exchanges[t.destinations[*start].exchange - 1]->def.internal;
   const RouteInput input{routing_key, extra_keys, headers, properties};
   const bool may_hold = hold != Hold::none && !headers.empty();
-  const bool delayed = may_hold && delay_of(headers) != 0;
-  const bool keyed = may_hold && !key_of(headers).empty();
+  const auto holds = [headers](const Exchange& x) {
+    return (x.holding.delays && delay_of(headers) != 0) ||
+           (x.holding.deduplicates && !key_of(headers, x.key_header).empty());
+  };
   bool held = false;
   for (std::size_t i = 0; i < t.work.size(); ++i) {
     const Exchange& x = *t.exchanges[t.work[i] - 1];
-    if (x.delay != 0 && (i != 0 || hold != Hold::behind) && (x.def.type == kDelayedType ? delayed : keyed)) {
+    if (x.delay != 0 && may_hold && (i != 0 || hold != Hold::behind) && holds(x)) {
       out.push_back(x.delay);
       held = true;
       continue;

@@ -66,7 +66,8 @@ class VhostRouter {
   /// Removes a queue; its bindings go by their own unbind().
   void drop_queue(std::string_view name);
   /// The queue that takes the exchange's messages first that have a delay, or a key of de-duplication; 0 = none.
-  void set_delay(std::string_view exchange, QueueUid uid);
+  /// `arguments` are that queue's: they may name the header with the key.
+  void set_delay(std::string_view exchange, QueueUid uid, const FieldTable& arguments = {});
   /// Adds a binding. Repeat: no effect. Requires: the source was put before.
   void bind(const metadata::BindingDef& def);
   void unbind(const metadata::BindingDef& def);

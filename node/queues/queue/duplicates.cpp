@@ -19,9 +19,20 @@ LogIndex Dispatcher::as_safe_as_all() {
   return ledger_.last_index();
 }
 
-/// While keys are still read, publishes wait, in their order.
+/// While keys are still read, publishes wait, in their order. A policy may turn deduplication on or
+/// off at any time: the next publish notices that, and has the keys of the queue's messages read.
 bool Dispatcher::holds_up(PublishBatch& batch, std::span<const RecordRef> records) {
-  if (!reading_ || reading_->unread.end == 0 || !settings_->deduplicates) return false;
+  if (!reading_ && !settings_->deduplicates) [[likely]]
+    return false;
+  if (!reading_) {
+    reading_ = std::make_unique<Reading>();
+    begin_reading_again();
+    wants_pump_ = true;
+  }
+  if (reading_->held_up.empty()) {
+    if (!settings_->deduplicates && !settings_->delays) reading_.reset();
+    if (!settings_->deduplicates || reading_->unread.end == 0) return false;
+  }
   reading_->held_up.push_back({PublishBatchRef(&batch), {records.begin(), records.end()}});
   return true;
 }
@@ -36,7 +47,7 @@ std::vector<RecordRef> Dispatcher::without_duplicates(const PublishBatch& batch,
   std::vector<RecordRef> left;
   std::set<MessageKey> here;
   for (const RecordRef& record : records) {
-    const MessageKey key = host_.key_of(MessageView(batch.block->data() + record.offset));
+    const MessageKey key = host_.key_of(queue_, MessageView(batch.block->data() + record.offset));
     if (key == MessageKey() || (!ledger_.repeats().keys().contains(key) && here.insert(key).second))
       left.push_back(record);
   }
@@ -47,6 +58,7 @@ std::vector<RecordRef> Dispatcher::without_duplicates(const PublishBatch& batch,
 
 /// A message without its body: it stays when the message has gone to its queues.
 void Dispatcher::remember(const MessageView& m) {
+  if (host_.key_of(queue_, m) == MessageKey()) return;  // it was here for its delay alone
   RecordHeader header = m.header();
   header.body_size = 0;
   header.flags |= kRemembered;

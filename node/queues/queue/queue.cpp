@@ -294,7 +294,6 @@ void Queue::set_paused(bool paused) {
 void Queue::apply_settings(QueueSettings settings) {
   settings.max_priority = settings_->max_priority;
   settings.single_active = settings_->single_active;
-  settings.deduplicates = settings_->deduplicates;  // else it would have to read all messages now
   const bool new_lease = settings.expires_ms != settings_->expires_ms;
   settings_ = KeptSettings(std::move(settings));
   dispatcher_.settings_changed(new_lease);

@@ -422,7 +422,7 @@ class QueueHost {
   /// that is kept: through the exchange that held it back.
   virtual Millis due_ms(const QueueEndpoint&, const MessageView&) const { return 0; }
   /// What makes a message equal to another for queues that deduplicate; MessageKey() = nothing.
-  virtual MessageKey key_of(const MessageView&) const { return {}; }
+  virtual MessageKey key_of(const QueueEndpoint&, const MessageView&) const { return {}; }
   /// QueueStats may have changed. Told once; then not before Queue::looked_at().
   virtual void figures_changed(metadata::QueueUid) {}
   /// The queue's life is over: last consumer of an auto-delete queue went, or x-expires passed.

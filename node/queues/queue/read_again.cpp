@@ -19,7 +19,7 @@ void Dispatcher::note(const MessageView& m, Position p) {
   else if (settings_->delays)
     delays()->index.push({host_.due_ms(queue_, m), p});
   if (!settings_->deduplicates) return;
-  if (const MessageKey key = host_.key_of(m); key != MessageKey())
+  if (const MessageKey key = host_.key_of(queue_, m); key != MessageKey())
     ledger_.repeats().keys().add(key, p);
 }
 

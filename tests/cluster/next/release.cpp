@@ -20,6 +20,9 @@ constexpr FeatureFlag kFlags[] = {
 #endif
     {"drop_unroutable_metric", required, ""},
     {"empty_basic_get_metric", required, ""},
+#if !WARREN_TEST_EARLIER
+    {"extended_arguments", stable, ""},
+#endif
     {"implicit_default_bindings", required, ""},
     {"maintenance_mode_status", required, ""},
 #if !WARREN_TEST_EARLIER

@@ -402,7 +402,7 @@ TEST(Definitions, POL07_refusals_name_the_object) {
       {R"({"policies":[{"name":"p","vhost":"/","pattern":"(","definition":{"max-length":1}}]})",
        "policy 'p' in vhost '/': pattern"},
       {R"({"policies":[{"name":"p","vhost":"/","pattern":"x","definition":{"bogus":1}}]})",
-       "policy 'p' in vhost '/': not recognised policy settings: bogus"},
+       "policy 'p' in vhost '/': [{<<\"bogus\">>,1}] are not recognised policy settings"},
       {R"({"parameters":[{"name":"limits","vhost":"/","component":"vhost-limits","value":{"a":1}}]})",
        "parameter 'limits' in vhost '/': unknown vhost limit 'a'"},
       {R"({"bindings":[{"source":"x","vhost":"nope","destination":"q"}]})",

@@ -4,6 +4,8 @@
 
 #include <gtest/gtest.h>
 
+#include "node/broker/policies/policy_index.h"
+
 namespace warren::broker {
 namespace {
 
@@ -33,6 +35,11 @@ QueueDef queue(std::string name, QueueType type = QueueType::classic) {
   def.name = std::move(name);
   def.type = type;
   return def;
+}
+template <class Object>
+AppliedPolicies choose_policies(const metadata::Vhost& vhost, const Object& object) {
+  NullLogger log;
+  return PolicyIndex(log).choose(vhost, object);
 }
 template <class Value>
 QueueDef queue_with(const char* argument, Value value, QueueType type = QueueType::classic) {
@@ -67,8 +74,9 @@ TEST(Policy, POL05_bad_definitions_are_named) {
   const std::pair<const char*, const char*> cases[] = {
       {"{}", "no policy provided"},
       {"[]", "policy definition is not a JSON object"},
-      {R"({"":1})", "not recognised policy settings: "},
-      {R"({"bogus":1,"max-length":5,"foo":1})", "not recognised policy settings: bogus, foo"},
+      {R"({"":1})", R"([{<<"">>,1}] are not recognised policy settings)"},
+      {R"({"bogus":1,"max-length":5,"foo":"bar"})",
+       R"([{<<"bogus">>,1},{<<"foo">>,<<"bar">>}] are not recognised policy settings)"},
       {R"({"message-ttl":-1})", "-1 is not a valid message TTL (message-ttl)"},
       {R"({"message-ttl":"a"})", "\"a\" is not a valid message TTL (message-ttl)"},
       {R"({"message-ttl":1.5})", "1.5E0 is not a valid message TTL (message-ttl)"},
@@ -121,7 +129,6 @@ TEST(Policy, POL01_validate_looks_at_everything) {
 
 TEST(Policy, POL01_one_applies_the_highest_that_fits) {
   metadata::Vhost vhost;
-  access::Patterns patterns;
   const auto add = [&](PolicyDef def) { vhost.policies[def.name] = def; };
   add(policy("low", R"({"max-length":1})", 1));
   add(policy("a-tie", R"({"max-length":2})", 5, "^q"));
@@ -129,18 +136,18 @@ TEST(Policy, POL01_one_applies_the_highest_that_fits) {
   add(policy("exchanges", R"({"alternate-exchange":"x"})", 9, ".*", "exchanges"));
   add(policy("quorum", R"({"max-length":4})", 7, ".*", "quorum_queues"));
   vhost.operator_policies["op"] = op("op", R"({"max-length":9})", -5);
-  EXPECT_EQ(choose_policies(vhost, queue("q1"), patterns).policy->name, "a-tie");
-  EXPECT_EQ(choose_policies(vhost, queue("other"), patterns).policy->name, "low");
-  EXPECT_EQ(choose_policies(vhost, queue("q1", QueueType::quorum), patterns).policy->name,
+  EXPECT_EQ(choose_policies(vhost, queue("q1")).policy->name, "a-tie");
+  EXPECT_EQ(choose_policies(vhost, queue("other")).policy->name, "low");
+  EXPECT_EQ(choose_policies(vhost, queue("q1", QueueType::quorum)).policy->name,
             "quorum");
-  EXPECT_EQ(choose_policies(vhost, queue("q1"), patterns).operator_policy->name, "op");
+  EXPECT_EQ(choose_policies(vhost, queue("q1")).operator_policy->name, "op");
   metadata::ExchangeDef exchange;
   exchange.name = "q1";
-  EXPECT_EQ(choose_policies(vhost, exchange, patterns).policy->name, "exchanges");
-  EXPECT_EQ(effective_alternate_exchange(exchange, choose_policies(vhost, exchange, patterns)),
+  EXPECT_EQ(choose_policies(vhost, exchange).policy->name, "exchanges");
+  EXPECT_EQ(effective_alternate_exchange(exchange, choose_policies(vhost, exchange)),
             "x");
   exchange.arguments.set("alternate-exchange", "own");
-  EXPECT_EQ(effective_alternate_exchange(exchange, choose_policies(vhost, exchange, patterns)),
+  EXPECT_EQ(effective_alternate_exchange(exchange, choose_policies(vhost, exchange)),
             "own");
 }
 
@@ -162,7 +169,7 @@ TEST(Policy, POL03_a_key_unknown_to_the_queue_type_keeps_the_policy_off) {
       {R"({"queue-version":1})", true, true, true},
       {R"({"ha-mode":"all"})", true, false, false},
       {R"({"alternate-exchange":"x"})", true, true, true},
-      {R"({"queue-leader-locator":"balanced"})", false, true, true},
+      {R"({"queue-leader-locator":"balanced"})", true, true, true},  // since 4.0
       {R"({"queue-master-locator":"random"})", true, false, false},
       {R"({"federation-upstream-set":"all"})", true, true, true},
       {R"({"max-age":"1h"})", false, false, true},
@@ -171,12 +178,11 @@ TEST(Policy, POL03_a_key_unknown_to_the_queue_type_keeps_the_policy_off) {
       {R"({"initial-cluster-size":1})", false, false, true},
       {R"({"max-length":3,"overflow":"drop-head","delivery-limit":1})", false, true, false},
   };
-  access::Patterns patterns;
   for (const Case& c : cases) {
     metadata::Vhost vhost;
     vhost.policies["p"] = policy("p", c.definition);
     const auto applies = [&](QueueType type) {
-      return choose_policies(vhost, queue("q", type), patterns).policy != nullptr;
+      return choose_policies(vhost, queue("q", type)).policy != nullptr;
     };
     EXPECT_EQ(applies(QueueType::classic), c.classic) << c.definition;
     EXPECT_EQ(applies(QueueType::quorum), c.quorum) << c.definition;

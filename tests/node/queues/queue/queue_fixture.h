@@ -171,7 +171,9 @@ class FakeHost final : public QueueHost {
     return static_cast<Millis>(m.timestamp_ms() + (m.expiration_ms() == kNoExpiration ? 0 : m.expiration_ms()));
   }
   /// The priority stands for the key.
-  MessageKey key_of(const MessageView& m) const override { return {m.priority(), 0}; }
+  MessageKey key_of(const QueueEndpoint&, const MessageView& m) const override {
+    return {m.priority(), 0};
+  }
   Millis remembered_for{1'000'000};
   void want_delete(QueueEndpoint&, std::string_view) override { ++deletes_wanted; }
   QueuePages* pages() override { return scratch; }

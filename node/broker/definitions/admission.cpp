@@ -1,0 +1,103 @@
+#include "node/broker/definitions/admission.h"
+
+#include <fmt/format.h>
+
+#include <string>
+#include <string_view>
+#include <variant>
+
+#include "base/json_limits.h"
+#include "node/broker/definitions/json_values.h"
+#include "node/broker/policies/policy_definition.h"
+#include "node/broker/routing/delay.h"
+#include "node/broker/routing/holding.h"
+
+namespace warren::broker {
+
+namespace {
+
+/// Whether a member of an earlier release would find the entry invalid. It would then take the
+/// whole policy for empty, and the queues that it leads would lose their limits.
+bool is_extended_entry(std::string_view key, const boost::json::value& value, bool is_operator) {
+  if (key == "queue-version") return is_operator;
+  if (key == "initial-cluster-size") return value == 0;
+  if (key == "queue-leader-locator") return value == "min-masters";
+  if (key == "queue-master-locator") return value == "balanced" || value == "least-leaders";
+  return key.starts_with("x-") || key == "stream-filter-size-bytes" ||
+         key == "consumer-disconnected-timeout";
+}
+
+class Admission {
+ public:
+  explicit Admission(const metadata::Catalogue& catalogue) : catalogue_(catalogue) {}
+
+  template <class Other>
+  Result<void> operator()(const Other&) const {
+    return {};
+  }
+
+  Result<void> operator()(const metadata::PutPolicy& put) const {
+    if (catalogue_.has_flag(kExtendedArgumentsFlag)) return {};
+    const auto definition = parse_policy_definition(put.def.definition, put.def.is_operator);
+    if (!definition) return {};
+    for (const auto& entry : *definition)
+      if (is_extended_entry(entry.key(), entry.value(), put.def.is_operator))
+        return needs_flag(fmt::format("{} in policy '{}'", to_text(entry.key()), put.def.name));
+    return {};
+  }
+
+  Result<void> operator()(const metadata::PutParameter& put) const {
+    if (put.def.value.size() > kObjectBytesMax) return too_large("parameter", put.def.name);
+    const auto value = parse_json(put.def.value);
+    if (!value || json_depth(*value) <= kValueDepthMax) return {};
+    return make_error(Errc::invalid_argument,
+                      fmt::format("the value of parameter '{}' is nested deeper than {} levels",
+                                  put.def.name, kValueDepthMax));
+  }
+
+  Result<void> operator()(const metadata::DeclareExchange& declare) const {
+    const metadata::ExchangeDef& def = declare.def;
+    const routing::Holding holding = routing::holding_of(def);
+    const bool own_header =
+        holding.deduplicates && routing::key_header_of(def.arguments) != routing::kKeyHeader;
+    if ((holding.by_argument || own_header) && !catalogue_.has_flag(kExtendedArgumentsFlag))
+      return needs_flag(
+          fmt::format("delay or deduplication by the arguments of exchange '{}'", def.name));
+    return check_size("arguments of exchange", def.name, def.arguments);
+  }
+
+  Result<void> operator()(const metadata::DeclareQueue& declare) const {
+    return check_size("arguments of queue", declare.def.name, declare.def.arguments);
+  }
+
+  Result<void> operator()(const metadata::Bind& bind) const {
+    return check_size("arguments of the binding to", bind.def.destination, bind.def.arguments);
+  }
+
+ private:
+  static Error needs_flag(const std::string& what) {
+    return make_error(Errc::invalid_argument,
+                      fmt::format("{} needs the feature flag {}, which is not enabled", what,
+                                  kExtendedArgumentsFlag));
+  }
+  static Error too_large(std::string_view what, std::string_view name) {
+    return make_error(Errc::invalid_argument,
+                      fmt::format("{} '{}': more than {} bytes", what, name, kObjectBytesMax));
+  }
+  static Result<void> check_size(std::string_view what, std::string_view name,
+                                 const FieldTable& arguments) {
+    if (arguments.empty() || arguments.encode().size() <= kObjectBytesMax) return {};
+    return too_large(what, name);
+  }
+
+  const metadata::Catalogue& catalogue_;
+};
+
+}  // namespace
+
+Result<void> check_admission(const metadata::Command& command,
+                             const metadata::Catalogue& catalogue) {
+  return std::visit(Admission(catalogue), command);
+}
+
+}  // namespace warren::broker
