@@ -28,7 +28,7 @@ bool only_reads(std::string_view method, const json::object& args) {
       "force_boot_losses"};
   // clang-format on
   // Other methods ignore `dry_run`, which the body of an HTTP request may hold all the same.
-  if (method == "import_definitions" || method == "force_recover")
+  if (method == "import_definitions" || method == "force_recover" || method == "repair_queue")
     return transport::flag_arg(args, "dry_run");
   return methods.contains(method) || method.starts_with("list_") || method.starts_with("check_") ||
          method.starts_with("await_") || method.starts_with("is_") || method.ends_with("_status");
