@@ -10,7 +10,7 @@
 
 namespace warren::replica {
 
-/// The group that replicates the catalogue.
+/// The group that replicates the catalogue. Queues' uids are below, uids for snapshots under way above.
 inline constexpr storage::GroupUid kMetadataGroup = storage::GroupUid{1} << 62;
 
 /// Best effort: a frame may be lost with its stream, never changed. Never blocks, never calls back.

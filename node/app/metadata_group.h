@@ -18,8 +18,7 @@ namespace warren::server {
 
 class DataRepair;
 
-/// Queues' uids are below, uids for snapshots under way above.
-inline constexpr storage::GroupUid kMetadataGroup = storage::GroupUid{1} << 62;
+using replica::kMetadataGroup;
 
 struct GroupOptions {
   raft::NodeId self{1};
