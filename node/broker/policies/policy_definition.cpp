@@ -154,7 +154,7 @@ Result<void> check_federation(const PolicyDefinition& definition) {
 }  // namespace
 
 Result<PolicyDefinition> parse_policy_definition(std::string_view json, bool is_operator) {
-  boost::json::error_code error;
+  boost::system::error_code error;
   value parsed = boost::json::parse({json.data(), json.size()}, error);
   if (error) return refused(fmt::format("policy definition is not JSON: {}", error.message()));
   auto* object = parsed.if_object();
