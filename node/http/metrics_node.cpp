@@ -223,6 +223,13 @@ void put_links(MetricsText& text, server::Node& node) {
     for (const std::size_t lane : peer.unsent_bytes) waiting += lane;
     return number(waiting);
   });
+  text.family("warren_link_sent_bytes_total", counter,
+              "Bytes sent to this member, by the connection that carried them");
+  for (const auto& peer : peers)
+    for (const auto carrier : {transport::Carrier::grpc, transport::Carrier::direct})
+      text.series(
+          labels({{"peer", peer.peer.node_name}, {"carrier", transport::carrier_name(carrier)}}),
+          number(peer.bytes_sent_over[static_cast<std::size_t>(carrier)]));
 }
 
 }  // namespace
