@@ -89,7 +89,7 @@ json::array listeners_json(const Node& node) {
   if (node.app() != nullptr)
     for (const auto& listener : node.app()->ports().listeners())
       add(listener->interface(), listener->port(), listener->tls() ? "amqp/ssl" : "amqp",
-          listener->tls() ? "AMQP 0-9-1 and AMQP 1.0 over TLS" : "AMQP 0-9-1 and AMQP 1.0");
+          listener->tls() ? "AMQP 0-9-1 over TLS" : "AMQP 0-9-1");
   for (const auto& plugin : node.plugin_listeners)
     add(plugin.interface, plugin.port, plugin.protocol.c_str(), plugin.purpose.c_str());
   const std::string& own = node.settings().cluster.dist_address;
