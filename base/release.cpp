@@ -33,7 +33,7 @@ constexpr FeatureFlag kFlags[] = {
     {"virtual_host_metadata", required, "descriptions and tags of virtual hosts"},
 };
 
-constexpr Release kRelease{"0.1.0", 1, 2, kFlags};
+constexpr Release kRelease{"0.3.0", 1, 2, kFlags};
 
 }  // namespace
 
