@@ -1,5 +1,7 @@
 # Three brokers as one cluster; no rights on the Kubernetes API are needed.
 #
+#   docker build -t localhost/warren:0.3.0 -f deploy/container/Containerfile .
+#   kind load docker-image localhost/warren:0.3.0      (or: minikube image load; or push it, and change `images` below)
 #   kubectl create secret generic warren --from-literal=cookie="$(openssl rand -hex 32)" \
 #     --from-literal=username=admin --from-literal=password="$(openssl rand -hex 16)"
 #   kubectl apply -k deploy/kubernetes
@@ -19,6 +21,6 @@ configMapGenerator:
     files:
       - 20-cluster.conf
 images:
-  - name: warren
-    newName: warren
-    newTag: latest
+  - name: localhost/warren
+    newName: localhost/warren  # or the registry that you pushed the image to
+    newTag: 0.3.0

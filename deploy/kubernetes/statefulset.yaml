@@ -35,7 +35,8 @@ spec:
               app.kubernetes.io/name: warren
       containers:
         - name: broker
-          image: warren
+          image: localhost/warren:0.3.0
+          imagePullPolicy: IfNotPresent
           env:
             - name: POD_NAME
               valueFrom:
