@@ -78,6 +78,27 @@ def test_DLY_01_an_export_of_lavinmq(env):
     eq(_until_body(ch, "soon"), ["soon"])
 
 
+@case(**NEWER)
+def test_DLY_01_the_field_delayed_of_lavinmqs_api(env):
+    vhost = env.vhost()
+    eq(env.http("PUT", f"/api/exchanges/{vhost}/x", {"type": "direct", "delayed": True})[0], 201)
+    ch = _bound(env, "x-delayed-message", {"x-delayed-type": "direct"}, vhost)
+    _send(ch, "late", {"x-delay": HOUR})
+    _send(ch, "soon", {"x-delay": 1})
+    eq(_until_body(ch, "soon"), ["soon"])
+
+
+@case(**NEWER)
+def test_QUE_37_the_switch_of_a_queue_may_be_text(env):
+    ch = env.ch(vhost=env.vhost())
+    ch.confirm()
+    for word, kept in (("true", 1), ("false", 2)):
+        ch.declare(word, {"x-message-deduplication": word}, durable=True)
+        for _ in range(2):
+            _send(ch, "m", {KEY: "a"}, "", word)
+        eq(count(ch, word), kept)
+
+
 @case(node="own", **NEWER)
 def test_QUE_37_delay_and_deduplication_together_across_a_restart(env):
     env.node = env.suite.nodes.make(env.name("both")).start()

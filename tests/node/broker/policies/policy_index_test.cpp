@@ -150,5 +150,17 @@ TEST_F(PolicyIndexTest, POL03_new_keys_and_arguments_wait_for_their_feature_flag
   for (const auto& command : commands) EXPECT_TRUE(check_admission(command, catalogue_));
 }
 
+TEST_F(PolicyIndexTest, POL07_one_object_has_a_limit_of_size) {
+  metadata::PutParameter parameter{{"", "", "large", std::string(kObjectBytesMax + 1, '1')}};
+  const auto refused = check_admission(parameter, catalogue_);
+  ASSERT_FALSE(refused);
+  EXPECT_EQ(refused.error().text, "parameter 'large': more than 10000000 bytes");
+  metadata::DeclareQueue declare;
+  declare.def.arguments.set("large", std::string(kObjectBytesMax - 100, 'x'));
+  EXPECT_TRUE(check_admission(declare, catalogue_));
+  declare.def.arguments.set("more", std::string(100, 'x'));
+  EXPECT_FALSE(check_admission(declare, catalogue_));
+}
+
 }  // namespace
 }  // namespace warren::broker

@@ -129,6 +129,26 @@ TEST_F(HeadersTest, ManyBindingsGiveEachQueueOnce) {
   EXPECT_EQ(route("x", "", table({{"n", i32(3)}, {"m", i32(1)}})).size(), 50u);
 }
 
+TEST_F(HeadersTest, Exc11RemovingABindingLeavesTheOthers) {
+  constexpr int kCount = 7;
+  const auto name = [](int i) { return "q" + std::to_string(i); };
+  const auto condition = [](int i) { return table({{"n", i32(i)}}); };
+  exchange("h", "headers");
+  for (int i = 0; i < kCount; ++i) {
+    queue(name(i));
+    bind("h", name(i), "", condition(i));
+  }
+  std::vector<bool> bound(kCount, true);
+  for (const int gone : {0, 6, 3, 5, 1, 4, 2}) {
+    router.unbind(binding("h", name(gone), "", condition(gone)));
+    bound[static_cast<std::size_t>(gone)] = false;
+    for (int i = 0; i < kCount; ++i)
+      EXPECT_EQ(route("h", "", condition(i)),
+                bound[static_cast<std::size_t>(i)] ? Names{name(i)} : Names{});
+  }
+  EXPECT_EQ(router.binding_count(), 0U);
+}
+
 TEST_F(HeadersTest, MalformedHeadersCountAsNone) {
   exchange("x", "headers");
   queue("q");
