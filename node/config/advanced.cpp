@@ -82,7 +82,7 @@ constexpr const char* kInternal[] = {
 constexpr const char* kOfErlang[] = {
     "packet", "reuseaddr", "exit_on_close", "active", "mode", "delay_send", "high_watermark", "low_watermark",
     "packet_size", "priority", "send_timeout", "send_timeout_close", "show_econnreset", "cowboy_opts",
-    "client_renegotiation", "secure_renegotiate", "reuse_sessions", "reuse_session", "honor_ecc_order", "eccs",
+    "client_renegotiation", "secure_renegotiate", "reuse_sessions", "reuse_session", "honor_ecc_order",
     "log_alert", "log_level", "hibernate_after",
 };
 
@@ -249,6 +249,8 @@ class Translator {
       } else if (key.ends_with(".linger") && value.is_tuple(2)) {
         line(key + ".on", value.items[0]);
         line(key + ".timeout", value.items[1]);
+      } else if (key.ends_with(".eccs")) {
+        return wrong(item, key + " is not supported. Set Groups in OpenSSL's configuration (OPENSSL_CONF) instead");
       } else if (key.ends_with(".ip") && find_option(key) != nullptr) {
         if (auto done = address(key, value); !done) return done.error();
       } else if (text_of_term(value) && find_option(key) != nullptr) {

@@ -28,6 +28,9 @@ constexpr std::string_view kKnownDeprecatedFeatures =
     "transient_nonexcl_queues|global_qos|queue_master_locator|classic_queue_mirroring|"
     "ram_node_type|management_metrics_collection|amqp_*";
 
+/// What http::Listener accepts at once.
+constexpr std::int64_t kHttpConnectionsMax = 512;
+
 bool matches_any(std::string_view patterns, std::string_view name) {
   const auto all = split_list(patterns, '|');
   return std::any_of(all.begin(), all.end(),
@@ -60,6 +63,14 @@ std::string fault_of_tls_option(std::string_view prefix, std::string_view name,
 /// Empty if the node may start without the setting.
 std::string fault_of_unread(const Config& config, const UnreadSetting& setting) {
   const std::string_view key = setting.key;
+  if (matches_any("management.*.max_connections|prometheus.*.max_connections", key)) {
+    const auto wanted = parse_integer(setting.value);
+    if (wanted && *wanted < kHttpConnectionsMax)
+      return fmt::format(
+          "an HTTP port takes up to {} connections, and that cannot be lowered. Limit them in a "
+          "proxy or a firewall, and remove the setting",
+          kHttpConnectionsMax);
+  }
   for (const std::string_view prefix :
        {"management.ssl.", "prometheus.ssl.", "amqp_client.ssl_options."})
     if (key.starts_with(prefix))
@@ -94,6 +105,27 @@ std::string_view variable_part(const Entry& entry) {
   return std::string_view(entry.key).substr(std::string_view(entry.spec->key).find('$'));
 }
 
+/// A login without a password gets its rights from the first backend that knows the user. If that
+/// backend is left out, the user would get the rights of the internal user of the same name.
+std::string fault_of_backend(const Config& config, const Entry& entry) {
+  if (!known_auth_backend(entry.text).empty()) return {};
+  bool without_password = config.get_string("anonymous_login_user") != "none";
+  for (const auto& mechanism : config.get_all("auth_mechanisms.$num"))
+    without_password = without_password || mechanism.second.text == "EXTERNAL";
+  if (!without_password) return {};
+  const auto place_of = [](std::string_view name) {
+    const auto number = parse_integer(name.substr(0, name.find('.')));
+    return number ? *number : std::int64_t{0};
+  };
+  for (const char* row : {"auth_backends.$num", "auth_backends.$num.$name"})
+    for (const auto& other : config.get_all(row))
+      if (known_auth_backend(other.second.text) == "internal" &&
+          place_of(other.first) > place_of(variable_part(entry)))
+        return "this backend does not exist here, so EXTERNAL and ANONYMOUS logins would get the "
+               "rights of internal users instead. Remove it, and use internal or oauth2";
+  return {};
+}
+
 std::string fault_of_denial(const Config& config, const Entry& entry) {
   const std::string_view row = entry.spec->key;
   const bool denies = entry.value == OptionValue{false};
@@ -122,6 +154,7 @@ std::string fault_of_denial(const Config& config, const Entry& entry) {
 std::string fault_of_entry(const Config& config, const Entry& entry,
                            const std::set<std::string>& plugins) {
   const std::string& key = entry.key;
+  if (key.starts_with("auth_backends.")) return fault_of_backend(config, entry);
   if (key == "definitions.import_backend" && entry.text.find("http") != std::string::npos)
     return "definitions are not fetched over HTTPS, and the default user would be created in their "
            "place. Download the file and name it in definitions.local.path";
