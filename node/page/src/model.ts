@@ -206,6 +206,8 @@ export interface Shovel {
   state: "starting" | "running" | "blocked" | "terminated";
   /** Why it does not run. */
   reason?: string;
+  /** Names the brokers whose certificates it does not verify. */
+  warning?: string;
   src_uri?: string;
   src_queue?: string;
   src_exchange?: string;

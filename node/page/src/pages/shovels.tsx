@@ -59,6 +59,7 @@ export function Shovels() {
               <>
                 <State tone={TONES[one.state]}>{one.state}</State>
                 {one.reason && <div class="bad">{one.reason}</div>}
+                {one.warning && <div class="warn">{one.warning}</div>}
               </>
             ),
           },
