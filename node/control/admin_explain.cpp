@@ -19,6 +19,7 @@
 #include "node/message/properties.h"
 #include "node/queues/logs/group_members.h"
 #include "node/queues/stream/stream_start.h"
+#include "node/runtime/last_resort.h"
 
 namespace warren::server {
 
@@ -84,6 +85,9 @@ std::string remedy(const AdminCall& call, const QueueDef& def) {
         member != nullptr && is_away(call, id))
       away += (down++ == 0 ? "" : ", ") + member->name;
   if (down == 0) return {};
+  if (call.broker().env().lacks_majority())  // forget_cluster_node would be refused
+    return fmt::format("start {}{}; {}", down == 1 ? "" : "one of ", away,
+                       membership::way_out(situation_of(call.node)));
   const char* lost =
       down == def.replicas.size()
           ? "the queue is lost with it, since no other node has a copy"

@@ -167,7 +167,10 @@ def advice_of(bed, name):
 def test_FRC_5_the_advice_on_a_running_disc_node_works(bed):
     fill(bed, "n1", "q", numbers(3))
     bed.power_off("n2", "n3")
-    follow(bed, "n1", advice_of(bed, "n1"), "stop_app", "force_boot", "start_app")
+    advice = advice_of(bed, "n1")
+    until(lambda: "-n rabbit@n1 force_boot" in bed.ctl("n1", "explain", "queue", "q", code=None).text,
+          "explain gives the same advice", 30)
+    follow(bed, "n1", advice, "stop_app", "force_boot", "start_app")
     eq((bed.members("n1"), bed.drain("n1", "q")), ({"n1"}, numbers(3)))
 
 
