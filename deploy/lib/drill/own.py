@@ -8,6 +8,7 @@ import json
 import os
 import pathlib
 import shutil
+import signal
 import subprocess
 import time
 
@@ -153,7 +154,7 @@ class Cluster:
         for step in NODES if fault.each else (None,):
             leaders = self.settle()
             victim = step or self.victim(leaders)
-            self.say(f"{fault.name} {victim}: {fault.about}")
+            self.say(f"{fault.name}{'' if fault.together else ' ' + victim}: {fault.about}")
             self.load.measure({victim})
             time.sleep(CALM_S)
             getattr(self, "do_" + fault.name.replace("-", "_"))(self.cluster[victim])
@@ -163,7 +164,7 @@ class Cluster:
                 note = "clients that did not get on within 60 s: " + "; ".join(late)
             gaps = gaps.worst(self.load.gaps())
             self.say(f"   longest gap: {gaps}")
-        name = fault.name if fault.each else f"{fault.name} {victim}"
+        name = fault.name if fault.each or fault.together else f"{fault.name} {victim}"
         row = Row(name, fault.budget_ms, gaps, note=note)
         self.load.count(row, page, 30)
         self.rows.append((row, page))
@@ -182,6 +183,18 @@ class Cluster:
         host.kill()
         self.hold()
         host.start(env=self.env)
+
+    def do_power_failure(self, _: hosts.Host) -> None:
+        nodes = [self.cluster[name] for name in NODES]
+        for host in nodes:
+            host.signal(signal.SIGKILL)
+        for host in nodes:
+            host.wait_gone()
+        self.hold()
+        for host in nodes:
+            host.start(env=self.env, wait=False)
+        for host in nodes:
+            host.wait_ready(120)
 
     def do_pause(self, host):
         host.pause()

@@ -17,6 +17,7 @@ class Fault:
     do: str            # what a person types on the host of the chosen node; "" = nobody should
     undo: str = ""     # and to mend it
     each: bool = False   # on every node, one after the other
+    together: bool = False  # on every node at the same moment
     blocks: bool = False  # publishers wait while it lasts, as they should: the gap counts from the mending on
 
 
@@ -38,6 +39,8 @@ FAULTS = {fault.name: fault for fault in (
     Fault("full-disc", "another program fills its disc; publishers wait, and go on when there is room", 1000,
           f"fallocate -l $(df --output=avail -B1 {DATA} | tail -1) {DATA}/filler", f"rm {DATA}/filler",
           blocks=True),
+    Fault("power-failure", "all nodes die at the same moment, and start again", 3000,
+          f"systemctl kill -s KILL {SERVICE}", f"systemctl start {SERVICE}", together=True, blocks=True),
     Fault("restart", "it is stopped in order and started again", 100, f"systemctl restart {SERVICE}"),
     Fault("rolling-restart", "every node, one after the other", 100,
           f"systemctl restart {SERVICE}; rabbitmq-upgrade await_online_quorum_plus_one", each=True),

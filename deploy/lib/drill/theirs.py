@@ -93,6 +93,7 @@ class Cluster:
         page = self.load.ledger.turn()
         self.calm()
         where = "on every host, one after the other" if fault.each else f"on the host of {victim}"
+        where = "on every host at the same moment" if fault.together else where
         self.say(f"next: {fault.name} ({fault.about})\n   {where}:\n      {fault.do}")
         self.wait("press Enter, then do it")
         self.load.measure(None if fault.each else {victim})
@@ -103,7 +104,8 @@ class Cluster:
             self.load.measure({victim}, afresh=True)
         else:
             self.wait("press Enter when every node is back")
-        self.close(Row(fault.name if fault.each else f"{fault.name} {victim}", fault.budget_ms), page)
+        name = fault.name if fault.each or fault.together else f"{fault.name} {victim}"
+        self.close(Row(name, fault.budget_ms), page)
 
     @staticmethod
     def wait(text):
