@@ -15,6 +15,7 @@ import subprocess
 import sys
 import threading
 import time
+import urllib.request
 
 import pika
 
@@ -181,6 +182,11 @@ class Bed:
         """A list_* command as a list of dicts."""
         out = self.ctl(name, "--silent", "--formatter", "json", command, *options, *columns, tool=tool).stdout
         return json.loads(out[out.index("["):]) if "[" in out else []
+
+    def metrics(self, name):
+        """The text of a node's /metrics. Requires the plugin rabbitmq_prometheus."""
+        with self[name].network():
+            return urllib.request.urlopen("http://127.0.0.1:15692/metrics", timeout=30).read().decode()
 
     def running(self, name):
         """The short names of the members that this node sees running."""

@@ -2,7 +2,6 @@
 
 import json
 import time
-import urllib.request
 
 import pika
 from harness import case, check, eq, shows, until
@@ -80,8 +79,7 @@ def test_DSC_1_a_copy_that_is_back_votes_without_the_third(bed):
 @case(weight=15, oracle=False, env=METRICS)
 def test_DSC_2_DSC_3_the_last_of_three_says_so_and_refuses_when_told(bed):
     def metric():
-        with bed["n1"].network():
-            text = urllib.request.urlopen("http://127.0.0.1:15692/metrics", timeout=30).read().decode()
+        text = bed.metrics("n1")
         return next(float(line.split()[1]) for line in text.splitlines()
                     if line.startswith("warren_queues_on_one_disc "))
 

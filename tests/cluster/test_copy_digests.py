@@ -1,7 +1,5 @@
 """Copies compare digests of their state: row REP-6. The unit tests have a copy that differs."""
 
-import urllib.request
-
 from harness import case, eq, until
 from traffic import PERSISTENT
 
@@ -10,8 +8,7 @@ KINDS = {"classic": {}, "quorum": {"x-queue-type": "quorum"}, "stream": {"x-queu
 
 def compared(bed, name):
     """The comparisons of that node's copies, by result."""
-    with bed[name].network():
-        text = urllib.request.urlopen("http://127.0.0.1:15692/metrics", timeout=30).read().decode()
+    text = bed.metrics(name)
     return {line.split('"')[1]: float(line.split()[1]) for line in text.splitlines()
             if line.startswith("warren_copy_comparisons_total")}
 
