@@ -1,4 +1,4 @@
-"""Dead letters that are on their way when their queue's node stops in order."""
+"""Dead letters that are on their way when their queue's node stops or is killed."""
 
 from harness import case, eq, until
 from traffic import PERSISTENT
@@ -54,3 +54,18 @@ def test_CLU_23_a_queue_that_stays_on_a_drained_node_keeps_its_limit(bed):
 def test_CLU_13_the_stop_of_a_lone_node_loses_no_dead_letter(bed):
     expires_now(bed, "n1", {})
     stop_and_count(bed)
+
+
+@case(1, weight=5, oracle=False)
+def test_DLX_07_a_crash_loses_no_dead_letter(bed):
+    watcher = bed.channel("n1")
+    expires_now(bed, "n1", {})
+    until(lambda: watcher.queue_declare("dead", passive=True).method.message_count > 0,
+          "the first one came", 30, 0)
+    bed["n1"].kill()
+    bed.start("n1")
+
+    def lengths():
+        return {row["name"]: row["messages"] for row in bed.rows("n1", "list_queues", "name", "messages")}
+    until(lambda: lengths()["q"] == 0, "all have left", 60, last=lengths)
+    eq({int(body) for body in bed.drain("n1", "dead")}, set(range(COUNT)))

@@ -233,13 +233,13 @@ def test_DLX_07_target_missing(env, missing):
     eq(count(ch, q), 0)
 
 
-@case(oracle=False, reason="3.10.8 tries again when routes change or after minutes, and only with a stream-era flag")
-def test_DLX_07_target_missing_at_least_once(env):
+@case(oracle=False, reason="3.10.8 tries again when routes change or after minutes, and only with a stream-era flag",
+      table={"quorum": {"x-queue-type": "quorum", "x-overflow": "reject-publish"}, "classic": {}})
+def test_DLX_07_target_missing_at_least_once(env, kind):
     """QUE-21: kept until a queue has it, and not delivered to anybody else meanwhile."""
     ch, x, q = env.ch(), env.name("x"), env.name()
     ch.declare(q, durable=True, arguments={
-        "x-queue-type": "quorum", "x-dead-letter-exchange": x, "x-dead-letter-strategy": "at-least-once",
-        "x-overflow": "reject-publish"})
+        **kind, "x-dead-letter-exchange": x, "x-dead-letter-strategy": "at-least-once"})
     env.undo(lambda: env.ch().delete(q))
     ch.publish("", q, "kept")
     _reject(ch, q)
