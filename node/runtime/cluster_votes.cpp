@@ -22,6 +22,19 @@ constexpr Millis kHandOverLook = 20;
 constexpr Millis kDeadLetters = 1'000;
 constexpr Millis kHear = 1'000;  // the longest that it waits for what the others say first
 
+/// A vote does not prove that a copy is complete: a new copy may have one while it is filled.
+bool another_voter_is_complete(const raft::Core& core) {
+  const raft::Config& config = core.config();
+  if (!config.is_voter(core.self())) return true;
+  if (core.role() != raft::Role::leader)
+    return core.leader() != raft::kNoNode || config.voters.size() > 2;
+  const raft::Index needed = core.effective() ? core.commit_index() : core.log().last_index();
+  return std::ranges::any_of(config.voters, [&](raft::NodeId voter) {
+    const raft::Progress* progress = core.progress(voter);
+    return progress != nullptr && progress->match() >= needed;
+  });
+}
+
 }  // namespace
 
 membership::Reachability ClusterService::look(raft::NodeId node) const {
@@ -90,8 +103,9 @@ Result<void> ClusterService::queues_go_on() const {
   const auto seen = [this](raft::NodeId node) { return look(node); };
   for (const storage::GroupUid uid : app.group()->replica().groups()) {
     const auto* def = app.broker().catalogue().find_queue(uid);
-    if (def == nullptr ||
-        membership::goes_on_without(app.group()->replica().core(uid)->config(), self, seen))
+    if (def == nullptr) continue;
+    const raft::Core& core = *app.group()->replica().core(uid);
+    if (membership::goes_on_without(core.config(), self, seen) && another_voter_is_complete(core))
       continue;
     if (def->copies <= 1 && def->replicas == std::vector{self.value} && def->leaving.empty())
       continue;

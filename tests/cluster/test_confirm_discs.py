@@ -117,13 +117,12 @@ def test_DSC_3_the_setting_holds_for_queues_that_are_to_have_copies(bed):
        [True, False, False])
 
 
-@case(weight=25, oracle=False, table={kind: kind for kind in ("classic", "stream")})
-def test_DSC_4_the_survivor_finishes_the_new_copy(bed, queue):
-    """n3 is replaced, and the leader dies while the link to the new node lets hardly anything pass."""
+def begin_to_replace_n3(bed, queue):
+    """Returns while the new copy votes, and its link lets hardly anything pass."""
     channel = declare(bed, (queue,))
     until(lambda: bed.status("n1")["can_lose"]["queues"] == 1, "all vote", 60)
-    for _ in range(100):
-        channel.basic_publish("", queue, b"x" * 100_000, PERSISTENT)
+    for _ in range(200):
+        channel.basic_publish("", queue, b"x" * 200_000, PERSISTENT)
     bed.ctl("n3", "stop_app")
     bed.ctl("n3", "reset")
     bed.rate(200, "n3")
@@ -131,6 +130,23 @@ def test_DSC_4_the_survivor_finishes_the_new_copy(bed, queue):
     bed.ctl("n3", "start_app")
     until(lambda: (said := bed.status("n2")["can_lose"])["queues"] == said["metadata"] == 1,
           "n3 has its votes", 60)
+
+
+@case(weight=40, oracle=False)
+def test_DSC_4_the_last_complete_copy_does_not_leave_while_the_new_one_is_filled(bed):
+    begin_to_replace_n3(bed, "quorum")
+    bed.ctl("n2", "stop_app")
+    bed.ctl("n2", "reset")
+    bed.ctl("n1", "stop_app")
+    shows(bed.ctl("n1", "reset", code=None).text, "no_majority")
+    bed.rate(0)
+    bed.ctl("n1", "start_app")
+    until(lambda: bed.rows("n1", "list_queues", "messages") == [{"messages": 200}], "nothing is lost", 90)
+
+
+@case(weight=25, oracle=False, table={kind: kind for kind in ("classic", "stream")})
+def test_DSC_4_the_survivor_finishes_the_new_copy(bed, queue):
+    begin_to_replace_n3(bed, queue)
     bed["n1"].kill()
 
     def explained():
@@ -139,7 +155,7 @@ def test_DSC_4_the_survivor_finishes_the_new_copy(bed, queue):
     bed.rate(0)
     until(lambda: not is_refused(bed.channel("n2", confirm=True), queue, "after"), "the queue goes on", 90)
     row, = bed.rows("n2", "list_queues", "messages")
-    check(row["messages"] >= 101, row)
+    check(row["messages"] >= 201, row)
 
 
 @case(2, weight=8, oracle=False)
