@@ -1,12 +1,14 @@
 """Flipped bits in table files: REP-1, REP-3, REP-4 and REP-5."""
 
 import hashlib
+import urllib.request
 
 from harness import case, check, eq, shows, until
 from traffic import PERSISTENT
 
 ALL = ("n1", "n2", "n3")
 COUNT = 12
+METRICS = "http://127.0.0.1:15692/metrics"
 TYPES = {kind: {"x-queue-type": kind} for kind in ("classic", "quorum")}
 
 
@@ -19,7 +21,7 @@ def bodies(queue: str, without=()) -> list:
     return [body(queue, number) for number in range(COUNT) if number not in without]
 
 
-def scrub(bed, name: str, code: int = 0) -> str:
+def scrub(bed, name: str, code: int | None = 0) -> str:
     return bed.ctl(name, "scrub", tool="rabbitmq-diagnostics", code=code).text
 
 
@@ -130,3 +132,40 @@ def test_REP_4_a_stream_goes_on_without_the_message(bed):
     until(lambda: channel.connection.process_data_events(0.1) or len(got) >= COUNT - 1,
           "the reader goes on", 30)
     check(got == bodies("s", without=[4]), "other messages are missing or changed")
+
+
+@case(weight=20, oracle=False)
+def test_REP_4_three_copies_lack_the_same_message(bed):
+    fill(bed, "q", TYPES["quorum"])
+    for name in ALL:
+        scrub(bed, name)
+    bed.power_off(*ALL)
+    for name in ALL:
+        flip(bed, name, "q", 4)
+    bed.start(*ALL)
+    for name in ALL:
+        scrub(bed, name, code=69)
+    eq(state(bed, "q"), "damaged")
+    eq(str(go_on_without(bed, "q")["messages"]), "1")
+    check(bed.drain("n2", "q") == bodies("q", without=[4]), "other messages are missing or changed")
+    for name in ALL:
+        until(lambda n=name: scrub(bed, n, code=None).count("No damage was found"), f"{name} is sound", 60)
+
+
+@case(1, weight=8, oracle=False)
+def test_REP_5_metrics_count_what_the_scrub_finds(bed):
+    def metrics() -> dict:
+        with bed["n1"].network(), urllib.request.urlopen(METRICS, timeout=30) as page:
+            lines = page.read().decode().splitlines()
+        return {name: float(value) for name, _, value in (line.rpartition(" ") for line in lines)
+                if name.startswith("warren_")}
+
+    bed.ctl("n1", "enable", "rabbitmq_prometheus", tool="rabbitmq-plugins")
+    fill(bed, "q")
+    scrub(bed, "n1")
+    counted = ("warren_scrub_faults_total", "warren_queues_damaged", "warren_repaired_entries_total")
+    eq([metrics()[name] for name in counted], [0, 0, 0])
+    flip(bed, "n1", "q", 4)
+    scrub(bed, "n1", code=69)
+    eq([metrics()[name] for name in counted], [1, 1, 0])
+    check("warren_scrub_age_seconds" in metrics(), "the age of the last pass is missing")
