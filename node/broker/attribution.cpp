@@ -43,6 +43,7 @@ void Broker::apply_all(std::vector<metadata::Command> commands,
                        std::function<void(Result<void>)> done, const Actor& actor) {
   if (commands.empty()) return done({});
   if (auto room = check_limits(commands); !room) return done(std::move(room));
+  options_.access.restrictions.add_default_limits(commands, catalogue_, access_.patterns());
   add_delays(commands);
   struct Batches : std::enable_shared_from_this<Batches> {
     Broker* broker{nullptr};

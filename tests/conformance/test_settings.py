@@ -108,7 +108,9 @@ def test_QUE_07_deprecated_features_can_be_denied(env):
     eq([row["name"] for row in node.http("GET", "/api/deprecated-features/used")[1]],
        ["classic_queue_mirroring"])
     node.ctl("add_vhost", "new")
-    eq(node.http("GET", "/api/vhost-limits/new")[1][0]["value"], {"max-queues": 7})
+    eq(node.http("POST", "/api/definitions", {"vhosts": [{"name": "imported"}]})[0], 204)
+    for vhost in ("new", "imported", "%2f"):
+        eq(node.http("GET", f"/api/vhost-limits/{vhost}")[1][0]["value"], {"max-queues": 7})
     node.ctl("stop_app")
     has(node.ctl("change_cluster_node_type", "ram", check=False).err, "ram_node_type")
 
