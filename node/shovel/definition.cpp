@@ -42,7 +42,7 @@ std::vector<Uri> uris(const json::value& value) {
 }
 
 Result<void> read_table(const json::value* value, FieldTable& out) {
-  if (value == nullptr) return {};
+  if (value == nullptr || !value->is_object()) return {};  // an empty list stands for no entries
   auto table = json_to_table(value->get_object());
   if (!table) return table.error();
   out = std::move(*table);
@@ -59,7 +59,7 @@ DeleteAfter delete_after(const json::value* value) {
 
 amqp::BasicProperties properties(const json::value* value) {
   amqp::BasicProperties out;
-  if (value == nullptr) return out;
+  if (value == nullptr || !value->is_object()) return out;
   const auto& all = value->get_object();
   for (const auto& [name, property] : amqp::kTextProperties)
     out.*property = maybe_text(all.if_contains(name));

@@ -81,8 +81,9 @@ std::string boolean(std::string_view key, const json::value& value) {
   return fmt::format("{} should be boolean, actually was {}", key, shown(value));
 }
 
+/// Erlang and PHP write an empty object as an empty list.
 std::string object(std::string_view key, const json::value& value) {
-  if (value.is_object()) return {};
+  if (value.is_object() || (value.is_array() && value.get_array().empty())) return {};
   return fmt::format("{} should be an object, actually was {}", key, shown(value));
 }
 

@@ -54,6 +54,15 @@ TEST(ShovelProtection, BRG_01_the_settings_fill_in_what_a_definition_leaves_out)
   EXPECT_TRUE(read->destination.uris[0].verifies_peer());
 }
 
+TEST(ShovelProtection, BRG_01_an_empty_list_stands_for_an_empty_object) {
+  for (const char* name : {"src-queue-args", "src-consumer-args", "dest-queue-args",
+                           "publish-properties", "dest-publish-properties"}) {
+    const std::string key = std::string(1, '"').append(name).append("\":");
+    EXPECT_TRUE(read_definition("/", "s", shovel_with(key + "[]"))) << name;
+    EXPECT_FALSE(read_definition("/", "s", shovel_with(key + "[1]"))) << name;
+  }
+}
+
 TEST(ShovelProtection, BRG_01_only_a_static_shovel_has_declarations) {
   const auto value =
       shovel_with(R"("src-declarations":[{"method":"queue.declare","queue":"a","durable":true}])");
