@@ -110,6 +110,11 @@ constexpr std::pair<const char*, const char*> kOfKernel[] = {
     {"net_ticktime", "net_ticktime"},
 };
 
+std::string value_unless_secret(const std::string& key, const Term& value) {
+  const bool secret = key.find("pass") != std::string::npos || key.ends_with(".key") || key.ends_with("_keys");
+  return secret ? std::string("(hidden)") : show_term(value);
+}
+
 /// Turns terms into option lines. Owner: parse_advanced's stack.
 class Translator {
  public:
@@ -199,7 +204,7 @@ class Translator {
     return make_error(Errc::unsupported,
                       fmt::format("{}:{}: this server has no counterpart of rabbit's setting {} = {}; in "
                                   "rabbitmq.conf there is {}",
-                                  file_, at.line, key, show_term(at.items[1]), near));
+                                  file_, at.line, key, value_unless_secret(key, at.items[1]), near));
   }
 
   /// Numbers a list's items as key.1, key.2, ...
@@ -258,9 +263,8 @@ class Translator {
       } else if (std::find(std::begin(kOfErlang), std::end(kOfErlang), item.items[0].text) != std::end(kOfErlang)) {
         note(item, fmt::format("{} = {} has no effect here", key, show_term(value)));
       } else {
-        const bool secret = key.ends_with(".key") || key.ends_with(".password") || key.ends_with("_keys");
         return make_error(Errc::unsupported, fmt::format("{}:{}: this server does not read {} = {}", file_, item.line,
-                                                         key, secret ? "(hidden)" : show_term(value)));
+                                                         key, value_unless_secret(key, value)));
       }
     }
     return true;
@@ -437,7 +441,8 @@ class Translator {
     bool tls = false;
     tls_options.items.clear();
     std::erase_if(plain.items, [&](const Term& item) {
-      if (!item.is_tuple(2)) return false;
+      if (item.text == "ssl") tls = true;  // short for {ssl, true}
+      if (!item.is_tuple(2)) return item.text == "ssl";
       if (item.items[0].text == "ssl") tls = item.items[1].text == "true";
       if (item.items[0].text == "ssl_opts") tls_options = item.items[1];
       return item.items[0].text.starts_with("ssl");

@@ -119,6 +119,16 @@ TEST_F(ProtectionTest, OBS_03_TheOlderListenerKeysGiveTlsAndAddress) {
   conf(kWithCertificate);
   files.add(kTermsFile, "[{rabbitmq_management, [{listener, [{ssl, true}]}]}].");
   EXPECT_FALSE(make_settings(loaded()).http.port);
+  files.add(kTermsFile, "[{rabbitmq_management, [{listener, [ssl, {port, 9}]}]}].");
+  EXPECT_FALSE(make_settings(loaded()).http.port);
+}
+
+TEST_F(ProtectionTest, TheRefusalOfAMisspeltKeyShowsNoPassword) {
+  for (const char* text : {R"([{rabbit, [{default_passs, <<"HUSH">>}]}].)",
+                           R"([{rabbit, [{ssl_options, [{passphrase, "HUSH"}]}]}].)"}) {
+    files.add(kTermsFile, text);
+    EXPECT_FALSE(contains(refused(), "HUSH")) << text;
+  }
 }
 
 TEST_F(ProtectionTest, DenialsInAdvancedConfigWork) {
