@@ -18,6 +18,19 @@ std::string queue_state_key(storage::GroupUid uid, std::string_view suffix) {
 
 std::string hard_state_key(storage::GroupUid uid) { return queue_state_key(uid, {}); }
 
+namespace {
+
+/// Rows that were in a damaged block end a scan, but they must not keep the node from starting
+/// when the scan only looks for garbage. A store that is broken as a whole still is an error.
+Result<void> status_of_sweep(const storage::Store& store, const storage::Iterator& rows) {
+  auto status = rows.status();
+  if (status || status.error().code != Errc::corruption) return status;
+  if (!store.get(Keyspace::hard_state, hard_state_key(0)).has_value()) return status;
+  return {};
+}
+
+}  // namespace
+
 // ---- LocalLog -----------------------------------------------------------------------------------
 
 broker::LogIndex LocalLog::append(std::string head, std::string_view tail, BlockRef keep) {
@@ -228,8 +241,10 @@ Result<void> Journal::sweep_retired() {
     if (auto erased = erase_state(uid); !erased) return erased;
     if ((*left)->valid())
       store_.retire(uid);
-    else if (auto status = (*left)->status(); !status)
+    else if (auto status = status_of_sweep(store_, **left); !status)
       return status;
+    else if (!(*left)->status())
+      store_.retire(uid);
     else
       batch_.erase(Keyspace::hard_state, hard_state_key(uid));
   }
@@ -254,7 +269,7 @@ Result<void> Journal::retire_others(const std::function<bool(storage::GroupUid)>
     auto entries = store_.scan(Keyspace::log, storage::log_key(at, 0), {});
     if (!entries) return entries.error();
     if (!(*entries)->valid()) {
-      if (auto status = (*entries)->status(); !status) return status;
+      if (auto status = status_of_sweep(store_, **entries); !status) return status;
       break;
     }
     const auto uid = load_be<std::uint64_t>((*entries)->key().data());
@@ -280,7 +295,7 @@ Result<void> Journal::erase_state(storage::GroupUid uid) {
   if (!rows) return rows.error();
   for (; (*rows)->valid(); (*rows)->next())
     batch_.erase(Keyspace::queue_state, std::string((*rows)->key()));
-  return (*rows)->status();
+  return status_of_sweep(store_, **rows);
 }
 
 void Journal::read(storage::GroupUid uid, broker::LogIndex index) {
