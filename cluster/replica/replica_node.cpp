@@ -111,7 +111,10 @@ Result<void> ReplicaNode::sweep_orphans() {
       if ((kept & kLocalUid) != 0) used.push_back(kept);
   if (context_.repair != nullptr)
     for (const GroupUid uid : context_.repair->damaged())
-      if (const ClosedCopy* closed = context_.repair->closed(uid)) used.push_back(closed->record.log_uid);
+      if (const ClosedCopy* closed = context_.repair->closed(uid)) {
+        used.push_back(closed->record.log_uid);
+        used.push_back(closed->record.staging_uid);  // the snapshot goes on when the copy opens
+      }
   std::sort(used.begin(), used.end());
   Turn turn;
   if (auto erased = erase_orphans(store_, used, turn.batch); !erased) return erased;
