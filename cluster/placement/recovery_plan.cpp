@@ -15,6 +15,11 @@ std::optional<Choice> choose_copy(const std::vector<CopyReport>& copies,
   for (const CopyReport& copy : copies)
     if (copy.voters != 0 && (choice.copy == nullptr || copy.end > choice.copy->end))
       choice.copy = &copy;
+  // A copy that cannot be opened reports no voters, and that it is lost.
+  const CopyReport* damaged = nullptr;
+  for (const CopyReport& copy : copies)
+    if (copy.voters == 0 && copy.lost && (damaged == nullptr || copy.end > damaged->end))
+      damaged = &copy;
   std::string silent;
   std::size_t count = 0;
   for (const std::string& node : holders) {
@@ -35,6 +40,13 @@ std::optional<Choice> choose_copy(const std::vector<CopyReport>& copies,
         "{} has a copy and does not answer: start that node, or, if it is lost for good, remove it "
         "with forget_cluster_node first",
         silent);
+  else if (damaged != nullptr &&
+           (choice.copy == nullptr || !choice.copy->lost || damaged->end > choice.copy->end))
+    choice.obstacle = fmt::format(
+        "the copy on {} is damaged, and the queue needs its vote or its messages: 'rabbitmqctl "
+        "repair_queue --dry-run' shows the damage. To give that copy up, stop its node and remove "
+        "it with forget_cluster_node",
+        damaged->node);
   else if (choice.copy == nullptr)
     choice.obstacle = "no remaining copy has received any data: delete the queue";
   else if (!choice.copy->lost)

@@ -12,6 +12,7 @@
 #include "cluster/placement/recovery_plan.h"
 #include "node/access/patterns.h"
 #include "node/app/app.h"
+#include "node/app/data_repair.h"
 #include "node/control/admin.h"
 #include "node/control/await_leaders.h"
 #include "node/control/lost_queues.h"
@@ -56,6 +57,14 @@ void find_leaderless(const AdminCall& call, QueueUid behind, std::shared_ptr<Rep
   for (std::size_t n = 0; n < kLooks; ++n) {
     behind = members.next_to_look_at(call.broker().queues().leaderless(), behind);
     if (behind == 0) return then();
+    if (const auto* closed = call.app->group()->repair().copies().closed(behind)) {
+      CopyReport damaged;  // without voters, so that it is never chosen
+      damaged.node = call.node.settings().node_name;
+      damaged.end = closed->survey.end;
+      damaged.lost = true;
+      (*found)[behind].push_back(std::move(damaged));
+      continue;
+    }
     const auto copy = members.without_leader(behind);
     if (!copy) continue;
     (*found)[behind].push_back({call.node.settings().node_name, copy->end, copy->committed,

@@ -48,6 +48,22 @@ TEST(RecoveryPlanTest, NothingIsLostWhileAnotherCopyHasALeader) {
       << "an election";
 }
 
+TEST(RecoveryPlanTest, FRC_3_ADamagedCopyIsNamedWhereTheQueueNeedsIt) {
+  CopyReport damaged = copy("b", 3, 9);
+  damaged.voters = 0;
+  for (const CopyReport& sound : {copy("a", 3, 8), copy("a", 3, 9, false)}) {
+    const std::vector copies{sound, damaged};
+    const auto choice = choose_copy(copies, {"a", "b"}, {"a", "b"});
+    ASSERT_TRUE(choice);
+    EXPECT_NE(choice->obstacle.find("the copy on b is damaged"), std::string::npos);
+  }
+  const std::vector copies{copy("a", 3, 9), damaged};
+  const auto choice = choose_copy(copies, {"a", "b"}, {"a", "b"});
+  ASSERT_TRUE(choice);
+  EXPECT_EQ(choice->copy->node, "a");
+  EXPECT_EQ(choice->obstacle, "");
+}
+
 TEST(RecoveryPlanTest, ACopyThatWasNeverSentAnythingIsNone) {
   CopyReport empty;
   empty.node = "a";
