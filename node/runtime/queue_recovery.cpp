@@ -43,22 +43,26 @@ class QueueRecovery::Answer final : public transport::CallSink {
 };
 
 void QueueRecovery::tick() {
-  constexpr int kQuickRounds = 120;
-  constexpr Millis kQuickMs = 500, kSlowMs = 10'000;
+  // Without an end, a later loss of a majority would be recovered without the operator's token.
+  constexpr int kRoundsMost = 240;
+  constexpr Millis kRoundMs = 500;
   const membership::LocalState& state = node_.local_state();
   const Millis now = node_.loop().steady_ms();
   if (!state.recovers_queues || state.taking_over || node_.app() == nullptr) return;
   if (running_ || now < next_round_) return;
-  next_round_ = now + (rounds_ < kQuickRounds ? kQuickMs : kSlowMs);
-  if (!node_.app()->broker().queues().leaderless().empty()) {
-    if (rounds_ < kQuickRounds) ++rounds_;
-    return run({{"dry_run", true}});
-  }
+  next_round_ = now + kRoundMs;
+  const std::size_t down = node_.app()->broker().queues().leaderless().size();
+  if (down != 0 && ++rounds_ <= kRoundsMost) return run({{"dry_run", true}});
   rounds_ = 0;
   membership::LocalState next = state;
   next.recovers_queues = false;
-  node_.put_local_state_soon(std::move(next), [this](const Result<void>& put) {
+  node_.put_local_state_soon(std::move(next), [this, down](const Result<void>& put) {
     if (!put) return node_.cluster().warn(put.error().text);
+    if (down != 0)
+      return node_.cluster().warn(
+          fmt::format("force_boot: the recovery ends with {} queues that have no leader; "
+                      "'rabbitmqctl force_recover --dry-run' says what they need",
+                      down));
     node_.cluster().say("force_boot: the recovery is complete, and every queue has a leader");
   });
 }
