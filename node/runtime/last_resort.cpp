@@ -2,7 +2,9 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "cluster/membership/survivor.h"
 #include "node/runtime/node.h"
@@ -21,6 +23,16 @@ const raft::Core* metadata_core_of(const Node& node) {
 /// A leader has sent entries that contradict entries which are committed here.
 bool is_contradicted(const App& app) {
   return app.group()->replica().lost_entries().contains(app.group()->self());
+}
+
+/// A node that is starting cannot hand its votes over.
+bool has_an_only_vote(const App& app) {
+  const auto& replica = app.group()->replica();
+  const std::vector<raft::NodeId> self{app.group()->self()};
+  return std::ranges::any_of(replica.groups(), [&](storage::GroupUid uid) {
+    const raft::Core* core = replica.core(uid);
+    return core != nullptr && core->config().voters == self;
+  });
 }
 
 }  // namespace
@@ -127,13 +139,17 @@ bool LastResort::must_give_store_up() {
   if (auto may = membership::may_replace_lost(app.broker().catalogue(), app.group()->self().value);
       !may)
     obstacle = may.error().text;
-  else if (started_)
+  else if (!started_ && has_an_only_vote(app))
+    obstacle = "it has the only vote of a queue";
+  else
     obstacle = quorum_critical_text(node_, app);
   if (!obstacle.empty()) {
     rejoin_not_before_ = now + kLookAgainMs;
     env_.say_of_round(fmt::format(
         "{}. The copies concerned stay as they are and take no new entries, because this node "
-        "cannot join again as a new member yet: {}",
+        "cannot join again as a new member yet: {}. To give its data up, stop this node, save its "
+        "messages with 'rabbitmqctl export_kept_messages store', type 'rabbitmqctl force_reset' "
+        "here and 'rabbitmqctl forget_cluster_node' on another node, and join it again",
         kFinding, obstacle));
     return false;
   }
