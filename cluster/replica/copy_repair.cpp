@@ -32,8 +32,8 @@ Result<void> CopyRepair::load() { return former_.load(node_.store_); }
 
 std::vector<raft::NodeId> CopyRepair::others_in(GroupUid uid, const raft::Config& config) const {
   std::vector<raft::NodeId> others = links_.holders(uid);
-  for (const raft::NodeId member : config.members())
-    if (std::ranges::find(others, member) == others.end()) others.push_back(member);
+  // The log of a closed copy may name members that have left the cluster since.
+  if (others.empty()) others = config.members();
   std::erase(others, node_.options_.self);
   return others;
 }

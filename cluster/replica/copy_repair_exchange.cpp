@@ -273,13 +273,21 @@ void CopyRepair::discard_log(GroupUid log_uid, Turn& turn) {
   turn.durable.emplace_back([this, log_uid] { node_.store_.retire(log_uid); });
 }
 
+/// While the group goes on elsewhere, the log of an unfinished repair may still hold the last good
+/// copy of an entry. It stays until the group is gone, or this node has a complete copy again.
 void CopyRepair::drop(GroupUid uid, Turn& turn) {
+  const bool goes_on = node_.promises_.contains(uid);
   if (const ClosedCopy* copy = closed(uid)) {
     turn.batch.erase(Keyspace::hard_state, group_key(uid));
-    discard_log(copy->record.log_uid, turn);
+    const ReadableLog log{copy->record.log_uid, copy->record.bare_to, committed_in(copy->record),
+                          copy->survey.end.index};
+    if (goes_on && former_.keep(uid, log, turn.batch))
+      (void)erase_rows(node_.store_, log.log_uid, turn.batch);
+    else
+      discard_log(log.log_uid, turn);
     discard_log(copy->record.staging_uid, turn);
   }
-  discard_log(former_.release(uid, turn.batch), turn);
+  if (!goes_on) discard_log(former_.release(uid, turn.batch), turn);
   copies_.erase(uid);
 }
 

@@ -149,7 +149,9 @@ Result<void> ReplicaNode::found(GroupUid uid, const raft::Config& config,
     if (const auto promise = promises_.find(uid); promise != promises_.end())
       record.hard = raft::HardState{promise->second.term, promise->second.vote, 0};
   } else {
-    record.log_uid = uid;
+    // The keys that a damaged block may have held can include uids that were not in use yet.
+    const bool among_lost = context_.repair != nullptr && !store_.get(Keyspace::queue_state, row_key(uid, ""));
+    record.log_uid = among_lost ? new_uid(founded_) : uid;
     record.base = raft::LogBase{1, 1, config, 1};
     record.hard = raft::HardState{1, raft::kNoNode, 1};
   }

@@ -19,8 +19,10 @@ DataRepair::DataRepair(replica::ReplicaNode& replica, storage::Store& store,
 replica::CopyRepair::Links DataRepair::copy_links() const {
   const auto holders = [this](storage::GroupUid uid) {
     std::vector<raft::NodeId> nodes;
-    if (const auto* def = owner_.catalogue().find_queue(uid))
-      for (const std::uint64_t member : def->replicas) nodes.emplace_back(member);
+    const auto* def = owner_.catalogue().find_queue(uid);
+    if (def == nullptr) return nodes;
+    for (const std::uint64_t member : def->replicas) nodes.emplace_back(member);
+    for (const std::uint64_t member : def->leaving) nodes.emplace_back(member);
     return nodes;
   };
   return {scrub_, [](storage::GroupUid uid) { return uid != kMetadataGroup; },

@@ -169,3 +169,21 @@ def test_REP_5_metrics_count_what_the_scrub_finds(bed):
     scrub(bed, "n1", code=69)
     eq([metrics()[name] for name in counted], [1, 1, 0])
     check("warren_scrub_age_seconds" in metrics(), "the age of the last pass is missing")
+
+
+@case(1, weight=10, oracle=False)
+def test_REP_1_a_node_starts_with_damage_at_the_head_of_a_log(bed):
+    """Each start looks at the first entry of every log."""
+    fill(bed, "hit")
+    fill(bed, "other")
+    scrub(bed, "n1")
+    bed["n1"].stop()
+    flip(bed, "n1", "hit", 0)
+    bed.start("n1")
+    scrub(bed, "n1", code=69)
+    bed["n1"].kill()
+    bed.start("n1")
+    check(bed.drain("n1", "other") == bodies("other"), "the other queue has changed")
+    until(lambda: state(bed, "hit") == "damaged", "the queue is damaged", 30)
+    go_on_without(bed, "hit")
+    check(bed.drain("n1", "hit") == bodies("hit", without=[0]), "other messages are missing or changed")

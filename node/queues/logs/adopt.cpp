@@ -40,7 +40,8 @@ Result<JournalLog> read_log(const storage::Store& store, storage::GroupUid uid,
   std::vector<std::pair<std::string, std::string>> rows;
   for (; (*chunks)->valid(); (*chunks)->next())
     rows.emplace_back((*chunks)->key().substr(sizeof uid), (*chunks)->value());
-  if (auto status = (*chunks)->status(); !status) return status.error();
+  // A log without a checkpoint has no rows, so a damaged block around its keys held none of them.
+  if (auto status = (*chunks)->status(); !status && *covered) return status.error();
   if (auto restored = into.restore(rows); !restored) return restored.error();
   auto entries = store.scan(Keyspace::log, storage::log_key(uid, log.checkpoint + 1),
                             storage::log_key(uid + 1, 0));

@@ -168,6 +168,10 @@ Result<bool> QueueRepair::advance(QueueUid uid, Job& job) {
            });
   if (core->leader() != raft::kNoNode && core->leader() != core->self())
     return make_error(Errc::conflict, "another node leads the queue now: type the command again");
+  // This is the only copy, but force_boot could not write that into a log that it could not read.
+  if (job.stage == Stage::reopening && core->leader() == raft::kNoNode &&
+      (core->config().joint() || core->config().voters != std::vector{core->self()}))
+    if (auto taken = links_.replica.take_over(uid); !taken) return taken.error();
   if (!core->effective()) return false;
   if (job.stage == Stage::reopening) {
     if (job.stream) return true;

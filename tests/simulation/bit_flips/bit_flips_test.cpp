@@ -171,6 +171,52 @@ TEST_F(BitFlips, REP_1_AClosedCopyGoesWithItsQueue) {
   EXPECT_FALSE(cluster.host(1).repair->report(kGroup));
 }
 
+TEST_F(BitFlips, REP_1_AGroupThatIsFoundedAmongLostKeysOpensAfterARestart) {
+  constexpr storage::GroupUid kLater = 9;
+  storage::WriteBatch batch;
+  batch.put(Keyspace::queue_state, replica::row_key(kLater, ""), "stands for a damaged block");
+  ASSERT_TRUE(cluster.host(1).store.write(batch, storage::Durability::synced));
+  ASSERT_TRUE(cluster.host(1).store.rot(Keyspace::queue_state, replica::row_key(kLater, "")));
+  ASSERT_TRUE(cluster.host(1).node->found(kLater, raft::make_config({NodeId(1)}),
+                                          std::make_unique<MessageMachine>(cluster.truth)));
+  cluster.run(200);
+  cluster.start(1);
+  EXPECT_NE(cluster.host(1).node->core(kLater), nullptr);
+}
+
+TEST_F(BitFlips, REP_4_MembersThatHaveLeftTheClusterAreNotWaitedFor) {
+  ASSERT_TRUE(cluster.rot_entry(1, message(3)));
+  cluster.crash(2);
+  cluster.crash(3);
+  cluster.holders = {NodeId(1)};
+  cluster.start(1);
+  cluster.run(100);
+  const auto report = cluster.host(1).repair->report(kGroup);
+  ASSERT_TRUE(report);
+  EXPECT_TRUE(report->stuck);
+  EXPECT_TRUE(report->silent.empty());
+}
+
+TEST_F(BitFlips, REP_7_ADamagedCopyThatIsMovedAwayKeepsItsLogUntilTheQueueIsDeleted) {
+  ASSERT_TRUE(cluster.rot_entry(1, message(3)));
+  const auto has_log = [this] {
+    return cluster.host(1)
+        .store.get(Keyspace::log, storage::log_key(kGroup, message(5)))
+        .value()
+        .has_value();
+  };
+  cluster.isolated = 1;
+  cluster.start(1);
+  cluster.host(1).node->leave(kGroup);
+  cluster.run(100);
+  cluster.start(1);
+  cluster.run(2'000);
+  EXPECT_TRUE(has_log());
+  cluster.host(1).node->remove(kGroup);
+  cluster.run(100);
+  EXPECT_FALSE(has_log());
+}
+
 TEST(RepairFrames, CutAndChangedFramesAreRefusedWithoutHarm) {
   const raft::Entry entry{5, 2, raft::EntryKind::data, raft::Slice::of("body")};
   const std::string bytes = replica::encode_repair_frame(

@@ -147,7 +147,7 @@ class RottingCluster {
     at.repair = std::make_unique<replica::CopyRepair>(
         *at.node,
         replica::CopyRepair::Links{&at.store, [](auto) { return true; }, [this] { return may_ask; },
-                                   [](auto) { return std::vector<NodeId>(); },
+                                   [this](auto) { return holders; },
                                    [](auto) { return std::string("the group"); }});
     const auto loaded =
         at.node->load([this](auto) { return std::make_unique<MessageMachine>(truth); });
@@ -229,7 +229,8 @@ class RottingCluster {
   int isolated{0};  ///< the node whose frames are all lost
   std::uint64_t loss_percent{0};
   bool may_ask{true};
-  int blames{0};  ///< steps in which a leader held a member's disc to be forgetful
+  std::vector<NodeId> holders;  ///< as a catalogue would name them; empty when it does not know
+  int blames{0};                ///< steps in which a leader held a member's disc to be forgetful
 
  private:
   const std::uint64_t seed_;
