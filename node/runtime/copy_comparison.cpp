@@ -1,15 +1,22 @@
 #include "node/runtime/copy_comparison.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <boost/json.hpp>
 #include <chrono>
+#include <filesystem>
 #include <set>
 #include <string>
+#include <system_error>
 
+#include "cluster/transport/auth/crypto.h"
 #include "node/queues/logs/copy_audit.h"
+#include "node/queues/logs/extra_messages.h"
 #include "node/queues/logs/group_members.h"
 #include "node/runtime/node.h"
 #include "node/runtime/node_brief.h"
+#include "storage/disc/lost_ranges.h"
 
 namespace warren::server {
 
@@ -40,6 +47,65 @@ std::vector<StateDigest> digests_in(const json::value& answer, std::size_t n) {
   return out;
 }
 
+/// Null without a copy here. Requires: `uid` is that of a queue.
+const queue_logs::CopyMachine* copy_machine_of(App& app, metadata::QueueUid uid) {
+  return static_cast<const queue_logs::CopyMachine*>(app.group()->replica().machine(uid));
+}
+
+/// Adds a file to the folder, and deletes all but the newest. The names sort by their age.
+Result<void> keep_outvoted_file(const std::string& folder, const std::string& name,
+                                const std::string& text) {
+  constexpr std::size_t kFiles = 16;
+  std::error_code ec;
+  std::filesystem::create_directories(folder, ec);
+  if (auto written = storage::replace_file(folder, name, text); !written) return written;
+  std::set<std::filesystem::path> older;
+  for (std::filesystem::directory_iterator at(folder, ec), end; !ec && at != end; at.increment(ec))
+    if (at->path().extension() == ".jsonl" && at->path().filename() != name)
+      older.insert(at->path());
+  for (; older.size() >= kFiles; older.erase(older.begin()))
+    std::filesystem::remove(*older.begin(), ec);
+  return {};
+}
+
+/// The majority may be wrong, so the messages that the leader does not hold outlive the copy.
+/// `held` is the leader's held_positions().
+Result<void> save_extra_messages(Node& node, const metadata::QueueDef& def,
+                                 const json::value* held) {
+  constexpr std::size_t kMostBytes = 16 << 20;  // They are read and written on the loop.
+  App& app = *node.app();
+  const queue_logs::CopyMachine* copy = copy_machine_of(app, def.uid);
+  if (copy == nullptr || held == nullptr || !held->is_array())
+    return make_error(Errc::unavailable, "the copy cannot be compared with that of the leader");
+  std::vector<std::uint64_t> positions;
+  for (const json::value& number : held->get_array()) positions.push_back(unsigned_in(number));
+  const auto extra = queue_logs::extra_messages(
+      *copy, positions,
+      [&](raft::Index index) { return app.group()->replica().entry(def.uid, index); }, kMostBytes);
+  if (!extra) return extra.error();
+  if (extra->empty()) return {};
+  std::string text;
+  for (const queue_logs::ExtraMessage& message : *extra) {
+    json::object line;
+    line["vhost"] = def.vhost;
+    line["queue"] = def.name;
+    line["position"] = message.position;
+    line["exchange"] = message.exchange;
+    line["routing_key"] = message.routing_key;
+    line["properties"] = transport::to_base64(message.properties);
+    line["payload"] = transport::to_base64(message.body);
+    text += json::serialize(line) + "\n";
+  }
+  const std::string folder = node.settings().data_dir + "/outvoted";
+  const std::string name = fmt::format("{:015}-{}.jsonl", node.loop().wall_ms(), def.uid);
+  if (auto kept = keep_outvoted_file(folder, name, text); !kept) return kept;
+  node.log().warning(LogArea::queue,
+                     "{} messages of queue '{}' in vhost '{}' that its leader does not hold are "
+                     "saved in {}/{}",
+                     extra->size(), def.name, def.vhost, folder, name);
+  return {};
+}
+
 }  // namespace
 
 json::object answer_copy_digests(App& app, const json::object& request) {
@@ -67,10 +133,15 @@ json::object answer_set_copy_aside(App& app, const json::object& request) {
   const json::value* member = request.if_contains("member");
   const auto* def =
       queue == nullptr ? nullptr : app.broker().catalogue().find_queue(unsigned_in(*queue));
-  if (def == nullptr || member == nullptr || !def->has_copy(unsigned_in(*member)))
-    return {{"aside", false}};
-  return {{"aside",
-           app.queue_groups().members().set_aside(def->uid, raft::NodeId(unsigned_in(*member)))}};
+  const bool aside =
+      def != nullptr && member != nullptr && def->has_copy(unsigned_in(*member)) &&
+      app.queue_groups().members().set_aside(def->uid, raft::NodeId(unsigned_in(*member)));
+  json::object answer;
+  answer["aside"] = aside;
+  if (!aside) return answer;
+  const auto held = queue_logs::held_positions(*copy_machine_of(app, def->uid));
+  answer["held"] = json::array(held.begin(), held.end());
+  return answer;
 }
 
 CopyComparison::CopyComparison(Node& node)
@@ -189,12 +260,21 @@ void CopyComparison::rebuild_next(App& app) {
   node_.cluster().ask_members(
       {leader->name}, "set_copy_aside", {{"queue", uid}, {"member", self.value}}, kComparisonAnswer,
       [this, uid](const std::vector<transport::NodeAnswer>& answers) {
-        const json::value* aside = said_in(
-            !answers.empty() && answers.front().answer ? &answers.front().answer->result : nullptr,
-            "aside");
-        if (node_.app() != nullptr && aside != nullptr && *aside == true) {
-          node_.app()->queue_groups().renew_copy(uid);
-          ++counts_.rebuilt;
+        const json::value* answer =
+            !answers.empty() && answers.front().answer ? &answers.front().answer->result : nullptr;
+        const json::value* aside = said_in(answer, "aside");
+        const auto* queue =
+            node_.app() == nullptr ? nullptr : node_.app()->broker().catalogue().find_queue(uid);
+        if (queue != nullptr && aside != nullptr && *aside == true) {
+          if (auto saved = save_extra_messages(node_, *queue, said_in(answer, "held")); saved) {
+            node_.app()->queue_groups().renew_copy(uid);
+            ++counts_.rebuilt;
+          } else {
+            node_.log().error(LogArea::queue,
+                              "the copy of queue '{}' in vhost '{}' is not rebuilt, because the "
+                              "messages that only it holds cannot be saved: {}",
+                              queue->name, queue->vhost, saved.error().text);
+          }
           drop_next();
         }
         after(kComparisonPause);

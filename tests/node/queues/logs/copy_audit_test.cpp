@@ -11,6 +11,7 @@
 
 #include "node/broker/groups_owner.h"
 #include "node/message/message.h"
+#include "node/queues/logs/extra_messages.h"
 #include "node/queues/logs/group_members.h"
 #include "tests/cluster/replica/bench_nodes.h"
 #include "tests/node/broker/broker_fixture.h"
@@ -189,6 +190,28 @@ TEST_F(CopyAuditTest, REP_6_AFollowerThatDropsOneRemovalIsOutvotedAndRebuilt) {
   EXPECT_EQ(verdict(follower), CopyVerdict::agrees);
   EXPECT_EQ(copy_on(follower).copy.messages(), 38U);
   EXPECT_TRUE(nodes.replica(leader).lost_entries().empty());
+}
+
+TEST_F(CopyAuditTest, REP_7_TheMessagesThatOnlyTheOutvotedCopyHoldsCanBeSaved) {
+  enqueue(20);
+  remove(3);
+  copy_on(follower).drops = core().log().last_index() + 1;
+  remove(5);
+  nodes.run(300);
+  const std::vector<std::uint64_t> held = held_positions(copy_on(leader).copy);
+  EXPECT_EQ(held, (std::vector<std::uint64_t>{1, 3, 4, 5, 6, 21}));
+  const broker::FetchEntry fetch = [this](raft::Index index) {
+    return nodes.replica(follower).entry(kUid, index);
+  };
+  const auto extra = extra_messages(copy_on(follower).copy, held, fetch, 1 << 20);
+  ASSERT_TRUE(extra.has_value());
+  ASSERT_EQ(extra->size(), 1U);
+  EXPECT_EQ(extra->front().position, 5U);
+  EXPECT_EQ(extra->front().properties, std::string(2, '\0'));
+  EXPECT_EQ(extra_messages(copy_on(follower).copy, {}, fetch, 1 << 20)->size(), 19U);
+  EXPECT_EQ(extra_messages(copy_on(follower).copy, {}, fetch, 100).error().code, Errc::exhausted);
+  EXPECT_EQ(extra_messages(copy_on(follower).copy, {4, 9, 1, 3}, fetch, 1 << 20).error().code,
+            Errc::corruption);
 }
 
 TEST_F(CopyAuditTest, REP_6_CopiesAtDifferentIndexesAreComparedAtAnEarlierOne) {
