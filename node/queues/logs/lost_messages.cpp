@@ -56,14 +56,14 @@ std::vector<LostMessages> lost_in_stream(const broker::StreamIndex& stream,
     if (first <= stream.first_entry()) from = stream.first();
     for (raft::Index back = 1; !from && back <= kLookBack && back < first; ++back)
       if (const auto chunk = chunk_at(first - back, fetch)) from = chunk->end();
-    std::optional<broker::Position> end = stream.next();
+    broker::Position end = stream.next();  // 0: unknown, since positions begin at 1
     if (const raft::Index next = stream.following(entries[at]); next != 0) {
       const auto chunk = chunk_at(next, fetch);
-      end = chunk ? std::optional(chunk->first) : std::nullopt;
+      end = chunk ? chunk->first : 0;
     }
     LostMessages& messages = lost.emplace_back(LostMessages{first});
     if (from) messages.position = *from - 1;
-    if (from && end) messages.count = *end - *from;
+    if (from && end != 0) messages.count = end - *from;
   }
   return lost;
 }
