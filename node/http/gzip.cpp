@@ -57,12 +57,11 @@ std::string gunzip(std::string_view packed) {
   std::string out;
   int state = Z_OK;
   while (state == Z_OK) {
-    const std::size_t had = out.size();
-    out.resize(had + 65'536);
-    stream.next_out = reinterpret_cast<Bytef*>(out.data() + had);
-    stream.avail_out = 65'536;
+    char part[16'384];
+    stream.next_out = reinterpret_cast<Bytef*>(part);
+    stream.avail_out = sizeof part;
     state = inflate(&stream, Z_NO_FLUSH);
-    out.resize(out.size() - stream.avail_out);
+    out.append(part, reinterpret_cast<char*>(stream.next_out));
   }
   inflateEnd(&stream);
   WARREN_ASSERT(state == Z_STREAM_END);
