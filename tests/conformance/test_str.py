@@ -97,10 +97,9 @@ def test_STR_05_no_automatic_acknowledgement(env):
         ch.consume(q, no_ack=True)
 
 
-@case(oracle=False,
+@case(oracle=False, reason="RabbitMQ 3.10 closes the connection; 4.2 takes it for an acknowledgement",
       table={"nack": lambda ch, tag: ch.nack(tag), "reject": lambda ch, tag: ch.reject(tag, requeue=False)})
 def test_STR_05_a_rejection_makes_room(env, refuse):
-    """RabbitMQ 3.10 closes the connection; 4.2 takes it for an acknowledgement."""
     q, _ = _stream(env, 2)
     ch, got = _read(env, q, "first", prefetch=1)
     refuse(ch, got[0].delivery_tag)
