@@ -2,6 +2,7 @@
 
 #include "cluster/metadata/walk.h"
 #include "cluster/transport/sockets/tls_files.h"
+#include "node/config/values.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
 #include "node/net/client_ports.h"
@@ -133,24 +134,9 @@ std::optional<std::int64_t> bytes_of(const json::value* value) {
   if (value->is_int64()) return value->as_int64();
   if (value->is_uint64()) return static_cast<std::int64_t>(value->as_uint64());
   if (!value->is_string()) return std::nullopt;
-  const std::string text(value->as_string());
-  std::size_t end = 0;
-  std::int64_t number = 0;
-  try {
-    number = std::stoll(text, &end);
-  } catch (const std::exception&) {
-    return std::nullopt;
-  }
-  const std::string unit = text.substr(end);
-  static const std::map<std::string, std::int64_t> kUnits{
-      {"", 1}, {"B", 1}, {"b", 1}, {"k", 1000}, {"kB", 1000}, {"KB", 1000}, {"kb", 1000}, {"kiB", 1024},
-      {"KiB", 1024}, {"M", 1000000}, {"m", 1000000}, {"MB", 1000000}, {"mb", 1000000}, {"MiB", 1 << 20},
-      {"G", 1000000000}, {"g", 1000000000}, {"GB", 1000000000}, {"gb", 1000000000}, {"GiB", 1 << 30},
-      {"T", 1000000000000}, {"TB", 1000000000000}, {"tb", 1000000000000}, {"TiB", 1LL << 40},
-      {"PB", 1000000000000000}, {"PiB", 1LL << 50}};
-  const auto found = kUnits.find(unit);
-  if (found == kUnits.end() || number < 0 || number > INT64_MAX / found->second) return std::nullopt;
-  return number * found->second;
+  const auto bytes = config::parse_size(std::string(value->as_string()));
+  if (!bytes) return std::nullopt;
+  return *bytes;
 }
 
 std::optional<double> share_of(const json::value* value) {

@@ -229,6 +229,14 @@ def test_ALM_01_watermark_forms(env, form):
     env.ctl("set_vm_memory_high_watermark", "0.6")
 
 
+@case(node="alarm", oracle=False, reason="3.10 lacks the units Ki to Pi")
+def test_ALM_02_the_tools_take_the_units_of_the_configuration(env):
+    env.undo(lambda: env.ctl("set_disk_free_limit", "50MB"))
+    for text, size in (("2Mi", 2 << 20), ("3M", 3 << 20), ("4K", 4096), ("6Mb", 6_000_000)):
+        env.ctl("set_disk_free_limit", text)
+        eq(json.loads(env.ctl("--silent", "--formatter", "json", "status").out)["disk_free_limit"], size)
+
+
 @case(node="own", oracle=False, reason="it counts its own descriptors otherwise")
 def test_ALM_03_clients_leave_descriptors_to_others(env):
     """When they have taken theirs, the store still writes and the tools still get in."""
