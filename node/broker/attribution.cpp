@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 #include <utility>
+#include <variant>
 
 #include "node/broker/command_lines.h"
 #include "node/broker/session.h"
@@ -81,6 +82,9 @@ Actor actor_of(const Session& session) {
 
 void apply_as(Broker& broker, const Actor& actor, const metadata::Command& command,
               std::function<void(Result<void>)> done) {
+  // A new virtual host gets its default limits first, because they are part of its line.
+  if (std::holds_alternative<metadata::PutVhost>(command))
+    return broker.apply_all(std::vector<metadata::Command>{command}, std::move(done), actor);
   auto attribution = Attribution::begin(broker, actor, {&command, 1});
   if (!attribution) return broker.apply(command, std::move(done));
   broker.apply(command, [attribution, done = std::move(done)](Result<void> result) {

@@ -149,7 +149,7 @@ def test_OBS_07_audit_is_in_the_log_by_default(env):
 
 @case(node="own", oracle=False, reason="RabbitMQ's events of a definitions import differ")
 def test_EXC_18_events_name_the_user(env):
-    node = started(env)
+    node = started(env, "default_limits.vhosts.1.max_queues = 100\n")
     node.http("PUT", "/api/users/eve", {"password": "eve", "tags": "administrator"})
     node.http("PUT", "/api/permissions/%2F/eve", ALL)
     ch = env.ch(port=node.port)
@@ -168,9 +168,11 @@ def test_EXC_18_events_name_the_user(env):
     node.http("PUT", "/api/policies/%2F/p", {"pattern": "^none$", "definition": {"max-length": 1}}, **login)
     node.http("POST", "/api/definitions", {"vhosts": [{"name": "shop"}]}, **login)
     node.ctl("delete_vhost", "shop")
+    node.ctl("add_vhost", "store")
     seen = {(one.routing_key, one.headers.get("name")): one.headers["user_who_performed_action"]
-            for one in ch.deliveries(8)}
+            for one in ch.deliveries(9)}
     eq(seen, {("binding.deleted", None): "eve", ("queue.deleted", "plain"): "eve",
               ("queue.deleted", "if-empty"): "eve", ("queue.deleted", "by-http"): "eve",
               ("queue.deleted", "by-tool"): "rmq-cli", ("policy.set", "p"): "eve",
-              ("vhost.created", "shop"): "eve", ("vhost.deleted", "shop"): "rmq-cli"})
+              ("vhost.created", "shop"): "eve", ("vhost.deleted", "shop"): "rmq-cli",
+              ("vhost.created", "store"): "rmq-cli"})
