@@ -48,7 +48,7 @@ build() {
     done_steps=${BASH_REMATCH[1]} all_steps=${BASH_REMATCH[2]}
     if ! $told && [ "$all_steps" -gt 2 ]; then
       told=true
-      say "building: $all_steps steps on $jobs processors, about $(((all_steps * 5 / jobs + 59) / 60)) min the first time, less with a warm ccache"
+      say "building: $all_steps steps on $jobs processors, about $(((all_steps * 10 / jobs + 59) / 60)) min the first time, less with a warm ccache"
     fi
     if [ $((SECONDS - last)) -ge 15 ]; then
       last=$SECONDS
