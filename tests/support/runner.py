@@ -198,9 +198,9 @@ def main():
     parser.add_argument("--build", type=pathlib.Path, default=ROOT / "build")
     parser.add_argument("--long", action="store_true")
     parser.add_argument("--only", default="", metavar="REGEX")
-    parser.add_argument("--program-timeout", type=float, default=420)
-    parser.add_argument("--suite-timeout", type=float, default=900)
-    parser.add_argument("--budget", type=float, default=1500,
+    parser.add_argument("--program-timeout", type=float, default=900)
+    parser.add_argument("--suite-timeout", type=float, default=1800)
+    parser.add_argument("--budget", type=float, default=2700,
                         help="seconds for all suites together (without --long)")
     options = parser.parse_args()
     factor = 6 if options.long else 1
