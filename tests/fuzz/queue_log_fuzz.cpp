@@ -34,6 +34,7 @@ void codec_is_stable(std::string_view bytes) {
   const auto kind = codec::kind_of(bytes);
   if (!kind) return;
   switch (*kind) {
+    case codec::Kind::sequenced:
     case codec::Kind::enqueue: (void)codec::decode_enqueue(bytes); break;
     case codec::Kind::remove:
       if (const auto r = codec::decode_remove(bytes)) {
@@ -48,6 +49,10 @@ void codec_is_stable(std::string_view bytes) {
       break;
     case codec::Kind::watermark: (void)codec::decode_watermark(bytes); break;
     case codec::Kind::settings: break;
+    case codec::Kind::piece:
+    case codec::Kind::last_piece:
+    case codec::Kind::chunk:
+    case codec::Kind::cut: FUZZ_CHECK(false); break;  // kind_of() refuses them
   }
 }
 
