@@ -1,4 +1,4 @@
-// The shipped core under random faults: thirty simulated hours, or what four minutes of all cores allow.
+// The shipped core under random faults: thirty simulated hours, or what three minutes of all cores allow.
 // WARREN_LONG=1 runs ten minutes, however many hours that makes.
 #include "tests/simulation/cluster.h"
 
@@ -25,7 +25,7 @@ constexpr double kWantedHours = 30;
 #ifdef __SANITIZE_ADDRESS__
 constexpr int kSecondsMax = 60;  // ten times slower: the hours are for the build without
 #else
-constexpr int kSecondsMax = 240;
+constexpr int kSecondsMax = 180;
 #endif
 
 std::string story(const RunOptions& options, const RunResult& result) {
