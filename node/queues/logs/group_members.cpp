@@ -39,9 +39,7 @@ std::optional<raft::Config> step_to_one_vote(const metadata::QueueDef& def, cons
 /// The member answers the leader, and is being sent more than a moment's entries.
 bool is_being_filled(const raft::Core& leader, raft::NodeId node, const membership::Look& look) {
   const raft::Progress* progress = leader.progress(node);
-  if (progress == nullptr || progress->confirmed_ms() == 0 ||
-      progress->lost() != 0)
-    return false;
+  if (progress == nullptr || progress->confirmed_ms() == 0 || progress->lost() != 0) return false;
   const membership::Reachability there = look(node);
   return there.connected && !there.caught_up;
 }
