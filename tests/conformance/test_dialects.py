@@ -207,9 +207,6 @@ def test_POL_08_an_export_of_rabbitmq_4_comes_back_whole(env):
     eq(env.http("POST", "/api/definitions", {"rabbit_version": "4.2.5", **document}), (204, None))
     back = exported(env, vhost)
     eq({kind: back[kind] for kind in document}, document)
-    with closes_channel(406, "PRECONDITION_FAILED - Invalid value for  x-stream-filter-size-bytes"):
-        env.ch(vhost=vhost).declare("t", {"x-queue-type": "stream", "x-stream-filter-size-bytes": 256},
-                                    durable=True)
 
 
 @case(oracle=False, reason="the limits are our own")

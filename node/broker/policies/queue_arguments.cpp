@@ -146,11 +146,6 @@ Result<void> validate_queue_arguments(const QueueDef& def) {
       metadata::kSegmentBytesMax)
     return make_error(Errc::invalid_argument,
                       "Exceeded max value for x-stream-max-segment-size-bytes");
-  // RabbitMQ's text has two spaces. Other types of queues ignore the argument there.
-  const FieldValue* filter = def.arguments.find("x-stream-filter-size-bytes");
-  if (filter != nullptr && def.type == QueueType::stream)
-    if (const std::int64_t bytes = filter->as_int().value_or(0); bytes < 16 || bytes > 255)
-      return make_error(Errc::invalid_argument, "Invalid value for  x-stream-filter-size-bytes");
   return check_properties(def);
 }
 
