@@ -144,6 +144,13 @@ const NAMES = [
   "\u007fé漢🐇 %2F%zz ?#&=+",
 ];
 
+/** The same with signs for the characters that a browser would hide. */
+const SHOWN = [
+  "control ␁␂␃␄␅␆␇␈␉␊␋␌␍␎␏␐␑␒␓␔␕␖␗␘␙␚␛␜␝␞␟",
+  `␣${NAMES[1].slice(1)}`,
+  "\\u007fé漢🐇 %2F%zz ?#&=+",
+];
+
 async function names(url, ask) {
   await test("row 12: names with every allowed byte are shown, linked, changed and deleted", async () => {
     const { page, logIn, agree, leave, faults, button } = await visitor(url);
@@ -155,7 +162,7 @@ async function names(url, ask) {
       await page.goto(`${url}#/queues?name=${encodeURIComponent(name)}`);
       const link = page.locator(`a[href="#/queues/%2F/${quoted(encodeURIComponent(name))}"]`);
       await link.waitFor();
-      assert.equal(await link.textContent(), name);
+      assert.equal(await link.textContent(), SHOWN[NAMES.indexOf(name)]);
       await link.click();
       await page.getByRole("heading", { level: 1 }).getByText("in /").waitFor();
       await button("Publish…").click();
