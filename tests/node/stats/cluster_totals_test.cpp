@@ -10,7 +10,8 @@ namespace warren::server {
 namespace {
 
 using Figures = std::vector<std::int64_t>;
-constexpr std::size_t kPublished = TotalColumns::first_counter + MessageColumns::publish;
+constexpr std::size_t kPublished =
+    std::size_t{TotalColumns::first_counter} + MessageColumns::publish;
 constexpr std::int64_t kGap = kUnknownFigure;
 
 TotalValues part(std::int64_t ready, std::int64_t published) {
