@@ -176,9 +176,11 @@ def test_CNS_08_a_limit_that_comes_later_loses_nothing(bed, arguments):
 @case(weight=10, oracle=False)
 def test_CNS_27_a_slow_client_without_acks_misses_nothing_when_the_leader_moves(bed):
     """The former leader has taken out of the queue what waits on the client's node."""
-    channel = queue_at(bed, "n2", "letters")
+    confirming, channel = queue_at(bed, "n2", "letters"), bed.channel("n2")
     for i in range(20_000):
         channel.basic_publish("", "letters", b"#%05d#" % i + b"." * 1000, PERSISTENT)
+    until(lambda: channel.queue_declare("letters", passive=True).method.message_count == 20_000, "all are there", 60)
+    confirming.basic_publish("", "letters", b"behind them", PERSISTENT)  # its confirm covers the log before it
     slow = bed.connect("n1")
     slow.channel()
     link = slow._impl._transport._sock  # Pika would read all the time
