@@ -1,7 +1,7 @@
 #pragma once
-// What an operator can do when the metadata has no majority. The tools, the log and the management
-// page all take their advice from here, so that each advised command works on the node for which
-// it is advised. Pure.
+// The advice for an operator when the metadata has no majority. The tools, the log and the
+// management page all take their advice from here, so that each advised command works on the node
+// for which it is advised. Pure.
 
 #include <string>
 

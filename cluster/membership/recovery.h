@@ -37,7 +37,7 @@ struct Recovery {
   std::string text;                            ///< for the log
 };
 
-/// What a forced disc node does when its copy is `own` and the other members gave these answers.
+/// The next step of a forced disc node when its copy is `own` and the other members gave these answers.
 Recovery plan_recovery(const LocalState& self, const MetadataCopy& own, const std::vector<PeerAnswer>& answers);
 
 /// A member of this node's cluster knows a leader of the metadata.

@@ -36,7 +36,7 @@ void Core::on_append(const Message& m, Append& append) {
   if (contradicts_commit(log_, hard_.commit, append.prev_index, append.prev_term) ||
       (append.prev_index < hard_.commit && std::ranges::any_of(append.entries, contradicts)))
     return refuse(Refusal::committed_conflict);
-  // What is committed here is in the leader's log too.
+  // An entry that is committed here is in the leader's log too.
   if (append.prev_index < hard_.commit) {
     Index known = hard_.commit;
     if (append.last_index <= known) return acknowledge(m.from, known, append.echo);

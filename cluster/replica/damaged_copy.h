@@ -1,5 +1,5 @@
 #pragma once
-// What a node knows of one damaged copy of a group while it is repaired. Owner: CopyRepair.
+// The state of one damaged copy of a group while it is repaired. Owner: CopyRepair.
 
 #include <algorithm>
 #include <map>

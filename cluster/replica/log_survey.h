@@ -1,5 +1,5 @@
 #pragma once
-// What is left of a log that cannot be read from its checkpoint to its end.
+// The remains of a log that cannot be read from its checkpoint to its end.
 
 #include <cstddef>
 #include <map>

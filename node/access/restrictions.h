@@ -1,5 +1,5 @@
 #pragma once
-// What a node's settings refuse to every user: deprecated features, queue types, and runtime
+// Operations that the settings deny every user: deprecated features, queue types, and runtime
 // parameters beyond a limit. Also the limits that new virtual hosts get. Pure.
 
 #include <array>

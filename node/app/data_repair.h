@@ -1,5 +1,5 @@
 #pragma once
-// What a node does about damaged data: the scrub of its store, the repair of copies from other
+// A node's handling of damaged data: the scrub of its store, the repair of copies from other
 // nodes, and the last resort for queues. Owner: MetadataGroup, on the loop's thread.
 
 #include <string>

@@ -35,7 +35,7 @@ struct OAuthSettings : ResourceServerSettings {
   bool operator==(const OAuthSettings&) const = default;
 };
 
-/// What the node refuses to every user.
+/// Operations that the node denies every user.
 struct RestrictionSettings {
   std::set<std::string> denied_features, disabled_queue_types;
   std::map<std::string, std::int64_t> parameter_limits;  ///< by component

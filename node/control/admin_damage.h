@@ -24,7 +24,7 @@ struct DamageFigures {
 };
 /// Nothing on a RAM node. Requires: the app runs.
 std::optional<DamageFigures> damage_figures(Node& node);
-/// What is wrong with this node's copy of the queue, and what to do; empty when it is sound.
+/// The damage in this node's copy of the queue, and its remedy; empty when it is sound.
 std::vector<std::string> damage_reasons(const AdminCall& call, const metadata::QueueDef& def);
 
 }  // namespace warren::server

@@ -1,5 +1,5 @@
 #pragma once
-// What the settings forbid over HTTP, checked before a request reaches its handler: passwords,
+// The settings' denials over HTTP, checked before a request reaches its handler: passwords,
 // changes of operator policies and of copies, and metrics without a login. Owner: the loop's
 // thread.
 

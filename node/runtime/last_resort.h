@@ -1,5 +1,5 @@
 #pragma once
-// What a node does when its cluster has no majority, or has gone on with another history: it
+// A node's steps when its cluster has no majority, or has gone on with another history: it
 // carries out a forced start, follows one, or gives its store up and joins again.
 
 #include <functional>

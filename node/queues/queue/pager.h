@@ -41,7 +41,7 @@ class Pager {
   void revived(const Run& run, std::uint64_t n) {
     if (run.block) resident_messages_ += n;
   }
-  /// What a queue keeps in memory while all queues together are over their budget.
+  /// The bytes that a queue keeps in memory while all queues together are over their budget.
   enum class Keep : std::uint8_t { floor, nothing };
   /// The log is durable up to here; `reader` = run of the next fresh message. Keep::nothing follows start_cold().
   void trim(LogIndex durable, std::uint64_t reader, Keep what = Keep::floor);

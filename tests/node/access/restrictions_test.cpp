@@ -1,4 +1,4 @@
-// What the settings refuse to every user.
+// Operations that the settings deny every user.
 
 #include "node/access/restrictions.h"
 

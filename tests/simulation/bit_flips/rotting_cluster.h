@@ -24,7 +24,7 @@ using raft::NodeId;
 
 inline constexpr storage::GroupUid kGroup = 7;
 
-/// What any member has applied. Members must agree.
+/// The entries that any member has applied. Members must agree.
 struct Truth {
   std::map<Index, std::string> commands;
   std::string violation;
