@@ -3,7 +3,7 @@
 // Plain values, ordered containers only; the same on every node.
 
 #include "base/field_table.h"
-#include "base/seldom.h"
+#include "base/lazy_container.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -82,9 +82,9 @@ struct QueueDef {
   /// that is to lead. Empty = one copy.
   std::vector<std::uint64_t> replicas;
   std::uint32_t copies{0};             ///< wanted, as soon as there are disc nodes for them
-  Seldom<std::vector<std::uint64_t>> founders;  ///< the group's first members, when they are others than `replicas`
-  Seldom<std::vector<std::uint64_t>> joined;    ///< those of `replicas` that came later: they never found the group
-  Seldom<std::vector<std::uint64_t>> leaving;   ///< shall have no copy any more, but the group may still count on it
+  LazyContainer<std::vector<std::uint64_t>> founders;  ///< the group's first members, when they are others than `replicas`
+  LazyContainer<std::vector<std::uint64_t>> joined;    ///< those of `replicas` that came later: they never found the group
+  LazyContainer<std::vector<std::uint64_t>> leaving;   ///< shall have no copy any more, but the group may still count on it
   bool delays{false};  ///< holds back the messages of the delayed exchange of this name; no client sees it
   bool own{false};     ///< its home alone decides about it, and tells the others; no row, no log (OwnQueues)
   bool paused{false};  ///< delivers nothing to its consumers, whoever leads it

@@ -6,7 +6,7 @@
 #include "base/clock.h"
 #include "base/prng.h"
 #include "base/result.h"
-#include "base/seldom.h"
+#include "base/lazy_container.h"
 #include "cluster/raft/config.h"
 #include "cluster/raft/log_index.h"
 #include "cluster/raft/output.h"
@@ -377,7 +377,7 @@ class Core {
 
   WriteSeq last_seq_{};
   WriteSeq durable_seq_{};
-  Seldom<std::vector<PendingWrite>> pending_writes_;
+  LazyContainer<std::vector<PendingWrite>> pending_writes_;
   std::unique_ptr<Write> write_;  ///< of this input, once it needs one
   std::unique_ptr<Output> out_;  ///< made when there is something to say
 

@@ -3,7 +3,7 @@
 // Owner: the ReplicaNode; everything here runs on its owner.
 
 #include "base/log.h"
-#include "base/seldom.h"
+#include "base/lazy_container.h"
 #include "cluster/raft/core.h"
 #include "cluster/replica/frame.h"
 #include "cluster/replica/liveness.h"
@@ -234,22 +234,22 @@ class Group final : public raft::LogSizes {
   std::unique_ptr<StateMachine> machine_;
   std::optional<raft::Core> core_;  ///< from open() on
   LogCache cache_{context_.cached_bytes};
-  mutable Seldom<boost::container::flat_map<raft::Index, raft::Entry>> sized_;  ///< read since the last turn, for bytes()
+  mutable LazyContainer<boost::container::flat_map<raft::Index, raft::Entry>> sized_;  ///< read since the last turn, for bytes()
   raft::Index last_written_{0};
-  Seldom<std::vector<raft::Held>> held_;
-  Seldom<std::vector<raft::Message>> released_;  ///< their durability came; sent with the next turn
+  LazyContainer<std::vector<raft::Held>> held_;
+  LazyContainer<std::vector<raft::Message>> released_;  ///< their durability came; sent with the next turn
   std::unique_ptr<Error> failure_;
 
   std::shared_ptr<const LiveEntries> durable_live_;  ///< of the newest durable checkpoint; null = none
   raft::Index trailing_{0};  ///< entries kept behind the newest checkpoint
   std::uint64_t bytes_since_checkpoint_{0};
-  Seldom<std::vector<Laggard>> laggards_;
+  LazyContainer<std::vector<Laggard>> laggards_;
   std::unique_ptr<Install> install_;  ///< under way: the machine is void until it is durable
   storage::GroupUid refused_staging_{0};  ///< a snapshot that the machine cannot read
 
-  Seldom<std::map<raft::Index, PendingProposal>> proposals_;
+  LazyContainer<std::map<raft::Index, PendingProposal>> proposals_;
   std::unique_ptr<Reads> reads_;  ///< nothing while nobody reads: idle groups are many
-  Seldom<std::map<raft::NodeId, Transfer>> transfers_;
+  LazyContainer<std::map<raft::NodeId, Transfer>> transfers_;
   raft::Term announced_term_{0};  ///< to the machine, with these two
   raft::NodeId announced_leader_{};
 };

@@ -1,7 +1,7 @@
 #pragma once
 // The newest entries of one log, kept for sending and applying without reading the store.
 
-#include "base/seldom.h"
+#include "base/lazy_container.h"
 #include "cluster/raft/mutant.h"
 #include "cluster/raft/types.h"
 
@@ -65,7 +65,7 @@ class LogCache {
   }
 
   std::uint64_t& all_bytes_;
-  Seldom<std::vector<raft::Entry>> entries_;
+  LazyContainer<std::vector<raft::Entry>> entries_;
   std::uint64_t bytes_{0};
 };
 

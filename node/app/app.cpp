@@ -11,7 +11,7 @@
 #include "node/net/client_ports.h"
 #include "node/app/data_repair.h"
 #include "node/app/definitions_path.h"
-#include "node/app/lead_spread.h"
+#include "node/app/leader_balancer.h"
 #include "node/bridges/shovels.h"
 
 #include <sys/random.h>
@@ -42,7 +42,7 @@ App::App(Loop& loop, const config::Settings& settings, AppIdentity identity, Log
       log_(log),
       on_failure_([this](const Error& why) { store_failed(why); }),
       stop_node_(std::move(on_failure)),
-      lead_spread_(std::make_unique<LeadSpread>(*this, loop, identity.is_cut)),
+      leader_balancer_(std::make_unique<LeaderBalancer>(*this, loop, identity.is_cut)),
       monitor_(settings.alarms, settings.data_dir),
       ticker_(loop.io()),
       timer_(loop.io()),
@@ -283,7 +283,7 @@ void App::turn() {
 }
 
 void App::in_slices(std::string_view cause, std::function<bool()> step) {
-  loop_.chores().add(std::string(cause), [this, life = life(), step = std::move(step)] {
+  loop_.background_tasks().add(std::string(cause), [this, life = life(), step = std::move(step)] {
     return !life.expired() && !down_ && step();
   });
 }
@@ -321,7 +321,7 @@ void App::tick() {
     broker_->tick();
     queue_groups_->reconcile();
     group_->repair().tick();
-    if (group_ && !stopping_) lead_spread_->tick();
+    if (group_ && !stopping_) leader_balancer_->tick();
     tick_drain();
     journal_->flush_lazy();
     if (stopping_ && (++stop_ticks_ >= kStopTicks || may_finish_stop())) return finish_stop();

@@ -27,7 +27,7 @@
 namespace warren::server {
 
 class ClientPorts;
-class LeadSpread;
+class LeaderBalancer;
 class Shovels;
 struct CertLogin;
 struct SocketShared;
@@ -51,9 +51,9 @@ struct AppIdentity {
   std::function<bool(std::uint64_t member)> in_maintenance;  ///< another one; may be empty
   std::function<bool(std::uint64_t member)> disc_stalls;     ///< the same
   std::function<bool(std::uint64_t member)> stops;           ///< the same
-  std::function<bool(std::uint64_t member)> is_cut;          ///< the same; see cut_watch.h
+  std::function<bool(std::uint64_t member)> is_cut;          ///< the same; see partition_watch.h
   config::ProtectionSettings protection;  ///< whom it trusts, and what it refuses
-  /// Of a limit that holds for the cluster (limited_use.h): what the other nodes have.
+  /// Of a limit that holds for the cluster (connection_counts.h): what the other nodes have.
   std::function<std::uint64_t(std::string_view kind, std::string_view name)> used_elsewhere;
 };
 
@@ -205,7 +205,7 @@ class App final : public broker::BrokerEnv {
   std::unique_ptr<broker::Broker> broker_;
   std::unique_ptr<queue_logs::StoredQueues> stores_;
   std::unique_ptr<MetadataGroup> group_;
-  const std::unique_ptr<LeadSpread> lead_spread_;
+  const std::unique_ptr<LeaderBalancer> leader_balancer_;
   std::unique_ptr<SocketShared> sockets_;
   std::unique_ptr<Shovels> shovels_;
   std::unique_ptr<ClientPorts> ports_;

@@ -95,7 +95,7 @@ void apply_as(Broker& broker, const Actor& actor, const metadata::Command& comma
 
 void delete_queue_as(Broker& broker, const Actor& actor,
                      const std::shared_ptr<QueueEndpoint>& queue, DeleteIf condition,
-                     Endings::Done done) {
+                     QueueDeleter::Done done) {
   const AuditLine line =
       *command_line(metadata::DeleteQueue{queue->def().vhost, queue->def().name, 0});
   auto ticket = broker.events().on() ? broker.events().expect(line.subject(), actor.user) : nullptr;

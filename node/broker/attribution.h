@@ -44,7 +44,7 @@ void apply_as(Broker& broker, const Actor& actor, const metadata::Command& comma
 /// Broker::delete_queue in the actor's name.
 void delete_queue_as(Broker& broker, const Actor& actor,
                      const std::shared_ptr<QueueEndpoint>& queue, DeleteIf condition,
-                     Endings::Done done);
+                     QueueDeleter::Done done);
 /// QueueEndpoint::purge in the actor's name.
 void purge_as(Broker& broker, const Actor& actor, QueueEndpoint& queue,
               std::function<void(const Asked<std::uint64_t>&)> done);

@@ -271,7 +271,7 @@ bool Broker::delete_exclusive_queues(std::uint64_t connection, std::function<voi
     bool came{false}, late{false};
   };
   auto answer = std::make_shared<Answer>();
-  endings_.end({owned.mapped().begin(), owned.mapped().end()}, [answer, done = std::move(done)] {
+  queue_deleter_.end({owned.mapped().begin(), owned.mapped().end()}, [answer, done = std::move(done)] {
     answer->came = true;
     if (answer->late) done();
   });
@@ -279,14 +279,14 @@ bool Broker::delete_exclusive_queues(std::uint64_t connection, std::function<voi
   return !answer->came;
 }
 
-void Broker::delete_queue(const std::shared_ptr<QueueEndpoint>& queue, DeleteIf condition, Endings::Done done) {
+void Broker::delete_queue(const std::shared_ptr<QueueEndpoint>& queue, DeleteIf condition, QueueDeleter::Done done) {
   const auto& def = queue->def();
   if (condition.any()) {
     const pipe::MemberId home = def.moves() ? queues_.leader_of(def.uid) : def.home;
-    if (home == 0 || home == options_.self) return endings_.end_if(def.uid, condition, std::move(done));
+    if (home == 0 || home == options_.self) return queue_deleter_.end_if(def.uid, condition, std::move(done));
     const auto answered = [this, queue, condition, done](const QueueDeletion& end) {
       if (end.refused != QueueError::home_down || !queue->def().moves()) return done(end);
-      endings_.end_if(queue->def().uid, condition, done);  // waits for the next leader
+      queue_deleter_.end_if(queue->def().uid, condition, done);  // waits for the next leader
     };
     if (pipes_.end_queue(home, def.uid, condition, answered)) return;
   }
@@ -419,13 +419,13 @@ void Broker::tick() {
 }
 
 void Broker::on_time(Millis now) {
-  if (endings_.due() != 0 && endings_.due() <= now) endings_.on_timer(now);
+  if (queue_deleter_.due() != 0 && queue_deleter_.due() <= now) queue_deleter_.on_timer(now);
   queues_.on_time(now);
 }
 
 Millis Broker::next_timer() const {
-  const Millis queues = queues_.next_timer(), endings = endings_.due();
-  return queues == 0 || endings == 0 ? std::max(queues, endings) : std::min(queues, endings);
+  const Millis queues = queues_.next_timer(), deletions = queue_deleter_.due();
+  return queues == 0 || deletions == 0 ? std::max(queues, deletions) : std::min(queues, deletions);
 }
 
 }  // namespace warren::broker

@@ -8,7 +8,7 @@
 #include "cluster/metadata/walk.h"
 #include "node/access/access.h"
 #include "node/broker/alarms.h"
-#include "node/broker/endings.h"
+#include "node/broker/queue_deleter.h"
 #include "node/broker/events.h"
 #include "node/broker/failovers.h"
 #include "node/broker/login_counts.h"
@@ -136,8 +136,8 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   /// `done` when everything given to logs so far is durable.
   void when_durable(std::function<void()> done) { env_.stores().when_durable(std::move(done)); }
   /// A client wants the queue deleted, wherever it lives. The caller has looked whether it may.
-  void delete_queue(const std::shared_ptr<QueueEndpoint>& queue, DeleteIf condition, Endings::Done done);
-  Endings& endings() { return endings_; }
+  void delete_queue(const std::shared_ptr<QueueEndpoint>& queue, DeleteIf condition, QueueDeleter::Done done);
+  QueueDeleter& queue_deleter() { return queue_deleter_; }
   /// Told when the cluster's nodes or its name changed.
   void on_members(std::function<void()> hook) { members_hook_ = std::move(hook); }
   /// Told when runtime parameters were set or cleared.
@@ -268,7 +268,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   void release_publishers();
   Result<void> check_limits(std::span<const metadata::Command> commands) const;
   Result<metadata::Applied> change(const metadata::Command& command, bool tell, bool own);
-  // ---- queues that need no agreement (broker_own.cpp) ----
+  // ---- queues that need no agreement (connection_queues.cpp) ----
   Result<void> check_against_own(const metadata::Command& command) const;
   bool decides(const metadata::Command& command) const;
   void decide(metadata::Command command, std::function<void(Result<void>)> done);
@@ -300,15 +300,15 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   Departure route_due(const metadata::QueueDef& delay, Position position, MessageView message);
   Millis due_ms(const QueueEndpoint& queue, const MessageView& message) const override;
   MessageKey key_of(const QueueEndpoint& queue, const MessageView& message) const override;
-  void unused(metadata::QueueUid uid) override { endings_.end_unused(uid); }
-  void left(metadata::QueueUid uid) override { endings_.left(uid); }
+  void unused(metadata::QueueUid uid) override { queue_deleter_.end_unused(uid); }
+  void left(metadata::QueueUid uid) override { queue_deleter_.left(uid); }
   bool suspects(std::uint64_t member) const override { return env_.suspects(member); }
   void leader_changed(const metadata::QueueDef& def, std::uint64_t from, std::uint64_t to, std::uint64_t term, Millis pause) override;
 
-  void when_judged(metadata::QueueUid uid, std::function<void()> done) override { endings_.when_gone(uid, std::move(done)); }
+  void when_judged(metadata::QueueUid uid, std::function<void()> done) override { queue_deleter_.when_gone(uid, std::move(done)); }
   void end_queue(metadata::QueueUid uid, DeleteIf condition,
                  std::function<void(const QueueDeletion&)> done) override {
-    endings_.end_if(uid, condition, std::move(done));
+    queue_deleter_.end_if(uid, condition, std::move(done));
   }
   void carry_out(const std::vector<metadata::Effect>& effects, bool tell);
   /// A few of those whose user changed: their connections end, or their consumers are looked at again.
@@ -369,7 +369,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   Events events_{*this};
   LoginCounts logins_;
   Failovers failovers_;
-  Endings endings_{*this};
+  QueueDeleter queue_deleter_{*this};
   std::vector<std::uint64_t> touched_;
 };
 

@@ -102,7 +102,7 @@ void Broker::appear(const metadata::QueueDef& def) {
   if (owner != sessions_.end() && !owner->second->over())
     exclusive_[def.owner_connection].insert(def.uid);
   else
-    endings_.end({def.uid});  // its connection went while the declare was under way
+    queue_deleter_.end({def.uid});  // its connection went while the declare was under way
 }
 
 void Broker::on(const metadata::QueueDeleted& effect) {
@@ -112,7 +112,7 @@ void Broker::on(const metadata::QueueDeleted& effect) {
   delays_missing_ |= def.delays;
   if (!def.delays && (def.home == 0 || def.home == options_.self)) ++totals.queues_deleted;
   applied_.erase(def.uid);
-  endings_.gone(def.uid);
+  queue_deleter_.gone(def.uid);
   if (auto owner = exclusive_.find(def.owner_connection); def.exclusive && owner != exclusive_.end())
     owner->second.erase(def.uid);
   queues_.drop(def);

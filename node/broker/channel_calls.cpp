@@ -59,16 +59,18 @@ void ChannelCalls::nothing_to_delete(MethodId method, const std::function<void()
 
 bool ChannelCalls::wait_for_end(std::string_view name) {
   const auto* def = broker().catalogue().find_queue(vhost_name(), name);
-  const auto state = def == nullptr ? Endings::State::open : broker().endings().state(def->uid);
-  const bool judged = def != nullptr && broker().endings().judges(def->uid);
+  const auto state =
+      def == nullptr ? QueueDeleter::State::open : broker().queue_deleter().state(def->uid);
+  const bool judged = def != nullptr && broker().queue_deleter().judges(def->uid);
   // Whether the queue of a node that hangs will end is not known for a minute: nobody waits for so
   // long.
   constexpr int kOften = 5;
   const bool elsewhere = judged && !def->moves() && def->home != broker().options().self;
-  const bool waits = state != Endings::State::open || (judged && (!elsewhere || waited_ < kOften));
+  const bool waits =
+      state != QueueDeleter::State::open || (judged && (!elsewhere || waited_ < kOften));
   if (!waits || call_id_ == 0) return false;
-  if (state != Endings::State::stuck)
-    broker().endings().when_gone(def->uid, make_again(false, waited_ + 1));
+  if (state != QueueDeleter::State::stuck)
+    broker().queue_deleter().when_gone(def->uid, make_again(false, waited_ + 1));
   else
     error(
         ReplyCode::precondition_failed,

@@ -279,7 +279,7 @@ void ChannelDeliveries::on_cancel(std::string_view arguments) {
     const metadata::QueueUid uid = gone.queue()->def().uid;
     return leave(gone, [this, tag, uid, resume = channel_.suspend()] {
       // A queue that ends with its last consumer is gone before its client hears of it.
-      channel_.broker().endings().when_gone(uid, [this, alive = channel_.alive(), tag, resume] {
+      channel_.broker().queue_deleter().when_gone(uid, [this, alive = channel_.alive(), tag, resume] {
         if (alive.expired()) return;
         amqp::BasicCancelOk ok;
         ok.consumer_tag = tag;

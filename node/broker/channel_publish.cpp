@@ -365,7 +365,7 @@ void ChannelPublisher::leave_out_deleted() {
   for (Target* t : route_->targets)
     if (const auto uid = t->queue->def().uid;
         channel_.broker().queues().endpoint(uid) &&
-        channel_.broker().endings().state(uid) == Endings::State::open)
+        channel_.broker().queue_deleter().state(uid) == QueueDeleter::State::open)
       left.targets.push_back(t);
   route_ = &(own_route_ = std::move(left));
 }

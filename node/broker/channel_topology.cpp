@@ -251,8 +251,8 @@ void ChannelTopology::reply_declare(const std::string& name, bool no_wait, bool 
       if (!alive.expired()) resume();
     };
     if (depth.error == QueueError::home_down && may_wait &&
-        broker.endings().judges(queue->def().uid))
-      return broker.endings().when_gone(queue->def().uid, anew);
+        broker.queue_deleter().judges(queue->def().uid))
+      return broker.queue_deleter().when_gone(queue->def().uid, anew);
     // The leader may have carried the deletion out first, and looks down then.
     const bool deleted = depth.error != QueueError::none && broker.catalogue().find_queue(queue->def().uid) == nullptr;
     if ((depth.error == QueueError::gone || deleted) && again)

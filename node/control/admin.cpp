@@ -51,7 +51,7 @@ bool AdminCall::goes_on() const {
 }
 
 void AdminCall::in_slices(std::string cause, std::function<bool(const AdminCall&)> step) const {
-  node.loop().chores().add(std::move(cause), [call = *this, step = std::move(step)] {
+  node.loop().background_tasks().add(std::move(cause), [call = *this, step = std::move(step)] {
     if (call.sink->closed() || !call.goes_on()) return false;
     if (step(call)) return true;
     call.sink->done(json::object{});

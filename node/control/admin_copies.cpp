@@ -10,7 +10,7 @@
 #include "node/control/copy_lag.h"
 #include "node/queues/logs/group_members.h"
 #include "node/stats/failover_rows.h"
-#include "node/stats/queue_looks.h"
+#include "node/stats/queue_samples.h"
 
 namespace warren::server {
 

@@ -56,7 +56,7 @@ class QueueWork : public std::enable_shared_from_this<QueueWork> {
   QueueWork& operator=(const QueueWork&) = delete;
 
   void go_on() {
-    call_.node.loop().chores().add(cause_, [self = shared_from_this()] {
+    call_.node.loop().background_tasks().add(cause_, [self = shared_from_this()] {
       if (self->call_.sink->closed() || !self->call_.goes_on()) return false;
       self->call_.node.loop().want_turn();
       const auto queue = self->call_.broker().queues().served(self->uid_);

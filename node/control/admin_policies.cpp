@@ -242,7 +242,7 @@ void import_definitions(const AdminCall& call, std::function<std::string()> text
       });
     });
   };
-  call.node.loop().chores().add("import_definitions", [call = answer, begin = std::move(begin),
+  call.node.loop().background_tasks().add("import_definitions", [call = answer, begin = std::move(begin),
                                                        copy = std::make_shared<Copy>(call.broker().catalogue())] {
     if (!call.goes_on()) return false;
     if (copy->walk.next(copy->rows.emplace_back())) return true;

@@ -256,7 +256,7 @@ struct Ranks {
 
   bool some(const AdminCall& call);
   void look(const AdminCall& call, metadata::QueueUid uid, const broker::ServedQueue& queue,
-            QueueLooks::Rows::const_iterator& row);
+            QueueSamples::Rows::const_iterator& row);
   SortKey key_of(const broker::ServedQueue& queue, const QueueLook* look, const Track* track) const;
 };
 
@@ -273,7 +273,7 @@ SortKey Ranks::key_of(const broker::ServedQueue& queue, const QueueLook* look,
 bool Ranks::some(const AdminCall& call) {
   constexpr std::size_t kStep = 64;
   const auto& queues = call.broker().queues().served();
-  QueueLooks::Rows::const_iterator row;
+  QueueSamples::Rows::const_iterator row;
   if (call.node.sampler) row = call.node.sampler->queues().rows().end();
   if (reverse) {
     auto at = last ? queues.lower_bound(*last) : queues.end();
@@ -295,7 +295,7 @@ bool Ranks::some(const AdminCall& call) {
 /// Of many queues what the sampler saw last is read: it is all in one place. `row`: that of the
 /// queue before this one, as a rule next to its own.
 void Ranks::look(const AdminCall& call, metadata::QueueUid uid, const broker::ServedQueue& queue,
-                 QueueLooks::Rows::const_iterator& row) {
+                 QueueSamples::Rows::const_iterator& row) {
   constexpr std::size_t kMany = 1000;
   const QueueLook* seen = nullptr;
   const Track* track = nullptr;

@@ -107,7 +107,7 @@ void Call::list(const Question& question, Shape shape, Listing::Order order) {
 }
 
 void Call::work(std::string cause, std::function<bool()> step) {
-  node.loop().chores().add(std::move(cause), [self = shared_from_this(), step = std::move(step)] {
+  node.loop().background_tasks().add(std::move(cause), [self = shared_from_this(), step = std::move(step)] {
     if (self->serving()) return step();
     self->fail(503, "unavailable", "the broker on this node is stopping");
     return false;

@@ -369,8 +369,8 @@ void Connection::end_head() {
 /// The next piece of a long answer, made in slices.
 void Connection::go_on() {
   be_patient();
-  service_->node.loop().chores().add("http answer",
-                                     [self = shared_from_this()] { return self->fill(); });
+  service_->node.loop().background_tasks().add(
+      "http answer", [self = shared_from_this()] { return self->fill(); });
 }
 
 /// False: enough for now.

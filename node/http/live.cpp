@@ -88,7 +88,7 @@ void Live::came(Response response) {
 
 /// Puts a long answer together, in slices.
 void Live::read_on() {
-  call_->node.loop().chores().add("http live", [weak = weak_from_this()] {
+  call_->node.loop().background_tasks().add("http live", [weak = weak_from_this()] {
     const auto self = weak.lock();
     if (!self) return false;
     const Next next = !self->more_ ? Next::end : self->more_(self->body_, [weak] {

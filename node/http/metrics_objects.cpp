@@ -11,7 +11,7 @@
 #include "node/broker/channel.h"
 #include "node/control/admin_values.h"
 #include "node/http/metrics_text.h"
-#include "node/stats/queue_looks.h"
+#include "node/stats/queue_samples.h"
 
 namespace warren::http {
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "node/net/chores.h"
+#include "node/net/background_tasks.h"
 #include "node/net/loop.h"
 #include "node/net/tls.h"
 

@@ -4,7 +4,7 @@
 
 #include "base/clock.h"
 #include "node/queues/logs/turns.h"
-#include "node/net/chores.h"
+#include "node/net/background_tasks.h"
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
@@ -56,7 +56,7 @@ class Loop final : public Clock {
   }
 
   /// Work that may take longer than a turn should.
-  Chores& chores() { return chores_; }
+  BackgroundTasks& background_tasks() { return background_tasks_; }
   /// The same for work that cannot be cut into steps: on a thread of its own.
   Background& background() { return background_; }
   LongTurns& long_turns() { return long_turns_; }
@@ -77,7 +77,7 @@ class Loop final : public Clock {
       work();
     });
   };
-  Chores chores_{posting_, long_turns_};
+  BackgroundTasks background_tasks_{posting_, long_turns_};
   Background background_{posting_};  // the last: its thread posts until it has ended
   Millis steady_{0};
   Millis wall_{0};

@@ -299,7 +299,7 @@ void ClusterService::arm() {
     watch_vote();
     tell_news();
     watch_other();
-    node_.cut_watch().tick();
+    node_.partition_watch().tick();
     ask_briefs();
     tell_role(node_.member_app() != nullptr && node_.member_app()->group() != nullptr && node_.member_app()->group()->leads());
     arm();

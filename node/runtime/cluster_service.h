@@ -15,7 +15,7 @@
 #include "cluster/transport/auth/refusal_log.h"
 #include "cluster/transport/sockets/resolver.h"
 
-#include "node/runtime/limited_use.h"
+#include "node/runtime/connection_counts.h"
 #include "node/runtime/role_hooks.h"
 
 #include <boost/asio/steady_timer.hpp>
@@ -64,8 +64,8 @@ class ClusterService final : public membership::OperationsEnv {
   void await_vote(std::function<void()> done);
   /// The catalogue's members or the cluster's name changed.
   void members_changed();
-  /// See limited_use.h.
-  const boost::json::object& limited_use() const { return told_.use.use(); }
+  /// See connection_counts.h.
+  const boost::json::object& connection_counts() const { return told_.use.use(); }
 
   // ---- what other nodes ask (admin_cluster.cpp)
   membership::NodeView view() const;

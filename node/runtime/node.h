@@ -11,7 +11,7 @@
 #include "node/app/app.h"
 #include "node/runtime/cluster_service.h"
 #include "node/runtime/copy_comparison.h"
-#include "node/runtime/cut_watch.h"
+#include "node/runtime/partition_watch.h"
 #include "node/runtime/state_writer.h"
 
 #include <boost/asio/signal_set.hpp>
@@ -63,7 +63,7 @@ class Node final : public transport::Handler {
   const StateWriter& state_writer() const { return state_writer_; }
   ClusterService& cluster() { return *cluster_; }
   const ClusterService& cluster() const { return *cluster_; }
-  CutWatch& cut_watch() { return watches_.cuts; }
+  PartitionWatch& partition_watch() { return watches_.cuts; }
   const CopyComparison& copy_comparison() const { return watches_.copies; }
   /// Null while the app is stopped, or serves no clients (yet).
   App* app() { return app_running_ ? app_.get() : nullptr; }
@@ -135,9 +135,9 @@ class Node final : public transport::Handler {
   } control_;
   transport::NodeRegistration registration_;
   struct {
-    CutWatch cuts;
+    PartitionWatch cuts;
     CopyComparison copies;
-  } watches_{CutWatch(*this), CopyComparison(*this)};
+  } watches_{PartitionWatch(*this), CopyComparison(*this)};
   std::unique_ptr<ClusterService> cluster_;
   std::unique_ptr<App> app_;
   struct {

@@ -113,7 +113,7 @@ void Sampler::begin_round() {
                                node_.loop().steady_ms(), share_});
   }
   next_memory_bytes_ = 0;
-  node_.loop().chores().add("samples", [weak = weak_from_this()] {
+  node_.loop().background_tasks().add("samples", [weak = weak_from_this()] {
     const auto self = weak.lock();
     if (!self || !self->running_) return false;
     if (self->node_.app() != nullptr && self->step()) return true;

@@ -14,7 +14,7 @@
 
 #include "node/runtime/node.h"
 #include "node/stats/figures.h"
-#include "node/stats/queue_looks.h"
+#include "node/stats/queue_samples.h"
 #include "node/stats/totals_poll.h"
 #include "node/stats/track.h"
 
@@ -83,7 +83,7 @@ class Sampler : public std::enable_shared_from_this<Sampler> {
 
   using ExchangeName = std::pair<std::string, std::string>;   ///< vhost and name
   using ChannelId = std::pair<std::uint64_t, std::uint16_t>;  ///< session and number
-  const QueueLooks& queues() const { return queues_; }
+  const QueueSamples& queues() const { return queues_; }
   /// Null while an object was not looked at yet.
   const Track* exchange(const std::string& vhost, const std::string& name) const {
     return find(exchanges_, ExchangeName{vhost, name});
@@ -139,7 +139,7 @@ class Sampler : public std::enable_shared_from_this<Sampler> {
   metadata::Walk<std::string> vhost_walk_, vhost_sweep_;
   metadata::VhostWalk<> state_walk_{std::vector<std::string>()};
 
-  QueueLooks queues_;
+  QueueSamples queues_;
   std::map<std::uint64_t, Track> connections_;
   std::map<ChannelId, Track> channels_;
   std::map<ExchangeName, Track> exchanges_;

@@ -105,7 +105,7 @@ void TotalsPoll::ask(const RoundRef& round) {
   round->wall_ms = node_.loop().wall_ms();
   round->reports.oldest_wall_ms = sampled_wall_ms_;
   round->reports.new_from = std::exchange(next_uid_, node_.app()->broker().catalogue().next_uid());
-  node_.loop().chores().add("samples", [weak = weak_from_this(), round] {
+  node_.loop().background_tasks().add("samples", [weak = weak_from_this(), round] {
     const auto self = weak.lock();
     if (!self || round->app.expired() || self->node_.app() == nullptr) return false;
     Node& node = self->node_;
@@ -146,7 +146,7 @@ void TotalsPoll::add_up(const RoundRef& round) {
   auto& broker = node_.app()->broker();
   round->uncounted.emplace(broker, round->reports);
   totals_.begin_round(round->wall_ms, std::move(answering), !broker.env().lacks_majority());
-  node_.loop().chores().add("samples", [weak = weak_from_this(), round] {
+  node_.loop().background_tasks().add("samples", [weak = weak_from_this(), round] {
     const auto self = weak.lock();
     return self && self->under_way_.lock() == round && !round->app.expired() &&
            self->node_.app() != nullptr && self->step(*round);

@@ -3,7 +3,7 @@
 // what the leader has not answered and what clients hold, and tells a new leader. Architecture §7, reliability B.10.
 // Pure. Owner: the broker's thread.
 
-#include "base/seldom.h"
+#include "base/lazy_container.h"
 #include "node/queues/pipe/pipes.h"
 #include "node/queues/queue/held.h"
 #include "node/queues/queue/queue_api.h"
@@ -197,14 +197,14 @@ class GroupQueue final : public QueueEndpoint, private Publisher {
   std::uint64_t next_sequence_{1};
   std::uint64_t awaited_{1};  ///< the number that the leader takes next; it refuses all others
   template <class T>
-  using Queued = Seldom<boost::container::deque<T>>;  // std::deque costs half a KiB as soon as it is there
+  using Queued = LazyContainer<boost::container::deque<T>>;  // std::deque costs half a KiB as soon as it is there
   struct Outbox {
     Queued<Sending> all;
     std::size_t answered{0};  ///< of them
     std::int64_t bytes{0};    ///< of the others
   };
   Outbox outbox_;
-  Seldom<std::map<HolderId, std::unique_ptr<Relay>>> relays_;
+  LazyContainer<std::map<HolderId, std::unique_ptr<Relay>>> relays_;
   static constexpr std::size_t kSettledMost = 1 << 17;
   std::vector<Holding> settled_;   ///< done with, and perhaps only the leader knows
   struct Question {
@@ -213,7 +213,7 @@ class GroupQueue final : public QueueEndpoint, private Publisher {
     bool open{false};
   };
   Question asked_;
-  Seldom<std::vector<Ending>> endings_;  ///< told the leader, who still listens to others, that a client has them: untrue since
+  LazyContainer<std::vector<Ending>> endings_;  ///< told the leader, who still listens to others, that a client has them: untrue since
   Queued<Waiting> waiting_;
 };
 

@@ -2,7 +2,7 @@
 // The queues with several copies that this node leads: before it serves one, it hears from every member it can reach
 // what that member's clients hold of the former leader's deliveries. Pure. Owner: the broker's thread.
 
-#include "base/seldom.h"
+#include "base/lazy_container.h"
 #include "node/queues/pipe/host.h"
 #include "node/queues/queue/interval_set.h"
 #include "node/queues/queue/options.h"
@@ -66,8 +66,8 @@ class Leaderships {
   struct Led {
     std::uint64_t term{0};
     Millis until{0};
-    Seldom<std::set<pipe::MemberId>> awaited;
-    Seldom<std::map<pipe::MemberId, Attachment>> attached;
+    LazyContainer<std::set<pipe::MemberId>> awaited;
+    LazyContainer<std::map<pipe::MemberId, Attachment>> attached;
     std::shared_ptr<ServedQueue> queue;  ///< once nobody is awaited
     bool served{false};
   };

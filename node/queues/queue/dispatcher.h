@@ -11,7 +11,7 @@
 #include <set>
 #include <vector>
 
-#include "base/seldom.h"
+#include "base/lazy_container.h"
 #include "node/queues/queue/consumers.h"
 #include "node/queues/queue/dead_letter_backlog.h"
 #include "node/queues/queue/due_index.h"
@@ -321,12 +321,12 @@ class Dispatcher final : public LiveSource {
   std::vector<Cursor> cursors_;                    ///< one per level
   Cursor side_;                                    ///< for messages that are not at a head
   Consumers consumers_;
-  Seldom<std::map<HolderId, Holder>> holders_;
+  LazyContainer<std::map<HolderId, Holder>> holders_;
   std::list<PendingGet> gets_;
-  Seldom<std::map<Position, Dying>>
+  LazyContainer<std::map<Position, Dying>>
       dying_;  ///< their dead letters are still to be sent, or have not arrived
   struct Unsent {
-    Seldom<std::set<Position>> now;
+    LazyContainer<std::set<Position>> now;
     std::unique_ptr<DueIndex> later;  ///< not before their steady times; null: none
   };
   Unsent unsent_;                               ///< of dying_
@@ -334,7 +334,7 @@ class Dispatcher final : public LiveSource {
   std::uint64_t dying_bytes_{0};                ///< of dying_
 
   struct Leading {
-    Seldom<boost::container::deque<Departure>> departures;
+    LazyContainer<boost::container::deque<Departure>> departures;
     Millis active_expected_until{0};
     HolderId exclusive_expected{0};  ///< the former leader's exclusive consumer, which comes back
     /// So many are still to come back. Until then the queue drops nothing that they would have

@@ -1,7 +1,7 @@
 #pragma once
 // Sets of positions as disjoint ranges: a million neighbours cost as much as one.
 
-#include "base/seldom.h"
+#include "base/lazy_container.h"
 #include "node/queues/queue/queue_api.h"
 
 #include <algorithm>
@@ -118,7 +118,7 @@ class IntervalSet {
   }
 
  private:
-  Seldom<std::map<Position, Position>> ranges_;  // most sets of most queues are empty
+  LazyContainer<std::map<Position, Position>> ranges_;  // most sets of most queues are empty
   std::uint64_t count_{0};
 };
 

@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "base/block.h"
+#include "base/lazy_container.h"
 #include "base/result.h"
-#include "base/seldom.h"
 #include "cluster/replica/state_machine.h"
 
 namespace warren::broker {
@@ -50,9 +50,9 @@ class LargeRecords {
   Result<void> restore(std::string_view row, const FetchEntry& fetch);
 
  private:
-  Seldom<std::map<raft::Index, std::uint64_t>>
+  LazyContainer<std::map<raft::Index, std::uint64_t>>
       pieces_;  ///< entries before the last one, by its index
-  Seldom<std::vector<std::pair<raft::Index, raft::Slice>>>
+  LazyContainer<std::vector<std::pair<raft::Index, raft::Slice>>>
       open_;  ///< of a record that is not whole
 };
 

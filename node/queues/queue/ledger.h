@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/seldom.h"
+#include "base/lazy_container.h"
 #include "node/queues/queue/log_codec.h"
 #include "node/queues/queue/options.h"
 #include "node/queues/queue/pager.h"
@@ -76,7 +76,7 @@ struct Recorded {
                            ///< another turn, before the next one
   Tally tally;             ///< of what lives
   IntervalSet live;
-  Seldom<std::map<Position, codec::Returns>> failures;
+  LazyContainer<std::map<Position, codec::Returns>> failures;
   Producers producers;
   Transfers transfers;
   std::uint64_t hint{0};  ///< run of the last record read
@@ -331,13 +331,13 @@ class Ledger {
 
   std::vector<Range> removed_;  ///< not yet in the log
   std::uint64_t removed_bytes_{0};
-  Seldom<std::map<Position, codec::Returns>> failures_;
+  LazyContainer<std::map<Position, codec::Returns>> failures_;
   Repeats repeats_;
   codec::ReturnedMessages counted_;  ///< not yet in the log
 
   Tally logged_;                        ///< live messages in logged runs
   std::unique_ptr<Recorded> recorded_;  ///< of a queue in one place only while it is brought up
-  Seldom<std::set<std::uint64_t>> dirty_;
+  LazyContainer<std::set<std::uint64_t>> dirty_;
   std::uint64_t dirty_last_{~std::uint64_t{0}};
   std::size_t log_bytes_{0};  ///< since the last checkpoint
   LogIndex covers_{0};
@@ -346,9 +346,9 @@ class Ledger {
     const QueueOptions& options;  ///< while nobody serves it
     MemoryBudget& budget;
     std::function<void()> overruled{};
-    Seldom<boost::container::deque<std::pair<LogIndex, std::vector<Range>>>>
+    LazyContainer<boost::container::deque<std::pair<LogIndex, std::vector<Range>>>>
         unrecorded{};  ///< removals that the group has not agreed on
-    Seldom<boost::container::deque<Appended>> appended{};
+    LazyContainer<boost::container::deque<Appended>> appended{};
     std::vector<PublishBatchRef> unanswered{};
     bool unlogged{false};     ///< there are runs that only the leader's queue has
     std::uint64_t purged{0};  ///< logged messages that a record on its way takes out

@@ -2,7 +2,7 @@
 // Which bodies of a queue are in memory. Beyond a budget logged runs give up their blocks, others go
 // into pages first; both are read back before the dispatcher needs them. Owned by a queue's Ledger.
 
-#include "base/seldom.h"
+#include "base/lazy_container.h"
 #include "node/queues/queue/options.h"
 #include "node/queues/queue/run_table.h"
 
@@ -131,7 +131,7 @@ class Pager {
     Position first;
     std::uint32_t bytes;
   };
-  Seldom<boost::container::deque<Writing>> writing_;
+  LazyContainer<boost::container::deque<Writing>> writing_;
 };
 
 }  // namespace warren::broker

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/seldom.h"
+#include "base/lazy_container.h"
 #include "cluster/replica/state_machine.h"
 #include "node/queues/queue/large_records.h"
 #include "node/queues/queue/ledger.h"
@@ -70,7 +70,7 @@ class QueueMachine final : public replica::StateMachine {
   MemoryBudget& budget_;
   CopyOwner& owner_;
   std::shared_ptr<Ledger> ledger_;  ///< null while the copy rests: a ledger takes ten times as much
-  Seldom<std::vector<std::pair<std::string, std::string>>>
+  LazyContainer<std::vector<std::pair<std::string, std::string>>>
       rows_;  ///< then; none before the first record
   LargeRecords large_;
   raft::Term led_term_{0};

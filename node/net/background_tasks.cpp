@@ -1,4 +1,4 @@
-#include "node/net/chores.h"
+#include "node/net/background_tasks.h"
 
 #include <algorithm>
 #include <ctime>
@@ -33,13 +33,13 @@ void LongTurns::add(std::string_view cause, std::int64_t took_us) {
   if (took_us > kStallUs) stalls_.add_us(took_us);
 }
 
-void Chores::add(std::string cause, Step step) {
-  chores_.push_back({std::move(cause), std::move(step)});
+void BackgroundTasks::add(std::string cause, Step step) {
+  tasks_.push_back({std::move(cause), std::move(step)});
   want_slice();
 }
 
-void Chores::want_slice() {
-  if (wanted_ || chores_.empty()) return;
+void BackgroundTasks::want_slice() {
+  if (wanted_ || tasks_.empty()) return;
   wanted_ = true;
   post_([this] {
     wanted_ = false;
@@ -47,9 +47,9 @@ void Chores::want_slice() {
   });
 }
 
-void Chores::slice() {
-  Chore chore = std::move(chores_.front());
-  chores_.pop_front();
+void BackgroundTasks::slice() {
+  Chore chore = std::move(tasks_.front());
+  tasks_.pop_front();
   bool more = true;
   {
     const LongTurns::Watch watch(turns_, chore.cause);
@@ -59,7 +59,7 @@ void Chores::slice() {
     while (more && std::chrono::steady_clock::now() < end);
     if (!more) chore.step = nullptr;  // its objects are freed within the watch
   }
-  if (more) chores_.push_back(std::move(chore));
+  if (more) tasks_.push_back(std::move(chore));
   want_slice();
 }
 

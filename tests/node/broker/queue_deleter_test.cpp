@@ -7,9 +7,9 @@ namespace warren::broker::test {
 namespace {
 
 /// A node of three, the others of which can be away.
-class EndingsTest : public BrokerTest {
+class QueueDeleterTest : public BrokerTest {
  protected:
-  EndingsTest() : client(connect()) {
+  QueueDeleterTest() : client(connect()) {
     for (const char id : {'a', 'b', 'c'}) {
       metadata::PutMember member;
       member.def.id = id == 'a' ? LoneNodeEnv::kSelf : static_cast<std::uint64_t>(id);
@@ -43,7 +43,7 @@ class EndingsTest : public BrokerTest {
   TestClient& client;
 };
 
-TEST_F(EndingsTest, AQueueThatIsUsedAgainStaysWhenTheMajorityReturns) {
+TEST_F(QueueDeleterTest, AQueueThatIsUsedAgainStaysWhenTheMajorityReturns) {
   declare_passing("q");
   consume(client, "q", "first");
   sync();
@@ -65,7 +65,7 @@ TEST_F(EndingsTest, AQueueThatIsUsedAgainStaysWhenTheMajorityReturns) {
   EXPECT_FALSE(there("q")) << "it still ends with its last consumer";
 }
 
-TEST_F(EndingsTest, AnUnusedQueueGoesWhenTheMajorityReturns) {
+TEST_F(QueueDeleterTest, AnUnusedQueueGoesWhenTheMajorityReturns) {
   declare_passing("q");
   consume(client, "q", "only");
   sync();
@@ -78,7 +78,7 @@ TEST_F(EndingsTest, AnUnusedQueueGoesWhenTheMajorityReturns) {
   EXPECT_FALSE(there("q"));
 }
 
-TEST_F(EndingsTest, AnExpiredQueueThatIsUsedAgainStays) {
+TEST_F(QueueDeleterTest, AnExpiredQueueThatIsUsedAgainStays) {
   FieldTable arguments;
   arguments.set("x-expires", FieldValue(std::int32_t{10'000}));
   declare(client, "q", true, arguments);
@@ -92,7 +92,7 @@ TEST_F(EndingsTest, AnExpiredQueueThatIsUsedAgainStays) {
   EXPECT_FALSE(there("q"));
 }
 
-TEST_F(EndingsTest, AMessageAfterTheDecisionIsReturnedNotLost) {
+TEST_F(QueueDeleterTest, AMessageAfterTheDecisionIsReturnedNotLost) {
   declare(client, "q");
   auto& publisher = connect();
   confirm_select(publisher);
@@ -109,7 +109,7 @@ TEST_F(EndingsTest, AMessageAfterTheDecisionIsReturnedNotLost) {
   EXPECT_FALSE(there("q"));
 }
 
-TEST_F(EndingsTest, AMessageBeforeTheDecisionKeepsTheQueue) {
+TEST_F(QueueDeleterTest, AMessageBeforeTheDecisionKeepsTheQueue) {
   declare(client, "q");
   auto& publisher = connect();
   client.send(delete_if_empty("q"));
@@ -120,7 +120,7 @@ TEST_F(EndingsTest, AMessageBeforeTheDecisionKeepsTheQueue) {
   EXPECT_EQ(ready("q"), 1U);
 }
 
-TEST_F(EndingsTest, WhatCameInTheSameTurnKeepsTheQueue) {
+TEST_F(QueueDeleterTest, WhatCameInTheSameTurnKeepsTheQueue) {
   declare(client, "q");
   auto& publisher = connect();
   publisher.send(publish_frame(1, {"", "q", "in time"}));
@@ -130,7 +130,7 @@ TEST_F(EndingsTest, WhatCameInTheSameTurnKeepsTheQueue) {
   EXPECT_EQ(ready("q"), 1U);
 }
 
-TEST_F(EndingsTest, AMessageThatEndsBehindTheDeletionIsReturnedNotLost) {
+TEST_F(QueueDeleterTest, AMessageThatEndsBehindTheDeletionIsReturnedNotLost) {
   declare(client, "q");
   auto& publisher = connect();
   confirm_select(publisher);
@@ -148,7 +148,7 @@ TEST_F(EndingsTest, AMessageThatEndsBehindTheDeletionIsReturnedNotLost) {
   EXPECT_EQ(answers[1].id(), amqp::BasicAck::kId);
 }
 
-TEST_F(EndingsTest, ADeleteWithoutAMajorityLeavesTheQueueOpen) {
+TEST_F(QueueDeleterTest, ADeleteWithoutAMajorityLeavesTheQueueOpen) {
   declare(client, "q");
   auto& publisher = connect();
   env_.majority = false;
@@ -163,7 +163,7 @@ TEST_F(EndingsTest, ADeleteWithoutAMajorityLeavesTheQueueOpen) {
   EXPECT_EQ(ready("q"), 1U) << "a client that was told of the failure does not expect it later";
 }
 
-TEST_F(EndingsTest, ADeclareWaitsForTheEndOfItsNamesake) {
+TEST_F(QueueDeleterTest, ADeclareWaitsForTheEndOfItsNamesake) {
   declare(client, "q");
   const auto old = uid("q");
   auto& other = connect();
@@ -179,7 +179,7 @@ TEST_F(EndingsTest, ADeclareWaitsForTheEndOfItsNamesake) {
 
 // ---- the queue lives on another node ------------------------------------------------------------
 
-class RemoteEndingsTest : public ClusterTest {
+class RemoteQueueDeleterTest : public ClusterTest {
  protected:
   Received remove(TestClient& client, bool if_unused, bool if_empty) {
     amqp::QueueDelete method;
@@ -190,7 +190,7 @@ class RemoteEndingsTest : public ClusterTest {
   }
 };
 
-TEST_F(RemoteEndingsTest, ItsHomeJudges) {
+TEST_F(RemoteQueueDeleterTest, ItsHomeJudges) {
   queue_on(2, "far");
   auto& client = client_on(1);
   auto& owner = client_on(2);
@@ -210,7 +210,7 @@ TEST_F(RemoteEndingsTest, ItsHomeJudges) {
   EXPECT_EQ(broker(1).catalogue().find_queue("/", "far"), nullptr);
 }
 
-TEST_F(RemoteEndingsTest, AMessageOnItsWayToAClosedQueueIsRefused) {
+TEST_F(RemoteQueueDeleterTest, AMessageOnItsWayToAClosedQueueIsRefused) {
   queue_on(2, "far");
   auto& client = client_on(1);
   auto& publisher = client_on(1);

@@ -13,23 +13,24 @@ namespace warren {
 /// it stays, so that one which is filled and emptied again and again costs nothing more, until
 /// clear() or rest().
 template <class C>
-class Seldom {
+class LazyContainer {
  public:
   using value_type = typename C::value_type;
   using iterator = typename C::iterator;
   using const_iterator = typename C::const_iterator;
 
-  Seldom() = default;
-  Seldom(C from) : own_(from.empty() ? nullptr : std::make_unique<C>(std::move(from))) {}
-  Seldom(std::initializer_list<value_type> from) : Seldom(C(from)) {}
-  Seldom(const Seldom& other) : own_(other.empty() ? nullptr : std::make_unique<C>(*other.own_)) {}
-  Seldom(Seldom&&) noexcept = default;
-  Seldom& operator=(const Seldom& other) {
-    if (this != &other) *this = Seldom(other);
+  LazyContainer() = default;
+  LazyContainer(C from) : own_(from.empty() ? nullptr : std::make_unique<C>(std::move(from))) {}
+  LazyContainer(std::initializer_list<value_type> from) : LazyContainer(C(from)) {}
+  LazyContainer(const LazyContainer& other)
+      : own_(other.empty() ? nullptr : std::make_unique<C>(*other.own_)) {}
+  LazyContainer(LazyContainer&&) noexcept = default;
+  LazyContainer& operator=(const LazyContainer& other) {
+    if (this != &other) *this = LazyContainer(other);
     return *this;
   }
-  Seldom& operator=(Seldom&&) noexcept = default;
-  ~Seldom() = default;
+  LazyContainer& operator=(LazyContainer&&) noexcept = default;
+  ~LazyContainer() = default;
 
   const C& operator*() const { return own_ ? *own_ : none(); }
   operator const C&() const { return **this; }
@@ -122,7 +123,7 @@ class Seldom {
   }
   void clear() { own_.reset(); }
 
-  bool operator==(const Seldom& other) const { return **this == *other; }
+  bool operator==(const LazyContainer& other) const { return **this == *other; }
 
  private:
   /// Never changed: it has no place to erase, and everything that adds makes its own.

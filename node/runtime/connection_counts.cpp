@@ -1,4 +1,4 @@
-#include "node/runtime/limited_use.h"
+#include "node/runtime/connection_counts.h"
 
 #include <utility>
 
@@ -17,7 +17,7 @@ void add(json::object& to, std::string_view name, std::uint64_t count) {
 
 }  // namespace
 
-json::object limited_use(broker::Broker& broker) {
+json::object connection_counts(broker::Broker& broker) {
   const auto& catalogue = broker.catalogue();
   json::object vhosts, users, channels;
   for (const auto& [name, vhost] : catalogue.vhosts())
@@ -58,7 +58,7 @@ bool UseTold::has_news(broker::Broker& broker, Millis now) {
   if (now - looked_ < (changes == changes_ ? kLookEvery : kRest)) return again;
   changes_ = changes;
   looked_ = now;
-  json::object use = limited_use(broker);
+  json::object use = connection_counts(broker);
   if (use == use_) return again;
   use_ = std::move(use);
   tell_again_ = now + kLookEvery;

@@ -1,4 +1,4 @@
-#include "base/seldom.h"
+#include "base/lazy_container.h"
 
 #include <gtest/gtest.h>
 
@@ -13,12 +13,12 @@
 namespace warren {
 namespace {
 
-TEST(Seldom, TakesOnePointer) {
-  EXPECT_EQ(sizeof(Seldom<boost::container::deque<int>>), sizeof(void*));
+TEST(LazyContainer, TakesOnePointer) {
+  EXPECT_EQ(sizeof(LazyContainer<boost::container::deque<int>>), sizeof(void*));
 }
 
-TEST(Seldom, IsReadAndErasedFromWhileItIsEmpty) {
-  Seldom<std::map<int, std::string>> map;
+TEST(LazyContainer, IsReadAndErasedFromWhileItIsEmpty) {
+  LazyContainer<std::map<int, std::string>> map;
   EXPECT_TRUE(map.empty());
   EXPECT_EQ(map.size(), 0U);
   EXPECT_EQ(map.begin(), map.end());
@@ -31,8 +31,8 @@ TEST(Seldom, IsReadAndErasedFromWhileItIsEmpty) {
   for (const auto& entry : map) ADD_FAILURE() << entry.first;
 }
 
-TEST(Seldom, IsTheContainerOnceItHoldsSomething) {
-  Seldom<std::map<int, std::string>> map, other;
+TEST(LazyContainer, IsTheContainerOnceItHoldsSomething) {
+  LazyContainer<std::map<int, std::string>> map, other;
   map[2] = "two";
   map.emplace(1, "one");
   EXPECT_TRUE(other.empty());  // what empty ones are read from is not written to
@@ -44,10 +44,10 @@ TEST(Seldom, IsTheContainerOnceItHoldsSomething) {
   EXPECT_TRUE(map.empty());
 }
 
-TEST(Seldom, CopiesWhatItHolds) {
-  Seldom<std::vector<int>> from;
+TEST(LazyContainer, CopiesWhatItHolds) {
+  LazyContainer<std::vector<int>> from;
   from.push_back(7);
-  Seldom<std::vector<int>> to = from;
+  LazyContainer<std::vector<int>> to = from;
   to.push_back(8);
   EXPECT_EQ(from.size(), 1U);
   EXPECT_EQ(to.back(), 8);
@@ -55,11 +55,11 @@ TEST(Seldom, CopiesWhatItHolds) {
   EXPECT_TRUE(to == from);
   from.clear();
   EXPECT_FALSE(to == from);
-  EXPECT_TRUE(from == Seldom<std::vector<int>>());
+  EXPECT_TRUE(from == LazyContainer<std::vector<int>>());
 }
 
-TEST(Seldom, GivesWhatItHeldWhenItIsExchanged) {
-  Seldom<boost::container::deque<std::unique_ptr<int>>> queue;
+TEST(LazyContainer, GivesWhatItHeldWhenItIsExchanged) {
+  LazyContainer<boost::container::deque<std::unique_ptr<int>>> queue;
   queue.push_back(std::make_unique<int>(3));
   int sum = 0;
   for (const auto& each : std::exchange(queue, {})) sum += *each;
@@ -67,13 +67,13 @@ TEST(Seldom, GivesWhatItHeldWhenItIsExchanged) {
   EXPECT_TRUE(queue.empty());
 }
 
-TEST(Seldom, RestsOnlyWhenItIsEmpty) {
-  Seldom<std::set<int>> set;
+TEST(LazyContainer, RestsOnlyWhenItIsEmpty) {
+  LazyContainer<std::set<int>> set;
   set.insert(1);
   const int* kept = &*set.begin();
   set.rest();
   EXPECT_EQ(&*set.begin(), kept);
-  Seldom<std::vector<int>> list;
+  LazyContainer<std::vector<int>> list;
   list.push_back(1);
   list.own().pop_back();
   EXPECT_GT(list.own().capacity(), 0U);

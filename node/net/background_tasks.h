@@ -57,21 +57,21 @@ class LongTurns {
   Durations stalls_;
 };
 
-/// Owner: the loop's thread. Order: chores take turns; each goes on until it has nothing left to
+/// Owner: the loop's thread. Order: tasks take turns; each goes on until it has nothing left to
 /// do.
-class Chores {
+class BackgroundTasks {
  public:
   /// A small part of the work, far below a slice. False: that was the last.
   using Step = std::function<bool()>;
   static constexpr std::chrono::microseconds kSlice{400};
 
   /// `post` runs work on the loop behind all that is ready; `turns` outlives this.
-  Chores(std::function<void(std::function<void()>)> post, LongTurns& turns)
+  BackgroundTasks(std::function<void(std::function<void()>)> post, LongTurns& turns)
       : post_(std::move(post)), turns_(turns) {}
 
   /// Begins with the next slice, never inside this call. `cause` names the work in LongTurns.
   void add(std::string cause, Step step);
-  std::size_t size() const { return chores_.size(); }
+  std::size_t size() const { return tasks_.size(); }
 
  private:
   struct Chore {
@@ -83,7 +83,7 @@ class Chores {
 
   std::function<void(std::function<void()>)> post_;
   LongTurns& turns_;
-  std::deque<Chore> chores_;
+  std::deque<Chore> tasks_;
   bool wanted_{false};
 };
 

@@ -1,4 +1,4 @@
-#include "node/net/chores.h"
+#include "node/net/background_tasks.h"
 
 #include <gtest/gtest.h>
 
@@ -15,7 +15,8 @@ namespace {
 struct Desk {
   std::deque<std::function<void()>> posted;
   LongTurns turns;
-  Chores chores{[this](std::function<void()> work) { posted.push_back(std::move(work)); }, turns};
+  BackgroundTasks background_tasks{
+      [this](std::function<void()> work) { posted.push_back(std::move(work)); }, turns};
 
   bool run_one() {
     if (posted.empty()) return false;
@@ -31,11 +32,11 @@ void spin(std::chrono::microseconds time) {
   while (std::chrono::steady_clock::now() < end) continue;
 }
 
-TEST(Chores, LetTheLoopInBetweenSlices) {
+TEST(BackgroundTasks, LetTheLoopInBetweenSlices) {
   Desk desk;
   int steps = 0, others = 0;
-  desk.chores.add("long", [&] {
-    spin(Chores::kSlice / 4);
+  desk.background_tasks.add("long", [&] {
+    spin(BackgroundTasks::kSlice / 4);
     return ++steps < 40;
   });
   EXPECT_EQ(steps, 0);  // never at once
@@ -45,17 +46,17 @@ TEST(Chores, LetTheLoopInBetweenSlices) {
   }
   EXPECT_EQ(steps, 40);
   EXPECT_GE(others, 10);  // a slice has room for four such steps
-  EXPECT_EQ(desk.chores.size(), 0U);
+  EXPECT_EQ(desk.background_tasks.size(), 0U);
   EXPECT_EQ(desk.turns.rows().at("long").turns, static_cast<std::uint64_t>(others));
 }
 
-TEST(Chores, TakeTurns) {
+TEST(BackgroundTasks, TakeTurns) {
   Desk desk;
   std::string order;
   for (const char name : {'a', 'b'})
-    desk.chores.add(std::string(1, name), [&order, name, left = 3]() mutable {
+    desk.background_tasks.add(std::string(1, name), [&order, name, left = 3]() mutable {
       order.push_back(name);
-      spin(Chores::kSlice);
+      spin(BackgroundTasks::kSlice);
       return --left > 0;
     });
   while (desk.run_one()) continue;

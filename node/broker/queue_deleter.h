@@ -22,9 +22,9 @@ class Broker;
 /// that is proposed then has been carried out. So the condition holds at that moment, too. Owner:
 /// the broker's thread. Invariants: 1. a closed queue is deleted: proposed until it is gone, or
 /// another member leads the queue; 2. every `done` is called once, perhaps at once.
-class Endings {
+class QueueDeleter {
  public:
-  explicit Endings(Broker& broker) : broker_(broker) {}
+  explicit QueueDeleter(Broker& broker) : broker_(broker) {}
 
   /// In any case: the queues of a connection that has ended. `done` when they are gone, or cannot
   /// be deleted now.

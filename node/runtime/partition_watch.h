@@ -18,9 +18,9 @@ class Node;
 /// The members whose signs of life this node gets, itself among them.
 std::set<std::string> heard_members(const App& app);
 
-class CutWatch {
+class PartitionWatch {
  public:
-  explicit CutWatch(Node& node) : node_(node) {}
+  explicit PartitionWatch(Node& node) : node_(node) {}
 
   /// Some times a second.
   void tick();

@@ -1,4 +1,4 @@
-#include "node/broker/endings.h"
+#include "node/broker/queue_deleter.h"
 
 #include <algorithm>
 #include <utility>
@@ -17,21 +17,21 @@ constexpr int kEndSyncs = 6;       // two changes of the metadata
 
 // ---- what ends ---------------------------------------------------------------
 
-void Endings::end(std::vector<metadata::QueueUid> uids, std::function<void()> done) {
+void QueueDeleter::end(std::vector<metadata::QueueUid> uids, std::function<void()> done) {
   for (const auto uid : uids) ending_.try_emplace(uid, State::closed);
   propose(std::move(uids), [done = std::move(done)](const Result<void>&) {
     if (done) done();
   });
 }
 
-void Endings::end_unused(metadata::QueueUid uid) {
+void QueueDeleter::end_unused(metadata::QueueUid uid) {
   if (ending_.contains(uid) || !unused_.insert(uid).second) return;
   ask_majority();
 }
 
 /// The queue may have been declared a moment ago, or its leader may be changing. Whoever serves it
 /// next judges it, and has by then what this node's clients published meanwhile.
-void Endings::end_if(metadata::QueueUid uid, DeleteIf condition, Done done) {
+void QueueDeleter::end_if(metadata::QueueUid uid, DeleteIf condition, Done done) {
   const auto queue = broker_.queues().endpoint(uid);
   if (!queue) return done({QueueError::gone, {}, 0});
   queue->ask_depth(
@@ -44,7 +44,7 @@ void Endings::end_if(metadata::QueueUid uid, DeleteIf condition, Done done) {
       });
 }
 
-void Endings::ask_majority() {
+void QueueDeleter::ask_majority() {
   const bool alone = broker_.catalogue().members().size() < 2;
   judge(alone);
   if (alone || asking_ || (unused_.empty() && asked_.empty())) return;
@@ -63,7 +63,7 @@ void Endings::ask_majority() {
 }
 
 /// `agreed`: else only those that need no majority.
-void Endings::judge(bool agreed) {
+void QueueDeleter::judge(bool agreed) {
   const auto waits = [this, agreed](metadata::QueueUid uid) {
     const auto* def = broker_.catalogue().find_queue(uid);
     return !agreed && (def == nullptr || !def->own);
@@ -115,7 +115,7 @@ void Endings::judge(bool agreed) {
 
 /// From now on the queue is as good as deleted for clients of this node, and refuses those of
 /// others.
-void Endings::close(metadata::QueueUid uid) {
+void QueueDeleter::close(metadata::QueueUid uid) {
   ending_.try_emplace(uid, State::closed);
   const auto queue = broker_.queues().served(uid);
   queue->close();
@@ -123,8 +123,8 @@ void Endings::close(metadata::QueueUid uid) {
     vhost->router.drop_queue(queue->def().name);
 }
 
-void Endings::propose(std::vector<metadata::QueueUid> uids,
-                      std::function<void(const Result<void>&)> done) {
+void QueueDeleter::propose(std::vector<metadata::QueueUid> uids,
+                           std::function<void(const Result<void>&)> done) {
   const metadata::DeleteQueues command{uids};
   broker_.apply(command,
                 [this, uids = std::move(uids), done = std::move(done)](const Result<void>& result) {
@@ -142,18 +142,18 @@ void Endings::propose(std::vector<metadata::QueueUid> uids,
 
 // ---- who waits for it --------------------------------------------------------
 
-Endings::State Endings::state(metadata::QueueUid uid) const {
+QueueDeleter::State QueueDeleter::state(metadata::QueueUid uid) const {
   const auto found = ending_.find(uid);
   return found == ending_.end() ? State::open : found->second;
 }
 
-bool Endings::is_orphan(metadata::QueueUid uid) const {
+bool QueueDeleter::is_orphan(metadata::QueueUid uid) const {
   const auto* def = broker_.catalogue().find_queue(uid);
   return def != nullptr && !def->moves() && (def->exclusive || !def->durable) &&
          def->home != broker_.options().self && broker_.env().suspects(def->home);
 }
 
-void Endings::when_gone(metadata::QueueUid uid, std::function<void()> done) {
+void QueueDeleter::when_gone(metadata::QueueUid uid, std::function<void()> done) {
   if (state(uid) != State::closed && !judges(uid)) return done();
   const Millis until = broker_.steady_ms() + kWaitMs;
   waiters_.emplace(uid, Waiter{until, std::move(done)});
@@ -161,7 +161,7 @@ void Endings::when_gone(metadata::QueueUid uid, std::function<void()> done) {
   broker_.env().want_turn();
 }
 
-void Endings::tell(metadata::QueueUid uid) {
+void QueueDeleter::tell(metadata::QueueUid uid) {
   auto [from, to] = waiters_.equal_range(uid);
   std::vector<std::function<void()>> told;
   for (auto at = from; at != to; ++at) told.push_back(std::move(at->second.done));
@@ -169,7 +169,7 @@ void Endings::tell(metadata::QueueUid uid) {
   for (const auto& done : told) done();
 }
 
-void Endings::gone(metadata::QueueUid uid) {
+void QueueDeleter::gone(metadata::QueueUid uid) {
   ending_.erase(uid);
   unused_.erase(uid);
   if (!waiters_.contains(uid)) return;
@@ -177,7 +177,7 @@ void Endings::gone(metadata::QueueUid uid) {
   arm();
 }
 
-void Endings::left(metadata::QueueUid uid) {
+void QueueDeleter::left(metadata::QueueUid uid) {
   unused_.erase(uid);
   if (ending_.erase(uid) == 0) return;
   const auto* def = broker_.catalogue().find_queue(uid);
@@ -186,12 +186,12 @@ void Endings::left(metadata::QueueUid uid) {
 }
 
 /// What slow discs add to the wait for its end. Of an orphan nothing is being written.
-Millis Endings::syncs_ms(metadata::QueueUid uid) const {
+Millis QueueDeleter::syncs_ms(metadata::QueueUid uid) const {
   const bool under_way = ending_.contains(uid) || unused_.contains(uid);
   return under_way ? broker_.env().stores().syncs_ms(kEndSyncs) : 0;
 }
 
-void Endings::arm() {
+void QueueDeleter::arm() {
   due_ = again_at_;
   for (const auto& [uid, waiter] : waiters_)
     if (const Millis until = waiter.until + syncs_ms(uid); due_ == 0 || until < due_) due_ = until;
@@ -199,7 +199,7 @@ void Endings::arm() {
   if (due_ != 0) broker_.env().want_turn();
 }
 
-void Endings::on_timer(Millis now) {
+void QueueDeleter::on_timer(Millis now) {
   for (const auto uid : std::exchange(gone_, {})) tell(uid);
   std::vector<std::function<void()>> late;
   for (auto at = waiters_.begin(); at != waiters_.end();) {

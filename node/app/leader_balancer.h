@@ -20,10 +20,10 @@ class Loop;
 /// Each node looks at the whole cluster and moves queues that it leads itself. It waits until
 /// every member has been there for warren.rebalance_after, and moves nothing for a small
 /// difference: each move is a short pause for a queue. Owner: the app; lives as long as it does.
-class LeadSpread {
+class LeaderBalancer {
  public:
   /// `is_cut`: that member misses another one; may be empty.
-  LeadSpread(App& app, Loop& loop, std::function<bool(std::uint64_t)> is_cut)
+  LeaderBalancer(App& app, Loop& loop, std::function<bool(std::uint64_t)> is_cut)
       : app_(app), loop_(loop), is_cut_(std::move(is_cut)) {}
   /// Now and then.
   void tick();

@@ -77,7 +77,7 @@ struct LookRound {
 };
 
 /// Owner: the sampler. Invariant: the sums are those of all rows.
-class QueueLooks {
+class QueueSamples {
  public:
   struct Row {
     std::shared_ptr<const QueueLook> look;  ///< idle queues share theirs

@@ -1,4 +1,4 @@
-#include "node/stats/queue_looks.h"
+#include "node/stats/queue_samples.h"
 
 #include <algorithm>
 #include <bit>
@@ -56,12 +56,12 @@ std::uint64_t worst_lag(const raft::Core& core, const metadata::QueueDef& def) {
   return worst;
 }
 
-const Track* QueueLooks::track(metadata::QueueUid uid) const {
+const Track* QueueSamples::track(metadata::QueueUid uid) const {
   const auto found = tracks_.find(uid);
   return found == tracks_.end() || found->second.seen < forget_before_ ? nullptr : &found->second;
 }
 
-Past QueueLooks::past(metadata::QueueUid uid) const {
+Past QueueSamples::past(metadata::QueueUid uid) const {
   Past past(track(uid));
   const auto row = rows_.find(uid);
   past.since_s =
@@ -73,7 +73,7 @@ Past QueueLooks::past(metadata::QueueUid uid) const {
   return past;
 }
 
-void QueueLooks::begin_round(App& app, const LookRound& round) {
+void QueueSamples::begin_round(App& app, const LookRound& round) {
   round_ = round;
   const bool other = app_.expired();
   if (other) {  // its queues are all new
@@ -90,7 +90,7 @@ void QueueLooks::begin_round(App& app, const LookRound& round) {
   next_memory_bytes_ = 0;
 }
 
-bool QueueLooks::step(App& app) {
+bool QueueSamples::step(App& app) {
   switch (phase_) {
     case 0:  // all queues, once for each broker
       if (!walk_.some(app.broker().queues().served(), kStep,
@@ -119,7 +119,7 @@ bool QueueLooks::step(App& app) {
   }
 }
 
-void QueueLooks::look_at(App& app, metadata::QueueUid uid) {
+void QueueSamples::look_at(App& app, metadata::QueueUid uid) {
   const auto queue = app.broker().queues().served(uid);
   if (queue && queue->def().delays) return;  // an exchange's, and in no list
   auto found = rows_.find(uid);
@@ -160,7 +160,7 @@ void QueueLooks::look_at(App& app, metadata::QueueUid uid) {
 }
 
 /// How the queue's figures move.
-void QueueLooks::follow(metadata::QueueUid uid, const QueueLook* before, const QueueLook& now) {
+void QueueSamples::follow(metadata::QueueUid uid, const QueueLook* before, const QueueLook& now) {
   const QueueValues values = values_of(now.figures, now.counters);
   auto found = tracks_.find(uid);
   const bool forgotten = found != tracks_.end() && found->second.seen < forget_before_;
@@ -183,7 +183,7 @@ void QueueLooks::follow(metadata::QueueUid uid, const QueueLook* before, const Q
   found->second.seen = round_.number;
 }
 
-void QueueLooks::count(const QueueLook& before, const QueueLook& now, VhostQueues& vhost) {
+void QueueSamples::count(const QueueLook& before, const QueueLook& now, VhostQueues& vhost) {
   add_change(totals_.figures, before.figures, now.figures);
   add_change(totals_.by_type[now.type], before.counters, now.counters);
   add_change(totals_.log, before.log, now.log);
@@ -194,7 +194,7 @@ void QueueLooks::count(const QueueLook& before, const QueueLook& now, VhostQueue
   vhost.consumers += now.figures.consumers - before.figures.consumers;
 }
 
-void QueueLooks::forget(Rows::iterator row) {
+void QueueSamples::forget(Rows::iterator row) {
   const auto uid = row->first;
   QueueLook nothing;
   nothing.type = row->second.look->type;
@@ -207,7 +207,7 @@ void QueueLooks::forget(Rows::iterator row) {
   behind_.erase(behind_.lower_bound({uid, 0}), behind_.upper_bound({uid, ~std::uint64_t{0}}));
 }
 
-void QueueLooks::note_copies(const metadata::QueueDef& def, const raft::Core& core) {
+void QueueSamples::note_copies(const metadata::QueueDef& def, const raft::Core& core) {
   each_lag(core, def, [&](std::uint64_t member, std::uint64_t entries) {
     if (entries != 0)
       behind_.try_emplace({def.uid, member}, Behind{core.log().last_index(), round_.steady_ms});
@@ -216,7 +216,7 @@ void QueueLooks::note_copies(const metadata::QueueDef& def, const raft::Core& co
 
 /// Copies that lacked entries when their queue was looked at last: they get them without the
 /// queue's figures changing.
-bool QueueLooks::look_at_copies(App& app) {
+bool QueueSamples::look_at_copies(App& app) {
   std::vector<CopyId> caught_up;
   const bool more = copy_walk_.some(behind_, kTrackStep, [&](const CopyId& copy, Behind& behind) {
     const raft::Core* core = app.group()->replica().core(copy.first);
@@ -233,7 +233,7 @@ bool QueueLooks::look_at_copies(App& app) {
   return more;
 }
 
-std::shared_ptr<const QueueLook> QueueLooks::kept(const QueueLook& look) {
+std::shared_ptr<const QueueLook> QueueSamples::kept(const QueueLook& look) {
   if (!idle(look)) return std::make_shared<const QueueLook>(look);
   const auto same =
       std::find_if(idle_.begin(), idle_.end(), [&](const auto& one) { return *one == look; });
@@ -243,7 +243,7 @@ std::shared_ptr<const QueueLook> QueueLooks::kept(const QueueLook& look) {
 }
 
 /// Tracks of queues that were not looked at in this round, since nothing has changed there.
-bool QueueLooks::look_at_tracks() {
+bool QueueSamples::look_at_tracks() {
   std::array<metadata::QueueUid, kTrackStep> gone;
   std::size_t count = 0;
   const bool more = track_walk_.some(tracks_, kTrackStep, [&](auto uid, Track& track) {

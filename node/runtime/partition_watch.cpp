@@ -1,4 +1,4 @@
-#include "node/runtime/cut_watch.h"
+#include "node/runtime/partition_watch.h"
 
 #include <algorithm>
 #include <utility>
@@ -36,7 +36,7 @@ std::set<std::string> heard_members(const App& app) {
   return names;
 }
 
-void CutWatch::tick() {
+void PartitionWatch::tick() {
   const Millis now = node_.loop().steady_ms();
   if (node_.app() == nullptr) return;
   if (node_.app()->group()->replica().disc_stalls()) unfit_until_ = now + kStallCounts;
@@ -54,7 +54,7 @@ void CutWatch::tick() {
                               });
 }
 
-bool CutWatch::is_fit_to_lead() const {
+bool PartitionWatch::is_fit_to_lead() const {
   App* const app = node_.app();
   return app != nullptr && !app->rests(app->group()->self()) && !app->monitor().disk_alarm() &&
          node_.loop().steady_ms() >= unfit_until_;
@@ -62,7 +62,7 @@ bool CutWatch::is_fit_to_lead() const {
 
 /// Only the second such answer moves leaders: a node that dies or starts is not missed or heard by
 /// all in the same moment.
-void CutWatch::judge(const std::vector<transport::NodeAnswer>& briefs) {
+void PartitionWatch::judge(const std::vector<transport::NodeAnswer>& briefs) {
   App& app = *node_.app();
   const auto ours = heard_members(app);
   std::set<raft::NodeId> better;
@@ -84,7 +84,7 @@ void CutWatch::judge(const std::vector<transport::NodeAnswer>& briefs) {
   set_cut(cut);
 }
 
-void CutWatch::set_cut(bool cut) {
+void PartitionWatch::set_cut(bool cut) {
   if (std::exchange(cut_, cut) != cut) node_.cluster().tell_members(kEvery, [] {});
 }
 

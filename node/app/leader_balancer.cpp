@@ -1,4 +1,4 @@
-#include "node/app/lead_spread.h"
+#include "node/app/leader_balancer.h"
 
 #include <algorithm>
 #include <iterator>
@@ -18,7 +18,7 @@ constexpr std::size_t kQueuesAtOnce = 64;
 
 }  // namespace
 
-bool LeadSpread::is_calm() const {
+bool LeaderBalancer::is_calm() const {
   const auto& members = app_.broker().catalogue().members();
   return members.size() > 1 &&
          std::all_of(members.begin(), members.end(), [this](const auto& member) {
@@ -29,7 +29,7 @@ bool LeadSpread::is_calm() const {
 }
 
 /// Of another node: it would hand back what it gets.
-bool LeadSpread::has_slow_disc() const {
+bool LeaderBalancer::has_slow_disc() const {
   return std::ranges::any_of(app_.broker().catalogue().members(), [this](const auto& member) {
     return app_.group()->replica().peers().disc_ms(raft::NodeId(member.first)) >=
            app_.settings().storage.fsync_transfer_ms;
@@ -37,7 +37,7 @@ bool LeadSpread::has_slow_disc() const {
 }
 
 /// A node got or lost so many copies that it may lead more, or fewer.
-bool LeadSpread::copies_moved() const {
+bool LeaderBalancer::copies_moved() const {
   const auto& now = app_.broker().catalogue().queue_shares().copies();
   const auto differs = [](const auto& some, const auto& others) {
     return std::any_of(some.begin(), some.end(), [&others](const auto& entry) {
@@ -49,7 +49,7 @@ bool LeadSpread::copies_moved() const {
   return differs(now, copies_) || differs(copies_, now);
 }
 
-void LeadSpread::tick() {
+void LeaderBalancer::tick() {
   const std::int64_t after = app_.settings().queues.rebalance_after_ms;
   const Millis now = app_.steady_ms();
   if (after == config::kInfinity || !is_calm()) {
@@ -71,14 +71,15 @@ void LeadSpread::tick() {
   look();
 }
 
-void LeadSpread::look() {
+void LeaderBalancer::look() {
   looking_ = true;
   // No vector: one that grows is copied as a whole now and then, by the event loop.
   auto led = std::make_shared<std::deque<broker::LedQueue>>();
-  loop_.chores().add("lead_spread", [this, led = std::move(led), life = app_.life(),
-                                     walk = metadata::VhostWalk<>(app_.broker().catalogue()),
-                                     delays = metadata::VhostWalk<>(
-                                         app_.broker().catalogue())]() mutable {
+  loop_.background_tasks().add("lead_spread", [this, led = std::move(led), life = app_.life(),
+                                               walk =
+                                                   metadata::VhostWalk<>(app_.broker().catalogue()),
+                                               delays = metadata::VhostWalk<>(
+                                                   app_.broker().catalogue())]() mutable {
     if (life.expired()) return false;
     const auto& broker = app_.broker();
     const auto look_at = [&](const auto&, const auto& def) {
@@ -98,7 +99,7 @@ void LeadSpread::look() {
 }
 
 /// Counts, chooses and frees the list beside the loop.
-void LeadSpread::choose(std::shared_ptr<std::deque<broker::LedQueue>> led) {
+void LeaderBalancer::choose(std::shared_ptr<std::deque<broker::LedQueue>> led) {
   loop_.background().run(
       [this, led = std::move(led), self = app_.group()->self().value, life = app_.life()] {
         const std::vector<broker::LedQueue> queues(std::make_move_iterator(led->begin()),
@@ -120,7 +121,7 @@ void LeadSpread::choose(std::shared_ptr<std::deque<broker::LedQueue>> led) {
       });
 }
 
-void LeadSpread::hand_over_some() {
+void LeaderBalancer::hand_over_some() {
   for (std::size_t n = 0; n < kMovesAtOnce && !moves_.empty(); ++n) {
     (void)app_.queue_groups().hand_over(moves_.back().uid, raft::NodeId(moves_.back().to));
     moves_.pop_back();

@@ -14,7 +14,7 @@ namespace warren::server {
 
 /// What this node has, of what has a limit: {"vhosts": {name: connections}, "users": {name:
 /// connections}, "channels": {user: channels}}.
-boost::json::object limited_use(broker::Broker& broker);
+boost::json::object connection_counts(broker::Broker& broker);
 
 /// The number under `name` in one of the three, of what another node said of itself; 0 when it said
 /// nothing.
