@@ -18,7 +18,7 @@
 namespace warren::ctl {
 namespace {
 
-constexpr Millis kAttemptMs = 5'000;
+constexpr Millis kPluginMs = 5'000;
 using Names = std::set<std::string>;
 
 /// What is known before a plug-in command does its work.
@@ -61,13 +61,13 @@ std::string default_file(const Context& context, const Invocation& invocation) {
 
 void ask_node(Context& context, const Invocation& invocation, Plugins& plugins) {
   const auto places =
-      context.client->call("plugin_directories", {{"timeout_ms", kAttemptMs}}, {}, kAttemptMs);
+      context.client->call("plugin_directories", {{"timeout_ms", kPluginMs}}, {}, kPluginMs);
   if (places && invocation.text("enabled_plugins_file").empty()) {
     const std::string file = text_at(*places, "enabled_plugins_file");
     if (!file.empty()) plugins.file = file;
   }
   const auto listed = context.client->call(
-      "list_plugins", {{"timeout_ms", kAttemptMs}},
+      "list_plugins", {{"timeout_ms", kPluginMs}},
       [&](const json::object& row) {
         const json::value value(row);
         const json::value* running = row.if_contains("running");
@@ -76,7 +76,7 @@ void ask_node(Context& context, const Invocation& invocation, Plugins& plugins) 
         if (running != nullptr && running->is_bool() && running->get_bool())
           plugins.running.insert(name);
       },
-      kAttemptMs);
+      kPluginMs);
   const json::value* given = listed ? find_at(*listed, "enabled_by_variable") : nullptr;
   if (given == nullptr || !given->is_array()) return;
   plugins.by_variable = true;
@@ -88,7 +88,7 @@ int gather(Context& context, const Invocation& invocation, Plugins& plugins) {
   plugins.file = default_file(context, invocation);
   context.node = full_node_name(context.world, invocation.globals, invocation.globals.node);
   if (!invocation.flag("offline")) {
-    plugins.online = static_cast<bool>(try_connect(context, invocation, kAttemptMs));
+    plugins.online = static_cast<bool>(try_connect(context, invocation, kPluginMs));
     if (!plugins.online && invocation.flag("online")) return connect(context, invocation);
     if (plugins.online) ask_node(context, invocation, plugins);
   }
@@ -102,7 +102,7 @@ int gather(Context& context, const Invocation& invocation, Plugins& plugins) {
   return kExitOk;
 }
 
-void say(Context& context, const Invocation& invocation, const std::string& text) {
+void tell(Context& context, const Invocation& invocation, const std::string& text) {
   if (!invocation.globals.quiet && !invocation.globals.silent && !invocation.machine())
     context.world.out << text << "\n";
 }
@@ -112,7 +112,7 @@ void say_list(Context& context, const Invocation& invocation, const std::string&
   if (names.empty()) return;
   std::string text = title;
   for (const std::string& name : names) text += "\n  " + name;
-  say(context, invocation, text);
+  tell(context, invocation, text);
 }
 
 Names wanted_names(const Invocation& invocation) {
@@ -164,7 +164,7 @@ int apply(Context& context, const Invocation& invocation, const Names& names,
        {std::pair{"started", "started"}, std::pair{"stopped", "stopped"}}) {
     const json::value* list = find_at(*done, key);
     if (list == nullptr || !list->is_array() || list->get_array().empty()) continue;
-    say(context, invocation, fmt::format("{} {} plugins.", word, list->get_array().size()));
+    tell(context, invocation, fmt::format("{} {} plugins.", word, list->get_array().size()));
   }
   return kExitOk;
 }
@@ -188,7 +188,7 @@ int run_plugins_change(Context& context, const Invocation& invocation) {
   std::string title = name == "disable" ? fmt::format("Disabling plugins on node {}:", context.node)
                                         : fmt::format("Enabling plugins on node {}:", context.node);
   for (const std::string& plugin : given) title += "\n" + plugin;
-  say(context, invocation, title);
+  tell(context, invocation, title);
   if (name != "disable") {
     if (const int bad = refuse_unknown(context, given); bad != kExitOk) return bad;
   }
@@ -209,20 +209,20 @@ int run_plugins_change(Context& context, const Invocation& invocation) {
     return kExitSoftware;
   }
   if (names.empty()) {
-    say(context, invocation, "All plugins have been disabled.");
+    tell(context, invocation, "All plugins have been disabled.");
   } else {
     say_list(context, invocation, "The following plugins have been configured:", after);
   }
-  say(context, invocation, fmt::format("Applying plugin configuration to {}...", context.node));
+  tell(context, invocation, fmt::format("Applying plugin configuration to {}...", context.node));
   if (before == after && plugins.explicit_names == names)
-    say(context, invocation, "Plugin configuration unchanged.");
+    tell(context, invocation, "Plugin configuration unchanged.");
   say_list(context, invocation,
            "The following plugins have been enabled:", difference(after, before));
   say_list(context, invocation,
            "The following plugins have been disabled:", difference(before, after));
   if (name != "disable") warn_of_idle(context, given);
   if (plugins.online) return apply(context, invocation, names, plugins.file);
-  say(context, invocation,
+  tell(context, invocation,
       fmt::format("\nset {} plugins.\nOffline change; changes will take effect at broker restart.",
                   after.size()));
   return kExitOk;
@@ -239,7 +239,7 @@ int run_plugins_list(Context& context, const Invocation& invocation) {
   Plugins plugins;
   if (const int failed = gather(context, invocation, plugins); failed != kExitOk) return failed;
   const Names enabled = with_dependencies(plugins.explicit_names);
-  say(context, invocation, fmt::format("Listing plugins with pattern \"{}\" ...", pattern));
+  tell(context, invocation, fmt::format("Listing plugins with pattern \"{}\" ...", pattern));
   std::vector<const PluginInfo*> shown;
   std::size_t width = 0;
   for (const PluginInfo& plugin : known_plugins()) {
@@ -321,7 +321,7 @@ int run_plugins_is_enabled(Context& context, const Invocation& invocation) {
   }
   const char* word = wanted.size() == 1 ? "plugin" : "plugins";
   const char* is = wanted.size() == 1 ? "is" : "are";
-  say(context, invocation,
+  tell(context, invocation,
       fmt::format("Asking node {} if {} {} {} enabled...", context.node, word, all, is));
   if (missing.empty()) {
     if (!invocation.globals.silent) {
@@ -349,10 +349,10 @@ int run_plugins_directories(Context& context, const Invocation& invocation) {
                       {"enabled_plugins_file", plugins.file}};
   if (plugins.online) {
     const auto answer =
-        context.client->call("plugin_directories", {{"timeout_ms", kAttemptMs}}, {}, kAttemptMs);
+        context.client->call("plugin_directories", {{"timeout_ms", kPluginMs}}, {}, kPluginMs);
     if (answer && answer->is_object()) places = answer->get_object();
   }
-  say(context, invocation,
+  tell(context, invocation,
       plugins.online ? fmt::format("Listing plugin directories used by node {}", context.node)
                      : "Listing plugin directories inferred from local environment...");
   if (print_formatted(context, invocation, places)) return kExitOk;
