@@ -1,8 +1,9 @@
 # The tool that /cli/rabbitmqadmin serves, as a text of C++.
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS rabbitmqadmin.py)
-file(READ rabbitmqadmin.py tool)
-file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/generated/node/http/rabbitmqadmin.inc @ONLY
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS server/rabbitmqadmin.py)
+file(READ server/rabbitmqadmin.py tool)
+file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/generated/node/http/server/rabbitmqadmin.inc @ONLY
      CONTENT "inline constexpr char kRabbitmqadmin[] = R\"~~(@tool@)~~\";\n")
 
 warren_room(warren_http DEPS warren_control warren_page ZLIB::ZLIB
+            FOLDERS handlers lists metrics protocol server
             TOGETHER)

@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "node/http/call.h"
-#include "node/http/metrics.h"
+#include "node/http/metrics/metrics.h"
+#include "node/http/server/call.h"
 
 namespace warren::http {
 

@@ -6,7 +6,7 @@
 #include <functional>
 
 #include "node/config/protection_settings.h"
-#include "node/http/message.h"
+#include "node/http/protocol/message.h"
 #include "node/runtime/node.h"
 
 namespace warren::http {

@@ -1,7 +1,7 @@
 #include "node/http/management.h"
 
 #include "node/http/api_guard.h"
-#include "node/http/call.h"
+#include "node/http/server/call.h"
 #include "node/stats/sampler.h"
 
 #include <algorithm>

@@ -3,7 +3,7 @@
 // the metrics while rabbitmq_prometheus is, and while the app runs; otherwise none.
 
 #include "node/http/api_guard.h"
-#include "node/http/listener.h"
+#include "node/http/server/listener.h"
 #include "node/runtime/node.h"
 
 #include <memory>

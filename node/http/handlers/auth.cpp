@@ -1,0 +1,111 @@
+// Logging in and out of the page, and who tried to log in to the broker.
+
+#include "base/json_text.h"
+#include "node/control/admin_values.h"
+#include "node/http/handlers/handlers.h"
+#include "node/http/lists/rows.h"
+#include "node/http/protocol/session.h"
+
+namespace warren::http {
+
+namespace json = boost::json;
+
+namespace {
+
+std::string cookie(const CallRef& call, std::string_view value, std::int64_t lasts_s) {
+  const Sessions sessions(call->node.cookie().secret);
+  const auto& prefix = call->node.settings().http.path_prefix;
+  return sessions.cookie_name() + "=" + std::string(value) +
+         "; Path=" + (prefix.empty() ? "/" : prefix) + "; Max-Age=" + std::to_string(lasts_s) +
+         "; HttpOnly; SameSite=Strict" + (call->request.tls ? "; Secure" : "");
+}
+
+/// Name and password of a form, or of a JSON object. False after a 400.
+bool read_login(const CallRef& call, std::string& name, std::string& password) {
+  const Request& request = call->request;
+  if (request.content_type.starts_with("application/x-www-form-urlencoded")) {
+    name = form_field(request.body, "username").value_or("");
+    password = form_field(request.body, "password").value_or("");
+  } else {
+    json::object body;
+    if (!call->read_body(body)) return false;
+    name = text_at(body, "username");
+    password = text_at(body, "password");
+  }
+  if (!name.empty()) return true;
+  call->fail(400, "bad_request", "username and password are missing");
+  return false;
+}
+
+}  // namespace
+
+void log_in(const CallRef& call) {
+  std::string name, password;
+  if (!read_login(call, name, password)) return;
+  auto& broker = call->broker();
+  const std::int64_t now_s = broker.wall_ms() / 1000;
+  const auto who = broker.access().authenticate(name, password, call->request.loopback, now_s);
+  broker.logins().add({call->request.peer_host, name, "http"}, who.has_value());
+  if (!who) {
+    call->node.log().warning(LogArea::general, "HTTP access denied: {}", who.error().text);
+    // The place is looked at once the password was right.
+    const bool elsewhere = who.error().code == Errc::permission_denied;
+    return call->fail(401, "not_authorised",
+                      elsewhere ? "User '" + name + "' can only log in from the node's own host"
+                                : std::string("Login failed"));
+  }
+  const auto tags = broker.access().tags(*who);
+  if (!tags_allow(tags, Tag::management))
+    return call->fail(401, "not_authorised",
+                      "User '" + name +
+                          "' has no tag that opens the management: management, "
+                          "policymaker, monitoring or administrator");
+  if (who->token != nullptr)
+    return call->fail(400, "bad_request", "a token needs no login: send it as a Bearer token");
+  const std::int64_t lasts_s = call->node.settings().http.session_timeout_min * 60;
+  const Sessions sessions(call->node.cookie().secret);
+  const std::string value =
+      sessions.make(name, broker.catalogue().find_user(name)->password_hash, now_s + lasts_s);
+  Response response;
+  response.headers.emplace_back("set-cookie", cookie(call, value, lasts_s));
+  append_json(response.body, json::object{{"name", name}, {"tags", server::strings_json(tags)}});
+  call->respond(std::move(response));
+}
+
+void log_out(const CallRef& call) {
+  Response response;
+  response.status = 204;
+  response.headers.emplace_back("set-cookie", cookie(call, "", 0));
+  call->respond(std::move(response));
+}
+
+/// What pages ask before they show a login: with OAuth they would send the user elsewhere.
+void auth_settings(const CallRef& call) {
+  call->ok({{"enable_uaa", false}, {"uaa_client_id", ""}, {"uaa_location", ""}});
+}
+
+namespace {
+
+void auth_attempts(const CallRef& call, bool by_source) {
+  if (call->broker().catalogue().find_member(std::string_view(call->at("node"))) == nullptr &&
+      call->at("node") != call->node.settings().node_name)
+    return call->not_found();
+  call->ask_rows(call->at("node"), "list_node_auth_attempt_stats", {{"by_source", by_source}},
+                 [call](Result<json::array> rows) {
+                   rows ? call->list(std::move(*rows)) : call->fail(rows.error());
+                 });
+}
+
+}  // namespace
+
+void list_auth_attempts(const CallRef& call) { auth_attempts(call, false); }
+void list_auth_sources(const CallRef& call) { auth_attempts(call, true); }
+
+void reset_auth_attempts(const CallRef& call) {
+  call->ask_rows(call->at("node"), "reset_node_auth_attempt_metrics", {},
+                 [call](const Result<json::array>& done) {
+                   done ? call->no_content() : call->fail(done.error());
+                 });
+}
+
+}  // namespace warren::http

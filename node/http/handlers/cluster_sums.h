@@ -1,0 +1,58 @@
+#pragma once
+// The totals of /overview and /vhosts. A total that would lack a queue, or count one twice, is left
+// out; the samples are those of the cluster's history that this node keeps.
+
+#include <boost/json.hpp>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "node/http/lists/rows.h"
+#include "node/http/server/call.h"
+#include "node/stats/uncounted_queues.h"
+
+namespace warren::http {
+
+/// Owner: the call that it answers.
+class ClusterSums {
+ public:
+  using Counts = std::function<bool(std::string_view vhost)>;
+  using Then = std::function<void(const std::shared_ptr<const ClusterSums>&)>;
+  /// Asks all members, and adds up the virtual hosts that `counts`. Errors are answered here.
+  static void gather(const CallRef& call, Counts counts, Then then);
+
+  ClusterSums(CallRef call, Counts counts, boost::json::object args, boost::json::array nodes,
+              server::UncountedQueues::Reports reports);
+
+  struct Totals : VhostTotals {
+    std::uint64_t unavailable_queues{0};
+  };
+  Totals all() const;
+  Totals of(const std::string& vhost) const;
+
+  const boost::json::array& nodes() const { return nodes_; }  ///< the rows of list_nodes
+  const NodeSums& sums() const { return sums_; }
+  /// Adds `unavailable_queues` and `absent_nodes` to an answer that lacks their figures.
+  void explain_gaps(boost::json::object& answer, const Totals& totals) const;
+
+ private:
+  static void ask(const CallRef& call, const Counts& counts, const Then& then, bool may_repeat);
+  /// `whole`: these are all virtual hosts, so the history is also of those that were deleted.
+  Totals complete(VhostTotals sums, const std::vector<std::string>& vhosts, bool whole) const;
+
+  const CallRef call_;
+  const Counts counts_;
+  const boost::json::object args_;
+  const boost::json::array nodes_;
+  const std::vector<std::string> absent_;
+  NodeSums sums_;
+  server::UncountedQueues uncounted_;
+};
+
+/// Makes all samples unknown in counters that were added up without some member.
+void blank_samples(boost::json::object& counters);
+
+}  // namespace warren::http

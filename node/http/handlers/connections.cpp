@@ -1,0 +1,129 @@
+// Connections, channels and consumers, of all nodes.
+
+#include "node/http/handlers/handlers.h"
+#include "node/http/lists/rows.h"
+#include "node/http/server/call.h"
+
+namespace warren::http {
+
+namespace json = boost::json;
+
+bool connection_shown(const CallRef& call, const json::object& row) {
+  if (const auto* opened = row.if_contains("opened"); opened != nullptr && *opened == false) return false;
+  if (call->parameters.contains("vhost") && text_at(row, "vhost") != call->at("vhost")) return false;
+  if (call->parameters.contains("user") && text_at(row, "user") != call->at("user")) return false;
+  return call->has_tag(Tag::monitoring) || text_at(row, "user") == call->user.name;
+}
+
+namespace {
+
+/// What `shape` makes of rows that the user may see.
+template <class Make>
+Call::Shape seen(const CallRef& call, Make make) {
+  return [call, make](const json::object& row) -> std::optional<json::object> {
+    if (!connection_shown(call, row)) return std::nullopt;
+    return make(row);
+  };
+}
+
+/// `then` gets the open connection of the path's name that the user may see; none is a 404.
+void find_connection(const CallRef& call, std::function<void(const json::object&)> then) {
+  auto found = std::make_shared<std::optional<json::object>>();
+  call->each({"list_connections", call->with_rates({})},
+             [call, found](const json::object& row) {
+               if (!*found && text_at(row, "name") == call->at("name") && connection_shown(call, row)) *found = row;
+             },
+             [call, found, then = std::move(then)] { *found ? then(**found) : call->not_found(); });
+}
+
+/// Two listings asked for at once, so that a silent member is waited for once: `then` when both have ended.
+std::function<void()> when_both(std::function<void()> then) {
+  auto open = std::make_shared<int>(2);
+  return [open, then = std::move(then)] {
+    if (--*open == 0) then();
+  };
+}
+
+std::string close_reason(const CallRef& call) {
+  return call->request.reason.empty() ? "Closed via management plugin" : call->request.reason;
+}
+
+}  // namespace
+
+void list_connections(const CallRef& call) {
+  call->list({"list_connections", call->with_rates({})}, seen(call, connection_json));
+}
+
+void get_connection(const CallRef& call) {
+  find_connection(call, [call](const json::object& row) { call->ok(connection_json(row)); });
+}
+
+void delete_connection(const CallRef& call) {
+  find_connection(call, [call](const json::object& row) {
+    if (!call->has_tag(Tag::administrator) && text_at(row, "user") != call->user.name)
+      return call->fail(401, "not_authorised", "User not authorised to close this connection");
+    // By its pid: two nodes may have connections of the same name.
+    call->run("close_connection", {{"pid", text_at(row, "pid")}, {"connection", text_at(row, "name")},
+                                   {"username", text_at(row, "user")}, {"reason", close_reason(call)}},
+              [call] { call->no_content(); });
+  });
+}
+
+void delete_user_connections(const CallRef& call) {
+  call->run("close_all_user_connections", {{"username", call->at("user")}, {"reason", close_reason(call)}},
+            [call] { call->no_content(); });
+}
+
+void connection_channels(const CallRef& call) {
+  auto there = std::make_shared<bool>(false);
+  auto channels = std::make_shared<json::array>();
+  const auto both = when_both([call, there, channels] { *there ? call->list(std::move(*channels)) : call->not_found(); });
+  call->each({"list_connections", {}},
+             [call, there](const json::object& row) {
+               *there = *there || (text_at(row, "name") == call->at("name") && connection_shown(call, row));
+             },
+             both);
+  call->each({"list_channels", call->with_rates({})},
+             [call, channels](const json::object& row) {
+               if (connection_shown(call, row) && connection_of(text_at(row, "name")) == call->at("name"))
+                 channels->push_back(channel_json(row));
+             },
+             both);
+}
+
+void list_channels(const CallRef& call) { call->list({"list_channels", call->with_rates({})}, seen(call, channel_json)); }
+
+void get_channel(const CallRef& call) {
+  auto channel = std::make_shared<std::optional<json::object>>();
+  auto consumers = std::make_shared<json::array>();
+  const auto both = when_both([call, channel, consumers] {
+    if (!*channel) return call->not_found();
+    json::array own;
+    for (auto& consumer : *consumers)
+      if (text_at(consumer.get_object(), "node") == text_at(**channel, "node"))
+        own.push_back(consumer_json(consumer.get_object()));
+    (**channel)["consumer_details"] = std::move(own);
+    call->ok(std::move(**channel));
+  });
+  call->each({"list_channels", call->with_rates({})},
+             [call, channel](const json::object& row) {
+               if (!*channel && text_at(row, "name") == call->at("name") && connection_shown(call, row)) *channel = channel_json(row);
+             },
+             both);
+  call->each({"list_consumers", {{"all_vhosts", true}}},
+             [call, consumers](const json::object& row) {
+               if (text_at(row, "channel_name") == call->at("name")) consumers->push_back(row);
+             },
+             both);
+}
+
+void list_consumers(const CallRef& call) {
+  call->list({"list_consumers", call->scope()},
+             [call](const json::object& row) -> std::optional<json::object> {
+               if (!watches(call, text_at(row, "vhost")) || !connection_shown(call, row)) return std::nullopt;
+               return consumer_json(row);
+             },
+             Listing::Order::as_given);
+}
+
+}  // namespace warren::http

@@ -1,0 +1,214 @@
+// Messages where they wait: looked at, removed, moved to another queue. The queue's node does it in
+// portions, so that neither it nor an answer is ever large.
+
+#include "base/json_text.h"
+#include "node/broker/rights.h"
+#include "node/http/handlers/handlers.h"
+#include "node/http/lists/rows.h"
+
+namespace warren::http {
+
+namespace json = boost::json;
+using access::Permission;
+using access::ResourceKind;
+
+namespace {
+
+constexpr std::size_t kShownMax = 1'000;         // messages in an answer, and ids in a request
+constexpr std::size_t kShownBytesMax = 8 << 20;  // of their payloads
+constexpr Millis kLookingMax = 5'000;            // for a text that few messages have
+
+/// Owner: the call that it answers.
+class MessageList : public std::enable_shared_from_this<MessageList> {
+ public:
+  MessageList(CallRef call, json::object args, std::size_t limit)
+      : call_(std::move(call)),
+        args_(std::move(args)),
+        left_(limit),
+        until_(call_->node.loop().steady_ms() + kLookingMax) {}
+
+  void begin() {
+    ask([self = shared_from_this()] {
+      if (self->error_) return self->call_->fail(*self->error_);
+      Response response;
+      response.body = R"({"messages":[)";
+      response.more = [self](std::string& out, const auto& wake) { return self->write(out, wake); };
+      self->call_->respond(std::move(response));
+    });
+  }
+
+ private:
+  void ask(std::function<void()> then) {
+    args_["limit"] = left_;
+    call_->attempt("browse_messages", args_,
+                   [self = shared_from_this(), then = std::move(then)](Call::Outcome came) {
+                     self->error_ = std::move(came.error);
+                     self->rows_ = std::move(came.rows);
+                     self->at_ = 0;
+                     const auto* result = came.result.if_object();
+                     const auto* next = result == nullptr ? nullptr : result->if_contains("next");
+                     if (!self->error_)
+                       self->args_["from"] = next == nullptr ? json::value() : *next;
+                     then();
+                   });
+  }
+
+  Next write(std::string& out, const std::function<void()>& wake) {
+    if (at_ < rows_.size() && left_ > 0) {
+      const json::value& row = rows_[at_++];
+      if (!std::exchange(first_, false)) out.push_back(',');
+      const std::size_t before = out.size();
+      append_json(out, row);
+      bytes_ += out.size() - before;
+      --left_;
+      return Next::more;
+    }
+    const bool more = !args_["from"].is_null();
+    const bool enough =
+        left_ == 0 || bytes_ >= kShownBytesMax || call_->node.loop().steady_ms() >= until_;
+    if (more && !enough && !error_ && call_->serving()) {
+      ask(wake);
+      return Next::later;
+    }
+    out += R"(],"next":)";
+    append_json(out, args_["from"]);
+    if (error_) {
+      out += R"(,"error":)";
+      append_json(out, json::value(error_->text));
+    }
+    out.push_back('}');
+    return Next::end;
+  }
+
+  const CallRef call_;
+  json::object args_;
+  std::size_t left_;
+  const Millis until_;
+  json::array rows_;  ///< of the last portion
+  std::size_t at_{0}, bytes_{0};
+  bool first_{true};
+  std::optional<Error> error_;
+};
+
+/// Moves or drops portion after portion, and answers with the sums.
+class MessageMove : public std::enable_shared_from_this<MessageMove> {
+ public:
+  MessageMove(CallRef call, json::object args, const char* word)
+      : call_(std::move(call)), args_(std::move(args)), word_(word) {}
+
+  void go_on() {
+    call_->attempt("move_messages", args_,
+                   [self = shared_from_this()](Call::Outcome came) { self->came(came); });
+  }
+
+ private:
+  void came(const Call::Outcome& outcome) {
+    if (outcome.error && outcome.error->code == Errc::conflict)
+      return call_->fail(409, "conflict", outcome.error->text);
+    if (outcome.error) return call_->fail(*outcome.error);
+    const auto* result = outcome.result.if_object();
+    if (result == nullptr)
+      return call_->fail(500, "internal_error", "the queue's node gave no answer");
+    moved_ += number_at(*result, "moved");
+    missing_ += number_at(*result, "missing");
+    const auto* more = result->if_contains("more");
+    if (more == nullptr || *more != true)
+      return call_->ok({{word_, moved_}, {"missing", missing_}});
+    for (const char* key : {"from", "until"}) args_[key] = number_at(*result, key);
+    if (auto* ids = args_.if_contains("ids")) {
+      auto& left = ids->get_array();
+      const auto done = std::min<std::size_t>(number_at(*result, "at"), left.size());
+      left.erase(left.begin(), left.begin() + done);
+    }
+    go_on();
+  }
+
+  const CallRef call_;
+  json::object args_;
+  const char* word_;
+  std::uint64_t moved_{0}, missing_{0};
+};
+
+/// The queue of the path, its messages chosen by `ids` or `all` of the body. False after an answer.
+bool read_choice(const CallRef& call, json::object& body, json::object& args) {
+  const auto queue = open_queue(call);
+  if (!queue || !permitted(call, Permission::read, ResourceKind::queue, call->at("name")) ||
+      !call->read_body(body))
+    return false;
+  args = {{"vhost", call->at("vhost")}, {"name", call->at("name")}};
+  const auto* all = body.if_contains("all");
+  const auto* ids = body.if_contains("ids");
+  const bool every = all != nullptr && *all == true;
+  if (every == (ids != nullptr) ||
+      (!every && (!ids->is_array() || ids->get_array().size() > kShownMax)))
+    return call->fail(400, "bad_request",
+                      "name the messages: either ids, at most 1000, or all: true"),
+           false;
+  if (every)
+    args["all"] = true;
+  else
+    args["ids"] = *ids;
+  return true;
+}
+
+}  // namespace
+
+void browse_messages(const CallRef& call) {
+  const auto queue = open_queue(call);
+  if (!queue || !permitted(call, Permission::read, ResourceKind::queue, call->at("name"))) return;
+  const std::string state = call->request.parameter("state");
+  if (!state.empty() && state != "ready" && state != "unacked")
+    return call->fail(400, "bad_request", "state is ready or unacked");
+  json::object args{{"vhost", call->at("vhost")},
+                    {"name", call->at("name")},
+                    {"from", call->request.parameter("from")},
+                    {"text", call->request.parameter("text")},
+                    {"unacked", state == "unacked"}};
+  std::size_t limit = 100;
+  for (const char* name : {"limit", "truncate", "payload_from"}) {
+    const std::string text = call->request.parameter(name);
+    if (text.empty()) continue;
+    if (text.size() > 10 || text.find_first_not_of("0123456789") != std::string::npos)
+      return call->fail(400, "bad_request", std::string(name) + " is not a number");
+    args[name] = std::stoll(text);
+  }
+  if (const auto* wanted = args.if_contains("limit"))
+    limit = std::min<std::size_t>(static_cast<std::size_t>(wanted->get_int64()), kShownMax);
+  if (limit == 0) return call->fail(400, "bad_request", "limit must be above 0");
+  std::make_shared<MessageList>(call, std::move(args), limit)->begin();
+}
+
+void remove_messages(const CallRef& call) {
+  json::object body, args;
+  if (!read_choice(call, body, args)) return;
+  if (!args.contains("all"))
+    return std::make_shared<MessageMove>(call, std::move(args), "removed")->go_on();
+  call->attempt("purge_queue", args, [call](const Call::Outcome& came) {
+    if (came.error) return call->fail(*came.error);
+    const auto* result = came.result.if_object();
+    call->ok({{"removed", result == nullptr ? 0 : number_at(*result, "purged")}, {"missing", 0}});
+  });
+}
+
+void move_messages(const CallRef& call) {
+  json::object body, args;
+  if (!read_choice(call, body, args)) return;
+  const auto* target = body.if_contains("target");
+  if (target == nullptr || !target->is_string() || target->get_string().empty())
+    return call->fail(400, "bad_request", "target is the queue that gets them");
+  const std::string name(target->get_string());
+  const auto to = call->broker().endpoint(call->at("vhost"), name);
+  if (!to)
+    return call->fail(404, "Object Not Found", "there is no queue '" + name + "' to move them to");
+  if (auto may = broker::may_use_queue(call->broker(), {call->user}, to->def()); !may)
+    return call->fail(400, "bad_request", "RESOURCE_LOCKED - " + may.error().text);
+  const std::string_view key(name);
+  if (auto may =
+          broker::may_publish(call->broker(), {call->user}, call->at("vhost"), "", {&key, 1});
+      !may)
+    return call->fail(may.error());
+  args["target"] = name;
+  std::make_shared<MessageMove>(call, std::move(args), "moved")->go_on();
+}
+
+}  // namespace warren::http

@@ -1,0 +1,255 @@
+// Queues and exchanges: listed, declared, deleted, purged.
+
+#include "node/broker/definitions/definitions.h"
+#include "node/broker/rights.h"
+#include "node/control/admin.h"
+#include "node/http/handlers/cluster_sums.h"
+#include "node/http/handlers/handlers.h"
+#include "node/http/lists/listing.h"
+#include "node/http/lists/rows.h"
+#include "node/http/server/call.h"
+
+#include <map>
+
+namespace warren::http {
+
+namespace json = boost::json;
+using access::Permission;
+using access::ResourceKind;
+
+bool permitted(const CallRef& call, Permission permission, ResourceKind kind, const std::string& name) {
+  auto granted = call->broker().access().require(call->user, call->at("vhost"), permission, kind, name);
+  if (granted) return true;
+  call->fail(granted.error());
+  return false;
+}
+
+bool read_arguments(const CallRef& call, const json::object& body, FieldTable& out) {
+  const auto* value = body.if_contains("arguments");
+  if (value == nullptr || value->is_null() || (value->is_array() && value->as_array().empty())) return true;
+  if (!value->is_object()) return call->fail(400, "bad_request", "arguments are not a JSON object"), false;
+  auto table = broker::json_to_table(value->as_object());
+  if (!table) return call->fail(table.error()), false;
+  out = std::move(*table);
+  return true;
+}
+
+/// A boolean of the body, also as the words true and false. False after a 400.
+static bool read_flag(const CallRef& call, const json::object& body, const char* key, bool& out) {
+  const auto* value = body.if_contains(key);
+  if (value == nullptr || value->is_null()) return true;
+  if (value->is_bool()) return out = value->as_bool(), true;
+  if (value->is_string() && (value->as_string() == "true" || value->as_string() == "false"))
+    return out = value->as_string() == "true", true;
+  call->fail(400, "bad_request", std::string(key) + " is not a boolean");
+  return false;
+}
+
+// ---- queues -------------------------------------------------------------------------------------
+
+void get_queue(const CallRef& call) {
+  const json::object which{{"vhost", call->at("vhost")}, {"name", call->at("name")}};
+  call->gather({"list_queues", call->with_rates(which)}, {"list_consumers", which},
+               [call](json::array rows, const json::array& consumers) {
+                 // While its lead moves, no node may answer for it, or one that sees no leader.
+                 if (rows.empty())
+                   if (const auto* def = call->broker().catalogue().find_queue(call->at("vhost"), call->at("name")))
+                     rows.push_back(server::down_row(call->node, *def, ""));
+                 if (rows.empty() || !rows[0].is_object()) return call->not_found();
+                 json::object row = queue_json(std::move(rows[0].get_object()));
+                 json::array details;
+                 for (const auto& consumer : consumers)
+                   if (consumer.is_object()) details.push_back(consumer_json(consumer.get_object()));
+                 row["consumer_details"] = std::move(details);
+                 row["incoming"] = json::array{};
+                 row["deliveries"] = json::array{};
+                 call->ok(row);
+               });
+}
+
+void put_queue(const CallRef& call) {
+  json::object body;
+  if (!call->read_body(body)) return;
+  metadata::QueueDef def;
+  def.vhost = call->at("vhost");
+  def.name = call->at("name");
+  def.durable = true;
+  def.user = call->user.name;
+  if (!read_flag(call, body, "durable", def.durable) || !read_flag(call, body, "auto_delete", def.auto_delete) ||
+      !read_arguments(call, body, def.arguments))
+    return;
+  if (def.name.size() > 255) return call->fail(400, "bad_request", "the name is longer than 255 bytes");
+  const auto existing = broker::may_declare_queue(call->broker(), {call->user}, def);
+  if (!existing) return call->fail(existing.error());
+  if (*existing) {
+    (*existing)->touched();
+    return call->no_content();
+  }
+  call->apply(metadata::DeclareQueue{std::move(def)}, [call] { call->created_or_updated(false); });
+}
+
+std::shared_ptr<broker::QueueEndpoint> open_queue(const CallRef& call, bool without_leader) {
+  auto queue = call->broker().endpoint(call->at("vhost"), call->at("name"));
+  if (!queue) return call->not_found(), nullptr;
+  if (auto own = broker::may_use_queue(call->broker(), {call->user}, queue->def()); !own)
+    return call->fail(400, "bad_request", "RESOURCE_LOCKED - " + own.error().text), nullptr;
+  if (!queue->reachable() && !(without_leader && queue->def().moves()))
+    return call->fail(404, "Object Not Found", call->broker().home_down_text(queue->def())), nullptr;
+  return queue;
+}
+
+void expect_home(const CallRef& call, const broker::QueueEndpoint& queue) {
+  if (!call->broker().queues().is_home(queue.def()))
+    call->give_up_in_time((queue.def().moves() ? "the leader of queue '" : "the home node of queue '") + queue.def().name +
+                          "' does not answer; it may still carry out the request");
+}
+
+void delete_queue(const CallRef& call) {
+  const auto queue = broker::may_delete_queue(call->broker(), {call->user}, call->at("vhost"), call->at("name"));
+  if (!queue) return call->fail(queue.error());
+  if (!*queue) return call->not_found();
+  call->run("delete_queue",
+            {{"vhost", call->at("vhost")}, {"name", call->at("name")}, {"if_empty", call->request.flag("if-empty")},
+             {"if_unused", call->request.flag("if-unused")}},
+            [call] { call->no_content(); });
+  expect_home(call, **queue);
+}
+
+void purge_queue(const CallRef& call) {
+  auto queue = open_queue(call);
+  if (!queue || !permitted(call, Permission::read, ResourceKind::queue, call->at("name"))) return;
+  if (queue->def().type == metadata::QueueType::stream)
+    return call->fail(400, "bad_request", "NOT_IMPLEMENTED - purge of a stream");
+  call->run("purge_queue", {{"vhost", call->at("vhost")}, {"name", call->at("name")}}, [call] { call->no_content(); });
+  expect_home(call, *queue);
+}
+
+void queue_actions(const CallRef& call) {
+  json::object body;
+  if (!call->read_body(body) || !open_queue(call)) return;
+  const auto* action = body.if_contains("action");
+  if (action == nullptr || (*action != "sync" && *action != "cancel_sync"))
+    return call->fail(400, "bad_request", "action must be sync or cancel_sync");
+  call->no_content();  // copies of a queue are always in step
+}
+
+namespace {
+
+void change_copies(const CallRef& call, const char* method) {
+  json::object body;
+  if (!call->read_body(body) || !open_queue(call, true)) return;
+  const auto* node = body.if_contains("node");
+  if (node == nullptr || !node->is_string()) return call->fail(400, "bad_request", "node is missing");
+  call->run(method, {{"vhost", call->at("vhost")}, {"name", call->at("name")}, {"node", *node}},
+            [call] { call->no_content(); });
+}
+
+}  // namespace
+
+void add_copy(const CallRef& call) { change_copies(call, "add_member"); }
+void delete_copy(const CallRef& call) { change_copies(call, "delete_member"); }
+void move_leader(const CallRef& call) { change_copies(call, "transfer_leadership"); }
+
+void rebalance_queues(const CallRef& call) {
+  call->run("rebalance", {{"type", "all"}, {"vhost_pattern", ".*"}, {"queue_pattern", ".*"}}, [call] { call->no_content(); });
+}
+
+// ---- exchanges ----------------------------------------------------------------------------------
+
+namespace {
+
+json::object exchange_json(json::object row) {
+  row["arguments"] = plain_table(row["arguments"]);
+  if (row["policy"].is_string() && row["policy"].as_string().empty()) row["policy"] = nullptr;
+  return row;
+}
+
+}  // namespace
+
+namespace {
+
+/// What all nodes have counted of exchanges, by vhost and name.
+using ExchangeStats = std::map<std::pair<std::string, std::string>, json::object>;
+
+void with_exchange_stats(const CallRef& call, const json::object& which, std::function<void(const ExchangeStats&)> then) {
+  auto stats = std::make_shared<ExchangeStats>();
+  call->each({"list_exchange_counts", call->with_rates(which)},
+             [stats](const json::object& row) {
+               if (const auto* more = row.if_contains("message_stats"); more != nullptr && more->is_object())
+                 add_counters((*stats)[{std::string(text_at(row, "vhost")), std::string(text_at(row, "name"))}], more->get_object());
+             },
+             [call, stats, then = std::move(then)] {
+               const auto* group = call->app().group();
+               for (const auto& [id, member] : call->broker().catalogue().members())
+                 if (raft::NodeId(id) != group->self() && group->suspected(raft::NodeId(id)))
+                   for (auto& [exchange, counters] : *stats) blank_samples(counters);
+               then(*stats);
+             });
+}
+
+void put_stats(json::object& row, const ExchangeStats& stats) {
+  const auto found = stats.find({std::string(text_at(row, "vhost")), std::string(text_at(row, "name"))});
+  if (found != stats.end()) row["message_stats"] = found->second;
+}
+
+}  // namespace
+
+void list_exchanges(const CallRef& call) {
+  with_exchange_stats(call, call->scope(), [call](const ExchangeStats& all) {
+    call->list({"list_exchanges", call->scope()},
+               [call, stats = all](const json::object& row) -> std::optional<json::object> {
+                 if (!call->sees(text_at(row, "vhost"))) return std::nullopt;
+                 json::object out = exchange_json(row);
+                 put_stats(out, stats);
+                 return out;
+               });
+  });
+}
+
+void get_exchange(const CallRef& call) {
+  const json::object which{{"vhost", call->at("vhost")}, {"name", exchange_name(call->at("name"))}};
+  with_exchange_stats(call, which, [call, which](const ExchangeStats& stats) {
+    call->gather({"list_exchanges", which}, [call, stats](json::array rows) {
+      if (rows.empty()) return call->not_found();
+      json::object found = exchange_json(std::move(rows[0].get_object()));
+      put_stats(found, stats);
+      found["incoming"] = json::array{};
+      found["outgoing"] = json::array{};
+      call->ok(std::move(found));
+    });
+  });
+}
+
+void put_exchange(const CallRef& call) {
+  json::object body;
+  if (!call->read_body(body)) return;
+  metadata::ExchangeDef def;
+  def.vhost = call->at("vhost");
+  def.name = call->at("name");
+  def.user = call->user.name;
+  const auto* type = body.if_contains("type");
+  def.type = type != nullptr && type->is_string() ? std::string(type->as_string()) : "direct";
+  if (!read_flag(call, body, "durable", def.durable) || !read_flag(call, body, "auto_delete", def.auto_delete) ||
+      !read_flag(call, body, "internal", def.internal) || !read_arguments(call, body, def.arguments))
+    return;
+  if (def.name.size() > 255) return call->fail(400, "bad_request", "the name is longer than 255 bytes");
+  bool delayed = false;  // LavinMQ's API has a field for its argument
+  if (!read_flag(call, body, "delayed", delayed)) return;
+  if (delayed) def.arguments.set("x-delayed-exchange", FieldValue(true));
+  const auto exists = broker::may_declare_exchange(call->broker(), {call->user}, def);
+  if (!exists && exists.error().code == Errc::unsupported) return call->fail(400, "bad_request", exists.error().text);
+  if (!exists) return call->fail(exists.error());
+  if (*exists) return call->no_content();
+  call->apply(metadata::DeclareExchange{std::move(def)}, [call] { call->created_or_updated(false); });
+}
+
+void delete_exchange(const CallRef& call) {
+  const std::string name = call->at("name");
+  if (call->broker().catalogue().find_exchange(call->at("vhost"), name) == nullptr) return call->not_found();
+  if (auto allowed = broker::may_delete_exchange(call->broker(), {call->user}, call->at("vhost"), name); !allowed)
+    return call->fail(allowed.error());
+  call->apply(metadata::DeleteExchange{call->at("vhost"), name, call->request.flag("if-unused")},
+              [call] { call->no_content(); });
+}
+
+}  // namespace warren::http

@@ -1,0 +1,81 @@
+#pragma once
+// What the query of a listing asks for, and the answer made of rows that come one by one: columns, sort,
+// filter by name, pages. Each call is a small piece of work, so that lists of any length hold nobody up. Pure.
+
+#include "base/result.h"
+#include "node/http/protocol/message.h"
+#include "node/stats/name_filter.h"
+#include "node/stats/ranking.h"
+
+#include <boost/json.hpp>
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace warren::http {
+
+/// "message_stats.publish" taken apart.
+using Path = std::vector<std::string>;
+Path path_of(std::string_view dotted);
+/// A value by path; null when there is none.
+const boost::json::value* find_path(const boost::json::object& row, const Path& path);
+
+using server::SortKey;
+SortKey sort_key(const boost::json::value* value);
+
+/// The query of a listing. Source: features §3.1.
+struct ListQuery {
+  std::vector<Path> columns;
+  Path sort;
+  bool reverse{false};
+  server::NameFilter names;
+  std::optional<std::size_t> page;  ///< nothing: all rows
+  std::size_t page_size{0};
+
+  /// Errors: invalid_argument (page numbers, regular expression).
+  static Result<ListQuery> read(const Request& request);
+  /// How many rows of the whole order the answer can need.
+  std::size_t rows_needed() const;
+  std::size_t rows_before() const { return page ? (*page - 1) * page_size : 0; }
+  /// Of so many rows; at least 1. Requires: a page.
+  std::size_t pages(std::uint64_t rows) const { return std::max<std::size_t>(1, (rows + page_size - 1) / page_size); }
+  /// Why that page cannot be shown, "" when it can.
+  std::string beyond_end(std::uint64_t rows) const;
+  /// What stands before the rows: totals and "[".
+  std::string frame(std::uint64_t total, std::uint64_t filtered) const;
+  std::string_view frame_end() const { return page ? "]}" : "]"; }
+};
+
+class Listing {
+ public:
+  /// Of rows that the sort column calls equal; newest_first: without such a column by `time`.
+  enum class Order : std::uint8_t { as_given, by_name, newest_first };
+
+  Listing(ListQuery query, Order order);
+
+  void add(boost::json::object row);
+  /// Once all rows are there: why the page cannot be shown, "" when it can.
+  std::string beyond_end() const { return query_.beyond_end(filtered_); }
+  /// Appends the next part of the answer.
+  Next next(std::string& out);
+
+ private:
+  ListQuery query_;
+  Order order_;
+  server::Ranking<boost::json::object> rows_{query_.rows_needed(), query_.reverse && !query_.sort.empty()};
+  std::uint64_t total_{0}, filtered_{0};
+  std::size_t passed_{0};  ///< rows taken out by next()
+  bool begun_{false};
+};
+
+/// One object reduced to `columns`, when there are any.
+boost::json::object choose(boost::json::object row, const std::vector<Path>& columns);
+
+/// Tables of the control methods ([name, type, value] rows) as plain JSON objects.
+boost::json::value plain_table(const boost::json::value& typed);
+
+}  // namespace warren::http

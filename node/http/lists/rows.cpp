@@ -1,0 +1,305 @@
+#include "node/http/lists/rows.h"
+
+#include "node/http/lists/listing.h"
+
+#include <fmt/chrono.h>
+
+#include <algorithm>
+#include <charconv>
+#include <iterator>
+#include <set>
+#include <tuple>
+
+namespace warren::http {
+
+namespace json = boost::json;
+
+namespace {
+
+const json::object kNothing;
+
+const json::object& object_at(const json::object& row, std::string_view column) {
+  const auto* value = row.if_contains(column);
+  return value != nullptr && value->is_object() ? value->get_object() : kNothing;
+}
+
+const json::array* array_at(const json::object& row, std::string_view column) {
+  const auto* value = row.if_contains(column);
+  return value == nullptr ? nullptr : value->if_array();
+}
+
+json::value column_or_null(const json::object& row, std::string_view column) {
+  const auto* value = row.if_contains(column);
+  return value == nullptr ? json::value(nullptr) : *value;
+}
+
+void empty_is_null(json::object& row, std::initializer_list<const char*> columns) {
+  for (const char* column : columns)
+    if (auto* value = row.if_contains(column); value != nullptr && value->is_string() && value->get_string().empty())
+      *value = nullptr;
+}
+
+/// Tools take counters that are missing for "never".
+void never_is_absent(json::object& row) {
+  const json::object& stats = object_at(row, "message_stats");
+  if (std::none_of(stats.begin(), stats.end(), [](const auto& entry) { return entry.value().is_number() && entry.value() != 0; }))
+    row.erase("message_stats");
+}
+
+void open_table(json::object& row, const char* column) {
+  const auto* typed = row.if_contains(column);
+  json::value plain = plain_table(typed == nullptr ? json::value(nullptr) : *typed);
+  row[column] = std::move(plain);
+}
+
+/// Samples of the same time, added up; those that only one side has are gaps of the other.
+json::array sum_samples(const json::array& a, const json::array& b) {
+  json::array out;
+  for (std::size_t i = 0; i < std::max(a.size(), b.size()); ++i) {
+    const auto* one = i < a.size() ? a[i].if_object() : nullptr;
+    const auto* other = i < b.size() ? b[i].if_object() : nullptr;
+    if (one == nullptr && other == nullptr) continue;
+    json::object sum = one == nullptr ? *other : *one;
+    if (one != nullptr && other != nullptr && number_at(*one, "timestamp") == number_at(*other, "timestamp")) {
+      const bool known = column_or_null(*one, "sample").is_number() && column_or_null(*other, "sample").is_number();
+      sum["sample"] = known ? json::value(number_at(*one, "sample") + number_at(*other, "sample")) : json::value();
+    }
+    out.push_back(std::move(sum));
+  }
+  return out;
+}
+
+void append(json::array& out, const json::array* more) {
+  if (more != nullptr) out.insert(out.end(), more->begin(), more->end());
+}
+
+}  // namespace
+
+void add_counters(json::object& sums, const json::object& more) {
+  for (const auto& [name, value] : more) {
+    json::value& sum = sums[name];
+    if (const auto* details = value.if_object()) {
+      if (!sum.is_object()) sum = json::object{};
+      add_counters(sum.get_object(), *details);
+    } else if (const auto* samples = value.if_array()) {
+      sum = sum.is_array() ? json::value(sum_samples(sum.get_array(), *samples)) : value;
+    } else if (value.is_double()) {
+      sum = value.get_double() + (sum.is_double() ? sum.get_double() : 0.0);
+    } else if (value.is_number()) {
+      sum = number_at(sums, name) + number_at(more, name);
+    }
+    if (sums[name].is_null()) sums.erase(name);
+  }
+}
+
+std::string_view text_at(const json::object& row, std::string_view column) {
+  const auto* value = row.if_contains(column);
+  return value != nullptr && value->is_string() ? std::string_view(value->get_string()) : std::string_view{};
+}
+
+std::uint64_t number_at(const json::object& row, std::string_view column) {
+  const auto* value = row.if_contains(column);
+  if (value == nullptr) return 0;
+  if (value->is_uint64()) return value->get_uint64();
+  return value->is_int64() && value->get_int64() > 0 ? static_cast<std::uint64_t>(value->get_int64()) : 0;
+}
+
+json::object connection_details(std::string_view connection) {
+  json::object out{{"name", connection}};
+  const std::string_view peer = connection.substr(0, connection.find(" -> "));
+  const auto colon = peer.rfind(':');
+  if (colon == std::string_view::npos) return out;
+  std::string_view host = peer.substr(0, colon);
+  const std::string_view digits = peer.substr(colon + 1);
+  std::uint16_t port = 0;
+  const auto [end, ec] = std::from_chars(digits.data(), digits.data() + digits.size(), port);
+  if (ec != std::errc{} || end != digits.data() + digits.size()) return out;
+  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
+  out["peer_host"] = host;
+  out["peer_port"] = port;
+  return out;
+}
+
+std::string_view connection_of(std::string_view channel) { return channel.substr(0, channel.rfind(" (")); }
+
+/// The nodes of pids such as <rabbit@host.example.org.1671646000.58.0>.
+json::array nodes_of(const json::object& row, std::string_view pids) {
+  json::array out;
+  const auto* list = row.if_contains(pids);
+  if (list == nullptr || !list->is_array()) return out;
+  for (const json::value& pid : list->get_array()) {
+    if (!pid.is_string()) continue;
+    std::string_view node = pid.get_string();
+    for (int part = 0; part < 3; ++part) node = node.substr(0, node.rfind('.'));
+    if (!node.empty()) out.emplace_back(node.substr(1));
+  }
+  return out;
+}
+
+/// As 2026-12-22T15:12:39.891+00:00.
+std::string time_text(std::uint64_t unix_ms) {
+  constexpr std::uint64_t kYear10000 = 253'402'300'800'000;
+  unix_ms = std::min(unix_ms, kYear10000 - 1);
+  const auto seconds = static_cast<std::time_t>(unix_ms / 1000);
+  return fmt::format("{:%Y-%m-%dT%H:%M:%S}.{:03}+00:00", fmt::gmtime(seconds), unix_ms % 1000);
+}
+
+json::object queue_json(json::object row) {
+  open_table(row, "arguments");
+  if (text_at(row, "type") != "classic") row.erase("idle_since");  // as there
+  if (const std::uint64_t since = number_at(row, "idle_since"); since != 0) row["idle_since"] = time_text(since);
+  if (json::array mirrors = nodes_of(row, "slave_pids"); !mirrors.empty()) {
+    row["slave_nodes"] = std::move(mirrors);
+    row["synchronised_slave_nodes"] = nodes_of(row, "synchronised_slave_pids");
+  }
+  empty_is_null(row, {"policy", "operator_policy", "exclusive_consumer_tag", "single_active_consumer_tag"});
+  never_is_absent(row);
+  if (object_at(row, "effective_policy_definition").empty()) row["effective_policy_definition"] = json::object{};
+  if (text_at(row, "type") == "quorum") {  // 3.10 has another name for it there
+    json::value active = column_or_null(row, "single_active_consumer_tag");
+    row["single_active_consumer_ctag"] = std::move(active);
+  }
+  for (const char* key : {"pid", "owner_pid", "exclusive_consumer_pid", "slave_pids", "synchronised_slave_pids",
+                          "mirror_pids", "synchronised_mirror_pids", "disk_reads", "disk_writes"})
+    row.erase(key);
+  return row;
+}
+
+json::object connection_json(json::object row) {
+  open_table(row, "client_properties");
+  row["protocol"] = "AMQP 0-9-1";
+  row["type"] = "network";
+  json::value user = column_or_null(row, "user");
+  row["user_who_performed_action"] = std::move(user);
+  empty_is_null(row, {"ssl_protocol", "ssl_key_exchange", "ssl_cipher", "ssl_hash", "peer_cert_subject",
+                      "peer_cert_issuer", "peer_cert_validity"});
+  if (text_at(row, "user_provided_name").empty()) row.erase("user_provided_name");
+  row.erase("pid");
+  return row;
+}
+
+json::object channel_json(json::object row) {
+  row["connection_details"] = connection_details(connection_of(text_at(row, "name")));
+  never_is_absent(row);
+  json::value user = column_or_null(row, "user");
+  row["user_who_performed_action"] = std::move(user);
+  row.erase("pid");
+  row.erase("connection");
+  return row;
+}
+
+namespace {
+
+/// The n of "connection (n)"; 0 when there is none.
+std::int64_t channel_number(std::string_view channel) {
+  std::int64_t number = 0;
+  const auto open = channel.rfind('(');
+  if (open != std::string_view::npos) std::from_chars(channel.data() + open + 1, channel.data() + channel.size(), number);
+  return number;
+}
+
+}  // namespace
+
+json::object consumer_json(const json::object& row) {
+  const std::string_view channel_name = text_at(row, "channel_name");
+  const std::string_view connection = connection_of(channel_name);
+  json::object channel = connection_details(connection);
+  channel["connection_name"] = connection;
+  channel["name"] = channel_name;
+  channel["number"] = channel_number(channel_name);
+  channel["node"] = text_at(row, "node");
+  channel["user"] = text_at(row, "user");
+  json::object out{{"queue", json::object{{"name", text_at(row, "queue_name")}, {"vhost", text_at(row, "vhost")}}},
+                   {"channel_details", std::move(channel)}};
+  for (const char* column : {"consumer_tag", "ack_required", "prefetch_count", "active", "activity_status",
+                             "exclusive", "consumer_timeout"})
+    out[column] = column_or_null(row, column);
+  out["arguments"] = plain_table(column_or_null(row, "arguments"));
+  return out;
+}
+
+void sort_rows(json::array& rows) {
+  const auto key = [](const json::value& value) {
+    const auto* row = value.if_object();
+    return row == nullptr ? std::tuple<std::string_view, std::string_view>{}
+                          : std::tuple(text_at(*row, "vhost"), text_at(*row, "name"));
+  };
+  std::stable_sort(rows.begin(), rows.end(),
+                   [&key](const json::value& a, const json::value& b) { return key(a) < key(b); });
+}
+
+json::array nodes_json(json::array rows) {
+  std::set<std::string, std::less<>> running;
+  for (const auto& value : rows)
+    if (const auto* row = value.if_object(); row != nullptr && column_or_null(*row, "running") == json::value(true))
+      running.emplace(text_at(*row, "name"));
+  json::array out;
+  for (auto& value : rows) {
+    if (!value.is_object()) continue;
+    json::object row = std::move(value.get_object());
+    row.erase("totals");
+    row.erase("listeners");
+    // Who does not run is no partition.
+    if (const auto* cut = array_at(row, "partitions")) {
+      json::array kept;
+      std::copy_if(cut->begin(), cut->end(), std::back_inserter(kept), [&running](const json::value& name) {
+        return name.is_string() && running.contains(std::string_view(name.get_string()));
+      });
+      row["partitions"] = std::move(kept);
+    }
+    out.push_back(std::move(row));
+  }
+  sort_rows(out);
+  return out;
+}
+
+namespace {
+
+/// The parts of `from` that are counters of messages in queues and of bytes, with their details.
+json::object parts(const json::object& from, std::initializer_list<const char*> names) {
+  json::object out;
+  for (const char* name : names)
+    for (const std::string& key : {std::string(name), std::string(name) + "_details"})
+      if (const auto* value = from.if_contains(key)) out[key] = *value;
+  return out;
+}
+
+}  // namespace
+
+void add_vhost(VhostTotals& to, const json::object& numbers) {
+  to.consumers += number_at(numbers, "consumers");
+  to.connections += number_at(numbers, "connections");
+  to.channels += number_at(numbers, "channels");
+  json::object lengths = parts(numbers, {"messages", "messages_ready", "messages_unacknowledged"});
+  if (!lengths.contains("messages"))
+    lengths["messages"] = number_at(numbers, "messages_ready") + number_at(numbers, "messages_unacknowledged");
+  add_counters(to.lengths, lengths);
+  add_counters(to.traffic, parts(numbers, {"recv_oct", "send_oct"}));
+  add_counters(to.message_stats, object_at(numbers, "message_stats"));
+}
+
+NodeSums sum_nodes(const json::array& rows, const std::function<bool(std::string_view)>& counts) {
+  NodeSums sums;
+  add_counters(sums.all.lengths, {{"messages", 0}, {"messages_ready", 0}, {"messages_unacknowledged", 0}});
+  for (const auto& value : rows) {
+    const auto* row = value.if_object();
+    if (row == nullptr) continue;
+    append(sums.listeners, array_at(*row, "listeners"));
+    append(sums.contexts, array_at(*row, "contexts"));
+    const json::object& totals = object_at(*row, "totals");
+    add_counters(sums.churn_rates, object_at(totals, "churn_rates"));
+    bool by_vhost = false;  // nodes of the first release count messages of all vhosts together
+    for (const auto& [vhost, numbers] : object_at(totals, "vhosts")) {
+      const auto* of_vhost = numbers.if_object();
+      if (of_vhost == nullptr) continue;
+      by_vhost = by_vhost || of_vhost->contains("message_stats");
+      if (!counts(vhost)) continue;
+      add_vhost(sums.all, *of_vhost);
+      add_vhost(sums.vhosts[std::string(vhost)], *of_vhost);
+    }
+    if (!by_vhost) add_counters(sums.all.message_stats, object_at(totals, "message_stats"));
+  }
+  return sums;
+}
+
+}  // namespace warren::http

@@ -1,0 +1,126 @@
+#include "node/http/metrics/metrics.h"
+
+#include <algorithm>
+#include <boost/json.hpp>
+
+#include "node/control/admin.h"
+#include "node/http/lists/rows.h"
+#include "node/http/metrics/metrics_node.h"
+#include "node/http/metrics/metrics_objects.h"
+#include "node/http/metrics/metrics_topology.h"
+#include "node/http/server/call.h"
+
+namespace warren::http {
+
+namespace {
+
+Response text_response() {
+  Response response;
+  response.content_type = "text/plain; version=0.0.4; charset=utf-8";
+  return response;
+}
+
+void with_objects(Response& response, server::Node& node, ObjectQuery query) {
+  auto objects = std::make_shared<ObjectMetrics>(node, std::move(query));
+  response.more = [objects](std::string& out, const auto&) { return objects->next(out); };
+}
+
+/// What RabbitMQ gives for families that are of the node; series per object follow behind.
+void detailed(Response& response, server::Node& node, const Request& request) {
+  MetricsText text(response.body);
+  put_identity(text, node,
+               "aggregated");  // names of their own: nothing is counted twice beside /metrics
+  ObjectQuery query;
+  query.prefix = "rabbitmq_detailed_";
+  query.families = request.all("family");
+  query.vhosts = request.all("vhost");
+  query.queue = request.parameter("queue");
+  if (query.families.empty()) return;
+  if (query.wants("node_coarse_metrics") || query.wants("node_metrics"))
+    put_node(text, node, query.prefix);
+  if (query.wants("connection_churn_metrics")) put_churn(text, node, query.prefix);
+  if (query.wants("auth_attempt_metrics")) put_logins(text, node, query.prefix);
+  const auto& vhosts = node.app()->broker().catalogue().vhosts();
+  if (query.wants("vhost_status")) {
+    text.family("rabbitmq_cluster_vhost_status", Metric::gauge,
+                "1: the virtual host runs on all members");
+    for (const auto& [name, vhost] : vhosts)
+      if (query.in_vhost(name)) text.series(labels({{"vhost", name}}), 1);
+  }
+  auto topology = std::make_shared<TopologyMetrics>(node, query);
+  auto objects = std::make_shared<ObjectMetrics>(node, std::move(query));
+  response.more = [topology, objects, &node, life = node.app()->life()](std::string& out,
+                                                                        const auto&) {
+    if (!life.expired() && node.app() != nullptr && topology->next(out)) return Next::more;
+    return objects->next(out);
+  };
+}
+
+/// Shovels run on one member, so the others report none.
+void put_shovel_states(MetricsText& text, server::Node& node) {
+  const auto rows = Call(node, {}, nullptr).rows("list_shovels", {{"local_only", true}});
+  text.family("warren_shovels_by_state", Metric::gauge, "Shovels that this node is to run");
+  for (const char* state : {"starting", "running", "blocked", "terminated"}) {
+    const auto count = std::ranges::count_if(
+        rows, [state](const auto& row) { return text_at(row.get_object(), "state") == state; });
+    text.series(labels({{"state", state}}), static_cast<double>(count));
+  }
+}
+
+void memory_breakdown(server::Node& node, const std::function<void(Response)>& answer) {
+  auto call = std::make_shared<Call>(node, Request{}, answer);
+  call->ask(node.settings().node_name, "memory_breakdown",
+            [call](const Result<boost::json::value>& got) {
+              Response response = text_response();
+              MetricsText text(response.body);
+              put_identity(text, call->node, "memory-breakdown");
+              const auto* parts =
+                  got && got->is_object() ? got->get_object().if_contains("memory") : nullptr;
+              if (parts != nullptr && parts->is_object())
+                for (const auto& [name, bytes] : parts->get_object())
+                  if (bytes.is_number())
+                    text.one("rabbitmq_memory_" + std::string(name) + "_bytes", Metric::gauge,
+                             "Memory used by this part", bytes.to_number<double>());
+              call->respond(std::move(response));
+            });
+}
+
+}  // namespace
+
+void handle_metrics(server::Node& node, const Request& request,
+                    const std::function<void(Response)>& answer) {
+  Request root;
+  (void)parse_target(node.settings().http.metrics_path, root);
+  const auto& path = request.path;
+  const bool below = path.size() >= root.path.size() &&
+                     std::equal(root.path.begin(), root.path.end(), path.begin());
+  if (request.method != "GET") return answer(error_response(405, "method_not_allowed", "only GET"));
+  if (!below || path.size() > root.path.size() + 1)
+    return answer(error_response(404, "Object Not Found", "Not Found"));
+  if (node.app() == nullptr)
+    return answer(error_response(503, "unavailable", "the broker on this node is stopped"));
+  const std::string which = path.size() > root.path.size()            ? path.back()
+                            : node.settings().http.metrics_per_object ? "per-object"
+                                                                      : "";
+  Response response = text_response();
+  MetricsText text(response.body);
+  if (which.empty()) {
+    put_identity(text, node, "aggregated");
+    put_all_sums(text, node);
+    put_shovel_states(text, node);
+  } else if (which == "per-object") {
+    put_identity(text, node, "per-object");
+    put_common(text, node);
+    put_shovel_states(text, node);
+    with_objects(response, node, {});
+  } else if (which == "detailed") {
+    detailed(response, node, request);
+  } else if (which == "memory-breakdown") {
+    return memory_breakdown(node, answer);
+  } else {
+    return answer(error_response(404, "Object Not Found", "Not Found"));
+  }
+  answer(std::move(response));
+}
+
+}  // namespace warren::http

@@ -1,0 +1,27 @@
+#include "node/http/metrics/metrics_damage.h"
+
+#include "node/control/admin_damage.h"
+
+namespace warren::http {
+
+void put_damage(MetricsText& text, server::Node& node) {
+  const auto figures = server::damage_figures(node);
+  if (!figures) return;
+  text.one("warren_scrub_age_seconds", Metric::gauge,
+           "Time since the last scrub ended; before the first, since the store began to count",
+           static_cast<double>(figures->scrub_age_ms) / 1000);
+  text.one("warren_scrub_faults_total", Metric::counter,
+           "Damaged blocks that a scrub or any other reader has found",
+           static_cast<double>(figures->faults));
+  text.one("warren_repaired_entries_total", Metric::counter,
+           "Unreadable log entries that were fetched from other nodes",
+           static_cast<double>(figures->entries_repaired));
+  text.one("warren_repaired_copies_total", Metric::counter,
+           "Damaged copies that were rebuilt as a whole",
+           static_cast<double>(figures->copies_rebuilt));
+  text.one("warren_queues_damaged", Metric::gauge,
+           "Copies on this node with damage that no other node can repair",
+           static_cast<double>(figures->queues_damaged));
+}
+
+}  // namespace warren::http

@@ -1,0 +1,206 @@
+#include "node/http/protocol/message.h"
+
+#include <algorithm>
+#include <cctype>
+#include <cstdint>
+#include <ctime>
+
+namespace warren::http {
+
+namespace {
+
+constexpr std::string_view kBase64 = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+
+int hex_digit(char c) {
+  if (c >= '0' && c <= '9') return c - '0';
+  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
+  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
+  return -1;
+}
+
+bool parse_query(std::string_view query, Request& out) {
+  while (!query.empty()) {
+    const auto end = query.find('&');
+    const std::string_view pair = query.substr(0, end);
+    query = end == std::string_view::npos ? std::string_view{} : query.substr(end + 1);
+    if (pair.empty()) continue;
+    const auto equals = pair.find('=');
+    auto name = percent_decode(pair.substr(0, equals), true);
+    auto value = equals == std::string_view::npos ? std::string("true")
+                                                  : percent_decode(pair.substr(equals + 1), true);
+    if (!name || !value) return false;
+    out.pairs.emplace_back(*name, *value);
+    out.query[*name] = std::move(*value);
+  }
+  return true;
+}
+
+}  // namespace
+
+std::string Request::parameter(const std::string& name) const {
+  const auto found = query.find(name);
+  return found == query.end() ? "" : found->second;
+}
+
+std::vector<std::string> Request::all(const std::string& name) const {
+  std::vector<std::string> out;
+  for (const auto& [key, value] : pairs)
+    if (key == name) out.push_back(value);
+  return out;
+}
+
+bool Request::flag(const std::string& name) const { return parameter(name) == "true"; }
+
+std::optional<std::string> percent_decode(std::string_view text, bool plus) {
+  std::string out;
+  out.reserve(text.size());
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    char c = text[i];
+    if (c == '%') {
+      if (i + 2 >= text.size()) return std::nullopt;
+      const int high = hex_digit(text[i + 1]), low = hex_digit(text[i + 2]);
+      if (high < 0 || low < 0) return std::nullopt;
+      c = static_cast<char>(high * 16 + low);
+      i += 2;
+    } else if (plus && c == '+') {
+      c = ' ';
+    }
+    if (c == '\0') return std::nullopt;
+    out.push_back(c);
+  }
+  return out;
+}
+
+std::string quote_plus(std::string_view text) {
+  static constexpr char kHex[] = "0123456789ABCDEF";
+  std::string out;
+  for (const char c : text) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (std::isalnum(byte) || c == '-' || c == '_' || c == '.') {
+      out.push_back(c);
+    } else if (c == ' ') {
+      out.push_back('+');
+    } else {
+      out.push_back('%');
+      out.push_back(kHex[byte >> 4]);
+      out.push_back(kHex[byte & 15]);
+    }
+  }
+  return out;
+}
+
+std::string lower_case(std::string_view text) {
+  std::string out(text);
+  for (char& c : out) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  return out;
+}
+
+/// The target without the scheme and host that some clients put before the path (RFC 9112, 3.2.2).
+static std::string_view without_host(std::string_view target) {
+  const auto colon = target.find("://");
+  if (colon == std::string_view::npos || colon > target.find_first_of("/?")) return target;
+  const auto path = target.find_first_of("/?", colon + 3);
+  return path == std::string_view::npos ? std::string_view{} : target.substr(path);
+}
+
+/// Whether the next part of a path is an exchange's name: an empty one is the default exchange's.
+static bool names_exchange(const std::vector<std::string>& path) {
+  const std::size_t n = path.size();
+  return n > 2 && (path[n - 2] == "exchanges" || (path[n - 1] == "e" && path[n - 3] == "bindings"));
+}
+
+bool parse_target(std::string_view target, Request& out) {
+  out.ends_in_slash = target.substr(0, target.find('?')).ends_with('/');
+  target = without_host(target);
+  const auto mark = target.find('?');
+  std::string_view path = target.substr(0, mark);
+  if (mark != std::string_view::npos && !parse_query(target.substr(mark + 1), out)) return false;
+  while (!path.empty()) {
+    const auto end = path.find('/');
+    const std::string_view segment = path.substr(0, end);
+    path = end == std::string_view::npos ? std::string_view{} : path.substr(end + 1);
+    if (segment.empty() && (path.empty() || !names_exchange(out.path))) continue;
+    auto decoded = percent_decode(segment);
+    if (!decoded) return false;
+    out.path.push_back(std::move(*decoded));
+  }
+  return true;
+}
+
+bool strip_prefix(std::vector<std::string>& path, std::string_view prefix) {
+  Request parts;
+  if (!parse_target(prefix, parts) || parts.path.empty() || parts.path.size() > path.size()) return false;
+  const auto rest = path.begin() + static_cast<std::ptrdiff_t>(parts.path.size());
+  if (!std::equal(parts.path.begin(), parts.path.end(), path.begin())) return false;
+  if (rest != path.end() && *rest != "api" && *rest != "assets" && *rest != "cli") return false;
+  path.erase(path.begin(), rest);
+  return true;
+}
+
+namespace {
+
+/// What stands behind the name of a scheme, whatever its case.
+std::optional<std::string_view> behind_scheme(std::string_view header, std::string_view scheme) {
+  if (header.find(' ') != scheme.size()) return std::nullopt;
+  for (std::size_t i = 0; i < scheme.size(); ++i)
+    if (std::tolower(static_cast<unsigned char>(header[i])) != scheme[i]) return std::nullopt;
+  header.remove_prefix(scheme.size());
+  while (!header.empty() && header.front() == ' ') header.remove_prefix(1);
+  return header;
+}
+
+}  // namespace
+
+std::optional<std::string_view> parse_bearer(std::string_view header) { return behind_scheme(header, "bearer"); }
+
+std::optional<std::pair<std::string, std::string>> parse_basic(std::string_view header) {
+  const auto token = behind_scheme(header, "basic");
+  if (!token) return std::nullopt;
+  auto text = base64_decode(*token);
+  if (!text) return std::nullopt;
+  const auto colon = text->find(':');
+  if (colon == std::string::npos) return std::nullopt;
+  return std::pair{text->substr(0, colon), text->substr(colon + 1)};
+}
+
+std::string http_date(std::int64_t unix_seconds) {
+  const auto time = static_cast<std::time_t>(unix_seconds);
+  std::tm parts{};
+  gmtime_r(&time, &parts);
+  char text[64];  // the process never leaves the C locale, so the names are English
+  return {text, std::strftime(text, sizeof text, "%a, %d %b %Y %H:%M:%S GMT", &parts)};
+}
+
+std::string base64_encode(std::string_view bytes) {
+  std::string out;
+  out.reserve((bytes.size() + 2) / 3 * 4);
+  std::uint32_t bits = 0;
+  int held = 0;
+  for (const char c : bytes) {
+    bits = (bits << 8) | static_cast<unsigned char>(c);
+    for (held += 8; held >= 6; held -= 6) out.push_back(kBase64[(bits >> (held - 6)) & 63]);
+  }
+  if (held > 0) out.push_back(kBase64[(bits << (6 - held)) & 63]);
+  while (out.size() % 4 != 0) out.push_back('=');
+  return out;
+}
+
+std::optional<std::string> base64_decode(std::string_view text) {
+  if (text.size() % 4 != 0) return std::nullopt;
+  for (int i = 0; i < 2 && !text.empty() && text.back() == '='; ++i) text.remove_suffix(1);
+  std::string out;
+  std::uint32_t bits = 0;
+  int held = 0;
+  for (const char c : text) {
+    const auto digit = kBase64.find(c);
+    if (digit == std::string_view::npos) return std::nullopt;
+    bits = (bits << 6) | static_cast<std::uint32_t>(digit);
+    held += 6;
+    if (held < 8) continue;
+    held -= 8;
+    out.push_back(static_cast<char>((bits >> held) & 255));
+  }
+  return out;
+}
+
+}  // namespace warren::http

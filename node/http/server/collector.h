@@ -1,0 +1,58 @@
+#pragma once
+// The sink through which a request of the API calls a control method.
+
+#include <boost/json.hpp>
+#include <functional>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "node/http/server/call.h"
+
+namespace warren::http {
+
+/// Keeps what a control method answers.
+class Collector final : public transport::CallSink {
+ public:
+  Collector(const Call& call, std::function<void(Collector&)> on_end)
+      : on_end_(std::move(on_end)), caller_(actor_of(call)) {}
+
+  bool row(const boost::json::object& row) override {
+    if (ended) return false;
+    on_row ? on_row(row) : rows.push_back(row);
+    return true;
+  }
+  void done(const boost::json::value& value) override {
+    if (ended) return;
+    result = value;
+    finish();
+  }
+  void fail(Errc code, std::string text) override {
+    if (ended) return;
+    error = Error{code, std::move(text)};
+    finish();
+  }
+  bool closed() const override { return ended; }
+  Millis deadline_ms() const override { return 0; }
+  const transport::PeerIdentity& peer() const override { return peer_; }
+  Actor caller() const override { return caller_; }
+
+  bool ended{false};
+  std::function<void(const boost::json::object&)> on_row;  ///< takes them instead of `rows`
+  boost::json::array rows;
+  boost::json::value result;
+  std::optional<Error> error;
+
+ private:
+  void finish() {
+    ended = true;
+    on_row = nullptr;
+    if (on_end_) std::exchange(on_end_, nullptr)(*this);
+  }
+
+  std::function<void(Collector&)> on_end_;
+  transport::PeerIdentity peer_;
+  const Actor caller_;
+};
+
+}  // namespace warren::http

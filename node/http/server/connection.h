@@ -1,0 +1,114 @@
+#pragma once
+// One client's HTTP connection: requests in, answers out, in the clear or through TLS. What it
+// serves is the listener's (listener.h).
+
+#include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <boost/beast/http/parser.hpp>
+#include <boost/beast/http/string_body.hpp>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "base/shares.h"
+#include "node/http/protocol/gzip.h"
+#include "node/http/protocol/message.h"
+#include "node/net/handshakes.h"
+#include "node/net/tls.h"
+#include "node/runtime/node.h"
+
+namespace warren::http {
+
+inline constexpr std::size_t kConnectionsMax = 256;
+inline constexpr Millis kSilenceMin = 1'000;  ///< see base/shares.h
+/// Of a port's large bodies under way at once; the limit of one body counts if it is higher.
+inline constexpr std::size_t kBodiesMax = 64'000'000;
+inline constexpr std::size_t kHeaderMax = 16 * 1024;
+
+class Connection;
+
+/// What a listener's connections share; they may outlive it.
+struct Service {
+  server::Node& node;
+  /// Answers a request once, now or later.
+  std::function<void(Request, std::function<void(Response)>)> handle;
+  /// Whether these credentials are right and may use the API: asked before a large body is read.
+  std::function<bool(const Request&)> trusts;
+  std::shared_ptr<server::TlsContext> tls;  ///< null: in the clear
+  std::size_t bodies{0};                    ///< bytes of large bodies, announced or under way
+  bool bodies_refused{false};               ///< and the log has said so, since there were none
+  std::set<Connection*> connections{};
+  Shares<Connection*> places{kConnectionsMax, kSilenceMin};
+  bool open{true};
+  std::unique_ptr<server::Handshakes> handshakes{};  ///< with `tls`, until the listener closes
+};
+
+/// Owner: the loop's thread. Kept alive by its pending reads, writes and calls.
+class Connection final : public std::enable_shared_from_this<Connection> {
+ public:
+  using Socket = boost::asio::ip::tcp::socket;
+  Connection(std::shared_ptr<Service> service, Socket socket);
+  ~Connection();
+
+  void start();
+  void close();
+  /// Others need its place: an answer under way is its last, else it closes.
+  void give_way();
+
+ private:
+  using Parser = boost::beast::http::request_parser<boost::beast::http::string_body>;
+
+  void next_request();
+  void be_patient();
+  void read();
+  void take(std::string_view bytes);
+  void taken(bool fine);
+  void parse();
+  void refuse(boost::system::error_code ec);
+  void refuse(Response response);
+  void discard_input();
+  bool on_header();
+  bool admit_body(std::size_t bytes);
+  std::size_t body_max() const;
+  bool reserve(std::size_t bytes);
+  Request described() const;
+  void run();
+  void write(Response response);
+  void go_on();
+  bool fill();
+  void begin_body(bool whole);
+  void end_head();
+  void send(std::string bytes, std::function<void()> then);
+  void transmit(std::string bytes, std::function<void()> then);
+  void send_some(std::function<void()> then);
+  void answered();
+
+  std::shared_ptr<Service> service_;
+  Socket socket_;
+  boost::asio::steady_timer timer_;
+  std::unique_ptr<server::TlsFilter> tls_;  ///< away while its handshake goes on beside the loop
+  std::optional<Parser> parser_;
+  std::string input_;
+  std::string head_;   ///< of the answer, until its length is known
+  std::string piece_;  ///< of the body, not yet sent
+  std::unique_ptr<Gzip> gzip_;
+  std::string sending_;  ///< what the socket takes now
+  std::size_t sent_{0};
+  decltype(Response::more) more_;
+  Request asked_;            ///< what of the request the answer depends on
+  std::size_t reserved_{0};  ///< of the service's `bodies`
+  std::string peer_host_;
+  bool loopback_{false};
+  bool header_seen_{false};
+  bool trusted_{false};  ///< the credentials of this request allow a large body
+  bool unread_{false};   ///< it was refused, and the client may still be sending it
+  bool keep_alive_{false};
+  bool old_version_{false};  ///< the request is of HTTP/1.0
+  bool serving_{false};      ///< we owe an answer
+  bool last_{false};         ///< whose place is somebody else's
+  bool chunked_{false};
+};
+
+}  // namespace warren::http
