@@ -14,8 +14,8 @@
 #include "cluster/transport/sockets/node_registry.h"
 #include "cluster/transport/sockets/tls_files.h"
 #include "node/config/node_env.h"
-#include "node/ctl/context.h"
-#include "node/ctl/terminal.h"
+#include "node/ctl/invocation/context.h"
+#include "node/ctl/output/terminal.h"
 
 namespace warren::ctl {
 namespace {

@@ -1,6 +1,6 @@
 // Erlang's external term format: any file gives JSON or an error, and what is read can be written and read again.
 
-#include "node/ctl/external_term.h"
+#include "node/ctl/output/external_term.h"
 #include "tests/fuzz/fuzz.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

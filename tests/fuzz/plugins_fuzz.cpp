@@ -2,8 +2,8 @@
 // names is what the tools and the node read back.
 
 #include "node/config/erlang_terms.h"
-#include "node/ctl/plugins.h"
-#include "node/ctl/terms.h"
+#include "node/ctl/output/terms.h"
+#include "node/ctl/runners/plugins.h"
 #include "tests/fuzz/fuzz.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -12,7 +12,7 @@
 #include "base/clock.h"
 #include "cluster/transport/calls/control_server.h"
 #include "cluster/transport/sockets/node_registry.h"
-#include "node/ctl/context.h"
+#include "node/ctl/invocation/context.h"
 #include "tests/cluster/transport/support.h"
 
 namespace warren::ctl {

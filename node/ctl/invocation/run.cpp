@@ -1,0 +1,153 @@
+// The course of one command: understand, refuse or run, print.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <ostream>
+
+#include "base/json_text.h"
+#include "node/ctl/invocation/context.h"
+#include "node/ctl/invocation/help.h"
+#include "node/ctl/invocation/parse.h"
+#include "node/ctl/invocation/suggest.h"
+#include "node/ctl/output/format.h"
+
+namespace warren::ctl {
+namespace {
+
+/// A JSON argument that did not parse: said after the banner, as users know it.
+int check_json_arguments(Context& context, const Invocation& invocation) {
+  for (const ArgumentSpec& spec : arguments_of(*invocation.command)) {
+    if (spec.kind != ArgumentSpec::Kind::json || !invocation.args.contains(spec.name + "_text"))
+      continue;
+    if (invocation.args.contains(spec.name)) continue;
+    context.node = full_node_name(context.world, invocation.globals, invocation.globals.node);
+    print_own_banner(context, invocation);
+    return print_error(context, invocation,
+                       make_error(Errc::invalid_argument,
+                                  fmt::format("JSON decoding error. The {} is not JSON: {}",
+                                              spec.name, invocation.text(spec.name + "_text"))));
+  }
+  return kExitOk;
+}
+
+int unknown_command(Surroundings& world, unsigned scope, const std::string& name) {
+  std::vector<std::string> known;
+  for (const Command* command : all_commands()) {
+    if (find_command(command->name, scope) == command && !command->has(kHidden))
+      known.emplace_back(command->name);
+  }
+  world.err << "\nCommand '" << name << "' not found. \n";
+  if (const auto near = nearest(name, known)) world.err << "Did you mean '" << *near << "'? \n";
+  for (const Command* command : all_commands()) {
+    if (command->name == name && command->scopes == kPlugins) {
+      world.err << "It belongs to another program: rabbitmq-plugins " << name << "\n";
+    }
+  }
+  world.err << "\n";
+  return kExitUsage;
+}
+
+bool asks_to_detach(const std::vector<std::string>& args) {
+  return args.size() == 1 && (args[0] == "-detached" || args[0] == "--detached");
+}
+
+}  // namespace
+
+int run(Surroundings& world, unsigned scope, const std::vector<std::string>& args) {
+  if (asks_to_detach(args)) {
+    world.err << "Error: " << program_name(scope)
+              << " does not start nodes.\nDid you mean 'rabbitmq-server -detached'?\n";
+    return kExitUsage;
+  }
+  Invocation invocation;
+  const auto failure = parse(scope, args, invocation);
+  if (!world.env("WARREN_LEGACY_OUTPUT").value_or("").empty()) invocation.globals.legacy = true;
+  Context context{world, nullptr, {}, false};
+  if (invocation.globals.version && !failure) {
+    world.out << version_text() << "\n";
+    return kExitOk;
+  }
+  if (failure && failure->unknown_command) return unknown_command(world, scope, failure->text);
+  if (invocation.globals.help) {
+    world.out << (invocation.command == nullptr
+                      ? overview_text(context, scope)
+                      : command_text(context, scope, *invocation.command));
+    return kExitOk;
+  }
+  if (failure && failure->bad_argument) return bad_argument(context, invocation, failure->text);
+  if (failure)
+    return usage_error(context, invocation, "Error (argument validation): " + failure->text);
+  if (invocation.command == nullptr) {
+    world.err << overview_text(context, scope);
+    return kExitUsage;
+  }
+  if (const int bad = check_json_arguments(context, invocation); bad != kExitOk) return bad;
+  if (invocation.globals.dry_run) {
+    if (!invocation.globals.quiet && !invocation.globals.silent)
+      world.out << "Dry run: nothing was done.\n";
+    return kExitOk;
+  }
+  if (invocation.command->run != nullptr) return invocation.command->run(context, invocation);
+  return run_plain(context, invocation);
+}
+
+int run_with_banner(Context& context, const Invocation& invocation, const std::string& banner,
+                    json::object args) {
+  Command command = *invocation.command;
+  command.banner = banner;
+  Invocation said = invocation;
+  said.command = &command;
+  return run_plain(context, said, std::move(args));
+}
+
+int run_plain(Context& context, const Invocation& invocation) {
+  return run_plain(context, invocation, call_args(invocation));
+}
+
+int run_plain(Context& context, const Invocation& invocation, json::object args) {
+  if (const int failed = connect(context, invocation); failed != kExitOk) return failed;
+  const Command& command = *invocation.command;
+  if (!command.has(kRows)) {
+    const Outcome outcome = ask(context, invocation, std::move(args));
+    if (outcome.exit != kExitOk) return outcome.exit;
+    const bool empty = outcome.result.is_null() ||
+                       (outcome.result.is_object() && outcome.result.get_object().empty());
+    const std::string success = expand(invocation, context.node, command.success);
+    if (invocation.globals.formatter == "json") {
+      json::object ok{{"node", context.node}, {"result", "ok"}};
+      if (!success.empty()) ok["value"] = success;
+      context.world.out << json_text(empty ? json::value(ok) : outcome.result) << "\n";
+      return kExitOk;
+    }
+    // What was asked for is said even to -s; advice is not.
+    const bool advice = command.has(kAdvice);
+    if (!success.empty() && !(advice && (invocation.globals.quiet || invocation.globals.silent)))
+      context.world.out << success << "\n";
+    return kExitOk;
+  }
+  std::vector<Column> columns = columns_of(command.columns);
+  std::vector<std::string> wanted = invocation.columns;
+  if (wanted.empty()) {
+    for (const Column& column : columns_of(command.default_columns)) wanted.push_back(column.name);
+  }
+  std::vector<Column> chosen;
+  for (const std::string& name : wanted) {
+    const auto found = std::find_if(columns.begin(), columns.end(),
+                                    [&](const Column& c) { return c.name == name; });
+    if (found != columns.end()) chosen.push_back(*found);
+  }
+  FormatOptions options;
+  const bool silent = invocation.globals.silent && invocation.globals.formatter != "csv";
+  options.headers = !silent && !invocation.globals.no_headers && !invocation.globals.legacy;
+  options.bold = context.world.out_is_tty;
+  const std::string& asked = invocation.globals.formatter;
+  const auto formatter =
+      make_formatter(asked.empty() && command.has(kPretty) ? "pretty_table" : asked, context.world.out, chosen, options);
+  const Outcome outcome = ask(context, invocation, std::move(args),
+                              [&](const json::object& row) { formatter->row(row); });
+  if (outcome.exit != kExitOk) return outcome.exit;
+  formatter->end();
+  return kExitOk;
+}
+
+}  // namespace warren::ctl

@@ -1,0 +1,258 @@
+// Queues, connections, policies, definitions, limits of the node.
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cctype>
+#include <cerrno>
+#include <charconv>
+#include <fstream>
+#include <istream>
+#include <iterator>
+#include <optional>
+#include <ostream>
+#include <sstream>
+
+#include "base/json_limits.h"
+#include "base/json_text.h"
+#include "base/lenient_json.h"
+#include "cluster/transport/calls/packed_text.h"
+#include "node/config/text_file.h"
+#include "node/ctl/invocation/context.h"
+#include "node/ctl/output/external_term.h"
+#include "node/ctl/runners/runners.h"
+#include "node/ctl/runners/show.h"
+
+namespace warren::ctl {
+namespace {
+
+/// The result is a number under `key`, said as `text`, whose {} it replaces.
+int run_counted(Context& context, const Invocation& invocation, const std::string& banner,
+                json::object args, std::string text, std::string_view key) {
+  if (const int failed = connect(context, invocation); failed != kExitOk) return failed;
+  Command command = *invocation.command;
+  command.banner = banner;
+  Invocation said = invocation;
+  said.command = &command;
+  const Outcome outcome = ask(context, said, std::move(args));
+  if (outcome.exit != kExitOk) return outcome.exit;
+  if (print_formatted(context, invocation, outcome.result)) return kExitOk;
+  context.world.out << text.replace(text.find("{}"), 2, std::to_string(number_at(outcome.result, key)))
+                    << "\n";
+  return kExitOk;
+}
+
+bool as_number(const std::string& text, double& value) {
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+  return error == std::errc() && end == text.data() + text.size();
+}
+
+/// "1GB" stays text, "1000" becomes a number; the node knows the units.
+json::value size_value(const std::string& text) {
+  std::int64_t number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error == std::errc() && end == text.data() + text.size()) return number;
+  return json::value(text);
+}
+
+/// Definitions travel as JSON or as a term of Erlang's.
+struct Format {
+  bool erlang{false};
+  std::string_view name() const { return erlang ? "Erlang term format" : "JSON"; }
+};
+std::optional<Format> format_of(const Invocation& invocation) {
+  std::string name = invocation.text("format");
+  std::transform(name.begin(), name.end(), name.begin(), [](unsigned char c) { return std::tolower(c); });
+  if (name.empty() || name == "json") return Format{false};
+  if (name == "erlang") return Format{true};
+  return std::nullopt;
+}
+Result<json::value> from_json(const std::string& text) {
+  auto plain = config::plain_text(text);
+  if (!plain) return plain.error();
+  const StrictJson strict = strict_json(*plain);
+  boost::system::error_code error;
+  json::stream_parser parser({}, deep_json());
+  const std::size_t read = parser.write_some(strict.text.data(), strict.text.size(), error);
+  if (!error && read < strict.text.size()) error = json::error::extra_data;
+  if (!error) parser.finish(error);
+  if (error) return make_error(Errc::invalid_argument, fmt::format("{}: {}", strict.place(read), error.message()));
+  return parser.release();
+}
+int bad_format(Context& context, const Invocation& invocation) {
+  return bad_argument(context, invocation, "Format should be either json or erlang");
+}
+
+/// To a file, after which it is on disc, or to a pipe, which takes a part at a time and has no disc.
+bool write_all(int fd, std::string_view text) {
+  while (!text.empty()) {
+    const ssize_t done = ::write(fd, text.data(), text.size());
+    if (done < 0 && errno == EINTR) continue;
+    if (done <= 0) return false;
+    text.remove_prefix(static_cast<std::size_t>(done));
+  }
+  return ::fsync(fd) == 0 || errno == EINVAL || errno == ENOTSUP;
+}
+
+bool looks_like_size(const std::string& text) {
+  return !text.empty() && std::isdigit(static_cast<unsigned char>(text.front())) != 0;
+}
+
+}  // namespace
+
+int run_delete_queue(Context& context, const Invocation& invocation) {
+  json::object args = call_args(invocation);
+  const bool empty = invocation.flag("if_empty");
+  const bool unused = invocation.flag("if_unused");
+  std::string when;
+  if (empty && unused) when = "if queue is empty and if queue is unused ";
+  if (empty && !unused) when = "if queue is empty ";
+  if (!empty && unused) when = "if queue is unused ";
+  return run_counted(context, invocation,
+                     "Deleting queue '{name}' on vhost '{vhost}' " + when + "...", std::move(args),
+                     "Queue was successfully deleted with {} ready messages", "messages");
+}
+
+/// A connection may have gone by itself, but what is neither its pid nor its name is a mistake.
+int run_close_connection(Context& context, const Invocation& invocation) {
+  if (const int failed = connect(context, invocation); failed != kExitOk) return failed;
+  const Outcome outcome = ask(context, invocation, call_args(invocation));
+  if (outcome.exit != kExitOk) return outcome.exit;
+  const std::string pid = invocation.text("pid");
+  if (number_at(outcome.result, "closed") == 0 && !pid.starts_with('<'))
+    return print_error(context, invocation,
+                       make_error(Errc::not_found, fmt::format("'{}' is neither the pid nor the name of a connection", pid)));
+  (void)print_formatted(context, invocation, outcome.result);
+  return kExitOk;
+}
+
+int run_close_all(Context& context, const Invocation& invocation) {
+  json::object args = call_args(invocation);
+  rename_key(args, "per_connection_delay", "per_connection_delay_ms");
+  const std::string which = invocation.text("limit").empty() ? "all" : "{limit}";
+  const std::string where =
+      invocation.flag("global") ? "to node {node} (across all vhosts)" : "in vhost {vhost}";
+  return run_counted(context, invocation,
+                     "Closing " + which + " connections " + where + ", reason: {reason}...",
+                     std::move(args), "Closed {} connections", "closed");
+}
+
+int run_set_policy(Context& context, const Invocation& invocation) {
+  Invocation complete = invocation;
+  if (!complete.args.contains("priority")) complete.args["priority"] = 0;
+  if (!complete.args.contains("apply_to")) complete.args["apply_to"] = "all";
+  return run_plain(context, complete);
+}
+
+int run_export_definitions(Context& context, const Invocation& invocation) {
+  const std::string file = invocation.text("file").empty() ? "-" : invocation.text("file");
+  const auto format = format_of(invocation);
+  if (!format) return bad_format(context, invocation);
+  if (const int failed = connect(context, invocation); failed != kExitOk) return failed;
+  if (file != "-")
+    print_banner(context, invocation,
+                 fmt::format("Exporting definitions in {} to a file at \"{{file}}\" ...", format->name()));
+  json::object args{{"timeout_ms", timeout_of(invocation)}};
+  const Outcome outcome = ask(context, invocation, std::move(args));
+  if (outcome.exit != kExitOk) return outcome.exit;
+  const std::string text = format->erlang ? to_external_term(outcome.result) : json_text(outcome.result);
+  if (file == "-") {
+    context.world.out << text << (format->erlang ? "" : "\n");
+    return kExitOk;
+  }
+  // Password hashes are in it: for the owner only.
+  const int fd = ::open(file.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+  const bool written = fd >= 0 && write_all(fd, text);
+  if (fd >= 0) ::close(fd);
+  if (written) return kExitOk;
+  context.world.err << "Error:\ncannot write " << file << "\n";
+  return kExitData;
+}
+
+int run_import_definitions(Context& context, const Invocation& invocation) {
+  const std::string file = invocation.text("file");
+  const auto format = format_of(invocation);
+  if (!format) return bad_format(context, invocation);
+  std::string text;
+  if (file.empty() || file == "-") {
+    text.assign(std::istreambuf_iterator<char>(context.world.in), {});
+  } else {
+    std::ifstream in(file, std::ios::binary);
+    if (!in) {
+      context.world.err << "Error:\nFile " << file << " does not exist or cannot be read\n";
+      return kExitData;
+    }
+    text.assign(std::istreambuf_iterator<char>(in), {});
+  }
+  auto definitions = format->erlang ? from_external_term(text) : from_json(text);
+  if (definitions && !definitions->is_object())
+    definitions = make_error(Errc::invalid_argument, "definitions must be an object with users, queues ...");
+  if (!definitions) {
+    context.world.err << fmt::format("Error:\nFailed to deserialise input (format: {}) (error: {})\n", format->name(),
+                                     definitions.error().text);
+    return kExitData;
+  }
+  // A call takes 16 MiB; a backup of a large cluster is longer.
+  constexpr std::size_t kPlainMost = 8 << 20;
+  const bool large = text.size() > kPlainMost;
+  json::object args{{large ? "packed_definitions" : "definitions",
+                     large ? json::value(transport::pack_text(json::serialize(*definitions))) : std::move(*definitions)},
+                    {"skip_if_unchanged", invocation.flag("skip_if_unchanged")},
+                    {"timeout_ms", timeout_of(invocation)}};
+  const std::string_view from = file.empty() || file == "-" ? "standard input" : "a file at \"{file}\"";
+  return run_with_banner(context, invocation, fmt::format("Importing definitions in {} from {} ...", format->name(), from),
+                         std::move(args));
+}
+
+int run_set_memory(Context& context, const Invocation& invocation) {
+  const std::string value = invocation.text("value");
+  const std::string amount = invocation.text("amount");
+  json::object args{{"timeout_ms", timeout_of(invocation)}};
+  if (value == "absolute") {
+    if (amount.empty())
+      return usage_error(context, invocation, "Error (argument validation): not enough arguments.");
+    if (!looks_like_size(amount))
+      return bad_argument(context, invocation, "absolute needs a size, such as 1GB");
+    args["absolute"] = size_value(amount);
+    return run_with_banner(context, invocation,
+                           "Setting memory threshold on {node} to {amount} bytes ...",
+                           std::move(args));
+  }
+  double fraction = 0;
+  if (!amount.empty() || !as_number(value, fraction)) {
+    return bad_argument(context, invocation, "The argument must be a number");
+  }
+  if (fraction < 0 || fraction > 1) {
+    return bad_argument(context, invocation,
+                        "The threshold should be a fraction between 0.0 and 1.0");
+  }
+  args["relative"] = fraction;
+  return run_with_banner(context, invocation, "Setting memory threshold on {node} to {value} ...",
+                         std::move(args));
+}
+
+int run_set_disk(Context& context, const Invocation& invocation) {
+  const std::string value = invocation.text("value");
+  const std::string amount = invocation.text("amount");
+  json::object args{{"timeout_ms", timeout_of(invocation)}};
+  double fraction = 0;
+  if (value == "mem_relative") {
+    if (!as_number(amount, fraction) || fraction < 0) {
+      return bad_argument(context, invocation, "mem_relative needs a number");
+    }
+    args["mem_relative"] = fraction;
+    return run_with_banner(context, invocation,
+                           "Setting disk free limit on {node} to {amount} times the total RAM ...",
+                           std::move(args));
+  }
+  if (!amount.empty() || !looks_like_size(value)) {
+    return bad_argument(context, invocation, "a size is needed, such as 1GB");
+  }
+  args["absolute"] = size_value(value);
+  return run_with_banner(context, invocation,
+                         "Setting disk free limit on {node} to {value} bytes ...", std::move(args));
+}
+
+}  // namespace warren::ctl
