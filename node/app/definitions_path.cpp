@@ -5,7 +5,7 @@
 #include <fstream>
 #include <sstream>
 
-#include "node/config/text_file.h"
+#include "node/config/formats/text_file.h"
 
 namespace warren::server {
 

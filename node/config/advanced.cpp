@@ -7,9 +7,9 @@
 
 #include "node/config/advanced_plugins.h"
 #include "node/config/decryption.h"
-#include "node/config/erlang_terms.h"
-#include "node/config/option_table.h"
-#include "node/config/values.h"
+#include "node/config/formats/erlang_terms.h"
+#include "node/config/formats/values.h"
+#include "node/config/options/option_table.h"
 
 namespace warren::config {
 

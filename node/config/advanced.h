@@ -9,8 +9,8 @@
 #include <functional>
 
 #include "base/result.h"
-#include "node/config/conf_file.h"
 #include "node/config/config.h"
+#include "node/config/formats/conf_file.h"
 
 namespace warren::config {
 

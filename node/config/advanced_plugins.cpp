@@ -6,7 +6,7 @@
 #include <array>
 #include <utility>
 
-#include "node/config/option_table.h"
+#include "node/config/options/option_table.h"
 #include "node/config/static_shovels.h"
 
 namespace warren::config {

@@ -7,7 +7,7 @@
 
 #include "base/result.h"
 #include "node/config/advanced.h"
-#include "node/config/erlang_terms.h"
+#include "node/config/formats/erlang_terms.h"
 
 namespace warren::config {
 

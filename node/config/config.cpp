@@ -6,7 +6,7 @@
 #include <cctype>
 
 #include "base/assert.h"
-#include "node/config/values.h"
+#include "node/config/formats/values.h"
 
 namespace warren::config {
 

@@ -13,7 +13,7 @@
 
 #include "base/result.h"
 #include "node/config/node_env.h"
-#include "node/config/option_table.h"
+#include "node/config/options/option_table.h"
 
 namespace warren::config {
 

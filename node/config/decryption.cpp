@@ -6,7 +6,7 @@
 #include <cstdlib>
 #include <utility>
 
-#include "node/config/encrypted.h"
+#include "node/config/formats/encrypted.h"
 
 namespace warren::config {
 

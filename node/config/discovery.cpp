@@ -7,7 +7,7 @@
 #include <cctype>
 #include <set>
 
-#include "node/config/values.h"
+#include "node/config/formats/values.h"
 
 namespace warren::config {
 

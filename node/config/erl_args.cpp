@@ -6,7 +6,7 @@
 #include <iterator>
 #include <utility>
 
-#include "node/config/erlang_terms.h"
+#include "node/config/formats/erlang_terms.h"
 
 namespace warren::config {
 

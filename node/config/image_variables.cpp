@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <array>
 
-#include "node/config/text_file.h"
-#include "node/config/values.h"
+#include "node/config/formats/text_file.h"
+#include "node/config/formats/values.h"
 
 namespace warren::config {
 

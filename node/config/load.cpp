@@ -6,18 +6,18 @@
 #include <set>
 
 #include "node/config/advanced.h"
-#include "node/config/conf_file.h"
 #include "node/config/config.h"
-#include "node/config/log_format.h"
 #include "node/config/discovery.h"
 #include "node/config/erl_args.h"
+#include "node/config/formats/conf_file.h"
+#include "node/config/formats/log_format.h"
+#include "node/config/formats/text_file.h"
+#include "node/config/formats/values.h"
 #include "node/config/image_variables.h"
 #include "node/config/legacy_listener.h"
 #include "node/config/plugins.h"
 #include "node/config/protection.h"
 #include "node/config/settings.h"
-#include "node/config/text_file.h"
-#include "node/config/values.h"
 
 namespace warren::config {
 

@@ -4,11 +4,11 @@
 
 #include <algorithm>
 
-#include "node/config/env_conf.h"
 #include "node/config/erl_args.h"
+#include "node/config/formats/env_conf.h"
+#include "node/config/formats/text_file.h"
+#include "node/config/formats/values.h"
 #include "node/config/image_variables.h"
-#include "node/config/text_file.h"
-#include "node/config/values.h"
 
 namespace warren::config {
 

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "node/config/environment.h"
+#include "node/config/formats/environment.h"
 
 namespace warren::config {
 

@@ -5,8 +5,8 @@
 #include <cctype>
 #include <sstream>
 
-#include "node/config/environment.h"
-#include "node/config/text_file.h"
+#include "node/config/formats/environment.h"
+#include "node/config/formats/text_file.h"
 
 namespace warren::config {
 namespace {

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <string_view>
 
+#include "node/config/formats/values.h"
 #include "node/config/protection_settings.h"
-#include "node/config/values.h"
 
 namespace warren::config {
 

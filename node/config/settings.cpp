@@ -5,7 +5,7 @@
 
 #include "base/assert.h"
 #include "node/config/discovery.h"
-#include "node/config/values.h"
+#include "node/config/formats/values.h"
 
 namespace warren::config {
 

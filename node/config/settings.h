@@ -11,7 +11,7 @@
 
 #include "base/log.h"
 #include "node/config/config.h"
-#include "node/config/values.h"
+#include "node/config/formats/values.h"
 
 namespace warren::config {
 

@@ -10,7 +10,7 @@
 
 #include "base/json_text.h"
 #include "node/config/advanced_plugins.h"
-#include "node/config/values.h"
+#include "node/config/formats/values.h"
 
 namespace warren::config {
 

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "base/result.h"
-#include "node/config/conf_file.h"
-#include "node/config/erlang_terms.h"
+#include "node/config/formats/conf_file.h"
+#include "node/config/formats/erlang_terms.h"
 
 namespace warren::config {
 

@@ -2,7 +2,7 @@
 
 #include "cluster/metadata/walk.h"
 #include "cluster/transport/sockets/tls_files.h"
-#include "node/config/values.h"
+#include "node/config/formats/values.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
 #include "node/net/client_ports.h"

@@ -3,12 +3,12 @@
 // app inside it, which stop_app and start_app end and begin while the runtime goes on.
 
 #include "cluster/membership/local_state.h"
-#include "cluster/transport/calls/control_server.h"
 #include "cluster/transport/auth/cookie.h"
+#include "cluster/transport/calls/control_server.h"
 #include "cluster/transport/sockets/node_registry.h"
-#include "node/config/config.h"
-#include "node/config/log_sink.h"
 #include "node/app/app.h"
+#include "node/config/config.h"
+#include "node/config/logging/log_sink.h"
 #include "node/runtime/cluster_service.h"
 #include "node/runtime/copy_comparison.h"
 #include "node/runtime/partition_watch.h"

@@ -1,7 +1,7 @@
 // rabbitmq.conf and advanced.config: any text gives lines or an error that says where.
 
 #include "node/config/advanced.h"
-#include "node/config/conf_file.h"
+#include "node/config/formats/conf_file.h"
 #include "tests/fuzz/fuzz.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

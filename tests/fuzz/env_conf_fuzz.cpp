@@ -1,6 +1,6 @@
 // rabbitmq-env.conf: shell syntax read without a shell.
 
-#include "node/config/env_conf.h"
+#include "node/config/formats/env_conf.h"
 #include "tests/fuzz/fuzz.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -1,7 +1,7 @@
 // The enabled_plugins file: any text gives names or an error, and what the tools would write of the
 // names is what the tools and the node read back.
 
-#include "node/config/erlang_terms.h"
+#include "node/config/formats/erlang_terms.h"
 #include "node/ctl/output/terms.h"
 #include "node/ctl/runners/plugins.h"
 #include "tests/fuzz/fuzz.h"

@@ -4,7 +4,7 @@
 #include <functional>
 #include <regex>
 
-#include "node/config/erlang_terms.h"
+#include "node/config/formats/erlang_terms.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/output/terms.h"
 #include "node/ctl/runners/runners.h"

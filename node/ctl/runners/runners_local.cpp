@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <ostream>
 
-#include "node/config/encrypted.h"
+#include "node/config/formats/encrypted.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/invocation/help.h"
 #include "node/ctl/invocation/suggest.h"

@@ -19,7 +19,7 @@
 #include "base/json_text.h"
 #include "base/lenient_json.h"
 #include "cluster/transport/calls/packed_text.h"
-#include "node/config/text_file.h"
+#include "node/config/formats/text_file.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/output/external_term.h"
 #include "node/ctl/runners/runners.h"

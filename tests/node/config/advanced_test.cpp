@@ -4,8 +4,8 @@
 
 #include <gtest/gtest.h>
 
-#include "node/config/encrypted.h"
-#include "node/config/erlang_terms.h"
+#include "node/config/formats/encrypted.h"
+#include "node/config/formats/erlang_terms.h"
 #include "node/config/settings.h"
 
 namespace warren::config {

@@ -4,8 +4,8 @@
 
 #include <gtest/gtest.h>
 
+#include "node/config/formats/values.h"
 #include "node/config/settings.h"
-#include "node/config/values.h"
 
 namespace warren::config {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "node/config/discovery.h"
 #include "node/config/listing.h"
-#include "node/config/options.h"
+#include "node/config/options/options.h"
 #include "node/config/plugins.h"
 #include "tests/node/config/config_fixture.h"
 
