@@ -103,7 +103,7 @@ class App final : public broker::BrokerEnv {
   void drain(Millis spread_ms);
   Result<void> revive();
   bool draining() const { return drain_.has_value(); }
-  /// This node stops soon: until then it serves, and its votes go to those who stay (ClusterService::hand_over).
+  /// This node stops soon: until then it serves, and its votes go to those who stay (vote_hand_over.h).
   void rest();
   /// The member is in maintenance or stops: it needs no vote.
   bool rests(raft::NodeId node) const;

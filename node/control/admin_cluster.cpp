@@ -3,6 +3,12 @@
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
 #include "node/runtime/last_resort.h"
+#include "node/runtime/lost_members.h"
+#include "node/runtime/member_changes.h"
+#include "node/runtime/peer_discovery.h"
+#include "node/runtime/peer_status.h"
+#include "node/runtime/quorum_checks.h"
+#include "node/runtime/two_node_failover.h"
 #include "node/runtime/version.h"
 
 #include "cluster/membership/node_view.h"
@@ -51,7 +57,7 @@ void member_join(AdminCall& call) {
   if (!from_node(call)) return;
   auto request = membership::join_request_from_json(call.args);
   if (!request) return call.sink->fail(request.error().code, request.error().text);
-  call.node.cluster().admit(*request, [sink = call.sink](Result<membership::Admission> admission) {
+  call.node.cluster().member_changes().admit(*request, [sink = call.sink](Result<membership::Admission> admission) {
     if (!admission) return sink->fail(admission.error().code, admission.error().text);
     sink->done(membership::to_json(*admission));
   });
@@ -62,7 +68,7 @@ void member_leave(AdminCall& call) {
   const auto id = membership::from_hex(call.text("node_id"));
   if (!id || id->size() != membership::kIdBytes)
     return call.sink->fail(Errc::invalid_argument, "'node_id' is not an id of 16 bytes");
-  call.node.cluster().dismiss(*id, [sink = call.sink](const Result<void>& left) {
+  call.node.cluster().member_changes().dismiss(*id, [sink = call.sink](const Result<void>& left) {
     if (!left) return sink->fail(left.error().code, left.error().text);
     sink->done(json::object{});
   });
@@ -72,7 +78,7 @@ void member_leave(AdminCall& call) {
 void node_changed(AdminCall& call) {
   if (!from_node(call)) return;
   if (const json::value* brief = call.args.if_contains("brief"))
-    call.node.cluster().remember_brief(call.sink->peer().node_name, *brief);
+    call.node.cluster().peer_status().remember_brief(call.sink->peer().node_name, *brief);
   call.sink->done(json::object{{"brief", node_brief_of(call.node)}});
 }
 
@@ -81,7 +87,7 @@ void lost_entries(AdminCall& call) {
   if (!from_node(call)) return;
   if (call.text("node_id") != membership::to_hex(call.node.local_state().node_id))
     return call.sink->fail(Errc::not_found, "the node was replaced by another one");
-  if (auto begun = call.node.cluster().come_back_as_new(); !begun)
+  if (auto begun = call.node.cluster().lost_members().come_back_as_new(); !begun)
     return call.sink->fail(begun.error().code, begun.error().text);
   call.sink->done(json::object{});
 }
@@ -138,7 +144,7 @@ class StatusReport {
     for (const auto& member : members_) {
       (member.ram ? ram : disc).push_back(json::value(member.name));
       const bool votes = !member.ram && (app == nullptr || app->group()->config().is_voter(raft::NodeId(member.id)));
-      const bool lost = votes && node_.cluster().lost_entries(member.id);
+      const bool lost = votes && node_.cluster().lost_members().lost_entries(member.id);
       if (lost)
         lost_ += "; " + member.name +
                  " lost entries that it had acknowledged, and counts as down until it has joined as a new member";
@@ -218,10 +224,10 @@ void cluster_status(AdminCall& call) {
         for (auto& one : answers) {
           if (one.answer) {
             report->add(one.node_name, one.answer->result);
-            node.cluster().remember_brief(one.node_name, std::move(one.answer->result));
+            node.cluster().peer_status().remember_brief(one.node_name, std::move(one.answer->result));
             continue;
           }
-          if (const auto* before = node.cluster().recent_brief(one.node_name)) report->add(one.node_name, *before);
+          if (const auto* before = node.cluster().peer_status().recent_brief(one.node_name)) report->add(one.node_name, *before);
           report->missed(one.node_name, one.answer.error().text);
         }
         sink->done(report->result());
@@ -273,7 +279,7 @@ void rename_nodes(AdminCall& call) {
 }
 
 void discover_peers(AdminCall& call) {
-  call.node.cluster().discover([sink = call.sink](Result<std::vector<std::string>> names) {
+  call.node.cluster().discovery().discover([sink = call.sink](Result<std::vector<std::string>> names) {
     if (!names) return sink->fail(names.error().code, names.error().text);
     std::sort(names->begin(), names->end());
     if (names->empty()) return sink->done(json::object{{"message", "No peers discovered"}});
@@ -296,7 +302,7 @@ void force_boot(AdminCall& call) {
 void go_on_alone(AdminCall& call) {
   const membership::Situation now = situation_of(call.node);
   const bool needs_other_way = !now.may_go_on_alone && call.broker().env().lacks_majority();
-  call.node.cluster().go_on_alone([answer = to(call.sink), now, needs_other_way](Result<std::string> result) {
+  call.node.cluster().two_node_failover().go_on_alone([answer = to(call.sink), now, needs_other_way](Result<std::string> result) {
     if (result || !needs_other_way) return answer(std::move(result));
     answer(make_error(result.error().code, result.error().text + "; " + membership::way_out(now)));
   });
@@ -315,14 +321,14 @@ void set_cluster_name(AdminCall& call) {
 /// `can_start`: its process runs, and only its broker is stopped. Elections have time `until` then.
 void forget_member(Node& node, const Sink& sink, const metadata::MemberDef& member, bool can_start, Millis until) {
   if (node.app() == nullptr) return sink->fail(Errc::unavailable, "the broker on this node is stopping");
-  if (auto agreed = node.cluster().majority_runs(); !agreed) return sink->fail(agreed.error().code, agreed.error().text);
+  if (auto agreed = majority_runs(node); !agreed) return sink->fail(agreed.error().code, agreed.error().text);
   const broker::Broker& broker = node.app()->broker();
   const auto leader_of = [&](metadata::QueueUid uid) { return broker.queues().leader_of(uid); };
   auto costs = membership::forgetting_costs(broker.catalogue(), leader_of, member, can_start);
   if (costs.leaves_queues_down && node.loop().steady_ms() < until)
     return later(node, sink, 250, [&node, sink, member, can_start, until] { forget_member(node, sink, member, can_start, until); });
   if (!costs.refusal.empty()) return sink->fail(Errc::unavailable, std::move(costs.refusal));
-  node.cluster().dismiss(member.node_id, [&node, sink, warnings = std::move(costs.warnings)](const Result<void>& removed) {
+  node.cluster().member_changes().dismiss(member.node_id, [&node, sink, warnings = std::move(costs.warnings)](const Result<void>& removed) {
     if (!removed && removed.error().code == Errc::timeout)
       return sink->fail(Errc::timeout, removed.error().text + "; " + membership::way_out(situation_of(node)));
     if (!removed) return sink->fail(removed.error().code, removed.error().text);

@@ -6,9 +6,12 @@
 #include <utility>
 
 #include "cluster/placement/placement.h"
+#include "cluster/transport/calls/call_args.h"
 #include "node/app/app.h"
 #include "node/control/copy_lag.h"
 #include "node/queues/logs/group_members.h"
+#include "node/runtime/peer_status.h"
+#include "node/runtime/quorum_checks.h"
 #include "node/stats/failover_rows.h"
 #include "node/stats/queue_samples.h"
 
@@ -241,7 +244,7 @@ void change_copy(AdminCall& call, const metadata::QueueDef& def, const std::stri
                  ChangeReplica::What what, std::function<void(Result<void>)> done) {
   const auto* member = call.broker().catalogue().find_member(std::string_view(node));
   if (member != nullptr && what == ChangeReplica::What::remove)
-    if (auto may = call.node.cluster().may_lose_copy(def, member->id); !may) return done(may);
+    if (auto may = may_lose_copy(call.node, def, member->id); !may) return done(may);
   const bool runs = member != nullptr && (!call.app->group()->suspected(raft::NodeId(member->id)) ||
                                           def.has_copy(member->id));
   if (runs || (member != nullptr && what != ChangeReplica::What::add))
@@ -338,7 +341,8 @@ void even_out_leads(const AdminCall& call, const std::vector<metadata::QueueDef>
         continue;  // it has no vote
       const bool self = raft::NodeId(id) == group.self();
       if (self ? !call.app->draining()
-               : !group.suspected(raft::NodeId(id)) && !call.node.cluster().in_maintenance(id))
+               : !group.suspected(raft::NodeId(id)) &&
+                     !call.node.cluster().peer_status().in_maintenance(id))
         fit.push_back(id);
     }
     led.push_back({def.uid, leader, std::move(fit)});

@@ -11,6 +11,8 @@
 #include "node/control/copy_lag.h"
 #include "node/queues/logs/group_members.h"
 #include "node/runtime/copy_comparison.h"
+#include "node/runtime/peer_status.h"
+#include "node/runtime/vote_hand_over.h"
 
 namespace warren::server {
 
@@ -22,8 +24,8 @@ using membership::Need;
 /// `then` comes when the others know that this node takes no leaders, or takes them again. Who does
 /// not answer learns it when it asks next.
 void tell_others(const AdminCall& call, std::function<void()> then) {
-  call.node.cluster().tell_members(call.within(call.node.settings().cluster.status_timeout_ms),
-                                   std::move(then));
+  call.node.cluster().peer_status().tell_members(
+      call.within(call.node.settings().cluster.status_timeout_ms), std::move(then));
 }
 
 /// Groups whose lead or vote another node could take from this one, and has not yet.
@@ -63,7 +65,7 @@ void drain(AdminCall& call) {
   const std::int64_t spread = call.number("spread", call.node.settings().cluster.drain_spread_s);
   if (spread < 0 || spread > 3600)
     return call.sink->fail(Errc::invalid_argument, "--spread must be between 0 and 3600 seconds");
-  call.node.cluster().about_to_rest(
+  call.node.cluster().vote_hand_over().about_to_rest(
       [call, spread, since = call.node.loop().steady_ms()](const Result<void>& put) {
         if (!put) return call.sink->fail(put.error().code, put.error().text);
         if (!call.goes_on()) return;

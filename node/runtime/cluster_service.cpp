@@ -1,10 +1,18 @@
 #include "node/runtime/cluster_service.h"
 
 #include "cluster/membership/duties.h"
-#include "cluster/membership/reconcile.h"
-#include "cluster/metadata/absence.h"
+#include "node/app/app.h"
+#include "node/runtime/absence_watch.h"
+#include "node/runtime/kept_stores.h"
 #include "node/runtime/last_resort.h"
+#include "node/runtime/lost_members.h"
+#include "node/runtime/member_changes.h"
 #include "node/runtime/node.h"
+#include "node/runtime/peer_discovery.h"
+#include "node/runtime/peer_status.h"
+#include "node/runtime/quorum_checks.h"
+#include "node/runtime/two_node_failover.h"
+#include "node/runtime/vote_hand_over.h"
 
 #include <fmt/format.h>
 #include <sys/random.h>
@@ -12,6 +20,7 @@
 #include <algorithm>
 #include <utility>
 #include <chrono>
+#include <filesystem>
 
 namespace warren::server {
 
@@ -37,7 +46,11 @@ membership::OperationsOptions operations_options(const config::ClusterSettings& 
 
 ClusterService::ClusterService(Node& node)
     : node_(node), operations_(*this, operations_options(node.settings().cluster)),
-      last_resort_(std::make_unique<LastResort>(node, *this, operations_)), timer_(node.loop().io()),
+      last_resort_(std::make_unique<LastResort>(node, *this, operations_)),
+      discovery_(std::make_unique<PeerDiscovery>(node, *this)), peer_status_(std::make_unique<PeerStatus>(node, *this)),
+      member_changes_(std::make_unique<MemberChanges>(node, *this)),
+      lost_members_(std::make_unique<LostMembers>(node, *this, *peer_status_)),
+      two_node_failover_(std::make_unique<TwoNodeFailover>(node, *this, operations_)), timer_(node.loop().io()),
       hooks_(node.loop(), node.log(), {node.settings().cluster.on_leader_elected, node.settings().cluster.on_leader_lost,
                                        node.settings().cluster.hook_timeout_ms}) {}
 
@@ -64,11 +77,11 @@ void ClusterService::open(const transport::PeerIdentity& self, const std::vector
     if (App* app = node_.member_app()) app->on_frame(peer, lane, std::move(frame));
   };
   events.on_peer_up = [this](raft::NodeId peer, std::uint64_t incarnation) {
-    briefs_.up(peer.value);
+    peer_status_->peer_up(peer.value);
     if (App* app = node_.member_app()) app->on_peer_up(peer, incarnation);
   };
   events.on_peer_down = [this](raft::NodeId peer, const std::string&) {
-    briefs_.down(peer.value);
+    peer_status_->peer_down(peer.value);
     if (App* app = node_.member_app()) app->on_peer_down(peer);
   };
   events.on_stranger = [this](const std::string& name) { search_.heard_from(name); };
@@ -78,6 +91,8 @@ void ClusterService::open(const transport::PeerIdentity& self, const std::vector
   };
   net_ = std::make_unique<transport::PeerNet>(std::move(options), std::move(events), post, node_.loop(),
                                               node_.log());
+  absences_ = std::make_unique<AbsenceWatch>(node_, *net_);
+  vote_hand_over_ = std::make_unique<VoteHandOver>(node_, *this, *net_, *peer_status_);
   transport::PeerCallerOptions calls;
   calls.self = self;
   calls.self.cluster_id.clear();  // it also asks nodes of other clusters, before it joins them
@@ -125,17 +140,13 @@ void ClusterService::before_app(std::function<void(Result<void>)> done) {
     if (auto wiped = wipe_data(); !wiped) return done(wiped);
     if (auto put = put_state(std::move(clean)); !put) return done(put);
   }
-  const auto& settings = node_.settings().cluster;
-  const auto formed = [this, done = std::move(done)](Result<std::string> formed) {
+  discovery_->form(operations_, [this, done = std::move(done)](Result<std::string> formed) {
     if (!formed) return done(formed.error());
-    if (node_.settings().cluster.discovery == "k8s") tell_pod_event(fmt::format("Node {} is registered", self_name()), false);
     last_resort_->before_start([this, done](Result<std::string> recovered) {
       if (!recovered) return done(recovered.error());
       check_then_dial(done);
     });
-  };
-  if (settings.discovery == "dns" || settings.discovery == "k8s") return operations_.form(dns_peers(), settings.ram_node, formed);
-  operations_.form(settings.peers, settings.ram_node, formed);
+  });
 }
 
 /// A node that was forgotten learns it before it does anything in a cluster's name.
@@ -192,16 +203,17 @@ void ClusterService::app_started() {
     say("force_boot: the request is dropped, because the cluster has a majority");
     if (auto put = put_state(std::move(state)); !put) warn(put.error().text);
   }
-  leave_behind();
-  forget_asked();
+  member_changes_->leave_behind();
+  member_changes_->forget_asked();
   members_changed();
   ticking_ = true;
+  vote_hand_over_->set_app_started(true);
   arm();
 }
 
 void ClusterService::await_vote(std::function<void()> done) {
   constexpr Millis kLongest = 10'000;
-  const Millis until = limit_of(kLongest, 10);
+  const Millis until = vote_hand_over_->limit_of(kLongest, 10);
   struct Look {
     static void again(ClusterService& self, Millis until, const std::function<void()>& done) {
       App* app = self.node_.member_app();
@@ -222,66 +234,15 @@ void ClusterService::await_vote(std::function<void()> done) {
 
 void ClusterService::app_stopped() {
   last_resort_->closed();
-  absent_.clear();
+  absences_->app_stopped();
   ++starts_;
   search_.reset();
   tell_role(false);
-  briefs_.clear();
+  peer_status_->app_stopped();
   ticking_ = false;
+  vote_hand_over_->set_app_started(false);
   timer_.cancel();
   net_->set_peers({});
-}
-
-void ClusterService::members_changed() {
-  App* app = node_.member_app();
-  if (app == nullptr || app->broker().catalogue().members().empty()) return;
-  if (state().taking_over) return;  // those on the list are being left behind
-  const auto members = membership::kept_in_touch(state().members, app->broker().catalogue(), counted());
-  set_peers(search_.beside(members));
-  lingering_ = members.size() > app->broker().catalogue().members().size();
-  remember_members();
-}
-
-membership::Counted ClusterService::counted() const {
-  App* app = node_.member_app();
-  const raft::Core* core =
-      app == nullptr || app->group() == nullptr ? nullptr : app->group()->replica().core(kMetadataGroup);
-  if (core == nullptr) return {};
-  return {core->config(), core->config_pending()};
-}
-
-void ClusterService::set_peers(const std::vector<metadata::MemberDef>& members) {
-  std::vector<transport::Peer> peers;
-  for (const auto& member : members)
-    if (member.node_id != state().node_id)
-      peers.push_back({raft::NodeId(member.id), member.name, member.node_id});
-  net_->set_peers(std::move(peers));
-  tell_replica();
-}
-
-/// The state file follows the catalogue, so that the next start knows whom to call.
-void ClusterService::remember_members() {
-  auto now = membership::remembered(state(), node_.member_app()->broker().catalogue(), counted());
-  if (!now && node_.state_writer().failed() && !node_.state_writer().busy()) now = state();
-  if (!now) return;
-  const auto report = [this](const Result<void>& put) {
-    if (!put) node_.log().error(LogArea::cluster, "cannot remember the cluster's members: {}", put.error().text);
-  };
-  // That its store must be there is on disc before this node goes on.
-  if (now->synced != state().synced) return report(put_state(std::move(*now)));
-  node_.put_local_state_soon(std::move(*now), report);
-}
-
-/// A founder enters itself; a node whose name changed says so. Both only once.
-void ClusterService::introduce() {
-  auto& broker = node_.member_app()->broker();
-  const auto report = [this](const Result<void>& result) {
-    if (!result) node_.log().error(LogArea::cluster, "cannot enter this node: {}", result.error().text);
-  };
-  for (auto& command :
-       membership::introduction(state(), self_name(), node_.settings().cluster.name, membership::founding_flags(release()),
-                                broker.catalogue(), counted()))
-    broker.apply(std::move(command), report);
 }
 
 void ClusterService::arm() {
@@ -290,17 +251,18 @@ void ClusterService::arm() {
     if (ec || !ticking_) return;
     node_.loop().refresh();
     net_->end_silent();
-    reconcile();
-    call_back_lost();
+    member_changes_->reconcile();
+    lost_members_->tick();
     if (lingering_) members_changed();
     search_leader();
     last_resort_->tick(true);
-    watch_peers();
-    watch_vote();
-    tell_news();
-    watch_other();
+    if (App* app = node_.member_app(); app != nullptr && app->group() != nullptr) app->tick_members();
+    absences_->tick();
+    vote_hand_over_->tick();
+    peer_status_->tell_news();
+    two_node_failover_->tick(absences_->any_absent());
     node_.partition_watch().tick();
-    ask_briefs();
+    peer_status_->ask_briefs();
     tell_role(node_.member_app() != nullptr && node_.member_app()->group() != nullptr && node_.member_app()->group()->leads());
     arm();
   });
@@ -332,86 +294,50 @@ void ClusterService::tell_role(bool leads) {
                       {"WARREN_TERM", core == nullptr ? "" : std::to_string(core->term())}});
 }
 
-/// A node whose process has ended, or that has been away for so long, counts as down: its consumers and held messages
-/// here come to their end, and at once or some time later (absence.h) the leader has its exclusive and transient queues
-/// deleted. A shorter break loses nothing. A node that has started again is there when its broker is.
-void ClusterService::watch_peers() {
-  App* app = node_.member_app();
-  if (app == nullptr || app->group() == nullptr) return;
-  app->tick_members();
-  const Millis now = node_.loop().steady_ms();
-  const Millis limit = node_.settings().cluster.suspect_max_ms;
-  constexpr Millis kSureOfEnd = 500;
-  const metadata::AbsenceLimits limits{limit, node_.settings().cluster.net_ticktime_ms};
-  for (const auto& [id, member] : app->broker().catalogue().members()) {
-    if (member.node_id == state().node_id) continue;
-    const raft::NodeId node(id);
-    const bool up = net_->up(node);
-    // The streams of a node that hangs or is cut off stand for some time.
-    const Millis silent = app->group()->suspected(node) ? app->group()->replica().peers().silence_ms(node, now) : 0;
-    if (up && silent < limit && app->broker().pipes().answers(id)) {
-      absent_.erase(id);
-      continue;
-    }
-    Absence& absence = absent_[id];
-    if (absence.since == 0) absence.since = now - silent;
-    // One refused call may be a firewall's or a wrong name's word.
-    const bool ended = !up && now - absence.since >= kSureOfEnd && process_ended(id);
-    if (!ended && now - absence.since < limit) continue;
-    if (!std::exchange(absence.given_up, true)) {
-      node_.log().warning(LogArea::cluster, "node {} is down", member.name);
-      app->on_node_down(raft::NodeId(id));
-    }
-    if (absence.drop_proposed || !app->group()->leads()) continue;
-    if (!metadata::queues_ended(now - absence.since, ended, limits)) continue;
-    absence.drop_proposed = true;
-    drop_queues_of(id);
-  }
-  // Removed before the limit passed: who waits for its answers would wait for ever.
-  for (auto& [id, absence] : absent_)
-    if (app->broker().catalogue().find_member(id) == nullptr && !std::exchange(absence.given_up, true))
-      app->on_node_down(raft::NodeId(id));
-}
+// ---- another run of this node ------------------------------------------------------------------------
 
-bool ClusterService::process_ended(std::uint64_t member) const {
-  const auto states = net_->states();
-  return std::any_of(states.begin(), states.end(),
-                     [&](const transport::PeerState& state) { return state.peer.id.value == member && state.ended; });
-}
-
-/// Without a majority a change waits, and the node may be back by the time that it is carried out. So a majority is asked
-/// for first, with a change that changes nothing.
-void ClusterService::drop_queues_of(std::uint64_t member) {
-  App* const app = node_.member_app();
-  const auto again_if_failed = [this, alive = std::weak_ptr<char>(alive_), member](const Result<void>& result) {
-    if (alive.expired() || result) return;
-    if (const auto found = absent_.find(member); found != absent_.end()) found->second.drop_proposed = false;
-  };
-  app->broker().apply(metadata::DeleteQueues{}, [this, alive = std::weak_ptr<char>(alive_), member, app,
-                                                 again_if_failed](const Result<void>& majority) {
-    if (alive.expired() || !majority) return again_if_failed(majority);
-    if (absent_.contains(member) && node_.member_app() == app)
-      app->broker().apply(metadata::DropTransient{member}, again_if_failed);
+/// Two processes have this identity. This one ends, or it would take the place of the other as soon
+/// as that is restarted.
+void ClusterService::end_copy(raft::NodeId refused_by, const std::string& why) {
+  constexpr Millis kSure = 3'000;  // a node that was moved is let in when its old place is silent
+  after(kSure, [this, refused_by, why] {
+    for (const transport::PeerState& peer : net_->states())
+      if (peer.peer.id == refused_by && !peer.up && peer.last_error == why)
+        return node_.shut_down(why);
   });
 }
 
-/// One step of the group's membership towards the catalogue's list, while this node leads.
-void ClusterService::reconcile() {
-  App* app = node_.member_app();
-  MetadataGroup* group = app == nullptr ? nullptr : app->group();
-  // A restart takes the group over again while the state file says so: until then nobody else may get a vote.
-  if (group == nullptr || !group->leads() || state().taking_over) return;
-  const auto look = [&](raft::NodeId node) {
-    membership::Reachability now = this->look(node);
-    now.caught_up = membership::caught_up(*group->replica().core(kMetadataGroup), node);
-    return now;
-  };
-  const auto step =
-      membership::next_step(app->broker().catalogue().members(), group->config(), group->self(), look);
-  if (!step) return;
-  auto changed = group->change_config(*step);
-  node_.loop().want_turn();
-  if (!changed) node_.log().debug(LogArea::cluster, "membership waits: {}", changed.error().text);
+/// Members that know a later run of this node do not listen to this one. That is so when its data
+/// was put back, and its clock is earlier than it was then.
+void ClusterService::ask_for_later_runs(std::uint64_t start) {
+  constexpr Millis kPatience = 1'000;
+  constexpr std::int64_t kMost = std::int64_t{1} << 62;
+  if (!still_starts(start)) return;
+  for (const std::string& name : other_names())
+    ask(name, "node_brief", {}, kPatience, [this, start, name](const Result<json::value>& brief) {
+      if (!brief || !still_starts(start)) return;
+      boost::system::error_code missing;
+      const json::value* said =
+          brief->find_pointer("/incarnations/" + membership::to_hex(state().node_id), missing);
+      const std::int64_t known = said == nullptr ? 0 : said->to_number<std::int64_t>(missing);
+      if (known > kMost || known <= static_cast<std::int64_t>(state().incarnation)) return;
+      warn(name +
+           " knows a later run of this node: an older copy of its data was restored, and its clock "
+           "is earlier than it was then. It starts again as a new run");
+      node_.outrun(static_cast<std::uint64_t>(known));
+    });
+}
+
+/// This process is as it was some time ago: the members have numbers of its run that it would use
+/// again.
+void ClusterService::begin_new_run() {
+  if (node_.app_stops()) return;
+  if (still_starts(starts_)) return node_.outrun(state().incarnation);
+  if (node_.app() == nullptr) return;
+  warn(
+      "this node was put back to an earlier moment, as by a snapshot of its machine; it stops its "
+      "broker and starts it again");
+  node_.stop_app([this] { start_broker_again(node_); });
 }
 
 // ---- membership::OperationsEnv -------------------------------------------------------------------------
@@ -420,6 +346,25 @@ const std::string& ClusterService::self_name() const { return node_.settings().n
 const membership::LocalState& ClusterService::state() const { return node_.local_state(); }
 Result<void> ClusterService::put_state(membership::LocalState state) {
   return node_.put_local_state(std::move(state));
+}
+
+Result<void> ClusterService::wipe_data() {
+  const std::string store = node_.settings().data_dir + "/store";
+  std::error_code ec;
+  if (state().keep_store.empty() || !std::filesystem::exists(store, ec)) {
+    if (!ec) std::filesystem::remove_all(store, ec);
+    if (ec) return make_error(Errc::io, "cannot delete " + store + ": " + ec.message());
+    return {};
+  }
+  const auto most = static_cast<std::size_t>(node_.config().get_int("warren.kept_stores"));
+  const auto kept = keep_store(node_.settings().data_dir, state().keep_store, most);
+  if (!kept) return kept.error();
+  warn(fmt::format("the former store is kept in {0}. It may hold messages that the cluster lacks: 'rabbitmqctl "
+                   "export_kept_messages {0}' prints its messages. Delete the folder when it is no longer needed",
+                   kept->path));
+  for (const std::string& path : kept->deleted)
+    warn(fmt::format("deleted {}, because this node keeps only {} former stores (warren.kept_stores)", path, most));
+  return {};
 }
 
 std::string ClusterService::new_id() {
@@ -451,7 +396,7 @@ void ClusterService::after(Millis delay, std::function<void()> then) {
 void ClusterService::start_quietly(std::function<void(Result<void>)> done) {
   node_.start_app(StartMode::member_only, [this, done = std::move(done)](Result<void> started) mutable {
     if (!started) return done(std::move(started));
-    hand_over([this, done = std::move(done)] { await_copies(kCopiesPatience, done); });
+    vote_hand_over_->start([this, done = std::move(done)] { await_copies(kCopiesPatience, done); });
   });
 }
 
@@ -460,7 +405,7 @@ void ClusterService::start_quietly(std::function<void(Result<void>)> done) {
 void ClusterService::await_copies(Millis left, std::function<void(Result<void>)> done) {
   const App* app = node_.member_app();
   const auto copies = app == nullptr ? std::vector<queue_logs::QueueGroups::OnlyCopy>() : app->queue_groups().only_here();
-  const Result<void> go_on = app == nullptr ? Result<void>() : queues_go_on();
+  const Result<void> go_on = app == nullptr ? Result<void>() : queues_go_on(node_);
   if (!go_on && left <= 0) return stop_quietly([go_on, done] { done(go_on); });
   const bool known = std::all_of(copies.begin(), copies.end(), [](const auto& copy) { return copy.messages.has_value(); });
   if (go_on && (known || left <= 0)) return done({});
@@ -484,11 +429,8 @@ std::vector<std::string> ClusterService::queues_with_messages() const {
 
 void ClusterService::say(const std::string& text) { node_.log().info(LogArea::cluster, "{}", text); }
 void ClusterService::say_of_round(const std::string& text) {
-  if (news_of_round(text)) say(text);
-}
-bool ClusterService::news_of_round(const std::string& text) {
   std::uint64_t left_out = 0;
-  return rounds_told_.due(text, text, node_.loop().steady_ms(), left_out);
+  if (rounds_told_.due(text, text, node_.loop().steady_ms(), left_out)) say(text);
 }
 void ClusterService::warn(const std::string& text) { node_.log().warning(LogArea::cluster, "{}", text); }
 

@@ -3,11 +3,14 @@
 #include "cluster/transport/sockets/tls_files.h"
 #include "node/config/advanced.h"
 #include "node/config/plugins.h"
+#include "node/runtime/connection_counts.h"
 #include "node/runtime/data_owner.h"
 #include "node/runtime/foreign_data.h"
+#include "node/runtime/peer_status.h"
 #include "node/runtime/service_notice.h"
 #include "node/runtime/stop_limit.h"
 #include "node/runtime/version.h"
+#include "node/runtime/vote_hand_over.h"
 
 #include <sys/random.h>
 #include <unistd.h>
@@ -319,13 +322,13 @@ void Node::launch(StartMode mode) {
   identity.introduction = membership::introduction(state_, settings_.node_name, settings_.cluster.name,
                                                    membership::founding_flags(release()), {}, {});
   identity.consensus = &cluster_->net().lane(transport::Lane::consensus);
-  identity.in_maintenance = [this](std::uint64_t member) { return cluster_->in_maintenance(member); };
-  identity.disc_stalls = [this](std::uint64_t member) { return cluster_->says(member, "disc_stalls"); };
-  identity.stops = [this](std::uint64_t member) { return cluster_->says(member, "stops"); };
-  identity.is_cut = [this](std::uint64_t member) { return cluster_->says(member, "is_cut"); };
+  identity.in_maintenance = [this](std::uint64_t member) { return cluster_->peer_status().in_maintenance(member); };
+  identity.disc_stalls = [this](std::uint64_t member) { return cluster_->peer_status().says(member, "disc_stalls"); };
+  identity.stops = [this](std::uint64_t member) { return cluster_->peer_status().says(member, "stops"); };
+  identity.is_cut = [this](std::uint64_t member) { return cluster_->peer_status().says(member, "is_cut"); };
   identity.used_elsewhere = [this](std::string_view kind, std::string_view name) {
     std::uint64_t sum = 0;
-    for (const std::string& other : cluster_->other_names()) sum += used_in(cluster_->recent_brief(other), kind, name);
+    for (const std::string& other : cluster_->other_names()) sum += used_in(cluster_->peer_status().recent_brief(other), kind, name);
     return sum;
   };
   identity.queues = &cluster_->net().lane(transport::Lane::queues);
@@ -430,7 +433,7 @@ void Node::stop_app(std::function<void()> done) {
   stop_waiters_.push_back(std::move(done));
   if (!app_) return cluster_->operations().interrupt(true);
   if (stop_waiters_.size() > 1) return;  // on its way
-  cluster_->hand_over([this, which = app_.get()] {
+  cluster_->vote_hand_over().start([this, which = app_.get()] {
     // It may have ended meanwhile.
     if (app_.get() == which) return end_app();
     for (auto& done : std::exchange(stop_waiters_, {})) done();

@@ -11,7 +11,9 @@
 #include "cluster/membership/queue_losses.h"
 #include "node/net/client_ports.h"
 #include "node/queues/logs/group_members.h"
+#include "node/runtime/lost_members.h"
 #include "node/runtime/node.h"
+#include "node/runtime/peer_status.h"
 #include "node/runtime/version.h"
 
 namespace warren::server {
@@ -62,8 +64,8 @@ json::object node_brief_of(Node& node) {
           {"alarms", alarms_json(node)},
           {"disc_stalls", group != nullptr && group->replica().disc_stalls()},
           {"queues_can_lose", group != nullptr ? led_queues(*app).to_json() : nullptr},
-          {"lost_entries", node.cluster().lost_here()},
-          {"limited_use", node.cluster().connection_counts()},
+          {"lost_entries", node.cluster().lost_members().lost_here()},
+          {"limited_use", node.cluster().peer_status().connection_counts()},
           {"hears", group == nullptr ? json::value() : json::value_from(heard_members(*app))},
           {"is_cut", node.partition_watch().is_cut()},
           {"is_fit_to_lead", node.partition_watch().is_fit_to_lead()},

@@ -5,6 +5,7 @@
 
 #include "node/runtime/node.h"
 #include "node/runtime/node_brief.h"
+#include "node/runtime/peer_status.h"
 
 namespace warren::server {
 
@@ -85,7 +86,7 @@ void PartitionWatch::judge(const std::vector<transport::NodeAnswer>& briefs) {
 }
 
 void PartitionWatch::set_cut(bool cut) {
-  if (std::exchange(cut_, cut) != cut) node_.cluster().tell_members(kEvery, [] {});
+  if (std::exchange(cut_, cut) != cut) node_.cluster().peer_status().tell_members(kEvery, [] {});
 }
 
 }  // namespace warren::server

@@ -1,0 +1,52 @@
+#pragma once
+// Members that lost entries which they had acknowledged (replica::LostEntries,
+// membership::SyncedMarks). The leader of the metadata has them join again as new members, one
+// at a time.
+
+#include <boost/json.hpp>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "base/clock.h"
+#include "base/result.h"
+
+namespace warren::server {
+
+class ClusterService;
+class Node;
+class PeerStatus;
+
+/// Starts the broker after the node itself has stopped it, and logs a failure.
+void start_broker_again(Node& node);
+
+/// Owner: the cluster service, on the loop's thread.
+class LostMembers {
+ public:
+  LostMembers(Node& node, ClusterService& cluster, const PeerStatus& status)
+      : node_(node), cluster_(cluster), status_(status) {}
+
+  /// Call on every tick.
+  void tick();
+  /// The numbers, in hex, of the members that this node has found to have lost entries.
+  boost::json::array lost_here() const;
+  /// This node or another one has found that the member lost entries.
+  bool lost_entries(std::uint64_t member) const;
+  /// Begins to replace this node by a new member, which gets all data from the others. Errors:
+  /// conflict or unavailable, with the obstacle.
+  Result<void> come_back_as_new();
+
+ private:
+  Node& node_;
+  ClusterService& cluster_;
+  const PeerStatus& status_;
+  Millis look_at_{0};
+  Millis rejoin_not_before_{0};
+  std::size_t turn_{0};
+  std::map<std::string, std::string> said_;  ///< the outcome that was logged last, by node
+  std::shared_ptr<char> alive_{std::make_shared<char>()};
+};
+
+}  // namespace warren::server

@@ -1,0 +1,45 @@
+#pragma once
+// Adds members to the catalogue's list and removes them, and makes the voters of the metadata group
+// follow that list.
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "base/clock.h"
+#include "base/result.h"
+#include "cluster/membership/node_view.h"
+#include "cluster/membership/votes.h"
+
+namespace warren::server {
+
+class ClusterService;
+class Node;
+
+/// Owner: the cluster service, on the loop's thread.
+class MemberChanges {
+ public:
+  MemberChanges(Node& node, ClusterService& cluster) : node_(node), cluster_(cluster) {}
+
+  /// Puts a node that asks to join on the list. Requires: the app runs.
+  void admit(const membership::JoinRequest& request,
+             std::function<void(Result<membership::Admission>)> done);
+  /// Takes a member off the list. `done` runs when the group no longer counts it. Requires: the app
+  /// runs.
+  void dismiss(const std::string& node_id, std::function<void(Result<void>)> done);
+  /// Call on every tick.
+  void reconcile();
+  /// Call when the app has started. Removes the members that a forced start left behind.
+  void leave_behind();
+  /// Call when the app has started. Carries out `forget_cluster_node --offline`.
+  void forget_asked();
+
+ private:
+  void await_removed(raft::NodeId node, Millis until, std::function<void(Result<void>)> done);
+
+  Node& node_;
+  ClusterService& cluster_;
+  std::shared_ptr<char> alive_{std::make_shared<char>()};
+};
+
+}  // namespace warren::server

@@ -1,0 +1,116 @@
+#include "node/runtime/peer_discovery.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+#include <vector>
+
+#include "cluster/transport/sockets/resolver.h"
+#include "node/runtime/kubernetes.h"
+#include "node/runtime/node.h"
+
+namespace warren::server {
+
+namespace {
+
+constexpr Millis kKubernetesMs = 15'000;
+
+/// Blocks. Errors: what the resolver says of the seed; addresses without a name are told and left
+/// out.
+Result<std::vector<std::string>> hosts_behind(const std::string& seed,
+                                              std::vector<std::string>& nameless) {
+  auto addresses = transport::resolve_host(seed);
+  if (!addresses) return addresses.error();
+  std::vector<std::string> hosts;
+  for (const auto& address : *addresses) {
+    auto name = transport::name_of_address(address);
+    if (name)
+      hosts.push_back(std::move(*name));
+    else
+      nameless.push_back(name.error().text);
+  }
+  return hosts;
+}
+
+}  // namespace
+
+void PeerDiscovery::form(membership::Operations& operations, membership::Done done) {
+  const auto& settings = node_.settings().cluster;
+  const auto formed = [this, done = std::move(done)](Result<std::string> result) {
+    if (result && node_.settings().cluster.discovery == "k8s")
+      tell_pod_event(fmt::format("Node {} is registered", env_.self_name()), false);
+    done(std::move(result));
+  };
+  if (settings.discovery == "dns" || settings.discovery == "k8s")
+    return operations.form(dns_peers(), settings.ram_node, formed);
+  operations.form(settings.peers, settings.ram_node, formed);
+}
+
+void PeerDiscovery::discover(const membership::PeerSource::Found& found) {
+  const std::string& how = node_.settings().cluster.discovery;
+  if (how == "dns" || how == "k8s") return dns_peers().find(found);
+  found(node_.settings().cluster.peers);
+}
+
+membership::PeerSource PeerDiscovery::dns_peers() {
+  membership::PeerSource source;
+  source.grows = true;
+  source.size_hint = static_cast<std::size_t>(node_.settings().cluster.size_hint);
+  source.find = [this](const membership::PeerSource::Found& found) {
+    const std::string seed = node_.settings().cluster.dns_hostname;
+    const bool by_dns = node_.settings().cluster.discovery == "dns";
+    if (by_dns && seed.empty())
+      return found(make_error(Errc::invalid_argument,
+                              "cluster_formation.peer_discovery_backend is dns, but "
+                              "cluster_formation.dns.hostname is not set"));
+    std::weak_ptr<char> alive = alive_;
+    const auto job = [this, alive, seed, by_dns,
+                      kubernetes = config::kubernetes_settings(node_.config()), found,
+                      &loop = node_.loop()] {
+      std::vector<std::string> nameless;
+      auto hosts =
+          by_dns ? hosts_behind(seed, nameless) : ask_kubernetes(kubernetes, kKubernetesMs);
+      loop.post(
+          [this, alive, by_dns, found, hosts = std::move(hosts), nameless = std::move(nameless)] {
+            if (alive.expired()) return;
+            node_.loop().refresh();
+            for (const auto& text : nameless)
+              if (news_of_round(text)) env_.warn("peer discovery: " + text);
+            if (!hosts) {
+              if (!by_dns && news_of_round("event: " + hosts.error().text))
+                tell_pod_event(hosts.error().text, true);
+              return found(hosts.error());
+            }
+            found(membership::peers_on_hosts(*hosts, env_.self_name()));
+          });
+    };
+    if (!workers_.run(job))
+      found(make_error(Errc::unavailable, "too many look-ups of names are under way"));
+  };
+  return source;
+}
+
+/// Of a node that asks Kubernetes for its peers: `kubectl get events` shows it. Nothing depends on
+/// it.
+void PeerDiscovery::tell_pod_event(std::string message, bool warning) {
+  const std::string self = env_.self_name();
+  const std::string host = self.substr(self.find('@') + 1);
+  KubernetesEvent event{host.substr(0, host.find('.')), std::move(message), warning,
+                        node_.loop().wall_ms()};
+  std::weak_ptr<char> alive = alive_;
+  workers_.run([this, alive, event = std::move(event),
+                kubernetes = config::kubernetes_settings(node_.config()), &loop = node_.loop()] {
+    const auto told = tell_kubernetes(kubernetes, event, kKubernetesMs);
+    if (told) return;
+    loop.post([this, alive, why = told.error().text] {
+      if (!alive.expired()) env_.say("Kubernetes does not take this node's event: " + why);
+    });
+  });
+}
+
+bool PeerDiscovery::news_of_round(const std::string& text) {
+  std::uint64_t left_out = 0;
+  return rounds_told_.due(text, text, node_.loop().steady_ms(), left_out);
+}
+
+}  // namespace warren::server

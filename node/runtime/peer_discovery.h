@@ -1,0 +1,38 @@
+#pragma once
+// Finds the peers of a first start: in the configuration, in DNS or through Kubernetes. Look-ups
+// block, so they run on other threads. cluster/membership/discovery.h decides what the names mean.
+
+#include <memory>
+#include <string>
+
+#include "cluster/membership/operations.h"
+#include "cluster/transport/auth/refusal_log.h"
+#include "cluster/transport/sockets/resolver.h"
+
+namespace warren::server {
+
+class Node;
+
+/// Owner: the cluster service, on the loop's thread.
+class PeerDiscovery {
+ public:
+  PeerDiscovery(Node& node, membership::OperationsEnv& env) : node_(node), env_(env) {}
+
+  /// Founds a cluster or joins that of the peers; does nothing on a node that is a member already.
+  void form(membership::Operations& operations, membership::Done done);
+  /// Reports the nodes that the configured backend finds now.
+  void discover(const membership::PeerSource::Found& found);
+
+ private:
+  membership::PeerSource dns_peers();
+  void tell_pod_event(std::string message, bool warning);
+  bool news_of_round(const std::string& text);
+
+  Node& node_;
+  membership::OperationsEnv& env_;
+  transport::Workers workers_;
+  transport::RefusalLog rounds_told_;  ///< keeps each round from logging the same warning again
+  std::shared_ptr<char> alive_{std::make_shared<char>()};
+};
+
+}  // namespace warren::server

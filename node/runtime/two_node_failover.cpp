@@ -1,0 +1,139 @@
+#include "node/runtime/two_node_failover.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "cluster/membership/survivor.h"
+#include "node/app/app.h"
+#include "node/runtime/node.h"
+#include "node/runtime/quorum_checks.h"
+
+namespace warren::server {
+
+namespace json = boost::json;
+
+namespace {
+
+struct QueuesOfLost {
+  std::size_t go_on{0}, stay_down{0};
+};
+
+/// Queues that had a copy on `other`: this node may lead those in whose groups it has a vote.
+QueuesOfLost queues_of_lost(const metadata::Catalogue& catalogue,
+                            const replica::ReplicaNode& replica, raft::NodeId self,
+                            std::uint64_t other) {
+  QueuesOfLost out;
+  for (const auto& [name, vhost] : catalogue.vhosts())
+    for (const auto& [queue, def] : vhost.queues) {
+      if (!def->moves() || !def->has_copy(other)) continue;
+      const raft::Core* core = replica.core(def->uid);
+      const bool votes = core != nullptr && core->config().is_voter(self);
+      ++(votes ? out.go_on : out.stay_down);
+    }
+  return out;
+}
+
+}  // namespace
+
+Result<std::string> TwoNodeFailover::go_on_without(const metadata::MemberDef& other) {
+  auto& replica = node_.member_app()->group()->replica();
+  if (auto put = env_.put_state(membership::gone_on(env_.state(), env_.new_id())); !put)
+    return put.error();
+  if (auto begun = replica.go_on_alone(kMetadataGroup); !begun) return begun.error();
+  const raft::NodeId self = node_.member_app()->group()->self();
+  std::size_t behind = 0;
+  for (const storage::GroupUid uid : replica.groups()) {
+    const raft::Config config = replica.core(uid)->config();
+    const bool both = config.is_voter(raft::NodeId(other.id)) && config.is_voter(self);
+    if (uid != kMetadataGroup && both && !replica.go_on_alone(uid)) ++behind;
+  }
+  if (behind > 0)
+    env_.warn(
+        fmt::format("{} queues wait for {}: this node had not received all their messages from it",
+                    behind, other.name));
+  node_.loop().want_turn();
+  const auto queues =
+      queues_of_lost(node_.member_app()->broker().catalogue(), replica, self, other.id);
+  std::string text = fmt::format(
+      "{} goes on without {}, with all metadata and {} of the {} queues that have a copy there. "
+      "When {} starts again, it joins by itself. If it still runs but is cut off, it must not be "
+      "told to go on, too",
+      env_.self_name(), other.name, queues.go_on - std::min(queues.go_on, behind),
+      queues.go_on + queues.stay_down, other.name);
+  if (const std::size_t down = queues.stay_down + behind; down > 0)
+    text += fmt::format(
+        ". {0} queues that {1} led stay down until it is back; if it is lost for good, type "
+        "'rabbitmqctl forget_cluster_node {1}', then 'rabbitmqctl force_recover --dry-run'",
+        down, other.name);
+  if (!node_.member_app()->broker().catalogue().has_flag("replicated_classic_queues"))
+    text += fmt::format(
+        ". The first release cannot join by itself: if {} still has it, upgrade that node before "
+        "it starts, and keep its data directory",
+        other.name);
+  env_.warn(text);
+  return text;
+}
+
+void TwoNodeFailover::go_on_alone(std::function<void(Result<std::string>)> done) {
+  const auto may = [this]() -> Result<metadata::MemberDef> {
+    const App* app = node_.member_app();
+    if (app == nullptr || app->group() == nullptr)
+      return make_error(Errc::unavailable, "the broker on this node is stopping");
+    auto other = membership::may_go_on_alone(env_.state(), env_.self_name(),
+                                             app->broker().catalogue(), counted_members(node_));
+    if (other && reachability_of(node_, raft::NodeId(other->id)).connected)
+      return make_error(
+          Errc::conflict,
+          fmt::format("cannot_go_on_alone: {} answers, so this node is not alone", other->name));
+    return other;
+  };
+  const auto other = may();
+  if (!other) return done(other.error());
+  env_.ask(other->name, "cluster_probe", {}, node_.settings().cluster.connect_timeout_ms,
+           [this, may, id = other->node_id, alive = std::weak_ptr<char>(alive_),
+            done = std::move(done)](Result<json::value> answer) {
+             if (alive.expired()) return;
+             const auto view = answer ? membership::view_from_json(*answer)
+                                      : Result<membership::NodeView>(answer.error());
+             const auto other = may();
+             if (!other) return done(other.error());
+             if (view && view->node_id == id)
+               return done(make_error(
+                   Errc::conflict,
+                   fmt::format("cannot_go_on_alone: {0} answers, but its broker is stopped "
+                               "or starting: 'rabbitmqctl -n {0} start_app'",
+                               other->name)));
+             done(go_on_without(*other));
+           });
+}
+
+/// By itself only where people chose it beforehand: two that are cut off from each other would both
+/// do it.
+void TwoNodeFailover::tick(bool other_is_absent) {
+  constexpr int kAfter = 5;  // times the silence after which a node is held for dead
+  constexpr Millis kAskAgain = 10'000;
+  const App* app = node_.app();
+  if (goes_on_ || app == nullptr) return;
+  const bool whole = !other_is_absent || app->group()->without_majority_ms() > 0;
+  if (!env_.state().formerly.empty() &&
+      !whole) {  // the absent node may have gone on, too: it is refused, and people must hear why
+    goes_on_ = true;
+    operations_.ask_for_members({}, [](const auto&) {});
+    return env_.after(kAskAgain, [this] { goes_on_ = false; });
+  }
+  if (node_.settings().cluster.partition_handling != "autoheal") return;
+  if (app->group()->without_majority_ms() < kAfter * node_.settings().cluster.suspect_max_ms)
+    return;
+  if (!membership::may_go_on_alone(env_.state(), env_.self_name(), app->broker().catalogue(),
+                                   counted_members(node_)))
+    return;
+  goes_on_ = true;
+  go_on_alone([this](const Result<std::string>& gone) {
+    if (!gone) env_.say("cluster_partition_handling = autoheal: " + gone.error().text);
+    env_.after(node_.settings().cluster.suspect_max_ms, [this] { goes_on_ = false; });
+  });
+}
+
+}  // namespace warren::server

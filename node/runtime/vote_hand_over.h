@@ -1,0 +1,58 @@
+#pragma once
+// Gives this node's leaderships and votes to the other members before a stop or maintenance, so
+// that they keep a majority without it.
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+
+#include "base/clock.h"
+#include "base/result.h"
+#include "cluster/membership/operations.h"
+
+namespace warren::transport {
+class PeerNet;
+}
+
+namespace warren::server {
+
+class Node;
+class PeerStatus;
+
+/// Owner: the cluster service, on the loop's thread.
+class VoteHandOver {
+ public:
+  VoteHandOver(Node& node, membership::OperationsEnv& env, const transport::PeerNet& net,
+               PeerStatus& status)
+      : node_(node), env_(env), net_(net), status_(status) {}
+
+  /// Only an app that has finished its start can hand anything over.
+  void set_app_started(bool started) { app_started_ = started; }
+  /// Begins the hand-over before a stop. `done` runs when the others have the votes, at once when
+  /// no other node stays, and after a few seconds in any case.
+  void start(std::function<void()> done);
+  /// Notes in the state file that the others may go on without this node's vote. Errors: io.
+  void about_to_rest(std::function<void(const Result<void>&)> done);
+  /// Call on every tick. Removes that note when this node votes again.
+  void tick();
+  /// The time at which `ms` and that many syncs have passed; the syncs count only until `last`.
+  Millis limit_of(Millis ms, int syncs, Millis last = INT64_MAX) const;
+
+ private:
+  std::size_t votes_to_give() const;
+  void await_dead_letters(Millis until, std::function<void()> done);
+  void await_next_leaders(Millis until, std::function<void()> done);
+  void hand_votes_over(Millis last, std::function<void()> done);
+  void await_handed_over(Millis until, std::function<void()> done);
+
+  Node& node_;
+  membership::OperationsEnv& env_;
+  const transport::PeerNet& net_;
+  PeerStatus& status_;
+  bool app_started_{false};
+  bool checks_vote_{false};
+  std::shared_ptr<char> alive_{std::make_shared<char>()};
+};
+
+}  // namespace warren::server
