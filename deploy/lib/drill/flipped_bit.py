@@ -16,7 +16,7 @@ def scrub(host: Host) -> str:
     done = host.run("rabbitmq-diagnostics", "scrub")
     if done.returncode:
         raise ClusterError(f"the scrub of {host.name} failed: {(done.stderr or done.stdout).strip()}")
-    return done.stdout
+    return str(done.stdout)
 
 
 def flip(host: Host, mark: bytes) -> bool:
@@ -43,9 +43,8 @@ def play(cluster: "Cluster", host: Host) -> None:
         raise ClusterError(f"the scrub of {host.name} did not find the flipped bit")
     # A leader may have the body in memory. A copy that takes the lead reads it from its disc.
     for name in (next(other for other in cluster.load.nodes if other != host.name), host.name):
-        cluster.until(lambda to=name: not host.run("rabbitmq-queues", "transfer_leadership", QUEUE,
-                                                   f"rabbit@{to}").returncode,
-                      f"{name} does not take the lead")
+        command = ("rabbitmq-queues", "transfer_leadership", QUEUE, f"rabbit@{name}")
+        cluster.until(lambda: not host.run(*command).returncode, f"{name} does not take the lead")
     with cluster.dial(host.name) as link:
         channel = link.channel()
         if channel.basic_get(QUEUE, auto_ack=True)[2] != body:

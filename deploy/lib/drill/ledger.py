@@ -13,68 +13,70 @@ CONFIRMED, SEEN = 1, 2
 class Page:
     """What belongs to one fault: messages sent meanwhile, and what consumers saw meanwhile."""
 
-    def __init__(self, starts):
+    def __init__(self, starts: dict[str, int]) -> None:
         self.starts = starts  # {stream: number of its first message here}
         self.twice = 0        # delivered again without the mark `redelivered`
         self.marked = 0       # delivered again with it
-        self.disorder = []    # (stream, number) that came behind a later one
+        self.disorder: list[tuple[Stream, int]] = []  # (stream, number) that came behind a later one
 
 
 class Stream:
     """One publisher's messages: a byte for each, and where its channels began."""
 
-    def __init__(self, ledger, name):
-        self.ledger, self.name, self.state, self.channels = ledger, name, bytearray(), []
+    def __init__(self, ledger: "Ledger", name: str) -> None:
+        self.ledger, self.name, self.state = ledger, name, bytearray()
+        self.channels: list[int] = []
         self.newest = -1  # delivered for the first time, as far as the broker knows
 
-    def new_channel(self):
+    def new_channel(self) -> None:
         """Order is promised within a channel only."""
         self.channels.append(len(self.state))
 
-    def send(self):
+    def send(self) -> tuple[int, str]:
         """The body of the next message, and its number."""
         self.state.append(0)
         number = len(self.state) - 1
         return number, f"{self.ledger.name} {self.name} {number}"
 
-    def confirm(self, number):
+    def confirm(self, number: int) -> None:
         with self.ledger.lock:
             self.state[number] |= CONFIRMED
 
-    def same_channel(self, one, other):
+    def same_channel(self, one: int, other: int) -> bool:
         return bisect.bisect_right(self.channels, one) == bisect.bisect_right(self.channels, other)
 
-    def lost(self, start=0, end=None):
+    def lost(self, start: int = 0, end: int | None = None) -> list[int]:
         """Numbers that were confirmed and never came."""
         return [number for number, state in enumerate(self.state[start:end], start) if state == CONFIRMED]
 
 
 class Ledger:
-    def __init__(self, name):
-        self.name, self.lock, self.streams = name, threading.Lock(), {}
+    def __init__(self, name: str) -> None:
+        self.name, self.lock = name, threading.Lock()
+        self.streams: dict[str, Stream] = {}
         self.strange = 0  # bodies that nobody sent
         self.pages = [Page({})]
 
-    def stream(self, name):
+    def stream(self, name: str) -> Stream:
         self.streams[name] = Stream(self, name)
         return self.streams[name]
 
-    def turn(self):
+    def turn(self) -> Page:
         """A new page; what happens from here on is written there."""
         with self.lock:
             self.pages.append(Page({name: len(stream.state) for name, stream in self.streams.items()}))
             return self.pages[-1]
 
-    def deliver(self, body, redelivered):
+    def deliver(self, body: bytes, redelivered: bool) -> None:
         """A consumer got this."""
         ledger, _, rest = body.decode(errors="replace").partition(" ")
-        name, _, number = rest.partition(" ")
+        name, _, digits = rest.partition(" ")
         with self.lock:
             stream, page = self.streams.get(name), self.pages[-1]
-            if ledger != self.name or not stream or not number.isdigit() or int(number) >= len(stream.state):
+            if ledger != self.name or not stream or not digits.isdigit() or int(digits) >= len(stream.state):
                 self.strange += 1
                 return
-            number = int(number)
+            number = int(digits)
             if stream.state[number] & SEEN:
                 page.marked += redelivered
                 page.twice += not redelivered
@@ -88,7 +90,7 @@ class Ledger:
 
     # -- reading ---------------------------------------------------------------------------------------
 
-    def lost(self, page=None):
+    def lost(self, page: Page | None = None) -> list[tuple[str, int]]:
         """[(stream, number)] of what was confirmed and has not come; of one page, or of all."""
         with self.lock:
             following = self.pages[self.pages.index(page) + 1:][:1] if page else []
@@ -96,12 +98,12 @@ class Ledger:
             return [(stream.name, number) for name, stream in self.streams.items()
                     for number in stream.lost(page.starts.get(name, 0) if page else 0, ends.get(name))]
 
-    def disordered(self, page):
+    def disordered(self, page: Page) -> int:
         """How many confirmed messages came behind a later one. What was refused has no place to keep."""
         with self.lock:
             return sum(bool(stream.state[number] & CONFIRMED) for stream, number in page.disorder)
 
-    def confirmed(self):
+    def confirmed(self) -> int:
         """How many were confirmed in all."""
         with self.lock:
             return sum(sum(state & CONFIRMED for state in stream.state) for stream in self.streams.values())

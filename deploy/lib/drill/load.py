@@ -12,15 +12,18 @@ import logging
 import socket
 import threading
 import time
+from collections.abc import Callable, Iterable
 
 import pika
-from ledger import Ledger
+from ledger import Ledger, Page
+from pika.adapters.blocking_connection import BlockingChannel
+from report import Row
 
 LOST = (pika.exceptions.AMQPError, OSError)
 PERSISTENT = pika.BasicProperties(delivery_mode=2)
 PAUSE_S = 0.03     # of a publisher, between a confirm and the next message
 PATIENCE_S = 3.0   # a client gives up a node that has not answered for so long
-KINDS = {"classic": {}, "quorum": {"x-queue-type": "quorum"}}
+KINDS: dict[str, dict[str, str]] = {"classic": {}, "quorum": {"x-queue-type": "quorum"}}
 
 logging.getLogger("pika").setLevel(logging.CRITICAL + 1)  # broken connections are the subject
 
@@ -29,9 +32,9 @@ class LoadError(Exception):
     """What a person should read."""
 
 
-def reason(why):
+def reason(why: BaseException) -> str:
     """An exception in words; Pika wraps the one that counts into others that say nothing."""
-    def inside(one):
+    def inside(one: BaseException) -> list[Exception]:
         parts = (getattr(one, "exception", None), *getattr(one, "exceptions", ()), *one.args)
         return [part for part in parts if isinstance(part, Exception)]
     while inside(why):
@@ -42,22 +45,25 @@ def reason(why):
 class Client(threading.Thread):
     """One connection to one node at a time, for as long as it is wanted."""
 
-    def __init__(self, load, queue, home, name):
+    def __init__(self, load: "Load", queue: str, home: str, name: str) -> None:
         super().__init__(name=name, daemon=True)
         self.load, self.queue, self.home, self.node = load, queue, home, home
-        self.link, self.waits_since, self.blocked, self.crash = None, None, False, None
+        self.link: pika.BlockingConnection = None
+        self.waits_since: float | None = None
+        self.crash: Exception | None = None
+        self.blocked = False
         self.count, self.last = 0, time.monotonic()
         self.longest = [0.0, 0.0]  # gaps on one connection, and those in which it was lost
         self.breaks, self.breaks_then, self.why = 0, 0, ""  # then: at the last confirm or delivery
 
-    def run(self):
+    def run(self) -> None:
         try:
             while not self.load.over.is_set():
                 self.session()
         except Exception as why:  # told by Load.check_clients
             self.crash = why
 
-    def session(self):
+    def session(self) -> None:
         """From a connection to its end; then the next node's turn."""
         self.link = None
         try:
@@ -78,25 +84,25 @@ class Client(threading.Thread):
                 with contextlib.suppress(Exception):
                     self.link._impl._transport.abort()
 
-    def work(self, channel):
+    def work(self, channel: BlockingChannel) -> None:
         """Returns when the client is to leave; raises when its node does."""
         raise NotImplementedError
 
-    def leaves(self):
+    def leaves(self) -> bool:
         return self.load.over.is_set() or self.node != self.home and self.load.homing
 
-    def tick(self):
+    def tick(self) -> None:
         """A confirm or a delivery came."""
         self.longest = self.gaps()
         self.last, self.count, self.breaks_then = time.monotonic(), self.count + 1, self.breaks
 
-    def gaps(self):
+    def gaps(self) -> list[float]:
         """`longest` with the gap that has not ended yet."""
         found, lost = list(self.longest), self.breaks != self.breaks_then
         found[lost] = max(found[lost], time.monotonic() - self.last)
         return found
 
-    def give_up(self):
+    def give_up(self) -> None:
         """Wakes the thread that waits inside Pika: its connection breaks."""
         with contextlib.suppress(Exception):
             self.link._impl._transport._sock.shutdown(socket.SHUT_RDWR)
@@ -105,11 +111,11 @@ class Client(threading.Thread):
 class Publisher(Client):
     """Never sends a body twice: what is delivered twice was doubled by the broker."""
 
-    def __init__(self, load, queue, home, name):
+    def __init__(self, load: "Load", queue: str, home: str, name: str) -> None:
         super().__init__(load, queue, home, name)
         self.stream, self.refused = load.ledger.stream(name), 0
 
-    def work(self, channel):
+    def work(self, channel: BlockingChannel) -> None:
         channel.confirm_delivery()
         self.stream.new_channel()
         while not self.leaves() and not self.load.quiet.is_set():
@@ -130,7 +136,7 @@ class Publisher(Client):
 
 
 class Consumer(Client):
-    def work(self, channel):
+    def work(self, channel: BlockingChannel) -> None:
         channel.basic_qos(prefetch_count=50)
         self.waits_since = time.monotonic()
         for method, _, body in channel.consume(self.queue, inactivity_timeout=0.2):
@@ -153,16 +159,16 @@ class Gaps:
     stall: float = 0.0       # how long the drill's own machine kept it waiting
     who: str = ""            # waited longest, of those whose node was not touched
 
-    def longest(self):
+    def longest(self) -> float:
         return max(self.confirms, self.deliveries)
 
-    def worst(self, other):
+    def worst(self, other: "Gaps") -> "Gaps":
         """The longer of each."""
         return Gaps(max(self.confirms, other.confirms), max(self.deliveries, other.deliveries),
                     max(self.moved, other.moved), max(self.stall, other.stall),
                     max(self, other, key=Gaps.longest).who)
 
-    def __str__(self):
+    def __str__(self) -> str:
         return (f"confirms {self.confirms * 1000:.0f} ms, deliveries {self.deliveries * 1000:.0f} ms"
                 + (f" ({self.who})" if self.who else ""))
 
@@ -170,16 +176,21 @@ class Gaps:
 class Load:
     """Queues and their clients. `dial(node)` gives a Pika connection; `nodes` are its arguments."""
 
-    def __init__(self, name, nodes, dial, kinds=tuple(KINDS)):
+    def __init__(self, name: str, nodes: Iterable[str], dial: Callable[[str], pika.BlockingConnection],
+                 kinds: Iterable[str] = tuple(KINDS)) -> None:
         self.name, self.nodes, self.dial, self.kinds = name, list(nodes), dial, kinds
-        self.ledger, self.clients, self.queues = Ledger(name), [], []
+        self.ledger = Ledger(name)
+        self.clients: list[Client] = []
+        self.queues: list[str] = []
         self.over, self.quiet, self.homing = threading.Event(), threading.Event(), False
-        self.stall, self.victims, self.near = 0.0, None, []
+        self.stall = 0.0
+        self.victims: set[str] | None = None
+        self.near: list[Client] = []
 
-    def after(self, node):
+    def after(self, node: str) -> str:
         return self.nodes[(self.nodes.index(node) + 1) % len(self.nodes)]
 
-    def start(self):
+    def start(self) -> None:
         """Declares a queue of each kind through every node and connects its clients."""
         for kind, node in itertools.product(self.kinds, self.nodes):
             queue = f"{self.name}.{kind}.{self.nodes.index(node) + 1}"
@@ -195,20 +206,20 @@ class Load:
             client.start()
         threading.Thread(target=self.watch, daemon=True).start()
 
-    def homes(self, queue, leader):
+    def homes(self, queue: str, leader: str) -> tuple[str, str, str]:
         """Where a queue's two publishers and its consumer connect: not to its leader, if there is another."""
         first, second = self.after(leader), self.after(self.after(leader))
         second = first if second == leader else second
         return first, second, (first, second)[self.queues.index(queue) % 2]
 
-    def place(self, leaders):
+    def place(self, leaders: dict[str, str]) -> None:
         """Everybody moves to where the death of a leader's node shows the failover and nothing else."""
         for queue, leader in leaders.items():
             mine = [client for client in self.clients if client.queue == queue]
             for client, home in zip(mine, self.homes(queue, leader)):
                 client.home = home
 
-    def go_home(self, timeout=30):
+    def go_home(self, timeout: float = 30) -> bool:
         """Clients that moved to other nodes return; True when all are where they belong."""
         self.homing, deadline = True, time.monotonic() + timeout
         while away := [client for client in self.clients if client.node != client.home]:
@@ -218,7 +229,7 @@ class Load:
         self.homing = False
         return not away
 
-    def watch(self):
+    def watch(self) -> None:
         """Gives up connections that do not answer, and notes when this machine is too busy to measure."""
         last = time.monotonic()
         while not self.over.is_set():
@@ -235,7 +246,7 @@ class Load:
 
     # -- measuring -------------------------------------------------------------------------------------
 
-    def measure(self, victims=None, afresh=False):
+    def measure(self, victims: set[str] | None = None, afresh: bool = False) -> None:
         """Begins to measure. `victims`: the nodes that will be broken; None: whichever clients lose.
 
         afresh: from this moment on, not from each client's last confirm or delivery.
@@ -246,7 +257,7 @@ class Load:
             client.longest = [0.0, 0.0]
             client.last = time.monotonic() if afresh else client.last
 
-    def gaps(self):
+    def gaps(self) -> Gaps:
         """What was seen since then."""
         found = Gaps(stall=self.stall)
         for client in self.clients:
@@ -261,13 +272,13 @@ class Load:
             found = found.worst(one)
         return found
 
-    def calm(self, seconds=3.0):
+    def calm(self, seconds: float = 3.0) -> Gaps:
         """What there is to see with nothing broken: the least that this machine can measure."""
         self.measure(set())
         time.sleep(seconds)
         return self.gaps()
 
-    def wait_flow(self, timeout=60, count=3):
+    def wait_flow(self, timeout: float = 60, count: int = 3) -> list[str]:
         """Until every client gets on; the names of those that do not."""
         goals = {client: client.count + count for client in self.clients}
         deadline = time.monotonic() + timeout
@@ -283,7 +294,7 @@ class Load:
 
     # -- the end ---------------------------------------------------------------------------------------
 
-    def drain(self, timeout=60):
+    def drain(self, timeout: float = 60) -> None:
         """No more messages; waits until everything confirmed has come and the queues are quiet."""
         self.quiet.set()
         deadline, consumers = time.monotonic() + timeout, [c for c in self.clients if isinstance(c, Consumer)]
@@ -293,7 +304,7 @@ class Load:
                 return
             time.sleep(0.1)
 
-    def count(self, row, page, timeout=0.0):
+    def count(self, row: Row, page: Page, timeout: float = 0.0) -> None:
         """Writes into a fault's row what became of its messages; waits a while for those on their way."""
         deadline = time.monotonic() + timeout
         while time.monotonic() < deadline and self.ledger.lost(page):
@@ -301,7 +312,7 @@ class Load:
         row.lost, row.disorder = len(self.ledger.lost(page)), self.ledger.disordered(page)
         row.twice, row.marked = page.twice, page.marked
 
-    def stop(self):
+    def stop(self) -> None:
         self.quiet.set()
         self.over.set()
         for client in self.clients:
@@ -311,7 +322,7 @@ class Load:
         for client in self.clients:
             client.join(5)
 
-    def delete(self, timeout=15):
+    def delete(self, timeout: float = 15) -> list[str]:
         """Deletes the queues; those that could not be deleted."""
         deadline, node, left = time.monotonic() + timeout, self.nodes[0], list(self.queues)
         while left and time.monotonic() < deadline:

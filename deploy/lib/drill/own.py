@@ -3,6 +3,7 @@
 Three hosts have a node; the fourth, `clients`, is where the load connects from. Owner: deploy/drill.
 """
 
+import argparse
 import contextlib
 import json
 import os
@@ -11,6 +12,8 @@ import shutil
 import signal
 import subprocess
 import time
+from collections.abc import Callable
+from typing import Any, TypeVar
 
 import faults
 import flipped_bit
@@ -18,7 +21,8 @@ import hosts
 import pika
 from hosts import ClusterError
 from load import Gaps, Load
-from report import Row
+from plan import Fault
+from report import Played, Row
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
 NODES = ("n1", "n2", "n3")
@@ -30,16 +34,22 @@ cluster_formation.peer_discovery_backend = classic_config
               for number, name in enumerate(NODES, 1))
 CALM_S = 0.5  # of load before each fault
 
+Found = TypeVar("Found")
+
 
 class Cluster:
     """Three joined nodes under load, from `with` to its end."""
 
-    def __init__(self, options, say, disc=False):
-        self.options, self.say, self.disc = options, say, disc
-        self.name, self.cluster, self.load, self.rows = f"drill-{os.getpid()}", None, None, []
-        self.last_victim, self.env, self.no_slow_disc = None, {}, ""
+    cluster: hosts.Cluster  # `make` sets these two.
+    load: Load
 
-    def __enter__(self):
+    def __init__(self, options: argparse.Namespace, say: Callable[[str], None], disc: bool = False) -> None:
+        self.options, self.say, self.disc = options, say, disc
+        self.name, self.last_victim, self.no_slow_disc = f"drill-{os.getpid()}", "", ""
+        self.rows: Played = []
+        self.env: dict[str, str] = {}
+
+    def __enter__(self) -> "Cluster":
         try:
             self.make()
         except BaseException:
@@ -47,12 +57,12 @@ class Cluster:
             raise
         return self
 
-    def __exit__(self, *_):
-        if self.load:
+    def __exit__(self, *_: object) -> None:
+        if hasattr(self, "load"):
             self.load.stop()
         hosts.destroy(self.name)
 
-    def make(self):
+    def make(self) -> None:
         command = [str(TOP / "deploy" / "cluster"), "up", "--names", ",".join((*NODES, "clients")),
                    "--no-start", "--cluster", self.name, "--while", str(os.getpid())]
         command += ["--bin", self.options.bin] if self.options.bin else []
@@ -73,19 +83,19 @@ class Cluster:
         self.load = Load("drill", NODES, self.dial, self.options.queues)
         self.load.start()
 
-    def dial(self, name):
+    def dial(self, name: str) -> pika.BlockingConnection:
         with self.cluster["clients"].network():
             return pika.BlockingConnection(pika.ConnectionParameters(
                 self.cluster[name].address, hosts.AMQP_PORT, socket_timeout=1, stack_timeout=3))
 
     # -- between faults --------------------------------------------------------------------------------
 
-    def ask(self, *words):
+    def ask(self, *words: str) -> Any:
         """The answer of rabbitmqctl in JSON."""
         text = self.cluster[NODES[0]].run("rabbitmqctl", "--silent", "--formatter", "json", *words).stdout
         return json.loads(text[min(text.index(sign) for sign in "[{" if sign in text):])
 
-    def until(self, probe, trouble, timeout=90):
+    def until(self, probe: Callable[[], Found], trouble: str, timeout: float = 90) -> Found:
         """Polls until `probe` gives something, and returns it."""
         deadline, told = time.monotonic() + timeout, time.monotonic()
         while True:
@@ -100,17 +110,18 @@ class Cluster:
                 told = time.monotonic()
             time.sleep(0.2)
 
-    def whole(self):
+    def whole(self) -> list[dict[str, Any]]:
         """The queues' rows when every copy of every queue is there: the next fault is the only one."""
-        rows = self.ask("list_queues", "name", "leader", "members", "online")
-        return all(len(row.get("online") or ()) >= len(row.get("members") or ()) for row in rows) and rows
+        rows: list[dict[str, Any]] = self.ask("list_queues", "name", "leader", "members", "online")
+        complete = all(len(row.get("online") or ()) >= len(row.get("members") or ()) for row in rows)
+        return rows if complete else []
 
-    def leaders(self, rows):
+    def leaders(self, rows: list[dict[str, Any]]) -> dict[str, str]:
         """{queue: host of its leader}, without those whose leader is not told."""
         found = {row["name"]: (row.get("leader") or "").partition("@")[2] for row in rows}
         return {queue: leader for queue, leader in found.items() if leader in NODES}
 
-    def settle(self):
+    def settle(self) -> dict[str, str]:
         """Waits until all is whole, spreads leaders, and puts clients where they will see a failover."""
         leaders = self.leaders(self.until(self.whole, "not every copy of every queue is back"))
         if len({list(leaders.values()).count(name) for name in NODES}) > 1:
@@ -122,13 +133,13 @@ class Cluster:
             raise ClusterError("with nothing broken, clients do not get on: " + "; ".join(late))
         return leaders
 
-    def victim(self, leaders):
+    def victim(self, leaders: dict[str, str]) -> str:
         """The node that leads most queues, another one each time."""
         led = {name: list(leaders.values()).count(name) for name in NODES if name != self.last_victim}
-        self.last_victim = max(led, key=led.get)
+        self.last_victim = max(led, key=lambda name: led[name])
         return self.last_victim
 
-    def calm(self):
+    def calm(self) -> None:
         """The row to compare the others with."""
         page = self.load.ledger.turn()
         self.settle()
@@ -136,7 +147,7 @@ class Cluster:
 
     # -- playing ---------------------------------------------------------------------------------------
 
-    def play(self, fault):
+    def play(self, fault: Fault) -> bool:
         """One fault, from a whole cluster to a whole cluster; False when the cluster did not come back."""
         if reason := self.why_not(fault):
             self.rows.append((Row(fault.name, note=reason), None))
@@ -149,7 +160,7 @@ class Cluster:
             return False
         return True
 
-    def play_on(self, fault):
+    def play_on(self, fault: Fault) -> None:
         page, gaps, note = self.load.ledger.turn(), Gaps(), ""
         for step in NODES if fault.each else (None,):
             leaders = self.settle()
@@ -169,17 +180,17 @@ class Cluster:
         self.load.count(row, page, 30)
         self.rows.append((row, page))
 
-    def why_not(self, fault):
+    def why_not(self, fault: Fault) -> str:
         if fault.name == "slow-disc":
             return self.no_slow_disc
         if fault.name == "rolling-upgrade" and not self.options.to:
             return "no release to go to; name the folder with its programs: --to FOLDER"
         return ""
 
-    def hold(self):
+    def hold(self) -> None:
         time.sleep(self.options.hold)
 
-    def do_kill(self, host):
+    def do_kill(self, host: hosts.Host) -> None:
         host.kill()
         self.hold()
         host.start(env=self.env)
@@ -196,26 +207,26 @@ class Cluster:
         for host in nodes:
             host.wait_ready(120)
 
-    def do_pause(self, host):
+    def do_pause(self, host: hosts.Host) -> None:
         host.pause()
         self.hold()
         host.resume()
 
-    def do_cut(self, host, one_way=False):
+    def do_cut(self, host: hosts.Host, one_way: bool = False) -> None:
         faults.cut(self.cluster, host.name, one_way=one_way)
         self.hold()
         faults.heal(self.cluster)
 
-    def do_one_way(self, host):
+    def do_one_way(self, host: hosts.Host) -> None:
         self.do_cut(host, one_way=True)
 
-    def do_restart(self, host):
+    def do_restart(self, host: hosts.Host) -> None:
         host.stop()
         host.start(env=self.env)
 
     do_rolling_restart = do_restart
 
-    def do_rolling_upgrade(self, host):
+    def do_rolling_upgrade(self, host: hosts.Host) -> None:
         host.run("rabbitmq-upgrade", "drain")
         host.stop()
         host.bin = self.options.to
@@ -224,14 +235,14 @@ class Cluster:
     def do_flipped_bit(self, host: hosts.Host) -> None:
         flipped_bit.play(self, host)
 
-    def do_full_disc(self, host):
+    def do_full_disc(self, host: hosts.Host) -> None:
         faults.fill(host)
         self.hold()
         faults.empty(host)
 
     # -- a slow disc -----------------------------------------------------------------------------------
 
-    def prepare_slow_disc(self):
+    def prepare_slow_disc(self) -> None:
         """Nodes are started with a library that can delay their syncs."""
         if "slow-disc" not in self.options.only:
             return
@@ -246,7 +257,7 @@ class Cluster:
             return
         self.env = {"LD_PRELOAD": str(library), "DRILL_SLOW_SYNC": "/run/warren/slow-sync"}
 
-    def do_slow_disc(self, host):
+    def do_slow_disc(self, host: hosts.Host) -> None:
         setting = host.folder / "run" / "slow-sync"
         setting.write_text(str(SLOW_SYNC_MS))
         self.hold()

@@ -1,6 +1,12 @@
 """The table at the end, and what the drill's exit code says."""
 
 import dataclasses
+import typing
+
+from ledger import Page
+
+if typing.TYPE_CHECKING:
+    from load import Gaps
 
 HEAD = ("fault", "confirms", "deliveries", "budget", "node's clients", "lost", "duplicated", "out of order",
         "")
@@ -12,7 +18,7 @@ class Row:
     """One fault as it was played."""
     name: str
     budget_ms: int = 0
-    gaps: object = None    # load.Gaps; None: it was not played, and `note` says why
+    gaps: "Gaps | None" = None  # None: it was not played, and `note` says why
     lost: int = 0
     twice: int = 0
     marked: int = 0
@@ -20,7 +26,7 @@ class Row:
     note: str = ""
     broken: bool = False   # the cluster did not come back from it
 
-    def failures(self, times=True):
+    def failures(self, times: bool = True) -> list[str]:
         if self.gaps is None:
             return ["NOT BACK"] if self.broken else []
         found = [word for word, count in (("LOST", self.lost), ("DUPLICATED", self.twice),
@@ -29,18 +35,21 @@ class Row:
         return found + (["LATE"] if late else [])
 
 
-def span(seconds):
+Played = list[tuple[Row, Page | None]]  # Each row with the page of the ledger that counts its messages.
+
+
+def span(seconds: float) -> str:
     return f"{seconds * 1000:.0f} ms" if seconds < 10 else f"{seconds:.0f} s"
 
 
-def verdict(row, times):
+def verdict(row: Row, times: bool) -> str:
     found = row.failures(times)
-    if "LATE" in found and row.gaps.stall > BUSY:
+    if "LATE" in found and row.gaps and row.gaps.stall > BUSY:
         found.append(f"machine busy for {span(row.gaps.stall)}")
     return ", ".join(found) or ("ok" if row.gaps else "not played")
 
 
-def cells(row, times):
+def cells(row: Row, times: bool) -> list[str]:
     gaps = row.gaps
     if gaps is None:
         return [row.name, "-", "-", "-", "-", "-", "-", "-", verdict(row, times)]
@@ -51,7 +60,7 @@ def cells(row, times):
             verdict(row, times)]
 
 
-def table(rows, times=True):
+def table(rows: list[Row], times: bool = True) -> str:
     """Lines of text, aligned."""
     lines = [list(HEAD)] + [cells(row, times) for row in rows]
     wide = [max(len(line[column]) for line in lines) for column in range(len(HEAD))]
@@ -71,11 +80,11 @@ def last_line(rows: list[Row], confirmed: int, times: bool = True) -> str:
     return head + "none was lost, doubled or out of order" + (", and no budget was missed" if times else "")
 
 
-def notes(rows, times=True):
+def notes(rows: list[Row], times: bool = True) -> list[str]:
     """What the figures do not say."""
     found = [f"{row.name}: {row.note}" for row in rows if row.note]
     found += [f"{row.name}: the {row.gaps.who} waited longest" for row in rows
-              if "LATE" in row.failures(times)]
+              if row.gaps and "LATE" in row.failures(times)]
     if any(row.marked for row in rows):
         found.append("duplicated: (+N) came again marked `redelivered`, as AMQP allows after a failure")
     stall = max((row.gaps.stall for row in rows if row.gaps), default=0)

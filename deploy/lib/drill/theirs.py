@@ -3,16 +3,20 @@
 Nothing there is touched but queues named `drill-...`, which are deleted at the end. Owner: deploy/drill.
 """
 
+import argparse
 import os
 import secrets
 import time
+from collections.abc import Callable
 
 import pika
+from ledger import Page
 from load import LOST, Load, LoadError, reason
-from report import Row
+from plan import Fault
+from report import Played, Row
 
 
-def parameters(uri):
+def parameters(uri: str) -> tuple[str, pika.URLParameters]:
     """Pika's parameters for a URI; a name for its node without the password."""
     try:
         found = pika.URLParameters(uri)
@@ -27,15 +31,16 @@ def parameters(uri):
 class Cluster:
     """The given nodes under load, from `with` to its end."""
 
-    def __init__(self, options, say):
-        self.options, self.say, self.load, self.rows = options, say, None, []
+    def __init__(self, options: argparse.Namespace, say: Callable[[str], None]) -> None:
+        self.options, self.say = options, say
+        self.rows: Played = []
         self.nodes = dict(parameters(uri) for uri in options.uri)
         self.turn = 0
 
-    def dial(self, name):
+    def dial(self, name: str) -> pika.BlockingConnection:
         return pika.BlockingConnection(self.nodes[name])
 
-    def __enter__(self):
+    def __enter__(self) -> "Cluster":
         for name in self.nodes:
             try:
                 self.dial(name).close()
@@ -52,23 +57,23 @@ class Cluster:
             raise
         return self
 
-    def __exit__(self, *_):
+    def __exit__(self, *_: object) -> None:
         self.load.stop()
         if left := self.load.delete():
             self.say(f"!! these queues could not be deleted, please do it: {' '.join(left)}")
 
-    def calm(self):
+    def calm(self) -> None:
         self.load.go_home()
         if late := self.load.wait_flow():
             raise LoadError("with nothing broken, clients do not get on: " + "; ".join(late))
 
-    def compare(self):
+    def compare(self) -> None:
         """The row to compare the others with."""
         page = self.load.ledger.turn()
         self.calm()
         self.rows.append((Row("nothing broken", gaps=self.load.calm()), page))
 
-    def watch(self, seconds):
+    def watch(self, seconds: float) -> None:
         """Only looks on."""
         page = self.load.ledger.turn()
         self.calm()
@@ -81,7 +86,7 @@ class Cluster:
             self.say(f"   {left:.0f} s left; longest gap so far: {self.load.gaps()}")
         self.close(Row("watched"), page)
 
-    def play(self, fault):
+    def play(self, fault: Fault) -> None:
         """Says what to break, and measures until it is mended."""
         if not fault.do:
             self.rows.append((Row(fault.name, note="it damages data, so it is played only on a cluster of "
@@ -108,13 +113,13 @@ class Cluster:
         self.close(Row(name, fault.budget_ms), page)
 
     @staticmethod
-    def wait(text):
+    def wait(text: str) -> None:
         try:
             input(f"   {text} ")
         except EOFError:
             raise LoadError("nobody there to press Enter; --watch SECONDS only looks on") from None
 
-    def close(self, row, page):
+    def close(self, row: Row, page: Page) -> None:
         late = self.load.wait_flow()
         row.note = "clients that did not get on within 60 s: " + "; ".join(late) if late else ""
         row.gaps = self.load.gaps()

@@ -9,6 +9,8 @@
   rabbitmqadmin [options] export FILE                  import FILE
 """
 
+from __future__ import annotations
+
 import argparse
 import base64
 import configparser
@@ -19,9 +21,10 @@ import socket
 import ssl
 import sys
 import urllib.parse
+from typing import Any, Mapping, Sequence
 
 # kind: (path, columns shown when none are asked for)
-LISTS = {
+LISTS: dict[str, tuple[str, tuple[str, ...]]] = {
     "bindings": ("/bindings", ("source", "destination", "routing_key")),
     "channels": ("/channels", ("name", "user")),
     "connections": ("/connections", ("name", "user", "channels")),
@@ -42,7 +45,7 @@ OF_ONE_VHOST = {"bindings", "consumers", "exchanges", "operator_policies", "poli
                 "vhost_limits"}
 
 # kind: (method, path, what must be given, what else may be, with its default)
-DECLARE = {
+DECLARE: dict[str, tuple[str, str, tuple[str, ...], dict[str, Any]]] = {
     "binding": ("POST", "/bindings/{vhost}/e/{source}/{destination_char}/{destination}",
                 ("source", "destination"),
                 {"destination_type": "queue", "routing_key": "", "arguments": {}}),
@@ -61,7 +64,7 @@ DECLARE = {
     "vhost": ("PUT", "/vhosts/{name}", ("name",), {"tracing": None, "description": None, "tags": None}),
     "vhost_limit": ("PUT", "/vhost-limits/{vhost}/{name}", ("vhost", "name", "value"), {}),
 }
-DELETE = {
+DELETE: dict[str, tuple[str, tuple[str, ...]]] = {
     "binding": ("/bindings/{vhost}/e/{source}/{destination_char}/{destination}/{properties_key}",
                 ("source", "destination_type", "destination")),
     "exchange": ("/exchanges/{vhost}/{name}", ("name",)),
@@ -83,7 +86,7 @@ class Problem(Exception):
     """Something that the user can put right; the text says what."""
 
 
-def options():
+def options() -> tuple[argparse.ArgumentParser, argparse.Namespace]:
     """The options and the words behind them; a configuration file stands in for what was not given."""
     parser = argparse.ArgumentParser(prog="rabbitmqadmin", description=__doc__, add_help=True,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -145,12 +148,12 @@ def options():
 class Api:
     """The management API of one node."""
 
-    def __init__(self, chosen):
+    def __init__(self, chosen: argparse.Namespace) -> None:
         self.chosen = chosen
         login = f"{chosen.username}:{chosen.password}".encode()
         self.headers = {"authorization": "Basic " + base64.b64encode(login).decode()}
 
-    def link(self):
+    def link(self) -> http.client.HTTPConnection:
         given = self.chosen
         port, timeout = int(given.port or (15671 if given.ssl else 15672)), float(given.request_timeout)
         if not given.ssl:
@@ -164,7 +167,7 @@ class Api:
             context.load_cert_chain(given.ssl_cert_file, given.ssl_key_file)
         return http.client.HTTPSConnection(given.host, port, timeout=timeout, context=context)
 
-    def ask(self, method, path, body=None):
+    def ask(self, method: str, path: str, body: str | bytes | None = None) -> str:
         """The text of the answer."""
         link = self.link()
         try:
@@ -185,20 +188,20 @@ class Api:
         return text
 
 
-def reason(text):
+def reason(text: str) -> str:
     try:
-        return json.loads(text).get("reason", text)
+        return str(json.loads(text).get("reason", text))
     except (ValueError, AttributeError):
         return text
 
 
-def quoted(value):
+def quoted(value: object) -> str:
     return urllib.parse.quote(str(value), safe="")
 
 
 # -- what is printed -----------------------------------------------------------------------------
 
-def flat(value, depth, name=""):
+def flat(value: object, depth: int, name: str = "") -> dict[str, Any]:
     """Inner objects as columns with dots in their names, as deep as `depth`."""
     if not isinstance(value, dict) or (depth < 0 and name):
         return {name: value}
@@ -208,13 +211,13 @@ def flat(value, depth, name=""):
     return out
 
 
-def cell(value):
+def cell(value: object) -> str:
     if value is None:
         return ""
     return json.dumps(value) if isinstance(value, (dict, list, bool)) else str(value)
 
 
-def frame(rows, columns):
+def frame(rows: list[dict[str, Any]], columns: list[str]) -> None:
     """The rows in a frame, each column as wide as its widest value."""
     table = [columns] + [[cell(row.get(name)) for name in columns] for row in rows]
     widths = [max(len(line[i]) for line in table) for i in range(len(columns))]
@@ -225,7 +228,7 @@ def frame(rows, columns):
     print("\n".join([rule, lines[0], rule, *lines[1:], rule]))
 
 
-def show(chosen, rows, wanted=()):
+def show(chosen: argparse.Namespace, rows: list[dict[str, Any]], wanted: Sequence[str] = ()) -> None:
     """Rows in the format that was asked for; `wanted`: columns, in this order."""
     if chosen.format in ("raw_json", "pretty_json"):
         return print(json.dumps(rows, indent=2 if chosen.format == "pretty_json" else None))
@@ -257,9 +260,9 @@ def show(chosen, rows, wanted=()):
 
 # -- commands ------------------------------------------------------------------------------------
 
-def pairs(words, must, may):
+def pairs(words: list[str], must: Sequence[str], may: dict[str, Any]) -> dict[str, Any]:
     """NAME=VALUE words as a dict; values of some names are JSON, flags or numbers."""
-    given = {}
+    given: dict[str, Any] = {}
     for word in words:
         name, equals, value = word.partition("=")
         if not equals:
@@ -268,42 +271,43 @@ def pairs(words, must, may):
             raise Problem(f"unknown argument '{name}'; there are {', '.join([*must, *may])}")
         try:
             if name in JSON_VALUES:
-                value = json.loads(value)
+                given[name] = json.loads(value)
             elif name in FLAGS:
-                value = {"true": True, "yes": True, "false": False, "no": False}[value.lower()]
+                given[name] = {"true": True, "yes": True, "false": False, "no": False}[value.lower()]
             elif name in NUMBERS:
-                value = int(value)
+                given[name] = int(value)
+            else:
+                given[name] = value
         except (ValueError, KeyError):
             raise Problem(f"'{value}' is no value for {name}") from None
-        given[name] = value
     if missing := [name for name in must if name not in given]:
         raise Problem(f"mandatory argument '{missing[0]}' is missing")
     return {**may, **given}
 
 
-def kind_of(words, table):
+def kind_of(words: list[str], table: Mapping[str, object]) -> tuple[str, list[str]]:
     if not words or words[0] not in table:
         raise Problem(f"there are: {', '.join(table)}")
     return words[0], words[1:]
 
 
-def filled(path, given, vhost):
+def filled(path: str, given: dict[str, Any], vhost: str) -> str:
     """The path with the arguments in their places."""
     values = {"vhost": vhost, "properties_key": "~", **given}
     values["destination_char"] = "e" if values.get("destination_type") == "exchange" else "q"
     return path.format(**{name: quoted(value) for name, value in values.items()})
 
 
-def do_list(api, chosen, words):
+def do_list(api: Api, chosen: argparse.Namespace, words: list[str]) -> None:
     kind, columns = kind_of(words, LISTS)
     path, usual = LISTS[kind]
     if chosen.vhost and kind in OF_ONE_VHOST:
         path += "/" + quoted(chosen.vhost)
     elif chosen.vhost and kind in ("channels", "connections"):
         path = f"/vhosts/{quoted(chosen.vhost)}{path}"
-    query = {"columns": ",".join(columns), "sort": chosen.sort, "sort_reverse": "true" if chosen.sort_reverse
-             else None}
-    query = urllib.parse.urlencode({name: value for name, value in query.items() if value})
+    asked = {"columns": ",".join(columns), "sort": chosen.sort,
+             "sort_reverse": "true" if chosen.sort_reverse else None}
+    query = urllib.parse.urlencode({name: value for name, value in asked.items() if value})
     text = api.ask("GET", path + ("?" + query if query else ""))
     if chosen.format == "raw_json":
         return print(text)
@@ -312,13 +316,13 @@ def do_list(api, chosen, words):
                 columns or (usual if chosen.format in ("table", "tsv", "kvp", "bash") else ()))
 
 
-def do_show(api, chosen, words):
+def do_show(api: Api, chosen: argparse.Namespace, words: list[str]) -> None:
     kind_of(words, {"overview": None})
     show(chosen, [json.loads(api.ask("GET", "/overview"))],
          words[1:] or ("rabbitmq_version", "cluster_name", "queue_totals.messages", "object_totals.queues"))
 
 
-def do_declare(api, chosen, words):
+def do_declare(api: Api, chosen: argparse.Namespace, words: list[str]) -> None:
     kind, words = kind_of(words, DECLARE)
     method, path, must, may = DECLARE[kind]
     if "{vhost}" in path and "vhost" not in must:
@@ -332,7 +336,7 @@ def do_declare(api, chosen, words):
     said(chosen, f"{kind} declared")
 
 
-def do_delete(api, chosen, words):
+def do_delete(api: Api, chosen: argparse.Namespace, words: list[str]) -> None:
     kind, words = kind_of(words, DELETE)
     path, must = DELETE[kind]
     may = {"vhost": chosen.vhost or "/"} if "{vhost}" in path and "vhost" not in must else {}
@@ -341,20 +345,20 @@ def do_delete(api, chosen, words):
     said(chosen, f"{kind} deleted")
 
 
-def do_purge(api, chosen, words):
+def do_purge(api: Api, chosen: argparse.Namespace, words: list[str]) -> None:
     _, words = kind_of(words, {"queue": None})
     given = pairs(words, ("name",), {"vhost": chosen.vhost or "/"})
     api.ask("DELETE", filled("/queues/{vhost}/{name}/contents", given, "/"))
     said(chosen, "queue purged")
 
 
-def do_close(api, chosen, words):
+def do_close(api: Api, chosen: argparse.Namespace, words: list[str]) -> None:
     _, words = kind_of(words, {"connection": None})
     api.ask("DELETE", filled("/connections/{name}", pairs(words, ("name",), {}), "/"))
     said(chosen, "connection closed")
 
 
-def do_publish(api, chosen, words):
+def do_publish(api: Api, chosen: argparse.Namespace, words: list[str]) -> None:
     given = pairs(words, ("routing_key",), {"payload": None, "properties": {}, "exchange": "amq.default",
                                             "payload_encoding": "string", "vhost": chosen.vhost or "/"})
     if given["payload"] is None:
@@ -364,7 +368,7 @@ def do_publish(api, chosen, words):
     said(chosen, "Message published" if routed else "Message published but NOT routed")
 
 
-def do_get(api, chosen, words):
+def do_get(api: Api, chosen: argparse.Namespace, words: list[str]) -> None:
     given = pairs(words, ("queue",), {"count": 1, "ackmode": "ack_requeue_true", "payload_file": None,
                                       "encoding": "auto", "vhost": chosen.vhost or "/"})
     body = {name: given[name] for name in ("count", "ackmode", "encoding")}
@@ -381,13 +385,13 @@ def do_get(api, chosen, words):
                                "payload_encoding", "redelivered"))
 
 
-def file_of(words):
+def file_of(words: list[str]) -> str:
     if len(words) != 1:
         raise Problem("name one file")
     return words[0]
 
 
-def do_export(api, chosen, words):
+def do_export(api: Api, chosen: argparse.Namespace, words: list[str]) -> None:
     path = "/definitions" + ("/" + quoted(chosen.vhost) if chosen.vhost else "")
     text = api.ask("GET", path)
     with open(file_of(words), "w", encoding="utf-8") as file:
@@ -395,14 +399,14 @@ def do_export(api, chosen, words):
     said(chosen, f'Exported definitions for {chosen.host} to "{words[0]}"')
 
 
-def do_import(api, chosen, words):
+def do_import(api: Api, chosen: argparse.Namespace, words: list[str]) -> None:
     with open(file_of(words), encoding="utf-8") as file:
         text = file.read()
     api.ask("POST", "/definitions" + ("/" + quoted(chosen.vhost) if chosen.vhost else ""), text.encode())
     said(chosen, f'Uploaded definitions from "{words[0]}" to {chosen.host}.')
 
 
-def said(chosen, text):
+def said(chosen: argparse.Namespace, text: str) -> None:
     if not chosen.quiet:
         print(text)
 
@@ -411,14 +415,16 @@ COMMANDS = {"list": do_list, "show": do_show, "declare": do_declare, "delete": d
             "close": do_close, "publish": do_publish, "get": do_get, "export": do_export, "import": do_import}
 
 
-def main():
+def main() -> str | None:
     try:
         parser, chosen = options()
         if not chosen.words or chosen.words[0] == "help":
-            return parser.print_help()
+            parser.print_help()
+            return None
         if chosen.words[0] not in COMMANDS:
             raise Problem(f"there is no command '{chosen.words[0]}'; there are {', '.join(COMMANDS)}")
-        return COMMANDS[chosen.words[0]](Api(chosen), chosen, chosen.words[1:])
+        COMMANDS[chosen.words[0]](Api(chosen), chosen, chosen.words[1:])
+        return None
     except (Problem, OSError, socket.timeout) as problem:
         return f"*** {problem}"
 
