@@ -1,132 +1,156 @@
 // What others see of a dispatcher: timers, listings, the live set for checkpoints, invariants.
+#include <algorithm>
+
 #include "base/bytes.h"
 #include "node/queues/queue/dispatcher.h"
-
-#include <algorithm>
 
 namespace warren::broker {
 
 // ---- timers -------------------------------------------------------------------------------------
 
 Millis Dispatcher::next_timer() {
-  const Millis now = host_.steady_ms();
-  Millis at = kNever;
-  if (head_expiry_ != kNever && ttl_active() && !ready_.empty())
-    at = now + std::max<Millis>(0, head_expiry_ - host_.wall_ms());
-  if (settings_->expires_ms && consumers_.empty())
-    at = std::min(at, std::max(last_used_, expiry_told_) + *settings_->expires_ms);
-  if (consumers_.expects() || expects_consumers()) at = std::min(at, leading_->active_expected_until);
-  if (unsent_.later) at = std::min(at, unsent_.later->front().at);
-  if (backlog_ && backlog_->retry_at() != 0) at = std::min(at, backlog_->retry_at());
-  at = std::min(at, next_due(now));
-  if (resting_) at = std::min(at, now + std::max<Millis>(0, resting_->index.front().at - host_.wall_ms()));
-  return at == kNever ? 0 : std::max<Millis>(at, 1);
+  const Millis now = state_.host.steady_ms();
+  Millis at = departures_.next_expiry(now);
+  if (state_.settings->expires_ms && consumers_.empty())
+    at = std::min(at, std::max(last_used_, expiry_told_) + *state_.settings->expires_ms);
+  if (consumers_.expects() || expects_consumers())
+    at = std::min(at, leading_->active_expected_until);
+  at = std::min(at, dead_letters_.next_retry());
+  if (const DelaySchedule* delayed = enqueuer_.delayed()) at = std::min(at, delayed->next_due(now));
+  if (!state_.retries.empty())
+    at = std::min(at, now + std::max<Millis>(0, state_.retries.next_due() - state_.host.wall_ms()));
+  return at == kNeverDue ? 0 : std::max<Millis>(at, 1);
 }
 
 void Dispatcher::on_timer() {
-  const Millis now = host_.steady_ms();
-  if (consumers_.expects() && now >= leading_->active_expected_until) consumers_.give_up(0, ~HolderId{0});
+  const Millis now = state_.host.steady_ms();
+  if (consumers_.expects() && now >= leading_->active_expected_until)
+    consumers_.give_up(0, ~HolderId{0});
   if (expects_consumers() && now >= leading_->active_expected_until) {
     leading_->consumers_expected = leading_->consumers_again = 0;
     end_if_unused();
   }
-  if (settings_->expires_ms && consumers_.empty() && now >= std::max(last_used_, expiry_told_) + *settings_->expires_ms) {
+  if (state_.settings->expires_ms && consumers_.empty() &&
+      now >= std::max(last_used_, expiry_told_) + *state_.settings->expires_ms) {
     expiry_told_ = now;  // once per period
-    host_.want_delete(queue_, "unused for longer than x-expires");
+    state_.host.want_delete(state_.queue, "unused for longer than x-expires");
   }
+}
+
+void Dispatcher::settings_changed(bool new_lease) {
+  if (new_lease) last_used_ = state_.host.steady_ms();
+  state_.wants_pump = true;
+  dead_letters_.retry_now();
+}
+
+/// The consumers of the former leader are about to subscribe again.
+void Dispatcher::expect_subscribers(const Subscribers& subscribers) {
+  constexpr Millis kActiveExpected = 3'000;  // so long their nodes may take
+  state_.leads = true;
+  consumers_.expect(subscribers.active);
+  leading_ = std::make_unique<Leading>();
+  leading_->active_expected_until = state_.host.steady_ms() + kActiveExpected;
+  if (!state_.quorum && !state_.settings->single_active)
+    leading_->exclusive_expected = subscribers.active;
+  // An auto-delete queue ends only if no consumer is known to be left, and none comes from a node
+  // that was not heard.
+  state_.had_consumer = subscribers.ever && subscribers.count == 0;
+  leading_->consumers_expected = state_.auto_delete && state_.had_consumer ? 1 : subscribers.count;
+  leading_->consumers_again = subscribers.again;
 }
 
 /// An exclusive consumer is the only one, also among those that are to come back.
 bool Dispatcher::shuts_out(const ConsumerSpec& spec) const {
-  if (quorum_) return false;
+  if (state_.quorum) return false;
   if (expects_exclusive() && spec.holder != leading_->exclusive_expected) return true;
   if (!spec.exclusive) return !consumers_.empty() && consumers_.all().front()->spec.exclusive;
-  return settings_->single_active || (spec.again ? consumers_.size() : consumer_count()) != 0;
+  return state_.settings->single_active || (spec.again ? consumers_.size() : consumer_count()) != 0;
 }
 
 void Dispatcher::end_if_unused() {
-  if (def_.auto_delete && had_consumer_ && consumer_count() == 0)
-    host_.want_delete(queue_, "last consumer of an auto-delete queue gone");
+  if (state_.auto_delete && state_.had_consumer && consumer_count() == 0)
+    state_.host.want_delete(state_.queue, "last consumer of an auto-delete queue gone");
 }
 
 bool Dispatcher::life_is_over() const {
   if (!consumers_.empty() || expects_consumers()) return false;
-  if (def_.auto_delete && had_consumer_) return true;
-  return settings_->expires_ms && host_.steady_ms() >= last_used_ + *settings_->expires_ms;
+  if (state_.auto_delete && state_.had_consumer) return true;
+  return state_.settings->expires_ms &&
+         state_.host.steady_ms() >= last_used_ + *state_.settings->expires_ms;
 }
 
 void Dispatcher::touched() {
-  if (!quorum_) last_used_ = host_.steady_ms();
+  if (!state_.quorum) last_used_ = state_.host.steady_ms();
 }
 
 // ---- listings -----------------------------------------------------------------------------------
 
 QueueDepth Dispatcher::depth() const {
-  std::uint64_t ready = ready_.count() + resting();
+  std::uint64_t ready = state_.ready.count() + state_.retries.size();
   // A head that is over the limit goes at the end of this turn; nobody should see it meanwhile.
-  if (settings_->overflow == Overflow::drop_head && settings_->max_length && *settings_->max_length >= 0)
-    ready = std::min(ready, static_cast<std::uint64_t>(*settings_->max_length));
+  if (state_.settings->overflow == Overflow::drop_head && state_.settings->max_length &&
+      *state_.settings->max_length >= 0)
+    ready = std::min(ready, static_cast<std::uint64_t>(*state_.settings->max_length));
   return {ready, consumer_count()};
 }
 
-Peeked Dispatcher::show(Position p, bool returned, const std::function<void(const Delivery&)>& show) {
-  if (ledger_.failed()) return Peeked::none;
-  const Run* run = ledger_.open(side_, p);
+Peeked Dispatcher::show(Position p, bool returned,
+                        const std::function<void(const Delivery&)>& show) {
+  if (state_.ledger.failed()) return Peeked::none;
+  const Run* run = state_.ledger.open(state_.side, p);
   if (run == nullptr) return Peeked::reading;
   const BlockRef block = run->block;
-  show(Delivery{0, p, MessageView(block->data() + run->base + side_.offset), &block, returned,
-                counts_failures() ? ledger_.failures(p) : 0});
-  ledger_.pager().looked_at(side_.run_id);
+  show(Delivery{0, p, MessageView(block->data() + run->base + state_.side.offset), &block, returned,
+                counts_failures() ? state_.ledger.failures(p) : 0});
+  state_.ledger.pager().looked_at(state_.side.run_id);
   return Peeked::shown;
 }
 
 void Dispatcher::fill(QueueStats& stats) {
-  stats.ready = ready_.count() + resting();
-  stats.unacked = unacked_.count + dying_count();
-  stats.ready_bytes = ready_bytes_;
-  stats.unacked_bytes = unacked_.bytes + dying_bytes();
-  stats.persistent = persistent_.count;
-  stats.persistent_bytes = persistent_.bytes;
-  const std::uint64_t ram = ledger_.pager().resident_messages();
+  stats.ready = state_.ready.count() + state_.retries.size();
+  stats.unacked = unacked_.count + dead_letters_.count();
+  stats.ready_bytes = state_.ready_bytes;
+  stats.unacked_bytes = unacked_.bytes + dead_letters_.bytes();
+  stats.persistent = state_.persistent.count;
+  stats.persistent_bytes = state_.persistent.bytes;
+  const std::uint64_t ram = state_.ledger.pager().resident_messages();
   stats.ready_ram = std::min(stats.ready, ram);
   stats.unacked_ram = std::min(stats.unacked, ram - stats.ready_ram);
-  stats.bytes_ram = ledger_.pager().resident_bytes();
+  stats.bytes_ram = state_.ledger.pager().resident_bytes();
   stats.pinned_bytes = unacked_logged_.bytes;
   stats.consumers = consumers_.size();
-  if (counters_) stats.counters = *counters_;
-  if (paused_) stats.state = "paused";
+  if (state_.counted) stats.counters = *state_.counted;
+  if (state_.paused) stats.state = "paused";
   for (const auto& c : consumers_.all())
     if (c->spec.exclusive) stats.exclusive_consumer_tag = c->spec.tag;
-  if (const Consumer* active = consumers_.active(); settings_->single_active && active != nullptr)
+  if (const Consumer* active = consumers_.active();
+      state_.settings->single_active && active != nullptr)
     stats.single_active_tag = active->spec.tag;
-  if (!ready_.empty()) {
-    const ReadyIndex::Head head = ready_.head();
-    Cursor cursor = cursors_[head.level];
-    const RunTable& runs = ledger_.runs();
+  if (!state_.ready.empty()) {
+    const ReadyIndex::Head head = state_.ready.head();
+    Cursor cursor = state_.cursors[head.level];
+    const RunTable& runs = state_.ledger.runs();
     const std::uint64_t id = runs.find(head.first, cursor.run_id);
     if (runs.valid(id) && runs.at(id).block) {
-      const Run* run = ledger_.open(cursor, head.first);
+      const Run* run = state_.ledger.open(cursor, head.first);
       const MessageView message(run->block->data() + run->base + cursor.offset);
       stats.head_timestamp = timestamp_property(message.props());
       stats.head_arrived_ms = message.timestamp_ms();
     }
   }
-  constexpr std::size_t kDyingNodes = sizeof(Dying) + 2 * sizeof(Position) + 10 * sizeof(void*);  // in two trees
-  stats.memory_bytes = sizeof *this + ready_.memory_bytes() + ledger_.memory_bytes() + dying_.size() * kDyingNodes;
-  if (resting_) stats.memory_bytes += sizeof *resting_ + resting_->index.memory_bytes() + resting() * 8 * sizeof(void*);
-  if (backlog_) stats.memory_bytes += backlog_->memory_bytes();
-  if (const Delays* d = delays()) stats.memory_bytes += sizeof *d + d->index.memory_bytes() + d->remembered.memory_bytes();
+  stats.memory_bytes = sizeof *this + state_.ready.memory_bytes() + state_.ledger.memory_bytes() +
+                       dead_letters_.memory_bytes() + state_.retries.memory_bytes();
+  if (const DelaySchedule* delayed = enqueuer_.delayed())
+    stats.memory_bytes += delayed->memory_bytes();
   for (const auto& [id, holder] : holders_)
     stats.memory_bytes += sizeof holder + holder.held.memory_bytes();
 }
 
 void Dispatcher::shrink() {
-  ready_.shrink();
+  state_.ready.shrink();
   for (auto& [id, holder] : holders_) holder.held.shrink();
   holders_.rest();
-  dying_.rest();
-  unsent_.now.rest();
-  if (leading_) leading_->departures.rest();
+  dead_letters_.shrink();
 }
 
 std::vector<ConsumerInfo> Dispatcher::consumer_infos() const {
@@ -135,7 +159,9 @@ std::vector<ConsumerInfo> Dispatcher::consumer_infos() const {
     ConsumerInfo info;
     info.spec = c->spec;
     info.active = !c->waiting;
-    info.activity_status = !settings_->single_active ? "up" : c->waiting ? "waiting" : "single_active";
+    info.activity_status = !state_.settings->single_active ? "up"
+                           : c->waiting                    ? "waiting"
+                                                           : "single_active";
     info.unacked = static_cast<std::uint32_t>(c->holder->held.size());
     out.push_back(std::move(info));
   }
@@ -145,9 +171,16 @@ std::vector<ConsumerInfo> Dispatcher::consumer_infos() const {
 std::optional<std::uint64_t> timestamp_property(std::string_view props) {
   // Bits of the property flags, in the order of the values. Source: AMQP 0-9-1 4.2.6, 1.8.1.
   enum : unsigned {
-    kContentType = 1u << 15, kContentEncoding = 1u << 14, kHeaders = 1u << 13,
-    kDeliveryMode = 1u << 12, kPriority = 1u << 11, kCorrelationId = 1u << 10,
-    kReplyTo = 1u << 9, kExpiration = 1u << 8, kMessageId = 1u << 7, kTimestamp = 1u << 6,
+    kContentType = 1u << 15,
+    kContentEncoding = 1u << 14,
+    kHeaders = 1u << 13,
+    kDeliveryMode = 1u << 12,
+    kPriority = 1u << 11,
+    kCorrelationId = 1u << 10,
+    kReplyTo = 1u << 9,
+    kExpiration = 1u << 8,
+    kMessageId = 1u << 7,
+    kTimestamp = 1u << 6,
   };
   ByteReader in(props);
   const unsigned flags = in.u16();
@@ -176,28 +209,23 @@ void Dispatcher::live_in(Position first, Position end, std::vector<Range>& out) 
       out.push_back({p, p + 1});
     }
   };
-  ready_.each_in(first, end, [&](const Range& r) { out.push_back(r); });
-  for (auto it = dying_.lower_bound(first); it != dying_.end() && it->first < end; ++it)
-    add(it->first);
-  if (backlog_) backlog_->each(first, end, [&](const Range& r) { out.push_back(r); });
-  if (resting_)
-    for (auto it = resting_->messages.lower_bound(first); it != resting_->messages.end() && it->first < end; ++it)
-      add(it->first);
+  state_.ready.each_in(first, end, [&](const Range& r) { out.push_back(r); });
+  dead_letters_.positions_in(first, end, out);
+  state_.retries.each_in(first, end, add);
   for (const auto& [id, holder] : holders_)
     holder.held.each_in(first, end, [&](const Held& held) { add(held.position); });
 }
 
 void Dispatcher::check_invariants() const {
-  ready_.check_invariants();
-  ledger_.check_invariants();
+  state_.ready.check_invariants();
+  state_.ledger.check_invariants();
   IntervalSet live;
   const auto add = [&](Position first, Position end) {
     live.each(first, end, [](const Range&) { WARREN_ASSERT(false); });
     live.insert(first, end);
   };
-  ready_.each([&](unsigned, const Range& r, bool) { add(r.first, r.end); });
-  if (resting_)
-    for (const auto& [position, message] : resting_->messages) add(position, position + 1);
+  state_.ready.each([&](unsigned, const Range& r, bool) { add(r.first, r.end); });
+  state_.retries.each_in(0, ~Position{0}, [&](Position p) { add(p, p + 1); });
   Tally unacked, logged, kept;
   for (const auto& [id, holder] : holders_) {
     holder.held.check_invariants();
@@ -210,27 +238,17 @@ void Dispatcher::check_invariants() const {
       if (held.persistent) kept.add(1, held.body_bytes);
     });
   }
-  std::uint32_t asked = 0;
-  std::uint64_t dying_bytes = 0;
-  for (const auto& [position, dying] : dying_) {
-    add(position, position + 1);
-    asked += dying.asked;
-    dying_bytes += dying.held.body_bytes;
-  }
-  WARREN_ASSERT(asked == asked_ && dying_bytes == dying_bytes_);
-  if (backlog_) backlog_->each(0, ~Position{0}, [&](const Range& r) { add(r.first, r.end); });
-  std::set<Position> unsent = unsent_.now;
-  if (unsent_.later)
-    for (const auto& [at, position] : *unsent_.later) WARREN_ASSERT(unsent.insert(position).second);
-  WARREN_ASSERT(unsent.size() == (delays() == nullptr ? dying_.size() - asked : 0));
-  for (const Position position : unsent) WARREN_ASSERT(dying_.contains(position) && !dying_.at(position).asked);
+  dead_letters_.check_invariants();
+  std::vector<Range> dying;
+  dead_letters_.positions_in(0, ~Position{0}, dying);
+  for (const Range& r : dying) add(r.first, r.end);
   const auto same = [](const Tally& a, const Tally& b) {
     return a.count == b.count && a.bytes == b.bytes;
   };
   WARREN_ASSERT(same(unacked, unacked_) && same(logged, unacked_logged_) &&
                 same(kept, persistent_unacked_));
-  WARREN_ASSERT(!ready_.empty() || resting_ || ready_bytes_ == 0);
-  const RunTable& runs = ledger_.runs();
+  WARREN_ASSERT(!state_.ready.empty() || !state_.retries.empty() || state_.ready_bytes == 0);
+  const RunTable& runs = state_.ledger.runs();
   std::uint64_t total = 0;
   for (std::uint64_t id = runs.front_id(); id < runs.end_id(); ++id) {
     const Run& run = runs.at(id);

@@ -61,7 +61,7 @@ void Queue::publish(PublishBatch& batch, std::span<const RecordRef> records) {
     batch.lost |= deposed();
     return batch.answered();
   }
-  if (dispatcher_.holds_up(batch, records)) return after();
+  if (dispatcher_.enqueuer().holds_up(batch, records)) return after();
   if (batch.origin.sequence != 0 && came_before(batch, records)) return;
   if (closed_ || (ledger_.log() != nullptr && !ledger_.log()->takes(batch, records))) [[unlikely]] {
     if (batch.origin.sequence != 0) ledger_.repeats().producers().refused(batch.origin);
@@ -94,7 +94,7 @@ bool Queue::came_before(PublishBatch& batch, std::span<const RecordRef> records)
 
 /// Each was counted as an answer to come when it came first.
 void Queue::publish_held_up() {
-  for (const auto& held_up : dispatcher_.take_held_up(over())) {
+  for (const auto& held_up : dispatcher_.enqueuer().take_held_up(over())) {
     publish(*held_up.batch, held_up.records);
     held_up.batch->answered();
   }
@@ -210,7 +210,7 @@ void Queue::pump() {
   dispatcher_.pump();
   if (over()) return;
   publish_held_up();
-  dispatcher_.log_departures();
+  dispatcher_.dead_letters().flush_refusals();
   // A new leader would publish again what this one has not logged as gone.
   if (settings_->delays && ledger_.has_pending()) ledger_.hurry();
   ledger_.end_turn(dispatcher_, dispatcher_.reader_run());
@@ -235,7 +235,7 @@ void Queue::on_durable(LogIndex up_to) {
   ledger_.on_durable(up_to);
   if (over()) return;
   ledger_.trim(dispatcher_.reader_run());
-  dispatcher_.send_departures(up_to);
+  dispatcher_.dead_letters().send_refusals(up_to);
   dispatcher_.on_progress();
   after();
 }
@@ -350,11 +350,7 @@ void Queue::recovered() {
 
 bool Queue::take_over(std::vector<Holding> holdings, Subscribers subscribers) {
   if (over()) return true;
-  if (!take_over_) {
-    take_over_ = std::make_unique<TakeOver>();
-    take_over_->holdings = std::move(holdings);
-    take_over_->subscribers = subscribers;
-  }
+  if (!take_over_) take_over_ = std::make_unique<TakeOver>(std::move(holdings), subscribers);
   if (!dispatcher_.take_over(*take_over_)) return false;
   take_over_.reset();
   after();

@@ -57,7 +57,7 @@ class Queue final : public ServedQueue {
   /// Null while there are consumers, or when none has left since this member serves the queue.
   const FormerConsumer* former_consumer() const { return dispatcher_.former_consumer(); }
   /// Messages that are kept until the queues behind the dead letter exchange have them.
-  std::uint64_t dead_letters() const { return dispatcher_.dying_count(); }
+  std::uint64_t dead_letters() const { return dispatcher_.dead_letters().count(); }
   bool looked_at() override {
     changed_ = false;
     return true;

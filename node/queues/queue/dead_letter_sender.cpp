@@ -1,0 +1,308 @@
+#include "node/queues/queue/dead_letter_sender.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace warren::broker {
+
+void DeadLetterSender::count_death(DeathReason reason) {
+  QueueCounters& all = state_.counters();
+  Deaths& deaths = !state_.settings->dead_letter_exchange ? all.dropped
+                   : at_least_once()                      ? all.kept
+                                                          : all.dead_lettered;
+  ++deaths[reason];
+}
+
+void DeadLetterSender::bury(const Held& held, DeathReason reason) {
+  const Position p = held.position;
+  if (!state_.settings->dead_letter_exchange && !at_least_once()) {
+    count_death(reason);
+    return state_.take_out(held);
+  }
+  const bool behind_others = state_.leads && unsent() != 0;  // which may wait for the group
+  const Run* run = at_least_once() || behind_others ? nullptr : open_to_send(held);
+  run != nullptr ? send_once({held, reason}, *run) : keep(held, reason);
+  // The next leader sees by itself that a message has expired, or that the queue is too long.
+  const bool by_client = reason == DeathReason::rejected || reason == DeathReason::delivery_limit;
+  if (state_.leads && state_.settings->marks_dead && by_client && (at_least_once() || lists(p)))
+    state_.ledger.set_failures(
+        p, codec::Returns::of_dead(state_.ledger.failures(p), reason == DeathReason::delivery_limit,
+                                   held.body_bytes));
+}
+
+/// The run of a message whose dead letter may be sent now, with the side cursor on it; else
+/// null.
+const Run* DeadLetterSender::open_to_send(const Held& held) {
+  if (under_way() >= kMostUnderWay ||
+      (state_.leads && held.logged && state_.host.holds_back(state_.queue)))
+    return nullptr;
+  const Run* run = state_.ledger.open(state_.side, held.position);
+  if (run != nullptr && state_.ledger.may_leave(*run))
+    return run;  // else another leader may have delivered it
+  state_.waits = true;
+  return nullptr;
+}
+
+/// The default strategy. A message of the log stays until its dead letter is as durable, so a crash
+/// in between doubles it.
+void DeadLetterSender::send_once(Dying dying, const Run& run) {
+  const Position p = dying.held.position;
+  const BlockRef block = run.block;
+  const Delivery d{0,      p,    MessageView(block->data() + run.base + state_.side.offset),
+                   &block, true, state_.ledger.failures(p)};
+  if (!std::exchange(dying.sent_once, true)) count_death(dying.reason);
+  if (dying.held.logged && state_.settings->dead_letter_exchange)
+    dying.asked = state_.host.dead_letter_awaited(state_.queue, d, dying.reason);
+  else if (state_.settings->dead_letter_exchange)
+    state_.host.dead_letter(state_.queue, d, dying.reason);
+  dying.asked ? add_dying(dying) : state_.take_out(dying.held);
+}
+
+void DeadLetterSender::keep(const Held& held, DeathReason reason) {
+  if (state_.settings->delays) return add_dying({held, reason});
+  state_.wants_pump = true;
+  Letters& all = letters();
+  if (at_least_once()) {
+    count_death(reason);
+    if (all.dying.size() >= kDyingListed || (all.backlog && all.backlog->has_unsent())) {
+      if (!all.backlog) all.backlog = std::make_unique<DeadLetterBacklog>();
+      return all.backlog->add(held, reason);
+    }
+  }
+  add_dying({held, reason});
+  all.unsent.insert(Position{held.position});
+}
+
+void DeadLetterSender::add_dying(const Dying& dying) {
+  letters().bytes += dying.held.body_bytes;
+  letters_->asked += dying.asked;
+  letters_->dying.emplace(Position{dying.held.position}, dying);
+}
+
+DeadLetterSender::Dying DeadLetterSender::forget_dying(std::map<Position, Dying>::iterator it) {
+  const Dying dying = it->second;
+  letters_->bytes -= dying.held.body_bytes;
+  letters_->asked -= dying.asked;
+  letters_->dying.erase(it);
+  return dying;
+}
+
+void DeadLetterSender::pump() {
+  while (letters_->retry && letters_->retry->front().at <= state_.now_steady) {
+    letters_->unsent.insert(letters_->retry->pop().position);
+    if (letters_->retry->empty()) letters_->retry.reset();
+  }
+  if (letters_->backlog) refill_from_backlog();
+  at_least_once() ? send_window() : send_in_order();
+}
+
+/// The backlog knows only positions: the rest is read from each message.
+void DeadLetterSender::refill_from_backlog() {
+  letters_->backlog->advance(state_.now_steady);
+  for (auto next = letters_->backlog->next(); next && letters_->dying.size() < kDyingListed;
+       next = letters_->backlog->next()) {
+    const Run* run = state_.ledger.open(state_.side, next->position);
+    if (run == nullptr) {
+      state_.waits = true;
+      break;
+    }
+    const Held held =
+        state_.held_of(MessageView(run->block->data() + run->base + state_.side.offset),
+                       next->position, 0, run->logged());
+    letters_->backlog->take(*next, held);
+    add_dying({held, next->reason, false, next->failed_times,
+               next->failed_times != 0 && !at_least_once()});
+    letters_->unsent.insert(next->position);
+  }
+  if (letters_->backlog->all().count == 0) letters_->backlog.reset();
+}
+
+/// At-least-once: a window is under way, oldest first. A refused message makes room for others.
+void DeadLetterSender::send_window() {
+  if (!letters_->unsent.empty() && state_.host.holds_back(state_.queue)) return;
+  std::uint32_t waiting = 0;  // for their bodies
+  for (auto at = letters_->unsent.begin();
+       at != letters_->unsent.end() && letters_->asked + waiting < kKeptWindow;) {
+    const Position p = *at;
+    const Run* run = state_.ledger.open(state_.side, p);
+    if (run == nullptr || !state_.ledger.may_leave(*run)) {  // another leader may have delivered it
+      state_.waits = true;
+      ++waiting;
+      ++at;
+      continue;
+    }
+    at = letters_->unsent.erase(at);
+    const BlockRef block = run->block;
+    const MessageView m(block->data() + run->base + state_.side.offset);
+    send_kept({0, p, m, &block, true, state_.ledger.failures(p)});
+  }
+}
+
+/// The default strategy: in the order of the queue. While the first one waits, the bodies behind it
+/// are read.
+void DeadLetterSender::send_in_order() {
+  auto& waiting = letters_->unsent;
+  if (waiting.empty()) return;
+  while (!waiting.empty() && state_.departed < QueueState::kDeparturesPerPump) {
+    if (!state_.host.takes_dead_letters(state_.queue)) return;
+    const auto it = letters_->dying.find(*waiting.begin());
+    const Run* run = open_to_send(it->second.held);
+    if (run == nullptr) break;
+    waiting.erase(waiting.begin());
+    send_once(forget_dying(it), *run);
+    ++state_.departed;
+  }
+  if (waiting.empty() && letters_->backlog && letters_->backlog->next() &&
+      letters_->dying.size() < kDyingListed && !state_.waits)
+    state_.wants_pump = true;
+  std::uint32_t left = state_.ledger.options().read_ahead_entries;
+  for (auto at = waiting.begin(); at != waiting.end() && left > 0; ++at, --left)
+    state_.ledger.open(state_.side, *at);
+}
+
+std::optional<Millis> DeadLetterSender::on_answer(Position p, bool accepted) {
+  if (!letters_) return std::nullopt;
+  const auto it = letters_->dying.find(p);
+  if (it == letters_->dying.end() || !it->second.asked) return std::nullopt;
+  state_.wants_pump = true;
+  if (accepted) {
+    const Dying gone = forget_dying(it);
+    if (!gone.sent_once) ++state_.counters().dead_letter_confirmed;
+    state_.take_out(gone.held);
+    return std::nullopt;
+  }
+  Dying& dying = it->second;
+  dying.asked = false;
+  --letters_->asked;
+  constexpr std::uint8_t kDoublings = 6;
+  const Millis wait = kFirstRetry << dying.failed_times;
+  if (dying.failed_times < kDoublings) ++dying.failed_times;
+  if (state_.settings->delays) return wait;
+  if (letters_->dying.size() >
+      kDyingListed / 2) {  // the other half is for those that have not been tried
+    if (!letters_->backlog) letters_->backlog = std::make_unique<DeadLetterBacklog>();
+    const Dying refused = forget_dying(it);
+    letters_->backlog->add_refused(refused.held, refused.reason, refused.failed_times,
+                                   state_.host.steady_ms() + wait);
+    return std::nullopt;
+  }
+  if (!letters_->retry) letters_->retry = std::make_unique<DueIndex>();
+  letters_->retry->push({state_.host.steady_ms() + wait, p});
+  return std::nullopt;
+}
+
+void DeadLetterSender::send_kept(const Delivery& delivery) {
+  Dying& dying = letters_->dying.at(delivery.position);
+  dying.asked = true;
+  ++letters_->asked;
+  state_.host.dead_letter_kept(state_.queue, delivery, dying.reason);
+}
+
+void DeadLetterSender::retry_now() {
+  if (!letters_ || !letters_->retry) return;
+  for (const auto& [at, p] : *letters_->retry) letters_->unsent.insert(p);
+  letters_->retry.reset();
+}
+
+Millis DeadLetterSender::next_retry() const {
+  if (!letters_) return kNeverDue;
+  const Millis listed = letters_->retry ? letters_->retry->front().at : kNeverDue;
+  const Millis others = letters_->backlog ? letters_->backlog->retry_at() : 0;
+  return others == 0 ? listed : std::min(listed, others);
+}
+
+// ---- refused publishes --------------------------------------------------------------------------
+
+void DeadLetterSender::bury_refused(const MessageView& m, const BlockRef& block) {
+  // This holds with every strategy, since the queue has no place to keep the message.
+  ++state_.counters().dead_lettered[DeathReason::maxlen];
+  if (state_.ledger.may_leave())
+    state_.host.dead_letter(state_.queue, {0, 0, m, &block, false, 0}, DeathReason::maxlen);
+  else if (letters().refusals.size() < kMostUnderWay)
+    letters_->refusals.push_back({kNotLogged, block, m});
+}
+
+/// A refusal leaves no record, so a leader in doubt makes one. Without its commit there is no
+/// refusal and no dead letter, and the next leader gets the publish again.
+LogIndex DeadLetterSender::log_refusals() {
+  if (!has_unlogged_refusals()) return 0;
+  const LogIndex index = state_.ledger.hurry(/*anyway=*/true);
+  flush_refusals();
+  return index;
+}
+
+void DeadLetterSender::flush_refusals() {
+  if (!has_unlogged_refusals()) return;
+  const bool durable = state_.ledger.hurry() == 0;
+  const LogIndex index = state_.ledger.last_index();
+  auto& all = letters_->refusals.own();
+  for (auto at = all.rbegin(); at != all.rend() && at->index == kNotLogged; ++at) at->index = index;
+  if (durable) send_refusals(index);
+}
+
+void DeadLetterSender::send_refusals(LogIndex durable) {
+  if (!letters_) return;
+  auto& all = letters_->refusals;
+  while (!all.empty() && all.front().index != kNotLogged && all.front().index <= durable) {
+    const Refusal gone = std::move(all.front());
+    all.pop_front();  // the host may publish to this very queue
+    state_.host.dead_letter(state_.queue, {0, 0, gone.message, &gone.block, false, 0},
+                            DeathReason::maxlen);
+  }
+}
+
+// ---- the dying messages -------------------------------------------------------------------------
+
+void DeadLetterSender::positions_in(Position first, Position end, std::vector<Range>& out) const {
+  if (!letters_) return;
+  const auto& dying = letters_->dying;
+  for (auto it = dying.lower_bound(first); it != dying.end() && it->first < end; ++it) {
+    if (out.empty() || out.back().end != it->first) out.push_back({it->first, it->first});
+    ++out.back().end;
+  }
+  if (letters_->backlog)
+    letters_->backlog->each(first, end, [&](const Range& r) { out.push_back(r); });
+}
+
+void DeadLetterSender::add_to(Tally& logged, Tally& persistent) const {
+  if (!letters_) return;
+  for (const auto& [position, dying] : letters_->dying) {
+    if (dying.held.logged) logged.add(1, dying.held.body_bytes);
+    if (dying.held.persistent) persistent.add(1, dying.held.body_bytes);
+  }
+  if (const DeadLetterBacklog* backlog = letters_->backlog.get()) {
+    logged.add(backlog->logged().count, backlog->logged().bytes);
+    persistent.add(backlog->persistent().count, backlog->persistent().bytes);
+  }
+}
+
+void DeadLetterSender::shrink() {
+  if (letters_ && count() == 0 && letters_->refusals.empty()) letters_.reset();
+}
+
+std::size_t DeadLetterSender::memory_bytes() const {
+  if (!letters_) return 0;
+  constexpr std::size_t kTwoTreeNodes = sizeof(Dying) + 2 * sizeof(Position) + 10 * sizeof(void*);
+  return letters_->dying.size() * kTwoTreeNodes +
+         (letters_->backlog ? letters_->backlog->memory_bytes() : 0);
+}
+
+void DeadLetterSender::check_invariants() const {
+  if (!letters_) return;
+  const Letters& all = *letters_;
+  std::size_t asked = 0;
+  std::uint64_t body_bytes = 0;
+  for (const auto& [position, dying] : all.dying) {
+    asked += dying.asked;
+    body_bytes += dying.held.body_bytes;
+  }
+  WARREN_ASSERT(asked == all.asked && body_bytes == all.bytes);
+  std::set<Position> waiting = all.unsent;
+  if (all.retry)
+    for (const auto& [at, position] : *all.retry) WARREN_ASSERT(waiting.insert(position).second);
+  WARREN_ASSERT(waiting.size() == (state_.settings->delays ? 0 : all.dying.size() - asked));
+  for (const Position position : waiting)
+    WARREN_ASSERT(all.dying.contains(position) && !all.dying.at(position).asked);
+}
+
+}  // namespace warren::broker

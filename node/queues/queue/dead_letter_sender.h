@@ -1,0 +1,134 @@
+#pragma once
+// Sends a queue's dead letters, and keeps each message until its dead letter is safe.
+// Owned by the queue's Dispatcher.
+
+#include <boost/container/deque.hpp>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "base/lazy_container.h"
+#include "node/queues/queue/dead_letter_backlog.h"
+#include "node/queues/queue/due_index.h"
+#include "node/queues/queue/queue_state.h"
+
+namespace warren::broker {
+
+/// A message is dying while its dead letter has not been sent, or has not arrived.
+/// Invariant: each dying message is either in the backlog or in `dying`. In the second case the
+/// host has it, or it is in `unsent`, or it is once in `retry`. A delayed message is in neither of
+/// these two, since DelaySchedule decides when it is sent again.
+class DeadLetterSender {
+ public:
+  explicit DeadLetterSender(QueueState& state) : state_(state) {}
+
+  /// Drops or dead-letters a message that is neither ready nor held any more.
+  void bury(const Held& held, DeathReason reason);
+  /// Keeps such a message as dying, and sends nothing in this call.
+  void keep(const Held& held, DeathReason reason);
+  /// False while too many dead letters are under way to begin another one.
+  bool has_room() const {
+    return !state_.settings->dead_letter_exchange || at_least_once() ||
+           (under_way() + unsent() < kMostUnderWay && state_.host.takes_dead_letters(state_.queue));
+  }
+  bool at_least_once() const { return state_.settings->dead_letter_at_least_once; }
+  /// Sends the dead letters that wait. Requires: count() != 0.
+  void pump();
+  /// Gives a kept message to the host, which answers with on_answer().
+  void send_kept(const Delivery& delivery);
+  /// Returns the time to wait when a delayed message was refused: the caller has to send it again.
+  std::optional<Millis> on_answer(Position p, bool accepted);
+  /// Ends the waits of refused dead letters, which may have another route by now.
+  void retry_now();
+  /// The steady time of the next retry, or kNeverDue.
+  Millis next_retry() const;
+
+  // ---- publishes that reject-publish-dlx has refused
+  /// Sends the dead letter at once, or keeps it while another member may be the leader.
+  void bury_refused(const MessageView& m, const BlockRef& block);
+  /// Appends a record that kept dead letters wait for. Returns its index; 0 = none waits for one.
+  LogIndex log_refusals();
+  /// Lets kept dead letters wait for the last record of the log.
+  void flush_refusals();
+  /// Sends the dead letters whose record the group has committed.
+  void send_refusals(LogIndex durable);
+
+  // ---- the dying messages
+  std::uint64_t count() const {
+    if (!letters_) return 0;
+    return letters_->dying.size() + (letters_->backlog ? letters_->backlog->all().count : 0);
+  }
+  std::uint64_t bytes() const {
+    if (!letters_) return 0;
+    return letters_->bytes + (letters_->backlog ? letters_->backlog->all().bytes : 0);
+  }
+  /// The number of dead letters that the host has not answered yet.
+  std::size_t under_way() const { return letters_ ? letters_->asked : 0; }
+  /// Does not look into the backlog.
+  bool lists(Position p) const { return letters_ && letters_->dying.contains(p); }
+  /// Appends the positions in [first, end), in no order.
+  void positions_in(Position first, Position end, std::vector<Range>& out) const;
+  void add_to(Tally& logged, Tally& persistent) const;
+  /// Frees the memory if no message is dying.
+  void shrink();
+  std::size_t memory_bytes() const;
+  void check_invariants() const;
+
+ private:
+  static constexpr std::uint32_t kKeptWindow = 32;  ///< under way with at-least-once
+  /// The same with the default strategy.
+  static constexpr std::size_t kMostUnderWay = std::size_t{4} * QueueState::kDeparturesPerPump;
+  static constexpr std::size_t kDyingListed = 1024;  ///< kept one by one; more go into the backlog
+  static constexpr Millis kFirstRetry = 1'000;       ///< doubled each time, up to 64 s
+  static constexpr LogIndex kNotLogged = ~LogIndex{0};
+
+  struct Dying {
+    Held held;
+    DeathReason reason;
+    bool asked{false};             ///< the host has it and will answer
+    std::uint8_t failed_times{0};  ///< saturates
+    bool sent_once{false};         ///< it is counted as a dead letter of the default strategy
+  };
+  /// The dead letter of a publish that a leader in doubt has refused. The next leader may take the
+  /// publish.
+  struct Refusal {
+    LogIndex index;  ///< of a record behind the refusal
+    BlockRef block;
+    MessageView message;
+  };
+  struct Letters {
+    std::map<Position, Dying> dying;
+    std::uint64_t bytes{0};  ///< of `dying`
+    std::size_t asked{0};    ///< of `dying`
+    std::set<Position> unsent;
+    std::unique_ptr<DueIndex> retry;             ///< by steady time; null: none
+    std::unique_ptr<DeadLetterBacklog> backlog;  ///< null: none
+    LazyContainer<boost::container::deque<Refusal>> refusals;
+  };
+
+  Letters& letters() {
+    if (!letters_) letters_ = std::make_unique<Letters>();
+    return *letters_;
+  }
+  std::size_t unsent() const { return letters_ ? letters_->unsent.size() : 0; }
+  bool has_unlogged_refusals() const {
+    return letters_ && !letters_->refusals.empty() && letters_->refusals.back().index == kNotLogged;
+  }
+  void count_death(DeathReason reason);
+  const Run* open_to_send(const Held& held);
+  void send_once(Dying dying, const Run& run);
+  void add_dying(const Dying& dying);
+  Dying forget_dying(std::map<Position, Dying>::iterator it);
+  void refill_from_backlog();
+  void send_window();
+  void send_in_order();
+
+  QueueState& state_;
+  std::unique_ptr<Letters> letters_;  ///< null: the queue has had no dead letter lately
+};
+
+}  // namespace warren::broker

@@ -1,0 +1,63 @@
+#pragma once
+// Decides which messages leave a queue without being consumed: those that have expired, and those
+// beyond a length limit. Owned by the queue's Dispatcher.
+
+#include <cstdint>
+#include <span>
+#include <vector>
+
+#include "node/queues/queue/consumers.h"
+#include "node/queues/queue/dead_letter_sender.h"
+#include "node/queues/queue/queue_state.h"
+
+namespace warren::broker {
+
+class Departures {
+ public:
+  /// `waits`: for a body, or for room for dead letters. `bound`: the turn's share is used up.
+  enum class Step { done, waits, bound };
+
+  Departures(QueueState& state, DeadLetterSender& dead_letters)
+      : state_(state), dead_letters_(dead_letters) {}
+
+  // ---- time to live
+  bool ttl_active() const {
+    return state_.settings->message_ttl_ms.has_value() || state_.ledger.any_expiration();
+  }
+  bool expired(const MessageView& m, Position p) const;
+  Step expire_heads();
+  /// Consumers have had their chance: the messages with a TTL of 0 that are here may expire.
+  void end_grace() { fresh_from_ = state_.ledger.next(); }
+  /// The steady time at which the next head expires, or kNeverDue.
+  Millis next_expiry(Millis now) const;
+
+  // ---- length limits
+  bool over_length(std::uint64_t extra_count, std::uint64_t extra_bytes) const;
+  Step enforce_length();
+  /// Returns the records that the limits admit, and rejects the others in the batch.
+  std::vector<RecordRef> admit(PublishBatch& batch, std::span<const RecordRef> records,
+                               const Consumers& consumers);
+  /// The log index that the answer to the rejected records has to wait for; 0 = none.
+  LogIndex log_refusals() { return dead_letters_.log_refusals(); }
+  /// Messages that come back together. A classic queue drops those beyond its limit at once.
+  struct Returning {
+    bool limited{false};
+    Tally awaited;  ///< consumers would have these already, if the log were faster
+    std::vector<Held> messages;
+  };
+  Returning returning(const Consumers& consumers) const;
+  void drop_beyond_length(Returning& together);
+
+ private:
+  /// The wall time at which a message expires, or kNeverDue.
+  Millis expiry(const MessageView& m) const;
+  void bury_head(const ReadyIndex::Head& head, const Run& run, const Cursor& cursor,
+                 DeathReason reason);
+
+  QueueState& state_;
+  DeadLetterSender& dead_letters_;
+  Position fresh_from_{1};  ///< below it, messages were there in an earlier turn
+  Millis head_expiry_{kNeverDue};
+};
+
+}  // namespace warren::broker

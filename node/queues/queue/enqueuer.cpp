@@ -1,0 +1,102 @@
+#include "node/queues/queue/enqueuer.h"
+
+#include <algorithm>
+
+namespace warren::broker {
+
+Enqueuer::Enqueuer(QueueState& state, Departures& departures, DeadLetterSender& dead_letters)
+    : state_(state), departures_(departures) {
+  if (state_.settings->delays || state_.settings->deduplicates)
+    indexes_ = std::make_unique<Indexes>(state);
+  if (state_.settings->delays)
+    indexes_->delayed = std::make_unique<DelaySchedule>(state, dead_letters, indexes_->reader,
+                                                        indexes_->deduplicator);
+}
+
+LogIndex Enqueuer::publish(PublishBatch& batch, std::span<const RecordRef> records,
+                           const Consumers& consumers, bool awaited) {
+  if (came_again(batch, records)) [[unlikely]]
+    return as_safe_as_all();
+  std::vector<RecordRef> admitted, fresh;
+  const std::size_t came = records.size();
+  if (indexes_ && state_.settings->deduplicates)
+    records = fresh = indexes_->deduplicator.without_duplicates(batch, records);
+  const bool duplicates = records.size() != came;
+  if (state_.settings->overflow != Overflow::drop_head &&
+      (state_.settings->max_length || state_.settings->max_length_bytes)) {
+    admitted = departures_.admit(batch, records, consumers);
+    if (batch.origin.sequence != 0 && admitted.size() != records.size())
+      state_.ledger.repeats().producers().refused(batch.origin);
+    records = admitted;
+  }
+  LogIndex index = 0;
+  state_.counters().publish += records.size();
+  while (!records.empty()) {
+    const std::size_t n = state_.ledger.one_run(batch, records);
+    const Position first = state_.ledger.next();
+    const bool last = !state_.ledger.logs_any(batch, records.subspan(n));
+    const LogIndex at = state_.add_run(batch, records.first(n), !consumers.empty(), last);
+    if (at != 0) index = at;
+    if (indexes_) note_run(batch, records.first(n), first);
+    records = records.subspan(n);
+  }
+  if (awaited || departures_.ttl_active() || departures_.over_length(0, 0) ||
+      state_.ledger.pager().wants_whole_runs())
+    state_.wants_pump = true;
+  if (state_.settings->overflow == Overflow::reject_publish_dlx)
+    index = std::max(index, departures_.log_refusals());
+  return duplicates ? as_safe_as_all() : index;
+}
+
+/// A message that was held back goes alone. The former leader of its queue may have sent it, too.
+bool Enqueuer::came_again(const PublishBatch& batch, std::span<const RecordRef> records) const {
+  return records.size() == 1 && state_.ledger.repeats().has_come(
+                                    MessageView(batch.block->data() + records.front().offset));
+}
+
+/// A message that came again is as safe as when it came first.
+LogIndex Enqueuer::as_safe_as_all() {
+  state_.ledger.hurry();
+  return state_.ledger.last_index();
+}
+
+/// While keys are still read, publishes wait, in their order. A policy may turn deduplication on or
+/// off at any time: the next publish notices that, and has the keys of the queue's messages read.
+bool Enqueuer::holds_up(PublishBatch& batch, std::span<const RecordRef> records) {
+  if (!indexes_ && !state_.settings->deduplicates) [[likely]]
+    return false;
+  if (!indexes_) {
+    indexes_ = std::make_unique<Indexes>(state_);
+    begin_reading();
+    state_.wants_pump = true;
+  }
+  if (!indexes_->deduplicator.holds_up_any()) {
+    if (!state_.settings->deduplicates && !state_.settings->delays) indexes_.reset();
+    if (!state_.settings->deduplicates || indexes_->reader.done()) return false;
+  }
+  indexes_->deduplicator.hold_up(batch, records);
+  return true;
+}
+
+std::vector<HeldUpPublish> Enqueuer::take_held_up(bool all) {
+  if (!indexes_ || (!indexes_->reader.done() && !all)) return {};
+  return indexes_->deduplicator.take_held_up();
+}
+
+void Enqueuer::note(const MessageView& m, Position p) {
+  if (indexes_->delayed) indexes_->delayed->note(m, p);
+  indexes_->deduplicator.note(m, p);
+}
+
+void Enqueuer::note_run(const PublishBatch& batch, std::span<const RecordRef> records,
+                        Position first) {
+  for (std::size_t i = 0; i < records.size(); ++i)
+    note(MessageView(batch.block->data() + records[i].offset), first + i);
+  if (indexes_->delayed) indexes_->delayed->added_from(first);
+}
+
+bool Enqueuer::read_some(LiveSource& source) {
+  return indexes_->reader.read(source, [this](const MessageView& m, Position p) { note(m, p); });
+}
+
+}  // namespace warren::broker

@@ -1,0 +1,63 @@
+#pragma once
+// Takes published messages into a queue: leaves out duplicates, asks the length limits, and appends
+// the rest to the ledger. Owned by the queue's Dispatcher.
+
+#include <memory>
+#include <span>
+#include <vector>
+
+#include "node/queues/queue/backlog_reader.h"
+#include "node/queues/queue/consumers.h"
+#include "node/queues/queue/deduplicator.h"
+#include "node/queues/queue/delay_schedule.h"
+#include "node/queues/queue/departures.h"
+#include "node/queues/queue/queue_state.h"
+
+namespace warren::broker {
+
+class Enqueuer {
+ public:
+  Enqueuer(QueueState& state, Departures& departures, DeadLetterSender& dead_letters);
+
+  /// Takes the records that the limits admit, and rejects the others in the batch. Returns the log
+  /// index to wait for, 0 = none. `awaited`: a consumer or a basic.get waits for a message.
+  LogIndex publish(PublishBatch& batch, std::span<const RecordRef> records,
+                   const Consumers& consumers, bool awaited);
+  /// True when it is not known yet whether these records are duplicates. They are kept until
+  /// take_held_up() returns them.
+  bool holds_up(PublishBatch& batch, std::span<const RecordRef> records);
+  /// Returns nothing while keys are still being read, unless `all` is set.
+  std::vector<HeldUpPublish> take_held_up(bool all);
+
+  /// The queue has messages from a log: their due times and keys have to be read.
+  void begin_reading() {
+    if (indexes_) indexes_->reader.begin();
+  }
+  /// Reads a bounded number of them. Returns true when all are known.
+  bool read_backlog(LiveSource& source) {
+    return !indexes_ || indexes_->reader.done() || read_some(source);
+  }
+  /// Null unless the queue belongs to an exchange that holds messages back.
+  DelaySchedule* delayed() const { return indexes_ ? indexes_->delayed.get() : nullptr; }
+
+ private:
+  /// The parts that only a queue which delays or deduplicates has.
+  struct Indexes {
+    explicit Indexes(QueueState& state) : reader(state), deduplicator(state) {}
+    BacklogReader reader;
+    Deduplicator deduplicator;
+    std::unique_ptr<DelaySchedule> delayed;
+  };
+
+  bool came_again(const PublishBatch& batch, std::span<const RecordRef> records) const;
+  LogIndex as_safe_as_all();
+  void note(const MessageView& m, Position p);
+  void note_run(const PublishBatch& batch, std::span<const RecordRef> records, Position first);
+  bool read_some(LiveSource& source);
+
+  QueueState& state_;
+  Departures& departures_;
+  std::unique_ptr<Indexes> indexes_;
+};
+
+}  // namespace warren::broker

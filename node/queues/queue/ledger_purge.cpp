@@ -1,0 +1,48 @@
+// A purge in the ledger: one record removes the messages, and their runs go in many turns.
+#include <algorithm>
+
+#include "node/queues/queue/ledger.h"
+
+namespace warren::broker {
+
+void Ledger::purge(const std::vector<Range>& stay, const Tally& logged) {
+  if (logged_.count == logged.count) return;
+  if (!copy_) {
+    // A journal holds more between them, which a recovery has dropped: discard() names what goes.
+    removed_bytes_ += logged_.bytes - logged.bytes;
+    logged_.bytes = logged.bytes;
+    return;
+  }
+  flush_counted();
+  flush_removed();
+  std::vector<Range> purged;
+  Position from = runs_.at(runs_.front_id()).first;
+  for (const Range& range : stay) {
+    if (from < range.first) purged.push_back({from, range.first});
+    from = range.end;
+  }
+  if (from < next_) purged.push_back({from, next_});
+  for (const Range& range : purged) repeats_.gone(range.first, range.end);
+  std::string head =
+      codec::encode_remove(codec::Gone::purged, logged_.bytes - logged.bytes, purged);
+  log_bytes_ += head.size();
+  last_index_ = log_->append_lazy(std::move(head));
+  copy_->purged += logged_.count - logged.count;
+  logged_ = logged;
+}
+
+Position Ledger::discard(Range range, std::size_t& left) {
+  if (copy_ && !copy_->unlogged) return range.end;
+  for (; range.first < range.end && left > 0; --left) {
+    const std::uint64_t id = runs_.find(range.first, hint_);
+    if (!runs_.valid(id) || runs_.at(id).first >= range.end) return range.end;
+    hint_ = id;
+    const Run& run = runs_.at(id);
+    const Position first = std::max<Position>(range.first, run.first);
+    range.first = std::min<Position>(range.end, run.end());
+    if (!run.dead() && !(copy_ && run.logged())) gone(id, first, range.first - first, 0);
+  }
+  return range.first;
+}
+
+}  // namespace warren::broker

@@ -1,0 +1,78 @@
+#pragma once
+// The state that the parts of a queue share: the ready messages, their sums, and the current turn.
+// Owned by the queue's Dispatcher.
+
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <vector>
+
+#include "node/queues/queue/held.h"
+#include "node/queues/queue/ledger.h"
+#include "node/queues/queue/queue_api.h"
+#include "node/queues/queue/ready_index.h"
+#include "node/queues/queue/retry_delays.h"
+
+namespace warren::broker {
+
+/// The time of an event that is not going to happen.
+inline constexpr Millis kNeverDue = INT64_MAX;
+
+struct QueueState {
+  /// The number of messages that are dropped or dead-lettered in one turn; then other queues run.
+  static constexpr std::uint32_t kDeparturesPerPump = 4096;
+
+  QueueState(const metadata::QueueDef& def, const KeptSettings& kept_settings,
+             QueueHost& queue_host, Ledger& queue_ledger, QueueEndpoint& endpoint);
+
+  /// Adds the records to the ledger as one run, and makes them ready. `last`: no later run of the
+  /// batch is logged. Returns the log index to wait for, 0 = none.
+  LogIndex add_run(PublishBatch& batch, std::span<const RecordRef> records, bool has_consumers,
+                   bool last);
+  /// Removes a message that is neither ready nor held any more from the ledger.
+  void take_out(const Held& held) {
+    if (held.persistent) persistent.sub(1, held.body_bytes);
+    ledger.remove(held.position, held.body_bytes);
+  }
+  Held held_of(const MessageView& m, Position p, unsigned level, bool logged) const {
+    Held held{};
+    held.position = p;
+    held.level = level;
+    held.body_bytes = static_cast<std::uint32_t>(m.body_size());
+    held.logged = logged;
+    held.persistent = logged && (m.persistent() || all_kept);
+    return held;
+  }
+  QueueCounters& counters() {
+    if (!counted) counted = std::make_unique<QueueCounters>();
+    return *counted;
+  }
+
+  const KeptSettings& settings;
+  QueueHost& host;
+  Ledger& ledger;
+  QueueEndpoint& queue;
+  bool quorum : 1;
+  bool auto_delete : 1;
+  bool all_kept : 1;  ///< a logged message survives, also when it was published as transient
+  bool paused : 1;
+  bool leads : 1 {false};  ///< the queue was taken over from a copy's ledger
+  bool had_consumer : 1 {false};
+  bool wants_pump : 1 {false};
+  bool waits : 1 {false};         ///< for a body or for durability; Dispatcher::on_progress ends it
+  bool had_its_turn : 1 {false};  ///< the last pump stopped at a bound
+  std::uint8_t top_level;         ///< the highest priority level
+  std::uint32_t departed{0};      ///< messages that left unconsumed in this turn
+  Millis now_wall{0};             ///< of this turn
+  Millis now_steady{0};
+
+  ReadyIndex ready;
+  RetryDelays retries;
+  std::vector<Cursor> cursors;   ///< one per level
+  Cursor side;                   ///< for messages that are not at a head
+  std::uint64_t ready_bytes{0};  ///< the bodies in `ready` and in `retries`
+  Tally persistent;
+  std::unique_ptr<QueueCounters> counted;  ///< null: nothing has happened
+};
+
+}  // namespace warren::broker

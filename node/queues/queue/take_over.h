@@ -1,0 +1,53 @@
+#pragma once
+// Puts the messages of a log in their places: after a start, or when this member becomes the
+// leader.
+
+#include <cstddef>
+#include <functional>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "node/queues/queue/dead_letter_sender.h"
+#include "node/queues/queue/queue_state.h"
+
+namespace warren::broker {
+
+/// Makes the live messages of a recovered log ready, except those that still wait for a retry.
+void restore_messages(QueueState& state, const IntervalSet& live);
+
+/// Does the same for a copy's ledger, in bounded steps, while clients hold some of the messages.
+/// Owned by the Queue until the last step.
+class TakeOver {
+ public:
+  /// The calls that give a delivery of the former leader back to its holder.
+  struct Holders {
+    std::function<void(HolderId, const Held&)> hold;
+    std::function<void(HolderId, std::span<const Position>)> acknowledge;
+  };
+
+  TakeOver(std::vector<Holding> holdings, const Subscribers& subscribers)
+      : holdings_(std::move(holdings)), subscribers_(subscribers) {}
+
+  const Subscribers& subscribers() const { return subscribers_; }
+  bool begun() const { return begun_; }
+  /// Returns true when every message has its place.
+  bool step(QueueState& state, DeadLetterSender& dead_letters, const Holders& holders);
+  /// The holders in [first, end) are gone.
+  void forget(HolderId first, HolderId end);
+
+ private:
+  static constexpr std::size_t kStep = 4096;  ///< holdings, or stretches of messages: a millisecond
+
+  void hold_again(QueueState& state, const Holding& holding, const Holders& holders);
+
+  std::vector<Holding> holdings_;
+  Subscribers subscribers_;
+  bool begun_{false};
+  std::size_t looked_at_{0};  ///< of the holdings
+  IntervalSet not_ready_;     ///< held, dying, or waiting for a retry
+  Position returned_{0};      ///< the returned messages up to here have their places
+  Position next_{0};          ///< from here on nothing is ready yet
+};
+
+}  // namespace warren::broker
