@@ -1,12 +1,9 @@
 #include "node/broker/attribution.h"
 
-#include <algorithm>
-#include <iterator>
 #include <utility>
 #include <variant>
 
 #include "node/broker/command_lines.h"
-#include "node/broker/session.h"
 
 namespace warren::broker {
 
@@ -39,45 +36,8 @@ void Attribution::end(const Result<void>& result) {
   }
 }
 
-/// The commands go in batches, so that no turn makes the lines of a whole import.
-void Broker::apply_all(std::vector<metadata::Command> commands,
-                       std::function<void(Result<void>)> done, const Actor& actor) {
-  if (commands.empty()) return done({});
-  if (auto room = check_limits(commands); !room) return done(std::move(room));
-  options_.access.restrictions.add_default_limits(commands, catalogue_, access_.patterns());
-  add_delays(commands);
-  struct Batches : std::enable_shared_from_this<Batches> {
-    Broker* broker{nullptr};
-    Actor actor;
-    std::vector<metadata::Command> commands;
-    std::function<void(Result<void>)> done;
-
-    void go_on(std::size_t from) {
-      constexpr std::size_t kBatch = 128;
-      const auto rest = std::span(commands).subspan(from);
-      const auto part = rest.first(std::min(kBatch, rest.size()));
-      const auto attribution = Attribution::begin(*broker, actor, part);
-      broker->apply_rest(
-          std::make_shared<std::vector<metadata::Command>>(std::make_move_iterator(part.begin()),
-                                                           std::make_move_iterator(part.end())),
-          0,
-          [self = shared_from_this(), attribution, next = from + part.size()](Result<void> result) {
-            if (attribution) attribution->end(result);
-            if (!result || next == self->commands.size()) return self->done(std::move(result));
-            self->go_on(next);
-          });
-    }
-  };
-  const auto batches = std::make_shared<Batches>();
-  batches->broker = this;
-  batches->actor = actor;
-  batches->commands = std::move(commands);
-  batches->done = std::move(done);
-  batches->go_on(0);
-}
-
-Actor actor_of(const Session& session) {
-  return {session.user(), session.peer().peer_host, "amqp", session.name()};
+Actor actor_of(const Client& client) {
+  return {client.user(), client.peer().peer_host, client.protocol().via, client.name()};
 }
 
 void apply_as(Broker& broker, const Actor& actor, const metadata::Command& command,

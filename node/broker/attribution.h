@@ -36,7 +36,7 @@ class Attribution {
   std::vector<Entry> entries_;
 };
 
-Actor actor_of(const Session& session);
+Actor actor_of(const Client& client);
 
 /// Broker::apply in the actor's name.
 void apply_as(Broker& broker, const Actor& actor, const metadata::Command& command,

@@ -30,7 +30,7 @@ void BodyTurns::look(std::uint64_t excess, std::uint64_t most) {
     turn_ = next->first;
 }
 
-bool BodyTurns::may_send(std::uint64_t session, const amqp::HalfReceived& half,
+bool BodyTurns::may_send(std::uint64_t session, const PartialMessages& half,
                          std::uint64_t received) {
   Client& client = clients_[session];
   if (turn_ == session) unfreed_ += received - client.received;

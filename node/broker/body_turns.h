@@ -6,9 +6,14 @@
 #include <cstdint>
 #include <map>
 
-#include "node/wire/amqp091/connection.h"
-
 namespace warren::broker {
+
+/// What has come of a client's messages that are not whole.
+struct PartialMessages {
+  std::uint64_t messages{0};
+  std::uint64_t bytes{0};
+  std::uint64_t least_left{0};  ///< of the one that lacks least
+};
 
 /// Invariant: no more came in turns, and may still be in memory, than one largest message.
 /// Owner: the broker's thread.
@@ -18,9 +23,9 @@ class BodyTurns {
   /// where that helps. `most`: bytes of the largest message that there may be.
   void look(std::uint64_t excess, std::uint64_t most);
   /// Whether the client may send on. `received`: all bytes that ever came from it.
-  bool may_send(std::uint64_t session, const amqp::HalfReceived& half, std::uint64_t received);
+  bool may_send(std::uint64_t session, const PartialMessages& half, std::uint64_t received);
   /// It has a part of a message here, and sends nothing.
-  void note(std::uint64_t session, const amqp::HalfReceived& half) {
+  void note(std::uint64_t session, const PartialMessages& half) {
     clients_[session].here = half.bytes;
   }
   /// It had the turn and did not use it: others come first.

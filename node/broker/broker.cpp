@@ -1,22 +1,16 @@
 #include "node/broker/broker.h"
 
-#include "node/broker/rights.h"
 #include "base/bytes.h"
+#include "cluster/metadata/equivalence.h"
 #include "node/message/properties.h"
-#include "node/broker/channel.h"
+#include "node/broker/attribution.h"
 #include "node/broker/definitions/admission.h"
-#include "node/broker/session.h"
 
 #include <algorithm>
 #include <array>
+#include <iterator>
 
 namespace warren::broker {
-
-namespace {
-
-constexpr std::size_t kReviewsAtOnce = 64;  // sessions; each may have some thousand consumers
-
-}  // namespace
 
 Broker::Broker(BrokerEnv& env, BrokerOptions options)
     : env_(env),
@@ -50,6 +44,11 @@ struct Counted {
 };
 
 }  // namespace
+
+bool binding_exists(const metadata::Catalogue& catalogue, const metadata::BindingDef& def) {
+  const auto* vhost = catalogue.find_vhost(def.vhost);
+  return vhost != nullptr && vhost->bindings.contains(metadata::binding_key(metadata::normalised(def)));
+}
 
 /// QUE-33, EXC-23: what is new must have room; what exists may always be declared again.
 Result<void> Broker::check_limits(std::span<const metadata::Command> commands) const {
@@ -115,6 +114,43 @@ void Broker::apply_all(std::vector<metadata::Command> commands, std::function<vo
   options_.access.restrictions.add_default_limits(commands, catalogue_, access_.patterns());
   add_delays(commands);
   apply_rest(std::make_shared<std::vector<metadata::Command>>(std::move(commands)), 0, std::move(done));
+}
+
+/// The commands go in batches, so that no turn makes the lines of a whole import.
+void Broker::apply_all(std::vector<metadata::Command> commands,
+                       std::function<void(Result<void>)> done, const Actor& actor) {
+  if (commands.empty()) return done({});
+  if (auto room = check_limits(commands); !room) return done(std::move(room));
+  options_.access.restrictions.add_default_limits(commands, catalogue_, access_.patterns());
+  add_delays(commands);
+  struct Batches : std::enable_shared_from_this<Batches> {
+    Broker* broker{nullptr};
+    Actor actor;
+    std::vector<metadata::Command> commands;
+    std::function<void(Result<void>)> done;
+
+    void go_on(std::size_t from) {
+      constexpr std::size_t kBatch = 128;
+      const auto rest = std::span(commands).subspan(from);
+      const auto part = rest.first(std::min(kBatch, rest.size()));
+      const auto attribution = Attribution::begin(*broker, actor, part);
+      broker->apply_rest(
+          std::make_shared<std::vector<metadata::Command>>(std::make_move_iterator(part.begin()),
+                                                           std::make_move_iterator(part.end())),
+          0,
+          [self = shared_from_this(), attribution, next = from + part.size()](Result<void> result) {
+            if (attribution) attribution->end(result);
+            if (!result || next == self->commands.size()) return self->done(std::move(result));
+            self->go_on(next);
+          });
+    }
+  };
+  const auto batches = std::make_shared<Batches>();
+  batches->broker = this;
+  batches->actor = actor;
+  batches->commands = std::move(commands);
+  batches->done = std::move(done);
+  batches->go_on(0);
 }
 
 /// A long list goes in pieces: carrying out one entry of the log must not hold everybody up.
@@ -211,73 +247,7 @@ std::uint64_t Broker::random_below(std::uint64_t bound) {
   return bound == 0 ? 0 : load_be<std::uint64_t>(raw.data()) % bound;
 }
 
-// ---- sessions -----------------------------------------------------------------------------------
-
-std::uint64_t Broker::add_session(Session& session) {
-  const std::uint64_t id = next_session_++;
-  sessions_.emplace(id, &session);
-  ++totals.connections_created;
-  return id;
-}
-
-void Broker::remove_session(Session& session) {
-  sessions_.erase(session.id());
-  alarms_.bodies().forget(session.id());
-  ++totals.connections_closed;
-}
-
-void Broker::connection_opened(Session& session) { events_.connection(session, true); }
-
-void Broker::connection_closed(Session& session) { events_.connection(session, false); }
-
-std::optional<std::string> Broker::connection_refused(const VhostRuntime& vhost,
-                                                      const std::string& user) {
-  if (options_.max_connections != 0 && sessions_.size() > options_.max_connections)
-    return "connection refused: node connection limit (" + std::to_string(options_.max_connections) +
-           ") is reached";
-  const std::uint64_t there = vhost.connections + env_.used_elsewhere("vhosts", vhost.name);
-  if (auto ok = access_.check_vhost_connections(user, vhost.name, there); !ok)
-    return ok.error().text;
-  const auto* limited = catalogue_.find_user(user);
-  if (limited == nullptr || limited->limits.empty()) return std::nullopt;  // nothing to count for
-  const std::uint64_t elsewhere = env_.used_elsewhere("users", user);
-  const auto open = std::count_if(sessions_.begin(), sessions_.end(), [&](const auto& s) {
-    return s.second->user() == user &&
-           s.second->connection().state() == amqp::ConnectionState::running;
-  });
-  if (auto ok = access_.check_user_connections(user, static_cast<std::uint64_t>(open) + elsewhere); !ok)
-    return ok.error().text;
-  return std::nullopt;
-}
-
-std::optional<std::string> Broker::channel_refused(const Session& session) {
-  if (options_.channel_max_per_node != 0 && channel_count_ >= options_.channel_max_per_node)
-    return "number of channels opened on node '" + options_.node_name +
-           "' has reached the maximum allowed limit of (" +
-           std::to_string(options_.channel_max_per_node) + ")";
-  const auto* user = catalogue_.find_user(session.user());
-  if (user == nullptr || user->limits.empty()) return std::nullopt;
-  std::uint64_t open = env_.used_elsewhere("channels", session.user());
-  for (const auto& [id, other] : sessions_)
-    if (other->user() == session.user()) open += other->connection().channel_count();
-  if (auto ok = access_.check_user_channels(session.user(), open); !ok) return ok.error().text;
-  return std::nullopt;
-}
-
-bool Broker::delete_exclusive_queues(std::uint64_t connection, std::function<void()> done) {
-  auto owned = exclusive_.extract(connection);
-  if (owned.empty() || owned.mapped().empty()) return false;
-  struct Answer {
-    bool came{false}, late{false};
-  };
-  auto answer = std::make_shared<Answer>();
-  queue_deleter_.end({owned.mapped().begin(), owned.mapped().end()}, [answer, done = std::move(done)] {
-    answer->came = true;
-    if (answer->late) done();
-  });
-  answer->late = true;
-  return !answer->came;
-}
+// ---- deleting queues, alarms --------------------------------------------------------------------
 
 void Broker::delete_queue(const std::shared_ptr<QueueEndpoint>& queue, DeleteIf condition, QueueDeleter::Done done) {
   const auto& def = queue->def();
@@ -307,114 +277,43 @@ void Broker::delete_queue(const std::shared_ptr<QueueEndpoint>& queue, DeleteIf 
   });
 }
 
-void Broker::review_users() {
-  for (std::size_t n = std::min(kReviewsAtOnce, reviews_.size()); n > 0; --n) {
-    const auto [id, deleted] = *reviews_.begin();
-    reviews_.erase(reviews_.begin());
-    const auto found = sessions_.find(id);
-    if (found == sessions_.end()) continue;
-    Session& session = *found->second;
-    if (deleted)
-      session.close(amqp::ReplyCode::connection_forced, "user '" + session.user() + "' was deleted");
-    else
-      session.recheck();
-  }
-  if (!reviews_.empty()) env_.want_turn();
-}
-
-void Broker::touch(Session& session) {
-  if (session.touched) return;
-  session.touched = true;
-  touched_.push_back(session.id());
-  env_.want_turn();
-}
-
 void Broker::alarms_changed() {
-  std::vector<Session*> all;
-  for (auto& [id, session] : sessions_) all.push_back(session);
-  for (Session* session : all) session->alarm_changed();
+  clients_.alarms_changed();
   tell_alarms();
-}
-
-void Broker::check_flow() {
-  queues_.release_departures();
-  const std::uint64_t waiting = queues_.waiting_bytes(), most = options_.queue.flow_bytes;
-  if (!flow_closed_) {
-    flow_closed_ = waiting > most;
-    return;
-  }
-  if (waiting > most / 2) return;
-  flow_closed_ = false;
-  std::vector<Session*> held;
-  for (auto& [id, session] : sessions_)
-    if (session->connection().gate() == amqp::PublishGate::flow) held.push_back(session);
-  for (Session* session : held) session->gate_changed();
-}
-
-bool Broker::takes_publish(Session& session) {
-  constexpr std::size_t kCopiesPerTurn = 32'768;  // some ten milliseconds
-  if (copies_ < kCopiesPerTurn) return true;
-  // Who got nothing in this turn comes first in the next.
-  if (!std::exchange(session.waits_for_turn, true))
-    (session.published_in == turn_ ? next_turn_last_ : next_turn_).push_back(session.id());
-  env_.want_turn();
-  return false;
-}
-
-void Broker::begin_turn() {
-  ++turn_;
-  copies_ = 0;
-  // Few are enough to fill a turn, and each that is woken in vain costs something.
-  constexpr std::size_t kAtOnce = 16;
-  next_turn_.insert(next_turn_.end(), next_turn_last_.begin(), next_turn_last_.end());
-  next_turn_last_.clear();
-  const std::size_t count = std::min(kAtOnce, next_turn_.size());
-  const std::vector<std::uint64_t> now(next_turn_.begin(), next_turn_.begin() + static_cast<std::ptrdiff_t>(count));
-  next_turn_.erase(next_turn_.begin(), next_turn_.begin() + static_cast<std::ptrdiff_t>(count));
-  for (const std::uint64_t id : now) {
-    const auto found = sessions_.find(id);
-    if (found == sessions_.end()) continue;
-    found->second->waits_for_turn = false;
-    found->second->gate_changed();
-  }
-  if (!next_turn_.empty()) env_.want_turn();
 }
 
 // ---- the loop -----------------------------------------------------------------------------------
 
+void Broker::check_flow() {
+  queues_.release_departures();
+  flow_.check();
+}
+
 void Broker::end_turn() {
-  std::vector<std::uint64_t> sessions;
   // A backlog and a fast consumer could keep this going: others get their turn in between.
   constexpr int kRounds = 16;
   queues_.begin_pumps();
   if (pipes_due_) pipes_.pump();
-  if (!reviews_.empty()) review_users();
+  clients_.review_users();
   queues_.go_on();
-  for (int round = 0; queues_.wants_pump() || !touched_.empty(); ++round) {
+  for (int round = 0; queues_.wants_pump() || clients_.any_touched(); ++round) {
     if (round == kRounds) {
       env_.want_turn();
       break;
     }
     queues_.pump();
     if (queues_.wants_pump()) continue;
-    sessions.swap(touched_);
-    for (const std::uint64_t id : sessions) {
-      auto found = sessions_.find(id);
-      if (found == sessions_.end()) continue;
-      found->second->touched = false;
-      found->second->flush();
-    }
-    sessions.clear();
+    clients_.flush_touched();
   }
   if (std::exchange(pipes_due_, false)) pipes_.flush();
   check_flow();
-  if (queues_.take_leader_found()) release_publishers();
-  begin_turn();
+  if (queues_.take_leader_found()) flow_.release_publishers();
+  flow_.begin_turn();
 }
 
 void Broker::tick() {
   queues_.tick();
-  release_publishers();
+  flow_.release_publishers();
   make_missing_delays();
 }
 

@@ -8,9 +8,11 @@
 #include "cluster/metadata/walk.h"
 #include "node/access/access.h"
 #include "node/broker/alarms.h"
+#include "node/broker/client_table.h"
 #include "node/broker/queue_deleter.h"
 #include "node/broker/events.h"
 #include "node/broker/failovers.h"
+#include "node/broker/flow_control.h"
 #include "node/broker/login_counts.h"
 #include "node/broker/message_counts.h"
 #include "node/queues/pipe/pipes.h"
@@ -31,9 +33,6 @@
 #include <vector>
 
 namespace warren::broker {
-
-class Session;
-class Channel;
 
 /// What the broker needs from the node it runs in. Owner: the shard's thread.
 class BrokerEnv : public Clock {
@@ -100,7 +99,7 @@ struct BrokerOptions {
 };
 
 /// Names and routing of one virtual host at run time.
-struct VhostRuntime {
+struct VhostRuntime : std::enable_shared_from_this<VhostRuntime> {
   explicit VhostRuntime(routing::RouterHooks hooks) : router(std::move(hooks)) {}
   std::string name;
   routing::VhostRouter router;
@@ -112,6 +111,8 @@ struct VhostRuntime {
   std::map<std::string, std::shared_ptr<ExchangeCounts>, std::less<>> exchanges;  ///< those that were published to
   std::shared_ptr<ExchangeCounts> exchange_counts(std::string_view name);
 };
+
+bool binding_exists(const metadata::Catalogue& catalogue, const metadata::BindingDef& def);
 
 /// Owner: one thread. Sessions and queues call in; nothing here blocks.
 /// Invariants: 1. every effect of a command has been carried out before its `done` is called;
@@ -131,7 +132,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   void apply(const metadata::Command& command, std::function<void(Result<void>)> done);
   /// Proposes several; one answer, as `apply`. Stops at the first error; what was before it stays.
   void apply_all(std::vector<metadata::Command> commands, std::function<void(Result<void>)> done);
-  /// The same in the actor's name, which events and the audit log give (attribution.cpp).
+  /// The same in the actor's name, which events and the audit log give.
   void apply_all(std::vector<metadata::Command> commands, std::function<void(Result<void>)> done, const Actor& actor);
   /// `done` when everything given to logs so far is durable.
   void when_durable(std::function<void()> done) { env_.stores().when_durable(std::move(done)); }
@@ -183,33 +184,16 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   std::size_t publish_internal(VhostRuntime& vhost, std::string_view exchange,
                                std::span<const std::string> keys, std::string_view props,
                                std::string_view body, std::shared_ptr<Publisher> publisher = {});
-  /// Firehose copies (OBS-02) of a publish and of a delivery; only while the vhost is traced.
-  void trace_publish(VhostRuntime& vhost, Session& session, std::uint16_t channel,
-                     MessageView message, const std::vector<std::string>& queues);
-  void trace_delivery(VhostRuntime& vhost, Session& session, std::uint16_t channel,
-                      const metadata::QueueDef& queue, const Delivery& delivery);
   HolderId next_holder() { return next_holder_++; }
   ReplyRegistry& replies() { return replies_; }
   std::string random_name(std::string_view prefix);
   std::uint64_t random_below(std::uint64_t bound);
 
-  // ---- sessions ----
-  std::uint64_t add_session(Session& session);
-  void remove_session(Session& session);
-  const std::map<std::uint64_t, Session*>& sessions() const { return sessions_; }
-  /// Hooks of a session's life, for events and limits.
-  void connection_opened(Session& session);
-  void connection_closed(Session& session);
-  /// Why one more connection or channel is refused (CON-16, CON-18); nothing = it is not.
-  std::optional<std::string> connection_refused(const VhostRuntime& vhost, const std::string& user);
-  std::optional<std::string> channel_refused(const Session& session);
-  /// False: nothing to do. Else `done` comes once, when they are gone (or cannot be deleted now; then
-  /// that is tried again until they are).
-  bool delete_exclusive_queues(std::uint64_t connection, std::function<void()> done);
-  std::uint64_t channel_count() const { return channel_count_; }
-  void count_channel(int by) { channel_count_ += static_cast<std::uint64_t>(by); }
-  /// Wants a flush of its confirms and output at the end of the turn.
-  void touch(Session& session);
+  // ---- clients ----
+  ClientTable& clients() { return clients_; }
+  const ClientTable& clients() const { return clients_; }
+  const std::map<std::uint64_t, Client*>& sessions() const { return clients_.all(); }
+  FlowControl& flow() { return flow_; }
 
   /// Queues and channels of other nodes; its inputs come from the owner.
   pipe::Pipes& pipes() { return pipes_; }
@@ -221,18 +205,6 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   void alarms_changed();
   /// What a channel remembers of who may publish where is over.
   void rights_changed() { ++epoch_; }
-  bool flow_closed() const { return flow_closed_; }
-  /// A publisher put one message into so many queues. A turn takes only so many: with a wide fan-out a few
-  /// packets are millions of copies, and every other client would wait for them.
-  void count_copies(std::size_t queues) { copies_ += queues; }
-  std::uint64_t turn() const { return turn_; }
-  /// False when this turn has taken enough: the session's gate is then told of the next one.
-  bool takes_publish(Session& session);
-  /// The session published to that queue. It alone waits while too much is unanswered by the queue's node, or waits
-  /// for a leader: one slow cable or one queue without a majority must not hold who publishes elsewhere (CLU-28).
-  void published_to(Session& session, const QueueEndpoint& queue);
-  /// Has the session something to wait for still?
-  bool waits_for_answers(const Session& session) const;
 
   // ---- the loop ----
   /// Pumps queues and flushes sessions until nothing is left to do. Once per loop turn.
@@ -244,8 +216,6 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   Millis next_timer() const;
   /// Journal progress: publishers held back may go on.
   void check_flow();
-  /// Room for copies again: those that wait for it go on.
-  void begin_turn();
 
   Millis wall_ms() const { return env_.wall_ms(); }
   Millis steady_ms() const { return env_.steady_ms(); }
@@ -264,8 +234,6 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   Totals totals;
 
  private:
-  /// Those that wait_for_answers() no longer go on.
-  void release_publishers();
   Result<void> check_limits(std::span<const metadata::Command> commands) const;
   Result<metadata::Applied> change(const metadata::Command& command, bool tell, bool own);
   // ---- queues that need no agreement (connection_queues.cpp) ----
@@ -311,8 +279,6 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
     queue_deleter_.end_if(uid, condition, std::move(done));
   }
   void carry_out(const std::vector<metadata::Effect>& effects, bool tell);
-  /// A few of those whose user changed: their connections end, or their consumers are looked at again.
-  void review_users();
   void on(const metadata::VhostPut& effect);
   void on(const metadata::VhostDeleted& effect);
   void on(const metadata::ExchangePut& effect);
@@ -339,29 +305,21 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   access::Access access_;
   mutable PolicyIndex policies_;
   mutable std::map<metadata::QueueUid, AppliedPolicies> applied_;  // a cache: right for this epoch
-  std::map<std::string, std::unique_ptr<VhostRuntime>, std::less<>> vhosts_;
+  std::map<std::string, std::shared_ptr<VhostRuntime>, std::less<>> vhosts_;
   void add_delays(std::vector<metadata::Command>& commands) const;
   void make_missing_delays();
   bool delays_missing_{true};  // maybe
   std::array<std::uint64_t, 2> key_seeds_{};  // nobody can make two messages look equal
   bool delays_known_{false};   // queues have settings that need the feature flag
   Queues queues_;
-  std::map<std::uint64_t, std::set<metadata::QueueUid>> exclusive_;  // by owner connection
-  std::map<std::uint64_t, Session*> sessions_;
+  ClientTable clients_{*this};
+  FlowControl flow_{*this};
   std::function<void()> members_hook_;
   std::function<void()> parameters_hook_;
-  std::uint64_t next_session_{1};
-  std::uint64_t channel_count_{0};
   HolderId next_holder_{1};
   std::uint64_t epoch_{1};
   std::uint64_t policy_epoch_{1};
-  bool flow_closed_{false};
-  std::uint64_t turn_{1};
-  std::size_t copies_{0};  ///< in this turn
-  std::vector<std::uint64_t> next_turn_, next_turn_last_;  ///< sessions that wait; last: those that had their share
-  std::vector<std::uint64_t> held_publishers_;  // sessions that wait for answers
   bool booting_{false};
-  std::map<std::uint64_t, bool> reviews_;  // sessions whose user changed; true = was deleted
   ReplyRegistry replies_;
   Alarms alarms_;
   bool pipes_due_{false};
@@ -370,7 +328,6 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   LoginCounts logins_;
   Failovers failovers_;
   QueueDeleter queue_deleter_{*this};
-  std::vector<std::uint64_t> touched_;
 };
 
 }  // namespace warren::broker

@@ -5,7 +5,6 @@
 #include "cluster/metadata/own.h"
 #include "node/broker/policies/policy.h"
 #include "node/broker/routing/holding.h"
-#include "node/broker/session.h"
 
 namespace warren::broker {
 
@@ -60,18 +59,14 @@ void Broker::on(const metadata::VhostPut& effect) {
   if (!runtime) {
     routing::RouterHooks hooks;
     hooks.random = [this](std::uint64_t bound) { return random_below(bound); };
-    runtime = std::make_unique<VhostRuntime>(std::move(hooks));
+    runtime = std::make_shared<VhostRuntime>(std::move(hooks));
     runtime->name = effect.name;
   }
   if (const auto* vhost = catalogue_.find_vhost(effect.name)) runtime->tracing = vhost->def.tracing;
 }
 
 void Broker::on(const metadata::VhostDeleted& effect) {
-  std::vector<Session*> users;
-  for (auto& [id, session] : sessions_)
-    if (session->vhost_name() == effect.name) users.push_back(session);
-  for (Session* session : users)
-    session->close(amqp::ReplyCode::connection_forced, "vhost '" + effect.name + "' is deleted");
+  clients_.vhost_deleted(effect.name);
   vhosts_.erase(effect.name);
   if (parameters_hook_) parameters_hook_();  // those of the vhost are gone
 }
@@ -97,12 +92,7 @@ void Broker::appear(const metadata::QueueDef& def) {
   if (!def.delays && (def.home == 0 || def.home == options_.self)) ++totals.queues_declared;
   if (VhostRuntime* vhost = this->vhost(def.vhost))
     def.delays ? vhost->router.set_delay(def.name, def.uid, def.arguments) : vhost->router.put_queue(def.name, def.uid);
-  if (!def.exclusive || !queues_.is_home(def)) return;
-  const auto owner = sessions_.find(def.owner_connection);
-  if (owner != sessions_.end() && !owner->second->over())
-    exclusive_[def.owner_connection].insert(def.uid);
-  else
-    queue_deleter_.end({def.uid});  // its connection went while the declare was under way
+  if (def.exclusive && queues_.is_home(def)) clients_.exclusive_queue_added(def);
 }
 
 void Broker::on(const metadata::QueueDeleted& effect) {
@@ -113,8 +103,7 @@ void Broker::on(const metadata::QueueDeleted& effect) {
   if (!def.delays && (def.home == 0 || def.home == options_.self)) ++totals.queues_deleted;
   applied_.erase(def.uid);
   queue_deleter_.gone(def.uid);
-  if (auto owner = exclusive_.find(def.owner_connection); def.exclusive && owner != exclusive_.end())
-    owner->second.erase(def.uid);
+  if (def.exclusive) clients_.exclusive_queue_deleted(def);
   queues_.drop(def);
 }
 
@@ -176,14 +165,10 @@ std::shared_ptr<ExchangeCounts> VhostRuntime::exchange_counts(std::string_view e
   return found->second;
 }
 
-/// Channels ask again before they publish. Who receives asks nobody, so its consumers are looked at. A token's rights are
-/// its own, whatever the catalogue has under that name.
+/// Channels ask again before they publish. Who receives asks nobody, so its consumers are looked at.
 void Broker::on(const metadata::UserChanged& effect) {
   ++epoch_;
-  const bool deleted = catalogue_.find_user(effect.name) == nullptr;
-  for (const auto& [id, session] : sessions_)
-    if (session->user() == effect.name && !session->who().token) reviews_[id] |= deleted;
-  if (!reviews_.empty()) env_.want_turn();
+  clients_.user_changed(effect.name);
 }
 
 void Broker::on(const metadata::ParametersChanged&) {

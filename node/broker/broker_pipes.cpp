@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "node/broker/broker.h"
-#include "node/broker/channel_deliveries.h"
 
 namespace warren::broker {
 
@@ -39,44 +38,12 @@ void Broker::want_pipe_turn() {
 }
 
 void Broker::deliver_reply(std::string_view token, MessageView message, const BlockRef& block) {
-  if (ChannelDeliveries* requester = replies_.find(token)) requester->deliver_reply(message, block);
+  if (ReplySink* requester = replies_.find(token)) requester->deliver_reply(message, block);
 }
 
 void Broker::window_opened() {
   check_flow();
-  release_publishers();
-}
-
-void Broker::release_publishers() {
-  for (const std::uint64_t id : std::exchange(held_publishers_, {})) {
-    const auto found = sessions_.find(id);
-    if (found == sessions_.end()) continue;
-    Session& session = *found->second;
-    if (waits_for_answers(session)) {
-      held_publishers_.push_back(id);
-      continue;
-    }
-    session.waits_for = session.waits_for_queue = 0;
-    session.gate_changed();
-  }
-}
-
-void Broker::published_to(Session& session, const QueueEndpoint& queue) {
-  const bool held = session.waits_for != 0 || session.waits_for_queue != 0;
-  const auto& def = queue.def();
-  const pipe::MemberId member = def.moves() ? queues_.leader_of(def.uid) : def.home;
-  if (def.moves() && queues_.holds_publishers(def.uid, queues_.share_bytes()))
-    session.waits_for_queue = def.uid;
-  else if (member != 0 && member != options_.self && pipes_.unanswered_bytes(member) > queues_.share_bytes())
-    session.waits_for = member;
-  else
-    return;
-  if (!held) held_publishers_.push_back(session.id());
-}
-
-bool Broker::waits_for_answers(const Session& session) const {
-  if (session.waits_for != 0 && pipes_.unanswered_bytes(session.waits_for) > queues_.share_bytes() / 2) return true;
-  return session.waits_for_queue != 0 && queues_.holds_publishers(session.waits_for_queue, queues_.share_bytes() / 2);
+  flow_.release_publishers();
 }
 
 void Broker::leader_changed(const metadata::QueueDef& def, std::uint64_t from, std::uint64_t to, std::uint64_t term, Millis pause) {

@@ -9,10 +9,7 @@ Channel::Channel(Session& session, std::uint16_t number)
     : calls_(session, number, [this](MethodId id, std::string_view arguments) {
         id == amqp::BasicPublish::kId ? on_publish(arguments) : on_method(id, arguments);
       }) {
-  Broker& broker = calls_.broker();
-  broker.count_channel(+1);
-  ++broker.totals.channels_created;
-  broker.events().channel(session, number, true);
+  calls_.broker().clients().channel_opened(session, number);
 }
 
 Channel::~Channel() { on_closed(); }
@@ -90,10 +87,7 @@ void Channel::on_turn_end() {
 void Channel::on_closed() {
   if (calls_.closed()) return;
   calls_.close();
-  Broker& broker = calls_.broker();
-  broker.count_channel(-1);
-  ++broker.totals.channels_closed;
-  broker.events().channel(calls_.session(), calls_.number(), false);
+  calls_.broker().clients().channel_closed(calls_.session(), calls_.number());
   publisher_.abandon();
   deliveries_.release();
 }
@@ -105,11 +99,12 @@ void Channel::flush_confirms() {
   if (!publisher_.transaction().end_commit()) publisher_.confirms().flush();
 }
 
-Channel::Info Channel::info() const {
+ChannelInfo Channel::info() const {
   const ChannelDeliveries::Info taken = deliveries_.info();
   const ChannelConfirms& confirms = publisher_.confirms();
   const ChannelTransaction& transaction = publisher_.transaction();
-  Info info{};
+  ChannelInfo info;
+  info.counts = calls_.counts();
   info.number = calls_.number();
   info.consumers = taken.consumers;
   info.unacked = taken.unacked;

@@ -36,18 +36,7 @@ class Channel final : public amqp::ChannelHandler {
   void check_timeouts(Millis now) { deliveries_.check_timeouts(now); }
   void recheck_permissions() { deliveries_.recheck_permissions(); }
 
-  struct Info {
-    std::uint16_t number;
-    std::size_t consumers, unacked, unconfirmed, uncommitted, acks_uncommitted;
-    std::size_t batches;      ///< handed to queues, kept for their confirms
-    std::size_t batch_bytes;  ///< memory of what is gathered and not handed to queues yet
-    std::uint32_t prefetch, global_prefetch;
-    bool confirm, transactional;
-    Millis unacked_since;     ///< the oldest delivery that waits for its acknowledgement; 0 = none (steady)
-  };
-  Info info() const;
-  const MessageCounts& counts() const { return calls_.counts(); }
-  std::string name() const { return calls_.name(); }
+  ChannelInfo info() const;
 
  private:
   void make(amqp::MethodId id, std::string_view arguments);

@@ -10,6 +10,7 @@
 #include "node/broker/broker.h"
 #include "node/broker/rights.h"
 #include "node/broker/session.h"
+#include "node/broker/trace.h"
 #include "node/wire/amqp091/connection.h"
 
 namespace warren::broker {
@@ -29,6 +30,7 @@ class ChannelCalls {
   std::string name() const;
   const std::string& vhost_name() const { return session_.vhost_name(); }
   Asker asker() const { return {session_.who(), session_.id()}; }
+  TracedClient traced() const { return {session_.name(), session_.user(), number_}; }
   const MessageCounts& counts() const { return counts_; }
 
   // ---- by the channel

@@ -107,8 +107,7 @@ void ChannelDeliveries::write_delivery(ChannelConsumer& consumer, const Delivery
   channel_.count(consumer.no_ack() ? &MessageCounts::deliver_no_ack : &MessageCounts::deliver);
   if (delivery.redelivered) channel_.count(&MessageCounts::redeliver);
   if (channel_.vhost().tracing) [[unlikely]]
-    channel_.broker().trace_delivery(channel_.vhost(), channel_.session(), channel_.number(),
-                                     consumer.queue()->def(), delivery);
+    trace_delivery(channel_.broker(), channel_.vhost(), channel_.traced(), consumer.queue()->def(), delivery);
   if (consumer.no_ack()) return;
   unacked_.push_back({delivery_tag, consumer.holder(), delivery.position, consumer.queue().get(),
                       channel_.broker().steady_ms(), consumer.shared_limit});
@@ -356,8 +355,7 @@ void ChannelDeliveries::on_get(std::string_view arguments) {
                  channel_.count(no_ack ? &MessageCounts::get_no_ack : &MessageCounts::get);
                  if (d.redelivered) channel_.count(&MessageCounts::redeliver);
                  if (channel_.vhost().tracing) [[unlikely]]
-                   channel_.broker().trace_delivery(channel_.vhost(), channel_.session(),
-                                                    channel_.number(), queue->def(), d);
+                   trace_delivery(channel_.broker(), channel_.vhost(), channel_.traced(), queue->def(), d);
                  if (!no_ack)
                    unacked_.push_back({ok.delivery_tag, get_holder_, d.position, queue.get(),
                                        channel_.broker().steady_ms(), false});

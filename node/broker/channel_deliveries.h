@@ -17,7 +17,7 @@
 namespace warren::broker {
 
 /// Owner: its channel. Invariant: unacked_ is sorted by delivery tag.
-class ChannelDeliveries {
+class ChannelDeliveries final : public ReplySink {
  public:
   ChannelDeliveries(ChannelCalls& channel, ChannelTopology& names);
 
@@ -50,7 +50,7 @@ class ChannelDeliveries {
   // ---- direct reply-to (channel_replies.cpp)
   /// "" when the channel has no consumer of replies.
   const std::string& reply_token() const { return reply_token_; }
-  void deliver_reply(MessageView message, const BlockRef& block);
+  void deliver_reply(MessageView message, const BlockRef& block) override;
 
   // ---- transactions (channel_settle.cpp)
   /// From here on settlements are kept until settle_kept() or forget_kept().

@@ -372,8 +372,7 @@ void ChannelPublisher::leave_out_deleted() {
 
 void ChannelPublisher::hand_over(const Route& route, std::uint32_t offset) {
   const RecordRef ref{batch_->count, offset};
-  channel_.broker().count_copies(route.targets.size());
-  channel_.session().published_in = channel_.broker().turn();
+  channel_.broker().flow().count_copies(channel_.session().flow, route.targets.size());
   if (route.counts) route.counts->add(route.targets.size());
   for (Target* t : route.targets) {
     if (!t->listed) {
@@ -397,9 +396,16 @@ void ChannelPublisher::hand_over(const Route& route, std::uint32_t offset) {
     batch_->reject(ref.number);
 }
 
+void ChannelPublisher::trace_publish(MessageView message, const Route& route) {
+  std::vector<std::string> queues;
+  for (const Target* t : route.targets)
+    if (!t->queue->def().delays) queues.push_back(t->queue->def().name);
+  broker::trace_publish(channel_.broker(), channel_.vhost(), channel_.traced(), message, queues);
+}
+
 /// False when the requester is known to be gone.
 bool ChannelPublisher::deliver_reply_to(const std::string& token, MessageView message) {
-  if (ChannelDeliveries* requester = channel_.broker().replies().find(token)) {
+  if (ReplySink* requester = channel_.broker().replies().find(token)) {
     requester->deliver_reply(message, batch_->block);
     return true;
   }
@@ -451,7 +457,7 @@ void ChannelPublisher::flush_batch() {
       batch->queue_types |= static_cast<std::uint8_t>(1U << static_cast<unsigned>(t->queue->def().type));
       t->queue->publish(*batch, t->records);
       if (!channel_.broker().queues().is_home(t->queue->def()))
-        channel_.broker().published_to(channel_.session(), *t->queue);
+        channel_.broker().flow().published_to(channel_.session(), *t->queue);
       t->records.clear();
     }
     dirty_.clear();

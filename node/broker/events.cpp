@@ -2,7 +2,7 @@
 
 #include "node/message/properties.h"
 #include "node/broker/command_lines.h"
-#include "node/broker/session.h"
+#include "node/broker/broker.h"
 
 #include <algorithm>
 #include <map>
@@ -52,16 +52,16 @@ FieldTable describe(const metadata::BindingDef& def) {
   return t;
 }
 
-FieldTable describe(const Session& session) {
+FieldTable describe(const Client& session) {
   const auto& peer = session.peer();
   FieldTable t = texts({{"name", session.name()}, {"user", session.user()}, {"vhost", session.vhost_name()},
-                        {"host", peer.host}, {"peer_host", peer.peer_host}, {"protocol", "{0,9,1}"},
+                        {"host", peer.host}, {"peer_host", peer.peer_host}, {"protocol", session.protocol().listed},
                         {"auth_mechanism", session.mechanism()},
                         {"user_provided_name", session.user_provided_name()}});
   t.set("port", FieldValue(static_cast<std::int32_t>(peer.port)));
   t.set("peer_port", FieldValue(static_cast<std::int32_t>(peer.peer_port)));
   t.set("ssl", FieldValue(peer.tls));
-  t.set("client_properties", FieldValue(session.connection().client_properties()));
+  t.set("client_properties", FieldValue(session.properties()));
   return t;
 }
 
@@ -218,31 +218,31 @@ void Events::of_effect(const metadata::Effect& effect, bool fresh) {
     emit("vhost.deleted", performed_by(author, texts({{"name", e->name}})));
 }
 
-void Events::connection(const Session& session, bool created) {
+void Events::connection(const Client& session, bool created) {
   if (on()) emit(created ? "connection.created" : "connection.closed", performed_by(session.user(), describe(session)));
 }
 
-void Events::channel(const Session& session, std::uint16_t number, bool created) {
+void Events::channel(const Client& session, std::uint16_t number, bool created) {
   if (!on()) return;
   FieldTable data = texts({{"connection", session.name()}, {"user", session.user()}, {"vhost", session.vhost_name()},
-                           {"name", session.name() + " (" + std::to_string(number) + ")"}});
+                           {"name", session.channel_name(number)}});
   data.set("number", FieldValue(static_cast<std::int32_t>(number)));
   emit(created ? "channel.created" : "channel.closed", performed_by(session.user(), std::move(data)));
 }
 
-void Events::consumer(const Session& session, std::uint16_t channel, const std::string& tag,
+void Events::consumer(const Client& session, std::uint16_t channel, const std::string& tag,
                       const metadata::QueueDef& queue, bool ack_required, bool created) {
   if (!on()) return;
   FieldTable data = texts({{"consumer_tag", tag}, {"queue", queue.name}, {"vhost", queue.vhost},
-                           {"channel", session.name() + " (" + std::to_string(channel) + ")"}});
+                           {"channel", session.channel_name(channel)}});
   data.set("ack_required", FieldValue(ack_required));
   emit(created ? "consumer.created" : "consumer.deleted", performed_by(session.user(), std::move(data)));
 }
 
-void Events::login(const Session& session, std::string_view user, bool success, std::string_view why) {
+void Events::login(const Client& session, std::string_view user, bool success, std::string_view why) {
   if (!on()) return;
   FieldTable data = texts({{"name", std::string(user)}, {"connection_name", session.name()},
-                           {"connection_type", "network"}, {"protocol", "{0,9,1}"},
+                           {"connection_type", "network"}, {"protocol", session.protocol().listed},
                            {"auth_mechanism", session.mechanism()}, {"peer_host", session.peer().peer_host}});
   if (!success) data.set("error", FieldValue(std::string(why)));
   emit(success ? "user.authentication.success" : "user.authentication.failure", std::move(data));

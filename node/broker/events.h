@@ -14,7 +14,7 @@
 namespace warren::broker {
 
 class Broker;
-class Session;
+class Client;
 struct VhostRuntime;
 
 inline constexpr std::string_view kEventExchange = "amq.rabbitmq.event";
@@ -46,11 +46,11 @@ class Events {
   Change of_command(const metadata::Command& command);
   void of_effect(const metadata::Effect& effect, bool fresh);
 
-  void connection(const Session& session, bool created);
-  void channel(const Session& session, std::uint16_t number, bool created);
-  void consumer(const Session& session, std::uint16_t channel, const std::string& tag,
+  void connection(const Client& session, bool created);
+  void channel(const Client& session, std::uint16_t number, bool created);
+  void consumer(const Client& session, std::uint16_t channel, const std::string& tag,
                 const metadata::QueueDef& queue, bool ack_required, bool created);
-  void login(const Session& session, std::string_view user, bool success, std::string_view why);
+  void login(const Client& session, std::string_view user, bool success, std::string_view why);
   void alarm(const std::string& node, const std::string& resource, bool set);
 
  private:

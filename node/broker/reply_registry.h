@@ -7,9 +7,16 @@
 #include <string>
 #include <string_view>
 
+#include "node/message/message.h"
+
 namespace warren::broker {
 
-class ChannelDeliveries;
+/// The consumer of a requester's replies.
+class ReplySink {
+ public:
+  virtual ~ReplySink() = default;
+  virtual void deliver_reply(MessageView message, const BlockRef& block) = 0;
+};
 
 inline constexpr std::string_view kReplyTo = "amq.rabbitmq.reply-to";
 inline constexpr std::string_view kReplyToPrefix = "amq.rabbitmq.reply-to.";
@@ -35,20 +42,20 @@ inline std::uint64_t reply_member(std::string_view token) {
 /// Owner: the broker's thread. A token is a whole queue name.
 class ReplyRegistry {
  public:
-  void add(std::string token, ChannelDeliveries& channel) {
+  void add(std::string token, ReplySink& channel) {
     channels_.emplace(std::move(token), &channel);
   }
   void remove(std::string_view token) {
     if (auto found = channels_.find(token); found != channels_.end()) channels_.erase(found);
   }
   /// Null when the requester is gone.
-  ChannelDeliveries* find(std::string_view token) const {
+  ReplySink* find(std::string_view token) const {
     auto found = channels_.find(token);
     return found == channels_.end() ? nullptr : found->second;
   }
 
  private:
-  std::map<std::string, ChannelDeliveries*, std::less<>> channels_;
+  std::map<std::string, ReplySink*, std::less<>> channels_;
 };
 
 }  // namespace warren::broker

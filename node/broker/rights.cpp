@@ -142,12 +142,6 @@ Result<std::shared_ptr<QueueEndpoint>> may_declare_queue(Broker& broker, const A
   return std::shared_ptr<QueueEndpoint>();
 }
 
-bool binding_exists(const metadata::Catalogue& catalogue, const metadata::BindingDef& def) {
-  const auto* vhost = catalogue.find_vhost(def.vhost);
-  return vhost != nullptr &&
-         vhost->bindings.contains(metadata::binding_key(metadata::normalised(def)));
-}
-
 Result<void> may_bind(Broker& broker, const Asker& asker, const metadata::BindingDef& def) {
   const bool repeats = broker.env().lacks_majority() && binding_exists(broker.catalogue(), def);
   if (auto ok = may_change_binding(broker, asker, def, repeats); !ok) return ok;

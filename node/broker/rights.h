@@ -30,7 +30,6 @@ Result<bool> may_declare_exchange(Broker& broker, const Asker& asker,
 Result<std::shared_ptr<QueueEndpoint>> may_declare_queue(Broker& broker, const Asker& asker,
                                                          metadata::QueueDef& def,
                                                          bool generated = false);
-bool binding_exists(const metadata::Catalogue& catalogue, const metadata::BindingDef& def);
 Result<void> may_bind(Broker& broker, const Asker& asker, const metadata::BindingDef& def);
 Result<void> may_unbind(Broker& broker, const Asker& asker, const metadata::BindingDef& def);
 Result<void> may_delete_exchange(Broker& broker, const Asker& asker, std::string_view vhost,

@@ -11,41 +11,64 @@ namespace warren::broker {
 using amqp::AmqpError;
 using amqp::ReplyCode;
 
-Session::Session(Broker& broker, SessionDriver& driver, PeerInfo peer, amqp::ConnectionLimits limits)
-    : broker_(broker),
-      driver_(driver),
-      peer_(std::move(peer)),
-      connection_(*this, limits, broker.steady_ms()),
-      id_(broker.add_session(*this)),
-      name_(!peer_.name.empty()
-                ? peer_.name
-                : fmt::format("{}:{} -> {}:{}", peer_.peer_host, peer_.peer_port, peer_.host, peer_.port)),
-      connected_at_(broker.wall_ms()) {}
+namespace {
 
-Session::~Session() {
-  disconnected("the node closed the connection");
-  broker_.remove_session(*this);
-}
+constexpr ProtocolNames kAmqp091Names{"{0,9,1}", "AMQP", "amqp091", "amqp"};
 
-const char* Session::state_name() const {
-  switch (connection_.state()) {
-    case amqp::ConnectionState::header:
-    case amqp::ConnectionState::start: return "starting";
-    case amqp::ConnectionState::tune: return "tuning";
-    case amqp::ConnectionState::open: return "opening";
-    case amqp::ConnectionState::closing: return "closing";
-    case amqp::ConnectionState::closed: return "closed";
-    case amqp::ConnectionState::running: break;
+ClientState client_state_of(amqp::ConnectionState state) {
+  switch (state) {
+    case amqp::ConnectionState::header: return ClientState::connected;
+    case amqp::ConnectionState::start: return ClientState::starting;
+    case amqp::ConnectionState::tune: return ClientState::tuning;
+    case amqp::ConnectionState::open: return ClientState::opening;
+    case amqp::ConnectionState::running: return ClientState::running;
+    case amqp::ConnectionState::closing: return ClientState::closing;
+    case amqp::ConnectionState::closed: break;
   }
-  if (connection_.gate() == amqp::PublishGate::alarm) return "blocked";
-  if (connection_.gate() == amqp::PublishGate::flow) return "flow";
-  return const_cast<Session*>(this)->broker_.alarms().any() ? "blocking" : "running";
+  return ClientState::closed;
 }
 
-std::string Session::user_provided_name() const {
-  const FieldValue* name = connection_.client_properties().find("connection_name");
-  const auto text = name != nullptr ? name->as_string() : std::nullopt;
-  return text ? std::string(*text) : std::string();
+// The codec lies below the broker and has a gate of its own, with the same values.
+static_assert(int(PublishGate::open) == int(amqp::PublishGate::open) &&
+              int(PublishGate::alarm) == int(amqp::PublishGate::alarm) &&
+              int(PublishGate::flow) == int(amqp::PublishGate::flow));
+
+PartialMessages partial_of(const amqp::Connection& connection) {
+  const amqp::HalfReceived half = connection.half_received();
+  return {half.messages, half.bytes, half.least_left};
+}
+
+}  // namespace
+
+Session::Session(Broker& broker, SessionDriver& driver, PeerInfo peer, amqp::ConnectionLimits limits)
+    : Client(broker, std::move(peer), kAmqp091Names),
+      broker_(broker),
+      driver_(driver),
+      connection_(*this, limits, broker.steady_ms()) {}
+
+Session::~Session() { disconnected("the node closed the connection"); }
+
+ClientInfo Session::info() const {
+  ClientInfo info;
+  info.state = client_state_of(connection_.state());
+  info.gate = static_cast<PublishGate>(connection_.gate());
+  info.channels = connection_.channel_count();
+  info.output_bytes = output_bytes();
+  info.heartbeat_s = connection_.heartbeat_s();
+  info.channel_max = connection_.channel_max();
+  info.frame_max = connection_.frame_max();
+  return info;
+}
+
+void Session::each_channel(const std::function<void(const ChannelInfo&)>& visit) const {
+  connection_.for_each_channel([&](std::uint16_t, const amqp::ChannelHandler& handler) {
+    visit(static_cast<const Channel&>(handler).info());
+  });
+}
+
+std::optional<ChannelInfo> Session::channel(std::uint16_t number) const {
+  const auto* found = static_cast<const Channel*>(connection_.channel(number));
+  return found == nullptr ? std::nullopt : std::optional(found->info());
 }
 
 // ---- handshake ----------------------------------------------------------------------------------
@@ -53,7 +76,7 @@ std::string Session::user_provided_name() const {
 /// Told only now, so that whoever probes the port every second does not fill the log (CON-02).
 void Session::on_first_byte() {
   heard_ = true;
-  broker_.log().info(LogArea::connection, "accepting AMQP connection {}", name_);
+  broker_.log().info(LogArea::connection, "accepting AMQP connection {}", name());
 }
 
 FieldTable Session::server_properties() {
@@ -76,14 +99,14 @@ FieldTable Session::server_properties() {
 
 access::SaslContext Session::sasl_context() const {
   access::SaslContext context;
-  if (!peer_.cert_login.empty()) context.certificate_user = peer_.cert_login;
+  if (!peer().cert_login.empty()) context.certificate_user = peer().cert_login;
   context.anonymous_user = broker_.options().anonymous_user;
   context.only = broker_.options().mechanisms;
   return context;
 }
 
 std::string Session::mechanisms() {
-  if (peer_.known) return "PLAIN";
+  if (peer().known) return "PLAIN";
   return access::sasl_mechanisms(sasl_context());
 }
 
@@ -91,15 +114,15 @@ amqp::Login Session::login(std::string_view mechanism, std::string_view response
                            const FieldTable& client_properties) {
   using Outcome = amqp::Login::Outcome;
   mechanism_ = mechanism;
-  if (peer_.known) {
-    who_ = *peer_.known;
+  if (peer().known) {
+    who_ = *peer().known;
     return {Outcome::ok, {}};
   }
   auto claim = access::parse_sasl(mechanism, response, sasl_context());
   if (!claim && mechanism == "EXTERNAL" && claim.error().code != Errc::unsupported) {
     // A peer without a certificate is a login that failed, not a protocol error.
-    broker_.logins().add({peer_.peer_host, "", "amqp091"}, false);
-    broker_.log().error(LogArea::connection, "AMQP connection {}: EXTERNAL login refused: {}", name_,
+    broker_.logins().add({peer().peer_host, "", "amqp091"}, false);
+    broker_.log().error(LogArea::connection, "AMQP connection {}: EXTERNAL login refused: {}", name(),
                         claim.error().text);
     return {Outcome::refused, "Login was refused using authentication mechanism EXTERNAL"
                               ". For details see the broker logfile."};
@@ -107,12 +130,12 @@ amqp::Login Session::login(std::string_view mechanism, std::string_view response
   if (!claim)
     return {claim.error().code == Errc::unsupported ? Outcome::unknown_mechanism : Outcome::malformed,
             claim.error().text};
-  auto who = broker_.access().authenticate(*claim, peer_.loopback, broker_.wall_ms() / 1000);
-  broker_.logins().add({peer_.peer_host, who ? who->name : claim->user, "amqp091"}, who.has_value());
+  auto who = broker_.access().authenticate(*claim, peer().loopback, broker_.wall_ms() / 1000);
+  broker_.logins().add({peer().peer_host, who ? who->name : claim->user, "amqp091"}, who.has_value());
   broker_.events().login(*this, who ? who->name : claim->user, who.has_value(), who ? "" : who.error().text);
   if (!who) {
     const std::string& why = who.error().text;  // it names the user, unless a token did not
-    broker_.log().error(LogArea::connection, "AMQP connection {}: {} login refused: {}{}", name_,
+    broker_.log().error(LogArea::connection, "AMQP connection {}: {} login refused: {}{}", name(),
                         mechanism_, why.starts_with("user '") ? "" : fmt::format("user '{}' - ", claim->user),
                         why);
     return {Outcome::refused, "Login was refused using authentication mechanism " + mechanism_ +
@@ -124,7 +147,7 @@ amqp::Login Session::login(std::string_view mechanism, std::string_view response
       std::string shown(*text);  // a client's text must not begin a line of its own
       std::replace_if(shown.begin(), shown.end(),
                       [](unsigned char c) { return c < 0x20 || c == 0x7F; }, '?');
-      broker_.log().info(LogArea::connection, "connection {} has a client-provided name: {}", name_,
+      broker_.log().info(LogArea::connection, "connection {} has a client-provided name: {}", name(),
                          shown);
     }
   return {Outcome::ok, {}};
@@ -137,22 +160,22 @@ std::optional<AmqpError> Session::open_vhost(std::string_view vhost) {
   if (!broker_.access().can_access_vhost(who_, vhost))
     return AmqpError{ReplyCode::not_allowed,
                      fmt::format("access to vhost '{}' refused for user '{}'", vhost, user())};
-  if (auto refused = broker_.connection_refused(*runtime, user()))
-    return AmqpError{ReplyCode::not_allowed, *refused};
+  if (auto room = broker_.clients().admit_connection(*runtime, user()); !room)
+    return AmqpError{ReplyCode::not_allowed, room.error().text};
   vhost_name_ = vhost;
   opened_ = true;
   ++runtime->connections;
   broker_.log().info(LogArea::connection,
-                     "connection {}: user '{}' authenticated and granted access to vhost '{}'", name_,
+                     "connection {}: user '{}' authenticated and granted access to vhost '{}'", name(),
                      user(), vhost_name_);
-  broker_.connection_opened(*this);
+  broker_.events().connection(*this, true);
   return std::nullopt;
 }
 
 std::optional<AmqpError> Session::update_secret(std::string_view secret) {
   auto next = broker_.access().renew(who_, secret, broker_.wall_ms() / 1000);
   if (!next) {
-    broker_.log().error(LogArea::connection, "connection {}: secret update was refused for user '{}': {}", name_,
+    broker_.log().error(LogArea::connection, "connection {}: secret update was refused for user '{}': {}", name(),
                         user(), next.error().text);
     return AmqpError{ReplyCode::not_allowed, "New secret was refused by one of the backends"};
   }
@@ -165,7 +188,8 @@ std::optional<AmqpError> Session::update_secret(std::string_view secret) {
 
 std::optional<AmqpError> Session::open_channel(std::uint16_t number,
                                                std::unique_ptr<amqp::ChannelHandler>& handler) {
-  if (auto refused = broker_.channel_refused(*this)) return AmqpError{ReplyCode::not_allowed, *refused};
+  if (auto room = broker_.clients().admit_channel(user()); !room)
+    return AmqpError{ReplyCode::not_allowed, room.error().text};
   handler = std::make_unique<Channel>(*this, number);
   return std::nullopt;
 }
@@ -175,8 +199,7 @@ amqp::PublishGate Session::publish_gate() {
     connection_.alarm_changed(true, broker_.alarms().reason());
     return amqp::PublishGate::alarm;
   }
-  if (broker_.flow_closed() || broker_.waits_for_answers(*this)) return amqp::PublishGate::flow;
-  return broker_.takes_publish(*this) ? amqp::PublishGate::open : amqp::PublishGate::flow;
+  return broker_.flow().admits(*this) ? amqp::PublishGate::open : amqp::PublishGate::flow;
 }
 
 /// A large message is held up half-way, or many of them would fill the memory that an alarm is about.
@@ -184,7 +207,7 @@ amqp::PublishGate Session::body_gate() {
   auto& alarms = broker_.alarms();
   if (!alarms.any() || peer_gone_) return amqp::PublishGate::open;
   if (alarms.is_set(broker_.options().node_name, "memory") &&
-      alarms.bodies().may_send(id_, connection_.half_received(), traffic_.recv_oct))
+      alarms.bodies().may_send(id(), partial_of(connection_), traffic().recv_oct))
     return amqp::PublishGate::open;
   connection_.alarm_changed(true, alarms.reason());
   return amqp::PublishGate::alarm;
@@ -193,64 +216,63 @@ amqp::PublishGate Session::body_gate() {
 void Session::mind_turn() {
   auto& alarms = broker_.alarms();
   if (!alarms.any()) return;
-  const bool idle = std::exchange(received_before_, traffic_.recv_oct) == traffic_.recv_oct;
-  const amqp::HalfReceived half = connection_.half_received();
-  if (half.messages == 0) return alarms.bodies().forget(id_);
+  const bool idle = std::exchange(received_before_, traffic().recv_oct) == traffic().recv_oct;
+  const PartialMessages half = partial_of(connection_);
+  if (half.messages == 0) return alarms.bodies().forget(id());
   const bool held = connection_.gate() == amqp::PublishGate::alarm;
-  if (idle && !held) alarms.bodies().pass_over(id_);  // it might have sent something
+  if (idle && !held) alarms.bodies().pass_over(id());  // it might have sent something
   if (held)
     gate_changed();
   else
-    alarms.bodies().note(id_, half);
+    alarms.bodies().note(id(), half);
 }
 
 // ---- life ---------------------------------------------------------------------------------------
 
 bool Session::on_closing(const std::string& why) {
-  if (closing_seen_) return true;
-  closing_seen_ = true;
+  if (over_) return true;
+  over_ = true;
   bool over = true;
   if (opened_) {
-    over = !broker_.delete_exclusive_queues(id_, [&broker = broker_, id = id_] {
-      auto session = broker.sessions().find(id);
-      if (session == broker.sessions().end()) return;
-      session->second->connection().closing_done();
-      session->second->touch();
+    over = !broker_.clients().delete_exclusive_queues(id(), [this, &broker = broker_, id = id()] {
+      if (broker.clients().find(id) == nullptr) return;
+      connection_.closing_done();
+      touch();
     });
     if (VhostRuntime* runtime = vhost()) --runtime->connections;
-    broker_.connection_closed(*this);
+    broker_.events().connection(*this, false);
   }
   if (!heard_) {
-    broker_.log().debug(LogArea::connection, "connection {} ended before its first byte: {}", name_, why);
+    broker_.log().debug(LogArea::connection, "connection {} ended before its first byte: {}", name(), why);
     return over;
   }
   const LogLevel level = why == "closed by the client" ? LogLevel::info
                          : why.starts_with("error on") ? LogLevel::error : LogLevel::warning;
   broker_.log().log(level, LogArea::connection,
-                    "closing AMQP connection {} (vhost: '{}', user: '{}'): {}", name_, vhost_name_,
+                    "closing AMQP connection {} (vhost: '{}', user: '{}'): {}", name(), vhost_name_,
                     user(), why);
   return over;
 }
 
 void Session::on_refused(const std::string& why) {
   if (why.empty())
-    broker_.log().debug(LogArea::connection, "connection {} closed without a byte", name_);
+    broker_.log().debug(LogArea::connection, "connection {} closed without a byte", name());
   else
-    broker_.log().warning(LogArea::connection, "closing AMQP connection {}: {}", name_, why);
+    broker_.log().warning(LogArea::connection, "closing AMQP connection {}: {}", name(), why);
 }
 
 void Session::disconnected(const std::string& why) {
   connection_.on_disconnected(why);
 }
 
-void Session::close(ReplyCode code, std::string text) {
-  connection_.close({code, std::move(text), 0});
+void Session::close(CloseReason, std::string text) {
+  connection_.close({ReplyCode::connection_forced, std::move(text), 0});
   touch();
 }
 
 void Session::touch(std::uint16_t channel) {
   if (channel != 0) touched_channels_.push_back(channel);
-  broker_.touch(*this);
+  broker_.clients().touch(*this);
 }
 
 void Session::flush() {
@@ -295,7 +317,7 @@ void Session::tick() {
   connection_.on_tick(broker_.steady_ms());
   mind_turn();
   if (who_.token && who_.token->expires_s && *who_.token->expires_s <= broker_.wall_ms() / 1000 && !over())
-    close(ReplyCode::connection_forced, "credential expired");
+    close(CloseReason::credentials_expired, "credential expired");
   if (connection_.state() == amqp::ConnectionState::running) {
     std::vector<Channel*> channels;
     connection_.for_each_channel([&](std::uint16_t, amqp::ChannelHandler& handler) {

@@ -6,7 +6,7 @@
 
 #include "cluster/metadata/walk.h"
 #include "node/broker/attribution.h"
-#include "node/broker/channel.h"
+#include "node/broker/client.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
 #include "node/control/rates.h"
@@ -48,11 +48,11 @@ void list_bindings(AdminCall& call) {
   });
 }
 
-void show_connection(const AdminCall& call, const broker::Session& session) {
+void show_connection(const AdminCall& call, const broker::Client& session) {
   const auto& peer = session.peer();
-  const auto& connection = session.connection();
+  const broker::ClientInfo info = session.info();
   const auto& traffic = session.traffic();
-  if (connection.state() == amqp::ConnectionState::header) return;  // said nothing yet (CON-28)
+  if (info.state == broker::ClientState::connected) return;  // said nothing yet (CON-28)
   json::object row{{"pid", connection_pid(call.node, session)},
                    {"name", session.name()},
                    {"port", peer.port},
@@ -68,18 +68,18 @@ void show_connection(const AdminCall& call, const broker::Session& session) {
                    {"peer_cert_issuer", peer.cert_issuer},
                    {"peer_cert_validity", peer.cert_validity},
                    {"state", session.state_name()},
-                   {"channels", connection.channel_count()},
-                   {"protocol", "{0,9,1}"},
+                   {"channels", info.channels},
+                   {"protocol", session.protocol().listed},
                    {"auth_mechanism", session.mechanism()},
                    {"user", session.user()},
                    {"vhost", session.vhost_name().empty() ? "none" : session.vhost_name()},
-                   {"timeout", connection.heartbeat_s()},
-                   {"frame_max", connection.frame_max()},
-                   {"channel_max", connection.channel_max()},
-                   {"client_properties", table_json(connection.client_properties())},
+                   {"timeout", info.heartbeat_s},
+                   {"frame_max", info.frame_max},
+                   {"channel_max", info.channel_max},
+                   {"client_properties", table_json(session.properties())},
                    {"recv_cnt", traffic.recv_cnt},
                    {"send_cnt", traffic.send_cnt},
-                   {"send_pend", session.output_bytes()},
+                   {"send_pend", info.output_bytes},
                    {"connected_at", session.connected_at()},
                    {"user_provided_name", session.user_provided_name()},
                    {"opened", !session.vhost_name().empty()},
@@ -101,12 +101,12 @@ void list_connections(AdminCall& call) {
       });
 }
 
-void show_channel(const AdminCall& call, const broker::Session& session, std::uint16_t number,
-                  const broker::Channel& channel) {
-  const auto info = channel.info();
+void show_channel(const AdminCall& call, const broker::Client& session,
+                  const broker::ChannelInfo& info) {
+  const std::uint16_t number = info.number;
   json::object row{{"pid", channel_pid(call.node, session, number)},
                    {"connection", connection_pid(call.node, session)},
-                   {"name", channel.name()},
+                   {"name", session.channel_name(number)},
                    {"number", number},
                    {"user", session.user()},
                    {"vhost", session.vhost_name()},
@@ -123,7 +123,7 @@ void show_channel(const AdminCall& call, const broker::Session& session, std::ui
                    {"node", call.node.settings().node_name}};
   if (const Rates rates(call); rates.wanted()) {
     json::object done;
-    rates.put(done, MessageColumns::stats, values_of(channel.counts()),
+    rates.put(done, MessageColumns::stats, values_of(info.counts),
               rates.sampler()->channel(session.id(), number), RangeOf::msg_rates);
     row["message_stats"] = std::move(done);
   }
@@ -143,17 +143,15 @@ void list_channels(AdminCall& call) {
       const std::uint16_t number = place.channels.back();
       place.channels.pop_back();
       const auto session = sessions.find(place.session);
-      const auto* handler =
-          session == sessions.end() ? nullptr : session->second->connection().channel(number);
-      if (handler != nullptr)
-        show_channel(call, *session->second, number, static_cast<const broker::Channel&>(*handler));
+      if (session == sessions.end()) return true;
+      if (const auto info = session->second->channel(number))
+        show_channel(call, *session->second, *info);
       return true;
     }
     if (ended) return false;
-    ended = !walk.some(sessions, 1, [&](std::uint64_t id, const broker::Session* session) {
+    ended = !walk.some(sessions, 1, [&](std::uint64_t id, const broker::Client* session) {
       place.session = id;
-      session->connection().for_each_channel(
-          [&](std::uint16_t number, const auto&) { place.channels.push_back(number); });
+      session->each_channel([&](const auto& channel) { place.channels.push_back(channel.number); });
       std::reverse(place.channels.begin(), place.channels.end());
     });
     return true;
@@ -210,14 +208,13 @@ void list_consumers(AdminCall& call) {
                  });
 }
 
-std::size_t close_sessions(AdminCall& call, const std::function<bool(broker::Session&)>& chosen,
+std::size_t close_sessions(AdminCall& call, const std::function<bool(broker::Client&)>& chosen,
                            std::size_t limit) {
   const std::string reason = call.text("reason");
-  std::vector<broker::Session*> doomed;
+  std::vector<broker::Client*> doomed;
   for (const auto& [id, session] : call.broker().sessions())
     if (doomed.size() < limit && chosen(*session)) doomed.push_back(session);
-  for (broker::Session* session : doomed)
-    session->close(amqp::ReplyCode::connection_forced, reason);
+  for (broker::Client* session : doomed) session->close(broker::CloseReason::by_operator, reason);
   return doomed.size();
 }
 
@@ -246,8 +243,7 @@ void close_connection(AdminCall& call) {
   const std::string pid = call.text("pid");
   const auto closed = close_sessions(
       call,
-      [&](broker::Session& s) { return connection_pid(call.node, s) == pid || s.name() == pid; },
-      1);
+      [&](broker::Client& s) { return connection_pid(call.node, s) == pid || s.name() == pid; }, 1);
   if (closed > 0) return call.sink->done(json::object{{"closed", closed}});
   close_on_others(call, "close_connection", 0);
 }
@@ -256,7 +252,7 @@ void close_all_connections(AdminCall& call) {
   const bool global = call.flag("global");
   const auto limit = call.number("limit", 0);
   const auto closed = close_sessions(
-      call, [&](broker::Session& s) { return global || s.vhost_name() == call.vhost(); },
+      call, [&](broker::Client& s) { return global || s.vhost_name() == call.vhost(); },
       limit <= 0 ? SIZE_MAX : static_cast<std::size_t>(limit));
   // A limit is of the node that is asked: several at once could not keep to it.
   if (limit > 0) return call.sink->done(json::object{{"closed", closed}});
@@ -265,7 +261,7 @@ void close_all_connections(AdminCall& call) {
 
 void close_all_user_connections(AdminCall& call) {
   const auto closed = close_sessions(
-      call, [&](broker::Session& s) { return s.user() == call.text("username"); }, SIZE_MAX);
+      call, [&](broker::Client& s) { return s.user() == call.text("username"); }, SIZE_MAX);
   close_on_others(call, "close_all_user_connections", closed);
 }
 

@@ -10,8 +10,8 @@
 
 #include "base/release.h"
 #include "cluster/metadata/walk.h"
+#include "node/broker/client.h"
 #include "node/broker/routing/exchange_types.h"
-#include "node/broker/session.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
 #include "node/control/rates.h"
@@ -221,13 +221,12 @@ void list_nodes(AdminCall& call) {
           });
       return true;
     }
-    if (work->sessions.some(call.broker().sessions(), 64,
-                            [&](auto, const broker::Session* session) {
-                              if (session->vhost_name().empty()) return;  // not opened yet
-                              VhostSums& sum = work->sums[session->vhost_name()];
-                              ++sum.connections;
-                              sum.channels += session->connection().channel_count();
-                            }))
+    if (work->sessions.some(call.broker().sessions(), 64, [&](auto, const broker::Client* session) {
+          if (session->vhost_name().empty()) return;  // not opened yet
+          VhostSums& sum = work->sums[session->vhost_name()];
+          ++sum.connections;
+          sum.channels += session->info().channels;
+        }))
       return true;
     // A vhost's counters stay in the totals when its last queue or client has left this node.
     if (work->vhosts.some(call.broker().catalogue().vhosts(), 64,

@@ -79,11 +79,11 @@ std::string pid_text(const Node& node, std::uint64_t local) {
 }
 
 // Connections, channels and queues share one space of numbers: three bits tell them apart.
-std::string connection_pid(const Node& node, const broker::Session& session) {
+std::string connection_pid(const Node& node, const broker::Client& session) {
   return pid_text(node, session.id() * 8);
 }
 
-std::string channel_pid(const Node& node, const broker::Session& session, std::uint16_t channel) {
+std::string channel_pid(const Node& node, const broker::Client& session, std::uint16_t channel) {
   return pid_text(node, (((session.id() << 16) | channel) * 8) + 1);
 }
 

@@ -3,7 +3,7 @@
 
 #include "base/field_table.h"
 #include "base/json_text.h"
-#include "node/broker/session.h"
+#include "node/broker/broker.h"
 #include "node/runtime/node.h"
 #include "node/runtime/node_brief.h"
 
@@ -23,8 +23,8 @@ boost::json::array strings_json(const std::vector<std::string>& items);
 
 /// "<node.incarnation.local.0>", the shape of a process id.
 std::string pid_text(const Node& node, std::uint64_t local);
-std::string connection_pid(const Node& node, const broker::Session& session);
-std::string channel_pid(const Node& node, const broker::Session& session, std::uint16_t channel);
+std::string connection_pid(const Node& node, const broker::Client& session);
+std::string channel_pid(const Node& node, const broker::Client& session, std::uint16_t channel);
 /// The pid of a consumer's channel.
 std::string consumer_pid(const Node& node, const broker::ConsumerSpec& spec);
 std::string queue_pid(const Node& node, metadata::QueueUid uid);

@@ -3,8 +3,7 @@
 #include <fmt/format.h>
 
 #include "node/app/app.h"
-#include "node/broker/channel.h"
-#include "node/broker/session.h"
+#include "node/broker/client.h"
 #include "node/control/admin_copies.h"
 #include "node/stats/sampler.h"
 
@@ -23,14 +22,14 @@ ConsumerFacts facts_of(const AdminCall& call, const broker::ConsumerInfo& info) 
   const bool here =
       spec.node == 0 || (group != nullptr && raft::NodeId(spec.node) == group->self());
   if (!here || found == sessions.end()) return out;
-  const broker::Session& session = *found->second;
+  const broker::Client& session = *found->second;
   if (const std::string name = session.user_provided_name(); !name.empty())
     out.who = fmt::format("{} ({})", name, session.peer().peer_host);
-  if (!session.output_open()) out.unread_bytes = session.output_bytes();
-  session.connection().for_each_channel([&](std::uint16_t, const amqp::ChannelHandler& handler) {
-    const auto& channel = static_cast<const broker::Channel&>(handler);
-    if (channel.name() != spec.channel_name) return;
-    const auto channel_info = channel.info();
+  if (const auto unsent = session.info().output_bytes;
+      unsent >= call.broker().options().output_bytes)
+    out.unread_bytes = unsent;
+  session.each_channel([&](const broker::ChannelInfo& channel_info) {
+    if (session.channel_name(channel_info.number) != spec.channel_name) return;
     if (channel_info.unacked_since != 0 && info.unacked > 0)
       out.oldest_ms = call.node.loop().steady_ms() - channel_info.unacked_since;
     out.shares_prefetch =

@@ -54,7 +54,7 @@ void ClientPorts::send_away(const std::string& reason, std::size_t may_stay) {
       open.push_back(socket);
   for (std::size_t i = 0; i + may_stay < open.size(); ++i) {
     if (auto* session = open[i]->session())
-      session->close(amqp::ReplyCode::connection_forced,
+      session->close(broker::CloseReason::node_unavailable,
                      "broker forced connection closure with reason '" + reason + "'");
     else
       open[i]->drop(reason);

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "node/broker/session.h"
+#include "node/broker/broker.h"
 
 namespace warren::server {
 
@@ -28,11 +28,10 @@ json::object connection_counts(broker::Broker& broker) {
   if (any)
     for (const auto& [id, session] : broker.sessions()) {
       const auto* user = catalogue.find_user(session->user());
-      if (user == nullptr || session->connection().state() != amqp::ConnectionState::running)
-        continue;
+      if (user == nullptr || session->info().state != broker::ClientState::running) continue;
       if (access::limit_of(user->limits, "max-connections")) add(users, user->name, 1);
       if (access::limit_of(user->limits, "max-channels"))
-        add(channels, user->name, session->connection().channel_count());
+        add(channels, user->name, session->info().channels);
     }
   return {{"vhosts", std::move(vhosts)},
           {"users", std::move(users)},

@@ -5,7 +5,7 @@
 #include <fstream>
 #include <string>
 
-#include "node/broker/session.h"
+#include "node/broker/client.h"
 #include "node/runtime/node.h"
 #include "node/runtime/node_brief.h"
 
@@ -78,8 +78,8 @@ NodeValues values_of(Node& node) {
   values[N::fd_used] = number(open_files());
   values[N::sockets_used] = number(broker.sessions().size());
   // What would be a process of RabbitMQ each.
-  values[N::proc_used] =
-      number(broker.sessions().size() + broker.channel_count() + broker.queues().served().size());
+  values[N::proc_used] = number(broker.sessions().size() + broker.clients().channel_count() +
+                                broker.queues().served().size());
   rusage usage{};
   if (getrusage(RUSAGE_SELF, &usage) == 0)
     values[N::context_switches] = usage.ru_nvcsw + usage.ru_nivcsw;

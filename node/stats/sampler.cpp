@@ -4,7 +4,7 @@
 #include <bit>
 #include <chrono>
 
-#include "node/broker/channel.h"
+#include "node/broker/client.h"
 
 namespace warren::server {
 
@@ -202,17 +202,17 @@ bool Sampler::look_at_states() {
 
 bool Sampler::look_at_sessions() {
   return session_walk_.some(
-      node_.app()->broker().sessions(), 1, [&](std::uint64_t id, broker::Session* session) {
+      node_.app()->broker().sessions(), 1, [&](std::uint64_t id, broker::Client* session) {
         const auto& traffic = session->traffic();
         if (session->vhost_name().empty()) return;  // not opened yet
         VhostSums& sum = next_sums_[session->vhost_name()];
         ++sum.connections;
-        sum.channels += session->connection().channel_count();
+        const broker::ClientInfo client = session->info();
+        sum.channels += client.channels;
         ++next_totals_.connections;
-        next_totals_.pending_bytes += session->output_bytes();
-        const auto gate = session->connection().gate();
-        next_totals_.blocked_by_alarm += gate == amqp::PublishGate::alarm ? 1 : 0;
-        next_totals_.blocked_by_flow += gate == amqp::PublishGate::flow ? 1 : 0;
+        next_totals_.pending_bytes += client.output_bytes;
+        next_totals_.blocked_by_alarm += client.gate == broker::PublishGate::alarm ? 1 : 0;
+        next_totals_.blocked_by_flow += client.gate == broker::PublishGate::flow ? 1 : 0;
         const std::array bytes{static_cast<std::int64_t>(traffic.recv_oct),
                                static_cast<std::int64_t>(traffic.send_oct)};
         const Track* before = connection(id);
@@ -220,19 +220,17 @@ bool Sampler::look_at_sessions() {
         for (std::size_t i = 0; i < bytes.size(); ++i)
           all[i] += bytes[i] - (before == nullptr ? 0 : before->value(i));
         look(connections_, id, bytes);
-        session->connection().for_each_channel([&](std::uint16_t number,
-                                                   const amqp::ChannelHandler& handler) {
-          const auto& channel = static_cast<const broker::Channel&>(handler);
-          const auto counts = values_of(channel.counts());
+        session->each_channel([&](const broker::ChannelInfo& info) {
+          const std::uint16_t number = info.number;
+          const auto counts = values_of(info.counts);
           // Less than before: the number belongs to another channel since the last look.
           if (const Track* old = this->channel(id, number);
               old != nullptr &&
               old->value(MessageColumns::publish) > counts[MessageColumns::publish])
             channels_.erase(ChannelId{id, number});
           look(channels_, ChannelId{id, number}, counts);
-          const auto info = channel.info();
           ++next_totals_.channels;
-          next_totals_.publishers += channel.counts().publish > 0 ? 1 : 0;
+          next_totals_.publishers += info.counts.publish > 0 ? 1 : 0;
           next_totals_.unacked += info.unacked;
           next_totals_.unconfirmed += info.unconfirmed;
           next_totals_.uncommitted += info.uncommitted;

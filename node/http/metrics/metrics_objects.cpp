@@ -8,7 +8,7 @@
 
 #include "cluster/metadata/walk.h"
 #include "node/access/patterns.h"
-#include "node/broker/channel.h"
+#include "node/broker/client.h"
 #include "node/control/admin_values.h"
 #include "node/http/metrics/metrics_text.h"
 #include "node/stats/queue_samples.h"
@@ -34,7 +34,7 @@ struct ClientRow {
   broker::SessionTraffic traffic;
   std::size_t channels{0}, pending{0};
   broker::MessageCounts counts;
-  broker::Channel::Info info{};
+  broker::ChannelInfo info{};
   double unacked_s{kNone};
 };
 struct ExchangeRow {
@@ -374,20 +374,20 @@ struct ObjectMetrics::Parts {
     const bool of_channels = any_wanted(query, kChannelColumns);
     if (!of_channels && !any_wanted(query, kConnectionColumns)) return false;
     return session_walk.some(
-        node.app()->broker().sessions(), 1, [&](auto, const broker::Session* session) {
+        node.app()->broker().sessions(), 1, [&](auto, const broker::Client* session) {
           if (session->vhost_name().empty() || !query.in_vhost(session->vhost_name())) return;
           ClientRow row{labels({{"connection", server::connection_pid(node, *session)}}),
                         session->traffic()};
-          row.channels = session->connection().channel_count();
-          row.pending = session->output_bytes();
+          const broker::ClientInfo info = session->info();
+          row.channels = info.channels;
+          row.pending = info.output_bytes;
           connections.push_back(std::move(row));
           if (!of_channels) return;
-          session->connection().for_each_channel([&](std::uint16_t number,
-                                                     const amqp::ChannelHandler& handler) {
-            const auto& channel = static_cast<const broker::Channel&>(handler);
-            ClientRow one{labels({{"channel", server::channel_pid(node, *session, number)}}), {}};
-            one.counts = channel.counts();
-            one.info = channel.info();
+          session->each_channel([&](const broker::ChannelInfo& channel) {
+            ClientRow one{
+                labels({{"channel", server::channel_pid(node, *session, channel.number)}}), {}};
+            one.counts = channel.counts;
+            one.info = channel;
             if (one.info.unacked_since != 0)
               one.unacked_s =
                   static_cast<double>(node.loop().steady_ms() - one.info.unacked_since) / 1000;

@@ -198,7 +198,7 @@ TEST_F(RemoteQueueDeleterTest, ItsHomeJudges) {
   settle();
   EXPECT_EQ(remove(client, true, false).id(), amqp::ChannelClose::kId) << "in use";
   reopen_on(client);
-  owner.session().close(amqp::ReplyCode::connection_forced, "bye");
+  owner.session().close(CloseReason::by_operator, "bye");
   settle();
   publish(client, "far", "m");
   settle();

@@ -188,7 +188,7 @@ TEST_F(SessionTest, APipelinedCloseLosesNothing) {
 TEST_F(SessionTest, StatesHaveRabbitsNames) {
   auto& client = connect();
   EXPECT_STREQ(client.session().state_name(), "running");
-  client.session().close(amqp::ReplyCode::connection_forced, "operator");
+  client.session().close(CloseReason::by_operator, "operator");
   EXPECT_STREQ(client.session().state_name(), "closing");
   turn();
   EXPECT_EQ(closed_with(client.receive()), 320);

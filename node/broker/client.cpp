@@ -1,0 +1,49 @@
+#include "node/broker/client.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "node/broker/broker.h"
+
+namespace warren::broker {
+
+Client::Client(Broker& broker, PeerInfo peer, const ProtocolNames& protocol)
+    : broker_(broker),
+      protocol_(protocol),
+      peer_(std::move(peer)),
+      id_(broker.clients().add(*this)),
+      name_(!peer_.name.empty() ? peer_.name
+                                : fmt::format("{}:{} -> {}:{}", peer_.peer_host, peer_.peer_port,
+                                              peer_.host, peer_.port)),
+      connected_at_(broker.wall_ms()) {}
+
+Client::~Client() { broker_.clients().remove(id_); }
+
+std::string Client::channel_name(std::uint16_t number) const {
+  return name_ + " (" + std::to_string(number) + ")";
+}
+
+const char* Client::state_name() const {
+  const ClientInfo now = info();
+  switch (now.state) {
+    case ClientState::connected:
+    case ClientState::starting: return "starting";
+    case ClientState::tuning: return "tuning";
+    case ClientState::opening: return "opening";
+    case ClientState::closing: return "closing";
+    case ClientState::closed: return "closed";
+    case ClientState::running: break;
+  }
+  if (now.gate == PublishGate::alarm) return "blocked";
+  if (now.gate == PublishGate::flow) return "flow";
+  return broker_.alarms().any() ? "blocking" : "running";
+}
+
+std::string Client::user_provided_name() const {
+  const FieldValue* name = properties().find("connection_name");
+  const auto text = name != nullptr ? name->as_string() : std::nullopt;
+  return text ? std::string(*text) : std::string();
+}
+
+}  // namespace warren::broker

@@ -1,0 +1,161 @@
+#include "node/broker/client_table.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "node/broker/broker.h"
+
+namespace warren::broker {
+
+std::uint64_t ClientTable::add(Client& client) {
+  const std::uint64_t id = next_id_++;
+  clients_.emplace(id, &client);
+  ++broker_.totals.connections_created;
+  return id;
+}
+
+void ClientTable::remove(std::uint64_t id) {
+  clients_.erase(id);
+  broker_.alarms().bodies().forget(id);
+  ++broker_.totals.connections_closed;
+}
+
+Client* ClientTable::find(std::uint64_t id) const {
+  const auto found = clients_.find(id);
+  return found == clients_.end() ? nullptr : found->second;
+}
+
+// ---- limits -------------------------------------------------------------------------------------
+
+Result<void> ClientTable::admit_connection(const VhostRuntime& vhost,
+                                           const std::string& user) const {
+  if (const auto most = broker_.options().max_connections; most != 0 && clients_.size() > most)
+    return make_error(
+        Errc::exhausted,
+        fmt::format("connection refused: node connection limit ({}) is reached", most));
+  const std::uint64_t there =
+      vhost.connections + broker_.env().used_elsewhere("vhosts", vhost.name);
+  if (auto ok = broker_.access().check_vhost_connections(user, vhost.name, there); !ok) return ok;
+  const auto* limited = broker_.catalogue().find_user(user);
+  if (limited == nullptr || limited->limits.empty()) return {};
+  std::uint64_t open = broker_.env().used_elsewhere("users", user);
+  for (const auto& [id, client] : clients_)
+    if (client->user() == user && client->info().state == ClientState::running) ++open;
+  return broker_.access().check_user_connections(user, open);
+}
+
+Result<void> ClientTable::admit_channel(const std::string& user) const {
+  const BrokerOptions& options = broker_.options();
+  if (options.channel_max_per_node != 0 && channel_count_ >= options.channel_max_per_node)
+    return make_error(Errc::exhausted,
+                      fmt::format("number of channels opened on node '{}' has reached the maximum "
+                                  "allowed limit of ({})",
+                                  options.node_name, options.channel_max_per_node));
+  const auto* limited = broker_.catalogue().find_user(user);
+  if (limited == nullptr || limited->limits.empty()) return {};
+  std::uint64_t open = broker_.env().used_elsewhere("channels", user);
+  for (const auto& [id, client] : clients_)
+    if (client->user() == user) open += client->info().channels;
+  return broker_.access().check_user_channels(user, open);
+}
+
+void ClientTable::channel_opened(const Client& client, std::uint16_t number) {
+  ++channel_count_;
+  ++broker_.totals.channels_created;
+  broker_.events().channel(client, number, true);
+}
+
+void ClientTable::channel_closed(const Client& client, std::uint16_t number) {
+  --channel_count_;
+  ++broker_.totals.channels_closed;
+  broker_.events().channel(client, number, false);
+}
+
+// ---- exclusive queues ---------------------------------------------------------------------------
+
+void ClientTable::exclusive_queue_added(const metadata::QueueDef& def) {
+  if (const Client* owner = find(def.owner_connection); owner != nullptr && !owner->over())
+    exclusive_[def.owner_connection].insert(def.uid);
+  else
+    broker_.queue_deleter().end({def.uid});
+}
+
+void ClientTable::exclusive_queue_deleted(const metadata::QueueDef& def) {
+  if (const auto owner = exclusive_.find(def.owner_connection); owner != exclusive_.end())
+    owner->second.erase(def.uid);
+}
+
+bool ClientTable::delete_exclusive_queues(std::uint64_t client, std::function<void()> done) {
+  auto owned = exclusive_.extract(client);
+  if (owned.empty() || owned.mapped().empty()) return false;
+  struct Answer {
+    bool came{false}, late{false};
+  };
+  auto answer = std::make_shared<Answer>();
+  broker_.queue_deleter().end({owned.mapped().begin(), owned.mapped().end()},
+                              [answer, done = std::move(done)] {
+                                answer->came = true;
+                                if (answer->late) done();
+                              });
+  answer->late = true;
+  return !answer->came;
+}
+
+// ---- telling clients ----------------------------------------------------------------------------
+
+void ClientTable::note_touched(Client& client) {
+  client.touched = true;
+  touched_.push_back(client.id());
+  broker_.env().want_turn();
+}
+
+void ClientTable::flush_touched() {
+  for (const std::uint64_t id : std::exchange(touched_, {}))
+    if (Client* client = find(id)) {
+      client->touched = false;
+      client->flush();
+    }
+}
+
+void ClientTable::alarms_changed() {
+  std::vector<Client*> all;
+  all.reserve(clients_.size());
+  for (const auto& [id, client] : clients_) all.push_back(client);
+  for (Client* client : all) client->alarm_changed();
+}
+
+void ClientTable::vhost_deleted(const std::string& vhost) {
+  std::vector<Client*> inside;
+  for (const auto& [id, client] : clients_)
+    if (client->vhost_name() == vhost) inside.push_back(client);
+  for (Client* client : inside)
+    client->close(CloseReason::vhost_deleted, "vhost '" + vhost + "' is deleted");
+}
+
+/// A token carries its own permissions, whatever the catalogue has under that name.
+void ClientTable::user_changed(const std::string& user) {
+  const bool deleted = broker_.catalogue().find_user(user) == nullptr;
+  for (const auto& [id, client] : clients_)
+    if (client->user() == user && !client->who().token) reviews_[id] |= deleted;
+  if (!reviews_.empty()) broker_.env().want_turn();
+}
+
+void ClientTable::review_users() {
+  constexpr std::size_t kAtOnce = 64;  // each may have some thousand consumers
+  for (std::size_t n = std::min(kAtOnce, reviews_.size()); n > 0; --n) {
+    const auto [id, deleted] = *reviews_.begin();
+    reviews_.erase(reviews_.begin());
+    Client* client = find(id);
+    if (client == nullptr) continue;
+    if (deleted)
+      client->close(CloseReason::user_deleted, "user '" + client->user() + "' was deleted");
+    else
+      client->recheck();
+  }
+  if (!reviews_.empty()) broker_.env().want_turn();
+}
+
+}  // namespace warren::broker

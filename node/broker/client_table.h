@@ -1,0 +1,71 @@
+#pragma once
+// The clients of one node: their limits, their exclusive queues, and what they must be told when a
+// user, a virtual host or an alarm changes.
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "node/broker/client.h"
+
+namespace warren::broker {
+
+struct VhostRuntime;
+
+/// Owner: the broker.
+class ClientTable {
+ public:
+  explicit ClientTable(Broker& broker) : broker_(broker) {}
+
+  /// Gives the client's id, which is never used again in this run of the broker.
+  std::uint64_t add(Client& client);
+  void remove(std::uint64_t id);
+  /// Null when the client has gone.
+  Client* find(std::uint64_t id) const;
+  const std::map<std::uint64_t, Client*>& all() const { return clients_; }
+
+  /// Checks the limits of the node, the virtual host and the user. Errors: exhausted.
+  Result<void> admit_connection(const VhostRuntime& vhost, const std::string& user) const;
+  Result<void> admit_channel(const std::string& user) const;
+  void channel_opened(const Client& client, std::uint16_t number);
+  void channel_closed(const Client& client, std::uint16_t number);
+  std::uint64_t channel_count() const { return channel_count_; }
+
+  /// An exclusive queue of this node has appeared. It is deleted if its client has gone meanwhile.
+  void exclusive_queue_added(const metadata::QueueDef& def);
+  void exclusive_queue_deleted(const metadata::QueueDef& def);
+  /// False: nothing is left to wait for. Otherwise `done` is called once, when the queues are gone
+  /// or cannot be deleted now; in that case the deletion is repeated until they are gone.
+  bool delete_exclusive_queues(std::uint64_t client, std::function<void()> done);
+
+  /// Client::flush is called at the end of the turn.
+  void touch(Client& client) {
+    if (!client.touched) note_touched(client);
+  }
+  bool any_touched() const { return !touched_.empty(); }
+  void flush_touched();
+
+  void alarms_changed();
+  void vhost_deleted(const std::string& vhost);
+  /// The user's connections are reviewed in the next turns.
+  void user_changed(const std::string& user);
+  /// Closes some connections of deleted users, and has some of changed users check their consumers.
+  void review_users();
+
+ private:
+  void note_touched(Client& client);
+
+  Broker& broker_;
+  std::map<std::uint64_t, Client*> clients_;
+  std::uint64_t next_id_{1};
+  std::uint64_t channel_count_{0};
+  std::map<std::uint64_t, std::set<metadata::QueueUid>> exclusive_;  // by client
+  std::map<std::uint64_t, bool> reviews_;  // clients whose user changed; true = it was deleted
+  std::vector<std::uint64_t> touched_;
+};
+
+}  // namespace warren::broker
