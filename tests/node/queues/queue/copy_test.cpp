@@ -318,6 +318,20 @@ TEST_F(CopyTest, DLX07_AMessageStaysUntilItsDeadLetterHasArrived) {
   EXPECT_EQ(host_.kept.front().reason, DeathReason::expired);
 }
 
+TEST_F(CopyTest, DLX07_ManyKeptDeadLettersAreNotCountedAsReadyBytesByTheNextLeader) {
+  constexpr Position kKept = 5'000;  // more than one step of a take-over
+  settings_.dead_letter_exchange = "dlx";
+  settings_.dead_letter_at_least_once = true;
+  codec::ReturnedMessages marks;
+  for (Position p = 1; p <= kKept + 1; ++p) agree(1, enqueue(p));
+  for (Position p = 1; p <= kKept; ++p) marks.push_back({p, codec::Returns::of_dead(0, false, 4)});
+  agree(1, codec::encode_returned(marks));
+  EXPECT_GT(lead(2), 1);
+  EXPECT_EQ(queue_->dead_letters(), kKept);
+  EXPECT_EQ(queue_->stats().ready, 1U);
+  EXPECT_EQ(queue_->stats().ready_bytes, 4U);
+}
+
 TEST_F(CopyTest, AMessageThatStaysKeepsNoPlaceForThoseBehindIt) {
   agree(1, enqueue(1));
   for (Position p = 2; p <= 100'000; ++p) {
