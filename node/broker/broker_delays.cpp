@@ -3,7 +3,6 @@
 // behind the exchange and goes with it (cluster/metadata), and what is due leaves it as a dead
 // letter that is kept.
 #include <algorithm>
-#include <cstring>
 #include <utility>
 
 #include "node/broker/broker.h"
@@ -14,6 +13,7 @@
 #include "node/broker/routing/delay.h"
 #include "node/broker/routing/holding.h"
 #include "node/broker/routing/stable_hash.h"
+#include "node/message/copy_record.h"
 #include "node/message/properties.h"
 
 namespace warren::broker {
@@ -132,15 +132,11 @@ Departure Broker::route_due(const metadata::QueueDef& delay, Position position,
   for (const auto uid : uids)
     if (auto target = queues_.endpoint(uid)) out.targets.push_back(std::move(target));
   if (out.targets.empty()) return out;
-  const std::string_view exchange = message.exchange(), key = message.routing_key(),
-                         body = message.body();
-  out.block = Block::make(record_bytes(exchange.size(), key.size(), props.size(), body.size()) +
-                          sizeof(MessageSource));
-  RecordHeader header = message.header();
-  header.timestamp_ms = static_cast<std::uint64_t>(wall_ms());  // its TTL begins here
-  char* at = append_record(*out.block, header, exchange, key, props);
-  if (!body.empty()) std::memcpy(at, body.data(), body.size());
-  append_source(*out.block, out.block->data(), {delay.uid, position, message.timestamp_ms()});
+  // The message's time to live begins here.
+  out.block =
+      copy_record(message, {.props = props,
+                            .timestamp_ms = static_cast<std::uint64_t>(wall_ms()),
+                            .source = MessageSource{delay.uid, position, message.timestamp_ms()}});
   return out;
 }
 

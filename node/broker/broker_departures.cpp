@@ -1,10 +1,9 @@
 // Where messages go that leave a queue without a consumer: dead letters, and delayed messages that
 // are due.
 
-#include <cstring>
-
 #include "node/broker/broker.h"
 #include "node/broker/dead_letter.h"
+#include "node/message/copy_record.h"
 #include "node/message/properties.h"
 
 namespace warren::broker {
@@ -53,16 +52,13 @@ Departure Broker::depart(QueueEndpoint& queue, const Delivery& message, DeathRea
     out.targets.push_back(std::move(target));
   }
   if (out.targets.empty()) return out;
-  const std::string_view body = message.message.body();
-  out.block = Block::make(record_bytes(dead.exchange.size(), dead.routing_key.size(),
-                                       dead.properties.size(), body.size()));
-  RecordHeader header = message.message.header();
-  header.timestamp_ms = static_cast<std::uint64_t>(wall_ms());
-  header.expiration_ms = kNoExpiration;
-  header.flags =
-      static_cast<std::uint8_t>((header.flags | kHasHeaders | kDeadLettered) & ~kAllCopies);
-  char* at = append_record(*out.block, header, dead.exchange, dead.routing_key, dead.properties);
-  std::memcpy(at, body.data(), body.size());
+  out.block = copy_record(message.message, {.exchange = dead.exchange,
+                                            .routing_key = dead.routing_key,
+                                            .props = dead.properties,
+                                            .timestamp_ms = static_cast<std::uint64_t>(wall_ms()),
+                                            .expiration_ms = kNoExpiration,
+                                            .set_flags = kHasHeaders | kDeadLettered,
+                                            .clear_flags = kAllCopies});
   return out;
 }
 

@@ -4,11 +4,11 @@
 #include <fmt/format.h>
 
 #include <charconv>
-#include <cstring>
 
 #include "node/control/admin.h"
 #include "node/control/admin_copies.h"
 #include "node/control/message_row.h"
+#include "node/message/copy_record.h"
 
 namespace warren::server {
 
@@ -248,16 +248,11 @@ class Move final : public QueueWork {
   }
 
   void send(broker::QueueEndpoint& target, const broker::Delivery& delivery) {
-    const broker::MessageView& m = delivery.message;
     broker::PublishBatchRef batch(new broker::PublishBatch(std::make_shared<Arrival>(
         std::static_pointer_cast<Move>(shared_from_this()), delivery.position)));
-    batch->block = Block::make(m.record_size());
-    broker::RecordHeader header = m.header();
-    header.timestamp_ms =
-        static_cast<std::uint64_t>(call_.broker().wall_ms());  // its time to live begins anew
-    char* body =
-        broker::append_record(*batch->block, header, m.exchange(), m.routing_key(), m.props());
-    if (m.body_size() > 0) std::memcpy(body, m.body().data(), m.body_size());
+    // The message's time to live begins anew.
+    const auto now = static_cast<std::uint64_t>(call_.broker().wall_ms());
+    batch->block = broker::copy_record(delivery.message, {.timestamp_ms = now});
     batch->count = 1;
     const broker::RecordRef record{0, 0};
     ++under_way_;

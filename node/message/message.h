@@ -3,6 +3,7 @@
 // blocks. A block holds what one channel published in one loop turn; queues refer into it. The
 // bytes of a block are the body of a log entry as they stand.
 
+#include "base/assert.h"
 #include "base/block.h"
 
 #include <bit>
@@ -19,6 +20,8 @@ static_assert(std::endian::native == std::endian::little, "records are stored li
 inline constexpr std::uint64_t kNoExpiration = ~std::uint64_t{0};
 /// Room that a block has in front of its messages, for the head of the log entry (Block::put_in_front).
 inline constexpr std::uint16_t kEntryFront = 64;
+/// The longest exchange name and the longest routing key that a record holds.
+inline constexpr std::size_t kMaxNameBytes = 255;
 
 enum MessageFlags : std::uint8_t {
   kPersistent = 1,   ///< delivery_mode 2
@@ -26,9 +29,29 @@ enum MessageFlags : std::uint8_t {
   kDeadLettered = 4, ///< published by dead-lettering: its x-death is the broker's own (PUB-15)
   kHasBcc = 8,       ///< the headers name BCC: taken out at delivery (PUB-14)
   kRemembered = 16,  ///< no message, but the key of one that left the queue of an exchange (QUE-37)
-  kHasSource = 32,   ///< a MessageSource follows the body
+  kHasSource = 32,   ///< a MessageSource ends the record
   kAllCopies = 64,   ///< confirmed when every copy of the queue has it on disc (D5)
+  kHasNative = 128,  ///< a NativeSection follows the body; only with kNativeMessagesFlag
 };
+
+/// The feature flag that allows kHasNative. A node without it takes such a record for damage.
+inline constexpr std::string_view kNativeMessagesFlag = "native_messages";
+
+/// The protocol whose encoding a native section holds. The numbers are stored; 0 is not valid.
+enum class NativeFormat : std::uint8_t { mqtt = 1, amqp10 = 2 };
+
+/// The parts of a message that a publisher of another protocol sent around the body, byte for byte.
+/// Shape in a record: u32 size of `bytes`, u8 format, `bytes`.
+struct NativeSection {
+  static constexpr std::size_t kFront = 5;
+  NativeFormat format;
+  std::string_view bytes;
+  bool operator==(const NativeSection&) const = default;
+};
+/// The room that the section takes in a record.
+inline std::size_t native_bytes(const NativeSection& native) {
+  return NativeSection::kFront + native.bytes.size();
+}
 
 /// Where a message waited before: in the queue of an exchange that held it back. A new leader of that
 /// queue may send it again; the queues that it goes to know it by this (transfers.h).
@@ -89,6 +112,13 @@ class MessageView {
     return {p.data() + p.size(), body_size()};
   }
   std::string_view record() const { return {at_, record_size()}; }
+  bool has_native() const { return (flags() & kHasNative) != 0; }
+  /// Requires: has_native().
+  NativeSection native() const {
+    const auto b = body();
+    const auto off = static_cast<std::size_t>(b.data() + b.size() - at_);
+    return {static_cast<NativeFormat>(at_[off + 4]), {at_ + off + NativeSection::kFront, u32(off)}};
+  }
   /// Requires: kHasSource.
   MessageSource source() const {
     MessageSource s;
@@ -105,7 +135,12 @@ class MessageView {
     const std::uint64_t need = sizeof h + std::uint64_t{h.exchange_size} + h.routing_key_size +
                                std::uint64_t{h.props_size} + h.body_size +
                                ((h.flags & kHasSource) != 0 ? sizeof(MessageSource) : 0);
-    return h.record_size == need && h.record_size <= bytes.size() && h.props_size >= 2;
+    if (h.record_size > bytes.size() || h.props_size < 2) return false;
+    if ((h.flags & kHasNative) == 0) [[likely]] return h.record_size == need;
+    if (h.record_size < need + NativeSection::kFront) return false;
+    // A format of a later release is no damage: its record is stored and passed on as it is.
+    const NativeSection native = MessageView(bytes.data()).native();
+    return native.format != NativeFormat{} && h.record_size == need + native_bytes(native);
   }
 
  private:
@@ -138,7 +173,7 @@ inline char* append_record(Block& block, RecordHeader h, std::string_view exchan
   h.props_size = static_cast<std::uint32_t>(props.size());
   h.record_size = static_cast<std::uint32_t>(
       record_bytes(exchange.size(), key.size(), props.size(), h.body_size));
-  h.flags &= static_cast<std::uint8_t>(~kHasSource);  // of the message that this one was made of
+  h.flags &= static_cast<std::uint8_t>(~(kHasSource | kHasNative));  // set with their sections
   char* at = block.append(record_bytes(exchange.size(), key.size(), props.size(), body_room));
   std::memcpy(at, &h, sizeof h);
   at += sizeof h;
@@ -157,7 +192,24 @@ inline char* append_record(Block& block, const RecordHeader& h, std::string_view
 inline void set_arrival(char* record, std::uint64_t wall_ms) {
   std::memcpy(record + offsetof(RecordHeader, timestamp_ms), &wall_ms, sizeof wall_ms);
 }
-/// Completes the last record of the block, which begins at `record` and has its body.
+/// Adds the native section to the last record of the block, which begins at `record`.
+/// Requires: the record has room for its whole body and no section yet; the block has room for
+/// native_bytes(); the feature flag kNativeMessagesFlag is on, or the section is of another record.
+inline void append_native(Block& block, char* record, const NativeSection& native) {
+  RecordHeader h = MessageView(record).header();
+  WARREN_ASSERT((h.flags & (kHasNative | kHasSource)) == 0 && native.format != NativeFormat{});
+  WARREN_ASSERT(native_bytes(native) <= UINT32_MAX - h.record_size);
+  char* at = block.append(native_bytes(native));
+  WARREN_ASSERT(at == record + h.record_size);
+  const auto size = static_cast<std::uint32_t>(native.bytes.size());
+  std::memcpy(at, &size, sizeof size);
+  at[sizeof size] = static_cast<char>(native.format);
+  native.bytes.copy(at + NativeSection::kFront, size);
+  h.record_size += static_cast<std::uint32_t>(native_bytes(native));
+  h.flags |= kHasNative;
+  std::memcpy(record, &h, sizeof h);
+}
+/// Completes the last record of the block, which begins at `record` and has everything else.
 /// Requires: the block has room for it.
 inline void append_source(Block& block, char* record, const MessageSource& source) {
   std::memcpy(block.append(sizeof source), &source, sizeof source);

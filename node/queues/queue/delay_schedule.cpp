@@ -4,6 +4,8 @@
 #include <cstring>
 #include <utility>
 
+#include "node/message/copy_record.h"
+
 namespace warren::broker {
 
 namespace {
@@ -92,12 +94,7 @@ Millis DelaySchedule::next_due(Millis now) const {
 void DelaySchedule::remember(const MessageView& m) {
   if (state_.host.key_of(state_.queue, m) == MessageKey())
     return;  // it was here for its delay alone
-  RecordHeader header = m.header();
-  header.body_size = 0;
-  header.flags |= kRemembered;
-  const BlockRef block =
-      Block::make(record_bytes(m.exchange().size(), m.routing_key().size(), m.props().size(), 0));
-  append_record(*block, header, m.exchange(), m.routing_key(), m.props());
+  const BlockRef block = copy_record(m, {.set_flags = kRemembered, .without_content = true});
   to_remember_.emplace_back(block->bytes());
 }
 

@@ -29,6 +29,7 @@ constexpr FeatureFlag kFlags[] = {
     {"message_deduplication", stable, ""},
     {"min_confirm_discs", stable, ""},
     {"on_trial", experimental, "what the later release tries"},
+    {"native_messages", stable, ""},
     {"paused_queues", stable, ""},
 #endif
     {"quorum_queue", required, ""},
