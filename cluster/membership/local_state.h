@@ -4,6 +4,7 @@
 // and what to answer while the app is stopped. RAM nodes keep nothing else on disc.
 
 #include "base/clock.h"
+#include "base/encoding.h"
 #include "base/result.h"
 #include "cluster/metadata/types.h"
 
@@ -81,8 +82,8 @@ inline std::uint64_t cluster_number(std::string_view cluster_id) { return member
 /// Random bytes of an id whose number is not 0. `random` fills 16 bytes.
 std::string make_id(const std::function<void(char*, std::size_t)>& random);
 
-std::string to_hex(std::string_view bytes);
-std::optional<std::string> from_hex(std::string_view text);
+using warren::from_hex;
+using warren::to_hex;
 
 std::string encode(const LocalState& state);
 /// Errors: corruption, unsupported (a newer format), each naming what is wrong.

@@ -13,6 +13,8 @@
 
 #include <array>
 
+#include "base/encoding.h"
+
 namespace warren::access {
 
 namespace json = boost::json;
@@ -104,31 +106,6 @@ Result<json::object> read_object(std::string_view encoded, const char* what) {
 }  // namespace
 
 bool is_known_algorithm(std::string_view algorithm) { return algorithm_of(algorithm) != nullptr; }
-
-Result<std::string> from_base64url(std::string_view text) {
-  std::string out;
-  out.reserve(text.size() / 4 * 3 + 2);
-  std::uint32_t bits = 0;
-  int held = 0;
-  for (const char c : text) {
-    std::uint32_t value = 0;
-    if (c >= 'A' && c <= 'Z') value = static_cast<std::uint32_t>(c - 'A');
-    else if (c >= 'a' && c <= 'z') value = static_cast<std::uint32_t>(c - 'a') + 26;
-    else if (c >= '0' && c <= '9') value = static_cast<std::uint32_t>(c - '0') + 52;
-    else if (c == '-') value = 62;
-    else if (c == '_') value = 63;
-    else return make_error(Errc::invalid_argument, "not base64url");
-    bits = (bits << 6) | value;
-    held += 6;
-    if (held < 8) continue;
-    held -= 8;
-    out += static_cast<char>((bits >> held) & 0xFF);
-    bits &= (1U << held) - 1;
-  }
-  // Of two texts for the same bytes one is not as it was signed.
-  if (held == 6 || bits != 0) return make_error(Errc::invalid_argument, "not base64url");
-  return out;
-}
 
 Result<TokenParts> split_token(std::string_view token) {
   const auto malformed = [](const char* why) { return make_error(Errc::invalid_argument, why); };

@@ -30,9 +30,6 @@ struct TokenParts {
 /// Errors: invalid_argument; unsupported: a header of `crit`, which demands what is not known here.
 Result<TokenParts> split_token(std::string_view token);
 
-/// Bytes of base64url without padding; every other character, and bits left over, are an error.
-Result<std::string> from_base64url(std::string_view text);
-
 /// A public key that tokens are signed for. Immutable.
 class SigningKey {
  public:

@@ -1,5 +1,6 @@
 #include "node/access/passwords.h"
 
+#include "base/encoding.h"
 #include "node/access/patterns.h"
 
 #include <fmt/format.h>
@@ -36,30 +37,8 @@ std::string salted(const EVP_MD* digest, std::string_view salt, std::string_view
   return out;
 }
 
-std::string to_base64(std::string_view bytes) {
-  std::string out((bytes.size() + 2) / 3 * 4 + 1, '\0');
-  const int size = EVP_EncodeBlock(reinterpret_cast<unsigned char*>(out.data()),
-                                   reinterpret_cast<const unsigned char*>(bytes.data()),
-                                   static_cast<int>(bytes.size()));
-  out.resize(static_cast<std::size_t>(size));
-  return out;
-}
-
-std::optional<std::string> from_base64(std::string_view text) {
-  if (text.size() % 4 != 0 || text.size() > 1024) return std::nullopt;
-  std::size_t padding = 0;
-  while (padding < 2 && padding < text.size() && text[text.size() - 1 - padding] == '=') ++padding;
-  const auto body = text.substr(0, text.size() - padding);
-  if (body.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/") !=
-      body.npos)
-    return std::nullopt;
-  std::string out(text.size() / 4 * 3, '\0');
-  const int size = EVP_DecodeBlock(reinterpret_cast<unsigned char*>(out.data()),
-                                   reinterpret_cast<const unsigned char*>(text.data()),
-                                   static_cast<int>(text.size()));
-  if (size < 0 || static_cast<std::size_t>(size) < padding) return std::nullopt;
-  out.resize(static_cast<std::size_t>(size) - padding);
-  return out;
+std::optional<std::string> decode_hash(std::string_view text) {
+  return text.size() > 1024 ? std::nullopt : from_base64(text);
 }
 
 }  // namespace
@@ -85,7 +64,7 @@ bool verify_password(std::string_view algorithm, std::string_view stored_hash,
                      std::string_view password) {
   const EVP_MD* digest = digest_of(algorithm);
   if (digest == nullptr) return false;
-  const auto stored = from_base64(stored_hash);
+  const auto stored = decode_hash(stored_hash);
   if (!stored || stored->size() <= kSaltBytes) return false;
   const std::string given = salted(digest, stored->substr(0, kSaltBytes), password);
   return given.size() == stored->size() &&
@@ -98,7 +77,7 @@ Result<void> check_password_hash(std::string_view algorithm, std::string_view st
   if (digest == nullptr)
     return make_error(Errc::invalid_argument,
                       fmt::format("unknown hashing algorithm '{}'", algorithm));
-  const auto stored = from_base64(stored_hash);
+  const auto stored = decode_hash(stored_hash);
   if (!stored) return make_error(Errc::invalid_argument, "the password hash is not base64");
   const std::size_t expected = kSaltBytes + static_cast<std::size_t>(EVP_MD_get_size(digest));
   if (stored->size() != expected)

@@ -59,12 +59,13 @@ std::string hkdf_sha256(std::string_view key, std::string_view salt, std::string
   std::size_t size = out.size();
   const std::unique_ptr<EVP_PKEY_CTX, decltype(&EVP_PKEY_CTX_free)> context(
       EVP_PKEY_CTX_new_id(EVP_PKEY_HKDF, nullptr), &EVP_PKEY_CTX_free);
-  const bool made = context != nullptr && EVP_PKEY_derive_init(context.get()) == 1 &&
-                    EVP_PKEY_CTX_set_hkdf_md(context.get(), EVP_sha256()) == 1 &&
-                    EVP_PKEY_CTX_set1_hkdf_salt(context.get(), bytes_of(salt), length_of(salt)) == 1 &&
-                    EVP_PKEY_CTX_set1_hkdf_key(context.get(), bytes_of(key), length_of(key)) == 1 &&
-                    EVP_PKEY_CTX_add1_hkdf_info(context.get(), bytes_of(purpose), length_of(purpose)) == 1 &&
-                    EVP_PKEY_derive(context.get(), writable(out), &size) == 1;
+  const bool made =
+      context != nullptr && EVP_PKEY_derive_init(context.get()) == 1 &&
+      EVP_PKEY_CTX_set_hkdf_md(context.get(), EVP_sha256()) == 1 &&
+      EVP_PKEY_CTX_set1_hkdf_salt(context.get(), bytes_of(salt), length_of(salt)) == 1 &&
+      EVP_PKEY_CTX_set1_hkdf_key(context.get(), bytes_of(key), length_of(key)) == 1 &&
+      EVP_PKEY_CTX_add1_hkdf_info(context.get(), bytes_of(purpose), length_of(purpose)) == 1 &&
+      EVP_PKEY_derive(context.get(), writable(out), &size) == 1;
   WARREN_ASSERT(made && size == kKeyBytes);
   return out;
 }
@@ -74,17 +75,20 @@ std::string encrypt(std::string_view key, std::string_view nonce, std::string_vi
   std::string out(text.size() + kTagBytes, '\0');
   const CipherContext context(EVP_CIPHER_CTX_new(), &EVP_CIPHER_CTX_free);
   int size = 0, rest = 0;
-  const bool made =
-      context != nullptr &&
-      EVP_EncryptInit_ex(context.get(), EVP_aes_256_gcm(), nullptr, bytes_of(key), bytes_of(nonce)) == 1 &&
-      EVP_EncryptUpdate(context.get(), writable(out), &size, bytes_of(text), length_of(text)) == 1 &&
-      EVP_EncryptFinal_ex(context.get(), writable(out) + size, &rest) == 1 &&
-      EVP_CIPHER_CTX_ctrl(context.get(), EVP_CTRL_AEAD_GET_TAG, kTagBytes, writable(out) + text.size()) == 1;
+  const bool made = context != nullptr &&
+                    EVP_EncryptInit_ex(context.get(), EVP_aes_256_gcm(), nullptr, bytes_of(key),
+                                       bytes_of(nonce)) == 1 &&
+                    EVP_EncryptUpdate(context.get(), writable(out), &size, bytes_of(text),
+                                      length_of(text)) == 1 &&
+                    EVP_EncryptFinal_ex(context.get(), writable(out) + size, &rest) == 1 &&
+                    EVP_CIPHER_CTX_ctrl(context.get(), EVP_CTRL_AEAD_GET_TAG, kTagBytes,
+                                        writable(out) + text.size()) == 1;
   WARREN_ASSERT(made);
   return out;
 }
 
-std::optional<std::string> decrypt(std::string_view key, std::string_view nonce, std::string_view sealed) {
+std::optional<std::string> decrypt(std::string_view key, std::string_view nonce,
+                                   std::string_view sealed) {
   WARREN_ASSERT(key.size() == kKeyBytes && nonce.size() == kGcmNonceBytes);
   if (sealed.size() < kTagBytes) return std::nullopt;
   std::string tag(sealed.substr(sealed.size() - kTagBytes));
@@ -94,8 +98,10 @@ std::optional<std::string> decrypt(std::string_view key, std::string_view nonce,
   int size = 0, rest = 0;
   const bool opened =
       context != nullptr &&
-      EVP_DecryptInit_ex(context.get(), EVP_aes_256_gcm(), nullptr, bytes_of(key), bytes_of(nonce)) == 1 &&
-      EVP_DecryptUpdate(context.get(), writable(out), &size, bytes_of(sealed), length_of(sealed)) == 1 &&
+      EVP_DecryptInit_ex(context.get(), EVP_aes_256_gcm(), nullptr, bytes_of(key),
+                         bytes_of(nonce)) == 1 &&
+      EVP_DecryptUpdate(context.get(), writable(out), &size, bytes_of(sealed), length_of(sealed)) ==
+          1 &&
       EVP_CIPHER_CTX_ctrl(context.get(), EVP_CTRL_AEAD_SET_TAG, kTagBytes, tag.data()) == 1 &&
       EVP_DecryptFinal_ex(context.get(), writable(out) + size, &rest) == 1;
   if (!opened) return std::nullopt;
@@ -121,26 +127,6 @@ bool equal_secret(std::string_view a, std::string_view b) {
 void wipe(std::string& secret) {
   OPENSSL_cleanse(secret.data(), secret.size());
   secret.clear();
-}
-
-std::string to_hex(std::string_view bytes) {
-  static constexpr char kDigits[] = "0123456789abcdef";
-  std::string out;
-  out.reserve(bytes.size() * 2);
-  for (const char c : bytes) {
-    const auto byte = static_cast<unsigned char>(c);
-    out.push_back(kDigits[byte >> 4]);
-    out.push_back(kDigits[byte & 15]);
-  }
-  return out;
-}
-
-std::string to_base64(std::string_view bytes) {
-  std::string out(4 * ((bytes.size() + 2) / 3) + 1, '\0');
-  const int size = EVP_EncodeBlock(reinterpret_cast<unsigned char*>(out.data()), bytes_of(bytes),
-                                   static_cast<int>(bytes.size()));
-  out.resize(static_cast<std::size_t>(size));
-  return out;
 }
 
 }  // namespace warren::transport

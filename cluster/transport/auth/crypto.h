@@ -6,6 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/encoding.h"
+
 namespace warren::transport {
 
 /// HMAC-SHA-256: 32 bytes.
@@ -28,7 +30,7 @@ bool equal_secret(std::string_view a, std::string_view b);
 /// Overwrites the bytes before the memory is given back.
 void wipe(std::string& secret);
 
-std::string to_hex(std::string_view bytes);
-std::string to_base64(std::string_view bytes);
+using warren::to_base64;
+using warren::to_hex;
 
 }  // namespace warren::transport

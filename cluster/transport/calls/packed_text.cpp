@@ -1,29 +1,17 @@
 #include "cluster/transport/calls/packed_text.h"
 
-#include <openssl/evp.h>
 #include <zlib.h>
 
 #include <algorithm>
 #include <utility>
 
 #include "base/assert.h"
-#include "cluster/transport/auth/crypto.h"
+#include "base/encoding.h"
 
 namespace warren::transport {
 namespace {
 
 constexpr int kGzipWindow = 15 + 16;  // the largest, with gzip's head and sum
-
-Result<std::string> from_base64(std::string_view text) {
-  std::string bytes(text.size() / 4 * 3, '\0');
-  const int size = EVP_DecodeBlock(reinterpret_cast<unsigned char*>(bytes.data()),
-                                   reinterpret_cast<const unsigned char*>(text.data()),
-                                   static_cast<int>(text.size()));
-  if (text.empty() || size < 0) return make_error(Errc::corruption, "not base64");
-  const auto padding = std::min<std::size_t>(2, text.size() - 1 - text.find_last_not_of('='));
-  bytes.resize(static_cast<std::size_t>(size) - padding);
-  return bytes;
-}
 
 }  // namespace
 
@@ -45,7 +33,7 @@ std::string pack_text(std::string_view text) {
 
 Result<std::string> unpack_text(std::string_view packed, std::size_t max_bytes) {
   const auto bytes = from_base64(packed);
-  if (!bytes) return bytes.error();
+  if (!bytes || bytes->empty()) return make_error(Errc::corruption, "not base64");
   z_stream z{};
   const int ready = inflateInit2(&z, kGzipWindow);
   WARREN_ASSERT(ready == Z_OK);

@@ -3,6 +3,7 @@
 #include <boost/json/serialize.hpp>
 #include <iterator>
 
+#include "base/encoding.h"
 #include "base/json_text.h"
 #include "base/text.h"
 #include "node/broker/definitions/definitions.h"
@@ -37,10 +38,7 @@ json::object object_of(const std::map<std::string, std::int64_t>& numbers) {
 void put_name(json::object& to, std::string_view key, std::string_view name) {
   to[key] = name;
   if (is_utf8(name)) return;
-  std::string hex;
-  for (const char c : name)
-    fmt::format_to(std::back_inserter(hex), "{:02x}", static_cast<unsigned char>(c));
-  to[std::string(key) + std::string(kHexSuffix)] = hex;
+  to[std::string(key) + std::string(kHexSuffix)] = to_hex(name);
 }
 
 using Names = std::initializer_list<std::pair<std::string_view, std::string_view>>;

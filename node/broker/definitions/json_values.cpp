@@ -1,5 +1,6 @@
 #include "node/broker/definitions/json_values.h"
 
+#include "base/encoding.h"
 #include "base/json_limits.h"
 #include "base/lenient_json.h"
 #include "base/lenient_values.h"
@@ -37,21 +38,6 @@ const json::value* Fields::find(std::string_view key) const {
   const json::value* found = object_.if_contains({key.data(), key.size()});
   return found == nullptr || found->is_null() ? nullptr : found;
 }
-
-namespace {
-
-std::optional<std::string> from_hex(std::string_view text) {
-  std::string out;
-  for (; text.size() >= 2; text.remove_prefix(2)) {
-    unsigned byte = 0;
-    const auto [end, ec] = std::from_chars(text.data(), text.data() + 2, byte, 16);
-    if (ec != std::errc{} || end != text.data() + 2) return std::nullopt;
-    out.push_back(static_cast<char>(byte));
-  }
-  return text.empty() ? std::optional(std::move(out)) : std::nullopt;
-}
-
-}  // namespace
 
 Result<std::string> Fields::text(std::string_view key) const {
   const json::value* found = find(key);

@@ -10,11 +10,14 @@
 #include <memory>
 #include <optional>
 
+#include "base/encoding.h"
+
 namespace warren::config {
 
 namespace {
 
 constexpr std::size_t kSaltBytes = 16, kVectorBytes = 16;
+constexpr std::size_t kSealedTextMax = 1U << 20;
 constexpr int kIterationsMax = 10'000'000;
 
 // ---- Erlang's external term format --------------------------------------------------------------
@@ -220,16 +223,6 @@ std::optional<std::string> apply(const Key& key, std::string_view vector, std::s
   return out;
 }
 
-std::optional<std::string> from_base64(std::string_view text) {
-  if (text.empty() || text.size() % 4 != 0 || text.size() > (1U << 20)) return std::nullopt;
-  std::string out(text.size() / 4 * 3, '\0');
-  const int size = EVP_DecodeBlock(reinterpret_cast<unsigned char*>(out.data()),
-                                   reinterpret_cast<const unsigned char*>(text.data()), static_cast<int>(text.size()));
-  if (size < 0) return std::nullopt;
-  out.resize(static_cast<std::size_t>(size) - (text.ends_with("==") ? 2 : text.ends_with('=') ? 1 : 0));
-  return out;
-}
-
 }  // namespace
 
 const std::vector<std::string>& encryption_ciphers() {
@@ -253,11 +246,7 @@ Result<std::string> encrypt_term(const Term& term, const Encryption& how) {
   const auto body = apply(*key, std::string_view(sealed).substr(kSaltBytes), plain, true);
   if (!body) return make_error(Errc::internal, "Error during cipher operation");
   sealed += *body;
-  std::string out((sealed.size() + 2) / 3 * 4 + 1, '\0');
-  out.resize(static_cast<std::size_t>(EVP_EncodeBlock(reinterpret_cast<unsigned char*>(out.data()),
-                                                      reinterpret_cast<const unsigned char*>(sealed.data()),
-                                                      static_cast<int>(sealed.size()))));
-  return out;
+  return to_base64(sealed);
 }
 
 Result<Term> decrypt_term(std::string_view base64, const Encryption& how) {
@@ -265,7 +254,7 @@ Result<Term> decrypt_term(std::string_view base64, const Encryption& how) {
     return make_error(Errc::corruption, "Failed to decrypt the value. Things to check: is the passphrase correct? Are the cipher "
                                         "and hash algorithms the same as those used for encryption?");
   };
-  const auto sealed = from_base64(base64);
+  const auto sealed = base64.size() > kSealedTextMax ? std::nullopt : from_base64(base64);
   if (!sealed || sealed->size() <= kSaltBytes + kVectorBytes) return failed();
   const std::string_view all(*sealed);
   auto key = key_of(how, all.substr(0, kSaltBytes));

@@ -4,6 +4,7 @@
 
 #include <charconv>
 
+#include "base/encoding.h"
 #include "cluster/transport/auth/crypto.h"
 #include "node/http/protocol/message.h"
 
@@ -25,13 +26,10 @@ std::optional<Parts> take_apart(std::string_view value) {
   if (value.size() > kValueMax || first == std::string_view::npos ||
       second == std::string_view::npos)
     return std::nullopt;
+  auto user = from_hex(value.substr(0, first));
+  if (!user) return std::nullopt;
   Parts parts;
-  for (std::size_t i = 0; i + 1 < first; i += 2) {
-    unsigned char byte = 0;
-    const char* at = value.data() + i;
-    if (std::from_chars(at, at + 2, byte, 16).ptr != at + 2) return std::nullopt;
-    parts.user.push_back(static_cast<char>(byte));
-  }
+  parts.user = std::move(*user);
   const std::string_view until = value.substr(first + 1, second - first - 1);
   const auto read = std::from_chars(until.data(), until.data() + until.size(), parts.until_s);
   if (read.ec != std::errc{} || read.ptr != until.data() + until.size()) return std::nullopt;
@@ -43,13 +41,13 @@ std::optional<Parts> take_apart(std::string_view value) {
 
 Sessions::Sessions(std::string_view secret)
     : key_(transport::hkdf_sha256(secret, "warren", "http session")),
-      name_("session-" + transport::to_hex(transport::sha256(key_)).substr(0, 8)) {}
+      name_("session-" + to_hex(transport::sha256(key_)).substr(0, 8)) {}
 
 std::string Sessions::make(std::string_view user, std::string_view password_hash,
                            std::int64_t until_s) const {
-  const std::string front = fmt::format("{}.{}", transport::to_hex(user), until_s);
+  const std::string front = fmt::format("{}.{}", to_hex(user), until_s);
   return front + "." +
-         transport::to_hex(
+         to_hex(
              transport::hmac_sha256(key_, fmt::format("{}.{}", front, password_hash)));
 }
 

@@ -1,5 +1,6 @@
 // Tokens taken apart and proven: every algorithm, and every way to pass one off as another.
 
+#include "base/encoding.h"
 #include "node/access/jwt.h"
 
 #include "tests/node/access/token_fixture.h"
