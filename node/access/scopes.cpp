@@ -1,38 +1,20 @@
 #include "node/access/scopes.h"
 
+#include "base/uri.h"
+
 namespace warren::access {
-
-namespace {
-
-int hex_value(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-  return -1;
-}
-
-}  // namespace
 
 std::optional<Wildcard> Wildcard::parse(std::string_view encoded) {
   Wildcard out;
-  for (std::size_t i = 0; i < encoded.size(); ++i) {
-    std::string& piece = out.pieces_.back();
-    if (encoded[i] == '*') {
-      if (out.pieces_.size() > 1 && piece.empty()) continue;  // two stars are one
-      out.pieces_.emplace_back();
-    } else if (encoded[i] == '+') {
-      piece += ' ';
-    } else if (encoded[i] == '%') {
-      if (encoded.size() - i < 3) return std::nullopt;
-      const int high = hex_value(encoded[i + 1]), low = hex_value(encoded[i + 2]);
-      if (high < 0 || low < 0) return std::nullopt;
-      piece += static_cast<char>(high * 16 + low);
-      i += 2;
-    } else {
-      piece += encoded[i];
-    }
+  while (true) {
+    const auto star = encoded.find('*');
+    auto piece = percent_decode(encoded.substr(0, star), Plus::space);
+    if (!piece) return std::nullopt;
+    out.pieces_.back() = std::move(*piece);
+    if (star == encoded.npos) return out;
+    if (out.pieces_.size() == 1 || !out.pieces_.back().empty()) out.pieces_.emplace_back();  // two stars are one
+    encoded.remove_prefix(star + 1);
   }
-  return out;
 }
 
 bool Wildcard::matches(std::string_view text) const {

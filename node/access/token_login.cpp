@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <cmath>
 
+#include "base/uri.h"
+
 namespace warren::access {
 
 namespace json = boost::json;
@@ -106,7 +108,6 @@ std::string user_of(const json::object& claims, const ResourceServer& server) {
 /// itself. A scope that becomes too long is empty.
 template <class ValueOf>
 std::string with_variables(std::string_view scope, const ValueOf& value_of) {
-  constexpr std::string_view kHex = "0123456789ABCDEF";
   std::string out;
   while (true) {
     const auto close = scope.find('}');
@@ -118,10 +119,7 @@ std::string with_variables(std::string_view scope, const ValueOf& value_of) {
     scope.remove_prefix(close + 1);
     if (!value) continue;
     if (out.size() + value->size() > kExpandedScopeMax) return {};
-    for (const char c : *value) {
-      const auto byte = static_cast<unsigned char>(c);
-      out += {'%', kHex[byte / 16U], kHex[byte % 16U]};
-    }
+    out += percent_encode(*value, [](char) { return false; });
   }
 }
 

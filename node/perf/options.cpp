@@ -1,11 +1,11 @@
 #include "node/perf/options.h"
 
-#include <boost/url/parse.hpp>
-#include <boost/url/url_view.hpp>
-
+#include <charconv>
 #include <cstdlib>
 #include <functional>
 #include <map>
+
+#include "base/uri.h"
 
 namespace warren::perf {
 
@@ -32,17 +32,23 @@ const char* const kUsage =
 namespace {
 
 Result<void> set_uri(Options& o, const std::string& text) {
-  auto uri = boost::urls::parse_uri(text);
-  if (!uri || uri->scheme() != "amqp")
-    return make_error(Errc::invalid_argument, "'" + text + "' is no amqp:// URI");
-  if (!uri->host().empty()) o.host = uri->host();
-  if (uri->has_port()) o.port = uri->port_number();
-  if (uri->has_userinfo()) {
-    o.user = uri->user();
-    o.password = uri->password();
+  const Error wrong = make_error(Errc::invalid_argument, "'" + text + "' is no amqp:// URI");
+  const auto uri = split_uri(text);
+  if (!uri || uri->scheme != "amqp" || uri->unclosed_bracket) return wrong;
+  const auto host = percent_decode(uri->host), vhost = percent_decode(uri->path.value_or(""));
+  const auto user = percent_decode(uri->user.value_or("")), password = percent_decode(uri->password.value_or(""));
+  if (!host || !vhost || !user || !password) return wrong;
+  if (!uri->port.empty()) {
+    const char* end = uri->port.data() + uri->port.size();
+    const auto read = std::from_chars(uri->port.data(), end, o.port);
+    if (read.ec != std::errc{} || read.ptr != end) return wrong;
   }
-  const std::string path = uri->path();
-  if (path.size() > 1) o.vhost = path.substr(1);
+  if (!host->empty()) o.host = *host;
+  if (uri->user) {
+    o.user = *user;
+    o.password = *password;
+  }
+  if (!vhost->empty()) o.vhost = *vhost;
   return {};
 }
 

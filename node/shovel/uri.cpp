@@ -6,6 +6,8 @@
 #include <cctype>
 #include <charconv>
 
+#include "base/uri.h"
+
 namespace warren::shovel {
 
 namespace {
@@ -20,60 +22,21 @@ bool read_number(std::string_view text, Int& out) {
   return ec == std::errc{} && end == text.data() + text.size();
 }
 
-int hex(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-  return -1;
-}
-
-std::optional<std::string> decoded(std::string_view text) {
-  std::string out;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    if (text[i] != '%') {
-      out.push_back(text[i]);
-      continue;
-    }
-    if (i + 2 >= text.size() || hex(text[i + 1]) < 0 || hex(text[i + 2]) < 0) return std::nullopt;
-    out.push_back(static_cast<char>(hex(text[i + 1]) * 16 + hex(text[i + 2])));
-    i += 2;
-  }
-  return out;
-}
-
-/// Cuts `text` at the first `mark`; gives what is behind it, nothing when there is none.
-std::optional<std::string_view> cut(std::string_view& text, char mark) {
-  const auto at = text.find(mark);
-  if (at == std::string_view::npos) return std::nullopt;
-  const std::string_view rest = text.substr(at + 1);
-  text = text.substr(0, at);
-  return rest;
-}
-
-Result<void> read_login(std::string_view text, Uri& uri) {
-  const auto password = cut(text, ':');
-  uri.user = decoded(text);
-  if (password) uri.password = decoded(*password);
-  if (!uri.user || (password && !uri.password))
+Result<void> read_login(const UriParts& parts, Uri& uri) {
+  if (parts.user) uri.user = percent_decode(*parts.user);
+  if (parts.password) uri.password = percent_decode(*parts.password);
+  if ((parts.user && !uri.user) || (parts.password && !uri.password))
     return wrong("user or password is not percent-encoded");
   return {};
 }
 
-Result<void> read_host(std::string_view text, Uri& uri) {
-  std::string_view port;
-  if (text.starts_with('[')) {
-    const auto behind = cut(text, ']');
-    if (!behind) return wrong("']' is missing behind the address");
-    uri.host = text.substr(1);
-    port = behind->starts_with(':') ? behind->substr(1) : *behind;
-  } else {
-    port = cut(text, ':').value_or("");
-    uri.host = text;
-  }
-  if (!port.empty() && (!read_number(port, uri.port) || uri.port == 0))
+Result<void> read_host(const UriParts& parts, Uri& uri) {
+  if (parts.unclosed_bracket) return wrong("']' is missing behind the address");
+  uri.host = parts.host;
+  if (!parts.port.empty() && (!read_number(parts.port, uri.port) || uri.port == 0))
     return wrong(
         "the port is not a number from 1 to 65535, or the password is not percent-encoded");
-  if (!port.empty() && uri.host.empty()) return wrong("it has a port and no host");
+  if (!parts.port.empty() && uri.host.empty()) return wrong("it has a port and no host");
   if (uri.port == 0) uri.port = uri.tls ? kTlsPort : kPort;
   return {};
 }
@@ -99,15 +62,11 @@ Result<void> check_tls_options(const Uri& uri) {
 }
 
 Result<void> read_options(std::string_view text, Uri& uri) {
-  while (!text.empty()) {
-    const auto rest = cut(text, '&');
-    const auto value = cut(text, '=');
-    auto name = decoded(text), content = decoded(value.value_or(""));
-    if (!name || !content || name->find('@') != std::string::npos)
-      return wrong("an option is not percent-encoded");
-    uri.options[std::move(*name)] = std::move(*content);
-    text = rest.value_or("");
-  }
+  auto options = query_parameters(text, Plus::literal);
+  const auto hides_login = [](const auto& one) { return one.name.find('@') != std::string::npos; };
+  if (!options || std::ranges::any_of(*options, hides_login))
+    return wrong("an option is not percent-encoded");
+  for (auto& [name, value] : *options) uri.options[std::move(name)] = value.value_or("");
   for (const char* name :
        {"heartbeat", "connection_timeout", "channel_max", "frame_max", "depth"}) {
     std::uint32_t number = 0;
@@ -137,29 +96,24 @@ std::uint32_t Uri::number(std::string_view name, std::uint32_t otherwise,
 }
 
 Result<Uri> parse_uri(std::string_view text) {
-  const auto colon = text.find("://");
-  if (colon == std::string_view::npos) return wrong("it has no scheme, such as amqp://");
-  std::string scheme(text.substr(0, colon));
+  const auto parts = split_uri(text);
+  if (!parts) return wrong("it has no scheme, such as amqp://");
+  std::string scheme(parts->scheme);
   for (char& c : scheme)
     if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
   if (scheme != "amqp" && scheme != "amqps") return wrong("the scheme is amqp or amqps");
   Uri uri;
   uri.tls = scheme == "amqps";
-  std::string_view place = text.substr(colon + 3);
-  const std::string_view options = cut(place, '?').value_or("");
-  const auto path = cut(place, '/');
-  if (const auto at = place.rfind('@'); at != std::string_view::npos) {
-    if (auto ok = read_login(place.substr(0, at), uri); !ok) return ok.error();
-    place.remove_prefix(at + 1);
-  }
-  if (auto ok = read_host(place, uri); !ok) return ok.error();
+  if (auto ok = read_login(*parts, uri); !ok) return ok.error();
+  if (auto ok = read_host(*parts, uri); !ok) return ok.error();
   if (uri.tls && uri.is_here()) return wrong("amqps needs a host");
-  if (path) {
-    auto vhost = path->find('/') == std::string_view::npos ? decoded(*path) : std::nullopt;
-    if (!vhost) return wrong("the vhost is not percent-encoded: '/' is written %2f");
-    uri.vhost = std::move(*vhost);
+  if (parts->path) {
+    auto segments = path_segments(*parts->path);
+    if (!segments || segments->size() != 1)
+      return wrong("the vhost is not percent-encoded: '/' is written %2f");
+    uri.vhost = std::move(segments->front());
   }
-  if (auto ok = read_options(options, uri); !ok) return ok.error();
+  if (auto ok = read_options(parts->query, uri); !ok) return ok.error();
   uri.shown = without_login(text.substr(0, text.find('?')));
   return uri;
 }

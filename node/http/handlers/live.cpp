@@ -130,7 +130,7 @@ void live(const CallRef& call) {
   std::string_view left = word;
   while (!left.empty()) {
     const auto cut = std::min(left.find('/'), left.size());
-    auto part = percent_decode(left.substr(0, cut));
+    auto part = decode_text(left.substr(0, cut));
     if (!part) break;
     view.path.push_back(std::move(*part));
     left.remove_prefix(std::min(cut + 1, left.size()));

@@ -11,26 +11,16 @@ namespace {
 
 constexpr std::string_view kBase64 = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
-int hex_digit(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-  return -1;
-}
+bool has_nul(std::string_view text) { return text.find('\0') != std::string_view::npos; }
 
 bool parse_query(std::string_view query, Request& out) {
-  while (!query.empty()) {
-    const auto end = query.find('&');
-    const std::string_view pair = query.substr(0, end);
-    query = end == std::string_view::npos ? std::string_view{} : query.substr(end + 1);
-    if (pair.empty()) continue;
-    const auto equals = pair.find('=');
-    auto name = percent_decode(pair.substr(0, equals), true);
-    auto value = equals == std::string_view::npos ? std::string("true")
-                                                  : percent_decode(pair.substr(equals + 1), true);
-    if (!name || !value) return false;
-    out.pairs.emplace_back(*name, *value);
-    out.query[*name] = std::move(*value);
+  const auto parameters = query_parameters(query, Plus::space);
+  if (!parameters) return false;
+  for (const auto& [name, given] : *parameters) {
+    std::string value = given.value_or("true");
+    if (has_nul(name) || has_nul(value)) return false;
+    out.pairs.emplace_back(name, value);
+    out.query[name] = std::move(value);
   }
   return true;
 }
@@ -51,42 +41,17 @@ std::vector<std::string> Request::all(const std::string& name) const {
 
 bool Request::flag(const std::string& name) const { return parameter(name) == "true"; }
 
-std::optional<std::string> percent_decode(std::string_view text, bool plus) {
-  std::string out;
-  out.reserve(text.size());
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    char c = text[i];
-    if (c == '%') {
-      if (i + 2 >= text.size()) return std::nullopt;
-      const int high = hex_digit(text[i + 1]), low = hex_digit(text[i + 2]);
-      if (high < 0 || low < 0) return std::nullopt;
-      c = static_cast<char>(high * 16 + low);
-      i += 2;
-    } else if (plus && c == '+') {
-      c = ' ';
-    }
-    if (c == '\0') return std::nullopt;
-    out.push_back(c);
-  }
-  return out;
+std::optional<std::string> decode_text(std::string_view text, Plus plus) {
+  auto decoded = percent_decode(text, plus);
+  if (decoded && has_nul(*decoded)) return std::nullopt;
+  return decoded;
 }
 
 std::string quote_plus(std::string_view text) {
-  static constexpr char kHex[] = "0123456789ABCDEF";
-  std::string out;
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (std::isalnum(byte) || c == '-' || c == '_' || c == '.') {
-      out.push_back(c);
-    } else if (c == ' ') {
-      out.push_back('+');
-    } else {
-      out.push_back('%');
-      out.push_back(kHex[byte >> 4]);
-      out.push_back(kHex[byte & 15]);
-    }
-  }
-  return out;
+  const auto keep = [](char c) {
+    return std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '-' || c == '_' || c == '.';
+  };
+  return percent_encode(text, keep, Plus::space);
 }
 
 std::string lower_case(std::string_view text) {
@@ -113,16 +78,14 @@ bool parse_target(std::string_view target, Request& out) {
   out.ends_in_slash = target.substr(0, target.find('?')).ends_with('/');
   target = without_host(target);
   const auto mark = target.find('?');
-  std::string_view path = target.substr(0, mark);
   if (mark != std::string_view::npos && !parse_query(target.substr(mark + 1), out)) return false;
-  while (!path.empty()) {
-    const auto end = path.find('/');
-    const std::string_view segment = path.substr(0, end);
-    path = end == std::string_view::npos ? std::string_view{} : path.substr(end + 1);
-    if (segment.empty() && (path.empty() || !names_exchange(out.path))) continue;
-    auto decoded = percent_decode(segment);
-    if (!decoded) return false;
-    out.path.push_back(std::move(*decoded));
+  auto segments = path_segments(target.substr(0, mark));
+  if (!segments) return false;
+  if (segments->back().empty()) segments->pop_back();  // the path ends in a slash
+  for (std::string& segment : *segments) {
+    if (has_nul(segment)) return false;
+    if (segment.empty() && (&segment == &segments->back() || !names_exchange(out.path))) continue;
+    out.path.push_back(std::move(segment));
   }
   return true;
 }

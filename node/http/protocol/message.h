@@ -11,6 +11,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/uri.h"
+
 namespace warren::http {
 
 struct Request {
@@ -61,9 +63,8 @@ struct Response {
   bool lasting{false};  ///< what stands at this address never changes
 };
 
-/// Undoes %XX; with `plus`, '+' is a space (query strings).
-/// Errors: nothing on a cut or malformed escape, and on a NUL byte.
-std::optional<std::string> percent_decode(std::string_view text, bool plus = false);
+/// Undoes %XX. Errors: nothing on a cut or malformed escape, and on a NUL byte.
+std::optional<std::string> decode_text(std::string_view text, Plus plus = Plus::literal);
 std::string lower_case(std::string_view text);
 /// Escapes all but letters, digits and -_. ; a space becomes '+'.
 std::string quote_plus(std::string_view text);

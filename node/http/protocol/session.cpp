@@ -47,8 +47,7 @@ std::string Sessions::make(std::string_view user, std::string_view password_hash
                            std::int64_t until_s) const {
   const std::string front = fmt::format("{}.{}", to_hex(user), until_s);
   return front + "." +
-         to_hex(
-             transport::hmac_sha256(key_, fmt::format("{}.{}", front, password_hash)));
+         to_hex(transport::hmac_sha256(key_, fmt::format("{}.{}", front, password_hash)));
 }
 
 std::string_view Sessions::find(std::string_view header) const {
@@ -79,8 +78,8 @@ std::optional<std::string> form_field(std::string_view body, std::string_view na
     const std::string_view one = body.substr(0, body.find('&'));
     body.remove_prefix(std::min(one.size() + 1, body.size()));
     const auto equals = one.find('=');
-    if (equals != std::string_view::npos && percent_decode(one.substr(0, equals), true) == name)
-      return percent_decode(one.substr(equals + 1), true);
+    if (equals != std::string_view::npos && decode_text(one.substr(0, equals), Plus::space) == name)
+      return decode_text(one.substr(equals + 1), Plus::space);
   }
   return std::nullopt;
 }

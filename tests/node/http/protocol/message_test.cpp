@@ -6,14 +6,14 @@ namespace warren::http {
 namespace {
 
 TEST(PercentDecode, UndoesEscapesAndKeepsPlusInPaths) {
-  EXPECT_EQ(percent_decode("a%2Fb%2f"), "a/b/");
-  EXPECT_EQ(percent_decode("a+b"), "a+b");
-  EXPECT_EQ(percent_decode("a+b", true), "a b");
-  EXPECT_EQ(percent_decode("%C3%A4"), "\xC3\xA4");
+  EXPECT_EQ(decode_text("a%2Fb%2f"), "a/b/");
+  EXPECT_EQ(decode_text("a+b"), "a+b");
+  EXPECT_EQ(decode_text("a+b", Plus::space), "a b");
+  EXPECT_EQ(decode_text("%C3%A4"), "\xC3\xA4");
 }
 
 TEST(PercentDecode, RefusesMalformedEscapes) {
-  for (const char* bad : {"%", "%2", "%zz", "a%2", "%00", "%-1"}) EXPECT_FALSE(percent_decode(bad)) << bad;
+  for (const char* bad : {"%", "%2", "%zz", "a%2", "%00", "%-1"}) EXPECT_FALSE(decode_text(bad)) << bad;
 }
 
 TEST(ParseTarget, KeepsEscapedSlashesAsOneSegment) {
@@ -47,6 +47,23 @@ TEST(ParseTarget, KeepsOnlyEmptyNamesOfExchanges) {
   EXPECT_EQ(path("/api/bindings/%2F/e//q/a"), (Path{"api", "bindings", "/", "e", "", "q", "a"}));
   EXPECT_EQ(path("/tools/api/exchanges/%2F//publish"), (Path{"tools", "api", "exchanges", "/", "", "publish"}));
   EXPECT_EQ(path("//api//exchanges/%2F/"), (Path{"api", "exchanges", "/"}));
+}
+
+TEST(ParseTarget, TakesUnescapedCharactersAsTheyAre) {
+  EXPECT_EQ(path("/api/queues/%2F/a#b [c]|\"d\"{e}^\\+\xC3\xA4"), (Path{"api", "queues", "/", "a#b [c]|\"d\"{e}^\\+\xC3\xA4"}));
+  EXPECT_EQ(path("/./api/../."), (Path{".", "api", "..", "."}));
+  Request request;
+  ASSERT_TRUE(parse_target("/api?name=^a[0-9]{2}|#?=b+c%2B&&family[]=x", request));
+  EXPECT_EQ(request.parameter("name"), "^a[0-9]{2}|#?=b c+");
+  EXPECT_EQ(request.parameter("family[]"), "x");
+  EXPECT_EQ(request.pairs.size(), 2U);
+}
+
+TEST(ParseTarget, RefusesNulBytes) {
+  for (const char* bad : {"/api/a%00", "/api?a%00=b", "/api?a=%00"}) {
+    Request request;
+    EXPECT_FALSE(parse_target(bad, request)) << bad;
+  }
 }
 
 TEST(ParseTarget, RefusesBadEscapesInPathAndQuery) {
