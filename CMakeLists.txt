@@ -56,7 +56,7 @@ endforeach()
 
 warren_headers(warren_json_headers HEADERS <boost/json.hpp>)
 warren_use_headers(warren_json_headers warren_base warren_membership warren_access warren_shovel warren_policies
-                   warren_definitions warren_broker warren_ctl)
+                   warren_definitions warren_broker warren_clients warren_amqp091 warren_ctl)
 warren_headers(warren_asio_headers HEADERS <boost/json.hpp> <boost/asio/io_context.hpp> <boost/asio/ip/tcp.hpp>
                <boost/asio/post.hpp> <boost/asio/signal_set.hpp> <boost/asio/steady_timer.hpp>)
 warren_use_headers(warren_asio_headers warren_net warren_bridges warren_app warren_runtime warren_stats warren_control

@@ -5,7 +5,7 @@
 #include "cluster/membership/advice.h"
 #include "cluster/replica/takeover.h"
 #include "node/message/properties.h"
-#include "node/broker/session.h"
+#include "node/protocols/amqp091/session.h"
 #include "node/broker/definitions/without_effect.h"
 #include "cluster/placement/copy_places.h"
 #include "node/net/client_ports.h"

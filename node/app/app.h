@@ -4,7 +4,7 @@
 
 #include "cluster/transport/peers/lane_codec.h"
 #include "node/broker/broker.h"
-#include "node/broker/session.h"
+#include "node/protocols/amqp091/session.h"
 #include "node/config/config.h"
 #include "node/config/protection_settings.h"
 #include "node/config/settings.h"

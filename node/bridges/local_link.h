@@ -6,7 +6,7 @@
 #include <string>
 
 #include "node/bridges/shovel_link.h"
-#include "node/broker/session.h"
+#include "node/protocols/amqp091/session.h"
 #include "node/net/socket_session.h"
 
 namespace warren::server {

@@ -3,7 +3,7 @@
 // An idle connection holds no buffer at all.
 
 #include "base/shares.h"
-#include "node/broker/session.h"
+#include "node/protocols/amqp091/session.h"
 #include "node/net/after_pause.h"
 #include "node/net/handshakes.h"
 #include "node/net/loop.h"

@@ -5,7 +5,7 @@
 #include "node/wire/amqp091/codec.h"
 #include "node/message/properties.h"
 #include "node/broker/broker.h"
-#include "node/broker/session.h"
+#include "node/protocols/amqp091/session.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <array>

@@ -2,7 +2,7 @@
 
 #include "cluster/metadata/walk.h"
 #include "node/broker/definitions/definitions.h"
-#include "node/broker/rights.h"
+#include "node/clients/rights.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/server/call.h"
 

@@ -5,7 +5,7 @@
 #include "node/broker/dead_letter.h"
 #include "node/broker/definitions/definitions.h"
 #include "node/broker/delivery_headers.h"
-#include "node/broker/rights.h"
+#include "node/clients/rights.h"
 #include "node/control/message_row.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/server/call.h"

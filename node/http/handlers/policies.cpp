@@ -2,7 +2,7 @@
 
 #include "base/lenient_values.h"
 #include "node/broker/definitions/definitions.h"
-#include "node/broker/rights.h"
+#include "node/clients/rights.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
 #include "node/control/audited_call.h"

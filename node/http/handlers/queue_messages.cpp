@@ -2,7 +2,7 @@
 // portions, so that neither it nor an answer is ever large.
 
 #include "base/json_text.h"
-#include "node/broker/rights.h"
+#include "node/clients/rights.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/lists/rows.h"
 

@@ -1,7 +1,7 @@
 // Queues and exchanges: listed, declared, deleted, purged.
 
 #include "node/broker/definitions/definitions.h"
-#include "node/broker/rights.h"
+#include "node/clients/rights.h"
 #include "node/control/admin.h"
 #include "node/http/handlers/cluster_sums.h"
 #include "node/http/handlers/handlers.h"

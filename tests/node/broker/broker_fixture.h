@@ -5,7 +5,7 @@
 #include "node/access/passwords.h"
 #include "node/message/properties.h"
 #include "node/broker/broker.h"
-#include "node/broker/session.h"
+#include "node/protocols/amqp091/session.h"
 #include "base/prng.h"
 #include "tests/node/wire/amqp091/connection_fixture.h"
 #include "tests/node/queues/queue/queue_fixture.h"

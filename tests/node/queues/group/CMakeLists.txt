@@ -1,1 +1,1 @@
-warren_test(broker_group_test DEPS warren_broker)
+warren_test(broker_group_test DEPS warren_amqp091)

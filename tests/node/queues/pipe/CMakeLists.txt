@@ -1,1 +1,1 @@
-warren_test(pipe_test DEPS warren_broker)
+warren_test(pipe_test DEPS warren_amqp091)

@@ -1,12 +1,12 @@
 // Exchanges, queues and bindings: checks, then a command to the catalogue.
 
-#include "node/broker/channel_topology.h"
+#include "node/protocols/amqp091/channel_topology.h"
 
 #include <algorithm>
 
 #include "cluster/metadata/equivalence.h"
 #include "node/broker/attribution.h"
-#include "node/broker/rights.h"
+#include "node/clients/rights.h"
 
 namespace warren::broker {
 

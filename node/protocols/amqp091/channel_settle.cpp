@@ -5,7 +5,7 @@
 #include <limits>
 #include <set>
 
-#include "node/broker/channel_deliveries.h"
+#include "node/protocols/amqp091/channel_deliveries.h"
 
 namespace warren::broker {
 

@@ -1,6 +1,6 @@
 // Confirms: what queues answered, as acks and nacks.
 
-#include "node/broker/channel_confirms.h"
+#include "node/protocols/amqp091/channel_confirms.h"
 
 #include <algorithm>
 

@@ -1,6 +1,6 @@
 // What a channel asks of consumers of streams.
 
-#include "node/broker/channel_deliveries.h"
+#include "node/protocols/amqp091/channel_deliveries.h"
 #include "node/queues/stream/stream_start.h"
 
 namespace warren::broker {

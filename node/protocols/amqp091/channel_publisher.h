@@ -9,10 +9,10 @@
 #include <string_view>
 #include <vector>
 
-#include "node/broker/channel_calls.h"
-#include "node/broker/channel_confirms.h"
-#include "node/broker/channel_deliveries.h"
-#include "node/broker/channel_transaction.h"
+#include "node/protocols/amqp091/channel_calls.h"
+#include "node/protocols/amqp091/channel_confirms.h"
+#include "node/protocols/amqp091/channel_deliveries.h"
+#include "node/protocols/amqp091/channel_transaction.h"
 #include "node/broker/routing/route_cache.h"
 #include "node/message/properties.h"
 

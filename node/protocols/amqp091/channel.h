@@ -5,10 +5,10 @@
 #include <string_view>
 
 #include "node/wire/amqp091/connection.h"
-#include "node/broker/channel_calls.h"
-#include "node/broker/channel_deliveries.h"
-#include "node/broker/channel_publisher.h"
-#include "node/broker/channel_topology.h"
+#include "node/protocols/amqp091/channel_calls.h"
+#include "node/protocols/amqp091/channel_deliveries.h"
+#include "node/protocols/amqp091/channel_publisher.h"
+#include "node/protocols/amqp091/channel_topology.h"
 
 namespace warren::broker {
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "node/broker/channel_calls.h"
+#include "node/protocols/amqp091/channel_calls.h"
 
 namespace warren::broker {
 

@@ -1,6 +1,6 @@
 // Direct reply-to: consumers of replies that no queue keeps.
 
-#include "node/broker/channel_deliveries.h"
+#include "node/protocols/amqp091/channel_deliveries.h"
 
 namespace warren::broker {
 

@@ -8,8 +8,8 @@
 #include <string_view>
 
 #include "node/broker/broker.h"
-#include "node/broker/rights.h"
-#include "node/broker/session.h"
+#include "node/clients/rights.h"
+#include "node/protocols/amqp091/session.h"
 #include "node/broker/trace.h"
 #include "node/wire/amqp091/connection.h"
 

@@ -10,9 +10,9 @@
 #include <string_view>
 #include <vector>
 
-#include "node/broker/channel_calls.h"
-#include "node/broker/channel_consumer.h"
-#include "node/broker/channel_topology.h"
+#include "node/protocols/amqp091/channel_calls.h"
+#include "node/protocols/amqp091/channel_consumer.h"
+#include "node/protocols/amqp091/channel_topology.h"
 
 namespace warren::broker {
 

@@ -4,7 +4,7 @@
 #include <limits>
 #include <set>
 
-#include "node/broker/channel_deliveries.h"
+#include "node/protocols/amqp091/channel_deliveries.h"
 #include "node/broker/delivery_headers.h"
 #include "node/broker/policies/consumer_arguments.h"
 #include "node/queues/stream/stream_start.h"

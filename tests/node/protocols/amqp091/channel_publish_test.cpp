@@ -1,6 +1,6 @@
 // Publishing and confirms: nothing is confirmed before it is on disc, everything is confirmed once.
 
-#include "node/broker/channel.h"
+#include "node/protocols/amqp091/channel.h"
 #include "tests/node/broker/broker_fixture.h"
 #include "tests/node/broker/leaderless.h"
 

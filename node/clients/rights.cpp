@@ -1,4 +1,4 @@
-#include "node/broker/rights.h"
+#include "node/clients/rights.h"
 
 #include <fmt/format.h>
 

@@ -1,6 +1,6 @@
-#include "node/broker/session.h"
+#include "node/protocols/amqp091/session.h"
 
-#include "node/broker/channel.h"
+#include "node/protocols/amqp091/channel.h"
 
 #include <algorithm>
 #include <fmt/format.h>

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "node/broker/channel_publisher.h"
+#include "node/protocols/amqp091/channel_publisher.h"
 #include "node/broker/dead_letter.h"
 #include "node/broker/delivery_headers.h"
 #include "node/broker/policies/policy_definition.h"

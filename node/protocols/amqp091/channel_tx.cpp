@@ -5,7 +5,7 @@
 #include <cstring>
 #include <utility>
 
-#include "node/broker/channel_publisher.h"
+#include "node/protocols/amqp091/channel_publisher.h"
 #include "node/broker/dead_letter.h"
 
 namespace warren::broker {

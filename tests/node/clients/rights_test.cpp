@@ -1,6 +1,6 @@
 // What a client may do, whichever way it asks.
 
-#include "node/broker/rights.h"
+#include "node/clients/rights.h"
 
 #include <array>
 

@@ -1,4 +1,4 @@
-#include "node/broker/channel_calls.h"
+#include "node/protocols/amqp091/channel_calls.h"
 
 #include <utility>
 

@@ -1,6 +1,6 @@
 // Transactions: publishes and settlements kept until commit (PUB-04, PUB-05).
 
-#include "node/broker/channel_transaction.h"
+#include "node/protocols/amqp091/channel_transaction.h"
 
 #include <utility>
 

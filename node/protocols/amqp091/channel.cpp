@@ -1,4 +1,4 @@
-#include "node/broker/channel.h"
+#include "node/protocols/amqp091/channel.h"
 
 namespace warren::broker {
 

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "node/broker/channel_calls.h"
-#include "node/broker/channel_deliveries.h"
+#include "node/protocols/amqp091/channel_calls.h"
+#include "node/protocols/amqp091/channel_deliveries.h"
 
 namespace warren::broker {
 

@@ -5,7 +5,7 @@
 #include <deque>
 #include <vector>
 
-#include "node/broker/channel_calls.h"
+#include "node/protocols/amqp091/channel_calls.h"
 
 namespace warren::broker {
 
