@@ -2,6 +2,7 @@
 
 #include "base/bytes.h"
 #include "cluster/metadata/equivalence.h"
+#include "node/broker/dead_letter_route.h"
 #include "node/message/properties.h"
 #include "node/broker/attribution.h"
 #include "node/broker/definitions/admission.h"
@@ -17,9 +18,7 @@ Broker::Broker(BrokerEnv& env, BrokerOptions options)
       options_(std::move(options)),
       access_(catalogue_, options_.access),
       policies_(env.log()),
-      queues_({*this, env, env.log(), env.stores(), pipes_, options_.queue, options_.self, options_.queues_memory}) {
-  env_.random({reinterpret_cast<char*>(key_seeds_.data()), sizeof key_seeds_});
-}
+      queues_({*this, env, env.log(), env.stores(), pipes_, options_.queue, options_.self, options_.queues_memory}) {}
 
 void Broker::change_options(BrokerOptions now) {
   now.access.tokens = options_.access.tokens;
@@ -100,7 +99,7 @@ void Broker::apply(const metadata::Command& command, std::function<void(Result<v
     if (gone->uids.empty()) return done({});
   }
   options_.access.restrictions.add_default_limits(all, catalogue_, access_.patterns());
-  add_delays(all);
+  holding_.add_queues(all);
   env_.propose(std::move(all), [done = std::move(done)](std::vector<Result<void>> results) {
     for (auto& result : results)
       if (!result) return done(std::move(result));
@@ -112,7 +111,7 @@ void Broker::apply_all(std::vector<metadata::Command> commands, std::function<vo
   if (commands.empty()) return done({});
   if (auto room = check_limits(commands); !room) return done(std::move(room));
   options_.access.restrictions.add_default_limits(commands, catalogue_, access_.patterns());
-  add_delays(commands);
+  holding_.add_queues(commands);
   apply_rest(std::make_shared<std::vector<metadata::Command>>(std::move(commands)), 0, std::move(done));
 }
 
@@ -122,7 +121,7 @@ void Broker::apply_all(std::vector<metadata::Command> commands,
   if (commands.empty()) return done({});
   if (auto room = check_limits(commands); !room) return done(std::move(room));
   options_.access.restrictions.add_default_limits(commands, catalogue_, access_.patterns());
-  add_delays(commands);
+  holding_.add_queues(commands);
   struct Batches : std::enable_shared_from_this<Batches> {
     Broker* broker{nullptr};
     Actor actor;
@@ -192,6 +191,12 @@ std::shared_ptr<QueueEndpoint> Broker::endpoint(std::string_view vhost, std::str
 }
 
 // ---- messages -----------------------------------------------------------------------------------
+
+Departure Broker::depart(QueueEndpoint& queue, const Delivery& message, DeathReason reason, bool tell) {
+  const auto& def = queue.def();
+  return def.delays ? holding_.route_due(def, message.position, message.message)
+                    : route_dead_letter(*this, def, message.message, reason, tell);
+}
 
 std::size_t Broker::publish_internal(VhostRuntime& vhost, std::string_view exchange,
                                      std::span<const std::string> keys, std::string_view props,
@@ -314,7 +319,7 @@ void Broker::end_turn() {
 void Broker::tick() {
   queues_.tick();
   flow_.release_publishers();
-  make_missing_delays();
+  holding_.declare_missing_queues();
 }
 
 void Broker::on_time(Millis now) {

@@ -13,6 +13,7 @@
 #include "node/broker/events.h"
 #include "node/broker/failovers.h"
 #include "node/broker/flow_control.h"
+#include "node/broker/holding_exchanges.h"
 #include "node/broker/login_counts.h"
 #include "node/broker/message_counts.h"
 #include "node/queues/pipe/pipes.h"
@@ -265,9 +266,8 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   void want_turn() override { env_.want_turn(); }
   QueueSettings settings_for(const metadata::QueueDef& def) const override;
   Departure depart(QueueEndpoint& queue, const Delivery& message, DeathReason reason, bool tell) override;
-  Departure route_due(const metadata::QueueDef& delay, Position position, MessageView message);
-  Millis due_ms(const QueueEndpoint& queue, const MessageView& message) const override;
-  MessageKey key_of(const QueueEndpoint& queue, const MessageView& message) const override;
+  Millis due_ms(const QueueEndpoint& queue, const MessageView& message) const override { return holding_.due_ms(queue, message); }
+  MessageKey key_of(const QueueEndpoint& queue, const MessageView& message) const override { return holding_.key_of(queue, message); }
   void unused(metadata::QueueUid uid) override { queue_deleter_.end_unused(uid); }
   void left(metadata::QueueUid uid) override { queue_deleter_.left(uid); }
   bool suspects(std::uint64_t member) const override { return env_.suspects(member); }
@@ -296,7 +296,6 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
     metadata::VhostWalk<> queues, exchanges;
   };
   bool apply_policies(PolicyChange& change, std::size_t most);
-  std::optional<std::int64_t> cache_setting(const metadata::QueueDef& delay, std::string_view name) const;
   std::optional<std::string> alternate_for(const metadata::ExchangeDef& def) const;
 
   BrokerEnv& env_;
@@ -306,10 +305,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   mutable PolicyIndex policies_;
   mutable std::map<metadata::QueueUid, AppliedPolicies> applied_;  // a cache: right for this epoch
   std::map<std::string, std::shared_ptr<VhostRuntime>, std::less<>> vhosts_;
-  void add_delays(std::vector<metadata::Command>& commands) const;
-  void make_missing_delays();
-  bool delays_missing_{true};  // maybe
-  std::array<std::uint64_t, 2> key_seeds_{};  // nobody can make two messages look equal
+  HoldingExchanges holding_{*this, env_};
   bool delays_known_{false};   // queues have settings that need the feature flag
   Queues queues_;
   ClientTable clients_{*this};

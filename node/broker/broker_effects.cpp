@@ -99,7 +99,7 @@ void Broker::on(const metadata::QueueDeleted& effect) {
   const metadata::QueueDef& def = effect.def;
   if (VhostRuntime* vhost = this->vhost(def.vhost))
     def.delays ? vhost->router.set_delay(def.name, 0) : vhost->router.drop_queue(def.name);
-  delays_missing_ |= def.delays;
+  if (def.delays) holding_.queues_may_be_missing();
   if (!def.delays && (def.home == 0 || def.home == options_.self)) ++totals.queues_deleted;
   applied_.erase(def.uid);
   queue_deleter_.gone(def.uid);
@@ -178,7 +178,7 @@ void Broker::on(const metadata::ParametersChanged&) {
 void Broker::on(const metadata::MembersChanged&) {
   if (!catalogue_.cluster().name.empty()) options_.cluster_name = catalogue_.cluster().name;
   if (members_hook_) members_hook_();
-  delays_missing_ = true;  // more feature flags may be on
+  holding_.queues_may_be_missing();  // more feature flags may be on
   if (delays_known_ || !delays_messages()) return;
   delays_known_ = true;
   for (const auto& [name, vhost] : catalogue_.vhosts()) on(metadata::PoliciesChanged{name});
@@ -205,7 +205,7 @@ QueueSettings Broker::settings_for(const metadata::QueueDef& kept) const {
   QueueSettings settings = def.delays ? QueueSettings() : effective_settings(def, policies_for(def));
   settings.delays = def.delays;
   settings.paused = def.paused;
-  if (def.delays) settings.remembers = cache_setting(def, routing::kCacheSizeArgument).value_or(0);
+  if (def.delays) settings.remembers = holding_.cache_size(def);
   settings.deduplicates = settings.remembers != 0 || (settings.deduplicates && catalogue_.has_flag("message_deduplication"));
   if (!delays_messages()) settings.retry.reset();  // an older member could not read when a message may go again
   settings.marks_dead = settings.dead_letter_exchange && delays_messages();  // which stands in the same place

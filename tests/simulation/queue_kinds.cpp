@@ -35,7 +35,7 @@ class Declarations {
     return uids.back();
   }
 
-  /// Declares the exchange with its own queue, as Broker::add_delays does, and binds `target`.
+  /// Declares the exchange with its own queue, as HoldingExchanges does, and binds `target`.
   void exchange(const std::string& name, const std::string& type, const FieldTable& arguments,
                 const std::string& target) {
     commands_.emplace_back(metadata::DeclareExchange{

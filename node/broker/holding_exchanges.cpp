@@ -1,7 +1,5 @@
-// Exchanges that have a queue of their own, which takes their messages first: to hold them back
-// (x-delayed-message), or to leave out those that came before (x-message-deduplication). It is made
-// behind the exchange and goes with it (cluster/metadata), and what is due leaves it as a dead
-// letter that is kept.
+#include "node/broker/holding_exchanges.h"
+
 #include <algorithm>
 #include <utility>
 
@@ -51,59 +49,69 @@ bool honours_delay(const metadata::QueueDef& delay, const metadata::Catalogue& c
 
 }  // namespace
 
-/// Behind the declare of each such exchange, that of its queue.
-void Broker::add_delays(std::vector<metadata::Command>& commands) const {
+HoldingExchanges::HoldingExchanges(Broker& broker, BrokerEnv& env) : broker_(broker) {
+  env.random({reinterpret_cast<char*>(key_seeds_.data()), sizeof key_seeds_});
+}
+
+void HoldingExchanges::add_queues(std::vector<metadata::Command>& commands) const {
   for (std::size_t i = 0; i < commands.size(); ++i) {
     const auto* declare = std::get_if<metadata::DeclareExchange>(&commands[i]);
-    auto delay = declare != nullptr ? delay_for(declare->def, catalogue_) : std::nullopt;
+    auto delay = declare != nullptr ? delay_for(declare->def, broker_.catalogue()) : std::nullopt;
     if (delay)
       commands.insert(commands.begin() + static_cast<std::ptrdiff_t>(++i), std::move(*delay));
   }
 }
 
-/// Exchanges that lack it: of an earlier release, or the only copy was on a node that left.
-void Broker::make_missing_delays() {
-  if (!delays_missing_) return;
-  delays_missing_ = false;
-  env_.in_slices("delays", [this, walk = metadata::VhostWalk<>(catalogue_)]() mutable {
-    constexpr std::size_t kAtOnce = 256;
-    std::vector<metadata::Command> commands;
-    const bool more = walk.some(
-        catalogue_, &metadata::Vhost::exchanges, kAtOnce, [&](const auto&, const auto& def) {
-          auto delay = delay_for(def, catalogue_);
-          if (delay && catalogue_.find_delay(def.vhost, def.name) == nullptr)
-            commands.push_back(std::move(*delay));
-        });
-    // Other nodes do the same: the first one wins. An exchange may have gone meanwhile.
-    apply_all(std::move(commands), [this](const Result<void>& made) { delays_missing_ |= !made; });
-    return more;
-  });
+void HoldingExchanges::declare_missing_queues() {
+  if (!may_be_missing_) return;
+  may_be_missing_ = false;
+  broker_.env().in_slices(
+      "delays", [this, walk = metadata::VhostWalk<>(broker_.catalogue())]() mutable {
+        constexpr std::size_t kAtOnce = 256;
+        std::vector<metadata::Command> commands;
+        const bool more =
+            walk.some(broker_.catalogue(), &metadata::Vhost::exchanges, kAtOnce,
+                      [&](const auto&, const auto& def) {
+                        auto delay = delay_for(def, broker_.catalogue());
+                        if (delay && broker_.catalogue().find_delay(def.vhost, def.name) == nullptr)
+                          commands.push_back(std::move(*delay));
+                      });
+        // Other nodes do the same: the first one wins. An exchange may have gone meanwhile.
+        broker_.apply_all(std::move(commands),
+                          [this](const Result<void>& made) { may_be_missing_ |= !made; });
+        return more;
+      });
 }
 
 /// The size or time of an exchange's cache of keys: its policy goes before its argument. Nothing
 /// for an exchange that does not deduplicate.
-std::optional<std::int64_t> Broker::cache_setting(const metadata::QueueDef& delay,
-                                                  std::string_view name) const {
+std::optional<std::int64_t> HoldingExchanges::cache_setting(const metadata::QueueDef& delay,
+                                                            std::string_view name) const {
   if (delay.arguments.find(routing::kCacheSizeArgument) == nullptr) return std::nullopt;
-  if (const auto* exchange = catalogue_.find_exchange(delay.vhost, delay.name))
-    if (const auto number = policy_number(policies_for(*exchange), name)) return number;
+  if (const auto* exchange = broker_.catalogue().find_exchange(delay.vhost, delay.name))
+    if (const auto number = policy_number(broker_.policies_for(*exchange), name)) return number;
   return integer_argument(delay.arguments, name);
 }
 
-Millis Broker::due_ms(const QueueEndpoint& queue, const MessageView& message) const {
+std::int64_t HoldingExchanges::cache_size(const metadata::QueueDef& delay) const {
+  return cache_setting(delay, routing::kCacheSizeArgument).value_or(0);
+}
+
+Millis HoldingExchanges::due_ms(const QueueEndpoint& queue, const MessageView& message) const {
   constexpr Millis kForever = Millis{1} << 48;
   amqp::PropertiesScan scan;
   const auto since = static_cast<Millis>(message.timestamp_ms());
   if (!amqp::scan_properties(message.props(), scan)) return since;
   if ((message.flags() & kRemembered) == 0)
-    return honours_delay(queue.def(), catalogue_) ? since + routing::delay_of(scan.headers) : since;
+    return honours_delay(queue.def(), broker_.catalogue()) ? since + routing::delay_of(scan.headers)
+                                                           : since;
   if (const auto ttl = routing::milliseconds_of(scan.headers, routing::kKeyTtlHeader); ttl != 0)
     return since + ttl;
   const auto ttl = cache_setting(queue.def(), routing::kCacheTtlArgument);
   return since + std::min(ttl.value_or(kForever), kForever);
 }
 
-MessageKey Broker::key_of(const QueueEndpoint& queue, const MessageView& message) const {
+MessageKey HoldingExchanges::key_of(const QueueEndpoint& queue, const MessageView& message) const {
   amqp::PropertiesScan scan;
   if (!amqp::scan_properties(message.props(), scan)) return {};
   const std::string_view key =
@@ -112,16 +120,16 @@ MessageKey Broker::key_of(const QueueEndpoint& queue, const MessageView& message
   return {routing::stable_hash(key, key_seeds_[0]), routing::stable_hash(key, key_seeds_[1])};
 }
 
-Departure Broker::route_due(const metadata::QueueDef& delay, Position position,
-                            MessageView message) {
+Departure HoldingExchanges::route_due(const metadata::QueueDef& delay, Position position,
+                                      MessageView message) {
   Departure out;
-  VhostRuntime* vhost = this->vhost(delay.vhost);
+  VhostRuntime* vhost = broker_.vhost(delay.vhost);
   amqp::PropertiesScan scan;
   if (vhost == nullptr || !amqp::scan_properties(message.props(), scan)) return out;
   std::vector<std::string_view> extra;
   if (scan.has_extra_keys && !collect_extra_keys(scan.headers, extra)) extra.clear();
   const std::string props =
-      honours_delay(delay, catalogue_)
+      honours_delay(delay, broker_.catalogue())
           ? after_delay(message.props())
           : without_bcc(message.props()).value_or(std::string(message.props()));
   amqp::PropertiesScan sent;
@@ -130,12 +138,12 @@ Departure Broker::route_due(const metadata::QueueDef& delay, Position position,
   vhost->router.route(delay.name, message.routing_key(), extra, sent.headers, uids, props,
                       routing::Hold::behind);
   for (const auto uid : uids)
-    if (auto target = queues_.endpoint(uid)) out.targets.push_back(std::move(target));
+    if (auto target = broker_.queues().endpoint(uid)) out.targets.push_back(std::move(target));
   if (out.targets.empty()) return out;
   // The message's time to live begins here.
   out.block =
       copy_record(message, {.props = props,
-                            .timestamp_ms = static_cast<std::uint64_t>(wall_ms()),
+                            .timestamp_ms = static_cast<std::uint64_t>(broker_.wall_ms()),
                             .source = MessageSource{delay.uid, position, message.timestamp_ms()}});
   return out;
 }

@@ -1,0 +1,61 @@
+#include "node/broker/dead_letter_route.h"
+
+#include "node/broker/broker.h"
+#include "node/broker/dead_letter.h"
+#include "node/message/copy_record.h"
+#include "node/message/properties.h"
+
+namespace warren::broker {
+
+Departure route_dead_letter(Broker& broker, const metadata::QueueDef& def, MessageView message,
+                            DeathReason reason, bool tell) {
+  Departure out;
+  VhostRuntime* vhost = broker.vhost(def.vhost);
+  auto source = broker.queues().queue(def.uid);
+  if (vhost == nullptr || !source) return out;
+  const QueueSettings& settings = source->settings();
+  if (!settings.dead_letter_exchange || !vhost->router.has_exchange(*settings.dead_letter_exchange))
+    return out;
+  DyingMessage dying;
+  dying.message = message;
+  dying.queue = def.name;
+  dying.reason = reason;
+  dying.now_seconds = static_cast<std::uint64_t>(broker.wall_ms()) / 1000;
+  dying.exchange = *settings.dead_letter_exchange;
+  if (settings.dead_letter_routing_key) dying.routing_key = *settings.dead_letter_routing_key;
+  const auto made = make_dead_letter(dying);
+  if (!made) return out;
+  const DeadLetter& dead = *made;
+  const std::vector<std::string_view> extra(dead.extra_keys.begin(), dead.extra_keys.end());
+  std::vector<metadata::QueueUid> uids;
+  amqp::PropertiesScan scan;
+  if (!amqp::scan_properties(dead.properties, scan)) return out;
+  vhost->router.route(dead.exchange, dead.routing_key, extra, scan.headers, uids, dead.properties);
+  for (const auto uid : uids) {
+    auto target = broker.queues().endpoint(uid);
+    if (!target) continue;
+    // What came back by itself would go round for ever; it stops here.
+    if (!target->def().delays && is_cycle(dead.properties, target->def().name)) {
+      if (tell)
+        broker.log().warning(
+            LogArea::queue,
+            "message dropped: dead-lettering returned it to queue '{}' in vhost '{}' "
+            "without a rejection by "
+            "a consumer",
+            target->def().name, def.vhost);
+      continue;
+    }
+    out.targets.push_back(std::move(target));
+  }
+  if (out.targets.empty()) return out;
+  out.block = copy_record(message, {.exchange = dead.exchange,
+                                    .routing_key = dead.routing_key,
+                                    .props = dead.properties,
+                                    .timestamp_ms = static_cast<std::uint64_t>(broker.wall_ms()),
+                                    .expiration_ms = kNoExpiration,
+                                    .set_flags = kHasHeaders | kDeadLettered,
+                                    .clear_flags = kAllCopies});
+  return out;
+}
+
+}  // namespace warren::broker
