@@ -209,7 +209,8 @@ std::size_t Broker::publish_internal(VhostRuntime& vhost, std::string_view excha
   vhost.router.route(exchange, keys[0], extra, scan.headers, uids, props);
   if (uids.empty()) return 0;
   PublishBatchRef batch(new PublishBatch(std::move(publisher)));
-  const std::string_view key = keys[0];
+  // The firehose puts a prefix before a name. Such a key is routed whole and delivered shortened.
+  const std::string_view key = std::string_view(keys[0]).substr(0, kMaxNameBytes);
   batch->block = Block::make(record_bytes(exchange.size(), key.size(), props.size(), body.size()));
   RecordHeader header{};
   header.body_size = static_cast<std::uint32_t>(body.size());

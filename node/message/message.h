@@ -160,7 +160,8 @@ class MessageView {
 
 /// Writes header, exchange, routing key and properties of a record and leaves room for the body, or
 /// for its first `body_room` bytes.
-/// Requires: the block has room for record_bytes(...) with that much body. Returns the body's place.
+/// Requires: the block has room for record_bytes(...) with that much body; the caller has refused
+/// an exchange or key above kMaxNameBytes. Returns the body's place.
 inline std::size_t record_bytes(std::size_t exchange, std::size_t key, std::size_t props,
                                 std::size_t body) {
   return sizeof(RecordHeader) + exchange + key + props + body;
@@ -168,6 +169,7 @@ inline std::size_t record_bytes(std::size_t exchange, std::size_t key, std::size
 inline char* append_record(Block& block, RecordHeader h, std::string_view exchange,
                            std::string_view key, std::string_view props,
                            std::size_t body_room) {
+  WARREN_ASSERT(exchange.size() <= kMaxNameBytes && key.size() <= kMaxNameBytes);
   h.exchange_size = static_cast<std::uint8_t>(exchange.size());
   h.routing_key_size = static_cast<std::uint8_t>(key.size());
   h.props_size = static_cast<std::uint32_t>(props.size());

@@ -74,6 +74,15 @@ TEST(RecordTest, RejectsDamagedNativeSection) {
   }
 }
 
+TEST(RecordDeathTest, NeverCutsALongName) {
+  const BlockRef block = Block::make(2048);
+  const std::string longest(255, 'k'), longer(256, 'k');
+  append_record(*block, RecordHeader{}, longest, longest, kNoProperties);
+  EXPECT_EQ(MessageView(block->data()).routing_key(), longest);
+  EXPECT_DEATH(append_record(*block, RecordHeader{}, "", longer, kNoProperties), "kMaxNameBytes");
+  EXPECT_DEATH(append_record(*block, RecordHeader{}, longer, "", kNoProperties), "kMaxNameBytes");
+}
+
 TEST(CopyRecordTest, CopiesEverythingButTheSource) {
   for (const auto& native : {std::optional<NativeSection>(), std::optional(kTopic)}) {
     const std::string record = record_with(native, true);
