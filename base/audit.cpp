@@ -34,7 +34,7 @@ void append_audit_field(std::string& out, std::string_view key, std::string_view
     append_json_string(out, value);
 }
 
-/// The bytes of the value at the front of `text`.
+/// Returns the length in bytes of the value at the start of `text`.
 std::size_t audit_value_length(std::string_view text) {
   if (!text.starts_with('"')) return std::min(text.find(' '), text.size());
   std::size_t at = 1;

@@ -22,7 +22,8 @@ struct Actor {
   std::string client{};  ///< the name of the connection or of the tool's process
 
   bool audited() const { return !via.empty(); }
-  /// The same user for the events of a change whose line the caller writes itself.
+  /// Returns the same user without auditing, for a change whose audit line the caller writes
+  /// itself.
   Actor for_events() const { return {user}; }
 };
 

@@ -1,13 +1,14 @@
 #pragma once
-// Entries that end in any order, and whose memory must not wait for the first one.
+// Removal of finished entries from a deque whose entries finish in any order.
 
 #include <algorithm>
 #include <cstddef>
 
 namespace warren {
 
-/// Takes entries out of a deque that are done: those in front at once, the others when they are the
-/// most. `done` counts those that are in it.
+/// Removes finished entries: at once from the front, and from the middle when they are the
+/// majority, so that one unfinished entry cannot pin their memory. `done` counts the finished
+/// entries that are still in the deque.
 template <class Deque, class IsDone>
 void drop_done(Deque& all, std::size_t& done, IsDone is_done) {
   constexpr std::size_t kFew = 64;

@@ -1,5 +1,5 @@
 #pragma once
-// How long something took, counted by length: what Prometheus calls a histogram.
+// A histogram of durations, in the form that Prometheus expects.
 
 #include <algorithm>
 #include <array>
@@ -9,7 +9,8 @@
 
 namespace warren {
 
-/// Owner: one thread adds; any may read. A read during an addition may lack that value.
+/// Owner: one thread adds, and any thread may read. A concurrent read may miss the value being
+/// added.
 class Durations {
  public:
   static constexpr std::array<std::int64_t, 16> kBoundsUs{
@@ -21,7 +22,8 @@ class Durations {
     more(counts_[static_cast<std::size_t>(at)], 1);
     more(sum_us_, static_cast<std::uint64_t>(std::max<std::int64_t>(0, took)));
   }
-  /// Those up to kBoundsUs[i] and above the bound before it; the last are longer than all bounds.
+  /// The number of durations in (kBoundsUs[i - 1], kBoundsUs[i]]. The last bucket has no upper
+  /// bound.
   std::uint64_t count(std::size_t i) const { return counts_[i].load(std::memory_order_relaxed); }
   double sum_s() const {
     return static_cast<double>(sum_us_.load(std::memory_order_relaxed)) / 1e6;

@@ -1,9 +1,9 @@
 #pragma once
-// Gives the memory of containers back.
+// Releases the memory of a container.
 
 namespace warren {
 
-/// Empties a container and gives back what it had allocated; `c = {}` keeps that.
+/// Empties a container and frees its capacity, which `c = {}` would keep.
 template <class Container>
 void free_memory(Container& container) {
   Container().swap(container);

@@ -1,10 +1,10 @@
 #pragma once
-// Memory that this process has freed, and the system does not have back yet.
+// Returns memory that this process has freed to the operating system.
 
 namespace warren {
 
-/// Gives it back, at most once a second: that can take milliseconds. Does nothing without jemalloc.
-/// Thread safety: any thread.
+/// Returns the free pages at most once a second, because doing so can take milliseconds. Does
+/// nothing without jemalloc. Thread safety: any thread.
 void return_free_pages();
 
 }  // namespace warren

@@ -24,7 +24,7 @@ inline boost::json::parse_options deep_json() {
   return options;
 }
 
-/// The number of lists and objects that lie one within the other; 0 for a plain value.
+/// The nesting depth of lists and objects; 0 for a scalar.
 inline std::size_t json_depth(const boost::json::value& value) {
   std::size_t deepest = 0;
   if (const auto* list = value.if_array()) {

@@ -1,13 +1,12 @@
 #pragma once
-// JSON values as the text that programs read: always valid UTF-8, and fractions with a point. Pure.
+// Serialises JSON values as valid UTF-8, with real numbers in decimal notation. Pure.
 
 #include <boost/json/value.hpp>
 #include <string>
 
 namespace warren {
 
-/// Appends the value. A number that is no integer is written as people write it: 0.0, 35.2; not
-/// 0E0.
+/// Appends the value. A real number is written as 0.0 or 35.2, not as 0E0.
 void append_json(std::string& out, const boost::json::value& value);
 void append_json(std::string& out, const boost::json::object& object);
 std::string json_text(const boost::json::value& value);

@@ -1,5 +1,5 @@
 #pragma once
-// A container that most of the objects that have one never use.
+// A wrapper for a container member that stays empty in most objects.
 
 #include <cstddef>
 #include <initializer_list>
@@ -9,9 +9,9 @@
 
 namespace warren {
 
-/// Takes one pointer until something is put into it, and is used as the container itself. Once made
-/// it stays, so that one which is filled and emptied again and again costs nothing more, until
-/// clear() or rest().
+/// Behaves like the container `C`, but occupies only one pointer until the first insertion. The
+/// container then stays allocated until clear() or rest(), so repeated filling and emptying does
+/// not allocate it again.
 template <class C>
 class LazyContainer {
  public:
@@ -34,12 +34,12 @@ class LazyContainer {
 
   const C& operator*() const { return own_ ? *own_ : none(); }
   operator const C&() const { return **this; }
-  /// The container itself, to be changed. Makes it.
+  /// Returns the container for modification, and allocates it if necessary.
   C& own() {
     if (!own_) own_ = std::make_unique<C>();
     return *own_;
   }
-  /// Gives the memory back if nothing is in it.
+  /// Frees the container if it is empty.
   void rest() {
     if (own_ && own_->empty()) own_.reset();
   }
@@ -82,7 +82,7 @@ class LazyContainer {
   decltype(auto) operator[](const K& key) {
     return own()[key];
   }
-  /// Requires of these: it is not empty.
+  /// The next six methods require a container that is not empty.
   decltype(auto) front() { return own_->front(); }
   decltype(auto) front() const { return std::as_const(*own_).front(); }
   decltype(auto) back() { return own_->back(); }
@@ -107,7 +107,7 @@ class LazyContainer {
     return own().insert(std::forward<Args>(args)...);
   }
   void push_back(value_type value) { own().push_back(std::move(value)); }
-  /// A key, a place, or a range.
+  /// Erases by key, iterator or range.
   template <class... At>
   auto erase(const At&... at) -> decltype(std::declval<C&>().erase(at...)) {
     if (own_) return own_->erase(at...);
@@ -118,7 +118,7 @@ class LazyContainer {
   }
   template <class Which>
   std::size_t erase_if(const Which& which) {
-    using std::erase_if;  // the container's, found by its type
+    using std::erase_if;  // argument-dependent lookup finds the container's overload
     return own_ ? erase_if(*own_, which) : 0;
   }
   void clear() { own_.reset(); }
@@ -126,7 +126,8 @@ class LazyContainer {
   bool operator==(const LazyContainer& other) const { return **this == *other; }
 
  private:
-  /// Never changed: it has no place to erase, and everything that adds makes its own.
+  /// The shared empty container. It never changes: it has nothing to erase, and every insertion
+  /// goes through own().
   static C& none() {
     static C empty;
     return empty;

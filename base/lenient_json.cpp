@@ -9,7 +9,7 @@ namespace warren {
 
 namespace {
 
-/// One pass over the text. Owner: strict_json's stack.
+/// Converts the text in one pass. Owner: strict_json's stack.
 class Reader {
  public:
   explicit Reader(std::string_view text) : text_(text) { out_.text.reserve(text.size()); }
@@ -34,7 +34,8 @@ class Reader {
  private:
   char ahead(std::size_t by) const { return at_ + by < text_.size() ? text_[at_ + by] : '\0'; }
 
-  /// Where a comment that begins here ends; here itself when there is none.
+  /// Returns the end of the comment that starts at the current position, or that position if no
+  /// comment starts there.
   std::size_t comment_end() const {
     if (ahead(0) == '/' && ahead(1) == '*') {
       const std::size_t end = text_.find("*/", at_ + 2);
@@ -55,7 +56,7 @@ class Reader {
     for (; at_ < end; ++at_) out_.text.push_back(text_[at_] == '\n' ? '\n' : ' ');
   }
 
-  /// The comma behind the last item of what ends now.
+  /// Removes a trailing comma from the list or object that is being closed.
   void drop_comma() {
     const std::size_t comma = last_before(out_.text.size());
     if (comma == 0 || out_.text[comma - 1] != ',') return;
@@ -64,7 +65,7 @@ class Reader {
       out_.text[comma - 1] = ' ';
   }
 
-  /// The end of what stands before `end`, without space between.
+  /// Returns the position after the last character before `end` that is not white space.
   std::size_t last_before(std::size_t end) const {
     while (end > 0 && std::isspace(static_cast<unsigned char>(out_.text[end - 1])) != 0) --end;
     return end;
@@ -116,7 +117,7 @@ std::string StrictJson::place(std::size_t at) const {
 
 std::string StrictJson::place_of_item(std::string_view list, std::size_t index) const {
   std::size_t depth = 0, commas = 0, at = 0;
-  std::string_view word;  // the last string: in front of a list it is the list's name
+  std::string_view word;  // the last string read; before a list, this is the list's key
   bool in_list = false;
   for (; at < text.size(); ++at) {
     const char c = text[at];

@@ -1,6 +1,6 @@
 #pragma once
-// JSON as people write it, made strict: what RabbitMQ's parsers pass over in files of definitions.
-// Pure.
+// Converts hand-written JSON to strict JSON. It accepts what RabbitMQ's parsers tolerate in
+// definitions files. Pure.
 
 #include <cstddef>
 #include <string>
@@ -9,21 +9,21 @@
 
 namespace warren {
 
-/// Strict text of the same meaning, on the same lines.
+/// Strict JSON with the same meaning and the same line numbers as the original.
 struct StrictJson {
   std::string text;
-  std::vector<std::size_t>
-      added;  ///< places in `text` of characters that the original lacks, ascending
+  std::vector<std::size_t> added;  ///< ascending offsets in `text` of the inserted characters
 
-  /// "line 3, column 14" of the original for a place in `text`.
+  /// Converts an offset in `text` to a position in the original, such as "line 3, column 14".
   std::string place(std::size_t at) const;
-  /// The same of an item of a list that is a member of the whole object. Requires: `text` is JSON.
+  /// Returns the position of an item in the top-level list named `list`. Requires: `text` is valid
+  /// JSON.
   std::string place_of_item(std::string_view list, std::size_t index) const;
 };
 
-/// Takes away a byte order mark, comments (`//`, `/* */`, `#` at the begin of a line) and commas
-/// behind the last item; a backslash that escapes nothing, and control characters in a string,
-/// become what they stand for. All else stays as it is, for the parser to judge.
+/// Removes a byte order mark, comments (`//`, `/* */`, `#` at the start of a line) and trailing
+/// commas. Escapes stray backslashes and control characters inside strings. Everything else is left
+/// for the parser to check.
 StrictJson strict_json(std::string_view text);
 
 }  // namespace warren

@@ -1,5 +1,5 @@
 #pragma once
-// Bytes in several places, which travel together without being copied. Owner: the caller.
+// A byte sequence made of several buffers, which is passed on without copying. Owner: the caller.
 
 #include <algorithm>
 #include <cstddef>
@@ -11,20 +11,20 @@
 
 namespace warren {
 
-/// Bytes that lie in several places: a text of its own, and between its letters parts that others
-/// keep. Large bodies travel in it without being copied.
+/// Consists of a string that the rope owns and of shared buffers inserted at offsets in that
+/// string. Large message bodies are shared buffers, so they are not copied.
 class Rope {
  public:
   Rope() = default;
   explicit Rope(std::string text) : text_(std::move(text)) {}
 
-  /// What is appended here comes behind all parts so far.
+  /// Text appended to this string follows all parts added so far.
   std::string& text() { return text_; }
   void share(std::string_view bytes, std::shared_ptr<const void> owner) {
     parts_.push_back({text_.size(), bytes, std::move(owner)});
     shared_ += bytes.size();
   }
-  /// Appends a stretch of another rope, whose parts are then shared.
+  /// Appends a range of another rope, sharing that rope's shared buffers.
   void append(const Rope& from, std::size_t offset, std::size_t length) {
     from.walk(offset, [&](std::string_view piece, const std::shared_ptr<const void>* owner) {
       piece = piece.substr(0, length);
@@ -38,14 +38,14 @@ class Rope {
     });
   }
   std::size_t size() const { return text_.size() + shared_; }
-  /// Empty again; the text keeps its memory.
+  /// Empties the rope. The string keeps its capacity.
   void clear() {
     text_.clear();
     parts_.clear();
     shared_ = 0;
   }
 
-  /// Calls `take` with each piece from `offset` on, in order, as long as it answers true.
+  /// Calls `take` with each piece from `offset` on, in order, until `take` returns false.
   template <class Take>
   void each(std::size_t offset, const Take& take) const {
     walk(offset, [&](std::string_view piece, const auto*) { return take(piece); });
@@ -63,7 +63,7 @@ class Rope {
 
  private:
   struct Part {
-    std::size_t at;  ///< so much of the text comes before it
+    std::size_t at;  ///< the offset in `text_` at which the part is inserted
     std::string_view bytes;
     std::shared_ptr<const void> owner;
   };

@@ -1,6 +1,6 @@
 #pragma once
-// Places that peers take before they have proved who they are, shared out by address: when there
-// are more peers than places, the address that has the most gives way first. Pure.
+// Limits the number of peers that have not authenticated yet, fairly by address. When all slots are
+// taken, the address with the most peers loses a slot first. Pure.
 
 #include <cstdint>
 #include <list>
@@ -13,19 +13,21 @@
 
 namespace warren {
 
-/// The address under which a peer is counted: an IPv4 address as it is, an IPv6 address as its /64,
-/// since a host usually has all of that. Other texts stay as they are.
+/// The address under which a peer is counted: an IPv4 address as it is, an IPv6 address as its /64
+/// prefix, since a host usually owns the whole prefix. Any other text is returned unchanged.
 std::string share_of(const std::string& address);
 
 /// Owner: the listener that serves the peers. `Key` names a peer.
 template <class Key>
 class Shares {
  public:
-  /// `patience`: peers of an address that has no more than others keep their places that long.
+  /// A silent peer keeps its slot for `patience`, unless its address holds more slots than the
+  /// newcomer's.
   Shares(std::size_t max, Millis patience) : max_(max), patience_(patience) {}
 
-  /// Gives who has no place any more: nobody, another peer, or this one.
-  /// Requires: `key` has none.
+  /// Gives `key` a slot. Returns the peer that is left without one, if any; that may be `key`
+  /// itself.
+  /// Requires: `key` has no slot yet.
   std::optional<Key> take(const std::string& address, const Key& key, Millis now) {
     const auto own = groups_.try_emplace(share_of(address)).first;
     own->second.push_back({key, now});
@@ -43,7 +45,7 @@ class Shares {
     leave(gone);
     return gone;
   }
-  /// The peer said something: of its address it goes last.
+  /// Records activity of the peer, which makes it the last of its address to be evicted.
   void heard(const Key& key, Millis now) {
     const auto found = places_.find(key);
     if (found == places_.end()) return;
@@ -51,7 +53,7 @@ class Shares {
     peer->heard = now;
     group->second.splice(group->second.end(), group->second, peer);
   }
-  /// It proved itself, or it went. Repeat: does nothing.
+  /// Frees the slot of a peer that has authenticated or disconnected. A repeated call does nothing.
   void leave(const Key& key) {
     const auto found = places_.find(key);
     if (found == places_.end()) return;
@@ -62,7 +64,7 @@ class Shares {
   }
   std::size_t size() const { return places_.size(); }
   void set_max(std::size_t max) { max_ = max; }
-  /// Whether somebody's loss of a place is worth a line in the log: once in ten minutes.
+  /// Whether an eviction should be logged. Returns true at most once in ten minutes.
   bool worth_a_line(Millis now) {
     constexpr Millis kGap = 600'000;
     if (told_ && now - *told_ < kGap) return false;
@@ -75,7 +77,7 @@ class Shares {
     Key key;
     Millis heard;
   };
-  using Groups = std::map<std::string, std::list<Peer>>;  ///< each: longest silent first
+  using Groups = std::map<std::string, std::list<Peer>>;  ///< longest silent peer first
   struct Place {
     typename Groups::iterator group;
     typename std::list<Peer>::iterator peer;

@@ -20,7 +20,7 @@ namespace {
 
 constexpr std::size_t kNameBytes = 255;
 
-/// As FieldTable::decode counts: the values of the outermost table have depth 0.
+/// Counts depth as FieldTable::decode does: the values of the outermost table have depth 0.
 bool fits_depth(const json::value& value, std::size_t depth) {
   if (depth > kValueDepthMax) return false;
   if (const auto* list = value.if_array())
@@ -60,8 +60,8 @@ Result<FieldValue> to_field(const json::value& value) {
   return make_error(Errc::internal, "unknown kind of JSON value");
 }
 
-/// As much of a name as is one when it is read again: what is no UTF-8 is written as U+FFFD, three
-/// bytes for one.
+/// Returns the longest prefix that is still a valid name when the JSON is read back. Each invalid
+/// UTF-8 byte is written as U+FFFD, which takes three bytes.
 std::string_view readable_part(std::string_view name) {
   std::size_t read = 0, written = 0;
   while (read < name.size()) {
@@ -107,7 +107,7 @@ Result<FieldTable> json_to_table(const json::object& object) {
       return make_error(Errc::invalid_argument,
                         fmt::format("the name of argument '{}...' is longer than {} bytes",
                                     std::string_view(name.substr(0, 32)), kNameBytes));
-    // A deeper table could be encoded and never decoded, in the cluster's log for example.
+    // A deeper table could be encoded, for example into the Raft log, but never decoded.
     if (!fits_depth(value, 0))
       return make_error(Errc::invalid_argument, fmt::format("'{}' is nested deeper than {} levels",
                                                             std::string(name), kValueDepthMax));

@@ -19,7 +19,7 @@ std::size_t utf8_length(std::string_view text) {
   if (length == 0 || text.size() < length) return 0;
   for (std::size_t i = 1; i < length; ++i)
     if ((byte(i) & 0xC0) != 0x80) return 0;
-  // Over-long forms, surrogates, and what lies above U+10FFFF.
+  // Rejects overlong encodings, surrogates and code points above U+10FFFF.
   const unsigned char second = byte(1);
   const bool wrong = (lead == 0xE0 && second < 0xA0) || (lead == 0xED && second >= 0xA0) ||
                      (lead == 0xF0 && second < 0x90) || (lead == 0xF4 && second >= 0x90);
@@ -41,9 +41,8 @@ bool is_control(std::string_view sequence) {
   const auto byte = static_cast<unsigned char>(sequence[0]);
   if (sequence.size() == 1) return byte < 0x20 || byte == 0x7F;
   const auto second = static_cast<unsigned char>(sequence[1]);
-  if (byte == 0xC2)
-    return second < 0xA0;  // C1: terminals take U+009B for an escape sequence's begin
-  // What turns the direction of the text beside it: U+202A to U+202E, U+2066 to U+2069.
+  if (byte == 0xC2) return second < 0xA0;  // C1 controls: U+009B starts an escape sequence
+  // Bidirectional controls, which reorder the adjacent text: U+202A to U+202E, U+2066 to U+2069.
   const auto third = sequence.size() > 2 ? static_cast<unsigned char>(sequence[2]) : 0;
   return byte == 0xE2 && ((second == 0x80 && third >= 0xAA && third <= 0xAE) ||
                           (second == 0x81 && third >= 0xA6 && third <= 0xA9));
@@ -82,7 +81,7 @@ std::string one_line(std::string_view text) {
 
 void append_json_string(std::string& out, std::string_view text) {
   out.push_back('"');
-  std::size_t plain = 0;  // of the text, not yet written
+  std::size_t plain = 0;  // start of the text that is not written yet
   const auto flush = [&](std::size_t until) { out.append(text.substr(plain, until - plain)); };
   for (std::size_t i = 0; i < text.size();) {
     const auto byte = static_cast<unsigned char>(text[i]);
