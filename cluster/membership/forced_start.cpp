@@ -9,7 +9,7 @@ namespace warren::membership {
 namespace {
 
 constexpr Millis kForcedRoundMs = 900;  // between two rounds of questions
-constexpr Millis kElectionsMs = 3'000;  // a node that was not forced asks after so long
+constexpr Millis kElectionsMs = 3'000;  // the wait before a node that was not forced asks
 
 /// The operator has given up every disc node that the plan removes.
 bool is_requested(const LocalState& self, const Recovery& plan) {
@@ -29,8 +29,8 @@ void ForcedStart::before_start(Done done) {
   look_for_successor("", std::move(done));
 }
 
-/// `seen`: a node of the successor that has answered. This node must not found a second successor
-/// while that one restarts.
+/// `seen` names a node of the successor cluster that has answered earlier. This node must not found
+/// a second successor while that node restarts.
 void ForcedStart::look_for_successor(std::string seen, Done done) {
   OperationsEnv& env = links_.env;
   const auto again = [this, done](const std::string& node, const std::string& why) {
@@ -50,7 +50,8 @@ void ForcedStart::look_for_successor(std::string seen, Done done) {
         const auto claimant = std::ranges::find_if(answers, [](const PeerAnswer& answer) {
           return answer.view && answer.view->copy && answer.view->copy->claims;
         });
-        // That node has not seen this one, which could give the old cluster a majority meanwhile.
+        // The claimant has not seen this node, which could otherwise give the old cluster a
+        // majority in the meantime.
         if (successor == nullptr && claimant != answers.end())
           return again(seen, claimant->name + " is about to go on without this node");
         if (successor == nullptr)

@@ -32,7 +32,7 @@ class ForcedStart {
   void before_start(Done done);
   /// Call at least once a second while the store is open.
   void tick(Millis now);
-  /// The store was closed: answers that are under way no longer count.
+  /// Called when the store is closed. Answers to outstanding requests are then ignored.
   void reset();
   /// This node's copy and intentions, for the other members.
   MetadataCopy report() const;

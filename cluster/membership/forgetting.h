@@ -1,5 +1,5 @@
 #pragma once
-// What queues lose when a member is forgotten. Pure.
+// Works out the effect of forget_cluster_node on the queues. Pure.
 
 #include <cstdint>
 #include <functional>
@@ -11,16 +11,19 @@
 namespace warren::membership {
 
 struct ForgettingCosts {
-  /// Some queue has no other leader, and the member's copy may be the only one with all messages.
+  /// Some queue has no other leader, and the member's replica may be the only one with all
+  /// messages.
   bool leaves_queues_down{false};
-  /// Why the member stays; empty = it may be forgotten.
+  /// The reason why the member must not be forgotten; empty if it may be.
   std::string refusal;
-  /// For the operator, when it has been: about those queues, and those that go with it.
+  /// Warnings to show after the removal, about queues that stay down and queues that are lost with
+  /// the member.
   std::vector<std::string> warnings;
 };
 
-/// `leader_of`: 0 = none. A member that `can_start` again is refused if it leaves queues down. One
-/// that is gone for good has to be forgotten before they can be recovered.
+/// `leader_of` returns 0 for a queue without a leader. If the member can start again (`can_start`),
+/// the removal is refused when it would leave queues down. A permanently lost member must be
+/// forgotten before those queues can be recovered.
 ForgettingCosts forgetting_costs(const metadata::Catalogue& catalogue,
                                  const std::function<std::uint64_t(metadata::QueueUid)>& leader_of,
                                  const metadata::MemberDef& member, bool can_start);

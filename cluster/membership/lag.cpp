@@ -8,7 +8,7 @@ namespace {
 
 using Nodes = std::vector<raft::NodeId>;
 
-/// Nothing when `enough` of the nodes are up to date.
+/// Returns a node to wait for, or nothing if `enough` of the nodes are up to date.
 std::optional<raft::NodeId> awaited_among(const Nodes& nodes, std::size_t enough,
                                           const Look& look) {
   std::optional<raft::NodeId> awaited;
@@ -40,7 +40,7 @@ std::optional<raft::NodeId> awaited_copy(Need need, raft::NodeId node, const raf
       [[fallthrough]];
     case Need::majority:
       if (!config.is_voter(node)) return std::nullopt;
-      if (config.voters.size() == 1) {  // one copy can take the vote, two get votes of their own
+      if (config.voters.size() == 1) {  // one replica can take over the vote; two get their own
         const auto heir = awaited_among(without(copies, node), copies.size() > 2 ? 2 : 1, look);
         return heir && look(*heir).connected ? heir : std::nullopt;
       }

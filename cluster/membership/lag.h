@@ -1,6 +1,6 @@
 #pragma once
-// Which copy a group waits for, when an operator asks whether a node may go. Pure; the group's
-// leader judges, since no other member knows how far the others are.
+// Finds the replica that a Raft group must wait for before a node may be stopped or removed. The
+// group's leader decides, because only the leader knows the progress of all members. Pure.
 
 #include <cstdint>
 #include <optional>
@@ -11,18 +11,18 @@
 
 namespace warren::membership {
 
-/// What is asked about a node. The numbers go from node to node.
+/// The condition that is checked for a node. The numeric values are sent between nodes.
 enum class Need : std::uint8_t {
-  majority = 1,    ///< where the node votes, a majority without it is up to date
-  plus_one = 2,    ///< the same, and the node's own copy is up to date
-  other_copy = 3,  ///< a queue with several copies has an up-to-date one on another node
-  all_copies = 4,  ///< every copy on a node that runs is up to date
-  own_copy = 5,    ///< the node's own copy is up to date
+  majority = 1,    ///< if the node is a voter, a majority without it is up to date
+  plus_one = 2,    ///< as `majority`, and the node's own replica is up to date
+  other_copy = 3,  ///< a replicated queue has an up-to-date replica on another node
+  all_copies = 4,  ///< every replica on a running node is up to date
+  own_copy = 5,    ///< the node's own replica is up to date
 };
 
-/// The member that has to come back or catch up before the need is met; nothing when it is met.
-/// One that is connected goes before one that is not. `copies`: where the group is to have them;
-/// its membership may not have all yet.
+/// Returns a member that must reconnect or catch up before `need` is met, or nothing if it is met.
+/// Connected members are preferred. `copies` lists the nodes that should hold replicas; the Raft
+/// membership may not include all of them yet.
 std::optional<raft::NodeId> awaited_copy(Need need, raft::NodeId node, const raft::Config& config,
                                          const std::vector<raft::NodeId>& copies, const Look& look);
 

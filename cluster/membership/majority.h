@@ -1,5 +1,5 @@
 #pragma once
-// Can a group still have a majority? Pure.
+// Checks whether a Raft group can still reach a majority. Pure.
 
 #include <functional>
 #include <vector>
@@ -8,19 +8,19 @@
 
 namespace warren::membership {
 
-/// Its members that are still nodes of the cluster, and those that are not. A node that left never
-/// comes back under its old id.
+/// A group's members, split into those that are still cluster nodes and those that are not. A
+/// removed node never returns under its old id.
 struct GroupRest {
   std::vector<raft::NodeId> here, gone;
-  std::size_t voters{0};  ///< 0: this member was never told of the others
-  /// So few voters are here that the group has no leader again, whoever comes back.
+  std::size_t voters{0};  ///< 0 if this member has never learned the membership
+  /// Too few voters remain in the cluster for the group ever to elect a leader again.
   bool lost{false};
 };
 GroupRest rest_of_group(const raft::Config& config,
                         const std::function<bool(raft::NodeId)>& is_member);
 
-/// The voters that a member does not hear are a majority by themselves: the group may go on without
-/// it. Never so for one of two voters, nor for one half of four.
+/// Whether the voters that a member cannot reach form a majority, so that the group may continue
+/// without that member. This is never true for one of two voters, or for two of four.
 bool is_outvoted(const raft::Config& config, const std::function<bool(raft::NodeId)>& hears);
 
 }  // namespace warren::membership

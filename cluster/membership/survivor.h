@@ -1,8 +1,8 @@
 #pragma once
-// One of two disc nodes is lost, and the other goes on with everything. Nothing that was confirmed
-// is lost by it: of two voters both have it. The cluster keeps its members and gets a new id, which
-// tells the other, when it is back, that it went on; and keeps the two apart for good if both did.
-// Pure.
+// Lets one of two disc nodes continue alone after the other is lost. No confirmed message is lost,
+// because with two voters both have stored it. The cluster keeps its members but gets a new id. The
+// id tells the returning node that its peer continued, and keeps the two apart permanently if both
+// continued alone. Pure.
 
 #include <string>
 
@@ -11,26 +11,26 @@
 
 namespace warren::membership {
 
-/// May this node go on without the other one? The other.
+/// Checks that this node may continue without the other disc node, and returns that other node.
 /// Errors: conflict, with the reason.
 Result<metadata::MemberDef> may_go_on_alone(const LocalState& self, const std::string& self_name,
                                             const metadata::Catalogue& catalogue,
                                             const Counted& counted);
 
-/// The state of the one that goes on.
+/// Returns the local state that the surviving node continues with.
 LocalState gone_on(LocalState self, std::string cluster_id);
 
-/// The cluster of `other` is ours: it went on while this node was away, and still lists it. Nothing
-/// when this node went on, too.
+/// Whether `other` continued this cluster while this node was away, and still lists this node as a
+/// member. False if this node also continued alone.
 bool went_on_with_us(const LocalState& self, const NodeView& other);
 
-/// Among these answers is one that went on with us: from now on this node belongs there, with all
-/// it has. Or one that went on without us, as we did without it: that is said.
+/// If an answer comes from a survivor that still lists this node, this node follows it and keeps
+/// all its data. If both nodes continued alone, the conflict is reported.
 void follow_survivor(OperationsEnv& env, const std::vector<PeerAnswer>& answers);
 
-/// Both went on alone, each without the other.
+/// Whether both nodes continued alone, each without the other.
 bool both_went_on(const LocalState& self, const NodeView& other);
-/// The text of that, with what to do.
+/// The error for that case, with advice for the operator.
 Error two_histories(const std::string& self_name, const std::string& other);
 
 }  // namespace warren::membership

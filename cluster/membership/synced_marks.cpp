@@ -5,9 +5,10 @@
 namespace warren::membership {
 
 bool SyncedMarks::note(std::uint64_t member, std::int64_t life, std::uint64_t batches) {
-  if (batches == 0) return false;  // nothing on a disc, or not open yet
+  if (batches == 0) return false;  // the member has no store, or has not opened it yet
   Mark& mark = marks_[member];
-  // Answers overtake each other: within one life only the most counts, and a former one is over.
+  // Reports can arrive out of order. Within one process the highest count wins, and reports from
+  // the previous process are ignored.
   if (life == mark.former && life != mark.life) return false;
   const bool news = mark.life != 0 && life != mark.life && batches < mark.batches && !mark.lost;
   if (life != mark.life) {

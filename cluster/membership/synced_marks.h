@@ -1,6 +1,7 @@
 #pragma once
-// How much each member said to have on its disc: who has less after a restart lost what others
-// count on, whoever led meanwhile. Pure. Owner: the node's loop.
+// Remembers how many batches each member has reported as synced. A member that reports fewer after
+// a restart has lost data that others rely on, regardless of who led in between. Pure. Owner: the
+// node's loop.
 
 #include <cstdint>
 #include <map>
@@ -10,10 +11,10 @@ namespace warren::membership {
 
 class SyncedMarks {
  public:
-  /// A member says that its disc has so many batches; `life` tells one process of it from the next.
-  /// True when that shows a loss for the first time.
+  /// Records that a member has `batches` batches on disc. `life` identifies the member's process.
+  /// Returns true the first time that a report reveals a loss.
   bool note(std::uint64_t member, std::int64_t life, std::uint64_t batches);
-  /// Members that lost some.
+  /// The members that have lost synced batches.
   std::vector<std::uint64_t> lost() const;
 
  private:

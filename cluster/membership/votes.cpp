@@ -55,12 +55,12 @@ std::optional<raft::Config> hand_over_step(const raft::Config& current, raft::No
   if (current.joint() || resting.empty() || staying == 0) return std::nullopt;
   const std::size_t voters = current.voters.size();
   if (voters % 2 == 1 && is_majority(staying, voters)) return std::nullopt;
-  // The leader goes last: it has the others' votes to change.
+  // The leader gives up its vote last, because it must first change the votes of the others.
   const raft::NodeId goes = resting.front() == self ? resting.back() : resting.front();
   if (is_majority(staying, voters - 1)) return without_vote(current, goes);
   if (!is_majority(staying + resting.size(), voters)) return std::nullopt;
-  // All at once, through a joint membership: a node that stops may not wait for a second step, and
-  // behind the first those who stay would need it.
+  // All votes are handed over in one joint configuration. A stopping node may not wait for a second
+  // step, and after a first step the remaining voters would still depend on it.
   std::erase(resting, self);
   away.insert(away.end(), resting.begin(), resting.end());
   raft::Config next = current;
@@ -70,11 +70,12 @@ std::optional<raft::Config> hand_over_step(const raft::Config& current, raft::No
 }
 
 bool has_to_give(const raft::Config& current, bool changing, raft::NodeId self, const Look& look) {
-  if (current.joint())  // its second half is on its way while those are there who can agree on it
+  if (current.joint())  // the change will complete while its voters are connected
     return std::ranges::any_of(
         current.voters, [&](raft::NodeId node) { return node != self && look(node).connected; });
   if (hand_over_step(current, self, look) && current.is_voter(self)) return true;
-  // A node that is just back gets its vote first: if the only voter left, no node could go on.
+  // A node that has just returned gets its vote back first. If the only voter left, no node could
+  // continue.
   if (current.voters == std::vector{self})
     return std::any_of(current.learners.begin(), current.learners.end(), [&](raft::NodeId node) {
       const Reachability now = look(node);

@@ -1,7 +1,7 @@
 #pragma once
-// Who may give up its vote in a consensus group, and when. A node that stops in order hands its
-// vote over first, as a change of the membership that a majority agrees on: those who stay are the
-// majority then. Pure; the same for the metadata and for every queue's group.
+// Decides which members of a Raft group give up their votes, and when. A node that shuts down
+// cleanly first hands over its vote through an ordinary membership change, so that the remaining
+// voters form a majority. The same rules apply to the metadata group and to queue groups. Pure.
 
 #include <functional>
 #include <optional>
@@ -15,28 +15,30 @@ namespace warren::membership {
 struct Reachability {
   bool connected{false};
   bool caught_up{false};  ///< holds (nearly) everything that is committed
-  bool rests{false};      ///< it stops or is in maintenance: it needs no vote
+  bool rests{false};      ///< stopping or in maintenance, so it needs no vote
 };
 using Look = std::function<Reachability(raft::NodeId)>;
 
-/// `leaving` has no vote, or those of the other voters that are connected are a majority of them.
+/// Whether the group can continue without `leaving`: either `leaving` has no vote, or a majority of
+/// the other voters is connected.
 bool goes_on_without(const raft::Config& current, raft::NodeId leaving, const Look& look);
 
-/// Have the voters a connected majority now, and none any more without `leaving`? `self` is
-/// connected to itself.
+/// Whether the voters have a connected majority now but would lose it without `leaving`. `self`
+/// counts as connected.
 bool would_stop(const std::vector<raft::NodeId>& voters, raft::NodeId leaving, raft::NodeId self,
                 const Look& look);
 
-/// The membership without as many voters as must go, so that those who stay are a majority when the
-/// resting ones have gone. Nothing when they are one anyway, when nobody rests and when nobody
-/// stays. A node without a vote still listens. An odd number of voters is kept if possible: any
-/// majority of them may come back after a stop of all, with one less a certain half is needed.
+/// Returns a membership in which just enough voters have become learners that the remaining voters
+/// keep a majority once the resting nodes have stopped. Returns nothing if they have a majority
+/// anyway, if no node rests, or if no node remains. The number of voters is kept odd if possible:
+/// after a stop of all nodes any majority of them can then resume, whereas one voter fewer would
+/// require a particular half.
 std::optional<raft::Config> hand_over_step(const raft::Config& current, raft::NodeId self,
                                            const Look& look);
 
-/// Does `self`, which rests, still have a vote that those who stay need? Also while one of them is
-/// about to get its own back. `changing`: the newest
-/// membership is not known to be committed.
+/// Whether the resting node `self` still holds a vote that the remaining nodes need. Also true
+/// while one of them is about to get its own vote back. `changing` means that the newest membership
+/// is not known to be committed.
 bool has_to_give(const raft::Config& current, bool changing, raft::NodeId self, const Look& look);
 
 }  // namespace warren::membership

@@ -1,5 +1,5 @@
 #pragma once
-// When the queues go that end with a node: its exclusive and transient ones.
+// Decides when the exclusive and transient queues of an absent node are deleted.
 
 #include <algorithm>
 
@@ -12,10 +12,10 @@ struct AbsenceLimits {
   Millis net_ticktime_ms;  ///< silence after which its clients count as gone, too
 };
 
-/// A process that has ended has taken its connections and these queues with it: their names are
-/// free at once, for the clients that come back to another node. One that is only silent may be
-/// frozen or cut off from us alone, while its clients are connected to it and will go on when it
-/// does.
+/// A process that has ended has lost its connections and these queues, so the queue names are freed
+/// at once for clients that reconnect to another node. A node that is merely silent may be frozen
+/// or partitioned from this node only, with its clients still connected, so its queues are kept
+/// until the time limits have passed.
 constexpr bool queues_ended(Millis away, bool process_ended, const AbsenceLimits& limits) {
   return process_ended || away >= std::max(limits.suspect_max_ms, limits.net_ticktime_ms);
 }

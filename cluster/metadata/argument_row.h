@@ -1,5 +1,5 @@
 #pragma once
-// What a row of the table of queue arguments says. The rows are in argument_table.h.
+// The types that make up a row of the queue argument table. The rows are in argument_table.h.
 
 #include <cstdint>
 #include <span>
@@ -19,7 +19,7 @@ constexpr bool includes(QueueTypes types, QueueType type) {
   return ((types >> static_cast<unsigned>(type)) & 1U) != 0;
 }
 
-/// What an argument, or the key of a policy, may be.
+/// The values that an argument or a policy key accepts.
 struct Values {
   enum class Kind : std::uint8_t {
     any,
@@ -32,14 +32,15 @@ struct Values {
     age,   ///< such as 7D
   };
   Kind kind{Kind::any};
-  std::uint64_t least{0}, most{UINT64_MAX};  ///< of a number; `most` also of a text's length
+  std::uint64_t least{0}, most{UINT64_MAX};  ///< range of a number; `most` also limits a text
   std::span<const std::string_view> words{};
-  /// What a declare says to a value of the right type that is not allowed; {} stands for the value.
+  /// The error text of a declare for a value that has the right type but is not allowed. {} stands
+  /// for the value.
   std::string_view refusal{};
-  bool also_as_text{false};  ///< of a boolean argument: "true" and "false" will do
+  bool also_as_text{false};  ///< a boolean argument also accepts "true" and "false"
 };
 
-/// Which counts when an argument and a policy both say something.
+/// Which value applies when both an argument and a policy set one.
 enum class Decides : std::uint8_t {
   nobody,  ///< both are kept and shown, and have no effect
   argument,
@@ -54,7 +55,7 @@ struct DecidesOn {
   }
 };
 
-/// Which counts when a user's and an operator's policy both say something.
+/// Which value applies when both a user policy and an operator policy set one.
 enum class Operators : std::uint8_t {
   refused,  ///< an operator policy cannot have the key
   decide,
@@ -64,13 +65,13 @@ enum class Operators : std::uint8_t {
 /// A key that policies may have.
 struct PolicyKey {
   std::string_view name{};
-  QueueTypes types{kEvery};  ///< queues of other types pass over the whole policy
+  QueueTypes types{kEvery};  ///< queues of other types ignore the whole policy
   Values values{};
   std::string_view noun{};  ///< "... is not a valid <noun>"
   Operators operators{Operators::refused};
 };
 
-/// For which types an argument must be the same when the queue is declared again.
+/// The queue types for which a redeclaration must give the argument the same value.
 ///
 /// Each member judges this by itself when it applies the command, and members that judge
 /// differently have different catalogues from then on. An argument that the first release did not
@@ -86,9 +87,9 @@ struct QueueArgument {
   Values values;
   Compared compared;
   DecidesOn decides;
-  PolicyKey policy{};                  ///< without a name: policies cannot say it
-  std::string_view needs{};            ///< another argument that must be there too
-  std::string_view refusal_without{};  ///< what a declare says when it is not
+  PolicyKey policy{};                  ///< has no name if policies cannot set it
+  std::string_view needs{};            ///< another argument that this one requires
+  std::string_view refusal_without{};  ///< the error text when that argument is missing
 };
 
 }  // namespace warren::metadata

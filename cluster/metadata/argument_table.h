@@ -59,8 +59,9 @@ inline constexpr DecidesOn kLowerNotOnStreams{Decides::lower, Decides::lower, De
 inline constexpr DecidesOn kPolicyNotOnClassic{Decides::argument, Decides::policy, Decides::policy};
 
 // clang-format off
-// Each row: the name; the types that know it; its values; the types that compare it; what decides.
-// Below: the key of policies, the types that know it, its values, their noun, operators' policies.
+// Each row has the name, the queue types that accept it, its values, the types that compare it, and
+// the precedence. The second line has the policy key, its queue types, its values, their noun, and
+// the rule for operator policies.
 inline constexpr QueueArgument kRows[] = {
     {"x-expires",                       kNotStream,  kExpiry,   {kNotStream},  kLower,
      {"expires", kNotStream, kSize, "queue expiry", Operators::lower}},
@@ -92,20 +93,20 @@ inline constexpr QueueArgument kRows[] = {
     {"x-queue-version",                 kClassic,    kVersion,  {kClassic},    kNobody,
      {"queue-version", kEvery, kVersion, "queue-version value", Operators::decide}},
     {"x-single-active-consumer",        kNotStream,  kBoolean,  {kNotStream},  kArgument},
-    // Says the type itself, so it is read before all others and compared together with the type.
+    // This argument selects the type, so it is read first and compared together with the type.
     {"x-queue-type",                    kEvery,      kAny,      {kEvery},      kArgument},
     {"x-quorum-initial-group-size",     kQuorum,     kSize,     {kQuorum},     kArgument},
     {"x-max-age",                       kStream,     kAge,      {kStream},     kPolicy,
      {"max-age", kStream, kAge, "max age", Operators::decide}},
-    // A declare takes no more than kSegmentBytesMax, and says so last of all; a policy takes any number.
+    // A declare refuses more than kSegmentBytesMax, as its last check. A policy accepts any number.
     {"x-stream-max-segment-size-bytes", kStream,     kCount,    {kStream},     kPolicy,
      {"stream-max-segment-size-bytes", kStream, kCount, "segment size", Operators::decide}},
     {"x-initial-cluster-size",          kStream,     kSize,     {kStream},     kArgument,
      {"initial-cluster-size", kStream, kCount, "initial cluster size"}},
-    // A declare takes every value; an integer counts.
+    // A declare accepts any value, but only an integer has an effect.
     {"x-delivery-limit",                kQuorum,     kAny,      {kQuorum},     kLower,
      {"delivery-limit", kQuorum, kInteger, "delivery limit", Operators::lower}},
-    // Classic queues take it and do not compare it.
+    // Classic queues accept this argument but do not compare it.
     {"x-queue-leader-locator",          kEvery,      kLeader,   {kNotClassic}, kArgument,
      {"queue-leader-locator", kEvery, kLeader, "queue leader locator value"}},
     {"x-queue-master-locator",          kClassic,    kMaster,   {kClassic},    kArgument,
@@ -121,7 +122,8 @@ inline constexpr QueueArgument kRows[] = {
      {"delayed-retry-min", kNotStream, kCount, "delayed retry minimum", Operators::decide}},
     {"x-delayed-retry-max",             kNotStream,  kCount,    {},            kArgument,
      {"delayed-retry-max", kNotStream, kCount, "delayed retry maximum", Operators::decide}},
-    // A declare takes every value of the next and of the last one, of whatever type; an integer counts.
+    // A declare accepts a value of any type for x-consumer-timeout and x-quorum-target-group-size,
+    // but only an integer has an effect.
     {"x-consumer-timeout",              kEvery,      kAny,      {},            kLower,
      {"consumer-timeout", kEvery, kCount, "consumer timeout", Operators::lower}},
     {"x-replicas",                      kEvery,      kCopies,   {kEvery, "compared_replicas"}, kArgument,
@@ -135,14 +137,14 @@ inline constexpr QueueArgument kRows[] = {
 
 constexpr std::span<const QueueArgument> queue_arguments() { return table::kRows; }
 
-/// The row of an argument that the code names: without a row it does not compile.
+/// Looks up an argument at compile time. An unknown name is a compile error.
 consteval const QueueArgument& queue_argument(std::string_view name) {
   for (const QueueArgument& row : table::kRows)
     if (row.name == name) return row;
   throw "this queue argument is not in the table";
 }
 
-/// The row of an argument that a client names; null = none.
+/// Looks up an argument that a client sent. Returns null for an unknown name.
 constexpr const QueueArgument* find_queue_argument(std::string_view name) {
   for (const QueueArgument& row : table::kRows)
     if (row.name == name) return &row;

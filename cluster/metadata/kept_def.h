@@ -1,5 +1,5 @@
 #pragma once
-// The definition of a queue, kept once on a node.
+// A queue definition that is stored only once on each node.
 
 #include <memory>
 #include <utility>
@@ -8,15 +8,16 @@
 
 namespace warren::metadata {
 
-/// What the catalogue and all objects that stand for the queue on this node share.
+/// A copy-on-write handle, shared by the catalogue and all objects that represent the queue on this
+/// node.
 class KeptDef {
  public:
   KeptDef(QueueDef def) : def_(std::make_shared<QueueDef>(std::move(def))) {}
   operator const QueueDef&() const { return *def_; }
   const QueueDef& operator*() const { return *def_; }
   const QueueDef* operator->() const { return def_.get(); }
-  /// For the owner, which has it `times` times: to be changed. Others keep the definition that they
-  /// have seen.
+  /// Returns the definition for modification by an owner that holds `times` handles to it. If other
+  /// handles exist, the definition is copied first, and they keep the old one.
   QueueDef& edit(long times) {
     if (def_.use_count() > times) def_ = std::make_shared<QueueDef>(*def_);
     return *def_;
@@ -24,7 +25,7 @@ class KeptDef {
   bool operator==(const KeptDef& other) const { return def_ == other.def_ || *def_ == *other.def_; }
 
  private:
-  std::shared_ptr<QueueDef> def_;  ///< never null, but where it was moved from
+  std::shared_ptr<QueueDef> def_;  ///< null only after a move
 };
 
 }  // namespace warren::metadata

@@ -1,4 +1,4 @@
-// Queues of a member's own: made, told to others and kept without the log.
+// Queues that one member manages alone. They are created, announced and kept without the Raft log.
 
 #include "cluster/metadata/own.h"
 
@@ -43,7 +43,7 @@ Result<void> Applier::own(const DeleteQueue& command) {
   const QueueDef* queue = c_.find_queue(command.vhost, command.name);
   if (queue == nullptr || !queue->own || (command.uid != 0 && queue->uid != command.uid))
     return needs_agreement();
-  std::deque<std::string> sources;  // none of them ends with a binding
+  std::deque<std::string> sources;  // no source exchange is auto-deleted here
   erase_queue(*find_vhost(command.vhost), command.name, sources);
   return {};
 }

@@ -1,6 +1,6 @@
 #pragma once
-// Queues that a member decides about alone: those that end with one of its connections, and
-// bindings to them from exchanges that stay without them.
+// Queues that one member manages without consensus: the queues that end with one of its
+// connections, and their bindings from exchanges that do not depend on those bindings to exist.
 
 #include <cstdint>
 #include <vector>
@@ -9,22 +9,24 @@
 
 namespace warren::metadata {
 
-/// Members may differ in these queues for a while, so what Catalogue::apply answers does not depend
-/// on them. Put into the log by a DeclareQueue with its uid and Binds, such a queue becomes one as
-/// all others. Owner: the catalogue's.
+/// Members may briefly disagree about these queues, so the result of Catalogue::apply never depends
+/// on them. Such a queue becomes an ordinary one when a DeclareQueue with its uid and its Binds are
+/// written to the log. Owner: the catalogue.
 class OwnQueues {
  public:
   explicit OwnQueues(Catalogue& catalogue) : c_(catalogue) {}
 
   /// Errors: as Catalogue::apply; unsupported when all members have to agree.
   Result<Applied> apply(const Command& command);
-  /// Takes over that member's own queues, as far as their vhosts and exchanges are here.
+  /// Copies the own queues of member `home` from `before`, where their vhosts and exchanges still
+  /// exist.
   void keep(const Catalogue& before, std::uint64_t home);
-  /// Not own: the next commands about the queue are for the log.
+  /// Sets whether the queue is managed by its member alone. If not, later commands about it go
+  /// through the log.
   void set(QueueUid uid, bool own);
-  /// All queues of that member's own.
+  /// All queues that member `home` manages alone.
   static std::vector<QueueDef> queues_of(const Catalogue& catalogue, std::uint64_t home);
-  /// The commands that make them and their bindings.
+  /// The commands that create those queues and their bindings.
   static std::vector<Command> of(const Catalogue& catalogue, std::uint64_t home);
 
  private:

@@ -1,6 +1,6 @@
 #pragma once
-// How many queues each member has, kept with every change: where a new queue goes must not cost a
-// look at all of them.
+// Counts the queues of each member incrementally, so that placing a new queue does not scan all
+// queues.
 
 #include <cstddef>
 #include <cstdint>
@@ -10,20 +10,20 @@
 
 namespace warren::metadata {
 
-/// Of queues that clients see. Owner: the catalogue.
+/// Counts the queues that are visible to clients. Owner: the catalogue.
 class QueueShares {
  public:
-  using Counts = std::map<std::uint64_t, std::size_t>;  ///< by member; none is 0
+  using Counts = std::map<std::uint64_t, std::size_t>;  ///< by member; a count of 0 has no entry
 
-  /// Queues that live there, and copies of queues with several.
+  /// By member: the queues whose home it is, and the replicas of replicated queues that it holds.
   const Counts& homes() const { return homes_; }
   const Counts& copies() const { return copies_; }
-  /// Queues that are to outlive their nodes, also those that no client sees.
+  /// The number of durable, non-exclusive queues, including those hidden from clients.
   std::size_t durable() const { return durable_; }
 
   void add(const QueueDef& queue) { count(queue, 1); }
   void remove(const QueueDef& queue) { count(queue, -1); }
-  /// While it lives, the queue may change its places.
+  /// A scope guard. The queue's home and replicas may be changed while the guard exists.
   class Change {
    public:
     Change(QueueShares& shares, const QueueDef& queue) : shares_(shares), queue_(queue) {

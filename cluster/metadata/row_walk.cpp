@@ -11,7 +11,7 @@
 namespace warren::metadata {
 namespace {
 
-constexpr std::size_t kPiece = 16;  // rows: some ten microseconds
+constexpr std::size_t kPiece = 16;  // rows per step, which take tens of microseconds
 
 void put(std::vector<RowChange>& out, const RowObject& object) {
   out.push_back({row_key(object), row_value(object)});
@@ -37,7 +37,7 @@ void RowWalk::add(const Map& map) {
       });
 }
 
-/// For lists of few objects: each is copied at once when its turn comes.
+/// Adds a short list, which is copied whole when the walk reaches it.
 template <class Make>
 void RowWalk::add_list(Make make) {
   using List = std::invoke_result_t<Make>;

@@ -1,5 +1,6 @@
 #pragma once
-// The objects of a catalogue as rows, in pieces, while commands go on changing it.
+// Converts the objects of a catalogue to rows in small steps, while commands continue to change the
+// catalogue.
 
 #include <functional>
 #include <vector>
@@ -8,13 +9,13 @@
 
 namespace warren::metadata {
 
-/// Each object that stays from the first piece to the last is in exactly one of them. Objects of
-/// different moments may not fit together: Catalogue::restored() leaves out what refers to nothing.
-/// The catalogue outlives the walk.
+/// An object that exists throughout the walk is returned exactly once. Rows from different steps
+/// may be inconsistent, so Catalogue::restored() drops dangling references. The catalogue must
+/// outlive the walk.
 class RowWalk {
  public:
   explicit RowWalk(const Catalogue& catalogue);
-  /// Adds the next few rows. False: those were the last.
+  /// Appends the next few rows. Returns false after the last rows.
   bool next(std::vector<RowChange>& out);
 
  private:

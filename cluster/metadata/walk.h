@@ -1,5 +1,5 @@
 #pragma once
-// Going through maps in pieces: between two steps entries may come and go. Pure.
+// Incremental iteration over maps whose entries may be added and removed between steps. Pure.
 
 #include <cstddef>
 #include <optional>
@@ -11,11 +11,11 @@
 
 namespace warren::metadata {
 
-/// A place in an ordered map, kept by key.
+/// A cursor in an ordered map. It remembers a key, so changes to the map do not invalidate it.
 template <class Key>
 class Walk {
  public:
-  /// Shows the next entries, `most` at a time. False: that was the end.
+  /// Calls `show` for up to `most` further entries. Returns false at the end of the map.
   template <class Map, class F>
   bool some(Map& map, std::size_t most, F&& show) {
     auto at = last_ ? map.upper_bound(*last_) : map.begin();
@@ -38,12 +38,12 @@ class Walk {
   std::optional<Key> last_;
 };
 
-/// The same through a map that each of some vhosts has, one vhost after the other.
+/// A cursor over one map of each of several vhosts, one vhost after the other.
 template <class Key = std::string>
 class VhostWalk {
  public:
   explicit VhostWalk(std::vector<std::string> vhosts) : vhosts_(std::move(vhosts)) {}
-  /// Through all vhosts that there are.
+  /// Walks all vhosts of the catalogue.
   explicit VhostWalk(const Catalogue& catalogue) {
     for (const auto& [name, vhost] : catalogue.vhosts()) vhosts_.push_back(name);
   }

@@ -8,7 +8,7 @@ namespace warren::queue_logs {
 
 namespace {
 
-/// Those with a copy that may be taken away, the first one first.
+/// Returns the nodes whose replica may be removed, in order of preference.
 std::vector<CopyPlace> movable(const metadata::QueueDef& def, const CopyPlan& plan,
                                std::uint64_t leader) {
   std::vector<CopyPlace> out;
@@ -21,13 +21,13 @@ std::vector<CopyPlace> movable(const metadata::QueueDef& def, const CopyPlan& pl
   return out;
 }
 
-/// The leader's copy is on a node that the policy does not name.
+/// Whether the leader's replica is on a node that the policy does not name.
 bool leads_unnamed(const CopyPlan& plan, std::uint64_t leader) {
   const auto leads = std::ranges::find(plan.places, leader, &CopyPlace::node);
   return leads != plan.places.end() && !leads->named;
 }
 
-/// A node that the policy names has no copy, while one that it does not name has.
+/// Returns a change if a node that the policy names has no replica while an unnamed node has one.
 std::optional<CopyChange> towards_named(const std::vector<CopyPlace>& copies, const CopyPlace& free,
                                         const CopyPlan& plan, std::uint64_t leader) {
   if (!free.named || free.away) return std::nullopt;
@@ -37,8 +37,8 @@ std::optional<CopyChange> towards_named(const std::vector<CopyPlace>& copies, co
   return CopyChange{.lead = copies.back().node};
 }
 
-/// The leader's copy is among those that are to go: one that stays leads first, while it has its
-/// vote; 0 = none.
+/// If the leader's replica is to be removed, returns a remaining replica that should take over the
+/// leadership while it still has its vote. Returns 0 if there is none.
 std::uint64_t heir_of(const std::vector<CopyPlace>& copies, const CopyPlan& plan,
                       std::uint64_t leader) {
   const auto named = std::ranges::count(plan.places, true, &CopyPlace::named);
@@ -47,8 +47,8 @@ std::uint64_t heir_of(const std::vector<CopyPlace>& copies, const CopyPlan& plan
   return goes && last.named && !last.away && !last.lost ? last.node : 0;
 }
 
-/// Each node moves copies before it hears of the others' moves: those must not turn the difference
-/// round, or copies would go to and fro.
+/// Each node moves replicas before it learns of the other nodes' moves. The margin keeps those
+/// moves from reversing the imbalance, which would move replicas back and forth.
 bool far_apart(std::size_t more, std::size_t fewer, std::size_t nodes) {
   return more > fewer + nodes + more / 16;
 }
@@ -75,9 +75,9 @@ std::vector<std::uint64_t> first_copies(const metadata::QueueDef& def, const Cop
     copies.push_back(place.node);
     here += place.away ? 0 : 1;
   }
-  // Those that are away have handed their votes over. They get their copies from the group.
+  // Absent nodes have handed over their votes. They get their replicas from the group later.
   if (cluster_goes_on && 2 * here <= copies.size()) copies.resize(here);
-  // So does a second copy that only listens (has_one_vote).
+  // The same applies to a second replica that is only a learner (see has_one_vote).
   if (def.type != metadata::QueueType::quorum && copies.size() == 2) copies.pop_back();
   return copies;
 }
@@ -88,14 +88,15 @@ std::optional<CopyChange> next_change(const metadata::QueueDef& def, const CopyP
   if (def.replicas.size() < plan.copies)
     return free.empty() ? std::nullopt : std::optional(CopyChange{.add = free.front().node});
   const std::vector<CopyPlace> copies = movable(def, plan, leader);
-  if (copies.empty()) {  // the only copy moves as a second one comes and the first one goes
+  if (copies.empty()) {  // a sole replica moves by adding one and removing one
     const bool moves =
         !free.empty() && free.front().named && !free.front().away && leads_unnamed(plan, leader);
     return moves ? std::optional(CopyChange{.add = free.front().node}) : std::nullopt;
   }
   if (def.replicas.size() > plan.copies) {
     const std::uint64_t heir = heir_of(copies, plan, leader);
-    // The second of two may have no vote. It gets that, and the lead, before the first one goes.
+    // The second of two replicas may be a learner. It gets the vote and the leadership before the
+    // first is removed.
     if (heir != 0 && copies.size() == 1) return CopyChange{.remove = leader};
     return heir != 0 ? CopyChange{.lead = heir} : CopyChange{.remove = copies.front().node};
   }
@@ -122,7 +123,7 @@ bool is_uneven(const std::vector<CopyPlace>& places) {
 }
 
 std::size_t moves_at_once(const std::vector<CopyPlace>& places) {
-  constexpr std::size_t kMost = 8;  // a copy that comes takes time and room of its node
+  constexpr std::size_t kMost = 8;  // each new replica costs its node time and disc space
   const auto [fewest, most] = std::ranges::minmax_element(places, {}, &CopyPlace::copies);
   // All nodes together move a quarter of the difference, and each move changes it by two.
   return std::clamp<std::size_t>((most->copies - fewest->copies) / (4 * places.size()), 1, kMost);

@@ -1,6 +1,6 @@
 #pragma once
-// On which nodes a queue has its copies, and what to change next. Pure functions: the node says how
-// many copies are wanted and what it knows of the disc nodes.
+// Decides which nodes hold a queue's replicas, and which change comes next. The caller supplies the
+// wanted number of replicas and the state of the disc nodes. Pure.
 
 #include <cstddef>
 #include <cstdint>
@@ -11,55 +11,59 @@
 
 namespace warren::queue_logs {
 
-/// A disc node, as a place for a copy of one queue.
+/// A disc node, as a candidate for a replica of one queue.
 struct CopyPlace {
   std::uint64_t node{0};
-  std::size_t copies{0};  ///< that it has of all queues
-  bool away{false};       ///< it does not answer, or is in maintenance
-  bool lost{false};       ///< away for so long that its copies are made anew elsewhere
-  bool named{false};      ///< the queue's policy names it
+  std::size_t copies{0};  ///< replicas of all queues on this node
+  bool away{false};       ///< the node does not respond, or is in maintenance
+  bool lost{false};       ///< absent for so long that its replicas are rebuilt elsewhere
+  bool named{false};      ///< the queue's policy names the node
 };
 
 struct CopyPlan {
-  std::uint32_t copies{0};  ///< wanted, as far as there are places
+  std::uint32_t copies{0};  ///< the wanted number, if there are enough nodes
   std::vector<CopyPlace> places;
 };
 
-/// 0 = none. With both, one copy takes the place of the other.
+/// The nodes that gain and lose a replica; 0 means none. If both are set, one replica replaces the
+/// other.
 struct CopyChange {
   std::uint64_t add{0}, remove{0};
-  std::uint64_t lead{0};  ///< this copy is to lead first: the one that leads is in the way
+  std::uint64_t lead{0};  ///< first transfer leadership here, so that the leader's replica can go
   bool operator==(const CopyChange&) const = default;
 };
 
-/// Nodes for further copies, the best one first: those that answer, then those that the policy
-/// names, then those with the fewest copies.
+/// Returns the nodes that could take another replica, best first. Nodes that respond are preferred,
+/// then nodes that the policy names, then nodes with the fewest replicas.
 std::vector<CopyPlace> free_places(const metadata::QueueDef& def, const CopyPlan& plan);
 
-/// The copies with which the group of a new queue is founded, its home first. A node that is away
-/// is among them as long as the others are a majority, or one copy would decide alone until it is
-/// back. `cluster_goes_on`: the metadata have a majority without the nodes that do not answer; else
-/// the queue is declared only when some of them are back. Requires: `def` has the copy of its home.
+/// Returns the founding members of a new queue's group, with its home node first. An absent node is
+/// included as long as the others form a majority; otherwise one replica would decide alone until
+/// that node returns. `cluster_goes_on` says that the metadata has a majority without the
+/// unresponsive nodes; if not, the declaration completes only when some of them are back. Requires:
+/// `def` lists the replica on its home node.
 std::vector<std::uint64_t> first_copies(const metadata::QueueDef& def, const CopyPlan& plan,
                                         bool cluster_goes_on);
 
-/// The next step towards the plan; nothing when all is as wanted, or when it must wait for a node.
-/// The copy of `leader`, who asks, stays, unless it is one of two and a policy names the other.
+/// Returns the next step towards the plan, or nothing if the plan is met or must wait for a node.
+/// The replica of `leader`, which is the calling node, is kept unless it is one of two and a policy
+/// names the other.
 std::optional<CopyChange> next_change(const metadata::QueueDef& def, const CopyPlan& plan,
                                       std::uint64_t leader);
 
-/// The next step must not wait until every copy has its vote. A copy is on a node that is lost; or
-/// on one that is away, while another that answers could have a copy that is missing.
+/// Whether the next step is too urgent to wait until every replica is a voter. That is so if a
+/// replica is on a lost node, or if one is on an absent node while a responding node could take a
+/// missing replica.
 bool cannot_wait(const metadata::QueueDef& def, const CopyPlan& plan);
 
-/// Some node has so many more copies than another that moving some pays.
+/// Whether one node has so many more replicas than another that rebalancing is worthwhile.
 bool is_uneven(const std::vector<CopyPlace>& places);
 
-/// How many copies each node may move at a time, before it sees what became of them.
+/// The number of replicas that each node may move before it waits for the result.
 std::size_t moves_at_once(const std::vector<CopyPlace>& places);
 
-/// The copy whose move to another node evens them out; nothing when they are nearly even.
-/// Requires: next_change() has nothing to say.
+/// Returns a move that evens out the replica counts, or nothing if they are nearly even.
+/// Requires: next_change() returns nothing.
 std::optional<CopyChange> evening_change(const metadata::QueueDef& def, const CopyPlan& plan,
                                          std::uint64_t leader);
 

@@ -26,7 +26,7 @@ std::optional<Choice> choose_copy(const std::vector<CopyReport>& copies,
     if (std::any_of(copies.begin(), copies.end(),
                     [&](const CopyReport& copy) { return copy.node == node; }))
       continue;
-    if (answered.contains(node)) return std::nullopt;  // its copy has a leader
+    if (answered.contains(node)) return std::nullopt;  // that node's replica has a leader
     silent += (count++ == 0 ? "" : ", ") + node;
   }
   if (count > 1)

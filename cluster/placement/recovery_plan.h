@@ -1,6 +1,6 @@
 #pragma once
-// A queue whose group lost its majority for good: which of the copies that are left is to go on
-// alone. Pure.
+// Chooses the surviving replica that continues alone when a queue's group has permanently lost its
+// majority. Pure.
 
 #include <cstddef>
 #include <cstdint>
@@ -16,31 +16,31 @@
 
 namespace warren::server {
 
-/// What a node says of its copy of a queue without a leader.
+/// A node's report about its replica of a leaderless queue.
 struct CopyReport {
   std::string node;
   raft::LogEnd end;
   raft::Index committed{0};
-  std::uint64_t messages{0};  ///< among what it knows to be committed
-  std::size_t voters{0};      ///< of the group; 0 = this copy never was sent anything
+  std::uint64_t messages{0};  ///< in the entries that it knows to be committed
+  std::size_t voters{0};      ///< of the group; 0 = this replica never received anything
   std::size_t gone{0};        ///< members of the group that left the cluster
-  bool lost{false};           ///< those that are left are no majority
+  bool lost{false};           ///< the remaining members are not a majority
 };
 
 struct Choice {
-  const CopyReport* copy{nullptr};  ///< the one with the most; null when no copy has anything
-  std::string obstacle;             ///< why it may not go on; empty when it may
+  const CopyReport* copy{nullptr};  ///< the most complete replica; null if all are empty
+  std::string obstacle;             ///< why that replica must not continue; empty if it may
 };
 
-/// `holders`: the nodes of the cluster that have a copy. One that says nothing may have more than
-/// the others. Nothing when nothing is lost: one of them knows of a leader, or they are about to
-/// agree on one.
+/// `holders` are the cluster nodes that have a replica; a holder that has not answered may have
+/// more data than the others. Returns nothing if no recovery is needed, because a holder knows of a
+/// leader or the holders are about to elect one.
 std::optional<Choice> choose_copy(const std::vector<CopyReport>& copies,
                                   const std::vector<std::string>& holders,
                                   const std::set<std::string>& answered);
 
-/// Stands for what is about to be done: other queues, or copies that have other records, have
-/// another token. Empty when no queue can go on.
+/// Returns a token that identifies the plan. It changes when the queues or the records of their
+/// replicas change, and is empty if no queue can be recovered.
 std::string plan_token(std::span<const std::pair<metadata::QueueUid, Choice>> plan);
 
 }  // namespace warren::server

@@ -1,5 +1,5 @@
-// A group that can have no majority any more goes on with one member. Outside the protocol: an
-// operator decides.
+// Lets a group that can never regain its majority continue with one member. This is outside the
+// Raft protocol, and only an operator starts it.
 #include "cluster/raft/core.h"
 
 namespace warren::raft {
@@ -8,8 +8,8 @@ Result<void> Core::take_over() {
   if (role_ == Role::stopped || !options_->may_vote)
     return make_error(Errc::conflict, "this member cannot lead");
   if (leader_ != kNoNode) return make_error(Errc::conflict, "the group has a leader");
-  // A term that nobody has voted in: the entry cannot be taken for one that a lost member wrote at
-  // this index.
+  // The entry gets a new term, so that it cannot be mistaken for an entry that a lost member wrote
+  // at this index.
   become_follower(hard_.term + 1, kNoNode);
   staging_.reset();
   append_entry({log_.last_index() + 1, hard_.term, EntryKind::config,

@@ -1,4 +1,5 @@
-// How damage is noticed, and which of it matters. copy_repair_exchange.cpp has the repair itself.
+// Detects damage and decides which of it needs repair. The repair itself is in
+// copy_repair_exchange.cpp.
 #include "cluster/replica/copy_repair.h"
 
 #include <algorithm>
@@ -16,7 +17,7 @@ namespace {
 
 constexpr Millis kRepairReviewMs = 250;
 constexpr Millis kRepairSweepMs = 1'000;
-/// Fetching single entries is cheaper than a rebuild, so it is tried for so long first.
+/// Fetching single entries is cheaper than a rebuild, so it is tried for this long first.
 constexpr Millis kRebuildAfterMs = 1'000;
 
 }  // namespace
@@ -38,7 +39,7 @@ std::vector<raft::NodeId> CopyRepair::others_in(GroupUid uid, const raft::Config
   return others;
 }
 
-// ---- noticing -----------------------------------------------------------------------------------
+// ---- detection ----------------------------------------------------------------------------------
 
 Result<void> CopyRepair::hold(GroupUid uid, const GroupRecord& record,
                               std::unique_ptr<StateMachine> machine, const Error& why) {
@@ -99,7 +100,7 @@ bool CopyRepair::on_rows_unreadable(const Group& group) {
   return true;
 }
 
-/// The store has lost rows that perhaps nobody has tried to read.
+/// Collects the rows that the store has lost, including rows that have not been read yet.
 void CopyRepair::take_losses() {
   losses_seen_ = links_.scrub->losses();
   more_losses_ = false;
@@ -138,7 +139,7 @@ void CopyRepair::take_lost_entries(const Group& group, Index first, Index end) {
   }
 }
 
-// ---- judging ------------------------------------------------------------------------------------
+// ---- assessment ---------------------------------------------------------------------------------
 
 void CopyRepair::tick() {
   if (node_.failed_) return;
@@ -164,7 +165,7 @@ void CopyRepair::review_soon(GroupUid uid) {
     node_.touch(*group);
 }
 
-/// Answers whether the copy is still damaged.
+/// Returns whether the copy is still damaged.
 bool CopyRepair::review(GroupUid uid, DamagedCopy& copy, Millis now) {
   copy.review_at_ms = now + kRepairReviewMs;
   bool stands_still = copy.closed.has_value();
@@ -189,7 +190,8 @@ bool CopyRepair::review(GroupUid uid, DamagedCopy& copy, Millis now) {
   return true;
 }
 
-/// An applied entry matters only while the machine reads it, and a checkpoint says whether it does.
+/// Drops the unreadable entries that are no longer needed. An applied entry is needed only while
+/// the state machine still reads it, which a checkpoint shows.
 void CopyRepair::sort_out(Group& group, DamagedCopy& copy, Millis now) {
   raft::Core& core = group.core();
   if (group.checkpoint_inflight_ || group.install_) {
@@ -239,7 +241,7 @@ void CopyRepair::log_progress(GroupUid uid, DamagedCopy& copy) {
                       links_.name(uid));
 }
 
-// ---- looking ------------------------------------------------------------------------------------
+// ---- reports ------------------------------------------------------------------------------------
 
 std::optional<DamageReport> CopyRepair::report(GroupUid uid) const {
   const auto found = copies_.find(uid);

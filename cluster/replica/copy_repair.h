@@ -1,6 +1,7 @@
 #pragma once
-// Keeps damage to the copy that it concerns, and repairs that copy from the other members of its
-// group. Without it, any unreadable row stops the ReplicaNode. Owner: the node's owner.
+// Confines storage damage to the affected replica, and repairs that replica from the other members
+// of its group. Without this class, any unreadable row stops the ReplicaNode. Owner: the object
+// that owns the ReplicaNode.
 
 #include <functional>
 #include <map>
@@ -21,15 +22,15 @@ class Group;
 class ReplicaNode;
 struct Turn;
 
-/// An unreadable entry is fetched from any member that can read it. A copy whose checkpoint is
-/// lost, or whose entries nobody can prove, gives its log up and is filled by the leader.
-/// Invariants: 1. a fetched entry is the one that stood at its index; 2. a copy that gives its log
-/// up keeps its term and vote, and votes for no log shorter than the one it had; 3. that log stays
-/// readable for others until the copy is complete again.
+/// An unreadable entry is fetched from any member that can read it. If the checkpoint is lost, or
+/// no member can verify the entries, the replica discards its log and the leader refills it.
+/// Invariants: 1. a fetched entry is identical to the entry it replaces; 2. a replica that discards
+/// its log keeps its term and vote, and never votes for a log shorter than the one it had; 3. the
+/// discarded log stays readable for other members until the replica is complete again.
 class CopyRepair {
  public:
   struct Links {
-    /// Null when the store reports damage only to those who read it.
+    /// Null if the store reports damage only through failed reads.
     const storage::Scrub* scrub{nullptr};
     /// Whether the node can go on while this group's copy is out of service.
     std::function<bool(storage::GroupUid)> is_dispensable;
@@ -46,43 +47,43 @@ class CopyRepair {
     bool indispensable_rows_lost{false};  ///< the next start cannot use this store
   };
 
-  /// Requires: the node has not loaded its groups yet, and outlives this.
+  /// Requires: the node has not loaded its groups yet, and outlives this object.
   CopyRepair(ReplicaNode& node, Links links);
   ~CopyRepair();
   CopyRepair(const CopyRepair&) = delete;
   CopyRepair& operator=(const CopyRepair&) = delete;
 
-  /// Call behind each turn of the node, and at least every second.
+  /// Call after each turn of the node, and at least every second.
   void tick();
 
   /// Nothing when the copy is sound.
   std::optional<DamageReport> report(storage::GroupUid uid) const;
   std::vector<storage::GroupUid> damaged() const;
   bool is_unreadable(storage::GroupUid uid, raft::Index index) const;
-  /// As DamagedCopy::is_lost.
+  /// See DamagedCopy::is_lost.
   bool is_lost(storage::GroupUid uid, raft::Index index) const;
   const Counts& counts() const { return counts_; }
   /// An entry of a closed copy. Errors: not_found, corruption, io.
   Result<raft::Entry> closed_entry(storage::GroupUid uid, raft::Index index) const;
-  /// The last resort: these commands take the places of lost entries. Errors: conflict when the
-  /// other members could disagree about such an entry.
+  /// The last resort: replaces lost entries with these commands. Errors: conflict if the other
+  /// members could disagree about such an entry.
   Result<void> replace(storage::GroupUid uid, const std::map<raft::Index, std::string>& commands);
-  /// Looks at once whether the unreadable entries are still needed.
+  /// Schedules an immediate check of whether the unreadable entries are still needed.
   void review_soon(storage::GroupUid uid);
 
   // ---- for the node and its groups
   Result<void> load();
-  /// The group could not be opened. Errors: `why`, when the node cannot go on.
+  /// Takes charge of a group that could not be opened. Errors: `why`, if the node cannot continue.
   Result<void> hold(storage::GroupUid uid, const GroupRecord& record,
                     std::unique_ptr<StateMachine> machine, const Error& why);
   /// Null unless the copy is closed.
   const ClosedCopy* closed(storage::GroupUid uid) const;
-  /// Adds the removal of all that is kept here of the group to `turn`.
+  /// Adds to `turn` the removal of everything that this class stores for the group.
   void drop(storage::GroupUid uid, Turn& turn);
   void on_unreadable(const Group& group, raft::Index index, bool for_snapshot = false);
-  /// A snapshot of the group has met damage, and would meet it again.
+  /// Whether a snapshot of the group has failed on damage and would fail again.
   bool holds_snapshots_up(storage::GroupUid uid) const;
-  /// Answers whether the node can go on.
+  /// Returns whether the node can continue.
   bool on_rows_unreadable(const Group& group);
   /// Errors: corruption, unsupported, invalid_argument (it is meant for another node).
   Result<void> on_frame(raft::NodeId peer, const std::shared_ptr<const std::string>& bytes);
@@ -114,7 +115,8 @@ class CopyRepair {
   std::map<storage::GroupUid, DamagedCopy> copies_;
   std::uint64_t losses_seen_{0};
   Millis sweep_at_ms_{0};
-  bool more_losses_{false};  ///< than kUnreadableEntriesMax: the store is asked again
+  /// The losses exceeded kUnreadableEntriesMax, so the store is asked again.
+  bool more_losses_{false};
   Counts counts_;
 };
 

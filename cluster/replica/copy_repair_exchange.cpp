@@ -1,4 +1,5 @@
-// The repair itself: entries that other members send, and copies that begin anew.
+// The repair itself: fetching entries from other members, and rebuilding a replica from an empty
+// log.
 #include <algorithm>
 #include <utility>
 
@@ -146,7 +147,7 @@ void CopyRepair::store(GroupUid uid, DamagedCopy& copy, const std::vector<raft::
     if (const auto known = copy.entries.extract(entry.index))
       was_lost |= copy.is_lost(known.mapped(), now);
   }
-  // The members answer, so the entries that have not been asked for yet are not lost.
+  // The members are responding, so entries that have not been requested yet must not count as lost.
   copy.since_ms = now;
   for (auto& [index, entry] : copy.entries) entry.since_ms = now;
   ++copy.writes;
@@ -160,7 +161,7 @@ void CopyRepair::store(GroupUid uid, DamagedCopy& copy, const std::vector<raft::
     Group* group = node_.find(uid);
     if (group == nullptr) return;
     node_.touch(*group);
-    // A machine that was told of the loss begins anew with a term.
+    // A state machine that was told of the loss recovers when a new term begins.
     if (was_lost && group->core().role() == raft::Role::leader) node_.nominate(uid);
   });
   node_.submit(turn);
@@ -207,7 +208,8 @@ void CopyRepair::on_rebuild_answer(raft::NodeId peer, GroupUid uid, const Rebuil
     if (answer.votes) (void)node_.transfer(uid, peer);  // else with the next answer
     return;
   }
-  // A member that has no leader may need the vote of this one, and gets it only for such a log.
+  // A leaderless member may need this member's vote, which it gets only if its log is at least as
+  // long.
   const raft::LogEnd end = copy.closed ? copy.closed->survey.end : group->core().promised();
   if (answer.leads || (answer.votes && !answer.knows_leader && answer.end >= end))
     rebuild(uid, copy);
@@ -248,7 +250,8 @@ void CopyRepair::rebuild(GroupUid uid, DamagedCopy& copy) {
   ++counts_.copies_rebuilt;
   node_.logger_.warning(LogArea::storage, "the copy of {} is rebuilt from the other copies",
                         links_.name(uid));
-  // Behind all that the former group has ordered, which may still use the machine.
+  // This runs after all writes that the former group has submitted, because they may still use the
+  // state machine.
   turn.durable.emplace_back([this, uid, log_uid = record.log_uid, group] {
     const auto found = copies_.find(uid);
     if (found == copies_.end() || found->second.log_uid != log_uid) return;
@@ -263,12 +266,12 @@ void CopyRepair::reopen(GroupUid uid) {
   ClosedCopy copy = std::move(*copies_.extract(uid).mapped().closed);
   if (auto opened = node_.add(uid, copy.record, std::move(copy.machine)); !opened)
     node_.fail_stop(opened.error());
-  more_losses_ = true;  // those of its live entries were passed over while it was closed
+  more_losses_ = true;  // live entries' losses were skipped while it was closed
 }
 
 void CopyRepair::discard_log(GroupUid log_uid, Turn& turn) {
   if (log_uid == 0) return;
-  // Only a broken store refuses, and that refuses the batch, too.
+  // The erasure fails only on a broken store, which also refuses the batch.
   (void)erase_rows(node_.store_, log_uid, turn.batch);
   turn.durable.emplace_back([this, log_uid] { node_.store_.retire(log_uid); });
 }

@@ -14,7 +14,8 @@
 
 namespace warren::replica {
 
-/// Members that stay silent for so long are no longer waited for, though they are asked on.
+/// Members that stay silent for this long are no longer waited for, although requests to them
+/// continue.
 inline constexpr Millis kRepairPatienceMs = 5'000;
 
 struct UnreadableEntry {
@@ -32,7 +33,7 @@ struct UnreadableEntry {
 struct ClosedCopy {
   GroupRecord record;
   LogSurvey survey;
-  std::unique_ptr<StateMachine> machine;  ///< empty of state, but its owner may point to it
+  std::unique_ptr<StateMachine> machine;  ///< holds no state, but its owner may point to it
 };
 
 struct DamagedCopy {
@@ -45,13 +46,13 @@ struct DamagedCopy {
   Millis since_ms{0};
   Millis review_at_ms{0};
   Millis ask_at_ms{0};
-  raft::Index asked_to{0};  ///< the next request begins behind it
-  int writes{0};            ///< that are not durable yet
+  raft::Index asked_to{0};  ///< the next request starts after this index
+  int writes{0};            ///< writes that are not durable yet
   bool wants_rebuild{false};
   bool logged{false};
   bool logged_as_lost{false};
 
-  /// No member that answers has a good copy of the entry.
+  /// Whether no responding member has a good copy of the entry.
   bool is_lost(const UnreadableEntry& entry, Millis now) const {
     const auto lacks = [&](raft::NodeId member) { return entry.lacked_by(member); };
     return entry.needed &&
@@ -59,11 +60,11 @@ struct DamagedCopy {
   }
 };
 
-/// For operators.
+/// The damage of one replica, as it is shown to operators.
 struct DamageReport {
   bool closed{false};
   bool rows_lost{false};
-  bool stuck{false};                 ///< no member that answers can repair all of it
+  bool stuck{false};                 ///< the responding members cannot repair all of the damage
   std::vector<raft::Index> lost;     ///< entries without a good copy, ascending
   std::size_t pending{0};            ///< other unreadable entries
   std::vector<raft::NodeId> silent;  ///< members that may still have a lost entry

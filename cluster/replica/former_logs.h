@@ -1,6 +1,6 @@
 #pragma once
-// The logs that damaged copies gave up. Each stays on disc until its copy is complete again,
-// because it may hold the last good copy of an entry. Owner: CopyRepair.
+// The logs that damaged replicas have discarded. Each log stays on disc until its replica is
+// complete again, because it may hold the last good copy of an entry. Owner: CopyRepair.
 
 #include <map>
 
@@ -10,7 +10,7 @@
 
 namespace warren::replica {
 
-/// A log as far as its entries can be given to others.
+/// The range of a log whose entries can be sent to other members.
 struct ReadableLog {
   storage::GroupUid log_uid{0};
   raft::Index bare_to{0};
@@ -23,9 +23,9 @@ class FormerLogs {
  public:
   /// Errors: corruption, unsupported, io.
   Result<void> load(const storage::Store& store);
-  /// Answers false, and changes nothing, when the group has a former log already.
+  /// Returns false, and changes nothing, when the group has a former log already.
   bool keep(storage::GroupUid group, const ReadableLog& log, storage::WriteBatch& batch);
-  /// Answers the uid to retire once `batch` is durable; 0 when the group has no former log.
+  /// Returns the uid to retire once `batch` is durable; 0 when the group has no former log.
   storage::GroupUid release(storage::GroupUid group, storage::WriteBatch& batch);
 
   const std::map<storage::GroupUid, ReadableLog>& all() const { return logs_; }

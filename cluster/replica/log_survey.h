@@ -18,7 +18,7 @@ struct LogSurvey {
     raft::Term most{0};
   };
   std::map<raft::Index, Hole> holes;
-  raft::LogEnd end;     ///< at least where the log ended
+  raft::LogEnd end;     ///< the log ended here or later
   raft::Config config;  ///< the newest membership that can be read
 };
 

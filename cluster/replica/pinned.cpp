@@ -14,7 +14,7 @@ Result<void> Pinned::keep(const storage::Store& store, storage::GroupUid uid,
   if (former_.find(key) != former_.end()) return {};
   auto found = store.get(storage::Keyspace::queue_state, row_key(uid, key));
   if (!found) return found.error();
-  constexpr std::uint64_t kNode = 100;  // of the map
+  constexpr std::uint64_t kNode = 100;  // the overhead of a map node
   bytes_ += kNode + key.size() + (*found ? (*found)->size() : 0);
   former_.emplace(key, std::move(*found));
   return {};

@@ -1,5 +1,5 @@
 #pragma once
-// A checkpoint that snapshots are being sent from, while newer ones are written over its rows.
+// A checkpoint that is being sent as a snapshot while newer checkpoints overwrite its rows.
 
 #include <memory>
 #include <string>
@@ -13,23 +13,23 @@
 
 namespace warren::replica {
 
-/// Rows are kept when they change for the first time, so a snapshot of an idle group costs nothing.
-/// The log's entries from `base` on, and those of `live`, must stay in the store meanwhile. Owner:
-/// the group.
+/// A row is copied into memory just before it first changes, so a snapshot of an idle group costs
+/// no memory. The log entries from `base` on, and those in `live`, must stay in the store
+/// meanwhile. Owner: the group.
 class Pinned {
  public:
-  /// Requires: the rows in the store stand at `base`, and no write of them is under way.
+  /// Requires: the stored rows are the checkpoint at `base`, and no write to them is in progress.
   Pinned(raft::LogBase base, std::shared_ptr<const LiveEntries> live)
       : base_(std::move(base)), live_(std::move(live)) {}
 
   const raft::LogBase& base() const { return base_; }
-  /// In memory, for rows that have changed.
+  /// The memory used by the saved rows.
   std::uint64_t bytes() const { return bytes_; }
   /// A piece of the snapshot; see read_piece.
   Result<SnapshotPiece> read(const storage::Store& store, storage::GroupUid uid,
                              std::string_view position, std::size_t max_bytes,
                              raft::Index bare_to) const;
-  /// This row is about to change. Errors: io.
+  /// Saves the old value of a row that is about to change. Errors: io.
   Result<void> keep(const storage::Store& store, storage::GroupUid uid, std::string_view key);
 
  private:
@@ -39,7 +39,8 @@ class Pinned {
   std::uint64_t bytes_{0};
 };
 
-/// Passes a checkpoint's rows on, and has what they replace kept first.
+/// Forwards the rows of a checkpoint, after saving the rows that they replace in each pinned
+/// checkpoint.
 class KeepingRows final : public RowSink {
  public:
   KeepingRows(RowSink& rows, const std::vector<Pinned*>& pins, const storage::Store& store,

@@ -1,5 +1,5 @@
 #pragma once
-// How fast a node fills new copies. Pure. Owner: the replica node.
+// A token bucket that limits how fast a node fills new replicas. Pure. Owner: the replica node.
 
 #include <algorithm>
 #include <cstdint>
@@ -8,8 +8,8 @@
 
 namespace warren::replica {
 
-/// What is not used gathers for a quarter of a second. One piece may exceed what there is; the next
-/// ones wait for that, so that any rate moves pieces of any size.
+/// Unused allowance accumulates for up to a quarter of a second. One piece may overdraw the bucket,
+/// and later pieces then wait, so pieces of any size can be sent at any rate.
 class RebuildRate {
  public:
   bool has_room(std::uint64_t bytes_per_second, Millis now) {

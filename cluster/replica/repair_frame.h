@@ -33,7 +33,7 @@ struct EntryAnswer {
   std::vector<EntryCopy> copies;
 };
 
-/// Announces that the sender will give its log up if the receiver can fill a new one.
+/// Announces that the sender will discard its log if the receiver can fill a new one.
 struct RebuildRequest {};
 
 struct RebuildAnswer {

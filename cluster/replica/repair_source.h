@@ -1,5 +1,5 @@
 #pragma once
-// The side of a node that helps the damaged copies of other nodes. Owner: CopyRepair.
+// Answers the repair requests of damaged replicas on other nodes. Owner: CopyRepair.
 
 #include <map>
 #include <span>
@@ -19,11 +19,11 @@ class RepairSource {
   /// Looks in each of the logs that this node has of the group. Reads about a MiB at most, and at
   /// least one entry.
   EntryAnswer entries(const EntryRequest& request, std::span<const ReadableLog> logs) const;
-  /// `core`: of this node's copy; null when it has no working one.
+  /// `core` belongs to this node's replica, and is null if the node has no working replica.
   RebuildAnswer on_rebuild_request(raft::NodeId member, storage::GroupUid group,
                                    const raft::Core* core, Millis now);
-  /// The member has announced that it gives its log up. It still keeps its votes, so the entries
-  /// that it lacks are no sign of a disc that forgets.
+  /// Whether the member has announced that it discards its log. Such a member keeps its votes, so
+  /// its missing entries do not indicate a disc that loses synced writes.
   bool is_rebuilding(raft::NodeId member, storage::GroupUid group, Millis now) const;
   void forget_old_requests(Millis now);
 

@@ -1,4 +1,5 @@
-// What is due without a message: heartbeats, elections, groups at rest, a disc that stands still.
+// The timers of a ReplicaNode: heartbeats, elections, checks of idle groups and the detection of a
+// stalled disc.
 #include <algorithm>
 #include <limits>
 #include <tuple>
@@ -12,9 +13,10 @@ using storage::GroupUid;
 
 namespace {
 
-constexpr Millis kNominated = 1'000;  // then the group is as any other without a leader
-constexpr Millis kRestMs = 5'000;     // groups at rest are looked at so rarely
-constexpr Millis kSpreadMs = 100;     // and within so long when a peer vouches for them no more
+constexpr Millis kNominated = 1'000;  // then the group holds an ordinary election
+constexpr Millis kRestMs = 5'000;     // the interval between checks of an idle group
+// Idle groups wake within this time when a peer stops vouching for them.
+constexpr Millis kSpreadMs = 100;
 
 }  // namespace
 
@@ -22,7 +24,7 @@ void ReplicaNode::schedule(Group& group, Millis now) {
   constexpr Millis kSoon = 20;
   Millis at = group.core().deadline();
   if (group.busy()) at = std::min(at, now + kSoon);
-  if (at >= group.due_ms) return;  // looked at again then
+  if (at >= group.due_ms) return;  // the existing timer fires first
   group.due_ms = at;
   timers_.add(at, group.uid());
 }
@@ -48,7 +50,8 @@ void ReplicaNode::nominate(GroupUid uid) {
   touch(*group);
 }
 
-/// The other founders may hear of the group a moment later than of its candidate.
+/// Campaigns in a new group. The other founders may learn of the group slightly later than they
+/// hear from its candidate.
 bool ReplicaNode::stand(GroupUid uid) {
   Group* group = find(uid);
   if (group == nullptr || group->core().leader() != raft::kNoNode) return false;
@@ -58,9 +61,9 @@ bool ReplicaNode::stand(GroupUid uid) {
   return true;
 }
 
-/// Leaders of many groups lost at once spread over the survivors: each group prefers another one.
-/// The next one waits until the first has come to the last of so many groups, or both stand, and
-/// neither is elected.
+/// Staggers the candidates when many groups lose their leader at once. Each group prefers a
+/// different survivor, which spreads the new leaders. The next candidate waits until the first has
+/// had time to campaign in all lost groups; otherwise both would stand and neither would win.
 Millis ReplicaNode::campaign_delay(const Group& group, Millis lost) {
   constexpr Millis kPatience = 40, kGroupsPerMs = 10, kLongest = 1'000;
   auto rank_of = [&](raft::NodeId node) {
@@ -74,7 +77,7 @@ Millis ReplicaNode::campaign_delay(const Group& group, Millis lost) {
   return before * (kPatience + std::min(lost / kGroupsPerMs, kLongest)) + prng_.between(0, 19);
 }
 
-/// Not all at once: there may be thousands.
+/// Wakes the idle groups spread over time, because there may be thousands.
 void ReplicaNode::wake_resting(Millis now) {
   for (auto& [uid, group] : groups_) {
     const Millis at = now + static_cast<Millis>(uid % kSpreadMs);
@@ -107,7 +110,7 @@ void ReplicaNode::tick() {
     if (!group || group->due_ms != timer.at) continue;
     group->due_ms = std::numeric_limits<Millis>::max();
     if (!group->busy() && group->core().deadline() > now) {
-      schedule(*group, now);  // it was heard of meanwhile
+      schedule(*group, now);  // the group has heard from its peers meanwhile
       continue;
     }
     if (!group->busy() && group->core().rests(now)) {
@@ -117,12 +120,13 @@ void ReplicaNode::tick() {
       continue;
     }
     group->tick(now);
-    touch(*group);  // and scheduled anew when drained
+    touch(*group);  // draining reschedules the group
   }
 }
 
-/// A disc that stands still must look like a dead node, and better: it can say so in time. Nodes
-/// often share their storage: where all wait for it, a move would only add an election.
+/// A node with a stalled disc must be treated like a dead node, but unlike a dead node it can hand
+/// over its leaderships in time. Nodes often share storage, and if all of them are stalled a
+/// transfer would only add an election.
 void ReplicaNode::watch_disc() {
   const Millis stalled = committer_.stalled_ms();
   if (stalled >= options_.stall_transfer_ms && syncs_.longest_ms() < options_.stall_transfer_ms)
@@ -148,7 +152,7 @@ bool ReplicaNode::drain_leaderships(const std::function<bool(raft::NodeId)>& may
     raft::Core& core = group->core();
     if (core.role() != raft::Role::leader) continue;
     raft::NodeId heir{};
-    std::tuple<bool, bool, raft::Index> best;  // not behind, a quick disc, the longest log
+    std::tuple<bool, bool, raft::Index> best;  // up to date, fast disc, longest log
     for (raft::NodeId node : core.config().voters) {
       const raft::Progress* progress = core.progress(node);
       if (!progress || peers_.suspected(node) || (may_lead && !may_lead(node))) continue;

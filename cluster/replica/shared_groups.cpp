@@ -7,7 +7,7 @@
 namespace warren::replica {
 namespace {
 
-/// The same on every node.
+/// Hashes a group and term. The result is the same on every node.
 std::uint64_t mark_of(std::uint64_t uid, raft::Term term) {
   return Prng(uid * 0xD1B54A32D192ED03ULL ^ term).next();
 }

@@ -1,6 +1,6 @@
 #pragma once
-// Pure: what the groups of a node add up to with each other node, kept up group by group: who its
-// peers are, and the digests with which heartbeats vouch for all shared groups at once.
+// Incrementally sums up the groups that this node shares with each other node. The sums give the
+// set of peers, and the digests with which one heartbeat vouches for all shared groups. Pure.
 // Owner: the replica node.
 
 #include <cstddef>
@@ -12,50 +12,51 @@
 
 namespace warren::replica {
 
-/// What a group has added; the group keeps it.
+/// One group's contribution to the sums. The group stores it.
 struct GroupShare {
   raft::Term term{};
   raft::NodeId leader{};
-  const raft::Config* config{nullptr};  ///< in a table of all that occur; null: it adds nothing
+  const raft::Config* config{nullptr};  ///< interned; null if the group contributes nothing
   raft::Role role{raft::Role::follower};
 };
 
 class SharedGroups {
  public:
-  /// Of one peer: sums over (group, term).
+  /// The sums over (group, term) for one peer.
   struct WithPeer {
     std::uint64_t led{0};       ///< groups led here
     std::uint64_t followed{0};  ///< groups led there and followed here
-    std::size_t groups{0};      ///< and one more while it is watched
+    std::size_t groups{0};      ///< plus one while the peer is watched
   };
 
-  /// Of one membership.
+  /// The counts for one membership.
   struct WithMembers {
     std::size_t groups{0};
-    std::size_t led{0};  ///< of them, here
+    std::size_t led{0};  ///< those that this node leads
   };
 
   explicit SharedGroups(raft::NodeId self) : self_(self) {}
 
-  /// The group is as `core` says; `share` is what it added before. Costs little when nothing
-  /// changed.
+  /// Replaces the group's previous contribution, `share`, with the current state of `core`. This is
+  /// cheap when nothing has changed.
   void update(std::uint64_t uid, const raft::Core& core, GroupShare& share);
-  /// The group goes.
+  /// Removes the group's contribution.
   void remove(std::uint64_t uid, GroupShare& share);
-  /// These nodes are peers, whether a group has them or not. Replaces those of the last call.
+  /// Treats these nodes as peers even if no group includes them. Replaces the list of the previous
+  /// call.
   void watch(std::vector<raft::NodeId> nodes);
 
   const std::map<raft::NodeId, WithPeer>& peers() const { return peers_; }
-  /// They are few, however many groups there are.
+  /// The distinct memberships, which are few even with many groups.
   const std::map<raft::Config, WithMembers>& memberships() const { return memberships_; }
-  /// False while this node is alone and leads every group: nothing is due until somebody asks for
-  /// something.
+  /// False while this node has no peers and leads every group. No timer is then needed until a
+  /// request arrives.
   bool need_clock() const { return not_led_ != 0 || !peers_.empty(); }
-  /// Whether anything changed since this was asked last.
+  /// Whether anything has changed since the previous call.
   bool take_news();
 
  private:
-  /// Adds what `share` says, or takes it away again.
+  /// Adds `share` to the sums, or subtracts it.
   void count(std::uint64_t uid, const GroupShare& share, bool add);
 
   const raft::NodeId self_;

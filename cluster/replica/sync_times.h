@@ -1,5 +1,5 @@
 #pragma once
-// How long this node's disc has kept syncs waiting of late. Owner: the replica node.
+// Tracks the longest recent sync time of this node's disc. Owner: the replica node.
 
 #include <algorithm>
 #include <utility>
@@ -10,7 +10,8 @@ namespace warren::replica {
 
 class SyncTimes {
  public:
-  /// The sync in flight has waited for so long; 0 = there is none. Call every 20 ms.
+  /// Records how long the current sync has been waiting; 0 means that none is in flight. Call every
+  /// 20 ms.
   void note(Millis stalled, Millis now) {
     if (now >= window_end_) {
       before_ = std::exchange(longest_, 0);
@@ -19,9 +20,10 @@ class SyncTimes {
     longest_ = std::max(longest_, stalled);
     previous_ = std::exchange(stalled_, stalled);
   }
-  /// Of the last five to ten seconds.
+  /// The longest wait in the last five to ten seconds.
   Millis longest_ms() const { return std::max(longest_, before_); }
-  /// Between the last two notes the sync in flight has passed a multiple of `step`.
+  /// Whether the current sync's wait crossed a multiple of `step` between the last two calls of
+  /// note().
   bool passed_another(Millis step) const { return stalled_ / step > previous_ / step; }
 
  private:

@@ -1,5 +1,5 @@
 #pragma once
-// When the groups of a node are due. Owner: the replica node.
+// The deadlines of a node's groups. Owner: the replica node.
 
 #include <algorithm>
 #include <functional>
@@ -11,8 +11,8 @@
 
 namespace warren::replica {
 
-/// A heap that gives its memory back: thousands of groups have many timers at once when they begin,
-/// and hardly any at rest.
+/// A min-heap that releases unused capacity. Thousands of groups have many timers at startup, but
+/// almost none when idle.
 class Timers {
  public:
   struct Timer {
@@ -28,7 +28,7 @@ class Timers {
     std::ranges::push_heap(heap_, std::greater());
   }
   bool any_due(Millis now) const { return !heap_.empty() && heap_.front().at <= now; }
-  /// Takes out the earliest. Requires: there is one.
+  /// Removes and returns the earliest timer. Requires: the heap is not empty.
   Timer take() {
     std::ranges::pop_heap(heap_, std::greater());
     const Timer first = heap_.back();

@@ -12,7 +12,8 @@ namespace {
 constexpr std::string_view kToAnswerer = "warren call request v2";
 constexpr std::string_view kToCaller = "warren call answer v2";
 
-/// Each is used once with a key: calls have numbers of their own, and so have a call's messages.
+/// A nonce is never reused with a key, because it combines the call's number with the message's
+/// number within the call.
 std::string nonce_of(std::uint64_t call, std::uint32_t& message) {
   WARREN_ASSERT(message != std::numeric_limits<std::uint32_t>::max());
   std::string nonce;

@@ -1,6 +1,6 @@
 #pragma once
-// Encryption of one control call between the two ends of a session (kSealedVersion on):
-// AES-256-GCM, one key for each direction by HKDF from the session's key, and nonces that count.
+// Encryption of one control call between the two ends of a session (from kSealedVersion on):
+// AES-256-GCM, one key for each direction derived from the session key by HKDF, and counter nonces.
 // Private to cluster/transport.
 
 #include <cstdint>
@@ -14,8 +14,8 @@
 
 namespace warren::transport {
 
-/// One call as one of its ends sees it.
-/// Requires: `call` is used once in its session, which SessionTable sees to; messages come in their
+/// The encryption state of one call at one of its ends.
+/// Requires: `call` is unique in its session, which SessionTable ensures, and messages arrive in
 /// order. Owner: one thread at a time.
 class CallSeal {
  public:
@@ -27,7 +27,7 @@ class CallSeal {
   CallSeal& operator=(const CallSeal&) = delete;
 
   std::string seal(std::string_view text);
-  /// Nothing when the other end did not say this, or not as its next message.
+  /// Decrypts a message. Returns nothing if it is forged or out of order.
   std::optional<std::string> open(std::string_view sealed);
 
  private:
@@ -36,11 +36,11 @@ class CallSeal {
   std::uint32_t sent_{0}, received_{0};
 };
 
-/// Encrypts `request` where the session's version has that; null where calls are plain.
+/// Encrypts `request` if the session's version supports encryption. Returns null otherwise.
 std::unique_ptr<CallSeal> seal_request(const ClientSession& session, std::uint64_t call,
                                        control::v1::CallRequest& request);
 
-/// What the proof of a call covers besides the method.
+/// The part of a request that the call's proof covers, in addition to the method.
 const std::string& proved_part(const control::v1::CallRequest& request);
 
 }  // namespace warren::transport

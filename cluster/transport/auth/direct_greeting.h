@@ -1,6 +1,6 @@
 #pragma once
-// Pure: the first bytes of a direct connection between two nodes (direct.h). They name the stream
-// for which it carries the frames, and prove the stream's session.
+// The first bytes of a direct connection between two nodes (direct.h). They name the stream whose
+// frames the connection carries, and prove that the sender holds the stream's session. Pure.
 
 #include <cstdint>
 #include <string>
@@ -20,18 +20,18 @@ struct DirectGreeting {
 
 inline constexpr std::size_t kDirectGreetingBytes = 72;
 
-/// What the proofs of both sides cover, beside session and number.
+/// The data that both sides' proofs cover, in addition to the session and the number.
 std::string direct_request(std::uint64_t stream);
 std::string greeting_bytes(const DirectGreeting& greeting);
 /// Requires: greets(bytes) == Greets::directly.
 DirectGreeting read_greeting(std::string_view bytes);
 
 enum class Greets {
-  unclear,   ///< more bytes will tell
+  unclear,   ///< more bytes are needed
   directly,  ///< a whole greeting
   otherwise  ///< HTTP/2, TLS or anything else: gRPC's
 };
-/// Shape: `bytes` as they came so far.
+/// Classifies a connection by the bytes received so far.
 Greets greets(std::string_view bytes);
 
 }  // namespace warren::transport

@@ -1,6 +1,6 @@
 #pragma once
-// The handshake's and the calls' parts as they are sent. Private to cluster/transport; free of
-// gRPC.
+// The wire form of the handshake and of call authentication. Private to cluster/transport; does not
+// depend on gRPC.
 
 #include <cstdint>
 #include <string>
@@ -23,7 +23,7 @@ void to_proto(const PeerIdentity& from, control::v1::PeerIdentity& to);
 control::v1::HelloRequest hello_request(const ClientHandshake& machine);
 HelloAnswer hello_answer(const control::v1::HelloReply& reply);
 
-/// Session, number and proof of a call, as its metadata.
+/// Returns a call's session id, number and proof as gRPC metadata.
 std::vector<std::pair<std::string, std::string>> signature(const ClientSession& session,
                                                            std::uint64_t number,
                                                            const std::string& method,

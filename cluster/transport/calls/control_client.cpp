@@ -26,7 +26,7 @@ Time in_ms(Millis ms) { return SocketStream::Clock::now() + std::chrono::millise
 }  // namespace
 
 struct ControlClient::Impl {
-  std::string address;  // the one of the host's that answered
+  std::string address;  // the address of the host that answered
   std::uint16_t port{0};
   std::unique_ptr<GrpcWire> wire;
   ClientSession session;
@@ -84,7 +84,7 @@ Result<> ControlClient::Impl::handshake(const ControlTarget& target, const Cooki
     return make_error(Errc::corruption, "malformed handshake: not readable");
   Result<ClientSession> opened = machine.on_prove(proved.proof());
   if (!opened) return opened.error();
-  // Only now is the name of the other side worth anything.
+  // The peer's name can be trusted only now that it has authenticated.
   if (!target.expected_node.empty() && target.expected_node != opened->server.node_name) {
     return make_error(Errc::conflict,
                       fmt::format("{} port {} is node {}, not {}", target.host, target.port,
@@ -112,7 +112,7 @@ Result<std::unique_ptr<ControlClient>> ControlClient::connect(const ControlTarge
     const Result<> proved = impl->handshake(target, cookie, self, deadline);
     if (proved) return std::unique_ptr<ControlClient>(new ControlClient(std::move(impl)));
     last = proved.error();
-    // Another address helps only when nobody answered at this one.
+    // Another address is worth trying only if this one did not answer.
     if (last.code != Errc::unavailable) break;
   }
   return last;
@@ -128,7 +128,8 @@ Result<boost::json::value> ControlClient::call(const std::string& method,
   request.set_args_json(boost::json::serialize(args));
   request.set_deadline_ms(static_cast<std::uint32_t>(std::min<Millis>(deadline_ms, UINT32_MAX)));
   const std::uint64_t counter = ++impl_->counter;
-  // The blocking caller hands rows on as they come, so only its result counts against the bound.
+  // The blocking caller passes rows on as they arrive, so only the final result counts against the
+  // limit.
   ReplyReader answer(kAnswerMaxBytes);
   answer.open_with(seal_request(impl_->session, counter, request));
   const Time deadline = in_ms(deadline_ms > 0 ? deadline_ms : kForEverMs);

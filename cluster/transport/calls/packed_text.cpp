@@ -11,7 +11,7 @@
 namespace warren::transport {
 namespace {
 
-constexpr int kGzipWindow = 15 + 16;  // the largest, with gzip's head and sum
+constexpr int kGzipWindow = 15 + 16;  // the largest window, with gzip's header and checksum
 
 }  // namespace
 

@@ -1,5 +1,5 @@
 #pragma once
-// A long text in the arguments of a call: compressed, so that it fits into one message.
+// Compresses a long text argument of a call so that it fits into one message.
 
 #include <cstddef>
 #include <string>

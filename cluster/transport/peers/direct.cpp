@@ -25,7 +25,7 @@ using Tcp = boost::asio::ip::tcp;
 using boost::system::error_code;
 
 constexpr std::chrono::milliseconds kGreetingDeadline{2'000};
-/// What one turn of the loop reads or writes of one peer.
+/// The most bytes that one turn of the event loop reads from or writes to one peer.
 constexpr std::size_t kTurnBytes = 256u << 10;
 
 Tcp family_of(int fd) {
@@ -35,7 +35,7 @@ Tcp family_of(int fd) {
   return own.ss_family == AF_INET6 ? Tcp::v6() : Tcp::v4();
 }
 
-/// As send(): as much of `message` from `offset` on as the socket takes.
+/// Works like send(): writes as much of `message`, from `offset` on, as the socket accepts.
 ssize_t send_from(int fd, const Rope& message, std::size_t offset) {
   std::array<iovec, 64> pieces;
   msghdr head{};
@@ -49,7 +49,7 @@ ssize_t send_from(int fd, const Rope& message, std::size_t offset) {
 
 }  // namespace
 
-// ---- the end that writes
+// ---- the sending end
 
 DirectOut::DirectOut(std::shared_ptr<PeerNetCore> core, std::shared_ptr<OutStream> stream)
     : core_(std::move(core)),
@@ -114,11 +114,11 @@ void DirectOut::finish(bool taken) {
 
 void DirectOut::write_soon() {
   if (std::exchange(waiting_, true)) return;
-  // Behind the handlers that are ready: what they send goes with it.
+  // The write runs after the handlers that are already ready, so their frames join the same write.
   boost::asio::post(socket_.get_executor(), [self = shared_from_this()] { self->write(); });
 }
 
-/// The pace of the link follows from how long a message had to wait.
+/// Updates the estimate of the link's speed from the time that the message had to wait.
 void DirectOut::wrote() {
   using std::chrono::steady_clock, std::chrono::milliseconds;
   milliseconds waited{0};
@@ -165,7 +165,7 @@ void DirectOut::close() {
   socket_.close(none);
 }
 
-// ---- the end that reads
+// ---- the receiving end
 
 DirectIn::DirectIn(std::shared_ptr<PeerNetCore> core, std::string answer)
     : core_(std::move(core)), socket_(*core_->options.loop.io), answer_(std::move(answer)) {}
@@ -200,7 +200,7 @@ void DirectIn::read() {
   const ssize_t n = ::recv(socket_.native_handle(), buffer.data(), buffer.size(), MSG_DONTWAIT);
   if (n < 0 && (errno == EAGAIN || errno == EINTR)) return read_on();
   if (n <= 0) {
-    // The other side gave this connection up before it wrote anything: it goes on over gRPC.
+    // The peer abandoned this connection before writing to it, and continues over gRPC.
     if (!heard_) return close();
     return stream_->direct_broke(n == 0 ? "its connection ended" : std::strerror(errno));
   }

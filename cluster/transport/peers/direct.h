@@ -1,7 +1,8 @@
 #pragma once
-// Direct connections: plain ones on which a node's event loop writes and reads the frames of a
-// stream itself. No other thread is woken for them, and no HTTP/2 is spoken. The gRPC stream stays
-// beside them: it opens, it refuses, and with it they end. Private to cluster/transport.
+// Direct connections are plain TCP connections on which a node's event loop reads and writes a
+// stream's frames itself, without HTTP/2 and without waking another thread. The gRPC stream remains
+// alongside: it opens or refuses the stream, and the direct connection ends with it. Private to
+// cluster/transport.
 
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -21,15 +22,15 @@ class OutStream;
 class InStream;
 struct Session;
 
-/// The end that writes. Owner: the loop; all methods are called there.
+/// The sending end. Owner: the event loop, on which all methods are called.
 class DirectOut final : public std::enable_shared_from_this<DirectOut> {
  public:
   DirectOut(std::shared_ptr<PeerNetCore> core, std::shared_ptr<OutStream> stream);
 
-  /// Connects to where `session` leads and greets for the stream that was opened with `number`.
-  /// `done` is called once, unless close() comes before: whether the other side took it.
+  /// Connects to the address of `session` and sends the greeting for stream `number`. `done` is
+  /// told once whether the peer accepted the connection, unless close() is called first.
   void connect(Session& session, std::uint64_t number, std::function<void(bool)> done);
-  /// The stream has something to write.
+  /// Schedules a write, because the stream has frames to send.
   void write_soon();
   void close();
 
@@ -46,26 +47,27 @@ class DirectOut final : public std::enable_shared_from_this<DirectOut> {
   Socket socket_;
   boost::asio::steady_timer timer_;
   std::function<void(bool)> done_;
-  std::string greeting_;  ///< then what the other side answered
+  std::string greeting_;  ///< later holds the peer's answer
   std::string answer_;    ///< the proof that the other side must give
   Rope message_;
   std::size_t sent_{0};  ///< of message_
-  /// Since when message_ waits for the link.
+  /// The time since which `message_` has been waiting for the socket.
   std::optional<std::chrono::steady_clock::time_point> waits_since_;
   bool waiting_{false};  ///< write() will be called
 };
 
-/// The end that reads. Made on any thread; then the loop owns it.
+/// The receiving end. It may be created on any thread, and then belongs to the event loop.
 class DirectIn final : public std::enable_shared_from_this<DirectIn> {
  public:
-  /// `answer`: what proves this side.
+  /// `answer` is the proof with which this node authenticates itself.
   DirectIn(std::shared_ptr<PeerNetCore> core, std::string answer);
 
-  /// Takes over a connected socket whose greeting was read. False: `fd` is still the caller's.
+  /// Takes over a connected socket whose greeting has been read. If it returns false, the caller
+  /// still owns `fd`.
   bool take(int fd);
   /// Answers the greeting. Frames go to `stream` from now on, as long as it wants them.
   void begin(std::shared_ptr<InStream> stream);
-  /// The stream wants frames again.
+  /// Resumes reading when the stream can accept frames again.
   void read_on();
   void close();
 
@@ -78,7 +80,7 @@ class DirectIn final : public std::enable_shared_from_this<DirectIn> {
   std::string answer_;
   LaneReader reader_;
   bool waiting_{false};  ///< read() will be called
-  bool heard_{false};    ///< it carried something: its end is the stream's
+  bool heard_{false};    ///< data has arrived, so closing it also ends the stream
 };
 
 }  // namespace warren::transport

@@ -27,7 +27,7 @@ class SilenceWatch {
   };
 
   /// A new stream begins. A peer of an older release sends nothing over gRPC once it has a direct
-  /// connection; `always_uses_grpc` says that this peer does.
+  /// connection; `always_uses_grpc` says that this peer keeps sending over gRPC.
   void begin(bool always_uses_grpc) {
     always_uses_grpc_ = always_uses_grpc;
     uses_direct_ = false;
@@ -43,7 +43,7 @@ class SilenceWatch {
   }
   /// Counts from `now` again, after a time in which this node did not read.
   void restart(Millis now) { carriers_.fill({false, now}); }
-  /// A carrier in use that has brought nothing for more than `limit`.
+  /// Returns a carrier that is in use and has received nothing for longer than `limit`.
   std::optional<Silence> check(Millis now, Millis limit) {
     std::optional<Silence> found;
     for (const Carrier carrier : {Carrier::grpc, Carrier::direct}) {

@@ -1,6 +1,6 @@
 #pragma once
-// How much one write to a peer may hold. What is written cannot be overtaken: on a slow link a
-// heartbeat would wait for seconds behind a write that a fast one takes at once. Pure; private to
+// Adapts the size of writes to a peer to the speed of the link. Written data cannot be overtaken,
+// so on a slow link a heartbeat would wait for seconds behind a large write. Pure; private to
 // cluster/transport.
 
 #include <chrono>
@@ -14,13 +14,14 @@ namespace warren::transport {
 class WritePace {
  public:
   static constexpr std::size_t kLeastBytes = 8u << 10;
-  /// A heartbeat may be late by as much.
+  /// The longest time by which a write may delay a heartbeat.
   static constexpr std::chrono::milliseconds kMostTime{50};
 
   std::size_t bytes() const { return bytes_; }
-  /// What the kernel may hold back beside the write that waits for it.
+  /// The number of unsent bytes that the kernel may buffer in addition to the pending write.
   int backlog_bytes() const { return static_cast<int>(bytes_ / 2); }
-  /// The last write had so many bytes and waited so long for the link. True: bytes() has changed.
+  /// Records the size of the last write and how long it waited for the socket. Returns true if
+  /// bytes() has changed.
   bool wrote(std::size_t bytes, std::chrono::milliseconds waited);
 
  private:

@@ -33,7 +33,7 @@ constexpr std::uint8_t kEstablished = 1;  // tcp_info::tcpi_state
 constexpr int kEventsAtOnce = 64;
 constexpr int kAcceptsAtOnce = 64;
 constexpr std::chrono::milliseconds kRest{100};  // when there are no descriptors
-// Who says nothing for so long is gRPC's, which ends it in its own time.
+// A connection that is silent for this long is handed to gRPC, which applies its own time-out.
 constexpr std::chrono::milliseconds kSilence{1'000};
 
 struct Where {
@@ -62,7 +62,7 @@ bool silent_for_long(std::chrono::steady_clock::time_point since) {
   return std::chrono::steady_clock::now() - since >= kSilence;
 }
 
-/// -1 with errno.
+/// Returns the listening socket, or -1 with errno set.
 int listen_at(const Where& where) {
   const int fd = ::socket(where.address.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   if (fd < 0) return -1;
@@ -153,7 +153,7 @@ void FrontDoor::serve() {
   }
 }
 
-/// False: this host has nothing left for more connections.
+/// Accepts pending connections. Returns false if the host is out of descriptors or memory.
 bool FrontDoor::let_in() {
   for (int i = 0; i < kAcceptsAtOnce; ++i) {
     const int fd = ::accept4(listener_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
@@ -171,7 +171,8 @@ void FrontDoor::give_to_grpc(int fd) {
   acceptor_->HandleNewConnection(&connection);
 }
 
-/// By its first bytes a connection goes where it belongs. Nothing of them is taken from gRPC.
+/// Dispatches a connection by its first bytes. The bytes are only peeked at, so gRPC still receives
+/// them.
 void FrontDoor::greet(Id id) {
   std::array<char, kDirectGreetingBytes> first;
   int fd = -1;
@@ -188,7 +189,7 @@ void FrontDoor::greet(Id id) {
     fd = std::exchange(found->second.silent, -1);
     --silent_;
   }
-  // Without the lock: gRPC and the streams may call trust().
+  // The lock is not held here, because gRPC and the streams may call trust().
   how == Greets::directly ? take_direct(id, fd) : give_to_grpc(fd);
 }
 
@@ -220,7 +221,7 @@ void FrontDoor::watch(int fd) {
     return;
   }
   Stranger stranger;
-  // The same socket under a number that stays ours when gRPC closes its own.
+  // The duplicate descriptor stays valid when gRPC closes its own.
   stranger.fd = ::fcntl(fd, F_DUPFD_CLOEXEC, 0);
   if (stranger.fd < 0) {
     ::close(fd);
@@ -234,7 +235,7 @@ void FrontDoor::watch(int fd) {
   const Id id = next_++;
   ++silent_;
   epoll_event event{};
-  event.events = EPOLLIN | EPOLLRDHUP | EPOLLET;  // whenever something came, whoever reads it
+  event.events = EPOLLIN | EPOLLRDHUP | EPOLLET;  // fires on each arrival, whoever reads
   event.data.u64 = id;
   ::epoll_ctl(epoll_, EPOLL_CTL_ADD, stranger.fd, &event);
   const std::string address = stranger.address;
@@ -274,7 +275,7 @@ std::uint64_t FrontDoor::allowed(const std::string& address) const {
 void FrontDoor::cut(Id id, const char* why) {
   const auto found = strangers_.find(id);
   if (found == strangers_.end()) return;
-  ::shutdown(found->second.fd, SHUT_RDWR);  // gRPC sees its end and frees what it kept
+  ::shutdown(found->second.fd, SHUT_RDWR);  // gRPC sees EOF and frees its buffers
   if (places_.worth_a_line(clock_.steady_ms())) {
     log_.warning(LogArea::cluster,
                  "connection to the inter-node port closed: address={} bytes={} reason=\"{}\"; "

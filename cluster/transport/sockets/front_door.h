@@ -1,9 +1,11 @@
 #pragma once
-// Private: where connections to the inter-node port come in before gRPC gets them. gRPC keeps a
-// message whole, however long, before anybody is asked who sends it; so the bytes of a connection
-// are counted here until its peer has proved the cookie. By its first bytes a connection goes to
-// gRPC or, when it greets as direct_greeting.h says, to the streams between nodes.
-// Source: grpc/grpc issue 43012 (the limit of a message counts only when all of it has come).
+// Accepts connections to the inter-node port before gRPC sees them. gRPC buffers a whole message of
+// any length before the sender is authenticated, so this class counts the bytes of each connection
+// until its peer has proved that it knows the cookie. The first bytes decide whether a connection
+// goes to gRPC or, with the greeting in direct_greeting.h, to the inter-node streams. Private to
+// cluster/transport.
+// Source: grpc/grpc issue 43012 (the message size limit is checked only after the whole message has
+// arrived).
 
 #include <atomic>
 #include <chrono>
@@ -27,24 +29,24 @@ class ExternalConnectionAcceptor;
 
 namespace warren::transport {
 
-/// Beyond each of them a connection that has proved nothing is closed.
+/// An unauthenticated connection is closed when it exceeds one of these limits.
 struct FrontDoorLimits {
-  std::size_t strangers_max{256};              ///< such connections; of the greediest address first
-  std::uint64_t stranger_bytes_max{64 << 10};  ///< received on one
-  /// The same for an address where somebody proved the cookie within `neighbour_ms`: a call may
-  /// come on a new connection with the session of an old one.
+  std::size_t strangers_max{256};  ///< connections; the address with the most loses first
+  std::uint64_t stranger_bytes_max{64 << 10};  ///< received on one connection
+  /// The byte limit for an address from which a peer has authenticated within `neighbour_ms`. It is
+  /// higher because a call may arrive on a new connection with the session of an old one.
   std::uint64_t neighbour_bytes_max{17 << 20};
   Millis neighbour_ms{900'000};
   std::size_t neighbours_max{4096};       ///< addresses; the oldest are forgotten
-  std::uint64_t sum_bytes_max{64 << 20};  ///< of all; the one that sent most goes
+  std::uint64_t sum_bytes_max{64 << 20};  ///< in total; the largest sender is closed
 };
 
-/// Thread safety: trust() may be called from any thread; all else belongs to one.
+/// Thread safety: trust() may be called from any thread; all other methods belong to one thread.
 class FrontDoor {
  public:
   using Acceptor = grpc::experimental::ExternalConnectionAcceptor;
-  /// Takes a direct connection with the greeting that was read from it. False: it proved nothing,
-  /// and `fd` is still the caller's.
+  /// Receives a direct connection and its greeting. Returns false if authentication fails; the
+  /// caller then still owns `fd`.
   using OnDirect = std::function<bool(int fd, std::string_view greeting)>;
 
   FrontDoor(const Clock& clock, Logger& log, FrontDoorLimits limits = {});
@@ -52,21 +54,22 @@ class FrontDoor {
   FrontDoor(const FrontDoor&) = delete;
   FrontDoor& operator=(const FrontDoor&) = delete;
 
-  /// Listens; "::" is every address of both families. Gives the port.
+  /// Starts listening and returns the port. "::" means every IPv4 and IPv6 address.
   /// Errors: io with the system's reason; invalid_argument.
   Result<std::uint16_t> open(const std::string& address, std::uint16_t port);
-  /// Lets connections in, on a thread of its own. Requires: open.
+  /// Starts accepting connections on a separate thread. Requires: open() has succeeded.
   void start(std::unique_ptr<Acceptor> acceptor, OnDirect on_direct);
-  /// No connection comes in any more; those that are in are gRPC's.
+  /// Stops accepting connections. Established connections stay with gRPC.
   void stop();
-  /// The peer, as gRPC names it, proved the cookie: its connection is no longer watched.
+  /// Stops watching the connection of a peer that has authenticated. `peer` is gRPC's name for it.
   void trust(const std::string& peer);
 
  private:
   struct Stranger {
-    int fd{-1};      ///< our own of the same socket
-    int silent{-1};  ///< the connection, until its first bytes say whose it is
-    std::chrono::steady_clock::time_point since{};  ///< the node's clock stands while its loop does
+    int fd{-1};      ///< our duplicate of the socket's descriptor
+    int silent{-1};  ///< the descriptor, until the first bytes have arrived
+    /// Not the node's clock, which stops while its event loop stalls.
+    std::chrono::steady_clock::time_point since{};
     std::string address;
     std::uint16_t port{0};
     std::uint64_t bytes{0};
@@ -94,13 +97,13 @@ class FrontDoor {
   std::unique_ptr<Acceptor> acceptor_;
   OnDirect on_direct_;
   std::thread thread_;
-  std::mutex lock_;  ///< for what follows; nothing is called out of it
+  std::mutex lock_;  ///< guards the fields below; no callback runs under it
   Id next_;
   std::map<Id, Stranger> strangers_;
   Shares<Id> places_;
-  std::map<std::string, Millis> neighbours_;  ///< when somebody proved the cookie there
+  std::map<std::string, Millis> neighbours_;  ///< last authentication, by address
   std::uint64_t sum_{0};
-  std::atomic<std::size_t> silent_{0};  ///< strangers that said nothing yet
+  std::atomic<std::size_t> silent_{0};  ///< connections that have sent nothing yet
 };
 
 }  // namespace warren::transport

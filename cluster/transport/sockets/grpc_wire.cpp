@@ -17,7 +17,7 @@ constexpr std::size_t kMessageHead = 5;
 constexpr std::int32_t kWindow = 4 << 20;
 constexpr std::size_t kMessageMax = std::size_t{64} << 20;
 constexpr std::chrono::seconds kSilence{
-    10};  // then the server is asked for a sign of life, and has as long again
+    10};  // then the server is pinged and gets the same time again
 
 Error malformed() { return make_error(Errc::corruption, "the other side does not speak gRPC"); }
 
@@ -55,7 +55,7 @@ Errc errc_of_status(int code) {
              : Errc::internal;
 }
 
-/// Each gets the object that the session was made with.
+/// Each callback receives the GrpcWire that created the nghttp2 session.
 struct GrpcWire::Callbacks {
   static int on_header(nghttp2_session*, const nghttp2_frame* frame, const std::uint8_t* name,
                        std::size_t name_size, const std::uint8_t* value, std::size_t value_size,
@@ -155,7 +155,7 @@ Result<> GrpcWire::begin(std::string_view path, const Metadata& metadata, std::s
   for (;;) {
     if (auto sent = flush(deadline); !sent) return sent;
     if (asked_ == question_.size() || ended_) return {};
-    if (auto taken = take(deadline); !taken) return taken;  // more room
+    if (auto taken = take(deadline); !taken) return taken;  // wait for the send window
   }
 }
 
@@ -193,13 +193,13 @@ Result<std::optional<std::string>> GrpcWire::next(Time deadline) {
   }
 }
 
-/// Tells the node at once, or it would work on for nobody until it misses an answer to its pings.
+/// Cancels the call at once. Otherwise the node would keep working on it until its pings time out.
 void GrpcWire::give_up() {
   nghttp2_submit_rst_stream(http_.get(), NGHTTP2_FLAG_NONE, stream_, NGHTTP2_CANCEL);
-  (void)flush(SocketStream::Clock::now());  // only what the connection takes without waiting
+  (void)flush(SocketStream::Clock::now());  // best effort, without blocking
 }
 
-/// Reads more, and asks a silent server whether it lives.
+/// Reads more bytes, and pings the server if it is silent.
 Result<> GrpcWire::hear(Time deadline) {
   for (;;) {
     const Result<> got =
@@ -223,13 +223,13 @@ Result<> GrpcWire::hear(Time deadline) {
   }
 }
 
-/// Takes what has come, and answers what is to be answered at once.
+/// Processes the received bytes and sends the replies that HTTP/2 requires at once.
 Result<> GrpcWire::take(Time deadline) {
   if (auto heard = hear(deadline); !heard) return heard;
   const std::string bytes = std::exchange(in_, {});
   const ssize_t taken = nghttp2_session_mem_recv(
       http_.get(), reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size());
-  const Result<> sent = flush(deadline);  // also why it wants no more
+  const Result<> sent = flush(deadline);  // includes the reason for a shutdown
   const bool usable = taken >= 0 && nghttp2_session_want_read(http_.get()) != 0;
   over_ |= !usable;
   return usable || ended_ ? sent : malformed();

@@ -1,7 +1,7 @@
 #pragma once
-// gRPC's calls over HTTP/2 on one connection, one call at a time: what the tools need of it.
-// Loading gRPC itself takes longer than a health check may. Private to cluster/transport. Source:
-// gRPC's PROTOCOL-HTTP2.md.
+// A minimal gRPC client for the command-line tools: one HTTP/2 connection, one call at a time. It
+// exists because loading the gRPC library takes longer than a health check may. Private to
+// cluster/transport. Source: gRPC's PROTOCOL-HTTP2.md.
 
 #include <cstdint>
 #include <memory>
@@ -24,23 +24,23 @@ Errc errc_of_status(int code);
 class GrpcWire {
  public:
   using Time = SocketStream::Clock::time_point;
-  /// Names in small letters; the values of those that end in "-bin" are any bytes.
+  /// Names are in lower case. The value of a name that ends in "-bin" may contain any bytes.
   using Metadata = std::vector<std::pair<std::string, std::string>>;
 
   /// `authority`: host and port, as the server sees them.
   GrpcWire(std::unique_ptr<SocketStream> socket, std::string authority);
 
-  /// Begins a call with its only message. An answer that is still under way is given up.
+  /// Starts a call and sends its only request message. A call that is still in progress is
+  /// cancelled.
   /// Errors: as SocketStream's.
   Result<> begin(std::string_view path, const Metadata& metadata, std::string_view message,
                  Time deadline);
-  /// The next message of the answer, or nothing behind the last. Errors: what the server answered
-  /// instead; timeout; unavailable when the connection broke or nothing is heard; exhausted;
-  /// corruption.
+  /// Returns the next response message, or nothing after the last one. Errors: the server's status;
+  /// timeout; unavailable if the connection broke or stays silent; exhausted; corruption.
   Result<std::optional<std::string>> next(Time deadline);
-  /// A call of one message that is answered with one.
+  /// Makes a unary call: one request and one response.
   Result<std::string> ask(std::string_view path, std::string_view message, Time deadline);
-  /// No further call can be made here, or it was silent for so long that the node may have closed
+  /// Whether the connection is unusable, or has been idle for so long that the node may have closed
   /// it.
   bool over() const {
     return over_ || SocketStream::Clock::now() - heard_ > std::chrono::minutes(1);
@@ -69,7 +69,7 @@ class GrpcWire {
   // the call under way
   std::int32_t stream_{0};
   std::string question_;
-  std::size_t asked_{0};  ///< bytes of it that are sent
+  std::size_t asked_{0};  ///< bytes of `question_` already sent
   std::string data_;
   int status_{-1};
   std::string text_;  ///< of the status

@@ -1,6 +1,6 @@
 #pragma once
-// How the kernel treats connections between nodes: what it holds back, how long it waits for an
-// answer. Private to cluster/transport.
+// Socket options for inter-node connections: how much unsent data the kernel buffers, and how long
+// it waits for an acknowledgement. Private to cluster/transport.
 
 #include <cstdint>
 #include <string>
@@ -9,15 +9,15 @@ namespace warren::transport {
 
 inline constexpr int kSendBacklogBytes = 128 << 10;
 
-/// What is written goes at once; when nobody takes it for ten seconds, the connection is broken.
+/// Makes the socket send without delay, and fail when data stays unacknowledged for ten seconds.
 void send_promptly(int fd);
 
-/// The kernel takes no more than that ahead of what it can send.
+/// Limits the unsent data that the kernel buffers for the socket to `bytes`.
 void hold_back(int fd, int bytes);
 
-/// On this process' connections to `address` the kernel takes no more than that ahead of what it
-/// can send: the lanes' precedence ends where bytes are in its hands, and on a slow link a
-/// heartbeat would wait behind megabytes.
+/// Limits the kernel's unsent data to kSendBacklogBytes on this process's connections to `address`.
+/// The priority of lanes does not apply to bytes in the kernel, so on a slow link a heartbeat would
+/// otherwise wait behind megabytes.
 void shorten_backlog(const std::string& address, std::uint16_t port);
 
 }  // namespace warren::transport

@@ -10,7 +10,7 @@ namespace warren::transport {
 
 std::uint16_t port_of(const sockaddr_storage& address);
 
-/// Without the zone of a link; an IPv4 address in IPv6's clothes is one of IPv4.
+/// Returns the host without an IPv6 zone. An IPv4-mapped IPv6 address is returned as IPv4.
 std::string host_of(const sockaddr_storage& address);
 
 }  // namespace warren::transport

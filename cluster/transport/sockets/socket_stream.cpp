@@ -86,8 +86,8 @@ class PlainStream final : public SocketStream {
   const int fd_;
 };
 
-/// OpenSSL gets and gives bytes in memory, so that deadlines and signals are the socket's business
-/// alone.
+/// OpenSSL reads and writes memory buffers only, so the underlying socket alone handles deadlines
+/// and signals.
 class TlsStream final : public SocketStream {
  public:
   explicit TlsStream(std::unique_ptr<SocketStream> under) : under_(std::move(under)) {}
@@ -173,7 +173,7 @@ class TlsStream final : public SocketStream {
   std::unique_ptr<SocketStream> under_;
   std::unique_ptr<SSL_CTX, Freed> context_;
   std::unique_ptr<SSL, Freed> ssl_;
-  BIO* in_{nullptr};  // these are the SSL's
+  BIO* in_{nullptr};  // `ssl_` owns both BIOs
   BIO* out_{nullptr};
 };
 

@@ -1,7 +1,7 @@
 #pragma once
-// A blocking connection to a node with a deadline for each step: plain, or with the TLS of
-// tls_files.h. For the tools, which a host starts every second and which must not load gRPC for it.
-// Private to cluster/transport.
+// A blocking connection to a node, with a deadline for each operation. It is plain or uses the TLS
+// settings of tls_files.h. The command-line tools use it because a host may start them every
+// second, and loading gRPC would be too slow. Private to cluster/transport.
 
 #include <chrono>
 #include <cstdint>
@@ -22,7 +22,7 @@ class SocketStream {
   static Result<std::unique_ptr<SocketStream>> open(const std::string& address, std::uint16_t port,
                                                     Clock::time_point deadline);
   virtual ~SocketStream() = default;
-  /// Adds what has come to `into`, at least a byte. Errors: timeout; unavailable.
+  /// Appends at least one received byte to `into`. Errors: timeout; unavailable.
   virtual Result<> read(std::string& into, Clock::time_point deadline) = 0;
   virtual Result<> write(std::string_view bytes, Clock::time_point deadline) = 0;
 };

@@ -13,7 +13,7 @@ namespace tls = grpc::experimental;
 
 constexpr unsigned kLookAgainS = 60;
 
-/// Never given back: it owns a thread, which must not be joined at the end of the process.
+/// The provider is leaked on purpose: it owns a thread that must not be joined at process exit.
 std::shared_ptr<tls::CertificateProviderInterface> provider() {
   static const auto* const held = new std::shared_ptr<tls::CertificateProviderInterface>(
       std::make_shared<tls::FileWatcherCertificateProvider>(

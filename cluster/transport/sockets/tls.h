@@ -1,6 +1,6 @@
 #pragma once
-// gRPC's part of TLS between nodes: tls_files.h says whether it is on. The files are looked at
-// again every minute. Private to cluster/transport.
+// gRPC credentials for TLS between nodes. tls_files.h decides whether TLS is enabled. The files are
+// reloaded every minute. Private to cluster/transport.
 
 #include <memory>
 
