@@ -35,11 +35,13 @@ class Scrub {
  public:
   virtual ~Scrub() = default;
 
-  /// Begins a pass at once. Answers the value that ScrubState::passes has when it is over.
+  /// Starts a pass at once. Returns the value that ScrubState::passes will have when the pass has
+  /// finished.
   virtual std::uint64_t start() = 0;
   virtual ScrubState state() const = 0;
 
-  /// A range in the log concerns one group, and a row that is written again leaves it.
+  /// The lost ranges. A range in the log keyspace belongs to one group, and a row that is written
+  /// again is removed from its range.
   virtual std::vector<LostRows> lost() const = 0;
   /// Grows whenever more rows are lost.
   virtual std::uint64_t losses() const = 0;

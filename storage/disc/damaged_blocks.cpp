@@ -37,8 +37,8 @@ void put_little_endian(std::string& to, std::uint64_t value, int bytes) {
   for (int i = 0; i < bytes; ++i) to.push_back(static_cast<char>(value >> (8 * i)));
 }
 
-/// A block without rows is only its restart points, four bytes each. A hash index, whose buckets
-/// all say "look it up", fills any size.
+/// Builds an empty block of the given size. Such a block holds only restart points of four bytes
+/// each, so it is padded with a hash index whose buckets all mark a collision.
 std::string hashed_empty_block(std::uint64_t size) {
   constexpr char kCollision = '\xfe';
   constexpr std::uint32_t kOneRestartAndHashIndex = 0x8000'0001;
@@ -75,8 +75,9 @@ std::string packed_empty_block(std::uint64_t size) {
   return bytes;
 }
 
-/// With the type of compression and the masked CRC-32C behind it. Plain zeros would be simpler,
-/// but RocksDB 7.8 crashes when it looks a key up in a block without restart points.
+/// Builds an empty block, followed by the compression type and the masked CRC-32C. Plain zeros
+/// would be simpler, but RocksDB 7.8 crashes when it looks up a key in a block without restart
+/// points.
 std::string empty_block_bytes(std::uint64_t size) {
   std::string bytes =
       size <= kHashedBlockBytesMax ? hashed_empty_block(size) : packed_empty_block(size);
@@ -178,7 +179,7 @@ void keep_block(const std::string& directory, const DamagedBlock& block, int fd)
 }  // namespace
 
 /// RocksDB names the block only in the text: "block checksum mismatch: ... in DIR/FILE offset N
-/// size N". find_damaged_blocks() proves the numbers by reading on behind the block.
+/// size N". find_damaged_blocks() verifies the numbers by reading past the block.
 std::optional<DamagedBlock> damaged_block_of(const rocksdb::Status& status) {
   const std::string text = status.ToString();
   const std::size_t slash = text.rfind('/');

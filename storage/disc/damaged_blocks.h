@@ -20,7 +20,7 @@ namespace warren::storage {
 struct DamagedBlock {
   std::string file;  ///< without the directory
   std::uint64_t offset{0};
-  std::uint64_t size{0};  ///< without the five bytes of type and checksum behind it
+  std::uint64_t size{0};  ///< without the five-byte trailer (type and checksum)
 };
 
 /// The block whose checksum RocksDB complains about; nothing when the status says anything else.
@@ -31,7 +31,8 @@ struct TableDamage {
   std::vector<LostRows> rows;  ///< every key that those blocks may have held
 };
 
-/// Told how many more bytes were read. It may wait, and answers false to end the reading.
+/// Called with the number of bytes read since the last call. It may block, and returns false to
+/// stop the reading.
 using ReadPace = std::function<bool(std::uint64_t bytes)>;
 
 /// Reads the whole file and changes nothing.

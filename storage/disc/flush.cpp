@@ -19,7 +19,7 @@ std::uint64_t number(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
 rocksdb::Status flush(rocksdb::DB& db, const std::vector<rocksdb::ColumnFamilyHandle*>& families) {
   using Properties = rocksdb::DB::Properties;
   constexpr std::chrono::milliseconds kLook{2};
-  constexpr int kLooksWithoutWork = 25;  // one may be about to begin
+  constexpr int kLooksWithoutWork = 25;  // a flush may be about to start
   rocksdb::FlushOptions how;
   how.wait = false;
   const auto waits = [&db](auto* family) {
@@ -27,7 +27,7 @@ rocksdb::Status flush(rocksdb::DB& db, const std::vector<rocksdb::ColumnFamilyHa
   };
   const std::uint64_t errors = number(db, db.DefaultColumnFamily(), Properties::kBackgroundErrors);
   for (;;) {
-    // With an error it does not wait, and says which.
+    // After a background error, a blocking flush returns that error without waiting.
     if (number(db, db.DefaultColumnFamily(), Properties::kBackgroundErrors) != errors)
       return db.Flush(rocksdb::FlushOptions(), families);
     if (auto status = db.Flush(how, families); !status.ok()) return status;

@@ -1,5 +1,5 @@
 #pragma once
-// Writing memory tables out, and waiting for it.
+// Flushes RocksDB's memtables and waits for the result.
 
 #include <rocksdb/db.h>
 
@@ -7,8 +7,8 @@
 
 namespace warren::storage {
 
-/// As rocksdb::DB::Flush, which may wait for ever (7.8): a flush that is under way takes the
-/// request for this one with it, and the last memory table is left.
+/// Replaces rocksdb::DB::Flush, which can block forever in 7.8: a flush that is already running
+/// absorbs the new request, and the last memtable is never flushed.
 rocksdb::Status flush(rocksdb::DB& db, const std::vector<rocksdb::ColumnFamilyHandle*>& families);
 
 }  // namespace warren::storage

@@ -11,9 +11,10 @@ namespace warren::storage {
 namespace {
 
 constexpr std::uint64_t kLeast = 512u << 10;
-/// Who writes more in a second soon writes over old files, which have their blocks.
+/// A store that writes more than this per second soon reuses old log files, whose blocks are
+/// already allocated.
 constexpr std::uint64_t kMost = 8u << 20;
-/// An append waits for one such piece at most.
+/// An append waits for at most one step of this size.
 constexpr std::size_t kStep = 16u << 10;
 
 }  // namespace

@@ -1,7 +1,7 @@
 #pragma once
-// Room ahead in a write-ahead file: zeros are written where the next batches will go. A sync of
-// what is written over them leaves size and extents of the file as they are, and takes half the
-// time on a file system with a journal. Owner: LogFiles.
+// Preallocates a write-ahead log file by writing zeros where the next batches will go. Overwriting
+// the zeros changes neither the file's size nor its extents, which halves the time of a sync on a
+// journalling file system. Owner: LogFiles.
 
 #include <rocksdb/file_system.h>
 
@@ -18,7 +18,7 @@ namespace warren::storage {
 /// the mutex.
 class LogAhead {
  public:
-  /// `ready`: the size of a file that is used again, else 0.
+  /// `ready` is the size of a reused file, or 0 for a new one.
   LogAhead(const std::string& path, std::uint64_t ready);
   ~LogAhead();
   LogAhead(const LogAhead&) = delete;
@@ -26,10 +26,10 @@ class LogAhead {
 
   /// The next `bytes` are about to be appended.
   void append(std::uint64_t bytes);
-  /// Writes as many zeros as may be needed until the next call, judged by what came since the last.
-  /// Fails silently: the file then grows with each batch.
+  /// Writes as many zeros as the appends until the next call may need, estimated from the appends
+  /// since the last call. A failure is ignored: the file then grows with each batch.
   void prepare();
-  /// The file is about to be cut to what was appended.
+  /// Called before the file is truncated to the appended size.
   void end();
 
  private:
@@ -42,7 +42,7 @@ class LogAhead {
   bool ended_;  ///< under mutex_
 };
 
-/// The file as RocksDB writes it.
+/// Wraps the log file that RocksDB writes, and reports each append to LogAhead.
 class PreparedLog final : public rocksdb::FSWritableFileOwnerWrapper {
  public:
   PreparedLog(std::unique_ptr<rocksdb::FSWritableFile> file, std::shared_ptr<LogAhead> ahead)

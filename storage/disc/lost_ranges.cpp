@@ -97,7 +97,7 @@ Result<void> LostRanges::add(const std::vector<LostRows>& ranges) {
   return {};
 }
 
-/// The file follows with the next change.
+/// Changes only the ranges in memory. The file is updated with the next change.
 void LostRanges::forget_log(GroupUid uid) {
   if (empty()) return;
   const std::lock_guard lock(mutex_);

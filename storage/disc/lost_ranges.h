@@ -24,7 +24,7 @@ class LostRanges {
   Result<void> load();
   /// Durable when it returns. Errors: exhausted beyond kRangesMax, io.
   Result<void> add(const std::vector<LostRows>& ranges);
-  /// Nobody reads this log again.
+  /// Drops the ranges of a log that will never be read again.
   void forget_log(GroupUid uid);
 
   /// Whether a key in [from, to) is lost. An empty `to` is the end of the keyspace.
@@ -32,7 +32,7 @@ class LostRanges {
   bool contains(Keyspace space, std::string_view key) const;
   /// Whether the batch puts or erases a lost row of the log.
   bool replaced_by(const WriteBatch& batch) const;
-  /// Those rows are not lost any more. Requires: the batch is synced.
+  /// Removes the rows that the batch replaced from the lost ranges. Requires: the batch is synced.
   void note_replaced(const WriteBatch& batch);
 
   bool empty() const { return empty_.load(); }
@@ -52,10 +52,10 @@ class LostRanges {
   std::atomic<std::uint64_t> additions_{0};
 };
 
-/// The smallest key behind `key` that a row of this keyspace can have.
+/// The smallest key after `key` that a row of this keyspace can have.
 std::string key_behind(Keyspace space, std::string_view key);
 
-/// Replaces a small file of the directory as a whole, synced. Errors: io.
+/// Atomically replaces a small file in the directory, and syncs it. Errors: io.
 Result<void> replace_file(const std::string& directory, const std::string& name,
                           std::string_view bytes);
 

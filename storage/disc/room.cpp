@@ -13,15 +13,16 @@ namespace warren::storage {
 namespace {
 
 constexpr std::uint64_t kMiB = 1u << 20;
-/// What the rest of the node needs: its log, its state, the files of a start.
+/// Space left for the rest of the node: its log, its state file and the files written at startup.
 constexpr std::uint64_t kAlwaysFree = 8 * kMiB;
-/// Given up at a time: enough for thousands of acknowledgements, and little for others to take.
+/// The reserve is released in steps of this size: enough for thousands of acknowledgements, but
+/// little for other programs to take.
 constexpr std::uint64_t kPiece = 16 * kMiB;
 constexpr std::chrono::milliseconds kLook{100};
 
 std::uint64_t free_on(const std::string& directory) {
   struct statvfs disc {};
-  if (::statvfs(directory.c_str(), &disc) != 0) return ~std::uint64_t{0};  // writing will tell
+  if (::statvfs(directory.c_str(), &disc) != 0) return ~std::uint64_t{0};  // the write will fail
   return std::uint64_t{disc.f_bavail} * disc.f_frsize;
 }
 
@@ -33,7 +34,7 @@ std::uint64_t held_by(const std::string& file) {
 
 std::string reserve_of(const std::string& directory) { return directory + "/RESERVE"; }
 
-/// Makes the file smaller by about `bytes`; how much it gave up.
+/// Shrinks the file by about `bytes`, and returns the number of bytes freed.
 std::uint64_t give_up(const std::string& file, std::uint64_t bytes) {
   const std::uint64_t before = held_by(file);
   if (before == 0) return 0;
@@ -84,7 +85,8 @@ bool Room::await(std::uint64_t bytes) {
   while (true) {
     const std::uint64_t free = free_on(directory_);
     if (free >= bytes + kAlwaysFree) {
-      // Others write here, too: a part of what is free, then a new look.
+      // Other programs write to this disc too, so only part of the free space is used before it is
+      // checked again.
       const std::uint64_t part = std::min((free - bytes - kAlwaysFree) / 8, 8 * kMiB);
       allowed_.store(static_cast<std::int64_t>(part), std::memory_order_relaxed);
       return true;
@@ -118,7 +120,8 @@ void Room::refill() {
   std::uint64_t keep = std::max(keep_free_.load(std::memory_order_relaxed), 4 * kAlwaysFree);
   const std::uint64_t free = free_on(directory_);
   tight_.store(free < keep, std::memory_order_relaxed);
-  // Early, so that leaderships can move to other nodes before this one needs the room.
+  // The shortage is flagged early, so that leaderships can move to other nodes before this node
+  // needs the space.
   if (free < kAlwaysFree && !short_.exchange(true, std::memory_order_relaxed))
     say_full(log_, directory_, held_by(file_));
   keep += keep / 8;  // so that changes of the reserve never set the alarm
@@ -134,8 +137,7 @@ void Room::refill() {
     grow = (free - keep) / 4;
   if (grow >= kMiB) {
     const int fd = ::open(file_.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0640);
-    // A file system that cannot set space aside has no reserve. Writes to a full disc wait all
-    // the same.
+    // A file system without fallocate has no reserve. Writes to a full disc still wait.
     if (fd >= 0) {
       (void)::fallocate(fd, 0, 0, static_cast<off_t>(held + grow));
       ::close(fd);

@@ -1,7 +1,8 @@
 #pragma once
-// Room on the disc of a store. A reserve is kept for the day when the disc is full: the store gives
-// it up piece by piece, so that consumers can empty their queues. When it is used up, who writes
-// waits until there is room again. Owner: the app, together with the store, whose files ask here.
+// Manages the free space on a store's disc. A reserve file is kept for when the disc fills up; the
+// store then releases it step by step, so that consumers can drain their queues. Once the reserve
+// is used up, writers block until space is available. Owner: the app, shared with the store, whose
+// files call this class.
 
 #include <atomic>
 #include <condition_variable>
@@ -16,16 +17,16 @@ namespace warren::storage {
 /// Thread safety: any thread.
 class Room {
  public:
-  /// `reserve_max` 0: no reserve is kept. `directory` need not be there yet.
+  /// With a `reserve_max` of 0 no reserve is kept. `directory` need not exist yet.
   Room(std::string directory, std::uint64_t reserve_max, Logger& log);
   Room(const Room&) = delete;
   Room& operator=(const Room&) = delete;
 
-  /// For who is about to write `bytes`: returns when the disc has room for them; false: it has
-  /// none, and nobody waits. Asks the system once every few MiB only.
+  /// Called before a write of `bytes`. Blocks until the disc has space, or returns false if it has
+  /// none and waiting is disabled. Queries the file system only once every few MiB.
   bool await(std::uint64_t bytes);
-  /// For who found the disc full: gives up some of the reserve, or waits a moment for others to
-  /// leave room. False: nothing is left, and nobody waits.
+  /// Called after a write has found the disc full. Releases part of the reserve, or waits briefly
+  /// for space. Returns false if the reserve is used up and waiting is disabled.
   bool make(std::uint64_t bytes);
   /// Whether `bytes` can be written so that logs and flushes still have room.
   bool can_spare(std::uint64_t bytes) const;
@@ -35,21 +36,22 @@ class Room {
   bool is_short() const { return short_.load(std::memory_order_relaxed); }
   /// Free space is below `keep_free`: spare files should be deleted.
   bool is_tight() const { return tight_.load(std::memory_order_relaxed); }
-  /// Space that is to stay free beside the reserve: the limit of the disc alarm.
+  /// Sets the space that must stay free in addition to the reserve, which is the limit of the disc
+  /// alarm.
   void keep_free(std::uint64_t bytes) { keep_free_.store(bytes, std::memory_order_relaxed); }
-  /// Makes the reserve whole again as far as there is room. To be called now and then, from a
-  /// thread that may wait for the disc.
+  /// Restores the reserve as far as free space allows. Call it periodically from a thread that may
+  /// block on the disc.
   void refill();
-  /// Whether to wait once the reserve is used up; not at first. A store that opens or closes fails
-  /// instead.
+  /// Sets whether writers block once the reserve is used up. This is off initially, so that a store
+  /// that is opening or closing fails instead.
   void wait(bool whether);
 
   std::uint64_t free_bytes() const;
-  /// What the reserve holds now.
+  /// The current size of the reserve.
   std::uint64_t reserve() const;
 
  private:
-  std::uint64_t shrink(std::uint64_t bytes);  // under mutex_; how much became free
+  std::uint64_t shrink(std::uint64_t bytes);  // under mutex_; returns the bytes freed
 
   const std::string directory_;
   const std::string file_;
@@ -62,14 +64,14 @@ class Room {
   mutable std::mutex mutex_;
   std::condition_variable changed_;
   bool waits_{false};  // under mutex_
-  bool told_{false};   // under mutex_: that nothing is left
+  bool told_{false};   // under mutex_; the empty reserve has been logged
 };
 
-/// A share of the file system that holds `directory`, at most 256 MiB.
+/// The default size of the reserve: a fraction of the file system that holds `directory`, at most
+/// 256 MiB.
 std::uint64_t default_reserve(const std::string& directory);
 
-/// Before anything is written at a start: a disc without any room gets some from the reserve of the
-/// store.
+/// Releases part of the reserve if the disc is full. Call it at startup before anything is written.
 void make_room_to_start(const std::string& directory);
 
 }  // namespace warren::storage

@@ -10,11 +10,11 @@ constexpr std::uint64_t kStep = 1u << 20;
 
 thread_local std::uint64_t compacts_bytes = 0;
 
-/// Has the blocks of each write before the write: an append that fails half-way could not be taken
-/// back.
+/// A file that allocates the blocks for each write beforehand, because an append that fails halfway
+/// cannot be undone.
 class RoomFile final : public rocksdb::FSWritableFileOwnerWrapper {
  public:
-  /// `sure`: so many bytes of the file have their blocks.
+  /// `sure` is the number of bytes of the file that are already allocated.
   RoomFile(std::unique_ptr<rocksdb::FSWritableFile> file, std::shared_ptr<Room> room,
            std::uint64_t sure = 0)
       : FSWritableFileOwnerWrapper(std::move(file)), room_(std::move(room)), sure_(sure) {}
@@ -25,12 +25,12 @@ class RoomFile final : public rocksdb::FSWritableFileOwnerWrapper {
     if (offset + size <= sure_) return;
     std::size_t in_one = 0, last = 0;
     target()->GetPreallocationStatus(&in_one, &last);
-    // Files that are cut when they are closed may have more than they need.
+    // Files that are truncated on closing may allocate more than they need.
     const std::size_t wanted = in_one == 0 ? size : std::max<std::size_t>(size, kStep);
     auto status = target()->Allocate(offset, wanted, options, debug);
     while (status.IsNoSpace() && room_->make(wanted))
       status = target()->Allocate(offset, wanted, options, debug);
-    // A file system that cannot set space aside: there is room, or the write will say so.
+    // The file system cannot preallocate. Either there is space, or the write will fail.
     if (!status.ok() && !status.IsNoSpace()) room_->await(wanted);
     sure_ = offset + wanted;
   }
