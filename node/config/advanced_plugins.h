@@ -1,6 +1,6 @@
 #pragma once
-// The settings in advanced.config that consist of nested lists and maps, and those of applications
-// other than `rabbit` and `kernel`, as lines of rabbitmq.conf. Pure.
+// Translates the settings in advanced.config that consist of nested lists and maps, and those of
+// applications other than `rabbit` and `kernel`, into lines of rabbitmq.conf. Pure.
 
 #include <string>
 #include <string_view>

@@ -12,7 +12,7 @@ namespace warren::config {
 
 namespace {
 
-/// Puts the plain terms in the place of {encrypted, <<"...">>}. Owner: decrypt_settings's stack.
+/// Replaces each {encrypted, <<"...">>} with its decrypted term. Owner: decrypt_settings's stack.
 class Decryption {
  public:
   Decryption(const std::string& file, const ReadFile& read) : file_(file), read_(read) {}
@@ -61,8 +61,8 @@ class Decryption {
                    "the passphrase of encrypted settings must be <<\"...\">> or {file, \"...\"}");
     auto text = read_(value.items[1].text);
     if (!text) return wrong(value, text.error().text);
-    how_.passphrase =
-        text.value().substr(0, text.value().find_first_of("\r\n"));  // its first line, as RabbitMQ
+    // The first line, as in RabbitMQ.
+    how_.passphrase = text.value().substr(0, text.value().find_first_of("\r\n"));
     return {};
   }
 

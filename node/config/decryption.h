@@ -1,5 +1,6 @@
 #pragma once
-// The encrypted settings of a file of terms, with the passphrase that the file itself names.
+// Decrypts the encrypted settings in a file of Erlang terms, with the passphrase that the file
+// itself names.
 
 #include <string>
 
@@ -9,9 +10,8 @@
 
 namespace warren::config {
 
-/// Puts the plain terms in the place of `{encrypted, <<"...">>}` and takes config_entry_decoder
-/// out. `read` gets the file that may hold the passphrase. Errors: invalid_argument with file and
-/// line.
+/// Replaces each `{encrypted, <<"...">>}` with its decrypted term and removes config_entry_decoder.
+/// `read` loads the passphrase file, if one is named. Errors: invalid_argument with file and line.
 Result<void> decrypt_settings(Term& all, const std::string& file, const ReadFile& read);
 
 }  // namespace warren::config

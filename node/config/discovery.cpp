@@ -13,7 +13,7 @@ namespace warren::config {
 
 namespace {
 
-/// `rabbit@broker-12.domain` in its parts.
+/// The parts of a node name such as `rabbit@broker-12.domain`.
 struct Pod {
   std::string stem;    ///< `rabbit@broker-`, empty when there is no number
   std::string domain;  ///< `.domain` or empty
@@ -50,7 +50,8 @@ Pod parts_of(const std::string& name) {
   return pod;
 }
 
-/// What the configured name lacks, the part before the @ or the domain, is this node's own.
+/// Completes a configured name. A missing part before the @, or a missing domain, is taken from
+/// this node's name.
 std::string complete_seed(const std::string& seed, const std::string& self,
                           const std::string& domain) {
   std::string name =
@@ -71,7 +72,7 @@ std::string_view known_discovery(std::string_view name) {
 }
 
 Result<std::vector<std::string>> pods_of_set(const Config& config) {
-  constexpr std::int64_t kAsked = 3;  // of a set whose size nobody told
+  constexpr std::int64_t kAsked = 3;  // pods to ask when the size of the set is unknown
   const std::string& self = config.env().node_name;
   const Pod pod = parts_of(self);
   const std::string seed = config.get_string("cluster_formation.k8s.seed_node");

@@ -12,19 +12,20 @@
 
 namespace warren::config {
 
-/// classic_config, dns or k8s, by any name of theirs; empty for another one.
+/// Maps any alias of a discovery backend to classic_config, dns or k8s. Returns an empty name for
+/// other backends.
 std::string_view known_discovery(std::string_view name);
 
-/// The pods of a Kubernetes StatefulSet, which are known by their numbers: `rabbit@broker-0`,
-/// `rabbit@broker-1`, ... Shape:  the pod that founds the cluster sorts before all others in the
-/// list, as peers that are configured by name
-///         have it; every node but that one then joins. A pod that would sort before the founder is
-///         left out: such a founder does not ask it, should it ever come back without its data.
+/// Lists the pods of a Kubernetes StatefulSet by their ordinals: `rabbit@broker-0`,
+/// `rabbit@broker-1` and so on. As with peers that are configured by name, the founder of the
+/// cluster sorts first and all other nodes join it. A pod that would sort before the founder is
+/// omitted, so the founder does not ask that pod if it ever returns without its data.
 /// Errors: invalid_argument when this node's name has no number and no
 /// cluster_formation.k8s.seed_node is given.
 Result<std::vector<std::string>> pods_of_set(const Config& config);
 
-/// Where Kubernetes says which pods a service has. Asked by nodes whose names have no number.
+/// Settings for asking the Kubernetes API which pods a service has. Nodes whose names have no
+/// ordinal use them.
 struct KubernetesSettings {
   std::string host, service, hostname_suffix;
   std::uint16_t port{443};

@@ -14,7 +14,7 @@ namespace {
 
 struct ArgumentWord {
   std::string written;   ///< as RabbitMQ's start script gives it to Erlang, with its quotes
-  std::string unquoted;  ///< as a shell would take it
+  std::string unquoted;  ///< as a shell would parse it
 };
 
 /// Splits at white space outside quotes and brackets.
@@ -65,8 +65,8 @@ bool is_application(const std::string& flag) {
          flag == "-amqp_client";
 }
 
-/// The text of the term that a word stands for. Quotes belong to the term, unless they only wrap
-/// another term for a shell. A bare word that is no term, such as a path, is a string.
+/// Returns the Erlang term that a word stands for. Quotes are part of the term unless they only
+/// wrap another term for a shell. A bare word that is not a term, such as a path, becomes a string.
 std::string term_text_of(const ArgumentWord& word) {
   const auto is_term = [](const std::string& text) {
     return parse_term(text + " .", "").has_value();

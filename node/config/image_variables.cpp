@@ -40,8 +40,8 @@ class Reader {
     out.push_back(
         {std::move(key), std::move(value), Origin{OriginKind::environment, "RABBITMQ_" + name}});
   }
-  /// All of RABBITMQ_SSL_* or RABBITMQ_MANAGEMENT_SSL_*; with a certificate the port is served with
-  /// TLS.
+  /// Translates the RABBITMQ_SSL_* or RABBITMQ_MANAGEMENT_SSL_* variables. If a certificate is
+  /// given, the port uses TLS.
   void tls(const std::string& group, const std::string& prefix, const std::string& port_key,
            const std::string& port) {
     for (const auto& variable : kSsl)
@@ -72,7 +72,7 @@ Result<std::vector<VariableSetting>> image_settings(const EnvView& env, const Fi
   reader.tls("", "ssl_options", "listeners.ssl.default", "5671");
   reader.tls("MANAGEMENT_", "management.ssl", "management.ssl.port", "15671");
   if (std::string value = reader.get(kWatermark); !value.empty()) {
-    // 0.4 or 40% is a share of the memory; anything else a size.
+    // 0.4 or 40% is a fraction of the memory. Any other value is a size.
     const bool percent = value.ends_with('%');
     if (percent) value.pop_back();
     const auto number = parse_decimal(value);

@@ -1,7 +1,7 @@
 #pragma once
-// Variables that RabbitMQ's container image turned into settings up to 3.8. Later images stop when
-// one is set; old compose files and test libraries still set them, and here they mean what they
-// meant.
+// Environment variables that RabbitMQ's container image turned into settings up to version 3.8.
+// Later images refuse to start when one is set. Old compose files and test libraries still set
+// them, so they keep their original meaning here.
 
 #include <string>
 #include <vector>
@@ -16,11 +16,12 @@ struct VariableSetting {
   Origin origin;
 };
 
-/// Names without RABBITMQ_.
+/// `name` is given without the RABBITMQ_ prefix.
 bool is_image_variable(std::string_view name);
 
-/// The settings that they stand for, stronger than the files, into which that image wrote them.
-/// Errors: those of reading a file that holds a user's name or password, with the variable's name.
+/// Returns the settings that the variables stand for. They override the configuration files,
+/// because that image wrote them into those files.
+/// Errors: a file with a user name or password cannot be read; the text names the variable.
 Result<std::vector<VariableSetting>> image_settings(const EnvView& env, const FileSystem& files);
 
 }  // namespace warren::config

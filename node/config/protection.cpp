@@ -28,7 +28,7 @@ constexpr std::string_view kKnownDeprecatedFeatures =
     "transient_nonexcl_queues|global_qos|queue_master_locator|classic_queue_mirroring|"
     "ram_node_type|management_metrics_collection|amqp_*";
 
-/// What http::Listener accepts at once.
+/// The number of concurrent connections that http::Listener accepts.
 constexpr std::int64_t kHttpConnectionsMax = 512;
 
 bool matches_any(std::string_view patterns, std::string_view name) {

@@ -7,7 +7,7 @@ namespace warren::config {
 
 namespace {
 
-/// A key behind the fixed beginning of its row, cut at the first dot that is not escaped.
+/// The part of a key after its row's fixed prefix, split at the first unescaped dot.
 struct NamedEntry {
   std::string name, rest, text;
 };
@@ -39,7 +39,7 @@ void add_scope_aliases(const std::vector<NamedEntry>& entries,
   for (const auto& [number, alias] : aliases) out[alias] = scopes[number];
 }
 
-/// A resource server has the top-level settings, unless it has its own.
+/// A resource server inherits each top-level setting that it does not set itself.
 std::vector<ResourceServerSettings> resource_servers_of(const Config& config,
                                                         const ResourceServerSettings& root) {
   std::map<std::string, std::vector<NamedEntry>> given;

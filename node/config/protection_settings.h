@@ -17,14 +17,15 @@ namespace warren::config {
 /// One audience of tokens, and how its claims are read.
 struct ResourceServerSettings {
   std::string resource_server_id;
-  std::optional<std::string> scope_prefix;  ///< set: instead of the id and a dot
+  /// If set, replaces the default prefix (the id and a dot).
+  std::optional<std::string> scope_prefix;
   std::string additional_scopes_key;
   std::vector<std::string> username_claims;
   std::map<std::string, std::string> scope_aliases;  ///< alias -> scopes with spaces between
   bool operator==(const ResourceServerSettings&) const = default;
 };
 
-/// auth_oauth2.*; the keys are still in their files.
+/// The auth_oauth2.* settings. Key files are not read yet.
 struct OAuthSettings : ResourceServerSettings {
   bool verify_audience{true};
   bool require_expiry{false};
@@ -66,7 +67,7 @@ struct ProtectionSettings {
   HttpGuardSettings http_guard;
 };
 
-/// Total: load_config has checked everything.
+/// Cannot fail, because load_config has checked every value.
 ProtectionSettings make_protection_settings(const Config& config);
 
 }  // namespace warren::config

@@ -9,8 +9,8 @@ namespace {
 
 enum class Encoding { bytes, utf16_little, utf16_big };
 
-/// By the mark; without one, by the zero beside the first character, which is ASCII in all our
-/// files.
+/// Detects the encoding from the byte order mark. Without a mark, a zero byte in the first
+/// character indicates UTF-16, since all our files start with ASCII.
 Encoding encoding_of(std::string_view bytes) {
   if (bytes.starts_with("\xFF\xFE")) return Encoding::utf16_little;
   if (bytes.starts_with("\xFE\xFF")) return Encoding::utf16_big;
@@ -54,7 +54,7 @@ Result<std::string> from_utf16(std::string_view bytes, bool big) {
   for (std::size_t at = 0; at < bytes.size(); at += 2) {
     std::uint32_t code = unit(at);
     if (at == 0 && code == 0xFEFF) continue;
-    if (code >= 0xD800 && code < 0xE000) {  // the first of two
+    if (code >= 0xD800 && code < 0xE000) {  // a surrogate pair
       if (code >= 0xDC00 || at + 4 > bytes.size()) return broken;
       at += 2;
       const std::uint32_t low = unit(at);

@@ -1,6 +1,5 @@
 #pragma once
-// Text files as editors of all systems save them, made into UTF-8 lines that end with a newline.
-// Pure.
+// Normalises text files from editors on any platform to UTF-8 with newline line endings. Pure.
 
 #include <string>
 #include <string_view>
@@ -10,8 +9,9 @@
 
 namespace warren::config {
 
-/// Takes a byte order mark away, turns UTF-16 into UTF-8, and lone carriage returns into newlines.
-/// Errors: invalid_argument for what is no text: broken UTF-16, or bytes that are zero.
+/// Removes a byte order mark, converts UTF-16 to UTF-8, and turns lone carriage returns into
+/// newlines.
+/// Errors: invalid_argument for invalid UTF-16 or NUL bytes.
 Result<std::string> plain_text(std::string_view bytes);
 
 /// The file's text. Errors: those of `files`, and of plain_text with the file's name.
