@@ -1,4 +1,4 @@
-// Streams: their copies, what each has, and super streams.
+// The commands for streams: their replicas, the status of each replica, and super streams.
 #include "node/ctl/invocation/command.h"
 #include "node/ctl/runners/runners.h"
 

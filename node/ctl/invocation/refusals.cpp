@@ -1,4 +1,4 @@
-// What RabbitMQ's tools say of a refusal, for scripts that look for it: printed above the node's
+// RabbitMQ's wording for refused commands, which scripts search for. It is printed above the node's
 // own reason.
 #include <fmt/format.h>
 

@@ -10,7 +10,7 @@ namespace warren::ctl {
 namespace {
 
 constexpr std::string_view kBold = "\x1b[1m", kPlain = "\x1b[0m";
-constexpr std::size_t kLongest = 4;  // of characters and of those two
+constexpr std::size_t kLongest = 4;  // the longest UTF-8 character or style sequence
 
 }  // namespace
 

@@ -1,6 +1,6 @@
 #pragma once
-// The last guard before a terminal: whatever text comes, from nodes, logs or messages, it is only
-// shown.
+// Filters output to a terminal, so that text from nodes, logs or messages is displayed and never
+// interpreted.
 
 #include <ostream>
 #include <streambuf>
@@ -8,8 +8,8 @@
 
 namespace warren::ctl {
 
-/// Passes text on and shows control characters as \xNN; line feeds, tabs and this tool's own bold
-/// type stay. Owner: must be gone, or given up with finish(), before the stream behind it.
+/// Forwards text with control characters escaped as \xNN. Line feeds, tabs and this tool's own bold
+/// sequences are kept. The buffer must be destroyed before the stream that it writes to.
 class TerminalBuffer final : public std::streambuf {
  public:
   explicit TerminalBuffer(std::streambuf& behind) : behind_(behind) {}
@@ -26,7 +26,7 @@ class TerminalBuffer final : public std::streambuf {
   void pass(bool all);
 
   std::streambuf& behind_;
-  std::string waiting_;  ///< a character or sequence may be cut between two writes
+  std::string waiting_;  ///< a character or sequence may be split across two writes
 };
 
 }  // namespace warren::ctl
