@@ -11,7 +11,7 @@ using amqp::decode;
 
 namespace {
 
-constexpr std::size_t kFrameFloor = 131'072;  // of frames before the sizes are agreed on
+constexpr std::size_t kFrameFloor = 131'072;  // the frame limit before tuning
 constexpr std::uint64_t kBodyMax = 512ULL << 20;
 
 FieldTable client_properties(const std::string& name) {
@@ -166,7 +166,7 @@ void Client::close() {
 void Client::on_tick(Millis now, bool reading) {
   now_ = now;
   if (state_ == State::over) return;
-  if (!reading) received_ = now;  // what it says waits for us
+  if (!reading) received_ = now;  // unread input is not the server's silence
   if (asked_ != 0 && now - asked_ > options_.answer_ms)
     return fail(fmt::format("the broker gave no answer within {} s", options_.answer_ms / 1000));
   if (heartbeat_s_ == 0) return;

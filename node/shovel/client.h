@@ -15,15 +15,16 @@ namespace warren::shovel {
 
 struct ClientOptions {
   std::string user{"guest"}, password{"guest"};
-  std::string mechanism{"PLAIN"};  ///< or EXTERNAL: the certificate says who it is
+  std::string mechanism{"PLAIN"};  ///< or EXTERNAL, for a client certificate
   std::string vhost{"/"};
-  std::string name;               ///< of the connection, for people
+  std::string name;               ///< the connection name shown to operators
   std::uint16_t heartbeat_s{10};  ///< 0 = none
   std::uint32_t frame_max{131'072};
-  Millis answer_ms{70'000};  ///< without one the connection has failed
+  Millis answer_ms{70'000};  ///< the connection fails if a reply takes longer
 };
 
-/// A message from the server; views hold during the call, `keep` owns the body of a large one.
+/// A message from the server. The views are valid only during the callback; `keep` owns the body of
+/// a large message.
 struct Incoming {
   std::uint64_t tag{0};
   std::string_view exchange, routing_key, properties, body;
@@ -36,28 +37,31 @@ class ClientHandler {
   /// The channel is open: calls may begin.
   virtual void on_open() = 0;
   virtual void on_delivery(const Incoming& message) = 0;
-  /// The server has, or refuses, the publish of that number, or all up to it.
+  /// The server has confirmed or rejected the publish with this number, or with `multiple` all
+  /// publishes up to it.
   virtual void on_confirm(std::uint64_t number, bool multiple, bool accepted) = 0;
-  /// No queue took a mandatory message.
+  /// A mandatory message was returned as unroutable.
   virtual void on_return(std::string_view reply_text) = 0;
-  /// The server takes no publishes for a while, or again.
+  /// The server has blocked or unblocked publishing.
   virtual void on_blocked(bool blocked) = 0;
-  /// The last call: why the connection is of no use any more. "" = close() is done.
+  /// The final callback. `why` says why the connection ended, and is empty after a completed
+  /// close().
   virtual void on_end(const std::string& why) = 0;
 };
 
-/// Owner: the shovel. Invariants: 1. one call is under way at most; 2. nothing is sent behind
-/// connection.close; 3. what the handler hears does not depend on how the bytes were cut.
+/// Owner: the shovel. Invariants: 1. at most one call is in progress; 2. nothing is sent after
+/// connection.close; 3. the handler's callbacks do not depend on how the input was split.
 class Client {
  public:
   Client(ClientHandler& handler, ClientOptions options, Millis now);
 
   void on_bytes(std::string_view bytes, Millis now);
-  /// Heartbeats and time limits; about twice a second. `reading`: bytes from the server are taken.
+  /// Handles heartbeats and time-outs; call it about twice a second. `reading` says whether the
+  /// host is reading from the server.
   void on_tick(Millis now, bool reading);
 
-  /// Sends a method and waits for its answer. `refused`: the server closed the channel because of
-  /// it, and a new one is open; without it that ends the connection.
+  /// Sends a method and waits for its reply. If the server closes the channel instead, a new
+  /// channel is opened and `refused` is called. Without `refused`, the connection ends.
   /// Requires: on_open() was called, and no call is under way.
   template <class Ok, class Method>
   void call(const Method& method, std::function<void(const Ok&)> done,
@@ -81,9 +85,10 @@ class Client {
   }
   void publish(const amqp::BasicPublish& to, std::string_view properties, std::string_view body,
                const BlockRef& keep);
-  /// What was sent before is done when on_end("") comes.
+  /// Closes the connection. The server has processed everything sent before when on_end("") is
+  /// called.
   void close();
-  /// Its handler hears nothing any more.
+  /// Stops all further callbacks to the handler.
   void abandon() { state_ = State::over; }
 
   amqp::Output& output() { return output_; }
@@ -118,13 +123,13 @@ class Client {
   std::uint16_t heartbeat_s_{0};
   Millis now_;
   Millis received_, beat_;  ///< the last bytes; the last heartbeat sent
-  Millis asked_;            ///< since when an answer is due; 0 = none is
-  std::string kept_;        ///< the beginning of a frame
+  Millis asked_;            ///< when the pending request was sent; 0 = none
+  std::string kept_;        ///< an incomplete frame
   // the call under way
   amqp::MethodId answer_{0};
   Answer done_;
   Refusal refused_;
-  std::function<void()> reopened_;  ///< behind a refused call
+  std::function<void()> reopened_;  ///< runs when the channel has reopened after a refusal
   // the content under way
   struct Content {
     amqp::MethodId method{0};  ///< 0 = none

@@ -76,7 +76,7 @@ constexpr std::array<std::pair<std::string_view, bool Declaration::*>, 7> kFlagF
     {"if_empty", &Declaration::if_empty},
 }};
 
-/// The value that a table has for a name; null if it has none.
+/// Returns the table's value for a name, or null.
 template <class Table>
 auto entry_named(const Table& table, std::string_view name) {
   const auto found = std::find_if(table.begin(), table.end(),

@@ -14,7 +14,8 @@ namespace json = boost::json;
 
 namespace {
 
-/// The value of the first of these keys that is there; the later ones are the older names.
+/// Returns the value of the first key that is present. The later keys are older names of the same
+/// setting.
 const json::value* first(const json::object& all, std::initializer_list<std::string_view> keys) {
   for (const std::string_view key : keys)
     if (const auto* found = all.if_contains(key)) return found;

@@ -1,6 +1,6 @@
 #pragma once
-// What a shovel is to do: the value of a runtime parameter of component `shovel`, checked as
-// RabbitMQ 3.10 checks it. Pure.
+// The definition of a shovel: the value of a runtime parameter of component `shovel`, validated as
+// in RabbitMQ 3.10. Pure.
 
 #include <boost/json/value.hpp>
 #include <cstdint>
@@ -20,9 +20,9 @@ namespace warren::shovel {
 inline constexpr std::string_view kComponent = "shovel";
 
 enum class AckMode : std::uint8_t {
-  on_confirm,  ///< the source forgets a message once the destination has confirmed it
-  on_publish,  ///< once it is sent
-  no_ack,      ///< when it is delivered
+  on_confirm,  ///< acknowledge to the source after the destination confirms
+  on_publish,  ///< acknowledge after publishing
+  no_ack,      ///< consume without acknowledgements
 };
 
 /// After how many messages a shovel has done its work and deletes itself.
@@ -33,10 +33,10 @@ struct DeleteAfter {
 
 struct Source {
   std::vector<Uri> uris;  ///< tried in this order
-  std::string queue;      ///< "" = a queue of its own, bound to `exchange`
+  std::string queue;      ///< "" = the shovel declares its own queue, bound to `exchange`
   std::string exchange, exchange_key;
   FieldTable queue_arguments, consumer_arguments;
-  bool predeclared{false};  ///< the queue must be there
+  bool predeclared{false};  ///< the queue must already exist
   std::uint16_t prefetch{1000};
   DeleteAfter delete_after;
   std::vector<Declaration> declarations;  ///< of a static shovel
@@ -44,8 +44,8 @@ struct Source {
 
 struct Destination {
   std::vector<Uri> uris;
-  std::optional<std::string> queue;                   ///< goes before exchange and key
-  std::optional<std::string> exchange, exchange_key;  ///< nothing: as the message had them
+  std::optional<std::string> queue;                   ///< takes precedence over exchange and key
+  std::optional<std::string> exchange, exchange_key;  ///< if unset, the message keeps its own
   FieldTable queue_arguments;
   bool predeclared{false};
   bool forward_headers{false}, timestamp_header{false};
@@ -55,13 +55,14 @@ struct Destination {
 
 struct Definition {
   std::string vhost, name;
-  bool is_static{false};  ///< from the settings; an empty source queue is the last declared one
+  /// Defined in the settings; an empty source queue means the last declared.
+  bool is_static{false};
   Source source;
   Destination destination;
   AckMode ack_mode{AckMode::on_confirm};
-  std::uint32_t reconnect_delay_s{5};  ///< 0 = it does not try again
+  std::uint32_t reconnect_delay_s{5};  ///< 0 = never reconnect
 
-  /// The vhosts of this cluster that it uses, through URIs without a host.
+  /// The vhosts of this cluster that the shovel uses through URIs without a host.
   std::vector<std::string> vhosts_here() const;
 };
 
@@ -79,7 +80,8 @@ Result<Definition> read_definition(std::string_view vhost, std::string_view name
 Result<Definition> read_static_definition(std::string_view name, boost::json::value value,
                                           const Defaults& defaults = {});
 
-/// What is wrong with a value, a line each, as RabbitMQ says it; empty when nothing is.
+/// Returns one line for each fault in the value, in RabbitMQ's wording. The list is empty if the
+/// value is valid.
 std::vector<std::string> faults_of(std::string_view name, const boost::json::value& value);
 
 }  // namespace warren::shovel

@@ -1,4 +1,4 @@
-// The rules of RabbitMQ 3.10 for the value of a shovel, in its words.
+// Validates the value of a shovel with the rules and error texts of RabbitMQ 3.10.
 
 #include <fmt/format.h>
 
@@ -140,8 +140,7 @@ struct Term {
   bool needed{false};
 };
 
-/// RabbitMQ goes through the terms of an object and names the faults from the last to the first,
-/// behind what it does not know.
+/// RabbitMQ reports unknown keys first, and then the faults of the known keys from last to first.
 template <std::size_t n>
 void check_terms(std::string_view where, const std::array<Term, n>& terms, const json::object& all,
                  std::vector<std::string>& faults) {

@@ -1,4 +1,4 @@
-// A shovel's connections: reaching both ends, in the order of their URIs, and again after a
+// The connections of a shovel. Each end tries its URIs in order, and both reconnect after a
 // failure.
 
 #include "node/shovel/shovel.h"

@@ -1,7 +1,7 @@
 #pragma once
-// A shovel at work: takes messages from a source, gives them to a destination, and acknowledges
-// what the destination has. Both ends are AMQP clients without sockets; the host brings their bytes
-// to a broker, which may be this node. Pure.
+// A running shovel. It consumes messages from a source, publishes them to a destination, and
+// acknowledges those that the destination has accepted. Both ends are AMQP clients without sockets;
+// the host carries their bytes to a broker, which may be this node. Pure.
 
 #include <array>
 #include <cstdint>
@@ -19,29 +19,31 @@ namespace warren::shovel {
 
 enum class End : std::uint8_t { source, destination };
 
-/// What a shovel needs from its node. None of it calls back at once.
+/// The services that a shovel needs from its node. No method calls back synchronously.
 class ShovelHost {
  public:
   virtual ~ShovelHost() = default;
-  /// Reaches the broker behind the URI; then Shovel::connected() or failed() comes.
+  /// Connects to the broker at `uri`. The host later calls Shovel::connected() or Shovel::failed().
   virtual void connect(End end, const Uri& uri) = 0;
-  /// What waits in the output is sent if it can be at once; nothing comes from that end any more.
+  /// Closes the connection. Pending output is sent if that is possible without waiting, and no more
+  /// input arrives from that end.
   virtual void disconnect(End end) = 0;
-  /// All that it was made for is moved: the shovel deletes itself.
+  /// The shovel has moved all messages that it was meant to move, and is to be deleted.
   virtual void finished() = 0;
   virtual void status_changed() = 0;
   virtual std::int64_t wall_s() const = 0;
 };
 
 struct Status {
-  /// starting: for the first time; terminated: `reason` says why, perhaps it tries again.
+  /// `starting` applies only to the first start. When `terminated`, `reason` says why, and the
+  /// shovel may retry.
   enum class State : std::uint8_t { starting, running, terminated } state{State::starting};
   std::string reason;
-  std::uint64_t forwarded{0};              ///< messages published, since it runs on this node
-  std::size_t pending{0};                  ///< of them, without an answer
+  std::uint64_t forwarded{0};  ///< messages published since the shovel started on this node
+  std::size_t pending{0};      ///< published messages that await an answer
   std::optional<std::uint64_t> remaining;  ///< messages until it deletes itself
-  bool blocked{false};                     ///< the destination takes nothing for now
-  std::uint64_t refused{0};  ///< messages that the destination did not take, and that went back
+  bool blocked{false};                     ///< the destination has blocked publishing
+  std::uint64_t refused{0};  ///< messages that the destination rejected and that were requeued
 };
 
 /// Owner: the host's thread. Invariants: 1. a message is acknowledged to the source only when the
@@ -55,24 +57,24 @@ class Shovel {
   Shovel& operator=(const Shovel&) = delete;
 
   void start(Millis now);
-  /// Leaves both ends at once: what is unacknowledged stays in the source.
+  /// Disconnects both ends at once. Unacknowledged messages stay in the source.
   void stop();
 
   // ---- from the host
   void connected(End end, Millis now);
   void failed(End end, const std::string& why, Millis now);
   void on_bytes(End end, std::string_view bytes, Millis now);
-  /// About twice a second.
+  /// Call about twice a second.
   void on_tick(Millis now);
 
-  /// What is to be sent; null while that end is not connected.
+  /// The bytes to send to that end; null while it is not connected.
   amqp::Output* output(End end);
-  /// False: bytes of this end are to wait, as the other one takes no more.
+  /// Whether the host should read from this end. False while the other end cannot accept more.
   bool reads(End end) const;
 
   const Definition& definition() const { return definition_; }
   Status status() const;
-  /// The URI in use; null before it runs.
+  /// The URI in use; null before the shovel runs.
   const Uri* uri(End end) const;
 
  private:
@@ -93,14 +95,14 @@ class Shovel {
     const FieldTable& arguments;
     bool predeclared;
   };
-  /// `done` with the number of messages that wait in it.
+  /// Makes sure that the queue exists, and calls `done` with its message count.
   void ensure_queue(End end, const Wanted& wanted, std::function<void(std::uint32_t)> done);
   /// Sends the declarations of an end from number `next` on: the source's, then the destination's.
   void declare(End end, std::size_t next);
   void prepare_destination();
   void prepare_source();
   void declare_own_queue();
-  /// It takes messages from `queue`, in which so many wait.
+  /// Starts consuming from `queue`, which holds `messages` messages.
   void consume(std::string queue, std::uint32_t messages);
 
   // messages
@@ -124,14 +126,14 @@ class Shovel {
   End connecting_{End::source};
   Millis now_{0};
   Millis again_at_{0};  ///< while waiting; 0 = never
-  std::string queue_;   ///< that it takes messages from
+  std::string queue_;   ///< the source queue
   std::optional<Stamp> stamp_;
   Unsettled unsettled_;
   std::uint64_t published_{0};  ///< on this connection
   std::uint16_t prefetch_{0};
-  std::optional<std::uint64_t> left_;  ///< to be acknowledged, until it has done its work
-  Millis delivered_at_{0};             ///< the last message, or look at the queue
-  Millis returned_at_{0};              ///< the last refused messages went back
+  std::optional<std::uint64_t> left_;  ///< messages to acknowledge before the shovel deletes itself
+  Millis delivered_at_{0};             ///< time of the last delivery or queue check
+  Millis returned_at_{0};              ///< when refused messages were last requeued
   Status status_;
 };
 

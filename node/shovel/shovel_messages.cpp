@@ -1,4 +1,4 @@
-// Messages on their way from source to destination, and what each end hears of the other.
+// Forwards messages from the source to the destination, and relays confirms as acknowledgements.
 
 #include <limits>
 
@@ -8,13 +8,13 @@ namespace warren::shovel {
 
 namespace {
 
-constexpr Millis kRefusedPause = 1'000;  // before refused messages go back, to come again
-constexpr Millis kIdle = 1'000;          // without a message, before the queue is looked at
+constexpr Millis kRefusedPause = 1'000;  // the delay before refused messages are requeued
+constexpr Millis kIdle = 1'000;          // the idle time before the queue is checked
 
 }  // namespace
 
 void Shovel::on_delivery(const Incoming& message) {
-  // Left out, it would be acknowledged with those behind it.
+  // An ignored delivery would be acknowledged together with later ones, and so be lost.
   if (phase_ != Phase::running && phase_ != Phase::ending)
     return fail_at(End::source, "it delivered a message that was not asked for");
   Client* to = side(End::destination).client.get();
@@ -31,7 +31,7 @@ void Shovel::on_delivery(const Incoming& message) {
   if (out.queue) {
     publish.exchange = {};
     publish.routing_key = *out.queue;
-    publish.mandatory = true;  // else it would be confirmed, and lost, once the queue is gone
+    publish.mandatory = true;  // else a message for a deleted queue is confirmed and lost
   }
   to->publish(publish, *properties, message.body, message.keep);
   ++published_;
@@ -57,8 +57,9 @@ void Shovel::acknowledge(std::size_t most) {
   side(End::source).client->send(amqp::BasicAck{*tag, true});
 }
 
-/// The source fills each place that an acknowledgement frees. So of the last messages none is
-/// acknowledged before the destination has them all: no message is taken that is to stay.
+/// The source sends another message for each acknowledgement. The final messages are therefore
+/// acknowledged only when the destination has them all, so that the shovel takes no message that
+/// should stay in the source.
 void Shovel::settle() {
   if (phase_ != Phase::running) return;
   if (!left_) return acknowledge(std::numeric_limits<std::size_t>::max());
@@ -66,8 +67,8 @@ void Shovel::settle() {
   if (*left_ > prefetch_) acknowledge(*left_ - prefetch_);
 }
 
-/// Not at once: a full destination would have the same messages go round as fast as both brokers
-/// can.
+/// Requeues refused messages after a pause. Otherwise a full destination would make the same
+/// messages circulate as fast as both brokers allow.
 void Shovel::return_refused() {
   if (unsettled_.refused() == 0 || now_ - returned_at_ < kRefusedPause) return;
   returned_at_ = now_;
@@ -77,8 +78,8 @@ void Shovel::return_refused() {
   }
 }
 
-/// With queue-length others may have taken messages that were counted: then an empty queue is the
-/// end.
+/// With queue-length, other consumers may have taken some of the counted messages, so an empty
+/// queue also ends the shovel.
 void Shovel::look_for_end() {
   if (phase_ != Phase::running || now_ - delivered_at_ < kIdle || unsettled_.sent() > 0 ||
       unsettled_.refused() > 0 || side(End::source).client->calling() ||
@@ -97,9 +98,9 @@ void Shovel::look_for_end() {
 void Shovel::finish() {
   Client& source = *side(End::source).client;
   if (definition_.ack_mode == AckMode::no_ack) {
-    if (source.calling()) return;  // a tick comes back here
+    if (source.calling()) return;  // the next tick retries
     phase_ = Phase::ending;
-    // What is on its way has left the queue: it is passed on, too.
+    // Deliveries in flight have already left the queue, so they are forwarded too.
     return source.call<amqp::BasicCancelOk>(amqp::BasicCancel{kConsumerTag, false},
                                             [this](const amqp::BasicCancelOk&) { close_ends(); });
   }

@@ -1,4 +1,5 @@
-// What a shovel makes sure of before it moves messages: queues, confirms, its consumer.
+// The steps before a shovel moves messages: declaring queues, enabling confirms and starting the
+// consumer.
 
 #include <algorithm>
 #include <limits>

@@ -1,6 +1,5 @@
 #pragma once
-// One end of a shovel: which URI is in use, and the client that speaks there. Private to the
-// shovel.
+// One end of a shovel: the URI in use and its client. Private to the shovel.
 
 #include <memory>
 #include <utility>
@@ -18,7 +17,8 @@ class Shovel::Side final : public ClientHandler {
   Side(Shovel& shovel, End end, const std::vector<Uri>& all)
       : uris(all), shovel_(shovel), end_(end) {}
 
-  /// A client may be in a call of its own while it ends: it goes with the next one, or a tick.
+  /// The client may still be on the call stack, so it is destroyed later, with the next client or
+  /// tick.
   void drop_client() {
     if (!client) return;
     client->abandon();
@@ -41,7 +41,7 @@ class Shovel::Side final : public ClientHandler {
 
   const std::vector<Uri>& uris;
   std::size_t at{0};    ///< the URI in use
-  bool reached{false};  ///< the host has a connection for this end, or makes one
+  bool reached{false};  ///< the host is connected or connecting for this end
   std::unique_ptr<Client> client;
 
  private:

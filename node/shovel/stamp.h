@@ -1,5 +1,5 @@
 #pragma once
-// What a shovel changes in the properties of the messages that it moves. Pure.
+// Applies a shovel's changes to the properties of the messages that it moves. Pure.
 
 #include <cstdint>
 #include <string>
@@ -9,7 +9,7 @@
 
 namespace warren::shovel {
 
-/// Owner: the shovel; made anew with each connection.
+/// Owner: the shovel; recreated for each connection.
 class Stamp {
  public:
   /// `cluster`: the name of the cluster that the shovel runs in.
@@ -17,14 +17,14 @@ class Stamp {
         const Uri& destination);
 
   /// The properties to publish with: the same bytes unless something is to change.
-  /// Errors: invalid_argument: they cannot be read.
+  /// Errors: invalid_argument: the properties cannot be decoded.
   Result<std::string_view> apply(std::string_view properties, std::int64_t now_s);
 
  private:
   bool changes_{false};
   bool timestamp_{false};
   amqp::BasicProperties set_;
-  FieldTable forward_;  ///< what x-shovelled says; empty = nothing
+  FieldTable forward_;  ///< the x-shovelled header; empty = none
   std::string encoded_;
 };
 

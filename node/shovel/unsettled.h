@@ -1,6 +1,6 @@
 #pragma once
-// Messages between source and destination: which of them the destination has, and which may
-// therefore be acknowledged to the source. Pure.
+// Tracks the messages between source and destination: which ones the destination has confirmed, and
+// which may therefore be acknowledged to the source. Pure.
 
 #include <cstdint>
 #include <deque>
@@ -9,24 +9,24 @@
 
 namespace warren::shovel {
 
-/// Each delivery is published once and in order, so that the publish numbers are the deliveries in
-/// their order. Owner: the shovel.
+/// Each delivery is published once and in order, so publish sequence numbers map directly to
+/// deliveries. Owner: the shovel.
 class Unsettled {
  public:
-  /// A delivery is published. Requires: `tag` is above all before it.
+  /// Records a published delivery. Requires: `tag` is higher than all earlier tags.
   void add(std::uint64_t tag) { entries_.push_back({tag, State::sent}), ++sent_; }
-  /// The destination answered for the publish of that number (from 1), or all up to it. False:
-  /// there is none.
+  /// Records the destination's answer for publish `number` (counted from 1), or with `multiple` for
+  /// all up to it. Returns false if there is no such publish.
   bool settle(std::uint64_t number, bool multiple, bool accepted);
-  /// Refused deliveries that are to go back to the source; each is given once.
+  /// Returns the tags of refused deliveries that must be requeued. Each tag is returned once.
   std::vector<std::uint64_t> take_refused();
-  /// Forgets what the destination has, from the front and at most `most`; gives the last tag of it:
-  /// the source may be acknowledged up to there.
+  /// Removes up to `most` confirmed deliveries from the front. Returns the last of their tags, up
+  /// to which the source may be acknowledged.
   std::optional<std::uint64_t> take_accepted(std::size_t most);
 
   std::size_t sent() const { return sent_; }          ///< without an answer
-  std::size_t accepted() const { return accepted_; }  ///< and not taken
-  std::size_t refused() const { return refused_; }    ///< and not taken
+  std::size_t accepted() const { return accepted_; }  ///< not yet taken
+  std::size_t refused() const { return refused_; }    ///< not yet taken
 
  private:
   enum class State : std::uint8_t { sent, accepted, refused, returned };

@@ -1,6 +1,5 @@
 #pragma once
-// Where a broker is, as AMQP clients write it: amqp://user:password@host:port/vhost?option=value.
-// Pure.
+// A parsed AMQP URI: amqp://user:password@host:port/vhost?option=value. Pure.
 
 #include <cstdint>
 #include <map>
@@ -19,7 +18,7 @@ struct Uri {
   std::optional<std::string> user, password;
   std::string vhost{"/"};
   std::map<std::string, std::string, std::less<>> options;
-  std::string shown;  ///< for people: as it was given, without login and options
+  std::string shown;  ///< for display: the URI without credentials and options
 
   bool is_here() const { return host.empty(); }
   /// Whether the broker's certificate is checked: with verify_peer, or with a cacertfile and no
@@ -27,7 +26,7 @@ struct Uri {
   bool verifies_peer() const;
   /// "" when it is not given.
   std::string option(std::string_view name) const;
-  /// The number that an option gives, at most `most`; `otherwise` when it is not given.
+  /// Returns a numeric option, capped at `most`, or `otherwise` if the option is absent.
   std::uint32_t number(std::string_view name, std::uint32_t otherwise, std::uint32_t most) const;
 };
 
@@ -35,7 +34,7 @@ struct Uri {
 /// unescaped character may be in any of them.
 Result<Uri> parse_uri(std::string_view text);
 
-/// A text that may be a URI, without what stands before its host.
+/// Removes the credentials from a text that may be a URI.
 std::string without_login(std::string_view uri);
 
 }  // namespace warren::shovel
