@@ -11,7 +11,8 @@ void ClusterTotals::begin_round(std::int64_t wall_ms, std::set<std::string> answ
   if (++round_ == 1) first_ms_ = wall_ms;
   seconds_ = round_ == 1 ? 0 : static_cast<double>(wall_ms - wall_ms_) / 1000;
   wall_ms_ = wall_ms;
-  // A member that has gone or come has counted an unknown amount since the round before.
+  // The counters are unknown if a member has left or joined, because its count since the previous
+  // round is unknown.
   counters_known_ = has_majority && (round_ == 1 || answering_ == answered_before_);
   all_lengths_known_ = true;
   std::fill_n(all_sum_.begin(), TotalColumns::first_counter, 0);
@@ -29,7 +30,8 @@ void ClusterTotals::add(const std::string& name, Parts parts, bool lengths_known
       std::int64_t more = now[i];
       if (i >= TotalColumns::first_counter) {
         const std::int64_t before = last == vhost.last.end() ? 0 : last->second[i];
-        // A counter that has fallen began anew: its node restarted, or the vhost was made again.
+        // A counter that has decreased was reset, because its node restarted or the vhost was
+        // recreated.
         more = !followed ? 0 : now[i] < before ? now[i] : now[i] - before;
       }
       vhost.sum[i] += more;

@@ -1,6 +1,7 @@
 #pragma once
-// The history of the whole cluster's totals, by virtual host and of all together. Each node keeps
-// it for itself, so it outlasts the other nodes, and the queues and virtual hosts that go. Pure.
+// The history of the cluster's totals, for each virtual host and overall. Each node keeps its own
+// history, which therefore survives the loss of other nodes and the deletion of queues and virtual
+// hosts. Pure.
 
 #include <array>
 #include <cstddef>
@@ -35,15 +36,16 @@ class ClusterTotals {
   /// A virtual host's figures by member; a member that answered and is missing has only zeros.
   using Parts = std::map<std::string, TotalValues>;
 
-  /// `answering`: the members whose figures this round has. `has_majority`: this node hears one;
-  /// if not, the others may serve clients that it knows nothing of.
+  /// `answering` lists the members whose figures are in this round. `has_majority` says that this
+  /// node can reach a majority; if it cannot, other nodes may be serving clients that it does not
+  /// see.
   void begin_round(std::int64_t wall_ms, std::set<std::string> answering, bool has_majority);
-  /// `lengths_known`: each queue of the virtual host is in exactly one of the parts.
+  /// `lengths_known` says that each queue of the virtual host is counted in exactly one part.
   void add(const std::string& vhost, Parts parts, bool lengths_known);
-  /// `share`: of the usual history, as much as there is memory for.
+  /// `share` is the fraction of the usual history that the memory limit allows.
   void end_round(double share);
 
-  /// Null before the first round that saw it.
+  /// Null until a round has included the virtual host.
   const Track* vhost(const std::string& name) const;
   const Track& all() const { return all_; }
   std::size_t memory_bytes() const { return memory_bytes_; }

@@ -18,7 +18,7 @@ std::vector<json::object> merge_failovers(std::vector<json::object> rows) {
   std::vector<json::object> out;
   for (json::object& row : rows) {
     const std::int64_t term = transport::number_arg(row, "term", 0);
-    if (term == 0) {  // from an earlier release, which tells only its own
+    if (term == 0) {  // an earlier release reports only its own takeovers
       out.push_back(std::move(row));
       continue;
     }

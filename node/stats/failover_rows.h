@@ -1,14 +1,14 @@
 #pragma once
-// Changes of queue leaders, as several nodes tell them, in one list. Pure.
+// Merges the queue leader changes that several nodes report into one list. Pure.
 
 #include <boost/json.hpp>
 #include <vector>
 
 namespace warren::server {
 
-/// Rows of failover_history from all members, in any order: each change once, the newest first. The
-/// node that took the queue over knows best; others (`seen_by`) speak for it when it has forgotten
-/// or does not answer.
+/// Takes rows of failover_history from all members in any order, and returns each change once,
+/// newest first. The report of the node that took over the queue is preferred. Another node's
+/// report (`seen_by`) is used if that node has forgotten the change or does not answer.
 std::vector<boost::json::object> merge_failovers(std::vector<boost::json::object> rows);
 
 }  // namespace warren::server

@@ -15,7 +15,7 @@ namespace {
 
 std::int64_t number(std::uint64_t value) { return static_cast<std::int64_t>(value); }
 
-/// What the kernel counted of this process' reading and writing.
+/// Adds the kernel's I/O counters for this process.
 void put_io(NodeValues& values) {
   using N = NodeColumns;
   std::ifstream in("/proc/self/io");
@@ -77,7 +77,7 @@ NodeValues values_of(Node& node) {
   values[N::disk_free] = number(monitor.disk_free());
   values[N::fd_used] = number(open_files());
   values[N::sockets_used] = number(broker.sessions().size());
-  // What would be a process of RabbitMQ each.
+  // Counts the objects that would each be an Erlang process in RabbitMQ.
   values[N::proc_used] = number(broker.sessions().size() + broker.clients().channel_count() +
                                 broker.queues().served().size());
   rusage usage{};

@@ -1,6 +1,6 @@
 #pragma once
-// The counters that the management shows, as columns: the same order for a look at them now and for
-// what the sampler keeps. Their names are those of the management API.
+// The counters of the management API, under its names, as numbered columns. Current values and the
+// sampler's history use the same order.
 
 #include <array>
 #include <cstddef>
@@ -18,7 +18,7 @@ struct Column {
   std::size_t at;
 };
 
-/// Messages in queues, and what was done with them.
+/// The lengths and message counters of a queue.
 struct QueueColumns {
   enum : std::size_t {
     ready,
@@ -54,7 +54,7 @@ inline QueueValues values_of(const broker::QueueStats& stats) {
   return values_of(stats, stats.counters);
 }
 
-/// What clients did: of a channel, a vhost or the node.
+/// The message counters of a channel, a vhost or the node.
 struct MessageColumns {
   enum : std::size_t {
     publish,

@@ -1,6 +1,6 @@
 #pragma once
-// Which names a list shows: all, those that contain a text in any case, or those that match a
-// pattern. Pure.
+// The name filter of a listing. It accepts all names, names that contain a text regardless of case,
+// or names that match a pattern. Pure.
 
 #include <memory>
 #include <string>
@@ -22,7 +22,7 @@ class NameFilter {
 
  private:
   std::string text_;
-  std::shared_ptr<access::Patterns> patterns_;  ///< null = part of the name
+  std::shared_ptr<access::Patterns> patterns_;  ///< null = substring match
 };
 
 }  // namespace warren::server

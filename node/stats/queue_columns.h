@@ -1,5 +1,5 @@
 #pragma once
-// What lists of queues can be sorted by, read from the queue without making its row.
+// The sort keys of queue listings, read from a queue without building its row.
 
 #include <functional>
 #include <optional>
@@ -10,8 +10,8 @@
 
 namespace warren::server {
 
-/// A column that every member knows of every queue, since it comes from the definition; else
-/// nothing.
+/// A column that comes from the queue's definition, so every member knows it. definition_column()
+/// returns nothing for other columns.
 using DefColumn = std::function<SortKey(const broker::Broker&, const metadata::QueueDef&)>;
 std::optional<DefColumn> definition_column(std::string_view column);
 
@@ -27,7 +27,7 @@ struct FigureColumn {
 };
 std::optional<FigureColumn> figure_column(std::string_view column);
 
-/// How fast a column of figures changes: its place in QueueColumns.
+/// For a column that is a rate, returns the index in QueueColumns of the underlying counter.
 std::optional<std::size_t> rate_column(std::string_view column);
 
 }  // namespace warren::server

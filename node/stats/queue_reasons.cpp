@@ -9,7 +9,7 @@ namespace warren::server {
 
 namespace {
 
-constexpr double kSlow_s = 0.1;     // a confirm that clients notice
+constexpr double kSlow_s = 0.1;     // a confirm latency that clients notice
 constexpr double kRateNoise = 0.1;  // messages a second
 constexpr std::size_t kNamed = 3;   // consumers in one reason
 
@@ -21,7 +21,7 @@ std::string held_by(const ConsumerFacts& one) {
   return out;
 }
 
-/// Those who have held a message for longest first.
+/// Names the consumers, starting with the one that has held a message longest.
 std::string named_holders(std::vector<const ConsumerFacts*> all) {
   std::stable_sort(all.begin(), all.end(),
                    [](const auto* a, const auto* b) { return a->oldest_ms > b->oldest_ms; });
@@ -44,7 +44,7 @@ std::string nobody_consumes(const QueueFacts& facts) {
                            cancelled ? "was cancelled" : "ended with its channel", ago);
 }
 
-/// What keeps the consumers from taking the messages that wait.
+/// Explains why the consumers are not taking the ready messages.
 std::string consumers_wait(const QueueFacts& facts) {
   std::vector<const ConsumerFacts*> active, full, sharing, unread;
   for (const auto& one : facts.consumers) {
@@ -81,7 +81,7 @@ std::string consumers_wait(const QueueFacts& facts) {
          "prefetch of a whole channel is used up";
 }
 
-/// What holds publishers to this queue up.
+/// Adds the reasons why publishers to this queue are held up.
 void blocked(const QueueFacts& facts, std::vector<std::string>& out) {
   if (!facts.alarm.empty()) out.push_back("publishers to all queues are blocked: " + facts.alarm);
   if (!facts.limit.empty())
@@ -93,7 +93,8 @@ void blocked(const QueueFacts& facts, std::vector<std::string>& out) {
         facts.held_up));
 }
 
-/// The time from a publish to its confirm: a majority of the copies on disc.
+/// Assesses the confirm latency, which is the time until a majority of the replicas has the message
+/// on disc.
 void confirms(const QueueFacts& facts, QueueReasons& out) {
   const bool slow = facts.confirm_s > kSlow_s, slow_disc = facts.sync_s > kSlow_s;
   const std::string disc = "a synced write to this node's disc takes " + milliseconds(facts.sync_s);

@@ -1,5 +1,6 @@
 #pragma once
-// Why a queue is slow: what is known of it, and what that means, the worst first. Pure.
+// Explains why a queue is slow. It turns the known facts into a list of reasons, the most serious
+// first. Pure.
 
 #include <cstdint>
 #include <optional>
@@ -13,28 +14,28 @@ namespace warren::server {
 
 /// A consumer, as far as the queue's node knows it.
 struct ConsumerFacts {
-  std::string who;  ///< its client's name, or its connection
+  std::string who;  ///< the client's name, or the connection's
   bool active{true};
   std::uint32_t prefetch{0}, held{0};
-  Millis oldest_ms{0};            ///< for which it has held a message; 0 = not known
-  bool shares_prefetch{false};    ///< its channel holds as many as all its consumers may together
-  std::uint64_t unread_bytes{0};  ///< that its client does not read from the connection
+  Millis oldest_ms{0};            ///< age of its oldest unacknowledged message; 0 = unknown
+  bool shares_prefetch{false};    ///< the channel's shared prefetch limit is reached
+  std::uint64_t unread_bytes{0};  ///< bytes that the client has not read yet
 };
 
 struct QueueFacts {
   std::string state{"running"};
   std::string alarm;         ///< why publishers to all queues are blocked; "" = they are not
   std::uint64_t held_up{0};  ///< publishing connections that wait for discs and other nodes
-  std::string limit;         ///< which length limit it has reached; "" = none that refuses messages
+  std::string limit;         ///< the length limit that makes the queue reject messages; "" = none
   std::uint64_t ready{0}, dead_letters{0};
   std::string dead_letter_exchange;
   bool single_active{false};
   std::vector<ConsumerFacts> consumers;
   std::optional<broker::FormerConsumer> former;
   Millis now_ms{0};                 ///< wall time
-  double in{0}, out{0}, died{0};    ///< messages a second, lately
-  double confirm_s{0}, sync_s{0};   ///< means, lately; 0 = nothing was confirmed or written
-  std::vector<std::string> behind;  ///< copies that lack entries, in words
+  double in{0}, out{0}, died{0};    ///< recent rates, in messages a second
+  double confirm_s{0}, sync_s{0};   ///< recent means; 0 = nothing was confirmed or written
+  std::vector<std::string> behind;  ///< descriptions of the replicas that lag
 };
 
 struct QueueReasons {
@@ -42,7 +43,7 @@ struct QueueReasons {
 };
 QueueReasons why_slow(const QueueFacts& facts);
 
-/// "14 min", "2 h": as exact as somebody wants to know it.
+/// Formats a duration roughly, such as "14 min" or "2 h".
 std::string span_text(Millis span);
 
 }  // namespace warren::server

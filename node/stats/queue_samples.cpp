@@ -11,14 +11,14 @@ namespace warren::server {
 
 namespace {
 
-constexpr std::size_t kStep = 8;          // queues looked at without a look at the clock
-constexpr std::size_t kTrackStep = 64;    // tracks that rest cost less
-constexpr std::size_t kIdleKinds = 16;    // idle queues differ by little but their terms
-constexpr std::uint64_t kTrimEvery = 12;  // rounds; old samples of queues at rest may wait for it
+constexpr std::size_t kStep = 8;          // queues sampled between two reads of the clock
+constexpr std::size_t kTrackStep = 64;    // idle tracks are cheaper
+constexpr std::size_t kIdleKinds = 16;    // idle queues differ in little but their Raft terms
+constexpr std::uint64_t kTrimEvery = 12;  // rounds between trims of idle queues' old samples
 
 const QueueLook kNothing{};
 
-/// A sum after one of its parts has changed.
+/// Updates a sum after one of its parts has changed from `from` to `to`.
 template <class Figures>
 void add_change(Figures& sum, const Figures& from, const Figures& to) {
   static_assert(std::is_trivially_copyable_v<Figures>);
@@ -29,8 +29,8 @@ void add_change(Figures& sum, const Figures& from, const Figures& to) {
   sum = std::bit_cast<Figures>(all);
 }
 
-/// What a queue had that has come since the last look: a new one nothing, one that another node led
-/// its messages.
+/// Estimates the earlier values of a queue that has appeared since the last sample. A new queue had
+/// no messages; a queue that another node led already had its messages.
 QueueValues before_all(const QueueValues& now) {
   using Q = QueueColumns;
   const std::int64_t left =
@@ -76,7 +76,7 @@ Past QueueSamples::past(metadata::QueueUid uid) const {
 void QueueSamples::begin_round(App& app, const LookRound& round) {
   round_ = round;
   const bool other = app_.expired();
-  if (other) {  // its queues are all new
+  if (other) {  // a new app, so all queues are new
     app_ = app.life();
     app.broker().queues().watch(true);
   }
@@ -92,12 +92,12 @@ void QueueSamples::begin_round(App& app, const LookRound& round) {
 
 bool QueueSamples::step(App& app) {
   switch (phase_) {
-    case 0:  // all queues, once for each broker
+    case 0:  // sample all queues, once for each broker
       if (!walk_.some(app.broker().queues().served(), kStep,
                       [&](auto uid, const auto&) { look_at(app, uid); }))
         ++phase_;
       return true;
-    case 1: {  // and what the one before it had
+    case 1: {  // drop the previous broker's queues
       std::vector<metadata::QueueUid> gone;
       if (!row_walk_.some(rows_, kTrackStep, [&](auto uid, const auto&) {
             if (!app.broker().queues().served(uid)) gone.push_back(uid);
@@ -121,13 +121,14 @@ bool QueueSamples::step(App& app) {
 
 void QueueSamples::look_at(App& app, metadata::QueueUid uid) {
   const auto queue = app.broker().queues().served(uid);
-  if (queue && queue->def().delays) return;  // an exchange's, and in no list
+  if (queue && queue->def().delays) return;  // holds an exchange's delayed messages; not listed
   auto found = rows_.find(uid);
   if (!queue) {
     if (found != rows_.end()) forget(found);
     return;
   }
-  // Twice in a round would tell of a rate in no time. What has changed since is on the next list.
+  // A second sample in one round would give a rate over zero time. Later changes are picked up in
+  // the next round.
   if (const auto track = tracks_.find(uid);
       track != tracks_.end() && track->second.seen == round_.number)
     return;
@@ -143,7 +144,8 @@ void QueueSamples::look_at(App& app, metadata::QueueUid uid) {
                core->log().base_index()};
     note_copies(def, *core);
   }
-  // Its counters began anew: another node has led it since the last look, or the app has restarted.
+  // The counters were reset, because another node has led the queue since the last sample or the
+  // app has restarted.
   if (found != rows_.end() && now.counters.publish < found->second.look->counters.publish) {
     forget(found);
     found = rows_.end();
@@ -159,7 +161,7 @@ void QueueSamples::look_at(App& app, metadata::QueueUid uid) {
   rows_.insert_or_assign(uid, Row{kept(now), &vhost, since_s});
 }
 
-/// How the queue's figures move.
+/// Records the sample in the queue's history.
 void QueueSamples::follow(metadata::QueueUid uid, const QueueLook* before, const QueueLook& now) {
   const QueueValues values = values_of(now.figures, now.counters);
   auto found = tracks_.find(uid);
@@ -174,8 +176,8 @@ void QueueSamples::follow(metadata::QueueUid uid, const QueueLook* before, const
     if (values == then) return;
     found =
         tracks_.try_emplace(uid, values.size(), std::span<const Retention>(kBasicRetention)).first;
-    // A queue without a track had these figures all the time. With the first look at all of them
-    // nobody knows.
+    // A queue without a track has had the same values all along. During the first round the earlier
+    // values are unknown.
     if (!forgotten && phase_ != 0)
       found->second.look(then, 0, round_.before_s - kBasicRetention[1].keep_s);
   }
@@ -214,8 +216,8 @@ void QueueSamples::note_copies(const metadata::QueueDef& def, const raft::Core& 
   });
 }
 
-/// Copies that lacked entries when their queue was looked at last: they get them without the
-/// queue's figures changing.
+/// Rechecks the replicas that lagged at their queue's last sample, because they can catch up
+/// without any change in the queue's figures.
 bool QueueSamples::look_at_copies(App& app) {
   std::vector<CopyId> caught_up;
   const bool more = copy_walk_.some(behind_, kTrackStep, [&](const CopyId& copy, Behind& behind) {
@@ -242,7 +244,8 @@ std::shared_ptr<const QueueLook> QueueSamples::kept(const QueueLook& look) {
   return idle_[next_idle_++ % idle_.size()] = std::make_shared<const QueueLook>(look);
 }
 
-/// Tracks of queues that were not looked at in this round, since nothing has changed there.
+/// Advances the tracks of the queues that were not sampled in this round because they have not
+/// changed.
 bool QueueSamples::look_at_tracks() {
   std::array<metadata::QueueUid, kTrackStep> gone;
   std::size_t count = 0;

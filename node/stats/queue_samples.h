@@ -1,6 +1,6 @@
 #pragma once
-// What the queues that live here held and counted at the last look: each by itself, their sums, and
-// how fast they change. Only queues whose figures have changed are looked at again.
+// The latest sample of each queue on this node, the sums of those samples, and their rates of
+// change. Only queues whose figures have changed are sampled again.
 
 #include <algorithm>
 #include <array>
@@ -24,24 +24,24 @@ struct LogFigures {
   bool operator==(const LogFigures&) const = default;
 };
 
-/// One queue.
+/// One sample of one queue.
 struct QueueLook {
   broker::QueueFigures figures;
   broker::QueueCounters counters;
   LogFigures log;
-  std::size_t type{0};  ///< place in QueueTotals::by_type
+  std::size_t type{0};  ///< index into QueueTotals::by_type
   bool operator==(const QueueLook&) const = default;
 };
 
-/// All queues of a vhost that live here.
+/// The sums over a vhost's queues on this node.
 struct VhostQueues {
   std::uint64_t ready{0}, unacked{0}, consumers{0}, queues{0};
 };
 
-/// How far another member's worst copy of a queue led here is behind.
+/// The largest lag among another member's replicas of the queues that this node leads.
 struct CopyLag {
   std::uint64_t entries{0};
-  Millis since{0};  ///< steady: for so long it has lacked the oldest, as far as looks tell
+  Millis since{0};  ///< steady time for which the oldest entry has been missing, as sampled
 };
 
 /// Calls `visit(member, entries)` for each other copy of a queue, with the entries that it lacks.
@@ -54,42 +54,43 @@ void each_lag(const raft::Core& core, const metadata::QueueDef& def, Visit&& vis
         progress != nullptr && raft::NodeId(member) != core.leader())
       visit(member, last - std::min(last, progress->match()));
 }
-/// Entries that the slowest copy of a queue lacks. Requires: as each_lag.
+/// The number of entries that the slowest replica lacks. Requires: `core` leads its group.
 std::uint64_t worst_lag(const raft::Core& core, const metadata::QueueDef& def);
 
-/// All queues that live here.
+/// The sums over all queues on this node.
 struct QueueTotals {
   broker::QueueFigures figures;
   std::array<broker::QueueCounters, 3> by_type;  ///< classic, quorum, stream
   LogFigures log;
   std::uint64_t count{0};
-  std::uint64_t consumed{0}, kept_up{0};  ///< with consumers; those of them where nothing waits
+  /// Queues with consumers; those of them without a backlog.
+  std::uint64_t consumed{0}, kept_up{0};
   std::map<std::uint64_t, CopyLag> lags;  ///< by member
 };
 
-/// When a round of looks began.
+/// The timing of one sampling round.
 struct LookRound {
   std::uint64_t number{0};
-  double seconds{0};                    ///< since the one before it
-  std::int64_t wall_s{0}, before_s{0};  ///< now, and then
+  double seconds{0};                    ///< since the previous round
+  std::int64_t wall_s{0}, before_s{0};  ///< this round and the previous one
   Millis steady_ms{0};
-  double share{1};  ///< of what is usually kept, that there is memory for
+  double share{1};  ///< the fraction of the usual history that fits into memory
 };
 
 /// Owner: the sampler. Invariant: the sums are those of all rows.
 class QueueSamples {
  public:
   struct Row {
-    std::shared_ptr<const QueueLook> look;  ///< idle queues share theirs
+    std::shared_ptr<const QueueLook> look;  ///< idle queues with equal samples share one object
     VhostQueues* vhost;
-    std::int64_t since_s;  ///< of the first look; before it, the queue was elsewhere or nowhere
+    std::int64_t since_s;  ///< time of the first sample on this node
   };
   using Rows = std::map<metadata::QueueUid, Row>;
 
   void begin_round(App& app, const LookRound& round);
-  /// Looks at a few. False: that was the end of the round.
+  /// Samples a few queues. Returns false when the round is complete.
   bool step(App& app);
-  /// What changed before the next round does not count.
+  /// Discards the history recorded before the next round.
   void forget_tracks() { forget_before_ = round_.number + 1; }
 
   const Rows& rows() const { return rows_; }
@@ -103,10 +104,10 @@ class QueueSamples {
  private:
   /// A member's copy that lacks entries.
   struct Behind {
-    std::uint64_t index;  ///< the last of the log when `since` was set
+    std::uint64_t index;  ///< the log's last index when `since` was set
     Millis since;
   };
-  using CopyId = std::pair<metadata::QueueUid, std::uint64_t>;  ///< and member
+  using CopyId = std::pair<metadata::QueueUid, std::uint64_t>;  ///< queue and member
 
   void look_at(App& app, metadata::QueueUid uid);
   void note_copies(const metadata::QueueDef& def, const raft::Core& core);
@@ -121,15 +122,16 @@ class QueueSamples {
   std::weak_ptr<const void> app_;
   int phase_{0};
   std::vector<metadata::QueueUid> changed_;
-  std::size_t next_{0};                 ///< of these
-  std::set<metadata::QueueUid> again_;  ///< that do not tell when they change
+  std::size_t next_{0};                 ///< index into `changed_`
+  std::set<metadata::QueueUid> again_;  ///< queues that do not report their changes
   metadata::Walk<metadata::QueueUid> walk_, row_walk_, track_walk_;
   metadata::Walk<CopyId> copy_walk_;
   std::map<CopyId, Behind> behind_;
 
   std::map<std::string, VhostQueues> vhosts_;
   Rows rows_;
-  std::vector<std::shared_ptr<const QueueLook>> idle_;  ///< lately seen of queues that hold nothing
+  /// Recent samples of empty queues, for sharing.
+  std::vector<std::shared_ptr<const QueueLook>> idle_;
   std::size_t next_idle_{0};
   QueueTotals totals_;
   std::map<metadata::QueueUid, Track> tracks_;

@@ -18,7 +18,7 @@ std::optional<SampleRange> sample_range(const boost::json::object& args, const c
 void put_samples(boost::json::object& details, const Track::Samples& samples, SampleRange range,
                  const SampledTimes& times, std::int64_t since_s = 0);
 
-/// Two digits behind the point are all that a look every few seconds can tell.
+/// Rounds to two decimal places, which is all the precision that a sample every few seconds has.
 double rounded_rate(double rate);
 
 }  // namespace warren::server

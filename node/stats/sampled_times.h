@@ -1,6 +1,6 @@
 #pragma once
-// The times at which this node took samples. A series repeats its last value until the next one
-// comes, which is only true of these times. Pure.
+// The periods during which this node took samples. A series repeats its last value until the next
+// one, which is valid only within these periods. Pure.
 
 #include <algorithm>
 #include <cstddef>

@@ -10,7 +10,8 @@ namespace warren::server {
 
 namespace {
 
-constexpr std::size_t kMemoryMax = 64 << 20;  // of all tracks; beyond, the oldest samples go first
+// For all tracks; beyond it the oldest samples are dropped.
+constexpr std::size_t kMemoryMax = 64 << 20;
 constexpr Millis kUnaskedMs = 60'000;
 
 std::int64_t steady_us() {
@@ -19,7 +20,7 @@ std::int64_t steady_us() {
       .count();
 }
 
-/// No counter falls below what it was.
+/// Raises each counter to at least its previous value.
 void keep_up(broker::QueueCounters& counters, const broker::QueueCounters& before) {
   using All = std::array<std::uint64_t, sizeof(before) / sizeof(std::uint64_t)>;
   auto all = std::bit_cast<All>(counters);
@@ -47,7 +48,7 @@ Sampler::Sampler(Node& node)
     : node_(node), timer_(node.loop().io()), history_(std::make_shared<TotalsPoll>(node)) {}
 
 Sampler::~Sampler() {
-  // A list that took long may have held it while the next one began.
+  // A slow listing may have kept this sampler alive after the next one started.
   if (node_.sampler == nullptr && !app_.expired() && node_.app() != nullptr)
     node_.app()->broker().queues().watch(false);
 }
@@ -74,8 +75,8 @@ void Sampler::stop() {
 }
 
 void Sampler::arm() {
-  // Just behind the next multiple of the interval: all nodes look at the same moments, and no step
-  // of a series is skipped.
+  // Fires just after the next multiple of the interval, so that all nodes sample at the same
+  // moments and no step of a series is skipped.
   constexpr Millis kBehindMs = 50;
   const Millis interval = std::max<Millis>(1, node_.settings().http.sample_interval_ms);
   timer_.expires_after(
@@ -95,7 +96,7 @@ void Sampler::begin_round() {
   seconds_ = steady_us_ == 0 ? 0 : static_cast<double>(now - steady_us_) / 1e6;
   steady_us_ = now;
   before_ms_ = std::exchange(wall_ms_, node_.loop().wall_ms());
-  if (app_.expired()) {  // another one: its connections begin with the same numbers
+  if (app_.expired()) {  // a new app reuses the connection numbers
     connections_.clear(), channels_.clear(), traffic_.clear();
     totals_ = {};
     if (node_.app() != nullptr) app_ = node_.app()->life();
@@ -122,7 +123,7 @@ void Sampler::begin_round() {
   });
 }
 
-/// One small part of the round; false when it has ended.
+/// Runs one small part of the round. Returns false when the round has ended.
 bool Sampler::step() {
   switch (phase_) {
     case 0: phase_ += queues_.step(*node_.app()) ? 0 : 1; return true;
@@ -146,11 +147,12 @@ void Sampler::look(Map& map, const Key& key, std::span<const std::int64_t> value
     found = map.end();
   }
   if (found == map.end()) {
-    // What never counted anything needs no track.
+    // An object whose counters are all zero needs no track.
     if (std::all_of(values.begin(), values.end(), [](std::int64_t value) { return value == 0; }))
       return;
     found = map.try_emplace(key, values.size(), std::span<const Retention>(kBasicRetention)).first;
-    // It came into being since the last look, or this is the first: then nobody knows how fast.
+    // The object was created since the last sample, so it started from zero. In the first round its
+    // rate is unknown.
     if (round_ > 1 && !forgotten)
       found->second.look(std::vector<std::int64_t>(values.size()), 0,
                          before_ms_ / 1000 - kBasicRetention[1].keep_s);
@@ -181,7 +183,7 @@ bool Sampler::look_at_states() {
         return raft::NodeId(member.first) != group->self() &&
                group->suspected(raft::NodeId(member.first));
       })) {
-    std::uint64_t queues = 0;  // none is down, and the broker knows those without a leader
+    std::uint64_t queues = 0;  // no queue is down, and the broker lists the leaderless ones
     for (const auto& [name, vhost] : broker.catalogue().vhosts()) queues += vhost.queues.size();
     next_totals_.without_majority = broker.queues().leaderless().size();
     next_totals_.running = queues - std::min(queues, next_totals_.without_majority);
@@ -223,7 +225,7 @@ bool Sampler::look_at_sessions() {
         session->each_channel([&](const broker::ChannelInfo& info) {
           const std::uint16_t number = info.number;
           const auto counts = values_of(info.counts);
-          // Less than before: the number belongs to another channel since the last look.
+          // A lower count means that the channel number was reused since the last sample.
           if (const Track* old = this->channel(id, number);
               old != nullptr &&
               old->value(MessageColumns::publish) > counts[MessageColumns::publish])
@@ -292,8 +294,8 @@ void Sampler::end_round() {
     next_totals_.sync_s = syncs_.take({syncs, 1});
   node_track_.look(values_of(node_), seconds_, wall_ms_ / 1000);
   next_totals_.queues = queues_.totals();
-  // A queue that went during the round may be missing on both sides: a sum may be late, but never
-  // falls.
+  // A queue deleted during the round may be missing from both the live and the former sums. A sum
+  // may therefore lag, but it never decreases.
   for (std::size_t type = 0; type < former_queues_.size(); ++type) {
     auto& sum = next_totals_.queues.by_type[type];
     sum += former_queues_[type];
@@ -304,13 +306,14 @@ void Sampler::end_round() {
   sums_ = std::move(next_sums_);
   next_sums_.clear();
   memory_bytes_ = next_memory_bytes_;
-  // A tenth less each round until it fits, and slowly back again.
+  // The history shrinks by a tenth each round until it fits, and grows back slowly.
   if (memory_bytes_ > kMemoryMax)
     share_ = std::max(0.05, share_ * 0.9);
   else if (memory_bytes_ < kMemoryMax / 2)
     share_ = std::min(1.0, share_ * 1.05);
   history_->sampled(wall_ms_);
-  // A sampler that runs only for the others does not ask back, or they would keep each other alive.
+  // A sampler that runs only to answer other nodes does not poll them, or the samplers would keep
+  // each other alive.
   if (kept_) history_->poll(share_);
 }
 

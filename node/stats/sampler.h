@@ -1,7 +1,7 @@
 #pragma once
-// Looks at what the node's queues, channels, connections and exchanges have counted, every few
-// seconds and in slices, so that lists and charts can say how things move. There only while a
-// plugin shows it.
+// Samples the counters of the node's queues, channels, connections and exchanges every few seconds,
+// in small steps, so that listings and charts can show rates and history. The sampler exists only
+// while a plugin or a request needs it.
 
 #include <array>
 #include <boost/asio/steady_timer.hpp>
@@ -20,7 +20,7 @@
 
 namespace warren::server {
 
-/// Of a vhost: messages in queues, what clients did, bytes.
+/// The columns of a vhost: queue lengths, message counters and network traffic.
 struct VhostColumns {
   enum : std::size_t {
     ready,
@@ -36,31 +36,31 @@ struct VhostColumns {
   static constexpr Column traffic[] = {{"recv_oct", recv_oct}, {"send_oct", send_oct}};
 };
 
-/// What all queues of a vhost that live here hold, and its clients here.
+/// The sums over a vhost's queues and clients on this node.
 struct VhostSums {
   std::uint64_t ready{0}, unacked{0}, consumers{0}, queues{0}, connections{0}, channels{0};
 };
 
-/// What all queues and channels here had at the last look. Counters never fall: what is deleted
-/// stays in the sum.
+/// The totals of this node's queues and channels at the last sample. Counters never decrease,
+/// because deleted objects stay in the sums.
 struct NodeTotals {
-  QueueTotals queues;  ///< counters also of those that are gone
+  QueueTotals queues;  ///< the counters include deleted queues
   std::uint64_t connections{0}, channels{0}, publishers{0};
   std::uint64_t unacked{0}, unconfirmed{0}, uncommitted{0}, acks_uncommitted{0}, prefetch{0},
       channel_consumers{0};
   std::uint64_t pending_bytes{0};
   std::uint64_t blocked_by_alarm{0}, blocked_by_flow{0};  ///< publishers' connections
   Millis unacked_since{0};                                ///< of the oldest delivery; 0 = none
-  // From a publish to its confirm, and of the disc's synced writes: means since the look before.
+  // The mean confirm latency and the mean disc sync time since the previous sample.
   double commit_s{0}, sync_s{0};
-  /// Of all queues of the cluster, as this node sees them.
+  /// Counts of all queues in the cluster by state, as this node sees them.
   std::uint64_t running{0}, without_majority{0}, down{0};
 };
 
-/// What was added to a histogram since somebody looked.
+/// The mean of the values added to histograms since the previous call.
 class RecentMean {
  public:
-  /// 0 = nothing.
+  /// Returns 0 if no value was added.
   double take(std::span<const Durations> all);
 
  private:
@@ -73,18 +73,18 @@ class Sampler : public std::enable_shared_from_this<Sampler> {
   explicit Sampler(Node& node);
   ~Sampler();
 
-  /// The node's sampler, begun now when there is none. One that no plugin keeps ends when nobody
-  /// has asked for a minute.
+  /// Returns the node's sampler, and starts one if there is none. Unless a plugin keeps it, the
+  /// sampler stops after a minute without requests.
   static Sampler& of(Node& node);
-  /// Until it is let go of, whoever asks.
+  /// While `kept` is set, the sampler runs even without requests.
   void keep(bool kept) { kept_ = kept; }
-  /// Rates and samples begin anew with the next look.
+  /// Discards the history. Rates and samples restart with the next round.
   void forget();
 
   using ExchangeName = std::pair<std::string, std::string>;   ///< vhost and name
   using ChannelId = std::pair<std::uint64_t, std::uint16_t>;  ///< session and number
   const QueueSamples& queues() const { return queues_; }
-  /// Null while an object was not looked at yet.
+  /// These return null for an object that has not been sampled yet.
   const Track* exchange(const std::string& vhost, const std::string& name) const {
     return find(exchanges_, ExchangeName{vhost, name});
   }
@@ -94,8 +94,8 @@ class Sampler : public std::enable_shared_from_this<Sampler> {
   }
   const Track* vhost(const std::string& name) const { return find(vhosts_, name); }
   const Track& node() const { return node_track_; }
-  /// Sums of the last round; for nodes with so many queues that nobody should add them up for each
-  /// question. Null before the first round has ended.
+  /// The sums of the last round, for nodes with too many queues to add up on every request. Null
+  /// until the first round has ended.
   const std::map<std::string, VhostSums>* sums() const { return sums_ ? &*sums_ : nullptr; }
   const NodeTotals& totals() const { return totals_; }
   const TotalsPoll& history() const { return *history_; }
@@ -109,7 +109,7 @@ class Sampler : public std::enable_shared_from_this<Sampler> {
   }
   template <class Map, class Key>
   void look(Map& map, const Key& key, std::span<const std::int64_t> values);
-  /// Forgets tracks of objects that are gone. False when all were looked at.
+  /// Drops the tracks of deleted objects. Returns false when all tracks have been visited.
   template <class Map, class Key>
   bool sweep(Map& map, metadata::Walk<Key>& walk);
 
@@ -130,7 +130,7 @@ class Sampler : public std::enable_shared_from_this<Sampler> {
   std::uint64_t round_{0};
   std::uint64_t forget_before_{0};  ///< tracks of earlier rounds do not count
   std::int64_t steady_us_{0};       ///< when the round began
-  double seconds_{0};               ///< since the one before it
+  double seconds_{0};               ///< since the previous round
   Millis wall_ms_{0}, before_ms_{0};
   int phase_{0};
   metadata::Walk<std::uint64_t> session_walk_, connection_sweep_;
@@ -153,8 +153,8 @@ class Sampler : public std::enable_shared_from_this<Sampler> {
       traffic_;  ///< by vhost, also of closed connections
   RecentMean confirms_, syncs_;
   std::size_t memory_bytes_{0}, next_memory_bytes_{0};
-  double share_{1};                                     ///< of what is usually kept
-  std::array<broker::QueueCounters, 3> former_queues_;  ///< of queues that went before this round
+  double share_{1};  ///< the fraction of the usual history that is kept
+  std::array<broker::QueueCounters, 3> former_queues_;  ///< of queues deleted before this round
 };
 
 }  // namespace warren::server

@@ -25,7 +25,7 @@ Series::Record Series::head(std::size_t& at, Tick before) const {
   return {tick, take(at)};
 }
 
-/// The sign is in the lowest bit, so that small steps down are short as well.
+/// Differences are zigzag-encoded (the sign is the lowest bit), so small decreases are short too.
 std::int64_t Series::difference(std::size_t& at) const {
   const std::uint64_t coded = take(at);
   return static_cast<std::int64_t>(coded >> 1) ^ -static_cast<std::int64_t>(coded & 1);
@@ -75,7 +75,7 @@ std::vector<std::int64_t> Series::read(std::size_t column, Tick last, Tick step,
                                        std::int64_t before) const {
   std::vector<std::int64_t> out(count, before);
   if (empty() || count == 0) return out;
-  // From the oldest on, since records only say what changed.
+  // Reading starts at the oldest record, because records hold only differences.
   std::size_t left = count;
   const auto wanted = [&] { return last - static_cast<Tick>(left - 1) * step; };
   while (left > 0 && wanted() < first_tick_) --left;

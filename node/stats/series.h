@@ -1,6 +1,6 @@
 #pragma once
-// Counters over time, kept as differences: a time in which nothing changed costs nothing, one with
-// traffic a few bytes. Pure.
+// A time series of counters, stored as differences. A step without changes costs no memory, and a
+// step with traffic costs a few bytes. Pure.
 
 #include <cstddef>
 #include <cstdint>
@@ -10,7 +10,7 @@
 
 namespace warren::server {
 
-/// Time in steps of a series since 1970: samples of all nodes fall on the same multiples.
+/// The time since 1970 in steps of the series, so that the samples of all nodes line up.
 using Tick = std::int64_t;
 
 /// Values of several counters at even steps.
@@ -20,10 +20,10 @@ class Series {
  public:
   explicit Series(std::size_t columns) : first_(columns), last_(columns) {}
 
-  /// Requires: as many values as columns. A tick that is not behind the last one counts as the
-  /// next.
+  /// Requires: one value for each column. A tick that is not later than the last one counts as the
+  /// next tick.
   void add(Tick tick, std::span<const std::int64_t> values);
-  /// Forgets how it came to the values at that tick.
+  /// Drops the history before `tick`.
   void drop_before(Tick tick);
   /// The values of one column at `count` ticks up to `last`, `step` apart, the newest first. Before
   /// the first sample they are `before`.
@@ -34,7 +34,7 @@ class Series {
   Tick last_tick() const { return last_tick_; }
   /// Whether the newest values are these.
   bool ends_with(const std::vector<std::int64_t>& values) const { return last_ == values; }
-  /// Whether it holds one set of values alone.
+  /// Whether the series holds a single set of values, with no changes.
   bool still() const { return begin_ == records_.size(); }
 
  private:
@@ -42,7 +42,7 @@ class Series {
     Tick tick;
     std::uint64_t changed;  ///< a bit per column
   };
-  /// Reads the head of the record at `at`, and moves there behind it.
+  /// Reads the header of the record at `at`, and advances `at` past it.
   Record head(std::size_t& at, Tick before) const;
   std::int64_t difference(std::size_t& at) const;
   void put(std::uint64_t number);
@@ -51,7 +51,7 @@ class Series {
   std::vector<std::int64_t> first_, last_;
   Tick first_tick_{0}, last_tick_{0};
   std::string records_;
-  std::size_t begin_{0};  ///< what is before it in `records_` is forgotten
+  std::size_t begin_{0};  ///< the bytes of `records_` before this offset are dropped
 };
 
 }  // namespace warren::server

@@ -19,7 +19,7 @@ namespace {
 // again for the news of a leader that changed while they answered.
 constexpr Millis kPollSettleMs = 200;
 
-/// Rows of other nodes are input: a missing or wrong figure is 0.
+/// Rows from other nodes are not trusted: a missing or invalid figure counts as 0.
 TotalValues reported_values(const json::object& row) {
   constexpr std::int64_t kMost = 1LL << 56;  // sums must not overflow
   TotalValues out{};
@@ -63,7 +63,8 @@ std::optional<Millis> TotalsPoll::age_ms() const {
   return std::max<Millis>(age, 0);
 }
 
-/// Counters are of this moment, so that the time between two polls is the time of their change.
+/// The counters are read now, not taken from the last sample, so that their change matches the
+/// interval between two polls.
 TotalValues TotalsPoll::own_values(const std::string& vhost) const {
   TotalValues out{};
   if (const auto* sums = node_.sampler ? node_.sampler->sums() : nullptr)
@@ -153,7 +154,7 @@ void TotalsPoll::add_up(const RoundRef& round) {
   });
 }
 
-/// One small part of adding up. False when the round is recorded.
+/// Runs one small part of the summation. Returns false when the round has been recorded.
 bool TotalsPoll::step(Round& round) {
   const auto& broker = node_.app()->broker();
   if (round.phase == Round::Phase::queues) {
@@ -174,7 +175,7 @@ bool TotalsPoll::step(Round& round) {
   }
   const auto& unavailable = round.uncounted->unavailable();
   if (round.walk.some(broker.catalogue().vhosts(), 8, [&](const std::string& name, const auto&) {
-        // A queue that has just come back may have done so after its node's last look.
+        // A queue that has just come back may have done so after its node's last sample.
         const bool known = !unavailable.contains(name) && !was_unavailable_.contains(name) &&
                            !round.uncounted->leader_moved(name);
         totals_.add(name, std::move(round.parts[name]), known);

@@ -15,16 +15,17 @@ namespace warren::server {
 
 class Node;
 
-/// Owner: the sampler. At most one poll is under way; a round that ends meanwhile starts none.
+/// Owner: the sampler. At most one poll runs at a time; a round that ends during a poll starts no
+/// other.
 class TotalsPoll : public std::enable_shared_from_this<TotalsPoll> {
  public:
   explicit TotalsPoll(Node& node) : node_(node) {}
 
   /// The sampler has ended the round that it began at `began_wall_ms`.
   void sampled(Millis began_wall_ms);
-  /// `share`: of the usual history, as much as there is memory for.
+  /// `share` is the fraction of the usual history that the memory limit allows.
   void poll(double share);
-  /// The history begins anew.
+  /// Discards the history.
   void forget();
 
   /// Null while a member of an earlier release does not report its totals.
@@ -53,8 +54,8 @@ class TotalsPoll : public std::enable_shared_from_this<TotalsPoll> {
   SampledTimes times_;
   std::weak_ptr<Round> under_way_;
   Millis sampled_wall_ms_{0};
-  metadata::QueueUid next_uid_{0};         ///< of the catalogue, at the poll before
-  std::set<std::string> was_unavailable_;  ///< the virtual hosts that lacked a queue then
+  metadata::QueueUid next_uid_{0};         ///< the catalogue's next uid at the previous poll
+  std::set<std::string> was_unavailable_;  ///< vhosts with an unavailable queue at that poll
   bool mixed_{false};
 };
 

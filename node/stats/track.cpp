@@ -33,7 +33,8 @@ void Track::rest(std::int64_t wall_s) {
 void Track::add_samples(std::int64_t wall_s) {
   for (std::size_t i = 0; i < kept_.size(); ++i) {
     const Tick tick = wall_s / kept_[i].step_s;
-    // The clock was set back: there would be no sample until it is so late again.
+    // The clock was set back. Without a reset, no sample would be recorded until the clock caught
+    // up.
     if (tick < series_[i].last_tick() - 1) series_[i] = Series(values_.size());
     if (!series_[i].empty() && tick <= series_[i].last_tick()) continue;
     series_[i].add(tick, values_);
@@ -56,7 +57,7 @@ bool Track::still() const {
 }
 
 Track::Samples Track::samples(std::size_t column, SampleRange range, std::int64_t wall_s) const {
-  // The densest series that reaches back so far and has a sample for each step.
+  // Picks the finest series that reaches back far enough and has a sample for each step.
   std::size_t best = kept_.size() - 1;
   for (std::size_t i = 0; i < kept_.size(); ++i)
     if (kept_[i].keep_s >= range.age_s) {

@@ -1,5 +1,5 @@
 #pragma once
-// What one object counted lately: its figures at each look, in two densities, and how fast they
+// The recent history of one object's figures, kept at several resolutions, and their rates of
 // change. Pure.
 
 #include <cstdint>
@@ -14,13 +14,13 @@ namespace warren::server {
 /// Stands for a figure that is not known. No figure is negative.
 inline constexpr std::int64_t kUnknownFigure = -1;
 
-/// A range of samples that somebody asks for: `age` seconds back, one each `step`.
+/// A requested range of samples: one every `step_s` seconds, going back `age_s` seconds.
 struct SampleRange {
   std::int64_t age_s{0}, step_s{0};
   std::size_t count() const { return static_cast<std::size_t>(age_s / step_s) + 1; }
 };
 
-/// How long a density is kept: one sample each `step_s`, `keep_s` back.
+/// One resolution of a history: a sample every `step_s` seconds, kept for `keep_s` seconds.
 struct Retention {
   std::int64_t step_s, keep_s;
 };
@@ -34,19 +34,22 @@ class Track {
  public:
   Track(std::size_t columns, std::span<const Retention> kept);
 
-  /// A look at the figures. `seconds` since the one before it; `wall_s` names the samples.
+  /// Records a sample. `seconds` is the time since the previous sample, and `wall_s` is its
+  /// timestamp.
   void look(std::span<const std::int64_t> values, double seconds, std::int64_t wall_s);
-  /// The same when it is known that nothing has changed; costs next to nothing after a while.
+  /// Records that the figures are unchanged. This costs almost nothing once the object has been
+  /// idle for a while.
   void rest(std::int64_t wall_s);
-  /// Forgets details older than this share of what is kept (memory is short), of the oldest first.
+  /// Keeps only the newest fraction `share` of the usual history, to save memory.
   void shorten(double share, std::int64_t wall_s);
-  /// Nothing has changed for as long as details are kept.
+  /// Whether nothing has changed within the retained history.
   bool still() const;
 
-  /// Change per second between the last two looks; 0 when one of them is unknown.
+  /// Change per second between the last two samples; 0 when one of them is unknown.
   double rate(std::size_t column) const { return rates_[column]; }
   std::int64_t value(std::size_t column) const { return values_[column]; }
-  /// The newest first; `end_s` is the time of the newest. Those before the first look are unknown.
+  /// Values are newest first, and `end_s` is the time of the newest. Values before the first sample
+  /// are unknown.
   struct Samples {
     std::int64_t end_s;
     std::vector<std::int64_t> values;
@@ -54,7 +57,7 @@ class Track {
   Samples samples(std::size_t column, SampleRange range, std::int64_t wall_s) const;
   std::size_t memory_bytes() const { return memory_bytes_; }
 
-  std::uint64_t seen{0};  ///< the sampler's round that looked last
+  std::uint64_t seen{0};  ///< the last sampler round that visited this track
 
  private:
   void add_samples(std::int64_t wall_s);
@@ -66,13 +69,13 @@ class Track {
   std::vector<Series> series_;
   std::size_t memory_bytes_{0};
   bool looked_{false};
-  bool rests_{false};  ///< all series have the values, and all rates are 0
+  bool rests_{false};  ///< all series end with the current values, and all rates are 0
 };
 
-/// What is known of the past of an object's figures.
+/// The known history of an object's figures.
 struct Past {
   const Track* track{nullptr};
-  std::vector<std::int64_t> still;  ///< without a track: the figures that it has had all the time
+  std::vector<std::int64_t> still;  ///< without a track: the figures, which have never changed
   std::int64_t since_s{0};          ///< nothing is known of the time before
 
   Past() = default;

@@ -6,7 +6,7 @@ namespace warren::server {
 
 namespace {
 
-constexpr std::size_t kUncountedStep = 128;  // queues or changes of leaders looked at in one go
+constexpr std::size_t kUncountedStep = 128;  // queues or leader changes examined in one step
 
 }  // namespace
 

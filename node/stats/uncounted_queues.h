@@ -27,7 +27,7 @@ class UncountedQueues {
   };
   UncountedQueues(const broker::Broker& broker, const Reports& reports);
 
-  /// Looks at a few queues. False when all have been looked at.
+  /// Examines a few queues. Returns false when all have been examined.
   bool step(const broker::Broker& broker);
 
   /// The number of queues that nobody serves or that no answer covers, by virtual host.
