@@ -15,7 +15,7 @@ bool outlives_its_node(const metadata::QueueDef& def) {
   return def.moves() || (def.durable && !def.exclusive);
 }
 
-/// Waits for one queue that a dead letter went to.
+/// Waits for the answer of one target queue to a dead letter.
 class DeadLetterReceipt final : public Publisher {
  public:
   explicit DeadLetterReceipt(std::function<void(bool accepted)> done) : done_(std::move(done)) {}
@@ -63,7 +63,8 @@ bool DeadLetters::send_awaited(QueueEndpoint& queue, const Delivery& message, De
   const Key key{queue.def().uid, message.position};
   Departure way = owner_.depart(queue, message, reason, true);
   leave_out_reached(key, way);
-  // The journal of a node writes the removal and the dead letter in one batch.
+  // A target need not be awaited if both queues are in this node's journal, which writes the
+  // removal and the dead letter in one batch.
   const auto awaited = [&](const auto& target) {
     return outlives_its_node(target->def()) &&
            !(queues_.is_home(queue.def()) && queues_.is_home(target->def()));
@@ -83,7 +84,8 @@ void DeadLetters::send_kept(QueueEndpoint& queue, const Delivery& message, Death
   Departure way = owner_.depart(queue, message, reason, false);
   const bool reached_some = leave_out_reached({queue.def().uid, message.position}, way);
   Kept kept;
-  kept.failed = way.targets.empty() && !reached_some && !queue.def().delays;  // DLY-4: dropped
+  // An unroutable delayed message is dropped.
+  kept.failed = way.targets.empty() && !reached_some && !queue.def().delays;
   if (kept.failed) tell_kept(queue.def(), "they are routed to no queue");
   attempt(queue, message.position, way, std::move(kept));
 }
@@ -130,7 +132,7 @@ void DeadLetters::forget_reached(const Key& key) {
 void DeadLetters::settled(const Key& key, std::uint64_t attempt, metadata::QueueUid target,
                           bool accepted) {
   const auto found = kept_.find(key);
-  // The queue was deleted, or led by another member since.
+  // The queue has since been deleted or led by another member.
   if (found == kept_.end() || found->second.attempt != attempt) return;
   Kept& kept = found->second;
   const bool dropped = !accepted && kept.once && !is_down(target);
@@ -159,8 +161,9 @@ void DeadLetters::answer() {
   }
 }
 
-/// The next leader sends them again. Much later their queues would not know them as repeats. With
-/// the default strategy, the dead letters of a deleted queue stay on their way.
+/// Forgets the queue's dead letters in flight. The next leader sends them again, and a much later
+/// copy from this node would no longer be recognised as a duplicate. With the default strategy, the
+/// dead letters of a deleted queue are still delivered.
 void DeadLetters::forget(metadata::QueueUid queue, Why why) {
   const auto first = kept_.lower_bound({queue, 0}), end = kept_.lower_bound({queue + 1, 0});
   for (auto at = first; at != end; ++at) {
@@ -172,7 +175,7 @@ void DeadLetters::forget(metadata::QueueUid queue, Why why) {
   told_.erase(queue);
 }
 
-/// Once a minute per queue.
+/// Limits logging to once a minute for each queue.
 bool DeadLetters::may_tell(metadata::QueueUid queue) {
   Millis& told = told_[queue];
   if (told != 0 && clock_.steady_ms() - told < kTellAgain) return false;

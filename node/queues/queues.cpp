@@ -7,12 +7,12 @@ namespace warren::broker {
 
 namespace {
 
-/// One share of what may be on its way to the disc is what one other member may hold, or all queues
-/// without a leader, unless the options say how much.
+/// The in-flight byte limit is divided into this many shares. Unless the options set the share,
+/// each other member may hold one, and so may all leaderless queues together.
 constexpr std::uint64_t kShares = 8;
 
-/// Exclusive queues end with their connection, hence with the node: what they logged, nobody would
-/// ever read, and after a crash nobody would own.
+/// Exclusive queues are not logged. They end with their connection, and so with the node, and after
+/// a crash they would have no owner.
 bool is_logged(const metadata::QueueDef& def) { return def.durable && !def.exclusive; }
 
 }  // namespace
@@ -37,7 +37,7 @@ std::shared_ptr<QueueEndpoint> Queues::endpoint(metadata::QueueUid uid) const {
   return found == remotes_.end() ? nullptr : found->second;
 }
 
-// ---- what the catalogue says --------------------------------------------------------------------
+// ---- catalogue changes --------------------------------------------------------------------------
 
 void Queues::put(const metadata::KeptDef& kept) {
   const metadata::QueueDef& def = *kept;
@@ -69,7 +69,7 @@ void Queues::make_local(const metadata::KeptDef& def) {
   served_.emplace(def->uid, queue);
   figures_changed(def->uid);
   if (log != nullptr) links_.stores.attach_queue(def->uid, queue);
-  want_pump(*queue);  // what its constructor asked for could not be noted yet
+  want_pump(*queue);  // the constructor's request came before the queue was registered
   links_.pipes.queue_appeared(def->uid);
 }
 
@@ -94,7 +94,7 @@ void Queues::drop(const metadata::QueueDef& def) {
   if (is_logged(def)) links_.stores.close_log(def.uid, true);
 }
 
-/// What a queue counted stays in the node's sums when it goes.
+/// Keeps the counters of a departing queue in the node's totals.
 void Queues::remember(const ServedQueue& former) {
   const auto& def = former.def();
   figures_changed(def.uid);
@@ -157,7 +157,7 @@ void Queues::relieve_memory() {
   for (const auto& [uid, queue] : served_) queue->trim();
 }
 
-/// Some with each tick, and none twice.
+/// Shrinks some idle queues on each tick, in rotation.
 void Queues::shrink_idle() {
   constexpr int kAtOnce = 1'000;
   auto at = served_.upper_bound(came_to_.shrunk);
@@ -165,11 +165,10 @@ void Queues::shrink_idle() {
   came_to_.shrunk = at == served_.end() ? 0 : std::prev(at)->first;
 }
 
-// ---- what is under way --------------------------------------------------------------------------
+// ---- bytes in flight ----------------------------------------------------------------------------
 
-/// What waits for a leader holds up its own publishers. It counts here when it would be too much
-/// for the node's memory nevertheless, as many clients may have sent something before they were
-/// held.
+/// Publishes that wait for a leader block only their own publishers. They count here only beyond
+/// the node's limit, which many clients together can exceed before they are blocked.
 std::uint64_t Queues::waiting_bytes() const {
   const bool others = !remotes_.empty() || !groups_.empty();
   const std::uint64_t leaderless =
@@ -178,7 +177,7 @@ std::uint64_t Queues::waiting_bytes() const {
          (others ? links_.pipes.unanswered_bytes() : 0);
 }
 
-/// Never so much that one member that does not answer would stop the publishers of all others.
+/// The share is capped, so that one unresponsive member cannot block the publishers to all others.
 std::uint64_t Queues::share_bytes() const {
   const QueueOptions& options = links_.options;
   if (options.share_bytes == 0) return options.flow_bytes / kShares;
@@ -188,13 +187,13 @@ std::uint64_t Queues::share_bytes() const {
 bool Queues::holds_publishers(metadata::QueueUid uid, std::uint64_t limit) const {
   if (leaderless_bytes_ > limit && leaderless_.contains(uid)) return true;
   const auto found = groups_.find(uid);
-  // Half of it: the rest is for other queues with the same leader.
+  // One queue may use half of the limit. The rest is for other queues with the same leader.
   return found != groups_.end() && std::max(found->second->unanswered_bytes(),
                                             links_.stores.bytes_for_all_copies(uid)) > limit / 2;
 }
 
-/// A backlog that expires at once is read faster than a disc or cable takes it, or a leader is
-/// found.
+/// Applies back-pressure to dead letters. A backlog that expires at once is read faster than a disc
+/// or the network can take it, or than a leader is elected.
 bool Queues::takes_dead_letters(QueueEndpoint& queue) {
   if (holds_back(queue)) return false;
   if (waiting_bytes() <= links_.options.flow_bytes && leaderless_bytes_ <= share_bytes())

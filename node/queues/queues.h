@@ -1,6 +1,6 @@
 #pragma once
-// All queues as this node sees them: those that it serves, those of other members, and who leads
-// those with several copies. Pure. Owner: the broker's thread.
+// All queues as this node sees them: the queues that it serves, the queues of other members, and
+// the leaders of replicated queues. Pure. Owner: the broker's thread.
 
 #include <array>
 #include <cstdint>
@@ -25,9 +25,9 @@
 
 namespace warren::broker {
 
-/// Invariants: 1. served() holds the catalogue's queues that live on this node alone, and those
-/// that it leads; 2. a queue is in one of three tables: with several copies, of another member, or
-/// only served here.
+/// Invariants: 1. served() holds the catalogue's queues that exist only on this node, and those
+/// that this node leads; 2. each queue is in one of three tables: replicated, remote, or only
+/// served here.
 class Queues final : public QueueHost,
                      public pipe::LocalQueues,
                      private GroupQueueHost,
@@ -39,9 +39,9 @@ class Queues final : public QueueHost,
     Logger& log;
     QueueStores& stores;
     pipe::Pipes& pipes;
-    const QueueOptions& options;  ///< read again and again
+    const QueueOptions& options;  ///< reread on each use
     std::uint64_t self;           ///< this member; 0 = alone, every queue is here
-    std::size_t memory;           ///< bodies of all queues kept in memory
+    std::size_t memory;           ///< the memory budget for all queues' bodies
   };
   explicit Queues(const Links& links);
 
@@ -49,30 +49,31 @@ class Queues final : public QueueHost,
   using Served = std::map<metadata::QueueUid, std::shared_ptr<ServedQueue>>;
   const Served& served() const { return served_; }
   std::shared_ptr<ServedQueue> served(metadata::QueueUid uid) const;
-  /// The same, but no streams.
+  /// Like served(), but returns null for a stream.
   std::shared_ptr<Queue> queue(metadata::QueueUid uid) const;
-  /// The way to a queue, wherever it lives; null when there is none of that uid.
+  /// The endpoint of a queue on any node; null if no queue has this uid.
   std::shared_ptr<QueueEndpoint> endpoint(metadata::QueueUid uid) const;
   /// True when the only copy of this queue is kept by this node.
   bool is_home(const metadata::QueueDef& def) const {
     return !def.moves() && (def.home == 0 || def.home == links_.self);
   }
-  /// Who serves a queue with several copies, as far as this node knows; 0 = nobody.
+  /// The member that leads a replicated queue, as far as this node knows; 0 = none.
   std::uint64_t leader_of(metadata::QueueUid uid) const;
-  /// Those that nobody serves.
+  /// The replicated queues without a known leader.
   const std::set<metadata::QueueUid>& leaderless() const { return leaderless_; }
-  /// Those that have been so for less than `ms`; none when there are thousands without a leader.
+  /// The queues that have been leaderless for less than `ms`. Empty if thousands of queues are
+  /// leaderless.
   std::vector<metadata::QueueUid> awaiting_leader(Millis ms) const;
 
-  // ---- what the catalogue says
-  /// The queue is there, perhaps with other copies than before.
+  // ---- catalogue changes
+  /// Adds the queue, or updates it when its replicas have changed.
   void put(const metadata::KeptDef& kept);
   void drop(const metadata::QueueDef& def);
 
-  // ---- this member's copies
-  /// This member leads the queue's group since `term`.
+  // ---- this member's replicas
+  /// This member has become the leader of the queue's group in `term`.
   void won(metadata::QueueUid uid, std::uint64_t term);
-  /// It does so no longer.
+  /// This member has lost the leadership.
   void deposed(metadata::QueueUid uid);
 
   // ---- turns and time, in this order within a turn
@@ -83,34 +84,36 @@ class Queues final : public QueueHost,
   /// Timers; next_timer() = when to call again, 0 = no timer.
   void on_time(Millis now);
   Millis next_timer() const { return timers_.next(); }
-  void tick_leaderships();  ///< often
-  void tick();              ///< now and then
-  /// Lets every queue page out, while they hold too much together. Now and then: queues do so
-  /// themselves when something happens to them.
+  void tick_leaderships();  ///< call often
+  void tick();              ///< call periodically
+  /// Makes every queue page out while their total exceeds the budget. Call it periodically; active
+  /// queues also do this themselves.
   void relieve_memory();
 
-  // ---- what is under way
-  /// On its way to the disc and to other members, and not answered.
+  // ---- bytes in flight
+  /// The unanswered bytes on their way to the disc and to other members.
   std::uint64_t waiting_bytes() const;
-  /// What one other member, or all queues without a leader, may hold before their publishers wait.
+  /// The bytes that may be in flight to one other member, or to all leaderless queues, before their
+  /// publishers are blocked.
   std::uint64_t share_bytes() const;
-  /// Too much waits for this queue: it has no leader, or copies that are to have it are away.
+  /// Whether too many bytes are waiting for this queue, because it has no leader or required
+  /// replicas are absent.
   bool holds_publishers(metadata::QueueUid uid, std::uint64_t limit) const;
-  /// Since the last call some of them went.
+  /// Whether some waiting publishes have found a leader since the previous call.
   bool take_leader_found() { return std::exchange(leader_found_, false); }
-  /// Queues that keep what is to leave them go on, if there is room again.
+  /// Resumes the queues that were holding back dead letters, if there is room again.
   void release_departures();
   DeadLetters& dead_letters() { return dead_letters_; }
 
   // ---- figures
-  /// For one who keeps the figures of all queues: while `watched`, take_changed() gives those that
-  /// have come, have gone, or have changed since ServedQueue::looked_at(), perhaps several times.
+  /// For the sampler. While `watched` is set, take_changed() returns the queues that were added,
+  /// removed, or changed since ServedQueue::looked_at(). A queue may be listed more than once.
   void watch(bool watched);
   std::vector<metadata::QueueUid> take_changed() { return std::exchange(changed_, {}); }
-  /// Of queues that were here and are deleted or led elsewhere, by type.
+  /// The counters of queues that were deleted or moved to another leader, by queue type.
   using Former = std::array<QueueCounters, 3>;
   const Former& former() const { return former_; }
-  /// Leads that this node took over.
+  /// The number of leaderships that this node has taken over.
   std::uint64_t leads_taken() const { return leads_taken_; }
 
  private:
@@ -196,7 +199,8 @@ class Queues final : public QueueHost,
   void tell_lead_news();
   void shrink_idle();
 
-  /// Changes since the last line about them: a node may take over thousands at once.
+  /// The leadership changes since the last log line. They are summarised, because a node may take
+  /// over thousands at once.
   struct LeadNews {
     std::size_t served{0}, lost{0};
     std::uint64_t messages{0}, held{0};
@@ -205,21 +209,22 @@ class Queues final : public QueueHost,
 
   const Links links_;
   DeadLetters dead_letters_{*this, links_.owner, links_.clock, links_.log};
-  MemoryBudget budget_;  // before the queues, which give back what they have when they go
+  MemoryBudget budget_;  // declared before the queues, whose destructors use it
   Served served_;
   std::map<metadata::QueueUid, std::shared_ptr<pipe::RemoteQueue>> remotes_;
   std::map<metadata::QueueUid, std::shared_ptr<GroupQueue>> groups_;
-  std::set<metadata::QueueUid> leaderless_, ticking_;  // of groups_; the latter wait for something
-  std::set<metadata::QueueUid> soon_;                  // of ticking_: not later than the next turn
+  // Subsets of groups_; ticking_ are waiting for something.
+  std::set<metadata::QueueUid> leaderless_, ticking_;
+  std::set<metadata::QueueUid> soon_;  // subset of ticking_ that is due in the next turn
   struct Round {
     metadata::QueueUid ticked{0}, shrunk{0};  // of ticking_, of served_
   };
-  Round came_to_;  // with the last tick
-  /// Members whose sessions ended, and up to which group it is known.
+  Round came_to_;  // where the last tick stopped
+  /// Members whose sessions have ended, each with the last group that has been notified.
   std::vector<std::pair<pipe::MemberId, metadata::QueueUid>> lost_sessions_;
   /// Leader and term of queues that this node does not know yet.
   std::map<metadata::QueueUid, std::pair<pipe::MemberId, std::uint64_t>> early_leaders_;
-  std::uint64_t leaderless_bytes_{0};  // published, and no leader to send it to
+  std::uint64_t leaderless_bytes_{0};  // published bytes that wait for a leader
   bool leader_found_{false};
   Leaderships leaderships_{*this, links_.self, links_.options};
   LeadNews lead_news_;
@@ -229,7 +234,7 @@ class Queues final : public QueueHost,
   std::uint64_t leads_taken_{0};
   Timers timers_;
   std::vector<std::shared_ptr<ServedQueue>> pump_, pumping_, pump_next_turn_;
-  std::vector<std::shared_ptr<ServedQueue>> deleted_;  // which still hold messages
+  std::vector<std::shared_ptr<ServedQueue>> deleted_;  // deleted queues that still hold messages
 };
 
 }  // namespace warren::broker

@@ -1,4 +1,4 @@
-// Queues with several copies: who leads them, here and elsewhere.
+// Tracks the leaders of replicated queues, on this node and on others.
 
 #include <algorithm>
 #include <utility>
@@ -20,7 +20,7 @@ void Queues::add_group(const metadata::KeptDef& def) {
   GroupQueueHost& host = *this;
   groups_.emplace(def->uid, std::make_shared<GroupQueue>(def, host));
   keep_or_drop_copy(def);
-  // Its leader may have spoken before this node knew of the queue.
+  // The leader may have announced itself before this node knew of the queue.
   if (const auto early = early_leaders_.extract(def->uid); !early.empty())
     on_leads(early.mapped().first, def->uid, early.mapped().second);
 }
@@ -35,7 +35,7 @@ std::vector<metadata::QueueUid> Queues::awaiting_leader(Millis ms) const {
   return out;
 }
 
-/// A copy that is not wanted any more goes when its group has let go of it.
+/// An unwanted replica is dropped only after its group has removed it.
 void Queues::keep_or_drop_copy(const metadata::QueueDef& def) {
   def.still_has_copy(links_.self) ? links_.stores.keep_copy(def) : links_.stores.drop_copy(def.uid);
 }
@@ -61,7 +61,7 @@ void Queues::won(metadata::QueueUid uid, std::uint64_t term) {
 }
 
 void Queues::deposed(metadata::QueueUid uid) {
-  // The queue's log goes behind this call, and with it what held publishers up.
+  // The queue's log is destroyed after this call, which may unblock publishers.
   links_.owner.want_turn();
   leaderships_.lost(uid);
   links_.owner.left(uid);
@@ -146,7 +146,7 @@ void Queues::on_session_lost(pipe::MemberId member) {
   lost_sessions_.emplace_back(member, 0);
 }
 
-/// There may be many queues: some are told at a time.
+/// The queues are notified in batches, because there may be many.
 void Queues::tick_leaderships() {
   constexpr int kAtOnce = 2'000;
   leaderships_.tick();
@@ -154,7 +154,8 @@ void Queues::tick_leaderships() {
   auto& [member, told] = lost_sessions_.front();
   const auto sessions = links_.pipes.heard();
   auto at = groups_.upper_bound(told);
-  if (std::ranges::find(sessions, member) != sessions.end()) at = groups_.end();  // it is back
+  // The member is back.
+  if (std::ranges::find(sessions, member) != sessions.end()) at = groups_.end();
   for (int n = 0; n < kAtOnce && at != groups_.end(); ++n, ++at) {
     told = at->first;
     at->second->on_session_lost(member);
@@ -167,12 +168,12 @@ void Queues::on_who_leads(pipe::MemberId member, metadata::QueueUid uid) {
     links_.pipes.tell_leads_to(member, uid, term);
 }
 
-// ---- somebody leads -----------------------------------------------------------------------------
+// ---- leader announcements -----------------------------------------------------------------------
 
 void Queues::on_leads(pipe::MemberId member, metadata::QueueUid uid, std::uint64_t term) {
-  constexpr std::size_t kEarlyMost = 100'000;  // their queues are on the way, or gone
-  // The group may not have told this member yet; what its queue has not answered is to be asked
-  // again there.
+  constexpr std::size_t kEarlyMost = 100'000;  // announcements for queues not yet known, or deleted
+  // The group may not have deposed this member yet. Requests that its queue has not answered must
+  // be repeated at the new leader.
   const std::uint64_t ours = leaderships_.term(uid);
   if (member != links_.self && ours != 0 && ours < term) deposed(uid);
   const auto found = groups_.find(uid);
@@ -180,7 +181,7 @@ void Queues::on_leads(pipe::MemberId member, metadata::QueueUid uid, std::uint64
   if (found == groups_.end()) {
     if (early_leaders_.size() >= kEarlyMost) early_leaders_.clear();
     early_leaders_[uid] = {member, term};
-    // Nothing to tell, and it waits for us.
+    // This node has nothing to report, but the leader waits for its attachment.
     attachment.emplace().incarnation = links_.pipes.incarnation();
   } else {
     LeaderWay way;

@@ -1,5 +1,5 @@
 #pragma once
-// What the queues of a node need of the broker around them.
+// The interface through which a node's queues reach the broker.
 
 #include <cstdint>
 #include <memory>
@@ -24,11 +24,10 @@ struct Departure {
 class QueuesOwner {
  public:
   virtual ~QueuesOwner() = default;
-  /// Calls Queues::begin_pumps() and what follows it soon.
+  /// Schedules a turn, which starts with Queues::begin_pumps().
   virtual void want_turn() = 0;
   virtual QueueSettings settings_for(const metadata::QueueDef& def) const = 0;
-  /// Where a dead letter goes, or a delayed message that is due. `tell`: log what stands in its
-  /// way.
+  /// Routes a dead letter or a due delayed message. With `tell`, any obstacle is logged.
   virtual Departure depart(QueueEndpoint& queue, const Delivery& message, DeathReason reason,
                            bool tell) = 0;
   /// As QueueHost::due_ms and key_of.
@@ -36,14 +35,14 @@ class QueuesOwner {
   virtual MessageKey key_of(const QueueEndpoint& queue, const MessageView& message) const = 0;
   /// Nobody needs the queue any more: it may be deleted.
   virtual void unused(metadata::QueueUid uid) = 0;
-  /// Another member leads it from now on, and judges that.
+  /// Another member leads the queue from now on, and decides whether it is unused.
   virtual void left(metadata::QueueUid uid) = 0;
-  /// Nothing was heard of that member for too long, though its streams may stand.
+  /// Whether the member has been silent for too long, even if its streams are still open.
   virtual bool suspects(std::uint64_t member) const = 0;
-  /// The queue is served by `to` since `term`, `pause` after this node lost `from`.
+  /// Member `to` serves the queue from `term` on, `pause` after this node lost contact with `from`.
   virtual void leader_changed(const metadata::QueueDef& def, std::uint64_t from, std::uint64_t to,
                               std::uint64_t term, Millis pause) = 0;
-  /// Some queue has become reachable, or is not any more.
+  /// Some queue has become reachable or unreachable.
   virtual void reachable_changed() = 0;
 };
 

@@ -1,4 +1,5 @@
-// A node's publishes to a queue with several copies: until they are answered, whoever leads.
+// Publishes from this node to a replicated queue. They are kept until they are answered, across
+// leader changes.
 
 #include <algorithm>
 #include <utility>
@@ -14,7 +15,7 @@ std::int64_t GroupQueue::bytes_of(const Sending& sending) const {
   return static_cast<std::int64_t>(sending.batch ? sending.batch->block->size() : 0);
 }
 
-/// The first with this number or a higher one.
+/// Returns the first pending publish whose sequence number is at least `sequence`.
 GroupQueue::Sending* GroupQueue::sending_from(std::uint64_t sequence) {
   const auto found = std::lower_bound(
       outbox_.all.begin(), outbox_.all.end(), sequence,
@@ -29,8 +30,8 @@ void GroupQueue::publish(PublishBatch& batch, std::span<const RecordRef> records
     return;
   }
   std::vector<RecordRef> taken(records.begin(), records.end());
-  // Dead letters: a channel refuses it earlier. What an exchange held back was taken without its
-  // source.
+  // Only dead letters can be too large here, because a channel refuses large messages earlier. A
+  // delayed message was accepted before its MessageSource was added, hence the allowance.
   constexpr std::size_t kMost = kCopiedRecordMax + sizeof(MessageSource);
   if (batch.block->size() > kMost && def_->type != metadata::QueueType::classic) [[unlikely]] {
     std::erase_if(taken, [&](const RecordRef& record) {
@@ -68,7 +69,7 @@ void GroupQueue::on_settled(PublishBatch& sent) {
   Sending* const sending = sending_from(sent.origin.sequence);
   if (sending == nullptr || sending->sent.get() != &sent) return;
   if (sent.lost) return lose_leader();
-  const PublishBatchRef kept = std::move(sending->sent);  // `sent` itself
+  const PublishBatchRef kept = std::move(sending->sent);  // keeps `sent` alive
   answer(*sending, kept->rejected);
 }
 
@@ -82,7 +83,8 @@ void GroupQueue::answer(Sending& sending, std::span<const std::uint32_t> rejecte
   batch->answered();
 }
 
-/// Nobody knows what became of them: refused, so that their publishers decide.
+/// The outcome of the pending publishes is unknown, so they are rejected and their publishers
+/// decide what to do.
 void GroupQueue::fail_publishes() {
   const auto all = std::exchange(outbox_, {}).all;
   for (const Sending& sending : all) {

@@ -20,10 +20,10 @@ namespace {
 struct JournalLog {
   raft::Index checkpoint{0};
   raft::Index last{0};     ///< 0 = there is no log
-  std::size_t largest{0};  ///< bytes of an entry behind the checkpoint
+  std::size_t largest{0};  ///< size of the largest entry after the checkpoint
 };
 
-/// Reads what the queue's own node would read. Behind the checkpoint the log has no gaps.
+/// Reads the log as the queue's own node would. The log has no gaps after the checkpoint.
 /// Errors: corruption.
 Result<JournalLog> read_log(const storage::Store& store, storage::GroupUid uid,
                             broker::Ledger& into) {
@@ -60,11 +60,11 @@ Result<JournalLog> read_log(const storage::Store& store, storage::GroupUid uid,
   return log;
 }
 
-/// Transient messages in the same records as persistent ones end with their node; a group keeps
-/// what its log says, so the log has to say it.
+/// Transient messages that share a record with persistent ones must not survive a restart. A group
+/// keeps everything in its log, so their removal is appended to the log.
 raft::Index remove_transients(broker::Ledger& ledger, storage::GroupUid uid, raft::Index last,
                               storage::WriteBatch& batch) {
-  constexpr std::size_t kRanges = 4096;  // in one record
+  constexpr std::size_t kRanges = 4096;  // per record
   broker::IntervalSet gone = ledger.recorded().live;
   std::uint64_t bytes = ledger.recorded().tally.bytes;
   ledger.recovered().each([&](const broker::Range& kept) { gone.erase(kept.first, kept.end); });
@@ -87,7 +87,7 @@ raft::Index remove_transients(broker::Ledger& ledger, storage::GroupUid uid, raf
 
 Result<bool> fits_a_group(const storage::Store& store, storage::GroupUid uid) {
   constexpr std::uint32_t kMost =
-      raft::kMaxBodyBytes - (1U << 20);  // the rest is for the entry's head
+      raft::kMaxBodyBytes - (1U << 20);  // leaves room for the entry's header
   const broker::QueueOptions options;
   broker::MemoryBudget budget;
   broker::Ledger ledger(nullptr, nullptr, uid, options, budget, true);

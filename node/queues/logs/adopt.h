@@ -1,20 +1,20 @@
 #pragma once
-// Logs of queues that are older than their groups: the first release kept a durable queue in the
-// journal of one node. Such a log becomes the beginning of the group's log where it lies.
+// Converts the logs of queues that predate Raft groups. The first release kept a durable queue in
+// the journal of one node; such a log becomes the start of the group's log, in place.
 
 #include "cluster/replica/state_machine.h"
 #include "storage/api/store.h"
 
 namespace warren::queue_logs {
 
-/// False while the log needs an entry that is too large to go to another node: the first release
-/// wrote a publish of any size as one. Errors: corruption, io.
+/// Returns false while the log still needs an entry that is too large to send to another node. The
+/// first release wrote a publish of any size as one entry. Errors: corruption, io.
 Result<bool> fits_a_group(const storage::Store& store, storage::GroupUid uid);
 
-/// Writes the record of a group of `self` alone over the log of this uid; true when there is one
-/// now that was not there. The log is read once, its entries stay as they are, and behind them it
-/// says that the transient messages among them are gone, unless the queue `keeps_transients`.
-/// Start-up; may be repeated after a crash at any point. Errors: corruption, io.
+/// Creates the record of a group with the single member `self` for the log of `uid`, and returns
+/// true if the record is new. The log is read once and its entries are not changed. Unless
+/// `keeps_transients` is set, the removal of the transient messages is appended. Called at startup,
+/// and safe to repeat after a crash at any point. Errors: corruption, io.
 Result<bool> adopt_log(storage::Store& store, storage::GroupUid uid, raft::NodeId self,
                        bool keeps_transients);
 

@@ -41,7 +41,7 @@ void AllCopies::add(broker::LogIndex index, PublishBatch& batch, bool wished) {
 }
 
 void AllCopies::reached(broker::LogIndex index, bool all) {
-  std::vector<PublishBatchRef> done;  // who hears of it may publish again
+  std::vector<PublishBatchRef> done;  // a confirmed publisher may publish again at once
   const auto end = waiting_.upper_bound(index);
   for (auto at = waiting_.begin(); at != end; at = waiting_.erase(at))
     done.push_back(std::move(at->second.batch));

@@ -1,6 +1,6 @@
 #pragma once
-// Publishes that are confirmed only when every copy of their queue has the messages on disc: a
-// policy wants that (confirm-after), or the messages do. Pure. Owner: the broker's thread.
+// Holds back confirms until every replica of the queue has the messages on disc, when the
+// confirm-after policy or the messages themselves request that. Pure. Owner: the broker's thread.
 
 #include <map>
 #include <span>
@@ -9,24 +9,27 @@
 
 namespace warren::queue_logs {
 
-/// Of one queue, while this node leads it. Invariant: a batch in here waits for one answer more
-/// than without it.
+/// One instance serves one queue while this node leads it. Invariant: each batch held here expects
+/// one additional answer.
 class AllCopies {
  public:
-  /// Does one of the records want it?
+  /// Whether one of the records requests a confirm from all replicas.
   static bool wished(const broker::PublishBatch& batch, std::span<const broker::RecordRef> records);
-  /// All are dead letters: no publisher waits for their confirm.
+  /// Whether all records are dead letters, for whose confirm no publisher waits.
   static bool are_dead(const broker::PublishBatch& batch,
                        std::span<const broker::RecordRef> records);
 
-  /// The batch's records end at `index`. Not `wished`: only the policy wants it.
+  /// Holds a batch whose records end at `index`. `wished` is false if only the policy requests the
+  /// wait.
   void add(broker::LogIndex index, broker::PublishBatch& batch, bool wished);
   bool empty() const { return waiting_.empty(); }
-  /// Of the batches that wait.
+  /// The size of the waiting batches.
   std::uint64_t bytes() const { return bytes_; }
-  /// Every copy has the log up to `index`. `all`: a policy still wants it of all messages.
+  /// Reports that every replica has the log up to `index`. `all` says that a policy still requests
+  /// the wait for all messages.
   void reached(broker::LogIndex index, bool all);
-  /// This node leads the queue no longer: the next leader gets the messages again.
+  /// Called when this node stops leading the queue. The messages are then resent to the next
+  /// leader.
   void end();
 
  private:
@@ -36,7 +39,7 @@ class AllCopies {
   };
   std::multimap<broker::LogIndex, Waiting> waiting_;
   std::uint64_t bytes_{0};
-  bool for_policy_{false};  ///< some are not wished
+  bool for_policy_{false};  ///< some batches wait only because of the policy
 };
 
 }  // namespace warren::queue_logs

@@ -1,8 +1,8 @@
 #pragma once
-// The number of discs that a confirm stands on, for the queues that this node leads. A Raft group
-// with one voter commits on one disc; its confirms wait here for a second copy that is in sync. A
-// queue with fewer discs than min-confirm-discs refuses publishes.
-// Pure. Owner: the broker's thread, outside the replica's turn.
+// Controls how many discs must hold a message before it is confirmed, for the queues that this node
+// leads. A Raft group with one voter commits on one disc, so its confirms wait here for a second
+// replica that is in sync. A queue with fewer discs than min-confirm-discs refuses publishes. Pure.
+// Owner: the broker's thread, outside the replica's turn.
 
 #include <cstddef>
 #include <cstdint>
@@ -25,13 +25,13 @@ namespace warren::queue_logs {
 
 /// The state of one queue, for operators.
 struct QueueDiscs {
-  std::size_t discs{1};     ///< that a confirm waits for now
+  std::size_t discs{1};     ///< the discs that a confirm currently waits for
   std::size_t least{1};     ///< with fewer, publishes are refused
-  bool on_one_disc{false};  ///< although the queue has several copies
+  bool on_one_disc{false};  ///< confirms on one disc despite having several replicas
 };
 
-/// Invariant: a batch in here waits for one answer more than without it.
-/// Bounds: the publishers' nodes bound the bytes of publishes without an answer.
+/// Invariant: each batch held here expects one additional answer. Bounds: the publishers' nodes
+/// limit the bytes of unanswered publishes.
 class ConfirmDiscs {
  public:
   struct Links {
@@ -45,9 +45,10 @@ class ConfirmDiscs {
   ConfirmDiscs(Links links, const ConfirmOptions& options)
       : links_(std::move(links)), options_(options) {}
 
-  /// This node serves the queue from now on.
+  /// Called when this node starts serving the queue.
   void lead(metadata::QueueUid uid);
-  /// It does so no longer: the next leader gets the waiting publishes again.
+  /// Called when this node stops serving the queue. The waiting publishes are then resent to the
+  /// next leader.
   void end(metadata::QueueUid uid);
   /// The queue's copies or their votes have changed.
   void look_at(metadata::QueueUid uid);
@@ -61,10 +62,11 @@ class ConfirmDiscs {
   /// Confirms the publishes that are on enough discs, and refuses those that cannot be. Call after
   /// each turn of the replica.
   void answer();
-  /// Some publishes wait: answer() is wanted also when nothing arrives.
+  /// Whether publishes are waiting, in which case answer() must be called even when nothing
+  /// arrives.
   bool waits() const { return !awaited_.empty(); }
 
-  /// Looks at some of the queues that may be on one disc. Call every 50 ms or so.
+  /// Checks some of the queues that may be confirming on one disc. Call about every 50 ms.
   void tick();
   /// The queues led here that have several copies and confirm on one disc, as tick() found them.
   std::size_t queues_on_one_disc() const { return on_one_disc_; }
@@ -77,19 +79,20 @@ class ConfirmDiscs {
     Millis since;
     std::size_t least;
     broker::PublishBatchRef batch;
-    std::vector<std::uint32_t> records;  ///< their numbers, if they may have to be refused
+    std::vector<std::uint32_t> records;  ///< record numbers, if the publish may have to be refused
   };
   struct Led {
     CopiesInSync copies;
     std::vector<Waiting> waiting;  ///< in the order of the log
     Millis since{0};
-    std::uint64_t policy_epoch{0};  ///< `least` and `all_copies` are right for it
+    std::uint64_t policy_epoch{0};  ///< the epoch for which `least` and `all_copies` were computed
     std::uint8_t least{1};
     bool all_copies{false};
     bool on_one_disc{false};  ///< as counted in on_one_disc_
   };
 
-  /// Null unless this node serves the queue. Its policies are up to date.
+  /// Returns the queue's state with its policies refreshed, or null unless this node serves the
+  /// queue.
   Led* find(metadata::QueueUid uid);
   const raft::Core* leading_core(metadata::QueueUid uid) const;
   bool expects_copies(metadata::QueueUid uid, const Led& led, std::size_t least) const;
@@ -100,8 +103,8 @@ class ConfirmDiscs {
   Links links_;
   const ConfirmOptions options_;
   std::map<metadata::QueueUid, Led> led_;
-  std::set<metadata::QueueUid> awaited_;  ///< their publishers wait
-  std::set<metadata::QueueUid> watched_;  ///< they may have one vote and several copies
+  std::set<metadata::QueueUid> awaited_;  ///< queues with waiting publishers
+  std::set<metadata::QueueUid> watched_;  ///< queues that may have one voter and several replicas
   metadata::QueueUid watched_to_{0};
   std::size_t on_one_disc_{0};
 };

@@ -10,7 +10,8 @@ namespace warren::queue_logs {
 struct ConfirmOptions {
   /// A confirm waits for all copies, unless a policy says otherwise (confirm-after).
   bool all_copies{false};
-  /// The same for min-confirm-discs. It never asks for more copies than a queue is to have.
+  /// The default for the policy key min-confirm-discs. It is capped at the number of replicas that
+  /// a queue should have.
   std::size_t least_discs{1};
   /// A copy that runs and keeps a confirm waiting for this long is no longer waited for.
   Millis patience_ms{5'000};

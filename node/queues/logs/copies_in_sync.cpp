@@ -51,7 +51,8 @@ CopiesInSync::Copy& CopiesInSync::copy_on(raft::NodeId node) {
 
 CopiesInSync::Standing CopiesInSync::standing_of(const Copy& copy, const raft::Core& leader,
                                                  bool connected) {
-  // The first copy of a queue that has just been declared comes as a snapshot of next to nothing.
+  // A new replica of a newly declared queue receives a nearly empty snapshot, which does not count
+  // as lagging.
   constexpr raft::Index kShortLog = 64;
   const raft::Progress* progress = leader.progress(copy.node);
   if (!connected || progress == nullptr) return Standing::behind;

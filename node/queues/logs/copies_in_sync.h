@@ -1,6 +1,7 @@
 #pragma once
-// The copies of one queue that its leader waits for beyond the Raft majority: those that run and
-// are up to date. Pure. Owner: the broker's thread, while this node leads the queue.
+// Tracks the in-sync replicas of one queue: those that are running and up to date, which the leader
+// waits for in addition to the Raft majority. Pure. Owner: the broker's thread, while this node
+// leads the queue.
 
 #include <cstddef>
 #include <cstdint>
@@ -14,7 +15,8 @@ namespace warren::queue_logs {
 /// The number of discs that hold an entry of this membership when it is committed.
 std::size_t discs_of_majority(const raft::Config& config);
 
-/// The highest index that so many members have on disc, the leader among them or not.
+/// The highest index that at least `discs` members have on disc. The leader need not be one of
+/// them.
 raft::Index index_on_discs(const raft::Core& leader, std::size_t discs);
 
 /// A copy stays in sync under any load, because publishers wait for it. It falls out when its node
@@ -24,7 +26,8 @@ class CopiesInSync {
  public:
   using NodeTest = std::function<bool(raft::NodeId)>;
 
-  /// Brings the standing of each copy up to date. Returns how many are in sync, with the leader's.
+  /// Updates the state of each replica. Returns the number that are in sync, including the
+  /// leader's.
   std::size_t count(const raft::Core& leader, const NodeTest& connected);
   /// Copies that lack `index` and are `overdue` fall out, until they have that entry.
   void give_up(const raft::Core& leader, raft::Index index, const NodeTest& overdue);

@@ -13,8 +13,9 @@
 
 namespace warren::queue_logs {
 
-/// The digests that a copy can offer: of its present state, and of some earlier entries. Busy
-/// copies are never at the same index, and have one of the earlier ones in common.
+/// Returns the digests that a replica offers for comparison: of its current state and of some
+/// earlier indexes. Busy replicas are never at the same index, but they have one of the earlier
+/// indexes in common.
 std::vector<StateDigest> digests_of(const raft::Core& core, CopyMachine& machine);
 
 enum class CopyVerdict : std::uint8_t {

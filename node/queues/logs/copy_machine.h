@@ -1,7 +1,8 @@
 #pragma once
-// A copy of a queue or a stream. The catalogue declares which of them it is. A node may open a
-// group before its catalogue knows the queue; the stored state then names the kind, by the key of
-// the checkpoint's head row and by the type tag of each record. Owner: the group's ReplicaNode.
+// The state machine of one replica, which is either a queue or a stream, as the catalogue declares.
+// A node may open a group before its catalogue knows the queue. The stored state then shows the
+// kind, by the key of the checkpoint's head row and by the type tag of each record. Owner: the
+// group's ReplicaNode.
 
 #include <array>
 #include <cstdint>
@@ -21,7 +22,7 @@ namespace warren::queue_logs {
 /// ignores that row, and erases it with its next checkpoint.
 class CopyMachine final : public replica::StateMachine {
  public:
-  /// As broker::QueueMachine.
+  /// The arguments are those of broker::QueueMachine.
   CopyMachine(metadata::QueueUid uid, const broker::QueueOptions& options,
               broker::MemoryBudget& budget, broker::CopyOwner& owner)
       : owner_(owner), queue_(uid, options, budget, owner) {}
@@ -36,22 +37,24 @@ class CopyMachine final : public replica::StateMachine {
   void on_leadership(const replica::Leadership& now) override { queue_.on_leadership(now); }
   void on_rest() override { machine().on_rest(); }
 
-  /// Tells the copy its type as the catalogue has it. A stream stays one for good.
+  /// Sets the type from the catalogue. A stream never changes back to a queue.
   void declare(metadata::QueueType type);
-  /// While it is held back, a leader serves no queue from this copy (queue_repair.h).
+  /// While the replica is held back, a leader does not serve the queue from it (see
+  /// queue_repair.h).
   void hold_back(bool held) { held_back_ = held; }
   bool is_held_back() const { return held_back_; }
-  /// Requires: the queue is no stream.
+  /// Requires: the queue is not a stream.
   broker::QueueMachine& queue() { return queue_; }
-  /// Requires: it is one.
+  /// Requires: the queue is a stream.
   std::shared_ptr<const broker::StreamIndex> stream();
 
   std::uint64_t messages() const {
     return stream_ ? stream_->index()->messages() : queue_.messages();
   }
-  /// As broker::QueueMachine; without messages when it is a stream.
+  /// See broker::QueueMachine. The ledger of a stream has no messages.
   std::shared_ptr<broker::Ledger> ledger() const { return queue_.ledger(); }
-  /// Gives up bodies that a former leader had, a bounded number of them. False when there are none.
+  /// Frees a bounded number of the message bodies that were cached while this replica led. Returns
+  /// false if there are none.
   bool cool_down() { return !stream_ && queue_.cool_down(); }
 
   /// The digest of what is applied. Requires: not unfinished().
@@ -76,7 +79,7 @@ class CopyMachine final : public replica::StateMachine {
   broker::QueueMachine queue_;
   std::unique_ptr<broker::StreamMachine> stream_;
   std::unique_ptr<std::array<StateDigest, 2>>
-      marks_;  ///< null before the first: idle copies are many
+      marks_;  ///< allocated on first use, to keep idle replicas small
   bool held_back_{false};
   bool has_queue_head_{false};  ///< among the stored rows
 };

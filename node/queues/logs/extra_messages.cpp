@@ -10,7 +10,7 @@ namespace warren::queue_logs {
 
 namespace {
 
-/// The first position at or behind `from` that is in `own` and not in `others`; 0 = there is none.
+/// The first position at or after `from` that is in `own` and not in `others`; 0 = there is none.
 broker::Position next_extra_position(const broker::IntervalSet& own,
                                      const broker::IntervalSet& others, broker::Position from) {
   for (broker::Range ours = own.next_from(from); ours.end != 0; ours = own.next_from(from)) {

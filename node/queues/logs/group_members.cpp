@@ -25,7 +25,7 @@ bool lacks_membership(const raft::Core& leader, raft::NodeId node) {
 
 namespace {
 
-/// The second of two copies of a classic queue or a stream gives its vote up.
+/// Demotes the second of two replicas of a classic queue or a stream to a learner.
 std::optional<raft::Config> step_to_one_vote(const metadata::QueueDef& def, const raft::Config& now,
                                              raft::NodeId self, const membership::Look& look) {
   if (!has_one_vote(def) || now.joint() || look(self).rests || !def.has_copy(self.value))
@@ -36,7 +36,7 @@ std::optional<raft::Config> step_to_one_vote(const metadata::QueueDef& def, cons
   return raft::make_config({self}, {other});
 }
 
-/// The member answers the leader, and is being sent more than a moment's entries.
+/// Whether the member responds to the leader but is still catching up on a substantial backlog.
 bool is_being_filled(const raft::Core& leader, raft::NodeId node, const membership::Look& look) {
   const raft::Progress* progress = leader.progress(node);
   if (progress == nullptr || progress->confirmed_ms() == 0 || progress->lost() != 0) return false;
@@ -91,7 +91,7 @@ std::optional<raft::Config> take_early_vote(const metadata::QueueDef& def, const
 }  // namespace
 
 void GroupMembers::step() {
-  constexpr std::size_t kLooks = 250, kAtOnce = 2'000;  // below a millisecond
+  constexpr std::size_t kLooks = 250, kAtOnce = 2'000;  // keeps a step under a millisecond
   for (std::size_t n = 0; all_wanted_ && n < kAtOnce; ++n) {
     wanted_to_ = links_.next_copy(wanted_to_);
     if (wanted_to_ == 0) all_wanted_ = false;
@@ -101,7 +101,7 @@ void GroupMembers::step() {
     look_at(at->first);
     at = --at->second.steps == 0 ? aside_.erase(at) : std::next(at);
   }
-  changes_ = 3;  // a copy that comes takes time and room of its node
+  changes_ = 3;  // each new replica costs its node time and disc space
   for (std::size_t n = std::min(kLooks, unsettled_.size()); n > 0; --n) {
     auto at = unsettled_.upper_bound(looked_at_);
     if (at == unsettled_.end()) at = unsettled_.begin();
@@ -110,8 +110,8 @@ void GroupMembers::step() {
   }
 }
 
-/// A copy that is to go keeps its place in the group until the new ones vote: else a node that
-/// fails meanwhile could stop the queue.
+/// A replica that is being removed stays in the group until the new replicas are voters. Otherwise
+/// a node failure in between could stop the queue.
 void GroupMembers::keep_leaving(const metadata::QueueDef& def, const raft::Config& now,
                                 std::map<std::uint64_t, metadata::MemberDef>& members) const {
   if (def.leaving.empty() || has_one_vote(def)) return;
@@ -124,25 +124,26 @@ void GroupMembers::keep_leaving(const metadata::QueueDef& def, const raft::Confi
       members[id] = {.id = id, .ram = !now.is_voter(node)};
 }
 
-/// One step towards what the catalogue wants; true when nothing is left to do, here.
+/// Takes one step towards the membership that the catalogue specifies. Returns true if this node
+/// has nothing left to do.
 bool GroupMembers::is_settled(QueueUid uid) {
   GroupsOwner& owner = links_.owner;
   const auto* def = owner.catalogue().find_queue(uid);
   const raft::Core* core = links_.replica.core(uid);
   if (def == nullptr || core == nullptr || core->role() != raft::Role::leader) return true;
-  // Two changes at once could take away more copies than one too many.
+  // Two concurrent changes could remove more replicas than the one surplus replica.
   if (asked_->contains(uid) || !links_.proposed(uid) || !core->effective()) return false;
   std::map<std::uint64_t, metadata::MemberDef> members;
   for (const std::uint64_t id : def->replicas) {
     members[id].id = id;
     if (const auto* member = owner.catalogue().find_member(id))
-      members[id].ram = member->ram;  // a member that forgets has no vote
+      members[id].ram = member->ram;  // a RAM node gets no vote
   }
   keep_leaving(*def, core->config(), members);
   if (const auto aside = aside_.find(uid); aside != aside_.end())
     members.erase(aside->second.member.value);
   const bool rests = links_.rests && links_.rests(links_.self);
-  // One whose copy is to go needs another voter to leave it to.
+  // A leader whose replica is being removed needs another voter to hand over to.
   const bool alone = def->type != metadata::QueueType::quorum && def->has_copy(links_.self.value) &&
                      def->replicas.size() <= 2 &&
                      core->config().voters == std::vector{links_.self} && !rests;
@@ -155,12 +156,12 @@ bool GroupMembers::is_settled(QueueUid uid) {
   if (!step)
     step = membership::next_step(members, core->config(), links_.self, [&](raft::NodeId node) {
       membership::Reachability there = look(node);
-      there.caught_up = there.caught_up && !alone;  // it gets no vote by itself
+      there.caught_up = there.caught_up && !alone;  // is not promoted automatically
       return there;
     });
   if (!step) step = give_early_vote(members, *def, *core, look);
   if (step) {
-    // The entry of the new membership takes an index of its own: the queue goes on behind it.
+    // The membership entry occupies a log index, so the queue's next record must skip it.
     if (links_.replica.change_config(uid, core->term(), *step)) links_.skip(uid);
     return false;
   }
@@ -174,7 +175,7 @@ bool GroupMembers::is_settled(QueueUid uid) {
   // The next voter has not caught up yet.
   if (rests && membership::has_to_give(config, core->config_pending(), links_.self, look))
     return false;
-  // A copy that does not vote yet is one that the next failure cannot do without.
+  // While a replica is not a voter yet, the group may not survive the next failure.
   const std::size_t votes = has_one_vote(*def) ? 1 : def->replicas.size();
   const bool complete = def->leaving.empty() && !config.joint() && config.voters.size() == votes &&
                         config.voters.size() + config.learners.size() == def->replicas.size();
@@ -182,11 +183,13 @@ bool GroupMembers::is_settled(QueueUid uid) {
   return has_its_copies(*def);
 }
 
-/// Else asks for one more, one less, or another in the place of one that is lost.
+/// Returns whether the queue has the replicas that it should have. If not, requests that one be
+/// added, removed or replaced.
 bool GroupMembers::has_its_copies(const metadata::QueueDef& def) {
   const auto change = next_change(def, links_.plan(def), links_.self.value);
   if (!change) return true;  // until the members or the policies change
-  // Who is about to hand over leaves it to the next leader: its own copy must not be the only one.
+  // A leader that is about to hand over leaves removals to its successor, so that its own replica
+  // does not become the only one.
   if (change->add == 0 && links_.rests && links_.rests(links_.self)) return true;
   if (changes_ == 0) return false;
   --changes_;
@@ -237,7 +240,7 @@ bool GroupMembers::even_out() {
 }
 
 bool GroupMembers::awaits_next_voter(QueueUid uid) const {
-  if (!unsettled_.contains(uid)) return false;  // thousands have one copy, and are to have no other
+  if (!unsettled_.contains(uid)) return false;  // a fast path for queues with one replica
   const auto* def = links_.owner.catalogue().find_queue(uid);
   const raft::Core* core = links_.replica.core(uid);
   if (def == nullptr || core == nullptr || core->config().voters != std::vector{links_.self})
@@ -273,8 +276,8 @@ std::optional<Leaderless> GroupMembers::without_leader(QueueUid uid) const {
                ? std::nullopt
                : std::optional(Leaderless{.def = def});
   if (core->leader() != raft::kNoNode) return std::nullopt;
-  // This copy may not have heard that the group went on without some of its members: they have no
-  // copy any more.
+  // This replica may not have learned that the group continued without some members, whose replicas
+  // no longer exist.
   auto rest = membership::rest_of_group(core->config(), [&](raft::NodeId node) {
     return node == links_.self ||
            (def->still_has_copy(node.value) && catalogue.find_member(node.value) != nullptr);

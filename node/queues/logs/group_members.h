@@ -1,7 +1,7 @@
 #pragma once
-// Which members the Raft group of each queue has. The copy that leads brings them to what the
-// catalogue says, a step at a time; a group that lost most of them for good is put into the hands
-// of one that is left.
+// Manages the membership of each queue's Raft group. The leader changes the membership one step at
+// a time until it matches the catalogue. A group that has permanently lost its majority can be
+// handed to one surviving member.
 
 #include <functional>
 #include <map>
@@ -17,22 +17,23 @@
 
 namespace warren::queue_logs {
 
-/// A queue whose copy here knows of no leader.
+/// A queue whose local replica knows of no leader.
 struct Leaderless {
   const metadata::QueueDef* def{nullptr};
   membership::GroupRest rest;
   raft::LogEnd end;           ///< of this copy's log
-  raft::Index committed{0};   ///< as far as it heard
-  std::uint64_t messages{0};  ///< among what is committed
+  raft::Index committed{0};   ///< as far as this replica knows
+  std::uint64_t messages{0};  ///< in the committed entries
 };
 
-/// Of two votes both are needed, and either node's end would stop the queue. So classic queues and
-/// streams have one until there are copies for three; then each gets its own as soon as it is up to
-/// date. A quorum queue has as many as copies, as its users know it.
+/// With two voters both are needed, so the failure of either node would stop the queue. Classic
+/// queues and streams therefore have a single voter until they have three replicas; each replica
+/// then becomes a voter as soon as it is up to date. In a quorum queue every replica votes, as
+/// RabbitMQ's users expect.
 bool has_one_vote(const metadata::QueueDef& def);
 
-/// The member's copy ends before the committed membership. That is true of a new copy that has its
-/// vote while it is being filled.
+/// Whether the member's log ends before the committed membership entry. That is the case for a new
+/// replica that votes while it is still being filled.
 bool lacks_membership(const raft::Core& leader, raft::NodeId node);
 
 /// Pure. Owner: the broker's thread, outside the replica's turn.
@@ -45,48 +46,51 @@ class GroupMembers {
     std::function<bool(raft::NodeId)> connected;
     std::function<bool(raft::NodeId)> rests;                  ///< as QueueGroups::Links
     std::function<CopyPlan(const metadata::QueueDef&)> plan;  ///< as QueueGroups::Links
-    /// Proposes what the queue's log has; false while something waits still, for which indexes are
-    /// promised.
+    /// Proposes the queue's pending records. Returns false while records with reserved indexes are
+    /// still waiting.
     std::function<bool(metadata::QueueUid)> proposed;
-    /// The group got an entry that is not the log's.
+    /// Tells the queue's log that the group has appended an entry of its own.
     std::function<void(metadata::QueueUid)> skip;
     std::function<std::uint64_t(metadata::QueueUid)> messages;
-    /// The copy here goes on alone, with records that the others may not have agreed on.
+    /// Reports that the local replica continues alone, with records that the others may not have
+    /// committed.
     std::function<void(metadata::QueueUid)> taken_over;
-    /// The next copy that this node has, in the order of uids; 0 = that was the last.
+    /// Returns the uid of this node's next replica in ascending order, or 0 after the last.
     std::function<metadata::QueueUid(metadata::QueueUid)> next_copy;
   };
   explicit GroupMembers(Links links) : links_(std::move(links)) {}
 
-  /// This group's members may not be those that are wanted.
+  /// Schedules a check of this group's membership.
   void look_at(metadata::QueueUid uid) { unsettled_.insert(uid); }
-  /// The same of all queues with a copy here, some with each step.
+  /// Schedules a check of all queues with a local replica, spread over several steps.
   void look_at_all() {
     all_wanted_ = true;
     wanted_to_ = 0;
   }
-  /// One step for some groups. Often: the others wait for it.
+  /// Advances some groups by one step. Call it often, because the other groups wait their turn.
   void step();
   /// Moves copies of queues that this node leads from nodes with many to those with few, some at a
   /// time. False when there is nothing to move now.
   bool even_out();
-  /// The only vote is here, and another node is about to get its copy: it can take the vote then.
+  /// Whether this node has the only vote while another node is about to receive a replica, which
+  /// could then take over the vote.
   bool awaits_next_voter(metadata::QueueUid uid) const;
 
-  /// Takes the member out of the group for some seconds, so that it can replace its copy with an
-  /// empty one. The group then takes it in and fills it as any new copy. True when this node leads
-  /// the group, and the others have agreed to go on without the member.
+  /// Removes the member from the group for a few seconds, so that it can replace its replica with
+  /// an empty one. The group then adds and fills it like any new replica. Returns true once this
+  /// node leads the group and the removal is committed.
   bool set_aside(metadata::QueueUid uid, raft::NodeId member);
 
   // ---- without a majority
-  /// Looks for the leader of a copy here; nothing when there is one. A copy that was to go before
-  /// it came holds nothing: who looks for the best one need not ask further.
+  /// Describes the local replica if it has no leader; returns nothing otherwise. A replica that was
+  /// removed before it was ever filled is reported as empty, so a search for the best replica need
+  /// not wait for it.
   std::optional<Leaderless> without_leader(metadata::QueueUid uid) const;
-  /// The next queue to look at: it has a copy here, or is among the `known` ones that nobody
-  /// serves.
+  /// Returns the next queue after `behind` that has a local replica or is among the `known`
+  /// unserved queues.
   metadata::QueueUid next_to_look_at(const std::set<metadata::QueueUid>& known,
                                      metadata::QueueUid behind) const;
-  /// The copy here becomes the whole group. Data of the lost copies is gone.
+  /// Makes the local replica the group's only member. Data held only by the lost replicas is gone.
   /// Errors: not_found; conflict (a majority can come back, there is a leader, or the log does not
   /// end at `end`).
   Result<void> take_over(metadata::QueueUid uid, raft::LogEnd end);
@@ -101,19 +105,19 @@ class GroupMembers {
   Links links_;
   std::set<metadata::QueueUid> unsettled_;
   metadata::QueueUid looked_at_{0};
-  bool all_wanted_{false};  ///< look_at() is wanted for all behind this one
+  bool all_wanted_{false};  ///< look_at() is pending for all uids after `wanted_to_`
   metadata::QueueUid wanted_to_{0};
-  std::set<metadata::QueueUid> moving_;  ///< from node to node, by even_out()
+  std::set<metadata::QueueUid> moving_;  ///< queues whose replicas even_out() is moving
   metadata::QueueUid evened_to_{0};
-  /// The catalogue has not answered yet.
+  /// Queues with a change request that the catalogue has not answered yet.
   std::shared_ptr<std::set<metadata::QueueUid>> asked_{
       std::make_shared<std::set<metadata::QueueUid>>()};
   struct Aside {
     raft::NodeId member;
-    int steps;  ///< until it is taken in again
+    int steps;  ///< steps until the member is added again
   };
   std::map<metadata::QueueUid, Aside> aside_;
-  int changes_{0};  ///< so many more queues may get or lose a copy in this step
+  int changes_{0};  ///< replica changes still allowed in this step
 };
 
 }  // namespace warren::queue_logs

@@ -1,5 +1,5 @@
 #pragma once
-// What the groups behind queues need of the broker whose queues these are.
+// The interface through which the queues' Raft groups reach the broker that owns the queues.
 
 #include <cstddef>
 #include <cstdint>
@@ -16,16 +16,17 @@ class GroupsOwner {
  public:
   virtual ~GroupsOwner() = default;
   virtual const metadata::Catalogue& catalogue() const = 0;
-  /// `done` when all members have agreed on the commands, and this one has carried them out.
+  /// Calls `done` when the commands are committed and this member has applied them.
   virtual void apply_all(std::vector<metadata::Command> commands,
                          std::function<void(Result<void>)> done) = 0;
-  /// Another number when policies have changed.
+  /// A number that changes whenever the policies change.
   virtual std::uint64_t policy_epoch() const = 0;
-  /// When messages of the queue are confirmed, as its policies say; "" = they do not.
+  /// The queue's confirm-after policy value; "" if no policy sets it.
   virtual std::string confirm_after(const metadata::QueueDef& def) const = 0;
-  /// The queue refuses publishes with fewer discs, as its policies say; 0 = they do not.
+  /// The queue's min-confirm-discs policy value; 0 if no policy sets it.
   virtual std::size_t min_confirm_discs(const metadata::QueueDef& def) const = 0;
-  /// This member leads the queue's group since `term`; it does so no longer.
+  /// Report that this member has become the leader of the queue's group in `term`, or has lost the
+  /// leadership.
   virtual void won(metadata::QueueUid uid, std::uint64_t term) = 0;
   virtual void deposed(metadata::QueueUid uid) = 0;
 };

@@ -1,5 +1,5 @@
 #pragma once
-// The log of a queue that this node leads: how the queue speaks to its group. Only for
+// The log of a queue that this node leads, which connects the queue to its Raft group. Private to
 // queue_groups.cpp.
 
 #include <memory>
@@ -14,10 +14,10 @@
 
 namespace warren::queue_logs {
 
-/// What a leader's queue says to its group. Indexes are given before the group has the records:
-/// nobody else appends to the group while any wait here.
+/// Collects the queue's records for its group. Indexes are assigned before the records are
+/// proposed, so nothing else may append to the group while records are pending here.
 class QueueGroups::Log final : public broker::QueueLog {
-  static constexpr std::uint64_t kLazyMost = 64 << 10;  // bytes of records that nobody waits for
+  static constexpr std::uint64_t kLazyMost = 64 << 10;  // limit for pending lazy records
 
  public:
   Log(QueueGroups& all, metadata::QueueUid uid, std::uint64_t term, broker::LogIndex last)
@@ -34,8 +34,8 @@ class QueueGroups::Log final : public broker::QueueLog {
     want();
     return index;
   }
-  /// Goes with the next that is awaited, or a little later: until then the members whose clients
-  /// settled remember it.
+  /// The record is proposed with the next awaited record, or shortly afterwards. Until then, the
+  /// nodes whose clients settled the messages remember the settlement.
   broker::LogIndex append_lazy(std::string head) override {
     const auto index = add(std::move(head));
     if (pending_bytes > kLazyMost) want();
@@ -66,17 +66,17 @@ class QueueGroups::Log final : public broker::QueueLog {
     all_.unsure_.insert(uid_);
     return false;
   }
-  /// Each member's machine does that by itself.
+  /// Does nothing, because each member's state machine writes its own checkpoints.
   void checkpoint(std::vector<std::pair<std::string, std::optional<std::string>>>, broker::LogIndex,
                   std::vector<broker::LogIndex>) override {}
 
-  /// The group has taken everything up to here.
+  /// Reports that the group has accepted `bytes` more of the records.
   void settled(std::uint64_t bytes) {
     bytes_ -= bytes;
     all_.bytes_in_flight_ -= bytes;
   }
   broker::LogIndex last() const { return last_; }
-  /// The group got an entry that is not ours: another membership.
+  /// Skips the index of a membership entry that the group has appended.
   void skip() {
     ++last_;
     look_at_members();
@@ -91,9 +91,9 @@ class QueueGroups::Log final : public broker::QueueLog {
   std::uint64_t pending_bytes{0};
   std::vector<broker::LogIndex> reads;
   std::weak_ptr<broker::ServedQueue> queue;
-  broker::LogIndex durable{0};  ///< told with the next turn
+  broker::LogIndex durable{0};  ///< reported to the queue in the next turn
   AllCopies all_copies;
-  bool needs_all_copies{false};  ///< right for this epoch of the policies
+  bool needs_all_copies{false};  ///< cached for `policy_epoch`
   std::uint64_t policy_epoch{0};
   bool out_of_step{false};
 
@@ -119,7 +119,7 @@ class QueueGroups::Log final : public broker::QueueLog {
 
  public:
   const std::uint64_t term;
-  const std::uint64_t number;  ///< tells it from the queue's former logs
+  const std::uint64_t number;  ///< distinguishes this log from the queue's earlier logs
 
  private:
   broker::LogIndex last_;

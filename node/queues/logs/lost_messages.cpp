@@ -34,7 +34,7 @@ std::vector<LostMessages> lost_in_queue(const broker::Ledger& ledger,
   for (std::uint64_t id = runs.front_id(); id < runs.end_id() && entry != entries.end(); ++id) {
     const broker::Run& run = runs.at(id);
     if (run.dead()) continue;
-    // The pieces of a large record stand before the entry that its run names.
+    // The pieces of a large record precede the entry that its run names.
     if (run.logged() && *entry <= run.index) {
       lost.push_back({run.index, before + 1, std::uint64_t{run.live}});
       entry = std::upper_bound(entry, entries.end(), raft::Index{run.index});

@@ -1,6 +1,6 @@
 #pragma once
-// Which messages of a queue stood in log entries that no copy can read, and the records that let
-// the queue go on without them. Pure.
+// Identifies the messages in log entries that no replica can read, and builds the records that let
+// the queue continue without them. Pure.
 
 #include <cstdint>
 #include <map>
@@ -18,7 +18,8 @@ namespace warren::queue_logs {
 /// Neighbouring messages that cannot be read.
 struct LostMessages {
   raft::Index entry{0};
-  /// Of the first one: its place among all messages of a queue, from 1, or its offset in a stream.
+  /// The first message's position among all messages of a queue, counted from 1, or its offset in a
+  /// stream.
   std::optional<std::uint64_t> position{};
   std::optional<std::uint64_t> count{};
 };
@@ -30,15 +31,15 @@ std::vector<LostMessages> lost_in_stream(const broker::StreamIndex& stream,
                                          std::span<const raft::Index> entries,
                                          const broker::FetchEntry& fetch);
 
-/// The size of the bodies that live in a run. Errors: corruption, and those of `fetch`.
+/// The total size of the live bodies in a run. Errors: corruption, and those of `fetch`.
 Result<std::uint64_t> live_body_bytes(const broker::Ledger& ledger, const broker::Run& run,
                                       const broker::FetchEntry& fetch);
 
 /// A record that changes nothing.
 std::string empty_record(bool stream);
-/// Records that make a log replayable whose `holes` (ascending) cannot be read; it ends at `last`.
-/// They fill the holes, void the rest of records in pieces, and keep later removals from counting
-/// bytes that were never added.
+/// Returns the records that make a log replayable although its `holes` (ascending) cannot be read.
+/// The log ends at `last`. The records fill the holes, cancel the remaining pieces of split
+/// records, and keep later removals from subtracting bytes that were never added.
 std::map<raft::Index, std::string> records_around_holes(std::span<const raft::Index> holes,
                                                         raft::Index last, bool stream,
                                                         const broker::FetchEntry& fetch);

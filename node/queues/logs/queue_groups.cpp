@@ -11,7 +11,7 @@
 namespace warren::queue_logs {
 
 namespace {
-constexpr std::uint64_t kAtOnce = 16 << 20;  // proposed in one turn: heartbeats go between
+constexpr std::uint64_t kAtOnce = 16 << 20;  // the limit per turn, so that heartbeats get through
 
 bool has(const std::vector<std::uint64_t>& members, std::uint64_t id) {
   return std::find(members.begin(), members.end(), id) != members.end();
@@ -72,7 +72,7 @@ void QueueGroups::start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwn
         const auto next = copies_.upper_bound(behind);
         return next == copies_.end() ? 0 : next->first;
       }});
-  // Deleted while this node was away.
+  // Drops the replicas of queues that were deleted while this node was away.
   for (const auto uid : replica.left())
     if (owner_->catalogue().find_queue(uid) == nullptr) dropped_.insert(uid);
   for (const auto& [uid, copy] : copies_)
@@ -90,7 +90,7 @@ void QueueGroups::keep_copy(const metadata::QueueDef& def) {
   if (const auto copy = copies_.find(def.uid); copy != copies_.end()) {
     copy->second.machine->declare(def.type);
     changed_.insert(def.uid);
-  } else if (def.has_copy(links_.self.value)) {  // one that is to go need not come first
+  } else if (def.has_copy(links_.self.value)) {  // a leaving replica need not be created first
     wanted_.insert(def.uid);
   }
   links_.turns.want();
@@ -134,7 +134,7 @@ void QueueGroups::before_turn() {
   if (!cooling_.empty()) cool_down();
   if (!left_.empty()) forget_left();
   for (const auto uid : std::exchange(dropped_, {})) {
-    owner_->deposed(uid);  // its queue, if there is one still, speaks through the log
+    owner_->deposed(uid);  // a queue that still exists uses the log
     confirms_->end(uid);
     if (const auto copy = copies_.extract(uid); !copy.empty()) {
       if (copy.mapped().log) copy.mapped().log->all_copies.end();
@@ -146,7 +146,7 @@ void QueueGroups::before_turn() {
     busy_.erase(uid);
     owner_->catalogue().find_queue(uid) == nullptr ? replica_->remove(uid) : replica_->leave(uid);
   }
-  // A founder that has given its copy up comes back as any later member.
+  // A founder that has given up its replica rejoins like any later member.
   const auto left = wanted_.empty() ? std::vector<storage::GroupUid>() : replica_->left();
   for (const auto uid : std::exchange(wanted_, {})) {
     const auto* def = owner_->catalogue().find_queue(uid);
@@ -173,7 +173,7 @@ void QueueGroups::before_turn() {
   }
 }
 
-/// Bodies of one long backlog, or of several short ones, in a turn.
+/// Frees the cached bodies of one long backlog, or of several short ones, in each turn.
 void QueueGroups::cool_down() {
   constexpr int kQueues = 64;
   for (int i = 0; i < kQueues && !cooling_.empty(); ++i) {
@@ -184,7 +184,7 @@ void QueueGroups::cool_down() {
   if (!cooling_.empty()) links_.turns.want();
 }
 
-/// A long backlog in many turns, when its group and its queue are gone.
+/// Frees the ledger of a removed queue over many turns, because its backlog may be long.
 void QueueGroups::forget_left() {
   const auto at = std::find_if(left_.begin(), left_.end(),
                                [](const auto& ledger) { return ledger.use_count() == 1; });
@@ -193,7 +193,7 @@ void QueueGroups::forget_left() {
   links_.turns.want();
 }
 
-/// A second copy is on its way, and has to get what is published meanwhile.
+/// Whether a second replica is expected, which must receive the messages published in the meantime.
 bool QueueGroups::more_to_come(metadata::QueueUid uid) const {
   const auto* def = owner_->catalogue().find_queue(uid);
   if (def == nullptr) return false;
@@ -207,10 +207,11 @@ bool QueueGroups::more_to_come(metadata::QueueUid uid) const {
 void QueueGroups::propose(metadata::QueueUid uid, Log& log) {
   if (log.pending.empty()) return;
   const raft::Core* core = replica_->core(uid);
-  if (core == nullptr || !core->effective() || core->term() != log.term) return;  // it will be told
+  // A leadership change follows.
+  if (core == nullptr || !core->effective() || core->term() != log.term) return;
   if (core->transferee() != raft::kNoNode) return busy_.insert(uid), void();
   if (core->log().last_index() + log.pending.size() != log.last()) {
-    // Somebody else appended: what was promised cannot be kept, and the queue is made anew.
+    // Another entry was appended, so the reserved indexes are wrong and the queue is recreated.
     log.out_of_step = true;
     changed_.insert(uid);
     return;
@@ -237,7 +238,7 @@ void QueueGroups::propose(metadata::QueueUid uid, Log& log) {
                       log.durable = std::max(log.durable, *result);
                       links_.turns.want();
                     });
-  if (*refused) {  // too much without a majority: again with the next tick
+  if (*refused) {  // too much is uncommitted; the next tick retries
     busy_.insert(uid);
     return;
   }
@@ -306,13 +307,13 @@ void QueueGroups::tell_all_copies(metadata::QueueUid uid) {
   };
   for (const raft::NodeId member : core->config().members()) wait_for(member);
   for (const std::uint64_t copy : def->replicas)
-    wait_for(raft::NodeId(copy));  // or is about to be one
+    wait_for(raft::NodeId(copy));  // includes future members
   waiting.reached(everywhere, needs_all_copies(uid, *found->second.log));
   if (!waiting.empty()) awaited_.insert(uid);
 }
 
-/// What the policy confirm-after says, else the node's setting. All other classes are a majority's
-/// discs, or ask for less.
+/// Follows the confirm-after policy, or else the node's setting. Every other confirm-after value
+/// needs at most a majority of the discs.
 bool QueueGroups::needs_all_copies(metadata::QueueUid uid, Log& log) const {
   if (log.policy_epoch == owner_->policy_epoch()) return log.needs_all_copies;
   const auto* def = owner_->catalogue().find_queue(uid);
@@ -334,12 +335,12 @@ void QueueGroups::follow_leadership(metadata::QueueUid uid) {
     confirms_->end(uid);
     cooling_.insert(uid);
     links_.turns.want();
-    // The group still has records on their way that the next queue must know, or it would take
-    // their messages a second time; and the other nodes have to tell it what their clients hold.
-    // Both are so in a new term.
+    // The group still has records in flight that the new queue object must see, or it would accept
+    // their messages twice. The other nodes must also report what their clients hold. A new term
+    // ensures both.
     if (leads_on) return replica_->nominate(uid);
   } else if (!now.effective) {
-    owner_->deposed(uid);  // perhaps it was still listening to the others
+    owner_->deposed(uid);  // it may still have been collecting the others' reports
   }
   if (now.effective && !found->second.machine->is_held_back()) {
     members_->look_at(uid);
@@ -363,13 +364,13 @@ void QueueGroups::flush() {
 }
 
 Millis QueueGroups::syncs_ms(int count) const {
-  constexpr Millis kSlowest = 2'000;  // nobody waits longer for a disc that stands still
+  constexpr Millis kSlowest = 2'000;  // caps the wait for a stalled disc
   return replica_ == nullptr ? 0 : count * std::min(replica_->peers().slowest_disc_ms(), kSlowest);
 }
 
 bool QueueGroups::hand_leaders_over(const std::function<bool(raft::NodeId)>& may_lead) {
   if (replica_ == nullptr) return false;
-  flush();  // the next leaders are to have it
+  flush();  // so that the next leaders have the pending records
   return replica_->drain_leaderships(may_lead);
 }
 
@@ -387,7 +388,7 @@ void QueueGroups::tick() {
   for (const auto uid : std::exchange(unsure_, {})) {
     const auto found = copies_.find(uid);
     if (found == copies_.end() || !found->second.log) continue;
-    if (!found->second.log->surely_leads()) continue;  // and asks again
+    if (!found->second.log->surely_leads()) continue;  // the log registers for another check
     if (const auto queue = found->second.log->queue.lock()) queue->on_durable(0);
     links_.turns.want();
   }
@@ -420,10 +421,10 @@ void QueueGroups::reconcile() {
   members_->step();
 }
 
-/// Members that are away for too long, and policies, change which copies are wanted; a member that
-/// answers again is a place for one. Whether the others need the votes of a member that stops
-/// depends on who is silent. One in maintenance keeps them when another falls silent: its disc
-/// counts.
+/// Detects changes that affect the groups' memberships. Policies and long absences change which
+/// replicas are wanted, and a member that responds again can take a replica. Whether a stopping
+/// member's votes are needed depends on which other members are silent. A member in maintenance
+/// keeps its votes when another falls silent, because its disc still counts.
 void QueueGroups::look_for_changes() {
   Members now;
   for (const auto& [id, member] : owner_->catalogue().members()) {
@@ -443,7 +444,7 @@ void QueueGroups::look_for_changes() {
   members_changed();
 }
 
-/// What a client does not wait for is not in the way either.
+/// Lazy records, for which no client waits, must not hold up a membership change either.
 bool QueueGroups::all_proposed(metadata::QueueUid uid) {
   const auto found = copies_.find(uid);
   if (found == copies_.end()) return false;

@@ -19,7 +19,7 @@ namespace {
 
 constexpr Millis kRepairStageMs = 60'000;  // without progress
 constexpr std::uint64_t kCountedBytesPerTurn = 512U << 10;
-constexpr std::uint64_t kCountedRunBytes = 8U << 10;  // what a read costs beside its bytes
+constexpr std::uint64_t kCountedRunBytes = 8U << 10;  // the fixed cost of a read, in bytes
 
 }  // namespace
 
@@ -118,7 +118,7 @@ Result<void> QueueRepair::begin(QueueUid uid, const RepairPlan& plan, Job& job) 
   return {};
 }
 
-/// In a term in which no queue is served from the ledger, nothing changes it but the removal.
+/// Starts a term in which the queue is not served, so that only the removal changes the ledger.
 void QueueRepair::stop_serving(QueueUid uid, Job& job) {
   job.stage = Stage::electing;
   job.term = links_.replica.core(uid)->term();
@@ -149,7 +149,7 @@ void QueueRepair::step() {
   }
 }
 
-/// Answers whether the job is done.
+/// Returns whether the job is done.
 Result<bool> QueueRepair::advance(QueueUid uid, Job& job) {
   const raft::Core* core = links_.replica.core(uid);
   if (core == nullptr && job.stage == Stage::reopening && links_.copies.closed(uid) != nullptr)
@@ -191,8 +191,9 @@ Result<bool> QueueRepair::advance(QueueUid uid, Job& job) {
   return counted ? Result<bool>(false) : counted;
 }
 
-/// A removal names the size of its bodies. That of the lost ones is what the others leave of the
-/// sum, so the whole queue is read. Answers whether it has been.
+/// A removal record states the size of its bodies. The size of the lost bodies is the queue's total
+/// minus all readable bodies, so the whole queue is read. Returns true when the reading is
+/// complete.
 Result<bool> QueueRepair::count_some(QueueUid uid, Job& job) {
   const auto ledger = machine(uid)->ledger();
   if (!ledger) return true;

@@ -1,6 +1,6 @@
 #pragma once
-// The last resort for a queue with messages that no copy can read: it names them, and lets the
-// queue go on without them when an operator agrees. Pure. Owner: the broker's thread.
+// The last resort for a queue with messages that no replica can read. It lists those messages and,
+// if an operator agrees, lets the queue continue without them. Pure. Owner: the broker's thread.
 
 #include <functional>
 #include <map>
@@ -25,7 +25,7 @@ struct RepairPlan {
   std::vector<raft::NodeId> silent;  ///< members that have not said whether they have them
   bool closed{false};                ///< the entries may also have held acknowledgements
   std::string obstacle;              ///< why the queue cannot go on without them; "" = it can
-  std::string token;                 ///< names these entries; "" with an obstacle
+  std::string token;                 ///< identifies these entries; "" if there is an obstacle
 };
 
 /// A queue removes its lost messages with a record of its log, so that all copies agree. A stream
@@ -45,11 +45,11 @@ class QueueRepair {
   bool is_damaged(metadata::QueueUid uid) const;
   /// Nothing unless is_damaged().
   std::optional<RepairPlan> plan(const metadata::QueueDef& def) const;
-  /// `done` comes once, when the queue goes on. Errors: conflict (the token is not that of plan(),
-  /// or the leader has changed), corruption (more damage was found).
+  /// `done` is called once, when the queue is running again. Errors: conflict (the token is not
+  /// that of plan(), or the leader has changed), corruption (more damage was found).
   void repair(const metadata::QueueDef& def, const std::string& token,
               std::function<void(Result<void>)> done);
-  /// Call behind each turn of the replica node.
+  /// Call after each turn of the replica node.
   void step();
 
  private:
@@ -57,7 +57,7 @@ class QueueRepair {
   struct Job {
     Stage stage{Stage::electing};
     bool stream{false};
-    std::vector<raft::Index> entries{};  ///< whose messages go
+    std::vector<raft::Index> entries{};  ///< the entries whose messages are removed
     raft::Term term{0};                  ///< the last one in which clients were served
     Millis deadline_ms{0};
     broker::Position counted_to{0};

@@ -42,7 +42,7 @@ std::uint64_t digest_of(const broker::StreamIndex& stream) {
 std::uint64_t CopyMachine::digest() {
   if (stream_) return digest_of(*stream_->index());
   const bool rested = queue_.ledger() == nullptr;
-  (void)queue_.next_position();  // A copy at rest has no ledger before this.
+  (void)queue_.next_position();  // An idle replica loads its ledger on this call.
   const std::uint64_t value = digest_of(queue_.ledger()->recorded());
   if (rested) queue_.on_rest();
   return value;

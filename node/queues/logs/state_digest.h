@@ -18,8 +18,8 @@ struct StateDigest {
   bool operator==(const StateDigest&) const = default;
 };
 
-/// Covers the number and the bytes of all messages, and the positions and delivery counts of the
-/// oldest. So it takes a bounded time. Bodies have checksums of their own in the store.
+/// Covers the count and total size of all messages, and the positions and delivery counts of only
+/// the oldest, so it takes bounded time. Bodies have their own checksums in the store.
 std::uint64_t digest_of(const broker::Recorded& queue);
 std::uint64_t digest_of(const broker::StreamIndex& stream);
 

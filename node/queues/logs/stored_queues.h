@@ -1,6 +1,5 @@
 #pragma once
-// The queues of a node on its disc: its journal, and the groups of those that have copies
-// elsewhere.
+// The stored queues of a node: those in its journal, and the Raft groups of replicated queues.
 
 #include <functional>
 #include <memory>
@@ -14,7 +13,8 @@
 
 namespace warren::queue_logs {
 
-/// Owner: the broker's thread. What it is made of outlives it; the simulator's nodes have the same.
+/// Owner: the broker's thread. The constructor's arguments must outlive this object. The
+/// simulator's nodes use it too.
 class StoredQueues final : public broker::QueueStores {
  public:
   /// `groups` and `pages` may be null.
@@ -49,7 +49,7 @@ class StoredQueues final : public broker::QueueStores {
   QueueGroups* const groups_;
   broker::QueuePages* const pages_;
   bool restoring_{false};
-  std::optional<Error> failure_;  // of the restoring
+  std::optional<Error> failure_;  // the first error of restore()
 };
 
 }  // namespace warren::queue_logs

@@ -1,5 +1,6 @@
 #pragma once
-// What all other members are to hear before somebody goes on. Pure. Owner: the pipes.
+// Tracks announcements that all other members must acknowledge before the caller continues. Pure.
+// Owner: the pipes.
 
 #include <algorithm>
 #include <functional>
@@ -13,8 +14,8 @@ namespace warren::broker::pipe {
 
 class Tellings {
  public:
-  /// `done` is called once all of `members` have heard it or, unless that is `strict`, are given
-  /// up. Gives it a number.
+  /// Starts an announcement and returns its number. `done` is called when each of `members` has
+  /// acknowledged it or, unless `strict` is set, has been given up on.
   std::uint64_t begin(std::vector<MemberId> members, bool strict, std::function<void()> done) {
     open_.emplace(++last_, Telling{std::move(members), strict, std::move(done)});
     return last_;
@@ -25,7 +26,7 @@ class Tellings {
     std::erase(found->second.missing, member);
     if (found->second.missing.empty()) open_.extract(found).mapped().done();
   }
-  /// Nobody waits for those of whom `lost` says that they do not answer any more.
+  /// Stops waiting for the members for which `lost` returns true, except in strict announcements.
   void give_up(const std::function<bool(MemberId)>& lost) {
     std::vector<std::pair<std::uint64_t, MemberId>> given_up;
     for (const auto& [number, telling] : open_)

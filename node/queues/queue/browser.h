@@ -1,6 +1,5 @@
 #pragma once
-// Single messages of a queue: they are looked at where they are, or taken out. Given by
-// Queue::browser().
+// Inspects or removes individual messages of a queue. Queue::browser() creates one.
 
 #include <cstddef>
 #include <cstdint>
@@ -15,36 +14,37 @@ namespace warren::broker {
 
 class Dispatcher;
 
-/// An unsettled delivery, and who holds it.
+/// An unsettled delivery and its holder.
 struct HeldBy {
   Position position{0};
   HolderId holder{0};
   const ConsumerSpec* consumer{nullptr};  ///< null: a channel that used basic.get
 };
 
-/// Waiting consumers are served before a look at what is ready. A queue that is gone has no
-/// message. Owner: the queue's thread; not kept beyond the turn.
+/// Waiting consumers are served before the ready messages are inspected. A deleted queue appears
+/// empty. Owner: the queue's thread; do not keep a Browser beyond the current turn.
 class Browser {
  public:
   using Show = std::function<void(const Delivery&)>;
 
-  /// Of a queue that is gone.
+  /// A browser for a deleted queue.
   Browser() = default;
-  /// `gives`: messages may be taken out. `after` is called when a call may have changed the queue.
+  /// `gives` permits take(). `after` is called after each call that may have changed the queue.
   Browser(Dispatcher& dispatcher, bool gives, std::function<void()> after)
       : dispatcher_(&dispatcher), gives_(gives), after_(std::move(after)) {}
 
-  /// Shows the n-th ready message, from 1, in the order in which they go.
+  /// Shows the n-th ready message in delivery order, counted from 1.
   Peeked peek(std::uint64_t n, const Show& show);
-  /// Shows the first ready message at or behind `from`, in the order of arrival.
+  /// Shows the first ready message at or after `from`, in the order of arrival.
   Peeked look(Position from, const Show& show);
-  /// Where that one is.
+  /// The position of the message that look() would show.
   std::optional<Position> next_ready(Position from) const;
-  /// The first `most` unsettled deliveries at or behind `from`, by position.
+  /// The first `most` unsettled deliveries at or after `from`, by position.
   std::vector<HeldBy> held_from(Position from, std::size_t most) const;
-  /// Shows one of them. None: it was settled meanwhile.
+  /// Shows an unsettled delivery. The result is `none` if it has been settled meanwhile.
   Peeked look_at_held(const HeldBy& held, const Show& show);
-  /// Gives a ready message to `holder`, to be settled under it. None: it does not wait here.
+  /// Delivers a ready message to `holder`, which must settle it. The result is `none` if the
+  /// message is not ready.
   Peeked take(HolderId holder, Position p, const Show& taken);
 
  private:

@@ -47,7 +47,8 @@ std::optional<DeadLetterBacklog::Entry> DeadLetterBacklog::next() const {
 void DeadLetterBacklog::take(const Entry& entry, const Held& held) {
   ByReason& sets = entry.failed_times == 0 ? unsent_ : retrying_;
   sets[static_cast<std::size_t>(entry.reason)].pop_front(1);
-  // The size that was added may have come from another node, and this one comes from the message.
+  // The subtraction is clamped, because the size that was added may have come from another node
+  // while this size comes from the message.
   const auto subtract = [&held](Tally& tally) {
     tally.sub(1, std::min<std::uint64_t>(tally.bytes, held.body_bytes));
   };

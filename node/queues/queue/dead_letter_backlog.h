@@ -13,8 +13,8 @@
 
 namespace warren::broker {
 
-/// Stores positions as ranges, so that a million neighbours cost as much memory as one. Refused
-/// dead letters share one retry time.
+/// Stores positions as ranges, so that a million consecutive messages cost as much memory as one.
+/// Refused dead letters share one retry time.
 class DeadLetterBacklog {
  public:
   struct Entry {

@@ -22,7 +22,8 @@ void DeadLetterSender::bury(const Held& held, DeathReason reason) {
   const bool behind_others = state_.leads && unsent() != 0;  // which may wait for the group
   const Run* run = at_least_once() || behind_others ? nullptr : open_to_send(held);
   run != nullptr ? send_once({held, reason}, *run) : keep(held, reason);
-  // The next leader sees by itself that a message has expired, or that the queue is too long.
+  // Only deaths caused by clients are recorded. The next leader can detect expiry and overflow by
+  // itself.
   const bool by_client = reason == DeathReason::rejected || reason == DeathReason::delivery_limit;
   if (state_.leads && state_.settings->marks_dead && by_client && (at_least_once() || lists(p)))
     state_.ledger.set_failures(
@@ -43,8 +44,8 @@ const Run* DeadLetterSender::open_to_send(const Held& held) {
   return nullptr;
 }
 
-/// The default strategy. A message of the log stays until its dead letter is as durable, so a crash
-/// in between doubles it.
+/// Sends a dead letter with the default strategy. A logged message stays until its dead letter is
+/// equally durable, so a crash in between duplicates it.
 void DeadLetterSender::send_once(Dying dying, const Run& run) {
   const Position p = dying.held.position;
   const BlockRef block = run.block;
@@ -96,7 +97,7 @@ void DeadLetterSender::pump() {
   at_least_once() ? send_window() : send_in_order();
 }
 
-/// The backlog knows only positions: the rest is read from each message.
+/// The backlog stores only positions, so the other details are read from each message.
 void DeadLetterSender::refill_from_backlog() {
   letters_->backlog->advance(state_.now_steady);
   for (auto next = letters_->backlog->next(); next && letters_->dying.size() < kDyingListed;
@@ -138,8 +139,8 @@ void DeadLetterSender::send_window() {
   }
 }
 
-/// The default strategy: in the order of the queue. While the first one waits, the bodies behind it
-/// are read.
+/// Sends dead letters with the default strategy, in queue order. While the first one waits, the
+/// following bodies are read ahead.
 void DeadLetterSender::send_in_order() {
   auto& waiting = letters_->unsent;
   if (waiting.empty()) return;
@@ -178,8 +179,7 @@ std::optional<Millis> DeadLetterSender::on_answer(Position p, bool accepted) {
   const Millis wait = kFirstRetry << dying.failed_times;
   if (dying.failed_times < kDoublings) ++dying.failed_times;
   if (state_.settings->delays) return wait;
-  if (letters_->dying.size() >
-      kDyingListed / 2) {  // the other half is for those that have not been tried
+  if (letters_->dying.size() > kDyingListed / 2) {  // half is reserved for first attempts
     if (!letters_->backlog) letters_->backlog = std::make_unique<DeadLetterBacklog>();
     const Dying refused = forget_dying(it);
     letters_->backlog->add_refused(refused.held, refused.reason, refused.failed_times,
@@ -245,7 +245,7 @@ void DeadLetterSender::send_refusals(LogIndex durable) {
   auto& all = letters_->refusals;
   while (!all.empty() && all.front().index != kNotLogged && all.front().index <= durable) {
     const Refusal gone = std::move(all.front());
-    all.pop_front();  // the host may publish to this very queue
+    all.pop_front();  // dead-lettering may publish to this same queue
     state_.host.dead_letter(state_.queue, {0, 0, gone.message, &gone.block, false, 0},
                             DeathReason::maxlen);
   }

@@ -82,7 +82,7 @@ class DeadLetterSender {
   static constexpr std::uint32_t kKeptWindow = 32;  ///< under way with at-least-once
   /// The same with the default strategy.
   static constexpr std::size_t kMostUnderWay = std::size_t{4} * QueueState::kDeparturesPerPump;
-  static constexpr std::size_t kDyingListed = 1024;  ///< kept one by one; more go into the backlog
+  static constexpr std::size_t kDyingListed = 1024;  ///< further ones go into the backlog
   static constexpr Millis kFirstRetry = 1'000;       ///< doubled each time, up to 64 s
   static constexpr LogIndex kNotLogged = ~LogIndex{0};
 
@@ -93,8 +93,8 @@ class DeadLetterSender {
     std::uint8_t failed_times{0};  ///< saturates
     bool sent_once{false};         ///< it is counted as a dead letter of the default strategy
   };
-  /// The dead letter of a publish that a leader in doubt has refused. The next leader may take the
-  /// publish.
+  /// The dead letter of a publish that was refused while the leadership was in doubt. It waits,
+  /// because the next leader may accept the publish.
   struct Refusal {
     LogIndex index;  ///< of a record behind the refusal
     BlockRef block;

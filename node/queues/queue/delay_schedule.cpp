@@ -10,8 +10,8 @@ namespace warren::broker {
 
 namespace {
 
-constexpr std::uint64_t kWindow = Transfers::kKept;  // sent, and a new leader would send them again
-constexpr std::uint32_t kStepsPerPump = 32;          // two for each message; a turn has some pumps
+constexpr std::uint64_t kWindow = Transfers::kKept;  // in flight; a new leader would resend them
+constexpr std::uint32_t kStepsPerPump = 32;          // two per message; a turn runs several pumps
 constexpr std::uint32_t kKeysPerPump = 256;          // expired keys that are forgotten
 constexpr std::size_t kReadAhead = 64;               // due messages whose bodies are read together
 constexpr Millis kClockCheck = 10'000;               // the wall clock may be set
@@ -58,7 +58,8 @@ void DelaySchedule::pump() {
   state_.wants_pump |= steps >= kStepsPerPump;
 }
 
-/// False: its body is not here, or the group may have another leader, now or in a moment.
+/// Returns false if the body is not in memory, or if this node's leadership is in doubt or about to
+/// move.
 bool DelaySchedule::send_due(Position p) {
   const bool again = sender_.lists(p);  // a queue had refused it
   const Run* run = reader_.open(p);
@@ -88,9 +89,9 @@ Millis DelaySchedule::next_due(Millis now) const {
   return wait == kNeverDue ? kNeverDue : now + std::clamp<Millis>(wait, 0, kClockCheck);
 }
 
-// ---- keys that an exchange remembers behind their messages --------------------------------------
+// ---- keys that an exchange remembers after their messages have left -----------------------------
 
-/// A message without its body: it stays when the message has gone to its queues.
+/// Stores the key as a message without a body, which stays after the original has been routed.
 void DelaySchedule::remember(const MessageView& m) {
   if (state_.host.key_of(state_.queue, m) == MessageKey())
     return;  // it was here for its delay alone
@@ -98,7 +99,7 @@ void DelaySchedule::remember(const MessageView& m) {
   to_remember_.emplace_back(block->bytes());
 }
 
-/// Those of this turn, in one record of the log.
+/// Appends this turn's keys to the log as one record.
 void DelaySchedule::log_remembered() {
   const auto keys = std::exchange(to_remember_, {});
   if (keys.empty()) return;

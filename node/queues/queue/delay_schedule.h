@@ -79,7 +79,8 @@ class DelaySchedule {
   BacklogReader& reader_;
   Deduplicator& deduplicator_;
   DueIndex index_;
-  boost::container::deque<Position> due_;  ///< out of the index, in order: their bodies are read
+  /// Taken from the index, in order; bodies are being read.
+  boost::container::deque<Position> due_;
   RememberedKeys remembered_;
   std::vector<std::string> to_remember_;  ///< the records of this turn's keys
 };

@@ -28,7 +28,7 @@ Millis Departures::expiry(const MessageView& m) const {
 bool Departures::expired(const MessageView& m, Position p) const {
   const Millis at = expiry(m);
   if (at == kNeverDue) return false;
-  // A message that may not wait at all goes to a consumer that waits for it.
+  // A message with a TTL of 0 is still delivered to a consumer that is already waiting.
   if (at == static_cast<Millis>(m.timestamp_ms())) return p < fresh_from_;
   return state_.now_wall >= at;
 }
@@ -67,9 +67,9 @@ Millis Departures::next_expiry(Millis now) const {
 }
 
 bool Departures::over_length(std::uint64_t extra_count, std::uint64_t extra_bytes) const {
-  extra_count += state_.retries.size();  // they are in nobody's hands yet (QUE-14)
+  extra_count += state_.retries.size();  // messages awaiting a retry count towards the length
   if (dead_letters_.at_least_once() &&
-      state_.settings->overflow != Overflow::drop_head) {  // dropping more would make no room
+      state_.settings->overflow != Overflow::drop_head) {  // dropping would free no room
     extra_count += dead_letters_.count();
     extra_bytes += dead_letters_.bytes();
   }
@@ -105,8 +105,8 @@ Departures::Returning Departures::returning(const Consumers& consumers) const {
   return together;
 }
 
-/// The oldest go first, wherever they were. Their bodies may be on disc; what each takes away is
-/// known without them.
+/// Drops the oldest messages, whether ready or just returned, until the queue is within its limit.
+/// Their sizes are known without reading bodies from disc.
 void Departures::drop_beyond_length(Returning& together) {
   const auto beyond = [&] {
     return exceeds(state_.ready.count() + state_.retries.size() - together.awaited.count,
@@ -123,7 +123,7 @@ void Departures::drop_beyond_length(Returning& together) {
         std::lower_bound(messages.begin(), messages.end(), head.first,
                          [](const Held& held, Position p) { return held.position < p; });
     if (found == messages.end() || found->position != head.first)
-      return;  // another one: at the end of the turn
+      return;  // other heads are dropped at the end of the turn
     state_.ready.consume(head, 1);
     state_.ready_bytes -= found->body_bytes;
     state_.settings->dead_letter_exchange ? dead_letters_.keep(*found, DeathReason::maxlen)
@@ -137,7 +137,7 @@ void Departures::bury_head(const ReadyIndex::Head& head, const Run& run, const C
   const Held held = state_.held_of(MessageView(run.block->data() + run.base + cursor.offset),
                                    head.first, head.level, run.logged());
   ++state_.departed;
-  // Out of the ready messages first: the host may publish to this very queue in between.
+  // The message leaves the ready set first, because dead-lettering may publish to this same queue.
   state_.ready.consume(head, 1);
   state_.ready_bytes -= held.body_bytes;
   dead_letters_.bury(held, reason);
@@ -147,14 +147,15 @@ std::vector<RecordRef> Departures::admit(PublishBatch& batch, std::span<const Re
                                          const Consumers& consumers) {
   std::vector<RecordRef> admitted;
   admitted.reserve(records.size());
-  // What consumers take at once does not count: they are served in this turn, before anybody looks.
+  // Messages that consumers take at once do not count towards the limit, because they are delivered
+  // within this turn.
   const std::uint64_t room = consumers.capacity(state_.ready.count() + records.size());
   std::uint64_t bytes = 0;
   for (const RecordRef& ref : records) {
     const MessageView m(batch.block->data() + ref.offset);
     const std::uint64_t waiting = state_.ready.count() + admitted.size();
     const bool taken = waiting < room;
-    // A classic queue looks at its limits before it looks for a consumer.
+    // A classic queue checks its limits before it looks for a consumer.
     const bool full =
         taken ? !state_.quorum && (exceeds(1, state_.settings->max_length) ||
                                    exceeds(m.body_size(), state_.settings->max_length_bytes))

@@ -42,7 +42,7 @@ class Departures {
   /// Messages that come back together. A classic queue drops those beyond its limit at once.
   struct Returning {
     bool limited{false};
-    Tally awaited;  ///< consumers would have these already, if the log were faster
+    Tally awaited;  ///< would be delivered already if the log were faster
     std::vector<Held> messages;
   };
   Returning returning(const Consumers& consumers) const;
@@ -56,7 +56,7 @@ class Departures {
 
   QueueState& state_;
   DeadLetterSender& dead_letters_;
-  Position fresh_from_{1};  ///< below it, messages were there in an earlier turn
+  Position fresh_from_{1};  ///< lower positions arrived in earlier turns
   Millis head_expiry_{kNeverDue};
 };
 

@@ -37,8 +37,8 @@ class Dispatcher final : public LiveSource {
   }
   Enqueuer& enqueuer() { return enqueuer_; }
   void recovered(const IntervalSet& live);
-  /// The same of a copy's ledger, and clients hold some of it; a bounded step. False = there is
-  /// more.
+  /// Like recovered(), for a replica's ledger with messages held by clients. Does one bounded step,
+  /// and returns false if more remain.
   bool take_over(TakeOver& rest);
 
   // ---- consumers
@@ -48,23 +48,24 @@ class Dispatcher final : public LiveSource {
   void get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done);
   void settle(HolderId holder, std::span<const Position> positions, Settle how);
   void release_range(HolderId first, HolderId end);
-  /// Ready messages are gone at once; what they hold is let go of in the next turns.
+  /// Removes the ready messages at once. Their memory is released in later turns.
   std::uint64_t purge();
   /// Cancels every consumer and answers every waiting get: the queue is gone, or has another
   /// leader.
   void close(QueueError why = QueueError::gone);
 
   // ---- turns
-  /// Expires, delivers, drops; true when it stopped at a bound and wants another turn.
+  /// Expires, delivers and drops messages. Returns true if it stopped at a limit and needs another
+  /// turn.
   bool pump();
-  /// Gives waiting consumers what came in this turn. With RabbitMQ they have it at once; who looks
-  /// at the queue between a publish and the pump must not see the difference.
+  /// Delivers this turn's messages to waiting consumers. RabbitMQ delivers them immediately, so a
+  /// client that inspects the queue between a publish and the pump must see the same state.
   void catch_up();
   bool had_its_turn() const { return state_.had_its_turn; }
-  /// Gives a ready message to `holder`, as get() does with the first one. None: it does not wait
-  /// here.
+  /// Delivers a ready message to `holder`, as get() does with the first one. The result is `none`
+  /// if the message is not ready.
   Peeked take(HolderId holder, Position p, const std::function<void(const Delivery&)>& taken);
-  /// No deliveries to consumers until resumed (QUE-35); basic.get goes on.
+  /// Suspends deliveries to consumers. basic.get still works.
   void set_paused(bool paused) {
     state_.paused = paused;
     state_.wants_pump = true;
@@ -74,30 +75,30 @@ class Dispatcher final : public LiveSource {
   void on_timer();
   void touched();
   bool life_is_over() const;
-  /// Gives back the memory of what is empty.
+  /// Frees the memory of empty containers.
   void shrink();
   /// True when a pump would find something to do.
   bool wants_pump() const { return state_.wants_pump; }
   void ask_pump() { state_.wants_pump = true; }
-  /// `new_lease`: how long the queue may be unused is another time, and counts from now on.
+  /// `new_lease` says that the queue's expiry time has changed, and restarts it.
   void settings_changed(bool new_lease);
-  /// A body that was asked for is here, or more may be delivered.
+  /// Called when a requested body has arrived or more messages may be delivered.
   void on_progress() {
     if (state_.waits) state_.wants_pump = true;
   }
   void on_dead_letter(Position p, bool accepted);
   DeadLetterSender& dead_letters() { return dead_letters_; }
 
-  // ---- looking
+  // ---- inspection
   const ReadyIndex& ready() const { return state_.ready; }
   const std::map<HolderId, Holder>& holders() const { return holders_; }
-  /// Shows a message where it is. Requires: it lives.
+  /// Shows a message without moving it. Requires: the message is live.
   Peeked show(Position p, bool returned, const std::function<void(const Delivery&)>& show);
-  /// As queue.declare-ok tells it.
+  /// The counts for queue.declare-ok.
   QueueDepth depth() const;
   Consumers& consumers() { return consumers_; }
   void fill(QueueStats& stats);
-  /// Of a queue with several copies.
+  /// The consumer that left last. Kept only for replicated queues.
   const FormerConsumer* former_consumer() const {
     return leading_ && consumers_.empty() ? leading_->former_consumer.get() : nullptr;
   }
@@ -115,7 +116,7 @@ class Dispatcher final : public LiveSource {
     std::function<void(const GetResult&)> done;
   };
 
-  /// To consumers, as far as they take and the store allows.
+  /// Delivers ready messages as far as the consumers and the store allow.
   bool deliver_ready();
   bool deliver_stretch();
   bool try_get(PendingGet& get);
@@ -147,28 +148,28 @@ class Dispatcher final : public LiveSource {
   DeadLetterSender dead_letters_;
   Departures departures_;
   Enqueuer enqueuer_;
-  std::unique_ptr<std::list<ReadyIndex>> purged_;  ///< were ready; null = none
+  std::unique_ptr<std::list<ReadyIndex>> purged_;  ///< purged, not yet released; null = none
   Consumers consumers_;
   LazyContainer<std::map<HolderId, Holder>> holders_;
   std::list<PendingGet> gets_;
 
   struct Leading {
     Millis active_expected_until{0};
-    HolderId exclusive_expected{0};  ///< the former leader's exclusive consumer, which comes back
-    /// So many are still to come back. Until then the queue drops nothing that they would have
-    /// taken, and is not unused.
+    HolderId exclusive_expected{0};  ///< the former leader's exclusive consumer
+    /// The number of consumers still expected to resubscribe. Until they do, the queue does not
+    /// count as unused and drops nothing that they would have taken.
     std::uint32_t consumers_expected{0};
     std::uint32_t consumers_again{
-        0};  ///< of them, those that clients take for subscribed: they count as if they were
+        0};  ///< those that clients consider subscribed, which are counted
     std::unique_ptr<FormerConsumer> former_consumer;
   };
-  std::unique_ptr<Leading> leading_;  ///< of a queue with several copies
+  std::unique_ptr<Leading> leading_;  ///< only for a replicated queue
 
   Tally unacked_;
   Tally unacked_logged_;
   Tally persistent_unacked_;
   Millis last_used_;       ///< steady
-  Millis expiry_told_{0};  ///< steady: when the host heard last that the queue is unused
+  Millis expiry_told_{0};  ///< steady; when the queue was last reported unused
 };
 
 }  // namespace warren::broker

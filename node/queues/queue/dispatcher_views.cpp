@@ -52,8 +52,8 @@ void Dispatcher::expect_subscribers(const Subscribers& subscribers) {
   leading_->active_expected_until = state_.host.steady_ms() + kActiveExpected;
   if (!state_.quorum && !state_.settings->single_active)
     leading_->exclusive_expected = subscribers.active;
-  // An auto-delete queue ends only if no consumer is known to be left, and none comes from a node
-  // that was not heard.
+  // An auto-delete queue is deleted only if no consumer is known to remain and none arrives from a
+  // node that has not reported yet.
   state_.had_consumer = subscribers.ever && subscribers.count == 0;
   leading_->consumers_expected = state_.auto_delete && state_.had_consumer ? 1 : subscribers.count;
   leading_->consumers_again = subscribers.again;

@@ -1,5 +1,6 @@
 #pragma once
-// When messages are due: positions by wall time. Owned by a queue's Dispatcher.
+// The positions of messages, ordered by the time at which they are due. Owned by a queue's
+// Dispatcher.
 
 #include <algorithm>
 #include <boost/container/deque.hpp>
@@ -12,9 +13,9 @@
 
 namespace warren::broker {
 
-/// A heap in blocks: 16 bytes a message, and no call moves more than one block.
-/// Order: by time; of one time by position. What left the queue in the meantime stays in until its
-/// time: the caller looks.
+/// A heap stored in blocks. It takes 16 bytes per message, and no call moves more than one block.
+/// Order: by time, then by position. An entry stays until it is due even if its message has left
+/// the queue, so the caller must check.
 class DueIndex {
  public:
   struct Entry {

@@ -48,20 +48,22 @@ LogIndex Enqueuer::publish(PublishBatch& batch, std::span<const RecordRef> recor
   return duplicates ? as_safe_as_all() : index;
 }
 
-/// A message that was held back goes alone. The former leader of its queue may have sent it, too.
+/// A delayed message arrives in a batch of its own. The former leader of its source queue may
+/// already have sent it.
 bool Enqueuer::came_again(const PublishBatch& batch, std::span<const RecordRef> records) const {
   return records.size() == 1 && state_.ledger.repeats().has_come(
                                     MessageView(batch.block->data() + records.front().offset));
 }
 
-/// A message that came again is as safe as when it came first.
+/// A duplicate is confirmed when the original is durable, so it waits for the whole log.
 LogIndex Enqueuer::as_safe_as_all() {
   state_.ledger.hurry();
   return state_.ledger.last_index();
 }
 
-/// While keys are still read, publishes wait, in their order. A policy may turn deduplication on or
-/// off at any time: the next publish notices that, and has the keys of the queue's messages read.
+/// Publishes wait, in order, while the keys are being read. A policy may enable or disable
+/// deduplication at any time; the next publish notices this and starts reading the keys of the
+/// queued messages.
 bool Enqueuer::holds_up(PublishBatch& batch, std::span<const RecordRef> records) {
   if (!indexes_ && !state_.settings->deduplicates) [[likely]]
     return false;

@@ -25,7 +25,8 @@ bool is(const raft::Slice& entry, codec::Kind kind) {
 
 Error damaged() { return make_error(Errc::corruption, "queue log: a large record is not whole"); }
 
-/// `bytes` is all that the block has, or it would keep more in memory than the entry is worth.
+/// The block is shared only if `bytes` fills most of it. Otherwise the entry would pin much more
+/// memory than it uses.
 const char* put_before(std::string_view head, std::string_view bytes, const BlockRef& block) {
   const bool mostly =
       block && block->data() == bytes.data() && bytes.size() >= block->capacity() / 2;
@@ -81,7 +82,8 @@ Result<std::optional<raft::Slice>> LargeRecords::take(raft::Index index, const r
     return std::optional<raft::Slice>();
   }
   const auto open = std::exchange(open_, {});
-  if (!is(entry, codec::Kind::last_piece)) return std::optional(entry);  // its leader fell before
+  // A leader failed mid-record.
+  if (!is(entry, codec::Kind::last_piece)) return std::optional(entry);
   ByteReader in(entry.bytes.substr(kHead));
   const std::uint64_t pieces = take_varint(in);
   if (!in.ok() || pieces != open.size() || pieces == 0 || open.front().first != index - pieces)

@@ -1,6 +1,6 @@
 #pragma once
-// A record that is larger than one entry of a group may be goes as several entries: pieces, and the
-// last one, which says how many came before it. Pure.
+// Splits a record that is too large for one Raft entry into several entries. The last entry states
+// how many pieces precede it. Pure.
 
 #include <cstdint>
 #include <functional>
@@ -21,25 +21,26 @@ namespace warren::broker {
 /// Bytes of a piece.
 inline constexpr std::size_t kPieceBytes = std::size_t{8} << 20;
 
-/// The entries of the record `head` + `tail`, in order; one where it is small. `block`: where the
-/// tail is; when it holds little else, the entry is a part of it and not a copy.
+/// Returns the entries for the record `head` + `tail`, in order; a small record is one entry.
+/// `block` holds the tail. If it holds little else, the entry shares the block instead of copying.
 std::vector<raft::Slice> entries_of(std::string head, std::string_view tail = {},
                                     const BlockRef& block = {});
 
 using FetchEntry = std::function<Result<raft::Slice>(raft::Index)>;
-/// The record whose last entry this is. Errors: corruption, and those of `fetch`.
+/// Reassembles the record that ends with the entry `last`. Errors: corruption, and those of
+/// `fetch`.
 Result<raft::Slice> whole_record(raft::Index index, raft::Slice last, const FetchEntry& fetch);
 
-/// What a copy knows of records in several entries. Owner: the copy's machine.
-/// Invariant: for each such record that may be live, how many entries belong to it.
+/// Tracks the records of a replica that span several entries. Owner: the replica's state machine.
+/// Invariant: the number of entries is known for each such record that may be live.
 class LargeRecords {
  public:
-  /// The next entry of the log. The whole record, or nothing while more of it is to come.
+  /// Takes the next log entry. Returns the whole record, or nothing while pieces are missing.
   /// Errors: corruption.
   Result<std::optional<raft::Slice>> take(raft::Index index, const raft::Slice& entry);
-  /// Forgets those that are not among `live` (ascending).
+  /// Forgets the records that are not in `live` (ascending).
   void keep(const std::vector<raft::Index>& live);
-  /// `live` with the other entries of its records.
+  /// Returns `live` together with the indexes of its records' other pieces.
   std::vector<raft::Index> with_pieces(std::vector<raft::Index> live) const;
 
   bool empty() const { return pieces_.empty() && open_.empty(); }
@@ -51,9 +52,9 @@ class LargeRecords {
 
  private:
   LazyContainer<std::map<raft::Index, std::uint64_t>>
-      pieces_;  ///< entries before the last one, by its index
+      pieces_;  ///< piece counts, by the last entry's index
   LazyContainer<std::vector<std::pair<raft::Index, raft::Slice>>>
-      open_;  ///< of a record that is not whole
+      open_;  ///< the pieces of an incomplete record
 };
 
 }  // namespace warren::broker

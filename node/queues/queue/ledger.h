@@ -1,6 +1,7 @@
 #pragma once
-// The ledger of a queue: which messages there are, where their bytes are, and the log records that
-// make them survive. It decides nothing: the Dispatcher tells it what came and what went.
+// The ledger of a queue: which messages exist, where their bytes are, and the log records that make
+// them durable. The ledger makes no decisions; the Dispatcher tells it which messages arrive and
+// leave.
 // Owner: the queue's thread. Pure.
 
 #include <boost/container/deque.hpp>
@@ -36,28 +37,28 @@ struct Tally {
   }
 };
 
-/// What one look over the records of a publish tells.
+/// The result of one pass over the records of a publish.
 struct Scan {
   Tally bodies;
   Tally persistent;
   std::uint32_t record_bytes{0};
   bool contiguous{true};
   bool expiration{false};  ///< any record has one
-  bool priority{false};    ///< the same
-  bool source{false};      ///< the same
+  bool priority{false};    ///< likewise
+  bool source{false};      ///< likewise
 };
 Scan scan_records(const Block& block, std::span<const RecordRef> records);
-/// The records, which have so many `bytes`, one behind the other in a block of their own.
+/// Copies the records, `bytes` in total, contiguously into a new block.
 BlockRef copy_records(const Block& from, std::span<const RecordRef> records, std::uint32_t bytes);
 
-/// Where a reader stands in the runs; good for the next position after the last one read.
+/// A reader's place in the runs, which makes reading the next position cheap.
 struct Cursor {
   std::uint64_t run_id{0};
   Position position{0};
   std::uint32_t offset{0};  ///< of the record at `position`, from the run's base
 };
 
-/// Tells a checkpoint which messages live; the Dispatcher.
+/// Tells a checkpoint which messages are live. Implemented by the Dispatcher.
 class LiveSource {
  public:
   virtual ~LiveSource() = default;
@@ -65,16 +66,17 @@ class LiveSource {
   virtual void live_in(Position first, Position end, std::vector<Range>& out) = 0;
 };
 
-/// What the records of a log say, up to the last one read. The same on every member of a group at
-/// the same index.
+/// The state that results from the log records read so far. It is the same on every member of a
+/// group at the same index.
 struct Recorded {
   LogIndex index{0};
   Position next{1};
   Position watermark{0};
   bool any_expiration{false};
-  bool unfinished{false};  ///< the record behind `index` is replayed in part: it comes again, in
-                           ///< another turn, before the next one
-  Tally tally;             ///< of what lives
+  /// The record after `index` is partly replayed; it is applied again in a later turn, before the
+  /// next record.
+  bool unfinished{false};
+  Tally tally;  ///< of the live messages
   IntervalSet live;
   LazyContainer<std::map<Position, codec::Returns>> failures;
   Producers producers;
@@ -82,59 +84,59 @@ struct Recorded {
   std::uint64_t hint{0};  ///< run of the last record read
 };
 
-/// Two uses. The ledger of a queue in one place reads its records once, at the start. The ledger of
-/// a copy reads them as long as the copy lives (`Recorded`), and while this member leads, the queue
-/// is served from it too: what the queue does shows at once, what its records say when the group
-/// has agreed on them (ledger_copy.cpp). Invariants: 1. a message is removed once; 2. records are
-/// appended in the order of what happened;
+/// A ledger has two uses. For a queue on a single node, it reads its records once, at startup. For
+/// a replica, it keeps applying committed records (`Recorded`), and while this member leads, the
+/// queue is also served from it. The queue's changes then show at once, and in `Recorded` when they
+/// are committed (ledger_copy.cpp).
+/// Invariants: 1. a message is removed once; 2. records are appended in the order of events;
 /// 3. a run without a block is in the log or in a page; 4. log == nullptr: nothing is logged;
-/// 5. a copy's logged runs are there until the records say that none of their messages lives; those
-/// that are not logged go with the leader.
+/// 5. a replica's logged runs stay until the records say that none of their messages is live;
+/// unlogged runs end with the leadership.
 class Ledger {
  public:
   using Rows = std::vector<std::pair<std::string, std::optional<std::string>>>;
 
   Ledger(QueueLog* log, QueuePages* pages, metadata::QueueUid queue, const QueueOptions& options,
          MemoryBudget& budget, bool all_logged);
-  /// Of a copy that nobody serves yet.
+  /// Creates the ledger of a replica that is not served yet.
   Ledger(metadata::QueueUid queue, const QueueOptions& options, MemoryBudget& budget);
   ~Ledger();
   Ledger(const Ledger&) = delete;
   Ledger& operator=(const Ledger&) = delete;
 
-  // ---- messages come
-  /// Adds one run; at most Run::kMaxCount records. `deliverable` = a consumer may get them before
-  /// anything else is logged. `origin`: with the last run of a batch. Returns the index to wait
-  /// for, 0 = none.
+  // ---- adding messages
+  /// Adds one run of at most Run::kMaxCount records. `deliverable` says that a consumer may get
+  /// them before anything else is logged. `origin` is given with the last run of a batch. Returns
+  /// the index to wait for; 0 = none.
   LogIndex append(const PublishBatch& batch, std::span<const RecordRef> records, const Scan& scan,
                   std::vector<std::uint8_t> levels, bool deliverable, const Origin& origin = {});
   Position next() const { return next_; }
-  /// How many of these can be one run.
+  /// The number of these records that fit into one run.
   std::size_t one_run(const PublishBatch& batch, std::span<const RecordRef> records) const;
-  /// Will any of them be logged? Who published a batch is told with the last run for which that is
-  /// so.
+  /// Whether any of the records will be logged. A batch's origin is recorded with its last logged
+  /// run.
   bool logs_any(const PublishBatch& batch, std::span<const RecordRef> records) const;
-  /// Clients may know this position from a former leader: neither this leader nor a later one gives
-  /// it again.
+  /// Ensures that no leader reuses this position, which clients may know from a former leader.
   void skip(Position known);
   /// Answers the batch when the log is durable up to `index`; with `records`, when they may be
   /// confirmed.
   void answer_at(LogIndex index, PublishBatch& batch, std::span<const RecordRef> records = {});
   LogIndex last_index() const { return last_index_; }
-  /// What is known of messages that may come again.
+  /// The state that detects duplicates.
   Repeats& repeats() { return repeats_; }
 
-  // ---- messages are read
-  /// The run with `p` when its bytes are here, the cursor set on `p`; else asks the log for it.
-  /// Requires: `p` lives.
+  // ---- reading messages
+  /// Returns the run that contains `p` and sets the cursor on `p`. If the run's bytes are not in
+  /// memory, requests them and returns null.
+  /// Requires: `p` is live.
   Run* open(Cursor& cursor, Position p);
-  /// True when a delivery of `p` cannot be forgotten; else reserves that many positions, and
-  /// on_durable will tell.
+  /// Whether a delivery of `p` would be remembered after a crash. If not, reserves `reserve`
+  /// positions in the log, and on_durable follows.
   bool may_deliver(const Run& run, Position p, std::uint32_t reserve);
-  /// The same when nobody is told whether a message was delivered before. What has not been agreed
-  /// on may be gone with this process: then another member leads without it, or the node of its
-  /// publisher sends it again, and it would come as new twice. A classic queue of a node that is
-  /// alone has none to wait for. Without a run: of a message that the queue refuses.
+  /// Like may_deliver(), for a message that leaves without a redelivered flag. An uncommitted
+  /// message may be lost with this process; another member would then lead without it, or the
+  /// publisher's node would resend it, and it would leave twice as a new message. A classic queue
+  /// on a single node need not wait. Omit `run` for a message that the queue refuses.
   bool may_leave(const Run& run = {}) const {
     return !committed_only_ || (!all_logged_ && log_->alone()) ||
            ((!run.logged() || run.index <= durable_) && log_->surely_leads());
@@ -142,24 +144,24 @@ class Ledger {
   Position deliverable_end(const Run& run) const {
     return needs_watermark(run) ? watermark_durable_ : run.end();
   }
-  /// The body of `p` is not needed for a while: its run leaves memory if it can.
+  /// Evicts the run of `p` from memory if possible, because its body is not needed soon.
   void cool(Position p);
   /// Which bodies are in memory.
   Pager& pager() { return pager_; }
   const Pager& pager() const { return pager_; }
 
-  // ---- messages go
-  /// Removes one message. Requires: it lives.
+  // ---- removing messages
+  /// Removes one message. Requires: it is live.
   void remove(Position p, std::uint32_t body_bytes);
-  /// Removes neighbours. Requires: they live, and are all logged or all not.
+  /// Removes consecutive messages. Requires: they are live, and either all or none are logged.
   void remove_range(Position first, Position end, std::uint64_t body_bytes);
-  /// Removes neighbours inside one run. Requires: they live.
+  /// Removes consecutive messages of one run. Requires: they are live.
   void remove_span(std::uint64_t run_id, Position first, std::uint64_t n, std::uint64_t body_bytes);
-  /// Removes everything but the ranges `stay` (ascending), which hold `logged` in logged runs. Of a
-  /// copy one record says so at once, and its runs are let go of when that is replayed, a bounded
-  /// number at a time; all others by discard().
+  /// Removes everything except the ranges `stay` (ascending), whose logged messages add up to
+  /// `logged`. A replica appends one record at once, and releases its runs in bounded steps when
+  /// that record is applied. All other runs are released by discard().
   void purge(const std::vector<Range>& stay, const Tally& logged);
-  /// Lets go of purged messages from `range.first` on, of `left` runs at most; gives the position
+  /// Releases purged messages from `range.first` on, in at most `left` runs. Returns the position
   /// where it stopped.
   Position discard(Range range, std::size_t& left);
   /// True when `p` is in the log.
@@ -168,21 +170,22 @@ class Ledger {
   // ---- failed deliveries (only of queues that count them)
   std::uint32_t failures(Position p) const;
   void set_failures(Position p, codec::Returns returns);
-  /// What is known of each message that came back and lives.
+  /// The return counts of the live messages that have been requeued.
   const std::map<Position, codec::Returns>& returned() const {
     return copy_ ? recorded_->failures : failures_;
   }
 
   // ---- end of turn
-  /// Messages that are gone here, while a new leader would still have them.
+  /// The number of messages that are removed here but that a new leader would still have.
   std::uint64_t removals_in_doubt() const;
   bool has_pending() const { return !removed_.empty() || !counted_.empty(); }
-  /// What was told until now goes to the log, and soon. Gives the index to wait for; 0 = it is
-  /// durable. `anyway`: there is a new record to wait for, also when nothing was told.
+  /// Appends all pending changes to the log without delay. Returns the index to wait for, or 0 if
+  /// they are durable. With `anyway`, a record is appended even if nothing is pending.
   LogIndex hurry(bool anyway = false);
   /// Appends the removals and returns of this turn; closes gaps; writes a checkpoint when due.
   void end_turn(LiveSource& live, std::uint64_t reader_run);
-  /// Gives up bodies beyond the budget. `reader_run` = where fresh messages are delivered from.
+  /// Evicts bodies beyond the budget. `reader_run` is the run from which fresh messages are
+  /// delivered.
   void trim(std::uint64_t reader_run, Pager::Keep keep = Pager::Keep::floor) {
     pager_.trim(durable_, reader_run, keep);
   }
@@ -191,21 +194,19 @@ class Ledger {
     if (last_index_ != covers_ || !dirty_.empty()) write_checkpoint(live);
   }
 
-  // ---- the log answers
+  // ---- callbacks of the log
   /// See ServedQueue.
   void on_durable(LogIndex up_to);
-  /// True when a run of this queue was waiting for it. Sets failed() on damage.
+  /// Returns true if a run was waiting for this read. Sets failed() if the data is damaged.
   bool on_read(LogIndex index, BlockRef block, const Result<void>& result);
   bool on_page_read(PageId page, BlockRef block, const Result<void>& result);
   bool failed() const { return failed_; }
   /// Answers every batch still waiting, as accepted, or as lost.
   void answer_all(bool lost = false);
-  /// The queue is deleted: lets go of a bounded number of its messages. False = there are none
-  /// left.
+  /// Releases a bounded number of a deleted queue's messages. Returns false when none are left.
   bool forget_some();
 
-  // ---- what the records say: restore, then replay in order; of a queue in one place then
-  // recovered
+  // ---- recovery: restore(), then replay() in order, then recovered() unless this is a replica
   Result<void> restore(const std::vector<std::pair<std::string, std::string>>& rows);
   /// `levels` = priority levels of the queue.
   Result<void> replay(LogIndex index, std::string_view record, unsigned levels);
@@ -214,36 +215,37 @@ class Ledger {
 
   // ---- a copy (ledger_copy.cpp)
   const Recorded& recorded() const { return *recorded_; }
-  /// What changed since the last time, as rows of a checkpoint that covers recorded().index.
+  /// The rows that changed since the previous call, for a checkpoint at recorded().index.
   Rows changed_rows();
-  /// All of it.
+  /// All rows of a checkpoint.
   std::vector<std::pair<std::string, std::string>> all_rows() const;
-  /// Gives back the memory of what is empty. True: it is a copy, and what is left is the same as of
-  /// a ledger that is made anew from all_rows().
+  /// Frees the memory of empty containers. Returns true if this is a replica's ledger that
+  /// all_rows() could recreate exactly.
   bool rest();
-  /// Ascending indexes of records that hold live messages.
-  /// `from_bytes`: only those whose messages take so many.
+  /// The ascending indexes of records with live messages. `from_bytes` selects only records whose
+  /// messages have at least that size.
   std::vector<LogIndex> live_indexes(std::uint32_t from_bytes = 0) const;
   struct Owner {
     QueueLog& log;
     QueuePages* pages;
     const QueueOptions& options;
     MemoryBudget& budget;
-    bool all_logged;  ///< also transient messages that no other member would have
+    bool all_logged;  ///< log transient messages even without other members
   };
-  /// A queue is served from here on, in the time that this takes with one message. `overruled`:
-  /// somebody else's record came: the caller has to follow() at once, without another call before.
+  /// Starts serving a queue from this ledger, in constant time. `overruled` is called when a record
+  /// from another leader arrives; the caller must then call follow() before anything else.
   void lead(const Owner& owner, std::function<void()> overruled);
   bool led() const { return led_; }
   bool is_copy() const { return copy_ != nullptr; }
   /// Null when nothing is logged, and for a copy that nobody serves.
   QueueLog* log() const { return log_; }
   void overrule() { std::exchange(copy_->overruled, nullptr)(); }
-  /// Nobody does so any more: only what the records say stays.
+  /// Stops serving the queue. Only the state of the committed records remains.
   void follow();
-  /// The batches that had no answer then.
+  /// Returns the batches that were unanswered when follow() was called.
   std::vector<PublishBatchRef> take_unanswered() { return std::exchange(copy_->unanswered, {}); }
-  /// Gives up bodies that a former leader had, a bounded number of them. False when there are none.
+  /// Frees a bounded number of the bodies that were cached while leading. Returns false if there
+  /// are none.
   bool cool_down() { return !led_ && pager_.cool_down(); }
 
   Position watermark() const { return watermark_; }
@@ -263,8 +265,8 @@ class Ledger {
     PublishBatchRef batch;
   };
 
-  /// What was found in a record of this leader when it appended it: read again, each message would
-  /// come from memory that nobody has looked at since.
+  /// A summary of a record that this leader appended. It saves scanning the messages again at
+  /// commit, when they are no longer in the CPU cache.
   struct Appended {
     LogIndex index;
     std::uint64_t body_bytes;
@@ -282,16 +284,16 @@ class Ledger {
   void let_go(std::uint64_t run_id, Position first, std::uint64_t n);
   void note_removed(Position first, Position end, std::uint64_t body_bytes);
   void touch_chunk(LogIndex index);
-  /// `live` null: what the records say.
+  /// If `live` is null, the rows come from the committed state.
   Rows rows_of(const std::set<std::uint64_t>& which, LiveSource* live) const;
   void add_transfers(Rows& rows);
   void write_checkpoint(LiveSource& live);
   codec::EntryRow row_of(const Run& run, LiveSource* live) const;
-  /// The run belongs into a checkpoint.
+  /// Whether the run belongs in a checkpoint.
   bool counts(const Run& run) const {
     return run.logged() && (copy_ ? !run.dead() && run.index <= recorded_->index : run.live != 0);
   }
-  /// A copy's transient messages go into the log when others are to have them.
+  /// A replica logs transient messages too when other members are to have them.
   bool logs_all() const { return all_logged_ || (copy_ && log_->shared()); }
   void end_unlogged();
   void flush_removed();
@@ -309,7 +311,7 @@ class Ledger {
   QueueLog* log_;
   const QueueOptions* options_;
   bool all_logged_;
-  bool led_{false};      ///< a copy that a queue is served from
+  bool led_{false};      ///< a queue is being served from this replica
   bool committed_only_;  ///< deliver nothing that is not durable
   bool failed_{false};
   bool any_expiration_{false};
@@ -321,8 +323,7 @@ class Ledger {
   std::uint64_t hint_{0};  ///< run of the last removal
 
   LogIndex last_index_{0};
-  LogIndex awaited_{
-      0};  ///< the last that was not appended lazily: a sync of it holds for all before
+  LogIndex awaited_{0};  ///< the last record not appended lazily; its sync covers all earlier ones
   LogIndex durable_{0};
   ChunkRing<Waiting, 4> waiting_;
   Position watermark_{0};  ///< as appended
@@ -336,24 +337,24 @@ class Ledger {
   codec::ReturnedMessages counted_;  ///< not yet in the log
 
   Tally logged_;                        ///< live messages in logged runs
-  std::unique_ptr<Recorded> recorded_;  ///< of a queue in one place only while it is brought up
+  std::unique_ptr<Recorded> recorded_;  ///< for an unreplicated queue, only during recovery
   LazyContainer<std::set<std::uint64_t>> dirty_;
   std::uint64_t dirty_last_{~std::uint64_t{0}};
   std::size_t log_bytes_{0};  ///< since the last checkpoint
   LogIndex covers_{0};
 
   struct Copy {
-    const QueueOptions& options;  ///< while nobody serves it
+    const QueueOptions& options;  ///< used while the replica is not served
     MemoryBudget& budget;
     std::function<void()> overruled{};
     LazyContainer<boost::container::deque<std::pair<LogIndex, std::vector<Range>>>>
-        unrecorded{};  ///< removals that the group has not agreed on
+        unrecorded{};  ///< removals that are not committed yet
     LazyContainer<boost::container::deque<Appended>> appended{};
     std::vector<PublishBatchRef> unanswered{};
-    bool unlogged{false};     ///< there are runs that only the leader's queue has
-    std::uint64_t purged{0};  ///< logged messages that a record on its way takes out
+    bool unlogged{false};     ///< some runs exist only in the leader's queue
+    std::uint64_t purged{0};  ///< logged messages that an uncommitted purge removes
   };
-  const std::unique_ptr<Copy> copy_;  ///< null: of a queue in one place
+  const std::unique_ptr<Copy> copy_;  ///< null for an unreplicated queue
 };
 
 }  // namespace warren::broker

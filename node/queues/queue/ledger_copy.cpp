@@ -1,8 +1,8 @@
 // The ledger of a copy, and how a queue is served from it while this member leads the group.
 //
-// The records alone decide what a copy holds. A leader's queue runs ahead of them: it adds runs at
-// the end, and takes messages out of others (Run::live). Both are undone when it leads no longer,
-// and so cost what is under way, not what waits.
+// The committed records alone determine what a replica holds. A leader's queue runs ahead of them:
+// it adds runs at the end, and removes messages from other runs (Run::live). Both are undone when
+// the leadership ends, at a cost proportional to the uncommitted work rather than to the backlog.
 #include <algorithm>
 
 #include "cluster/raft/mutant.h"
@@ -61,7 +61,7 @@ void Ledger::follow() {
   pager_.change_owner(nullptr, copy_->options, copy_->budget);
   copy_->unrecorded.clear();
   copy_->appended.clear();
-  copy_->purged = 0;  // those messages are as the records say
+  copy_->purged = 0;  // those messages return to their committed state
   removed_.clear();
   removed_bytes_ = 0;
   removed_sorted_ = true;
@@ -74,8 +74,8 @@ void Ledger::follow() {
     copy_->unanswered.push_back(std::move(waiting_.front().batch));
 }
 
-/// Messages that only the leader's queue had. Their places stay for a while, and are found by index
-/// as all others.
+/// Drops the messages that only the leader's queue had. Their runs stay in the table for a while,
+/// and are found by index like all others.
 void Ledger::end_unlogged() {
   LogIndex before = 0;
   for (std::uint64_t id = runs_.front_id(); id < runs_.end_id(); ++id) {
@@ -91,8 +91,7 @@ void Ledger::end_unlogged() {
   }
 }
 
-/// The queue had taken these out, and the group does not know of it, or the record was replayed in
-/// part.
+/// Restores messages whose removal was not committed, or was only partly replayed.
 void Ledger::revive(Range range) {
   recorded_->live.each(range.first, range.end, [this](Range piece) {
     while (piece.first < piece.end) {

@@ -8,7 +8,8 @@ namespace warren::broker {
 void Ledger::purge(const std::vector<Range>& stay, const Tally& logged) {
   if (logged_.count == logged.count) return;
   if (!copy_) {
-    // A journal holds more between them, which a recovery has dropped: discard() names what goes.
+    // A journal also holds messages in between that recovery has dropped, so discard() names the
+    // removed ranges.
     removed_bytes_ += logged_.bytes - logged.bytes;
     logged_.bytes = logged.bytes;
     return;

@@ -1,4 +1,4 @@
-// The rows of a checkpoint: which entries of the log hold messages, and which of them live.
+// The rows of a checkpoint: which entries of the log hold messages, and which of those are live.
 #include <algorithm>
 
 #include "node/queues/queue/ledger.h"
@@ -12,7 +12,7 @@ codec::EntryRow Ledger::row_of(const Run& run, LiveSource* live) const {
   row.count = run.count;
   row.bytes = run.bytes;
   if (live == nullptr) {
-    // Of a leader's run `live` says what the queue has done, which may be more.
+    // On a leader, `run.live` includes uncommitted removals, so the committed set is used.
     if (led_ || run.live != run.count)
       recorded_->live.each(run.first, run.end(),
                            [&](const Range& piece) { row.live.push_back(piece); });
@@ -38,7 +38,7 @@ Ledger::Rows Ledger::rows_of(const std::set<std::uint64_t>& which, LiveSource* l
   for (const std::uint64_t chunk : which) {
     std::vector<codec::EntryRow> entries;
     if (copy_ && !copy_->unlogged)
-      id = runs_.find_index(chunk << codec::kChunkBits);  // not past a backlog that did not change
+      id = runs_.find_index(chunk << codec::kChunkBits);  // skips an unchanged backlog
     for (; id < runs_.end_id(); ++id) {
       const Run& run = runs_.at(id);
       if (!counts(run)) continue;
@@ -64,7 +64,7 @@ Ledger::Rows Ledger::rows_of(const std::set<std::uint64_t>& which, LiveSource* l
   return rows;
 }
 
-/// Of many messages it is long, and written only when some more came.
+/// The row can be long, so it is written only when it has changed.
 void Ledger::add_transfers(Rows& rows) {
   Transfers* transfers = copy_ ? &recorded_->transfers : repeats_.transfers();
   if (transfers != nullptr && transfers->take_changed())

@@ -1,6 +1,6 @@
 #pragma once
-// De-duplication keys of the messages in a queue. Owned by its Ledger, while it is served from
-// that.
+// The deduplication keys of the messages in a queue. Owned by the Ledger while the queue is served
+// from it.
 
 #include <cstddef>
 #include <map>
@@ -9,8 +9,8 @@
 
 namespace warren::broker {
 
-/// Of messages with equal keys the last one counts: an exchange's message has gone before the key
-/// that stays behind it.
+/// If several messages have the same key, the last one counts. In an exchange's queue, the message
+/// leaves before the entry that remembers its key.
 class PresentKeys {
  public:
   bool contains(const MessageKey& key) const { return last_.contains(key); }

@@ -1,6 +1,7 @@
 #pragma once
-// One queue: its Ledger (which messages there are) and its Dispatcher (who gets them) behind the
-// seam that channels see. Owner: the queue's thread. Pure: the host gives it time and turns.
+// One queue. It combines a Ledger, which records the messages, and a Dispatcher, which delivers
+// them, behind the interface that channels use. Owner: the queue's thread. Pure: the host provides
+// time and turns.
 
 #include <memory>
 #include <string>
@@ -18,16 +19,15 @@
 
 namespace warren::broker {
 
-/// Order of life: construct; with a log: restore (when there is a checkpoint), replay every record
-/// behind it, recovered; from a copy's ledger: take_over until it is done; then any call. After
-/// on_deleted every call is a no-op that answers at once.
+/// Order: construct the queue. With a log, call restore() if there is a checkpoint, replay() for
+/// each later record, and recovered(). With a replica's ledger, call take_over() until it is done.
+/// Any call is then allowed. After on_deleted(), every call does nothing and answers at once.
 class Queue final : public ServedQueue {
  public:
   /// `log` nullptr = transient. `host`, `log`, `budget` and `options` outlive the queue.
   Queue(metadata::KeptDef def, QueueSettings settings, QueueHost& host, QueueLog* log,
         MemoryBudget& budget, const QueueOptions& options);
-  /// Of a queue with several copies, while this member leads it: from the ledger that its copy
-  /// keeps.
+  /// Creates a replicated queue on its leader, served from the ledger of the local replica.
   Queue(metadata::KeptDef def, QueueSettings settings, QueueHost& host, QueueLog& log,
         std::shared_ptr<Ledger> copy, MemoryBudget& budget, const QueueOptions& options);
   ~Queue() override;
@@ -48,15 +48,15 @@ class Queue final : public ServedQueue {
   Peeked look(Position from, const std::function<void(const Delivery&)>& show) override {
     return browser().look(from, show);
   }
-  /// Its single messages, as long as this turn lasts.
+  /// Gives access to individual messages for the rest of this turn.
   Browser browser();
-  /// Above every message that ever came.
+  /// A position above that of every message so far.
   Position next_position() const { return ledger_.next(); }
   QueueStats stats() const override;
   std::vector<ConsumerInfo> consumers() const override;
   /// Null while there are consumers, or when none has left since this member serves the queue.
   const FormerConsumer* former_consumer() const { return dispatcher_.former_consumer(); }
-  /// Messages that are kept until the queues behind the dead letter exchange have them.
+  /// The number of messages that are kept until the dead letter targets have them.
   std::uint64_t dead_letters() const { return dispatcher_.dead_letters().count(); }
   bool looked_at() override {
     changed_ = false;
@@ -66,19 +66,19 @@ class Queue final : public ServedQueue {
   void set_paused(bool paused) override;
 
   // ---- called by the host
-  /// Expires, delivers, drops, appends removals.
+  /// Expires, delivers and drops messages, and appends the removals to the log.
   void pump() override;
   void on_timer() override;
   void on_durable(LogIndex up_to) override;
   void on_read(LogIndex index, BlockRef block, Result<void> result) override;
   /// Answers QueuePages::read.
   void on_page_read(PageId page, BlockRef block, Result<void> result);
-  /// Answers QueuePages::write, in order; also of a queue that is deleted. Without success the
-  /// bytes stay in memory.
+  /// Answers QueuePages::write, in order, even for a deleted queue. After a failure the bytes stay
+  /// in memory.
   void on_page_written(PageId page, bool success);
   void trim() override;
-  /// Answers QueueHost::dead_letter_kept and dead_letter_awaited: all who got the message have it,
-  /// or it has to be sent again.
+  /// Answers QueueHost::dead_letter_kept and dead_letter_awaited. Either all targets have the
+  /// message, or it must be sent again.
   void on_dead_letter(Position position, bool accepted);
   /// max_priority and single_active are fixed with the queue.
   void apply_settings(QueueSettings settings) override;
@@ -99,7 +99,7 @@ class Queue final : public ServedQueue {
   /// kept: bodies are read again when they are needed. Errors: corruption, unsupported.
   Result<void> replay(LogIndex index, std::string_view record, const BlockRef& block);
   void recovered();
-  /// Of a copy's ledger.
+  /// Takes over from the replica's ledger.
   bool take_over(std::vector<Holding> holdings, Subscribers subscribers) override;
   void expect_from(std::uint64_t member, std::uint64_t incarnation, std::uint64_t first) override {
     if (!over()) ledger_.repeats().producers().expect(member, incarnation, first);
@@ -114,7 +114,7 @@ class Queue final : public ServedQueue {
   void note_change();
   void start();
   void cut_off();
-  /// When all that was done until now is durable.
+  /// Calls `done` when all changes so far are durable.
   void when_durable(std::function<void(QueueError)> done);
   void publish_held_up();
   bool came_before(PublishBatch& batch, std::span<const RecordRef> records);
@@ -127,17 +127,17 @@ class Queue final : public ServedQueue {
   const metadata::KeptDef def_;
   KeptSettings settings_;
   QueueHost& host_;
-  const std::shared_ptr<Ledger> kept_ledger_;  ///< a copy has it too
+  const std::shared_ptr<Ledger> kept_ledger_;  ///< shared with the replica, if there is one
   Ledger& ledger_;
   mutable Dispatcher dispatcher_;
-  /// Each shrink_if_idle() behind a pump leads to the next one, up to `shrunk`. Then trim() leads
-  /// to `cold`.
+  /// After a pump, each shrink_if_idle() advances the state by one, up to `shrunk`. trim() then
+  /// advances it to `cold`.
   enum class Use : std::uint8_t { wants_pump, pumped, idle, shrunk, cold };
   Use use_{Use::shrunk};
-  bool changed_{true};                 ///< since somebody looked at the figures
+  bool changed_{true};                 ///< since the figures were last sampled
   QueueError over_{QueueError::none};  ///< gone: it is deleted; home_down: another member leads
   bool closed_{false};
-  std::unique_ptr<TakeOver> take_over_;  ///< while it goes on
+  std::unique_ptr<TakeOver> take_over_;  ///< set during a takeover
   Millis timer_at_{0};
   Millis idle_since_;
 };

@@ -3,7 +3,7 @@
 namespace warren::broker {
 
 namespace {
-constexpr unsigned kLevels = 256;  // as published: what they mean is the leader's business
+constexpr unsigned kLevels = 256;  // raw priorities; the leader interprets them
 }
 
 Ledger& QueueMachine::awake() {
@@ -39,15 +39,15 @@ void QueueMachine::overrule() {
 }
 
 void QueueMachine::apply(const replica::Command& command) {
-  // The node hears at the end of its turn only that another member leads; its queue must not see
-  // that member's records.
+  // The node learns of a new leader only at the end of its turn, but its queue must not see that
+  // leader's records.
   if (command.term != led_term_ || command.index <= led_from_) overrule();
   const auto record = large_.take(command.index, command.body);
   if (!record) return owner_.on_unreadable(record.error());
   if (!*record) return;
   Ledger& ledger = awake();
-  const bool in_pieces =
-      (*record)->bytes.data() != command.body.bytes.data();  // and so not to be had again
+  // A reassembled record cannot be fetched again.
+  const bool in_pieces = (*record)->bytes.data() != command.body.bytes.data();
   do {
     if (auto done = ledger.replay(command.index, (*record)->bytes, kLevels); !done)
       return owner_.on_unreadable(done.error());

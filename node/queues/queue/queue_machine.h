@@ -1,7 +1,7 @@
 #pragma once
-// A queue with several copies, as each member of its group keeps it: a ledger that reads what the
-// group agrees on. While this member leads, the queue is served from the same ledger. Owner: the
-// group's ReplicaNode. Architecture §7.
+// The state machine of a replicated queue on each member of its group: a ledger that applies the
+// committed records. While this member leads, the queue is served from the same ledger. Owner: the
+// group's ReplicaNode.
 
 #include <memory>
 #include <string>
@@ -15,22 +15,23 @@
 
 namespace warren::broker {
 
-/// Who keeps the copies of a node, and hears of them.
+/// The owner of a node's replicas, which receives their events.
 class CopyOwner {
  public:
   virtual ~CopyOwner() = default;
   virtual void on_leadership(metadata::QueueUid uid, const replica::Leadership& now) = 0;
   /// A record cannot be read: the node has to stop.
   virtual void on_unreadable(const Error& error) = 0;
-  /// The queue that was served from the copy has to be made anew: it had not the last word.
+  /// A record from another leader has arrived, so the queue that was served from the replica must
+  /// be recreated.
   virtual void on_overruled(metadata::QueueUid uid) = 0;
 };
 
 /// Invariants: as replica::StateMachine.
 class QueueMachine final : public replica::StateMachine {
  public:
-  /// All references outlive the machine. `options` and `budget` are for the moments in which a
-  /// former leader's bodies go.
+  /// All references outlive the machine. `options` and `budget` are used while a former leader's
+  /// cached bodies are freed.
   QueueMachine(metadata::QueueUid uid, const QueueOptions& options, MemoryBudget& budget,
                CopyOwner& owner)
       : uid_(uid), options_(options), budget_(budget), owner_(owner) {}
@@ -46,19 +47,20 @@ class QueueMachine final : public replica::StateMachine {
   void on_leadership(const replica::Leadership& now) override { owner_.on_leadership(uid_, now); }
   void on_rest() override;
 
-  /// The ledger, for the queue of a leader in this term whose log ends at `last`: only what that
-  /// queue appends comes now.
+  /// Returns the ledger for the queue of the leader of `term`, whose log ends at `last`. From now
+  /// on only that queue's records are expected.
   std::shared_ptr<Ledger> lead(raft::Term term, raft::Index last);
-  /// What is left when the copy goes: may be let go of in steps as soon as nobody else holds it.
-  /// Null when that is nothing.
+  /// The ledger, which can be freed in steps after the replica is removed, once no other owner
+  /// holds it. Null if there is none.
   std::shared_ptr<Ledger> ledger() const { return ledger_; }
-  /// Gives up bodies that a former leader had, a bounded number of them. False when there are none.
+  /// Frees a bounded number of the bodies that were cached while leading. Returns false if there
+  /// are none.
   bool cool_down() { return ledger_ && ledger_->cool_down(); }
 
-  /// Everything, as the rows of one checkpoint. They cover what is applied.
+  /// The whole applied state, as the rows of one checkpoint.
   std::vector<std::pair<std::string, std::string>> all_rows() { return awake().all_rows(); }
   std::uint64_t messages() const { return ledger_ ? ledger_->recorded().tally.count : 0; }
-  /// Above every position in what is applied.
+  /// A position above that of every applied message.
   Position next_position() { return awake().recorded().next; }
 
  private:
@@ -69,9 +71,10 @@ class QueueMachine final : public replica::StateMachine {
   const QueueOptions& options_;
   MemoryBudget& budget_;
   CopyOwner& owner_;
-  std::shared_ptr<Ledger> ledger_;  ///< null while the copy rests: a ledger takes ten times as much
+  /// Null while the replica is idle, since `rows_` is ten times smaller.
+  std::shared_ptr<Ledger> ledger_;
   LazyContainer<std::vector<std::pair<std::string, std::string>>>
-      rows_;  ///< then; none before the first record
+      rows_;  ///< the state while the replica is idle; empty before the first record
   LargeRecords large_;
   raft::Term led_term_{0};
   raft::Index led_from_{0};

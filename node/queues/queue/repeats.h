@@ -1,6 +1,6 @@
 #pragma once
-// What a queue knows of messages that may come again, so that none is in it twice. Owned by its
-// Ledger, while it is served from that.
+// The state with which a queue detects resent messages, so that none is enqueued twice. Owned by
+// the Ledger while the queue is served from it.
 
 #include <cstddef>
 #include <memory>
@@ -12,29 +12,29 @@
 
 namespace warren::broker {
 
-/// Few queues know more than their producers: the rest takes one pointer until it is needed.
+/// Most queues track only their producers, so the other state takes one pointer until it is needed.
 class Repeats {
  public:
   Repeats() = default;
-  /// As the log says.
+  /// Starts from the state recorded in the log.
   Repeats(Producers producers, Transfers transfers) : producers_(std::move(producers)) {
     if (!transfers.empty()) few().transfers = std::move(transfers);
   }
 
-  /// Which publishes it has taken.
+  /// The publishes that the queue has accepted.
   Producers& producers() { return producers_; }
   const Producers& producers() const { return producers_; }
 
-  /// The queue has taken the message before, from another leader of the queue that it comes from.
+  /// Whether the queue has already accepted this message from another leader of its source queue.
   bool has_come(const MessageView& message) const {
     return few_ && few_->transfers.contains(message);
   }
-  /// The message is in the queue.
+  /// Records that the message has been enqueued.
   void note(const MessageView& message) { few().transfers.note(message); }
   /// Null: no message came from a delayed exchange.
   Transfers* transfers() { return few_ ? &few_->transfers : nullptr; }
 
-  /// Of a queue that deduplicates; made by the first call.
+  /// The keys of a deduplicating queue. The first call allocates them.
   PresentKeys& keys() { return few().keys; }
   /// The messages [first, end) have left the queue.
   void gone(Position first, Position end) {

@@ -1,6 +1,6 @@
 #pragma once
-// A queue that this node serves, as its surroundings see it: the broker, its log, the pipes of
-// other nodes and the tools. What kind of queue it is stays behind it.
+// The interface of a queue that this node serves, as used by the broker, the log, the pipes of
+// other nodes and the tools. It hides whether the queue is a stream.
 
 #include <functional>
 #include <utility>
@@ -11,8 +11,9 @@
 
 namespace warren::broker {
 
-/// Answers at once, inside the call, but what speaks of durability. After on_deleted and on_deposed
-/// every call is a no-op that answers. Owner: the queue's thread.
+/// Every method answers within the call, unless the answer depends on durability. After
+/// on_deleted() or on_deposed(), every call does nothing but still answers. Owner: the queue's
+/// thread.
 class ServedQueue : public QueueEndpoint {
  public:
   virtual QueueError subscribe(ConsumerSpec spec, ConsumerSink& sink) = 0;
@@ -25,17 +26,17 @@ class ServedQueue : public QueueEndpoint {
     unsubscribe(holder);
     done();
   }
-  /// Releases every holder of [first, end): a node is gone with all its clients.
+  /// Releases every holder in [first, end), for example when a node has gone with all its clients.
   virtual void release_range(HolderId first, HolderId end) = 0;
   void release(HolderId holder) override { release_range(holder, holder + 1); }
 
   virtual QueueDepth depth() const = 0;
   virtual QueueStats stats() const = 0;
   virtual std::vector<ConsumerInfo> consumers() const = 0;
-  /// Somebody has taken the figures. True: QueueHost::figures_changed tells when they change; else
-  /// only another look does.
+  /// Notes that the figures have been sampled. Returns true if QueueHost::figures_changed will
+  /// report the next change; otherwise the caller must poll.
   virtual bool looked_at() { return false; }
-  /// Shows the first ready message at or behind `from`, in the order of arrival.
+  /// Shows the first ready message at or after `from`, in the order of arrival.
   virtual Peeked look(Position from, const std::function<void(const Delivery&)>& show) = 0;
   void ask_depth(std::function<void(Asked<QueueDepth>)> done) override {
     done({depth(), why_deposed()});
@@ -48,49 +49,51 @@ class ServedQueue : public QueueEndpoint {
   }
 
   // ---- called by the host
-  /// Does the work of a loop turn. See QueueHost.
+  /// Does the work of one turn of the event loop. See QueueHost.
   virtual void pump() = 0;
   virtual void on_timer() = 0;
   /// Everything the log was given up to `up_to` survives a crash.
   virtual void on_durable(LogIndex up_to) = 0;
   /// Answers QueueLog::read. Shape: `block` holds the record as it was appended, head and tail.
   virtual void on_read(LogIndex index, BlockRef block, Result<void> result) = 0;
-  /// The last pump had enough for one turn: the next one is to come in another.
+  /// Whether the last pump used up this turn's share, so that the next pump must wait for another
+  /// turn.
   virtual bool had_its_turn() const { return false; }
-  /// Gives up bodies beyond the budget, also while nothing else happens here.
+  /// Evicts bodies beyond the memory budget, even while the queue is idle.
   virtual void trim() = 0;
-  /// Now and then. A queue to which nothing has happened since the last call gives back the memory
-  /// that it kept for the next messages.
+  /// Called periodically. A queue that has been idle since the previous call frees its spare
+  /// capacity.
   virtual void shrink_if_idle() {}
   /// The policy changed.
   virtual void apply_settings(QueueSettings settings) = 0;
-  /// An auto-delete queue whose last consumer went, or one unused for longer than x-expires: as
-  /// things stand now.
+  /// Whether the queue should be deleted now: it is auto-delete and its last consumer has left, or
+  /// it has been unused for longer than x-expires.
   virtual bool life_is_over() const { return false; }
   /// The queue is about to be deleted: refuses messages, consumers and gets from now on.
   virtual void close() = 0;
-  /// The queue is deleted: cancels consumers, answers what waits (confirms as accepted).
+  /// The queue has been deleted. Cancels the consumers and answers pending requests; pending
+  /// publishes are confirmed.
   virtual void on_deleted() = 0;
-  /// Behind that: gives back a bounded part of what its messages took, since channels may keep the
-  /// queue for a while. False = nothing is left.
+  /// After on_deleted(), frees a bounded part of the messages' memory, since channels may keep the
+  /// queue object for a while. Returns false when nothing is left.
   virtual bool forget_some() { return false; }
-  /// Another member leads the queue from now on, or nobody: consumers are cancelled, what waits is
-  /// answered as lost or home_down. Every later call does the same.
+  /// This member no longer leads the queue. Cancels the consumers, and answers pending and later
+  /// requests as lost or home_down.
   virtual void on_deposed() = 0;
 
-  // ---- a new leader's
-  /// Goes on where the former leader was, a bounded step at a time. False = call again.
-  /// `holdings`, given with the first call: what clients hold of its deliveries, holders as they
-  /// will come here; those of holder 0 are acknowledged. `active`: among them the single active
-  /// consumer, which subscribes again.
+  // ---- for a new leader
+  /// Resumes where the former leader stopped, one bounded step at a time. Returns false if it must
+  /// be called again. `holdings`, passed with the first call, are the deliveries that clients still
+  /// hold, under their holder ids on this node; holder 0 marks acknowledged deliveries.
+  /// `subscribers` describes the consumers that will resubscribe.
   virtual bool take_over(std::vector<Holding> holdings, Subscribers subscribers) = 0;
   bool take_over(std::vector<Holding> holdings = {}) { return take_over(std::move(holdings), {}); }
-  /// That node sends again what has no answer, from number `first` on.
+  /// Announces that `member` will resend its unanswered publishes, from sequence number `first` on.
   virtual void expect_from(std::uint64_t member, std::uint64_t incarnation,
                            std::uint64_t first) = 0;
 
  protected:
-  /// What another leader has, this one does not know.
+  /// The error that marks an answer as stale because another member leads; `none` otherwise.
   virtual QueueError why_deposed() const = 0;
 };
 

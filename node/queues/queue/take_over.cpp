@@ -37,7 +37,7 @@ void make_ready(QueueState& state, Range range) {
   }
 }
 
-/// A dead letter that the former leader kept for its targets.
+/// Resumes a dead letter that the former leader was keeping for its targets.
 void die_again(QueueState& state, DeadLetterSender& dead_letters, Position p,
                const codec::Returns& mark) {
   Held held{};
@@ -109,7 +109,8 @@ bool TakeOver::step(QueueState& state, DeadLetterSender& dead_letters, const Hol
   return false;
 }
 
-/// A delivery of the former leader whose client goes on with it. Settled ones are ignored.
+/// Restores a delivery of the former leader that a client still holds. Settled deliveries are
+/// ignored.
 void TakeOver::hold_again(QueueState& state, const Holding& holding, const Holders& holders) {
   const IntervalSet& live = state.ledger.recorded().live;
   const Position p = holding.position;
@@ -119,7 +120,8 @@ void TakeOver::hold_again(QueueState& state, const Holding& holding, const Holde
   Held held{};
   held.position = p;
   held.level = logged_level_of(state, p);
-  // The last one takes what is left: a wrong number of another node must not stay in the sums.
+  // The last message takes all remaining bytes, so that a wrong size from another node does not
+  // stay in the sums.
   held.body_bytes = not_ready_.count() == live.count()
                         ? static_cast<std::uint32_t>(state.ready_bytes)
                         : static_cast<std::uint32_t>(

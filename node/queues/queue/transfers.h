@@ -1,7 +1,7 @@
 #pragma once
-// Which messages of delayed exchanges a queue has taken already. When the leader of such an
-// exchange's queue dies, the next one sends again what it does not know to be gone. Owned by a
-// queue's Ledger.
+// Remembers which messages from delayed exchanges a queue has already accepted. When the leader of
+// such an exchange's queue fails, the next leader resends every message whose removal it has not
+// seen. Owned by a queue's Ledger.
 
 #include <compare>
 #include <cstddef>
@@ -16,9 +16,9 @@
 
 namespace warren::broker {
 
-/// Invariants: 1. the last kKept messages of each of the last kQueues queues are known; 2. it is
-/// the same on every member of a group at the same index: the order in which messages came decides
-/// alone.
+/// Invariants: 1. the last kKept messages of each of the last kQueues queues are known; 2. the
+/// state is the same on every member of a group at the same index, because it depends only on the
+/// order of arrival.
 class Transfers {
  public:
   static constexpr std::size_t kKept = 512;
@@ -27,14 +27,14 @@ class Transfers {
   bool contains(const MessageView& message) const {
     return (message.flags() & kHasSource) != 0 && knows(message.source());
   }
-  /// The message is in the queue.
+  /// Records that the message has been enqueued.
   void note(const MessageView& message) {
     if ((message.flags() & kHasSource) != 0) add(message.source());
   }
 
   bool empty() const { return queues_.empty(); }
   std::size_t memory_bytes() const;
-  /// Something came since the last call.
+  /// Whether a message was recorded since the previous call.
   bool take_changed() { return std::exchange(changed_, false); }
   std::string encode() const;
   /// Errors: corruption, unsupported.
@@ -47,7 +47,7 @@ class Transfers {
     auto operator<=>(const Came&) const = default;
   };
   using All = std::vector<Came>;  ///< ascending
-  /// Two generations: the former one goes when the latest has kKept messages.
+  /// Keeps two generations. `former` is dropped when `latest` reaches kKept messages.
   struct Queue {
     std::uint64_t uid;
     All former, latest;
@@ -56,7 +56,7 @@ class Transfers {
   bool knows(const MessageSource& source) const;
   void add(const MessageSource& source);
 
-  std::vector<Queue> queues_;  ///< the one that sent last is the last
+  std::vector<Queue> queues_;  ///< the most recent sender is last
   bool changed_{false};
 };
 

@@ -1,6 +1,6 @@
 #pragma once
-// Chunks of a stream that are in memory: the newest, for readers at its end, and those that were
-// read from disc lately, which several readers of old messages share.
+// The in-memory chunks of a stream: the newest chunks, for readers at the tail, and chunks recently
+// read from disc, which readers of old messages share.
 
 #include <cstddef>
 #include <cstdint>
@@ -13,7 +13,7 @@
 
 namespace warren::broker {
 
-/// A chunk and its records. Shape: they lie in `block` from `from` on.
+/// A chunk and its records, which start at offset `from` in `block`.
 struct CachedChunk {
   Position first{0};
   std::uint32_t count{0};
@@ -23,8 +23,8 @@ struct CachedChunk {
   Position end() const { return first + count; }
 };
 
-/// Owner: a StreamQueue. Memory: at most `most` bytes of each of both kinds, and an eighth of that
-/// while the node's queues are over their budget. The chunks count towards that budget.
+/// Owner: a StreamQueue. Memory: at most `most` bytes of each kind, and an eighth of that while the
+/// node's queues are over their budget. The chunks count towards that budget.
 class ChunkCache {
  public:
   /// `budget` outlives the cache.
@@ -33,18 +33,19 @@ class ChunkCache {
   ChunkCache(const ChunkCache&) = delete;
   ChunkCache& operator=(const ChunkCache&) = delete;
 
-  /// The next chunk of the stream.
+  /// Adds the stream's newest chunk.
   void append(LogIndex entry, CachedChunk chunk);
-  /// One that was asked of the log.
+  /// Adds a chunk that was read from the log.
   void read(LogIndex entry, CachedChunk chunk);
-  /// Null = it is not here; good until the next call that changes something.
+  /// Returns null if the chunk is not cached. The pointer is valid until the cache is next
+  /// modified.
   const CachedChunk* find(LogIndex entry) const;
-  /// A reader of this entry is at the end: it costs no disc.
+  /// Whether the entry is among the newest chunks, which need no disc read.
   bool is_new(LogIndex entry) const { return !new_.empty() && new_.front().first <= entry; }
-  /// Every reader has passed the new chunks up to this entry.
+  /// Drops the new chunks up to `entry`, which every reader has passed.
   void drop_new_through(LogIndex entry);
   void clear();
-  /// The stream is in use. take_used() tells whether it was since its last call.
+  /// Marks the stream as in use. take_used() returns and clears the mark.
   void mark_used() { used_ = true; }
   bool take_used() { return std::exchange(used_, false); }
   std::size_t memory_bytes() const { return new_bytes_ + old_bytes_; }
@@ -58,7 +59,7 @@ class ChunkCache {
   bool used_{false};
   std::deque<std::pair<LogIndex, CachedChunk>> new_;
   std::map<LogIndex, CachedChunk> old_;
-  std::deque<LogIndex> old_order_;  ///< as they came
+  std::deque<LogIndex> old_order_;  ///< in insertion order
   std::size_t new_bytes_{0}, old_bytes_{0};
 };
 

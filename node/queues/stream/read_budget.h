@@ -1,5 +1,6 @@
 #pragma once
-// How many bytes a stream gives its readers, all together, so that they slow nobody else.
+// Limits the bytes that a stream delivers to all its readers, so that they do not slow other
+// clients.
 
 #include <algorithm>
 #include <cstddef>
@@ -8,13 +9,14 @@
 
 namespace warren::broker {
 
-/// In one turn, and of old messages between two timers: while messages come, readers of old ones
-/// get a quarter of their bytes, since who reads history must not slow publishers.
+/// One limit applies to each turn, and another to old messages between two timer ticks. While
+/// messages are being published, readers of old messages get a quarter of the published bytes, so
+/// that reading history does not slow publishers.
 class ReadBudget {
  public:
   void begin_turn() { turn_left_ = kTurnBytes; }
   bool turn_used() const { return turn_left_ == 0; }
-  /// False: a reader of old messages waits for refill().
+  /// Returns false if readers of old messages must wait for refill().
   bool has_old() {
     awaited_ |= old_left_ == 0;
     return old_left_ != 0;
@@ -28,7 +30,7 @@ class ReadBudget {
   void published(std::size_t bytes) { came_ += bytes; }
   /// Some reader waits for refill().
   bool awaited() const { return awaited_; }
-  /// Comes with the timer. True: some reader has waited for it.
+  /// Called by the timer. Returns true if a reader was waiting for the refill.
   bool refill() {
     const std::size_t quarter = std::clamp<std::size_t>(came_ / 4, kOldLeast, kOldBytes);
     old_left_ = came_ == 0 ? kOldBytes : static_cast<std::uint32_t>(quarter);
@@ -37,7 +39,7 @@ class ReadBudget {
   }
 
  private:
-  static constexpr std::uint32_t kTurnBytes = 256 << 10;  // of one pump; a turn has some
+  static constexpr std::uint32_t kTurnBytes = 256 << 10;  // per pump; a turn runs several pumps
   static constexpr std::uint32_t kOldBytes = 2 << 20, kOldLeast = 64 << 10;
 
   static void take(std::uint32_t& from, std::size_t bytes) {

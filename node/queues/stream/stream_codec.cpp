@@ -12,7 +12,8 @@ namespace {
 constexpr std::size_t kHead = 2;  // version and kind
 constexpr Position kPositionLimit = Position{1} << 48;
 enum ChunkFlags : std::uint8_t { kSegment = 1, kHeldBack = 2 };
-/// How the messages behind the head are written; others may come (the stream protocol's).
+/// The format of the messages after the header. Other formats, such as the stream protocol's, may
+/// be added.
 constexpr std::uint8_t kRecords = 0;
 
 std::string head_of(codec::Kind kind) {

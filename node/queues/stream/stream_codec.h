@@ -19,7 +19,7 @@ struct Chunk {
   Millis ms{0};         ///< wall time of the first message; never before that of an earlier chunk
   bool segment{false};  ///< a segment begins here
   Origin origin{};
-  std::uint64_t refused{0};   ///< the highest number of that node that was refused
+  std::uint64_t refused{0};   ///< the highest sequence number refused from that node
   bool held_back{false};      ///< one message, which has a MessageSource
   std::size_t head_bytes{0};  ///< as decoded
   Position end() const { return first + count; }
@@ -28,16 +28,17 @@ struct Chunk {
 std::string encode_chunk(const Chunk& chunk);
 /// Errors: corruption, unsupported.
 Result<Chunk> decode_chunk(std::string_view record);
-/// The same. A cut, which repair_queue puts in the place of a lost chunk, gives an empty chunk.
+/// Like decode_chunk, but a cut, which repair_queue writes in place of a lost chunk, gives an empty
+/// chunk.
 Result<Chunk> decode_for_reader(std::string_view record);
 
-/// What was before `first` is not kept any more.
+/// Encodes a cut, which discards the messages before `first`.
 std::string encode_cut(Position first);
 /// Errors: corruption.
 Result<Position> decode_cut(std::string_view record);
 
 enum class StreamRecord : std::uint8_t { none, chunk, cut };
-/// What a record of a log is; none: it is not a stream's.
+/// Classifies a log record. `none` means that it is not a stream record.
 StreamRecord stream_record(std::string_view record);
 
 }  // namespace warren::broker

@@ -16,7 +16,7 @@ constexpr unsigned kRowBits = 8;  // blocks of a row: 256
 constexpr std::uint8_t kVersion = 1;
 constexpr char kBlocks = 'b', kProducers = 'p', kHead = 's', kTransfers = 't';
 
-/// Below 2^48, as everything that a row counts.
+/// Reads a number below 2^48, the limit for all numbers in a row.
 std::uint64_t take_number(ByteReader& in) {
   const std::uint64_t v = take_varint(in);
   if (v >> 48 == 0) return v;
@@ -60,7 +60,7 @@ void StreamIndex::cut(Position first) {
   }
 }
 
-// ---- looking ------------------------------------------------------------------------------------
+// ---- lookups ------------------------------------------------------------------------------------
 
 LogIndex StreamIndex::entry_for(Position position) const {
   if (blocks_.empty() || position >= next_) return 0;
@@ -76,7 +76,7 @@ LogIndex StreamIndex::entry_since(Millis ms) const {
   return at == blocks_.end() ? 0 : at->entry;
 }
 
-/// The last block that begins at or before the entry; the end when all are behind it.
+/// Returns the last block that starts at or before `entry`, or the end iterator if there is none.
 StreamIndex::At StreamIndex::block_of(LogIndex entry) const {
   if (!blocks_.empty() && blocks_.back().entry <= entry) return std::prev(blocks_.end());
   const auto behind =
@@ -105,8 +105,8 @@ std::size_t StreamIndex::memory_bytes() const {
 
 // ---- checkpoints --------------------------------------------------------------------------------
 
-/// The blocks of a row that are there: number of the first, then each as its distance from the one
-/// before.
+/// Encodes the existing blocks of a row: the number of the first block, then each block as a
+/// difference from the previous one.
 std::string StreamIndex::row_of(std::uint64_t row) const {
   const std::uint64_t from = std::max(front_, row << kRowBits);
   const std::uint64_t to = std::min(front_ + blocks_.size(), (row + 1) << kRowBits);

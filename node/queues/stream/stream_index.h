@@ -1,6 +1,6 @@
 #pragma once
-// What a copy of a stream knows of its log: where messages of a position or a time are, without an
-// entry for each. Source: what the group has agreed on; the same on every member at the same index.
+// A sparse index of a stream's log, which finds messages by position or time. It is built from
+// committed entries only, so it is the same on every member at the same log index.
 
 #include <cstdint>
 #include <deque>
@@ -25,9 +25,9 @@ class StreamIndex {
  public:
   using Rows = std::vector<std::pair<std::string, std::optional<std::string>>>;
 
-  /// The group has agreed on this entry of `bytes`.
+  /// Adds a committed entry of `bytes` bytes.
   void add(LogIndex entry, const Chunk& chunk, std::size_t bytes);
-  /// This message of a delayed exchange is in the stream.
+  /// Records that this message from a delayed exchange has reached the stream.
   void came(const MessageView& message) { transfers_.note(message); }
   /// Drops the segments before the one that begins with `first`.
   void cut(Position first);
@@ -39,16 +39,17 @@ class StreamIndex {
   /// The oldest entry that is kept; 0 = there is none.
   LogIndex first_entry() const { return blocks_.empty() ? 0 : blocks_.front().entry; }
   LogIndex last_entry() const { return blocks_.empty() ? 0 : blocks_.back().last_entry(); }
-  /// The first message of that entry; 0 = it came before the checkpoint that was read.
+  /// The position of the first message in last_entry(); 0 if that entry precedes the restored
+  /// checkpoint.
   Position last_first() const { return last_first_; }
 
-  /// Entries at which a reader begins to look for a message or a time: what it wants is there or
-  /// soon behind. 0 = all messages are older.
+  /// Return the entry at which a reader starts searching for a position or a time. The message is
+  /// in that entry or shortly after it. 0 means that all messages are older.
   LogIndex entry_for(Position position) const;
   LogIndex entry_since(Millis ms) const;
-  /// The entry behind this one, also when this one is gone; 0 = none yet.
+  /// The entry after `entry`, even if `entry` has been dropped; 0 if there is none yet.
   LogIndex following(LogIndex entry) const;
-  /// Of the entries around this one.
+  /// The mean size of the entries around `entry`.
   std::size_t mean_entry_bytes(LogIndex entry) const;
 
   struct Segment {
@@ -60,11 +61,11 @@ class StreamIndex {
   const Producers& producers() const { return producers_; }
   const Transfers& transfers() const { return transfers_; }
 
-  /// What changed since the last time, as rows of a checkpoint.
+  /// Returns the checkpoint rows that have changed since the previous call.
   Rows changed_rows();
-  /// Calls for each row. Errors: corruption, unsupported.
+  /// Call once for each row. Errors: corruption, unsupported.
   Result<void> restore(std::string_view key, std::string_view value);
-  /// After the last row. Errors: corruption.
+  /// Call after the last row. Errors: corruption.
   Result<void> restored();
   /// Whether this is the key of the head row, which every checkpoint of a stream has and that of
   /// no other queue.
@@ -90,7 +91,7 @@ class StreamIndex {
   std::string row_of(std::uint64_t row) const;
 
   std::deque<Block> blocks_;
-  std::uint64_t front_{0};  ///< number of blocks_.front(); blocks are counted for ever
+  std::uint64_t front_{0};  ///< the number of blocks_.front(); block numbers never restart
   std::deque<Segment> segments_;
   Position next_{1};
   Position last_first_{0};

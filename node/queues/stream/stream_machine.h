@@ -1,6 +1,6 @@
 #pragma once
-// A stream as each member of its group keeps it: an index over a log that is never compacted, only
-// cut at its old end. Owner: the group's ReplicaNode.
+// The state machine of a stream on each member of its group: an index over a log that is never
+// compacted, only truncated at its old end. Owner: the group's ReplicaNode.
 
 #include <functional>
 #include <memory>

@@ -11,12 +11,12 @@ namespace warren::broker {
 namespace {
 
 constexpr std::size_t kCacheBytes = 8 << 20;
-constexpr std::size_t kShareBytes = 64 << 10;  // by one reader, before others have theirs
+constexpr std::size_t kShareBytes = 64 << 10;  // for one reader before the next gets its turn
 constexpr std::size_t kAheadBytes = 256 << 10;
 constexpr std::size_t kAheadEntries = 32;
-constexpr std::size_t kMessageCost = 256;  // of a delivery, whatever its size
-// A node reads a clock that is exact to some milliseconds. Who asks for all since a moment gets
-// what was published right behind it.
+constexpr std::size_t kMessageCost = 256;  // the minimum cost of a delivery
+// A node's clock may lag by a few milliseconds. The margin ensures that a reader that starts at a
+// time gets the messages published just after it.
 constexpr Millis kClockBehindMs = 10;
 
 }  // namespace
@@ -39,7 +39,7 @@ StreamQueue::StreamQueue(metadata::QueueDef def, QueueSettings settings, QueueHo
   if (index_->segments().empty()) return;
   segment_bytes_ = index_->segments().back().bytes;
   last_ms_ = index_->segments().back().last_ms;
-  // A limit may have come while nobody led.
+  // A limit may have been set while the stream had no leader.
   retention_.max_length_bytes >= 0 ? host_.want_timer(*this, host_.steady_ms() + 1) : want_timer();
 }
 
@@ -61,8 +61,7 @@ void StreamQueue::publish(PublishBatch& batch, std::span<const RecordRef> record
   batch.answered();
 }
 
-/// A message of a delayed exchange comes alone. The former leader of that one may have sent it,
-/// too.
+/// Detects a message that a delayed exchange's former leader has also sent. It arrives alone.
 bool StreamQueue::came_again(const PublishBatch& batch, std::span<const RecordRef> records) const {
   return !over() && records.size() == 1 &&
          taken_.transfers.contains(MessageView(batch.block->data() + records.front().offset));
@@ -123,7 +122,7 @@ Millis StreamQueue::ms_until_too_old(const StreamIndex::Segment& segment) const 
   return retention_.max_age_ms - std::max<Millis>(0, host_.wall_ms() - segment.last_ms);
 }
 
-/// Whole segments, never the last.
+/// Applies retention. Only whole segments are dropped, and never the last one.
 void StreamQueue::drop_old() {
   const auto& segments = index_->segments();
   std::uint64_t bytes = index_->bytes();
@@ -153,7 +152,8 @@ QueueError StreamQueue::subscribe(ConsumerSpec spec, ConsumerSink& sink) {
   if (over() || closed_) return over() ? over_ : QueueError::gone;
   const auto start = parse_stream_start(spec.arguments);
   const auto filter = parse_stream_filter(spec.arguments);
-  if (!start || !filter) return QueueError::unsupported;  // its channel has looked already
+  // The channel has already validated the arguments.
+  if (!start || !filter) return QueueError::unsupported;
   Reader& reader = readers_[spec.holder];
   reader.sink = &sink;
   reader.spec = std::move(spec);
@@ -179,7 +179,7 @@ void StreamQueue::place(Reader& reader, const StreamStart& start) {
       reader.entry = index_->last_entry();
       break;
     case At::offset:
-      // Beyond the end it waits for that very message.
+      // A reader whose offset is beyond the end waits for exactly that message.
       reader.wanted =
           static_cast<Position>(std::clamp<std::int64_t>(start.value, 0, INT64_MAX - 1)) + 1;
       reader.entry = index_->entry_for(reader.wanted);
@@ -193,10 +193,10 @@ void StreamQueue::place(Reader& reader, const StreamStart& start) {
       break;
   }
   if (reader.entry == 0 && start.at != At::next) {
-    reader.through = index_->last_entry();  // what is on its way to the group is behind it
-    reader.since = 0;                       // no message is so new: the next one will do
+    reader.through = index_->last_entry();  // uncommitted messages come after this entry
+    reader.since = 0;                       // no message is that new, so start at the next
   }
-  // A new leader must not begin elsewhere when the reader has got nothing until then.
+  // A new leader must start at the same place, even if the reader has received nothing yet.
   if (start.at == At::next) return reader.sink->starts_at(reader.wanted);
   if (start.at != At::offset && reader.entry == 0) return reader.sink->starts_at(index_->next());
   if (start.at == At::last) reader.sink->starts_at(index_->last_first());
@@ -236,13 +236,13 @@ bool StreamQueue::wants(const Reader& reader) const {
   return reader.sink != nullptr && room && reader.sink->can_take();
 }
 
-/// Goes to the chunk that has the next message for this reader. False: it is not there yet, or on
-/// its way from the log.
+/// Opens the chunk with the reader's next message. Returns false if that chunk does not exist yet
+/// or is still being read from the log.
 bool StreamQueue::open_next(Reader& reader) {
   for (;;) {
     LogIndex entry = reader.entry != 0 ? reader.entry : index_->following(reader.through);
     if (entry == 0 || entry > durable_) return false;
-    entry = std::max(entry, index_->first_entry());  // retention was quicker
+    entry = std::max(entry, index_->first_entry());  // retention may have dropped the entry
     const CachedChunk* chunk = cache_.find(entry);
     reader.old = !cache_.is_new(entry);
     if (chunk == nullptr) {
@@ -264,14 +264,14 @@ bool StreamQueue::open_next(Reader& reader) {
   }
 }
 
-/// Requires: the chunk has it.
+/// Requires: the chunk contains `position`.
 const char* StreamQueue::record_of(const CachedChunk& chunk, Position position) {
   const char* at = chunk.block->data() + chunk.from;
   for (Position p = chunk.first; p < position; ++p) at += MessageView(at).record_size();
   return at;
 }
 
-/// With those behind it, since the reader will want them next.
+/// Requests the entry from the log, and reads ahead.
 void StreamQueue::ask_log(LogIndex entry) {
   const std::size_t mean = std::max<std::size_t>(index_->mean_entry_bytes(entry), 1);
   for (std::size_t n = std::clamp<std::size_t>(kAheadBytes / mean, 1, kAheadEntries);
@@ -292,7 +292,7 @@ void StreamQueue::on_read(LogIndex entry, BlockRef block, Result<void> result) {
   want_pump();
 }
 
-/// Requires: messages of its chunk are left.
+/// Requires: the reader's chunk has messages left.
 void StreamQueue::give_next(Reader& reader) {
   Delivery delivery;
   delivery.holder = reader.spec.holder;
@@ -311,7 +311,7 @@ void StreamQueue::give_next(Reader& reader) {
   reader.sink->deliver(delivery);
 }
 
-/// As far as the reader takes, what it wants is here, and its share lasts.
+/// Delivers while the reader has room, its next message is cached, and its share lasts.
 StreamQueue::Step StreamQueue::serve(Reader& reader) {
   std::size_t share = kShareBytes;
   while (wants(reader)) {
@@ -331,7 +331,7 @@ StreamQueue::Step StreamQueue::serve(Reader& reader) {
 void StreamQueue::pump() {
   pump_wanted_ = false;
   if (over() || paused_ || readers_.empty()) return;
-  if (!log_.surely_leads()) return;  // on_durable comes when it does again
+  if (!log_.surely_leads()) return;  // on_durable follows when leadership is certain
   idle_since_ = host_.wall_ms();
   budget_.begin_turn();
   auto at = readers_.lower_bound(next_reader_);
@@ -357,8 +357,8 @@ void StreamQueue::want_pump() {
   host_.want_pump(*this);
 }
 
-/// Soon when readers of old messages wait for their next share; else when the oldest segment is too
-/// old.
+/// Sets the timer to fire soon if readers of old messages are waiting for budget, and otherwise
+/// when the oldest segment expires.
 void StreamQueue::want_timer() {
   const Millis now = host_.steady_ms();
   if (budget_.awaited()) return host_.want_timer(*this, now + 1);
@@ -398,7 +398,7 @@ void StreamQueue::set_paused(bool paused) {
   want_pump();
 }
 
-// ---- what a stream does not do ------------------------------------------------------------------
+// ---- unsupported operations ---------------------------------------------------------------------
 
 void StreamQueue::get(HolderId, bool, std::function<void(const GetResult&)> done) {
   GetResult nothing;
@@ -410,7 +410,7 @@ void StreamQueue::purge(std::function<void(Asked<std::uint64_t>)> done) {
   done({0, QueueError::unsupported});
 }
 
-// ---- looking ------------------------------------------------------------------------------------
+// ---- inspection ---------------------------------------------------------------------------------
 
 QueueDepth StreamQueue::depth() const {
   if (over()) return {};

@@ -1,6 +1,7 @@
 #pragma once
-// A stream on the node that leads it: takes messages, and gives them to any number of readers from
-// wherever they want to begin. Reading removes nothing; old segments go as retention says.
+// A stream on the node that leads it. It appends messages and delivers them to any number of
+// readers, each from its own starting point. Reading removes nothing; the retention settings drop
+// old segments.
 
 #include <map>
 #include <memory>
@@ -19,14 +20,14 @@
 
 namespace warren::broker {
 
-/// The offset that clients see is the position less one. Owner: the queue's thread. Pure.
-/// Invariants: 1. nothing is delivered that the group has not agreed on; 2. a reader gets each
-/// message that passes its filter once, in order, but for those that retention took before it came;
-/// 3. it holds at most its prefetch.
+/// The offset that clients see is the position minus one. Owner: the queue's thread. Pure.
+/// Invariants: 1. only committed messages are delivered; 2. a reader gets each message that passes
+/// its filter once and in order, except messages that retention dropped first;
+/// 3. a reader holds at most its prefetch count of messages.
 class StreamQueue final : public ServedQueue {
  public:
-  /// `index`: what this member's copy knows; it goes on with the group. `host`, `log` and `memory`
-  /// outlive the queue.
+  /// `index` belongs to this member's replica and advances as the group commits. `host`, `log` and
+  /// `memory` outlive the queue.
   StreamQueue(metadata::QueueDef def, QueueSettings settings, QueueHost& host, QueueLog& log,
               std::shared_ptr<const StreamIndex> index, MemoryBudget& memory);
 
@@ -38,7 +39,7 @@ class StreamQueue final : public ServedQueue {
   void unsubscribe(HolderId holder) override { release_range(holder, holder + 1); }
   void resume(HolderId holder) override;
   void get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done) override;
-  /// However it is settled: the reader may have another.
+  /// Any kind of settlement only frees room in the reader's prefetch.
   void settle(HolderId holder, std::span<const Position> positions, Settle how) override;
   void release_range(HolderId first, HolderId end) override;
   void purge(std::function<void(Asked<std::uint64_t>)> done) override;
@@ -69,18 +70,18 @@ class StreamQueue final : public ServedQueue {
  private:
   struct Reader {
     ConsumerSpec spec;
-    ConsumerSink* sink{nullptr};  ///< null: it has not subscribed again since the last leader
+    ConsumerSink* sink{nullptr};  ///< null until the reader resubscribes after a leader change
     StreamFilter filter;
     HeldRing held;
     Position wanted{1};   ///< the next message
-    Millis since{0};      ///< none before this time
-    LogIndex entry{0};    ///< to be read next; 0 = the one behind `through`
-    LogIndex through{0};  ///< the last one it has opened
-    CachedChunk chunk;    ///< that one, while messages of it are left
+    Millis since{0};      ///< earlier messages are skipped
+    LogIndex entry{0};    ///< to be read next; 0 = the one after `through`
+    LogIndex through{0};  ///< the last entry that the reader opened
+    CachedChunk chunk;    ///< that entry's chunk, while it has messages left
     const char* at{nullptr};
-    bool old{false};  ///< it is read from disc
+    bool old{false};  ///< the chunk was read from disc
   };
-  /// What must not be taken again.
+  /// The state that detects duplicate publishes.
   struct Taken {
     Producers producers;
     Transfers transfers;
@@ -123,13 +124,13 @@ class StreamQueue final : public ServedQueue {
   std::map<HolderId, Reader> readers_;
   HolderId next_reader_{0};  ///< is served first in the next pump
 
-  Position next_;                   ///< of the next message that comes
+  Position next_;                   ///< the position of the next published message
   Millis last_ms_{0};               ///< of the newest chunk
   std::uint64_t segment_bytes_{0};  ///< of the newest segment
-  Position cut_{0};                 ///< the group was told to drop what is before
+  Position cut_{0};                 ///< the position of the last proposed cut
   LogIndex last_{0}, durable_{0};
   ChunkRing<Waiting, 4> waiting_;
-  std::set<LogIndex> asked_;  ///< of the log, and not answered
+  std::set<LogIndex> asked_;  ///< outstanding reads from the log
 
   ReadBudget budget_;
   bool pump_wanted_{false}, paused_{false}, closed_{false};

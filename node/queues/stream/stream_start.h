@@ -1,6 +1,6 @@
 #pragma once
-// What a consumer of a stream asks for: where to begin (x-stream-offset), and of which messages
-// (x-stream-filter). Pure.
+// The arguments of a stream consumer: where to start (x-stream-offset) and which messages to
+// receive (x-stream-filter). Pure.
 
 #include <cstdint>
 #include <optional>
@@ -15,37 +15,39 @@
 
 namespace warren::broker {
 
-/// Streams that the first release declared are queues, and stay so.
+/// A stream that the first release declared is stored as a queue, and remains one.
 inline bool is_stream(const metadata::QueueDef& def) {
   return def.type == metadata::QueueType::stream && def.moves();
 }
 
-/// "7D" as milliseconds: a number and Y, M, D, h, m or s; nothing for other words.
+/// Converts an age such as "7D" (a number and Y, M, D, h, m or s) to milliseconds. Returns nothing
+/// for any other text.
 std::optional<std::int64_t> parse_max_age_ms(std::string_view text);
 
 struct StreamStart {
   enum class At : std::uint8_t {
     first,
     last,    ///< the last chunk
-    next,    ///< what comes from now on
+    next,    ///< the next message to be published
     offset,  ///< `value`; the oldest message when that is gone or negative
     time,    ///< `value`: wall time in milliseconds
-    ago,     ///< `value`: so many milliseconds
+    ago,     ///< `value` milliseconds ago
   };
   At at{At::next};
   std::int64_t value{0};
   bool operator==(const StreamStart&) const = default;
 };
-/// `stream`, here and below: as errors name it.
+/// Here and below, `stream` is the name used in error messages.
 /// Errors: invalid_argument, naming the value.
 Result<StreamStart> parse_stream_start(const FieldTable& arguments,
                                        std::string_view stream = "a stream");
 
-/// Messages whose header x-stream-filter-value is one of these. Without values: all messages.
+/// Selects the messages whose x-stream-filter-value header is one of `values`. An empty list
+/// selects all messages.
 struct StreamFilter {
   std::vector<std::string> values;  ///< sorted
   bool match_unfiltered{false};     ///< also those without the header
-  /// `properties` as the message has them.
+  /// `properties` are the message's encoded properties.
   bool passes(std::string_view properties) const;
 };
 /// Errors: invalid_argument, naming the value.
