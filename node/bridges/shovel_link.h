@@ -1,5 +1,5 @@
 #pragma once
-// The way of a shovel's bytes to a broker and back: within this node, or through a socket.
+// The transport between a shovel and a broker, either within this node or through a socket.
 
 #include <memory>
 #include <string>
@@ -17,29 +17,30 @@ class LinkUser {
  public:
   virtual ~LinkUser() = default;
   virtual void on_connected() = 0;
-  /// The last call: it could not be made, or has broken.
+  /// The final callback: the connection could not be made, or has broken.
   virtual void on_failed(const std::string& why) = 0;
   virtual void on_bytes(std::string_view bytes) = 0;
-  /// What is to be sent; null when there is nothing any more.
+  /// The bytes to send; null while the user's end is not connected.
   virtual amqp::Output* output() = 0;
-  /// False: bytes are to wait until receive() is called.
+  /// Returns false to pause input until receive() is called.
   virtual bool reads() const = 0;
 };
 
-/// Owner: the loop's thread. None of its calls but tick() calls its user at once.
+/// Owner: the loop's thread. Only tick() may call the user synchronously.
 class ShovelLink {
  public:
   virtual ~ShovelLink() = default;
-  /// There is something in the output.
+  /// Tells the link that the output has bytes to send.
   virtual void send() = 0;
-  /// Its user reads again.
+  /// Tells the link that its user reads again.
   virtual void receive() = 0;
   virtual void tick() = 0;
-  /// Sends what can be sent at once. The user hears nothing any more, and may go.
+  /// Sends whatever can be sent without waiting, and closes. The user gets no more callbacks and
+  /// may be destroyed.
   virtual void close() = 0;
 };
 
-/// `name`: of the connection, for lists.
+/// `name` is the connection's name in listings.
 std::shared_ptr<ShovelLink> open_link(SocketShared& shared, LinkUser& user, const shovel::Uri& uri,
                                       const std::string& name);
 

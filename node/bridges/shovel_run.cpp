@@ -16,7 +16,7 @@ using State = shovel::Status::State;
 
 namespace {
 
-constexpr Millis kAskAgain = 5'000;  // for the end of a parameter that could not be deleted
+constexpr Millis kAskAgain = 5'000;  // between attempts to delete a finished shovel's parameter
 
 std::string local_time(std::int64_t seconds) {
   return fmt::format("{:%Y-%m-%d %H:%M:%S}", fmt::localtime(static_cast<std::time_t>(seconds)));
@@ -68,7 +68,7 @@ std::string place(const shovel::Destination& to) {
 
 }  // namespace
 
-/// One end of the shovel at its link.
+/// Connects one end of the shovel to its link.
 class ShovelRun::Port final : public LinkUser {
  public:
   Port(ShovelRun& run, End end) : run_(run), end_(end) {}

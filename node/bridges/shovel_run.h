@@ -1,6 +1,6 @@
 #pragma once
-// One shovel on the node that runs it: its two links, what it says in the log, and its state for
-// lists.
+// One shovel on the node that runs it, with its two links, its log messages and its status for
+// listings.
 
 #include <array>
 #include <boost/json/object.hpp>
@@ -18,8 +18,8 @@ namespace warren::server {
 /// Owner: the loop's thread.
 class ShovelRun final : private shovel::ShovelHost {
  public:
-  /// A `parameter` without a component stands for a static shovel.
-  /// `done`: it has moved what it was made for, and its parameter is to go. Called from the loop.
+  /// A `parameter` without a component stands for a static shovel. `done` is called from the loop
+  /// when the shovel has moved all its messages and its parameter should be deleted.
   ShovelRun(SocketShared& shared, const metadata::ParameterDef& parameter,
             const shovel::Defaults& defaults, std::function<void()> done);
   ~ShovelRun() override;
@@ -27,7 +27,7 @@ class ShovelRun final : private shovel::ShovelHost {
   ShovelRun& operator=(const ShovelRun&) = delete;
 
   void tick();
-  /// Leaves both ends and begins anew.
+  /// Disconnects both ends and starts again.
   void restart();
   const metadata::ParameterDef& parameter() const { return parameter_; }
   /// Its row in shovel_status, without the node.
@@ -41,7 +41,8 @@ class ShovelRun final : private shovel::ShovelHost {
   void finished() override;
   void status_changed() override;
   std::int64_t wall_s() const override { return shared_.loop.wall_ms() / 1000; }
-  /// After each call of the shovel: both ends may have something to send, or read again.
+  /// Called after each call into the shovel, because either end may now have output or be able to
+  /// read again.
   void go_on();
   void tell() const;
 
@@ -57,7 +58,7 @@ class ShovelRun final : private shovel::ShovelHost {
   std::shared_ptr<char> alive_{std::make_shared<char>()};
 };
 
-/// The row of a shovel that begins soon.
+/// The status row of a shovel that is about to start.
 boost::json::object waiting_shovel_row(const metadata::ParameterDef& parameter);
 /// The row of a shovel that no node runs, and why.
 boost::json::object idle_shovel_row(const metadata::ParameterDef& parameter,

@@ -9,10 +9,11 @@ namespace warren::server {
 
 namespace {
 
-/// A deposed leader that is cut off stops its shovels when nobody has confirmed it for this long
-/// ...
+/// A partitioned leader stops its shovels when no majority has confirmed its leadership for this
+/// long.
 constexpr Millis kDoubt = 500;
-/// ... and its successor, which cannot lead before that lease is over, begins so much later.
+/// Its successor, which cannot lead before that lease has expired, waits this long before it starts
+/// them.
 constexpr Millis kSettled = 1'000;
 
 }  // namespace
@@ -87,8 +88,8 @@ void Shovels::end() {
   to_start_.clear();
 }
 
-/// Called while the catalogue changes, perhaps by thousands of parameters: what follows from it
-/// waits.
+/// Called during a catalogue change, possibly for thousands of parameters, so the review is
+/// deferred.
 void Shovels::want_review() {
   if (std::exchange(review_wanted_, true)) return;
   sockets_.loop.post([this, alive = std::weak_ptr<char>(alive_)] {
@@ -140,7 +141,7 @@ Shovels::Runs::iterator Shovels::drop(Runs::iterator at) {
 void Shovels::finished(const Key& key) {
   const auto run = shovels_.find(key);
   const auto all = sockets_.broker.catalogue().parameters();
-  // Somebody may have set another one under that name: it is to begin.
+  // A new shovel may have been defined under the same name, and must not be deleted.
   if (run == shovels_.end() ||
       std::find(all.begin(), all.end(), run->second->parameter()) == all.end())
     return;
@@ -150,7 +151,7 @@ void Shovels::finished(const Key& key) {
       key.first);
   sockets_.broker.apply(
       metadata::DeleteParameter{key.first, std::string(shovel::kComponent), key.second},
-      [](const Result<void>&) {});  // without a majority it is asked for again
+      [](const Result<void>&) {});  // retried later if there is no majority
 }
 
 bool Shovels::restart(const std::string& vhost, const std::string& name) {

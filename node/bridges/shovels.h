@@ -21,7 +21,7 @@ namespace warren::server {
 /// lead.
 class Shovels {
  public:
-  /// How this member stands in the metadata group.
+  /// This member's role in the metadata group.
   enum class Lead : std::uint8_t { none, unconfirmed, confirmed };
   struct Links {
     /// `none` also in maintenance; `confirmed` while a majority vouches for the leader.
@@ -35,19 +35,20 @@ class Shovels {
   Shovels(const Shovels&) = delete;
   Shovels& operator=(const Shovels&) = delete;
 
-  /// The app serves: from now on they may run, until close().
+  /// Allows shovels to run from now until close().
   void open() { open_ = true; }
   void close();
   /// No shovel runs before this is called. Static ones run only while their plugin is enabled.
   void configure(const config::ShovelSettings& settings, bool plugin_enabled);
-  /// Whether this member is to run them: some 20 times a second in a cluster.
+  /// Checks whether this member should run the shovels. Called about 20 times a second in a
+  /// cluster.
   void look();
-  /// Twice a second.
+  /// Call twice a second.
   void tick();
 
-  /// A row for each that this member runs, or is about to; none on others.
+  /// A status row for each shovel that this member runs or is about to start.
   std::vector<boost::json::object> rows() const;
-  /// False: it does not run here.
+  /// Returns false if the shovel does not run on this node.
   bool restart(const std::string& vhost, const std::string& name);
 
  private:
@@ -58,7 +59,8 @@ class Shovels {
   /// Starts one more static shovel, or stops them all. Returns whether others wait for their start.
   bool review_static();
   void end();
-  /// The parameters have changed, or this member begins to lead: soon the shovels are as they say.
+  /// Schedules a comparison of the running shovels with the parameters, after they change or this
+  /// member becomes leader.
   void want_review();
   void review();
   bool start_next();
@@ -76,8 +78,8 @@ class Shovels {
   bool review_wanted_{false};
   bool open_{false};
   bool runs_{false};
-  Millis leads_since_{0};  ///< 0 = it does not, for sure
-  Millis sure_at_{0};      ///< the others confirmed that it leads
+  Millis leads_since_{0};  ///< 0 = not known to lead
+  Millis sure_at_{0};      ///< when the others last confirmed the leadership
   std::shared_ptr<char> alive_{std::make_shared<char>()};
 };
 

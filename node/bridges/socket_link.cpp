@@ -80,7 +80,7 @@ void SocketLink::connected() {
 
 // ---- TLS ----------------------------------------------------------------------------------------
 
-/// Certificates are read beside the loop: a file of authorities takes milliseconds.
+/// Certificates are loaded on a background thread, because a CA file takes milliseconds.
 void SocketLink::begin_tls() {
   shared_.loop.background().run([self = shared_from_this(), settings = tls_settings(uri_)] {
     auto context = TlsContext::make_client(settings);
@@ -104,7 +104,7 @@ void SocketLink::shake_hands(std::string_view ciphertext) {
                           [self = shared_from_this()](Handshakes::Step step) {
                             if (self->user_ == nullptr) return;
                             self->tls_ = std::move(step.tls);
-                            self->write_some();  // also what says why it ends
+                            self->write_some();  // includes a final TLS alert
                             if (self->user_ == nullptr) return;
                             if (!step.result) return self->fail(step.result.error().text);
                             if (!self->tls_->established()) return self->wait_readable();
@@ -128,7 +128,7 @@ void SocketLink::wait_readable() {
 }
 
 void SocketLink::on_readable() {
-  if (open_ && !user_->reads()) return;  // receive() comes
+  if (open_ && !user_->reads()) return;  // receive() resumes reading
   const LongTurns::Watch watch(shared_.loop.long_turns(), "shovel");
   char* buffer = shared_.buffer.data();
   const ssize_t n = ::recv(socket_.native_handle(), buffer, kReadMax, MSG_DONTWAIT);
@@ -202,7 +202,7 @@ void SocketLink::wait_writable() {
   });
 }
 
-// ---- its end ------------------------------------------------------------------------------------
+// ---- time-outs and closing ----------------------------------------------------------------------
 
 void SocketLink::tick() {
   const Millis most = uri_.number("connection_timeout", kConnectMs, kConnectMsMax);

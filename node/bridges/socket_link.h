@@ -33,7 +33,7 @@ class SocketLink final : public ShovelLink, public std::enable_shared_from_this<
   void wait_readable();
   void on_readable();
   void write_some();
-  /// False: nothing could be sent for now, or ever.
+  /// Returns false if nothing could be sent, whether temporarily or permanently.
   bool write(std::string_view bytes, std::size_t& sent);
   void wait_writable();
   void fail(const std::string& why);
@@ -46,7 +46,7 @@ class SocketLink final : public ShovelLink, public std::enable_shared_from_this<
   Socket socket_;
   std::unique_ptr<TlsFilter> tls_;  ///< null also while a step of the handshake is under way
   const Millis began_;
-  bool open_{false};  ///< the user was told
+  bool open_{false};  ///< on_connected() has been called
   bool reading_{false}, writing_{false};
 };
 
