@@ -30,7 +30,7 @@ void Attribution::end(const Result<void>& result) {
   for (const Entry& entry : entries) {
     if (result)
       entry.line.write(log_, actor_, entry.level);
-    else  // of several commands, those before the one that was refused have been carried out
+    else  // the commands before the refused one have been applied
       entry.line.write_failed(
           log_, actor_, entries.size() > 1 ? Errc::cancelled : result.error().code, entry.level);
   }

@@ -17,7 +17,7 @@ namespace warren::broker {
 /// Owner: the proposal's callback, on the broker's thread.
 class Attribution {
  public:
-  /// Null when neither events nor the audit log want to know.
+  /// Returns null if neither events nor the audit log need the actor.
   static std::shared_ptr<Attribution> begin(Broker& broker, const Actor& actor,
                                             std::span<const metadata::Command> commands);
   Attribution(Logger& log, Actor actor) : log_(log), actor_(std::move(actor)) {}

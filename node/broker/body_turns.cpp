@@ -25,7 +25,7 @@ void BodyTurns::look(std::uint64_t excess, std::uint64_t most) {
     if (at->second.waits && (next == clients_.end() || rank(at->second) < rank(next->second)))
       next = at;
   }
-  // Else consumers have to free memory, and whatever came would be on top.
+  // Otherwise consumers must free memory first, and more input would only add to the excess.
   if (next != clients_.end() && here >= excess && unfreed_ + next->second.left <= most_)
     turn_ = next->first;
 }
@@ -39,7 +39,7 @@ bool BodyTurns::may_send(std::uint64_t session, const PartialMessages& half,
   client.received = received;
   client.waits = turn_ != session || unfreed_ > most_;
   if (client.waits && turn_ == session)
-    pass_over(session);  // parts of many messages came, and none is whole
+    pass_over(session);  // it sent parts of many messages and completed none
   return !client.waits;
 }
 

@@ -8,8 +8,8 @@
 
 namespace warren::broker {
 
-/// Nothing for commands that only the cluster itself gives. Password hashes and the values of
-/// parameters, which hold the URIs of shovels, are left out.
+/// Returns nothing for commands that only the cluster itself issues. Password hashes and parameter
+/// values, which hold the URIs of shovels, are omitted.
 std::optional<AuditLine> command_line(const metadata::Command& command);
 
 /// Whether clients give this command in their ordinary work: a declare, a bind or an unbind.

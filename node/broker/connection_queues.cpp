@@ -1,6 +1,6 @@
-// Queues that end with a connection of this node, and that no client can have named: this node
-// decides about them alone and tells the others, without a disc or a majority. The reply queue of
-// each RPC client is one.
+// Server-named queues that end with a connection of this node, such as the reply queue of an RPC
+// client. This node manages them alone and notifies the other nodes, without a disc write or a
+// majority.
 
 #include "cluster/metadata/own.h"
 #include "node/broker/broker.h"
@@ -33,8 +33,8 @@ Result<void> check_unused(const metadata::Catalogue& catalogue,
 
 }  // namespace
 
-/// Reply queues fill a vhost and use exchanges, too. What goes into the log is judged there again,
-/// without queues that not all members know.
+/// Reply queues also count towards a vhost's limit and use exchanges. A logged command is checked
+/// again when it is applied, without the queues that only some members know.
 Result<void> Broker::check_against_own(const metadata::Command& command) const {
   if (const auto* declare = std::get_if<metadata::DeclareQueue>(&command))
     return check_room(catalogue_, declare->def);
@@ -62,7 +62,7 @@ bool Broker::decides(const metadata::Command& command) const {
          ours(unbind->def.vhost, unbind->def.destination);
 }
 
-/// `done` when this node and all that can hear it have carried it out.
+/// Calls `done` when this node and all reachable nodes have applied the command.
 void Broker::decide(metadata::Command command, std::function<void(Result<void>)> done) {
   if (auto* declare = std::get_if<metadata::DeclareQueue>(&command))
     declare->def.uid = metadata::kOwnUids + random_below(metadata::kOwnUids);
@@ -74,9 +74,9 @@ void Broker::decide(metadata::Command command, std::function<void(Result<void>)>
   pipes_.tell_own(encode_command(command), false, [done = std::move(done)] { done({}); });
 }
 
-/// The exchange ends with its last binding, so that all members have to know the same ones: the
-/// queue and what is bound to it go into the log first. From here on that is where all goes that is
-/// decided about it, behind what the others have heard already.
+/// An auto-delete exchange ends with its last binding, so all members must agree on its bindings.
+/// The queue and its bindings are therefore written to the log first. All later commands for the
+/// queue also go through the log, after those that the other nodes have already received.
 void Broker::have_agreed(const metadata::Bind& bind, std::function<void(Result<void>)> done) {
   const metadata::QueueDef def = *catalogue_.find_queue(bind.def.vhost, bind.def.destination);
   metadata::OwnQueues(catalogue_).set(def.uid, false);
@@ -97,7 +97,7 @@ void Broker::have_agreed(const metadata::Bind& bind, std::function<void(Result<v
   });
 }
 
-/// Takes those that this node ends alone out of the list.
+/// Deletes the queues that this node manages alone, and removes them from `uids`.
 void Broker::end_own(std::vector<metadata::QueueUid>& uids) {
   std::vector<metadata::Command> ends;
   std::erase_if(uids, [&](metadata::QueueUid uid) {
@@ -139,7 +139,7 @@ pipe::PipeHost::OwnTaken Broker::on_own(pipe::MemberId member, std::string_view 
     home = home_of(bind->def.vhost, bind->def.destination);
   else if (const auto* unbind = std::get_if<metadata::Unbind>(&*command))
     home = home_of(unbind->def.vhost, unbind->def.destination);
-  if (home != member && home != 0) return OwnTaken::refused;  // 0: the queue has gone meanwhile
+  if (home != member && home != 0) return OwnTaken::refused;  // 0: the queue was deleted meanwhile
   const auto made =
       home == 0 ? Result<metadata::Applied>(metadata::Applied{}) : change(*command, false, true);
   // This node may not have heard yet of the vhost or the exchange.

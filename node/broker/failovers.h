@@ -1,5 +1,5 @@
 #pragma once
-// Queues that changed their leader, for people who ask what happened.
+// The history of queue leader changes, for operators.
 
 #include <array>
 #include <cstdint>
@@ -13,10 +13,10 @@
 namespace warren::broker {
 
 enum class FailoverCause : std::uint8_t {
-  moved,    ///< the former leader is there: it handed the queue over, or lost its majority
-  died,     ///< its connection broke
-  silent,   ///< its connection stands, and nothing came
-  stalled,  ///< its disc stood still, so it handed the queue over
+  moved,    ///< the former leader is up, but handed over or lost its majority
+  died,     ///< the former leader's connection broke
+  silent,   ///< its connection stayed open but silent
+  stalled,  ///< its disc stalled, so it handed over
 };
 constexpr const char* failover_cause_name(FailoverCause cause) {
   switch (cause) {
@@ -33,10 +33,10 @@ struct Failover {
   std::string vhost, queue, from, to;
   FailoverCause cause{FailoverCause::moved};
   Millis unavailable_ms{0};  ///< from the last sign of the former leader until the queue was served
-  std::uint64_t term{0};     ///< since which `to` leads
+  std::uint64_t term{0};     ///< the term in which `to` took over
 };
 
-/// Owner: the broker's thread. Bound: the last ones are kept, all are counted.
+/// Owner: the broker's thread. Only the latest failovers are kept, but all are counted.
 class Failovers {
  public:
   void add(Failover failover) {
@@ -45,20 +45,21 @@ class Failovers {
     if (last_.size() == kKept) last_.pop_back();
     last_.push_front(std::move(failover));
   }
-  /// Another node took a queue over. It counts that itself, and forgets it when it stops.
+  /// Records a takeover by another node. That node counts the takeover itself, but forgets it when
+  /// it stops.
   void saw(Failover failover) {
     if (seen_.size() == kKept) seen_.pop_back();
     seen_.push_front(std::move(failover));
   }
-  /// Those to this node, the newest first.
+  /// The takeovers by this node, newest first.
   const std::deque<Failover>& last() const { return last_; }
-  /// Those to other nodes, the newest first.
+  /// The takeovers by other nodes, newest first.
   const std::deque<Failover>& seen() const { return seen_; }
   std::uint64_t count(FailoverCause cause) const {
     return counts_[static_cast<std::size_t>(cause)];
   }
 
-  /// How long queues served nobody.
+  /// The times for which queues were unavailable.
   const Durations& times(FailoverCause cause) const {
     return times_[static_cast<std::size_t>(cause)];
   }

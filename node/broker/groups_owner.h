@@ -1,5 +1,5 @@
 #pragma once
-// The broker as the groups behind its queues see it.
+// Adapts the broker to the interface that the queues' Raft groups use.
 
 #include <string>
 #include <utility>
@@ -11,7 +11,7 @@
 
 namespace warren::broker {
 
-/// The broker outlives it.
+/// The broker outlives this object.
 class GroupsOwner final : public queue_logs::GroupsOwner {
  public:
   explicit GroupsOwner(Broker& broker) : broker_(broker) {}

@@ -18,8 +18,8 @@ namespace warren::broker {
 
 namespace {
 
-/// What makes the queue of an exchange that holds messages back; nothing for others, and while
-/// a member might not know what the queue is for.
+/// Returns the command that creates such an exchange's queue. Returns nothing for other exchanges,
+/// and while some member might not understand the queue.
 std::optional<metadata::Command> delay_for(const metadata::ExchangeDef& exchange,
                                            const metadata::Catalogue& catalogue) {
   const routing::Holding holding = routing::holding_of(exchange);
@@ -40,7 +40,7 @@ std::optional<metadata::Command> delay_for(const metadata::ExchangeDef& exchange
   return metadata::DeclareQueue{std::move(def)};
 }
 
-/// An exchange that only drops duplicates leaves the header x-delay to the exchanges behind it.
+/// An exchange that only drops duplicates leaves the header x-delay to the exchanges bound to it.
 bool honours_delay(const metadata::QueueDef& delay, const metadata::Catalogue& catalogue) {
   if (delay.arguments.empty()) return true;
   const auto* exchange = catalogue.find_exchange(delay.vhost, delay.name);
@@ -76,15 +76,16 @@ void HoldingExchanges::declare_missing_queues() {
                         if (delay && broker_.catalogue().find_delay(def.vhost, def.name) == nullptr)
                           commands.push_back(std::move(*delay));
                       });
-        // Other nodes do the same: the first one wins. An exchange may have gone meanwhile.
+        // Other nodes do the same, and the first one wins. An exchange may have been deleted
+        // meanwhile.
         broker_.apply_all(std::move(commands),
                           [this](const Result<void>& made) { may_be_missing_ |= !made; });
         return more;
       });
 }
 
-/// The size or time of an exchange's cache of keys: its policy goes before its argument. Nothing
-/// for an exchange that does not deduplicate.
+/// Returns the size or TTL of an exchange's key cache. A policy overrides the argument. Returns
+/// nothing for an exchange that does not deduplicate.
 std::optional<std::int64_t> HoldingExchanges::cache_setting(const metadata::QueueDef& delay,
                                                             std::string_view name) const {
   if (delay.arguments.find(routing::kCacheSizeArgument) == nullptr) return std::nullopt;

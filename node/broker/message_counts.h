@@ -1,5 +1,5 @@
 #pragma once
-// What the management counts of messages: per channel, virtual host and node. Pure.
+// The message counters of the management API, for each channel, virtual host and node. Pure.
 
 #include <array>
 #include <cstddef>
@@ -12,14 +12,13 @@ struct MessageCounts {
       deliver_no_ack{0}, get{0}, get_no_ack{0}, get_empty{0}, redeliver{0}, ack{0};
 };
 
-/// Of an exchange: what came in, and to how many queues it went.
+/// The messages published to an exchange, and the number of queues that they were routed to.
 struct ExchangeCounts {
   std::uint64_t publish_in{0}, publish_out{0};
   void add(std::size_t queues) { ++publish_in, publish_out += queues; }
 };
 
-/// Sizes of bodies that were published, by the first bound that they do not exceed; the last is
-/// above all.
+/// A histogram of published body sizes. The last bucket has no upper bound.
 struct SizeCounts {
   static constexpr std::array<std::uint64_t, 8> kBounds{
       100, 1'000, 10'000, 100'000, 1'000'000, 10'000'000, 50'000'000, 100'000'000};

@@ -10,12 +10,12 @@ namespace warren::broker {
 namespace {
 
 constexpr Millis kAgainMs = 1'000;
-constexpr Millis kWaitMs = 1'000;  // without a majority nobody waits for more
+constexpr Millis kWaitMs = 1'000;  // the longest wait without a majority
 constexpr int kEndSyncs = 6;       // two changes of the metadata
 
 }  // namespace
 
-// ---- what ends ---------------------------------------------------------------
+// ---- deleting ----------------------------------------------------------------
 
 void QueueDeleter::end(std::vector<metadata::QueueUid> uids, std::function<void()> done) {
   for (const auto uid : uids) ending_.try_emplace(uid, State::closed);
@@ -29,8 +29,8 @@ void QueueDeleter::end_unused(metadata::QueueUid uid) {
   ask_majority();
 }
 
-/// The queue may have been declared a moment ago, or its leader may be changing. Whoever serves it
-/// next judges it, and has by then what this node's clients published meanwhile.
+/// The queue may have just been declared, or its leader may be changing. The next leader checks the
+/// condition, and by then has the messages that this node's clients have published.
 void QueueDeleter::end_if(metadata::QueueUid uid, DeleteIf condition, Done done) {
   const auto queue = broker_.queues().endpoint(uid);
   if (!queue) return done({QueueError::gone, {}, 0});
@@ -62,7 +62,7 @@ void QueueDeleter::ask_majority() {
                         });
 }
 
-/// `agreed`: else only those that need no majority.
+/// Checks the conditions. Unless `agreed` is set, only queues that need no majority are checked.
 void QueueDeleter::judge(bool agreed) {
   const auto waits = [this, agreed](metadata::QueueUid uid) {
     const auto* def = broker_.catalogue().find_queue(uid);
@@ -113,8 +113,8 @@ void QueueDeleter::judge(bool agreed) {
   for (Asked& asked : moved) end_if(asked.uid, asked.condition, std::move(asked.done));
 }
 
-/// From now on the queue is as good as deleted for clients of this node, and refuses those of
-/// others.
+/// From now on, this node's clients see the queue as deleted, and the queue refuses clients of
+/// other nodes.
 void QueueDeleter::close(metadata::QueueUid uid) {
   ending_.try_emplace(uid, State::closed);
   const auto queue = broker_.queues().served(uid);
@@ -140,7 +140,7 @@ void QueueDeleter::propose(std::vector<metadata::QueueUid> uids,
                 });
 }
 
-// ---- who waits for it --------------------------------------------------------
+// ---- waiting for a deletion --------------------------------------------------
 
 QueueDeleter::State QueueDeleter::state(metadata::QueueUid uid) const {
   const auto found = ending_.find(uid);
@@ -157,7 +157,7 @@ void QueueDeleter::when_gone(metadata::QueueUid uid, std::function<void()> done)
   if (state(uid) != State::closed && !judges(uid)) return done();
   const Millis until = broker_.steady_ms() + kWaitMs;
   waiters_.emplace(uid, Waiter{until, std::move(done)});
-  if (due_ == 0 || until < due_) due_ = until;  // thousands may come when a node has died
+  if (due_ == 0 || until < due_) due_ = until;  // thousands may wait after a node failure
   broker_.env().want_turn();
 }
 
@@ -185,7 +185,8 @@ void QueueDeleter::left(metadata::QueueUid uid) {
   if (vhost != nullptr) vhost->router.put_queue(def->name, uid);
 }
 
-/// What slow discs add to the wait for its end. Of an orphan nothing is being written.
+/// The extra time that slow discs add to a deletion. Nothing is being written for an orphaned
+/// queue.
 Millis QueueDeleter::syncs_ms(metadata::QueueUid uid) const {
   const bool under_way = ending_.contains(uid) || unused_.contains(uid);
   return under_way ? broker_.env().stores().syncs_ms(kEndSyncs) : 0;

@@ -1,5 +1,5 @@
 #pragma once
-// The end of queues that live on this node: judged here, agreed on by the cluster.
+// Deletes local queues. This node checks the condition, and the cluster commits the deletion.
 
 #include <cstdint>
 #include <functional>
@@ -15,21 +15,22 @@ namespace warren::broker {
 
 class Broker;
 
-/// A queue whose deletion has a condition is judged twice. The cluster may have no majority for
-/// hours, in which the queue is used again and takes messages: so a majority is asked for first,
-/// with a change that changes nothing. When it has answered, the condition is looked at, and a
-/// queue that still fulfils it is closed (it takes no message, consumer or get) until the deletion
-/// that is proposed then has been carried out. So the condition holds at that moment, too. Owner:
-/// the broker's thread. Invariants: 1. a closed queue is deleted: proposed until it is gone, or
-/// another member leads the queue; 2. every `done` is called once, perhaps at once.
+/// The condition of a deletion is checked twice, because the cluster may lack a majority for hours
+/// while the queue is used again. A command without effect is committed first, to prove that there
+/// is a majority. The condition is then rechecked. A queue that still meets it is closed (it
+/// accepts no message, consumer or get) until the deletion is applied, so the condition also holds
+/// at that moment.
+/// Owner: the broker's thread.
+/// Invariants: 1. the deletion of a closed queue is proposed until the queue is gone or another
+/// member leads it; 2. every `done` is called once, possibly at once.
 class QueueDeleter {
  public:
   explicit QueueDeleter(Broker& broker) : broker_(broker) {}
 
-  /// In any case: the queues of a connection that has ended. `done` when they are gone, or cannot
-  /// be deleted now.
+  /// Deletes the queues of a closed connection unconditionally. Calls `done` when they are gone or
+  /// cannot be deleted now.
   void end(std::vector<metadata::QueueUid> uids, std::function<void()> done = {});
-  /// Unless a client uses it again: auto-delete and x-expires.
+  /// Deletes an auto-delete or expired queue, unless a client uses it again first.
   void end_unused(metadata::QueueUid uid);
   using Done = std::function<void(const QueueDeletion&)>;
   void end_if(metadata::QueueUid uid, DeleteIf condition, Done done);
@@ -37,19 +38,20 @@ class QueueDeleter {
   enum class State : std::uint8_t {
     open,
     closed,  ///< will be gone soon
-    stuck,   ///< will be gone, but the cluster could not agree when it was asked last
+    stuck,   ///< will be deleted, but the last proposal was not committed
   };
   State state(metadata::QueueUid uid) const;
-  /// It will be known soon whether the queue ends.
+  /// Whether a decision about the queue's deletion is imminent.
   bool judges(metadata::QueueUid uid) const {
     return (unused_.contains(uid) && again_at_ == 0) || is_orphan(uid);
   }
-  /// `done` when the queue is gone if its end is on its way, else at once. Nobody waits for long.
+  /// Calls `done` when a pending deletion of the queue completes, or at once if none is pending.
+  /// The wait is bounded.
   void when_gone(metadata::QueueUid uid, std::function<void()> done);
 
-  /// The catalogue has the queue no longer.
+  /// Called when the queue has left the catalogue.
   void gone(metadata::QueueUid uid);
-  /// Another member leads the queue from now on, and judges it.
+  /// Called when another member takes over the queue, and with it the decision.
   void left(metadata::QueueUid uid);
   /// When on_timer() has something to do; 0 = nothing waits.
   Millis due() const { return due_; }
@@ -62,7 +64,7 @@ class QueueDeleter {
     Done done;
   };
 
-  /// It ends with its node, of which nothing is heard.
+  /// Whether the queue ends with its node, and that node is not responding.
   bool is_orphan(metadata::QueueUid uid) const;
   void ask_majority();
   void judge(bool agreed);
@@ -73,9 +75,9 @@ class QueueDeleter {
   void arm();
 
   Broker& broker_;
-  std::set<metadata::QueueUid> unused_;  ///< perhaps: to be judged
-  std::vector<Asked> asked_;             ///< by clients; to be judged
-  bool asking_{false};                   ///< for a majority
+  std::set<metadata::QueueUid> unused_;  ///< possibly unused; to be checked
+  std::vector<Asked> asked_;             ///< clients' deletions; to be checked
+  bool asking_{false};                   ///< the majority check is in flight
   std::map<metadata::QueueUid, State>
       ending_;  ///< deletion proposed, or to be proposed again; none is open
   struct Waiter {
@@ -83,8 +85,8 @@ class QueueDeleter {
     std::function<void()> done;
   };
   std::multimap<metadata::QueueUid, Waiter> waiters_;
-  std::vector<metadata::QueueUid> gone_;  ///< their waiters are told with the next turn
-  Millis again_at_{0}, due_{0};           ///< 0 = not
+  std::vector<metadata::QueueUid> gone_;  ///< their waiters are called in the next turn
+  Millis again_at_{0}, due_{0};           ///< 0 = not set
 };
 
 }  // namespace warren::broker

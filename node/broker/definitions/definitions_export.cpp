@@ -15,7 +15,7 @@ namespace json = boost::json;
 
 namespace {
 
-/// Text of the catalogue that holds JSON, as JSON.
+/// Parses a catalogue field that holds JSON text.
 json::value raw(const std::string& text) {
   auto parsed = parse_json(text);
   return parsed ? std::move(*parsed) : json::value(text);
@@ -33,8 +33,8 @@ json::object object_of(const std::map<std::string, std::int64_t>& numbers) {
   return out;
 }
 
-/// A name of somebody's own. JSON can hold only text: of one with other bytes those stand beside
-/// it, so that an import makes the same object.
+/// Writes a user-chosen name. JSON holds only UTF-8, so a name with other bytes is also written in
+/// hexadecimal, which lets an import recreate the same object.
 void put_name(json::object& to, std::string_view key, std::string_view name) {
   to[key] = name;
   if (is_utf8(name)) return;
@@ -127,7 +127,7 @@ DefinitionsExport::DefinitionsExport(const metadata::Catalogue& catalogue,
   plan();
 }
 
-/// Adds a section whose items come from a list that is made when its turn comes.
+/// Adds a section whose list of items is built when the export reaches it.
 template <class Make, class ToJson>
 void DefinitionsExport::add_list(const char* name, Make make, ToJson to_json) {
   using List = decltype(make());
@@ -139,8 +139,8 @@ void DefinitionsExport::add_list(const char* name, Make make, ToJson to_json) {
        }});
 }
 
-/// Adds a section with the objects that all vhosts have in this map; nothing = the object is left
-/// out.
+/// Adds a section with the objects in this map of every vhost. An object is omitted if `to_json`
+/// returns nothing.
 template <class Key, class Map, class ToJson>
 void DefinitionsExport::add_objects(const char* name, Map metadata::Vhost::*map, ToJson to_json) {
   sections_.push_back(
@@ -235,8 +235,8 @@ std::vector<json::object> DefinitionsExport::parameters() const {
   return out;
 }
 
-/// Exclusive queues go with their connections. What was declared while the document was being
-/// written is not in it: nor are its bindings.
+/// Exclusive queues are omitted, because they end with their connections. Queues declared during
+/// the export are omitted too, with their bindings.
 bool DefinitionsExport::is_listed(const metadata::QueueDef& def) const {
   return !def.exclusive && def.uid < until_;
 }

@@ -1,4 +1,4 @@
-// What an import would change, in words for people.
+// Describes what an import would change, for display.
 
 #include <fmt/format.h>
 

@@ -38,7 +38,8 @@ std::string line_about(const metadata::ParameterDef& parameter) {
                      parameter.name, why);
 }
 
-/// What asks for less than a majority's discs is accepted and gets them all the same.
+/// Values that ask for less than a majority of discs are accepted, but still wait for that
+/// majority.
 std::string line_about_confirms(std::string_view after) {
   if (after != "leader" && after != "majority-memory") return {};
   return fmt::format(
@@ -47,7 +48,7 @@ std::string line_about_confirms(std::string_view after) {
       after);
 }
 
-/// Nothing, unless the keys keep the policy from every type of queue that its apply-to names.
+/// Returns a warning if the policy's keys exclude every queue type that its apply-to names.
 std::string line_about_queue_types(const metadata::PolicyDef& policy,
                                    const PolicyDefinition& definition) {
   std::vector<std::string> reasons;

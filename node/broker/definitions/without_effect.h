@@ -1,5 +1,5 @@
 #pragma once
-// What operators ask for in policies and parameters that this release keeps and does not do. Pure.
+// Finds the settings in policies and parameters that this release stores but does not act on. Pure.
 
 #include <span>
 #include <string>
@@ -10,12 +10,12 @@
 
 namespace warren::broker {
 
-/// What this release lacks for parameters of that component; "" when nothing, or when it is
-/// unknown.
+/// Names the feature that this release lacks for parameters of `component`; empty if none, or if
+/// the component is unknown.
 std::string_view missing_for(std::string_view component);
 
-/// A line for people about each such policy and parameter; of many only the first, and how many
-/// more there are.
+/// Returns a warning for each such policy and parameter. If there are many, only the first are
+/// listed, with a count of the rest.
 std::vector<std::string> without_effect(std::span<const metadata::Command> commands);
 
 }  // namespace warren::broker

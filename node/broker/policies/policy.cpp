@@ -41,7 +41,7 @@ std::optional<std::string> text(const value* v) {
   return std::string(s.data(), s.size());
 }
 
-/// Negative = no limit: what a limit of -1 says in argument and policy alike.
+/// A negative value means no limit, in arguments and policies alike.
 std::optional<std::int64_t> limit(std::optional<std::int64_t> n) {
   if (n && *n < 0) return std::nullopt;
   return n;
@@ -53,8 +53,8 @@ std::optional<std::int64_t> lower(std::optional<std::int64_t> a, std::optional<s
   return b ? std::min(*a, *b) : a;
 }
 
-/// The arguments of a queue together with its policies. What counts where both say something is in
-/// the table of arguments.
+/// A queue's arguments combined with its policies. The argument table says which wins when both set
+/// a value.
 class Together {
  public:
   Together(const QueueDef& queue, const AppliedPolicies& policies)
@@ -82,7 +82,7 @@ class Together {
   std::optional<std::string> policy_word(const QueueArgument& row) const {
     return text(policy(row.policy.name));
   }
-  /// What a policy says under a key; null = nothing.
+  /// The policies' value for a key, or null.
   const value* policy(std::string_view key) const { return policies_.if_contains(key); }
 
  private:
@@ -113,7 +113,7 @@ std::optional<RetryWait> effective_retry(const Together& together) {
   return RetryWait{std::min(*min, kExpiryMaxMs), std::clamp<std::int64_t>(max, 0, kExpiryMaxMs)};
 }
 
-/// Each of them says how many copies a queue has. An argument goes before all policies.
+/// Each of these arguments sets the number of replicas. An argument overrides all policies.
 constexpr const QueueArgument* kCopies[] = {
     &queue_argument("x-replicas"), &queue_argument("x-quorum-target-group-size"),
     &queue_argument("x-quorum-initial-group-size"), &queue_argument("x-initial-cluster-size")};
@@ -163,7 +163,7 @@ QueueSettings effective_settings(const QueueDef& queue, const PolicyDef* policy,
   out.deduplicates = together.boolean(queue_argument("x-message-deduplication")).value_or(false);
   const FieldValue* single = queue.arguments.find(queue_argument("x-single-active-consumer").name);
   out.single_active = single != nullptr && single->as_bool().value_or(false);
-  // Quorum queues need reject-publish for it, as in RabbitMQ.
+  // Quorum queues need reject-publish for at-least-once dead-lettering, as in RabbitMQ.
   out.dead_letter_at_least_once =
       together.word(queue_argument("x-dead-letter-strategy")) == "at-least-once" &&
       out.dead_letter_exchange &&
@@ -195,7 +195,7 @@ std::optional<std::int64_t> policy_number(const AppliedPolicies& policies, std::
 
 std::string queue_locator(const QueueDef& queue, const AppliedPolicies& policies) {
   const Together together(queue, policies);
-  // Its old words random and least-leaders mean balanced, as in RabbitMQ.
+  // The legacy values random and least-leaders mean balanced, as in RabbitMQ.
   if (const auto locator = together.word(queue_argument("x-queue-leader-locator")))
     return *locator == "client-local" ? "client-local" : "balanced";
   const std::string master = together.word(queue_argument("x-queue-master-locator")).value_or("");
@@ -205,8 +205,8 @@ std::string queue_locator(const QueueDef& queue, const AppliedPolicies& policies
 CopyWishes effective_copies(const QueueDef& queue, const AppliedPolicies& policies) {
   const Together together(queue, policies);
   CopyWishes out;
-  // Two copies that vote need each other. Who asks for two wants to lose a node, which takes three;
-  // only the words for quorum queues and streams are literal.
+  // Two voters depend on each other. A request for two replicas is meant to survive the loss of a
+  // node, which takes three. Only the settings for quorum queues and streams are taken literally.
   const auto wish = [&](std::optional<std::int64_t> n, bool literal = false) {
     if (out.copies || !n || *n <= 0) return;
     out.copies = *n == 2 && !literal ? 3 : static_cast<int>(std::min<std::int64_t>(*n, 7));
@@ -220,7 +220,7 @@ CopyWishes effective_copies(const QueueDef& queue, const AppliedPolicies& polici
   for (const QueueArgument* row : kCopies)
     wish_of(row, integer_argument(queue.arguments, row->name));
   for (const QueueArgument* row : kCopies) wish_of(row, together.policy_integer(*row));
-  // Policies for mirrors match quorum queues, too, and mean nothing there.
+  // Mirroring policies also match quorum queues, but have no effect on them.
   const bool mirrored = queue.type != metadata::QueueType::quorum;
   const auto mode = mirrored ? text(together.policy("ha-mode")) : std::nullopt;
   const value* params = together.policy("ha-params");
@@ -231,7 +231,7 @@ CopyWishes effective_copies(const QueueDef& queue, const AppliedPolicies& polici
       if (auto name = text(&node)) out.nodes.push_back(std::move(*name));
     wish(static_cast<std::int64_t>(out.nodes.size()));
   }
-  // All the old words for spreading leaders mean the one way there is.
+  // All legacy values for spreading leaders mean `balanced`.
   const std::string locator = queue_locator(queue, policies);
   if (!locator.empty() && locator != "client-local") out.leader_locator = "balanced";
   out.confirm_after = text(together.policy("confirm-after")).value_or("");

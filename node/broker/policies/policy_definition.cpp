@@ -56,7 +56,8 @@ constexpr std::string_view kSyncModes[] = {"manual", "automatic"};
 constexpr std::string_view kPromotions[] = {"always", "when-synced"};
 constexpr std::string_view kPersistences[] = {"memory", "disk"};
 
-/// The keys that no argument of a queue stands for. All others are in the table of arguments.
+/// The policy keys without a corresponding queue argument. All other keys are in the argument
+/// table.
 constexpr PolicyKey kKeys[] = {
     {"alternate-exchange", kEvery, table::kShortText, "alternate exchange name"},
     {"ha-mode", kClassic, table::one_of(kHaModes), "ha-mode value", Operators::decide},
@@ -86,7 +87,7 @@ constexpr PolicyKey kKeys[] = {
 };
 
 const PolicyKey* find_key(std::string_view name) {
-  if (name.empty()) return nullptr;  // as the rows of arguments without a key have it
+  if (name.empty()) return nullptr;  // arguments without a policy key have an empty name
   for (const PolicyKey& key : kKeys)
     if (key.name == name) return &key;
   for (const metadata::QueueArgument& row : metadata::queue_arguments())
@@ -96,7 +97,7 @@ const PolicyKey* find_key(std::string_view name) {
 
 Error refused(std::string text) { return make_error(Errc::invalid_argument, std::move(text)); }
 
-/// ha-params must fit ha-mode, and nothing of ha-* stands without it.
+/// ha-params must match ha-mode, and no ha-* key is allowed without ha-mode.
 Result<void> check_mirroring(const PolicyDefinition& definition) {
   const value* mode = definition.if_contains("ha-mode");
   const value* params = definition.if_contains("ha-params");

@@ -47,8 +47,8 @@ struct PolicyIndex::Table {
   struct Entry {
     const metadata::PolicyDef* def{nullptr};
     unsigned targets{0};      ///< the kinds that apply-to names
-    unsigned unsupported{0};  ///< those of them that lack one of the keys
-    unsigned reported{0};     ///< those of them that the log has heard of
+    unsigned unsupported{0};  ///< the targets that do not support one of the keys
+    unsigned reported{0};     ///< the unsupported targets already logged
   };
   using Bucket = std::map<PolicyRank, Entry>;
 
@@ -81,8 +81,7 @@ struct PolicyIndex::Table {
     if (by_text.empty()) return found;
     if (by_text.begin()->first.empty()) found.push_back(&by_text.begin()->second);
     for (; !name.empty(); name.remove_prefix(1)) {
-      // The last key that is not above `rest` shares the longest beginning with it of all such
-      // keys.
+      // The last key that is not above `rest` shares the longest prefix with it of all such keys.
       for (std::string_view rest = name; !rest.empty();) {
         auto at = by_text.upper_bound(rest);
         if (at == by_text.begin() || (--at)->first.empty()) break;

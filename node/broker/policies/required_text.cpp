@@ -12,7 +12,7 @@ bool is_letter_or_digit(char c) {
   return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
 }
 
-/// Whether the escape at `at` is two characters long and changes nothing behind it.
+/// Whether the escape at `at` is two characters long and changes nothing after it.
 bool is_short_escape(std::string_view pattern, std::size_t at) {
   if (at + 1 >= pattern.size()) return false;
   const char c = pattern[at + 1];

@@ -1,5 +1,5 @@
 #pragma once
-// Headers for which exchanges hold messages back: x-delay, and the key of de-duplication. Pure.
+// The headers that make an exchange hold a message back: x-delay and the deduplication key. Pure.
 
 #include <cstdint>
 #include <string_view>
@@ -11,15 +11,14 @@ inline constexpr std::string_view kKeyHeader = "x-deduplication-header";
 inline constexpr std::string_view kKeyTtlHeader = "x-cache-ttl";
 
 /// For how many milliseconds the message is to be held back; 0 = it is routed at once.
-/// Shape: `headers` = encoded pairs. An integer, a real number (cut off) or digits as text, from 1
-/// to 2^32 - 1; all else
-///        counts as no delay (DLY-2).
+/// Shape: `headers` holds encoded pairs. The value is an integer, a real number (truncated) or a
+/// string of digits, from 1 to 2^32 - 1. Any other value means no delay.
 std::uint32_t delay_of(std::string_view headers);
 
-/// The same for any header.
+/// Parses any header in the same way as x-delay.
 std::uint32_t milliseconds_of(std::string_view headers, std::string_view name);
 
-/// The type and bytes of the header that tells duplicates; "" = there is none.
+/// The type and bytes of the deduplication header; empty if the message has none.
 std::string_view key_of(std::string_view headers, std::string_view name = kKeyHeader);
 
 }  // namespace warren::broker::routing

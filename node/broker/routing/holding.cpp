@@ -14,7 +14,8 @@ namespace warren::broker::routing {
 namespace {
 
 constexpr std::int64_t kUsualCacheSize = 128;  // LavinMQ's; the plugin's type has no default
-constexpr std::int64_t kLongestCacheTtl = std::int64_t{1} << 48;  // added to a time, it still fits
+// Cannot overflow when added to a time.
+constexpr std::int64_t kLongestCacheTtl = std::int64_t{1} << 48;
 constexpr std::size_t kHeaderNameBytes = 255;
 
 bool switched_on(const FieldTable& arguments, std::string_view name) {

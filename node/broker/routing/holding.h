@@ -30,8 +30,8 @@ Holding holding_of(const metadata::ExchangeDef& def);
 /// The header that the arguments of a queue name for its duplicates, or the usual one.
 std::string_view key_header_of(const FieldTable& arguments);
 
-/// The arguments of the exchange's own queue: size and time of the cache as integers, and the
-/// header.
+/// The arguments of the exchange's own queue: the cache's size and TTL as integers, and the header
+/// name.
 FieldTable holding_arguments(const metadata::ExchangeDef& def);
 
 /// Errors: invalid_argument (406), naming the argument.
