@@ -1,4 +1,4 @@
-// Confirms: what queues answered, as acks and nacks.
+// Turns the queues' answers into publisher acks and nacks.
 
 #include "node/protocols/amqp091/channel_confirms.h"
 
@@ -7,7 +7,7 @@
 namespace warren::broker {
 
 void ChannelConfirms::count_confirmed(const PublishBatch& batch) {
-  if (batch.count == 0) return;  // it was told out of turn
+  if (batch.count == 0) return;  // already confirmed out of order
   channel_.count(&MessageCounts::confirm, batch.count);
   const Millis took = channel_.broker().steady_ms() - batch.begun_ms;
   for (std::size_t type = 0; type < channel_.broker().totals.confirm_times.size(); ++type)
@@ -35,7 +35,8 @@ std::size_t ChannelConfirms::messages() const {
 
 void ChannelConfirms::flush() {
   auto& out = channel_.session().connection().output();
-  // Everything settled from the front on is one multiple ack up to the first rejection.
+  // The settled batches at the front are confirmed with one multiple ack, up to the first
+  // rejection.
   std::uint64_t last = 0;
   std::uint64_t first = 0;
   const auto send_run = [&] {
@@ -72,8 +73,8 @@ void ChannelConfirms::flush() {
   tell_out_of_turn();
 }
 
-/// Behind a batch that still waits, single acks: a slow queue must not hold the others' confirms.
-/// Looks only at what was settled since the last time, however long the line is.
+/// Batches behind a waiting batch get single acks, so that a slow queue does not delay other
+/// confirms. Only newly settled batches are examined, however many are outstanding.
 void ChannelConfirms::tell_out_of_turn() {
   auto& out = channel_.session().connection().output();
   std::erase_if(settled_, [](const PublishBatchRef& batch) { return batch->count == 0; });
@@ -90,7 +91,7 @@ void ChannelConfirms::tell_out_of_turn() {
       else
         out.method(channel_.number(), amqp::BasicAck{seq, false});
     }
-    batch.count = 0;  // told; it leaves the line with those before it, or when half of it is told
+    batch.count = 0;  // confirmed; drop_done removes it later
     batch.rejected.clear();
     batch.block.reset();
     ++told_inside_;

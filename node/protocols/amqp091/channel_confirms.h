@@ -1,5 +1,6 @@
 #pragma once
-// Publisher confirms: which batches of a channel wait for their queues, and what the client hears.
+// Publisher confirms. Tracks the batches of a channel that wait for their queues, and sends the
+// acks and nacks.
 
 #include <cstdint>
 #include <deque>
@@ -10,7 +11,7 @@
 namespace warren::broker {
 
 /// Owner: its channel. Invariant: outstanding_ holds the batches whose confirms are not sent, in
-/// order of their sequence numbers, among them some that were told out of turn (count 0, no block).
+/// order of their sequence numbers, and some that were confirmed out of order (count 0, no block).
 class ChannelConfirms {
  public:
   explicit ChannelConfirms(ChannelCalls& channel) : channel_(channel) {}
@@ -21,12 +22,12 @@ class ChannelConfirms {
   std::uint64_t next() const { return on_ ? next_seq_ : 0; }
   void count_message() { next_seq_ += on_ ? 1 : 0; }
 
-  /// The batch goes to its queues, and settled() follows.
+  /// Registers a batch that is being sent to its queues. settled() follows.
   void await(const PublishBatchRef& batch) { outstanding_.push_back(batch); }
   void settled(PublishBatch& batch);
   /// Sends what is due.
   void flush();
-  /// The client is gone: nobody is to be told.
+  /// The client has gone, so no more confirms are sent.
   void abandon();
 
   std::size_t batches() const { return outstanding_.size(); }
@@ -39,7 +40,7 @@ class ChannelConfirms {
   ChannelCalls& channel_;
   std::deque<PublishBatchRef> outstanding_;
   std::vector<PublishBatchRef> settled_;  // since the last flush()
-  std::size_t told_inside_{0};            // batches in outstanding_ that were told out of turn
+  std::size_t told_inside_{0};            // batches in outstanding_ confirmed out of order
   bool on_{false};
   std::uint64_t next_seq_{1};
 };

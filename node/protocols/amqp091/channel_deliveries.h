@@ -1,5 +1,5 @@
 #pragma once
-// What a channel gets from queues: its consumers and their deliveries, basic.get, acknowledgements.
+// The receiving side of a channel: consumers and their deliveries, basic.get and acknowledgements.
 
 #include <algorithm>
 #include <deque>
@@ -29,17 +29,18 @@ class ChannelDeliveries final : public ReplySink {
   void on_nack(std::string_view arguments);
   void on_reject(std::string_view arguments);
   void on_recover(amqp::MethodId id, std::string_view arguments);
-  /// Gives everything back to its queues.
+  /// Requeues all unacknowledged deliveries.
   void release();
 
   void resume_consumers();
-  /// Closes the channel when a delivery has waited too long for its ack (CNS-22).
+  /// Closes the channel when a delivery has been unacknowledged for longer than the consumer
+  /// timeout.
   void check_timeouts(Millis now);
   void recheck_permissions();
 
   // ---- for consumers of this channel
   Session& session() const { return channel_.session(); }
-  /// What the shared prefetch leaves.
+  /// The number of deliveries that the channel's shared prefetch limit still allows.
   std::uint64_t shared_room() const {
     if (shared_prefetch_ == 0) return ConsumerSink::kNoLimit;
     return shared_prefetch_ - std::min(shared_prefetch_, shared_unacked_);
@@ -48,17 +49,17 @@ class ChannelDeliveries final : public ReplySink {
   void consumer_cancelled(ChannelConsumer& consumer);
 
   // ---- direct reply-to (channel_replies.cpp)
-  /// "" when the channel has no consumer of replies.
+  /// Empty if the channel has no reply consumer.
   const std::string& reply_token() const { return reply_token_; }
   void deliver_reply(MessageView message, const BlockRef& block) override;
 
   // ---- transactions (channel_settle.cpp)
-  /// From here on settlements are kept until settle_kept() or forget_kept().
+  /// From now on, settlements are deferred until settle_kept() or forget_kept().
   void begin_transactions() { transactional_ = true; }
   bool has_kept() const { return !kept_.empty(); }
-  /// `each` is called for the queues of what was kept, when they have been told.
+  /// Applies the deferred settlements, and then calls `each` for the affected queues.
   void settle_kept(const std::function<void(QueueEndpoint&)>& each);
-  /// Takes the marks of those that are not settled: they are the client's again.
+  /// Discards the deferred settlements, so their deliveries are unacknowledged again.
   void forget_kept();
 
   struct Info {
@@ -76,16 +77,16 @@ class ChannelDeliveries final : public ReplySink {
     QueueEndpoint* queue;  // null = settled already
     Millis since;
     bool counted;           // against the shared prefetch
-    std::uint32_t kept{0};  // a transaction settles it: the number of the Kept, from 1
+    std::uint32_t kept{0};  // the 1-based index of the Kept that settles it; 0 = none
   };
-  /// One settlement that waits for the commit: of those in [first, last] that are marked with its
-  /// number.
+  /// A settlement that waits for the commit. It covers the deliveries in [first, last] that are
+  /// marked with its number.
   struct Kept {
     std::uint64_t first, last;  // delivery tags
     Settle how;
   };
 
-  /// Unsubscribes; the consumer, ended or about to be, stays until the queue let it go.
+  /// Unsubscribes. The consumer object stays until the queue has released it.
   void leave(ChannelConsumer& consumer, std::function<void()> then);
   bool may_read_stream(const metadata::QueueDef& def, bool no_ack, const FieldTable& arguments);
   void on_subscribed(const std::string& tag, const metadata::QueueDef& def, bool no_ack,
@@ -96,7 +97,8 @@ class ChannelDeliveries final : public ReplySink {
   void settle_range(std::size_t from, std::size_t to, Settle how, std::uint32_t kept = 0);
   void keep_settle(std::size_t from, std::size_t to, Settle how);
   void trim_unacked();
-  /// Keeps an ended consumer for its deliveries; forgets those that have none left.
+  /// Keeps a cancelled consumer while it has unsettled deliveries, and drops retired consumers that
+  /// have none.
   void retire(std::unique_ptr<ChannelConsumer> consumer);
   void remember_got_from(const std::shared_ptr<QueueEndpoint>& queue);
 
@@ -104,7 +106,7 @@ class ChannelDeliveries final : public ReplySink {
   ChannelTopology& names_;
   std::map<std::string, std::unique_ptr<ChannelConsumer>, std::less<>> consumers_;
   std::vector<std::unique_ptr<ChannelConsumer>> retired_;  // ended; kept for deliveries not settled
-  std::size_t retired_look_{64};                           // look through retired_ at this size
+  std::size_t retired_look_{64};                           // retired_ is swept at this size
   std::deque<Unacked> unacked_;
   std::string resumed_first_;      // tag of the consumer that was resumed first the last time
   std::size_t settled_inside_{0};  // tombstones in unacked_
@@ -113,11 +115,11 @@ class ChannelDeliveries final : public ReplySink {
   std::uint32_t shared_prefetch_{0}, shared_unacked_{0};
   const HolderId get_holder_;
   std::map<metadata::QueueUid, std::shared_ptr<QueueEndpoint>> got_from_;
-  std::size_t got_from_look_{64};  // look through got_from_ at this size
+  std::size_t got_from_look_{64};  // got_from_ is swept at this size
   std::string reply_tag_, reply_token_;
   bool transactional_{false};
   std::vector<Kept> kept_;
-  std::size_t kept_count_{0};    // deliveries that they name
+  std::size_t kept_count_{0};    // the deliveries that kept_ covers
   std::uint64_t kept_below_{0};  // delivery tags: nothing below it is left to settle
 };
 

@@ -1,4 +1,4 @@
-// Direct reply-to: consumers of replies that no queue keeps.
+// Direct reply-to: consumers that receive replies without a queue.
 
 #include "node/protocols/amqp091/channel_deliveries.h"
 
@@ -27,7 +27,8 @@ void ChannelDeliveries::consume_replies(std::string tag, bool no_ack, bool no_wa
 }
 
 void ChannelDeliveries::deliver_reply(MessageView message, const BlockRef& block) {
-  // Replies are delivered at most once: who does not read them loses those beyond the bound.
+  // Replies are delivered at most once. A client that does not read them loses those beyond this
+  // limit.
   constexpr std::size_t kUnreadReplies = 4 << 20;
   if (channel_.closed() || channel_.session().output_bytes() > kUnreadReplies) return;
   auto& out = channel_.session().connection().output();

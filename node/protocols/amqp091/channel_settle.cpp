@@ -57,8 +57,8 @@ void ChannelDeliveries::settle(std::uint64_t tag, bool multiple, Settle how, Met
   trim_unacked();
 }
 
-/// Which deliveries are meant is decided when the client says it: what comes until the commit is
-/// not among them, and none can be named twice.
+/// The affected deliveries are fixed when the client sends the settlement. Later deliveries are not
+/// included, and no delivery can be settled twice.
 void ChannelDeliveries::keep_settle(std::size_t from, std::size_t to, Settle how) {
   const bool all_before = from == 0;
   if (all_before) from = unacked_from(kept_below_);
@@ -96,7 +96,7 @@ void ChannelDeliveries::settle_kept(const std::function<void(QueueEndpoint&)>& e
   trim_unacked();
 }
 
-/// Where the first delivery with this tag or a higher one is.
+/// Returns the index of the first delivery whose tag is at least `tag`.
 std::size_t ChannelDeliveries::unacked_from(std::uint64_t tag) const {
   if (unacked_.empty() || unacked_.front().tag >= tag) return 0;
   const auto found = std::lower_bound(unacked_.begin(), unacked_.end(), tag,
@@ -104,16 +104,17 @@ std::size_t ChannelDeliveries::unacked_from(std::uint64_t tag) const {
   return static_cast<std::size_t>(found - unacked_.begin());
 }
 
-/// Settles [from, to) of unacked_, one call per run of the same queue and holder: those that a
-/// transaction has marked with `kept`, or has not.
+/// Settles the entries [from, to) of unacked_ whose transaction mark equals `kept`, with one call
+/// for each run of the same queue and holder.
 void ChannelDeliveries::settle_range(std::size_t from, std::size_t to, Settle how,
                                      std::uint32_t kept) {
   boost::container::small_vector<Position, 64> run;
   QueueEndpoint* queue = nullptr;
   HolderId holder = 0;
   const bool was_full = shared_prefetch_ != 0 && shared_unacked_ >= shared_prefetch_;
-  std::uint32_t freed =
-      0;  // only behind the queues, or whoever settles would be the first to take it again
+  // Prefetch is freed after the queues are told, or this channel would get a requeued message
+  // first.
+  std::uint32_t freed = 0;
   const auto flush = [&] {
     if (queue != nullptr) queue->settle(holder, {run.data(), run.size()}, how);
     run.clear();
@@ -175,14 +176,15 @@ void ChannelDeliveries::remember_got_from(const std::shared_ptr<QueueEndpoint>& 
   got_from_.emplace(queue->def().uid, queue);
 }
 
-/// A queue may have a limit of its own, wherever it lives: what is kept is known here.
+/// Time-outs are checked on this node, which knows the unacknowledged deliveries. A queue on any
+/// node may set its own limit.
 void ChannelDeliveries::check_timeouts(Millis now) {
   if (channel_.closed() || unacked_.empty()) return;
   constexpr Millis kNever = std::numeric_limits<Millis>::max();
   const auto or_never = [](Millis limit) { return limit > 0 ? limit : kNever; };
   const Millis node_limit = or_never(channel_.broker().options().consumer_timeout_ms);
   Millis least = node_limit;
-  std::vector<std::pair<HolderId, Millis>> own;  // those that differ
+  std::vector<std::pair<HolderId, Millis>> own;  // consumers with a different limit
   for (auto& [tag, consumer] : consumers_) {
     if (consumer->timeout_epoch != channel_.broker().policy_epoch()) {
       consumer->timeout_epoch = channel_.broker().policy_epoch();
@@ -195,7 +197,7 @@ void ChannelDeliveries::check_timeouts(Millis now) {
   for (const Unacked& kept : unacked_) {
     if (kept.queue == nullptr || kept.kept != 0) continue;
     const Millis age = now - kept.since;
-    if (age < least) return;  // those behind it are younger
+    if (age < least) return;  // later deliveries are younger
     const auto found = std::find_if(own.begin(), own.end(),
                                     [&](const auto& one) { return one.first == kept.holder; });
     const Millis limit = found == own.end() ? node_limit : found->second;

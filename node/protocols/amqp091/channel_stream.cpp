@@ -1,4 +1,4 @@
-// What a channel asks of consumers of streams.
+// The checks that a channel applies to stream consumers.
 
 #include "node/protocols/amqp091/channel_deliveries.h"
 #include "node/queues/stream/stream_start.h"
@@ -7,7 +7,7 @@ namespace warren::broker {
 
 using amqp::ReplyCode;
 
-/// Whether a consumer of a stream asks for what there is; else the error has gone out.
+/// Validates a stream consumer's options. If it returns false, the error has been sent.
 bool ChannelDeliveries::may_read_stream(const metadata::QueueDef& def, bool no_ack,
                                         const FieldTable& arguments) {
   const auto refuse = [this](ReplyCode code, const std::string& why) {

@@ -1,5 +1,6 @@
 #pragma once
-// What a channel does to exchanges, queues and bindings: checks, then a command to the catalogue.
+// The channel methods for exchanges, queues and bindings. Each is checked and then proposed as a
+// catalogue command.
 
 #include <functional>
 #include <memory>
@@ -23,16 +24,16 @@ class ChannelTopology {
   void on_queue_purge(std::string_view arguments);
   void on_queue_delete(std::string_view arguments);
 
-  /// "" becomes the queue declared last. False after an error was raised.
+  /// Replaces an empty name with the last declared queue. Returns false after raising an error.
   bool resolve_name(std::string& name, amqp::MethodId id);
   /// The queue of that name; null after an error was raised.
   std::shared_ptr<QueueEndpoint> named_queue(std::string_view name, amqp::MethodId id);
-  /// Raises what a queue's answer says (QUE-04, CNS-09).
+  /// Raises the channel error that corresponds to a queue's refusal.
   void queue_error(QueueError refused, const metadata::QueueDef& def, amqp::MethodId id);
 
  private:
   void declare_reply_queue(const std::string& name, bool no_wait);
-  /// `made`: by this call; it is empty as long as nobody has served it.
+  /// `made` says that this call created the queue, which is then empty until it is served.
   void reply_declare(const std::string& name, bool no_wait, bool made = false,
                      std::function<void()> again = {}, bool may_wait = false);
   void bind(metadata::BindingDef def, bool remove, amqp::MethodId id, bool no_wait);

@@ -1,4 +1,4 @@
-// Transactions: publishes and settlements kept until commit (PUB-04, PUB-05).
+// Transactions: publishes and settlements are deferred until the commit.
 
 #include "node/protocols/amqp091/channel_transaction.h"
 
@@ -20,7 +20,7 @@ void ChannelTransaction::on_rollback() {
   channel_.reply(amqp::TxRollbackOk{});
 }
 
-/// Publishes and settles what was kept; the answer comes when every queue has it.
+/// Applies the deferred publishes and settlements. The reply is sent when every queue has them.
 void ChannelTransaction::on_commit() {
   const auto publishes = std::exchange(publishes_, {});
   auto resume = channel_.suspend();
@@ -32,7 +32,7 @@ void ChannelTransaction::on_commit() {
       channel_.reply(amqp::TxCommitOk{});
     resume();
   };
-  waiting_ = 1;  // ours, until everything is handed over
+  waiting_ = 1;  // held until everything has been handed over
   publish_(publishes);
   settles_ = deliveries_.has_kept();
   deliveries_.settle_kept([this](QueueEndpoint& queue) {
@@ -63,11 +63,11 @@ void ChannelTransaction::abandon() {
   batches_.clear();
 }
 
-/// Every queue has what was published.
+/// Called when every queue has answered the publishes.
 void ChannelTransaction::answered() {
   batches_.clear();
   if (!settles_) return wait_for_disc();
-  // Queues log what was settled at the end of their turn; only then is it known what to wait for.
+  // Queues log settlements at the end of their turn, so the index to wait for is known only then.
   settles_ = false;
   due_ = true;
   channel_.want_flush();

@@ -1,6 +1,6 @@
 #pragma once
-// Transactions of a channel: publishes kept until the commit, and whom its answer waits for
-// (PUB-04, PUB-05).
+// The transaction of a channel: the publishes that are deferred until the commit, and the queues
+// that the commit's reply waits for.
 
 #include <cstdint>
 #include <functional>
@@ -18,7 +18,7 @@ struct KeptPublish {
   bool mandatory;
   bool unreachable;  // some queue's node was down when the message came
   std::string reply_token;
-  std::vector<metadata::QueueUid> queues;  // through the default exchange: none, see route_of()
+  std::vector<metadata::QueueUid> queues;  // empty for the default exchange; see route_of()
   std::vector<std::string> extra_keys;     // of CC and BCC, through the default exchange
 };
 
@@ -38,15 +38,16 @@ class ChannelTransaction {
   void keep(KeptPublish message) { publishes_.push_back(std::move(message)); }
   std::size_t publishes() const { return publishes_.size(); }
 
-  // ---- while it commits
-  /// Publishes of a commit are on their way: the channel's state is neither before nor behind it.
+  // ---- during a commit
+  /// Whether a commit's publishes are in flight, so that the transaction is only partly applied.
   bool publishing() const { return waiting_ > settles_waiting_ && done_; }
-  /// The batch goes to its queues, and settled() follows.
+  /// Registers a batch that is being sent to its queues. settled() follows.
   void await(const PublishBatchRef& batch);
   void settled(const PublishBatch& batch);
-  /// What was settled must be as durable as what was published. False: no commit waits for that.
+  /// Makes the settlements as durable as the publishes. Returns false if no commit is waiting for
+  /// that.
   bool end_commit();
-  /// The client is gone: nobody is to be told.
+  /// The client has gone, so no reply is sent.
   void abandon();
 
  private:
@@ -58,13 +59,13 @@ class ChannelTransaction {
   const Publish publish_;
   bool on_{false};
   std::vector<KeptPublish> publishes_;
-  std::uint32_t waiting_{0};              // answers to the commit under way that are still to come
-  std::uint32_t settles_waiting_{0};      // those of them that speak of settlements only
+  std::uint32_t waiting_{0};              // outstanding answers for the current commit
+  std::uint32_t settles_waiting_{0};      // those that concern only settlements
   std::vector<PublishBatchRef> batches_;  // of the commit under way
   std::function<void()> done_;
   bool settles_{false};  // the commit under way also settles
   bool failed_{false};   // some queue refused a part of it
-  bool due_{false};      // it waits for the queues' turn only
+  bool due_{false};      // the commit waits only for the queues' turn
 };
 
 }  // namespace warren::broker
