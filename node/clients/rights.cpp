@@ -31,8 +31,8 @@ Error reserved(const char* kind, std::string_view name) {
                     fmt::format("{} name '{}' contains reserved prefix 'amq.*'", kind, name));
 }
 
-/// The queue is the client's to use, and its node answers. The second does not matter when the
-/// client only `repeats` a declaration on a node without a majority.
+/// Checks that the client may use the queue and that the queue's node is reachable. Reachability is
+/// not required when the client only `repeats` a declaration on a node without a majority.
 Result<void> at_hand(Broker& broker, const Asker& asker, const QueueEndpoint& queue,
                      bool repeats = false) {
   if (auto own = may_use_queue(broker, asker, queue.def()); !own) return own;
@@ -40,7 +40,7 @@ Result<void> at_hand(Broker& broker, const Asker& asker, const QueueEndpoint& qu
   return make_error(Errc::not_found, broker.home_down_text(queue.def()));
 }
 
-/// Dead letters and alternate exchanges publish in the name of whoever declared them.
+/// Dead letters and alternate exchanges publish with the permissions of the user who declared them.
 Result<void> may_forward(Broker& broker, const Asker& asker, const std::string& vhost,
                          ResourceKind kind, const std::string& from, std::string_view to) {
   auto& access = broker.access();
@@ -77,7 +77,7 @@ Result<void> may_change_binding(Broker& broker, const Asker& asker, const metada
 
 Result<void> may_use_queue(const Broker& broker, const Asker& asker,
                            const metadata::QueueDef& def) {
-  // Numbers of connections are a node's own: another node's may be the same.
+  // Connection numbers are unique only within a node, so the queue's home must match too.
   if (!def.exclusive || (asker.connection != 0 && def.owner_connection == asker.connection &&
                          broker.queues().is_home(def)))
     return {};
@@ -113,7 +113,7 @@ Result<bool> may_declare_exchange(Broker& broker, const Asker& asker,
 Result<std::shared_ptr<QueueEndpoint>> may_declare_queue(Broker& broker, const Asker& asker,
                                                          metadata::QueueDef& def, bool generated) {
   if (!generated && def.name.starts_with("amq."))
-    return reserved("queue", def.name);  // even one that exists (QUE-03)
+    return reserved("queue", def.name);  // even if the queue exists
   const auto* vhost = broker.catalogue().find_vhost(def.vhost);
   const auto type = queue_type_of(def, vhost == nullptr ? "" : vhost->def.default_queue_type,
                                   broker.options().default_queue_type);
@@ -171,7 +171,7 @@ Result<std::shared_ptr<QueueEndpoint>> may_delete_queue(Broker& broker, const As
   if (!configure) return configure.error();
   auto queue = broker.endpoint(vhost, name);
   if (!queue) return queue;
-  // A queue that may never have a leader again must not stay for ever.
+  // A replicated queue can be deleted without a leader, because it may never have one again.
   auto usable = queue->def().moves() ? may_use_queue(broker, asker, queue->def())
                                      : at_hand(broker, asker, *queue);
   if (!usable) return usable.error();

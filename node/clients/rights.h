@@ -1,6 +1,6 @@
 #pragma once
-// Whether a client may declare, bind, delete or publish, and why not. AMQP and HTTP ask the same
-// functions, so that neither allows what the other refuses. They read the broker and change
+// Checks whether a client may declare, bind, delete or publish. AMQP and HTTP call the same
+// functions, so neither allows what the other refuses. The functions read the broker and change
 // nothing.
 
 #include <cstdint>
@@ -12,21 +12,21 @@
 
 namespace warren::broker {
 
-/// Who asks.
+/// The client that makes a request.
 struct Asker {
   const access::Identity& who;
-  std::uint64_t connection{0};  ///< whose exclusive queues it may use; 0 (HTTP) = nobody's
+  std::uint64_t connection{0};  ///< owns the exclusive queues that may be used; 0 for HTTP
 };
 
 // Errors of all: permission_denied (403), not_found (404), already_exists (405: exclusive to
 // another connection), conflict and invalid_argument (406), each with the text for the client.
 
-/// True when an equal exchange exists, false when it is to be made.
+/// Returns true if an equivalent exchange exists, and false if it must be created.
 /// Errors: also unsupported: no such exchange type.
 Result<bool> may_declare_exchange(Broker& broker, const Asker& asker,
                                   const metadata::ExchangeDef& def);
-/// Fills in the type that the declare means. Gives the equal queue that exists, or null when it is
-/// to be made. `generated`: the server chose the name.
+/// Fills in the queue type that the declaration implies. Returns the equivalent existing queue, or
+/// null if it must be created. `generated` says that the server chose the name.
 Result<std::shared_ptr<QueueEndpoint>> may_declare_queue(Broker& broker, const Asker& asker,
                                                          metadata::QueueDef& def,
                                                          bool generated = false);
@@ -42,11 +42,11 @@ Result<std::shared_ptr<QueueEndpoint>> may_delete_queue(Broker& broker, const As
 Result<void> may_publish(Broker& broker, const Asker& asker, std::string_view vhost,
                          std::string_view exchange, std::span<const std::string_view> keys);
 
-/// A shovel that somebody sets reads and writes in vhosts of this cluster, where it has a URI
-/// without a host: they must be allowed in. Errors: invalid_argument.
+/// A shovel whose URI has no host uses a vhost of this cluster, so the user who defines it must
+/// have access to that vhost. Errors: invalid_argument.
 Result<void> may_set_shovel(Broker& broker, const Asker& asker, const metadata::ParameterDef& def);
 
-/// Whether a queue is open to this client: not exclusive, or its own.
+/// Checks that the queue is not exclusive to another connection.
 /// Errors: already_exists.
 Result<void> may_use_queue(const Broker& broker, const Asker& asker, const metadata::QueueDef& def);
 
