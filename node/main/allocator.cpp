@@ -7,9 +7,9 @@
 #include <cstdlib>
 #include <string>
 
-// jemalloc reads this before main: memory goes back to the system behind a backlog, though not
-// between two bursts (page faults were a tenth of a durable message's cost), and few arenas keep an
-// idle node small. Large buffers have an arena of their own.
+// jemalloc reads this before main. Memory returns to the system after a backlog, but not between
+// two bursts, because page faults were a tenth of a durable message's cost. Few arenas keep an idle
+// node small. Large buffers have their own arena.
 extern "C" {
 __attribute__((weak)) int mallctl(const char* name, void* old, std::size_t* old_size, void* fresh,
                                   std::size_t size);
@@ -21,8 +21,7 @@ const char* malloc_conf =
 namespace warren {
 namespace {
 
-/// jemalloc's table of functions that get memory from the system; the first is the one for more of
-/// it.
+/// jemalloc's extent hooks. The first function allocates memory from the system.
 struct Hooks {
   using More = void*(Hooks*, void*, std::size_t, std::size_t, bool*, bool*, unsigned);
   More* more;
@@ -46,22 +45,24 @@ bool read(const std::string& name, T& value) {
 
 }  // namespace
 
-// A message of 40 MB is copied some ten times on its way through a cluster, and with small pages
-// that took four times as long. Everything else has small ones: the system needs milliseconds to
-// clear a huge page, and the event loop waits.
+// Enables huge pages for large buffers only. A 40 MB message is copied about ten times on its way
+// through a cluster, which takes four times as long with small pages. Other memory keeps small
+// pages, because clearing a huge page stalls the event loop for milliseconds.
 void prepare_allocator() {
   if (mallctl == nullptr) return;
   std::size_t from = 0;
   unsigned arenas = 0;
   if (!read("opt.oversize_threshold", from) || from == 0) return;
-  void* volatile first = std::malloc(from);  // makes the arena: the last one
+  // Creates the arena for large buffers, as the last arena.
+  void* volatile first = std::malloc(from);
   std::free(first);
   Hooks* now = nullptr;
   if (!read("arenas.narenas", arenas)) return;
   const std::string arena = "arena." + std::to_string(arenas - 1);
   if (!read(arena + ".extent_hooks", now)) return;
-  // By itself it gives all back at once, and the next copy would begin with new pages. In an arena
-  // that calls nothing oversized, pages wait as others do (see also return_free_pages).
+  // By default this arena releases freed memory at once, so the next copy would fault in new pages.
+  // With its oversize threshold raised, its pages decay like all others (see also
+  // return_free_pages).
   ssize_t decay_ms = 0;
   std::size_t never = std::size_t{1} << 40;
   if (read("arenas.dirty_decay_ms", decay_ms))

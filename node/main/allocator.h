@@ -1,12 +1,12 @@
 #pragma once
-// What this process asks of jemalloc. With another allocator nothing happens.
+// Configures jemalloc for this process. With another allocator these functions do nothing.
 
 namespace warren {
 
 /// Requires: no other thread yet.
 void prepare_allocator();
 
-/// A fork takes along one thread only: the one that gives memory back must be begun again.
+/// Restarts jemalloc's background thread, which does not survive a fork.
 void restart_allocator_thread();
 
 }  // namespace warren

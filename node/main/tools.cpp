@@ -1,5 +1,5 @@
-// The tools alone: rabbitmqctl and its family. A program of its own, since hosts start one every
-// second, and loading what a node needs would be most of its time.
+// The entry point of rabbitmqctl and the related tools. They are a separate program because hosts
+// start one every second, and loading a node's libraries would take most of the run time.
 
 #include "node/ctl/ctl.h"
 
