@@ -1,5 +1,5 @@
 #pragma once
-// The properties of a message that are texts, by the names that JSON has for them.
+// The string properties of a message, with their names in JSON.
 
 #include <array>
 #include <optional>
