@@ -12,7 +12,7 @@ void AfterPause::tick(Millis now, bool in_cluster) {
 void AfterPause::begin(Millis now) {
   ran_at_ = now;
   catch_up_([this, number = ++asked_](bool caught_up) {
-    if (caught_up && number != asked_) return;  // the node has stood still again since
+    if (caught_up && number != asked_) return;  // the node has paused again since
     answered_ = asked_;
     for (const auto& go_on : std::exchange(waiting_, {})) go_on();
   });

@@ -1,7 +1,7 @@
 #pragma once
-// A node that has stood still may have been taken for dead, and queues and bindings may have been
-// made without it. Its clients' input waits until it has caught up: else it would route by what it
-// knew before, and confirm. Pure. Owner: the loop's thread.
+// Holds back client input after the node has been paused. The other nodes may have considered it
+// down, and changed queues and bindings meanwhile. Until the node has caught up, it would route by
+// stale metadata and confirm those messages. Pure. Owner: the loop's thread.
 
 #include <cstdint>
 #include <functional>
@@ -16,12 +16,13 @@ class AfterPause {
   /// Calls its argument later, when the node has caught up (true) or cannot do so at the moment.
   using CatchUp = std::function<void(std::function<void(bool)>)>;
 
-  /// Of a node that is alone: nothing ever waits.
+  /// For a standalone node, where input is never held.
   AfterPause() = default;
-  /// `limit`: the others go on without a node that stands still for longer.
+  /// `limit` is the pause after which the other nodes continue without this one.
   AfterPause(Millis limit, CatchUp catch_up) : limit_(limit), catch_up_(std::move(catch_up)) {}
 
-  /// The node runs. Requires: far more often than the limit, while it is `in_cluster`.
+  /// Notes that the node is running. Requires: called far more often than `limit` while
+  /// `in_cluster`.
   void tick(Millis now, bool in_cluster);
   bool holds(Millis now) {
     if (ran_at_ != 0 && now - ran_at_ > limit_) begin(now);
@@ -35,7 +36,7 @@ class AfterPause {
 
   Millis limit_{0};
   CatchUp catch_up_;
-  Millis ran_at_{0};  ///< 0 = nobody ticks often
+  Millis ran_at_{0};  ///< 0 = pauses are not being watched
   std::uint64_t asked_{0}, answered_{0};
   std::vector<std::function<void()>> waiting_;  ///< one for each socket at most
 };

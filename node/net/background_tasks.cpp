@@ -7,7 +7,8 @@ namespace warren::server {
 
 namespace {
 
-/// Of this thread alone: on a busy host other programs would else count as our turns.
+/// Measures only this thread's CPU time, so that other programs on a busy host do not count as long
+/// turns.
 std::int64_t cpu_us() {
   timespec now{};
   clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
@@ -53,11 +54,12 @@ void BackgroundTasks::slice() {
   bool more = true;
   {
     const LongTurns::Watch watch(turns_, chore.cause);
-    // By the steady clock: time that other processes take delays our clients as well.
+    // The slice is measured by the steady clock, because time taken by other processes also delays
+    // clients.
     const auto end = std::chrono::steady_clock::now() + kSlice;
     do more = chore.step();
     while (more && std::chrono::steady_clock::now() < end);
-    if (!more) chore.step = nullptr;  // its objects are freed within the watch
+    if (!more) chore.step = nullptr;  // freeing its objects counts towards this turn
   }
   if (more) tasks_.push_back(std::move(chore));
   want_slice();

@@ -1,7 +1,7 @@
 #pragma once
-// Work beside AMQP, cut into steps: lists, exports, samples. The loop does it in slices of less
-// than a millisecond and serves sockets and queues between them. Longer turns are counted
-// by cause.
+// Background work such as listings, exports and sampling, divided into steps. The event loop runs
+// it in slices of less than a millisecond, and serves sockets and queues in between. Longer turns
+// are counted by cause.
 
 #include <chrono>
 #include <condition_variable>
@@ -19,7 +19,7 @@
 
 namespace warren::server {
 
-/// Turns of the loop that took more than a millisecond of its CPU, by what it did meanwhile.
+/// Counts, by cause, the turns of the event loop that used more than a millisecond of CPU.
 /// Owner: the loop's thread.
 class LongTurns {
  public:
@@ -31,7 +31,7 @@ class LongTurns {
     std::int64_t total_us{0};
   };
 
-  /// Watches what happens while it lives. One within another counts for the outer one too.
+  /// Measures the time until it is destroyed. A nested watch also counts towards the outer one.
   class Watch {
    public:
     Watch(LongTurns& turns, std::string_view cause);
@@ -47,11 +47,11 @@ class LongTurns {
 
   void add(std::string_view cause, std::int64_t took_us);
   const std::map<std::string, Row, std::less<>>& rows() const { return rows_; }
-  /// Those that clients may notice: above 10 ms.
+  /// The turns above 10 ms, which clients may notice.
   const Durations& stalls() const { return stalls_; }
 
  private:
-  static constexpr std::size_t kCausesMax = 256;  // beyond, all others count as one
+  static constexpr std::size_t kCausesMax = 256;  // further causes share one row
   static constexpr std::int64_t kStallUs = 10'000;
   std::map<std::string, Row, std::less<>> rows_;
   Durations stalls_;
@@ -61,11 +61,11 @@ class LongTurns {
 /// do.
 class BackgroundTasks {
  public:
-  /// A small part of the work, far below a slice. False: that was the last.
+  /// Does a part of the work that is much shorter than a slice. Returns false after the last part.
   using Step = std::function<bool()>;
   static constexpr std::chrono::microseconds kSlice{400};
 
-  /// `post` runs work on the loop behind all that is ready; `turns` outlives this.
+  /// `post` runs work on the loop after the handlers that are ready. `turns` outlives this object.
   BackgroundTasks(std::function<void(std::function<void()>)> post, LongTurns& turns)
       : post_(std::move(post)), turns_(turns) {}
 
@@ -87,11 +87,12 @@ class BackgroundTasks {
   bool wanted_{false};
 };
 
-/// One thread for work that cannot be cut into steps. Owner: the loop; waits for the work at its
-/// end.
+/// A thread for work that cannot be divided into steps. Owner: the loop. The destructor waits for
+/// the work.
 class Background {
  public:
-  /// `work` runs on the thread, one after the other; what it returns runs on the loop.
+  /// Work items run on the thread one at a time. The function that an item returns runs on the
+  /// loop.
   using Work = std::function<std::function<void()>()>;
   explicit Background(std::function<void(std::function<void()>)> post) : post_(std::move(post)) {}
   ~Background();
@@ -108,7 +109,7 @@ class Background {
   std::condition_variable wake_;
   std::deque<Work> waiting_;
   bool ends_{false};
-  std::thread thread_;  ///< begun with the first work
+  std::thread thread_;  ///< started on first use
 };
 
 }  // namespace warren::server

@@ -8,7 +8,7 @@ namespace warren::server {
 
 namespace {
 
-/// Emptied on the loop: the thread may be the last to let go of it.
+/// The job is emptied on the loop, because the worker thread may drop the last reference to it.
 struct HandshakeJob {
   Handshakes::Step step;
   std::string ciphertext;

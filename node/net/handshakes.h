@@ -1,6 +1,7 @@
 #pragma once
-// TLS handshakes beside the loop: each costs about a millisecond of CPU, and after a failover ten
-// thousand clients come at once. A connection hands its whole TLS state over and gets it back.
+// Runs TLS handshakes on worker threads. Each costs about a millisecond of CPU, and after a
+// failover ten thousand clients connect at once. A connection hands over its whole TLS state and
+// gets it back.
 
 #include <functional>
 #include <memory>
@@ -15,23 +16,23 @@
 
 namespace warren::server {
 
-/// Owner: the loop's thread. At its end it waits for the steps under way and forgets the others.
+/// Owner: the loop's thread. The destructor waits for running steps and discards the others.
 class Handshakes {
  public:
-  static constexpr unsigned kThreadsMax = 4;  ///< and half of the processors; begun when needed
+  static constexpr unsigned kThreadsMax = 4;  ///< and at most half of the CPUs; started on demand
 
-  /// What a step made of the bytes. Owner: whoever it is given to.
+  /// The result of one handshake step. Its receiver owns it.
   struct Step {
     std::unique_ptr<TlsFilter> tls;
     Result<void> result;  ///< as TlsFilter::decrypt
-    std::string plain;    ///< what the client said behind the end of its handshake
+    std::string plain;    ///< application data that followed the handshake
   };
   using Done = std::function<void(Step)>;
 
   explicit Handshakes(Loop& loop);
 
-  /// Decrypts `ciphertext` on a thread; `done` is called on the loop, and freed there.
-  /// Bound: a step per connection, and those have places of their own.
+  /// Decrypts `ciphertext` on a worker thread. `done` is called and destroyed on the loop. Bound:
+  /// one step per connection, and the number of connections is limited elsewhere.
   void take(std::unique_ptr<TlsFilter> tls, std::string_view ciphertext, Done done);
 
  private:

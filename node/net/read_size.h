@@ -1,6 +1,6 @@
 #pragma once
-// How much a node reads from a connection at once. Larger reads make larger batches for the disc
-// and fewer wake-ups; but other connections wait meanwhile.
+// The number of bytes that a node reads from a connection at once. Larger reads give larger disc
+// batches and fewer wake-ups, but make other connections wait longer.
 
 #include <algorithm>
 #include <chrono>
@@ -8,7 +8,7 @@
 
 namespace warren::server {
 
-/// Follows what the messages of one connection cost.
+/// Adapts the size to the time that one connection's messages take to handle.
 class ReadSize {
  public:
   using Clock = std::chrono::steady_clock;
