@@ -42,7 +42,7 @@ Result<StoredRecord> stored_group(const storage::Store& store, storage::GroupUid
   return StoredRecord(std::move(*record));
 }
 
-/// A queue of the first release has no group. Its log reads as one whose entries have no heads.
+/// A queue of the first release has no group. Its log is read as a group log without entry headers.
 Result<StoredRecord> stored_journal(const storage::Store& store, storage::GroupUid uid) {
   const auto row = store.get(storage::Keyspace::hard_state, queue_logs::hard_state_key(uid));
   if (!row) return row.error();
@@ -54,7 +54,7 @@ Result<StoredRecord> stored_journal(const storage::Store& store, storage::GroupU
   return StoredRecord(std::move(record));
 }
 
-/// Brings the machine to the end of the log, which `copy` describes afterwards.
+/// Replays the whole log into the machine, and describes the log's end in `copy`.
 Result<void> replay_stored(const storage::Store& store, const replica::GroupRecord& record,
                            replica::StateMachine& machine, const OfflineOwner& owner,
                            membership::MetadataCopy& copy) {
@@ -148,7 +148,7 @@ Result<void> each_stored_message(const storage::Store& store, const metadata::Qu
   const bool stream = queue.type == metadata::QueueType::stream && queue.moves();
   if (stream) machine.declare(queue.type);
   membership::MetadataCopy log;
-  // Damage ends the replay, or costs one entry. The messages before it and beside it are good.
+  // Damage ends the replay or loses one entry. The other messages are still valid.
   Result<void> outcome = replay_stored(store, **record, machine, owner, log);
   const auto note = [&outcome](Result<void> result) {
     if (outcome) outcome = std::move(result);
