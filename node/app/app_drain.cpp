@@ -1,4 +1,4 @@
-// Maintenance (CLU-23): the node sends its clients away, takes no new ones and leads nothing.
+// Maintenance mode: the node closes its client connections, accepts no new ones and leads no group.
 
 #include <algorithm>
 
@@ -49,8 +49,8 @@ bool App::rests(raft::NodeId node) const {
   return identity_.in_maintenance && identity_.in_maintenance(node.value);
 }
 
-/// Elected again, or handed back by another that is drained: more and more patiently, for each time
-/// changes stop.
+/// Hands over the leaderships again if this node was re-elected or another drained node handed them
+/// back. The interval grows each time, because every transfer interrupts changes.
 void App::hand_over() {
   const Millis now = loop_.steady_ms();
   const broker::DeadLetters& letters = broker_->queues().dead_letters();
@@ -60,7 +60,7 @@ void App::hand_over() {
   hand_over_at_ = now + hand_over_gap_;
 }
 
-/// Another disc node that could lead, as its disc is not short either.
+/// Whether another disc node could lead because its own disc is not short of space.
 bool App::somebody_has_room() const {
   const auto alarms = broker_->alarms().list();
   for (const auto& [id, member] : broker_->catalogue().members()) {
@@ -74,7 +74,8 @@ bool App::somebody_has_room() const {
   return false;
 }
 
-/// Twice a second: so many clients go that the last is gone when the spread is over.
+/// Called twice a second. Closes clients at a rate that closes the last one when the spread time
+/// ends.
 void App::tick_drain() {
   if (stopping_) return;
   const bool full = room_ && room_->is_short();

@@ -1,4 +1,4 @@
-// Where new queues go (broker/placement.h), and proposals on their way to the group.
+// The placement of new queues, and the proposals that are sent to the metadata group.
 
 #include <algorithm>
 #include <functional>
@@ -16,8 +16,8 @@ namespace {
 constexpr std::uint32_t kMostCopies = 7;
 }
 
-/// A durable queue lives where there is a disc, an exclusive one with its client; for others,
-/// whoever declares them may say, or the policy, or the setting.
+/// A durable queue is placed on a disc node, and an exclusive queue on its client's node. Otherwise
+/// the declaration, the policy or the setting decides, in that order.
 void App::place(metadata::QueueDef& def) const {
   if (def.home == 0) def.home = identity_.self.value;
   if (def.exclusive || def.home != identity_.self.value) return;
@@ -38,7 +38,7 @@ void App::place(metadata::QueueDef& def) const {
         {id, member.ram, !group_->answers(raft::NodeId(id)),
          self ? spread && draining() : identity_.in_maintenance && identity_.in_maintenance(id)});
   }
-  // A copy on a node that the policy names leads, if one of them is up.
+  // If one of the nodes that the policy names is up, the leader is placed on such a node.
   const auto led_there = [&](const broker::Place& place) {
     const auto* member = broker_->catalogue().find_member(place.id);
     return !place.ram && !place.away && !place.in_maintenance &&
@@ -60,7 +60,7 @@ bool App::is_lost(raft::NodeId node) const {
   return group_->replica().peers().silent_for(node, after, loop_.steady_ms());
 }
 
-/// What arguments and policies say, else the setting.
+/// The number of replicas from arguments and policies, or else from the setting.
 std::uint32_t App::wanted_copies(const metadata::QueueDef& def) const {
   const broker::CopyWishes wishes = broker::effective_copies(def, broker_->policies_for(def));
   if (wishes.on_all_nodes) return kMostCopies;
@@ -71,9 +71,9 @@ std::uint32_t App::wanted_copies(const metadata::QueueDef& def) const {
   return static_cast<std::uint32_t>(wishes.copies.value_or(usual));
 }
 
-/// Of a queue that exists a policy changes the number of copies, and a setting only adds some.
-/// Those of quorum queues and streams are also changed by hand, which holds as long as no policy
-/// says a number.
+/// For an existing queue, a policy may change the number of replicas either way, while the setting
+/// only adds replicas. Replicas of quorum queues and streams can also be changed by hand, and that
+/// holds as long as no policy sets a number.
 queue_logs::CopyPlan App::copy_plan(const metadata::QueueDef& def) const {
   const broker::AppliedPolicies policies = broker_->policies_for(def);
   const broker::CopyWishes wishes = broker::effective_copies(def, policies);
@@ -97,7 +97,8 @@ queue_logs::CopyPlan App::copy_plan(const metadata::QueueDef& def) const {
   return plan;
 }
 
-/// Is this a queue with copies, and do all members of the cluster know what that is?
+/// Whether this queue is to be replicated, which requires that all members support replication of
+/// its type.
 bool App::has_copies(const metadata::QueueDef& def) const {
   const auto& flags = broker_->catalogue().cluster().flags;
   const char* flag = def.type == metadata::QueueType::quorum   ? "replicated_queues"
@@ -125,8 +126,8 @@ void App::propose(std::vector<metadata::Command> commands,
     if (const auto* policy = std::get_if<metadata::PutPolicy>(&command))
       if (auto known = broker::check_policy_flags(policy->def, broker_->catalogue()); !known)
         return done(std::vector<Result<void>>(commands.size(), known));
-  // Queues on their way count like those that are there, or a burst of declares would all go to one
-  // node.
+  // Queues whose declaration is in flight count as placed. Otherwise a burst of declarations would
+  // all go to one node.
   std::map<std::uint64_t, std::size_t> placed;
   for (auto& command : commands) {
     auto* declare = std::get_if<metadata::DeclareQueue>(&command);

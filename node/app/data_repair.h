@@ -16,11 +16,11 @@ inline constexpr const char* kCopyRepairFlag = "copy_repair";
 
 class DataRepair {
  public:
-  /// Requires: `replica` has not loaded its groups yet. All references outlive this.
+  /// Requires: `replica` has not loaded its groups yet. All references outlive this object.
   DataRepair(replica::ReplicaNode& replica, storage::Store& store, metadata::CatalogueOwner& owner,
              Loop& loop, Logger& log);
 
-  /// Call behind each turn of the replica node, and at least every second.
+  /// Call after each turn of the replica node, and at least every second.
   void tick();
 
   /// Null on a RAM node.
@@ -29,7 +29,8 @@ class DataRepair {
   queue_logs::QueueRepair& queues() { return queues_; }
   /// "queue 'q' in vhost '/'", or as much as is known.
   std::string name_of(storage::GroupUid uid) const;
-  /// The checkpoint of the metadata is in a damaged block. The node runs on from its memory.
+  /// Whether the metadata's checkpoint is in a damaged block. The node then keeps running from
+  /// memory.
   bool has_lost_metadata() const;
 
  private:

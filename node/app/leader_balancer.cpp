@@ -13,7 +13,7 @@ namespace warren::server {
 namespace {
 
 constexpr Millis kLookEvery = 10'000;
-constexpr std::size_t kMovesAtOnce = 8;  // with each tick: other queues are served between
+constexpr std::size_t kMovesAtOnce = 8;  // per tick, so that other queues are served in between
 constexpr std::size_t kQueuesAtOnce = 64;
 
 }  // namespace
@@ -28,7 +28,7 @@ bool LeaderBalancer::is_calm() const {
          });
 }
 
-/// Of another node: it would hand back what it gets.
+/// Whether a node has a slow disc. Such a node would hand back the leaderships that it gets.
 bool LeaderBalancer::has_slow_disc() const {
   return std::ranges::any_of(app_.broker().catalogue().members(), [this](const auto& member) {
     return app_.group()->replica().peers().disc_ms(raft::NodeId(member.first)) >=
@@ -36,7 +36,8 @@ bool LeaderBalancer::has_slow_disc() const {
   });
 }
 
-/// A node got or lost so many copies that it may lead more, or fewer.
+/// Whether a node has gained or lost so many replicas that its fair share of leaders may have
+/// changed.
 bool LeaderBalancer::copies_moved() const {
   const auto& now = app_.broker().catalogue().queue_shares().copies();
   const auto differs = [](const auto& some, const auto& others) {
@@ -64,7 +65,7 @@ void LeaderBalancer::tick() {
   if (!moves_.empty()) return hand_over_some();
   if (even_ && !copies_moved()) return;
   even_ = false;
-  // Who has no copy cannot lead.
+  // Replicas are balanced first, because only a node with a replica can lead.
   if (looking_ || app_.queue_groups().members().even_out() || now < look_at_) return;
   look_at_ = now + kLookEvery;
   copies_ = app_.broker().catalogue().queue_shares().copies();
@@ -73,7 +74,7 @@ void LeaderBalancer::tick() {
 
 void LeaderBalancer::look() {
   looking_ = true;
-  // No vector: one that grows is copied as a whole now and then, by the event loop.
+  // A deque is used because a growing vector would be copied whole on the event loop.
   auto led = std::make_shared<std::deque<broker::LedQueue>>();
   loop_.background_tasks().add("lead_spread", [this, led = std::move(led), life = app_.life(),
                                                walk =
@@ -84,7 +85,7 @@ void LeaderBalancer::look() {
     const auto& broker = app_.broker();
     const auto look_at = [&](const auto&, const auto& def) {
       const std::uint64_t leader = def.moves() ? broker.queues().leader_of(def.uid) : 0;
-      // Of two copies of a classic queue one has no vote.
+      // In a classic queue with two replicas, one has no vote.
       const bool may_move = !queue_logs::has_one_vote(def);
       if (leader != 0)
         led->push_back({def.uid, leader, may_move ? def.replicas : std::vector<std::uint64_t>()});
@@ -98,7 +99,7 @@ void LeaderBalancer::look() {
   });
 }
 
-/// Counts, chooses and frees the list beside the loop.
+/// Counts the leaders, chooses the moves and frees the list on a background thread.
 void LeaderBalancer::choose(std::shared_ptr<std::deque<broker::LedQueue>> led) {
   loop_.background().run(
       [this, led = std::move(led), self = app_.group()->self().value, life = app_.life()] {

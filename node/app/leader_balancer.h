@@ -1,6 +1,6 @@
 #pragma once
-// Queues spread over the nodes again, above all when a node is back that was away: first their
-// copies, then their leaders (D6).
+// Rebalances the queues across the nodes, mainly after an absent node has returned. Replicas are
+// balanced first, then leaders.
 
 #include <cstdint>
 #include <deque>
@@ -17,15 +17,15 @@ namespace warren::server {
 class App;
 class Loop;
 
-/// Each node looks at the whole cluster and moves queues that it leads itself. It waits until
-/// every member has been there for warren.rebalance_after, and moves nothing for a small
-/// difference: each move is a short pause for a queue. Owner: the app; lives as long as it does.
+/// Each node examines the whole cluster, and moves only the queues that it leads. It waits until
+/// every member has been up for warren.rebalance_after. It ignores small differences, because each
+/// move briefly pauses a queue. Owner: the app.
 class LeaderBalancer {
  public:
-  /// `is_cut`: that member misses another one; may be empty.
+  /// `is_cut` says whether a member cannot reach another member. It may be empty.
   LeaderBalancer(App& app, Loop& loop, std::function<bool(std::uint64_t)> is_cut)
       : app_(app), loop_(loop), is_cut_(std::move(is_cut)) {}
-  /// Now and then.
+  /// Call periodically.
   void tick();
 
  private:
@@ -39,12 +39,12 @@ class LeaderBalancer {
   App& app_;
   Loop& loop_;
   const std::function<bool(std::uint64_t)> is_cut_;
-  Millis calm_since_{0};  ///< 0 = somebody is away, or rests
+  Millis calm_since_{0};  ///< 0 = some member is absent or resting
   Millis look_at_{0};
   bool looking_{false};
-  bool even_{false};  ///< nothing to move since then. A disc that stands still now and then must
-                      ///< not begin it anew
-  metadata::QueueShares::Counts copies_;  ///< as they were when all was even
+  /// Balanced since then; an occasionally stalling disc must not restart the balancing.
+  bool even_{false};
+  metadata::QueueShares::Counts copies_;  ///< the counts when the cluster was last balanced
   std::vector<broker::LeadMove> moves_;   ///< of queues that this node leads
 };
 
