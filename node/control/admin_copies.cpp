@@ -27,7 +27,7 @@ const metadata::MemberDef* member_of(const AdminCall& call, std::uint64_t id) {
   return call.broker().catalogue().find_member(id);
 }
 
-/// With those that are to go: their group still counts on them.
+/// Includes the replicas that are being removed, because their group still depends on them.
 std::vector<std::uint64_t> all_copies(const metadata::QueueDef& def) {
   std::vector<std::uint64_t> all = def.replicas;
   all.insert(all.end(), def.leaving.begin(), def.leaving.end());
@@ -53,8 +53,8 @@ void start(const AdminCall& call, const LeadMove& move) {
       [](const std::vector<transport::NodeAnswer>&) {});
 }
 
-/// Moves a few leads at a time: the next leader first gets what it lacks. `quiet`: how long none of
-/// them has moved.
+/// Transfers a few leaderships at a time, since each new leader must catch up first. `quiet` is the
+/// time for which no transfer has completed.
 void move_leads(const AdminCall& call, std::vector<LeadMove> waiting,
                 std::vector<LeadMove> under_way, Millis quiet, std::function<void()> then) {
   if (!call.goes_on()) return;
@@ -91,7 +91,8 @@ void await_lead(const AdminCall& call, const LeadMove& move, Millis since) {
   later(call.node, call.sink, kLook, [call, move, since] { await_lead(call, move, since); });
 }
 
-/// What this node knows of a copy: of its own all, of others what their leader does.
+/// The row of one replica. This node knows its own replica fully, and the others only as far as a
+/// leader does.
 json::object copy_row(const AdminCall& call, const metadata::QueueDef& def, std::uint64_t id) {
   const MetadataGroup& group = *call.app->group();
   const raft::Core* core = call.app->group()->replica().core(def.uid);
@@ -222,7 +223,8 @@ void show_copies(const AdminCall& call, const metadata::QueueDef& def) {
   call.node.cluster().ask_members(
       others, "quorum_status", args, call.within(call.node.settings().cluster.status_timeout_ms),
       [rows = std::move(rows), show](const std::vector<transport::NodeAnswer>& answers) mutable {
-        // Each node knows its own copy best, and the leader those of nodes that do not answer.
+        // Each node's report of its own replica is preferred. For a silent node, the leader's
+        // report is used.
         for (const auto& one : answers) {
           if (!one.answer) continue;
           for (const json::object& said : one.answer->rows) {
@@ -312,7 +314,7 @@ void hand_over_lead(AdminCall& call, const metadata::QueueDef& def, const std::s
   const auto begun = [call, since = call.node.loop().steady_ms(),
                       move = LeadMove{def.uid, leader, to->id}](const Result<void>& result) {
     if (!result) return call.sink->fail(result.error().code, result.error().text);
-    // A node that asks looks for the outcome itself.
+    // A calling node waits for the outcome itself.
     call.sink->peer().role == "node" ? call.sink->done(json::object{})
                                      : await_lead(call, move, since);
   };

@@ -1,6 +1,6 @@
 #pragma once
-// Lists of queues wait for elections: a queue that is new, or whose leader has just gone, is not
-// down.
+// Makes queue listings wait for elections, so that a queue that is new or has just lost its leader
+// is not shown as down.
 
 #include <functional>
 #include <vector>
@@ -11,11 +11,11 @@ namespace warren::server {
 
 class Node;
 
-/// Calls `then` when the queues that have been without a leader for less than a second have one,
-/// a second later at the latest; at once when there are none, or thousands.
+/// Calls `then` when the queues that have been leaderless for less than a second have a leader, or
+/// after a second at most. Calls it at once if there are no such queues, or thousands.
 void await_leaders(Node& node, std::function<void()> then);
 
-/// The same of these queues, however long they have had none.
+/// Waits likewise for these queues, however long they have been leaderless.
 void await_leaders(Node& node, std::vector<metadata::QueueUid> awaited, std::function<void()> then);
 
 }  // namespace warren::server

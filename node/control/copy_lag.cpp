@@ -21,24 +21,24 @@ using membership::Need;
 
 constexpr Millis kGrace = 1'000;
 
-/// A member's number takes all 64 bits; the numbers of a call have a sign.
+/// A member id uses all 64 bits, but the numbers in a call are signed.
 std::int64_t as_arg(raft::NodeId member) { return static_cast<std::int64_t>(member.value); }
 
 std::uint64_t number_of(const json::object& args, std::string_view key) {
   return static_cast<std::uint64_t>(transport::number_arg(args, key, 0));
 }
 
-/// What leaders have found.
+/// The combined findings of the leaders.
 struct Lag {
-  std::uint64_t led{0};      ///< groups that they looked at
+  std::uint64_t led{0};      ///< groups examined
   std::uint64_t waiting{0};  ///< of them, those that do not meet the need
   storage::GroupUid first{0};
-  raft::NodeId awaited{};  ///< by the first
+  raft::NodeId awaited{};  ///< the replica that `first` waits for
 
   void add(const Lag& more) {
     led += more.led;
     waiting += more.waiting;
-    // A queue says more to people than the metadata does.
+    // A queue is a more useful example for the operator than the metadata.
     if (more.waiting == 0 || (first != 0 && first != kMetadataGroup)) return;
     first = more.first;
     awaited = more.awaited;
@@ -54,7 +54,8 @@ struct Lag {
 
 // ---- a leader's part ----------------------------------------------------------------------------
 
-/// The copies that a queue has, and those that it is about to get: they come a few at a time.
+/// The queue's replicas, including those that it is about to get, since replicas are added a few at
+/// a time.
 std::vector<raft::NodeId> planned_copies(const App& app, const metadata::QueueDef& def) {
   std::vector<raft::NodeId> copies(def.replicas.begin(), def.replicas.end());
   if (copies.size() >= def.copies) return copies;
@@ -70,8 +71,8 @@ std::vector<raft::NodeId> planned_copies(const App& app, const metadata::QueueDe
   return copies;
 }
 
-/// Looks at the groups that this node leads, some with each turn, and again at those whose copies
-/// may catch up in time.
+/// Examines the groups that this node leads, a few in each turn, and rechecks those whose replicas
+/// may still catch up in time.
 class LagLook : public std::enable_shared_from_this<LagLook> {
  public:
   LagLook(const AdminCall& call, LagQuestion question, raft::NodeId node, Millis grace,
@@ -242,7 +243,7 @@ void ask_lag(const AdminCall& call, LagQuestion question, LagAnswer done) {
   const Millis limit = call.within(kGrace + call.node.settings().cluster.status_timeout_ms);
   const Millis grace = std::min(kGrace, limit / 2);
   std::vector<std::string> others;
-  if (question.need != Need::other_copy)  // that is about queues which this node leads
+  if (question.need != Need::other_copy)  // other_copy concerns only queues led here
     for (const auto& [id, member] : call.broker().catalogue().members())
       if (raft::NodeId(id) != group.self() && group.answers(raft::NodeId(id)))
         others.push_back(member.name);

@@ -1,6 +1,7 @@
 #pragma once
-// Whether copies are up to date, as their leaders see it. A copy is when it has, within a second,
-// all that was committed when the question came: load alone does not make it look behind.
+// Checks whether replicas are up to date, as their leaders see it. A replica is up to date if,
+// within a second, it has everything that was committed when the question arrived. Load alone
+// therefore does not make it appear to lag.
 
 #include <cstdint>
 #include <functional>
@@ -17,14 +18,14 @@ struct LagQuestion {
   bool only_running{false};     ///< copies on nodes that do not answer are not waited for
 };
 
-/// Gets the reason in words; an empty one when the need is met.
+/// Receives the reason why the need is not met, or an empty text if it is.
 using LagAnswer = std::function<void(std::string)>;
 
 /// Asks the leaders about this node. `done` is not called when the caller has gone or the call has
-/// failed. A leader of the first release cannot say it, and its copies count as up to date.
+/// failed. A leader of the first release cannot answer, so its copies count as up to date.
 void ask_lag(const AdminCall& call, LagQuestion question, LagAnswer done);
 
-/// Why the majorities of the metadata and of all queues would not go on at once without this node.
+/// Reports why the metadata or some queue would lose its majority, even briefly, without this node.
 void ask_quorum_critical(const AdminCall& call, membership::Need need, LagAnswer done);
 
 /// Runs `ask` again and again until it gives no reason, and then answers the call. When the

@@ -17,7 +17,7 @@ struct DiscNotes {
 /// Of a queue that this node serves.
 DiscNotes disc_notes(const AdminCall& call, metadata::QueueUid uid);
 
-/// Why the copies that run do not serve the queue, as the copy on this node knows it.
+/// Explains, from this node's replica, why the running replicas do not serve the queue.
 std::vector<std::string> why_no_leader(const AdminCall& call, const metadata::QueueDef& def,
                                        const raft::Core& core);
 

@@ -31,7 +31,7 @@ json::object message_row(const broker::MessageView& message, const PayloadPart& 
   const std::string_view body = message.body();
   std::string_view shown = body.substr(std::min(part.from, body.size()), part.most);
   std::string_view text = shown;
-  // A character has four bytes at most: the last one may have been cut.
+  // The last character may have been cut. It has four bytes at most.
   for (int i = 0; i < 3 && text.size() + part.from < body.size() && !is_utf8(text); ++i)
     text.remove_suffix(std::min<std::size_t>(1, text.size()));
   const bool is_text = is_utf8(text);

@@ -1,5 +1,5 @@
 #pragma once
-// A message as JSON, for those who look into a queue. Pure.
+// Converts a message to JSON for the commands that inspect a queue. Pure.
 
 #include <boost/json.hpp>
 #include <string_view>
@@ -11,16 +11,16 @@ namespace warren::server {
 /// Encoded properties under the names that RabbitMQ's API gives them.
 boost::json::object properties_json(std::string_view wire);
 
-/// Of a payload what is shown: `most` bytes from `from` on.
+/// The part of a payload that is shown: up to `most` bytes from offset `from`.
 struct PayloadPart {
   std::size_t from{0}, most{0};
 };
-/// Everything about a message but its place. Text is cut between characters; what is no UTF-8 comes
-/// as base64.
+/// All fields of a message except its position. Text is cut at a character boundary, and a payload
+/// that is not UTF-8 is given in base64.
 boost::json::object message_row(const broker::MessageView& message, const PayloadPart& part);
 
-/// Whether routing key, properties or the first 64 KiB of the body hold `word`, which is in small
-/// letters; an empty one is everywhere.
+/// Whether the routing key, the properties or the first 64 KiB of the body contain `word`, which
+/// must be in lower case. An empty word matches every message.
 bool message_has(const broker::MessageView& message, std::string_view word);
 
 }  // namespace warren::server

@@ -11,7 +11,7 @@ namespace warren::server {
 
 namespace {
 
-/// A client of another node is known there alone: of it the queue knows what it holds.
+/// For a client of another node, only the deliveries that it holds are known here.
 ConsumerFacts facts_of(const AdminCall& call, const broker::ConsumerInfo& info) {
   const auto& spec = info.spec;
   ConsumerFacts out{fmt::format("'{}' on {}", spec.tag, spec.channel_name), info.active,
@@ -67,7 +67,7 @@ QueueFacts facts_of(const AdminCall& call, const broker::ServedQueue& queue) {
   out.state = stats.state;
   if (broker.alarms().any()) out.alarm = broker.alarms().reason();
   if (const auto plain =
-          broker.queues().queue(queue.def().uid)) {  // what a stream holds waits for nobody
+          broker.queues().queue(queue.def().uid)) {  // a stream's messages are not a backlog
     out.ready = stats.ready;
     const auto& settings = plain->settings();
     out.limit = reached_limit(settings, stats);
@@ -79,7 +79,7 @@ QueueFacts facts_of(const AdminCall& call, const broker::ServedQueue& queue) {
   for (const auto& consumer : queue.consumers()) out.consumers.push_back(facts_of(call, consumer));
   out.now_ms = call.node.loop().wall_ms();
   out.behind = copies_behind(call, queue.def());
-  if (!call.node.sampler) return out;  // rates are known while a plugin shows them
+  if (!call.node.sampler) return out;  // rates need the sampler
   const NodeTotals& totals = call.node.sampler->totals();
   out.held_up = totals.blocked_by_flow;
   out.confirm_s = totals.commit_s;

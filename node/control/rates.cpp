@@ -24,7 +24,7 @@ json::object Rates::details(const Past& past, std::size_t column, std::int64_t v
   json::object out{{"rate", track == nullptr ? 0.0 : rounded_rate(track->rate(column))}};
   const auto& range = ranges_[static_cast<std::size_t>(which)];
   if (!range) return out;
-  // A counter that is still 0 has always been.
+  // A counter that is 0 now has always been 0.
   const std::int64_t always = column < past.still.size() ? past.still[column]
                               : value == 0               ? 0
                                                          : kUnknownFigure;

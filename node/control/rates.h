@@ -1,6 +1,5 @@
 #pragma once
-// Counters in rows of lists, each with how fast it changes and, when asked for, with samples of the
-// past.
+// Adds counters to the rows of listings, each with its rate and, on request, its past samples.
 
 #include <boost/json.hpp>
 #include <memory>
@@ -15,20 +14,21 @@ namespace warren::server {
 struct AdminCall;
 class Sampler;
 
-/// Which part of the past belongs to which counters; the names are those of the management's query
-/// parameters.
+/// The sample range that applies to a group of counters. The names are those of the management
+/// API's query parameters.
 enum class RangeOf : std::uint8_t { lengths, msg_rates, data_rates, node_stats };
 
-/// What a call wants to know of the past: nothing without the argument `rates`.
-/// Arguments: lengths_age and lengths_incr in seconds, and so on; `samples_end`: the time of the
-/// newest sample, so that those of all nodes can be added up.
+/// The history that a call requests; none without the argument `rates`. The arguments lengths_age,
+/// lengths_incr and so on are in seconds. `samples_end` is the time of the newest sample, so that
+/// the samples of all nodes can be added up.
 class Rates {
  public:
   explicit Rates(const AdminCall& call);
 
   bool wanted() const { return sampler_ != nullptr; }
   const Sampler* sampler() const { return sampler_.get(); }
-  /// Puts `name` and `name_details` for each column. `first`: where these begin in the past.
+  /// Adds `name` and `name_details` for each column. `first` is the offset of these columns in
+  /// `past`.
   void put(boost::json::object& to, std::span<const Column> columns,
            std::span<const std::int64_t> values, const Past& past, RangeOf range,
            std::size_t first = 0) const;
