@@ -1,7 +1,7 @@
 #pragma once
-// Limits on the connections and channels of virtual hosts and users hold for the whole cluster.
-// Each node tells the others how many it has; so somebody who connects to two nodes within that
-// moment may get one too many.
+// Connection and channel limits of virtual hosts and users apply to the whole cluster. Each node
+// reports its counts to the others, so a client that connects to two nodes between reports may
+// exceed a limit by one.
 
 #include <boost/json.hpp>
 #include <cstdint>
@@ -12,20 +12,19 @@
 
 namespace warren::server {
 
-/// What this node has, of what has a limit: {"vhosts": {name: connections}, "users": {name:
-/// connections}, "channels": {user: channels}}.
+/// This node's counts for the vhosts and users that have a limit: {"vhosts": {name: connections},
+/// "users": {name: connections}, "channels": {user: channels}}.
 boost::json::object connection_counts(broker::Broker& broker);
 
-/// The number under `name` in one of the three, of what another node said of itself; 0 when it said
-/// nothing.
+/// Reads the count for `name` from the section `kind` of another node's brief; 0 if it is absent.
 std::uint64_t used_in(const boost::json::value* brief, std::string_view kind,
                       std::string_view name);
 
-/// What was told last. Owner: the loop's thread.
+/// The counts that were last reported. Owner: the loop's thread.
 class UseTold {
  public:
-  /// Looks when a connection or channel has come or gone, and else once a second: limits change,
-  /// too. What is new is told twice: a call may be lost.
+  /// Recounts when a connection or channel has opened or closed, and otherwise once a second,
+  /// because limits change too. A change is reported twice, because a call may be lost.
   bool has_news(broker::Broker& broker, Millis now);
   const boost::json::object& use() const { return use_; }
 

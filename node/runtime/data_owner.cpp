@@ -33,7 +33,7 @@ std::optional<Owner> owner_of(std::string folder) {
 
 namespace {
 
-/// `other_home`: for a user that the system has no entry for.
+/// `other_home` is the home directory for a user without a passwd entry.
 Result<void> become_owner(const std::string& folder, const std::string& other_home) {
   if (::geteuid() != 0) return {};
   const auto owner = owner_of(folder);
@@ -57,7 +57,7 @@ Result<void> become_owner(const std::string& folder, const std::string& other_ho
 Result<void> act_as_owner(std::string_view node_override) {
   if (::geteuid() != 0) return {};
   const auto node = config::this_node_env(node_override);
-  if (!node) return {};  // the start itself says what is wrong
+  if (!node) return {};  // the start reports the error itself
   return become_owner(node->data_dir, node->data_base);
 }
 

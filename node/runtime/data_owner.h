@@ -1,6 +1,7 @@
 #pragma once
-// Whose files a node's data are: root starts the node as that user, or the service could not open
-// them next time. Others than that user and group see none of them.
+// The ownership of a node's data. When root starts a node, the process switches to the data's
+// owner, because the service could otherwise not open the new files. Only that user and group can
+// read the data.
 
 #include <sys/types.h>
 
@@ -17,11 +18,11 @@ struct Owner {
   gid_t group{0};
 };
 
-/// Who owns `folder`, or the nearest folder above it that exists; nothing when none can be seen.
+/// The owner of `folder`, or of its nearest existing parent; nothing if neither can be examined.
 std::optional<Owner> owner_of(std::string folder);
 
-/// When this process is root's and the data of the node (`node_override` as in resolve_node_env)
-/// another user's, it becomes that user's for good, with that user's home. Errors:
+/// If this process runs as root and the node's data belongs to another user, switches permanently
+/// to that user and its home directory. `node_override` is as in resolve_node_env. Errors:
 /// permission_denied.
 Result<void> act_as_owner(std::string_view node_override);
 
@@ -32,8 +33,8 @@ Result<void> act_as_owner_of(const std::string& folder);
 /// stricter umask stays.
 void make_files_private();
 
-/// Takes the rights of others than owner and group away from `folder` when it is this user's. True
-/// when there were any.
+/// Removes the permissions of other users from `folder`, if this user owns it. Returns true if
+/// there were any.
 bool close_to_others(const std::string& folder);
 
 }  // namespace warren::server

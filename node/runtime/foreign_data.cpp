@@ -17,21 +17,21 @@ namespace fs = std::filesystem;
 namespace {
 
 constexpr const char* kNote =
-    "load_definitions";  ///< in the new folder: the file to load, until it is in
+    "load_definitions";  ///< a file in the new folder that names the definitions to load
 
 bool is_there(const fs::path& path) {
   std::error_code ignored;
   return fs::exists(path, ignored);
 }
 
-/// Where RabbitMQ up to 3.13 keeps its schema, and what 4.x has in its place; empty: nothing of
-/// RabbitMQ's.
+/// Detects RabbitMQ's data by the schema file of versions up to 3.13, or by its replacement in 4.x.
+/// Returns an empty text for other folders.
 std::string rabbitmq_version(const fs::path& folder) {
   if (is_there(folder / "schema.DAT")) return "3.10";
   return is_there(folder / "coordination") && is_there(folder / "rabbit_serial") ? "4" : "";
 }
 
-/// The process that a pid file names, when it lives and is Erlang's.
+/// Describes the process that the pid file names, if it is a running Erlang VM.
 std::string running_on(const std::string& data_dir) {
   std::ifstream in(data_dir + ".pid");
   long pid = 0;

@@ -1,6 +1,7 @@
 #pragma once
-// A data folder in which RabbitMQ kept its data: never entered, and moved aside when its
-// definitions were exported. Used while the node starts, before anything of ours is in the folder.
+// Handles a data folder that holds RabbitMQ's data. The node never uses such a folder, and moves it
+// aside if exported definitions are available. This runs at startup, before the node writes
+// anything to the folder.
 
 #include <string>
 #include <vector>
@@ -9,26 +10,25 @@
 
 namespace warren::server {
 
-/// What is there, and where.
+/// The data folder and the available definitions.
 struct ForeignData {
   std::string data_dir;                  ///< as this node would use it
   std::vector<std::string> definitions;  ///< files that are loaded at the start anyway
 };
 
-/// What becomes of it.
+/// The outcome of succeed_rabbitmq().
 struct Succession {
-  std::string moved_to;  ///< empty: nothing was moved by this call
-  std::string
-      definitions;  ///< to be loaded at this start; empty: nothing but what the settings name
+  std::string moved_to;     ///< empty: nothing was moved by this call
+  std::string definitions;  ///< to load at this start; empty = only those in the settings
 };
 
-/// Moves a folder of RabbitMQ's aside when there are definitions to go on with: those of the
-/// settings, else `definitions.json` in the folder above all data folders (/var/lib/rabbitmq). A
-/// crash at any point leaves either the old folder or the new one with a note of what is to be
-/// loaded. Errors: conflict when there are no definitions, or RabbitMQ runs on the folder; io.
+/// Moves RabbitMQ's folder aside if there are definitions to continue with: those in the settings,
+/// or else `definitions.json` in the parent of all data folders (/var/lib/rabbitmq). A crash at any
+/// point leaves either the old folder, or the new one with a note of what to load. Errors: conflict
+/// if there are no definitions or RabbitMQ is running on the folder; io.
 Result<Succession> succeed_rabbitmq(const ForeignData& data);
 
-/// The definitions are in: they are not loaded at later starts.
+/// Records that the definitions have been loaded, so that later starts do not load them again.
 void forget_succession(const std::string& data_dir);
 
 }  // namespace warren::server

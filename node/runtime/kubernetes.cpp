@@ -118,7 +118,8 @@ class Connection {
     bio_.reset(BIO_new_ssl_connect(context_.get()));
     SSL* ssl = nullptr;
     BIO_get_ssl(bio_.get(), &ssl);
-    // An address is looked for among the certificate's addresses, a name among its names.
+    // An IP address is matched against the certificate's addresses, and a host name against its
+    // names.
     if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), settings_.host.c_str()) != 1) {
       SSL_set1_host(ssl, settings_.host.c_str());
       SSL_set_tlsext_host_name(ssl, settings_.host.c_str());
@@ -137,12 +138,12 @@ class Connection {
 struct Question {
   std::string_view verb;
   std::string kind;  ///< of the objects in the pod's namespace
-  std::string name;  ///< of one
+  std::string name;  ///< the object's name
   std::string body;
-  std::string_view right;  ///< that the service account needs
+  std::string_view right;  ///< the permission that the service account needs
 };
 
-/// Errors: permission_denied and unavailable for an answer that is no success, as its text says.
+/// Errors: permission_denied or unavailable for an HTTP error, with the details in the text.
 Result<std::string> ask(const KubernetesSettings& settings, const Question& question,
                         Millis deadline_ms) {
   auto space = line_of(settings.namespace_file);
@@ -196,7 +197,8 @@ Result<std::vector<std::string>> hosts_of_endpoints(std::string_view text,
       for (const json::value& address : addresses->get_array()) {
         const json::value* host =
             address.is_object() ? address.get_object().if_contains(field) : nullptr;
-        // The pods of a Deployment have no host name in an endpoint. Theirs is the pod's name.
+        // The pods of a Deployment have no host name in an endpoint. The pod's name is used
+        // instead.
         if (host == nullptr && settings.by_pod_name)
           host = address.find_pointer("/targetRef/name", error);
         if (host == nullptr || !host->is_string())

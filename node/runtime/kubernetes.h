@@ -1,6 +1,6 @@
 #pragma once
-// Which nodes there are, as Kubernetes' API says: the endpoints of their service. For nodes whose
-// names have no number. And what such a node tells of itself there.
+// Peer discovery through the Kubernetes API, from the endpoints of the nodes' service, for nodes
+// whose names have no ordinal. Such a node also reports events there.
 
 #include <string>
 #include <string_view>
@@ -12,14 +12,14 @@
 
 namespace warren::server {
 
-/// The hosts of an Endpoints object, ready or not: a node becomes ready only when it has found the
-/// others. Errors: io when it is none; not_found when an address lacks what the nodes
-/// are named after.
+/// Returns the hosts of an Endpoints object, including those that are not ready, because a node
+/// becomes ready only after it has found the others. Errors: io if the JSON is not such an object;
+/// not_found if an address lacks the field that nodes are named after.
 Result<std::vector<std::string>> hosts_of_endpoints(std::string_view json,
                                                     const config::KubernetesSettings& settings);
 
-/// Asks for them. Blocks, `deadline_ms` at most and the time in which a name is looked up.
-/// Errors: unavailable, io, permission_denied, each with what to look at.
+/// Fetches the hosts from the API. Blocks for at most `deadline_ms` plus the time of a DNS look-up.
+/// Errors: unavailable, io, permission_denied, each with a hint for the operator.
 Result<std::vector<std::string>> ask_kubernetes(const config::KubernetesSettings& settings,
                                                 Millis deadline_ms);
 
@@ -30,7 +30,7 @@ struct KubernetesEvent {
   bool warning{false};
   Millis at_ms{0};  ///< Unix time
 };
-/// Blocks and fails as the question does.
+/// Posts the event. Blocks and fails like ask_kubernetes().
 Result<void> tell_kubernetes(const config::KubernetesSettings& settings,
                              const KubernetesEvent& event, Millis deadline_ms);
 

@@ -1,6 +1,7 @@
 #pragma once
-// A node's steps when its cluster has no majority, or has gone on with another history: it
-// carries out a forced start, follows one, or gives its store up and joins again.
+// The steps that a node takes when its cluster has no majority or has continued with a different
+// history. The node performs a forced start, follows another node's forced start, or abandons its
+// store and rejoins.
 
 #include <functional>
 #include <string>
@@ -27,9 +28,10 @@ class LastResort {
   void before_start(membership::Done done);
   /// Call at least once a second while the store is open. `started`: the broker has started.
   void tick(bool started);
-  /// The broker is not restarted while somebody waits for the end of its start.
+  /// While `held` is set, the broker is not restarted, because a caller is waiting for its start to
+  /// finish.
   void hold(bool held) { held_ = held; }
-  /// Call just before the app goes.
+  /// Call just before the app is destroyed.
   void closed();
   membership::MetadataCopy report() const { return forced_.report(); }
 

@@ -19,7 +19,7 @@ namespace json = boost::json;
 namespace {
 
 constexpr Millis kLostEvery = 10'000;   // the leader asks
-constexpr Millis kAnewAgain = 600'000;  // a node that could not come back tries again
+constexpr Millis kAnewAgain = 600'000;  // the retry interval after a failed rejoin
 
 }  // namespace
 
@@ -35,9 +35,9 @@ json::array LostMembers::lost_here() const {
   json::array ids;
   const App* app = node_.member_app();
   if (app == nullptr || app->group() == nullptr) return ids;
+  // This node's id means that the others lost entries (last_resort.h).
   for (const auto& [id, lost] : app->group()->replica().lost_entries())
-    if (id != app->group()->self())  // there the other members lost entries (last_resort.h)
-      ids.push_back(json::value(fmt::format("{:x}", id.value)));
+    if (id != app->group()->self()) ids.push_back(json::value(fmt::format("{:x}", id.value)));
   for (const std::uint64_t id : status_.synced_marks().lost())
     ids.push_back(json::value(fmt::format("{:x}", id)));
   return ids;
@@ -59,7 +59,8 @@ bool LostMembers::lost_entries(std::uint64_t member) const {
   });
 }
 
-/// One at a time, and only while everybody else is there and counted: no majority may depend on it.
+/// Rejoins one member at a time, and only while all others are present and counted, so that no
+/// majority depends on it.
 void LostMembers::tick() {
   const App* app = node_.member_app();
   const MetadataGroup* group = app == nullptr ? nullptr : app->group();

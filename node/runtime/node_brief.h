@@ -26,8 +26,8 @@ boost::json::array listeners_json(const Node& node);
 boost::json::array alarms_json(Node& node);
 /// The number of files that this process has open.
 std::size_t open_files();
-/// Empty when the majorities of the metadata and of all quorum queues outlive this node's stop;
-/// else why not.
+/// Explains why the metadata or a quorum queue would lose its majority if this node stopped; empty
+/// if none would.
 std::string quorum_critical_text(const Node& node, const App& app);
 
 }  // namespace warren::server

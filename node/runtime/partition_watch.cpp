@@ -61,8 +61,8 @@ bool PartitionWatch::is_fit_to_lead() const {
          node_.loop().steady_ms() >= unfit_until_;
 }
 
-/// Only the second such answer moves leaders: a node that dies or starts is not missed or heard by
-/// all in the same moment.
+/// Leaders move only after two such results in a row, because the nodes do not all notice a
+/// stopping or starting node at the same moment.
 void PartitionWatch::judge(const std::vector<transport::NodeAnswer>& briefs) {
   App& app = *node_.app();
   const auto ours = heard_members(app);

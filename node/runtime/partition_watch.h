@@ -1,7 +1,8 @@
 #pragma once
-// A broken link between two nodes that both run and both have a majority: the clients of one cannot
-// use what the other leads, and no election ends that. So a node hands what it leads to nodes that
-// hear more members than it does. Owner: the runtime, on the loop's thread.
+// Detects a partial partition: a broken link between two running nodes that both have a majority.
+// The clients of one node cannot use the queues that the other leads, and no election resolves
+// that. A node therefore hands its leaderships to nodes that can reach more members than it can.
+// Owner: the runtime, on the loop's thread.
 
 #include <set>
 #include <string>
@@ -15,19 +16,20 @@ namespace warren::server {
 class App;
 class Node;
 
-/// The members whose signs of life this node gets, itself among them.
+/// The members that this node hears from, including itself.
 std::set<std::string> heard_members(const App& app);
 
 class PartitionWatch {
  public:
   explicit PartitionWatch(Node& node) : node_(node) {}
 
-  /// Some times a second.
+  /// Call several times a second.
   void tick();
-  /// Another node hears a member that this one misses. No leaders are spread meanwhile.
+  /// Whether another node can reach a member that this node cannot. Leader balancing is suspended
+  /// meanwhile.
   bool is_cut() const { return cut_; }
-  /// Others may hand their leaderships to this node: it stays, has room, and its disc has not
-  /// stalled lately. Such a node would hand them back.
+  /// Whether other nodes may hand leaderships to this one. It must not be stopping, short of disc
+  /// space or recently stalled, or it would hand them back.
   bool is_fit_to_lead() const;
 
  private:

@@ -43,7 +43,8 @@ class QueueRecovery::Answer final : public transport::CallSink {
 };
 
 void QueueRecovery::tick() {
-  // Without an end, a later loss of a majority would be recovered without the operator's token.
+  // The rounds are limited. Otherwise a later loss of a majority would be recovered without the
+  // operator's token.
   constexpr int kRoundsMost = 240;
   constexpr Millis kRoundMs = 500;
   const membership::LocalState& state = node_.local_state();

@@ -1,6 +1,6 @@
 #pragma once
 // After a forced start with several survivors, the node that took over runs force_recover until
-// every queue has a leader again. Each queue so goes on from its best copy among the survivors.
+// every queue has a leader again. Each queue thus continues from its best copy among the survivors.
 
 #include <boost/json/object.hpp>
 #include <string>

@@ -31,7 +31,7 @@ bool another_voter_is_complete(const raft::Core& core) {
 
 Result<void> keeps_majority(const Node& node, const std::vector<raft::NodeId>& voters,
                             std::uint64_t leaving, const std::string& whose) {
-  // Nobody stays: whether the last copy may go is decided where the change is carried out.
+  // With no other voter, the code that applies the change decides whether the last replica may go.
   if (voters.size() == 1) return {};
   const App& app = *node.member_app();
   const raft::NodeId self = app.group()->self();
@@ -98,8 +98,8 @@ Result<void> may_go(const Node& node, std::uint64_t member) {
   return may;
 }
 
-/// Only the node that leaves knows all groups in which it votes. A queue that is to have no other
-/// copy goes with it.
+/// Only the leaving node knows all groups in which it votes. A queue that is meant to have no other
+/// replica is removed with the node.
 Result<void> queues_go_on(const Node& node) {
   const App& app = *node.member_app();
   const raft::NodeId self = app.group()->self();

@@ -1,6 +1,6 @@
 #pragma once
-// Tells the service manager how far the node is (systemd's Type=notify): datagrams to the socket
-// that $NOTIFY_SOCKET names. Without that variable everything here does nothing.
+// Reports the node's state to the service manager (systemd's Type=notify), as datagrams to the
+// socket in $NOTIFY_SOCKET. Without that variable, nothing is sent.
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -11,16 +11,16 @@ namespace warren::server {
 
 class ServiceNotice {
  public:
-  /// `socket`: a path, or `@name` for an abstract one; empty: nobody listens.
+  /// `socket` is a path, or `@name` for an abstract socket. An empty name disables the notices.
   explicit ServiceNotice(std::string socket) : socket_(std::move(socket)) {}
-  /// Takes the variable away: what the node runs must not speak for it.
+  /// Reads and unsets the variable, so that child processes cannot send notices in the node's name.
   static ServiceNotice from_environment();
 
   bool wanted() const { return !socket_.empty(); }
-  /// Still starting: `seconds` more may pass before the next word.
+  /// Reports that the node is still starting, and extends the start time-out by `seconds`.
   void starting(const std::string& status, int seconds) const;
   void ready() const;     ///< clients can log in
-  void stopping() const;  ///< in good order
+  void stopping() const;  ///< a clean shutdown has begun
 
  private:
   void send(const std::string& lines) const;
@@ -28,11 +28,11 @@ class ServiceNotice {
   std::string socket_;
 };
 
-/// The one of this process.
+/// The instance for this process.
 const ServiceNotice& service_notice();
 
-/// Tells the manager again and again that the start goes on. Owner: shared by the timer and whoever
-/// ends it.
+/// Tells the service manager periodically that the start is still in progress. Owner: shared by the
+/// timer and the code that calls end().
 class StartNotice : public std::enable_shared_from_this<StartNotice> {
  public:
   explicit StartNotice(boost::asio::io_context& io) : timer_(io) {}

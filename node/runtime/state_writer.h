@@ -1,6 +1,6 @@
 #pragma once
-// Writes the state file beside the event loop: a node that waits for two syncs of a slow disc is
-// taken for dead. Owner: the node's main thread.
+// Writes the state file on a separate thread, because a node whose event loop waits for two syncs
+// of a slow disc would be considered down. Owner: the node's main thread.
 
 #include <boost/asio/thread_pool.hpp>
 #include <cstddef>
@@ -20,18 +20,19 @@ class StateWriter {
   using Done = std::function<void(const Result<void>&)>;
 
   explicit StateWriter(Loop& loop) : loop_(loop) {}
-  /// Waits for what was given to it.
+  /// Waits for the pending writes.
   ~StateWriter();
 
-  /// Keeps the right to write until its own end.
+  /// Holds the state file's lock until this object is destroyed.
   void hold(membership::StateLock lock) { lock_ = std::move(lock); }
-  /// Waits for the disc, also for what was given before: for changes of identity, and last resorts.
+  /// Blocks until this and all earlier writes are on disc. Used for identity changes and last
+  /// resorts.
   Result<void> write(const membership::StateFile& file, const membership::LocalState& state);
-  /// `done` comes on the loop, when the state is on disc.
+  /// Writes in the background, and calls `done` on the loop when the state is on disc.
   void write_soon(membership::StateFile file, membership::LocalState state, Done done);
-  /// A `done` is still to come.
+  /// Whether a background write has not completed yet.
   bool busy() const { return under_way_ != 0; }
-  /// The last write that nobody waited for has failed: the file may be behind.
+  /// Whether the last background write failed, so that the file may be out of date.
   bool failed() const { return failed_; }
 
  private:

@@ -1,5 +1,5 @@
 #pragma once
-// Ends a stop that takes too long: a disc or a thread that hangs must not keep the process.
+// A time limit for shutting down, so that a hanging disc or thread cannot keep the process alive.
 
 #include <functional>
 #include <thread>
@@ -8,8 +8,7 @@
 
 namespace warren::server {
 
-/// Calls `end` on the thread when `limit_ms` have passed. Owner: who stops; with the thread goes
-/// the limit.
+/// Returns a thread that calls `end` after `limit_ms`. Destroying the thread cancels the limit.
 std::jthread limit_stop(Millis limit_ms, std::function<void()> end);
 
 }  // namespace warren::server

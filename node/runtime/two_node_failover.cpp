@@ -20,7 +20,7 @@ struct QueuesOfLost {
   std::size_t go_on{0}, stay_down{0};
 };
 
-/// Queues that had a copy on `other`: this node may lead those in whose groups it has a vote.
+/// Finds the queues that had a replica on `other`. This node may lead those in which it has a vote.
 QueuesOfLost queues_of_lost(const metadata::Catalogue& catalogue,
                             const replica::ReplicaNode& replica, raft::NodeId self,
                             std::uint64_t other) {
@@ -109,16 +109,16 @@ void TwoNodeFailover::go_on_alone(std::function<void(Result<std::string>)> done)
            });
 }
 
-/// By itself only where people chose it beforehand: two that are cut off from each other would both
-/// do it.
+/// A node continues alone automatically only if the operator has enabled that, because two
+/// partitioned nodes would both do it.
 void TwoNodeFailover::tick(bool other_is_absent) {
-  constexpr int kAfter = 5;  // times the silence after which a node is held for dead
+  constexpr int kAfter = 5;  // multiples of the silence after which a node counts as down
   constexpr Millis kAskAgain = 10'000;
   const App* app = node_.app();
   if (goes_on_ || app == nullptr) return;
   const bool whole = !other_is_absent || app->group()->without_majority_ms() > 0;
-  if (!env_.state().formerly.empty() &&
-      !whole) {  // the absent node may have gone on, too: it is refused, and people must hear why
+  if (!env_.state().formerly.empty() && !whole) {
+    // The absent node may also have continued; it is refused, and the operator must learn why.
     goes_on_ = true;
     operations_.ask_for_members({}, [](const auto&) {});
     return env_.after(kAskAgain, [this] { goes_on_ = false; });

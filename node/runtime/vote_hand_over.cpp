@@ -19,11 +19,12 @@ namespace {
 constexpr Millis kHandOver = 5'000;  // the longest that a stop waits for the others
 constexpr Millis kHandOverLook = 20;
 constexpr Millis kDeadLetters = 1'000;
-constexpr Millis kHear = 1'000;  // the longest that it waits for what the others say first
+constexpr Millis kHear = 1'000;  // the longest wait for the others' first answers
 
 }  // namespace
 
-/// Of this node, which rests: the metadata's, and those of queues.
+/// The number of votes that this resting node still has to hand over, in the metadata group and in
+/// queue groups.
 std::size_t VoteHandOver::votes_to_give() const {
   const App* app = node_.member_app();
   if (app == nullptr || app->group() == nullptr) return 0;
@@ -40,16 +41,16 @@ std::size_t VoteHandOver::votes_to_give() const {
          app->queue_groups().votes_to_give();
 }
 
-/// The others hear of it as they hear of maintenance, and their leaders take the votes
-/// (reconcile.h).
+/// The other nodes are told in the same way as for maintenance, and their leaders then remove this
+/// node's votes (reconcile.h).
 void VoteHandOver::start(std::function<void()> done) {
   App* app = node_.member_app();
   if (!app_started_ || app == nullptr || env_.state().ram) return done();
   app->rest();
   // The rest of a stop needs time, too.
   const Millis last = node_.loop().steady_ms() + node_.settings().cluster.stop_timeout_ms * 4 / 5;
-  // Of two nodes that stop at the same time one at least hears so here, and hands its votes to
-  // those who stay.
+  // If two nodes stop at the same time, at least one of them learns that here, and hands its votes
+  // to the remaining nodes.
   status_.tell_members(kHear, [this, last, done = std::move(done)] {
     await_dead_letters(limit_of(kDeadLetters, 4, last), [this, last, done] {
       await_next_leaders(limit_of(kHandOver, 6, last),
@@ -65,7 +66,8 @@ Millis VoteHandOver::limit_of(Millis ms, int syncs, Millis last) const {
   return std::max(least, std::min(least + app->queue_groups().syncs_ms(syncs), last));
 }
 
-/// Else the next leaders send again those that are kept, and delayed messages.
+/// Waits for the dead letters and delayed messages in flight, which the next leaders would
+/// otherwise send again.
 void VoteHandOver::await_dead_letters(Millis until, std::function<void()> done) {
   App* app = node_.member_app();
   if (app == nullptr || app->broker().queues().dead_letters().under_way() == 0 ||
@@ -75,7 +77,8 @@ void VoteHandOver::await_dead_letters(Millis until, std::function<void()> done) 
              [this, until, done = std::move(done)] { await_dead_letters(until, done); });
 }
 
-/// Else the queues of this node wait until the others have found out that it is gone.
+/// Waits for the leadership transfers. Without them, this node's queues would stall until the
+/// others detect that it is gone.
 void VoteHandOver::await_next_leaders(Millis until, std::function<void()> done) {
   App* app = node_.member_app();
   if (app == nullptr || app->group() == nullptr) return done();
@@ -102,14 +105,15 @@ void VoteHandOver::about_to_rest(std::function<void(const Result<void>&)> done) 
   node_.put_local_state_soon(std::move(state), std::move(done));
 }
 
-/// This node counts again when the group says so: its own view of the membership may be old.
+/// This node counts as a voter again only when the group confirms it, because its own view of the
+/// membership may be stale.
 void VoteHandOver::tick() {
   App* app = node_.member_app();
   if (!env_.state().rested || checks_vote_ || app == nullptr || app->group() == nullptr) return;
   const auto counts = [this] {
     const App* app = node_.member_app();
     const membership::Counted now = counted_members(node_);
-    // A write under way may be that of a drain which is about to begin.
+    // A pending write of the state file may belong to a drain that is about to begin.
     return app != nullptr && !node_.state_writer().busy() && !now.changing &&
            now.config.is_voter(app->group()->self()) && !app->rests(app->group()->self());
   };
@@ -144,7 +148,8 @@ void VoteHandOver::await_handed_over(Millis until, std::function<void()> done) {
                     left));
     return done();
   }
-  // An answer from before this node rested may have come to somebody behind the news that it does.
+  // The news is repeated, because an answer from before this node began resting may have reached a
+  // peer after it.
   constexpr Millis kTellAgain = 500;
   const Millis rest = until - node_.loop().steady_ms();
   if (rest / kTellAgain != (rest + kHandOverLook) / kTellAgain)
