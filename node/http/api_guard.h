@@ -1,7 +1,7 @@
 #pragma once
-// The settings' denials over HTTP, checked before a request reaches its handler: passwords,
-// changes of operator policies and of copies, and metrics without a login. Owner: the loop's
-// thread.
+// Enforces the restrictions that the settings place on HTTP, before a request reaches its handler.
+// They can forbid passwords, changes to operator policies and replicas, and metrics without a
+// login. Owner: the loop's thread.
 
 #include <functional>
 
@@ -11,7 +11,7 @@
 
 namespace warren::http {
 
-/// Immutable. Requires: the node outlives it.
+/// Immutable. Requires: the node outlives this object.
 class ApiGuard {
  public:
   explicit ApiGuard(server::Node& node)

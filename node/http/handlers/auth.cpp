@@ -1,4 +1,4 @@
-// Logging in and out of the page, and who tried to log in to the broker.
+// Logging in to and out of the management page, and the list of login attempts to the broker.
 
 #include "base/json_text.h"
 #include "node/control/admin_values.h"
@@ -20,7 +20,8 @@ std::string cookie(const CallRef& call, std::string_view value, std::int64_t las
          "; HttpOnly; SameSite=Strict" + (call->request.tls ? "; Secure" : "");
 }
 
-/// Name and password of a form, or of a JSON object. False after a 400.
+/// Reads the user name and password from a form or a JSON object. Returns false after answering
+/// with 400.
 bool read_login(const CallRef& call, std::string& name, std::string& password) {
   const Request& request = call->request;
   if (request.content_type.starts_with("application/x-www-form-urlencoded")) {
@@ -48,7 +49,7 @@ void log_in(const CallRef& call) {
   broker.logins().add({call->request.peer_host, name, "http"}, who.has_value());
   if (!who) {
     call->node.log().warning(LogArea::general, "HTTP access denied: {}", who.error().text);
-    // The place is looked at once the password was right.
+    // The client's address is checked only after the password has been verified.
     const bool elsewhere = who.error().code == Errc::permission_denied;
     return call->fail(401, "not_authorised",
                       elsewhere ? "User '" + name + "' can only log in from the node's own host"
@@ -79,7 +80,7 @@ void log_out(const CallRef& call) {
   call->respond(std::move(response));
 }
 
-/// What pages ask before they show a login: with OAuth they would send the user elsewhere.
+/// Web pages request this before they show a login form. With OAuth they would redirect the user.
 void auth_settings(const CallRef& call) {
   call->ok({{"enable_uaa", false}, {"uaa_client_id", ""}, {"uaa_location", ""}});
 }

@@ -1,5 +1,5 @@
-// What `rabbitmqctl explain` says: why a queue's messages wait, where a message would
-// go, and what happens when a node stops.
+// The routes for `rabbitmqctl explain`: why a queue's messages wait, where a message would go, and
+// what happens if a node stops.
 
 #include "node/http/handlers/handlers.h"
 

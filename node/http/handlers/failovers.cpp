@@ -1,4 +1,4 @@
-// Queues that changed their leader, for people who ask what happened.
+// The route that lists queue leader changes.
 
 #include <charconv>
 

@@ -11,7 +11,7 @@ namespace {
 constexpr std::size_t kStreamsMax = 64;
 constexpr std::size_t kEventMax = 4 << 20;
 constexpr std::chrono::seconds kEvery{1};
-constexpr Millis kTrusted = 4'000;  // before the credentials are looked at again
+constexpr Millis kTrusted = 4'000;  // the interval between checks of the credentials
 
 thread_local std::size_t streams = 0;  // a node's loop has its own thread
 
@@ -76,7 +76,7 @@ void Live::look() {
 }
 
 void Live::came(Response response) {
-  if (response.status == 503) {  // of this moment: the next look may have it
+  if (response.status == 503) {  // temporary; the next poll may succeed
     looking_ = false;
     return tell(": unavailable\n\n");
   }

@@ -1,6 +1,6 @@
 #pragma once
-// A view that is kept up to date: server-sent events of what a path of the API answers, once a
-// second, with the rights that the user has at that moment.
+// A live view. It sends the answer of an API path as a server-sent event once a second, using the
+// user's current permissions.
 
 #include <boost/asio/steady_timer.hpp>
 #include <memory>
@@ -10,8 +10,8 @@
 
 namespace warren::http {
 
-/// Owner: the answer that it writes; its timer and looks hold it only while it is wanted.
-/// Bounds: one event is on its way to the client at a time; a slow reader misses steps.
+/// Owner: the response that it writes; its timer and polls do not keep it alive after that. Bounds:
+/// one event is in flight to the client at a time, so a slow reader skips updates.
 class Live : public std::enable_shared_from_this<Live> {
  public:
   /// `view`: the request that is repeated.
@@ -20,7 +20,7 @@ class Live : public std::enable_shared_from_this<Live> {
   Live(const Live&) = delete;
   Live& operator=(const Live&) = delete;
 
-  /// All places are taken.
+  /// Whether the limit of live views is reached.
   static bool full();
   void begin();
 
@@ -36,11 +36,11 @@ class Live : public std::enable_shared_from_this<Live> {
   const CallRef call_;
   const Request view_;
   boost::asio::steady_timer timer_;
-  std::function<void()> wake_;  ///< there while the client can take an event
+  std::function<void()> wake_;  ///< set while the client can accept an event
   std::string event_;           ///< not yet written
-  std::string body_;            ///< of the look under way
+  std::string body_;            ///< of the poll in progress
   decltype(Response::more) more_;
-  std::size_t last_{0};  ///< a hash of what was told
+  std::size_t last_{0};  ///< a hash of the last event
   Millis trusted_until_{0};
   bool begun_{false}, looking_{false}, ended_{false};
 };

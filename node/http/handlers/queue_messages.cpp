@@ -1,5 +1,5 @@
-// Messages where they wait: looked at, removed, moved to another queue. The queue's node does it in
-// portions, so that neither it nor an answer is ever large.
+// The routes that inspect, remove and move queued messages. The queue's node works in batches, so
+// that neither its work nor an answer is ever large.
 
 #include "base/json_text.h"
 #include "node/clients/rights.h"
@@ -16,7 +16,7 @@ namespace {
 
 constexpr std::size_t kShownMax = 1'000;         // messages in an answer, and ids in a request
 constexpr std::size_t kShownBytesMax = 8 << 20;  // of their payloads
-constexpr Millis kLookingMax = 5'000;            // for a text that few messages have
+constexpr Millis kLookingMax = 5'000;            // the time limit of a search with few matches
 
 /// Owner: the call that it answers.
 class MessageList : public std::enable_shared_from_this<MessageList> {
@@ -129,7 +129,8 @@ class MessageMove : public std::enable_shared_from_this<MessageMove> {
   std::uint64_t moved_{0}, missing_{0};
 };
 
-/// The queue of the path, its messages chosen by `ids` or `all` of the body. False after an answer.
+/// Reads the queue from the path, and the choice of messages (`ids` or `all`) from the body.
+/// Returns false if it has answered with an error.
 bool read_choice(const CallRef& call, json::object& body, json::object& args) {
   const auto queue = open_queue(call);
   if (!queue || !permitted(call, Permission::read, ResourceKind::queue, call->at("name")) ||

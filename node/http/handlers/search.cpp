@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::size_t kFound = 50;         // in an answer
 constexpr std::size_t kWordMax = 255;      // no name is longer
-constexpr std::size_t kLookedAtOnce = 64;  // names without a look at the clock
+constexpr std::size_t kLookedAtOnce = 64;  // names visited between two reads of the clock
 
 char lower(char c) { return static_cast<char>(std::tolower(static_cast<unsigned char>(c))); }
 
@@ -40,7 +40,8 @@ class Search : public std::enable_shared_from_this<Search> {
   }
 
  private:
-  /// Better matches have smaller grades: the whole name, its begin, a part. Nothing: no match.
+  /// Grades a match, where lower is better: the whole name, then a prefix, then a substring.
+  /// Returns nothing if there is no match.
   std::optional<double> grade(std::string_view name) const {
     const auto same = [](char a, char b) { return lower(a) == b; };
     const auto at = std::search(name.begin(), name.end(), word_.begin(), word_.end(), same);
@@ -57,7 +58,7 @@ class Search : public std::enable_shared_from_this<Search> {
     best_.add(server::SortKey::of(*found), {{}, std::string(name)}, std::move(row));
   }
 
-  /// A step through the catalogue. False: that was the last.
+  /// Searches one step of the catalogue. Returns false after the last.
   bool some() {
     const auto& catalogue = call_->broker().catalogue();
     const auto walk = [&](auto& through, auto map, std::string_view kind) {
@@ -94,7 +95,7 @@ class Search : public std::enable_shared_from_this<Search> {
     }
   }
 
-  /// Clients are found by what they call themselves, their address and their user, too.
+  /// Connections also match by their client-provided name, their address and their user.
   void ask_for_connections() {
     call_->each(
         {"list_connections", {}},
@@ -124,7 +125,7 @@ class Search : public std::enable_shared_from_this<Search> {
   }
 
   const CallRef call_;
-  std::string word_;  ///< in small letters
+  std::string word_;  ///< in lower case
   server::Ranking<json::object> best_{kFound + 1, false};
   metadata::VhostWalk<> queues_, exchanges_, policies_;
   metadata::Walk<std::string> vhosts_, users_;

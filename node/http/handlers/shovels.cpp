@@ -12,7 +12,7 @@ namespace json = boost::json;
 
 namespace {
 
-/// What the tools call it, and what the API does.
+/// Pairs of a field's name in the tools and its name in the API.
 constexpr std::array<std::pair<std::string_view, std::string_view>, 13> kNames{{
     {"last_changed", "timestamp"},
     {"termination_reason", "reason"},
@@ -42,7 +42,7 @@ json::object shown(const json::object& row) {
 
 }  // namespace
 
-/// Answers 404 when the path names none. From here on the path is that of the shovel's parameter.
+/// Answers 404 if the path names no shovel. Afterwards the call refers to the shovel's parameter.
 static bool is_shovel(const CallRef& call) {
   call->parameters["component"] = "shovel";
   if (has_parameter(call)) return true;
@@ -61,7 +61,7 @@ void list_shovels(const CallRef& call) {
              });
 }
 
-/// Gives a list, as RabbitMQ does: several nodes may tell of a shovel.
+/// Returns a list, as RabbitMQ does, because several nodes may report the same shovel.
 void get_shovel(const CallRef& call) {
   if (is_shovel(call)) list_shovels(call);
 }

@@ -25,11 +25,11 @@ void with_objects(Response& response, server::Node& node, ObjectQuery query) {
   response.more = [objects](std::string& out, const auto&) { return objects->next(out); };
 }
 
-/// What RabbitMQ gives for families that are of the node; series per object follow behind.
+/// Writes the node-level families as RabbitMQ does, followed by the per-object series.
 void detailed(Response& response, server::Node& node, const Request& request) {
   MetricsText text(response.body);
   put_identity(text, node,
-               "aggregated");  // names of their own: nothing is counted twice beside /metrics
+               "aggregated");  // distinct names avoid double counting with /metrics
   ObjectQuery query;
   query.prefix = "rabbitmq_detailed_";
   query.families = request.all("family");

@@ -1,7 +1,7 @@
 #pragma once
-// What Prometheus scrapes: this node's figures under RabbitMQ's names, and its own under warren_. A
-// node tells of itself only, and of a queue only its leader or home, so that sums over the nodes
-// are the truth.
+// The Prometheus endpoint. It serves this node's figures under RabbitMQ's names, and additional
+// ones under warren_. A node reports only itself, and only a queue's leader or home reports that
+// queue, so sums over the nodes are correct.
 
 #include <functional>
 
@@ -10,8 +10,9 @@
 
 namespace warren::http {
 
-/// Answers GET of `prometheus.path` (/metrics) and /per-object, /detailed, /memory-breakdown below
-/// it; else 404. Needs no login. Figures of many objects are those of the sampler's last look.
+/// Answers GET requests for `prometheus.path` (/metrics) and for /per-object, /detailed and
+/// /memory-breakdown below it; other paths get 404. Needs no login. Sums over many objects come
+/// from the sampler's last round.
 void handle_metrics(server::Node& node, const Request& request,
                     const std::function<void(Response)>& answer);
 

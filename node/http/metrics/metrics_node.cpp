@@ -27,8 +27,8 @@ constexpr std::array kQueueTypes{"rabbit_classic_queue", "rabbit_quorum_queue",
 
 double number(std::uint64_t value) { return static_cast<double>(value); }
 
-/// Messages that died, by what their queue does with them. As in RabbitMQ, what cannot happen has
-/// no series.
+/// Counts dead messages by what their queue does with them. As in RabbitMQ, impossible combinations
+/// have no series.
 void put_dead_letters(MetricsText& text, const std::array<broker::QueueCounters, 3>& by_type) {
   using broker::DeathReason;
   constexpr std::size_t kClassic = 0, kQuorum = 1;
@@ -45,7 +45,8 @@ void put_dead_letters(MetricsText& text, const std::array<broker::QueueCounters,
     for (const std::size_t type : {kClassic, kQuorum}) {
       if (type == kClassic && reason == DeathReason::delivery_limit) continue;
       const auto& all = by_type[type];
-      // RabbitMQ has no such series for classic queues: they appear once they count.
+      // RabbitMQ has no such series for classic queues, so they appear only once they are above
+      // zero.
       if ((type == kQuorum && reason != DeathReason::maxlen) || all.kept[reason] != 0)
         series(type, "at_least_once", all.kept[reason]);
       series(type, "at_most_once", all.dead_lettered[reason]);
@@ -107,7 +108,7 @@ void put_global(MetricsText& text, server::Node& node, const server::NodeTotals&
 }
 
 void put_sizes(MetricsText& text, server::Node& node) {
-  // Panels name the bounds as text.
+  // Dashboard panels match the bounds as text.
   static constexpr std::array kBounds{"100.0", "1000.0", "10000.0", "100000.0", "1e+06",
                                       "1e+07", "5e+07",  "1e+08",   "+Inf"};
   const auto& sizes = node.app()->broker().totals.sizes;
@@ -195,7 +196,7 @@ void put_raft(MetricsText& text, server::Node& node, const server::NodeTotals& l
       number(last.queues.log.written));
   now("log_snapshot_index", "Indexes up to which snapshots replace the logs",
       number(last.queues.log.snapshot));
-  // The two dashboards of RabbitMQ have a name each.
+  // RabbitMQ's two dashboards use different names for this metric.
   for (const char* name : {"commit_latency_seconds", "entry_commit_latency_seconds"})
     now(name, "From a publish to its confirm, on average since the last look", last.commit_s);
 }

@@ -1,5 +1,5 @@
 #pragma once
-// The metrics of a node as a whole: a fixed number of series, whatever it holds.
+// The node-level metrics. The number of series is fixed, however many objects the node has.
 
 #include <string>
 #include <string_view>
@@ -9,19 +9,19 @@
 
 namespace warren::http {
 
-/// Which node, in which cluster, and what runs there; every endpoint begins with it. `endpoint`
-/// tells apart those of one node that are scraped in one job.
+/// Writes the identity of the node and cluster, with which every endpoint begins. `endpoint`
+/// distinguishes a node's endpoints that one job scrapes.
 void put_identity(MetricsText& text, server::Node& node, std::string_view endpoint);
 /// Memory, disc, descriptors, time. `prefix`: rabbitmq_ or rabbitmq_detailed_.
 void put_node(MetricsText& text, server::Node& node, const std::string& prefix);
 /// Connections, channels and queues that came and went.
 void put_churn(MetricsText& text, server::Node& node, const std::string& prefix);
 void put_logins(MetricsText& text, server::Node& node, const std::string& prefix);
-/// Everything that is of the node or a sum over its objects: /metrics.
+/// Writes the content of /metrics: all node-level figures and sums over objects.
 void put_all_sums(MetricsText& text, server::Node& node);
-/// What all endpoints with series per object have of the node too.
+/// Writes the node-level figures that the per-object endpoints also include.
 void put_common(MetricsText& text, server::Node& node);
-/// Our own.
+/// Writes the warren_ metrics.
 void put_own(MetricsText& text, server::Node& node);
 
 }  // namespace warren::http

@@ -27,7 +27,7 @@ struct QueueRow {
   std::string labels;
   broker::QueueStats stats;
   double term{kNone}, commit{kNone}, applied{kNone}, written{kNone}, snapshot{kNone};
-  double lag{kNone};  ///< entries that the worst copy lacks
+  double lag{kNone};  ///< entries that the slowest replica lacks
 };
 struct ClientRow {
   std::string labels;
@@ -42,7 +42,7 @@ struct ExchangeRow {
   broker::ExchangeCounts counts;
 };
 
-/// A family: its name, the families to ask for that have it, and its value.
+/// A metric family: its name, the request families that include it, and its value.
 template <class Row>
 struct Column {
   const char* name;
@@ -341,11 +341,11 @@ struct ObjectMetrics::Parts {
   metadata::Walk<metadata::QueueUid> queue_walk{};
   metadata::Walk<std::uint64_t> session_walk{};
   metadata::Walk<std::string> vhost_walk{};
-  // A vector that grows would move ten thousand rows at once.
+  // Deques are used because a growing vector would move ten thousand rows at once.
   std::deque<QueueRow> queues{};
   std::deque<ClientRow> connections{}, channels{};
   std::deque<ExchangeRow> exchanges{};
-  std::size_t column{0}, row{0};  ///< where the writing stands
+  std::size_t column{0}, row{0};  ///< the writing position
 
   bool read_queues() {
     if (!any_wanted(query, kQueueColumns)) return false;
@@ -445,7 +445,7 @@ Next ObjectMetrics::next(std::string& out) {
     case 4: more = p.write(out, p.connections, kConnectionColumns); break;
     case 5: more = p.write(out, p.channels, kChannelColumns); break;
     case 6: more = p.write(out, p.exchanges, kExchangeColumns); break;
-    default: {  // given back in pieces, too: each has texts of its own
+    default: {  // rows are freed in steps too, since each owns strings
       constexpr std::size_t kFreed = 64;
       for (std::size_t n = 0; n < kFreed && !p.queues.empty(); ++n) p.queues.pop_back();
       for (std::size_t n = 0; n < kFreed && !p.channels.empty(); ++n) p.channels.pop_back();

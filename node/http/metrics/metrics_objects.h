@@ -10,7 +10,7 @@
 
 namespace warren::http {
 
-/// Which objects and families somebody asks for. Source: RabbitMQ's /metrics/detailed.
+/// The objects and families that a request selects. Source: RabbitMQ's /metrics/detailed.
 struct ObjectQuery {
   std::string prefix{"rabbitmq_"};
   std::vector<std::string> families;  ///< names as RabbitMQ has them; empty = all

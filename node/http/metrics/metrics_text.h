@@ -1,6 +1,6 @@
 #pragma once
-// The text that Prometheus reads, format 0.0.4: families of series, each once and in one piece.
-// Pure.
+// Writes the Prometheus text format 0.0.4, in which each family appears once, with its series
+// together. Pure.
 
 #include <cstdint>
 #include <initializer_list>
@@ -14,8 +14,8 @@ namespace warren::http {
 
 enum class Metric : std::uint8_t { counter, gauge, untyped, histogram };
 
-/// Appends ` name="value"` pairs with what the format wants escaped; values that are no UTF-8 are
-/// mended.
+/// Labels are written as `name="value"` pairs, escaped as the format requires. Invalid UTF-8 in a
+/// value is replaced.
 using Label = std::pair<std::string_view, std::string_view>;
 std::string labels(std::initializer_list<Label> pairs);
 
@@ -23,10 +23,10 @@ class MetricsText {
  public:
   explicit MetricsText(std::string& out) : out_(out) {}
 
-  /// What follows belongs to this family. Requires: no other family between its series.
+  /// Starts a family. Requires: all its series are written before the next family starts.
   void family(std::string_view name, Metric type, std::string_view help);
   void series(std::string_view labels, double value) { series("", labels, value); }
-  /// With something behind the family's name: _bucket, _sum, _count.
+  /// Writes a series whose name has a suffix: _bucket, _sum or _count.
   void series(std::string_view suffix, std::string_view labels, double value);
   /// One histogram of a family that was begun before.
   void durations(std::string_view labels, const Durations& times);

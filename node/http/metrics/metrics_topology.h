@@ -15,7 +15,7 @@ class TopologyMetrics {
  public:
   /// Requires: the node's app runs, also at each call of next().
   TopologyMetrics(server::Node& node, const ObjectQuery& query);
-  /// Appends a few series. False: that was the last.
+  /// Appends a few series. Returns false after the last.
   bool next(std::string& out);
 
  private:

@@ -27,7 +27,7 @@ struct Gzip::Stream {
 };
 
 Gzip::Gzip() : stream_(new Stream) {
-  constexpr int kGzipWindow = 15 + 16;  // the largest, with gzip's head and sum
+  constexpr int kGzipWindow = 15 + 16;  // the largest window, with gzip's header and checksum
   const int ready =
       deflateInit2(&stream_->z, Z_BEST_SPEED, Z_DEFLATED, kGzipWindow, 8, Z_DEFAULT_STRATEGY);
   WARREN_ASSERT(ready == Z_OK);

@@ -1,5 +1,5 @@
 #pragma once
-// Answers compressed for clients that ask for it, piece by piece.
+// Incremental gzip compression of answers, for clients that accept it.
 
 #include <memory>
 #include <string>
@@ -17,7 +17,8 @@ class Gzip {
   Gzip(const Gzip&) = delete;
   Gzip& operator=(const Gzip&) = delete;
 
-  /// Appends what the next piece becomes, perhaps nothing yet; all of it with `last`.
+  /// Compresses a piece and appends the output, which may be empty so far. `last` flushes
+  /// everything.
   void add(std::string_view piece, bool last, std::string& out);
 
  private:
@@ -25,8 +26,7 @@ class Gzip {
   std::unique_ptr<Stream> stream_;
 };
 
-/// The content of what was compressed when the node was built, for clients that take nothing
-/// compressed.
+/// Decompresses a file that was compressed at build time, for clients that do not accept gzip.
 std::string gunzip(std::string_view packed);
 
 }  // namespace warren::http

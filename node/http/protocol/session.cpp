@@ -20,7 +20,7 @@ struct Parts {
   std::string_view seal;
 };
 
-/// "hex of the user.until.seal"
+/// Splits a cookie value of the form "<user in hex>.<expiry>.<seal>".
 std::optional<Parts> take_apart(std::string_view value) {
   const auto first = value.find('.'), second = value.find('.', first + 1);
   if (value.size() > kValueMax || first == std::string_view::npos ||

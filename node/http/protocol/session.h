@@ -1,6 +1,7 @@
 #pragma once
-// The cookie of a login: who it is and until when, sealed with a key that only the cluster's nodes
-// have. Any node takes it, none keeps a list, and a new password ends it. Pure.
+// The login cookie. It holds the user and an expiry time, and is sealed with a key that only the
+// cluster's nodes have. Any node accepts it without keeping a list, and a password change
+// invalidates it. Pure.
 
 #include <cstdint>
 #include <optional>
@@ -14,14 +15,14 @@ class Sessions {
   /// `secret`: the same on all nodes of the cluster, and nowhere else.
   explicit Sessions(std::string_view secret);
 
-  /// Brokers on one host share a browser's cookies: each cluster's has a name of its own.
+  /// Each cluster uses its own cookie name, because brokers on one host share a browser's cookies.
   const std::string& cookie_name() const { return name_; }
-  /// The cookie's value. `password_hash`: of the user at this moment.
+  /// Returns the cookie's value. `password_hash` is the user's current hash.
   std::string make(std::string_view user, std::string_view password_hash,
                    std::int64_t until_s) const;
-  /// Our cookie out of a Cookie header; "" when it is not there.
+  /// Extracts this cluster's cookie from a Cookie header; "" if it is absent.
   std::string_view find(std::string_view header) const;
-  /// Whom a value names, before anything is proven.
+  /// The user that a cookie value claims, before it is verified.
   static std::optional<std::string> user_of(std::string_view value);
   bool valid(std::string_view value, std::string_view password_hash, std::int64_t now_s) const;
 

@@ -16,13 +16,13 @@ bool names(const std::vector<std::string>& origins, std::string_view origin) {
   return std::find(origins.begin(), origins.end(), origin) != origins.end();
 }
 
-/// A page of this server, whatever name it has for the browser.
+/// Whether the request comes from a page of this server, under any host name.
 bool own_page(const Request& request) {
   if (request.fetch_site == "same-origin") return true;
   if (request.origin.empty()) return request.fetch_site == "none";  // typed in by the user
   if (!request.fetch_site.empty() && request.fetch_site != "none") return false;
   const std::string host = host_of(request.origin);
-  // No page can add the second header without being asked for leave first.
+  // A page cannot add X-Forwarded-Host without a CORS preflight.
   const std::string_view forwarded(request.forwarded_host);
   return !host.empty() && (host == lower_case(request.host) ||
                            host == lower_case(forwarded.substr(0, forwarded.find(','))));
@@ -38,7 +38,7 @@ bool is_json(const Request& request) {
 
 Refusal refuse_page(const Request& request, const std::vector<std::string>& allowed_origins) {
   if (request.method == "GET" || request.method == "OPTIONS") return {};
-  if (request.origin.empty() && request.fetch_site.empty()) return {};  // no browser
+  if (request.origin.empty() && request.fetch_site.empty()) return {};  // not a browser
   const bool own = own_page(request);
   if (!own && !names(allowed_origins, request.origin) &&
       !(names(allowed_origins, "*") && !request.origin.empty()))
@@ -47,8 +47,7 @@ Refusal refuse_page(const Request& request, const std::vector<std::string>& allo
                                              : "'" + request.origin + "'") +
                      " may not change anything here; management.cors.allow_origins lists the sites "
                      "that may"};
-  // Whatever a form can send without being asked for leave first is no JSON; DELETE and PUT it
-  // cannot.
+  // A form can send a POST without a CORS preflight, but not JSON, DELETE or PUT.
   if ((!request.body.empty() || (!own && request.method == "POST")) && !is_json(request))
     return {415, "a page must send application/json"};
   return {};

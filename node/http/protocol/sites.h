@@ -1,6 +1,5 @@
 #pragma once
-// Pages of other sites in a browser: it sends the user's credentials along with what they ask.
-// Pure.
+// Protection against cross-site requests, to which a browser adds the user's credentials. Pure.
 
 #include <string>
 #include <vector>
@@ -15,13 +14,14 @@ struct Refusal {
   std::string reason;
 };
 
-/// Whether the page that asks may change something here: it must be of this server, or of an origin
-/// that the configuration names, and send JSON. What says nothing of a page (tools) may send any
-/// type. Source: Fetch standard, 3.2 (Origin); Fetch Metadata, 2.3 (Sec-Fetch-Site).
+/// Checks whether the requesting page may make a change. It must belong to this server or to a
+/// configured origin, and must send JSON. A request without page headers, such as a tool's, may
+/// have any content type. Source: Fetch standard, 3.2 (Origin); Fetch Metadata, 2.3
+/// (Sec-Fetch-Site).
 Refusal refuse_page(const Request& request, const std::vector<std::string>& allowed_origins);
 
-/// Headers of an answer to a page of another site (CORS). A site that only `*` allows brings
-/// credentials of its own: those that the browser keeps for this server stay out.
+/// The CORS headers for an answer to another site's page. A site that is allowed only through `*`
+/// must supply its own credentials; those that the browser stores for this server are not allowed.
 std::vector<std::pair<std::string, std::string>> cors_headers(
     const Request& request, const std::vector<std::string>& allowed_origins,
     std::int64_t max_age_s);

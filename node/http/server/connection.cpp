@@ -18,12 +18,10 @@ using boost::system::error_code;
 
 namespace {
 
-constexpr std::chrono::seconds kPatience{
-    60};  // a whole request, a step of the answer, and idleness
+constexpr std::chrono::seconds kPatience{60};  // the limit for a request, a write or an idle period
 constexpr std::size_t kReadBytes = 16 * 1024;
-constexpr std::size_t kPieceBytes =
-    64 * 1024;                           // of a long answer, and all that is made of it ahead
-constexpr std::size_t kGzipFrom = 1024;  // shorter answers fit one packet anyway
+constexpr std::size_t kPieceBytes = 64 * 1024;  // a long answer is produced in pieces of this size
+constexpr std::size_t kGzipFrom = 1024;         // shorter answers fit one packet anyway
 constexpr std::size_t kBodyUnauthenticatedMax = 64 * 1024;
 
 }  // namespace
@@ -69,7 +67,7 @@ void Connection::give_way() {
 }
 
 void Connection::close() {
-  const auto self = shared_from_this();  // an answer that goes on may be all that keeps it
+  const auto self = shared_from_this();  // a streaming answer may hold the last reference
   error_code ignored;
   timer_.cancel();
   socket_.shutdown(Socket::shutdown_both, ignored);
@@ -108,7 +106,7 @@ void Connection::be_patient() {
 }
 
 void Connection::read() {
-  // Waiting without a buffer: most connections are idle.
+  // The wait uses no buffer, because most connections are idle.
   socket_.async_wait(Socket::wait_read, [self = shared_from_this()](error_code ec) {
     if (ec || !self->service_->open) return self->close();
     std::array<char, kReadBytes> bytes;
@@ -129,7 +127,7 @@ void Connection::take(std::string_view bytes) {
     return parse();
   }
   if (tls_->established()) return taken(tls_->decrypt(bytes, input_).has_value());
-  // Until it is back only close() is called.
+  // While the TLS state is on a worker thread, only close() may be called.
   service_->handshakes->take(std::move(tls_), bytes,
                              [self = shared_from_this()](server::Handshakes::Step step) {
                                if (!self->socket_.is_open()) return;
@@ -140,7 +138,7 @@ void Connection::take(std::string_view bytes) {
                              });
 }
 
-/// What came through TLS is in the input.
+/// Continues after decrypted bytes have been added to the input.
 void Connection::taken(bool fine) {
   const auto next = [this, fine] {
     if (!fine) return close();
@@ -152,7 +150,7 @@ void Connection::taken(bool fine) {
 }
 
 void Connection::parse() {
-  // Some clients send an empty line behind a body (RFC 9112, 2.2).
+  // Some clients send an empty line after a body (RFC 9112, 2.2).
   if (!parser_->got_some()) input_.erase(0, input_.find_first_not_of("\r\n"));
   error_code ec;
   while (!input_.empty() && !parser_->is_done()) {
@@ -205,8 +203,8 @@ void Connection::discard_input() {
   });
 }
 
-/// A client without valid credentials may not make the node hold a large body. A chunked body is
-/// judged as it grows. False: answered.
+/// Checks a body's size. A client without valid credentials may not send a large body. A chunked
+/// body is checked as it grows. Returns false if the request has been answered.
 bool Connection::admit_body(std::size_t bytes) {
   if (bytes <= kBodyUnauthenticatedMax) return true;
   trusted_ = trusted_ || service_->trusts(described());
@@ -217,7 +215,7 @@ bool Connection::admit_body(std::size_t bytes) {
   return false;
 }
 
-/// Before the body. False: answered, or the answer comes first.
+/// Handles the header before the body is read. Returns false if a response is sent first.
 bool Connection::on_header() {
   header_seen_ = true;
   const auto& message = parser_->get();
@@ -242,7 +240,8 @@ bool Connection::on_header() {
   return false;
 }
 
-/// Room for a large body, until the answer. False: others have it.
+/// Reserves memory for a large body until the answer is sent. Returns false if other requests are
+/// using it.
 bool Connection::reserve(std::size_t bytes) {
   Service& service = *service_;
   service.bodies -= std::exchange(reserved_, 0);
@@ -336,8 +335,8 @@ void Connection::write(Response response) {
   send(std::exchange(head_, {}) + std::exchange(piece_, {}), [this] { answered(); });
 }
 
-/// Ends the header: short answers have a length, long ones come in chunks, or until the connection
-/// closes.
+/// Completes the header. A short answer has a Content-Length; a long one is chunked or ends when
+/// the connection closes.
 void Connection::begin_body(bool whole) {
   if (asked_.gzip && (piece_.size() >= kGzipFrom || !whole)) {
     gzip_ = std::make_unique<Gzip>();
@@ -373,10 +372,10 @@ void Connection::go_on() {
       "http answer", [self = shared_from_this()] { return self->fill(); });
 }
 
-/// False: enough for now.
+/// Produces more of the answer. Returns false when there is enough for now.
 bool Connection::fill() {
   if (!socket_.is_open()) return false;
-  // The source of the next part keeps the connection until it is closed.
+  // The callback keeps the connection alive until it is closed.
   const Next next = more_(piece_, [self = shared_from_this()] {
     if (self->more_) self->go_on();
   });
@@ -415,7 +414,7 @@ void Connection::transmit(std::string bytes, std::function<void()> then) {
   send_some(std::move(then));
 }
 
-/// `then` is called while this connection is held: it may name `this`.
+/// The connection is kept alive while `then` runs, so `then` may capture `this`.
 void Connection::send_some(std::function<void()> then) {
   be_patient();
   socket_.async_write_some(

@@ -1,6 +1,6 @@
 #pragma once
-// One client's HTTP connection: requests in, answers out, in the clear or through TLS. What it
-// serves is the listener's (listener.h).
+// One client's HTTP connection, with or without TLS. It reads requests and writes responses. The
+// listener (listener.h) supplies the handler.
 
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -23,7 +23,8 @@ namespace warren::http {
 
 inline constexpr std::size_t kConnectionsMax = 256;
 inline constexpr Millis kSilenceMin = 1'000;  ///< see base/shares.h
-/// Of a port's large bodies under way at once; the limit of one body counts if it is higher.
+/// The total size of large request bodies in progress on one port. The limit for a single body
+/// applies if it is higher.
 inline constexpr std::size_t kBodiesMax = 64'000'000;
 inline constexpr std::size_t kHeaderMax = 16 * 1024;
 
@@ -37,8 +38,8 @@ struct Service {
   /// Whether these credentials are right and may use the API: asked before a large body is read.
   std::function<bool(const Request&)> trusts;
   std::shared_ptr<server::TlsContext> tls;  ///< null: in the clear
-  std::size_t bodies{0};                    ///< bytes of large bodies, announced or under way
-  bool bodies_refused{false};               ///< and the log has said so, since there were none
+  std::size_t bodies{0};                    ///< bytes of large bodies, announced or arriving
+  bool bodies_refused{false};               ///< a refusal was logged since `bodies` was last 0
   std::set<Connection*> connections{};
   Shares<Connection*> places{kConnectionsMax, kSilenceMin};
   bool open{true};
@@ -54,7 +55,8 @@ class Connection final : public std::enable_shared_from_this<Connection> {
 
   void start();
   void close();
-  /// Others need its place: an answer under way is its last, else it closes.
+  /// Frees the connection's slot for another client. It closes now, or after the answer in
+  /// progress.
   void give_way();
 
  private:
@@ -88,7 +90,7 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   std::shared_ptr<Service> service_;
   Socket socket_;
   boost::asio::steady_timer timer_;
-  std::unique_ptr<server::TlsFilter> tls_;  ///< away while its handshake goes on beside the loop
+  std::unique_ptr<server::TlsFilter> tls_;  ///< null while a worker thread runs the handshake
   std::optional<Parser> parser_;
   std::string input_;
   std::string head_;   ///< of the answer, until its length is known
@@ -97,17 +99,17 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   std::string sending_;  ///< what the socket takes now
   std::size_t sent_{0};
   decltype(Response::more) more_;
-  Request asked_;            ///< what of the request the answer depends on
+  Request asked_;            ///< the parts of the request that the answer depends on
   std::size_t reserved_{0};  ///< of the service's `bodies`
   std::string peer_host_;
   bool loopback_{false};
   bool header_seen_{false};
   bool trusted_{false};  ///< the credentials of this request allow a large body
-  bool unread_{false};   ///< it was refused, and the client may still be sending it
+  bool unread_{false};   ///< the request was refused, and may still be arriving
   bool keep_alive_{false};
   bool old_version_{false};  ///< the request is of HTTP/1.0
   bool serving_{false};      ///< we owe an answer
-  bool last_{false};         ///< whose place is somebody else's
+  bool last_{false};         ///< close after this answer; the slot is given away
   bool chunked_{false};
 };
 

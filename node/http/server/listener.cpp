@@ -61,14 +61,14 @@ Result<void> Listener::open(const Place& place) {
 void Listener::accept() {
   acceptor_.async_accept([self = shared_from_this()](error_code ec, tcp::socket socket) {
     if (!self->acceptor_.is_open()) return;
-    if (ec) {  // out of descriptors: a rest instead of a spin
+    if (ec) {  // out of descriptors: pause instead of spinning
       self->rest_.expires_after(std::chrono::milliseconds(200));
       self->rest_.async_wait([self](error_code cancelled) {
         if (!cancelled && self->acceptor_.is_open()) self->accept();
       });
       return;
     }
-    // Those that are served go on without a place: they are as many again at most.
+    // An evicted connection may finish its answer, so up to twice the limit can be open.
     if (self->service_->connections.size() < 2 * kConnectionsMax) {
       self->service_->node.loop().refresh();
       error_code ignored;
@@ -90,7 +90,7 @@ std::string Listener::certificate_times() const {
   return times;
 }
 
-/// Who renews a certificate only puts the new files there; connections that stand keep the old one.
+/// Reloads the certificate when its files change. Established connections keep the old one.
 void Listener::watch_certificate() {
   renewal_.expires_after(kRenewalEvery);
   renewal_.async_wait([self = shared_from_this()](error_code ec) {
@@ -102,7 +102,7 @@ void Listener::watch_certificate() {
     auto tls = server::TlsContext::make(*self->place_.tls);
     if (tls)
       self->service_->tls = std::move(*tls);
-    else  // half of the files may be there yet: the next change is looked at again
+    else  // the files may be partly replaced; the next change is tried again
       self->service_->node.log().warning(
           LogArea::general, "the certificate of port {} has changed and cannot be used: {}",
           self->port_, tls.error().text);

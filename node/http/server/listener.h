@@ -1,5 +1,5 @@
 #pragma once
-// A port that serves HTTP: accepts connections (connection.h) and lets them go again.
+// A port that serves HTTP. It accepts connections (connection.h) and closes them.
 
 #include <memory>
 #include <string>
@@ -9,7 +9,8 @@
 
 namespace warren::http {
 
-/// Owner: the loop's thread; kept alive by what it waits for. Order: open() once, close() once.
+/// Owner: the loop's thread; kept alive by its pending operations. Order: open() once, close()
+/// once.
 class Listener : public std::enable_shared_from_this<Listener> {
  public:
   struct Place {
