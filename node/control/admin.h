@@ -12,6 +12,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 namespace warren::server {
 
@@ -47,11 +48,46 @@ inline void done(AdminCall& call) { call.sink->done(boost::json::object{}); }
 
 enum class Needs : std::uint8_t { nothing, app, app_and_vhost, stopped_app };
 
+/// Whether a method changes state. Every change is written to the audit log.
+enum class Effect : std::uint8_t { changes, changes_unless_dry_run, reads };
+
+/// The event that a call waits for before its method runs.
+enum class Awaits : std::uint8_t {
+  nothing,
+  catalogue,  ///< this node has caught up: the call may name an object just made through another node
+  leaders,    ///< the elections of queues that have just lost their leader have ended
+};
+
+class RowMerger;
+using MakeMerger = std::unique_ptr<RowMerger> (*)(const AdminCall&);
+
+/// The defaults are those of a method that changes something.
 struct AdminMethod {
   Needs needs{Needs::nothing};
   std::function<void(AdminCall&)> run;
+  Effect effect{Effect::changes};
+  Awaits awaits{Awaits::catalogue};  ///< counts only for a method that needs the app
+  /// Set for a cluster-wide list: `run` gives this node's rows, and this merges those of all members.
+  MakeMerger merge{nullptr};
+  /// If set, it rewrites the arguments before anything else reads them.
+  void (*normalise)(boost::json::object& args){nullptr};
 };
+
+/// A method that only reads.
+inline AdminMethod reading(Needs needs, std::function<void(AdminCall&)> run, Awaits awaits = Awaits::nothing) {
+  return {needs, std::move(run), Effect::reads, awaits};
+}
+
+/// A list of the whole cluster, unless the caller says `local` or `local_only`. See row_mergers.h.
+inline AdminMethod cluster_list(Needs needs, std::function<void(AdminCall&)> run, MakeMerger merge) {
+  return {needs, std::move(run), Effect::reads, Awaits::nothing, merge};
+}
+
 using AdminTable = std::map<std::string, AdminMethod, std::less<>>;
+
+const AdminTable& admin_methods();
+/// Null when this node has no such method.
+const AdminMethod* find_admin_method(std::string_view name);
 
 void handle_admin_call(Node& node, const std::string& method, boost::json::object args,
                        const std::shared_ptr<transport::CallSink>& sink);

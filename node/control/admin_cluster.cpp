@@ -416,14 +416,14 @@ void await_online_nodes(AdminCall& call) {
 }  // namespace
 
 void add_cluster_methods(AdminTable& table) {
-  table["cluster_probe"] = {Needs::nothing, cluster_probe};
-  table["member_join"] = {Needs::app, member_join};
-  table["lost_entries"] = {Needs::nothing, lost_entries};
-  table["member_leave"] = {Needs::app, member_leave};
-  table["node_brief"] = {Needs::nothing, node_brief};
-  table["cluster_status"] = {Needs::nothing, cluster_status};
+  table["cluster_probe"] = reading(Needs::nothing, cluster_probe);
+  table["member_join"] = {Needs::app, member_join, Effect::changes, Awaits::nothing};
+  table["lost_entries"] = reading(Needs::nothing, lost_entries);
+  table["member_leave"] = {Needs::app, member_leave, Effect::changes, Awaits::nothing};
+  table["node_brief"] = reading(Needs::nothing, node_brief);
+  table["cluster_status"] = reading(Needs::nothing, cluster_status);
   table["node_changed"] = {Needs::nothing, node_changed};
-  table["discover_peers"] = {Needs::nothing, discover_peers};
+  table["discover_peers"] = reading(Needs::nothing, discover_peers);
   table["join_cluster"] = {Needs::stopped_app, join_cluster};
   table["reset"] = {Needs::stopped_app, reset};
   table["force_reset"] = {Needs::stopped_app, force_reset};
@@ -434,7 +434,7 @@ void add_cluster_methods(AdminTable& table) {
   table["go_on_alone"] = {Needs::app, go_on_alone};
   table["set_cluster_name"] = {Needs::app, set_cluster_name};
   table["forget_cluster_node"] = {Needs::nothing, forget};
-  table["await_online_nodes"] = {Needs::nothing, await_online_nodes};
+  table["await_online_nodes"] = reading(Needs::nothing, await_online_nodes);
 }
 
 }  // namespace warren::server

@@ -232,7 +232,7 @@ std::vector<std::string> damage_reasons(const AdminCall& call, const metadata::Q
 }
 
 void add_damage_methods(AdminTable& table) {
-  table["repair_queue"] = {Needs::app_and_vhost, repair_queue};
+  table["repair_queue"] = {Needs::app_and_vhost, repair_queue, Effect::changes_unless_dry_run};
   table["scrub"] = {Needs::app, scrub_now};
 }
 

@@ -24,7 +24,7 @@ void list_deprecated_features(AdminCall& call) {
 }  // namespace
 
 void add_deprecated_feature_methods(AdminTable& table) {
-  table["list_deprecated_features"] = {Needs::app, list_deprecated_features};
+  table["list_deprecated_features"] = reading(Needs::app, list_deprecated_features);
 }
 
 }  // namespace warren::server

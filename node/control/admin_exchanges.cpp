@@ -13,6 +13,7 @@
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
 #include "node/control/rates.h"
+#include "node/control/row_mergers.h"
 #include "node/stats/sampler.h"
 
 namespace warren::server {
@@ -165,9 +166,10 @@ void list_exchange_counts(AdminCall& call) {
 }  // namespace
 
 void add_exchange_methods(AdminTable& table) {
-  table["list_exchanges"] = {Needs::app_and_vhost, list_exchanges};
-  table["list_exchange_counts"] = {Needs::app_and_vhost, list_exchange_counts};
-  table["list_delayed"] = {Needs::app_and_vhost, list_delayed};
+  table["list_exchanges"] = reading(Needs::app_and_vhost, list_exchanges);
+  table["list_exchange_counts"] =
+      cluster_list(Needs::app_and_vhost, list_exchange_counts, merge_exchange_counts);
+  table["list_delayed"] = reading(Needs::app_and_vhost, list_delayed);
 }
 
 }  // namespace warren::server

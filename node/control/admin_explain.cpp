@@ -382,8 +382,8 @@ void peek(AdminCall& call) {
 }  // namespace
 
 void add_explain_methods(AdminTable& table) {
-  table["explain"] = {Needs::app, explain};
-  table["peek"] = {Needs::app_and_vhost, peek};
+  table["explain"] = reading(Needs::app, explain);
+  table["peek"] = reading(Needs::app_and_vhost, peek);
 }
 
 }  // namespace warren::server

@@ -71,7 +71,7 @@ void enable_feature_flag(AdminCall& call) {
 }  // namespace
 
 void add_flag_methods(AdminTable& table) {
-  table["list_feature_flags"] = {Needs::app, list_feature_flags};
+  table["list_feature_flags"] = reading(Needs::app, list_feature_flags);
   table["enable_feature_flag"] = {Needs::app, enable_feature_flag};
 }
 

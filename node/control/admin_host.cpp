@@ -158,14 +158,14 @@ void certificates(AdminCall& call) {
 }  // namespace
 
 void add_host_methods(AdminTable& table) {
-  table["resolve_hostname"] = {Needs::nothing,
-                               [names = std::make_shared<NameQuestions>()](AdminCall& call) { names->ask(call); }};
-  table["resolver_info"] = {Needs::nothing, resolver_info};
-  table["list_network_interfaces"] = {Needs::nothing, list_network_interfaces};
-  table["os_env"] = {Needs::nothing, os_env};
-  table["tls_versions"] = {Needs::nothing, tls_versions};
-  table["cipher_suites"] = {Needs::nothing, cipher_suites};
-  table["certificates"] = {Needs::nothing, certificates};
+  table["resolve_hostname"] = reading(
+      Needs::nothing, [names = std::make_shared<NameQuestions>()](AdminCall& call) { names->ask(call); });
+  table["resolver_info"] = reading(Needs::nothing, resolver_info);
+  table["list_network_interfaces"] = reading(Needs::nothing, list_network_interfaces);
+  table["os_env"] = reading(Needs::nothing, os_env);
+  table["tls_versions"] = reading(Needs::nothing, tls_versions);
+  table["cipher_suites"] = reading(Needs::nothing, cipher_suites);
+  table["certificates"] = reading(Needs::nothing, certificates);
 }
 
 }  // namespace warren::server

@@ -40,14 +40,14 @@ void await_startup(AdminCall& call) {
 }  // namespace
 
 void add_lifecycle_methods(AdminTable& table) {
-  table["ping"] = {Needs::nothing, done};
+  table["ping"] = reading(Needs::nothing, done);
   table["stop"] = {Needs::nothing, stop};
   table["shutdown"] = {Needs::nothing, stop};
   table["stop_app"] = {Needs::nothing, stop_app};
   table["start_app"] = {Needs::nothing, start_app};
-  table["is_running"] = {Needs::nothing, is_running};
-  table["is_booting"] = {Needs::nothing, is_booting};
-  table["await_startup"] = {Needs::nothing, await_startup};
+  table["is_running"] = reading(Needs::nothing, is_running);
+  table["is_booting"] = reading(Needs::nothing, is_booting);
+  table["await_startup"] = reading(Needs::nothing, await_startup);
 }
 
 }  // namespace warren::server

@@ -10,6 +10,7 @@
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
 #include "node/control/rates.h"
+#include "node/control/row_mergers.h"
 #include "node/stats/sampler.h"
 
 namespace warren::server {
@@ -337,10 +338,10 @@ void delete_queue(AdminCall& call) {
 }  // namespace
 
 void add_list_methods(AdminTable& table) {
-  table["list_bindings"] = {Needs::app_and_vhost, list_bindings};
-  table["list_connections"] = {Needs::app, list_connections};
-  table["list_channels"] = {Needs::app, list_channels};
-  table["list_consumers"] = {Needs::app_and_vhost, list_consumers};
+  table["list_bindings"] = reading(Needs::app_and_vhost, list_bindings);
+  table["list_connections"] = cluster_list(Needs::app, list_connections, concatenate_rows);
+  table["list_channels"] = cluster_list(Needs::app, list_channels, concatenate_rows);
+  table["list_consumers"] = cluster_list(Needs::app_and_vhost, list_consumers, merge_consumer_rows);
   table["close_connection"] = {Needs::app, close_connection};
   table["close_all_connections"] = {Needs::app, close_all_connections};
   table["close_all_user_connections"] = {Needs::app, close_all_user_connections};

@@ -132,11 +132,13 @@ void await_not_critical(AdminCall& call) {
 void add_maintenance_methods(AdminTable& table) {
   table["drain"] = {Needs::app, drain};
   table["revive"] = {Needs::app, revive};
-  table["check_if_node_is_quorum_critical"] = {Needs::app, check_critical<Need::majority>};
-  table["check_if_node_is_mirror_sync_critical"] = {Needs::app, check_critical<Need::other_copy>};
-  table["await_online_quorum_plus_one"] = {Needs::app, await_not_critical<Need::plus_one>};
-  table["await_online_synchronized_mirror"] = {Needs::app, await_not_critical<Need::other_copy>};
-  table["member_lag"] = {Needs::app, member_lag};
+  table["check_if_node_is_quorum_critical"] = reading(Needs::app, check_critical<Need::majority>);
+  table["check_if_node_is_mirror_sync_critical"] =
+      reading(Needs::app, check_critical<Need::other_copy>);
+  table["await_online_quorum_plus_one"] = reading(Needs::app, await_not_critical<Need::plus_one>);
+  table["await_online_synchronized_mirror"] =
+      reading(Needs::app, await_not_critical<Need::other_copy>);
+  table["member_lag"] = reading(Needs::app, member_lag);
   table["copy_digests"] = {Needs::app, [](AdminCall& call) {
                              call.sink->done(answer_copy_digests(*call.app, call.args));
                            }};

@@ -364,7 +364,7 @@ void move_messages(AdminCall& call) {
 }  // namespace
 
 void add_message_methods(AdminTable& table) {
-  table["browse_messages"] = {Needs::app_and_vhost, browse_messages};
+  table["browse_messages"] = reading(Needs::app_and_vhost, browse_messages);
   table["move_messages"] = {Needs::app_and_vhost, move_messages};
 }
 

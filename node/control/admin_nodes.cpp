@@ -15,6 +15,7 @@
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
 #include "node/control/rates.h"
+#include "node/control/row_mergers.h"
 #include "node/runtime/version.h"
 #include "node/stats/sampler.h"
 
@@ -266,8 +267,8 @@ json::object absent_node_row(const metadata::MemberDef& member) {
 }
 
 void add_node_methods(AdminTable& table) {
-  table["list_nodes"] = {Needs::app, list_nodes};
-  table["member_totals"] = {Needs::app, member_totals};
+  table["list_nodes"] = cluster_list(Needs::app, list_nodes, merge_node_rows);
+  table["member_totals"] = reading(Needs::app, member_totals);
   table["reset_samples"] = {Needs::app, [](AdminCall& call) {
                               if (call.node.sampler) call.node.sampler->forget();
                               call.sink->done(boost::json::object{});

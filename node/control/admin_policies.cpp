@@ -252,21 +252,21 @@ void import_definitions(const AdminCall& call, std::function<std::string()> text
 }
 
 void add_policy_methods(AdminTable& table) {
-  table["list_policies"] = {Needs::app_and_vhost, list_policies<false>};
-  table["list_operator_policies"] = {Needs::app_and_vhost, list_policies<true>};
+  table["list_policies"] = reading(Needs::app_and_vhost, list_policies<false>);
+  table["list_operator_policies"] = reading(Needs::app_and_vhost, list_policies<true>);
   table["set_policy"] = {Needs::app_and_vhost, set_policy<false>};
   table["set_operator_policy"] = {Needs::app_and_vhost, set_policy<true>};
   table["clear_policy"] = {Needs::app_and_vhost, clear_policy<false>};
   table["clear_operator_policy"] = {Needs::app_and_vhost, clear_policy<true>};
-  table["list_policies_that_match"] = {Needs::app_and_vhost, list_policies_that_match};
+  table["list_policies_that_match"] = reading(Needs::app_and_vhost, list_policies_that_match);
   table["set_parameter"] = {Needs::app_and_vhost, set_parameter};
   table["clear_parameter"] = {Needs::app_and_vhost, clear_parameter};
-  table["list_parameters"] = {Needs::app_and_vhost, list_parameters};
+  table["list_parameters"] = reading(Needs::app_and_vhost, list_parameters);
   table["set_global_parameter"] = {Needs::app, set_global_parameter};
   table["clear_global_parameter"] = {Needs::app, clear_global_parameter};
-  table["list_global_parameters"] = {Needs::app, list_global_parameters};
-  table["export_definitions"] = {Needs::app, export_all};
-  table["import_definitions"] = {Needs::app, import_all};
+  table["list_global_parameters"] = reading(Needs::app, list_global_parameters);
+  table["export_definitions"] = reading(Needs::app, export_all, Awaits::catalogue);
+  table["import_definitions"] = {Needs::app, import_all, Effect::changes_unless_dry_run};
 }
 
 }  // namespace warren::server

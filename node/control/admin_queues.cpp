@@ -6,11 +6,13 @@
 #include <utility>
 
 #include "cluster/metadata/walk.h"
+#include "cluster/transport/calls/call_args.h"
 #include "node/control/admin.h"
 #include "node/control/admin_copies.h"
 #include "node/control/admin_damage.h"
 #include "node/control/admin_values.h"
 #include "node/control/rates.h"
+#include "node/control/row_mergers.h"
 #include "node/queues/logs/confirm_discs.h"
 #include "node/stats/name_filter.h"
 #include "node/stats/queue_columns.h"
@@ -241,6 +243,18 @@ void list_queues(AdminCall& call) {
       });
 }
 
+/// Both arguments together mean all queues.
+void drop_online_with_offline(json::object& args) {
+  if (transport::flag_arg(args, "online") && transport::flag_arg(args, "offline"))
+    for (const char* both : {"online", "offline"}) args.erase(both);
+}
+
+/// A queue is unresponsive when it has no leader or its node is silent, which is to say offline.
+void list_unresponsive_queues(AdminCall& call) {
+  call.args["offline"] = true;
+  handle_admin_call(call.node, "list_queues", std::move(call.args), call.sink);
+}
+
 // ---- keys only ----------------------------------------------------------------------------------
 
 /// The keys of the queues that live here: [vhost, name, key] as `rows`, the first `limit` in order
@@ -348,8 +362,12 @@ void list_queue_ranks(AdminCall& call) {
 }  // namespace
 
 void add_queue_methods(AdminTable& table) {
-  table["list_queues"] = {Needs::app_and_vhost, list_queues};
-  table["list_queue_ranks"] = {Needs::app_and_vhost, list_queue_ranks};
+  table["list_queues"] = cluster_list(Needs::app_and_vhost, list_queues, merge_queue_rows);
+  table["list_queues"].awaits = Awaits::leaders;
+  table["list_queues"].normalise = drop_online_with_offline;
+  table["list_unresponsive_queues"] = reading(Needs::nothing, list_unresponsive_queues);
+  table["list_queue_ranks"] =
+      cluster_list(Needs::app_and_vhost, list_queue_ranks, merge_queue_ranks);
 }
 
 }  // namespace warren::server

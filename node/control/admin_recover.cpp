@@ -299,10 +299,11 @@ void force_boot_losses(AdminCall& call) {
 }  // namespace
 
 void add_recovery_methods(AdminTable& table) {
-  table["force_boot_losses"] = {Needs::nothing, force_boot_losses};
-  table["force_recover"] = {Needs::app, force_recover};
-  table["member_leaderless_copies"] = {Needs::app, member_leaderless_copies};
-  table["member_recover_copy"] = {Needs::app, member_recover_copy};
+  table["force_boot_losses"] = reading(Needs::nothing, force_boot_losses);
+  table["force_recover"] = {Needs::app, force_recover, Effect::changes_unless_dry_run};
+  table["member_leaderless_copies"] = reading(Needs::app, member_leaderless_copies);
+  table["member_recover_copy"] = {Needs::app, member_recover_copy, Effect::changes,
+                                  Awaits::nothing};
 }
 
 }  // namespace warren::server

@@ -2,6 +2,7 @@
 // as RabbitMQ 3.10.8 answers for a quorum queue with one member.
 
 #include "node/access/patterns.h"
+#include "node/control/row_mergers.h"
 #include "node/queues/logs/group_members.h"
 #include "node/control/admin.h"
 #include "node/control/admin_copies.h"
@@ -395,22 +396,22 @@ void metadata_status(AdminCall& call) {
 }  // namespace
 
 void add_replica_methods(AdminTable& table) {
-  table["quorum_status"] = {Needs::app_and_vhost, quorum_status};
+  table["quorum_status"] = reading(Needs::app_and_vhost, quorum_status);
   table["add_member"] = {Needs::app_and_vhost, add_member};
   table["delete_member"] = {Needs::app_and_vhost, delete_member};
   table["transfer_leadership"] = {Needs::app_and_vhost, transfer_leadership};
-  table["reclaim_quorum_memory"] = {Needs::app_and_vhost, reclaim_memory};
-  table["sync_queue"] = {Needs::app_and_vhost, synchronise<true>};
-  table["cancel_sync_queue"] = {Needs::app_and_vhost, synchronise<false>};
+  table["reclaim_quorum_memory"] = reading(Needs::app_and_vhost, reclaim_memory, Awaits::catalogue);
+  table["sync_queue"] = reading(Needs::app_and_vhost, synchronise<true>, Awaits::catalogue);
+  table["cancel_sync_queue"] = reading(Needs::app_and_vhost, synchronise<false>, Awaits::catalogue);
   table["grow"] = {Needs::app, grow};
   table["grow_to_count"] = {Needs::app, grow_to_count};
   table["shrink"] = {Needs::app, shrink};
   table["rebalance"] = {Needs::app, rebalance};
   table["post_upgrade"] = {Needs::app, post_upgrade};
-  table["check_if_new_quorum_queue_replicas_have_finished_initial_sync"] = {Needs::app, initial_sync};
-  table["check_for_quorum_queues_without_an_elected_leader"] = {Needs::app_and_vhost, without_leader};
-  table["metadata_store_status"] = {Needs::app, metadata_status};
-  table["failover_history"] = {Needs::app, failover_history};
+  table["check_if_new_quorum_queue_replicas_have_finished_initial_sync"] = reading(Needs::app, initial_sync);
+  table["check_for_quorum_queues_without_an_elected_leader"] = reading(Needs::app_and_vhost, without_leader);
+  table["metadata_store_status"] = reading(Needs::app, metadata_status);
+  table["failover_history"] = cluster_list(Needs::app, failover_history, merge_failover_rows);
 }
 
 }  // namespace warren::server

@@ -5,6 +5,7 @@
 #include "node/bridges/shovels.h"
 #include "node/broker/attribution.h"
 #include "node/control/admin.h"
+#include "node/control/row_mergers.h"
 
 namespace warren::server {
 
@@ -65,7 +66,7 @@ void show_idle_shovels(const AdminCall& call, const std::string& why) {
 }
 
 void add_shovel_methods(AdminTable& table) {
-  table["list_shovels"] = {Needs::app, list_shovels};
+  table["list_shovels"] = cluster_list(Needs::app, list_shovels, merge_shovel_rows);
   table["restart_shovel"] = {Needs::app_and_vhost, restart_shovel};
   table["delete_shovel"] = {Needs::app_and_vhost, delete_shovel};
 }

@@ -337,31 +337,31 @@ void plugin_directories(AdminCall& call) {
 }  // namespace
 
 void add_status_methods(AdminTable& table) {
-  table["status"] = {Needs::nothing, status};
-  table["environment"] = {Needs::nothing, environment};
+  table["status"] = reading(Needs::nothing, status);
+  table["environment"] = reading(Needs::nothing, environment);
   table["set_env"] = {Needs::app, set_env};
-  table["version_info"] = {Needs::nothing, version_info};
-  table["listeners"] = {Needs::nothing, listeners};
-  table["alarms"] = {Needs::nothing, alarms};
+  table["version_info"] = reading(Needs::nothing, version_info);
+  table["listeners"] = reading(Needs::nothing, listeners);
+  table["alarms"] = reading(Needs::nothing, alarms);
   add_deprecated_feature_methods(table);
-  table["check_virtual_hosts"] = {Needs::app, done};
-  table["check_certificate_expiration"] = {Needs::nothing, certificate_expiration};
-  table["check_if_metadata_store_initialized"] = {Needs::nothing, metadata_initialized};
+  table["check_virtual_hosts"] = reading(Needs::app, done);
+  table["check_certificate_expiration"] = reading(Needs::nothing, certificate_expiration);
+  table["check_if_metadata_store_initialized"] = reading(Needs::nothing, metadata_initialized);
   table["set_vm_memory_high_watermark"] = {Needs::app, set_memory_limit};
   table["set_disk_free_limit"] = {Needs::app, set_disk_limit};
   table["set_resource_alarm"] = {Needs::app, [hand = std::make_shared<HandAlarms>()](AdminCall& call) { hand->change(call); }};
   table["set_log_level"] = {Needs::nothing, set_log_level};
   table["rotate_logs"] = {Needs::nothing, rotate_logs};
-  table["log_location"] = {Needs::nothing, log_location};
-  table["log_tail"] = {Needs::nothing, log_tail};
-  table["memory_breakdown"] = {Needs::app, memory_breakdown};
-  table["erlang_cookie_hash"] = {Needs::nothing, cookie_hash};
+  table["log_location"] = reading(Needs::nothing, log_location);
+  table["log_tail"] = reading(Needs::nothing, log_tail);
+  table["memory_breakdown"] = reading(Needs::app, memory_breakdown, Awaits::catalogue);
+  table["erlang_cookie_hash"] = reading(Needs::nothing, cookie_hash);
   table["suspend_listeners"] = {Needs::app, suspend_listeners};
   table["resume_listeners"] = {Needs::app, resume_listeners};
-  table["force_gc"] = {Needs::nothing, done};
+  table["force_gc"] = reading(Needs::nothing, done);
   table["plugins_changed"] = {Needs::nothing, plugins_changed};
-  table["list_plugins"] = {Needs::nothing, list_plugins};
-  table["plugin_directories"] = {Needs::nothing, plugin_directories};
+  table["list_plugins"] = reading(Needs::nothing, list_plugins);
+  table["plugin_directories"] = reading(Needs::nothing, plugin_directories);
 }
 
 }  // namespace warren::server

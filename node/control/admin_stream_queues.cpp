@@ -205,7 +205,7 @@ void delete_super_stream(AdminCall& call) {
 }  // namespace
 
 void add_stream_queue_methods(AdminTable& table) {
-  table["stream_status"] = {Needs::app_and_vhost, stream_status};
+  table["stream_status"] = reading(Needs::app_and_vhost, stream_status, Awaits::catalogue);
   table["add_replica"] = {Needs::app_and_vhost, change_replica<ChangeReplica::What::add>};
   table["delete_replica"] = {Needs::app_and_vhost, change_replica<ChangeReplica::What::remove>};
   table["set_stream_retention_policy"] = {Needs::app_and_vhost, set_retention};

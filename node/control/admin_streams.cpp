@@ -83,8 +83,8 @@ void consume_event_stream(AdminCall& call) {
 }  // namespace
 
 void add_stream_methods(AdminTable& table) {
-  table["log_tail_stream"] = {Needs::nothing, log_tail_stream};
-  table["consume_event_stream"] = {Needs::app, consume_event_stream};
+  table["log_tail_stream"] = reading(Needs::nothing, log_tail_stream);
+  table["consume_event_stream"] = reading(Needs::app, consume_event_stream, Awaits::catalogue);
 }
 
 }  // namespace warren::server

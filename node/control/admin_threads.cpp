@@ -105,9 +105,9 @@ void command_line(AdminCall& call) {
 }  // namespace
 
 void add_thread_methods(AdminTable& table) {
-  table["runtime_thread_stats"] = {Needs::nothing, thread_stats};
-  table["maybe_stuck"] = {Needs::nothing, maybe_stuck};
-  table["command_line_arguments"] = {Needs::nothing, command_line};
+  table["runtime_thread_stats"] = reading(Needs::nothing, thread_stats);
+  table["maybe_stuck"] = reading(Needs::nothing, maybe_stuck);
+  table["command_line_arguments"] = reading(Needs::nothing, command_line);
 }
 
 }  // namespace warren::server

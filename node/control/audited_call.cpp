@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <atomic>
 #include <boost/json.hpp>
-#include <set>
 #include <string>
 #include <utility>
 
 #include "cluster/transport/calls/call_args.h"
+#include "node/control/admin.h"
 
 namespace warren::server {
 
@@ -16,22 +16,11 @@ namespace json = boost::json;
 namespace {
 
 bool only_reads(std::string_view method, const json::object& args) {
-  // clang-format off
-  static const std::set<std::string_view> methods{
-      "alarms", "authenticate_user", "browse_messages", "cancel_sync_queue", "certificates",
-      "cipher_suites", "cluster_probe", "command_line_arguments", "consume_event_stream",
-      "discover_peers", "environment", "erlang_cookie_hash", "explain", "export_definitions",
-      "failover_history", "force_gc", "listeners", "log_location", "log_tail", "log_tail_stream",
-      "lost_entries", "maybe_stuck", "memory_breakdown", "node_brief", "os_env", "peek", "ping",
-      "plugin_directories", "reclaim_quorum_memory", "resolve_hostname", "resolver_info",
-      "runtime_thread_stats", "status", "sync_queue", "tls_versions", "version_info",
-      "force_boot_losses"};
-  // clang-format on
+  const AdminMethod* found = find_admin_method(method);
+  if (found == nullptr) return false;
   // Other methods ignore `dry_run`, which the body of an HTTP request may hold all the same.
-  if (method == "import_definitions" || method == "force_recover" || method == "repair_queue")
-    return transport::flag_arg(args, "dry_run");
-  return methods.contains(method) || method.starts_with("list_") || method.starts_with("check_") ||
-         method.starts_with("await_") || method.starts_with("is_") || method.ends_with("_status");
+  return found->effect == Effect::reads ||
+         (found->effect == Effect::changes_unless_dry_run && transport::flag_arg(args, "dry_run"));
 }
 
 // In the order of a line. `value` is not among them: it may be a URI with a password.

@@ -1,6 +1,6 @@
 #pragma once
-// The audit log's line for a control call. Every method is audited unless it is known to change
-// nothing, and only arguments that are known to hold no secret are shown.
+// The audit log's line for a control call. Every method is audited unless it declares that it only
+// reads, and only arguments that are known to hold no secret are shown.
 
 #include <boost/json/fwd.hpp>
 #include <memory>

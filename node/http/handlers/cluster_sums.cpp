@@ -5,6 +5,7 @@
 
 #include "node/control/admin_values.h"
 #include "node/control/await_leaders.h"
+#include "node/stats/counter_sums.h"
 #include "node/stats/sample_json.h"
 #include "node/stats/sampler.h"
 
@@ -63,18 +64,6 @@ void put_history(VhostTotals& totals, const std::vector<const Track*>& tracks,
 
 }  // namespace
 
-void blank_samples(json::object& counters) {
-  for (auto& counter : counters) {
-    auto* details = counter.value().if_object();
-    if (details == nullptr) continue;
-    details->erase("avg");
-    details->erase("avg_rate");
-    if (auto* samples = details->if_contains("samples"); samples != nullptr && samples->is_array())
-      for (auto& sample : samples->get_array())
-        if (sample.is_object()) sample.get_object()["sample"] = nullptr;
-  }
-}
-
 void ClusterSums::gather(const CallRef& call, Counts counts, Then then) {
   ask(call, counts, then, true);
 }
@@ -115,7 +104,7 @@ ClusterSums::ClusterSums(CallRef call, Counts counts, json::object args, json::a
       absent_(reports.absent),
       sums_(sum_nodes(nodes_, counts_)),
       uncounted_(call_->broker(), reports) {
-  if (!absent_.empty()) blank_samples(sums_.churn_rates);
+  if (!absent_.empty()) server::blank_samples(sums_.churn_rates);
 }
 
 ClusterSums::Totals ClusterSums::all() const {
@@ -143,7 +132,7 @@ ClusterSums::Totals ClusterSums::complete(VhostTotals sums, const std::vector<st
   }
   if (!absent_.empty())
     for (auto* counters : {&out.lengths, &out.traffic, &out.message_stats})
-      blank_samples(*counters);
+      server::blank_samples(*counters);
 
   const auto sampler = args_.contains("rates") ? call_->node.sampler : nullptr;
   if (const auto* history = sampler ? sampler->history().totals() : nullptr) {

@@ -52,7 +52,4 @@ class ClusterSums {
   server::UncountedQueues uncounted_;
 };
 
-/// Makes all samples unknown in counters that were added up without some member.
-void blank_samples(boost::json::object& counters);
-
 }  // namespace warren::http

@@ -1,16 +1,22 @@
 // Lists of queues. Which ones are shown, and in what order, is decided by small keys; rows are made
 // one by one while the answer is written, and those of other members are asked for in portions.
+// Keys and rows of other members come through the cluster-wide lists of node/control.
 
+#include <functional>
+#include <map>
 #include <set>
 
 #include "base/json_text.h"
 #include "cluster/metadata/walk.h"
 #include "node/control/admin.h"
 #include "node/control/await_leaders.h"
+#include "node/control/cluster_listing.h"
 #include "node/control/rates.h"
+#include "node/control/row_mergers.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/lists/rows.h"
 #include "node/http/server/call.h"
+#include "node/http/server/collector.h"
 #include "node/stats/queue_columns.h"
 
 namespace warren::http {
@@ -56,9 +62,21 @@ class QueueList : public std::enable_shared_from_this<QueueList> {
   using Queues = decltype(metadata::Vhost::queues);
 
   const metadata::Catalogue& catalogue() const { return call_->broker().catalogue(); }
-  /// The member that has the queue's figures; 0 = nobody, or the only one there is.
   std::uint64_t owner(const metadata::QueueDef& def) const {
-    return def.moves() ? call_->broker().queues().leader_of(def.uid) : def.home;
+    return server::serving_member(call_->broker(), def);
+  }
+  /// A sink for the rows of a cluster-wide list. It notes the members that gave no answer.
+  std::shared_ptr<Collector> collector(void (QueueList::*take)(const json::object&),
+                                       std::function<void(const Collector&)> end) {
+    auto sink = std::make_shared<Collector>(
+        *call_, [self = shared_from_this(), end = std::move(end)](const Collector& got) {
+          const auto* result = got.result.if_object();
+          if (const auto* silent = result ? result->if_contains("silent_members") : nullptr)
+            for (const auto& name : silent->as_array()) self->silent_.emplace(name.as_string());
+          end(got);
+        });
+    sink->on_row = std::bind_front(take, shared_from_this());
+    return sink;
   }
 
   // ---- which queues
@@ -102,21 +120,14 @@ class QueueList : public std::enable_shared_from_this<QueueList> {
                       {"sort", call_->request.parameter("sort")},
                       {"reverse", query_.reverse},
                       {"filter", query_.names.text()},
-                      {"use_regex", query_.names.pattern()},
-                      {"local_only", true}};
+                      {"use_regex", query_.names.pattern()}};
     if (query_.page) args["limit"] = query_.rows_needed();
-    const auto others = call_->node.cluster().other_names();
-    keys_missing_ = 1 + (others.empty() ? 0 : 1);
-    call_->each(
-        {"list_queue_ranks", args},
-        [self = shared_from_this()](const json::object& row) { self->take_key(row); },
-        [self = shared_from_this()] { self->keys_came(); });
-    if (others.empty()) return;
-    call_->node.cluster().ask_members(
-        others, "list_queue_ranks", args, call_->node.settings().cluster.status_timeout_ms,
-        [self = shared_from_this()](std::vector<transport::NodeAnswer> answers) {
-          self->take_answers(std::move(answers));
-        });
+    server::handle_admin_call(
+        call_->node, "list_queue_ranks", std::move(args),
+        collector(&QueueList::take_key, [self = shared_from_this()](const Collector& got) {
+          if (got.error) return self->call_->fail(*got.error);
+          self->chosen();
+        }));
   }
 
   void take_key(const json::object& row) {
@@ -127,56 +138,6 @@ class QueueList : public std::enable_shared_from_this<QueueList> {
     if (call_->sees(vhost) && query_.names.wants(name))
       ranking_.add(sort_key(find_path(queue_json(row), query_.sort)),
                    {std::string(vhost), std::string(name)}, 0);
-  }
-
-  void take_answers(std::vector<transport::NodeAnswer> answers) {
-    answers_ = std::move(answers);
-    call_->work("http queues", [self = shared_from_this()] { return self->merge(); });
-  }
-
-  /// A step through the answers of others: their keys, or, without an answer, their queues without
-  /// keys.
-  bool merge() {
-    if (answers_.empty()) {
-      old_.empty() ? keys_came() : ask_old_ones();
-      return false;
-    }
-    auto& one = answers_.back();
-    if (one.answer && !one.answer->rows.empty()) {
-      take_key(one.answer->rows.back());
-      one.answer->rows.pop_back();
-      return true;
-    }
-    if (!one.answer && one.answer.error().code == Errc::unsupported) {
-      old_.push_back(one.node_name);
-    } else if (!one.answer) {
-      silent_.insert(one.node_name);
-      const auto* member = catalogue().find_member(std::string_view(one.node_name));
-      const std::uint64_t id = member == nullptr ? 0 : member->id;
-      if (id != 0 && silent_walk_.some(catalogue(), &metadata::Vhost::queues, kStep,
-                                       [&](const auto& name, const auto& def) {
-                                         if (owner(def) == id && query_.names.wants(name))
-                                           ranking_.add({}, {def.vhost, name}, 0);
-                                       }))
-        return true;
-      silent_walk_ = metadata::VhostWalk<>(call_->vhosts());
-    }
-    answers_.pop_back();
-    return true;
-  }
-
-  /// Members of the first release give all their rows.
-  void ask_old_ones() {
-    call_->node.cluster().ask_members(
-        std::exchange(old_, {}), "list_queues", {{"all_vhosts", true}, {"local_only", true}},
-        call_->node.settings().cluster.status_timeout_ms,
-        [self = shared_from_this()](std::vector<transport::NodeAnswer> answers) {
-          self->take_answers(std::move(answers));
-        });
-  }
-
-  void keys_came() {
-    if (--keys_missing_ == 0) chosen();
   }
 
   /// The order stands; rows before the page are dropped.
@@ -248,35 +209,26 @@ class QueueList : public std::enable_shared_from_this<QueueList> {
   /// True when some of the portion's rows are on their way from other members.
   bool ask_for_rows(const std::function<void()>& wake) {
     if (call_->node.cluster().other_names().empty()) return false;
-    std::map<std::string, json::array> wanted;
+    json::array names;
     for (const auto& [vhost, name] : portion_) {
       const auto* def = catalogue().find_queue(vhost, name);
       if (def == nullptr || call_->broker().queues().served(def->uid)) continue;
       const auto* member = catalogue().find_member(owner(*def));
       if (member != nullptr && !silent_.contains(member->name) &&
           member->name != call_->node.settings().node_name)
-        wanted[member->name].push_back(json::array{vhost, name});
+        names.push_back(json::array{vhost, name});
     }
-    auto missing = std::make_shared<std::size_t>(wanted.size());
-    for (auto& [member, names] : wanted)
-      call_->node.cluster().ask_members(
-          {member}, "list_queues",
-          call_->with_rates(
-              {{"all_vhosts", true}, {"local_only", true}, {"names", std::move(names)}}),
-          call_->node.settings().cluster.status_timeout_ms,
-          [self = shared_from_this(), missing, wake](std::vector<transport::NodeAnswer> answers) {
-            for (auto& one : answers) self->take_rows(one);
-            if (--*missing == 0) wake();
-          });
-    return !wanted.empty();
+    if (names.empty()) return false;
+    server::list_other_members(
+        {call_->node, call_->node.app(),
+         call_->with_rates({{"all_vhosts", true}, {"names", std::move(names)}}),
+         collector(&QueueList::take_row, [wake](const Collector&) { wake(); })},
+        "list_queues");
+    return true;
   }
 
-  void take_rows(transport::NodeAnswer& one) {
-    if (!one.answer) return void(silent_.insert(one.node_name));
-    for (auto& row : one.answer->rows) {
-      Place place{std::string(text_at(row, "vhost")), std::string(text_at(row, "name"))};
-      rows_[std::move(place)] = std::move(row);
-    }
+  void take_row(const json::object& row) {
+    rows_[{std::string(text_at(row, "vhost")), std::string(text_at(row, "name"))}] = row;
   }
 
   json::object row_of(const metadata::QueueDef& def) {
@@ -294,12 +246,9 @@ class QueueList : public std::enable_shared_from_this<QueueList> {
   const ListQuery query_;
   std::optional<server::DefColumn> by_definition_;
   bool by_figure_{false};
-  metadata::VhostWalk<> walk_, silent_walk_{call_->vhosts()};
+  metadata::VhostWalk<> walk_;
   server::Ranking<char> ranking_;
   std::uint64_t total_{0}, filtered_{0};
-  int keys_missing_{0};
-  std::vector<transport::NodeAnswer> answers_;
-  std::vector<std::string> old_;               ///< members that do not know list_queue_ranks
   std::set<std::string, std::less<>> silent_;  ///< members that gave no answer are asked once
 
   std::vector<Place> names_;  ///< those shown, in order

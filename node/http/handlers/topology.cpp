@@ -3,7 +3,6 @@
 #include "node/broker/definitions/definitions.h"
 #include "node/clients/rights.h"
 #include "node/control/admin.h"
-#include "node/http/handlers/cluster_sums.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/lists/listing.h"
 #include "node/http/lists/rows.h"
@@ -176,15 +175,9 @@ void with_exchange_stats(const CallRef& call, const json::object& which, std::fu
   call->each({"list_exchange_counts", call->with_rates(which)},
              [stats](const json::object& row) {
                if (const auto* more = row.if_contains("message_stats"); more != nullptr && more->is_object())
-                 add_counters((*stats)[{std::string(text_at(row, "vhost")), std::string(text_at(row, "name"))}], more->get_object());
+                 (*stats)[{std::string(text_at(row, "vhost")), std::string(text_at(row, "name"))}] = more->get_object();
              },
-             [call, stats, then = std::move(then)] {
-               const auto* group = call->app().group();
-               for (const auto& [id, member] : call->broker().catalogue().members())
-                 if (raft::NodeId(id) != group->self() && group->suspected(raft::NodeId(id)))
-                   for (auto& [exchange, counters] : *stats) blank_samples(counters);
-               then(*stats);
-             });
+             [stats, then = std::move(then)] { then(*stats); });
 }
 
 void put_stats(json::object& row, const ExchangeStats& stats) {

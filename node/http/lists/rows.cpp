@@ -1,6 +1,7 @@
 #include "node/http/lists/rows.h"
 
 #include "node/http/lists/listing.h"
+#include "node/stats/counter_sums.h"
 
 #include <fmt/chrono.h>
 
@@ -13,6 +14,8 @@
 namespace warren::http {
 
 namespace json = boost::json;
+
+using server::add_counters;
 
 namespace {
 
@@ -52,45 +55,11 @@ void open_table(json::object& row, const char* column) {
   row[column] = std::move(plain);
 }
 
-/// Samples of the same time, added up; those that only one side has are gaps of the other.
-json::array sum_samples(const json::array& a, const json::array& b) {
-  json::array out;
-  for (std::size_t i = 0; i < std::max(a.size(), b.size()); ++i) {
-    const auto* one = i < a.size() ? a[i].if_object() : nullptr;
-    const auto* other = i < b.size() ? b[i].if_object() : nullptr;
-    if (one == nullptr && other == nullptr) continue;
-    json::object sum = one == nullptr ? *other : *one;
-    if (one != nullptr && other != nullptr && number_at(*one, "timestamp") == number_at(*other, "timestamp")) {
-      const bool known = column_or_null(*one, "sample").is_number() && column_or_null(*other, "sample").is_number();
-      sum["sample"] = known ? json::value(number_at(*one, "sample") + number_at(*other, "sample")) : json::value();
-    }
-    out.push_back(std::move(sum));
-  }
-  return out;
-}
-
 void append(json::array& out, const json::array* more) {
   if (more != nullptr) out.insert(out.end(), more->begin(), more->end());
 }
 
 }  // namespace
-
-void add_counters(json::object& sums, const json::object& more) {
-  for (const auto& [name, value] : more) {
-    json::value& sum = sums[name];
-    if (const auto* details = value.if_object()) {
-      if (!sum.is_object()) sum = json::object{};
-      add_counters(sum.get_object(), *details);
-    } else if (const auto* samples = value.if_array()) {
-      sum = sum.is_array() ? json::value(sum_samples(sum.get_array(), *samples)) : value;
-    } else if (value.is_double()) {
-      sum = value.get_double() + (sum.is_double() ? sum.get_double() : 0.0);
-    } else if (value.is_number()) {
-      sum = number_at(sums, name) + number_at(more, name);
-    }
-    if (sums[name].is_null()) sums.erase(name);
-  }
-}
 
 std::string_view text_at(const json::object& row, std::string_view column) {
   const auto* value = row.if_contains(column);

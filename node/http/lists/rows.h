@@ -32,9 +32,6 @@ void sort_rows(boost::json::array& rows);
 /// Rows of list_nodes as /api/nodes shows them, by name.
 boost::json::array nodes_json(boost::json::array rows);
 
-/// Adds what is in `more` to the counters of the same name: numbers, and details with rates and samples.
-void add_counters(boost::json::object& sums, const boost::json::object& more);
-
 /// Of one vhost or several, on all nodes.
 struct VhostTotals {
   std::uint64_t consumers{0}, connections{0}, channels{0};

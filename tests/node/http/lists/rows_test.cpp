@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "node/stats/counter_sums.h"
+
 namespace warren::http {
 namespace {
 
@@ -104,9 +106,9 @@ TEST(Rows, RatesAndSamplesOfNodesAddUp) {
   const auto one = parsed(R"({"publish":3,"publish_details":{"rate":1.5,"avg":2.0,
       "samples":[{"sample":3,"timestamp":2000},{"sample":1,"timestamp":1000}]}})").as_object();
   json::object sum;
-  add_counters(sum, one);
+  server::add_counters(sum, one);
   EXPECT_EQ(sum, one);
-  add_counters(sum, parsed(R"({"publish":4,"publish_details":{"rate":0.5,"avg":1.0,
+  server::add_counters(sum, parsed(R"({"publish":4,"publish_details":{"rate":0.5,"avg":1.0,
       "samples":[{"sample":4,"timestamp":2000}]}})").as_object());
   EXPECT_EQ(sum, parsed(R"({"publish":7,"publish_details":{"rate":2.0,"avg":3.0,
       "samples":[{"sample":7,"timestamp":2000},{"sample":1,"timestamp":1000}]}})"));
@@ -114,7 +116,7 @@ TEST(Rows, RatesAndSamplesOfNodesAddUp) {
 
 TEST(Rows, ASumWithAnUnknownSampleIsUnknown) {
   auto sum = parsed(R"({"samples":[{"sample":3,"timestamp":2000},{"sample":null,"timestamp":1000}]})").as_object();
-  add_counters(sum, parsed(R"({"samples":[{"sample":null,"timestamp":2000},{"sample":1,"timestamp":1000}]})").as_object());
+  server::add_counters(sum, parsed(R"({"samples":[{"sample":null,"timestamp":2000},{"sample":1,"timestamp":1000}]})").as_object());
   EXPECT_EQ(sum, parsed(R"({"samples":[{"sample":null,"timestamp":2000},{"sample":null,"timestamp":1000}]})"));
 }
 

@@ -1,0 +1,80 @@
+#include "node/stats/counter_sums.h"
+
+#include <algorithm>
+#include <boost/json.hpp>
+#include <cstdint>
+#include <string_view>
+#include <utility>
+
+namespace warren::server {
+
+namespace json = boost::json;
+
+namespace {
+
+/// 0 for a value that is missing, negative or no integer.
+std::uint64_t counter_at(const json::object& object, std::string_view name) {
+  const auto* value = object.if_contains(name);
+  if (value == nullptr) return 0;
+  if (value->is_uint64()) return value->get_uint64();
+  return value->is_int64() && value->get_int64() > 0
+             ? static_cast<std::uint64_t>(value->get_int64())
+             : 0;
+}
+
+bool has_sample(const json::object& point) {
+  const auto* sample = point.if_contains("sample");
+  return sample != nullptr && sample->is_number();
+}
+
+/// Samples of the same time, added up; those that only one side has are gaps of the other.
+json::array sum_samples(const json::array& a, const json::array& b) {
+  json::array out;
+  for (std::size_t i = 0; i < std::max(a.size(), b.size()); ++i) {
+    const auto* one = i < a.size() ? a[i].if_object() : nullptr;
+    const auto* other = i < b.size() ? b[i].if_object() : nullptr;
+    if (one == nullptr && other == nullptr) continue;
+    json::object sum = one == nullptr ? *other : *one;
+    if (one != nullptr && other != nullptr &&
+        counter_at(*one, "timestamp") == counter_at(*other, "timestamp")) {
+      const bool known = has_sample(*one) && has_sample(*other);
+      sum["sample"] = known ? json::value(counter_at(*one, "sample") + counter_at(*other, "sample"))
+                            : json::value();
+    }
+    out.push_back(std::move(sum));
+  }
+  return out;
+}
+
+}  // namespace
+
+void add_counters(json::object& sums, const json::object& more) {
+  for (const auto& [name, value] : more) {
+    json::value& sum = sums[name];
+    if (const auto* details = value.if_object()) {
+      if (!sum.is_object()) sum = json::object{};
+      add_counters(sum.get_object(), *details);
+    } else if (const auto* samples = value.if_array()) {
+      sum = sum.is_array() ? json::value(sum_samples(sum.get_array(), *samples)) : value;
+    } else if (value.is_double()) {
+      sum = value.get_double() + (sum.is_double() ? sum.get_double() : 0.0);
+    } else if (value.is_number()) {
+      sum = counter_at(sums, name) + counter_at(more, name);
+    }
+    if (sums[name].is_null()) sums.erase(name);
+  }
+}
+
+void blank_samples(json::object& counters) {
+  for (auto& counter : counters) {
+    auto* details = counter.value().if_object();
+    if (details == nullptr) continue;
+    details->erase("avg");
+    details->erase("avg_rate");
+    if (auto* samples = details->if_contains("samples"); samples != nullptr && samples->is_array())
+      for (auto& sample : samples->get_array())
+        if (sample.is_object()) sample.get_object()["sample"] = nullptr;
+  }
+}
+
+}  // namespace warren::server
