@@ -1,6 +1,7 @@
 #include "node/broker/broker.h"
 
 #include "base/bytes.h"
+#include "base/encoding.h"
 #include "cluster/metadata/equivalence.h"
 #include "node/broker/dead_letter_route.h"
 #include "node/message/properties.h"
@@ -234,17 +235,9 @@ std::size_t Broker::publish_internal(VhostRuntime& vhost, std::string_view excha
 
 std::string Broker::random_name(std::string_view prefix) {
   // 16 random bytes in url-safe base64 without padding: 22 characters.
-  std::array<char, 18> raw{};
-  env_.random({raw.data(), 16});
-  static constexpr char kAlphabet[] =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-  std::string name(prefix);
-  for (std::size_t i = 0; i < 16; i += 3) {
-    const auto byte = [&](std::size_t at) { return static_cast<std::uint8_t>(raw[at]); };
-    const std::uint32_t v = (std::uint32_t{byte(i)} << 16) | (std::uint32_t{byte(i + 1)} << 8) | byte(i + 2);
-    for (int shift = 18; shift >= (i == 15 ? 12 : 0); shift -= 6) name += kAlphabet[(v >> shift) & 63];
-  }
-  return name;
+  std::array<char, 16> raw{};
+  env_.random(raw);
+  return std::string(prefix) + to_base64url({raw.data(), raw.size()});
 }
 
 std::uint64_t Broker::random_below(std::uint64_t bound) {

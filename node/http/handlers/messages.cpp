@@ -1,5 +1,6 @@
 // Publishing one message, and taking some from a queue.
 
+#include "base/encoding.h"
 #include "base/lenient_values.h"
 #include "base/text.h"
 #include "node/broker/dead_letter.h"
@@ -93,7 +94,7 @@ void publish(const CallRef& call) {
   if (key.size() > 255) return call->fail(400, "bad_request", "the routing key is longer than 255 bytes");
   std::string payload = text_of(body, "payload", "");
   if (const auto encoding = text_of(body, "payload_encoding", ""); encoding == "base64") {
-    auto decoded = base64_decode(payload);
+    auto decoded = from_base64(payload);
     if (!decoded) return call->fail(400, "bad_request", "the payload is not base64");
     payload = std::move(*decoded);
   } else if (encoding != "string") {
@@ -175,7 +176,7 @@ struct Taking : std::enable_shared_from_this<Taking> {
         {"exchange", json::string(delivery.message.exchange())},
         {"routing_key", json::string(delivery.message.routing_key())}, {"message_count", got.remaining},
         {"properties", server::properties_json(delivery.message.props())},
-        {"payload", text ? std::string(cut) : base64_encode(cut)},
+        {"payload", text ? std::string(cut) : to_base64(cut)},
         {"payload_encoding", text ? "string" : "base64"}});
   }
 

@@ -5,11 +5,11 @@
 #include <cstdint>
 #include <ctime>
 
+#include "base/encoding.h"
+
 namespace warren::http {
 
 namespace {
-
-constexpr std::string_view kBase64 = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 bool has_nul(std::string_view text) { return text.find('\0') != std::string_view::npos; }
 
@@ -92,7 +92,8 @@ bool parse_target(std::string_view target, Request& out) {
 
 bool strip_prefix(std::vector<std::string>& path, std::string_view prefix) {
   Request parts;
-  if (!parse_target(prefix, parts) || parts.path.empty() || parts.path.size() > path.size()) return false;
+  if (!parse_target(prefix, parts) || parts.path.empty() || parts.path.size() > path.size())
+    return false;
   const auto rest = path.begin() + static_cast<std::ptrdiff_t>(parts.path.size());
   if (!std::equal(parts.path.begin(), parts.path.end(), path.begin())) return false;
   if (rest != path.end() && *rest != "api" && *rest != "assets" && *rest != "cli") return false;
@@ -114,12 +115,14 @@ std::optional<std::string_view> behind_scheme(std::string_view header, std::stri
 
 }  // namespace
 
-std::optional<std::string_view> parse_bearer(std::string_view header) { return behind_scheme(header, "bearer"); }
+std::optional<std::string_view> parse_bearer(std::string_view header) {
+  return behind_scheme(header, "bearer");
+}
 
 std::optional<std::pair<std::string, std::string>> parse_basic(std::string_view header) {
   const auto token = behind_scheme(header, "basic");
   if (!token) return std::nullopt;
-  auto text = base64_decode(*token);
+  auto text = from_base64(*token);
   if (!text) return std::nullopt;
   const auto colon = text->find(':');
   if (colon == std::string::npos) return std::nullopt;
@@ -132,38 +135,6 @@ std::string http_date(std::int64_t unix_seconds) {
   gmtime_r(&time, &parts);
   char text[64];  // the process never leaves the C locale, so the names are English
   return {text, std::strftime(text, sizeof text, "%a, %d %b %Y %H:%M:%S GMT", &parts)};
-}
-
-std::string base64_encode(std::string_view bytes) {
-  std::string out;
-  out.reserve((bytes.size() + 2) / 3 * 4);
-  std::uint32_t bits = 0;
-  int held = 0;
-  for (const char c : bytes) {
-    bits = (bits << 8) | static_cast<unsigned char>(c);
-    for (held += 8; held >= 6; held -= 6) out.push_back(kBase64[(bits >> (held - 6)) & 63]);
-  }
-  if (held > 0) out.push_back(kBase64[(bits << (6 - held)) & 63]);
-  while (out.size() % 4 != 0) out.push_back('=');
-  return out;
-}
-
-std::optional<std::string> base64_decode(std::string_view text) {
-  if (text.size() % 4 != 0) return std::nullopt;
-  for (int i = 0; i < 2 && !text.empty() && text.back() == '='; ++i) text.remove_suffix(1);
-  std::string out;
-  std::uint32_t bits = 0;
-  int held = 0;
-  for (const char c : text) {
-    const auto digit = kBase64.find(c);
-    if (digit == std::string_view::npos) return std::nullopt;
-    bits = (bits << 6) | static_cast<std::uint32_t>(digit);
-    held += 6;
-    if (held < 8) continue;
-    held -= 8;
-    out.push_back(static_cast<char>((bits >> held) & 255));
-  }
-  return out;
 }
 
 }  // namespace warren::http

@@ -84,7 +84,4 @@ std::optional<std::pair<std::string, std::string>> parse_basic(std::string_view 
 /// A time as the header Date has it: "Sun, 06 Nov 1994 08:49:37 GMT".
 std::string http_date(std::int64_t unix_seconds);
 
-std::string base64_encode(std::string_view bytes);
-std::optional<std::string> base64_decode(std::string_view text);
-
 }  // namespace warren::http

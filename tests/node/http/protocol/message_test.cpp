@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "base/encoding.h"
+
 namespace warren::http {
 namespace {
 
@@ -13,7 +15,8 @@ TEST(PercentDecode, UndoesEscapesAndKeepsPlusInPaths) {
 }
 
 TEST(PercentDecode, RefusesMalformedEscapes) {
-  for (const char* bad : {"%", "%2", "%zz", "a%2", "%00", "%-1"}) EXPECT_FALSE(decode_text(bad)) << bad;
+  for (const char* bad : {"%", "%2", "%zz", "a%2", "%00", "%-1"})
+    EXPECT_FALSE(decode_text(bad)) << bad;
 }
 
 TEST(ParseTarget, KeepsEscapedSlashesAsOneSegment) {
@@ -45,12 +48,14 @@ TEST(ParseTarget, SkipsSchemeAndHost) {
 TEST(ParseTarget, KeepsOnlyEmptyNamesOfExchanges) {
   EXPECT_EQ(path("/api/exchanges/%2F//publish"), (Path{"api", "exchanges", "/", "", "publish"}));
   EXPECT_EQ(path("/api/bindings/%2F/e//q/a"), (Path{"api", "bindings", "/", "e", "", "q", "a"}));
-  EXPECT_EQ(path("/tools/api/exchanges/%2F//publish"), (Path{"tools", "api", "exchanges", "/", "", "publish"}));
+  EXPECT_EQ(path("/tools/api/exchanges/%2F//publish"),
+            (Path{"tools", "api", "exchanges", "/", "", "publish"}));
   EXPECT_EQ(path("//api//exchanges/%2F/"), (Path{"api", "exchanges", "/"}));
 }
 
 TEST(ParseTarget, TakesUnescapedCharactersAsTheyAre) {
-  EXPECT_EQ(path("/api/queues/%2F/a#b [c]|\"d\"{e}^\\+\xC3\xA4"), (Path{"api", "queues", "/", "a#b [c]|\"d\"{e}^\\+\xC3\xA4"}));
+  EXPECT_EQ(path("/api/queues/%2F/a#b [c]|\"d\"{e}^\\+\xC3\xA4"),
+            (Path{"api", "queues", "/", "a#b [c]|\"d\"{e}^\\+\xC3\xA4"}));
   EXPECT_EQ(path("/./api/../."), (Path{".", "api", "..", "."}));
   Request request;
   ASSERT_TRUE(parse_target("/api?name=^a[0-9]{2}|#?=b+c%2B&&family[]=x", request));
@@ -73,27 +78,16 @@ TEST(ParseTarget, RefusesBadEscapesInPathAndQuery) {
 }
 
 TEST(ParseBasic, SplitsAtTheFirstColon) {
-  const auto login = parse_basic("Basic " + base64_encode("user:pa:ss"));
+  const auto login = parse_basic("Basic " + to_base64("user:pa:ss"));
   ASSERT_TRUE(login);
   EXPECT_EQ(login->first, "user");
   EXPECT_EQ(login->second, "pa:ss");
-  EXPECT_TRUE(parse_basic("bAsIc " + base64_encode("u:p")));
+  EXPECT_TRUE(parse_basic("bAsIc " + to_base64("u:p")));
 }
 
 TEST(ParseBasic, RefusesOtherThings) {
   for (const char* bad : {"", "Basic", "Basic ", "Basic !!!!", "Bearer abc", "Basic dXNlcg=="})
     EXPECT_FALSE(parse_basic(bad)) << bad;
-}
-
-TEST(Base64, RoundTripsEveryLength) {
-  std::string bytes;
-  for (int i = 0; i < 70; ++i) {
-    EXPECT_EQ(base64_decode(base64_encode(bytes)), bytes);
-    bytes.push_back(static_cast<char>(i * 37));
-  }
-  EXPECT_EQ(base64_encode("Man"), "TWFu");
-  EXPECT_EQ(base64_encode("Ma"), "TWE=");
-  EXPECT_FALSE(base64_decode("abc"));
 }
 
 TEST(QuotePlus, EscapesWhatPathsCannotHold) { EXPECT_EQ(quote_plus("a b~/\xC3"), "a+b%7E%2F%C3"); }
