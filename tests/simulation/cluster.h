@@ -29,6 +29,7 @@ enum class Scene {
   planned_stops,   ///< the same in clusters of two to five hosts, which stop in order (queues_stops.cpp)
   mixed_queues,    ///< the queues, and beside them streams, delays, deduplication and idle queues (queue_kinds.h)
   lone_survivor,   ///< the same on two hosts, of which one goes on alone at times (queues_survivor.cpp)
+  flipped_bits,    ///< mixed queues whose copies are damaged, compared and repaired (queue_flips.h, queue_digests.h)
 };
 
 struct RunOptions {
@@ -61,6 +62,9 @@ struct RunResult {
   std::map<std::string, std::uint64_t> read_back;
   std::uint64_t rests{0};
   std::uint64_t went_alone{0};  ///< queues that one of two nodes led alone
+  /// Of flipped bits: entries fetched from another copy, and copies rebuilt because their digest differed.
+  std::uint64_t repaired{0}, outvoted{0};
+  std::uint64_t beyond_majority{0};  ///< confirms of a group with one voter that were found on a second disc
   std::deque<std::string> trace;
 };
 /// One run from start to end. The same options give the same result, step for step.

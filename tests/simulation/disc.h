@@ -14,7 +14,7 @@
 
 namespace warren::simulation {
 
-class Disc final : public storage::Store, public storage::Committer {
+class Disc final : public storage::Store, public storage::Committer, public storage::Scrub {
  public:
   Disc(World& world, StoreKind kind);
 
@@ -44,6 +44,12 @@ class Disc final : public storage::Store, public storage::Committer {
   std::int64_t stalled_ms() const override;
   void stop() override {}
 
+  // Scrub: a pass takes no time.
+  std::uint64_t start() override { return ++scrubs_; }
+  storage::ScrubState state() const override { return {}; }
+  std::vector<storage::LostRows> lost() const override { return medium_->flipped(); }
+  std::uint64_t losses() const override { return scrubs_; }
+
   /// As storage::DiscOptions: damage was met, and the process must end.
   std::function<void(const Error&)> on_broken;
 
@@ -71,6 +77,7 @@ class Disc final : public storage::Store, public storage::Committer {
   // Of the medium.
   bool tidy() { return broken_ || medium_->tidy(); }
   bool rot() { return medium_->rot(); }
+  bool flip(const std::string& log_key) { return medium_->flip(log_key); }
   bool rotten() const { return medium_->rotten(); }
   void age(storage::GroupUid group) { medium_->age(group); }
   bool damage(storage::GroupUid group) { return medium_->damage(group); }
@@ -103,6 +110,7 @@ class Disc final : public storage::Store, public storage::Committer {
   bool fail_sync_{false};
   bool broken_{false};
   std::uint64_t sync_{0};  ///< the one in flight; an event of another is out of date
+  std::uint64_t scrubs_{0};
   storage::StoreStats stats_;
 };
 

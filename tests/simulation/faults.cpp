@@ -114,11 +114,28 @@ std::vector<Fault> plan_steady_clocks(std::uint64_t seed, int machines, Millis d
   return plan;
 }
 
+std::vector<Fault> plan_flips(std::uint64_t seed, int machines, Millis duration) {
+  std::vector<Fault> plan = plan_steady_clocks(seed, machines, duration);
+  std::erase_if(plan, [](const Fault& fault) { return fault.kind == FaultKind::membership; });
+  Prng prng(mix(seed, 0xF11B5));
+  for (Millis at = prng.between(500, 1'500); at < duration; at += prng.between(1, 1'500))
+    plan.push_back({at, FaultKind::disc_rot, prng.below(static_cast<std::uint64_t>(machines)), 0, 0});
+  std::stable_sort(plan.begin(), plan.end(), [](const Fault& a, const Fault& b) { return a.at < b.at; });
+  return plan;
+}
+
 std::vector<Fault> plan_lost_partner(std::uint64_t seed, Millis duration) {
   constexpr std::array kBefore{FaultKind::heal, FaultKind::slow, FaultKind::transfer, FaultKind::cut_both};
   Prng prng(mix(seed, 0xA107E));
   std::vector<Fault> plan;
-  for (Millis at = prng.between(500, 4'000); at + 1'000 < duration; at += prng.between(2'000, 7'000)) {
+  Millis begin = 0;
+  if (seed % 2 == 0) {  // The cut comes just before the leaders of classic queues take their followers' votes away.
+    plan.push_back({prng.between(10, 19), FaultKind::cut_both, 0, 1, 0});
+    plan.push_back({1'500, FaultKind::host_lost, prng.below(2), 0, 1'000});
+    plan.push_back({1'501, FaultKind::heal, 0, 0, 0});
+    begin = 4'000;
+  }
+  for (Millis at = begin + prng.between(500, 4'000); at + 1'000 < duration; at += prng.between(2'000, 7'000)) {
     const std::uint64_t lost = prng.below(2);
     plan.push_back({at, kBefore[prng.below(kBefore.size())], lost, 1 - lost, 0});
     at += prng.between(1, 800);

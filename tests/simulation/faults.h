@@ -72,6 +72,8 @@ std::vector<Fault> plan_damage(std::uint64_t seed, int machines, Millis duration
 std::vector<Fault> plan_stops(std::uint64_t seed, int machines, Millis duration);
 /// The usual plan without jumps of the wall clock, by which delayed messages are due.
 std::vector<Fault> plan_steady_clocks(std::uint64_t seed, int machines, Millis duration);
+/// The plan with steady clocks and many flipped bits. Copies stay where they are: the last good one must not be removed.
+std::vector<Fault> plan_flips(std::uint64_t seed, int machines, Millis duration);
 /// One of two hosts is lost again and again, sometimes after it was cut off from the other.
 std::vector<Fault> plan_lost_partner(std::uint64_t seed, Millis duration);
 

@@ -2,11 +2,14 @@
 // What is below a simulated disc: rows in memory, or the shipped store over real files. The disc decides
 // when a write is carried out and when something breaks; the medium knows what is left then.
 
+#include "storage/api/scrub.h"
 #include "storage/api/store.h"
 #include "tests/simulation/rows.h"
 #include "tests/simulation/world.h"
 
 #include <memory>
+#include <string>
+#include <vector>
 
 namespace warren::simulation {
 
@@ -42,6 +45,10 @@ class Medium {
   /// Flips a bit; whoever reads it is told.
   virtual bool rot() = 0;
   virtual bool rotten() const = 0;
+  /// Flips a bit in this log entry alone. False when the medium cannot do that.
+  virtual bool flip(const std::string&) { return false; }
+  /// The log entries that cannot be read.
+  virtual std::vector<storage::LostRows> flipped() const { return {}; }
   virtual void age(storage::GroupUid group) = 0;
   virtual void wipe() = 0;
   /// What is durable, also while the process is down.

@@ -55,7 +55,7 @@ void QueueTruth::enqueue(std::uint64_t index, std::string_view record) {
     if (deaths_ != nullptr && takes_dead_letters_ && died) deaths_->came(id.value(), message);
     if (!messages_.insert(id.value()).second && !takes_dead_letters_)
       fail("enqueued-once", fmt::format("message {}.{} is there twice, at {}", id.publisher, id.number, position));
-    if (!positions_.emplace(position, Message{id.value(), message.persistent(), 0, index, 0}).second) fail("position-once", fmt::format("{} is taken", position));
+    if (!positions_.emplace(position, Message{id.value(), message.persistent(), 0, index, 0, world_.now()}).second) fail("position-once", fmt::format("{} is taken", position));
     ++live_;
     rest.remove_prefix(message.record_size());
   }
@@ -103,6 +103,12 @@ bool QueueTruth::recovered(std::uint64_t upto) {
     ++at;
   }
   return true;
+}
+
+std::optional<QueueTruth::Arrival> QueueTruth::arrival(MessageId id) const {
+  for (auto at = positions_.rbegin(); at != positions_.rend(); ++at)
+    if (at->second.id == id.value()) return Arrival{at->second.came_with, at->second.came_at};
+  return std::nullopt;
 }
 
 broker::Position QueueTruth::oldest() const {

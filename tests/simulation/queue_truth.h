@@ -7,6 +7,7 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <string_view>
 #include <unordered_set>
 
@@ -47,6 +48,12 @@ class QueueTruth {
   void deleted() { deleted_ = true; }
   bool is_deleted() const { return deleted_; }
   bool has(MessageId id) const { return messages_.contains(id.value()) || lost(id.value()); }
+  struct Arrival {
+    std::uint64_t index;  ///< of the record
+    Micros at;            ///< when the first member applied it
+  };
+  /// Of the newest message with this id; nothing when there is none.
+  std::optional<Arrival> arrival(MessageId id) const;
   bool purged(std::uint64_t id) const { return purged_.contains(id); }
   /// The group goes on with one copy, which has this of it and nothing behind. False when it lacks nothing.
   bool recovered(std::uint64_t upto);
@@ -77,6 +84,7 @@ class QueueTruth {
     bool persistent;
     Micros gone_at;  ///< 0 while it lives
     std::uint64_t came_with, left_with;  ///< records
+    Micros came_at;
   };
   const bool keeps_all_, takes_dead_letters_;
   QueueDeaths* const deaths_;

@@ -1,6 +1,9 @@
 // The cluster of queues: what there is in the beginning, faults, the operator, and what must be true in the end.
 #include "tests/simulation/queues.h"
 
+#include "tests/simulation/queue_digests.h"
+#include "tests/simulation/queue_discs.h"
+#include "tests/simulation/queue_flips.h"
 #include "tests/simulation/queues_machine.h"
 
 #include <algorithm>
@@ -142,6 +145,11 @@ Queues::Queues(World& world, std::uint64_t seed, StoreKind store, Scene scene)
   if (has_kinds) kinds_ = std::make_unique<QueueKinds>(world_, seed, size_, first.commands);
   agreed(std::make_shared<const Change>(std::move(first)));
   if (scene == Scene::damaged_queues) damage_ = std::make_unique<Prng>(mix(seed, 0xDA3A6E));
+  if (scene == Scene::flipped_bits) {
+    flips_ = std::make_unique<Flips>(*this, seed);
+    digests_ = std::make_unique<Digests>(*this);
+  }
+  second_disc_ = std::make_unique<SecondDisc>(*this);
   for (auto& each : hosts_) each->start();
   client_loop();
   operator_loop();
@@ -245,6 +253,7 @@ void Queues::inject(const Fault& fault) {
     case FaultKind::stop: return stop_as_planned(host, fault.ms * 1000);
     default:
       if (pair_ && fault.kind == FaultKind::host_lost) return lose_one_of_two(host, fault.ms * 1000);
+      if (flips_ && fault.kind == FaultKind::disc_rot) return flips_->inject(host);
       return damage_ ? inject_damage(host, fault) : void();
   }
 }
@@ -336,6 +345,7 @@ void Queues::heal_all() {
   network_.calm();
   for (auto& host : hosts_) {
     host->disc.heal();
+    if (flips_) host->disc.start();  // a scrub
     if (host->paused_until > world_.now()) {
       host->paused_until = world_.now();
       resume(*host);
@@ -415,6 +425,9 @@ std::string Queues::unsettled() {
   for (const auto& host : hosts_)
     for (const auto& client : host->clients)
       if (auto what = client->waits_for(); !what.empty()) return fmt::format("a client of n{} waits for {}", host->id.value, what);
+  if (flips_)
+    for (const std::string& why : {flips_->unrepaired(), digests_->pending()})
+      if (!why.empty()) return why;
   for (const auto& [uid, truth] : truths_) {
     if (truth->is_deleted()) {
       for (const auto& host : hosts_)
@@ -456,6 +469,11 @@ void Queues::demand(Millis within) {
   quiet_ = true;
   drain(end);
   check_confirmed();
+  if (digests_ && digests_->spoil_a_follower()) {
+    leave_backlogs();
+    drain(world_.now() + allowed);
+    digests_->disarm();
+  }
   restart_all();
   drain(world_.now() + allowed);
   check_confirmed();
@@ -502,6 +520,9 @@ void Queues::add_to(RunResult& result) const {
   result.went_on += went_on_;
   result.rests += rests_;
   result.went_alone += went_alone_;
+  result.repaired += repaired_;
+  result.outvoted += outvoted_;
+  result.beyond_majority += beyond_majority_;
   if (kinds_) result.read_back = kinds_->read();
 }
 

@@ -5,6 +5,7 @@
 
 #include "node/broker/broker.h"
 #include "cluster/placement/copy_places.h"
+#include "cluster/replica/copy_repair.h"
 #include "node/queues/logs/journal.h"
 #include "node/queues/logs/queue_groups.h"
 #include "node/queues/logs/stored_queues.h"
@@ -176,6 +177,7 @@ class Queues {
     std::unique_ptr<queue_logs::QueueGroups> groups;
     std::unique_ptr<queue_logs::StoredQueues> kept;
     std::unique_ptr<replica::ReplicaNode> replica;
+    std::unique_ptr<replica::CopyRepair> repair;  ///< null unless bits flip
     std::size_t heard{0};                   ///< of the catalogue's list
     std::map<NodeId, Micros> absent_since;  ///< whose streams are down; -1 = given up
     Micros started_at{0};
@@ -193,6 +195,9 @@ class Queues {
   class Frames;
   class Pipes;
   class WatchedGroups;
+  class Flips;       // queue_flips.h
+  class Digests;     // queue_digests.h
+  class SecondDisc;  // queue_discs.h
 
   struct Change {
     int slot;
@@ -262,6 +267,7 @@ class Queues {
   void go_on_alone(Host& survivor, NodeId lost);
 
   // ---- queues_restart.cpp
+  void leave_backlogs();
   void restart_all();
   void read_kinds(Micros within);
 
@@ -322,6 +328,10 @@ class Queues {
   std::unique_ptr<QueueKinds> kinds_;           ///< null in the scenes without them
   std::map<QueueUid, raft::Index> went_on_at_;  ///< the entries with which the last survivor went on alone
   std::uint64_t rests_{0}, went_alone_{0};
+  std::unique_ptr<Flips> flips_;      ///< null in all scenes but that of flipped bits
+  std::unique_ptr<Digests> digests_;  ///< the same
+  std::unique_ptr<SecondDisc> second_disc_;
+  std::uint64_t repaired_{0}, outvoted_{0}, beyond_majority_{0};  ///< as in RunResult
   bool calm_{false};
   bool quiet_{false};  ///< nothing new is published
   std::uint64_t confirms_{0}, refused_{0}, deliveries_{0}, again_{0}, rebuilt_{0}, gone_{0}, recovered_{0};

@@ -1,6 +1,8 @@
 // What clients of the queues do, and what they may rely on.
 #include "tests/simulation/queues.h"
 
+#include "tests/simulation/queue_discs.h"
+
 #include <algorithm>
 #include <array>
 #include <cstring>
@@ -146,6 +148,7 @@ void Queues::Client::on_settled(broker::PublishBatch& batch) {
     for (const QueueUid uid : queues) {
       if (!is_classic(uid) && !all_.truth(uid).has(id) && !all_.truth(uid).is_deleted())
         throw Violation{"confirmed-stored", fmt::format("q{} {}.{} is confirmed, and no majority has it", uid, id.publisher, id.number)};
+      all_.second_disc_->confirmed(uid, id);
       all_.confirmed_.emplace(uid, id.value());
     }
     ++all_.confirms_;

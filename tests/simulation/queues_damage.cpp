@@ -83,6 +83,9 @@ bool Queues::others_hold_all(const Host& victim, QueueUid uid) {
 
 /// As Node::launch: the node does not serve what is damaged, and comes back as a new member.
 void Queues::refused(Host& host, const Error& why) {
+  if (flips_)
+    throw Violation{"damage-stays-small",
+                    fmt::format("n{} does not start: {}", host.id.value, why.text)};
   if (!host.damaged && !host.disc.rotten())
     throw Violation{"no-silent-shrink",
                     fmt::format("n{} cannot open its undamaged disc: {}", host.id.value, why.text)};

@@ -2,6 +2,8 @@
 #include "tests/simulation/queues.h"
 
 #include "node/broker/groups_owner.h"
+#include "tests/simulation/queue_digests.h"
+#include "tests/simulation/queue_flips.h"
 #include "tests/simulation/queues_machine.h"
 
 #include <algorithm>
@@ -49,15 +51,18 @@ class Queues::Pipes final : public replica::Transport {
 
 class Queues::WatchedGroups final : public queue_logs::QueueGroups {
  public:
-  WatchedGroups(Links links, Queues& all) : QueueGroups(std::move(links)), log_(links.log), all_(all) {}
+  WatchedGroups(Links links, Host& host) : QueueGroups(std::move(links)), host_(host), all_(host.all) {}
   std::unique_ptr<replica::StateMachine> make_machine(storage::GroupUid uid) override {
     const auto truth = all_.truths_.find(uid);
+    WatchedMachine::Damage damage{
+        [&host = host_] { return host.all.flips_ && host.disc.rotten(); },
+        [&host = host_, uid](std::string_view record) { return host.all.digests_ && host.all.digests_->drops(host, uid, record); }};
     return std::make_unique<WatchedMachine>(QueueGroups::make_machine(uid), uid,
-                                            truth == all_.truths_.end() ? nullptr : truth->second, log_, all_.rests_);
+                                            truth == all_.truths_.end() ? nullptr : truth->second, host_.logger, all_.rests_, std::move(damage));
   }
 
  private:
-  Logger& log_;
+  Host& host_;
   Queues& all_;
 };
 
@@ -112,7 +117,7 @@ Result<void> Queues::Host::open() {
     links.lost = [this](NodeId node) { return silence(node) > kReplaceAfter; };
     disc.on_broken = on_failure;
   }
-  groups = std::make_unique<WatchedGroups>(std::move(links), all);
+  groups = std::make_unique<WatchedGroups>(std::move(links), *this);
   kept = std::make_unique<queue_logs::StoredQueues>(disc, *journal, groups.get());
   broker::BrokerOptions options;
   options.self = id.value;
@@ -131,6 +136,7 @@ Result<void> Queues::Host::open() {
   replicas.owns_floors = false;
   replica = std::make_unique<replica::ReplicaNode>(replicas, disc, disc, *frames, clock, logger, post,
                                                    turns.want, on_failure);
+  if (all.flips_) repair = Flips::make_repair(*this);
   if (auto loaded = replica->load([this](storage::GroupUid uid) { return groups->make_machine(uid); }); !loaded) return loaded;
   // A node serves only when it knows all that the others do.
   for (heard = 0; heard < all.list_.size(); ++heard)
@@ -188,6 +194,8 @@ void Queues::Host::stop(bool silent) {
   ++life;
   clients.clear();  // they hold queues, which use all of the following
   if (all.kinds_) all.kinds_->disconnect(slot);
+  if (repair) all.repaired_ += repair->counts().entries_repaired;
+  repair.reset();
   replica.reset();
   kept.reset();
   broker.reset();
@@ -202,6 +210,7 @@ void Queues::Host::stop(bool silent) {
 void Queues::Host::failed(const Error& why) {
   all.world_.trace("n{} fails: {}", id.value, why.text);
   const bool corrupt = why.code == Errc::corruption;
+  if (corrupt && all.flips_) throw Violation{"damage-stays-small", fmt::format("n{} stops: {}", id.value, why.text)};
   if (corrupt && !damaged && !disc.rotten()) throw Violation{"no-silent-shrink", why.text};
   all.world_.after(1'000, [this, corrupt, was = life] {
     if (was != life) return;
@@ -218,6 +227,7 @@ void Queues::Host::after_step() {
     broker->end_turn();
     groups->before_turn();
     replica->turn();
+    if (repair) repair->tick();
     groups->after_turn();
     journal->flush();
   }

@@ -6,7 +6,9 @@
 #include "node/queues/logs/copy_machine.h"
 #include "tests/simulation/queue_truth.h"
 
+#include <functional>
 #include <memory>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -14,16 +16,20 @@ namespace warren::simulation {
 
 class WatchedMachine final : public replica::StateMachine {
  public:
-  /// `truth` is null for the queues of QueueKinds, whose discs are never damaged. `rests` counts the calls of on_rest.
+  struct Damage {
+    std::function<bool()> has_flipped_bits;              ///< the host's disc
+    std::function<bool(std::string_view record)> drops;  ///< the copy does not carry this record out
+  };
+  /// `truth` is null for the queues of QueueKinds. `rests` counts the calls of on_rest.
   /// Requires: `machine` is a queue_logs::CopyMachine.
   WatchedMachine(std::unique_ptr<replica::StateMachine> machine, std::uint64_t uid, std::shared_ptr<QueueTruth> truth,
-                 Logger& log, std::uint64_t& rests)
-      : machine_(std::move(machine)), uid_(uid), truth_(std::move(truth)), log_(log), rests_(rests) {}
+                 Logger& log, std::uint64_t& rests, Damage damage)
+      : machine_(std::move(machine)), uid_(uid), truth_(std::move(truth)), log_(log), rests_(rests), damage_(std::move(damage)) {}
 
   bool followers_wait() const override { return machine_->followers_wait(); }
   void apply(const replica::Command& command) override {
     if (truth_ && !machine_->unfinished()) truth_->applied(command.index, command.body.bytes);  // else it comes again
-    machine_->apply(command);
+    if (machine_->unfinished() || !damage_.drops(command.body.bytes)) machine_->apply(command);
   }
   bool unfinished() const override { return machine_->unfinished(); }
   void checkpoint(replica::RowSink& rows) override { machine_->checkpoint(rows); }
@@ -37,7 +43,7 @@ class WatchedMachine final : public replica::StateMachine {
   Result<void> restore(const replica::RowSource& rows, raft::Index index) override {
     auto restored = machine_->restore(rows, index);
     // The node may hide this failure, when it rebuilds the copy from the others.
-    if (!restored && !truth_ && restored.error().code == Errc::corruption)
+    if (!restored && !truth_ && restored.error().code == Errc::corruption && !damage_.has_flipped_bits())
       throw Violation{"checkpoint-restores", fmt::format("q{}: {}", uid_, restored.error().text)};
     return restored;
   }
@@ -55,7 +61,8 @@ class WatchedMachine final : public replica::StateMachine {
     machine_->on_members(config);
   }
 
-  broker::QueueMachine& queue() { return static_cast<queue_logs::CopyMachine&>(*machine_).queue(); }
+  queue_logs::CopyMachine& copy() { return static_cast<queue_logs::CopyMachine&>(*machine_); }
+  broker::QueueMachine& queue() { return copy().queue(); }
 
  private:
   std::unique_ptr<replica::StateMachine> machine_;
@@ -63,6 +70,7 @@ class WatchedMachine final : public replica::StateMachine {
   const std::shared_ptr<QueueTruth> truth_;
   Logger& log_;
   std::uint64_t& rests_;
+  const Damage damage_;
 };
 
 }  // namespace warren::simulation

@@ -11,13 +11,17 @@ void Queues::Client::leave_backlog() {
   if (!all_.truth(uid_).is_deleted()) publish(3);
 }
 
-void Queues::restart_all() {
+void Queues::leave_backlogs() {
   const Micros round_trips = 100'000 + 8 * network_.distance_us;
   for (auto& host : hosts_)
     on(*host, [&host] {
       for (auto& client : host->clients) client->leave_backlog();
     });
   world_.run(world_.now() + round_trips);
+}
+
+void Queues::restart_all() {
+  leave_backlogs();
   // Some nodes start from a fresh checkpoint, and the others from their logs.
   for (auto& host : hosts_)
     if (world_.prng.chance(2, 3)) on(*host, [&host] { host->replica->write_checkpoints([] {}); });

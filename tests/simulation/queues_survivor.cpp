@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "node/queues/logs/lone_survivor.h"
 #include "tests/simulation/queues.h"
 
 namespace warren::simulation {
@@ -51,6 +52,8 @@ void Queues::go_on_alone(Host& survivor, NodeId lost) {
   for (const QueueUid uid : survivor.replica->groups()) {
     const raft::Core& core = *survivor.replica->core(uid);
     if (!core.config().is_voter(lost) || !core.config().is_voter(survivor.id)) continue;
+    const auto* def = survivor.broker->catalogue().find_queue(uid);
+    if (def != nullptr && queue_logs::may_have_lost_its_vote(*def, core)) continue;
     if (!survivor.replica->go_on_alone(uid)) continue;
     world_.trace("n{} goes on alone with q{}", survivor.id.value, uid);
     went_on_at_[uid] = core.log().last_index();

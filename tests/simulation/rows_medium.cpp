@@ -32,6 +32,8 @@ class RowsMedium final : public Medium {
   bool damage(storage::GroupUid group) override;
   bool rot() override;
   bool rotten() const override { return !rotten_.empty(); }
+  bool flip(const std::string& key) override { return rotten_.insert({Keyspace::log, key}).second; }
+  std::vector<storage::LostRows> flipped() const override;
   void age(storage::GroupUid group) override;
   void wipe() override;
   bool holds(storage::GroupUid group, std::uint64_t index) const override { return rows_.holds(group, index); }
@@ -154,6 +156,14 @@ bool RowsMedium::rot() {
   if (all.empty()) return false;
   rotten_.insert(all[world_.prng.below(all.size())]);
   return true;
+}
+
+std::vector<storage::LostRows> RowsMedium::flipped() const {
+  std::vector<storage::LostRows> all;
+  for (const auto& [space, key] : rotten_)
+    if (space == Keyspace::log)
+      all.push_back({space, key, storage::log_key(load_be<std::uint64_t>(key.data()), load_be<std::uint64_t>(key.data() + 8) + 1)});
+  return all;
 }
 
 void RowsMedium::age(storage::GroupUid group) {

@@ -31,6 +31,7 @@ std::vector<Fault> plan_for(std::uint64_t seed, Millis chaos_ms, Scene scene) {
   if (scene == Scene::damaged_queues) return plan_damage(seed, kPlanMachines, chaos_ms);
   if (scene == Scene::planned_stops) return plan_stops(seed, kPlanMachines, chaos_ms);
   if (scene == Scene::mixed_queues) return plan_steady_clocks(seed, kPlanMachines, chaos_ms);
+  if (scene == Scene::flipped_bits) return plan_flips(seed, kPlanMachines, chaos_ms);
   if (scene == Scene::lone_survivor) return plan_lost_partner(seed, chaos_ms);
   return plan_faults(seed, kPlanMachines, chaos_ms);
 }

@@ -1,7 +1,7 @@
 // warren-simulate: runs seeds, prints what broke, replays with a trace, shrinks.
 // Usage: warren-simulate [--seed N] [--count N] [--step N] [--seconds CPU] [--chaos MS] [--trace] [--shrink]
 //        [--store rows|disc] [--rough | --members | --queues | --damaged-queues | --planned-stops |
-//        --mixed-queues | --lone-survivor | --all] [--mutant N]
+//        --mixed-queues | --lone-survivor | --flipped-bits | --all] [--mutant N]
 // With --step 6 all seeds have the same plot, with --all each seed is of the next kind.
 
 #include "cluster/raft/mutant.h"
@@ -20,7 +20,7 @@ using warren::simulation::RunOptions;
 using warren::simulation::RunResult;
 
 constexpr const char* kScenes[] = {"", " --rough", " --members", " --queues", " --damaged-queues", " --planned-stops",
-                                   " --mixed-queues", " --lone-survivor"};
+                                   " --mixed-queues", " --lone-survivor", " --flipped-bits"};
 
 double cpu_seconds() { return static_cast<double>(std::clock()) / CLOCKS_PER_SEC; }
 
@@ -47,6 +47,7 @@ int main(int argc, char** argv) {
     else if (!std::strcmp(argv[i], "--planned-stops")) options.scene = warren::simulation::Scene::planned_stops;
     else if (!std::strcmp(argv[i], "--mixed-queues")) options.scene = warren::simulation::Scene::mixed_queues;
     else if (!std::strcmp(argv[i], "--lone-survivor")) options.scene = warren::simulation::Scene::lone_survivor;
+    else if (!std::strcmp(argv[i], "--flipped-bits")) options.scene = warren::simulation::Scene::flipped_bits;
     else if (!std::strcmp(argv[i], "--all")) all = true;
     else if (!std::strcmp(argv[i], "--store")) {
       std::string kind = i + 1 < argc ? argv[++i] : "";
@@ -64,7 +65,7 @@ int main(int argc, char** argv) {
   std::uint64_t changes = 0, refusals = 0, lost = 0, fenced = 0;
   std::uint64_t joined = 0, left = 0, forgotten = 0, typed = 0, refused = 0, resumed = 0, again = 0;
   std::uint64_t rebuilt = 0, gone = 0, recovered = 0, stopped = 0, went_on = 0;
-  std::uint64_t read_back = 0, rests = 0, went_alone = 0;
+  std::uint64_t read_back = 0, rests = 0, went_alone = 0, repaired = 0, outvoted = 0, beyond_majority = 0;
   warren::Millis simulated = 0;
   int failures = 0;
   double said = begin;
@@ -92,6 +93,7 @@ int main(int argc, char** argv) {
     rebuilt += result.rebuilt, gone += result.gone, recovered += result.recovered;
     stopped += result.stopped, went_on += result.went_on;
     rests += result.rests, went_alone += result.went_alone;
+    repaired += result.repaired, outvoted += result.outvoted, beyond_majority += result.beyond_majority;
     for (const auto& [queue, messages] : result.read_back) read_back += messages;
     if (trace) {
       for (const auto& line : result.trace) std::puts(line.c_str());
@@ -114,13 +116,15 @@ int main(int argc, char** argv) {
                           left, forgotten, typed, refused, resumed).c_str());
   }
   if (options.scene >= warren::simulation::Scene::queues)
-    std::puts(fmt::format("queues: confirmed={} delivered={} redelivered={} refused={}", acks, reads, again, refused).c_str());
+    std::puts(fmt::format("queues: confirmed={} delivered={} redelivered={} refused={} beyond_majority={}", acks, reads, again, refused, beyond_majority).c_str());
   if (options.scene == warren::simulation::Scene::damaged_queues)
     std::puts(fmt::format("damage: nodes_rebuilt={} nodes_lost={} queues_recovered={}", rebuilt, gone, recovered).c_str());
   if (options.scene == warren::simulation::Scene::planned_stops)
     std::puts(fmt::format("stops: nodes_stopped={} queues_went_on={}", stopped, went_on).c_str());
   if (options.scene >= warren::simulation::Scene::mixed_queues)
     std::puts(fmt::format("kinds: read_back={} rests={} queues_went_alone={}", read_back, rests, went_alone).c_str());
+  if (options.scene == warren::simulation::Scene::flipped_bits)
+    std::puts(fmt::format("flips: entries_repaired={} copies_outvoted={}", repaired, outvoted).c_str());
   std::printf("catalogue: changes=%llu refused=%llu lost=%llu fenced=%llu\n", static_cast<unsigned long long>(changes),
               static_cast<unsigned long long>(refusals), static_cast<unsigned long long>(lost),
               static_cast<unsigned long long>(fenced));

@@ -109,7 +109,8 @@ void add(RunResult& sum, const RunResult& run) {
   for (const auto counter :
        {&RunResult::acks, &RunResult::reads, &RunResult::again, &RunResult::refused, &RunResult::joined, &RunResult::left,
         &RunResult::forgotten, &RunResult::changed_type, &RunResult::rebuilt, &RunResult::gone, &RunResult::recovered,
-        &RunResult::stopped, &RunResult::went_on, &RunResult::rests, &RunResult::went_alone})
+        &RunResult::stopped, &RunResult::went_on, &RunResult::rests, &RunResult::went_alone, &RunResult::repaired,
+        &RunResult::outvoted, &RunResult::beyond_majority})
     sum.*counter += run.*counter;
   for (const auto& [queue, messages] : run.read_back) sum.read_back[queue] += messages;
   sum.simulated_ms += run.simulated_ms;
@@ -183,7 +184,12 @@ TEST(SimulationTest, REP_8_EveryKindOfQueueKeepsItsMessagesAcrossIdleTimesAndARe
 }
 
 TEST(SimulationTest, OneOfTwoNodesGoesOnAloneWithAllConfirmedMessages) {
-  run_seeds({.scene = Scene::lone_survivor}, 12, "--lone-survivor", {&RunResult::acks, &RunResult::went_alone});
+  run_seeds({.scene = Scene::lone_survivor}, 12, "--lone-survivor",
+            {&RunResult::acks, &RunResult::went_alone, &RunResult::beyond_majority});
+}
+
+TEST(SimulationTest, REP_3_REP_6_CopiesWithFlippedBitsOrADroppedRemovalAreRepaired) {
+  run_seeds({.scene = Scene::flipped_bits}, 12, "--flipped-bits", {&RunResult::acks, &RunResult::repaired, &RunResult::outvoted});
 }
 
 /// The leader has just started, and takes the node that has gone for one that stays when it hears that the third one stops.

@@ -87,7 +87,7 @@ class StoreMedium final : public Medium {
   std::string difference(const Rows& wanted) const;
   void verify();
   void adopt();
-  bool flip();
+  bool flip_any_bit();
   bool flip_in_table(std::uint64_t random);
   /// Damage was met, and nothing more is read or written.
   bool refuses() const { return rotten_ && store_ && !store_->scan(Keyspace::meta, "", ""); }
@@ -292,7 +292,7 @@ bool StoreMedium::tidy() {
 }
 
 /// A bit of a batch that a later one shows to have been synced: recovery must refuse it.
-bool StoreMedium::flip() {
+bool StoreMedium::flip_any_bit() {
   std::vector<std::pair<LossyFiles::Position, std::uint64_t>> places;  // and the end of each
   for (std::size_t i = 0; i + 2 < begins_.size(); ++i) {
     std::error_code failed;
@@ -316,7 +316,7 @@ bool StoreMedium::flip() {
 bool StoreMedium::damage(storage::GroupUid) {
   switch_off();
   files_->lose(0, false);
-  if (!flip()) return false;
+  if (!flip_any_bit()) return false;
   return true;
 }
 
@@ -334,7 +334,7 @@ bool StoreMedium::flip_in_table(std::uint64_t random) {
 /// In the write-ahead log: the next start meets it. In a table: who reads it next, if anybody does.
 bool StoreMedium::rot() {
   const std::uint64_t random = world_.prng.next();
-  if (!store_ || files_->dead() || (random % 2 == 0 ? !flip_in_table(random) : !flip())) return false;
+  if (!store_ || files_->dead() || (random % 2 == 0 ? !flip_in_table(random) : !flip_any_bit())) return false;
   rotten_ = true;
   return true;
 }

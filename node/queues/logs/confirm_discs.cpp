@@ -4,6 +4,7 @@
 #include <iterator>
 #include <string>
 
+#include "cluster/raft/mutant.h"
 #include "node/queues/logs/all_copies.h"
 
 namespace warren::queue_logs {
@@ -95,7 +96,7 @@ void ConfirmDiscs::add(QueueUid uid, broker::LogIndex index, broker::PublishBatc
   if (led == nullptr || core == nullptr) return;
   const std::size_t least = led->least > 1 && !AllCopies::are_dead(batch, records) ? led->least : 1;
   const raft::Config& config = core->config();
-  if (least == 1 && config.single()) return;
+  if (least == 1 && (config.single() || WARREN_MUTANT(66))) return;
   // Two voters may become one before the entry is committed; three or more cannot.
   if (least <= 2 && config.voters.size() > 2) return;
   batch.expect();

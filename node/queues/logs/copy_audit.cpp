@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <map>
 
+#include "cluster/raft/mutant.h"
+
 namespace warren::queue_logs {
 
 std::vector<StateDigest> digests_of(const raft::Core& core, CopyMachine& machine) {
@@ -33,7 +35,7 @@ CopyVerdict judge_copy(const std::vector<StateDigest>& own,
     if (compared == 0) continue;
     for (const auto& [value, count] : votes) {
       if (2 * count <= copies) continue;
-      if (value != mine.value) return CopyVerdict::outvoted;
+      if (value != mine.value && !WARREN_MUTANT(67)) return CopyVerdict::outvoted;
       return verdict == CopyVerdict::undecided ? verdict : CopyVerdict::agrees;
     }
     if (verdict != CopyVerdict::undecided)

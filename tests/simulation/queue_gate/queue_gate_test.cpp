@@ -16,6 +16,15 @@ constexpr Mutant kMutants[] = {
     queue_mutant(62, "a message is delivered before the group has it"),
     queue_mutant(63, "a new leader forgets what may have been delivered"),
     {64, "a follower checkpoints an empty stream as a queue", {.scene = Scene::mixed_queues}},
+    {65,
+     "a follower that may have lost its vote goes on alone",
+     {.scene = Scene::lone_survivor, .chaos_ms = 5'000}},
+    {66,
+     "a group with one voter confirms without its second copy",
+     {.scene = Scene::lone_survivor, .chaos_ms = 5'000}},
+    {67,
+     "a copy that dropped a removal is not outvoted",
+     {.scene = Scene::flipped_bits, .chaos_ms = 1'000}},
 };
 
 TEST(QueueMutantGate, EveryCataloguedBugIsNoticed) { expect_noticed(kMutants); }
