@@ -1,5 +1,5 @@
-# `cmake --install BUILD [--prefix P]`: what goes where is in deploy/install/layout.cmake, which runs at that time,
-# since prefix and DESTDIR are known only then.
+# `cmake --install BUILD [--prefix P]` runs deploy/install/layout.cmake, which places the files. It runs at install time,
+# because the prefix and DESTDIR are known only then.
 include(GNUInstallDirs)
 install(CODE "
   set(WARREN_SOURCE \"${CMAKE_SOURCE_DIR}\")

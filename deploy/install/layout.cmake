@@ -6,7 +6,7 @@ set(tools rabbitmqctl rabbitmq-diagnostics rabbitmq-plugins rabbitmq-queues rabb
 set(prefix ${CMAKE_INSTALL_PREFIX})
 set(here ${WARREN_SOURCE}/deploy/install)
 set(root $ENV{DESTDIR})
-if(prefix STREQUAL "/usr")  # the system's own place: settings and units of packages are elsewhere
+if(prefix STREQUAL "/usr")  # a system install: settings and units go to their standard paths
   set(etc /etc)
   set(units /lib/systemd/system)
 else()
@@ -28,7 +28,7 @@ function(make_file template path)
   message(STATUS "Installing: ${root}${path}")
 endfunction()
 
-# ask(<variable> <program name> <words...>): what the program itself says, in an environment of nobody's.
+# ask(<variable> <program name> <words...>): captures the program's output, run in a neutral environment.
 function(ask variable name)
   set(emulator ${WARREN_EMULATOR})
   if(name STREQUAL "rabbitmqadmin")  # a script
@@ -59,7 +59,7 @@ endforeach()
 
 file(INSTALL DESTINATION ${sbin} TYPE PROGRAM FILES ${here}/rabbitmqadmin)
 
-# Man pages: words about each program here, its commands from its own help.
+# Man pages: each program's description is given here, and its commands come from its own help.
 set(about_rabbitmqctl "command line tool of the message broker")
 set(about_rabbitmq-diagnostics "looks at a node: health checks, status, listeners")
 set(about_rabbitmq-plugins "switches parts of the server on and off")

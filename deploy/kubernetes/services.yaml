@@ -1,4 +1,4 @@
-# Names for the pods: needed before they are ready, since they look for each other while they start.
+# DNS names for the pods. They are needed before the pods are ready, because the pods find each other at startup.
 apiVersion: v1
 kind: Service
 metadata:

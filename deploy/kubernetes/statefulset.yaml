@@ -5,7 +5,7 @@ metadata:
 spec:
   serviceName: warren-nodes
   replicas: 3
-  # All at once: after a power loss a node waits for a majority of the others.
+  # Pods start in parallel, because after a power loss a node waits for a majority of the others.
   podManagementPolicy: Parallel
   selector:
     matchLabels:
@@ -76,7 +76,7 @@ spec:
               containerPort: 15692
             - name: nodes
               containerPort: 25672
-          # A node that waits for the others lives; it must not be killed for that.
+          # A node that is waiting for the others counts as alive, so that it is not killed.
           livenessProbe:
             exec:
               command: ["rabbitmq-diagnostics", "-q", "ping"]
@@ -84,7 +84,7 @@ spec:
             periodSeconds: 30
             timeoutSeconds: 15
             failureThreshold: 5
-          # Clients are served: there is a majority, and the node is not in maintenance.
+          # A node is ready when it serves clients: there is a majority, and it is not in maintenance.
           readinessProbe:
             tcpSocket:
               port: amqp

@@ -1,8 +1,8 @@
 # shellcheck shell=bash
-# What the build needs, by the names of the system it runs on; installs it where apt is. Sourced by build.sh.
+# The build dependencies under this system's package names, installed with apt if available. Sourced by build.sh.
 # shellcheck disable=SC2034,SC2154  # both know each other's variables
 
-# As Debian 12 calls it. Elsewhere apt may have a newer Boost: see with_boost.
+# Debian 12's names. On other systems apt may have a newer Boost: see with_boost.
 build_packages=(
   g++ cmake ninja-build pkg-config ccache mold
   libboost1.81-dev libboost-url1.81-dev libboost-json1.81-dev
@@ -11,7 +11,7 @@ build_packages=(
   libjemalloc-dev libgtest-dev libgmock-dev
 )
 
-# The same without apt: a command or a header that shows it is there, and Fedora's package.
+# For systems without apt: a command or header that shows each dependency is present, and its Fedora package.
 signs_of_packages='
 g++ gcc-c++
 cmake cmake
@@ -44,7 +44,7 @@ missing_packages() {
   done
 }
 
-# newest_boost: of the packages on the input the newest libboost1.N-dev from 1.81 on, as 1.N.
+# newest_boost: prints 1.N for the newest libboost1.N-dev on standard input, from 1.81 on.
 newest_boost() {
   sed -n 's/^libboost1\.\([0-9]*\)-dev$/\1/p' | sort -n | awk '$1 >= 81 { found = $1 } END { if (found) print "1." found }'
 }
@@ -53,7 +53,7 @@ installed_boost() {
   dpkg-query -W -f='${db:Status-Status} ${Package}\n' 'libboost1.*-dev' 2>/dev/null | sed -n 's/^installed //p' | newest_boost
 }
 
-# with_boost version name...: the names, Boost's for that version.
+# with_boost version name...: prints the names, with Boost's packages renamed for that version.
 with_boost() {
   local version=${1:-1.81}
   shift
@@ -86,7 +86,7 @@ install_packages() {
   fi
 }
 
-# Where there is no apt: ends with one message that names all that is missing.
+# On a system without apt: exits with one message that lists everything that is missing.
 name_missing() {
   local sign package missing=()
   while read -r sign package; do

@@ -1,4 +1,4 @@
-# Scrapes three nodes. `metrics` has sums, `queues` a few figures of each queue: leave that out with very many.
+# Scrapes three nodes. `metrics` has the totals. `queues` has per-queue figures; omit it if there are very many queues.
 global:
   scrape_interval: 15s
 rule_files: [rules.yml]

@@ -11,17 +11,17 @@ CONFIRMED, SEEN = 1, 2
 
 
 class Page:
-    """What belongs to one fault: messages sent meanwhile, and what consumers saw meanwhile."""
+    """The records of one fault: the messages sent and the deliveries seen while it lasted."""
 
     def __init__(self, starts: dict[str, int]) -> None:
         self.starts = starts  # {stream: number of its first message here}
         self.twice = 0        # delivered again without the mark `redelivered`
         self.marked = 0       # delivered again with it
-        self.disorder: list[tuple[Stream, int]] = []  # (stream, number) that came behind a later one
+        self.disorder: list[tuple[Stream, int]] = []  # (stream, number) delivered after a later one
 
 
 class Stream:
-    """One publisher's messages: a byte for each, and where its channels began."""
+    """One publisher's messages: a state byte for each, and the number at which each channel began."""
 
     def __init__(self, ledger: "Ledger", name: str) -> None:
         self.ledger, self.name, self.state = ledger, name, bytearray()
@@ -46,7 +46,7 @@ class Stream:
         return bisect.bisect_right(self.channels, one) == bisect.bisect_right(self.channels, other)
 
     def lost(self, start: int = 0, end: int | None = None) -> list[int]:
-        """Numbers that were confirmed and never came."""
+        """The numbers of the messages that were confirmed but never delivered."""
         return [number for number, state in enumerate(self.state[start:end], start) if state == CONFIRMED]
 
 
@@ -54,7 +54,7 @@ class Ledger:
     def __init__(self, name: str) -> None:
         self.name, self.lock = name, threading.Lock()
         self.streams: dict[str, Stream] = {}
-        self.strange = 0  # bodies that nobody sent
+        self.strange = 0  # delivered bodies that no publisher sent
         self.pages = [Page({})]
 
     def stream(self, name: str) -> Stream:
@@ -62,13 +62,13 @@ class Ledger:
         return self.streams[name]
 
     def turn(self) -> Page:
-        """A new page; what happens from here on is written there."""
+        """Starts a new page, which records everything from now on."""
         with self.lock:
             self.pages.append(Page({name: len(stream.state) for name, stream in self.streams.items()}))
             return self.pages[-1]
 
     def deliver(self, body: bytes, redelivered: bool) -> None:
-        """A consumer got this."""
+        """Records a delivery to a consumer."""
         ledger, _, rest = body.decode(errors="replace").partition(" ")
         name, _, digits = rest.partition(" ")
         with self.lock:
@@ -91,7 +91,7 @@ class Ledger:
     # -- reading ---------------------------------------------------------------------------------------
 
     def lost(self, page: Page | None = None) -> list[tuple[str, int]]:
-        """[(stream, number)] of what was confirmed and has not come; of one page, or of all."""
+        """[(stream, number)] of the confirmed but undelivered messages, of one page or of all."""
         with self.lock:
             following = self.pages[self.pages.index(page) + 1:][:1] if page else []
             ends = following[0].starts if following else {}
@@ -99,7 +99,7 @@ class Ledger:
                     for number in stream.lost(page.starts.get(name, 0) if page else 0, ends.get(name))]
 
     def disordered(self, page: Page) -> int:
-        """How many confirmed messages came behind a later one. What was refused has no place to keep."""
+        """The number of confirmed messages delivered out of order. Refused messages do not count."""
         with self.lock:
             return sum(bool(stream.state[number] & CONFIRMED) for stream, number in page.disorder)
 

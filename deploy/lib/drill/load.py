@@ -29,11 +29,11 @@ logging.getLogger("pika").setLevel(logging.CRITICAL + 1)  # broken connections a
 
 
 class LoadError(Exception):
-    """What a person should read."""
+    """An error whose text is shown to the user."""
 
 
 def reason(why: BaseException) -> str:
-    """An exception in words; Pika wraps the one that counts into others that say nothing."""
+    """Describes an exception. Pika wraps the real cause in exceptions without a message."""
     def inside(one: BaseException) -> list[Exception]:
         parts = (getattr(one, "exception", None), *getattr(one, "exceptions", ()), *one.args)
         return [part for part in parts if isinstance(part, Exception)]
@@ -64,7 +64,7 @@ class Client(threading.Thread):
             self.crash = why
 
     def session(self) -> None:
-        """From a connection to its end; then the next node's turn."""
+        """Runs one connection until it ends, and then selects the next node."""
         self.link = None
         try:
             self.link = self.load.dial(self.node)
@@ -85,14 +85,14 @@ class Client(threading.Thread):
                     self.link._impl._transport.abort()
 
     def work(self, channel: BlockingChannel) -> None:
-        """Returns when the client is to leave; raises when its node does."""
+        """Returns when the client should disconnect, and raises if its node fails."""
         raise NotImplementedError
 
     def leaves(self) -> bool:
         return self.load.over.is_set() or self.node != self.home and self.load.homing
 
     def tick(self) -> None:
-        """A confirm or a delivery came."""
+        """Records a confirm or a delivery."""
         self.longest = self.gaps()
         self.last, self.count, self.breaks_then = time.monotonic(), self.count + 1, self.breaks
 
@@ -109,7 +109,7 @@ class Client(threading.Thread):
 
 
 class Publisher(Client):
-    """Never sends a body twice: what is delivered twice was doubled by the broker."""
+    """Never sends a body twice, so any duplicate delivery comes from the broker."""
 
     def __init__(self, load: "Load", queue: str, home: str, name: str) -> None:
         super().__init__(load, queue, home, name)
@@ -157,13 +157,13 @@ class Gaps:
     deliveries: float = 0.0
     moved: float = 0.0       # of those whose node was broken, until they are served elsewhere
     stall: float = 0.0       # how long the drill's own machine kept it waiting
-    who: str = ""            # waited longest, of those whose node was not touched
+    who: str = ""            # the client that waited longest on an untouched node
 
     def longest(self) -> float:
         return max(self.confirms, self.deliveries)
 
     def worst(self, other: "Gaps") -> "Gaps":
-        """The longer of each."""
+        """The maximum of each gap."""
         return Gaps(max(self.confirms, other.confirms), max(self.deliveries, other.deliveries),
                     max(self.moved, other.moved), max(self.stall, other.stall),
                     max(self, other, key=Gaps.longest).who)
@@ -213,7 +213,7 @@ class Load:
         return first, second, (first, second)[self.queues.index(queue) % 2]
 
     def place(self, leaders: dict[str, str]) -> None:
-        """Everybody moves to where the death of a leader's node shows the failover and nothing else."""
+        """Moves the clients so that the loss of a leader's node measures only the failover."""
         for queue, leader in leaders.items():
             mine = [client for client in self.clients if client.queue == queue]
             for client, home in zip(mine, self.homes(queue, leader)):
@@ -258,7 +258,7 @@ class Load:
             client.last = time.monotonic() if afresh else client.last
 
     def gaps(self) -> Gaps:
-        """What was seen since then."""
+        """The gaps seen since measure() was called."""
         found = Gaps(stall=self.stall)
         for client in self.clients:
             steady, lost = client.gaps()
@@ -273,13 +273,13 @@ class Load:
         return found
 
     def calm(self, seconds: float = 3.0) -> Gaps:
-        """What there is to see with nothing broken: the least that this machine can measure."""
+        """Measures the gaps without any fault, which is this machine's baseline."""
         self.measure(set())
         time.sleep(seconds)
         return self.gaps()
 
     def wait_flow(self, timeout: float = 60, count: int = 3) -> list[str]:
-        """Until every client gets on; the names of those that do not."""
+        """Waits until every client makes progress. Returns the names of those that do not."""
         goals = {client: client.count + count for client in self.clients}
         deadline = time.monotonic() + timeout
         while late := [client for client, goal in goals.items() if client.count < goal]:
@@ -295,7 +295,7 @@ class Load:
     # -- the end ---------------------------------------------------------------------------------------
 
     def drain(self, timeout: float = 60) -> None:
-        """No more messages; waits until everything confirmed has come and the queues are quiet."""
+        """Stops publishing, and waits until all confirmed messages have arrived and the queues are quiet."""
         self.quiet.set()
         deadline, consumers = time.monotonic() + timeout, [c for c in self.clients if isinstance(c, Consumer)]
         while time.monotonic() < deadline:
@@ -305,7 +305,7 @@ class Load:
             time.sleep(0.1)
 
     def count(self, row: Row, page: Page, timeout: float = 0.0) -> None:
-        """Writes into a fault's row what became of its messages; waits a while for those on their way."""
+        """Writes the outcome of a fault's messages into its row, after a wait for those in flight."""
         deadline = time.monotonic() + timeout
         while time.monotonic() < deadline and self.ledger.lost(page):
             time.sleep(0.1)
@@ -323,7 +323,7 @@ class Load:
             client.join(5)
 
     def delete(self, timeout: float = 15) -> list[str]:
-        """Deletes the queues; those that could not be deleted."""
+        """Deletes the queues. Returns those that could not be deleted."""
         deadline, node, left = time.monotonic() + timeout, self.nodes[0], list(self.queues)
         while left and time.monotonic() < deadline:
             try:

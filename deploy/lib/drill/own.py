@@ -96,7 +96,7 @@ class Cluster:
         return json.loads(text[min(text.index(sign) for sign in "[{" if sign in text):])
 
     def until(self, probe: Callable[[], Found], trouble: str, timeout: float = 90) -> Found:
-        """Polls until `probe` gives something, and returns it."""
+        """Polls until `probe` returns a true value, and returns it."""
         deadline, told = time.monotonic() + timeout, time.monotonic()
         while True:
             with contextlib.suppress(ValueError, KeyError, subprocess.TimeoutExpired):
@@ -111,18 +111,18 @@ class Cluster:
             time.sleep(0.2)
 
     def whole(self) -> list[dict[str, Any]]:
-        """The queues' rows when every copy of every queue is there: the next fault is the only one."""
+        """The queues' rows once every replica is online, so that the next fault is the only one."""
         rows: list[dict[str, Any]] = self.ask("list_queues", "name", "leader", "members", "online")
         complete = all(len(row.get("online") or ()) >= len(row.get("members") or ()) for row in rows)
         return rows if complete else []
 
     def leaders(self, rows: list[dict[str, Any]]) -> dict[str, str]:
-        """{queue: host of its leader}, without those whose leader is not told."""
+        """{queue: host of its leader}, for the queues whose leader is known."""
         found = {row["name"]: (row.get("leader") or "").partition("@")[2] for row in rows}
         return {queue: leader for queue, leader in found.items() if leader in NODES}
 
     def settle(self) -> dict[str, str]:
-        """Waits until all is whole, spreads leaders, and puts clients where they will see a failover."""
+        """Waits for all replicas, balances the leaders, and places clients where they will see a failover."""
         leaders = self.leaders(self.until(self.whole, "not every copy of every queue is back"))
         if len({list(leaders.values()).count(name) for name in NODES}) > 1:
             self.cluster[NODES[0]].run("rabbitmq-queues", "rebalance", "all")
@@ -134,13 +134,13 @@ class Cluster:
         return leaders
 
     def victim(self, leaders: dict[str, str]) -> str:
-        """The node that leads most queues, another one each time."""
+        """The node that leads the most queues, other than the previous victim."""
         led = {name: list(leaders.values()).count(name) for name in NODES if name != self.last_victim}
         self.last_victim = max(led, key=lambda name: led[name])
         return self.last_victim
 
     def calm(self) -> None:
-        """The row to compare the others with."""
+        """The baseline row, measured without a fault."""
         page = self.load.ledger.turn()
         self.settle()
         self.rows.append((Row("nothing broken", gaps=self.load.calm()), page))
@@ -148,7 +148,7 @@ class Cluster:
     # -- playing ---------------------------------------------------------------------------------------
 
     def play(self, fault: Fault) -> bool:
-        """One fault, from a whole cluster to a whole cluster; False when the cluster did not come back."""
+        """Injects one fault and repairs it. Returns False if the cluster did not recover."""
         if reason := self.why_not(fault):
             self.rows.append((Row(fault.name, note=reason), None))
             return True

@@ -1,4 +1,4 @@
-"""The table at the end, and what the drill's exit code says."""
+"""The drill's final table and its exit code."""
 
 import dataclasses
 import typing
@@ -70,7 +70,7 @@ def table(rows: list[Row], times: bool = True) -> str:
 
 
 def last_line(rows: list[Row], confirmed: int, times: bool = True) -> str:
-    """Says first whether messages came to harm: a missed budget is no loss."""
+    """Reports first whether any message was harmed, since a missed time budget is not a loss."""
     head = f"{confirmed} messages were confirmed; "
     failed = [row.name for row in rows if row.failures(times)]
     if any(row.failures(times=False) for row in rows):
@@ -81,7 +81,7 @@ def last_line(rows: list[Row], confirmed: int, times: bool = True) -> str:
 
 
 def notes(rows: list[Row], times: bool = True) -> list[str]:
-    """What the figures do not say."""
+    """The notes that explain the figures."""
     found = [f"{row.name}: {row.note}" for row in rows if row.note]
     found += [f"{row.name}: the {row.gaps.who} waited longest" for row in rows
               if row.gaps and "LATE" in row.failures(times)]

@@ -68,13 +68,13 @@ class Cluster:
             raise LoadError("with nothing broken, clients do not get on: " + "; ".join(late))
 
     def compare(self) -> None:
-        """The row to compare the others with."""
+        """The baseline row, measured without a fault."""
         page = self.load.ledger.turn()
         self.calm()
         self.rows.append((Row("nothing broken", gaps=self.load.calm()), page))
 
     def watch(self, seconds: float) -> None:
-        """Only looks on."""
+        """Measures without asking for any fault."""
         page = self.load.ledger.turn()
         self.calm()
         self.load.measure()
@@ -87,7 +87,7 @@ class Cluster:
         self.close(Row("watched"), page)
 
     def play(self, fault: Fault) -> None:
-        """Says what to break, and measures until it is mended."""
+        """Tells the user what to break, and measures until it is repaired."""
         if not fault.do:
             self.rows.append((Row(fault.name, note="it damages data, so it is played only on a cluster of "
                                                    "the drill's own"), None))
