@@ -17,7 +17,7 @@ const LONGEST_MS = 8000;
 
 const NO_ANSWER = "The node does not answer.";
 
-/** The answer's head; throws what the node refuses. `text` is sent as it stands. */
+/** Returns the response once its headers arrive, and throws if the node refuses. `text` is sent unchanged. */
 export async function fetchApi(
   method: string,
   path: string,
@@ -45,7 +45,7 @@ export async function fetchApi(
   throw new ApiError(answer.status, reasonOf(said) ?? `${answer.status} ${answer.statusText}`);
 }
 
-/** Sends `text` as the body and gives the answer's JSON. A request that only reads is given up after a while. */
+/** Sends `text` as the body and returns the response's JSON. A read-only request has a time-out. */
 export async function requestText<T>(
   method: string,
   path: string,

@@ -1,4 +1,4 @@
-/** The frame around every page: who is logged in, where one can go, whether the figures are current. */
+/** The frame around every page: the current user, the menu, and whether the figures are current. */
 
 import { useEffect } from "preact/hooks";
 import { time, visible } from "./format";

@@ -1,4 +1,4 @@
-/** Which nodes reach each other, as each of them says, and how an operator mends it. */
+/** The connectivity between nodes as each of them reports it, and the commands that repair it. */
 
 import type { ClusterLink, Node } from "./model";
 

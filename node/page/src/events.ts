@@ -18,7 +18,7 @@ export interface ServerEvent {
   text: string;
 }
 
-/** The whole events at the begin of `text`, and what is left of it. */
+/** Returns the complete events at the start of `text`, and the remaining text. */
 export function takeEvents(text: string): { events: ServerEvent[]; rest: string } {
   const parts = text.split("\n\n");
   const rest = parts.pop() ?? "";

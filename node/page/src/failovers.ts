@@ -1,4 +1,4 @@
-/** Queues that changed their leader, and what happened to many of them at once. */
+/** Queue leader changes, grouped into events that affected many queues at once. */
 
 import { duration } from "./format";
 
@@ -13,7 +13,7 @@ export interface Failover {
   unavailable_ms?: number;
 }
 
-/** What one event did: a node that dies takes the lead of many queues with it. */
+/** One event, such as a node failure, with the failovers that it caused. */
 export interface Event {
   at: number;
   from: string;

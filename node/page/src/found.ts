@@ -1,4 +1,4 @@
-/** What a search finds, and where it leads. */
+/** Search results and the pages that they link to. */
 
 import { href } from "./router";
 

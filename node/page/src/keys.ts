@@ -1,4 +1,4 @@
-/** The keyboard: what works everywhere outside of a field. */
+/** Keyboard shortcuts, which work everywhere outside input fields. */
 
 import { signal } from "@preact/signals";
 import { useLayoutEffect } from "preact/hooks";
@@ -8,7 +8,7 @@ import { go } from "./router";
 /** The dialog that a key has opened. */
 export const opened = signal<"search" | "help" | null>(null);
 
-/** To the next (or previous) row's first link or button: `Enter` then opens it. */
+/** Focuses the first link or button of the next or previous row, so that `Enter` opens it. */
 function step(by: 1 | -1): void {
   const rows = [...document.querySelectorAll<HTMLElement>("main tbody tr")].filter((row) =>
     row.querySelector("a, button"),
@@ -22,7 +22,7 @@ function step(by: 1 | -1): void {
 let awaited = false;
 
 export function useKeys(shown: Entry[]): void {
-  // Before the page shows: a plain effect would miss the keys of its first 100 ms.
+  // A layout effect, because a plain effect would miss the keys of the page's first 100 ms.
   useLayoutEffect(() => {
     const pressed = (event: KeyboardEvent) => {
       const at = event.target as HTMLElement;

@@ -9,7 +9,7 @@ import { ApiError, fetchApi, get } from "./api";
 import { takeEvents, viewOf } from "./events";
 import { session } from "./session";
 
-/** Since when the node does not answer; 0 = it does. */
+/** The time since which the node has not answered; 0 while it answers. */
 export const silentSince = signal(0);
 
 /** Whether a view has the node's stream. */
@@ -17,7 +17,7 @@ export const streaming = signal(false);
 
 export interface Live<T> {
   data: T | undefined;
-  /** Why there is nothing new. `data` may still be there, older. */
+  /** The error of the last request. `data` may still hold an older answer. */
   error: ApiError | undefined;
   /** When `data` came, in ms. */
   at: number;
@@ -25,15 +25,15 @@ export interface Live<T> {
   again: () => void;
 }
 
-/** A view that is wanted this often may have the stream. */
+/** A view that refreshes at least this often may use the event stream. */
 const STREAM_MS = 1000;
-/** A stream says something each second: a node that does not for so long is frozen or cut off. */
+/** A stream sends an event each second, so a node that is silent for this long is frozen or unreachable. */
 const SILENCE_MS = 4000;
 const SLOWEST_MS = 5000;
-/** Before a node that gave no stream is asked for one again. */
+/** The delay before a node that refused a stream is asked again. */
 const REFUSED_MS = 60_000;
 
-/** A browser has six connections to a host, and requests need some: a tab has one stream. */
+/** A browser allows six connections to a host and requests need some, so each tab uses one stream. */
 let taken = false;
 let refusedUntil = 0;
 
@@ -101,7 +101,7 @@ async function read<T>(view: string, stop: AbortSignal, came: Came<T>): Promise<
   }
 }
 
-/** False when there is no stream to be had: the path itself is to be asked. */
+/** Returns false if no stream is available, in which case the path must be polled. */
 async function stream<T>(path: string, stop: AbortSignal, came: Came<T>): Promise<boolean> {
   const view = viewOf(path);
   if (!view || taken || Date.now() < refusedUntil) return false;

@@ -26,7 +26,7 @@ function sessionOf(body: WhoAmI): Session {
   return { name: body.name ?? "", tags: tags.filter((tag) => tag !== "") };
 }
 
-/** One of three reasons keeps a user out; each wants something else done. */
+/** Describes which of three reasons refused the login, since each needs a different remedy. */
 function refusal(user: string, reason: string | undefined): string {
   if (reason === "Login failed") return "Wrong name or password.";
   if (reason?.includes("own host"))
@@ -34,7 +34,7 @@ function refusal(user: string, reason: string | undefined): string {
   return `${user} has no tag that allows this page: rabbitmqctl set_user_tags ${user} management`;
 }
 
-/** That this browser has the cookie: scripts cannot see it. */
+/** A storage key that records that this browser has the cookie, which scripts cannot see. */
 const KEPT = "warren.cookie";
 
 export async function logIn(user: string, password: string): Promise<void> {
@@ -46,7 +46,7 @@ export async function logIn(user: string, password: string): Promise<void> {
       body: JSON.stringify({ username: user, password }),
       credentials,
     });
-  // Refused, a browser that may keep credentials would ask for others in a window of its own.
+  // Credentials are omitted, or a refusal would make the browser open its own login dialog.
   const { status, body } = await login("omit");
   if (status === 401) throw new ApiError(401, refusal(user, body.reason));
   if (status !== 200) throw new ApiError(status, body.reason ?? `The node answered ${status}.`);
@@ -55,7 +55,7 @@ export async function logIn(user: string, password: string): Promise<void> {
   session.value = sessionOf(body);
 }
 
-/** A new tab has the cookie of the others. */
+/** Resumes a login in a new tab, which shares the cookie of the other tabs. */
 export async function resume(): Promise<void> {
   if (!localStorage.getItem(KEPT)) return;
   const { status, body } = await ask("/whoami", {});

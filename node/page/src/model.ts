@@ -1,4 +1,4 @@
-/** What the management API answers, as far as the page reads it. Anything may be missing: of a silent node, or before a first sample. */
+/** The parts of the management API's answers that the page reads. Any field may be missing, for a silent node or before the first sample. */
 
 export interface Rate {
   rate?: number;
@@ -238,18 +238,18 @@ interface AnyMessage {
   properties: Record<string, unknown> & { headers?: Record<string, unknown> };
 }
 
-/** As a client gets it. */
+/** A message fetched as with basic.get. */
 export interface GotMessage extends AnyMessage {
   message_count: number;
 }
 
-/** Looked at where it is. */
+/** A message that is inspected without being removed. */
 export interface Message extends AnyMessage {
   id: string;
   /** In ms since 1970. */
   arrived_at?: number;
   delivery_count?: number;
-  /** Of an unacknowledged one; null for a client that got it without consuming. */
+  /** The holder of an unacknowledged message; null if the client used basic.get. */
   holder?: { channel: string; consumer_tag: string; user: string } | null;
 }
 
@@ -258,9 +258,9 @@ export interface Explanation {
   ok: boolean;
   text: string;
   reasons: string[];
-  /** Of a queue: what was looked at and is not the reason. */
+  /** For a queue: the causes that were checked and ruled out. */
   ruled_out?: string[];
-  /** Of a route: where it leads. */
+  /** For a route: the target queues. */
   queues?: string[];
 }
 

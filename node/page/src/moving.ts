@@ -1,4 +1,4 @@
-/** Rates between the answers of the last seconds: they move sooner than the node's own, which are of its last look. */
+/** Rates computed from the last few seconds of answers. They react sooner than the node's own sampled rates. */
 
 import { useRef } from "preact/hooks";
 import { countOf, rateOf, type Stats } from "./model";
@@ -14,7 +14,7 @@ export interface Seen {
 const WINDOW_MS = 3500;
 const LEAST_MS = 800;
 
-/** Per second over what was seen; undefined when that is too short, or when the counters are not of the same nodes. */
+/** The rate per second; undefined if the period is too short or the counters come from different nodes. */
 export function perSecond(seen: Seen[], name: string): number | undefined {
   const first = seen[0];
   const last = seen.at(-1);

@@ -25,7 +25,7 @@ export interface Picture {
   left: number;
 }
 
-/** More than this is no picture any more. */
+/** The most bindings that the picture can show legibly. */
 export const MOST = 60;
 
 const firstWord = (key: string) => key.split(".")[0] ?? "";
@@ -36,7 +36,7 @@ const endOf = (one: Binding): End => ({
   kind: one.destination_type,
 });
 
-/** Headers bindings have no key: their arguments are it. */
+/** Bindings of a headers exchange have no key, so their arguments are the label. */
 const labelOf = (one: Binding) => {
   const headers = Object.entries(one.arguments).map(([name, value]) => `${name}=${value}`);
   return one.routing_key || headers.join(" ") || "(no key)";

@@ -21,7 +21,7 @@ export type Kind = "level" | "rate";
 
 export const detailsOf = (line: Line) => line.stats?.[`${line.name}_details`] as Rate | undefined;
 
-/** Until the node has looked again it repeats the newest samples: that would read as a halt. */
+/** Detects samples that the node repeats until its next round, which would look like a standstill. */
 function repeated(lines: Line[]): boolean {
   const all = lines.flatMap((line) => detailsOf(line) ?? []);
   const moving = all.some((details) => Boolean(details.rate));
@@ -39,7 +39,7 @@ export function series(lines: Line[], what: Kind): (number | null)[][] {
       const before = samples[i - 1];
       if (what === "level") points.set(sample.timestamp, sample.sample);
       else if (before && sample.timestamp > before.timestamp) {
-        // A counter that fell began anew, so nobody knows how fast it went.
+        // A counter that decreased was reset, so its rate is unknown.
         const more = sample.sample === null || before.sample === null ? -1 : sample.sample - before.sample;
         points.set(sample.timestamp, more < 0 ? null : (more * 1000) / (sample.timestamp - before.timestamp));
       }

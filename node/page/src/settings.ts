@@ -1,4 +1,4 @@
-/** What a queue obeys, and where each setting comes from. */
+/** A queue's effective settings, and the source of each. */
 
 import type { Queue } from "./model";
 
@@ -6,7 +6,7 @@ export interface Setting {
   name: string;
   value: unknown;
   from: string;
-  /** Another source has a say that counts more. */
+  /** Another source overrides this value. */
   beaten: boolean;
 }
 

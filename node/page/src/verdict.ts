@@ -1,4 +1,4 @@
-/** Is all well? What needs somebody, worst first, each with what it means and the page that shows it. */
+/** The health verdict: the problems that need attention, worst first, each with its meaning and the page that shows it. */
 
 import { count, rate, visible } from "./format";
 import { type Node, type Queue, rateOf } from "./model";
@@ -11,7 +11,7 @@ export interface Finding {
   outage?: true;
 }
 
-/** What may still be lost, as `cluster_status` says it. Only the nodes know who has a vote, and where the copies are. */
+/** The fault tolerance as `cluster_status` reports it. Only the nodes know the voters and the replicas. */
 export interface Tolerance {
   text: string;
 }
@@ -40,7 +40,7 @@ const about = (queue: Queue, text: string): Finding => ({
   action: "open queue",
 });
 
-/** Of more queues than this that serve nobody, one line tells. */
+/** More unavailable queues than this are summarised in one line. */
 const NAMED = 3;
 
 function outages(away: Queue[], tolerance: Tolerance | undefined, unavailable: number): Finding[] {

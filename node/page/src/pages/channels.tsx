@@ -1,4 +1,4 @@
-/** Which channel holds messages that nobody acknowledges. */
+/** The list of channels, with their unacknowledged messages. */
 
 import { path } from "../api";
 import { count, NONE, rate, visible } from "../format";

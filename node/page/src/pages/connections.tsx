@@ -1,4 +1,4 @@
-/** Who is connected, and from where. */
+/** The list of client connections. */
 
 import { path, remove } from "../api";
 import { bytes, count, NONE, total, visible } from "../format";

@@ -1,4 +1,4 @@
-/** Who takes messages, by the name that the client gives itself. */
+/** The list of consumers, under their client-provided names. */
 
 import { path } from "../api";
 import { count, visible } from "../format";
@@ -7,7 +7,7 @@ import type { Connection, Consumer } from "../model";
 import { Link, State } from "../parts/basics";
 import { Table } from "../parts/table";
 
-/** Of this many consumers the client's own name is asked for: more would be a request each. */
+/** Client names are fetched for at most this many consumers, because each needs a request. */
 const NAMED = 12;
 
 function Client(props: { connection: string; ask: boolean }) {

@@ -1,4 +1,4 @@
-/** Saves the set-up as a file, and takes one in after the node has said what it would change. */
+/** Exports the definitions to a file, and imports a file after a preview of its changes. */
 
 import { useState } from "preact/hooks";
 import { fetchApi, path, requestText } from "../api";

@@ -73,7 +73,7 @@ function Route(props: { vhost: string; exchange: string; headers: boolean }) {
   );
 }
 
-/** As long as an address may be for every proxy on the way. */
+/** The longest URL that any proxy on the way should accept. */
 const LONGEST = 3000;
 
 /** The figures of the queues that an exchange is bound to, in one request. */

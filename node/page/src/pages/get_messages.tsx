@@ -1,4 +1,4 @@
-/** What a client would get: this marks messages, or takes them. */
+/** Fetches messages as a client would, which marks them as redelivered or removes them. */
 
 import { useState } from "preact/hooks";
 import { post } from "../api";

@@ -1,4 +1,4 @@
-/** What the browser loads behind the first page. */
+/** The pages that the browser loads after the first one. */
 
 import { signal } from "@preact/signals";
 import type * as Rest from "./rest";

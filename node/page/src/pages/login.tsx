@@ -1,4 +1,4 @@
-/** Lets a user in. */
+/** The login page. */
 
 import { useEffect } from "preact/hooks";
 import { logIn, resume } from "../login";

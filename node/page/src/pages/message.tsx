@@ -10,11 +10,11 @@ import { PublishForm } from "../parts/publish";
 
 export interface Looked {
   messages: Message[];
-  /** Where the next look goes on; null at the end. */
+  /** The position at which the next request continues; null at the end. */
   next: string | null;
 }
 
-/** Of each payload in the list; an opened message is asked for in full. */
+/** The payload bytes shown in the list. An opened message is fetched in full. */
 export const FIRST_BYTES = 200;
 const IN_FULL = 131_072;
 

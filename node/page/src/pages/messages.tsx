@@ -1,4 +1,4 @@
-/** What is in a queue: looked at where it is, so that nothing is taken, marked or put in another order. */
+/** Browses a queue's messages without removing, marking or reordering them. */
 
 import { useEffect, useState } from "preact/hooks";
 import { get, path, remove } from "../api";

@@ -1,4 +1,4 @@
-/** Moves messages to another queue: each leaves its own only once the other has it. */
+/** Moves messages to another queue. Each is removed from the source only after the target has it. */
 
 import { useEffect, useState } from "preact/hooks";
 import { get, path, post, put } from "../api";
@@ -44,7 +44,7 @@ export function MoveForm(props: { from: Queue[]; ids?: string[]; done: () => voi
   const names = known.data?.items.map(nameOf).filter((name) => !from.some((one) => one.name === name)) ?? [];
   const what = ids ? `${count(ids.length)} chosen` : "all";
   const [target, setTarget] = useState("");
-  /** A shovel goes on when this page is closed or its node dies; chosen messages are a matter of a moment. */
+  /** A shovel survives the closing of this page and a node failure. Selected messages move quickly without one. */
   const shovels = !ids && may("policymaker");
   const begin = async (to: string) => {
     await get(`/queues${path(vhost, to)}?columns=name`).catch(() => {

@@ -1,4 +1,4 @@
-/** The cluster's nodes: who is there, who reaches whom, how near each is to a limit, what may be done with it. */
+/** The cluster's nodes: their state, connectivity, resource use and maintenance actions. */
 
 import { useState } from "preact/hooks";
 import { path, post, put } from "../api";
@@ -17,7 +17,7 @@ import type { Tolerance } from "../verdict";
 import { NodeState, nodeColumns } from "./node_columns";
 import type { PageProps } from "./props";
 
-/** Two clusters that cannot see each other look alike from each side: the view of every node is shown. */
+/** Shows every node's view, because the two sides of a partition each see the other as down. */
 function Matrix(props: { nodes: Node[] }) {
   const { nodes } = props;
   return (
@@ -116,7 +116,7 @@ interface Memory {
   memory: Record<string, number | Record<string, number>> | string;
 }
 
-/** What a stop of this node would do, before somebody types it. */
+/** Previews the effect of stopping this node. */
 function Stop(props: { name: string }) {
   const stop = useLive<Explanation>(`/explain/stop${path(props.name)}`, 5000);
   return (
@@ -140,7 +140,7 @@ function Stop(props: { name: string }) {
   );
 }
 
-/** Moves leads and clients away before a stop, and takes the node back into service. */
+/** Drains the node's leaderships and clients before a stop, and returns the node to service. */
 function Maintenance(props: { node: Node; done: () => void }) {
   const { name, being_drained: drained } = props.node;
   const word = drained ? "revive" : "drain";

@@ -1,4 +1,4 @@
-/** Is all well? A verdict, what moves, the nodes. */
+/** The overview page: a health verdict, the message rates and the nodes. */
 
 import { path } from "../api";
 import { count, rate, visible } from "../format";
@@ -27,7 +27,7 @@ import { nodeColumns } from "./node_columns";
 const SHOWN =
   "columns=name,vhost,type,state,consumers,messages,messages_ready,messages_unacknowledged,messages_details.rate,message_stats.ack_details.rate";
 
-/** The queues that grow most, and those in the state that the alphabet puts first: crashed, down, minority. */
+/** The fastest-growing queues, and those whose state sorts first: crashed, down, minority. */
 function useWorst(): { growing: Queue[] | undefined; away: Queue[] | undefined } {
   const scope = vhost.value ? path(vhost.value) : "";
   const list = (sort: string) => `/queues${scope}?page=1&page_size=20&${sort}&${SHOWN}`;

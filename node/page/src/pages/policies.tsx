@@ -1,4 +1,4 @@
-/** Policies: what rules, and which queues a pattern hits before it is saved. */
+/** The list of policies, and a form that previews which queues a pattern matches. */
 
 import { useState } from "preact/hooks";
 import { path, put, remove } from "../api";

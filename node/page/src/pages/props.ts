@@ -1,6 +1,6 @@
-/** What the frame gives to a page. */
+/** The properties that the frame passes to a page. */
 
 export interface PageProps {
-  /** What the address names behind the page: a virtual host and an object. */
+  /** The names in the URL after the page: a virtual host and an object. */
   names: string[];
 }

@@ -1,4 +1,4 @@
-/** One queue: why it is slow, its figures, its copies, who takes from it, what it obeys. */
+/** One queue: why it is slow, its figures, replicas, consumers and effective settings. */
 
 import { useState } from "preact/hooks";
 import { path, post, remove } from "../api";
@@ -47,7 +47,7 @@ interface Place {
   text: string;
 }
 
-/** Each copy with what it is to the queue. */
+/** Each replica with its role in the queue. */
 export function places(queue: Queue): Place[] {
   const leader = queue.leader ?? queue.node;
   return (queue.members ?? (queue.node ? [queue.node] : [])).map((node): Place => {
@@ -93,7 +93,7 @@ function ChangeCopies(props: { queue: Queue; done: () => void }) {
   const free = nodes.filter((node) => node.type !== "ram" && !members.includes(node.name));
   const address = `/queues/quorum${path(queue.vhost, queue.name)}/replicas`;
   const words = ["--vhost", queue.vhost, queue.name];
-  // The form that asked for a copy goes with the last node that lacks one.
+  // The message is kept here, because the form disappears once every node has a replica.
   const [added, setAdded] = useState("");
   return (
     <>

@@ -1,4 +1,4 @@
-/** What the list of queues can show of each. */
+/** The columns available in the list of queues. */
 
 import { bytes, count, rate, visible } from "../format";
 import { type Queue, rateOf } from "../model";
@@ -17,7 +17,7 @@ function StateOf(props: { queue: Queue }) {
 }
 
 interface QueueColumn extends Column<Queue> {
-  /** What the node has to send for it. */
+  /** The API fields that the column needs. */
   needs: string;
   /** Hidden until it is chosen. */
   extra?: boolean;

@@ -1,4 +1,4 @@
-/** Which queue is in trouble: sorted, filtered and cut by the node, whatever their number. */
+/** The list of queues. The node sorts, filters and pages it, so it works for any number of queues. */
 
 import { useState } from "preact/hooks";
 import { path, put } from "../api";
@@ -55,7 +55,7 @@ const FILTERS: Record<string, string> = {
   down: "down",
 };
 
-/** With how many queues each filter would show; a node that does not count them has none. */
+/** The filters, each with its number of queues if the node provides the counts. */
 function Filters(props: { counts: Record<string, number> | undefined }) {
   const chosen = route.value.query.get("filter") ?? "";
   if (!props.counts) return null;

@@ -24,7 +24,7 @@ export { Search } from "../parts/search";
 
 type Page = ComponentType<PageProps>;
 
-/** The page of an address by how many names follow its first part: none is the list. */
+/** The pages for each first part of a URL, indexed by the number of names that follow. Index 0 is the list. */
 const pages: Record<string, Page[]> = {
   connections: [Connections, ConnectionPage],
   channels: [Channels, ChannelPage],

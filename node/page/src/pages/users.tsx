@@ -1,4 +1,4 @@
-/** Who may do what. */
+/** The list of users and their permissions. */
 
 import { useState } from "preact/hooks";
 import { path, put } from "../api";

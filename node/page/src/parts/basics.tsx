@@ -143,7 +143,7 @@ export function Field(props: {
 
 export type Answers = Record<string, string>;
 
-/** A form that sends once, says what came of it, and keeps what was typed when it was refused. */
+/** A form that submits once, shows the result, and keeps its input if the request is refused. */
 export function Form(props: {
   action: string;
   send: (answers: Answers) => Promise<string | undefined>;
@@ -191,7 +191,7 @@ export function Fold(props: { title: string; children: ComponentChildren }) {
   );
 }
 
-/** A command line that does or mends it, to be copied. */
+/** A command line that the user can copy. */
 export function Command(props: { children: ComponentChildren }) {
   const [copied, setCopied] = useState(false);
   const text = useRef<HTMLElement>(null);

@@ -108,7 +108,7 @@ function Plot(props: { data: uPlot.AlignedData; lines: Line[]; marks: Mark[] }) 
   return <div ref={place} aria-hidden="true" />;
 }
 
-/** The same figures for those who do not see lines, and for copying. */
+/** The chart's figures as a table, for screen readers and for copying. */
 function Twin(props: { data: uPlot.AlignedData; lines: Line[]; marks: Mark[]; what: Kind; title: string }) {
   const [open, setOpen] = useState(false);
   const [times, ...columns] = props.data;

@@ -9,7 +9,7 @@ export interface Choice<T> {
   clear: () => void;
 }
 
-/** `name` is how the row is called to those who hear the page. */
+/** `name` gives the row's label for screen readers. */
 export function useChoice<T>(id: (row: T) => string, name: (row: T) => string): Choice<T> {
   const [chosen, setChosen] = useState(new Map<string, T>());
   const toggle = (row: T) => {
@@ -36,7 +36,7 @@ export function useChoice<T>(id: (row: T) => string, name: (row: T) => string): 
   };
 }
 
-/** Does one after the other, tells how far it is, and goes on behind what fails. */
+/** Processes the rows one by one, reports progress, and continues after a failure. */
 export async function inTurn<T>(
   items: T[],
   act: (item: T) => Promise<unknown>,

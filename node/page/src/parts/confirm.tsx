@@ -1,4 +1,4 @@
-/** Asks before something is destroyed: says what and how much, wants the name typed where data goes, shows the command that does the same. */
+/** Confirms a destructive action. It says what will be lost, requires the name to be typed if data is deleted, and shows the equivalent command. */
 
 import { signal } from "@preact/signals";
 import { useEffect, useRef, useState } from "preact/hooks";
@@ -7,17 +7,17 @@ import { Command } from "./basics";
 export interface Destruction {
   /** The button's words too: "Delete 38,830 messages in invoices". */
   what: string;
-  /** What else to know, as the names of many. */
+  /** Additional details, such as the names of several objects. */
   about?: string;
-  /** To be typed; for what cannot be had back. */
+  /** The name that must be typed to confirm an irreversible action. */
   name?: string;
-  /** The same from a shell. */
+  /** The equivalent shell command. */
   command?: string;
   /** `tell` shows how far it is. */
   go: (tell: (text: string) => void) => Promise<void>;
 }
 
-/** What of a name a keyboard has: no line ends, other control characters, or blanks that cannot be seen. */
+/** The part of a name that can be typed: without line ends, other control characters or invisible blanks. */
 const typeable = (name: string) =>
   name
     .replace(/\p{Cc}/gu, "")

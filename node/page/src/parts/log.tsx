@@ -6,7 +6,7 @@ import { useLive } from "../live";
 import { Trouble } from "./basics";
 
 const SEVERE = /\[(warning|error|critical)\]/;
-/** So near to its end, in pixels, somebody reads what comes. */
+/** The log follows new lines while it is scrolled to within this many pixels of its end. */
 const NEAR = 30;
 
 export function Log(props: { node: string }) {

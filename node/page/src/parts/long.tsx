@@ -22,7 +22,7 @@ export function LongTable<T>(props: {
   empty: string;
   /** Called with each new answer. */
   seen?: (answer: Page<T>) => void;
-  /** Changes to ask again at once. */
+  /** A change of this number triggers an immediate reload. */
   version?: number;
 }) {
   const body = useRef<HTMLTableSectionElement>(null);
@@ -62,7 +62,7 @@ export function LongTable<T>(props: {
     };
   }, [total]);
 
-  // A list that became shorter than where the window stands.
+  // Handles a list that has shrunk to end above the scroll position.
   useEffect(() => {
     if (here.error?.status === 400 && page > 0) scrollTo(0, 0);
   }, [here.error]);

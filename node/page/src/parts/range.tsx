@@ -1,4 +1,4 @@
-/** Which time charts show; kept in the address. */
+/** The time range of the charts, which is stored in the URL. */
 
 import { refine, route } from "../router";
 
