@@ -1,4 +1,4 @@
-"""Totals and their samples are true or unknown when leaders move and nodes go (OBS-03)."""
+"""Totals and their samples are true or unknown when leaders move and nodes go."""
 
 import datetime
 

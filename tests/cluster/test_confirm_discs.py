@@ -1,4 +1,4 @@
-"""The number of discs that a confirm stands on: rows DSC-1 to DSC-4."""
+"""The number of discs that a confirm stands on."""
 
 import json
 import time

@@ -1,4 +1,4 @@
-"""Flipped bits in table files: REP-1, REP-3, REP-4 and REP-5."""
+"""Flipped bits in table files."""
 
 import hashlib
 import urllib.request

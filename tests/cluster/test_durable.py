@@ -1,4 +1,4 @@
-"""Durable classic queues, the default kind, outlive their node: D4, RQ-17."""
+"""Durable classic queues, the default kind, outlive their node."""
 
 import threading
 import time

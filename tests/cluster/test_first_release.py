@@ -1,4 +1,4 @@
-"""The real programs of the first release (541eac9) beside today's: CLU-25, CLU-26.
+"""The real programs of the first release (541eac9) beside today's.
 
 test_upgrade.py only imitates that release. Here WARREN_FIRST_RELEASE names the folder of its programs.
 """

@@ -1,4 +1,4 @@
-"""The last resort does no harm (FRC-1 to 6), and a node keeps the stores that it gives up (REP-7)."""
+"""The last resort does no harm, and a node keeps the stores that it gives up."""
 
 import json
 import re

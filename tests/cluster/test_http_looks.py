@@ -1,4 +1,4 @@
-"""What the management API alone tells of a cluster: failovers (OBS-03)."""
+"""What the management API alone tells of a cluster: failovers."""
 
 from harness import case, check, eq, until
 from test_http import ALL, PLUGIN, ask, get, queue_at

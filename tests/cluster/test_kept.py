@@ -1,4 +1,4 @@
-"""What an operator has said about a queue holds under every leader: QUE-35, STR-14, POL-03."""
+"""What an operator has said about a queue holds under every leader."""
 
 from harness import case, eq, until
 from test_copies import QUORUM, fill, leader

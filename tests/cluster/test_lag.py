@@ -1,4 +1,4 @@
-"""A copy that is behind does not count when an operator asks whether a node may go: CLU-24, RQ-10, RQ-16."""
+"""A copy that is behind does not count when an operator asks whether a node may go."""
 
 import re
 

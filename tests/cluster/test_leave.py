@@ -1,4 +1,4 @@
-"""A node that leaves takes no confirmed message of a replicated queue with it: CLU-07, CLU-08."""
+"""A node that leaves takes no confirmed message of a replicated queue with it."""
 
 from harness import case, eq, shows, until
 from test_two_nodes import QUORUM, stop_in_order, survives_a_loss

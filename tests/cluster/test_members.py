@@ -1,4 +1,4 @@
-"""Members of replicated queues, as operators ask about them and change them: RQ-01 to RQ-15, QUE-24."""
+"""Members of replicated queues, as operators ask about them and change them."""
 
 import threading
 import time
@@ -207,7 +207,7 @@ def test_RQ_14_a_backlog_waits_on_the_disc(bed):
 
 @case(weight=15, oracle=False, env=PLUGIN)
 def test_RQ_03_without_a_majority_nothing_is_confirmed_and_consumers_wait(bed):
-    """QUE-34: the queue's state says so. All goes on with the next node."""
+    """The queue's state says so. All goes on with the next node."""
     bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)
     until_copies(bed, ALL)
     fill(bed, "n1", 0, 1)
@@ -220,7 +220,7 @@ def test_RQ_03_without_a_majority_nothing_is_confirmed_and_consumers_wait(bed):
         return row["state"], row["online"]
     until(lambda: state() == ("minority", [bed["n1"].node]), "it is seen", 20, last=state)
     eq(get(bed, "n1", "queues/%2F/q")["state"], "minority")
-    bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)  # it exists: FRC-6
+    bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)  # the queue already exists
     with closes(404, "has no leader"):
         bed.channel("n1").queue_declare("q", passive=True)
     try:

@@ -1,4 +1,4 @@
-"""An operator does at random what the manual allows, and clients work after every step: CLU-13, CLU-23, D4.
+"""An operator does at random what the manual allows, and clients work after every step.
 
 The manual promises that the others go on with everything when a node is stopped in order, and when one
 crashes while cluster_status says that metadata and queues can lose a node.

@@ -1,4 +1,4 @@
-"""How many copies a durable queue has, and on which nodes: POL-01, POL-03, QUE-25, D6."""
+"""How many copies a durable queue has, and on which nodes."""
 
 import json
 

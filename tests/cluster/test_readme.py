@@ -1,4 +1,4 @@
-"""The README's first programs on a cluster, with the nodes that its cluster chapter has people put in: D4."""
+"""The README's first programs on a cluster, with the nodes that its cluster chapter has people put in."""
 
 import re
 

@@ -1,5 +1,4 @@
-"""Memory and disc run short: alarms in time, a full disc that ends nothing, and everything back afterwards
-(ALM-01, ALM-02)."""
+"""Memory and disc run short: alarms come in time, a full disc stops no node, and all recovers."""
 
 import contextlib
 import os

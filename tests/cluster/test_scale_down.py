@@ -1,4 +1,4 @@
-"""Commands that take copies, leaders or nodes away answer when it is done: CLU-10, CLU-23, RQ-05, RQ-09."""
+"""Commands that take copies, leaders or nodes away answer when it is done."""
 
 import json
 

@@ -1,4 +1,4 @@
-"""Syncs that take longer than an election's timeout, as on shared storage: table C.3 of reliability.md."""
+"""Syncs that take longer than an election's timeout, as on shared storage."""
 
 import time
 

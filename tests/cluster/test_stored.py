@@ -1,4 +1,4 @@
-"""What the first release stored opens whole, also when the node is killed meanwhile: CLU-26.
+"""What the first release stored opens whole, also when the node is killed meanwhile.
 
 The folders come from stored/, whose README says what is in them.
 """

@@ -1,4 +1,4 @@
-"""ALM, CON-27 and CON-28: alarms; mostly on a node of its own, one after the other (features.md 1.11)."""
+"""Alarms; mostly on a node of its own, one after the other."""
 
 import json
 import os
@@ -51,7 +51,7 @@ def test_ALM_01_memory_CON_27_blocked_and_unblocked(env):
         ch.publish("", q, "one")
         eq(ch.conn.expect(0, "connection.blocked").reason, "low on memory")
         eq(_state(env, ch.conn), "blocked")
-        # CON-28: asked RabbitMQ 3.10.8, a connection that did not publish is `blocking`
+        # asked RabbitMQ 3.10.8, a connection that did not publish is `blocking`
         eq(_state(env, quiet.conn), "blocking")
         eq([m.name for m in quiet.conn.events], [], "told only after a publish")
         alarm.clear("memory")

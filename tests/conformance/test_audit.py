@@ -1,4 +1,4 @@
-"""The audit log says who changed what, through each entry point (OBS-07); events name the user (EXC-18)."""
+"""The audit log says who changed what, through each entry point; events name the user."""
 
 import json
 

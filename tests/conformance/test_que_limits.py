@@ -1,4 +1,4 @@
-"""QUE-11 to QUE-16, QUE-22: how long messages stay, how many, how often, and in which order."""
+"""How long messages stay, how many, how often, and in which order."""
 
 import time
 
@@ -13,7 +13,7 @@ def dead_target(ch, **args):
     return dead, {"x-dead-letter-exchange": "", "x-dead-letter-routing-key": dead, **args}
 
 
-# -- QUE-11..13: time ----------------------------------------------------------------------------
+# -- time ----------------------------------------------------------------------------------------
 
 @case(table={"classic": {}, "quorum": QQ})
 def test_QUE_11_message_ttl(env, extra):
@@ -153,7 +153,7 @@ def test_QUE_13_consumer_keeps_it(env):
     until(lambda: unrouted(ch, q), "queue to expire")
 
 
-# -- QUE-14..16: bounds and order ----------------------------------------------------------------
+# -- bounds and order ----------------------------------------------------------------------------
 
 @case()
 def test_QUE_14_max_length_drops_the_head(env):
@@ -332,7 +332,7 @@ def test_QUE_16_max_priority_0(env):
     env.ch().declare(exclusive=True, arguments={"x-max-priority": 0})
 
 
-# -- QUE-22: delivery limit ------------------------------------------------------------------------
+# -- delivery limit --------------------------------------------------------------------------------
 
 @case(table={"2": (2, 3), "0": (0, 1)})
 def test_QUE_22_delivery_limit(env, arg):

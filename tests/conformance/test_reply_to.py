@@ -1,4 +1,4 @@
-"""CNS-23, 24: direct reply-to (features.md 1.5)."""
+"""Direct reply-to."""
 
 from harness import ChannelClosed, case, closes_channel, eq, match, until
 

@@ -1,4 +1,4 @@
-"""CON-35: TLS, and logins by certificate."""
+"""TLS, and logins by certificate."""
 
 import json
 import os
