@@ -28,7 +28,7 @@ struct SortKey {
     if (number > other.number) return std::weak_ordering::greater;
     return text <=> other.text;
   }
-  bool operator==(const SortKey& other) const { return (*this <=> other) == 0; }
+  bool operator==(const SortKey& other) const { return std::is_eq(*this <=> other); }
 };
 
 /// Where rows of equal key stand.
@@ -64,9 +64,9 @@ class Ranking {
     if (entries_.empty()) return false;
     const Entry& last = *entries_.rbegin();
     std::weak_ordering order = key <=> last.key;
-    if (order == 0) order = vhost <=> std::string_view(last.place.vhost);
-    if (order == 0) order = name <=> std::string_view(last.place.name);
-    return entries_.key_comp().reverse ? order >= 0 : order < 0;
+    if (std::is_eq(order)) order = vhost <=> std::string_view(last.place.vhost);
+    if (std::is_eq(order)) order = name <=> std::string_view(last.place.name);
+    return entries_.key_comp().reverse ? std::is_gteq(order) : std::is_lt(order);
   }
 
   bool empty() const { return entries_.empty(); }
@@ -95,8 +95,8 @@ class Ranking {
     bool operator()(const Entry& one, const Entry& other) const {
       const Entry& a = reverse ? other : one;
       const Entry& b = reverse ? one : other;
-      if (const auto order = a.key <=> b.key; order != 0) return order < 0;
-      if (const auto order = a.place <=> b.place; order != 0) return order < 0;
+      if (const auto order = a.key <=> b.key; std::is_neq(order)) return std::is_lt(order);
+      if (const auto order = a.place <=> b.place; std::is_neq(order)) return std::is_lt(order);
       return a.number < b.number;
     }
   };

@@ -15,8 +15,8 @@ namespace warren::storage {
 
 class RoomFiles final : public rocksdb::FileSystemWrapper {
  public:
-  RoomFiles(std::shared_ptr<rocksdb::FileSystem> base, std::shared_ptr<Room> room)
-      : FileSystemWrapper(std::move(base)), room_(std::move(room)) {}
+  RoomFiles(const std::shared_ptr<rocksdb::FileSystem>& base, std::shared_ptr<Room> room)
+      : FileSystemWrapper(base), room_(std::move(room)) {}
 
   const char* Name() const override { return "warren.room_files"; }
   rocksdb::IOStatus NewWritableFile(const std::string& name, const rocksdb::FileOptions& options,
