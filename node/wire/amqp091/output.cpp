@@ -1,41 +1,6 @@
 #include "node/wire/amqp091/output.h"
 
-#include <algorithm>
-
 namespace warren::amqp {
-
-namespace {
-
-// The first chunk is small, so that a connection with one reply in flight stays cheap; a busy one
-// gets chunks that make few, large writes.
-constexpr std::size_t kSmallChunk = 4096 - sizeof(Block);
-constexpr std::size_t kLargeChunk = 65536 - sizeof(Block);
-// Below this a copy costs less than another scatter-gather element.
-constexpr std::size_t kShareFrom = 2048;
-
-}  // namespace
-
-char* Output::reserve(std::size_t n) {
-  if (!tail_ || tail_->room() < n) {
-    tail_ = Block::make(std::max(n, size_ == 0 ? kSmallChunk : kLargeChunk));
-    pieces_.push_back(Piece{tail_, tail_->data(), 0});
-  } else if (pieces_.empty() || pieces_.back().block != tail_) {
-    pieces_.push_back(Piece{tail_, tail_->data() + tail_->size(), 0});
-  }
-  char* at = tail_->append(n);
-  pieces_.back().size += n;
-  size_ += n;
-  return at;
-}
-
-void Output::append(std::string_view bytes) {
-  std::memcpy(reserve(bytes.size()), bytes.data(), bytes.size());
-}
-
-void Output::append_shared(const BlockRef& keep, std::string_view bytes) {
-  pieces_.push_back(Piece{keep, bytes.data(), bytes.size()});
-  size_ += bytes.size();
-}
 
 void Output::content(std::uint16_t channel, std::string_view props, std::string_view body,
                      std::uint32_t frame_max, const BlockRef& keep) {
@@ -75,36 +40,6 @@ void Output::content(std::uint16_t channel, std::string_view props, std::string_
       append(part);
     *reserve(1) = static_cast<char>(kFrameEnd);
   }
-}
-
-std::size_t Output::gather(std::span<std::string_view> pieces) const {
-  std::size_t n = 0;
-  for (const Piece& piece : pieces_) {
-    if (n == pieces.size()) break;
-    if (piece.size != 0) pieces[n++] = {piece.at, piece.size};
-  }
-  return n;
-}
-
-void Output::consume(std::size_t n) {
-  WARREN_ASSERT(n <= size_);
-  size_ -= n;
-  while (n > 0) {
-    Piece& front = pieces_.front();
-    const std::size_t part = std::min(n, front.size);
-    front.at += part;
-    front.size -= part;
-    n -= part;
-    if (front.size == 0) pieces_.pop_front();
-  }
-  if (size_ == 0) clear();
-}
-
-void Output::clear() {
-  pieces_.clear();
-  pieces_.shrink_to_fit();
-  tail_.reset();
-  size_ = 0;
 }
 
 }  // namespace warren::amqp

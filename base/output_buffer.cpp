@@ -1,0 +1,64 @@
+#include "base/output_buffer.h"
+
+#include <algorithm>
+#include <cstring>
+
+#include "base/assert.h"
+
+namespace warren {
+
+namespace {
+
+// The first chunk is small, so that a connection with one reply in flight stays cheap; a busy one
+// gets chunks that make few, large writes.
+constexpr std::size_t kSmallChunk = 4096 - sizeof(Block);
+constexpr std::size_t kLargeChunk = 65536 - sizeof(Block);
+
+}  // namespace
+
+void OutputBuffer::begin_piece(std::size_t n) {
+  if (!tail_ || tail_->room() < n)
+    tail_ = Block::make(std::max(n, size_ == 0 ? kSmallChunk : kLargeChunk));
+  pieces_.push_back(Piece{tail_, tail_->data() + tail_->size(), 0});
+}
+
+void OutputBuffer::append(std::string_view bytes) {
+  std::memcpy(reserve(bytes.size()), bytes.data(), bytes.size());
+}
+
+void OutputBuffer::append_shared(const BlockRef& keep, std::string_view bytes) {
+  pieces_.push_back(Piece{keep, bytes.data(), bytes.size()});
+  size_ += bytes.size();
+}
+
+std::size_t OutputBuffer::gather(std::span<std::string_view> pieces) const {
+  std::size_t n = 0;
+  for (const Piece& piece : pieces_) {
+    if (n == pieces.size()) break;
+    if (piece.size != 0) pieces[n++] = {piece.at, piece.size};
+  }
+  return n;
+}
+
+void OutputBuffer::consume(std::size_t n) {
+  WARREN_ASSERT(n <= size_);
+  size_ -= n;
+  while (n > 0) {
+    Piece& front = pieces_.front();
+    const std::size_t part = std::min(n, front.size);
+    front.at += part;
+    front.size -= part;
+    n -= part;
+    if (front.size == 0) pieces_.pop_front();
+  }
+  if (size_ == 0) clear();
+}
+
+void OutputBuffer::clear() {
+  pieces_.clear();
+  pieces_.shrink_to_fit();
+  tail_.reset();
+  size_ = 0;
+}
+
+}  // namespace warren
