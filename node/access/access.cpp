@@ -107,6 +107,20 @@ Result<Identity> Access::authenticate(const SaslClaim& claim, bool peer_is_loopb
   return Identity(claim.user);
 }
 
+void Access::log_in(const SaslClaim& claim, bool peer_is_loopback, std::int64_t now_s,
+                    std::function<void(Result<Identity>)> done) const {
+  auto local = authenticate(claim, peer_is_loopback, now_s);
+  if (local || !options_.remote || local.error().code != Errc::unauthenticated) return done(std::move(local));
+  if (auto allowed = check_place(claim.user, peer_is_loopback); !allowed) return done(allowed.error());
+  options_.remote->authenticate(claim, [backend = std::weak_ptr(options_.remote), user = claim.user, why = local.error().text,
+                                        done = std::move(done)](Result<std::vector<std::string>> tags) {
+    if (!tags) return done(make_error(Errc::unauthenticated, why + "; " + tags.error().text));
+    Identity who(user);
+    who.remote = std::make_shared<RemoteLogin>(backend, user, std::move(*tags));
+    done(std::move(who));
+  });
+}
+
 Result<Identity> Access::renew(const Identity& who, std::string_view secret, std::int64_t now_s) const {
   if (!who.token) return who;  // a password does not run out: every new one is taken
   auto next = check_token(secret, now_s);
@@ -116,6 +130,7 @@ Result<Identity> Access::renew(const Identity& who, std::string_view secret, std
 }
 
 bool Access::can_access_vhost(const Identity& who, std::string_view vhost) const {
+  if (who.remote) return false;
   if (who.token) return who.token->enters(vhost);
   return catalogue_.find_permission(who.name, vhost) != nullptr;
 }
@@ -123,6 +138,7 @@ bool Access::can_access_vhost(const Identity& who, std::string_view vhost) const
 bool Access::can(const Identity& who, std::string_view vhost, Permission permission,
                  std::string_view resource_name) {
   const std::string_view name = permission_name(resource_name);
+  if (who.remote) return false;
   if (who.token) return who.token->can(vhost, permission, name);
   const metadata::PermissionDef* def = catalogue_.find_permission(who.name, vhost);
   if (def == nullptr) return false;
@@ -142,6 +158,7 @@ bool Access::can_use_topic(const Identity& who, std::string_view vhost,
                            std::string_view exchange, std::string_view routing_key,
                            Permission permission, const TopicContext& context) {
   WARREN_ASSERT(permission != Permission::configure);
+  if (who.remote) return false;
   if (who.token) return who.token->can_use_topic(vhost, permission_name(exchange), routing_key, permission);
   const std::string& user = who.name;
   const metadata::TopicPermissionDef* def =
@@ -157,9 +174,20 @@ bool Access::can_use_topic(const Identity& who, std::string_view vhost,
   return patterns_.matches(pattern, routing_key);
 }
 
+Result<void> Access::require_vhost(const Identity& who, std::string_view vhost) const {
+  const auto granted = who.remote ? who.remote->allows_vhost(vhost) : can_access_vhost(who, vhost);
+  if (!granted) return pending_error();
+  if (*granted) return {};
+  return make_error(Errc::permission_denied,
+                    fmt::format("access to vhost '{}' refused for user '{}'", vhost, who.name));
+}
+
 Result<void> Access::require(const Identity& who, std::string_view vhost, Permission permission,
                              ResourceKind kind, std::string_view resource_name) {
-  if (can(who, vhost, permission, resource_name)) return {};
+  const auto granted = who.remote ? who.remote->allows_resource(vhost, permission, kind, permission_name(resource_name))
+                                  : can(who, vhost, permission, resource_name);
+  if (!granted) return pending_error();
+  if (*granted) return {};
   return make_error(Errc::permission_denied,
                     refused_text(permission, kind, resource_name, vhost, who.name));
 }
@@ -167,7 +195,11 @@ Result<void> Access::require(const Identity& who, std::string_view vhost, Permis
 Result<void> Access::require_topic(const Identity& who, std::string_view vhost,
                                    std::string_view exchange, std::string_view routing_key,
                                    Permission permission, const TopicContext& context) {
-  if (can_use_topic(who, vhost, exchange, routing_key, permission, context)) return {};
+  const auto granted =
+      who.remote ? who.remote->allows_topic(vhost, permission, permission_name(exchange), routing_key, context.client_id)
+                 : can_use_topic(who, vhost, exchange, routing_key, permission, context);
+  if (!granted) return pending_error();
+  if (*granted) return {};
   return make_error(
       Errc::permission_denied,
       fmt::format("access to topic '{}' in exchange '{}' in vhost '{}' refused for user '{}'",
@@ -175,6 +207,7 @@ Result<void> Access::require_topic(const Identity& who, std::string_view vhost,
 }
 
 std::vector<std::string> Access::tags(const Identity& who) const {
+  if (who.remote) return who.remote->tags();
   if (who.token) return who.token->tags;
   const metadata::UserDef* def = catalogue_.find_user(who.name);
   return def == nullptr ? std::vector<std::string>() : def->tags;

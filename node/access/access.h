@@ -5,6 +5,7 @@
 #include "base/result.h"
 #include "cluster/metadata/catalogue.h"
 #include "node/access/patterns.h"
+#include "node/access/remote_login.h"
 #include "node/access/restrictions.h"
 #include "node/access/sasl.h"
 #include "node/access/token_login.h"
@@ -19,8 +20,6 @@
 
 namespace warren::access {
 
-enum class ResourceKind : std::uint8_t { queue, exchange };
-
 enum class Backend : std::uint8_t { internal, oauth2 };
 
 struct AccessOptions {
@@ -30,12 +29,14 @@ struct AccessOptions {
   std::uint32_t match_limit{kMatchLimit};            ///< steps of one pattern of a permission
   std::string anonymous_password;                    ///< of the user of ANONYMOUS; "" = not checked
   Restrictions restrictions;
+  std::shared_ptr<RemoteBackend> remote;             ///< asked by log_in() when `backends` refuse; may be null
 };
 
 /// Who somebody is, and where their rights come from: the catalogue, or the token of their login.
 struct Identity {
   std::string name;
   std::shared_ptr<const TokenLogin> token;  ///< null: the catalogue
+  std::shared_ptr<RemoteLogin> remote;      ///< set: a remote backend decides instead
 
   Identity() = default;
   Identity(std::string user) : name(std::move(user)) {}  // NOLINT(google-explicit-constructor)
@@ -61,6 +62,9 @@ class Access {
                                 std::int64_t now_s) const;
   /// The same for a claim of any mechanism; without password it counts as proven, for the catalogue's users.
   Result<Identity> authenticate(const SaslClaim& claim, bool peer_is_loopback, std::int64_t now_s) const;
+  /// The same, and it also asks the remote backend. `done` is called once, within this call or later.
+  void log_in(const SaslClaim& claim, bool peer_is_loopback, std::int64_t now_s,
+              std::function<void(Result<Identity>)> done) const;
   /// The same person with a new password or token (connection.update-secret).
   /// Errors: unauthenticated; permission_denied: the token is somebody else's.
   Result<Identity> renew(const Identity& who, std::string_view secret, std::int64_t now_s) const;
@@ -76,8 +80,9 @@ class Access {
   bool can_use_topic(const Identity& who, std::string_view vhost, std::string_view exchange,
                      std::string_view routing_key, Permission permission,
                      const TopicContext& context = {});
-  /// As `can` and `can_use_topic`, with the 403 text.
-  /// Errors: permission_denied.
+  /// As `can_access_vhost`, `can` and `can_use_topic`, with the 403 text. Those say no to a remote login.
+  /// Errors: permission_denied, or one that is_pending() (remote_login.h).
+  Result<void> require_vhost(const Identity& who, std::string_view vhost) const;
   Result<void> require(const Identity& who, std::string_view vhost, Permission permission,
                        ResourceKind kind, std::string_view resource_name);
   Result<void> require_topic(const Identity& who, std::string_view vhost,

@@ -135,11 +135,12 @@ void ClientTable::vhost_deleted(const std::string& vhost) {
     client->close(CloseReason::vhost_deleted, "vhost '" + vhost + "' is deleted");
 }
 
-/// A token carries its own permissions, whatever the catalogue has under that name.
+/// A token or a remote backend has its own permissions, whatever the catalogue has under that name.
 void ClientTable::user_changed(const std::string& user) {
   const bool deleted = broker_.catalogue().find_user(user) == nullptr;
   for (const auto& [id, client] : clients_)
-    if (client->user() == user && !client->who().token) reviews_[id] |= deleted;
+    if (client->user() == user && !client->who().token && !client->who().remote)
+      reviews_[id] |= deleted;
   if (!reviews_.empty()) broker_.env().want_turn();
 }
 

@@ -1,0 +1,71 @@
+#include "node/access/remote_login.h"
+
+#include <utility>
+
+namespace warren::access {
+
+namespace {
+
+constexpr std::string_view kPendingText = "the authorisation backend has not answered yet";
+
+}  // namespace
+
+Error pending_error() { return make_error(Errc::unavailable, std::string(kPendingText)); }
+
+bool is_pending(const Error& error) {
+  return error.code == Errc::unavailable && error.text == kPendingText;
+}
+
+RemoteLogin::RemoteLogin(std::weak_ptr<RemoteBackend> backend, std::string user,
+                         std::vector<std::string> tags)
+    : backend_(std::move(backend)), user_(std::move(user)), tags_(std::move(tags)) {}
+
+std::optional<bool> RemoteLogin::allows_vhost(std::string_view vhost) {
+  PermissionQuestion question;
+  question.vhost = vhost;
+  return allows(question);
+}
+
+std::optional<bool> RemoteLogin::allows_resource(std::string_view vhost, Permission permission,
+                                                 ResourceKind kind, std::string_view name) {
+  return allows({PermissionQuestion::About::resource, std::string(vhost), permission, kind,
+                 std::string(name), "", ""});
+}
+
+std::optional<bool> RemoteLogin::allows_topic(std::string_view vhost, Permission permission,
+                                              std::string_view exchange,
+                                              std::string_view routing_key,
+                                              std::string_view client_id) {
+  return allows({PermissionQuestion::About::topic, std::string(vhost), permission,
+                 ResourceKind::exchange, std::string(exchange), std::string(routing_key),
+                 std::string(client_id)});
+}
+
+std::optional<bool> RemoteLogin::allows(const PermissionQuestion& question) {
+  const auto backend = backend_.lock();
+  if (!backend) return false;
+  const auto added = answers_.try_emplace(question);
+  const auto entry = added.first;
+  if (!added.second) return entry->second;
+  // An answer within the call wakes nobody: their calls must not run inside this one.
+  const auto inside = std::make_shared<bool>(true);
+  backend->authorize(user_, question, [weak = weak_from_this(), entry, inside](bool granted) {
+    const auto self = weak.lock();
+    if (!self) return;
+    self->keep_answer(entry, granted);
+    if (*inside) return;
+    for (const auto& then : std::exchange(self->waiting_, {})) then();
+  });
+  *inside = false;
+  return entry->second;
+}
+
+void RemoteLogin::keep_answer(Answers::iterator entry, bool granted) {
+  entry->second = granted;
+  answered_.push_back(entry);
+  if (answered_.size() <= kAnswersMax) return;
+  answers_.erase(answered_.front());
+  answered_.pop_front();
+}
+
+}  // namespace warren::access
