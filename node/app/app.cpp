@@ -5,7 +5,7 @@
 #include "cluster/membership/advice.h"
 #include "cluster/replica/takeover.h"
 #include "node/message/properties.h"
-#include "node/protocols/amqp091/session.h"
+#include "node/app/client_protocols.h"
 #include "node/broker/definitions/without_effect.h"
 #include "cluster/placement/copy_places.h"
 #include "node/net/client_ports.h"
@@ -86,7 +86,7 @@ void App::start(std::function<void(Result<void>)> done) {
   options.access.tokens = std::move(*tokens);
   broker_ = std::make_unique<broker::Broker>(*this, std::move(options));
   broker_->begin_boot();
-  sockets_ = std::unique_ptr<SocketShared>(new SocketShared{loop_, *broker_, connection_limits()});
+  sockets_ = std::unique_ptr<SocketShared>(new SocketShared{loop_, *broker_, amqp091_protocol(*broker_, settings_)});
   sockets_->descriptor_max = descriptors_for_sockets();
   sockets_->strangers.set_max(static_cast<std::size_t>(settings_.connections.unauthenticated_connections));
   sockets_->proxy_protocol = settings_.connections.proxy_protocol;
@@ -99,7 +99,7 @@ void App::start(std::function<void(Result<void>)> done) {
       if (!life.expired()) done(caught_up);
     });
   });
-  ports_ = std::make_unique<ClientPorts>(settings_, *sockets_, log_);
+  ports_ = std::make_unique<ClientPorts>(settings_, *sockets_, log_, client_protocols(*broker_, settings_));
   const auto lead = [this](Millis now) {
     const raft::Core* core = group_->replica().core(kMetadataGroup);
     if (core == nullptr || !core->effective() || draining()) return Shovels::Lead::none;

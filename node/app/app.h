@@ -4,7 +4,6 @@
 
 #include "cluster/transport/peers/lane_codec.h"
 #include "node/broker/broker.h"
-#include "node/protocols/amqp091/session.h"
 #include "node/config/config.h"
 #include "node/config/protection_settings.h"
 #include "node/config/settings.h"
@@ -168,7 +167,6 @@ class App final : public broker::BrokerEnv {
   void store_failed(const Error& why);
   broker::BrokerOptions broker_options() const;
   Result<std::shared_ptr<const access::TokenVerifier>> token_verifier() const;
-  amqp::ConnectionLimits connection_limits() const;
   CertLogin cert_login() const;
   void turn();
   void tick();

@@ -1,7 +1,7 @@
 // What the settings mean for the broker, for connections, and for the first start; what plugins ask for.
 
 #include "node/app/app.h"
-#include "node/net/socket_session.h"
+#include "node/net/client_ports.h"
 
 #include "node/access/passwords.h"
 #include "node/bridges/shovels.h"
@@ -73,7 +73,6 @@ broker::BrokerOptions App::broker_options() const {
 
 void App::settings_changed() {
   broker_->change_options(broker_options());
-  sockets_->limits = connection_limits();
 }
 
 /// Null without the backend oauth2.
@@ -107,22 +106,6 @@ Result<std::shared_ptr<const access::TokenVerifier>> App::token_verifier() const
     log_.warning(LogArea::general, "auth_oauth2.resource_server_id is not set: tokens issued for other services are "
                                    "accepted too");
   return made;
-}
-
-amqp::ConnectionLimits App::connection_limits() const {
-  const auto& from = settings_.connections;
-  amqp::ConnectionLimits limits;
-  limits.channel_max = from.channel_max;
-  limits.frame_max = from.frame_max;
-  limits.initial_frame_max = from.initial_frame_max;
-  limits.heartbeat_s = from.heartbeat_s;
-  limits.handshake_ms = from.handshake_timeout_ms;
-  limits.untrusted_close_ms = from.login_delay_ms;
-  limits.close_ms = from.close_timeout_ms;
-  limits.inbox_bytes = static_cast<std::size_t>(from.publish_window);
-  // A client that is behind with its deliveries must be able to acknowledge them.
-  limits.output_bytes = std::max(limits.output_bytes, 2 * static_cast<std::size_t>(from.output_buffer));
-  return limits;
 }
 
 CertLogin App::cert_login() const {
@@ -176,6 +159,8 @@ metadata::DeclareExchange own_exchange(const char* name) {
 }  // namespace
 
 void App::apply_plugins(const std::vector<std::string>& enabled) {
+  if (auto open = ports_->follow_plugins({enabled.begin(), enabled.end()}); !open)
+    log_.error(LogArea::general, "plugins: {}", open.error().text);
   shovels_->configure(identity_.protection.shovels,
                       config::with_dependencies({enabled.begin(), enabled.end()}).contains("rabbitmq_shovel"));
   if (broker_->vhost("/") == nullptr) return;

@@ -33,7 +33,7 @@ broker::PeerInfo peer_of(const shovel::Uri& uri, const std::string& name) {
 }
 
 /// Takes up to `most` bytes from the front.
-void take(amqp::Output& output, std::string& to, std::size_t most) {
+void take(OutputBuffer& output, std::string& to, std::size_t most) {
   while (!output.empty() && to.size() < most) {
     std::array<std::string_view, kLocalPieces> pieces;
     const std::size_t count = output.gather(pieces);
@@ -52,7 +52,7 @@ void take(amqp::Output& output, std::string& to, std::size_t most) {
 LocalLink::LocalLink(SocketShared& shared, LinkUser& user, const shovel::Uri& uri,
                      const std::string& name)
     : shared_(shared), user_(&user) {
-  session_.emplace(shared.broker, *this, peer_of(uri, name), shared.limits);
+  session_ = shared.local_protocol(*this, peer_of(uri, name));
 }
 
 void LocalLink::begin() {
@@ -82,13 +82,13 @@ void LocalLink::step() {
 }
 
 bool LocalLink::to_session() {
-  amqp::Connection& connection = session_->connection();
-  if (connection.paused() || session_->output_bytes() > connection.output_max()) return false;
+  broker::Protocol& connection = *session_;
+  if (connection.paused() || session_->output().size() > connection.output_max()) return false;
   amqp::Output* output = user_->output();
   if (output == nullptr) return false;
   const std::size_t before = kept_.size();
   take(*output, kept_, before + kStep);
-  session_->traffic().recv_oct += kept_.size() - before;
+  session_->client().traffic().recv_oct += kept_.size() - before;
   std::size_t done = 0;
   while (done < kept_.size() && !connection.finished()) {
     const std::size_t taken =
@@ -97,26 +97,25 @@ bool LocalLink::to_session() {
     if (taken == 0 || connection.paused()) break;
   }
   kept_.erase(0, done);
-  if (done > 0) session_->touch();
+  if (done > 0) shared_.broker.clients().touch(session_->client());
   return !output->empty() && !connection.paused();
 }
 
 bool LocalLink::from_session() {
   if (!user_->reads()) return false;
-  amqp::Output& output = session_->connection().output();
+  OutputBuffer& output = session_->output();
   incoming_.clear();
   take(output, incoming_, kStep);
   if (incoming_.empty()) {
     std::string().swap(incoming_);
-    if (!session_->connection().finished()) return false;
+    if (!session_->finished()) return false;
     std::exchange(user_, nullptr)->on_failed("the connection was closed");
     return false;
   }
-  session_->traffic().send_oct += incoming_.size();
-  session_->connection().on_sent(shared_.loop.steady_ms());
-  session_->on_output_drained();
+  session_->client().traffic().send_oct += incoming_.size();
+  session_->on_sent(shared_.loop.steady_ms());
   user_->on_bytes(incoming_);
-  return user_ != nullptr && (!output.empty() || session_->connection().finished());
+  return user_ != nullptr && (!output.empty() || session_->finished());
 }
 
 void LocalLink::tick() {
@@ -127,7 +126,7 @@ void LocalLink::tick() {
 
 void LocalLink::close() {
   if (user_ == nullptr) return;
-  if (!session_->connection().finished()) to_session();
+  if (!session_->finished()) to_session();
   user_ = nullptr;
   // The session may be on the stack of whoever closes it.
   shared_.loop.post([self = shared_from_this()] { self->session_.reset(); });

@@ -2,11 +2,10 @@
 // A shovel's connection to the broker of its own node: a session without a socket.
 
 #include <memory>
-#include <optional>
 #include <string>
 
 #include "node/bridges/shovel_link.h"
-#include "node/protocols/amqp091/session.h"
+#include "node/clients/protocol.h"
 #include "node/net/socket_session.h"
 
 namespace warren::server {
@@ -36,7 +35,7 @@ class LocalLink final : public ShovelLink,
 
   SocketShared& shared_;
   LinkUser* user_;  ///< null: closed
-  std::optional<broker::Session> session_;
+  std::unique_ptr<broker::Protocol> session_;
   std::string kept_;      ///< from the user, and not taken by the session
   std::string incoming_;  ///< on its way to the user
   bool wanted_{false};

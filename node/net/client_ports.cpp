@@ -50,31 +50,60 @@ void ClientPorts::send_away(const std::string& reason, std::size_t may_stay) {
   std::vector<std::shared_ptr<SocketSession>> open;
   for (auto& [key, socket] : sockets_.sessions)
     if (socket->session() == nullptr ||
-        socket->session()->connection().state() < amqp::ConnectionState::closing)
+        socket->session()->client().info().state < broker::ClientState::closing)
       open.push_back(socket);
   for (std::size_t i = 0; i + may_stay < open.size(); ++i) {
     if (auto* session = open[i]->session())
-      session->close(broker::CloseReason::node_unavailable,
-                     "broker forced connection closure with reason '" + reason + "'");
+      session->client().close(broker::CloseReason::node_unavailable,
+                              "broker forced connection closure with reason '" + reason + "'");
     else
       open[i]->drop(reason);
   }
   sockets_.loop.want_turn();
 }
 
+bool ClientPorts::is_wanted(const ClientProtocol& protocol) const {
+  return protocol.plugin.empty() || plugins_.contains(protocol.plugin);
+}
+
+Result<void> ClientPorts::follow_plugins(std::set<std::string> enabled) {
+  plugins_ = std::move(enabled);
+  for (auto& listener : listeners_)
+    if (!is_wanted(listener->protocol())) listener->close();
+  std::erase_if(listeners_, [this](const auto& one) { return !is_wanted(one->protocol()); });
+  return opened_ && !paused_ && !failed_ ? listen() : Result<void>();
+}
+
+/// Opens the ports of the protocols that are wanted and have none.
 Result<void> ClientPorts::listen() {
+  for (const ClientProtocol& protocol : protocols_) {
+    const bool listens = std::any_of(listeners_.begin(), listeners_.end(), [&](const auto& one) {
+      return one->protocol().name == protocol.name;
+    });
+    if (listens || !is_wanted(protocol)) continue;
+    if (auto opened = listen_for(protocol); !opened) return opened;
+  }
+  return {};
+}
+
+/// Opens all ports of the protocol, or none.
+Result<void> ClientPorts::listen_for(const ClientProtocol& protocol) {
   std::shared_ptr<TlsContext> tls;
-  for (const auto& wanted : settings_.listeners) {
+  for (const auto& wanted : protocol.addresses) {
     if (wanted.tls && !tls) {
       auto made = TlsContext::make(settings_.tls);
       if (!made) return made.error();
       tls = *made;
     }
   }
-  for (const auto& wanted : settings_.listeners) {
-    auto listener =
-        std::make_unique<Listener>(sockets_, settings_.sockets, wanted.tls ? tls : nullptr);
-    if (auto opened = listener->open(wanted.address, wanted.port); !opened) return opened;
+  const std::size_t before = listeners_.size();
+  for (const auto& wanted : protocol.addresses) {
+    auto listener = std::make_unique<Listener>(sockets_, settings_.sockets,
+                                               wanted.tls ? tls : nullptr, protocol);
+    if (auto opened = listener->open(wanted.address, wanted.port); !opened) {
+      for (; listeners_.size() > before; listeners_.pop_back()) listeners_.back()->close();
+      return opened;
+    }
     log_.info(LogArea::general, "started {} listener on {}:{}", wanted.tls ? "TLS" : "TCP",
               listener->interface(), listener->port());
     listeners_.push_back(std::move(listener));

@@ -1,8 +1,10 @@
 #pragma once
-// The ports on which a node takes AMQP clients. Owner: the app, on the loop's thread.
+// The ports on which a node takes clients, for all protocols. Owner: the app, on the loop's thread.
 
 #include <memory>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/log.h"
@@ -15,15 +17,19 @@ namespace warren::server {
 class ClientPorts {
  public:
   /// Requires: all references outlive it.
-  ClientPorts(const config::Settings& settings, SocketShared& sockets, Logger& log)
-      : settings_(settings), sockets_(sockets), log_(log) {}
+  ClientPorts(const config::Settings& settings, SocketShared& sockets, Logger& log,
+              std::vector<ClientProtocol> protocols)
+      : settings_(settings), sockets_(sockets), log_(log), protocols_(std::move(protocols)) {}
 
   /// Opens all or none; in a pause, when that ends. Repeat: does nothing. Errors: those of a
   /// listener or of its certificate.
   Result<void> open();
   /// Connections that stand go on.
   void close();
-  /// Closes connections with 320, all but `may_stay` of them.
+  /// Opens and closes the ports of protocols that need a plugin. Errors: as open(); the ports of
+  /// other protocols stay open.
+  Result<void> follow_plugins(std::set<std::string> enabled);
+  /// Closes connections, all but `may_stay` of them.
   void send_away(const std::string& reason, std::size_t may_stay = 0);
   /// Now and then. With `cluster_partition_handling = pause_minority` an outvoted node sends its
   /// clients away and takes no new ones, so that they go to the majority.
@@ -35,12 +41,16 @@ class ClientPorts {
   void renew_certificates();
 
  private:
+  bool is_wanted(const ClientProtocol& protocol) const;
   Result<void> listen();
+  Result<void> listen_for(const ClientProtocol& protocol);
   void stop_listening();
 
   const config::Settings& settings_;
   SocketShared& sockets_;
   Logger& log_;
+  const std::vector<ClientProtocol> protocols_;
+  std::set<std::string> plugins_;
   std::vector<std::unique_ptr<Listener>> listeners_;
   bool opened_{false};
   bool paused_{false};

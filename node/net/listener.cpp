@@ -13,8 +13,8 @@ namespace asio = boost::asio;
 using tcp = asio::ip::tcp;
 
 Listener::Listener(SocketShared& shared, const config::SocketSettings& options,
-                   std::shared_ptr<TlsContext> tls)
-    : shared_(shared), options_(options), tls_(std::move(tls)) {}
+                   std::shared_ptr<TlsContext> tls, ClientProtocol protocol)
+    : shared_(shared), options_(options), tls_(std::move(tls)), protocol_(std::move(protocol)) {}
 
 Result<void> Listener::open(const std::string& address, std::uint16_t port) {
   boost::system::error_code ec;
@@ -74,7 +74,7 @@ void Listener::accept() {
             socket.set_option(asio::socket_base::send_buffer_size(static_cast<int>(*options_.send_buffer)), ignored);
           if (options_.receive_buffer)
             socket.set_option(asio::socket_base::receive_buffer_size(static_cast<int>(*options_.receive_buffer)), ignored);
-          std::make_shared<SocketSession>(shared_, std::move(socket), tls_)->start();
+          std::make_shared<SocketSession>(shared_, std::move(socket), tls_, protocol_.make)->start();
           return accept();
         }
         // The listener rests a moment instead of spinning; clients wait to be accepted.

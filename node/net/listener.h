@@ -3,6 +3,7 @@
 
 #include "base/result.h"
 #include "node/config/settings.h"
+#include "node/net/client_protocol.h"
 #include "node/net/socket_session.h"
 
 #include <memory>
@@ -14,7 +15,8 @@ class Listener {
  public:
   using Acceptor = boost::asio::basic_socket_acceptor<boost::asio::ip::tcp, Loop::Executor>;
 
-  Listener(SocketShared& shared, const config::SocketSettings& options, std::shared_ptr<TlsContext> tls);
+  Listener(SocketShared& shared, const config::SocketSettings& options, std::shared_ptr<TlsContext> tls,
+           ClientProtocol protocol);
 
   /// Errors: io, saying who holds the port when that can be found out.
   Result<void> open(const std::string& address, std::uint16_t port);
@@ -22,6 +24,7 @@ class Listener {
   std::uint16_t port() const { return port_; }
   /// As listings show it: "[::]" or the address.
   const std::string& interface() const { return interface_; }
+  const ClientProtocol& protocol() const { return protocol_; }
   bool tls() const { return tls_ != nullptr; }
   /// For connections from now on. Requires: tls().
   void renew(std::shared_ptr<TlsContext> tls) { tls_ = std::move(tls); }
@@ -32,6 +35,7 @@ class Listener {
   SocketShared& shared_;
   config::SocketSettings options_;
   std::shared_ptr<TlsContext> tls_;
+  ClientProtocol protocol_;
   std::shared_ptr<Acceptor> acceptor_;
   std::string interface_;
   std::uint16_t port_{0};

@@ -19,10 +19,12 @@ constexpr Millis kLingerMs = 30'000;  // for a peer to take what a finished conn
 
 }  // namespace
 
-SocketSession::SocketSession(SocketShared& shared, Socket socket, std::shared_ptr<TlsContext> tls)
+SocketSession::SocketSession(SocketShared& shared, Socket socket, std::shared_ptr<TlsContext> tls,
+                             broker::MakeProtocol make)
     : shared_(shared),
       socket_(std::move(socket)),
       tls_(tls ? std::make_unique<TlsFilter>(*tls) : nullptr),
+      make_(std::move(make)),
       opened_(shared.loop.steady_ms()),
       awaits_proxy_(shared.proxy_protocol) {}
 
@@ -117,7 +119,7 @@ std::optional<std::size_t> SocketSession::take_proxy_header(std::string_view byt
 }
 
 void SocketSession::begin_session() {
-  session_.emplace(shared_.broker, *this, peer_info(), shared_.limits);
+  session_ = make_(*this, peer_info());
 }
 
 void SocketSession::wait_readable() {
@@ -144,12 +146,12 @@ void SocketSession::on_readable() {
   const std::size_t needed = kept + shared_.read_max;
   if (needed > shared_.buffer.size()) shared_.buffer.resize(needed), buffer = shared_.buffer.data();
   std::memcpy(buffer, kept_.data(), kept);
-  const bool trusted = session_ && session_->connection().trusted();
+  const bool trusted = session_ && session_->trusted();
   const std::size_t most = trusted ? read_size_.get(shared_.read_max) : std::min(kReadUntrustedMax, shared_.read_max);
   const ssize_t n = ::recv(socket_.native_handle(), buffer + kept, most, MSG_DONTWAIT);
   if (n < 0 && (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR)) return wait_readable();
   if (n <= 0) {
-    if (session_ && !session_->connection().finished())
+    if (session_ && !session_->finished())
       session_->disconnected(n == 0 ? "client unexpectedly closed TCP connection"
                                     : std::string("socket error: ") + std::strerror(errno));
     return close();
@@ -173,8 +175,8 @@ void SocketSession::on_readable() {
     open = feed_tls({buffer + start, got});
   } else {
     if (session_) {
-      session_->traffic().recv_oct += static_cast<std::size_t>(n);
-      ++session_->traffic().recv_cnt;
+      session_->client().traffic().recv_oct += static_cast<std::size_t>(n);
+      ++session_->client().traffic().recv_cnt;
     }
     open = feed({buffer + start, got});
   }
@@ -183,7 +185,7 @@ void SocketSession::on_readable() {
 }
 
 void SocketSession::read_on(bool open) {
-  if (open && session_ && session_->connection().paused()) return;  // want_read comes
+  if (open && session_ && session_->paused()) return;  // want_read comes
   output_pause_ = open && session_ && output_full();
   if (output_pause_) return;
   if (open) wait_readable();
@@ -193,13 +195,13 @@ void SocketSession::read_on(bool open) {
 bool SocketSession::feed(std::string_view bytes) {
   feeding_ = true;
   std::size_t done = 0;
-  while (done < bytes.size() && !session_->connection().finished()) {
-    const std::size_t n = session_->connection().on_bytes(bytes.substr(done), shared_.loop.steady_ms());
+  while (done < bytes.size() && !session_->finished()) {
+    const std::size_t n = session_->on_bytes(bytes.substr(done), shared_.loop.steady_ms());
     done += n;
-    if (n == 0 || session_->connection().paused()) break;
+    if (n == 0 || session_->paused()) break;
   }
   feeding_ = false;
-  if (session_->connection().finished()) done = bytes.size();  // nobody takes it any more
+  if (session_->finished()) done = bytes.size();  // nobody takes it any more
   note_opened();
   if (done == bytes.size()) {
     if (kept_.capacity() > 4096) std::string().swap(kept_);
@@ -208,7 +210,7 @@ bool SocketSession::feed(std::string_view bytes) {
     kept_.assign(bytes.substr(done));
   }
   output_pause_ = output_full();
-  if (session_->connection().finished() || !session_->connection().output().empty()) session_->touch();
+  if (session_->finished() || !session_->output().empty()) shared_.broker.clients().touch(session_->client());
   return !closed_;
 }
 
@@ -253,8 +255,8 @@ bool SocketSession::take_plain(const Result<void>& result, const std::string& pl
     write_some();
     return !closed_;
   }
-  session_->traffic().recv_oct += plain.size() - before;
-  ++session_->traffic().recv_cnt;
+  session_->client().traffic().recv_oct += plain.size() - before;
+  ++session_->client().traffic().recv_cnt;
   const bool open = feed(plain);
   if (!tls_->outgoing().empty()) write_some();
   return open;
@@ -262,12 +264,12 @@ bool SocketSession::take_plain(const Result<void>& result, const std::string& pl
 
 /// From open on it counts as a client; until then as a stranger, of whom there may be so many.
 void SocketSession::note_opened() {
-  if (opened_counted_ || session_->connection().state() != amqp::ConnectionState::running) return;
+  if (opened_counted_ || !session_->trusted()) return;
   opened_counted_ = true;
   shared_.strangers.leave(this);
 }
 
-bool SocketSession::output_full() const { return session_->output_bytes() > session_->connection().output_max(); }
+bool SocketSession::output_full() const { return session_->output().size() > session_->output_max(); }
 
 void SocketSession::want_read() {
   if (closed_ || reading_ || feeding_ || output_pause_) return;
@@ -275,13 +277,13 @@ void SocketSession::want_read() {
   shared_.loop.post([self = shared_from_this()] {
     if (self->closed_ || self->reading_ || !self->session_) return;
     self->shared_.loop.refresh();
-    if (self->session_->connection().paused()) return;
+    if (self->session_->paused()) return;
     if (!self->kept_.empty()) {
       const std::string bytes = std::move(self->kept_);
       self->kept_.clear();
       if (!self->feed(bytes)) return;
     }
-    if (!self->session_->connection().paused() && !self->output_pause_) self->wait_readable();
+    if (!self->session_->paused() && !self->output_pause_) self->wait_readable();
   });
 }
 
@@ -292,13 +294,13 @@ void SocketSession::want_write() {
 
 void SocketSession::write_some() {
   if (closed_) return;
-  auto* output = session_ ? &session_->connection().output() : nullptr;
+  auto* output = session_ ? &session_->output() : nullptr;
   for (;;) {
     std::array<iovec, kPieces> vectors;
     std::size_t count = 0, total = 0;
     std::array<std::string_view, kPieces> pieces;
     if (tls_) {
-      const std::size_t ahead = session_ ? std::min(kEncryptedMax, session_->connection().output_max()) : 0;
+      const std::size_t ahead = session_ ? std::min(kEncryptedMax, session_->output_max()) : 0;
       if (output != nullptr && tls_->established() && tls_->outgoing().size() < ahead) {
         const std::size_t n = output->gather(pieces);
         std::size_t taken = 0;
@@ -331,18 +333,17 @@ void SocketSession::write_some() {
     else
       output->consume(sent);
     if (session_) {
-      session_->traffic().send_oct += sent;
-      ++session_->traffic().send_cnt;
-      session_->connection().on_sent(shared_.loop.steady_ms());
-      session_->on_output_drained();
+      session_->client().traffic().send_oct += sent;
+      ++session_->client().traffic().send_cnt;
+      session_->on_sent(shared_.loop.steady_ms());
     }
-    if (output_pause_ && session_->output_bytes() < session_->connection().output_max() / 2) {
+    if (output_pause_ && session_->output().size() < session_->output_max() / 2) {
       output_pause_ = false;
       want_read();
     }
     if (sent < total) return wait_writable();
   }
-  if (session_ && session_->connection().finished()) close();
+  if (session_ && session_->finished()) close();
 }
 
 void SocketSession::wait_writable() {
@@ -359,8 +360,7 @@ void SocketSession::wait_writable() {
 /// Nobody reads the socket of a client that an alarm blocks, so nobody else would notice that it went; and half a message
 /// of its could keep the alarm up.
 void SocketSession::look_for_peer() {
-  const auto& connection = session_->connection();
-  if (connection.gate() != amqp::PublishGate::alarm || connection.half_received().messages == 0) return;
+  if (!session_->held_in_message()) return;
   pollfd socket{socket_.native_handle(), POLLRDHUP, 0};
   if (::poll(&socket, 1, 0) == 1 && !session_->peer_gone()) drop("client unexpectedly closed TCP connection");
 }
@@ -370,7 +370,7 @@ void SocketSession::tick() {
   if (session_) {
     session_->tick();
     if (!closed_) look_for_peer();
-    if (closed_ || !session_->connection().finished()) return;
+    if (closed_ || !session_->finished()) return;
     const Millis now = shared_.loop.steady_ms();
     if (finished_ == 0) finished_ = now;
     if (now - finished_ > kLingerMs) close();

@@ -3,7 +3,8 @@
 // An idle connection holds no buffer at all.
 
 #include "base/shares.h"
-#include "node/protocols/amqp091/session.h"
+#include "node/broker/broker.h"
+#include "node/clients/protocol.h"
 #include "node/net/after_pause.h"
 #include "node/net/handshakes.h"
 #include "node/net/loop.h"
@@ -30,7 +31,7 @@ inline constexpr Millis kStrangerPatience = 1'000;  ///< see base/shares.h
 struct SocketShared {
   Loop& loop;
   broker::Broker& broker;
-  amqp::ConnectionLimits limits;
+  broker::MakeProtocol local_protocol;  ///< for shovels, which reach this node without a socket
   /// Sockets get no descriptor above this: the store and the tools need some always.
   int descriptor_max{std::numeric_limits<int>::max()};
   bool out_of_descriptors{false};
@@ -53,12 +54,13 @@ class SocketSession final : public broker::SessionDriver,
  public:
   using Socket = boost::asio::basic_stream_socket<boost::asio::ip::tcp, Loop::Executor>;
 
-  SocketSession(SocketShared& shared, Socket socket, std::shared_ptr<TlsContext> tls);
+  SocketSession(SocketShared& shared, Socket socket, std::shared_ptr<TlsContext> tls, broker::MakeProtocol make);
 
   void start();
   void want_write() override;
   void want_read() override;
-  broker::Session* session() { return session_ ? &*session_ : nullptr; }
+  /// Null until the PROXY header and the TLS handshake are done.
+  broker::Protocol* session() { return session_.get(); }
   /// Twice a second.
   void tick();
   /// Closes without a word.
@@ -90,7 +92,8 @@ class SocketSession final : public broker::SessionDriver,
   SocketShared& shared_;
   Socket socket_;
   std::unique_ptr<TlsFilter> tls_;  // null also while a step of the handshake is under way beside the loop
-  std::optional<broker::Session> session_;
+  broker::MakeProtocol make_;
+  std::unique_ptr<broker::Protocol> session_;
   std::string kept_;          // read, not yet taken by the session
   std::optional<ProxyHeader> proxy_;
   Millis opened_;             // less what the handshake waited for us

@@ -90,8 +90,9 @@ json::array listeners_json(const Node& node) {
   };
   if (node.app() != nullptr)
     for (const auto& listener : node.app()->ports().listeners())
-      add(listener->interface(), listener->port(), listener->tls() ? "amqp/ssl" : "amqp",
-          listener->tls() ? "AMQP 0-9-1 over TLS" : "AMQP 0-9-1");
+      add(listener->interface(), listener->port(),
+          (listener->protocol().name + (listener->tls() ? "/ssl" : "")).c_str(),
+          (listener->protocol().purpose + (listener->tls() ? " over TLS" : "")).c_str());
   for (const auto& plugin : node.plugin_listeners)
     add(plugin.interface, plugin.port, plugin.protocol.c_str(), plugin.purpose.c_str());
   const std::string& own = node.settings().cluster.dist_address;

@@ -11,13 +11,13 @@ using amqp::ReplyCode;
 
 ChannelCalls::ChannelCalls(Session& session, std::uint16_t number, Make make)
     : session_(session),
-      vhost_(*session.vhost()),
+      vhost_(*session.broker().vhost(session.vhost_name())),
       number_(number),
       make_(std::move(make)),
       alive_(std::make_shared<char>()) {}
 
 void ChannelCalls::want_flush() {
-  if (!flush_due) session_.touch(number_);
+  if (!flush_due) session_.touch_channel(number_);
   flush_due = true;
 }
 

@@ -1,10 +1,10 @@
 #include "node/protocols/amqp091/session.h"
 
-#include "node/protocols/amqp091/channel.h"
-
-#include <algorithm>
 #include <fmt/format.h>
+
 #include <utility>
+
+#include "node/protocols/amqp091/channel.h"
 
 namespace warren::broker {
 
@@ -40,11 +40,13 @@ PartialMessages partial_of(const amqp::Connection& connection) {
 
 }  // namespace
 
-Session::Session(Broker& broker, SessionDriver& driver, PeerInfo peer, amqp::ConnectionLimits limits)
-    : Client(broker, std::move(peer), kAmqp091Names),
-      broker_(broker),
+Session::Session(Broker& broker, SessionDriver& driver, PeerInfo peer,
+                 amqp::ConnectionLimits limits)
+    : ClientSession(broker, std::move(peer), kAmqp091Names),
       driver_(driver),
-      connection_(*this, limits, broker.steady_ms()) {}
+      connection_(*this, limits, broker.steady_ms()) {
+  set_output(connection_.output());
+}
 
 Session::~Session() { disconnected("the node closed the connection"); }
 
@@ -73,35 +75,28 @@ std::optional<ChannelInfo> Session::channel(std::uint16_t number) const {
 
 // ---- handshake ----------------------------------------------------------------------------------
 
-/// Told only now, so that whoever probes the port every second does not fill the log (CON-02).
-void Session::on_first_byte() {
-  heard_ = true;
-  broker_.log().info(LogArea::connection, "accepting AMQP connection {}", name());
-}
-
 FieldTable Session::server_properties() {
   FieldTable capabilities;
-  for (const char* name :
-       {"publisher_confirms", "exchange_exchange_bindings", "basic.nack", "consumer_cancel_notify",
-        "connection.blocked", "consumer_priorities", "authentication_failure_close",
-        "per_consumer_qos", "direct_reply_to"})
+  for (const char* name : {"publisher_confirms", "exchange_exchange_bindings", "basic.nack",
+                           "consumer_cancel_notify", "connection.blocked", "consumer_priorities",
+                           "authentication_failure_close", "per_consumer_qos", "direct_reply_to"})
     capabilities.set(name, FieldValue(true));
   FieldTable table;
   table.set("capabilities", FieldValue(std::move(capabilities)));
-  table.set("cluster_name", FieldValue(broker_.options().cluster_name));
+  table.set("cluster_name", FieldValue(broker().options().cluster_name));
   table.set("copyright", FieldValue(std::string("Copyright (c) the Warren authors")));
   table.set("information", FieldValue(std::string("A clustered AMQP 0-9-1 message broker")));
   table.set("platform", FieldValue(std::string("C++20")));
-  table.set("product", FieldValue(broker_.options().product));
-  table.set("version", FieldValue(broker_.options().version));
+  table.set("product", FieldValue(broker().options().product));
+  table.set("version", FieldValue(broker().options().version));
   return table;
 }
 
 access::SaslContext Session::sasl_context() const {
   access::SaslContext context;
   if (!peer().cert_login.empty()) context.certificate_user = peer().cert_login;
-  context.anonymous_user = broker_.options().anonymous_user;
-  context.only = broker_.options().mechanisms;
+  context.anonymous_user = broker().options().anonymous_user;
+  context.only = broker().options().mechanisms;
   return context;
 }
 
@@ -110,103 +105,72 @@ std::string Session::mechanisms() {
   return access::sasl_mechanisms(sasl_context());
 }
 
+/// Nothing while the answer is outstanding. The connection then keeps the frame, and offers it
+/// again when the answer has come.
+std::optional<Result<void>> Session::answer_of(const std::function<void(Done)>& ask) {
+  if (!answer_)
+    ask([this](Result<void> answer) {
+      answer_ = std::move(answer);
+      if (std::exchange(waits_, false)) gate_changed();
+    });
+  waits_ = !answer_;
+  return std::exchange(answer_, std::nullopt);
+}
+
 amqp::Login Session::login(std::string_view mechanism, std::string_view response,
-                           const FieldTable& client_properties) {
+                           const FieldTable&) {
   using Outcome = amqp::Login::Outcome;
-  mechanism_ = mechanism;
-  if (peer().known) {
-    who_ = *peer().known;
-    return {Outcome::ok, {}};
-  }
-  auto claim = access::parse_sasl(mechanism, response, sasl_context());
+  auto claim =
+      peer().known ? access::SaslClaim{} : access::parse_sasl(mechanism, response, sasl_context());
+  const std::string refused = fmt::format(
+      "Login was refused using authentication mechanism {}. For details see the broker logfile.",
+      mechanism);
   if (!claim && mechanism == "EXTERNAL" && claim.error().code != Errc::unsupported) {
     // A peer without a certificate is a login that failed, not a protocol error.
-    broker_.logins().add({peer().peer_host, "", "amqp091"}, false);
-    broker_.log().error(LogArea::connection, "AMQP connection {}: EXTERNAL login refused: {}", name(),
-                        claim.error().text);
-    return {Outcome::refused, "Login was refused using authentication mechanism EXTERNAL"
-                              ". For details see the broker logfile."};
+    refuse_login(mechanism, claim.error().text);
+    return {Outcome::refused, refused};
   }
   if (!claim)
-    return {claim.error().code == Errc::unsupported ? Outcome::unknown_mechanism : Outcome::malformed,
-            claim.error().text};
-  auto who = broker_.access().authenticate(*claim, peer().loopback, broker_.wall_ms() / 1000);
-  broker_.logins().add({peer().peer_host, who ? who->name : claim->user, "amqp091"}, who.has_value());
-  broker_.events().login(*this, who ? who->name : claim->user, who.has_value(), who ? "" : who.error().text);
-  if (!who) {
-    const std::string& why = who.error().text;  // it names the user, unless a token did not
-    broker_.log().error(LogArea::connection, "AMQP connection {}: {} login refused: {}{}", name(),
-                        mechanism_, why.starts_with("user '") ? "" : fmt::format("user '{}' - ", claim->user),
-                        why);
-    return {Outcome::refused, "Login was refused using authentication mechanism " + mechanism_ +
-                                  ". For details see the broker logfile."};
-  }
-  who_ = std::move(*who);
-  if (const FieldValue* given = client_properties.find("connection_name"))
-    if (const auto text = given->as_string()) {
-      std::string shown(*text);  // a client's text must not begin a line of its own
-      std::replace_if(shown.begin(), shown.end(),
-                      [](unsigned char c) { return c < 0x20 || c == 0x7F; }, '?');
-      broker_.log().info(LogArea::connection, "connection {} has a client-provided name: {}", name(),
-                         shown);
-    }
-  return {Outcome::ok, {}};
+    return {
+        claim.error().code == Errc::unsupported ? Outcome::unknown_mechanism : Outcome::malformed,
+        claim.error().text};
+  const auto answer = answer_of([&](Done done) { log_in(mechanism, *claim, std::move(done)); });
+  if (answer && *answer) return {Outcome::ok, {}};
+  return {Outcome::refused, refused};
 }
 
 std::optional<AmqpError> Session::open_vhost(std::string_view vhost) {
-  VhostRuntime* runtime = broker_.vhost(vhost);
-  if (runtime == nullptr)
-    return AmqpError{ReplyCode::not_allowed, fmt::format("vhost {} not found", vhost)};
-  if (!broker_.access().can_access_vhost(who_, vhost))
-    return AmqpError{ReplyCode::not_allowed,
-                     fmt::format("access to vhost '{}' refused for user '{}'", vhost, user())};
-  if (auto room = broker_.clients().admit_connection(*runtime, user()); !room)
-    return AmqpError{ReplyCode::not_allowed, room.error().text};
-  vhost_name_ = vhost;
-  opened_ = true;
-  ++runtime->connections;
-  broker_.log().info(LogArea::connection,
-                     "connection {}: user '{}' authenticated and granted access to vhost '{}'", name(),
-                     user(), vhost_name_);
-  broker_.events().connection(*this, true);
-  return std::nullopt;
+  const auto answer =
+      answer_of([&](Done done) { enter_vhost(std::string(vhost), std::move(done)); });
+  if (!answer || *answer) return std::nullopt;
+  return AmqpError{ReplyCode::not_allowed, answer->error().text};
 }
 
 std::optional<AmqpError> Session::update_secret(std::string_view secret) {
-  auto next = broker_.access().renew(who_, secret, broker_.wall_ms() / 1000);
-  if (!next) {
-    broker_.log().error(LogArea::connection, "connection {}: secret update was refused for user '{}': {}", name(),
-                        user(), next.error().text);
-    return AmqpError{ReplyCode::not_allowed, "New secret was refused by one of the backends"};
-  }
-  const bool other = next->token != who_.token;
-  who_ = std::move(*next);
-  if (other) broker_.rights_changed();
-  recheck();
-  return std::nullopt;
+  if (renew_secret(secret)) return std::nullopt;
+  return AmqpError{ReplyCode::not_allowed, "New secret was refused by one of the backends"};
 }
 
 std::optional<AmqpError> Session::open_channel(std::uint16_t number,
                                                std::unique_ptr<amqp::ChannelHandler>& handler) {
-  if (auto room = broker_.clients().admit_channel(user()); !room)
+  if (auto room = broker().clients().admit_channel(user()); !room)
     return AmqpError{ReplyCode::not_allowed, room.error().text};
   handler = std::make_unique<Channel>(*this, number);
   return std::nullopt;
 }
 
 amqp::PublishGate Session::publish_gate() {
-  if (broker_.alarms().any()) {
-    connection_.alarm_changed(true, broker_.alarms().reason());
-    return amqp::PublishGate::alarm;
-  }
-  return broker_.flow().admits(*this) ? amqp::PublishGate::open : amqp::PublishGate::flow;
+  const PublishGate now = gate();
+  if (now == PublishGate::alarm) connection_.alarm_changed(true, broker().alarms().reason());
+  return static_cast<amqp::PublishGate>(now);
 }
 
-/// A large message is held up half-way, or many of them would fill the memory that an alarm is about.
+/// A large message is held up half-way, or many of them would fill the memory that an alarm is
+/// about.
 amqp::PublishGate Session::body_gate() {
-  auto& alarms = broker_.alarms();
+  auto& alarms = broker().alarms();
   if (!alarms.any() || peer_gone_) return amqp::PublishGate::open;
-  if (alarms.is_set(broker_.options().node_name, "memory") &&
+  if (alarms.is_set(broker().options().node_name, "memory") &&
       alarms.bodies().may_send(id(), partial_of(connection_), traffic().recv_oct))
     return amqp::PublishGate::open;
   connection_.alarm_changed(true, alarms.reason());
@@ -214,7 +178,7 @@ amqp::PublishGate Session::body_gate() {
 }
 
 void Session::mind_turn() {
-  auto& alarms = broker_.alarms();
+  auto& alarms = broker().alarms();
   if (!alarms.any()) return;
   const bool idle = std::exchange(received_before_, traffic().recv_oct) == traffic().recv_oct;
   const PartialMessages half = partial_of(connection_);
@@ -230,49 +194,32 @@ void Session::mind_turn() {
 // ---- life ---------------------------------------------------------------------------------------
 
 bool Session::on_closing(const std::string& why) {
-  if (over_) return true;
-  over_ = true;
-  bool over = true;
-  if (opened_) {
-    over = !broker_.clients().delete_exclusive_queues(id(), [this, &broker = broker_, id = id()] {
-      if (broker.clients().find(id) == nullptr) return;
-      connection_.closing_done();
-      touch();
-    });
-    if (VhostRuntime* runtime = vhost()) --runtime->connections;
-    broker_.events().connection(*this, false);
-  }
-  if (!heard_) {
-    broker_.log().debug(LogArea::connection, "connection {} ended before its first byte: {}", name(), why);
-    return over;
-  }
   const LogLevel level = why == "closed by the client" ? LogLevel::info
-                         : why.starts_with("error on") ? LogLevel::error : LogLevel::warning;
-  broker_.log().log(level, LogArea::connection,
-                    "closing AMQP connection {} (vhost: '{}', user: '{}'): {}", name(), vhost_name_,
-                    user(), why);
-  return over;
+                         : why.starts_with("error on") ? LogLevel::error
+                                                       : LogLevel::warning;
+  return end(level, why, [this] {
+    connection_.closing_done();
+    touch();
+  });
 }
 
 void Session::on_refused(const std::string& why) {
   if (why.empty())
-    broker_.log().debug(LogArea::connection, "connection {} closed without a byte", name());
+    broker().log().debug(LogArea::connection, "connection {} closed without a byte", name());
   else
-    broker_.log().warning(LogArea::connection, "closing AMQP connection {}: {}", name(), why);
+    broker().log().warning(LogArea::connection, "closing AMQP connection {}: {}", name(), why);
 }
 
-void Session::disconnected(const std::string& why) {
-  connection_.on_disconnected(why);
-}
+void Session::disconnected(const std::string& why) { connection_.on_disconnected(why); }
 
 void Session::close(CloseReason, std::string text) {
   connection_.close({ReplyCode::connection_forced, std::move(text), 0});
   touch();
 }
 
-void Session::touch(std::uint16_t channel) {
-  if (channel != 0) touched_channels_.push_back(channel);
-  broker_.clients().touch(*this);
+void Session::touch_channel(std::uint16_t channel) {
+  touched_channels_.push_back(channel);
+  touch();
 }
 
 void Session::flush() {
@@ -286,12 +233,21 @@ void Session::flush() {
   if (!connection_.output().empty() || connection_.finished()) driver_.want_write();
 }
 
+void Session::on_sent(Millis now) {
+  connection_.on_sent(now);
+  on_output_drained();
+}
+
 void Session::on_output_drained() {
-  if (!starving_ || output_bytes() > broker_.options().output_bytes / 2) return;
-  starving_ = false;
+  if (!starvation_ended()) return;
   connection_.for_each_channel([](std::uint16_t, amqp::ChannelHandler& handler) {
     static_cast<Channel&>(handler).resume_consumers();
   });
+}
+
+bool Session::held_in_message() const {
+  return connection_.gate() == amqp::PublishGate::alarm &&
+         connection_.half_received().messages != 0;
 }
 
 bool Session::peer_gone() {
@@ -307,23 +263,22 @@ void Session::gate_changed() {
 }
 
 void Session::alarm_changed() {
-  const bool active = broker_.alarms().any();
+  const bool active = broker().alarms().any();
   // Only those that tried to publish hear of an alarm (CON-27).
   if (!active) connection_.alarm_changed(false, {});
   gate_changed();
 }
 
 void Session::tick() {
-  connection_.on_tick(broker_.steady_ms());
+  connection_.on_tick(broker().steady_ms());
   mind_turn();
-  if (who_.token && who_.token->expires_s && *who_.token->expires_s <= broker_.wall_ms() / 1000 && !over())
-    close(CloseReason::credentials_expired, "credential expired");
+  close_if_expired();
   if (connection_.state() == amqp::ConnectionState::running) {
     std::vector<Channel*> channels;
     connection_.for_each_channel([&](std::uint16_t, amqp::ChannelHandler& handler) {
       channels.push_back(&static_cast<Channel&>(handler));
     });
-    for (Channel* channel : channels) channel->check_timeouts(broker_.steady_ms());
+    for (Channel* channel : channels) channel->check_timeouts(broker().steady_ms());
   }
   if (!connection_.output().empty() || connection_.finished()) touch();
 }

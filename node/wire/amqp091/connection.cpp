@@ -9,6 +9,13 @@ namespace {
 constexpr Millis kClientLeavesMs = 10'000;  // from close-ok until we close TCP in its place
 constexpr std::uint32_t kFrameSlack = 8;  // clients that count frame_max without header and end
 
+const char* what_it_speaks(std::string_view header) {
+  if (header.starts_with("GET ") || header.starts_with("POST ") || header.starts_with("HEAD "))
+    return "the peer speaks HTTP on the AMQP port";
+  if (header[0] == '\x16' && header[1] == '\x03') return "the peer speaks TLS on the plain AMQP port";
+  return "the peer's protocol header is not AMQP 0-9-1";
+}
+
 }  // namespace
 
 Connection::Connection(ConnectionHandler& handler, ConnectionLimits limits, Millis now)
@@ -73,12 +80,7 @@ std::size_t Connection::take_header(std::string_view bytes) {
   constexpr std::string_view k09{"AMQP\x01\x01\x00\x09", 8};
   if (header != kProtocolHeader && header != k09) {
     output_.append(kProtocolHeader);
-    std::string why = "the peer's protocol header is not AMQP 0-9-1";
-    if (header.starts_with("GET ") || header.starts_with("POST ") || header.starts_with("HEAD "))
-      why = "the peer speaks HTTP on the AMQP port";
-    else if (header[0] == '\x16' && header[1] == '\x03')
-      why = "the peer speaks TLS on the plain AMQP port";
-    refuse(std::move(why), 0);
+    refuse(what_it_speaks(header), 0);
     return bytes.size();
   }
   const std::string properties = handler_.server_properties().encode();
@@ -175,7 +177,9 @@ bool Connection::take_frame(std::uint8_t type, std::uint16_t channel, std::strin
   close_waits_ = id == ConnectionClose::kId && state_ == ConnectionState::running && inbox_bytes_ > 0;
   if (close_waits_) return false;
   connection_method(id, payload.substr(4));
-  return true;
+  if (state_ >= ConnectionState::running || !handler_.waits()) return true;
+  gate_ = PublishGate::flow;
+  return false;
 }
 
 bool Connection::channel_frame(std::uint8_t type, std::uint16_t number, std::string_view payload) {
@@ -374,10 +378,7 @@ void Connection::on_tick(Millis now) {
   if (heartbeat_s_ == 0) return;
   const Millis interval = Millis{heartbeat_s_} * 1000;
   if (now - last_sent_ >= interval / 2 && output_.empty()) {
-    char* at = output_.reserve(kFrameOverhead);
-    std::memset(at, 0, kFrameOverhead);
-    at[0] = static_cast<char>(kFrameHeartbeat);
-    at[7] = static_cast<char>(kFrameEnd);
+    output_.heartbeat();
     last_sent_ = now;
   }
   // A connection that we do not read cannot be seen to be alive.

@@ -120,6 +120,10 @@ void Connection::drain_inbox(std::uint16_t number) {
 
 void Connection::gate_changed() {
   if (gate_ == PublishGate::open) return;
+  if (!trusted_) {
+    if (!handler_.waits()) gate_ = PublishGate::open;
+    return;
+  }
   gate_ = held_in_body_ ? handler_.body_gate() : handler_.publish_gate();
   if (gate_ != PublishGate::open) return;
   const Inside inside(depth_);

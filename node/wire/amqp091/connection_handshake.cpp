@@ -48,6 +48,7 @@ void Connection::on_start_ok(std::string_view arguments) {
     return refuse("connection.start-ok cannot be decoded", limits_.untrusted_close_ms);
   client_properties_ = std::move(*properties);
   const Login login = handler_.login(method.mechanism, method.response.text, client_properties_);
+  if (handler_.waits()) return;
   if (login.outcome != Login::Outcome::ok) {
     const bool told = login.outcome == Login::Outcome::refused && client_can("authentication_failure_close");
     client_properties_ = {};  // decoded they are many times as large as the frame
@@ -96,6 +97,7 @@ void Connection::on_open(std::string_view arguments) {
     if (error->method == 0) error->method = ConnectionOpen::kId;
     return close(*error);
   }
+  if (handler_.waits()) return;
   output_.method(0, ConnectionOpenOk{});
   state_ = ConnectionState::running;
   trusted_ = true;

@@ -1,6 +1,7 @@
 // Real sockets on a port that the system chooses, plain and with TLS, all on the test's thread: the
 // loop is polled, nothing sleeps.
 
+#include "node/net/client_ports.h"
 #include "node/net/listener.h"
 #include "tests/node/app/store_node.h"
 
@@ -72,7 +73,7 @@ class SocketTest : public testing::TestWithParam<bool> {
       ASSERT_TRUE(made) << made.error().text;
       tls = *made;
     }
-    listener = std::make_unique<Listener>(shared, config::SocketSettings{}, tls);
+    listener = std::make_unique<Listener>(shared, config::SocketSettings{}, tls, amqp091);
     const auto opened = listener->open("127.0.0.1", 0);
     ASSERT_TRUE(opened) << opened.error().text;
     client.open(listener->port(), GetParam());
@@ -212,6 +213,9 @@ class SocketTest : public testing::TestWithParam<bool> {
   storage::FaultyStore store{memory};
   StoreNode node{store};
   SocketShared shared{node.loop(), node.broker(), {}};
+  ClientProtocol amqp091{"amqp", "AMQP 0-9-1", "", {}, [this](broker::SessionDriver& driver, broker::PeerInfo peer) {
+    return std::make_unique<broker::Session>(node.broker(), driver, std::move(peer), amqp::ConnectionLimits{});
+  }};
   config::TlsSettings certificate;
   std::shared_ptr<TlsContext> tls;
   std::unique_ptr<Listener> listener;
@@ -222,7 +226,7 @@ class SocketTest : public testing::TestWithParam<bool> {
 TEST_P(SocketTest, LogsInAndSaysGoodbye) {
   log_in();
   ASSERT_EQ(shared.sessions.size(), 1U);
-  EXPECT_EQ(shared.sessions.begin()->first->session()->peer().tls, GetParam());
+  EXPECT_EQ(shared.sessions.begin()->first->session()->client().peer().tls, GetParam());
   EXPECT_EQ(shared.strangers.size(), 0U);
   send(amqp::encode_frame(0, amqp::ConnectionClose{}));
   until([this] { return count<amqp::ConnectionCloseOk>() == 1; });
@@ -248,7 +252,7 @@ TEST_P(SocketTest, NoReadTakesMoreThanWasSet) {
   log_in();
   send(Say::declare_frame(1, "q") + Say::publish_frame(1, Pub{"", "q", std::string(1 << 20, 'x'), false, false}));
   until([&] { return ready("q") == 1; });
-  const broker::SessionTraffic& traffic = shared.sessions.begin()->first->session()->traffic();
+  const broker::SessionTraffic& traffic = shared.sessions.begin()->first->session()->client().traffic();
   EXPECT_GT(traffic.recv_oct, 1U << 20);
   EXPECT_LE(traffic.recv_oct, traffic.recv_cnt * 4'096);
 }
@@ -285,7 +289,7 @@ TEST_P(SocketTest, AReaderThatStopsHoldsOnlyItself) {
   for (int i = 0; i < kMessages; ++i) publisher.send(Say::publish_frame(1, Pub{"", "q", body}));
   for (int i = 0; i < 50; ++i) node.settle();
   EXPECT_GT(ready("q"), 0U) << "what nobody reads stays in the queue";
-  EXPECT_LT(shared.sessions.begin()->first->session()->output_bytes(), 2U << 20);
+  EXPECT_LT(shared.sessions.begin()->first->session()->output().size(), 2U << 20);
   until([&] { return client.got.size() > kMessages * body.size() && ready("q") == 0; });
 }
 
@@ -300,7 +304,7 @@ TEST_P(SocketTest, AChannelThatWaitsIsReadAgain) {
     node.run();
     if (!unsent.empty()) unsent.erase(0, client.write(unsent));
   }
-  EXPECT_TRUE(shared.sessions.begin()->first->session()->connection().paused());
+  EXPECT_TRUE(shared.sessions.begin()->first->session()->paused());
   until([this] { return unsent.empty() && count<amqp::QueueDeclareOk>() == 2; });
   EXPECT_EQ(ready("q"), 100U);
 }
@@ -339,7 +343,7 @@ TEST_P(SocketTest, ARefusedPeerHoldsLittleAndIsReadOnWhenItReads) {
     unsent.erase(0, client.write(std::string_view(unsent).substr(0, 64 << 10)));
     node.settle();
     for (const auto& [key, session] : shared.sessions)
-      if (session->session() != nullptr) most = std::max(most, session->session()->output_bytes());
+      if (session->session() != nullptr) most = std::max(most, session->session()->output().size());
   }
   EXPECT_LT(most, 5'000U);
   until([&] { return client.got.size() > kCloses * 12; });
@@ -381,12 +385,33 @@ TEST_P(SocketTest, BehindAProxyTheAddressOfTheClientCounts) {
 }
 
 TEST_P(SocketTest, APortInUseIsNamed) {
-  Listener second(shared, config::SocketSettings{}, nullptr);
+  Listener second(shared, config::SocketSettings{}, nullptr, amqp091);
   const auto opened = second.open("127.0.0.1", listener->port());
   ASSERT_FALSE(opened);
   EXPECT_EQ(opened.error().code, Errc::io);
   EXPECT_NE(opened.error().text.find(std::to_string(listener->port())), std::string::npos);
   EXPECT_EQ(second.open("not an address", 0).error().code, Errc::invalid_argument);
+}
+
+TEST_P(SocketTest, PortsOfAProtocolFollowItsPlugin) {
+  amqp091.addresses = {{"127.0.0.1", 0, false}};
+  ClientProtocol other = amqp091;
+  other.name = "other";
+  other.plugin = "rabbitmq_other";
+  const config::Settings settings{};
+  ClientPorts ports(settings, shared, node.broker().log(), {amqp091, other});
+  ASSERT_TRUE(ports.open());
+  ASSERT_EQ(ports.listeners().size(), 1U);
+  const Listener* first = ports.listeners()[0].get();
+  ASSERT_TRUE(ports.follow_plugins({"rabbitmq_other"}));
+  ASSERT_EQ(ports.listeners().size(), 2U);
+  EXPECT_EQ(ports.listeners()[1]->protocol().name, "other");
+  ASSERT_TRUE(ports.follow_plugins({}));
+  ASSERT_EQ(ports.listeners().size(), 1U);
+  EXPECT_EQ(ports.listeners()[0].get(), first);
+  ports.close();
+  ASSERT_TRUE(ports.follow_plugins({"rabbitmq_other"}));
+  EXPECT_TRUE(ports.listeners().empty());
 }
 
 INSTANTIATE_TEST_SUITE_P(Wire, SocketTest, testing::Bool(),

@@ -1,0 +1,131 @@
+#include "node/clients/client_session.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace warren::broker {
+
+ClientSession::ClientSession(Broker& broker, PeerInfo peer, const ProtocolNames& protocol)
+    : Client(broker, std::move(peer), protocol) {}
+
+void ClientSession::note_first_byte() {
+  heard_ = true;
+  broker().log().info(LogArea::connection, "accepting {} connection {}", protocol().logged, name());
+}
+
+void ClientSession::log_in(std::string_view mechanism, const access::SaslClaim& claim, Done done) {
+  mechanism_ = mechanism;
+  if (const auto& known = peer().known) {
+    who_ = *known;
+    return done({});
+  }
+  broker().access().log_in(claim, peer().loopback, broker().wall_ms() / 1000,
+                           [this, alive = std::weak_ptr(alive_), claimed = claim.user,
+                            done = std::move(done)](Result<access::Identity> who) {
+                             if (!alive.expired() && !over_)
+                               done(take_login(claimed, std::move(who)));
+                           });
+}
+
+Result<void> ClientSession::take_login(const std::string& claimed, Result<access::Identity> who) {
+  const std::string user = who ? who->name : claimed;
+  broker().logins().add({peer().peer_host, user, protocol().label}, who.has_value());
+  broker().events().login(*this, user, who.has_value(), who ? "" : who.error().text);
+  if (!who) {
+    const std::string why = who.error().text;  // it names the user, unless a token did not
+    broker().log().error(
+        LogArea::connection, "{} connection {}: {} login refused: {}{}", protocol().logged, name(),
+        mechanism_, why.starts_with("user '") ? "" : fmt::format("user '{}' - ", claimed), why);
+    return who.error();
+  }
+  who_ = std::move(*who);
+  if (std::string shown = user_provided_name(); !shown.empty()) {
+    // A client's text must not begin a line of its own.
+    std::replace_if(
+        shown.begin(), shown.end(), [](unsigned char c) { return c < 0x20 || c == 0x7F; }, '?');
+    broker().log().info(LogArea::connection, "connection {} has a client-provided name: {}", name(),
+                        shown);
+  }
+  return {};
+}
+
+void ClientSession::refuse_login(std::string_view mechanism, const std::string& why) {
+  mechanism_ = mechanism;
+  broker().logins().add({peer().peer_host, "", protocol().label}, false);
+  broker().log().error(LogArea::connection, "{} connection {}: {} login refused: {}",
+                       protocol().logged, name(), mechanism, why);
+}
+
+void ClientSession::enter_vhost(const std::string& vhost, const Done& done) {
+  VhostRuntime* runtime = broker().vhost(vhost);
+  if (runtime == nullptr)
+    return done(make_error(Errc::not_found, fmt::format("vhost {} not found", vhost)));
+  if (auto allowed = broker().access().require_vhost(who_, vhost); !allowed) {
+    if (!access::is_pending(allowed.error())) return done(std::move(allowed));
+    return who_.remote->when_answered([this, alive = std::weak_ptr(alive_), vhost, done] {
+      if (!alive.expired() && !over_) enter_vhost(vhost, done);
+    });
+  }
+  if (auto room = broker().clients().admit_connection(*runtime, user()); !room)
+    return done(std::move(room));
+  vhost_name_ = vhost;
+  entered_ = true;
+  ++runtime->connections;
+  broker().log().info(LogArea::connection,
+                      "connection {}: user '{}' authenticated and granted access to vhost '{}'",
+                      name(), user(), vhost_name_);
+  broker().events().connection(*this, true);
+  done({});
+}
+
+Result<void> ClientSession::renew_secret(std::string_view secret) {
+  auto next = broker().access().renew(who_, secret, broker().wall_ms() / 1000);
+  if (!next) {
+    broker().log().error(LogArea::connection,
+                         "connection {}: secret update was refused for user '{}': {}", name(),
+                         user(), next.error().text);
+    return next.error();
+  }
+  const bool other = next->token != who_.token;
+  who_ = std::move(*next);
+  if (other) broker().rights_changed();
+  recheck();
+  return {};
+}
+
+void ClientSession::close_if_expired() {
+  if (!who_.token || over_) return;
+  if (const auto& end_s = who_.token->expires_s; end_s && *end_s <= broker().wall_ms() / 1000)
+    close(CloseReason::credentials_expired, "credential expired");
+}
+
+bool ClientSession::starvation_ended() {
+  if (!starving_ || output_bytes() > broker().options().output_bytes / 2) return false;
+  starving_ = false;
+  return true;
+}
+
+bool ClientSession::end(LogLevel level, const std::string& why, std::function<void()> gone) {
+  if (std::exchange(over_, true)) return true;
+  bool waits = false;
+  if (entered_) {
+    waits = broker().clients().delete_exclusive_queues(
+        id(), [alive = std::weak_ptr(alive_), gone = std::move(gone)] {
+          if (!alive.expired()) gone();
+        });
+    if (VhostRuntime* runtime = broker().vhost(vhost_name_)) --runtime->connections;
+    broker().events().connection(*this, false);
+  }
+  if (heard_)
+    broker().log().log(level, LogArea::connection,
+                       "closing {} connection {} (vhost: '{}', user: '{}'): {}", protocol().logged,
+                       name(), vhost_name_, user(), why);
+  else
+    broker().log().debug(LogArea::connection, "connection {} ended before its first byte: {}",
+                         name(), why);
+  return !waits;
+}
+
+}  // namespace warren::broker
