@@ -7,6 +7,7 @@
 
 #include "cluster/membership/survivor.h"
 #include "node/app/app.h"
+#include "node/queues/logs/lone_survivor.h"
 #include "node/runtime/node.h"
 #include "node/runtime/quorum_checks.h"
 
@@ -45,13 +46,18 @@ Result<std::string> TwoNodeFailover::go_on_without(const metadata::MemberDef& ot
   const raft::NodeId self = node_.member_app()->group()->self();
   std::size_t behind = 0;
   for (const storage::GroupUid uid : replica.groups()) {
-    const raft::Config config = replica.core(uid)->config();
+    const raft::Core& core = *replica.core(uid);
+    const raft::Config config = core.config();
     const bool both = config.is_voter(raft::NodeId(other.id)) && config.is_voter(self);
-    if (uid != kMetadataGroup && both && !replica.go_on_alone(uid)) ++behind;
+    if (uid == kMetadataGroup || !both) continue;
+    const auto* def = node_.member_app()->broker().catalogue().find_queue(uid);
+    if ((def != nullptr && queue_logs::may_have_lost_its_vote(*def, core)) ||
+        !replica.go_on_alone(uid))
+      ++behind;
   }
   if (behind > 0)
     env_.warn(
-        fmt::format("{} queues wait for {}: this node had not received all their messages from it",
+        fmt::format("{} queues wait for {}: this node may lack some of their confirmed messages",
                     behind, other.name));
   node_.loop().want_turn();
   const auto queues =
