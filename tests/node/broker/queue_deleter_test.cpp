@@ -181,6 +181,7 @@ TEST_F(QueueDeleterTest, ADeclareWaitsForTheEndOfItsNamesake) {
 
 class RemoteQueueDeleterTest : public ClusterTest {
  protected:
+  RemoteQueueDeleterTest() { journals_ = true; }  // Such a queue never leaves its home.
   Received remove(TestClient& client, bool if_unused, bool if_empty) {
     amqp::QueueDelete method;
     method.queue = "far";

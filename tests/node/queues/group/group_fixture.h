@@ -153,7 +153,9 @@ class GroupTest : protected HasGroup, public ClusterTest {
   explicit GroupTest(std::size_t nodes = 3)
       : ClusterTest(nodes, [this](MemberId id, ClusterEnv::Group group, ClusterEnv::Disc) {
           return std::make_unique<GroupEnv>(std::move(group), queue_, id);
-        }) {}
+        }) {
+    journals_ = true;  // GroupEnv has one group, which is that of declare().
+  }
 
   void declare(FieldTable arguments = {}, metadata::QueueType type = metadata::QueueType::quorum) {
     queue_.is_stream = type == metadata::QueueType::stream;

@@ -84,7 +84,26 @@ class ClusterEnv : public FakeEnv {
     recovers_.insert(uid);
     return (logs[uid] = std::move(found->second)).get();
   }
+  /// A group with one copy, which is elected with the next sync, in a later term after each start.
+  void keep_copy(const metadata::QueueDef& def) override {
+    if (logs.contains(def.uid)) return;
+    auto kept = disc_.extract(def.uid);
+    logs[def.uid] = kept ? std::move(kept.mapped()) : std::make_unique<FakeLog>();
+    waiting.push_back([this, uid = def.uid] { broker->queues().won(uid, term); });
+  }
+  void drop_copy(metadata::QueueUid uid) override {
+    if (logs.contains(uid)) close_log(uid, true);
+  }
+  std::optional<LedLog> lead_log(metadata::QueueUid uid, std::uint64_t) override {
+    FakeLog& log = *logs.at(uid);
+    return LedLog{&log, log.lead()};
+  }
+  std::uint64_t term{1};
   void attach_queue(metadata::QueueUid uid, std::shared_ptr<Queue> queue) override {
+    if (queue->def().moves()) {
+      queues[uid] = queue;
+      return;
+    }
     if (recovers_.erase(uid) != 0) {
       const FakeLog& log = *logs[uid];
       const std::vector<std::pair<std::string, std::string>> rows(log.rows.begin(), log.rows.end());
@@ -166,6 +185,7 @@ class ClusterTest : public BrokerTest {
     n.broker = std::make_unique<Broker>(*n.env, options);
     n.env->broker = n.broker.get();
     n.broker->pipes().start(++incarnation_, *n.port);
+    n.env->term = incarnation_;
     n.alive = true;
   }
   ClusterEnv::Group group_of(MemberId proposer) {
@@ -200,6 +220,7 @@ class ClusterTest : public BrokerTest {
     def.auto_delete = auto_delete;
     def.arguments = std::move(arguments);
     def.home = home;
+    if (durable && !journals_) def.replicas = {home};
     def.uid = next_uid_++;
     everywhere(metadata::DeclareQueue{std::move(def)});
   }
@@ -361,6 +382,7 @@ class ClusterTest : public BrokerTest {
     return all;
   }
 
+  bool journals_{false};  ///< queue_on() declares durable queues as the first release did
   EnvMaker make_env_;
   FakeNet net_;
   std::vector<metadata::Command> history_;

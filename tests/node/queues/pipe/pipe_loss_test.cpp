@@ -10,7 +10,8 @@ using Bodies = std::vector<std::string>;
 
 class PipeLossTest : public ClusterTest {
  protected:
-  PipeLossTest() : c(client_on(1, cancel_notify())) {
+  explicit PipeLossTest(bool journals = false) : c(client_on(1, cancel_notify())) {
+    journals_ = journals;
     queue_on(2, "q");
     queue_on(2, "t", false);
   }
@@ -27,6 +28,12 @@ class PipeLossTest : public ClusterTest {
   TestClient& c;
   ConfirmLedger confirms;
   std::uint64_t seq{0};
+};
+
+/// A queue of the first release is down with its home node. Clients of a group wait for its next leader.
+class JournalPipeLossTest : public PipeLossTest {
+ protected:
+  JournalPipeLossTest() : PipeLossTest(true) {}
 };
 
 TEST_F(PipeLossTest, ABlipLosesNothing) {
@@ -67,7 +74,7 @@ TEST_F(PipeLossTest, AnswersLostInABlipAreToldAgain) {
   EXPECT_EQ(ready_on(2, "q"), 1U);
 }
 
-TEST_F(PipeLossTest, CLU28_TheNextSessionDoesNotWaitForFramesOfTheLast) {
+TEST_F(JournalPipeLossTest, CLU28_TheNextSessionDoesNotWaitForFramesOfTheLast) {
   confirms_on(c);
   for (int i = 0; i < 3; ++i) {
     to("q");
@@ -84,7 +91,7 @@ TEST_F(PipeLossTest, CLU28_TheNextSessionDoesNotWaitForFramesOfTheLast) {
   EXPECT_EQ(drain(2, "q"), Bodies{"m4"});
 }
 
-TEST_F(PipeLossTest, ANodeGivenUpCancelsItsConsumers) {
+TEST_F(JournalPipeLossTest, ANodeGivenUpCancelsItsConsumers) {
   consume(c, "q", "tag");
   settle();
   c.receive();
@@ -118,7 +125,7 @@ TEST_F(PipeLossTest, AChannelThatClosesWithALossHearsOfNoOtherConsumer) {
   EXPECT_EQ(told[1].id(), amqp::ChannelCloseOk::kId);
 }
 
-TEST_F(PipeLossTest, QueuesOfANodeThatIsDownAreNotFound) {
+TEST_F(JournalPipeLossTest, QueuesOfANodeThatIsDownAreNotFound) {
   part(1, 2);
   give_up(1, 2);
   const auto refused = [&](const auto& method) {
@@ -156,7 +163,7 @@ TEST_F(PipeLossTest, QueuesOfANodeThatIsDownAreNotFound) {
   EXPECT_EQ(ask(c, declare).id(), amqp::QueueDeclareOk::kId) << "it is back";
 }
 
-TEST_F(PipeLossTest, PublishesToANodeThatIsDownAreNeverConfirmed) {
+TEST_F(JournalPipeLossTest, PublishesToANodeThatIsDownAreNeverConfirmed) {
   confirms_on(c);
   to("q");
   settle(false);
@@ -194,7 +201,7 @@ TEST_F(PipeLossTest, WhatADeadClientsNodeHeldReturns) {
 }
 
 /// Whether the message reached the disc nobody knows: sent again it could be there twice.
-TEST_F(PipeLossTest, ARestartedHomeRefusesWhatWasOnItsWay) {
+TEST_F(JournalPipeLossTest, ARestartedHomeRefusesWhatWasOnItsWay) {
   for (const bool reached_the_disc : {false, true}) {
     confirms_on(c);
     consume(c, "q", "tag");
@@ -421,7 +428,7 @@ TEST_F(PipeLossTest, AQueueThatNeverComesRefuses) {
   EXPECT_EQ(settled(), Numbers{-1});
 }
 
-TEST_F(PipeLossTest, ANodeThatWasNeverHeardOfIsDownAfterAWhile) {
+TEST_F(JournalPipeLossTest, ANodeThatWasNeverHeardOfIsDownAfterAWhile) {
   queue_on(9, "far");
   confirms_on(c);
   to("far");
@@ -431,7 +438,7 @@ TEST_F(PipeLossTest, ANodeThatWasNeverHeardOfIsDownAfterAWhile) {
   EXPECT_EQ(settled(), Numbers{-1});
 }
 
-TEST_F(PipeLossTest, NonsenseFromAPeerEndsTheSessionOnly) {
+TEST_F(JournalPipeLossTest, NonsenseFromAPeerEndsTheSessionOnly) {
   Prng prng(7);
   confirms_on(c);
   for (int i = 0; i < 300; ++i) {
