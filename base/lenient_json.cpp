@@ -10,9 +10,11 @@ namespace warren {
 namespace {
 
 /// Converts the text in one pass. Owner: strict_json's stack.
-class Reader {
+class LenientJsonReader {
  public:
-  explicit Reader(std::string_view text) : text_(text) { out_.text.reserve(text.size()); }
+  explicit LenientJsonReader(std::string_view text) : text_(text) {
+    out_.text.reserve(text.size());
+  }
 
   StrictJson run() {
     if (text_.starts_with("\xEF\xBB\xBF")) at_ = 3;
@@ -137,6 +139,6 @@ std::string StrictJson::place_of_item(std::string_view list, std::size_t index) 
   return place(text.find_first_not_of(" \t\r\n", at + 1));
 }
 
-StrictJson strict_json(std::string_view text) { return Reader(text).run(); }
+StrictJson strict_json(std::string_view text) { return LenientJsonReader(text).run(); }
 
 }  // namespace warren

@@ -49,19 +49,19 @@ void BackgroundTasks::want_slice() {
 }
 
 void BackgroundTasks::slice() {
-  Chore chore = std::move(tasks_.front());
+  Task task = std::move(tasks_.front());
   tasks_.pop_front();
   bool more = true;
   {
-    const LongTurns::Watch watch(turns_, chore.cause);
+    const LongTurns::Watch watch(turns_, task.cause);
     // The slice is measured by the steady clock, because time taken by other processes also delays
     // clients.
     const auto end = std::chrono::steady_clock::now() + kSlice;
-    do more = chore.step();
+    do more = task.step();
     while (more && std::chrono::steady_clock::now() < end);
-    if (!more) chore.step = nullptr;  // freeing its objects counts towards this turn
+    if (!more) task.step = nullptr;  // freeing its objects counts towards this turn
   }
-  if (more) tasks_.push_back(std::move(chore));
+  if (more) tasks_.push_back(std::move(task));
   want_slice();
 }
 

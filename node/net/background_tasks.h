@@ -74,7 +74,7 @@ class BackgroundTasks {
   std::size_t size() const { return tasks_.size(); }
 
  private:
-  struct Chore {
+  struct Task {
     std::string cause;
     Step step;
   };
@@ -83,7 +83,7 @@ class BackgroundTasks {
 
   std::function<void(std::function<void()>)> post_;
   LongTurns& turns_;
-  std::deque<Chore> tasks_;
+  std::deque<Task> tasks_;
   bool wanted_{false};
 };
 

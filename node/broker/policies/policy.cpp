@@ -55,9 +55,9 @@ std::optional<std::int64_t> lower(std::optional<std::int64_t> a, std::optional<s
 
 /// A queue's arguments combined with its policies. The argument table says which wins when both set
 /// a value.
-class Together {
+class ArgumentsAndPolicies {
  public:
-  Together(const QueueDef& queue, const AppliedPolicies& policies)
+  ArgumentsAndPolicies(const QueueDef& queue, const AppliedPolicies& policies)
       : queue_(queue), policies_(merge_policies(policies.policy, policies.operator_policy)) {}
 
   std::optional<std::int64_t> integer(const QueueArgument& row) const {
@@ -105,11 +105,11 @@ Overflow parse_overflow(const std::optional<std::string>& word) {
 }
 
 /// Without a type and a minimum, returned messages do not wait.
-std::optional<RetryWait> effective_retry(const Together& together) {
-  const auto type = together.word(queue_argument("x-delayed-retry-type"));
-  const auto min = together.integer(queue_argument("x-delayed-retry-min"));
+std::optional<RetryWait> effective_retry(const ArgumentsAndPolicies& merged) {
+  const auto type = merged.word(queue_argument("x-delayed-retry-type"));
+  const auto min = merged.integer(queue_argument("x-delayed-retry-min"));
   if (!type || *type == "disabled" || !min || *min <= 0) return std::nullopt;
-  const auto max = together.integer(queue_argument("x-delayed-retry-max")).value_or(kExpiryMaxMs);
+  const auto max = merged.integer(queue_argument("x-delayed-retry-max")).value_or(kExpiryMaxMs);
   return RetryWait{std::min(*min, kExpiryMaxMs), std::clamp<std::int64_t>(max, 0, kExpiryMaxMs)};
 }
 
@@ -141,39 +141,39 @@ std::string effective_policy_definition(const AppliedPolicies& policies) {
 
 QueueSettings effective_settings(const QueueDef& queue, const PolicyDef* policy,
                                  const PolicyDef* operator_policy) {
-  const Together together(queue, {policy, operator_policy});
+  const ArgumentsAndPolicies merged(queue, {policy, operator_policy});
   QueueSettings out;
-  out.consumer_timeout_ms = together.integer(queue_argument("x-consumer-timeout"));
+  out.consumer_timeout_ms = merged.integer(queue_argument("x-consumer-timeout"));
   if (out.consumer_timeout_ms == 0) out.consumer_timeout_ms.reset();
   if (queue.type == QueueType::stream) {
     out.retention = effective_retention(queue, {policy, operator_policy});
     return out;
   }
 
-  out.message_ttl_ms = together.integer(queue_argument("x-message-ttl"));
-  out.expires_ms = together.integer(queue_argument("x-expires"));
+  out.message_ttl_ms = merged.integer(queue_argument("x-message-ttl"));
+  out.expires_ms = merged.integer(queue_argument("x-expires"));
   for (auto* time : {&out.message_ttl_ms, &out.expires_ms})
     if (*time) *time = std::min(**time, kExpiryMaxMs);
-  out.max_length = together.integer(queue_argument("x-max-length"));
-  out.max_length_bytes = together.integer(queue_argument("x-max-length-bytes"));
-  out.overflow = parse_overflow(together.word(queue_argument("x-overflow")));
-  out.dead_letter_exchange = together.word(queue_argument("x-dead-letter-exchange"));
-  out.dead_letter_routing_key = together.word(queue_argument("x-dead-letter-routing-key"));
-  out.retry = effective_retry(together);
-  out.deduplicates = together.boolean(queue_argument("x-message-deduplication")).value_or(false);
+  out.max_length = merged.integer(queue_argument("x-max-length"));
+  out.max_length_bytes = merged.integer(queue_argument("x-max-length-bytes"));
+  out.overflow = parse_overflow(merged.word(queue_argument("x-overflow")));
+  out.dead_letter_exchange = merged.word(queue_argument("x-dead-letter-exchange"));
+  out.dead_letter_routing_key = merged.word(queue_argument("x-dead-letter-routing-key"));
+  out.retry = effective_retry(merged);
+  out.deduplicates = merged.boolean(queue_argument("x-message-deduplication")).value_or(false);
   const FieldValue* single = queue.arguments.find(queue_argument("x-single-active-consumer").name);
   out.single_active = single != nullptr && single->as_bool().value_or(false);
   // Quorum queues need reject-publish for at-least-once dead-lettering, as in RabbitMQ.
   out.dead_letter_at_least_once =
-      together.word(queue_argument("x-dead-letter-strategy")) == "at-least-once" &&
+      merged.word(queue_argument("x-dead-letter-strategy")) == "at-least-once" &&
       out.dead_letter_exchange &&
       (queue.type == QueueType::classic || out.overflow == Overflow::reject_publish);
   if (queue.type == QueueType::classic) {
-    if (const auto priority = together.integer(queue_argument("x-max-priority")))
+    if (const auto priority = merged.integer(queue_argument("x-max-priority")))
       out.max_priority = static_cast<int>(std::clamp<std::int64_t>(*priority, 0, 255));
     return out;
   }
-  out.delivery_limit = together.integer(queue_argument("x-delivery-limit"));
+  out.delivery_limit = merged.integer(queue_argument("x-delivery-limit"));
   return out;
 }
 
@@ -194,16 +194,16 @@ std::optional<std::int64_t> policy_number(const AppliedPolicies& policies, std::
 }
 
 std::string queue_locator(const QueueDef& queue, const AppliedPolicies& policies) {
-  const Together together(queue, policies);
+  const ArgumentsAndPolicies merged(queue, policies);
   // The legacy values random and least-leaders mean balanced, as in RabbitMQ.
-  if (const auto locator = together.word(queue_argument("x-queue-leader-locator")))
+  if (const auto locator = merged.word(queue_argument("x-queue-leader-locator")))
     return *locator == "client-local" ? "client-local" : "balanced";
-  const std::string master = together.word(queue_argument("x-queue-master-locator")).value_or("");
+  const std::string master = merged.word(queue_argument("x-queue-master-locator")).value_or("");
   return master == "least-leaders" ? "balanced" : master;
 }
 
 CopyWishes effective_copies(const QueueDef& queue, const AppliedPolicies& policies) {
-  const Together together(queue, policies);
+  const ArgumentsAndPolicies merged(queue, policies);
   CopyWishes out;
   // Two voters depend on each other. A request for two replicas is meant to survive the loss of a
   // node, which takes three. Only the settings for quorum queues and streams are taken literally.
@@ -219,11 +219,11 @@ CopyWishes effective_copies(const QueueDef& queue, const AppliedPolicies& polici
   };
   for (const QueueArgument* row : kCopies)
     wish_of(row, integer_argument(queue.arguments, row->name));
-  for (const QueueArgument* row : kCopies) wish_of(row, together.policy_integer(*row));
+  for (const QueueArgument* row : kCopies) wish_of(row, merged.policy_integer(*row));
   // Mirroring policies also match quorum queues, but have no effect on them.
   const bool mirrored = queue.type != metadata::QueueType::quorum;
-  const auto mode = mirrored ? text(together.policy("ha-mode")) : std::nullopt;
-  const value* params = together.policy("ha-params");
+  const auto mode = mirrored ? text(merged.policy("ha-mode")) : std::nullopt;
+  const value* params = merged.policy("ha-params");
   if (!out.copies && mode == "exactly") wish(number(params));
   if (!out.copies && mode == "all") out.on_all_nodes = true;
   if (!out.copies && mode == "nodes" && params != nullptr && params->is_array()) {
@@ -234,23 +234,23 @@ CopyWishes effective_copies(const QueueDef& queue, const AppliedPolicies& polici
   // All legacy values for spreading leaders mean `balanced`.
   const std::string locator = queue_locator(queue, policies);
   if (!locator.empty() && locator != "client-local") out.leader_locator = "balanced";
-  out.confirm_after = text(together.policy("confirm-after")).value_or("");
+  out.confirm_after = text(merged.policy("confirm-after")).value_or("");
   out.min_confirm_discs =
-      static_cast<std::size_t>(number(together.policy("min-confirm-discs")).value_or(0));
+      static_cast<std::size_t>(number(merged.policy("min-confirm-discs")).value_or(0));
   return out;
 }
 
 StreamRetention effective_retention(const QueueDef& queue, const AppliedPolicies& policies) {
-  const Together together(queue, policies);
+  const ArgumentsAndPolicies merged(queue, policies);
   StreamRetention out;
   // The policy comes first, then what set_stream_retention_policy said, then the argument.
   constexpr const QueueArgument& kAge = queue_argument("x-max-age");
-  if (queue.kept_ms != 0 && !together.policy_word(kAge))
+  if (queue.kept_ms != 0 && !merged.policy_word(kAge))
     out.max_age_ms = queue.kept_ms;
-  else if (const auto age = together.word(kAge))
+  else if (const auto age = merged.word(kAge))
     out.max_age_ms = parse_max_age_ms(*age).value_or(-1);
   const auto take = [&](const QueueArgument& row, std::int64_t& to) {
-    to = together.integer(row).value_or(to);
+    to = merged.integer(row).value_or(to);
   };
   take(queue_argument("x-max-length-bytes"), out.max_length_bytes);
   take(queue_argument("x-stream-max-segment-size-bytes"), out.segment_bytes);
