@@ -169,7 +169,7 @@ TEST(VotesTest, TheListWaitsForAMajorityOfTheRemainingNodes) {
 }
 
 /// Else the one that stays would wait for the one that stops.
-TEST(VotesTest, WhoStopsHandsOverBeforeWhoLeft) {
+TEST(VotesTest, StoppingNodeHandsOverBeforeRemovedMemberIsDropped) {
   std::map<std::uint64_t, metadata::MemberDef> members;
   for (const int n : {1, 2})
     members[static_cast<std::uint64_t>(n)].id = static_cast<std::uint64_t>(n);

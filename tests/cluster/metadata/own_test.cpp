@@ -66,7 +66,7 @@ TEST_F(OwnTest, IsInNobodysWay) {
 }
 
 /// A command that another member has put into the log finds no such queue anywhere.
-TEST_F(OwnTest, IsNotThereForTheLog) {
+TEST_F(OwnTest, IsInvisibleToLoggedCommands) {
   both(DeclareExchange{exchange("passing", true, true)});
   both(DeclareQueue{queue("q")});
   both(Bind{binding("passing", "q")});

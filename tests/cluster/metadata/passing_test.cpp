@@ -26,7 +26,7 @@ QueueDef reply_queue(const char* name) {
   return def;
 }
 
-TEST(PassingTest, WhatEndsWithTheProcessPasses) {
+TEST(PassingTest, ChangesOfTransientObjectsMayBeForgotten) {
   Owner owner;
   const Machine machine(owner, raft::NodeId(1), 1, {});
   const auto passes = [&](const std::vector<Command>& commands) {

@@ -57,7 +57,7 @@ TEST(LostEntriesTest, REP_7_AMemberKeepsCommittedEntriesThatTheOthersLost) {
 }
 
 /// Else an entry would be confirmed that is on the discs of a minority.
-TEST(LostEntriesTest, TheyCountForNoCommitThatComesLater) {
+TEST(LostEntriesTest, LostEntriesDoNotCountTowardsLaterCommits) {
   Lab lab(5);
   lab.elect(1);
   const Index before = lab.core(1).commit_index();

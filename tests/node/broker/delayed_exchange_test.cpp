@@ -230,7 +230,7 @@ TEST_F(DelayedExchangeTest, CopiesOfTheHeadersAreRoutedWhenDue) {
   }
 }
 
-TEST_F(DelayedExchangeTest, NobodySeesOrUsesTheQueueBehindIt) {
+TEST_F(DelayedExchangeTest, HidesItsQueueFromClients) {
   ASSERT_EQ(declare_delayed("x", type_argument("fanout")), 0);
   const auto* delay = broker_->catalogue().find_delay("/", "x");
   ASSERT_NE(delay, nullptr);

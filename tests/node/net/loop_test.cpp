@@ -9,7 +9,7 @@ namespace {
 
 /// A leader judges by it whether it may still deliver. SIGSTOP and SIGCONT, or a laptop's lid, fall
 /// between the handler that asked for the turn and the turn itself.
-TEST(LoopTest, ATurnBehindASleepReadsTheClock) {
+TEST(LoopTest, TurnAfterASleepReadsTheClock) {
   constexpr Millis kSleep = 20;
   Loop loop;
   Millis woke = 0;

@@ -384,7 +384,7 @@ TEST_F(GroupMembersTest, AQueueWhoseOtherNodesLeftGoesOnWhenItIsTold) {
 
 /// A copy that lagged knows of voters which the group has let go of since. They are nodes of the
 /// cluster, and hold nothing.
-TEST_F(GroupMembersTest, ACopyIsNotHeldUpByNodesThatHaveNoneAnyMore) {
+TEST_F(GroupMembersTest, RecoveryIgnoresNodesWhoseReplicasWereRemoved) {
   GroupMembers all = one_left_of_three();
   using metadata::ChangeReplica;
   for (const std::uint64_t id : {2, 3}) {
@@ -401,7 +401,7 @@ TEST_F(GroupMembersTest, ACopyIsNotHeldUpByNodesThatHaveNoneAnyMore) {
 
 /// It was given a copy and was to lose it again before the group heard of it: nobody waits for what
 /// it has.
-TEST_F(GroupMembersTest, ANodeSaysThatACopyNeverCame) {
+TEST_F(GroupMembersTest, ReportsAReplicaThatWasNeverFilled) {
   declare({1, 2, 3});
   GroupMembers all = members(3);
   EXPECT_FALSE(all.without_leader(kQueue)) << "it is to come";

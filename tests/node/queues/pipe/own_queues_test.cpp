@@ -68,7 +68,7 @@ TEST_F(OwnQueuesTest, AnAutoDeleteQueueGoesWithItsConsumer) {
   for (const MemberId id : {1, 2, 3}) EXPECT_FALSE(known(id, name)) << id;
 }
 
-TEST_F(OwnQueuesTest, WhoIsLateHearsOfThem) {
+TEST_F(OwnQueuesTest, ReconnectedMemberLearnsOfReplyQueues) {
   part(1, 3);
   give_up(3, 1);
   give_up(1, 3);
@@ -130,7 +130,7 @@ TEST_F(OwnQueuesTest, TheExchangeOfASubscriberEndsWithIt) {
   }
 }
 
-TEST_F(OwnQueuesTest, NobodyDecidesAboutAnothersQueue) {
+TEST_F(OwnQueuesTest, MemberCannotChangeAnotherMembersQueue) {
   auto& client = client_on(1);
   const std::string name = reply_queue(client);
   broker(2).pipes().tell_own(encode_command(metadata::DeleteQueue{"/", name, 0}), false, [] {});

@@ -461,7 +461,7 @@ TEST_F(ClassicCopyTest, ALoneNodesTransientMessagesEndWithItAndAreNotWritten) {
 }
 
 /// Else a node would find its own checkpoint damaged when it starts again.
-TEST_F(ClassicCopyTest, CheckpointsAreWholeBehindTransientMessagesThatWent) {
+TEST_F(ClassicCopyTest, CheckpointsStayValidAfterTransientMessagesAreRemoved) {
   constexpr Position kPairs = 700;  // more records than a row has
   lead_alone(1);
   for (Position i = 0; i < kPairs; ++i) {

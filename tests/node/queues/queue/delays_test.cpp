@@ -100,7 +100,7 @@ TEST_F(DelaysTest, AWindowIsUnderWayAndTheRestFollows) {
   EXPECT_EQ(all, 4'200u);
 }
 
-TEST_F(DelaysTest, WhatIsSentKeepsItsBodyWhenOthersBeforeItHaveGone) {
+TEST_F(DelaysTest, MessageKeepsItsBodyAfterEarlierMessagesLeave) {
   for (int i = 1; i <= 200; ++i) delay(std::to_string(i).c_str(), static_cast<std::uint64_t>(i));
   run();
   for (int i = 1; i <= 200; ++i) {

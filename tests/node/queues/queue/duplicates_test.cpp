@@ -80,7 +80,7 @@ TEST_F(DuplicatesTest, QUE_37_ARestartForgetsNoKey) {
   EXPECT_EQ(get(), std::nullopt);
 }
 
-TEST_F(DuplicatesTest, WhatWaitsIsAnsweredWhenTheQueueGoes) {
+TEST_F(DuplicatesTest, HeldUpPublishesAreAnsweredWhenTheQueueEnds) {
   begin();
   publish({Message{"a", true, 1}});
   sync();
