@@ -1,7 +1,7 @@
 #pragma once
-// RocksDB's files on a disc that may be full: a log, a flush and the manifest wait for room (see
-// Room) instead of failing; a compaction is turned down, cleans up behind itself and is tried again
-// later. Owner: open_disc_store; RocksDB's threads call it.
+// A RocksDB file system for a disc that may be full. Writes of the log, flushes and the manifest
+// wait for space (see Room) instead of failing. A compaction is refused, removes its output and is
+// retried later. Owner: open_disc_store; RocksDB's threads call it.
 
 #include <rocksdb/file_system.h>
 
@@ -27,8 +27,8 @@ class RoomFiles final : public rocksdb::FileSystemWrapper {
                                       std::unique_ptr<rocksdb::FSWritableFile>* result,
                                       rocksdb::IODebugContext* debug) override;
 
-  /// What this thread writes next is a table of a compaction that may write so many bytes; 0: it is
-  /// none.
+  /// Declares that the next table this thread writes belongs to a compaction of up to `bytes`
+  /// bytes. 0 means that it does not belong to a compaction.
   static void next_table_compacts(std::uint64_t bytes);
 
  private:
