@@ -161,7 +161,7 @@ void end_scrub(const AdminCall& call, const ScrubWatch& watch, const storage::Sc
                                                          faults)}});
 }
 
-/// Behind the pass, the repairs get their time, so that the answer says what is left.
+/// After the pass, the repairs get some time, so that the answer reports only the remaining damage.
 void watch_scrub(const AdminCall& call, ScrubWatch watch) {
   constexpr Millis kLookMs = 50;
   constexpr Millis kShowMs = 2'000;

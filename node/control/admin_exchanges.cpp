@@ -22,7 +22,7 @@ namespace json = boost::json;
 
 namespace {
 
-/// Delayed messages by vhost and exchange, as other nodes tell.
+/// The delayed message counts that other nodes report, by vhost and exchange.
 using DelayedMessages = std::map<std::pair<std::string, std::string>, std::uint64_t>;
 
 /// Nothing when another node leads the exchange's queue.
@@ -45,8 +45,8 @@ json::object exchange_row(const AdminCall& call, const metadata::ExchangeDef& de
                    {"arguments", table_json(def.arguments)},
                    {"policy", policy == nullptr ? "" : policy->name},
                    {"user_who_performed_action", def.user}};
-  // The queue of an exchange that deduplicates holds its keys too, so its length is not that
-  // figure.
+  // The queue of an exchange that deduplicates holds its keys too, so its length is not the number
+  // of delayed messages.
   const auto holding = broker::routing::holding_of(def);
   if (!holding.delays || holding.deduplicates) return row;
   const auto* queue = call.broker().catalogue().find_delay(def.vhost, def.name);
@@ -58,7 +58,7 @@ json::object exchange_row(const AdminCall& call, const metadata::ExchangeDef& de
   return row;
 }
 
-/// The default exchange stands in no catalogue; listings show it all the same.
+/// The default exchange is not in the catalogue, but listings show it.
 json::object default_exchange_row(const std::string& vhost) {
   return {{"name", ""},
           {"vhost", vhost},
@@ -111,8 +111,8 @@ void list_delayed(AdminCall& call) {
   });
 }
 
-/// Each node knows the messages of the exchanges whose queues it leads. Of what nobody tells in
-/// time there is no number.
+/// Each node knows the delayed messages of the exchanges whose queues it leads. A count that no
+/// node reports in time is omitted.
 void list_exchanges(AdminCall& call) {
   const auto vhosts = call.vhosts();
   const bool any = std::any_of(vhosts.begin(), vhosts.end(), [&](const std::string& name) {
@@ -122,7 +122,7 @@ void list_exchanges(AdminCall& call) {
   const auto others = call.node.cluster().other_names();
   if (!any || others.empty()) return show_exchanges(call, {});
   json::object args = call.args;
-  args.erase("columns");  // they are the caller's
+  args.erase("columns");  // the caller's columns do not apply
   call.node.cluster().ask_members(
       others, "list_delayed", args, call.within(call.node.settings().cluster.status_timeout_ms),
       [call](const std::vector<transport::NodeAnswer>& answers) {
@@ -136,8 +136,7 @@ void list_exchanges(AdminCall& call) {
       });
 }
 
-/// What came into exchanges through this node, and where it went: rows of those that were published
-/// to.
+/// Lists the publish counts of this node, for each exchange that was published to.
 void list_exchange_counts(AdminCall& call) {
   call.in_slices("list_exchange_counts", [vhosts = call.vhosts(), at = std::size_t{0},
                                           rates = Rates(call),

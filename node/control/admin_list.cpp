@@ -53,7 +53,7 @@ void show_connection(const AdminCall& call, const broker::Client& session) {
   const auto& peer = session.peer();
   const broker::ClientInfo info = session.info();
   const auto& traffic = session.traffic();
-  if (info.state == broker::ClientState::connected) return;  // said nothing yet (CON-28)
+  if (info.state == broker::ClientState::connected) return;  // has not sent the protocol header yet
   json::object row{{"pid", connection_pid(call.node, session)},
                    {"name", session.name()},
                    {"port", peer.port},
@@ -134,7 +134,7 @@ void show_channel(const AdminCall& call, const broker::Client& session,
 void list_channels(AdminCall& call) {
   struct Place {
     std::uint64_t session{0};
-    std::vector<std::uint16_t> channels;  // of it, still to be shown; the last first
+    std::vector<std::uint16_t> channels;  // the session's channels still to show, in reverse
   };
   call.in_slices("list_channels", [place = Place(), ended = false,
                                    walk = metadata::Walk<std::uint64_t>()](
@@ -162,7 +162,7 @@ void list_channels(AdminCall& call) {
 void show_consumer(const AdminCall& call, const metadata::QueueDef& def,
                    const broker::ConsumerInfo& consumer) {
   const auto& spec = consumer.spec;
-  // Its client may be on another node than the queue.
+  // The consumer's client may be on another node than the queue.
   const auto* client = spec.node == 0 ? nullptr : call.broker().catalogue().find_member(spec.node);
   call.sink->row({{"queue_name", def.name},
                   {"vhost", def.vhost},
@@ -219,8 +219,8 @@ std::size_t close_sessions(AdminCall& call, const std::function<bool(broker::Cli
   return doomed.size();
 }
 
-/// After this node's part: all others do the same with theirs, at once; silent ones are not waited
-/// for.
+/// After this node's connections are closed, asks all other nodes in parallel to close theirs.
+/// Silent nodes are not waited for.
 void close_on_others(AdminCall& call, const char* method, std::size_t closed) {
   const auto others = call.node.cluster().other_names();
   if (call.flag("local_only") || others.empty())
@@ -255,7 +255,8 @@ void close_all_connections(AdminCall& call) {
   const auto closed = close_sessions(
       call, [&](broker::Client& s) { return global || s.vhost_name() == call.vhost(); },
       limit <= 0 ? SIZE_MAX : static_cast<std::size_t>(limit));
-  // A limit is of the node that is asked: several at once could not keep to it.
+  // A limit applies only to the node that was asked, because several nodes in parallel could not
+  // keep to it.
   if (limit > 0) return call.sink->done(json::object{{"closed", closed}});
   close_on_others(call, "close_all_connections", closed);
 }
@@ -294,7 +295,7 @@ void pause_queue(AdminCall& call) {
                                  result ? sink->done(json::object{})
                                         : sink->fail(result.error().code, result.error().text);
                                });
-  // The question waits for a leader, and its answer shows that the queue can be reached.
+  // The depth request waits for a leader, so its answer proves that the queue is reachable.
   queue->ask_depth([call, queue](const broker::Asked<broker::QueueDepth>& depth) {
     if (depth.error != broker::QueueError::none)
       return call.sink->fail(Errc::unavailable, call.broker().home_down_text(queue->def()));

@@ -21,14 +21,14 @@ namespace {
 namespace json = boost::json;
 using membership::Need;
 
-/// `then` comes when the others know that this node takes no leaders, or takes them again. Who does
-/// not answer learns it when it asks next.
+/// Calls `then` when the other nodes know whether this node accepts leaderships. A node that does
+/// not answer learns it with its next poll.
 void tell_others(const AdminCall& call, std::function<void()> then) {
   call.node.cluster().peer_status().tell_members(
       call.within(call.node.settings().cluster.status_timeout_ms), std::move(then));
 }
 
-/// Groups whose lead or vote another node could take from this one, and has not yet.
+/// The number of groups whose leadership or vote another node could still take over from this one.
 std::size_t to_hand_over(const App& app) {
   const MetadataGroup& group = *app.group();
   const membership::Look look = [&](raft::NodeId node) {
@@ -84,7 +84,7 @@ void revive(AdminCall& call) {
   tell_others(call, [sink = call.sink] { sink->done(json::object{}); });
 }
 
-/// What makes the question moot; empty = it stands.
+/// The reason why the check does not apply; empty if it does.
 std::string moot(const Node& node, const App& app) {
   const std::string& name = node.settings().node_name;
   if (app.draining())
@@ -96,7 +96,7 @@ std::string moot(const Node& node, const App& app) {
   return "";
 }
 
-/// A node in maintenance is to stop, whoever else is down. It waits only for copies that are
+/// A node in maintenance may stop even if other nodes are down. It waits only for replicas that are
 /// catching up.
 void ask_critical(const AdminCall& call, Need need, LagAnswer done) {
   const bool draining = call.app->draining();

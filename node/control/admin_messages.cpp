@@ -1,5 +1,5 @@
-// Control methods about single messages of a queue: looked at where they are, taken out, moved to
-// another queue. A call does what it can within its time and says where the next one goes on.
+// Control methods that inspect, remove or move individual messages of a queue. Each call works
+// until its time is up, and returns the position at which the next call continues.
 
 #include <fmt/format.h>
 
@@ -18,18 +18,19 @@ using broker::Position;
 
 namespace {
 
-constexpr std::int64_t kRowsMax = 1'000;          // of one call, and ids in it
+constexpr std::int64_t kRowsMax = 1'000;          // rows or ids in one call
 constexpr std::size_t kBytesMax = 256 * 1024;     // of the payloads that one call shows
 constexpr std::int64_t kPayloadMax = 128 * 1024;  // of one message
-constexpr std::size_t kUnderWay = 64;             // messages on their way to the other queue
+constexpr std::size_t kUnderWay = 64;             // messages in flight to the target queue
 constexpr std::size_t kWordMax = 255;
 constexpr Millis kReadingPause = 2;
 
-/// A message's name for clients: its queue's uid is in it, so that it means nothing in the next
-/// queue of that name.
+/// A message's id for clients. It includes the queue's uid, so it is not valid for a later queue of
+/// the same name.
 std::string id_of(metadata::QueueUid uid, Position p) { return fmt::format("{}-{}", uid, p); }
 
-/// The position; 0 for one of another queue. Nothing when it is no id.
+/// Parses an id into a position. Returns 0 for an id of another queue, and nothing for a malformed
+/// id.
 std::optional<Position> position_of(std::string_view id, metadata::QueueUid uid) {
   const auto cut = id.find('-');
   std::uint64_t of = 0, p = 0;
@@ -43,7 +44,7 @@ std::optional<Position> position_of(std::string_view id, metadata::QueueUid uid)
   return of == uid ? p : 0;
 }
 
-/// What both kinds of work share: steps between the loop's turns, until the time is over.
+/// The base of Look and Move. It runs their steps between turns of the loop until the time is up.
 class QueueWork : public std::enable_shared_from_this<QueueWork> {
  public:
   QueueWork(const AdminCall& call, metadata::QueueUid uid, const char* cause)
@@ -67,11 +68,11 @@ class QueueWork : public std::enable_shared_from_this<QueueWork> {
   }
 
  protected:
-  /// A small part of the work. False: go_on() is called when there is more.
+  /// Does a small part of the work. After it returns false, go_on() is called if there is more.
   virtual bool step(broker::ServedQueue& queue) = 0;
 
   bool time_is_over() const { return call_.node.loop().steady_ms() >= until_; }
-  /// A body comes from disc.
+  /// Waits for a body to be read from disc.
   bool wait_for_it() {
     later(call_.node, call_.sink, kReadingPause, [self = shared_from_this()] { self->go_on(); });
     return false;
@@ -85,7 +86,7 @@ class QueueWork : public std::enable_shared_from_this<QueueWork> {
   Millis until_{0};
 };
 
-// ---- looking ------------------------------------------------------------------------------------
+// ---- inspection ---------------------------------------------------------------------------------
 
 class Look final : public QueueWork {
  public:
@@ -107,7 +108,7 @@ class Look final : public QueueWork {
   bool step(broker::ServedQueue& queue) override {
     if (left_ == 0 || bytes_ >= kBytesMax || time_is_over()) return end(true);
     auto* const held = unacked_ ? dynamic_cast<broker::Queue*>(&queue)
-                                : nullptr;  // a stream's reader holds nothing
+                                : nullptr;  // a stream has no unacknowledged messages to show
     if (unacked_ && held == nullptr) return end(false);
     switch (unacked_ ? look_at_held(*held)
                      : queue.look(next_, [this](const auto& d) { show(d, nullptr); })) {
@@ -124,7 +125,7 @@ class Look final : public QueueWork {
       held_ = queue.browser().held_from(next_, kAtOnce);
       std::reverse(held_.begin(), held_.end());
       if (held_.empty()) return Peeked::none;
-      // The consumers it points at may be gone before the next step.
+      // The consumers' details are copied now, because the consumers may be gone by the next step.
       for (const auto& held : held_) {
         json::object& who = holders_[held.holder];
         if (held.consumer != nullptr)
@@ -169,11 +170,11 @@ class Look final : public QueueWork {
   std::int64_t left_;
   PayloadPart part_;
   std::size_t bytes_{0};
-  std::vector<broker::HeldBy> held_;  ///< the next one last
+  std::vector<broker::HeldBy> held_;  ///< in reverse order
   std::map<broker::HolderId, json::object> holders_;
 };
 
-// ---- taking out, and moving ---------------------------------------------------------------------
+// ---- removing and moving ------------------------------------------------------------------------
 
 class Move final : public QueueWork {
  public:
@@ -192,8 +193,8 @@ class Move final : public QueueWork {
   }
 
  private:
-  /// Hears whether the other queue has one message. Goes unheard when the broker stops: the message
-  /// is still here then.
+  /// Receives the target queue's answer for one message. If the broker stops first, the message is
+  /// still in the source queue.
   class Arrival final : public broker::Publisher {
    public:
     Arrival(std::shared_ptr<Move> move, Position p) : move_(std::move(move)), position_(p) {}
@@ -239,7 +240,7 @@ class Move final : public QueueWork {
     return true;
   }
 
-  /// Of all messages the next one is looked for: they leave gaps.
+  /// When all messages are chosen, the next one must be searched for, because positions have gaps.
   bool at_end(broker::Queue& queue) {
     if (!all_) return at_ == chosen_.size();
     const auto next = queue.browser().next_ready(from_);
@@ -274,7 +275,7 @@ class Move final : public QueueWork {
     if (std::exchange(waits_, false)) go_on();
   }
 
-  /// Answers once no message is on its way and all that left are settled.
+  /// Answers once no message is in flight and all removed messages are settled.
   bool end(broker::Queue& queue, bool more) {
     if (under_way_ > 0) {
       waits_ = true;
@@ -299,11 +300,11 @@ class Move final : public QueueWork {
     return false;
   }
 
-  const std::string target_;  ///< "": they are dropped
+  const std::string target_;  ///< "" = the messages are dropped
   const std::vector<Position> chosen_;
   const bool all_;
-  Position from_, end_;  ///< of all: what is left
-  std::size_t at_{0};    ///< of the chosen ones
+  Position from_, end_;  ///< with `all_`: the remaining range
+  std::size_t at_{0};    ///< index into `chosen_`
   const broker::HolderId holder_;
   std::size_t under_way_{0};
   std::uint64_t moved_{0}, missing_{0};

@@ -25,7 +25,7 @@ namespace json = boost::json;
 
 namespace {
 
-/// What can be declared, for the choices of pages and tools.
+/// The exchange types that can be declared, for menus in pages and tools.
 json::array exchange_types(const broker::Broker& broker) {
   json::array out;
   for (const auto& [name, description] : broker::routing::exchange_types())
@@ -36,7 +36,7 @@ json::array exchange_types(const broker::Broker& broker) {
 
 using Sums = std::map<std::string, VhostSums>;
 
-/// By vhost, since not everybody may see every vhost.
+/// The sums are given by vhost, because a user may not see every vhost.
 json::object vhosts_json(const AdminCall& call, const Sums& sums, const Rates& rates) {
   using V = VhostColumns;
   json::object out;
@@ -120,7 +120,7 @@ json::object long_turns_json(const LongTurns& turns) {
 json::object node_row(const AdminCall& call, const Sums& sums) {
   Node& node = call.node;
   const auto& settings = node.settings();
-  call.app->check_resources();  // what is due: just after the start nothing has been read yet
+  call.app->check_resources();  // just after startup, nothing has been measured yet
   auto& monitor = call.app->monitor();
   rlimit files{};
   getrlimit(RLIMIT_NOFILE, &files);
@@ -171,7 +171,7 @@ json::object node_row(const AdminCall& call, const Sums& sums) {
   const auto values = values_of(node);
   rates.put(row, NodeColumns::stats, values, track, RangeOf::node_stats);
   if (rates.wanted()) rates.put(row, NodeColumns::churn, values, track, RangeOf::node_stats);
-  // Of RabbitMQ's own store and runtime; tools want to find them.
+  // Counters of RabbitMQ's own store and runtime, which tools expect to find.
   static constexpr Column kNone[] = {{"gc_num", 0},
                                      {"gc_bytes_reclaimed", 0},
                                      {"io_sync_count", 0},
@@ -193,7 +193,8 @@ json::object node_row(const AdminCall& call, const Sums& sums) {
   return row;
 }
 
-/// Adds all queues and clients up, in slices; of very many the sampler has done so lately.
+/// Adds up all queues and clients in slices. With very many, the sampler's recent sums are used
+/// instead.
 void list_nodes(AdminCall& call) {
   constexpr std::size_t kAddedUp = 5000;
   struct Work {

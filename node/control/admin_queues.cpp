@@ -1,4 +1,4 @@
-// Queues in lists: whole rows, and only the keys that a list is sorted by.
+// Queue listings: complete rows, or only the keys that a listing is sorted by.
 
 #include <algorithm>
 #include <limits>
@@ -28,7 +28,7 @@ std::string name_of(const metadata::PolicyDef* policy) {
   return policy == nullptr ? "" : policy->name;
 }
 
-/// When a message to the queue is confirmed. A majority's discs are the least that is waited for.
+/// The queue's confirm-after value. A confirm always waits for at least a majority of the discs.
 std::string confirm_after(const Node& node, const metadata::QueueDef& def,
                           const broker::AppliedPolicies& policies) {
   if (!def.durable) return "";
@@ -67,10 +67,11 @@ json::object definition_row(const Node& node, const metadata::QueueDef& def) {
 json::object queue_row(const AdminCall& call, const broker::ServedQueue& queue,
                        const Rates& rates) {
   const auto* known = call.broker().catalogue().find_queue(queue.def().uid);
-  const auto& def = known == nullptr ? queue.def() : *known;  // its copies change while it lives
+  const auto& def = known == nullptr ? queue.def() : *known;  // the replicas may have changed
   const auto stats = queue.stats();
   const std::string& node = call.node.settings().node_name;
-  // What waits behind a turn could not be delivered: its consumers are at their limits.
+  // Messages that are still ready after a turn could not be delivered, so the consumers are at
+  // their limits.
   const double capacity = stats.consumers == 0 || stats.ready != 0 ? 0.0 : 1.0;
   json::object row = definition_row(call.node, def);
   row.insert(
@@ -123,7 +124,7 @@ json::object queue_row(const AdminCall& call, const broker::ServedQueue& queue,
   const Past past = rates.wanted() ? rates.sampler()->queues().past(def.uid) : Past{};
   rates.put(row, QueueColumns::lengths, values, past, RangeOf::lengths);
   json::object done;
-  // The management leaves out what never happened, and of most queues that is all.
+  // The management API omits counters that are zero, which for most queues is all of them.
   if (!rates.wanted() || stats.counters != broker::QueueCounters{})
     rates.put(done, QueueColumns::stats, values, past, RangeOf::msg_rates);
   row["message_stats"] = std::move(done);
@@ -142,7 +143,7 @@ json::object down_row(Node& node, const metadata::QueueDef& def, const std::stri
   row.insert({{"type", metadata::queue_type_name(def.type)}, {"node", home}, {"state", "down"}});
   const App& app = *node.app();
   const auto& catalogue = app.broker().catalogue();
-  Millis silent = -1;  // of the missing nodes the one that went last: with it the queue went, too
+  Millis silent = -1;  // the shortest silence of a missing node, whose loss stopped the queue
   const auto answers = [&](std::uint64_t id) {
     const raft::NodeId peer(id);
     const auto* member = catalogue.find_member(id);
@@ -163,7 +164,7 @@ json::object down_row(Node& node, const metadata::QueueDef& def, const std::stri
   if (!def.moves() && def.home != 0) answers(def.home);
   if (silent >= 0) row["stale_since"] = node.loop().wall_ms() - silent;
   if (!def.moves()) return row;
-  // As RabbitMQ has it: a classic queue that nobody serves is down.
+  // As in RabbitMQ, only a quorum queue can be in `minority`. An unserved classic queue is `down`.
   const bool quorum = def.type == metadata::QueueType::quorum;
   if (quorum && !online.empty() && online.size() <= def.replicas.size() / 2)
     row["state"] = "minority";
@@ -175,8 +176,8 @@ json::object down_row(Node& node, const metadata::QueueDef& def, const std::stri
 
 namespace {
 
-/// A queue without a leader, or whose last one has left the cluster, is on no node's list. A
-/// listing of the cluster shows it as the asked node sees it.
+/// No node lists a queue that has no leader, or whose last leader has left the cluster. A
+/// cluster-wide listing shows it as the asked node sees it.
 bool leaderless(const AdminCall& call, const metadata::QueueDef& def) {
   if (!def.moves() || call.flag("local_only") || call.flag("local") || call.flag("online"))
     return false;
@@ -184,7 +185,7 @@ bool leaderless(const AdminCall& call, const metadata::QueueDef& def) {
   return leader == 0 || call.broker().catalogue().find_member(leader) == nullptr;
 }
 
-/// How far the copies on other nodes are.
+/// The lag of the replicas on other nodes.
 json::array copies_json(const AdminCall& call, const metadata::QueueDef& def) {
   json::array out;
   for (const auto& [node, lag] : copy_lags(call, def))
@@ -197,7 +198,7 @@ void show(const AdminCall& call, const metadata::QueueDef& def, const Rates& rat
   if (auto queue = call.broker().queues().served(def.uid)) {
     json::object row = queue_row(call, *queue, rates);
     if (call.args.contains("name"))
-      row["copies"] = copies_json(call, def);  // who asks for one wants to know it well
+      row["copies"] = copies_json(call, def);  // a request for one queue gets details
     call.sink->row(row);
   } else if (leaderless(call, def)) {
     call.sink->row(down_row(call.node, def, ""));
@@ -209,7 +210,7 @@ void show(const AdminCall& call, const std::string& vhost, const std::string& na
     show(call, *def, Rates(call));
 }
 
-/// Those of `names`: [[vhost, name], ...]. Deleted queues are left out.
+/// Lists the queues in `names`, given as [[vhost, name], ...]. Deleted queues are omitted.
 void list_named(const AdminCall& call, const json::array& names) {
   call.in_slices("list_queues", [names, at = std::size_t{0}](const AdminCall& call) mutable {
     if (at == names.size()) return false;
@@ -221,7 +222,7 @@ void list_named(const AdminCall& call, const json::array& names) {
 }
 
 void list_queues(AdminCall& call) {
-  if (call.flag("offline"))  // those of members that do not answer are added to these
+  if (call.flag("offline"))  // the queues of silent members are added later
     return call.in_slices("list_queues", [walk = metadata::VhostWalk<>(call.vhosts())](
                                              const AdminCall& call) mutable {
       return walk.some(call.broker().catalogue(), &metadata::Vhost::queues, 64,
@@ -257,8 +258,9 @@ void list_unresponsive_queues(AdminCall& call) {
 
 // ---- keys only ----------------------------------------------------------------------------------
 
-/// The keys of the queues that live here: [vhost, name, key] as `rows`, the first `limit` in order
-/// of `column`. The caller puts those of all members together, and asks for the rows that it needs.
+/// The sort keys of this node's queues: the first `limit` rows of [vhost, name, key], ordered by
+/// `column`. The caller merges the keys of all members, and then requests the full rows that it
+/// needs.
 struct Ranks {
   const NameFilter names;
   const std::optional<std::size_t> rate;
@@ -266,7 +268,7 @@ struct Ranks {
   Ranking<char> best;
   bool reverse;
   std::set<std::string, std::less<>> vhosts;
-  std::optional<metadata::QueueUid> last{};  ///< looked at
+  std::optional<metadata::QueueUid> last{};  ///< the last queue visited
 
   bool some(const AdminCall& call);
   void look(const AdminCall& call, metadata::QueueUid uid, const broker::ServedQueue& queue,
@@ -282,8 +284,9 @@ SortKey Ranks::key_of(const broker::ServedQueue& queue, const QueueLook* look,
   return SortKey::of(column->number(look->figures, look->counters));
 }
 
-/// A few queues. False: that was the last. They come in the direction of the order: names often
-/// follow the time of their declaration, and then few of those with equal keys have to be replaced.
+/// Visits a few queues, and returns false after the last. Queues are visited in the direction of
+/// the sort. Names often follow declaration order, so few entries with equal keys then need
+/// replacing.
 bool Ranks::some(const AdminCall& call) {
   constexpr std::size_t kStep = 64;
   const auto& queues = call.broker().queues().served();
@@ -306,8 +309,8 @@ bool Ranks::some(const AdminCall& call) {
   return at != queues.end();
 }
 
-/// Of many queues what the sampler saw last is read: it is all in one place. `row`: that of the
-/// queue before this one, as a rule next to its own.
+/// With many queues, the sampler's last figures are read instead, because they are stored together.
+/// `row` is the previous queue's row, which is usually next to this queue's.
 void Ranks::look(const AdminCall& call, metadata::QueueUid uid, const broker::ServedQueue& queue,
                  QueueSamples::Rows::const_iterator& row) {
   constexpr std::size_t kMany = 1000;

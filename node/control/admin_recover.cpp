@@ -1,5 +1,5 @@
-// force_recover: queues that lost most of their copies for good go on with the one that has the
-// most.
+// force_recover: each queue that has permanently lost its majority continues with its most complete
+// replica.
 
 #include <fmt/format.h>
 
@@ -25,11 +25,11 @@ namespace {
 namespace json = boost::json;
 using metadata::QueueUid;
 
-constexpr std::size_t kLooks = 200;  // copies looked at before others have their turn
+constexpr std::size_t kLooks = 200;  // replicas examined in one step
 constexpr Millis kPause = 1;
 constexpr std::size_t kAwaited = 1'000;
 
-/// From JSON of another node: a missing value, or one of another kind, counts as 0.
+/// Reads a count from another node's JSON. A missing value or one of another type counts as 0.
 std::uint64_t count_of(const json::object& row, std::string_view key) {
   const json::value* value = row.if_contains(key);
   return value != nullptr && value->is_int64() && value->get_int64() > 0
@@ -49,7 +49,7 @@ bool of_a_node(const AdminCall& call) {
 
 using Reports = std::map<QueueUid, std::vector<CopyReport>>;
 
-/// Copies here whose group has no leader, some at a time.
+/// Finds the local replicas whose group has no leader, a few at a time.
 void find_leaderless(const AdminCall& call, QueueUid behind, std::shared_ptr<Reports> found,
                      std::function<void()> then) {
   if (!call.goes_on()) return;
@@ -183,7 +183,7 @@ class Recovery : public std::enable_shared_from_this<Recovery> {
               "since: type the same command with --dry-run again");
   }
 
-  /// One queue behind the other: a row for each.
+  /// Recovers one queue after the other, and sends a row for each.
   void next() {
     if (waiting_.empty())
       return await_leaders(call_.node, std::move(recovered_),
@@ -263,8 +263,8 @@ class Recovery : public std::enable_shared_from_this<Recovery> {
   std::shared_ptr<Reports> reports_;
   std::set<std::string> answered_;
   std::vector<std::pair<QueueUid, Choice>> waiting_;
-  std::vector<QueueUid> recovered_;  ///< the first of them: clients can use them with the answer
-  std::string token_;                ///< of what is waiting at first
+  std::vector<QueueUid> recovered_;  ///< the first ones, which are usable when the call returns
+  std::string token_;                ///< identifies the initial plan
   std::size_t failed_{0};
   bool told_{false};  ///< there was something to recover
 };

@@ -29,7 +29,7 @@ void list_shovels(AdminCall& call) {
   call.sink->done(json::object{});
 }
 
-/// The leader runs them, so it is asked.
+/// The metadata leader runs the dynamic shovels, so the call is passed to it.
 void restart_shovel(AdminCall& call) {
   if (call.app->shovels().restart(call.vhost(), call.text("name")))
     return call.sink->done(json::object{});

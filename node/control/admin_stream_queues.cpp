@@ -1,4 +1,4 @@
-// What rabbitmq-streams asks: copies of streams, and super streams.
+// The control methods of rabbitmq-streams: stream replicas and super streams.
 
 #include <fmt/format.h>
 
@@ -24,7 +24,7 @@ using metadata::QueueType;
 
 constexpr std::int64_t kPartitionsMost = 1'000;
 
-/// The stream that is asked about; else the call is answered.
+/// Returns the requested stream. If it returns null, the call has been answered with an error.
 const QueueDef* named_stream(AdminCall& call, std::string_view what) {
   const QueueDef* def = call.broker().catalogue().find_queue(call.vhost(), call.text("name"));
   if (def == nullptr) {
@@ -94,7 +94,8 @@ void change_replica(AdminCall& call) {
   change_copy(call, *def, call.text("node"), what, answer(call));
 }
 
-/// Beside the stream's arguments: declaring it as before stays right.
+/// The retention is stored apart from the stream's arguments, so the original declaration stays
+/// valid.
 void set_retention(AdminCall& call) {
   const QueueDef* def = named_stream(call, "set the retention policy of");
   if (def == nullptr) return;

@@ -23,7 +23,8 @@ bool only_reads(std::string_view method, const json::object& args) {
          (found->effect == Effect::changes_unless_dry_run && transport::flag_arg(args, "dry_run"));
 }
 
-// In the order of a line. `value` is not among them: it may be a URI with a password.
+// The arguments that are logged, in the order in which they appear. `value` is not among them: it
+// may be a URI with a password.
 // clang-format off
 constexpr std::string_view kAuditedArguments[] = {
     "username", "vhost", "into_vhost", "name", "queue", "component", "exchange", "connection", "pid",
@@ -62,7 +63,7 @@ class AuditedSink final : public transport::CallSink {
  public:
   AuditedSink(Logger& log, AuditLine line, std::shared_ptr<transport::CallSink> sink)
       : log_(log), line_(std::move(line)), sink_(std::move(sink)) {}
-  /// Work whose caller has gone may be dropped half done.
+  /// A call whose caller has gone may be abandoned half done.
   ~AuditedSink() override {
     if (!ended_) line_.write_failed(log_, caller(), Errc::cancelled);
   }
