@@ -83,7 +83,7 @@ void ClusterSums::ask(const CallRef& call, const Counts& counts, const Then& the
             if (const auto* row = node.if_object(); row != nullptr && !row->contains("totals"))
               reports.absent.emplace_back(text_at(*row, "name"));
           auto sums = std::make_shared<ClusterSums>(call, counts, args, std::move(nodes), reports);
-          // Another question is likely to find the leaders in their new places.
+          // Repeating the request is likely to find the leaders on their new nodes.
           if (may_repeat && reports.absent.empty() && sums->uncounted_.any_leader_moved())
             return ask(call, counts, then, false);
           call->work("http list", [call, sums, then] {

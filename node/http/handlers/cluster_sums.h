@@ -21,7 +21,8 @@ class ClusterSums {
  public:
   using Counts = std::function<bool(std::string_view vhost)>;
   using Then = std::function<void(const std::shared_ptr<const ClusterSums>&)>;
-  /// Asks all members, and adds up the virtual hosts that `counts`. Errors are answered here.
+  /// Asks all members, and adds up the virtual hosts for which `counts` returns true. Errors are
+  /// answered here.
   static void gather(const CallRef& call, Counts counts, Then then);
 
   ClusterSums(CallRef call, Counts counts, boost::json::object args, boost::json::array nodes,
@@ -40,7 +41,7 @@ class ClusterSums {
 
  private:
   static void ask(const CallRef& call, const Counts& counts, const Then& then, bool may_repeat);
-  /// `whole`: these are all virtual hosts, so the history is also of those that were deleted.
+  /// `whole` says that these are all virtual hosts, so the history includes deleted ones too.
   Totals complete(VhostTotals sums, const std::vector<std::string>& vhosts, bool whole) const;
 
   const CallRef call_;

@@ -9,15 +9,17 @@ namespace warren::http {
 namespace json = boost::json;
 
 bool connection_shown(const CallRef& call, const json::object& row) {
-  if (const auto* opened = row.if_contains("opened"); opened != nullptr && *opened == false) return false;
-  if (call->parameters.contains("vhost") && text_at(row, "vhost") != call->at("vhost")) return false;
+  if (const auto* opened = row.if_contains("opened"); opened != nullptr && *opened == false)
+    return false;
+  if (call->parameters.contains("vhost") && text_at(row, "vhost") != call->at("vhost"))
+    return false;
   if (call->parameters.contains("user") && text_at(row, "user") != call->at("user")) return false;
   return call->has_tag(Tag::monitoring) || text_at(row, "user") == call->user.name;
 }
 
 namespace {
 
-/// What `shape` makes of rows that the user may see.
+/// Applies `make` to the rows that the user may see.
 template <class Make>
 Call::Shape seen(const CallRef& call, Make make) {
   return [call, make](const json::object& row) -> std::optional<json::object> {
@@ -26,17 +28,21 @@ Call::Shape seen(const CallRef& call, Make make) {
   };
 }
 
-/// `then` gets the open connection of the path's name that the user may see; none is a 404.
+/// Calls `then` with the open connection that the path names. Answers 404 if the user can see no
+/// such connection.
 void find_connection(const CallRef& call, std::function<void(const json::object&)> then) {
   auto found = std::make_shared<std::optional<json::object>>();
-  call->each({"list_connections", call->with_rates({})},
-             [call, found](const json::object& row) {
-               if (!*found && text_at(row, "name") == call->at("name") && connection_shown(call, row)) *found = row;
-             },
-             [call, found, then = std::move(then)] { *found ? then(**found) : call->not_found(); });
+  call->each(
+      {"list_connections", call->with_rates({})},
+      [call, found](const json::object& row) {
+        if (!*found && text_at(row, "name") == call->at("name") && connection_shown(call, row))
+          *found = row;
+      },
+      [call, found, then = std::move(then)] { *found ? then(**found) : call->not_found(); });
 }
 
-/// Two listings asked for at once, so that a silent member is waited for once: `then` when both have ended.
+/// Joins two concurrent listings, so that a silent member is waited for only once. `then` runs when
+/// both have ended.
 std::function<void()> when_both(std::function<void()> then) {
   auto open = std::make_shared<int>(2);
   return [open, then = std::move(then)] {
@@ -62,36 +68,46 @@ void delete_connection(const CallRef& call) {
   find_connection(call, [call](const json::object& row) {
     if (!call->has_tag(Tag::administrator) && text_at(row, "user") != call->user.name)
       return call->fail(401, "not_authorised", "User not authorised to close this connection");
-    // By its pid: two nodes may have connections of the same name.
-    call->run("close_connection", {{"pid", text_at(row, "pid")}, {"connection", text_at(row, "name")},
-                                   {"username", text_at(row, "user")}, {"reason", close_reason(call)}},
+    // The pid identifies the connection, because two nodes may have connections of the same name.
+    call->run("close_connection",
+              {{"pid", text_at(row, "pid")},
+               {"connection", text_at(row, "name")},
+               {"username", text_at(row, "user")},
+               {"reason", close_reason(call)}},
               [call] { call->no_content(); });
   });
 }
 
 void delete_user_connections(const CallRef& call) {
-  call->run("close_all_user_connections", {{"username", call->at("user")}, {"reason", close_reason(call)}},
+  call->run("close_all_user_connections",
+            {{"username", call->at("user")}, {"reason", close_reason(call)}},
             [call] { call->no_content(); });
 }
 
 void connection_channels(const CallRef& call) {
   auto there = std::make_shared<bool>(false);
   auto channels = std::make_shared<json::array>();
-  const auto both = when_both([call, there, channels] { *there ? call->list(std::move(*channels)) : call->not_found(); });
-  call->each({"list_connections", {}},
-             [call, there](const json::object& row) {
-               *there = *there || (text_at(row, "name") == call->at("name") && connection_shown(call, row));
-             },
-             both);
-  call->each({"list_channels", call->with_rates({})},
-             [call, channels](const json::object& row) {
-               if (connection_shown(call, row) && connection_of(text_at(row, "name")) == call->at("name"))
-                 channels->push_back(channel_json(row));
-             },
-             both);
+  const auto both = when_both(
+      [call, there, channels] { *there ? call->list(std::move(*channels)) : call->not_found(); });
+  call->each(
+      {"list_connections", {}},
+      [call, there](const json::object& row) {
+        *there =
+            *there || (text_at(row, "name") == call->at("name") && connection_shown(call, row));
+      },
+      both);
+  call->each(
+      {"list_channels", call->with_rates({})},
+      [call, channels](const json::object& row) {
+        if (connection_shown(call, row) && connection_of(text_at(row, "name")) == call->at("name"))
+          channels->push_back(channel_json(row));
+      },
+      both);
 }
 
-void list_channels(const CallRef& call) { call->list({"list_channels", call->with_rates({})}, seen(call, channel_json)); }
+void list_channels(const CallRef& call) {
+  call->list({"list_channels", call->with_rates({})}, seen(call, channel_json));
+}
 
 void get_channel(const CallRef& call) {
   auto channel = std::make_shared<std::optional<json::object>>();
@@ -105,25 +121,30 @@ void get_channel(const CallRef& call) {
     (**channel)["consumer_details"] = std::move(own);
     call->ok(std::move(**channel));
   });
-  call->each({"list_channels", call->with_rates({})},
-             [call, channel](const json::object& row) {
-               if (!*channel && text_at(row, "name") == call->at("name") && connection_shown(call, row)) *channel = channel_json(row);
-             },
-             both);
-  call->each({"list_consumers", {{"all_vhosts", true}}},
-             [call, consumers](const json::object& row) {
-               if (text_at(row, "channel_name") == call->at("name")) consumers->push_back(row);
-             },
-             both);
+  call->each(
+      {"list_channels", call->with_rates({})},
+      [call, channel](const json::object& row) {
+        if (!*channel && text_at(row, "name") == call->at("name") && connection_shown(call, row))
+          *channel = channel_json(row);
+      },
+      both);
+  call->each(
+      {"list_consumers", {{"all_vhosts", true}}},
+      [call, consumers](const json::object& row) {
+        if (text_at(row, "channel_name") == call->at("name")) consumers->push_back(row);
+      },
+      both);
 }
 
 void list_consumers(const CallRef& call) {
-  call->list({"list_consumers", call->scope()},
-             [call](const json::object& row) -> std::optional<json::object> {
-               if (!watches(call, text_at(row, "vhost")) || !connection_shown(call, row)) return std::nullopt;
-               return consumer_json(row);
-             },
-             Listing::Order::as_given);
+  call->list(
+      {"list_consumers", call->scope()},
+      [call](const json::object& row) -> std::optional<json::object> {
+        if (!watches(call, text_at(row, "vhost")) || !connection_shown(call, row))
+          return std::nullopt;
+        return consumer_json(row);
+      },
+      Listing::Order::as_given);
 }
 
 }  // namespace warren::http

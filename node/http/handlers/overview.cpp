@@ -1,12 +1,12 @@
-// What the node and the cluster say of themselves.
+// The routes for the overview and the nodes.
 
 #include "base/release.h"
 #include "node/control/admin_values.h"
+
 #include "node/http/handlers/cluster_sums.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/lists/rows.h"
 #include "node/http/server/call.h"
-
 #include <algorithm>
 #include <array>
 
@@ -20,8 +20,10 @@ json::array listener_rows(const json::array& listeners) {
   json::array out;
   for (const auto& value : listeners)
     if (const auto* row = value.if_object())
-      out.push_back(json::object{{"node", text_at(*row, "node")}, {"protocol", text_at(*row, "protocol")},
-                                 {"ip_address", text_at(*row, "interface")}, {"port", number_at(*row, "port")},
+      out.push_back(json::object{{"node", text_at(*row, "node")},
+                                 {"protocol", text_at(*row, "protocol")},
+                                 {"ip_address", text_at(*row, "interface")},
+                                 {"port", number_at(*row, "port")},
                                  {"socket_opts", json::object{}}});
   return out;
 }
@@ -29,11 +31,12 @@ json::array listener_rows(const json::array& listeners) {
 /// Null: there is no such node.
 const json::object* row_of(const json::array& nodes, std::string_view name) {
   for (const auto& node : nodes)
-    if (const auto* row = node.if_object(); row != nullptr && text_at(*row, "name") == name) return row;
+    if (const auto* row = node.if_object(); row != nullptr && text_at(*row, "name") == name)
+      return row;
   return nullptr;
 }
 
-/// Those of the node that was asked.
+/// The exchange types of the node that was asked.
 json::value exchange_types(const CallRef& call, const json::array& nodes) {
   const auto* row = row_of(nodes, call->node.settings().node_name);
   const auto* types = row == nullptr ? nullptr : row->if_contains("exchange_types");
@@ -46,15 +49,18 @@ json::object tags_json(const std::map<std::string, std::string>& tags) {
   return out;
 }
 
-/// Seconds that samples reach back, by kind; pages make their menus from it.
+/// The sample retention in seconds, by kind. Pages build their range menus from it.
 json::object retention(std::string_view rates_mode) {
   if (rates_mode == "none") return {};
-  return {{"global", json::array{600, 3600, 28800, 86400}}, {"basic", json::array{600, 3600}}, {"detailed", json::array{600}}};
+  return {{"global", json::array{600, 3600, 28800, 86400}},
+          {"basic", json::array{600, 3600}},
+          {"detailed", json::array{600}}};
 }
 
-/// What is on nodes comes from their rows; queues and exchanges from the catalogue, which has also those of
-/// nodes that are down.
-json::object overview_json(const CallRef& call, const NodeSums& sums, const VhostTotals& all, json::value types) {
+/// Node figures come from the nodes' rows. Queues and exchanges are counted in the catalogue, which
+/// includes those on nodes that are down.
+json::object overview_json(const CallRef& call, const NodeSums& sums, const VhostTotals& all,
+                           json::value types) {
   auto& broker = call->broker();
   const auto& settings = call->node.settings();
   std::uint64_t exchanges = 0, queues = 0;
@@ -64,20 +70,33 @@ json::object overview_json(const CallRef& call, const NodeSums& sums, const Vhos
     queues += vhost.queues.size();
   }
   const bool monitors = call->has_tag(Tag::monitoring);
-  return {{"management_version", broker.options().version}, {"rates_mode", settings.http.rates_mode},
-          {"sample_retention_policies", retention(settings.http.rates_mode)}, {"exchange_types", std::move(types)},
-          {"product_name", "Warren"}, {"product_version", release().version}, {"rabbitmq_version", broker.options().version},
-          {"cluster_name", broker.options().cluster_name}, {"cluster_tags", tags_json(settings.cluster.cluster_tags)},
-          {"node_tags", tags_json(settings.cluster.node_tags)}, {"erlang_version", "C++20"},
-          {"erlang_full_version", "C++20"}, {"disable_stats", settings.http.disable_stats},
-          {"default_queue_type", broker.options().default_queue_type}, {"is_op_policy_updating_enabled", true},
-          {"enable_queue_totals", false}, {"message_stats", all.message_stats}, {"churn_rates", sums.churn_rates},
+  return {{"management_version", broker.options().version},
+          {"rates_mode", settings.http.rates_mode},
+          {"sample_retention_policies", retention(settings.http.rates_mode)},
+          {"exchange_types", std::move(types)},
+          {"product_name", "Warren"},
+          {"product_version", release().version},
+          {"rabbitmq_version", broker.options().version},
+          {"cluster_name", broker.options().cluster_name},
+          {"cluster_tags", tags_json(settings.cluster.cluster_tags)},
+          {"node_tags", tags_json(settings.cluster.node_tags)},
+          {"erlang_version", "C++20"},
+          {"erlang_full_version", "C++20"},
+          {"disable_stats", settings.http.disable_stats},
+          {"default_queue_type", broker.options().default_queue_type},
+          {"is_op_policy_updating_enabled", true},
+          {"enable_queue_totals", false},
+          {"message_stats", all.message_stats},
+          {"churn_rates", sums.churn_rates},
           {"queue_totals", all.lengths},
-          {"object_totals", json::object{{"channels", all.channels}, {"connections", all.connections},
-                                         {"consumers", all.consumers}, {"exchanges", exchanges},
+          {"object_totals", json::object{{"channels", all.channels},
+                                         {"connections", all.connections},
+                                         {"consumers", all.consumers},
+                                         {"exchanges", exchanges},
                                          {"queues", queues}}},
           {"release_series_support_status", "supported"},
-          {"statistics_db_event_queue", 0}, {"node", settings.node_name},
+          {"statistics_db_event_queue", 0},
+          {"node", settings.node_name},
           {"listeners", monitors ? listener_rows(sums.listeners) : json::array{}},
           {"contexts", monitors ? sums.contexts : json::array{}}};
 }
@@ -85,34 +104,40 @@ json::object overview_json(const CallRef& call, const NodeSums& sums, const Vhos
 bool is_member(const CallRef& call, const std::string& name) {
   const auto members = call->node.cluster().members();
   return name == call->node.settings().node_name ||
-         std::any_of(members.begin(), members.end(), [&](const auto& member) { return member.name == name; });
+         std::any_of(members.begin(), members.end(),
+                     [&](const auto& member) { return member.name == name; });
 }
 
 }  // namespace
 
 void overview(const CallRef& call) {
-  ClusterSums::gather(call, [call](std::string_view vhost) { return watches(call, vhost); }, [call](const auto& cluster) {
-    const ClusterSums::Totals all = cluster->all();
-    json::object answer = overview_json(call, cluster->sums(), all, exchange_types(call, cluster->nodes()));
-    cluster->explain_gaps(answer, all);
-    call->ok(std::move(answer));
-  });
+  ClusterSums::gather(
+      call, [call](std::string_view vhost) { return watches(call, vhost); },
+      [call](const auto& cluster) {
+        const ClusterSums::Totals all = cluster->all();
+        json::object answer =
+            overview_json(call, cluster->sums(), all, exchange_types(call, cluster->nodes()));
+        cluster->explain_gaps(answer, all);
+        call->ok(std::move(answer));
+      });
 }
 
 void list_nodes(const CallRef& call) {
-  call->gather({"list_nodes", call->with_rates({})}, [call](json::array rows) { call->list(nodes_json(std::move(rows))); });
+  call->gather({"list_nodes", call->with_rates({})},
+               [call](json::array rows) { call->list(nodes_json(std::move(rows))); });
 }
 
 void fault_tolerance(const CallRef& call) {
   call->attempt("cluster_status", {}, [call](const Call::Outcome& came) {
     if (came.error) return call->fail(*came.error);
     const auto* can_lose = came.result.as_object().if_contains("can_lose");
-    if (can_lose == nullptr) return call->fail(503, "unavailable", "the broker on this node is stopping");
+    if (can_lose == nullptr)
+      return call->fail(503, "unavailable", "the broker on this node is stopping");
     call->ok(can_lose->as_object());
   });
 }
 
-/// Old monitors ask so whether a node is well, often through a load balancer and not the node itself.
+/// The health check of old monitoring tools, which often reach a node through a load balancer.
 void check_node(const CallRef& call) {
   call->gather({"list_nodes", {}}, [call](const json::array& rows) {
     const auto* row = row_of(rows, call->at("node"));
@@ -125,34 +150,58 @@ void check_node(const CallRef& call) {
 
 namespace {
 
-/// Clients with typed answers, such as rabbitmqadmin of RabbitMQ 4, refuse one in which a part is missing.
-constexpr std::array kMemoryParts{
-    "connection_readers", "connection_writers", "connection_channels", "connection_other", "queue_procs",
-    "queue_slave_procs", "quorum_queue_procs", "quorum_queue_dlx_procs", "stream_queue_procs",
-    "stream_queue_replica_reader_procs", "stream_queue_coordinator_procs", "plugins", "metadata_store", "other_proc",
-    "metrics", "mgmt_db", "mnesia", "quorum_ets", "metadata_store_ets", "other_ets", "binary", "msg_index", "code",
-    "atom", "other_system", "allocated_unused", "reserved_unallocated"};
+/// Clients with typed answers, such as RabbitMQ 4's rabbitmqadmin, reject an answer that lacks one
+/// of these parts.
+constexpr std::array kMemoryParts{"connection_readers",
+                                  "connection_writers",
+                                  "connection_channels",
+                                  "connection_other",
+                                  "queue_procs",
+                                  "queue_slave_procs",
+                                  "quorum_queue_procs",
+                                  "quorum_queue_dlx_procs",
+                                  "stream_queue_procs",
+                                  "stream_queue_replica_reader_procs",
+                                  "stream_queue_coordinator_procs",
+                                  "plugins",
+                                  "metadata_store",
+                                  "other_proc",
+                                  "metrics",
+                                  "mgmt_db",
+                                  "mnesia",
+                                  "quorum_ets",
+                                  "metadata_store_ets",
+                                  "other_ets",
+                                  "binary",
+                                  "msg_index",
+                                  "code",
+                                  "atom",
+                                  "other_system",
+                                  "allocated_unused",
+                                  "reserved_unallocated"};
 
 /// `then` gets the parts of the memory of the path's node, or "not_available".
 void with_memory(const CallRef& call, std::function<void(json::value)> then) {
-  call->ask(call->at("node"), "memory_breakdown", [then = std::move(then)](const Result<json::value>& answer) {
-    const auto* parts = answer ? answer->if_object() : nullptr;
-    const auto* memory = parts == nullptr ? nullptr : parts->if_contains("memory");
-    if (memory == nullptr || !memory->is_object()) return then("not_available");
-    json::object out = memory->get_object();
-    for (const char* part : kMemoryParts) out.emplace(part, 0);
-    out["strategy"] = "rss";
-    const std::uint64_t total = number_at(*parts, "total");
-    out["total"] = json::object{{"rss", total}, {"allocated", total}, {"erlang", total}};
-    then(std::move(out));
-  });
+  call->ask(call->at("node"), "memory_breakdown",
+            [then = std::move(then)](const Result<json::value>& answer) {
+              const auto* parts = answer ? answer->if_object() : nullptr;
+              const auto* memory = parts == nullptr ? nullptr : parts->if_contains("memory");
+              if (memory == nullptr || !memory->is_object()) return then("not_available");
+              json::object out = memory->get_object();
+              for (const char* part : kMemoryParts) out.emplace(part, 0);
+              out["strategy"] = "rss";
+              const std::uint64_t total = number_at(*parts, "total");
+              out["total"] = json::object{{"rss", total}, {"allocated", total}, {"erlang", total}};
+              then(std::move(out));
+            });
 }
 
 /// Parts as percentages, rounded up.
 json::value relative(const json::value& memory) {
   const auto* parts = memory.if_object();
   if (parts == nullptr) return memory;
-  const std::uint64_t total = std::max<std::uint64_t>(1, number_at(parts->at("total").as_object(), "rss"));
+  const std::uint64_t total =
+      std::max<std::uint64_t>(1, number_at(parts->at("total").as_object(), "rss"));
   json::object out{{"total", 100}};
   for (const auto& [name, bytes] : *parts)
     if (bytes.is_number()) out[name] = (100 * number_at(*parts, name) + total - 1) / total;
@@ -163,12 +212,16 @@ json::value relative(const json::value& memory) {
 
 void node_memory(const CallRef& call) {
   if (!is_member(call, call->at("node"))) return call->not_found();
-  with_memory(call, [call](json::value memory) { call->ok(json::object{{"memory", std::move(memory)}}); });
+  with_memory(call, [call](json::value memory) {
+    call->ok(json::object{{"memory", std::move(memory)}});
+  });
 }
 
 void node_memory_relative(const CallRef& call) {
   if (!is_member(call, call->at("node"))) return call->not_found();
-  with_memory(call, [call](const json::value& memory) { call->ok(json::object{{"memory", relative(memory)}}); });
+  with_memory(call, [call](const json::value& memory) {
+    call->ok(json::object{{"memory", relative(memory)}});
+  });
 }
 
 void get_node(const CallRef& call) {
@@ -192,19 +245,22 @@ void put_cluster_name(const CallRef& call) {
   json::object body;
   if (!call->read_body(body)) return;
   const auto* name = body.if_contains("name");
-  if (name == nullptr || !name->is_string()) return call->fail(400, "bad_request", "name is missing");
+  if (name == nullptr || !name->is_string())
+    return call->fail(400, "bad_request", "name is missing");
   call->run("set_cluster_name", {{"name", *name}}, [call] { call->no_content(); });
 }
 
 void whoami(const CallRef& call) {
-  call->ok(json::object{{"name", call->user.name}, {"tags", server::strings_json(call->tags)},
+  call->ok(json::object{{"name", call->user.name},
+                        {"tags", server::strings_json(call->tags)},
                         {"is_internal_user", true}});
 }
 
 void no_extensions(const CallRef& call) { call->list(json::array{}); }
 
 void list_feature_flags(const CallRef& call) {
-  call->gather({"list_feature_flags", {}}, [call](json::array rows) { call->list(std::move(rows)); });
+  call->gather({"list_feature_flags", {}},
+               [call](json::array rows) { call->list(std::move(rows)); });
 }
 
 void enable_feature_flag(const CallRef& call) {

@@ -1,6 +1,6 @@
-// Lists of queues. Which ones are shown, and in what order, is decided by small keys; rows are made
-// one by one while the answer is written, and those of other members are asked for in portions.
-// Keys and rows of other members come through the cluster-wide lists of node/control.
+// Queue listings. Small sort keys decide which queues are shown and in what order. Rows are built
+// one by one while the answer is written, and other members' rows are requested in batches. The
+// keys and rows of other members come from the cluster-wide lists of node/control.
 
 #include <functional>
 #include <map>
@@ -25,8 +25,8 @@ namespace json = boost::json;
 
 namespace {
 
-constexpr std::size_t kPortion = 128;  // queues whose rows are asked of others at once
-constexpr std::size_t kStep = 64;      // queues looked at without a look at the clock
+constexpr std::size_t kPortion = 128;  // rows requested from other members at once
+constexpr std::size_t kStep = 64;      // queues visited between two reads of the clock
 
 using server::Place;
 
@@ -52,7 +52,7 @@ class QueueList : public std::enable_shared_from_this<QueueList> {
     if (!call_->serving())
       return call_->fail(503, "unavailable", "the broker on this node is stopping");
     if (query_.sort.empty() && !query_.page)
-      return answer();  // in the catalogue's order, as it is written
+      return answer();  // unsorted: stream in catalogue order
     if (by_figure_ && query_.names.wants_all() &&
         call_->broker().queues().leaderless().size() < kStep)
       return take_all();
@@ -79,8 +79,8 @@ class QueueList : public std::enable_shared_from_this<QueueList> {
     return sink;
   }
 
-  // ---- which queues
-  /// The members choose; only queues without one are looked for here.
+  // ---- choosing the queues
+  /// The members select their own queues, so only queues without an owner are searched for here.
   void take_all() {
     for (const auto& name : call_->vhosts())
       if (const auto* vhost = catalogue().find_vhost(name)) total_ += vhost->queues.size();
@@ -134,13 +134,13 @@ class QueueList : public std::enable_shared_from_this<QueueList> {
     const std::string_view vhost = text_at(row, "vhost"), name = text_at(row, "name");
     if (const auto* key = row.if_contains("key"))
       return ranking_.add(sort_key(key), {std::string(vhost), std::string(name)}, 0);
-    // A whole row, of a member that knows no keys.
+    // A member of the first release sends whole rows instead of keys.
     if (call_->sees(vhost) && query_.names.wants(name))
       ranking_.add(sort_key(find_path(queue_json(row), query_.sort)),
                    {std::string(vhost), std::string(name)}, 0);
   }
 
-  /// The order stands; rows before the page are dropped.
+  /// The order is final. Drops the rows before the requested page.
   void chosen() {
     call_->work("http queues", [self = shared_from_this(), passed = std::size_t{0}]() mutable {
       for (std::size_t i = 0; i < kStep && !self->ranking_.empty(); ++i) {
@@ -167,7 +167,7 @@ class QueueList : public std::enable_shared_from_this<QueueList> {
   }
 
   Next write(std::string& out, const std::function<void()>& wake) {
-    if (!call_->serving()) return end(out);  // cut short: there is nobody to ask any more
+    if (!call_->serving()) return end(out);  // the broker has stopped, so the answer is cut short
     if (at_ == portion_.size()) {
       portion_.clear();
       rows_.clear();
@@ -194,7 +194,7 @@ class QueueList : public std::enable_shared_from_this<QueueList> {
     return Next::end;
   }
 
-  /// Some more names for the portion. False: there are no others.
+  /// Adds names to the current batch. Returns false if there are no more.
   bool add_names() {
     if (lazy_)
       return walk_.some(catalogue(), &metadata::Vhost::queues, kStep,
@@ -206,7 +206,7 @@ class QueueList : public std::enable_shared_from_this<QueueList> {
     return named_ < names_.size();
   }
 
-  /// True when some of the portion's rows are on their way from other members.
+  /// Returns true if some of the batch's rows have been requested from other members.
   bool ask_for_rows(const std::function<void()>& wake) {
     if (call_->node.cluster().other_names().empty()) return false;
     json::array names;
@@ -249,15 +249,15 @@ class QueueList : public std::enable_shared_from_this<QueueList> {
   metadata::VhostWalk<> walk_;
   server::Ranking<char> ranking_;
   std::uint64_t total_{0}, filtered_{0};
-  std::set<std::string, std::less<>> silent_;  ///< members that gave no answer are asked once
+  std::set<std::string, std::less<>> silent_;  ///< members that did not answer; not asked again
 
   std::vector<Place> names_;  ///< those shown, in order
-  std::size_t named_{0};      ///< of them in a portion already
-  bool lazy_{false};          ///< instead of `names_` all of the catalogue
+  std::size_t named_{0};      ///< how many of `names_` have been batched
+  bool lazy_{false};          ///< walk the catalogue instead of `names_`
   std::vector<Place> portion_;
   std::map<Place, json::object> rows_;  ///< of other members, by place
   std::size_t at_{0};
-  bool complete_{false};  ///< the portion, with its rows
+  bool complete_{false};  ///< the batch has all its rows
   bool first_{true};
 };
 

@@ -1,16 +1,16 @@
 #pragma once
-// What the query of a listing asks for, and the answer made of rows that come one by one: columns, sort,
-// filter by name, pages. Each call is a small piece of work, so that lists of any length hold nobody up. Pure.
+// The query of a listing (columns, sorting, name filter, pages), and the answer that is built from
+// rows arriving one by one. Each call does little work, so a list of any length does not block the
+// event loop. Pure.
 
 #include "base/result.h"
 #include "node/http/protocol/message.h"
 #include "node/stats/name_filter.h"
 #include "node/stats/ranking.h"
-
 #include <boost/json.hpp>
-
 #include <algorithm>
 #include <cstdint>
+
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,7 +18,7 @@
 
 namespace warren::http {
 
-/// "message_stats.publish" taken apart.
+/// A dotted name such as "message_stats.publish", split into its parts.
 using Path = std::vector<std::string>;
 Path path_of(std::string_view dotted);
 /// A value by path; null when there is none.
@@ -27,7 +27,7 @@ const boost::json::value* find_path(const boost::json::object& row, const Path& 
 using server::SortKey;
 SortKey sort_key(const boost::json::value* value);
 
-/// The query of a listing. Source: features §3.1.
+/// The query of a listing, with the parameters of RabbitMQ's management API.
 struct ListQuery {
   std::vector<Path> columns;
   Path sort;
@@ -41,18 +41,20 @@ struct ListQuery {
   /// How many rows of the whole order the answer can need.
   std::size_t rows_needed() const;
   std::size_t rows_before() const { return page ? (*page - 1) * page_size : 0; }
-  /// Of so many rows; at least 1. Requires: a page.
-  std::size_t pages(std::uint64_t rows) const { return std::max<std::size_t>(1, (rows + page_size - 1) / page_size); }
+  /// The number of pages for `rows` rows, at least 1. Requires: `page` is set.
+  std::size_t pages(std::uint64_t rows) const {
+    return std::max<std::size_t>(1, (rows + page_size - 1) / page_size);
+  }
   /// Why that page cannot be shown, "" when it can.
   std::string beyond_end(std::uint64_t rows) const;
-  /// What stands before the rows: totals and "[".
+  /// The text before the rows: the totals and "[".
   std::string frame(std::uint64_t total, std::uint64_t filtered) const;
   std::string_view frame_end() const { return page ? "]}" : "]"; }
 };
 
 class Listing {
  public:
-  /// Of rows that the sort column calls equal; newest_first: without such a column by `time`.
+  /// The order of rows with equal sort keys. Without a sort column, newest_first orders by `time`.
   enum class Order : std::uint8_t { as_given, by_name, newest_first };
 
   Listing(ListQuery query, Order order);
@@ -66,7 +68,8 @@ class Listing {
  private:
   ListQuery query_;
   Order order_;
-  server::Ranking<boost::json::object> rows_{query_.rows_needed(), query_.reverse && !query_.sort.empty()};
+  server::Ranking<boost::json::object> rows_{query_.rows_needed(),
+                                             query_.reverse && !query_.sort.empty()};
   std::uint64_t total_{0}, filtered_{0};
   std::size_t passed_{0};  ///< rows taken out by next()
   bool begun_{false};

@@ -103,7 +103,7 @@ bool strip_prefix(std::vector<std::string>& path, std::string_view prefix) {
 
 namespace {
 
-/// What stands behind the name of a scheme, whatever its case.
+/// Returns the text after the scheme's name, which is matched regardless of case.
 std::optional<std::string_view> behind_scheme(std::string_view header, std::string_view scheme) {
   if (header.find(' ') != scheme.size()) return std::nullopt;
   for (std::size_t i = 0; i < scheme.size(); ++i)

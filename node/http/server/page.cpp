@@ -1,16 +1,16 @@
 #include "node/http/server/page.h"
 
 #include "node/http/protocol/gzip.h"
+
 #include "node/http/server/rabbitmqadmin.inc"
 #include "node/page/page_files.h"
-
 #include <algorithm>
 
 namespace warren::http {
 
 namespace {
 
-// Of a node that was built without the page.
+// The page of a node that was built without the management page.
 constexpr const char* kNoPage = R"html(<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><title>Warren</title>
 <meta name="viewport" content="width=device-width, initial-scale=1"></head><body>
@@ -37,9 +37,10 @@ std::optional<Response> page_response(const Request& request) {
   const auto file = std::ranges::find(files, path, &page::PageFile::path);
   Response response;
   if (path == "/")
-    response.headers.emplace_back("content-security-policy",
-                                  "default-src 'none'; script-src 'self'; style-src 'self' 'unsafe-inline'; img-src data:; "
-                                  "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'");
+    response.headers.emplace_back(
+        "content-security-policy",
+        "default-src 'none'; script-src 'self'; style-src 'self' 'unsafe-inline'; img-src data:; "
+        "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'");
   response.lasting = path != "/";  // the other names hold a hash of the content
   if (file != files.end()) {
     response.content_type = file->type;
