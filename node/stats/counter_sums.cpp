@@ -27,7 +27,7 @@ bool has_sample(const json::object& point) {
   return sample != nullptr && sample->is_number();
 }
 
-/// Samples of the same time, added up; those that only one side has are gaps of the other.
+/// Adds up samples with the same time. A sample that only one side has is a gap in the other.
 json::array sum_samples(const json::array& a, const json::array& b) {
   json::array out;
   for (std::size_t i = 0; i < std::max(a.size(), b.size()); ++i) {

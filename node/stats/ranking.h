@@ -1,6 +1,6 @@
 #pragma once
-// The first rows of an order without sorting all: rows come one by one, and a row
-// that cannot be among the first is dropped at once. Pure.
+// Selects the first rows of a sort order without sorting all rows. Rows are added one by one, and a
+// row that cannot be among the first is dropped at once. Pure.
 
 #include <compare>
 #include <cstddef>
@@ -13,7 +13,7 @@
 
 namespace warren::server {
 
-/// What a row is sorted by: rows without it come first, then numbers, then texts.
+/// The sort key of a row. Rows without a key come first, then numbers, then texts.
 struct SortKey {
   enum class Kind : std::uint8_t { none, number, text };
   Kind kind{Kind::none};
@@ -31,14 +31,14 @@ struct SortKey {
   bool operator==(const SortKey& other) const { return std::is_eq(*this <=> other); }
 };
 
-/// Where rows of equal key stand.
+/// The tie-breaker for rows with equal keys.
 struct Place {
   std::string vhost, name;
 
   auto operator<=>(const Place&) const = default;
 };
 
-/// Rows of equal key go by place, then as they came.
+/// Rows with equal keys are ordered by Place, then by insertion order.
 template <class Row>
 class Ranking {
  public:
@@ -51,14 +51,15 @@ class Ranking {
     entries_.insert(std::move(entry));
     if (full) entries_.erase(std::prev(entries_.end()));
   }
-  /// True when a row of this key may be among those wanted, wherever it stands.
+  /// Whether a row with this key could be kept, regardless of its Place.
   bool takes(const SortKey& key) const {
     if (entries_.size() < wanted_) return true;
     if (entries_.empty()) return false;
     const SortKey& last = entries_.rbegin()->key;
     return entries_.key_comp().reverse ? key >= last : key <= last;
   }
-  /// True when add() would keep such a row. Asked before one is made: most are not.
+  /// Whether add() would keep such a row. Call it before building the row, because most rows are
+  /// dropped.
   bool takes(const SortKey& key, std::string_view vhost, std::string_view name) const {
     if (entries_.size() < wanted_) return true;
     if (entries_.empty()) return false;
@@ -76,7 +77,7 @@ class Ranking {
     Place place;
     Row row;
   };
-  /// The first row, taken out. Requires: not empty.
+  /// Removes and returns the first row. Requires: not empty.
   Taken take() {
     auto first = entries_.extract(entries_.begin());
     return {std::move(first.value().key), std::move(first.value().place),
