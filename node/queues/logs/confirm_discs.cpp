@@ -13,7 +13,8 @@ using metadata::QueueUid;
 
 namespace {
 
-/// A confirm waits for the majority, and for two discs or `least` as far as copies are in sync.
+/// A confirm always waits for the majority. It also waits for two discs, or `least` if that is
+/// more, provided that so many replicas are in sync.
 std::size_t discs_to_await(const raft::Config& config, std::size_t in_sync, std::size_t least) {
   return std::max(discs_of_majority(config), std::min(in_sync, std::max<std::size_t>(least, 2)));
 }
@@ -107,8 +108,8 @@ void ConfirmDiscs::add(QueueUid uid, broker::LogIndex index, broker::PublishBatc
   awaited_.insert(uid);
 }
 
-/// A node that is about to end, or whose disc has stalled for longer than the patience already,
-/// must not cost each of a thousand queues the whole wait.
+/// A node that is stopping, or whose disc has already stalled for longer than `patience_ms`, gets
+/// only a brief wait. Otherwise each of a thousand queues would wait the full time for it.
 Millis ConfirmDiscs::patience_with(raft::NodeId node) const {
   constexpr Millis kBrief = 100;
   const bool hopeless = (links_.stops && links_.stops(node)) ||
@@ -146,7 +147,7 @@ void ConfirmDiscs::take_answered(QueueUid uid, Led& led,
 
 void ConfirmDiscs::answer() {
   constexpr std::size_t kKept = 4;            // Idle queues are many.
-  std::vector<broker::PublishBatchRef> done;  // A publisher that hears of one may publish again.
+  std::vector<broker::PublishBatchRef> done;  // A confirmed publisher may publish again at once.
   for (auto at = awaited_.begin(); at != awaited_.end();) {
     Led& led = led_.at(*at);
     take_answered(*at, led, done);

@@ -20,7 +20,8 @@ std::vector<StateDigest> digests_of(const raft::Core& core, CopyMachine& machine
 CopyVerdict judge_copy(const std::vector<StateDigest>& own,
                        const std::vector<std::vector<StateDigest>>& others, std::size_t copies) {
   CopyVerdict verdict = CopyVerdict::unknown;
-  // The newest digest comes first. An older one decides only if too few copies have the newer.
+  // The newest digest is compared first. An older one decides only if too few replicas have the
+  // newer one.
   for (const StateDigest& mine : own) {
     std::map<std::uint64_t, std::size_t> votes{{mine.value, 1}};
     std::size_t compared = 0;

@@ -118,7 +118,8 @@ void DeadLetterSender::refill_from_backlog() {
   if (letters_->backlog->all().count == 0) letters_->backlog.reset();
 }
 
-/// At-least-once: a window is under way, oldest first. A refused message makes room for others.
+/// Sends at-least-once dead letters, oldest first, with a limited number in flight. A refused
+/// message makes room for others.
 void DeadLetterSender::send_window() {
   if (!letters_->unsent.empty() && state_.host.holds_back(state_.queue)) return;
   std::uint32_t waiting = 0;  // for their bodies
@@ -222,8 +223,9 @@ void DeadLetterSender::bury_refused(const MessageView& m, const BlockRef& block)
     letters_->refusals.push_back({kNotLogged, block, m});
 }
 
-/// A refusal leaves no record, so a leader in doubt makes one. Without its commit there is no
-/// refusal and no dead letter, and the next leader gets the publish again.
+/// A refusal normally leaves no record, so a leader whose leadership is in doubt appends one.
+/// Unless it commits, there is no refusal and no dead letter, and the next leader gets the publish
+/// again.
 LogIndex DeadLetterSender::log_refusals() {
   if (!has_unlogged_refusals()) return 0;
   const LogIndex index = state_.ledger.hurry(/*anyway=*/true);

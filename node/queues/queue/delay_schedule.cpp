@@ -81,7 +81,8 @@ bool DelaySchedule::send_due(Position p) {
 Millis DelaySchedule::next_due(Millis now) const {
   if (!reader_.done()) return kNeverDue;
   Millis wait = kNeverDue;
-  // A message that is due already has its turn, or waits for an answer or a body, which brings one.
+  // A message that is already due needs no timer: a pump is scheduled, or an awaited answer or body
+  // will schedule one.
   if (!index_.empty() && due_.empty()) wait = index_.front().at - state_.host.wall_ms();
   if (wait <= 0 && (state_.waits || sender_.under_way() >= kWindow)) wait = kNeverDue;
   if (!remembered_.empty())

@@ -1,4 +1,4 @@
-// What leaves a queue without being consumed: expired, over the length limit.
+// Removes the messages that have expired or exceed the length limit.
 #include "node/queues/queue/departures.h"
 
 #include <algorithm>

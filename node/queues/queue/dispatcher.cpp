@@ -82,7 +82,7 @@ void Dispatcher::consumer_left(const Consumer& consumer, bool cancelled) {
     leading_->former_consumer = std::make_unique<FormerConsumer>(FormerConsumer{
         consumer.spec.tag, consumer.spec.channel_name, cancelled, state_.host.wall_ms()});
   if (consumers_.empty()) state_.ledger.pager().set_active(false);
-  state_.wants_pump = true;  // the next single active consumer, the expiry timer
+  state_.wants_pump = true;  // for the next single active consumer and the expiry timer
   end_if_unused();
 }
 
@@ -117,7 +117,7 @@ bool Dispatcher::deliver_stretch() {
   d.block = &run->block;
   d.redelivered = head.returned;
   Position p = head.first;
-  Position auto_first = p;  // acknowledged by being delivered, not yet told to the ledger
+  Position auto_first = p;  // auto-acknowledged, not yet removed from the ledger
   std::uint64_t auto_bytes = 0;
   std::uint64_t bytes = 0, no_ack = 0;
   Tally kept_gone;  // persistent ones among them
@@ -192,7 +192,7 @@ bool Dispatcher::pump() {
   bool bound = false;
   if (dead_letters_.count() != 0) dead_letters_.pump();
   if (departures_.ttl_active()) bound |= departures_.expire_heads() == Step::bound;
-  if (!gets_.empty()) serve_gets();  // these waited already, consumers had their turn before them
+  if (!gets_.empty()) serve_gets();  // consumers had their turn before these began to wait
   const bool awaited = !bound && (deliver_ready() || !gets_.empty());
   if (!awaited && !expects_consumers()) {
     if (departures_.over_length(0, 0)) bound |= departures_.enforce_length() == Step::bound;
@@ -210,9 +210,9 @@ bool Dispatcher::pump() {
   return bound;
 }
 
-/// True when a consumer has to wait for the head, until the disc or the group has it: the length
-/// may not take away what it would have had by now, nor the end of the turn a message that may not
-/// wait.
+/// Returns true if a consumer is waiting for the head message to be read or committed. The length
+/// limit must then not drop what that consumer would already have, and a message with a TTL of 0
+/// must not expire at the end of the turn.
 bool Dispatcher::deliver_ready() {
   while (!state_.paused && !state_.ready.empty() && consumers_.next() != nullptr)
     if (!deliver_stretch()) return true;
@@ -235,7 +235,8 @@ void Dispatcher::on_dead_letter(Position p, bool accepted) {
 void Dispatcher::get(HolderId id, bool no_ack, std::function<void(const GetResult&)> done) {
   catch_up();
   last_used_ = state_.host.steady_ms();
-  if (state_.settings->single_active && state_.quorum) {  // CNS-12
+  if (state_.settings->single_active && state_.quorum) {
+    // RabbitMQ refuses this for quorum queues only.
     GetResult refused;
     refused.error = QueueError::unsupported;
     return done(refused);
@@ -258,16 +259,16 @@ void Dispatcher::serve_gets() {
 }
 
 bool Dispatcher::try_get(PendingGet& get) {
-  constexpr std::uint32_t kReserve = 64;  // a get is no sign of a drain to come
+  constexpr std::uint32_t kReserve = 64;  // a get does not suggest that many more will follow
   GetResult result;
-  // What may not wait at all is there for a consumer only, never for a get (QUE-12).
+  // A message with a TTL of 0 can go only to a consumer, never to basic.get.
   if (departures_.ttl_active() && consumers_.next() == nullptr) departures_.end_grace();
   if (departures_.ttl_active() && !state_.ledger.failed() &&
       departures_.expire_heads() != Step::done)
     return false;  // the head now may be delivered
   if (state_.ready.empty() ||
       state_.ledger.failed()) {  // no client waits for a message that cannot be read
-    // The answer promises that x-expires begins anew, so no other member may lead by now.
+    // The answer implies that x-expires has restarted, so this member must still be the leader.
     if (state_.settings->expires_ms && !state_.ledger.may_leave()) return false;
     ++state_.counters().get_empty;
     get.done(result);
@@ -295,7 +296,7 @@ bool Dispatcher::try_get(PendingGet& get) {
   }
   result.delivery = d;
   if (departures_.ttl_active())
-    departures_.expire_heads();  // what has expired behind it is not left
+    departures_.expire_heads();  // expired messages are not counted as remaining
   result.remaining = static_cast<std::uint32_t>(std::min<std::uint64_t>(state_.ready.count(), ~0u));
   if (departures_.ttl_active() && !state_.ready.empty())
     state_.wants_pump = true;  // the next head may have expired already
@@ -344,7 +345,7 @@ void Dispatcher::settle(HolderId id, std::span<const Position> positions, Settle
   if (it == holders_.end()) return;
   Holder& holder = it->second;
   Returning back = how == Settle::ack ? Returning{} : departures_.returning(consumers_);
-  Range acked;  // neighbours, told to the ledger together
+  Range acked;  // consecutive messages are removed together
   std::uint64_t acked_bytes = 0;
   bool acked_logged = false;
   for (const Position p : positions) {

@@ -1,4 +1,4 @@
-// What others see of a dispatcher: timers, listings, the live set for checkpoints, invariants.
+// The dispatcher's timers, listings, live set for checkpoints and invariant checks.
 #include <algorithm>
 
 #include "base/bytes.h"
@@ -45,7 +45,7 @@ void Dispatcher::settings_changed(bool new_lease) {
 
 /// The consumers of the former leader are about to subscribe again.
 void Dispatcher::expect_subscribers(const Subscribers& subscribers) {
-  constexpr Millis kActiveExpected = 3'000;  // so long their nodes may take
+  constexpr Millis kActiveExpected = 3'000;  // the time allowed for resubscribing
   state_.leads = true;
   consumers_.expect(subscribers.active);
   leading_ = std::make_unique<Leading>();
@@ -59,7 +59,7 @@ void Dispatcher::expect_subscribers(const Subscribers& subscribers) {
   leading_->consumers_again = subscribers.again;
 }
 
-/// An exclusive consumer is the only one, also among those that are to come back.
+/// An exclusive consumer excludes all others, including those that are expected to resubscribe.
 bool Dispatcher::shuts_out(const ConsumerSpec& spec) const {
   if (state_.quorum) return false;
   if (expects_exclusive() && spec.holder != leading_->exclusive_expected) return true;
@@ -87,7 +87,7 @@ void Dispatcher::touched() {
 
 QueueDepth Dispatcher::depth() const {
   std::uint64_t ready = state_.ready.count() + state_.retries.size();
-  // A head that is over the limit goes at the end of this turn; nobody should see it meanwhile.
+  // Messages over the limit are dropped at the end of this turn, so they are not counted now.
   if (state_.settings->overflow == Overflow::drop_head && state_.settings->max_length &&
       *state_.settings->max_length >= 0)
     ready = std::min(ready, static_cast<std::uint64_t>(*state_.settings->max_length));
