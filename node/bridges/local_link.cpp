@@ -9,11 +9,11 @@ namespace warren::server {
 
 namespace {
 
-constexpr std::size_t kStep = 32 << 10;  // bytes each way between two looks at the sockets
+constexpr std::size_t kStep = 32 << 10;  // bytes each way in one step
 constexpr std::size_t kLocalPieces = 64;
 
-/// Whoever may set a shovel may have it read and write in the whole vhost, as in RabbitMQ. A URI
-/// with a user gives it the rights of that one.
+/// As in RabbitMQ, a shovel may read and write in its whole vhost. A URI with a user name gives it
+/// that user's rights instead.
 access::Identity identity_of(const shovel::Uri& uri) {
   if (uri.user) return {*uri.user};
   access::TokenLogin login;
@@ -28,7 +28,7 @@ broker::PeerInfo peer_of(const shovel::Uri& uri, const std::string& name) {
   broker::PeerInfo peer;
   peer.loopback = true;
   peer.name = name;
-  if (!uri.password) peer.known = identity_of(uri);  // else it logs in as everybody does
+  if (!uri.password) peer.known = identity_of(uri);  // otherwise it logs in normally
   return peer;
 }
 
@@ -128,7 +128,7 @@ void LocalLink::close() {
   if (user_ == nullptr) return;
   if (!session_->finished()) to_session();
   user_ = nullptr;
-  // The session may be on the stack of whoever closes it.
+  // The session is destroyed later, because it may be on the caller's stack.
   shared_.loop.post([self = shared_from_this()] { self->session_.reset(); });
 }
 

@@ -10,8 +10,8 @@
 
 namespace warren::server {
 
-/// Owner: the loop's thread. Bytes go in steps of their own, so that neither side is called by the
-/// other, and sockets are served between them.
+/// Owner: the loop's thread. Bytes are passed in separate steps of the loop, so neither side calls
+/// the other directly and sockets are served in between.
 class LocalLink final : public ShovelLink,
                         public broker::SessionDriver,
                         public std::enable_shared_from_this<LocalLink> {
@@ -29,14 +29,14 @@ class LocalLink final : public ShovelLink,
  private:
   void want_step();
   void step();
-  /// Both: true when there is more to do at once.
+  /// Both return true if there is more to do at once.
   bool to_session();
   bool from_session();
 
   SocketShared& shared_;
   LinkUser* user_;  ///< null: closed
   std::unique_ptr<broker::Protocol> session_;
-  std::string kept_;      ///< from the user, and not taken by the session
+  std::string kept_;      ///< bytes from the user that the session has not consumed
   std::string incoming_;  ///< on its way to the user
   bool wanted_{false};
 };
