@@ -129,7 +129,7 @@ void ClientPorts::renew_certificates() {
   if (before.empty() || before == now) return;
   auto tls = TlsContext::make(settings_.tls);
   if (!tls) {
-    // Half of the files may be there yet: the next change is looked at again.
+    // Only some of the files may have been replaced so far, so the next change is tried again.
     log_.warning(LogArea::general, "the certificate's files have changed and cannot be used: {}",
                  tls.error().text);
     return;

@@ -21,23 +21,24 @@ class ClientPorts {
               std::vector<ClientProtocol> protocols)
       : settings_(settings), sockets_(sockets), log_(log), protocols_(std::move(protocols)) {}
 
-  /// Opens all or none; in a pause, when that ends. Repeat: does nothing. Errors: those of a
-  /// listener or of its certificate.
+  /// Opens all ports or none; during a pause, they open when it ends. A repeated call does nothing.
+  /// Errors: those of a listener or of its certificate.
   Result<void> open();
-  /// Connections that stand go on.
+  /// Stops listening. Established connections stay open.
   void close();
   /// Opens and closes the ports of protocols that need a plugin. Errors: as open(); the ports of
   /// other protocols stay open.
   Result<void> follow_plugins(std::set<std::string> enabled);
   /// Closes connections, all but `may_stay` of them.
   void send_away(const std::string& reason, std::size_t may_stay = 0);
-  /// Now and then. With `cluster_partition_handling = pause_minority` an outvoted node sends its
-  /// clients away and takes no new ones, so that they go to the majority.
+  /// Call periodically. With `cluster_partition_handling = pause_minority`, a node in the minority
+  /// closes its client connections and accepts no new ones, so that the clients move to the
+  /// majority.
   void follow_majority(bool outvoted);
   bool paused() const { return paused_; }
   const std::vector<std::unique_ptr<Listener>>& listeners() const { return listeners_; }
-  /// Now and then. An operator renews a certificate by putting the new files there; connections
-  /// that stand keep the old one.
+  /// Call periodically. Reloads the certificates if their files have changed. Established
+  /// connections keep the old certificate.
   void renew_certificates();
 
  private:
@@ -54,8 +55,8 @@ class ClientPorts {
   std::vector<std::unique_ptr<Listener>> listeners_;
   bool opened_{false};
   bool paused_{false};
-  bool failed_{false};        ///< to listen again behind a pause, and the log has said so
-  std::string certificates_;  ///< when their files were changed, as last looked at
+  bool failed_{false};        ///< listening failed after a pause, and this was logged
+  std::string certificates_;  ///< the files' modification times at the last check
   Millis certificates_due_{0};
 };
 
