@@ -10,10 +10,10 @@
 
 namespace warren::server {
 
-/// A node whose process has ended, or that has been away for so long, counts as down: its consumers
-/// and held messages here come to their end, and at once or some time later (absence.h) the leader
-/// has its exclusive and transient queues deleted. A shorter break loses nothing. A node that has
-/// started again is there when its broker is.
+/// A node counts as down when its process has ended or it has been absent for too long. Its
+/// consumers here are cancelled and its unacknowledged messages released. At once or later
+/// (absence.h), the leader deletes its exclusive and transient queues. A shorter absence loses
+/// nothing. A restarted node counts as present when its broker runs.
 void AbsenceWatch::tick() {
   App* app = node_.member_app();
   if (app == nullptr || app->group() == nullptr) return;
@@ -25,7 +25,7 @@ void AbsenceWatch::tick() {
     if (member.node_id == node_.local_state().node_id) continue;
     const raft::NodeId node(id);
     const bool up = net_.up(node);
-    // The streams of a node that hangs or is cut off stand for some time.
+    // The streams of a hanging or partitioned node stay open for some time.
     const Millis silent =
         app->group()->suspected(node) ? app->group()->replica().peers().silence_ms(node, now) : 0;
     if (up && silent < limit && app->broker().pipes().answers(id)) {
@@ -34,7 +34,7 @@ void AbsenceWatch::tick() {
     }
     Absence& absence = absent_[id];
     if (absence.since == 0) absence.since = now - silent;
-    // One refused call may be a firewall's or a wrong name's word.
+    // A single refused connection may come from a firewall or a wrong address.
     const bool ended = !up && now - absence.since >= kSureOfEnd && process_ended(id);
     if (!ended && now - absence.since < limit) continue;
     if (!std::exchange(absence.given_up, true)) {
@@ -46,7 +46,8 @@ void AbsenceWatch::tick() {
     absence.drop_proposed = true;
     drop_queues_of(id);
   }
-  // Removed before the limit passed: who waits for its answers would wait for ever.
+  // A member may be removed before the limit has passed. Requests that await its answers would then
+  // wait forever.
   for (auto& [id, absence] : absent_)
     if (app->broker().catalogue().find_member(id) == nullptr &&
         !std::exchange(absence.given_up, true))
@@ -60,8 +61,8 @@ bool AbsenceWatch::process_ended(std::uint64_t member) const {
   });
 }
 
-/// Without a majority a change waits, and the node may be back by the time that it is carried out.
-/// So a majority is asked for first, with a change that changes nothing.
+/// Without a majority the deletion would wait, and the node might be back by the time it is
+/// applied. A command without effect is therefore committed first.
 void AbsenceWatch::drop_queues_of(std::uint64_t member) {
   App* const app = node_.member_app();
   const auto again_if_failed = [this, alive = std::weak_ptr<char>(alive_),

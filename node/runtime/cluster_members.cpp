@@ -16,7 +16,7 @@ namespace json = boost::json;
 
 namespace {
 
-constexpr Millis kWayBack = 150;   // of the time that a caller waits for all members
+constexpr Millis kWayBack = 150;   // reserved for the reply to the caller
 constexpr Millis kAwayWait = 300;  // for members without a stream
 
 }  // namespace
@@ -24,7 +24,7 @@ constexpr Millis kAwayWait = 300;  // for members without a stream
 void ClusterService::members_changed() {
   App* app = node_.member_app();
   if (app == nullptr || app->broker().catalogue().members().empty()) return;
-  if (state().taking_over) return;  // those on the list are being left behind
+  if (state().taking_over) return;  // the listed members are being left behind
   const auto members =
       membership::kept_in_touch(state().members, app->broker().catalogue(), counted_members(node_));
   set_peers(search_.beside(members));
@@ -52,12 +52,13 @@ void ClusterService::remember_members() {
       node_.log().error(LogArea::cluster, "cannot remember the cluster's members: {}",
                         put.error().text);
   };
-  // That its store must be there is on disc before this node goes on.
+  // The fact that this node must have a store is made durable before the node continues.
   if (now->synced != state().synced) return report(put_state(std::move(*now)));
   node_.put_local_state_soon(std::move(*now), report);
 }
 
-/// A founder enters itself; a node whose name changed says so. Both only once.
+/// A founder adds itself to the catalogue, and a renamed node records its new name. Each happens
+/// only once.
 void ClusterService::introduce() {
   auto& broker = node_.member_app()->broker();
   const auto report = [this](const Result<void>& result) {
@@ -106,13 +107,14 @@ void ClusterService::ask_members(const std::vector<std::string>& names, const st
     for (auto& one : answers) waves->answers.push_back(std::move(one));
     if (--waves->missing == 0) waves->done(std::move(waves->answers));
   };
-  // What is left of the limit is for the way back to who asked.
+  // The rest of the time limit is reserved for the reply to the caller.
   const Millis longest = std::max<Millis>(1, limit - std::min<Millis>(limit / 5, kWayBack));
   // A node that was wiped, or went on alone, still answers to its name.
   json::object asked = args;
   asked["of_cluster"] = membership::to_hex(state().cluster_id);
   caller_->call_all(there, method, asked, longest, arrived);
-  // Not connected is most often dead. But it may just have started, and then it answers at once.
+  // A disconnected member is usually down. It may have just started, though, and then answers at
+  // once.
   caller_->call_all(away, method, asked, std::min(longest, kAwayWait), arrived);
 }
 
@@ -130,8 +132,8 @@ membership::NodeView ClusterService::view() const {
   view.led = view.app_running && node_.app()->group() != nullptr &&
              node_.app()->group()->leader() != raft::kNoNode;
   view.joining = node_.booting() && !state().founded();
-  // Who is off the list and still counted is no stranger yet: the group needs its vote to go on
-  // without it.
+  // A node that is off the list but still a voter is not rejected yet, because the group needs its
+  // vote to remove it.
   const App* app = node_.member_app();
   const bool known = app != nullptr && !app->broker().catalogue().members().empty();
   view.members = known ? membership::kept_in_touch(state().members, app->broker().catalogue(),

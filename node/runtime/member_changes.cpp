@@ -85,7 +85,7 @@ void MemberChanges::dismiss(const std::string& node_id, std::function<void(Resul
   node_.app()->broker().apply_all(
       std::move(commands),
       [this, alive, number, done = std::move(done)](const Result<void>& result) {
-        // Asked a second time it is off the list, but perhaps still counted.
+        // On a repeated request, the member is already off the list but may still be in the group.
         if (!result && (alive.expired() || result.error().code != Errc::not_found ||
                         !counted_members(node_).config.is_member(raft::NodeId(number))))
           return done(result);
@@ -96,7 +96,7 @@ void MemberChanges::dismiss(const std::string& node_id, std::function<void(Resul
       });
 }
 
-/// Who left may go only when the group counts on it no longer.
+/// A leaving node may stop only when the group no longer depends on it.
 void MemberChanges::await_removed(raft::NodeId node, Millis until,
                                   std::function<void(Result<void>)> done) {
   App* app = node_.member_app();
@@ -124,8 +124,8 @@ void MemberChanges::await_removed(raft::NodeId node, Millis until,
 void MemberChanges::reconcile() {
   App* app = node_.member_app();
   MetadataGroup* group = app == nullptr ? nullptr : app->group();
-  // A restart takes the group over again while the state file says so: until then nobody else may
-  // get a vote.
+  // While the state file says so, a restart takes the group over again. Until that ends, no other
+  // member may get a vote.
   if (group == nullptr || !group->leads() || cluster_.state().taking_over) return;
   const auto look = [&](raft::NodeId node) {
     membership::Reachability now = reachability_of(node_, node);
@@ -140,8 +140,8 @@ void MemberChanges::reconcile() {
   if (!changed) node_.log().debug(LogArea::cluster, "membership waits: {}", changed.error().text);
 }
 
-/// This node took the group over: all but the survivors go off the list, and with them the queues
-/// that lived there.
+/// After this node has taken over the group, removes all members except the survivors, and the
+/// queues that lived on them.
 void MemberChanges::leave_behind() {
   if (!cluster_.state().taking_over) return;
   auto& broker = node_.member_app()->broker();
@@ -171,8 +171,8 @@ void MemberChanges::leave_behind() {
     state.taking_over = false;
     const Result<void> put = removed ? cluster_.put_state(std::move(state)) : removed;
     if (put) return cluster_.members_changed();
-    // At a later start it would put out whoever joined by then. So it is tried until it is written,
-    // and nobody joins.
+    // If the flag stayed set, a later start would remove the nodes that had joined by then. The
+    // write is therefore retried, and no node may join meanwhile.
     node_.log().error(
         LogArea::cluster,
         "recovery without a majority is not complete: {}. It is retried every {} s; no "
@@ -186,11 +186,12 @@ void MemberChanges::leave_behind() {
   broker.apply_all(std::move(commands), finish);
 }
 
-/// Those that forget_cluster_node --offline named while this node was stopped, now that a majority
-/// runs.
+/// Removes the members that forget_cluster_node --offline named while this node was stopped, now
+/// that there is a majority.
 void MemberChanges::forget_asked() {
   if (cluster_.state().forget.empty() || cluster_.state().taking_over) return;
-  // Each is struck off when it is decided; what is not, is tried again at the next start.
+  // Each name is removed from the list once it is decided. The others are retried at the next
+  // start.
   const auto decided = [this](const std::string& name) {
     membership::LocalState state = cluster_.state();
     std::erase(state.forget, name);

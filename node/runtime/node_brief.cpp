@@ -22,7 +22,7 @@ namespace json = boost::json;
 
 namespace {
 
-/// Of the queues that this node leads.
+/// Counts the loss tolerance of the queues that this node leads.
 membership::QueueLosses led_queues(const App& app) {
   const MetadataGroup& group = *app.group();
   const raft::Core* metadata = group.replica().core(kMetadataGroup);
@@ -41,7 +41,7 @@ membership::QueueLosses led_queues(const App& app) {
 
 json::object node_brief_of(Node& node) {
   const bool running = node.app() != nullptr;
-  // Also while it stops: asked then, it must not be given its vote back.
+  // The app is consulted even while it stops, so that the node is not given its vote back then.
   App* const app = node.member_app();
   const MetadataGroup* const group = app == nullptr ? nullptr : app->group();
   const bool rests = group != nullptr && app->rests(group->self());
@@ -112,7 +112,7 @@ json::array alarms_json(Node& node) {
 }
 
 std::size_t open_files() {
-  struct stat folder {};  // newer kernels count them; there may be many thousands
+  struct stat folder {};  // newer kernels report the count as the folder's size
   if (stat("/proc/self/fd", &folder) == 0 && folder.st_size > 0)
     return static_cast<std::size_t>(folder.st_size);
   std::error_code ec;
@@ -142,13 +142,14 @@ std::string quorum_critical_text(const Node& node, const App& app) {
         "failed; "
         "stopped in order, it hands its vote over first",
         up(voters), voters.size(), name);
-  /// The other copies have no votes yet, or not again; or this one is to go and cannot yet.
+  /// This node has the only vote: the other replicas are not voters at present, or this replica is
+  /// leaving and cannot go yet.
   const auto lone = [&](const metadata::QueueDef& def, const raft::Core& core) {
     const bool shared = !def.has_copy(group.self().value) ||
                         (def.replicas.size() > 1 && !queue_logs::has_one_vote(def));
     return shared && core.config().voters == std::vector{group.self()};
   };
-  // Memberships are few, queues may be very many.
+  // The few distinct memberships are checked first, because there may be very many queues.
   if (std::ranges::none_of(group.replica().shared().memberships(), [&](const auto& one) {
         return critical(one.first.voters) || one.first.voters == std::vector{group.self()};
       }))

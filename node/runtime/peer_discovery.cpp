@@ -15,8 +15,8 @@ namespace {
 
 constexpr Millis kKubernetesMs = 15'000;
 
-/// Blocks. Errors: what the resolver says of the seed; addresses without a name are told and left
-/// out.
+/// Blocks. Addresses without a name are omitted and added to `nameless`. Errors: those of resolving
+/// the seed.
 Result<std::vector<std::string>> hosts_behind(const std::string& seed,
                                               std::vector<std::string>& nameless) {
   auto addresses = transport::resolve_host(seed);
@@ -90,8 +90,8 @@ membership::PeerSource PeerDiscovery::dns_peers() {
   return source;
 }
 
-/// Of a node that asks Kubernetes for its peers: `kubectl get events` shows it. Nothing depends on
-/// it.
+/// Posts an event for `kubectl get events` if this node uses Kubernetes for discovery. Nothing
+/// depends on it.
 void PeerDiscovery::tell_pod_event(std::string message, bool warning) {
   const std::string self = env_.self_name();
   const std::string host = self.substr(self.find('@') + 1);

@@ -29,12 +29,12 @@ void PeerStatus::keep_brief(std::uint64_t member, json::value brief) {
   briefs_.put(member, std::move(brief), node_.loop().steady_ms());
   App* app = node_.member_app();
   if (app != nullptr && rested != in_maintenance(member))
-    app->members_changed();  // queues' groups look who rests
+    app->members_changed();  // queue groups recheck which members rest
 }
 
-/// Ahead of every question, so that on a bad network the first one finds an answer and a proved
-/// session: to connect and prove takes five ways there and back, and each lost packet of them up to
-/// a second.
+/// Briefs are polled in advance, so that on a bad network the first request finds an answer and an
+/// authenticated session. Connecting and authenticating takes five round trips, and each lost
+/// packet adds up to a second.
 void PeerStatus::ask_briefs() {
   constexpr Millis kPatience = 10'000;
   const App* app = node_.member_app();
@@ -64,7 +64,7 @@ const json::value* PeerStatus::recent_brief(const std::string& name) const {
   const raft::NodeId id(member->id);
   const Millis now = node_.loop().steady_ms();
   const json::value* brief = briefs_.find(member->id, now);
-  // Consensus suspects far sooner, and does well to; a lost packet or two is that much silence.
+  // Raft suspects a node much sooner, but that much silence can be just one or two lost packets.
   const bool lives =
       app->group()->replica().peers().silence_ms(id, now) < node_.settings().cluster.suspect_max_ms;
   return cluster_.net().up(id) && lives ? brief : nullptr;
