@@ -26,7 +26,7 @@ const unsigned char* bytes_of(std::string_view view) {
 
 unsigned char* writable(std::string& text) { return reinterpret_cast<unsigned char*>(text.data()); }
 
-/// OpenSSL counts in int; what is encrypted is a message, and those are bounded far below.
+/// OpenSSL takes lengths as int. Messages are limited to far less than that.
 int length_of(std::string_view text) {
   WARREN_ASSERT(text.size() <= static_cast<std::size_t>(std::numeric_limits<int>::max()));
   return static_cast<int>(text.size());

@@ -25,7 +25,8 @@ std::string_view text_of(const std::uint8_t* bytes, std::size_t size) {
   return {reinterpret_cast<const char*>(bytes), size};
 }
 
-/// gRPC forbids to drop a message because of its encoding.
+/// gRPC forbids dropping a status message because of its encoding, so invalid text is returned
+/// unchanged.
 std::string without_percent(std::string_view text) {
   return percent_decode(text).value_or(std::string(text));
 }
