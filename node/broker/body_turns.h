@@ -8,11 +8,11 @@
 
 namespace warren::broker {
 
-/// What has come of a client's messages that are not whole.
+/// The received parts of a client's incomplete messages.
 struct PartialMessages {
   std::uint64_t messages{0};
   std::uint64_t bytes{0};
-  std::uint64_t least_left{0};  ///< of the one that lacks least
+  std::uint64_t least_left{0};  ///< bytes missing from the most complete message
 };
 
 /// Invariant: the bytes admitted in turns that may still be in memory never exceed one message of

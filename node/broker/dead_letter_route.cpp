@@ -34,7 +34,8 @@ Departure route_dead_letter(Broker& broker, const metadata::QueueDef& def, Messa
   for (const auto uid : uids) {
     auto target = broker.queues().endpoint(uid);
     if (!target) continue;
-    // What came back by itself would go round for ever; it stops here.
+    // A dead-letter cycle without a rejection by a client would never end, so the message is
+    // dropped.
     if (!target->def().delays && is_cycle(dead.properties, target->def().name)) {
       if (tell)
         broker.log().warning(

@@ -69,7 +69,7 @@ void FlowControl::defer(Client& client) {
 void FlowControl::begin_turn() {
   ++turn_;
   copies_ = 0;
-  // Few clients are enough to fill a turn, and each that is woken in vain costs something.
+  // A few clients are enough to fill a turn, and waking more would be wasted work.
   constexpr std::size_t kAtOnce = 16;
   next_turn_.insert(next_turn_.end(), served_.begin(), served_.end());
   served_.clear();

@@ -24,7 +24,7 @@ class FlowControl {
     defer(client);
     return false;
   }
-  /// A message went into so many queues.
+  /// Records that a message was routed to `queues` queues.
   void count_copies(FlowState& client, std::size_t queues) {
     copies_ += queues;
     client.published_in = turn_;
@@ -41,7 +41,7 @@ class FlowControl {
   void begin_turn();
 
  private:
-  /// Some ten milliseconds. With a wide fan-out a few packets are millions of copies.
+  /// Tens of milliseconds of work. With a wide fan-out, a few packets produce millions of copies.
   static constexpr std::size_t kCopiesPerTurn = 32'768;
 
   static bool is_held(const FlowState& state) {
@@ -55,7 +55,7 @@ class FlowControl {
   std::uint64_t turn_{1};
   std::size_t copies_{0};                 // in this turn
   std::vector<std::uint64_t> next_turn_;  // clients that wait for a turn
-  std::vector<std::uint64_t> served_;     // the same, but they had their share of this one
+  std::vector<std::uint64_t> served_;     // likewise, but already served in this turn
   std::vector<std::uint64_t> held_;       // clients that wait for a queue or its node
 };
 

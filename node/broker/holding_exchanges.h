@@ -1,8 +1,8 @@
 #pragma once
-// Exchanges that have a queue of their own, which takes their messages first: to hold them back
-// (x-delayed-message), or to leave out those that came before (x-message-deduplication). The queue
-// is declared behind the exchange and is deleted with it (cluster/metadata). A message that is due
-// leaves the queue as a dead letter that is kept. Owned by the Broker.
+// Exchanges that pass messages through a queue of their own, to delay them (x-delayed-message) or
+// to drop duplicates (x-message-deduplication). The queue is declared after the exchange and
+// deleted with it (cluster/metadata). A due message leaves the queue like an at-least-once dead
+// letter. Owned by the Broker.
 
 #include <array>
 #include <cstdint>
