@@ -1,4 +1,5 @@
-// `rabbitmqctl eval`: there is no Erlang here, but the calls that scripts make this way have a counterpart.
+// `rabbitmqctl eval`: there is no Erlang here, but the calls that scripts make this way have a
+// counterpart.
 #include <algorithm>
 #include <cstdlib>
 #include <functional>
@@ -21,7 +22,8 @@ struct Call {
   std::vector<Given> arguments;
 };
 
-/// The one call that the expression is, if it is one. `node()` is without a module, strings are binaries.
+/// Parses an expression that consists of a single call. `node()` has no module, and strings are
+/// binaries.
 std::optional<Call> parse_call(const std::string& expression, const std::string& node) {
   constexpr std::size_t kMaxExpression = 4'096;  // std::regex takes stack for each character
   if (expression.size() > kMaxExpression) return std::nullopt;
@@ -46,7 +48,8 @@ Term yes_or_no(bool value) { return Term::atom(value ? "true" : "false"); }
 
 /// The status of the cluster, or the exit code.
 Outcome cluster_status(Context& context, const Invocation& invocation) {
-  return ask_method(context, invocation, "cluster_status", {{"timeout_ms", timeout_of(invocation)}});
+  return ask_method(context, invocation, "cluster_status",
+                    {{"timeout_ms", timeout_of(invocation)}});
 }
 
 json::array nodes_of(const Outcome& status, std::string_view key) {
@@ -72,7 +75,8 @@ int run_nodes(Context& context, const Invocation& invocation, const std::string&
 int run_is_clustered(Context& context, const Invocation& invocation) {
   const Outcome outcome = cluster_status(context, invocation);
   if (outcome.exit != kExitOk) return outcome.exit;
-  const bool others = nodes_of(outcome, "disk_nodes").size() + nodes_of(outcome, "ram_nodes").size() > 1;
+  const bool others =
+      nodes_of(outcome, "disk_nodes").size() + nodes_of(outcome, "ram_nodes").size() > 1;
   return print_term(context, yes_or_no(others));
 }
 
@@ -80,48 +84,59 @@ int run_is_running(Context& context, const Invocation& invocation, const std::st
   const Outcome outcome = cluster_status(context, invocation);
   if (outcome.exit != kExitOk) return outcome.exit;
   const json::array running = running_nodes(outcome);
-  const bool runs = std::ranges::any_of(running, [&](const json::value& name) { return name.as_string() == node; });
+  const bool runs = std::ranges::any_of(
+      running, [&](const json::value& name) { return name.as_string() == node; });
   return print_term(context, yes_or_no(runs));
 }
 
-/// Whether a password is right. Puppet's module for RabbitMQ asks so before it changes one.
+/// Checks a password. Puppet's module for RabbitMQ does this before it changes one.
 int run_check_login(Context& context, const Invocation& invocation, const std::string& user,
                     const std::string& password) {
-  const auto login = context.client->call("authenticate_user", {{"username", user}, {"password", password}}, {},
-                                          timeout_of(invocation));
-  if (!login && login.error().code != Errc::unauthenticated) return print_error(context, invocation, login.error());
+  const auto login =
+      context.client->call("authenticate_user", {{"username", user}, {"password", password}}, {},
+                           timeout_of(invocation));
+  if (!login && login.error().code != Errc::unauthenticated)
+    return print_error(context, invocation, login.error());
   const Term name = Term::binary(user);
   if (!login)
-    return print_term(context, Term::tuple({Term::atom("refused"), name, Term::string("user '~s' - invalid credentials"),
+    return print_term(context, Term::tuple({Term::atom("refused"), name,
+                                            Term::string("user '~s' - invalid credentials"),
                                             Term::list({name})}));
   std::vector<Term> tags;
-  const Outcome users = ask_method(context, invocation, "list_users", {}, [&](const json::object& row) {
-    if (row.at("user").as_string() != user) return;
-    for (const json::value& tag : row.at("tags").as_array()) tags.push_back(Term::atom(tag.as_string()));
-  });
+  const Outcome users =
+      ask_method(context, invocation, "list_users", {}, [&](const json::object& row) {
+        if (row.at("user").as_string() != user) return;
+        for (const json::value& tag : row.at("tags").as_array())
+          tags.push_back(Term::atom(tag.as_string()));
+      });
   if (users.exit != kExitOk) return users.exit;
   const Term backend = Term::pair("rabbit_auth_backend_internal", Term::atom("none"));
-  return print_term(context, Term::pair("ok", Term::tuple({Term::atom("user"), name, Term::list(std::move(tags)),
-                                                           Term::list({backend})})));
+  return print_term(
+      context, Term::pair("ok", Term::tuple({Term::atom("user"), name, Term::list(std::move(tags)),
+                                             Term::list({backend})})));
 }
 
-/// The start-up probe of older cluster operators: as many nodes run as the cluster is meant to have.
+/// The start-up probe of older cluster operators: as many nodes run as the cluster is meant to
+/// have.
 int run_reached_size(Context& context, const Invocation& invocation) {
   const Outcome status = cluster_status(context, invocation);
   if (status.exit != kExitOk) return status.exit;
-  const Outcome environment = ask_method(context, invocation, "environment", {{"timeout_ms", timeout_of(invocation)}});
+  const Outcome environment =
+      ask_method(context, invocation, "environment", {{"timeout_ms", timeout_of(invocation)}});
   if (environment.exit != kExitOk) return environment.exit;
   std::size_t wanted = 1;
   for (const json::value& setting : environment.result.at("settings").as_array())
     if (setting.at("key").as_string() == "cluster_formation.target_cluster_size_hint")
-      wanted = std::max<std::size_t>(1, std::strtoul(setting.at("value").as_string().c_str(), nullptr, 10));
+      wanted = std::max<std::size_t>(
+          1, std::strtoul(setting.at("value").as_string().c_str(), nullptr, 10));
   context.world.out << (running_nodes(status).size() >= wanted ? "true" : "false") << "\n";
   return kExitOk;
 }
 
 /// `application:get_env(rabbit, key)`: a value under the same name in rabbitmq.conf, as a term.
 int run_get_env(Context& context, const Invocation& invocation, const std::string& key) {
-  const Outcome outcome = ask_method(context, invocation, "environment", {{"timeout_ms", timeout_of(invocation)}});
+  const Outcome outcome =
+      ask_method(context, invocation, "environment", {{"timeout_ms", timeout_of(invocation)}});
   if (outcome.exit != kExitOk) return outcome.exit;
   std::string found = "undefined";
   for (const json::value& setting : outcome.result.at("settings").as_array()) {
@@ -134,18 +149,19 @@ int run_get_env(Context& context, const Invocation& invocation, const std::strin
   return kExitOk;
 }
 
-/// Asks, and says `ok` as the calls do in Erlang.
-int run_action(Context& context, const Invocation& invocation, const std::string& method, json::object args) {
+/// Calls the control method, and prints `ok` as the Erlang call would.
+int run_action(Context& context, const Invocation& invocation, const std::string& method,
+               json::object args) {
   args["timeout_ms"] = timeout_of(invocation);
   const Outcome outcome = ask_method(context, invocation, method, std::move(args));
   if (outcome.exit == kExitOk) context.world.out << "ok\n";
   return outcome.exit;
 }
 
-/// `{resource_limit, memory, Node}` of this node: which resource.
+/// Returns the resource of this node's alarm `{resource_limit, memory, Node}`.
 std::optional<std::string> resource_of(const Given& alarm, const std::string& node) {
-  if (!alarm.is_tuple(3) || alarm.items[0].text != "resource_limit" || !alarm.items[1].is_scalar() ||
-      alarm.items[2].text != node)
+  if (!alarm.is_tuple(3) || alarm.items[0].text != "resource_limit" ||
+      !alarm.items[1].is_scalar() || alarm.items[2].text != node)
     return std::nullopt;
   return alarm.items[1].text;
 }
@@ -164,14 +180,16 @@ int refuse(Context& context, const Invocation& invocation) {
 
 int run_eval(Context& context, const Invocation& invocation) {
   if (invocation.command->name != "eval") return refuse(context, invocation);
-  const std::string node = full_node_name(context.world, invocation.globals, invocation.globals.node);
+  const std::string node =
+      full_node_name(context.world, invocation.globals, invocation.globals.node);
   const auto call = parse_call(invocation.text("expression"), node);
   if (!call) return refuse(context, invocation);
   const auto& given = call->arguments;
   const auto is = [&](std::string_view name, std::size_t arguments) {
     return call->name == name && given.size() == arguments;
   };
-  const bool of_rabbit = given.size() >= 2 && given[0].text == "rabbit" && given[1].kind == Given::Kind::atom;
+  const bool of_rabbit =
+      given.size() >= 2 && given[0].text == "rabbit" && given[1].kind == Given::Kind::atom;
   std::function<int()> answer;
   if (is("node", 0)) {
     answer = [&] { return print_term(context, Term::atom(context.node)); };
@@ -185,7 +203,8 @@ int run_eval(Context& context, const Invocation& invocation) {
     answer = [&] { return run_is_running(context, invocation, given[0].text); };
   } else if (is("rabbit_nodes:reached_target_cluster_size", 0)) {
     answer = [&] { return run_reached_size(context, invocation); };
-  } else if (is("rabbit_access_control:check_user_pass_login", 2) && given[0].is_scalar() && given[1].is_scalar()) {
+  } else if (is("rabbit_access_control:check_user_pass_login", 2) && given[0].is_scalar() &&
+             given[1].is_scalar()) {
     answer = [&] { return run_check_login(context, invocation, given[0].text, given[1].text); };
   } else if (is("ssl:clear_pem_cache", 0)) {  // new files are used anyway
     answer = [&] { return print_term(context, Term::atom("ok")); };
@@ -196,11 +215,13 @@ int run_eval(Context& context, const Invocation& invocation) {
       return run_action(context, invocation, "set_env",
                         {{"name", given[1].text}, {"value", config::show_term(given[2])}});
     };
-  } else if ((is("rabbit_alarm:set_alarm", 1) && given[0].is_tuple(2)) || is("rabbit_alarm:clear_alarm", 1)) {
+  } else if ((is("rabbit_alarm:set_alarm", 1) && given[0].is_tuple(2)) ||
+             is("rabbit_alarm:clear_alarm", 1)) {
     const bool set = call->name == "rabbit_alarm:set_alarm";
     if (const auto resource = resource_of(set ? given[0].items[0] : given[0], node))
       answer = [&context, &invocation, resource = *resource, set] {
-        return run_action(context, invocation, "set_resource_alarm", {{"resource", resource}, {"active", set}});
+        return run_action(context, invocation, "set_resource_alarm",
+                          {{"resource", resource}, {"active", set}});
       };
   }
   if (!answer) return refuse(context, invocation);

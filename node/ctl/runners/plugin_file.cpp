@@ -30,9 +30,10 @@ Result<> write_enabled_plugins(const std::string& file, const std::set<std::stri
   if (!folder.empty()) std::filesystem::create_directories(folder, ignored);
   const int fd = ::open(temporary.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
   if (fd < 0) return failed(errno);
-  // The service's user goes on writing there after root did.
+  // When root writes the file, the service's user must still be able to write it afterwards.
   struct stat owner {};
-  if (::geteuid() == 0 && ::stat(folder.c_str(), &owner) == 0) (void)!::fchown(fd, owner.st_uid, owner.st_gid);
+  if (::geteuid() == 0 && ::stat(folder.c_str(), &owner) == 0)
+    (void)!::fchown(fd, owner.st_uid, owner.st_gid);
   const bool written = ::write(fd, text.data(), text.size()) == static_cast<ssize_t>(text.size()) &&
                        ::fsync(fd) == 0;
   const int error = errno;
