@@ -18,7 +18,7 @@ TEST(Crc32c, IsThatOfRfc3720) {
   EXPECT_EQ(crc32c(0, std::string(up.rbegin(), up.rend())), 0x113FDB5Cu);
 }
 
-/// Long ones go through the processor's own instruction, in three lanes; single bytes by a table.
+/// Long inputs use the CPU's CRC instruction in three lanes, and single bytes use a table.
 TEST(Crc32c, IsTheSameInOnePieceAndByteByByte) {
   std::mt19937 random(7);
   std::string bytes(10'000, '\0');

@@ -1,4 +1,4 @@
-// Entries that end in any order.
+// Removal from a deque of entries that finish in any order.
 #include "base/drop_done.h"
 
 #include <gtest/gtest.h>

@@ -35,7 +35,7 @@ TEST(LazyContainer, IsTheContainerOnceItHoldsSomething) {
   LazyContainer<std::map<int, std::string>> map, other;
   map[2] = "two";
   map.emplace(1, "one");
-  EXPECT_TRUE(other.empty());  // what empty ones are read from is not written to
+  EXPECT_TRUE(other.empty());  // the shared empty container was not modified
   EXPECT_EQ(map.begin()->second, "one");
   EXPECT_EQ(map.find(2)->second, "two");
   EXPECT_EQ(map.erase(1), 1U);

@@ -1,4 +1,4 @@
-// Who loses a place when there are more peers than places.
+// Which peer loses its slot when there are more peers than slots.
 
 #include "base/shares.h"
 

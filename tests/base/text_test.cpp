@@ -22,7 +22,8 @@ TEST(Text, NothingActsOnATerminal) {
                       "31m"),
             "\\xc2\\x9b31m");  // the same sequence in one character
   EXPECT_EQ(printable("\x9B\n"), "\\x9b\\x0a");
-  EXPECT_EQ(printable("\xE2\x80\xAE"), "\\xe2\\x80\\xae");  // turns what follows it round
+  // A bidirectional control character reverses the text after it.
+  EXPECT_EQ(printable("\xE2\x80\xAE"), "\\xe2\\x80\\xae");
   EXPECT_EQ(printable("\xC3\xA4 \xE2\x82\xAC"), "\xC3\xA4 \xE2\x82\xAC");
   EXPECT_EQ(one_line("a\tb\n\xFF"), "a\\x09b\\x0a\xFF");
 }

@@ -1,5 +1,5 @@
-// What a tool hears from whoever listens on a node's port: HTTP/2 frames, in pieces. A call ends,
-// with an answer or an error, and an answer that came whole is found.
+// Fuzzes the HTTP/2 frames that a tool receives from a node's port, split into pieces. Every call
+// must end with an answer or an error, and a complete answer must be recognised.
 
 #include "cluster/transport/sockets/grpc_wire.h"
 #include "tests/fuzz/fuzz.h"

@@ -1,5 +1,5 @@
-// A shovel between two brokers that say anything at any time. It acknowledges nothing that the
-// destination has not confirmed, and goes on after every failure.
+// Fuzzes a shovel between two brokers that may send anything at any time. The shovel must
+// acknowledge only confirmed messages, and must recover from every failure.
 
 #include <boost/json/parse.hpp>
 #include <optional>

@@ -1,6 +1,6 @@
 #pragma once
-// Dead letters that one queue sends to another with the default strategy: the oracle for what the
-// logs of both may say of them.
+// The oracle for dead letters that one queue sends to another with the default strategy. It checks
+// the logs of both queues.
 
 #include <cstddef>
 #include <cstdint>

@@ -1,6 +1,5 @@
-// What is lost for good: discs with what they held, and hosts that never come back. What the node
-// does about it is the node's (cluster_service.cpp, admin_recover.cpp); the operator types what
-// docs/clustering.md says.
+// Permanent losses: discs with their data, and hosts that never return. The simulated nodes react
+// as the real ones do, and the operator follows docs/clustering.md.
 #include <algorithm>
 #include <set>
 #include <utility>
@@ -55,7 +54,7 @@ void Queues::inject_damage(Host& host, const Fault& fault) {
 
 // ---- damaged discs ------------------------------------------------------------------------------
 
-/// More than one disc that lacks something is beyond what any majority survives.
+/// No majority survives more than one disc that has lost data.
 bool Queues::may_damage(const Host& victim) {
   if (!victim.up() || !is_whole()) return false;
   if (!membership::may_replace_lost(catalogue_, victim.id.value)) return false;
@@ -123,8 +122,8 @@ void Queues::Host::begin_anew() {
 
 // ---- hosts that never come back -----------------------------------------------------------------
 
-/// The catalogue keeps its majority, and each queue a copy; of how much does not matter. One that
-/// is about to go is none.
+/// A host may be lost only if the catalogue keeps its majority and each queue keeps a replica,
+/// however incomplete. A leaving replica does not count.
 bool Queues::may_lose(const Host& victim) {
   if (!victim.up() || gone_ == 2) return false;
   for (const auto& host : hosts_)
@@ -233,7 +232,7 @@ void Queues::take_over(Host& host, QueueUid uid, raft::LogEnd end) {
                                   host.id.value, other->id.value)};
   ++recovered_;
   if (!truth(uid).recovered(kept)) return;
-  // Who had got what is among what is lost.
+  // Forgets the deliveries of the lost messages.
   fresh_.erase(fresh_.lower_bound({uid, 0}), fresh_.lower_bound({uid + 1, 0}));
 }
 

@@ -1,4 +1,4 @@
-// Queues with x-expires: who uses them, and when they may go.
+// Queues with x-expires: how clients use them, and when they may be deleted.
 
 #include "tests/simulation/queues.h"
 

@@ -1,5 +1,5 @@
-// Planned stops: a node tells the others, hands its leaderships and votes over, and ends. Those who
-// stay go on without it, and with everything.
+// Planned stops: a node notifies the others, hands over its leaderships and votes, and exits. The
+// remaining nodes must continue without losing anything.
 
 #include "tests/simulation/queues.h"
 
@@ -11,7 +11,7 @@ constexpr Micros kLook = 20'000;  ///< as ClusterService has them
 constexpr Micros kHandOver = 5'000'000;
 constexpr Micros kTellAgain = 500'000;
 constexpr Micros kGoesOn = 5'000'000;   ///< the others have found a leader by then
-constexpr Micros kSettled = 4'000'000;  ///< whoever runs for so long has all votes it is to have
+constexpr Micros kSettled = 4'000'000;  ///< a node that runs this long has all its votes
 
 }  // namespace
 
@@ -29,7 +29,8 @@ void Queues::ask_whether_it_rests(Host& at, Host& other) {
   });
 }
 
-/// The others ask, and are asked: of two that stop at the same time one at least hears so.
+/// The node and its peers poll each other, so at least one of two nodes that stop together learns
+/// of the other.
 void Queues::say_that_it_rests(Host& host) {
   for (const auto& other : hosts_)
     if (other.get() != &host && other->up()) {
@@ -106,7 +107,7 @@ void Queues::end_as_planned(Host& host, Micros away, std::size_t left) {
   ++disturbances_;
   world_.after(calm_ ? 1 : away, [&host] { host.start(); });
   const int patience =
-      network_.distance_us == 0 ? 1 : 4;  // whoever lags has a long way to catch up
+      network_.distance_us == 0 ? 1 : 4;  // a lagging node needs longer over a slow network
   world_.after(
       patience * kGoesOn, [this, go_on = std::move(go_on), stops = disturbances_, id = host.id] {
         if (stops != disturbances_ || calm_) return;

@@ -1,6 +1,6 @@
 #pragma once
-// What a rough world has beside the others. It draws from a stream of chance of its own, so that
-// the worlds of all other seeds stay as they are.
+// The additional state of a rough world. It has its own random number stream, so that the worlds of
+// all other seeds stay the same.
 
 #include <map>
 

@@ -1,5 +1,4 @@
-// A disc without room: nothing fails, nothing is lost, consumers go on, and space that was freed is
-// used again.
+// On a full disc, nothing fails or is lost, consumers continue, and freed space is reused.
 
 #include <chrono>
 #include <optional>

@@ -69,7 +69,7 @@ TEST_F(LogAheadTest, ZerosBehindTheLastBatchAreNoDamage) {
   EXPECT_FALSE(log_.has("torn tail"));
 }
 
-/// A loss of power: pages of what was not synced are on the disc or not, in any order.
+/// After a power failure, any subset of the unsynced pages may be on the disc.
 TEST_F(LogAheadTest, HolesInWhatWasNotSyncedAreNoDamage) {
   constexpr std::size_t kPage = 4096, kBlock = 32768;
   for (std::size_t size = 100; size < 400; size += 7) {

@@ -15,8 +15,8 @@
 
 namespace warren::storage {
 
-/// Whether mounts of this program are its own. Before main(), since threads keep the mounts that
-/// they began with, and the store's live as long as the program.
+/// Whether this program has its own mount namespace. It is set up before main(), because threads
+/// keep the namespace that they started in and the store's threads live as long as the program.
 inline const bool own_mounts =
     ::unshare(CLONE_NEWNS) == 0 && ::mount("none", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) == 0;
 
@@ -41,7 +41,7 @@ class SmallDisc {
     struct statvfs disc {};
     return ::statvfs(path_.c_str(), &disc) == 0 ? std::uint64_t{disc.f_bavail} * disc.f_frsize : 0;
   }
-  /// Somebody else's file takes all but so many bytes.
+  /// Fills the disc with another file, except for `but` bytes.
   void fill(std::uint64_t but = 0) {
     const int fd = ::open(ballast().c_str(), O_WRONLY | O_CREAT, 0600);
     ASSERT_GE(fd, 0);

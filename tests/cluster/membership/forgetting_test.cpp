@@ -43,7 +43,7 @@ class Forgetting : public testing::Test {
     return catalogue_.find_queue("/", name)->uid;
   }
 
-  /// Of forgetting member 1. Member 2 leads the queues that are not in `leaders`.
+  /// The costs of forgetting member 1. Member 2 leads the queues that are not in `leaders`.
   ForgettingCosts costs(const std::map<metadata::QueueUid, std::uint64_t>& leaders,
                         bool can_start) const {
     const auto leader_of = [&](metadata::QueueUid uid) {

@@ -1,4 +1,4 @@
-// What is left of a group's majority.
+// Whether a group's remaining members can still form a majority.
 #include "cluster/membership/majority.h"
 
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-// One of two goes on: when it may, and how the other finds back.
+// One of two nodes continues alone: when that is allowed, and how the other node rejoins.
 
 #include "cluster/membership/survivor.h"
 

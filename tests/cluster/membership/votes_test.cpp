@@ -1,5 +1,4 @@
-// Votes that are given up: in order, one at a time, and never so that those who stay are no
-// majority.
+// Handing over votes in a clean shutdown. The remaining voters must always form a majority.
 
 #include "cluster/membership/votes.h"
 
@@ -23,7 +22,7 @@ std::vector<raft::NodeId> nodes(std::initializer_list<int> numbers) {
   return out;
 }
 
-/// Everybody is there but these.
+/// A view in which all nodes are present except the listed ones.
 struct Seen {
   std::set<int> away{}, resting{};
   Look look() const {
@@ -91,7 +90,8 @@ TEST(VotesTest, TheLastOfThreeGoesOn) {
   EXPECT_EQ(settled(three, {{}, {2, 3}}).voters, nodes({1}));
 }
 
-/// 2 may have decided before 3 died that nobody needs its vote, and end at any moment.
+/// Node 2 may have decided, before node 3 died, that its vote is not needed, and may stop at any
+/// moment.
 TEST(VotesTest, NoStepLeavesAMajorityToANodeThatStops) {
   const raft::Config three = raft::make_config(nodes({1, 2, 3}));
   EXPECT_EQ(hand_over_step(three, node(1), Seen{{3}, {2}}.look()),
@@ -168,7 +168,7 @@ TEST(VotesTest, TheListWaitsForAMajorityOfTheRemainingNodes) {
   EXPECT_EQ(next_step(members, three, node(1), Seen{}.look()), raft::make_config(nodes({1, 2})));
 }
 
-/// Else the one that stays would wait for the one that stops.
+/// Otherwise the remaining node would wait for the stopping one.
 TEST(VotesTest, StoppingNodeHandsOverBeforeRemovedMemberIsDropped) {
   std::map<std::uint64_t, metadata::MemberDef> members;
   for (const int n : {1, 2})

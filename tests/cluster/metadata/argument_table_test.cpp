@@ -1,4 +1,5 @@
-// The table of queue arguments: what every release must read alike, and that its rows are whole.
+// The table of queue arguments: its rows are complete, and every release compares the same
+// arguments.
 
 #include "cluster/metadata/argument_table.h"
 
@@ -23,8 +24,7 @@ std::vector<std::string_view> compared_on(QueueType type) {
   return names;
 }
 
-// Members of the first release judge by these lists. What a later one compares needs a feature
-// flag.
+// Members of the first release use these lists. Comparing any other argument needs a feature flag.
 TEST(ArgumentTable, QUE08_what_the_first_release_compares) {
   EXPECT_THAT(
       compared_on(QueueType::classic),

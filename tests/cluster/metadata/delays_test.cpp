@@ -1,5 +1,4 @@
-// The queue that holds a delayed exchange's messages back: it goes with the exchange, whatever ends
-// that.
+// The queue of a delayed exchange is deleted with the exchange, however the exchange is deleted.
 #include <algorithm>
 #include <variant>
 

@@ -1,5 +1,5 @@
-// Queues that a member decides about alone: the others know them, and what they agree on does not
-// depend on them.
+// Queues that one member manages alone. The other members know them, but the result of a logged
+// command never depends on them.
 #include "cluster/metadata/own.h"
 
 #include "tests/cluster/metadata/support.h"
@@ -31,7 +31,7 @@ class OwnTest : public ::testing::Test {
     const auto made = OwnQueues(knows.catalogue).apply(command);
     return made ? Errc::internal : made.error().code;
   }
-  /// On a member that knows the queue, and on one that has not heard of it.
+  /// Applies the command on a member that knows the queue and on one that does not.
   void both(const Command& command) {
     const auto here = knows.apply(command), there = ignorant.apply(command);
     EXPECT_EQ(here.has_value(), there.has_value()) << "members must not differ";

@@ -1,4 +1,4 @@
-// Which copy goes on when a queue lost most of them.
+// Which replica continues when a queue has lost its majority.
 #include "cluster/placement/recovery_plan.h"
 
 #include <gtest/gtest.h>

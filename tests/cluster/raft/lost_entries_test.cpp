@@ -6,8 +6,8 @@ namespace {
 
 NodeId node(int id) { return NodeId(static_cast<std::uint64_t>(id)); }
 
-/// The remaining log is whole, only older. The member comes back, and the others notice its new
-/// life.
+/// Truncates the member's log to an older, intact state. The member restarts, and the others notice
+/// its new incarnation.
 void lose_behind(Lab& lab, int id, Index keep) {
   Member& m = lab.at(id);
   m.durable.erase(m.durable.upper_bound(keep), m.durable.end());
@@ -77,7 +77,8 @@ TEST(LostEntriesTest, LostEntriesDoNotCountTowardsLaterCommits) {
   EXPECT_EQ(lab.core(1).commit_index(), before + 1);
 }
 
-/// So it does no harm that it may have forgotten its votes, too, and it keeps its identity.
+/// It is therefore harmless that the member may also have forgotten its votes, and it keeps its
+/// identity.
 TEST(LostEntriesTest, OfTwoVotersTheOneThatLostThemCannotLead) {
   Lab lab(2);
   lab.elect(1);
@@ -95,7 +96,7 @@ TEST(LostEntriesTest, OfTwoVotersTheOneThatLostThemCannotLead) {
   EXPECT_EQ(lab.at(2).applied.back(), "9");
 }
 
-/// The network may bring a refusal after the acknowledgement that made it untrue.
+/// The network may deliver a rejection after the acknowledgement that superseded it.
 TEST(LostEntriesTest, ALateRefusalTakesNothingBack) {
   Lab lab(3);
   lab.elect(1);

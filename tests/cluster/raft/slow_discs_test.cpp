@@ -7,8 +7,8 @@
 namespace warren::raft::testing {
 namespace {
 
-/// As a committer: one sync at a time, of what gathered during the last one. `busy`: other groups
-/// keep the disc from ever being idle.
+/// Syncs like the committer: one sync at a time, of the writes that gathered during the previous
+/// one. With `busy`, other groups keep the disc from ever being idle.
 class SlowLab : public Lab {
  public:
   SlowLab(std::vector<Millis> sync_ms, bool busy, Millis shift = 0)
@@ -28,7 +28,7 @@ class SlowLab : public Lab {
       for (auto& [id, member] : members) sync(member, discs_[id - 1]);
   }
 
-  /// Gives how long the others were without an effective leader, or `limit`.
+  /// Returns how long the others had no effective leader, or `limit`.
   Millis lose_leader(Millis limit) {
     isolate(1);
     for (auto& [id, member] : members)

@@ -1,5 +1,5 @@
-// Every row of the table of queue arguments does what it says: a declare checks it, a policy may
-// have its key, and where both speak the right one counts. A row that only one place knows fails
+// Checks every row of the table of queue arguments: a declare validates it, a policy accepts its
+// key, and the right value wins when both are set. A row that only one of these paths knows fails
 // here.
 
 #include "cluster/metadata/argument_table.h"
@@ -86,7 +86,7 @@ TEST(ArgumentTable, POL03_policies_have_every_key) {
   }
 }
 
-/// All that arguments and policies make of a queue.
+/// The effective settings that result from the arguments and policies.
 auto outcome(const QueueArgument& row, QueueType type, const Sample* argument,
              const Sample* in_policy) {
   QueueDef def = queue(type);

@@ -1,4 +1,4 @@
-// Clients in the middle of a message during a memory alarm (ALM-01).
+// Clients in the middle of a message during a memory alarm.
 #include "node/broker/body_turns.h"
 
 #include <gtest/gtest.h>
@@ -9,8 +9,8 @@ namespace {
 constexpr std::uint64_t kMost = 100;
 
 struct BodyTurnsTest : ::testing::Test {
-  /// The client has `here` of a message, `left` are to come, and it has sent as much as `received`
-  /// in all.
+  /// The client has sent `here` bytes of a message with `left` to come, and `received` bytes in
+  /// total.
   bool ask(std::uint64_t session, std::uint64_t here, std::uint64_t left,
            std::uint64_t received = 0) {
     return turns.may_send(session, {1, here, left}, received);

@@ -1,4 +1,4 @@
-// Exchanges of type x-delayed-message, as clients see them (protocols.md DLY-1 to DLY-9).
+// Exchanges of type x-delayed-message, as clients see them.
 #include "tests/node/broker/broker_fixture.h"
 
 namespace warren::broker::test {

@@ -1,12 +1,12 @@
-// Queues that end by themselves, or only when they are unused or empty: judged when the cluster can
-// agree, not before.
+// Auto-deleted queues and conditional deletions. The condition is checked only when the cluster has
+// a majority.
 
 #include "tests/node/queues/pipe/pipe_fixture.h"
 
 namespace warren::broker::test {
 namespace {
 
-/// A node of three, the others of which can be away.
+/// One node of three, whose peers can be made absent.
 class QueueDeleterTest : public BrokerTest {
  protected:
   QueueDeleterTest() : client(connect()) {

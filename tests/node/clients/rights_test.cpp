@@ -1,4 +1,4 @@
-// What a client may do, whichever way it asks.
+// Permission checks, which are the same for AMQP and HTTP.
 
 #include "node/clients/rights.h"
 

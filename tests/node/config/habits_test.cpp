@@ -1,4 +1,4 @@
-// Variables and files as people have them from images, guides and other tools.
+// Variables and files in the forms that container images, guides and other tools produce.
 
 #include "node/config/erl_args.h"
 #include "tests/node/config/config_fixture.h"

@@ -1,4 +1,4 @@
-// What a node does not do is refused, or said at its start: never something else in silence.
+// An unsupported setting is refused or reported at startup, and never silently treated differently.
 
 #include <fmt/format.h>
 
@@ -47,7 +47,7 @@ TEST_F(HonestStartTest, PeerDiscoveryByAnyOfItsNames) {
   EXPECT_EQ(discovery("k8s\ncluster_formation.discovery_retry_limit = 3").discovery_retry_limit, 3);
 }
 
-/// The first by name founds the cluster: in every node's list that is the same one.
+/// The first pod by name founds the cluster, and it is the same pod in every node's list.
 TEST_F(HonestStartTest, PodsAreKnownByTheirNumbers) {
   const auto peers = [&](const std::string& self, const std::string& more) {
     env["RABBITMQ_NODENAME"] = self;

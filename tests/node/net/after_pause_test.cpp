@@ -1,4 +1,4 @@
-// What clients send waits behind a pause of their node.
+// Client input is held back after the node has been paused.
 #include "node/net/after_pause.h"
 
 #include <gtest/gtest.h>

@@ -7,8 +7,8 @@
 namespace warren::server {
 namespace {
 
-/// A leader judges by it whether it may still deliver. SIGSTOP and SIGCONT, or a laptop's lid, fall
-/// between the handler that asked for the turn and the turn itself.
+/// A leader uses this clock to decide whether it may still deliver. A pause (SIGSTOP, or a
+/// suspended laptop) can fall between the request for a turn and the turn itself.
 TEST(LoopTest, TurnAfterASleepReadsTheClock) {
   constexpr Millis kSleep = 20;
   Loop loop;

@@ -22,7 +22,7 @@ TEST(DataOwnerTest, IsThatOfTheNearestFolder) {
   fs::remove_all(top);
 }
 
-/// In a process of its own, which does not come back from being somebody else.
+/// Runs in a child process, because switching the user cannot be undone.
 TEST(DataOwnerTest, RootActsAsTheOwner) {
   if (::geteuid() != 0) GTEST_SKIP() << "only root can become another user";
   constexpr uid_t kUser = 64999;

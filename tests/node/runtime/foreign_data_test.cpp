@@ -1,4 +1,4 @@
-// A folder of RabbitMQ's data is never entered; with its definitions at hand it is moved aside.
+// A folder with RabbitMQ's data is never used. If its definitions are available, it is moved aside.
 
 #include "node/runtime/foreign_data.h"
 
@@ -54,7 +54,7 @@ TEST_F(ForeignDataTest, IsMovedAsideWhenItsDefinitionsAreThere) {
   EXPECT_EQ(done->definitions, top / "definitions.json");
   EXPECT_TRUE(fs::exists(aside / "schema.DAT"));
   EXPECT_FALSE(fs::exists(folder / "schema.DAT"));
-  // Until they are in, each start loads them; later ones do not.
+  // Every start loads the definitions until they have been imported once.
   done = succeed();
   EXPECT_EQ(done->definitions, top / "definitions.json");
   EXPECT_EQ(done->moved_to, "");

@@ -1,4 +1,4 @@
-// What the service manager hears, over a socket with a path and an abstract one.
+// The notices to the service manager, over a socket with a path and over an abstract one.
 
 #include "node/runtime/service_notice.h"
 

@@ -1,5 +1,5 @@
 #pragma once
-// A broker as one client sees it: it answers what clients wait for, writes down what they ask, and
+// A scripted broker for one client. It answers synchronous methods, records the requests, and
 // delivers and confirms when the test says so.
 
 #include <functional>

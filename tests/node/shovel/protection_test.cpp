@@ -1,4 +1,5 @@
-// Which brokers a shovel trusts, what its faults show, and what the node's settings add to it.
+// A shovel's TLS verification, the secrets in its error texts, and the defaults from the node's
+// settings.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-// A shovel between two brokers that the test plays.
+// A shovel between two fake brokers.
 
 #include "node/shovel/shovel.h"
 

@@ -1,4 +1,4 @@
-// What nodes say of changes of leaders: each change once.
+// Merging the nodes' reports of leader changes, so that each change appears once.
 
 #include "node/stats/failover_rows.h"
 

@@ -25,7 +25,8 @@ TEST(Track, GoesOnWhenTheClockIsSetBack) {
   EXPECT_EQ(track.samples(0, kMinute, 5400).values.front(), 60);
 }
 
-/// Who is not looked at any more must have every density's last value: one takes a sample a minute.
+/// Before a track rests, every resolution must have its last value, and one of them takes only a
+/// sample a minute.
 TEST(Track, RestsOnlyWhenAllSamplesHaveTheLastValue) {
   Track track(1, kBasicRetention);
   track.look(Values{0}, 0, 960);

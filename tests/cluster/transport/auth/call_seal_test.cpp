@@ -1,5 +1,5 @@
-// Encryption of control calls: the published examples, and that nothing but the next message of the
-// other end opens.
+// Encryption of control calls: the published test vectors, and that only the peer's next message
+// can be decrypted.
 #include "cluster/transport/auth/call_seal.h"
 
 #include "cluster/transport/auth/crypto.h"

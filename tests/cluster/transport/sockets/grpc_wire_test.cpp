@@ -1,4 +1,4 @@
-// gRPC's calls on one connection, with a server that is a script.
+// gRPC calls on one connection, against a scripted server.
 #include "cluster/transport/sockets/grpc_wire.h"
 
 #include <gtest/gtest.h>
@@ -139,7 +139,7 @@ TEST_F(GrpcWireTest, WhatIsNotGrpcEndsInAnError) {
     std::string bad = good;
     for (int n = 0; n < 3; ++n)
       bad[random.below(bad.size())] = static_cast<char>(random.below(256));
-    (void)ask(bad);  // it ends, whatever it says
+    (void)ask(bad);  // the call must end, whatever the bytes are
   }
 }
 

@@ -1,4 +1,4 @@
-// Policies and parameters that are kept and do nothing: each is named.
+// Each policy and parameter that is stored without effect gets a warning.
 
 #include "node/broker/definitions/without_effect.h"
 

@@ -1,4 +1,4 @@
-// What x-delay says, by type and value (DLY-2).
+// The parsing of x-delay, by type and value.
 #include "node/broker/routing/delay.h"
 
 #include <gtest/gtest.h>

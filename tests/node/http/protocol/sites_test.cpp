@@ -74,7 +74,7 @@ TEST(Sites, NamedOriginsMayWithJson) {
   empty.body.clear();
   empty.content_type.clear();
   EXPECT_EQ(status(empty, allowed),
-            415);  // a form could send that without being asked for leave first
+            415);  // a form could send this without a CORS preflight
 }
 
 TEST(Sites, AnyOriginBringsItsOwnCredentials) {

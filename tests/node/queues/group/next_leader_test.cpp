@@ -1,4 +1,4 @@
-// What a queue does about limits, returns and its own end is the same under the next leader.
+// A queue's limits, returns and deletion behave the same under the next leader.
 
 #include "tests/node/queues/group/group_fixture.h"
 

@@ -1,5 +1,4 @@
-// Streams as clients of several nodes see them while the leader changes. Source: protocols STR-3 to
-// STR-10.
+// Streams as clients of several nodes see them while the leader changes.
 
 #include "tests/node/queues/group/group_fixture.h"
 

@@ -1,4 +1,4 @@
-// What becomes of a queue in the journal of one node when it gets a group.
+// The conversion of a queue in one node's journal into a Raft group.
 #include "node/queues/logs/adopt.h"
 
 #include <gtest/gtest.h>

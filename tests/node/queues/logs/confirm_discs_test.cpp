@@ -1,5 +1,4 @@
-// The number of discs that a confirm waits for, over real Raft groups. Source: availability DSC-1
-// to DSC-3.
+// The number of discs that a confirm waits for, over real Raft groups.
 #include "node/queues/logs/confirm_discs.h"
 
 #include <gtest/gtest.h>

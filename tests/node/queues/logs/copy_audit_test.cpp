@@ -1,5 +1,4 @@
-// Copies compare digests of their state, and the one that differs is rebuilt. Source: availability
-// REP-6.
+// Copies compare digests of their state, and the one that differs is rebuilt.
 #include "node/queues/logs/copy_audit.h"
 
 #include <gtest/gtest.h>

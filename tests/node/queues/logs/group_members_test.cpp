@@ -1,5 +1,5 @@
-// The members of a queue's Raft group follow the catalogue, and a group without a majority goes on
-// when it is told to.
+// The members of a queue's Raft group follow the catalogue, and a group without a majority
+// continues when an operator forces it.
 #include "node/queues/logs/group_members.h"
 
 #include <gtest/gtest.h>
@@ -59,7 +59,7 @@ class GroupMembersTest : public ::testing::Test {
          [](metadata::QueueUid behind) { return behind < kQueue ? kQueue : 0; }});
   }
 
-  /// Ten messages in three copies, of which the first hears nobody any more.
+  /// Ten messages on three replicas, of which the first is cut off from the others.
   GroupMembers one_left_of_three() {
     declare({1, 2, 3});
     nodes.found(kQueue, 3);
@@ -382,8 +382,8 @@ TEST_F(GroupMembersTest, AQueueWhoseOtherNodesLeftGoesOnWhenItIsTold) {
   EXPECT_EQ(nodes.machine(1, kQueue).items.size(), 11u);
 }
 
-/// A copy that lagged knows of voters which the group has let go of since. They are nodes of the
-/// cluster, and hold nothing.
+/// A lagging replica still knows voters that the group has since removed. They are cluster nodes,
+/// but hold no data.
 TEST_F(GroupMembersTest, RecoveryIgnoresNodesWhoseReplicasWereRemoved) {
   GroupMembers all = one_left_of_three();
   using metadata::ChangeReplica;
@@ -399,8 +399,8 @@ TEST_F(GroupMembersTest, RecoveryIgnoresNodesWhoseReplicasWereRemoved) {
   EXPECT_TRUE(nodes.replica(1).core(kQueue)->effective());
 }
 
-/// It was given a copy and was to lose it again before the group heard of it: nobody waits for what
-/// it has.
+/// The node was assigned a replica and lost it again before the group added it, so recovery does
+/// not wait for that node.
 TEST_F(GroupMembersTest, ReportsAReplicaThatWasNeverFilled) {
   declare({1, 2, 3});
   GroupMembers all = members(3);

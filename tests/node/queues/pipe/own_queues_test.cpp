@@ -1,4 +1,4 @@
-// Reply queues: their node decides about them, the others know them, and no majority is needed.
+// Reply queues are managed by their own node and known to the others, without needing a majority.
 
 #include "tests/node/queues/pipe/pipe_fixture.h"
 
@@ -106,7 +106,7 @@ TEST_F(OwnQueuesTest, NobodyWaitsForAMemberThatDoesNotAnswer) {
   EXPECT_TRUE(known(3, name)) << "it hears of them in the end";
 }
 
-/// Such an exchange ends with its last binding: the members have to agree which that is.
+/// Such an exchange is deleted with its last binding, so the members must agree on its bindings.
 TEST_F(OwnQueuesTest, TheExchangeOfASubscriberEndsWithIt) {
   auto& client = client_on(1);
   amqp::ExchangeDeclare passing;

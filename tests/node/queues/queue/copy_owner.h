@@ -7,7 +7,7 @@
 
 namespace warren::broker::test {
 
-/// Of copies that can read all their records.
+/// The owner of replicas that can read all their records.
 class ReadingOwner final : public CopyOwner {
  public:
   void on_leadership(metadata::QueueUid, const replica::Leadership&) override {}

@@ -7,7 +7,7 @@
 namespace warren::broker::test {
 namespace {
 
-/// The way to a group whose entries are committed when the test says so.
+/// A log whose entries are committed only when the test says so.
 class GroupLog final : public QueueLog {
  public:
   explicit GroupLog(LogIndex last) : last(last) {}
@@ -64,7 +64,7 @@ class CopyTest : public QueueTest {
     const auto batch = make_batch(publisher_, {{"body"}}, 0, 0, refs);
     return codec::encode_enqueue(first, 1, 0).append(batch->block->bytes());
   }
-  /// Gives how often it had to ask.
+  /// Returns the number of take_over() calls that were needed.
   int lead(std::uint64_t term, std::vector<Holding> holdings = {}) {
     term_ = term;
     ++applied_;  // the leader's own first entry

@@ -1,4 +1,4 @@
-// The queue of a delayed exchange: its messages leave it when they are due (DLY-3, DLY-6, DLY-8).
+// The queue of a delayed exchange: its messages leave it when they are due.
 #include "tests/node/queues/queue/queue_fixture.h"
 
 namespace warren::broker::test {
@@ -14,7 +14,7 @@ class DelaysTest : public QueueTest {
     make(durable, settings);
   }
   void delay(const char* body, std::uint64_t ms) { publish({Message{body, true, 0, ms}}); }
-  /// What left since the last call; its targets have it.
+  /// Returns the messages sent since the previous call, and answers for their targets.
   Bodies sent(bool accepted = true) {
     Bodies out;
     for (const auto& k : std::exchange(host_.kept, {})) {

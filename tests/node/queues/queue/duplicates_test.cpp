@@ -1,4 +1,4 @@
-// Queues that take each message once (QUE-37). In these tests the priority is the key.
+// Deduplicating queues. In these tests the priority is the key.
 #include "tests/node/queues/queue/queue_fixture.h"
 
 namespace warren::broker::test {

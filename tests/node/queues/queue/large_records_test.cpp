@@ -1,4 +1,5 @@
-// Records in several entries: whole again for the copy, in reads, and behind a restart in between.
+// Records that span several entries are reassembled when applied, when read, and after a restart
+// between the pieces.
 #include "node/queues/queue/large_records.h"
 
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-// Messages that are looked at, or taken out, wherever they are in the queue.
+// Inspecting and removing messages anywhere in the queue.
 #include "base/prng.h"
 #include "tests/node/queues/queue/queue_fixture.h"
 

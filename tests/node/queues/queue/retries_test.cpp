@@ -1,4 +1,4 @@
-// Returned messages that wait for their next delivery (QUE-23, QUE-14).
+// Returned messages that wait for their next delivery.
 #include "tests/node/queues/queue/queue_fixture.h"
 
 namespace warren::broker::test {

@@ -1,4 +1,4 @@
-// What a queue remembers of messages that delayed exchanges sent to it (DLY-6).
+// What a queue remembers of messages that delayed exchanges sent to it.
 #include "node/queues/queue/transfers.h"
 
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 #pragma once
-// A stream whose group is a list in memory: entries count when the test commits them, and are read
-// when it answers.
+// A stream whose group is a list in memory. The test decides when entries commit and when reads
+// complete.
 
 #include <memory>
 #include <string>

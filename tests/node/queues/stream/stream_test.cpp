@@ -1,4 +1,4 @@
-// What readers of a stream get, and what is kept for them. Source: protocols STR-1 to STR-13.
+// Stream readers and retention.
 
 #include "node/message/properties.h"
 #include "tests/node/queues/stream/stream_fixture.h"
@@ -240,7 +240,7 @@ TEST_F(StreamTest, ALookNeedsNoReader) {
   EXPECT_EQ(seen, (Bodies{"a", "b", "c"}));
 }
 
-/// A new leader of the exchange's queue sends again what it does not know to be gone.
+/// A new leader of the exchange's queue resends every message whose removal it has not seen.
 TEST_F(StreamTest, DLY_06_a_delayed_message_comes_once) {
   publish_held_back(1);
   publish_held_back(1);
@@ -283,7 +283,7 @@ TEST_F(StreamTest, STR_03_an_unreadable_start_is_refused_by_value) {
   EXPECT_NE(parse_stream_start(arguments).error().text.find("'bogus'"), std::string::npos);
 }
 
-/// What a checkpoint and the records behind it say is what all records say.
+/// A checkpoint plus the later records gives the same index as all records.
 TEST_F(StreamTest, AnIndexComesBackFromItsRows) {
   settings({-1, 60'000, 2'000});
   for (int i = 0; i < 2'000; ++i) {
