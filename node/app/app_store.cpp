@@ -26,6 +26,7 @@ Result<void> App::open_store() {
     options.log_write_buffer_bytes = static_cast<std::size_t>(settings_.storage.write_buffer);
     options.block_cache_bytes = static_cast<std::size_t>(settings_.storage.block_cache);
     options.scrub_interval = std::chrono::milliseconds(settings_.storage.scrub_interval_ms);
+    options.vital_group = kMetadataGroup;
     options.on_broken = [this](const Error& why) {
       loop_.post([this, why] { store_failed(why); });
     };

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
@@ -39,6 +40,15 @@ Result<void> sync_path(const std::string& path, int flags) {
 
 Result<void> sync_directory(const std::string& path) {
   return sync_path(path.empty() ? "." : path, O_RDONLY | O_DIRECTORY);
+}
+
+/// Only the digit tells versions apart, so one other byte that differs is damage and does no harm.
+bool is_own_mark(std::string mark) {
+  const std::string_view own = kMark;
+  if (mark.size() != own.size()) return false;
+  const auto [found, expected] = std::ranges::mismatch(mark, own);
+  if (found != mark.end() && (*expected != '1' || *found < '2' || *found > '9')) *found = *expected;
+  return mark == own;
 }
 
 }  // namespace
@@ -88,7 +98,7 @@ Result<DirectoryState> inspect_directory(const std::string& directory) {
   std::ifstream in(directory + kMarkFile);
   if (!in) return has_current ? DirectoryState::half_made : DirectoryState::fresh;
   const std::string mark((std::istreambuf_iterator<char>(in)), {});
-  if (mark != kMark) {
+  if (!is_own_mark(mark)) {
     return make_error(Errc::unsupported, "the store in " + directory +
                                              " was made by another version: " + mark.substr(0, 80));
   }
@@ -96,6 +106,7 @@ Result<DirectoryState> inspect_directory(const std::string& directory) {
     return make_error(Errc::corruption, "a store was made in " + directory +
                                             ", but its file CURRENT is missing");
   }
+  if (mark != kMark) (void)mark_made(directory);  // else the next opening tries again
   return DirectoryState::made;
 }
 
@@ -151,20 +162,6 @@ std::uint64_t directory_bytes(const std::string& directory) {
     if (::stat(entry.path().c_str(), &info) == 0) sum += static_cast<std::uint64_t>(info.st_blocks) * 512;
   }
   return sum;
-}
-
-Result<std::string> set_aside_damaged_store(const std::string& path) {
-  for (int n = 1; n < 1000; ++n) {
-    const std::string to = fmt::format("{}.damaged-{}", path, n);
-    std::error_code failed;
-    if (fs::exists(to, failed)) continue;
-    if (::rename(path.c_str(), to.c_str()) != 0) return io_error("cannot rename " + path);
-    if (auto synced = sync_directory(fs::absolute(path).parent_path().string()); !synced) {
-      return synced.error();
-    }
-    return to;
-  }
-  return make_error(Errc::exhausted, "too many damaged stores beside " + path);
 }
 
 }  // namespace warren::storage

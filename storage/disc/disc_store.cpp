@@ -30,6 +30,14 @@ Error lost_row(const std::string& doing) {
   return make_error(Errc::corruption, doing + ": a row was in a damaged block");
 }
 
+/// Damage to the write-ahead log costs the whole store, and damage to a table file does not.
+rocksdb::Status empty_write_ahead_log(OpenDatabase& open) {
+  if (!open.copies->active() || !open.floors->is_loaded()) return rocksdb::Status::OK();
+  open.floors->on_wanted(nullptr);  // nobody answers any more
+  open.health.closing();           // a flush that fails has lost nothing
+  return flush(*open.db, open.families);
+}
+
 /// Holds the database open as long as it lives. Ends with an error where rows are lost, and passes
 /// damaged blocks that hold none of its rows.
 class DiscIterator final : public Iterator {
@@ -71,7 +79,8 @@ class DiscIterator final : public Iterator {
   void settle() {
     constexpr int kDamagedFilesMax = 64;  // that one step can meet
     for (int files = 0; files < kDamagedFilesMax && !at_->status().ok(); ++files) {
-      if (!open_->scrub->confine_now(at_->status())) return;
+      const auto failure = at_->status();
+      if (!open_->copies->restore_table_of(failure) && !open_->scrub->confine_now(failure)) return;
       seek();
     }
     if (open_->lost->empty() || !at_->status().ok()) return;
@@ -96,12 +105,12 @@ OpenDatabase::~OpenDatabase() {
   reclaimer.reset();
   for (auto* family : families) db->DestroyColumnFamilyHandle(family);
   families.clear();
-  db->Close();
+  if (db->Close().ok() && !health.broken()) copies->protect_manifest();
 }
 
 DiscStore::DiscStore(std::shared_ptr<OpenDatabase> open, std::string path, Logger& log,
                      std::uint64_t last_number, std::uint32_t last_check, const LogSecret& secret)
-    : open_(std::move(open)), lost_(open_->lost), scrub_(open_->scrub), path_(std::move(path)),
+    : open_(std::move(open)), lost_(open_->lost), copies_(open_->copies), scrub_(open_->scrub), path_(std::move(path)),
       log_(log), number_(last_number), synced_through_(last_number), check_(last_check), secret_(secret.encode()) {}
 
 DiscStore::~DiscStore() { close(); }
@@ -194,8 +203,15 @@ Result<std::optional<std::string>> DiscStore::get(Keyspace space, std::string_vi
   auto open = usable();
   if (!open) return open.error();
   std::string value;
-  const auto status = (*open)->db->Get(
-      rocksdb::ReadOptions(), (*open)->families[static_cast<std::size_t>(space)], slice(key), &value);
+  const auto read = [&] {
+    return (*open)->db->Get(rocksdb::ReadOptions(), (*open)->families[static_cast<std::size_t>(space)],
+                            slice(key), &value);
+  };
+  auto status = read();
+  if (status.IsCorruption()) {
+    copies_->restore_table_of(status);
+    status = read();  // in any case: another thread may have restored the file meanwhile
+  }
   // Behind the read: a block is emptied only after its rows are known as lost.
   if ((*open)->lost->contains(space, key)) return lost_row("read");
   if (status.ok()) return std::optional<std::string>(std::move(value));
@@ -340,6 +356,8 @@ void DiscStore::close() {
   if (open && (*open)->room && !(*open)->room->await(kBatchOverhead)) {
     log_.warning(LogArea::storage, "store closed on a full disc path={}", path_);
   } else if (open) {
+    if (const auto status = empty_write_ahead_log(**open); !status.ok())
+      log_.warning(LogArea::storage, "the write buffers stay in the write-ahead log: {}", status.ToString());
     // The last batch says that everything before it is on disc, so that damage to it is noticed.
     begin_batch(kBatchOverhead);
     batch_.Put((*open)->own(), slice(kClosedRow), rocksdb::Slice());

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 namespace warren::storage {
@@ -38,6 +39,9 @@ struct DiscOptions {
   std::chrono::milliseconds idle_interval{1'000};
   /// How often all table files are read to find damage; 0 = only when somebody asks.
   std::chrono::milliseconds scrub_interval{0};
+  /// When set, the store keeps safety copies of all that it cannot do without, including the log of this group.
+  /// It also writes its buffers to table files when it closes, because the write-ahead log has no copy.
+  std::optional<GroupUid> vital_group;
   /// What to do on a full disc; null: a full disc breaks the store.
   std::shared_ptr<Room> room;
   /// Called once, from any thread, when the store breaks: the node must stop. Corruption when files are damaged; the
@@ -55,9 +59,5 @@ Result<std::unique_ptr<Store>> open_disc_store(DiscOptions options, Logger& log)
 
 /// Null unless it is a disc store. Lives as long as the store, also after `close`.
 Scrub* scrub_of(Store& store);
-
-/// Renames a damaged directory to `<path>.damaged-<n>`, so that a fresh one can take its place;
-/// returns the new name. Requires: no store is open on it.
-Result<std::string> set_aside_damaged_store(const std::string& path);
 
 }  // namespace warren::storage

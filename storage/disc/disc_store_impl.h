@@ -10,6 +10,7 @@
 #include "storage/disc/log_secret.h"
 #include "storage/disc/lost_ranges.h"
 #include "storage/disc/reclaimer.h"
+#include "storage/disc/safety_copies.h"
 #include "storage/disc/table_scrub.h"
 #include "storage/disc/watch.h"
 
@@ -36,7 +37,7 @@ Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions
 struct OpenDatabase {
   OpenDatabase(DirectoryLock held, const DiscOptions& options, Logger& log)
       : lock(std::move(held)), health(options.path, options.on_broken, log), room(options.room),
-        lost(std::make_shared<LostRanges>(options.path)) {}
+        lost(std::make_shared<LostRanges>(options.path)), copies(std::make_shared<SafetyCopies>(options, log)) {}
   ~OpenDatabase();
   OpenDatabase(const OpenDatabase&) = delete;
   OpenDatabase& operator=(const OpenDatabase&) = delete;
@@ -45,6 +46,7 @@ struct OpenDatabase {
   Health health;
   const std::shared_ptr<Room> room;  // may be null
   const std::shared_ptr<LostRanges> lost;
+  const std::shared_ptr<SafetyCopies> copies;
   std::shared_ptr<TableScrub> scrub;
   std::shared_ptr<FloorTable> floors = std::make_shared<FloorTable>();
   std::shared_ptr<Watch> watch;
@@ -104,6 +106,7 @@ class DiscStore final : public Store {
   mutable std::mutex open_mutex_;
   std::shared_ptr<OpenDatabase> open_;  // null once closed
   const std::shared_ptr<LostRanges> lost_;  // the scrub refers to them
+  const std::shared_ptr<SafetyCopies> copies_;  // and to these
   const std::shared_ptr<TableScrub> scrub_;
   const std::string path_;
   Logger& log_;

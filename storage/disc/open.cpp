@@ -75,16 +75,19 @@ Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions
   const bool in_memory = replay_in_memory(options);
   auto open = std::make_shared<OpenDatabase>(std::move(*lock), options, log);
   if (auto loaded = open->lost->load(); !loaded) return loaded.error();
+  open->copies->restore_all();
   auto* machine = env != nullptr ? env : rocksdb::Env::Default();
   open->scrub = std::make_shared<TableScrub>(
-      TableScrub::Links{options.path, *machine, *open->lost, open->health, log}, options.scrub_interval);
-  open->watch = std::make_shared<Watch>(open->health, [&scrub = *open->scrub](const rocksdb::Status& status) {
-    return scrub.confine_later(status);
+      TableScrub::Links{options.path, *machine, *open->lost, *open->copies, open->health, log},
+      options.scrub_interval);
+  open->watch = std::make_shared<Watch>(open->health, [&opened = *open](const rocksdb::Status& status) {
+    return opened.copies->restore_table_of(status) || opened.scrub->confine_later(status);
   });
   const auto cache = rocksdb::NewLRUCache(options.block_cache_bytes, 2);
   auto database = database_options(options, *state != DirectoryState::made);
   database.wal_filter = &open->chain;
   database.listeners.push_back(open->watch);
+  database.listeners.push_back(open->copies);
   database.info_log = std::make_shared<RocksLog>(log);
   auto files = machine->GetFileSystem();
   if (open->room) files = std::make_shared<RoomFiles>(std::move(files), open->room);

@@ -9,6 +9,8 @@
 #include <optional>
 #include <utility>
 
+#include "storage/disc/safety_copy.h"
+
 namespace warren::storage {
 namespace {
 
@@ -28,6 +30,10 @@ std::optional<Keyspace> confinable_space(const rocksdb::LiveFileMetaData& table)
   if (table.column_family_name == "log") return Keyspace::log;
   if (table.column_family_name == "qs") return Keyspace::queue_state;
   return std::nullopt;
+}
+
+std::string table_path(const rocksdb::LiveFileMetaData& table) {
+  return table.directory + "/" + table.relative_filename;
 }
 
 /// The page cache would answer for the disc.
@@ -54,6 +60,8 @@ void TableScrub::run(rocksdb::DB& db, std::function<void()> flush) {
   state_.checked_ms = counted_from_ms_;
   thread_ = std::thread([this, known] {
     if (!known && interval_.count() > 0) save_times();
+    for (const auto& table : tables())  // those of an earlier release have no copies yet
+      if (!stopping_) links_.copies.protect_table(table_path(table));
     work();
   });
 }
@@ -77,7 +85,9 @@ std::uint64_t TableScrub::start() {
 
 ScrubState TableScrub::state() const {
   const std::lock_guard lock(mutex_);
-  return state_;
+  ScrubState state = state_;
+  state.faults += links_.copies.restored();
+  return state;
 }
 
 bool TableScrub::confine_later(const rocksdb::Status& status) {
@@ -134,9 +144,11 @@ void TableScrub::pass() {
   }
   for (const auto& table : all) {
     confine_suspects();
-    drop_cached_pages(table.directory + "/" + table.relative_filename);
+    drop_cached_pages(table_path(table));
+    drop_cached_pages(table_path(table) + std::string(kSafetyCopySuffix));
     const auto sound = examine(table, [this](std::uint64_t bytes) { return pace(bytes); });
     if (stopping_) return;
+    if (sound) links_.copies.protect_table(table_path(table));
     // A file that was compacted meanwhile has been read, and checked, by that compaction.
     const bool faulty = !sound && is_live(table.relative_filename);
     if (faulty) {
@@ -196,6 +208,7 @@ bool TableScrub::confine_file(const std::string& name) {
 }
 
 Result<void> TableScrub::examine(const rocksdb::LiveFileMetaData& table, const ReadPace& pace) {
+  links_.copies.restore_table(table_path(table));
   const auto space = confinable_space(table);
   const auto find = [&](const ReadPace& how) {
     return find_damaged_blocks(links_.env, table, space.value_or(Keyspace::meta), how);

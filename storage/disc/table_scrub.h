@@ -19,18 +19,21 @@
 #include "storage/api/scrub.h"
 #include "storage/disc/damaged_blocks.h"
 #include "storage/disc/lost_ranges.h"
+#include "storage/disc/safety_copies.h"
 #include "storage/disc/watch.h"
 
 namespace warren::storage {
 
-/// Only damage in data blocks of the log and of checkpoints can be confined. Any other damage
-/// breaks the store when a reader needs those bytes; a pass only reports it.
+/// Bytes that have a safety copy are restored. Of the others, only data blocks of the log and of
+/// checkpoints can be confined. Any other damage breaks the store when a reader needs those bytes;
+/// a pass only reports it.
 class TableScrub final : public Scrub {
  public:
   struct Links {
     std::string directory;
     rocksdb::Env& env;
     LostRanges& lost;
+    SafetyCopies& copies;
     Health& health;
     Logger& log;
   };

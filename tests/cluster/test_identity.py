@@ -157,6 +157,7 @@ def test_D12_damaged_tables_are_rebuilt(bed):
         for at in range(100, len(data) - 100, 1000):
             data[at] ^= 4
         table.write_bytes(data)
+        table.with_suffix(".sst.copy").unlink(missing_ok=True)  # or the node would restore the table
     bed.start("n3")
     bed.until_running(ALL, set(ALL))
     eq(len(bed.rows("n3", "list_queues", "name")), 200)

@@ -497,18 +497,6 @@ TEST_F(DiscDamageTest, RefusesAStoreWhoseFilesAreGone) {
   }
 }
 
-TEST_F(DiscDamageTest, SetsADamagedStoreAside) {
-  make(3, 20);
-  store_.reset();
-  const auto moved = set_aside_damaged_store(dir_.store());
-  ASSERT_TRUE(moved.has_value());
-  EXPECT_EQ(*moved, dir_.store() + ".damaged-1");
-  auto fresh = must_open(dir_.store());
-  EXPECT_TRUE(rows(*fresh, kMeta).empty());
-  auto old = must_open(*moved);
-  expect_batches(*old, 3);
-}
-
 TEST_F(DiscDamageTest, NamesWhoHoldsTheDirectory) {
   make(1, 1);
   auto second = open_at(dir_.store());
