@@ -9,6 +9,7 @@
 #include <set>
 #include <string>
 #include <system_error>
+#include <utility>
 
 #include "cluster/transport/auth/crypto.h"
 #include "node/queues/logs/copy_audit.h"
@@ -53,39 +54,45 @@ const queue_logs::CopyMachine* copy_machine_of(App& app, metadata::QueueUid uid)
 }
 
 /// Adds a file to the folder, and deletes all but the newest. The names sort by their age.
-Result<void> keep_outvoted_file(const std::string& folder, const std::string& name,
-                                const std::string& text) {
+/// Answers the deleted files.
+Result<std::vector<std::string>> keep_outvoted_file(const std::string& folder,
+                                                    const std::string& name,
+                                                    const std::string& text) {
   constexpr std::size_t kFiles = 16;
   std::error_code ec;
   std::filesystem::create_directories(folder, ec);
-  if (auto written = storage::replace_file(folder, name, text); !written) return written;
+  if (auto written = storage::replace_file(folder, name, text); !written) return written.error();
   std::set<std::filesystem::path> older;
   for (std::filesystem::directory_iterator at(folder, ec), end; !ec && at != end; at.increment(ec))
     if (at->path().extension() == ".jsonl" && at->path().filename() != name)
       older.insert(at->path());
+  std::vector<std::string> deleted;
   for (; older.size() >= kFiles; older.erase(older.begin()))
-    std::filesystem::remove(*older.begin(), ec);
-  return {};
+    if (std::filesystem::remove(*older.begin(), ec)) deleted.push_back(older.begin()->string());
+  return deleted;
 }
 
 /// The majority may be wrong, so the messages that the leader does not hold outlive the copy.
 /// `held` is the leader's held_positions().
-Result<void> save_extra_messages(Node& node, const metadata::QueueDef& def,
-                                 const json::value* held) {
-  constexpr std::size_t kMostBytes = 16 << 20;  // They are read and written on the loop.
-  App& app = *node.app();
-  const queue_logs::CopyMachine* copy = copy_machine_of(app, def.uid);
+Result<std::vector<queue_logs::ExtraMessage>> read_extra_messages(App& app, metadata::QueueUid uid,
+                                                                  const json::value* held) {
+  constexpr std::size_t kMostBytes = 16 << 20;  // They are read on the loop.
+  const queue_logs::CopyMachine* copy = copy_machine_of(app, uid);
   if (copy == nullptr || held == nullptr || !held->is_array())
     return make_error(Errc::unavailable, "the copy cannot be compared with that of the leader");
   std::vector<std::uint64_t> positions;
   for (const json::value& number : held->get_array()) positions.push_back(unsigned_in(number));
-  const auto extra = queue_logs::extra_messages(
-      *copy, positions,
-      [&](raft::Index index) { return app.group()->replica().entry(def.uid, index); }, kMostBytes);
-  if (!extra) return extra.error();
-  if (extra->empty()) return {};
+  return queue_logs::extra_messages(
+      *copy, positions, [&](raft::Index index) { return app.group()->replica().entry(uid, index); },
+      kMostBytes);
+}
+
+/// Waits for the disc, so it runs beside the loop. Answers the line for the log.
+Result<std::string> save_extra_messages(const std::string& folder, const std::string& name,
+                                        const metadata::QueueDef& def,
+                                        const std::vector<queue_logs::ExtraMessage>& extra) {
   std::string text;
-  for (const queue_logs::ExtraMessage& message : *extra) {
+  for (const queue_logs::ExtraMessage& message : extra) {
     json::object line;
     line["vhost"] = def.vhost;
     line["queue"] = def.name;
@@ -96,14 +103,14 @@ Result<void> save_extra_messages(Node& node, const metadata::QueueDef& def,
     line["payload"] = transport::to_base64(message.body);
     text += json::serialize(line) + "\n";
   }
-  const std::string folder = node.settings().data_dir + "/outvoted";
-  const std::string name = fmt::format("{:015}-{}.jsonl", node.loop().wall_ms(), def.uid);
-  if (auto kept = keep_outvoted_file(folder, name, text); !kept) return kept;
-  node.log().warning(LogArea::queue,
-                     "{} messages of queue '{}' in vhost '{}' that its leader does not hold are "
-                     "saved in {}/{}",
-                     extra->size(), def.name, def.vhost, folder, name);
-  return {};
+  const auto deleted = keep_outvoted_file(folder, name, text);
+  if (!deleted) return deleted.error();
+  std::string line = fmt::format(
+      "{} messages of queue '{}' in vhost '{}' that its leader does not hold are saved in {}/{}",
+      extra.size(), def.name, def.vhost, folder, name);
+  for (const std::string& path : *deleted)
+    line += fmt::format("; the oldest file, {}, is deleted with the messages in it", path);
+  return line;
 }
 
 }  // namespace
@@ -159,9 +166,11 @@ void CopyComparison::after(Millis ms) {
 }
 
 void CopyComparison::step() {
+  if (saving_.valid()) return await_saving();
   App* const app = node_.app();
   if (app == nullptr || !app->broker().catalogue().has_flag("copy_digests")) {
     outvoted_.clear();
+    drop_next();
     return after(interval_);
   }
   node_.loop().refresh();
@@ -234,6 +243,49 @@ void CopyComparison::compare(const std::vector<metadata::QueueUid>& queues, cons
 void CopyComparison::drop_next() {
   if (!outvoted_.empty()) outvoted_.pop_front();
   attempts_ = 0;
+  saved_ = false;
+}
+
+void CopyComparison::give_up(const Error& why) {
+  App* const app = node_.app();
+  const auto* def =
+      app == nullptr ? nullptr : app->broker().catalogue().find_queue(outvoted_.front());
+  if (def != nullptr)
+    node_.log().error(LogArea::queue,
+                      "the copy of queue '{}' in vhost '{}' is not rebuilt, because the messages "
+                      "that only it holds cannot be saved: {}",
+                      def->name, def->vhost, why.text);
+  drop_next();
+}
+
+/// The leader is asked again afterwards, because the copy may be back in its group by then.
+void CopyComparison::await_saving() {
+  if (saving_.wait_for(std::chrono::seconds(0)) == std::future_status::ready) {
+    if (const auto line = saving_.get(); line) {
+      node_.log().warning(LogArea::queue, "{}", *line);
+      saved_ = true;
+    } else {
+      give_up(line.error());
+    }
+  }
+  after(kComparisonPause);
+}
+
+void CopyComparison::on_set_aside(App& app, const metadata::QueueDef& def,
+                                  const json::value* held) {
+  if (!saved_) {
+    auto extra = read_extra_messages(app, def.uid, held);
+    if (!extra) return give_up(extra.error());
+    if (!extra->empty()) {
+      saving_ = std::async(
+          std::launch::async, save_extra_messages, node_.settings().data_dir + "/outvoted",
+          fmt::format("{:015}-{}.jsonl", node_.loop().wall_ms(), def.uid), def, std::move(*extra));
+      return;
+    }
+  }
+  app.queue_groups().renew_copy(def.uid);
+  ++counts_.rebuilt;
+  drop_next();
 }
 
 /// The group first agrees to go on without the copy, so that nothing depends on it when it goes.
@@ -265,18 +317,8 @@ void CopyComparison::rebuild_next(App& app) {
         const json::value* aside = said_in(answer, "aside");
         const auto* queue =
             node_.app() == nullptr ? nullptr : node_.app()->broker().catalogue().find_queue(uid);
-        if (queue != nullptr && aside != nullptr && *aside == true) {
-          if (auto saved = save_extra_messages(node_, *queue, said_in(answer, "held")); saved) {
-            node_.app()->queue_groups().renew_copy(uid);
-            ++counts_.rebuilt;
-          } else {
-            node_.log().error(LogArea::queue,
-                              "the copy of queue '{}' in vhost '{}' is not rebuilt, because the "
-                              "messages that only it holds cannot be saved: {}",
-                              queue->name, queue->vhost, saved.error().text);
-          }
-          drop_next();
-        }
+        if (queue != nullptr && aside != nullptr && *aside == true)
+          on_set_aside(*node_.app(), *queue, said_in(answer, "held"));
         after(kComparisonPause);
       });
 }

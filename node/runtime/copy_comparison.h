@@ -7,9 +7,12 @@
 #include <boost/json/object.hpp>
 #include <cstdint>
 #include <deque>
+#include <future>
+#include <string>
 #include <vector>
 
 #include "base/clock.h"
+#include "base/result.h"
 #include "cluster/metadata/types.h"
 #include "cluster/transport/calls/peer_caller.h"
 
@@ -46,6 +49,9 @@ class CopyComparison {
   void compare(const std::vector<metadata::QueueUid>& queues, const boost::json::object& own,
                const std::vector<transport::NodeAnswer>& answers);
   void rebuild_next(App& app);
+  void on_set_aside(App& app, const metadata::QueueDef& def, const boost::json::value* held);
+  void await_saving();
+  void give_up(const Error& why);
   void drop_next();
 
   Node& node_;
@@ -55,6 +61,8 @@ class CopyComparison {
   metadata::QueueUid asked_to_{0};           ///< the pass goes on behind this queue
   std::deque<metadata::QueueUid> outvoted_;  ///< of the last answer; they are rebuilt first
   int attempts_{0};                          ///< for the first of them
+  std::future<Result<std::string>> saving_;  ///< of its extra messages; gives the line for the log
+  bool saved_{false};                        ///< those messages are on disc
   int logged_{0};                            ///< undecided copies of this pass
   Counts counts_;
 };

@@ -1,6 +1,10 @@
-"""Copies compare digests of their state: row REP-6. The unit tests have a copy that differs."""
+"""Copies compare digests of their state: row REP-6."""
 
-from harness import case, eq, until
+import base64
+import json
+
+from harness import case, check, eq, shows, until
+from store_files import rewrite_row, store_of
 from traffic import PERSISTENT
 
 KINDS = {"classic": {}, "quorum": {"x-queue-type": "quorum"}, "stream": {"x-queue-type": "stream"}}
@@ -40,3 +44,37 @@ def test_REP_6_sound_copies_agree_also_after_a_restart(bed):
     bed["n3"].kill()
     bed.start("n3")
     all_agree(bed)
+
+
+@case(weight=20, oracle=False, conf="warren.copy_compare_interval = 200\nwarren.rebalance_after = infinity\n",
+      env={"RABBITMQ_ENABLED_PLUGINS": "rabbitmq_prometheus"})
+def test_REP_6_a_copy_with_another_stored_state_is_logged_counted_and_rebuilt(bed):
+    channel = bed.channel("n1")
+    channel.queue_declare("q", durable=True, arguments=KINDS["quorum"])
+    channel.tx_select()  # one log entry holds all four messages
+    for body in "abcd":
+        channel.basic_publish("", "q", body, PERSISTENT)
+    channel.tx_commit()
+    channel.basic_ack(channel.basic_get("q")[0].delivery_tag)
+    channel.tx_commit()
+
+    def applied():
+        return {row[key] for row in bed.rows("n1", "quorum_status", "q", tool="rabbitmq-queues")
+                for key in ("Last Written", "Last Applied")}
+    until(lambda: len(applied()) == 1, "all copies have applied the acknowledgement", 60)
+    bed.ctl("n3", "scrub", tool="rabbitmq-diagnostics")  # It makes the copy write a checkpoint.
+    bed["n3"].stop()
+    # The checkpoint says that three messages of the entry remain, from the second on. Now: from the first on.
+    check(rewrite_row(bed["n3"], rb"(\x01\x04.{1,2}\x01\x01)\x01\x03", b"\\g<1>\x00\x03"),
+          "no checkpoint was found")
+    bed.start("n3")
+    until(lambda: "warren_outvoted_copies_rebuilt_total 1" in bed.metrics("n3"),
+          "the copy is rebuilt", 60, 0.2)
+    shows(bed["n3"].tail(200000), "queue 'q' in vhost '/' on this node differs from the majority",
+          "1 messages of queue 'q'")
+    saved, = (store_of(bed["n3"]).parent / "outvoted").glob("*.jsonl")
+    eq(base64.b64decode(json.loads(saved.read_text())["payload"]), b"a")
+    until(lambda: bed.ctl("n1", "transfer_leadership", "q", "rabbit@n3", tool="rabbitmq-queues",
+                          code=None).returncode == 0, "n3 leads", 60)
+    eq(bed.drain("n3", "q"), list("bcd"))
+    eq([compared(bed, name)["outvoted"] for name in ("n1", "n2", "n3")], [0, 0, 1])
