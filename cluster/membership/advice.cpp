@@ -49,4 +49,17 @@ std::string way_out(const Situation& situation) {
   return "only if the missing disc nodes are lost for good, " + advised_commands(situation);
 }
 
+std::string way_out_for_queues(const Situation& situation, const std::vector<std::string>& lost,
+                               bool copies_remain) {
+  if (!situation.has_majority) return way_out(situation);
+  std::string text;
+  for (const std::string& node : lost)
+    text +=
+        fmt::format("if {0} is lost for good, type 'rabbitmqctl forget_cluster_node {0}'; ", node);
+  if (!copies_remain) return text + "the queue is then lost, since no other node has a copy";
+  return text +
+         fmt::format("'rabbitmqctl force_recover --dry-run' {}shows what the other copies hold",
+                     lost.empty() ? "" : "then ");
+}
+
 }  // namespace warren::membership

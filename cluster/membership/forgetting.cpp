@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "cluster/membership/advice.h"
+
 namespace warren::membership {
 
 namespace {
@@ -44,9 +46,8 @@ ForgettingCosts forgetting_costs(const metadata::Catalogue& catalogue,
   if (costs.leaves_queues_down)
     costs.warnings.push_back(
         fmt::format("there is no leader for {}. Keep the data of {}: it may have messages that no "
-                    "other node has. "
-                    "'rabbitmqctl force_recover --dry-run' shows what the other copies have",
-                    down.named(), member.name));
+                    "other node has. {}",
+                    down.named(), member.name, way_out_for_queues(kWithMajority, {})));
   if (deleted.queues != 0)
     costs.warnings.push_back(
         fmt::format("deleted {}: the only copy was on {}", deleted.named(), member.name));

@@ -78,24 +78,15 @@ std::vector<std::string> missing_copies(const AdminCall& call, const QueueDef& d
 
 /// What brings a queue back whose leader is missing; empty when none of its nodes is down.
 std::string remedy(const AdminCall& call, const QueueDef& def) {
-  std::string away;
-  std::size_t down = 0;
+  std::vector<std::string> away;
   for (const std::uint64_t id : def.replicas)
     if (const auto* member = call.broker().catalogue().find_member(id);
         member != nullptr && is_away(call, id))
-      away += (down++ == 0 ? "" : ", ") + member->name;
-  if (down == 0) return {};
-  if (call.broker().env().lacks_majority())  // forget_cluster_node would be refused
-    return fmt::format("start {}{}; {}", down == 1 ? "" : "one of ", away,
-                       membership::way_out(situation_of(call.node)));
-  const char* lost =
-      down == def.replicas.size()
-          ? "the queue is lost with it, since no other node has a copy"
-          : "'rabbitmqctl force_recover --dry-run' then shows what the other copies hold";
-  return fmt::format(
-      "start {}{}; if a node is lost for good, remove it with 'rabbitmqctl forget_cluster_node': "
-      "{}",
-      down == 1 ? "" : "one of ", away, lost);
+      away.push_back(member->name);
+  if (away.empty()) return {};
+  return fmt::format("start {}{}; {}", away.size() == 1 ? "" : "one of ", fmt::join(away, ", "),
+                     membership::way_out_for_queues(situation_of(call.node), away,
+                                                    away.size() < def.replicas.size()));
 }
 
 /// Nobody leads it, so nobody can be asked: what this node knows of the reason. `core`: its copy's,
@@ -110,8 +101,8 @@ void explain_leaderless(const AdminCall& call, const QueueDef& def, const raft::
       copy && copy->rest.lost)
     reasons.push_back(fmt::format(
         "{} nodes that had copies have left the cluster, and the remaining copies are no "
-        "majority: 'rabbitmqctl force_recover --dry-run' shows what can be recovered",
-        copy->rest.gone.size()));
+        "majority: {}",
+        copy->rest.gone.size(), membership::way_out_for_queues(situation_of(call.node), {})));
   else if (std::string todo = remedy(call, def);
            !todo.empty() && (core == nullptr || core->role() != raft::Role::leader))
     reasons.push_back(std::move(todo));

@@ -52,6 +52,7 @@ membership::Situation situation_of(const Node& node) {
       if (!member.ram && member.node_id != state.node_id && app.group()->answers(raft::NodeId(id)))
         now.other_disc_node = member.name;
   }
+  now.has_majority = now.serves && node.app()->group()->without_majority_ms() <= 0;
   return now;
 }
 

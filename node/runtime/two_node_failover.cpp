@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/membership/advice.h"
 #include "cluster/membership/survivor.h"
 #include "node/app/app.h"
 #include "node/queues/logs/lone_survivor.h"
@@ -69,10 +70,9 @@ Result<std::string> TwoNodeFailover::go_on_without(const metadata::MemberDef& ot
       env_.self_name(), other.name, queues.go_on - std::min(queues.go_on, behind),
       queues.go_on + queues.stay_down, other.name);
   if (const std::size_t down = queues.stay_down + behind; down > 0)
-    text += fmt::format(
-        ". {0} queues that {1} led stay down until it is back; if it is lost for good, type "
-        "'rabbitmqctl forget_cluster_node {1}', then 'rabbitmqctl force_recover --dry-run'",
-        down, other.name);
+    text +=
+        fmt::format(". {0} queues that {1} led stay down until it is back; {2}", down, other.name,
+                    membership::way_out_for_queues(membership::kWithMajority, {other.name}));
   if (!node_.member_app()->broker().catalogue().has_flag("replicated_classic_queues"))
     text += fmt::format(
         ". The first release cannot join by itself: if {} still has it, upgrade that node before "

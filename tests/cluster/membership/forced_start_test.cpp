@@ -281,5 +281,16 @@ TEST(AdviceTest, FRC_5_OnlyCommandsThatWorkOnTheNodeAreAdvised) {
   EXPECT_FALSE(has_text(way_out({"n1", false, false}), "force_boot"));
 }
 
+TEST(AdviceTest, FRC_5_QueuesAreRecoveredOnlyWhileTheMetadataHasAMajority) {
+  const Situation minority{"n1", false, true, true};
+  EXPECT_EQ(way_out_for_queues(minority, {"n2"}), way_out(minority));
+  EXPECT_EQ(way_out_for_queues(minority, {}), way_out(minority));
+  const std::string both = way_out_for_queues(kWithMajority, {"n2", "n3"});
+  EXPECT_TRUE(has_text(both, "forget_cluster_node n2'") && has_text(both, "force_recover"));
+  EXPECT_LT(both.find("forget_cluster_node n3'"), both.find("force_recover"));
+  EXPECT_FALSE(has_text(way_out_for_queues(kWithMajority, {}), "forget_cluster_node"));
+  EXPECT_FALSE(has_text(way_out_for_queues(kWithMajority, {"n2"}, false), "force_recover"));
+}
+
 }  // namespace
 }  // namespace warren::membership
