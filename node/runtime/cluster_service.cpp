@@ -363,7 +363,11 @@ Result<void> ClusterService::wipe_data() {
                    "export_kept_messages {0}' prints its messages. Delete the folder when it is no longer needed",
                    kept->path));
   for (const std::string& path : kept->deleted)
-    warn(fmt::format("deleted {}, because this node keeps only {} former stores (warren.kept_stores)", path, most));
+    warn(fmt::format("deleted {}, because this node keeps only {} former stores (warren.kept_stores). Messages "
+                     "that only that store held are lost", path, most));
+  if (kept->count >= most)
+    warn(fmt::format("this node keeps {} former stores, and deletes the oldest when it gives up another one "
+                     "(warren.kept_stores). Export the messages that you need", kept->count));
   return {};
 }
 

@@ -61,6 +61,7 @@ Result<KeptStore> keep_store(const std::string& data_dir, std::string_view label
     std::filesystem::remove_all(older[i].second, failed);
     if (!failed) kept.deleted.push_back(older[i].second);
   }
+  kept.count = older.size() + 1 - kept.deleted.size();
   return kept;
 }
 

@@ -14,6 +14,7 @@ namespace warren::server {
 struct KeptStore {
   std::string path;
   std::vector<std::string> deleted;  ///< older ones that were beyond the bound
+  std::size_t count{0};              ///< of the stores that are kept now, with this one
 };
 
 /// Renames `<data_dir>/store` to `store.<label>-<n>`, where n is above that of every kept store,
