@@ -6,6 +6,7 @@
 
 #include "cluster/metadata/walk.h"
 #include "node/app/app.h"
+#include "node/app/maintenance.h"
 #include "node/net/loop.h"
 #include "node/queues/logs/group_members.h"
 
@@ -23,7 +24,7 @@ bool LeaderBalancer::is_calm() const {
   return members.size() > 1 &&
          std::all_of(members.begin(), members.end(), [this](const auto& member) {
            const raft::NodeId node(member.first);
-           return !app_.rests(node) && !(is_cut_ && is_cut_(node.value)) &&
+           return !app_.maintenance().rests(node) && !(is_cut_ && is_cut_(node.value)) &&
                   (node == app_.group()->self() || !app_.group()->suspected(node));
          });
 }

@@ -8,6 +8,8 @@
 #include "cluster/placement/placement.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/app/app.h"
+#include "node/app/maintenance.h"
+#include "node/control/admin_values.h"
 #include "node/control/copy_lag.h"
 #include "node/queues/logs/group_members.h"
 #include "node/runtime/peer_status.h"
@@ -267,7 +269,9 @@ Leaving copy_leaving(const AdminCall& call, metadata::QueueUid uid, const std::s
   // A leader of the first release keeps its own copy for as long as it leads.
   if (!call.broker().catalogue().has_flag("replicated_classic_queues")) return Leaving::over;
   const raft::Core* core = call.app->group()->replica().core(uid);
-  const auto rests = [&](std::uint64_t id) { return call.app->rests(raft::NodeId(id)); };
+  const auto rests = [&](std::uint64_t id) {
+    return call.app->maintenance().rests(raft::NodeId(id));
+  };
   const auto gets_no_vote = [&](std::uint64_t id) {
     return (rests(id) || !answers(id)) && core != nullptr &&
            !core->config().is_voter(raft::NodeId(id));
@@ -304,7 +308,8 @@ void hand_over_lead(AdminCall& call, const metadata::QueueDef& def, const std::s
       std::find(def.replicas.begin(), def.replicas.end(), to->id) == def.replicas.end())
     return call.sink->fail(Errc::not_found, fmt::format("node {} has no copy of the queue", node));
   if (leader == to->id) return call.sink->done(json::object{});
-  if (call.app->group()->suspected(raft::NodeId(to->id)) || call.app->rests(raft::NodeId(to->id)))
+  if (call.app->group()->suspected(raft::NodeId(to->id)) ||
+      call.app->maintenance().rests(raft::NodeId(to->id)))
     return call.sink->fail(Errc::unavailable,
                            fmt::format("node {} is down or in maintenance", node));
   if (queue_logs::has_one_vote(def))
@@ -342,7 +347,7 @@ void even_out_leads(const AdminCall& call, const std::vector<metadata::QueueDef>
       if (id != leader && def.type == metadata::QueueType::classic && def.replicas.size() == 2)
         continue;  // it has no vote
       const bool self = raft::NodeId(id) == group.self();
-      if (self ? !call.app->draining()
+      if (self ? !call.app->maintenance().draining()
                : !group.suspected(raft::NodeId(id)) &&
                      !call.node.cluster().peer_status().in_maintenance(id))
         fit.push_back(id);

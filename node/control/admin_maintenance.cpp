@@ -6,6 +6,7 @@
 
 #include "cluster/membership/votes.h"
 #include "node/app/app.h"
+#include "node/app/maintenance.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
 #include "node/control/copy_lag.h"
@@ -33,8 +34,9 @@ std::size_t to_hand_over(const App& app) {
   const MetadataGroup& group = *app.group();
   const membership::Look look = [&](raft::NodeId node) {
     const auto* member = app.broker().catalogue().find_member(node.value);
-    return membership::Reachability{group.answers(node), false,
-                                    app.rests(node) || member == nullptr || member->ram};
+    return membership::Reachability{
+        group.answers(node), false,
+        app.maintenance().rests(node) || member == nullptr || member->ram};
   };
   const auto stays = [&](raft::NodeId node) { return look(node).connected && !look(node).rests; };
   std::size_t left = 0;
@@ -50,7 +52,7 @@ void await_handed_over(const AdminCall& call, Millis since) {
   constexpr Millis kLongest = 10'000, kToAnswer = 300;
   const Millis until =
       since + call.within(kLongest + call.app->queue_groups().syncs_ms(24)) - kToAnswer;
-  const std::size_t left = call.app->draining() ? to_hand_over(*call.app) : 0;
+  const std::size_t left = call.app->maintenance().draining() ? to_hand_over(*call.app) : 0;
   if (left == 0) return call.sink->done(json::object{});
   if (call.node.loop().steady_ms() < until)
     return later(call.node, call.sink, 20, [call, since] { await_handed_over(call, since); });
@@ -69,7 +71,7 @@ void drain(AdminCall& call) {
       [call, spread, since = call.node.loop().steady_ms()](const Result<void>& put) {
         if (!put) return call.sink->fail(put.error().code, put.error().text);
         if (!call.goes_on()) return;
-        call.app->drain(spread * 1000);
+        call.app->maintenance().drain(spread * 1000);
         tell_others(call, [call, since] { await_handed_over(call, since); });
       });
 }
@@ -79,7 +81,7 @@ void revive(AdminCall& call) {
     return later(call.node, call.sink, 20, [again = call]() mutable {
       if (again.goes_on()) revive(again);
     });
-  if (auto back = call.app->revive(); !back)
+  if (auto back = call.app->maintenance().revive(); !back)
     return call.sink->fail(back.error().code, back.error().text);
   tell_others(call, [sink = call.sink] { sink->done(json::object{}); });
 }
@@ -87,7 +89,7 @@ void revive(AdminCall& call) {
 /// The reason why the check does not apply; empty if it does.
 std::string moot(const Node& node, const App& app) {
   const std::string& name = node.settings().node_name;
-  if (app.draining())
+  if (app.maintenance().draining())
     return fmt::format("Node {} seems to be in maintenance mode, the check does not apply", name);
   if (app.group()->config().members().size() < 2)
     return fmt::format(
@@ -99,7 +101,7 @@ std::string moot(const Node& node, const App& app) {
 /// A node in maintenance may stop even if other nodes are down. It waits only for replicas that are
 /// catching up.
 void ask_critical(const AdminCall& call, Need need, LagAnswer done) {
-  const bool draining = call.app->draining();
+  const bool draining = call.app->maintenance().draining();
   if (call.broker().catalogue().members().size() < 2) return done("");
   if (draining || need == Need::other_copy)
     return ask_lag(call, {.need = need, .only_running = draining}, std::move(done));

@@ -10,6 +10,7 @@
 
 #include "base/release.h"
 #include "cluster/metadata/walk.h"
+#include "node/app/maintenance.h"
 #include "node/broker/client.h"
 #include "node/broker/routing/exchange_types.h"
 #include "node/control/admin.h"
@@ -162,7 +163,7 @@ json::object node_row(const AdminCall& call, const Sums& sums) {
                    {"cluster_links", cluster_links(node)},
                    {"contexts", std::move(contexts)},
                    {"rates_mode", settings.http.rates_mode},
-                   {"being_drained", call.app->draining()},
+                   {"being_drained", call.app->maintenance().draining()},
                    {"queues_led", call.broker().queues().served().size()},
                    {"long_turns", long_turns_json(node.loop().long_turns())},
                    {"listeners", listeners_json(node)}};

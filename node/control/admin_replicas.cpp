@@ -2,6 +2,7 @@
 // as RabbitMQ 3.10.8 answers for a quorum queue with one member.
 
 #include "node/access/patterns.h"
+#include "node/app/maintenance.h"
 #include "node/control/row_mergers.h"
 #include "node/queues/logs/group_members.h"
 #include "node/control/admin.h"
@@ -240,7 +241,7 @@ const metadata::MemberDef* place_for_copy(const AdminCall& call, const QueueDef&
   const metadata::MemberDef* best = nullptr;
   for (const auto& [id, member] : call.broker().catalogue().members())
     if (const raft::NodeId node(id); !member.ram && !def.has_copy(id) && !call.app->group()->suspected(node) &&
-                                     !call.app->rests(node) && (best == nullptr || load(id) < load(best->id)))
+                                     !call.app->maintenance().rests(node) && (best == nullptr || load(id) < load(best->id)))
       best = &member;
   return best;
 }

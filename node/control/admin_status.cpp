@@ -2,6 +2,7 @@
 
 #include "cluster/metadata/walk.h"
 #include "cluster/transport/sockets/tls_files.h"
+#include "node/app/maintenance.h"
 #include "node/config/formats/values.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
@@ -57,7 +58,7 @@ void status(AdminCall& call) {
       {"pid", getpid()}, {"product_name", "Warren"}, {"product_version", kVersion},
       {"rabbitmq_version", kCompatible}, {"erlang_version", kRuntime}, {"crypto_lib_version", "OpenSSL 3"},
       {"uptime", call.node.uptime_ms() / 1000},
-      {"is_under_maintenance", call.app != nullptr && call.app->draining()}, {"run_queue", 0},
+      {"is_under_maintenance", call.app != nullptr && call.app->maintenance().draining()}, {"run_queue", 0},
       {"processes", json::object{{"used", 1}, {"limit", 1}}},
       {"net_ticktime", settings.cluster.net_ticktime_ms / 1000}, {"tags", tags}, {"alarms", alarms_json(call.node)},
       {"listeners", listeners_json(call.node)}, {"data_directory", settings.data_dir},
@@ -297,7 +298,7 @@ void suspend_listeners(AdminCall& call) {
 }
 
 void resume_listeners(AdminCall& call) {
-  if (call.app->draining())
+  if (call.app->maintenance().draining())
     return call.sink->fail(Errc::conflict, "the node is in maintenance mode; `rabbitmq-upgrade revive` ends it");
   if (auto resumed = call.app->ports().open(); !resumed)
     return call.sink->fail(resumed.error().code, resumed.error().text);

@@ -9,6 +9,7 @@
 
 #include "cluster/transport/calls/call_args.h"
 #include "node/app/app.h"
+#include "node/app/maintenance.h"
 #include "node/queues/logs/group_members.h"
 #include "node/runtime/node_brief.h"
 
@@ -65,7 +66,8 @@ std::vector<raft::NodeId> planned_copies(const App& app, const metadata::QueueDe
   for (const auto& [id, member] : app.broker().catalogue().members()) {
     if (copies.size() >= wanted) break;
     const raft::NodeId node(id);
-    if (!member.ram && !def.has_copy(id) && app.group()->answers(node) && !app.rests(node))
+    if (!member.ram && !def.has_copy(id) && app.group()->answers(node) &&
+        !app.maintenance().rests(node))
       copies.push_back(node);
   }
   return copies;

@@ -8,9 +8,11 @@
 #include "node/runtime/lost_members.h"
 #include "node/runtime/member_changes.h"
 #include "node/runtime/node.h"
+#include "node/runtime/partition_watch.h"
 #include "node/runtime/peer_discovery.h"
 #include "node/runtime/peer_status.h"
 #include "node/runtime/quorum_checks.h"
+#include "node/runtime/role_hooks.h"
 #include "node/runtime/two_node_failover.h"
 #include "node/runtime/vote_hand_over.h"
 
@@ -51,8 +53,10 @@ ClusterService::ClusterService(Node& node)
       member_changes_(std::make_unique<MemberChanges>(node, *this)),
       lost_members_(std::make_unique<LostMembers>(node, *this, *peer_status_)),
       two_node_failover_(std::make_unique<TwoNodeFailover>(node, *this, operations_)), timer_(node.loop().io()),
-      hooks_(node.loop(), node.log(), {node.settings().cluster.on_leader_elected, node.settings().cluster.on_leader_lost,
-                                       node.settings().cluster.hook_timeout_ms}) {}
+      hooks_(std::make_unique<RoleHooks>(
+          node.loop(), node.log(),
+          RoleHookOptions{node.settings().cluster.on_leader_elected, node.settings().cluster.on_leader_lost,
+                             node.settings().cluster.hook_timeout_ms})) {}
 
 ClusterService::~ClusterService() = default;
 
@@ -288,7 +292,7 @@ void ClusterService::tell_role(bool leads) {
   App* app = node_.member_app();
   MetadataGroup* group = app == nullptr ? nullptr : app->group();
   const raft::Core* core = group == nullptr ? nullptr : group->replica().core(kMetadataGroup);
-  hooks_.role(leads, {{"WARREN_NODE", self_name()},
+  hooks_->role(leads, {{"WARREN_NODE", self_name()},
                       {"WARREN_CLUSTER_NAME", state().cluster_name},
                       {"WARREN_EVENT", leads ? "leader_elected" : "leader_lost"},
                       {"WARREN_TERM", core == nullptr ? "" : std::to_string(core->term())}});

@@ -12,8 +12,6 @@
 #include "cluster/transport/peers/peer_net.h"
 #include "cluster/transport/auth/refusal_log.h"
 
-#include "node/runtime/role_hooks.h"
-
 #include <boost/asio/steady_timer.hpp>
 
 #include <functional>
@@ -30,6 +28,7 @@ class MemberChanges;
 class Node;
 class PeerDiscovery;
 class PeerStatus;
+class RoleHooks;
 class TwoNodeFailover;
 class VoteHandOver;
 
@@ -134,7 +133,7 @@ class ClusterService final : public membership::OperationsEnv {
   std::unique_ptr<VoteHandOver> vote_hand_over_;  ///< the same
   transport::RefusalLog rounds_told_;             ///< for say_of_round()
   boost::asio::steady_timer timer_;
-  RoleHooks hooks_;
+  std::unique_ptr<RoleHooks> hooks_;
   bool ticking_{false};
   std::uint64_t starts_{0};
   bool lingering_{false};  ///< streams stand to who is off the list and still counted

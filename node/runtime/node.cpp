@@ -4,13 +4,16 @@
 #include "node/config/advanced.h"
 #include "node/config/plugins.h"
 #include "node/runtime/connection_counts.h"
+#include "node/runtime/copy_comparison.h"
 #include "node/runtime/data_owner.h"
 #include "node/runtime/foreign_data.h"
+#include "node/runtime/partition_watch.h"
 #include "node/runtime/peer_status.h"
 #include "node/runtime/service_notice.h"
 #include "node/runtime/stop_limit.h"
 #include "node/runtime/version.h"
 #include "node/runtime/vote_hand_over.h"
+#include "storage/disc/room.h"
 
 #include <sys/random.h>
 #include <unistd.h>
@@ -55,6 +58,7 @@ Node::Node(config::Config config, CallHandler call_handler)
     : config_(std::move(config)),
       settings_(config::make_settings(config_)),
       control_{call_handler, nullptr},
+      watches_{std::make_unique<PartitionWatch>(*this), std::make_unique<CopyComparison>(*this)},
       signals_(loop_.io()) {}
 
 Node::~Node() = default;

@@ -10,8 +10,6 @@
 #include "node/config/config.h"
 #include "node/config/logging/log_sink.h"
 #include "node/runtime/cluster_service.h"
-#include "node/runtime/copy_comparison.h"
-#include "node/runtime/partition_watch.h"
 #include "node/runtime/state_writer.h"
 
 #include <boost/asio/signal_set.hpp>
@@ -23,6 +21,8 @@
 
 namespace warren::server {
 
+class CopyComparison;
+class PartitionWatch;
 class Sampler;
 
 /// What of the app is started: all of it, or only the member of the cluster, without clients.
@@ -63,8 +63,8 @@ class Node final : public transport::Handler {
   const StateWriter& state_writer() const { return state_writer_; }
   ClusterService& cluster() { return *cluster_; }
   const ClusterService& cluster() const { return *cluster_; }
-  PartitionWatch& partition_watch() { return watches_.cuts; }
-  const CopyComparison& copy_comparison() const { return watches_.copies; }
+  PartitionWatch& partition_watch() { return *watches_.cuts; }
+  const CopyComparison& copy_comparison() const { return *watches_.copies; }
   /// Null while the app is stopped, or serves no clients (yet).
   App* app() { return app_running_ ? app_.get() : nullptr; }
   const App* app() const { return app_running_ ? app_.get() : nullptr; }
@@ -135,9 +135,9 @@ class Node final : public transport::Handler {
   } control_;
   transport::NodeRegistration registration_;
   struct {
-    PartitionWatch cuts;
-    CopyComparison copies;
-  } watches_{PartitionWatch(*this), CopyComparison(*this)};
+    std::unique_ptr<PartitionWatch> cuts;
+    std::unique_ptr<CopyComparison> copies;
+  } watches_;
   std::unique_ptr<ClusterService> cluster_;
   std::unique_ptr<App> app_;
   struct {

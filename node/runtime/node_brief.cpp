@@ -9,10 +9,12 @@
 
 #include "cluster/membership/node_view.h"
 #include "cluster/membership/queue_losses.h"
+#include "node/app/maintenance.h"
 #include "node/net/client_ports.h"
 #include "node/queues/logs/group_members.h"
 #include "node/runtime/lost_members.h"
 #include "node/runtime/node.h"
+#include "node/runtime/partition_watch.h"
 #include "node/runtime/peer_status.h"
 #include "node/runtime/version.h"
 
@@ -44,7 +46,7 @@ json::object node_brief_of(Node& node) {
   // The app is consulted even while it stops, so that the node is not given its vote back then.
   App* const app = node.member_app();
   const MetadataGroup* const group = app == nullptr ? nullptr : app->group();
-  const bool rests = group != nullptr && app->rests(group->self());
+  const bool rests = group != nullptr && app->maintenance().rests(group->self());
   json::array unreachable;
   json::object incarnations;
   for (const auto& peer : node.cluster().net().states()) {

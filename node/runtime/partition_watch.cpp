@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/app/maintenance.h"
 #include "node/runtime/node.h"
 #include "node/runtime/node_brief.h"
 #include "node/runtime/peer_status.h"
@@ -57,8 +58,8 @@ void PartitionWatch::tick() {
 
 bool PartitionWatch::is_fit_to_lead() const {
   App* const app = node_.app();
-  return app != nullptr && !app->rests(app->group()->self()) && !app->monitor().disk_alarm() &&
-         node_.loop().steady_ms() >= unfit_until_;
+  return app != nullptr && !app->maintenance().rests(app->group()->self()) &&
+         !app->monitor().disk_alarm() && node_.loop().steady_ms() >= unfit_until_;
 }
 
 /// Leaders move only after two such results in a row, because the nodes do not all notice a

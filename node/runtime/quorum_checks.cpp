@@ -8,6 +8,7 @@
 
 #include "cluster/membership/votes.h"
 #include "node/app/app.h"
+#include "node/app/maintenance.h"
 #include "node/runtime/cluster_service.h"
 #include "node/runtime/last_resort.h"
 #include "node/runtime/node.h"
@@ -66,7 +67,7 @@ membership::Reachability reachability_of(const Node& node, raft::NodeId peer) {
   const bool connected = peer == app->group()->self() ||
                          (node.cluster().net().up(peer) && !app->group()->suspected(peer));
   const auto* member = app->broker().catalogue().find_member(peer.value);
-  return {connected, false, app->rests(peer) || (member != nullptr && member->ram)};
+  return {connected, false, app->maintenance().rests(peer) || (member != nullptr && member->ram)};
 }
 
 Result<void> may_lose_copy(const Node& node, const metadata::QueueDef& queue,

@@ -8,6 +8,7 @@
 #include "cluster/membership/votes.h"
 #include "cluster/transport/peers/peer_net.h"
 #include "node/app/app.h"
+#include "node/app/maintenance.h"
 #include "node/runtime/node.h"
 #include "node/runtime/peer_status.h"
 #include "node/runtime/quorum_checks.h"
@@ -46,7 +47,7 @@ std::size_t VoteHandOver::votes_to_give() const {
 void VoteHandOver::start(std::function<void()> done) {
   App* app = node_.member_app();
   if (!app_started_ || app == nullptr || env_.state().ram) return done();
-  app->rest();
+  app->maintenance().rest();
   // The rest of a stop needs time, too.
   const Millis last = node_.loop().steady_ms() + node_.settings().cluster.stop_timeout_ms * 4 / 5;
   // If two nodes stop at the same time, at least one of them learns that here, and hands its votes
@@ -98,7 +99,7 @@ void VoteHandOver::hand_votes_over(Millis last, std::function<void()> done) {
 
 void VoteHandOver::about_to_rest(std::function<void(const Result<void>&)> done) {
   const App* app = node_.member_app();
-  const bool on_disc = env_.state().rested && app != nullptr && app->draining();
+  const bool on_disc = env_.state().rested && app != nullptr && app->maintenance().draining();
   if (on_disc || env_.state().ram || env_.state().alone()) return done({});
   membership::LocalState state = env_.state();
   state.rested = true;
@@ -115,7 +116,8 @@ void VoteHandOver::tick() {
     const membership::Counted now = counted_members(node_);
     // A pending write of the state file may belong to a drain that is about to begin.
     return app != nullptr && !node_.state_writer().busy() && !now.changing &&
-           now.config.is_voter(app->group()->self()) && !app->rests(app->group()->self());
+           now.config.is_voter(app->group()->self()) &&
+           !app->maintenance().rests(app->group()->self());
   };
   if (!counts()) return;
   checks_vote_ = true;

@@ -1,12 +1,12 @@
 // Health checks, and the aliveness test of old monitors.
 
+#include <charconv>
+
 #include "base/json_text.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/lists/rows.h"
 #include "node/http/server/call.h"
 #include "node/net/client_ports.h"
-
-#include <charconv>
 
 namespace warren::http {
 
@@ -58,12 +58,17 @@ void check_alarms(const CallRef& call) {
 }
 
 void check_local_alarms(const CallRef& call) {
-  check_alarms_of(call, [&](const std::string& node) { return node == call->node.settings().node_name; });
+  check_alarms_of(call,
+                  [&](const std::string& node) { return node == call->node.settings().node_name; });
 }
 
-void check_quorum_critical(const CallRef& call) { check_by(call, "check_if_node_is_quorum_critical"); }
+void check_quorum_critical(const CallRef& call) {
+  check_by(call, "check_if_node_is_quorum_critical");
+}
 
-void check_mirror_sync_critical(const CallRef& call) { check_by(call, "check_if_node_is_mirror_sync_critical"); }
+void check_mirror_sync_critical(const CallRef& call) {
+  check_by(call, "check_if_node_is_mirror_sync_critical");
+}
 
 void check_alive(const CallRef& call) {
   if (!call->app().group()->outvoted() && !call->app().ports().paused()) return check_passes(call);
@@ -71,12 +76,13 @@ void check_alive(const CallRef& call) {
 }
 
 void check_in_service(const CallRef& call) {
-  if (call->app().draining()) return failed(call, "this node is in maintenance mode", {});
+  if (call->app().maintenance().draining())
+    return failed(call, "this node is in maintenance mode", {});
   call->app().ports().paused() ? check_alive(call) : check_passes(call);
 }
 
 void check_ready(const CallRef& call) {
-  call->app().draining() ? check_in_service(call) : check_alive(call);
+  call->app().maintenance().draining() ? check_in_service(call) : check_alive(call);
 }
 
 void check_port_listener(const CallRef& call) {
@@ -87,7 +93,8 @@ void check_port_listener(const CallRef& call) {
     return call->fail(400, "bad_request", "Invalid port");
   json::array ports;
   for (const auto& listener : listeners(call)) {
-    if (listener.at("port") == port) return call->ok(json::object{{"status", "ok"}, {"port", port}});
+    if (listener.at("port") == port)
+      return call->ok(json::object{{"status", "ok"}, {"port", port}});
     ports.push_back(listener.at("port"));
   }
   failed(call, "No active listener", {{"missing", port}, {"ports", std::move(ports)}});
@@ -95,7 +102,8 @@ void check_port_listener(const CallRef& call) {
 
 void check_protocol_listener(const CallRef& call) {
   std::string wanted = lower_case(call->at("protocol"));
-  if (wanted == "amqp091" || wanted == "amqp0.9.1" || wanted == "amqp10" || wanted == "amqp1.0") wanted = "amqp";
+  if (wanted == "amqp091" || wanted == "amqp0.9.1" || wanted == "amqp10" || wanted == "amqp1.0")
+    wanted = "amqp";
   if (wanted == "amqps") wanted = "amqp/ssl";
   json::array protocols;
   for (const auto& listener : listeners(call)) {
@@ -103,27 +111,34 @@ void check_protocol_listener(const CallRef& call) {
       return call->ok(json::object{{"status", "ok"}, {"protocol", wanted}});
     protocols.push_back(listener.at("protocol"));
   }
-  failed(call, "No active listener", {{"missing", call->at("protocol")}, {"protocols", std::move(protocols)}});
+  failed(call, "No active listener",
+         {{"missing", call->at("protocol")}, {"protocols", std::move(protocols)}});
 }
 
 void check_certificates(const CallRef& call) {
   std::int64_t within = 0;
   const std::string text = call->at("within");
-  if (std::from_chars(text.data(), text.data() + text.size(), within).ptr != text.data() + text.size() || text.empty())
+  if (std::from_chars(text.data(), text.data() + text.size(), within).ptr !=
+          text.data() + text.size() ||
+      text.empty())
     return call->fail(400, "bad_request", "Invalid expiration value.");
   call->attempt("check_certificate_expiration", {{"within", within}, {"unit", call->at("unit")}},
                 [call](const Call::Outcome& came) {
                   if (!came.error) return check_passes(call);
                   if (came.error->code == Errc::invalid_argument)
-                    return call->fail(400, "bad_request", "Time unit not recognised. Supported units: days, weeks, months, years.");
+                    return call->fail(
+                        400, "bad_request",
+                        "Time unit not recognised. Supported units: days, weeks, months, years.");
                   failed(call, "Certificates expiring", {{"expired", came.error->text}});
                 });
 }
 
 void check_connection_limit(const CallRef& call) {
-  const std::uint64_t limit = call->broker().options().max_connections, open = call->broker().sessions().size();
+  const std::uint64_t limit = call->broker().options().max_connections,
+                      open = call->broker().sessions().size();
   if (limit == 0 || open < limit) return check_passes(call);
-  failed(call, "the node has reached its connection limit", {{"connections", open}, {"limit", limit}});
+  failed(call, "the node has reached its connection limit",
+         {{"connections", open}, {"limit", limit}});
 }
 
 void check_metadata_has_data(const CallRef& call) {
@@ -134,24 +149,28 @@ void check_metadata_has_data(const CallRef& call) {
 void check_elected_leaders(const CallRef& call) {
   json::object args{{"across_all_vhosts", !call->parameters.contains("vhost")}};
   for (const auto& [name, value] : call->parameters) args[name] = value;
-  call->attempt("check_for_quorum_queues_without_an_elected_leader", args, [call](const Call::Outcome& came) {
-    if (came.error && came.rows.empty()) return call->fail(*came.error);
-    json::array queues;
-    for (const auto& row : came.rows) {
-      const std::string vhost(text_at(row.as_object(), "vhost"));
-      if (!call->sees(vhost)) continue;
-      queues.push_back(json::object{{"name", row.at("name")}, {"virtual_host", vhost}, {"type", "quorum"}});
-    }
-    if (queues.empty()) return check_passes(call);
-    failed(call, "some quorum queues have no leader", {{"queues", std::move(queues)}});
-  });
+  call->attempt(
+      "check_for_quorum_queues_without_an_elected_leader", args, [call](const Call::Outcome& came) {
+        if (came.error && came.rows.empty()) return call->fail(*came.error);
+        json::array queues;
+        for (const auto& row : came.rows) {
+          const std::string vhost(text_at(row.as_object(), "vhost"));
+          if (!call->sees(vhost)) continue;
+          queues.push_back(
+              json::object{{"name", row.at("name")}, {"virtual_host", vhost}, {"type", "quorum"}});
+        }
+        if (queues.empty()) return check_passes(call);
+        failed(call, "some quorum queues have no leader", {{"queues", std::move(queues)}});
+      });
 }
 
 void check_cluster_size(const CallRef& call) {
-  const auto wanted = static_cast<std::size_t>(std::max<std::int64_t>(1, call->node.settings().cluster.size_hint));
+  const auto wanted =
+      static_cast<std::size_t>(std::max<std::int64_t>(1, call->node.settings().cluster.size_hint));
   const std::size_t now = std::max<std::size_t>(1, call->broker().catalogue().members().size());
   if (now >= wanted) return check_passes(call);
-  failed(call, "the cluster has fewer nodes than it is meant to have", {{"nodes", now}, {"target", wanted}});
+  failed(call, "the cluster has fewer nodes than it is meant to have",
+         {{"nodes", now}, {"target", wanted}});
 }
 
 }  // namespace warren::http

@@ -9,6 +9,7 @@
 #include "base/release.h"
 #include "node/control/admin_values.h"
 #include "node/http/metrics/metrics_damage.h"
+#include "node/runtime/copy_comparison.h"
 #include "node/runtime/version.h"
 #include "node/stats/figures.h"
 #include "node/stats/sampler.h"

@@ -1,13 +1,16 @@
-// The placement of new queues, and the proposals that are sent to the metadata group.
+#include "node/app/queue_placement.h"
 
 #include <algorithm>
-#include <functional>
+#include <string>
 #include <utility>
 
 #include "cluster/placement/copy_places.h"
 #include "cluster/placement/placement.h"
 #include "cluster/raft/quorum.h"
-#include "node/app/app.h"
+#include "node/app/app_identity.h"
+#include "node/app/maintenance.h"
+#include "node/app/metadata_group.h"
+#include "node/broker/broker.h"
 #include "node/broker/policies/queue_arguments.h"
 
 namespace warren::server {
@@ -18,64 +21,66 @@ constexpr std::uint32_t kMostCopies = 7;
 
 /// A durable queue is placed on a disc node, and an exclusive queue on its client's node. Otherwise
 /// the declaration, the policy or the setting decides, in that order.
-void App::place(metadata::QueueDef& def) const {
-  if (def.home == 0) def.home = identity_.self.value;
-  if (def.exclusive || def.home != identity_.self.value) return;
-  const broker::AppliedPolicies policies = broker_->policies_for(def);
+void QueuePlacement::place(metadata::QueueDef& def) const {
+  if (def.home == 0) def.home = links_.identity.self.value;
+  if (def.exclusive || def.home != links_.identity.self.value) return;
+  const broker::AppliedPolicies policies = links_.broker.policies_for(def);
   std::string locator = broker::queue_locator(def, policies);
-  if (locator.empty()) locator = settings_.queues.leader_locator;
+  if (locator.empty()) locator = links_.settings.queues.leader_locator;
   if (def.type != metadata::QueueType::classic && !locator.empty() && locator != "client-local")
     locator = "balanced";
   const bool spread = !locator.empty() && locator != "client-local";
   const auto named =
       has_copies(def) ? broker::effective_copies(def, policies).nodes : std::vector<std::string>();
-  const bool elsewhere = !named.empty() && std::ranges::count(named, settings_.node_name) == 0;
-  if (!spread && !elsewhere && !(identity_.ram && def.durable)) return;
+  const bool elsewhere =
+      !named.empty() && std::ranges::count(named, links_.settings.node_name) == 0;
+  if (!spread && !elsewhere && !(links_.identity.ram && def.durable)) return;
   std::vector<broker::Place> places;
-  for (const auto& [id, member] : broker_->catalogue().members()) {
-    const bool self = id == identity_.self.value;
-    places.push_back(
-        {id, member.ram, !group_->answers(raft::NodeId(id)),
-         self ? spread && draining() : identity_.in_maintenance && identity_.in_maintenance(id)});
+  for (const auto& [id, member] : links_.broker.catalogue().members()) {
+    const bool self = id == links_.identity.self.value;
+    places.push_back({id, member.ram, !links_.group.answers(raft::NodeId(id)),
+                      self ? spread && links_.maintenance.draining()
+                           : links_.identity.in_maintenance && links_.identity.in_maintenance(id)});
   }
   // If one of the nodes that the policy names is up, the leader is placed on such a node.
   const auto led_there = [&](const broker::Place& place) {
-    const auto* member = broker_->catalogue().find_member(place.id);
+    const auto* member = links_.broker.catalogue().find_member(place.id);
     return !place.ram && !place.away && !place.in_maintenance &&
            std::ranges::count(named, member->name) > 0;
   };
   if (std::ranges::any_of(places, led_there)) std::erase_if(places, std::not_fn(led_there));
   const auto fit = broker::fit_members(places, def.durable);
-  auto queues = broker_->catalogue().queue_shares().homes();
+  auto queues = links_.broker.catalogue().queue_shares().homes();
   for (const auto& [member, count] : placing_) queues[member] += count;
-  def.home = broker::place_queue(locator, identity_.self.value, fit, queues,
+  def.home = broker::place_queue(locator, links_.identity.self.value, fit, queues,
                                  std::hash<std::string>{}(def.name));
 }
 
-bool App::is_lost(raft::NodeId node) const {
-  const std::int64_t after = settings_.queues.replica_replace_after_ms;
-  if (after == 0 || after == config::kInfinity || node == identity_.self ||
-      !group_->suspected(node))
+bool QueuePlacement::is_lost(raft::NodeId node) const {
+  const std::int64_t after = links_.settings.queues.replica_replace_after_ms;
+  if (after == 0 || after == config::kInfinity || node == links_.identity.self ||
+      !links_.group.suspected(node))
     return false;
-  return group_->replica().peers().silent_for(node, after, loop_.steady_ms());
+  return links_.group.replica().peers().silent_for(node, after, links_.clock.steady_ms());
 }
 
 /// The number of replicas from arguments and policies, or else from the setting.
-std::uint32_t App::wanted_copies(const metadata::QueueDef& def) const {
-  const broker::CopyWishes wishes = broker::effective_copies(def, broker_->policies_for(def));
+std::uint32_t QueuePlacement::wanted_copies(const metadata::QueueDef& def) const {
+  const broker::CopyWishes wishes = broker::effective_copies(def, links_.broker.policies_for(def));
   if (wishes.on_all_nodes) return kMostCopies;
-  const int set = settings_.queues.replicas;
-  const int usual = def.type == metadata::QueueType::quorum ? settings_.queues.quorum_initial_size
-                    : set == 2                              ? 3
-                                                            : set;
+  const int set = links_.settings.queues.replicas;
+  const int usual = def.type == metadata::QueueType::quorum
+                        ? links_.settings.queues.quorum_initial_size
+                    : set == 2 ? 3
+                               : set;
   return static_cast<std::uint32_t>(wishes.copies.value_or(usual));
 }
 
 /// For an existing queue, a policy may change the number of replicas either way, while the setting
 /// only adds replicas. Replicas of quorum queues and streams can also be changed by hand, and that
 /// holds as long as no policy sets a number.
-queue_logs::CopyPlan App::copy_plan(const metadata::QueueDef& def) const {
-  const broker::AppliedPolicies policies = broker_->policies_for(def);
+queue_logs::CopyPlan QueuePlacement::copy_plan(const metadata::QueueDef& def) const {
+  const broker::AppliedPolicies policies = links_.broker.policies_for(def);
   const broker::CopyWishes wishes = broker::effective_copies(def, policies);
   const bool said = wishes.copies || wishes.on_all_nodes,
              classic = def.type == metadata::QueueType::classic;
@@ -85,13 +90,14 @@ queue_logs::CopyPlan App::copy_plan(const metadata::QueueDef& def) const {
     plan.copies = wanted_copies(def);
   else if (classic)
     plan.copies = std::max(def.copies, wanted_copies(def));
-  const auto& copies = broker_->catalogue().queue_shares().copies();
-  for (const auto& [id, member] : broker_->catalogue().members()) {
+  const auto& copies = links_.broker.catalogue().queue_shares().copies();
+  for (const auto& [id, member] : links_.broker.catalogue().members()) {
     if (member.ram) continue;
     const raft::NodeId node(id);
     const auto found = copies.find(id);
     plan.places.push_back({id, found == copies.end() ? 0 : found->second,
-                           (node != identity_.self && group_->suspected(node)) || rests(node),
+                           (node != links_.identity.self && links_.group.suspected(node)) ||
+                               links_.maintenance.rests(node),
                            is_lost(node), std::ranges::count(wishes.nodes, member.name) > 0});
   }
   return plan;
@@ -99,8 +105,8 @@ queue_logs::CopyPlan App::copy_plan(const metadata::QueueDef& def) const {
 
 /// Whether this queue is to be replicated, which requires that all members support replication of
 /// its type.
-bool App::has_copies(const metadata::QueueDef& def) const {
-  const auto& flags = broker_->catalogue().cluster().flags;
+bool QueuePlacement::has_copies(const metadata::QueueDef& def) const {
+  const auto& flags = links_.broker.catalogue().cluster().flags;
   const char* flag = def.type == metadata::QueueType::quorum   ? "replicated_queues"
                      : def.type == metadata::QueueType::stream ? broker::kStreamFlag
                                                                : "replicated_classic_queues";
@@ -109,22 +115,23 @@ bool App::has_copies(const metadata::QueueDef& def) const {
 }
 
 /// A durable queue has copies on its home and on other disc nodes.
-void App::place_copies(metadata::QueueDef& def) const {
+void QueuePlacement::place_copies(metadata::QueueDef& def) const {
   if (!has_copies(def)) return;
   def.copies = wanted_copies(def);
   def.replicas = {def.home};
-  const auto answers = [this](raft::NodeId node) { return group_->answers(node); };
+  const auto answers = [this](raft::NodeId node) { return links_.group.answers(node); };
   queue_logs::CopyPlan plan = copy_plan(def);
   for (queue_logs::CopyPlace& place : plan.places)
     place.away = place.away || !answers(raft::NodeId(place.node));
-  def.replicas = queue_logs::first_copies(def, plan, raft::has_quorum(group_->config(), answers));
+  def.replicas =
+      queue_logs::first_copies(def, plan, raft::has_quorum(links_.group.config(), answers));
 }
 
-void App::propose(std::vector<metadata::Command> commands,
-                  std::function<void(std::vector<Result<void>>)> done) {
+void QueuePlacement::propose(std::vector<metadata::Command> commands,
+                             std::function<void(std::vector<Result<void>>)> done) {
   for (const auto& command : commands)
     if (const auto* policy = std::get_if<metadata::PutPolicy>(&command))
-      if (auto known = broker::check_policy_flags(policy->def, broker_->catalogue()); !known)
+      if (auto known = broker::check_policy_flags(policy->def, links_.broker.catalogue()); !known)
         return done(std::vector<Result<void>>(commands.size(), known));
   // Queues whose declaration is in flight count as placed. Otherwise a burst of declarations would
   // all go to one node.
@@ -137,9 +144,9 @@ void App::propose(std::vector<metadata::Command> commands,
     ++placed[declare->def.home];
     ++placing_[declare->def.home];
   }
-  if (placed.empty()) return group_->propose(commands, std::move(done));
-  group_->propose(commands, [this, placed = std::move(placed),
-                             done = std::move(done)](std::vector<Result<void>> results) {
+  if (placed.empty()) return links_.group.propose(commands, std::move(done));
+  links_.group.propose(commands, [this, placed = std::move(placed),
+                                  done = std::move(done)](std::vector<Result<void>> results) {
     for (const auto& [home, count] : placed) {
       const auto found = placing_.find(home);
       if (found != placing_.end() && (found->second -= std::min(found->second, count)) == 0)

@@ -1,0 +1,359 @@
+// The start of an app, in the order of its steps: the store, the metadata group, the queues, the
+// definitions, and last the client ports.
+
+#include <sys/resource.h>
+
+#include <algorithm>
+#include <chrono>
+#include <limits>
+#include <utility>
+
+#include "cluster/membership/advice.h"
+#include "cluster/placement/copy_places.h"
+#include "cluster/replica/takeover.h"
+#include "node/app/app.h"
+#include "node/app/app_options.h"
+#include "node/app/client_protocols.h"
+#include "node/app/definitions_path.h"
+#include "node/app/maintenance.h"
+#include "node/app/queue_placement.h"
+#include "node/bridges/shovels.h"
+#include "node/broker/definitions/without_effect.h"
+#include "node/broker/groups_owner.h"
+#include "node/net/client_ports.h"
+#include "node/queues/logs/adopt.h"
+#include "node/queues/logs/journal.h"
+#include "node/queues/logs/stored_queues.h"
+#include "storage/disc/room.h"
+
+namespace warren::server {
+
+namespace {
+
+constexpr Millis kPauseLeast = 200;  // some calls of tick_members()
+
+/// RabbitMQ's file descriptor alarm: the rest is kept for files and the control service.
+int descriptors_for_sockets() {
+  rlimit files{};
+  if (getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_cur == RLIM_INFINITY)
+    return std::numeric_limits<int>::max();
+  constexpr rlim_t kLeast = 16, kMost = 300;
+  const rlim_t kept = std::clamp(files.rlim_cur / 4, kLeast, kMost);
+  return static_cast<int>(std::min<rlim_t>(files.rlim_cur - std::min(kept, files.rlim_cur),
+                                           std::numeric_limits<int>::max()));
+}
+
+/// The majority is lost: the metadata goes on with what this node has. So does every queue with a
+/// copy here, unless other survivors may have better copies.
+Result<void> take_over_groups(storage::Store& store, raft::NodeId self, bool alone, Logger& log) {
+  if (auto taken = replica::take_over(store, kMetadataGroup, self); !taken || !alone) return taken;
+  const auto queues = replica::take_over_all(store, self);
+  if (!queues) return queues.error();
+  if (*queues > 0)
+    log.warning(
+        LogArea::queue,
+        "{} queues also had copies on the removed nodes; they continue with this node's copies",
+        *queues);
+  return {};
+}
+
+}  // namespace
+
+void App::start(std::function<void(Result<void>)> done) {
+  start_done_ = std::move(done);
+  loop_.refresh();
+  auto tokens = token_verifier(settings_, identity_, log_);
+  if (!tokens) return started(tokens.error());
+  AppStore::Links links{
+      loop_, log_, [this](const Error& why) { loop_.post([this, why] { store_failed(why); }); },
+      [this](metadata::QueueUid uid) { return broker_->queues().queue(uid); },
+      [this] { return monitor_.disk_alarm(); }};
+  if (auto opened = storage_.open(settings_, identity_.ram, std::move(links)); !opened)
+    return started(opened);
+  journal_ = std::make_unique<queue_logs::Journal>(loop_.turns(), store(), storage_.committer(),
+                                                   on_failure_);
+  journal_->on_progress([this] { broker_->check_flow(); });
+  // Asked just before log rows reach a file: what is dead by then is never written there.
+  store().on_floors_wanted([this] { loop_.post([this] { write_checkpoints(); }); });
+  queue_groups_ = std::make_unique<queue_logs::QueueGroups>(queue_logs::QueueGroups::Links{
+      loop_, log_, loop_.turns(), identity_.self, on_failure_,
+      [this](raft::NodeId node) { return !group_->suspected(node); },
+      [this](const metadata::QueueDef& def) { return placement_->copy_plan(def); },
+      [this](raft::NodeId node) { return maintenance_->rests(node); },
+      [this](raft::NodeId node) { return placement_->is_lost(node); },
+      [this](raft::NodeId node) { return maintenance_->stops(node); },
+      settings_.queues.confirm_after == "all-disc"});
+  stores_ = std::make_unique<queue_logs::StoredQueues>(store(), *journal_, queue_groups_.get(),
+                                                       storage_.pages());
+  broker::BrokerOptions options = broker_options(settings_, identity_);
+  options.access.tokens = std::move(*tokens);
+  broker_ = std::make_unique<broker::Broker>(*this, std::move(options));
+  broker_->begin_boot();
+  sockets_ = std::unique_ptr<SocketShared>(
+      new SocketShared{loop_, *broker_, amqp091_protocol(*broker_, settings_)});
+  sockets_->descriptor_max = descriptors_for_sockets();
+  sockets_->strangers.set_max(
+      static_cast<std::size_t>(settings_.connections.unauthenticated_connections));
+  sockets_->proxy_protocol = settings_.connections.proxy_protocol;
+  sockets_->tls_handshake_ms = settings_.connections.tls_handshake_timeout_ms;
+  sockets_->read_max = static_cast<std::size_t>(settings_.connections.read_buffer);
+  sockets_->cert_login = cert_login(settings_);
+  const Millis pause =
+      std::max(kPauseLeast, settings_.cluster.suspect_min_ms - settings_.cluster.peer_heartbeat_ms);
+  sockets_->after_pause = AfterPause(pause, [this](std::function<void(bool)> done) {
+    catch_up([life = life(), done = std::move(done)](bool caught_up) {
+      if (!life.expired()) done(caught_up);
+    });
+  });
+  ports_ = std::make_unique<ClientPorts>(settings_, *sockets_, log_,
+                                         client_protocols(*broker_, settings_));
+  const auto lead = [this](Millis now) {
+    const raft::Core* core = group_->replica().core(kMetadataGroup);
+    if (core == nullptr || !core->effective() || maintenance_->draining())
+      return Shovels::Lead::none;
+    return core->vouched_for(now) ? Shovels::Lead::confirmed : Shovels::Lead::unconfirmed;
+  };
+  const auto slices = [this](std::function<bool()> step) { in_slices("shovels", std::move(step)); };
+  shovels_ = std::make_unique<Shovels>(Shovels::Links{lead, slices}, *sockets_);
+  loop_.on_turn([this] { turn(); });
+  if (auto opened = open_group(); !opened) return started(opened);
+  group_->boot(
+      [this](const Result<void>& result) {
+        // Inside the group's turn, which must not see the app change under it.
+        loop_.post([this, result] {
+          if (!start_done_) return;
+          // Before the queues come up, which takes a while: what others change meanwhile waits for
+          // this node.
+          if (result && identity_.serves) group_->serve();
+          if (!result) return started(result);
+          complete_catalogue([this](const Result<void>& begun) {
+            loop_.post([this, begun] {
+              if (!start_done_) return;
+              begun ? greet_peers() : started(begun);
+            });
+          });
+        });
+      },
+      [this](const std::string& why) {
+        log_.info(LogArea::cluster,
+                  "waiting for the cluster's metadata: {} (the lines 'peer not reached' say why). "
+                  "If those nodes were "
+                  "renamed, type 'rabbitmqctl -n {} rename_cluster_node OLD NEW' on each stopped "
+                  "node; otherwise start them; {}",
+                  why, settings_.node_name,
+                  membership::way_out({settings_.node_name, identity_.ram, identity_.synced}));
+      });
+}
+
+Result<void> App::open_group() {
+  GroupOptions options;
+  options.self = identity_.self;
+  options.cluster = identity_.cluster;
+  options.incarnation = identity_.incarnation;
+  options.ram = identity_.ram;
+  options.alone = !identity_.joins;
+  options.timeout_ms = settings_.cluster.metadata_timeout_ms;
+  options.cluster_settings = settings_.cluster;
+  options.storage_settings = settings_.storage;
+  random({reinterpret_cast<char*>(&options.seed), sizeof options.seed});
+  group_ = std::make_unique<MetadataGroup>(
+      std::move(options),
+      MetadataGroup::Links{loop_, store(), storage_.committer(), *broker_, identity_.consensus,
+                           identity_.metadata, log_, on_failure_, [this](storage::GroupUid uid) {
+                             return queue_groups_->make_machine(uid);
+                           }});
+  const auto disc_is_short = [this] {
+    return storage_.room() != nullptr && storage_.room()->is_short();
+  };
+  maintenance_ = std::make_unique<Maintenance>(Maintenance::Links{loop_, log_, identity_, *broker_,
+                                                                  *queue_groups_, *group_, *ports_,
+                                                                  *sockets_, disc_is_short});
+  placement_ = std::make_unique<QueuePlacement>(
+      QueuePlacement::Links{loop_, settings_, identity_, *broker_, *group_, *maintenance_});
+  group_->names([this](raft::NodeId id) {
+    const auto* member = broker_->catalogue().find_member(id.value);
+    return member == nullptr ? std::string() : member->name;
+  });
+  if (identity_.taking_over)
+    if (auto taken = take_over_groups(store(), identity_.self, !identity_.joins, log_); !taken)
+      return taken;
+  if (auto opened = group_->open(); !opened) return opened;
+  if (group_->has_group()) return {};
+  if (identity_.synced)
+    return make_error(Errc::corruption, "this node's store in " + settings_.data_dir +
+                                            "/store is gone or empty, but the node belongs to a "
+                                            "cluster and may have voted there, so it "
+                                            "must not start with its old identity");
+  return identity_.joins ? group_->join() : group_->found();
+}
+
+void App::complete_catalogue(std::function<void(Result<void>)> done) {
+  if (broker_->catalogue().cluster().id.empty())
+    return broker_->apply_all(std::move(identity_.introduction), std::move(done));
+  std::vector<metadata::Command> commands;
+  for (const auto& [name, vhost] : broker_->catalogue().vhosts())
+    for (const auto& [queue_name, kept] : vhost.queues)
+      if (const auto& def = *kept; !identity_.ram && def.type != metadata::QueueType::stream &&
+                                   !def.moves() && def.home == identity_.self.value &&
+                                   placement_->has_copies(def)) {
+        const auto fits = queue_logs::fits_a_group(store(), def.uid);
+        if (!fits) return done(fits.error());
+        if (*fits)
+          commands.push_back(metadata::ChangeReplica{def.uid, def.home,
+                                                     metadata::ChangeReplica::What::begin,
+                                                     placement_->wanted_copies(def)});
+        else
+          log_.warning(LogArea::queue,
+                       "queue '{}' in vhost '{}' keeps its one copy: an earlier release stored a "
+                       "message or a transaction of "
+                       "more than 47 MiB in it. Restart this node when that is consumed, and the "
+                       "queue gets copies",
+                       def.name, def.vhost);
+      }
+  if (commands.empty()) return done({});
+  log_.info(LogArea::queue,
+            "{} durable queues of an earlier release get copies on other disc nodes",
+            commands.size());
+  broker_->apply_all(std::move(commands), std::move(done));
+}
+
+/// A new leader asks the nodes that it hears what their clients hold. So this node hears them
+/// before it can lead a queue.
+void App::greet_peers() {
+  constexpr Millis kLongest = 500;  // one that is starting, too, does not answer yet
+  if (identity_.queues != nullptr) broker_->pipes().start(identity_.incarnation, *identity_.queues);
+  await_greetings(loop_.steady_ms() + kLongest);
+}
+
+void App::await_greetings(Millis until) {
+  if (!start_done_) return;
+  if (broker_->pipes().greeted() || loop_.steady_ms() >= until) return come_up();
+  constexpr std::chrono::milliseconds kLook{5};
+  ticker_.expires_after(kLook);
+  ticker_.async_wait([this, until](boost::system::error_code ec) {
+    if (ec) return;
+    loop_.refresh();
+    await_greetings(until);
+  });
+}
+
+void App::come_up() {
+  if (auto up = bring_up(); !up) return started(up);
+  if (!identity_.serves) return started({});
+  fresh_ = broker_->catalogue().users().empty() && broker_->catalogue().vhosts().empty();
+  load_definitions(0);
+}
+
+/// The catalogue is complete: now each durable queue from its checkpoint and the records behind it.
+Result<void> App::bring_up() {
+  if (auto adopted = adopt_logs(); !adopted) return adopted;
+  auto restored = stores_->restore([this] {
+    queue_groups_->start(
+        group_->replica(), std::make_unique<broker::GroupsOwner>(*broker_),
+        {.least_discs = static_cast<std::size_t>(settings_.queues.min_confirm_discs),
+         .patience_ms = settings_.storage.fsync_deadline_ms + settings_.cluster.suspect_max_ms});
+    broker_->bring_up();
+  });
+  if (!restored) return restored;
+  if (auto swept = journal_->sweep_retired(); !swept) return swept;
+  // What was deleted while this node was down, or just before it fell.
+  auto retired = journal_->retire_others([this](storage::GroupUid uid) {
+    const auto* def = broker_->catalogue().find_queue(uid);
+    return uid >= kMetadataGroup || broker_->queues().served().contains(uid) ||
+           (def != nullptr && def->moves());
+  });
+  if (!retired) return retired;
+  store().floors_loaded();
+  return {};
+}
+
+/// Of those queues, also when the node fell in between.
+Result<void> App::adopt_logs() {
+  auto& replica = group_->replica();
+  for (const auto& [name, vhost] : broker_->catalogue().vhosts())
+    for (const auto& [queue_name, kept] : vhost.queues) {
+      const auto& def = *kept;
+      if (def.type == metadata::QueueType::stream || !def.has_copy(identity_.self.value) ||
+          replica.core(def.uid) != nullptr)
+        continue;
+      const bool quorum = def.type == metadata::QueueType::quorum;
+      const auto adopted = queue_logs::adopt_log(store(), def.uid, identity_.self, quorum);
+      if (!adopted) return adopted.error();
+      if (!*adopted) continue;
+      if (auto opened = replica.open(def.uid, queue_groups_->make_machine(def.uid)); !opened)
+        return opened;
+    }
+  return {};
+}
+
+/// Each file or folder behind the one before it, as later ones may refer to earlier ones.
+void App::load_definitions(std::size_t next) {
+  if (!start_done_) return;
+  if (next == settings_.definitions.size()) return seed();
+  const std::string& path = settings_.definitions[next];
+  broker::ImportOptions options;
+  options.random = [this](std::span<std::uint8_t> into) {
+    random({reinterpret_cast<char*>(into.data()), into.size()});
+  };
+  options.password_hashing = settings_.access.password_hashing;
+  options.default_queue_type = broker_->options().default_queue_type;
+  if (settings_.definitions_skip_if_unchanged) options.source = path;
+  options.left_out = std::make_shared<std::vector<std::string>>();
+  auto commands = read_definitions_path(path, broker_->catalogue(), options);
+  if (!commands) return started(commands.error());
+  for (const auto& line : broker::without_effect(*commands))
+    log_.warning(LogArea::general, "{}", line);
+  for (const auto& line : *options.left_out) log_.warning(LogArea::general, "{}", line);
+  broker_->apply_all(
+      std::move(*commands),
+      [this, next, &path](const Result<void>& result) {
+        loop_.post([this, next, &path, result] {
+          if (!result)
+            return started(make_error(result.error().code,
+                                      "definitions " + path + ": " + result.error().text));
+          log_.info(LogArea::general, "definitions of {} loaded", path);
+          load_definitions(next + 1);
+        });
+      },
+      {kInternalUser, "", "boot", path});
+}
+
+/// First start: the default virtual host and user (ACC-01), or the definitions instead.
+void App::seed() {
+  if (!fresh_ || !broker_->catalogue().users().empty()) return started({});
+  auto commands = default_objects(settings_, *this, broker_->catalogue());
+  if (!commands) return started(commands.error());
+  broker_->apply_all(
+      std::move(*commands),
+      [this](const Result<void>& result) { loop_.post([this, result] { started(result); }); },
+      {kInternalUser, "", "boot"});
+}
+
+/// Damage that is met while the app starts ends the start, not the process: the other members can
+/// help at once.
+void App::store_failed(const Error& why) {
+  if (given_up_) return;
+  if (!start_done_ || why.code != Errc::corruption) return stop_node_(why);
+  loop_.post(
+      [this, why] {  // the group may be in its turn, and must not see the app change under it
+        if (start_done_) started(why);
+      });
+}
+
+void App::started(Result<void> result) {
+  auto done = std::exchange(start_done_, nullptr);
+  if (!done) return;
+  if (result && identity_.serves) result = ports_->open();
+  if (result) {
+    if (identity_.serves) shovels_->open();
+    tick();
+    return done(std::move(result));
+  }
+  down_ = given_up_ = true;
+  if (group_) group_->stop();
+  storage_.stop_writing();
+  storage_.close();
+  done(std::move(result));
+}
+
+}  // namespace warren::server

@@ -1,0 +1,65 @@
+#pragma once
+// Opens and closes what an app stores its data in: the store on disc or in memory, the thread that
+// commits to it, the reserve of disc space, and the area for paged-out messages.
+
+#include <functional>
+#include <memory>
+
+#include "base/log.h"
+#include "base/result.h"
+#include "cluster/metadata/types.h"
+
+namespace warren::broker {
+class Queue;
+class QueuePages;
+}  // namespace warren::broker
+namespace warren::config {
+struct Settings;
+}
+namespace warren::storage {
+class Committer;
+class Room;
+class Store;
+}  // namespace warren::storage
+
+namespace warren::server {
+
+class Loop;
+class PageArea;
+
+/// Owner: the app, on the loop's thread. Order: open(), stop_writing(), close(); the last two may
+/// also follow an open() that failed.
+class AppStore {
+ public:
+  struct Links {
+    Loop& loop;
+    Logger& log;
+    std::function<void(const Error&)> on_broken;  ///< called on any thread
+    std::function<std::shared_ptr<broker::Queue>(metadata::QueueUid)> queue;  ///< null = it is gone
+    std::function<bool()> disk_alarm;
+  };
+
+  AppStore();
+  ~AppStore();
+
+  /// `ram`: everything stays in memory. Errors: those of the store and of the page area.
+  Result<void> open(const config::Settings& settings, bool ram, Links links);
+  /// Stops the committer. A write that waits for disc space gives up.
+  void stop_writing();
+  void close();
+
+  storage::Store& store() const { return *store_; }
+  storage::Committer& committer() const { return *committer_; }
+  /// Null on a RAM node.
+  storage::Room* room() const { return room_.get(); }
+  /// Null on a RAM node.
+  broker::QueuePages* pages() const;
+
+ private:
+  std::shared_ptr<storage::Room> room_;
+  std::unique_ptr<storage::Store> store_;
+  std::unique_ptr<storage::Committer> committer_;
+  std::shared_ptr<PageArea> pages_;
+};
+
+}  // namespace warren::server

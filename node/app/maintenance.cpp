@@ -1,0 +1,108 @@
+#include "node/app/maintenance.h"
+
+#include <algorithm>
+
+#include "node/app/app_identity.h"
+#include "node/app/metadata_group.h"
+#include "node/broker/broker.h"
+#include "node/net/client_ports.h"
+#include "node/queues/logs/queue_groups.h"
+
+namespace warren::server {
+
+namespace {
+
+constexpr Millis kFirstGap = 2'000;
+constexpr Millis kLastGap = 120'000;
+constexpr Millis kHoldBack = 2'000;  // a drained node may keep the lead of some queues
+
+}  // namespace
+
+void Maintenance::drain(Millis spread_ms) {
+  if (drain_) return;
+  links_.log.warning(
+      LogArea::general,
+      "this node enters maintenance mode: it closes client connections and transfers its "
+      "leaderships");
+  links_.ports.close();
+  links_.broker.queues().dead_letters().hold_back_movable(links_.clock.steady_ms() + kHoldBack +
+                                                          links_.queue_groups.syncs_ms(8));
+  drain_ = Drain{links_.clock.steady_ms(), spread_ms, links_.sockets.sessions.size()};
+  links_.queue_groups.members_changed();
+  tick();
+}
+
+Result<void> Maintenance::revive() {
+  if (!drain_) return {};
+  if (auto open = links_.ports.open(); !open) return open;
+  drain_.reset();
+  links_.broker.queues().dead_letters().hold_back_movable(0);
+  links_.queue_groups.members_changed();
+  links_.log.warning(LogArea::general, "this node has left maintenance mode");
+  return {};
+}
+
+void Maintenance::rest() {
+  resting_ = true;
+  links_.broker.queues().dead_letters().hold_back_all();
+  links_.queue_groups.members_changed();
+}
+
+bool Maintenance::rests(raft::NodeId node) const {
+  if (node == links_.identity.self) return resting_ || draining();
+  return links_.identity.in_maintenance && links_.identity.in_maintenance(node.value);
+}
+
+/// Hands over the leaderships again if this node was re-elected or another drained node handed them
+/// back. The interval grows each time, because every transfer interrupts changes.
+void Maintenance::hand_over() {
+  const Millis now = links_.clock.steady_ms();
+  const broker::DeadLetters& letters = links_.broker.queues().dead_letters();
+  if (now < hand_over_at_ || (letters.holds_back() && letters.under_way_of_movable() != 0)) return;
+  if (!links_.queue_groups.hand_leaders_over()) return;
+  hand_over_gap_ = std::clamp<Millis>(hand_over_gap_ * 2, kFirstGap, kLastGap);
+  hand_over_at_ = now + hand_over_gap_;
+}
+
+/// Whether another disc node could lead because its own disc is not short of space.
+bool Maintenance::somebody_has_room() const {
+  const auto alarms = links_.broker.alarms().list();
+  for (const auto& [id, member] : links_.broker.catalogue().members()) {
+    if (raft::NodeId(id) == links_.identity.self || member.ram ||
+        links_.group.suspected(raft::NodeId(id)))
+      continue;
+    const auto full = [&name = member.name](const auto& alarm) {
+      return alarm.first == name && alarm.second == "disk";
+    };
+    if (std::none_of(alarms.begin(), alarms.end(), full)) return true;
+  }
+  return false;
+}
+
+/// Called twice a second. Closes clients at a rate that closes the last one when the spread time
+/// ends.
+void Maintenance::tick() {
+  if (stopping_) return;
+  const bool full = links_.disc_is_short();
+  if (!drain_ && !full) hand_over_at_ = hand_over_gap_ = 0;
+  if (drain_ || (full && somebody_has_room())) hand_over();
+  if (!drain_) return;
+  const Millis now = links_.clock.steady_ms();
+  const Millis passed = now - drain_->since;
+  std::size_t may_stay = 0;
+  if (passed < drain_->spread_ms)
+    may_stay = drain_->clients * static_cast<std::size_t>(drain_->spread_ms - passed) /
+               static_cast<std::size_t>(drain_->spread_ms);
+  links_.ports.send_away("Node was put into maintenance mode", may_stay);
+}
+
+bool Maintenance::stops(raft::NodeId node) const {
+  if (node == links_.identity.self) return resting_;
+  return links_.identity.stops && links_.identity.stops(node.value);
+}
+
+void Maintenance::look_at_dead_letters() {
+  if (drain_ && !stopping_ && links_.broker.queues().dead_letters().holds_back()) hand_over();
+}
+
+}  // namespace warren::server

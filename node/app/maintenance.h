@@ -1,0 +1,83 @@
+#pragma once
+// Takes a node out of service while its app runs: for maintenance mode, before a stop, or because
+// its disc is full. The node then gives its leaderships away; in maintenance mode it also closes
+// its client ports and connections.
+
+#include <cstddef>
+#include <functional>
+#include <optional>
+#include <utility>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/result.h"
+#include "cluster/raft/types.h"
+
+namespace warren::broker {
+class Broker;
+}
+namespace warren::queue_logs {
+class QueueGroups;
+}
+
+namespace warren::server {
+
+class ClientPorts;
+class MetadataGroup;
+struct AppIdentity;
+struct SocketShared;
+
+/// Owner: the app, on the loop's thread.
+class Maintenance {
+ public:
+  struct Links {
+    const Clock& clock;
+    Logger& log;
+    const AppIdentity& identity;
+    broker::Broker& broker;
+    queue_logs::QueueGroups& queue_groups;
+    const MetadataGroup& group;
+    ClientPorts& ports;
+    const SocketShared& sockets;
+    std::function<bool()> disc_is_short;
+  };
+
+  explicit Maintenance(Links links) : links_(std::move(links)) {}
+
+  /// Enters maintenance mode until revive() or the app's stop. Clients are closed (320) evenly over
+  /// `spread_ms`. Repeat: does nothing.
+  void drain(Millis spread_ms);
+  Result<void> revive();
+  bool draining() const { return drain_.has_value(); }
+  /// Announces that this node stops soon. It serves until then, and its votes go to the others.
+  void rest();
+  /// The member is in maintenance mode or about to stop, so it needs no vote.
+  bool rests(raft::NodeId node) const;
+  /// The member is about to stop.
+  bool stops(raft::NodeId node) const;
+
+  /// Call twice a second.
+  void tick();
+  /// Call often. A drained node gives its leaderships away as soon as its dead letters have
+  /// arrived.
+  void look_at_dead_letters();
+  /// The app's stop has begun, and takes over from here.
+  void app_stops() { stopping_ = true; }
+
+ private:
+  struct Drain {
+    Millis since, spread_ms;
+    std::size_t clients;
+  };
+
+  void hand_over();
+  bool somebody_has_room() const;
+
+  Links links_;
+  std::optional<Drain> drain_;
+  bool resting_{false};
+  bool stopping_{false};
+  Millis hand_over_at_{0}, hand_over_gap_{0};
+};
+
+}  // namespace warren::server

@@ -1,0 +1,64 @@
+#pragma once
+// Chooses the nodes of a queue's leader and copies. This class gathers the facts from the
+// catalogue, the policies and the settings; cluster/placement holds the rules.
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/result.h"
+#include "cluster/metadata/catalogue.h"
+#include "cluster/raft/types.h"
+
+namespace warren::broker {
+class Broker;
+}
+namespace warren::config {
+struct Settings;
+}
+namespace warren::queue_logs {
+struct CopyPlan;
+}
+
+namespace warren::server {
+
+class Maintenance;
+class MetadataGroup;
+struct AppIdentity;
+
+/// Owner: the app, on the loop's thread. It must outlive the group, which answers its proposals.
+class QueuePlacement {
+ public:
+  struct Links {
+    const Clock& clock;
+    const config::Settings& settings;
+    const AppIdentity& identity;
+    const broker::Broker& broker;
+    MetadataGroup& group;
+    const Maintenance& maintenance;
+  };
+
+  explicit QueuePlacement(const Links& links) : links_(links) {}
+
+  /// Places the queues that the commands declare, and proposes the commands to the group.
+  void propose(std::vector<metadata::Command> commands,
+               std::function<void(std::vector<Result<void>>)> done);
+  /// The number of copies that an existing queue should have, and the state of the disc nodes.
+  queue_logs::CopyPlan copy_plan(const metadata::QueueDef& def) const;
+  bool has_copies(const metadata::QueueDef& def) const;
+  std::uint32_t wanted_copies(const metadata::QueueDef& def) const;
+  /// The member has been away for longer than warren.replica_replace_after.
+  bool is_lost(raft::NodeId node) const;
+
+ private:
+  void place(metadata::QueueDef& def) const;
+  void place_copies(metadata::QueueDef& def) const;
+
+  Links links_;
+  std::map<std::uint64_t, std::size_t> placing_;  ///< proposed queues, by their future home
+};
+
+}  // namespace warren::server
