@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <vector>
@@ -42,6 +43,10 @@ class ClientTable {
   /// or cannot be deleted now; in that case the deletion is repeated until they are gone.
   bool delete_exclusive_queues(std::uint64_t client, std::function<void()> done);
 
+  /// Owns what a request without a connection holds of queues, until let_go() or the broker's end.
+  void keep(std::shared_ptr<void> held) { requests_.insert(std::move(held)); }
+  void let_go(const std::shared_ptr<void>& held) { requests_.erase(held); }
+
   /// Client::flush is called at the end of the turn.
   void touch(Client& client) {
     if (!client.touched) note_touched(client);
@@ -66,6 +71,7 @@ class ClientTable {
   std::map<std::uint64_t, std::set<metadata::QueueUid>> exclusive_;  // by client
   std::map<std::uint64_t, bool> reviews_;  // clients whose user changed; true = it was deleted
   std::vector<std::uint64_t> touched_;
+  std::set<std::shared_ptr<void>> requests_;  // never walked through
 };
 
 }  // namespace warren::broker

@@ -70,7 +70,8 @@ Result<void> may_change_binding(Broker& broker, const Asker& asker, const metada
   if (queue)
     if (auto usable = at_hand(broker, asker, *queue, repeats); !usable) return usable;
   if (source->type != "topic") return {};
-  return access.require_topic(asker.who, def.vhost, def.source, def.routing_key, Permission::read);
+  return access.require_topic(asker.who, def.vhost, def.source, def.routing_key, Permission::read,
+                              {std::string(asker.client_id)});
 }
 
 }  // namespace
@@ -194,7 +195,8 @@ Result<void> may_publish(Broker& broker, const Asker& asker, std::string_view vh
         fmt::format("cannot publish to internal exchange '{}' in vhost '{}'", exchange, vhost));
   if (def->type != "topic") return {};
   for (const std::string_view key : keys)
-    if (auto topic = access.require_topic(asker.who, vhost, exchange, key, Permission::write);
+    if (auto topic = access.require_topic(asker.who, vhost, exchange, key, Permission::write,
+                                          {std::string(asker.client_id)});
         !topic)
       return topic;
   return {};

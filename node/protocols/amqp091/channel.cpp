@@ -7,6 +7,8 @@ using amqp::ReplyCode;
 
 Channel::Channel(Session& session, std::uint16_t number)
     : calls_(session, number, [this](MethodId id, std::string_view arguments) {
+        if (id == ChannelPublisher::kContentHeader)
+          return publisher_.on_content_header_again(arguments);
         id == amqp::BasicPublish::kId ? on_publish(arguments) : on_method(id, arguments);
       }) {
   calls_.broker().clients().channel_opened(session, number);
@@ -69,7 +71,7 @@ void Channel::on_confirm_select(std::string_view arguments) {
   if (publisher_.transaction().on())
     return calls_.error(ReplyCode::precondition_failed, "cannot switch from tx to confirm mode",
                         method.kId);
-  publisher_.confirms().select();
+  publisher_.select_confirms();
   if (!method.no_wait) calls_.reply(amqp::ConfirmSelectOk{});
 }
 
@@ -100,24 +102,18 @@ void Channel::flush_confirms() {
 }
 
 ChannelInfo Channel::info() const {
-  const ChannelDeliveries::Info taken = deliveries_.info();
   const ChannelConfirms& confirms = publisher_.confirms();
   const ChannelTransaction& transaction = publisher_.transaction();
   ChannelInfo info;
   info.counts = calls_.counts();
+  deliveries_.describe(info);
   info.number = calls_.number();
-  info.consumers = taken.consumers;
-  info.unacked = taken.unacked;
   info.unconfirmed = confirms.messages();
   info.uncommitted = transaction.publishes();
-  info.acks_uncommitted = taken.acks_uncommitted;
   info.batches = confirms.batches();
   info.batch_bytes = publisher_.batch_bytes();
-  info.prefetch = taken.prefetch;
-  info.global_prefetch = taken.global_prefetch;
   info.confirm = confirms.on();
   info.transactional = transaction.on();
-  info.unacked_since = taken.unacked_since;
   return info;
 }
 

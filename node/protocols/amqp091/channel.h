@@ -4,11 +4,11 @@
 #include <string>
 #include <string_view>
 
-#include "node/wire/amqp091/connection.h"
 #include "node/protocols/amqp091/channel_calls.h"
 #include "node/protocols/amqp091/channel_deliveries.h"
 #include "node/protocols/amqp091/channel_publisher.h"
 #include "node/protocols/amqp091/channel_topology.h"
+#include "node/wire/amqp091/connection.h"
 
 namespace warren::broker {
 
@@ -32,9 +32,9 @@ class Channel final : public amqp::ChannelHandler {
 
   /// Sends the confirms that are due, if any. Called at the end of a turn.
   void flush_confirms();
-  void resume_consumers() { deliveries_.resume_consumers(); }
+  void resume_consumers() { deliveries_.subscriptions().resume_consumers(); }
   void check_timeouts(Millis now) { deliveries_.check_timeouts(now); }
-  void recheck_permissions() { deliveries_.recheck_permissions(); }
+  void recheck_permissions() { deliveries_.subscriptions().recheck_permissions(); }
 
   ChannelInfo info() const;
 

@@ -18,9 +18,6 @@ class ChannelConfirms {
 
   void select() { on_ = true; }
   bool on() const { return on_; }
-  /// The number of the next message; 0 when the client wants no confirms.
-  std::uint64_t next() const { return on_ ? next_seq_ : 0; }
-  void count_message() { next_seq_ += on_ ? 1 : 0; }
 
   /// Registers a batch that is being sent to its queues. settled() follows.
   void await(const PublishBatchRef& batch) { outstanding_.push_back(batch); }
@@ -42,7 +39,6 @@ class ChannelConfirms {
   std::vector<PublishBatchRef> settled_;  // since the last flush()
   std::size_t told_inside_{0};            // batches in outstanding_ confirmed out of order
   bool on_{false};
-  std::uint64_t next_seq_{1};
 };
 
 }  // namespace warren::broker

@@ -13,7 +13,7 @@ void ChannelDeliveries::consume_replies(std::string tag, bool no_ack, bool no_wa
     return channel_.error(ReplyCode::precondition_failed, "reply consumer already set", id);
   if (!no_ack)
     return channel_.error(ReplyCode::precondition_failed, "reply consumer cannot acknowledge", id);
-  if (!tag.empty() && consumers_.contains(tag))
+  if (!tag.empty() && subscriptions_.has(tag))
     return channel_.error(ReplyCode::not_allowed, "attempt to reuse consumer tag '" + tag + "'",
                           id);
   reply_tag_ = tag.empty() ? channel_.broker().random_name("amq.ctag-") : std::move(tag);
@@ -34,7 +34,7 @@ void ChannelDeliveries::deliver_reply(MessageView message, const BlockRef& block
   auto& out = channel_.session().connection().output();
   amqp::BasicDeliver method;
   method.consumer_tag = reply_tag_;
-  method.delivery_tag = next_tag_++;
+  method.delivery_tag = subscriptions_.take_tag();
   method.exchange = message.exchange();
   method.routing_key = message.routing_key();
   out.method(channel_.number(), method);

@@ -1,10 +1,5 @@
 // Settling: acknowledgements of deliveries, at once or with a transaction.
 
-#include <algorithm>
-#include <boost/container/small_vector.hpp>
-#include <limits>
-#include <set>
-
 #include "node/protocols/amqp091/channel_deliveries.h"
 
 namespace warren::broker {
@@ -36,191 +31,24 @@ void ChannelDeliveries::on_recover(MethodId id, std::string_view arguments) {
   amqp::BasicRecover method;
   if (!channel_.read(arguments, method)) return;
   if (!method.requeue) return channel_.error(ReplyCode::not_implemented, "requeue=false", id);
-  settle_range(0, unacked_.size(), Settle::requeue);
-  trim_unacked();
+  subscriptions_.requeue_all();
   if (id == amqp::BasicRecover::kId) channel_.reply(amqp::BasicRecoverOk{});
 }
 
 void ChannelDeliveries::settle(std::uint64_t tag, bool multiple, Settle how, MethodId method) {
-  std::size_t from = 0, to = unacked_.size();
-  if (tag != 0 || !multiple) {
-    const std::size_t at = unacked_from(tag);
-    if (at == unacked_.size() || unacked_[at].tag != tag || unacked_[at].queue == nullptr ||
-        unacked_[at].kept != 0)
-      return channel_.error(ReplyCode::precondition_failed,
-                            "unknown delivery tag " + std::to_string(tag), method);
-    to = at + 1;
-    if (!multiple) from = at;
-  }
-  if (transactional_) return keep_settle(from, to, how);
-  settle_range(from, to, how);
-  trim_unacked();
+  if (!subscriptions_.settle(tag, multiple, how))
+    channel_.error(ReplyCode::precondition_failed, "unknown delivery tag " + std::to_string(tag),
+                   method);
 }
 
-/// The affected deliveries are fixed when the client sends the settlement. Later deliveries are not
-/// included, and no delivery can be settled twice.
-void ChannelDeliveries::keep_settle(std::size_t from, std::size_t to, Settle how) {
-  const bool all_before = from == 0;
-  if (all_before) from = unacked_from(kept_below_);
-  const std::size_t before = kept_count_;
-  const auto number = static_cast<std::uint32_t>(kept_.size() + 1);
-  for (std::size_t i = from; i < to; ++i) {
-    if (unacked_[i].queue == nullptr || unacked_[i].kept != 0) continue;
-    unacked_[i].kept = number;
-    ++kept_count_;
-  }
-  if (kept_count_ == before) return;
-  kept_.push_back({unacked_[from].tag, unacked_[to - 1].tag, how});
-  if (all_before) kept_below_ = unacked_[to - 1].tag + 1;
-}
-
-void ChannelDeliveries::forget_kept() {
-  for (const Kept& kept : std::exchange(kept_, {}))
-    for (std::size_t i = unacked_from(kept.first);
-         i < unacked_.size() && unacked_[i].tag <= kept.last; ++i)
-      unacked_[i].kept = 0;
-  kept_count_ = 0;
-  kept_below_ = 0;
-}
-
-void ChannelDeliveries::settle_kept(const std::function<void(QueueEndpoint&)>& each) {
-  std::set<QueueEndpoint*> settled;
-  for (const Unacked& u : unacked_)
-    if (u.queue != nullptr && u.kept != 0) settled.insert(u.queue);
-  for (std::uint32_t n = 0; n < kept_.size(); ++n) {
-    const Kept& kept = kept_[n];
-    settle_range(unacked_from(kept.first), unacked_from(kept.last + 1), kept.how, n + 1);
-  }
-  forget_kept();
-  for (QueueEndpoint* const queue : settled) each(*queue);
-  trim_unacked();
-}
-
-/// Returns the index of the first delivery whose tag is at least `tag`.
-std::size_t ChannelDeliveries::unacked_from(std::uint64_t tag) const {
-  if (unacked_.empty() || unacked_.front().tag >= tag) return 0;
-  const auto found = std::lower_bound(unacked_.begin(), unacked_.end(), tag,
-                                      [](const Unacked& u, std::uint64_t t) { return u.tag < t; });
-  return static_cast<std::size_t>(found - unacked_.begin());
-}
-
-/// Settles the entries [from, to) of unacked_ whose transaction mark equals `kept`, with one call
-/// for each run of the same queue and holder.
-void ChannelDeliveries::settle_range(std::size_t from, std::size_t to, Settle how,
-                                     std::uint32_t kept) {
-  boost::container::small_vector<Position, 64> run;
-  QueueEndpoint* queue = nullptr;
-  HolderId holder = 0;
-  const bool was_full = shared_prefetch_ != 0 && shared_unacked_ >= shared_prefetch_;
-  // Prefetch is freed after the queues are told, or this channel would get a requeued message
-  // first.
-  std::uint32_t freed = 0;
-  const auto flush = [&] {
-    if (queue != nullptr) queue->settle(holder, {run.data(), run.size()}, how);
-    run.clear();
-  };
-  for (std::size_t i = from; i < to; ++i) {
-    Unacked& u = unacked_[i];
-    if (u.queue == nullptr || u.kept != kept) continue;
-    if (u.queue != queue || u.holder != holder) {
-      flush();
-      queue = u.queue;
-      holder = u.holder;
-    }
-    run.push_back(u.position);
-    if (u.counted) ++freed;
-    u.queue = nullptr;
-    ++settled_inside_;
-    if (how == Settle::ack) channel_.count(&MessageCounts::ack);
-  }
-  flush();
-  shared_unacked_ -= freed;
-  if (was_full && shared_unacked_ < shared_prefetch_) resume_consumers();
-}
-
-void ChannelDeliveries::trim_unacked() {
-  while (!unacked_.empty() && unacked_.front().queue == nullptr) {
-    unacked_.pop_front();
-    --settled_inside_;
-  }
-  if (unacked_.empty() && !retired_.empty())
-    std::erase_if(retired_, [](const auto& ended) { return !ended->leaving; });
-  if (settled_inside_ > 1024 && settled_inside_ > unacked_.size() / 2) {
-    std::erase_if(unacked_, [](const Unacked& u) { return u.queue == nullptr; });
-    settled_inside_ = 0;
-  }
-}
-
-void ChannelDeliveries::retire(std::unique_ptr<ChannelConsumer> consumer) {
-  if (retired_.size() >= retired_look_) {
-    std::set<HolderId> holding;
-    for (const Unacked& u : unacked_)
-      if (u.queue != nullptr) holding.insert(u.holder);
-    std::erase_if(retired_, [&](const auto& ended) {
-      return !ended->leaving && !holding.contains(ended->holder());
-    });
-    retired_look_ = std::max<std::size_t>(64, retired_.size() * 2);
-  }
-  retired_.push_back(std::move(consumer));
-}
-
-void ChannelDeliveries::remember_got_from(const std::shared_ptr<QueueEndpoint>& queue) {
-  if (got_from_.size() >= got_from_look_) {
-    std::set<QueueEndpoint*> holding;
-    for (const Unacked& u : unacked_)
-      if (u.queue != nullptr && u.holder == get_holder_) holding.insert(u.queue);
-    std::erase_if(got_from_,
-                  [&](const auto& entry) { return !holding.contains(entry.second.get()); });
-    got_from_look_ = std::max<std::size_t>(64, got_from_.size() * 2);
-  }
-  got_from_.emplace(queue->def().uid, queue);
-}
-
-/// Time-outs are checked on this node, which knows the unacknowledged deliveries. A queue on any
-/// node may set its own limit.
 void ChannelDeliveries::check_timeouts(Millis now) {
-  if (channel_.closed() || unacked_.empty()) return;
-  constexpr Millis kNever = std::numeric_limits<Millis>::max();
-  const auto or_never = [](Millis limit) { return limit > 0 ? limit : kNever; };
-  const Millis node_limit = or_never(channel_.broker().options().consumer_timeout_ms);
-  Millis least = node_limit;
-  std::vector<std::pair<HolderId, Millis>> own;  // consumers with a different limit
-  for (auto& [tag, consumer] : consumers_) {
-    if (consumer->timeout_epoch != channel_.broker().policy_epoch()) {
-      consumer->timeout_epoch = channel_.broker().policy_epoch();
-      consumer->timeout_ms = channel_.broker().consumer_timeout(consumer->queue()->def());
-    }
-    const Millis limit = or_never(consumer->timeout_ms);
-    if (limit != node_limit) own.emplace_back(consumer->holder(), limit);
-    least = std::min(least, limit);
-  }
-  for (const Unacked& kept : unacked_) {
-    if (kept.queue == nullptr || kept.kept != 0) continue;
-    const Millis age = now - kept.since;
-    if (age < least) return;  // later deliveries are younger
-    const auto found = std::find_if(own.begin(), own.end(),
-                                    [&](const auto& one) { return one.first == kept.holder; });
-    const Millis limit = found == own.end() ? node_limit : found->second;
-    if (age < limit) continue;
-    return channel_.error(
+  if (const auto limit = subscriptions_.timed_out(now))
+    channel_.error(
         ReplyCode::precondition_failed,
         "delivery acknowledgement on channel " + std::to_string(channel_.number()) +
-            " timed out. Timeout value used: " + std::to_string(limit) +
+            " timed out. Timeout value used: " + std::to_string(*limit) +
             " ms. This timeout value can be configured, see consumers doc guide to learn more",
         0);
-  }
-}
-
-void ChannelDeliveries::recheck_permissions() {
-  std::vector<ChannelConsumer*> lost;
-  for (auto& [tag, consumer] : consumers_)
-    if (!channel_.broker().access().can(channel_.session().who(), channel_.vhost_name(),
-                                        access::Permission::read, consumer->queue()->def().name))
-      lost.push_back(consumer.get());
-  for (ChannelConsumer* consumer : lost) {
-    leave(*consumer, [] {});
-    consumer_cancelled(*consumer);
-  }
 }
 
 }  // namespace warren::broker

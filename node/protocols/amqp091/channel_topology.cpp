@@ -1,12 +1,8 @@
-// Exchanges, queues and bindings: checks, then a command to the catalogue.
+// Exchanges, queues and bindings: methods become calls of the Topology, and its answers frames.
 
 #include "node/protocols/amqp091/channel_topology.h"
 
 #include <algorithm>
-
-#include "cluster/metadata/equivalence.h"
-#include "node/broker/attribution.h"
-#include "node/clients/rights.h"
 
 namespace warren::broker {
 
@@ -45,34 +41,18 @@ bool ChannelTopology::resolve_name(std::string& name, MethodId id) {
   return true;
 }
 
-std::shared_ptr<QueueEndpoint> ChannelTopology::named_queue(std::string_view name, MethodId id) {
-  auto queue = channel_.broker().endpoint(channel_.vhost_name(), name);
-  if (!queue) {
-    channel_.error(ReplyCode::not_found, "no " + channel_.where("queue", name), id);
-    return nullptr;
-  }
-  if (auto own = may_use_queue(channel_.broker(), channel_.asker(), queue->def()); !own) {
-    channel_.error(own.error(), id);
-    return nullptr;
-  }
-  if (queue->reachable()) return queue;
-  queue_error(QueueError::home_down, queue->def(), id);
-  return nullptr;
-}
-
-void ChannelTopology::queue_error(QueueError refused, const metadata::QueueDef& def, MethodId id) {
-  if (refused == QueueError::exclusive_use)
-    return channel_.error(ReplyCode::access_refused,
-                          channel_.where("queue", def.name) + " in exclusive use", id);
-  if (refused == QueueError::home_down)
-    return channel_.error(ReplyCode::not_found, channel_.broker().home_down_text(def), id);
-  if (refused == QueueError::in_use)
-    return channel_.error(ReplyCode::precondition_failed,
-                          channel_.where("queue", def.name) + " in use", id);
-  if (refused == QueueError::not_empty)
-    return channel_.error(ReplyCode::precondition_failed,
-                          channel_.where("queue", def.name) + " not empty", id);
-  channel_.error(ReplyCode::not_found, "no " + channel_.where("queue", def.name), id);
+template <class T, class Then>
+Topology::Done<T> ChannelTopology::answer(MethodId id, Then then) {
+  return [this, id, then = std::move(then), resume = channel_.suspend()](const Result<T>& result) {
+    if (result) then(result);
+    // As 3.10, which closes the connection (4.x: 406 for the channel); Pika's own suite asks for
+    // it.
+    else if (id == amqp::ExchangeDeclare::kId && result.error().code == Errc::unsupported)
+      channel_.error(ReplyCode::command_invalid, result.error().text, id);
+    else
+      channel_.error(result.error(), id);
+    resume();
+  };
 }
 
 // ---- exchanges ----------------------------------------------------------------------------------
@@ -107,13 +87,7 @@ void ChannelTopology::on_exchange_declare(std::string_view arguments) {
   def.internal = method.internal;
   def.arguments = std::move(*table);
   def.user = channel_.session().user();
-  const auto exists = may_declare_exchange(channel_.broker(), channel_.asker(), def);
-  // As 3.10, which closes the connection (4.x: 406 for the channel); Pika's own suite asks for it.
-  if (!exists && exists.error().code == Errc::unsupported)
-    return channel_.error(ReplyCode::command_invalid, exists.error().text, id);
-  if (!exists) return channel_.error(exists.error(), id);
-  if (*exists) return ok();
-  channel_.apply(metadata::DeclareExchange{std::move(def)}, id, ok);
+  topology_.declare_exchange(def, answer<bool>(id, [ok](const auto&) { ok(); }));
 }
 
 void ChannelTopology::on_exchange_delete(std::string_view arguments) {
@@ -121,17 +95,10 @@ void ChannelTopology::on_exchange_delete(std::string_view arguments) {
   if (!channel_.read(arguments, method)) return;
   const std::string name = clean(method.exchange);
   const bool no_wait = method.no_wait;
-  if (auto allowed =
-          may_delete_exchange(channel_.broker(), channel_.asker(), channel_.vhost_name(), name);
-      !allowed)
-    return channel_.error(allowed.error(), method.kId);
-  const auto ok = [this, no_wait] {
-    if (!no_wait) channel_.reply(amqp::ExchangeDeleteOk{});
-  };
-  if (channel_.broker().catalogue().find_exchange(channel_.vhost_name(), name) == nullptr)
-    return channel_.nothing_to_delete(method.kId, ok);
-  channel_.apply(metadata::DeleteExchange{channel_.vhost_name(), name, method.if_unused},
-                 method.kId, ok);
+  topology_.delete_exchange(name, method.if_unused,
+                            answer<void>(method.kId, [this, no_wait](const auto&) {
+                              if (!no_wait) channel_.reply(amqp::ExchangeDeleteOk{});
+                            }));
 }
 
 void ChannelTopology::on_exchange_bind(MethodId id, std::string_view arguments) {
@@ -146,7 +113,7 @@ void ChannelTopology::on_exchange_bind(MethodId id, std::string_view arguments) 
   auto table = FieldTable::decode(method.arguments.pairs);
   if (!table) return channel_.error(ReplyCode::syntax_error, "malformed arguments", id);
   def.arguments = std::move(*table);
-  bind(std::move(def), id == amqp::ExchangeUnbind::kId, id, method.no_wait);
+  bind(def, id == amqp::ExchangeUnbind::kId, id, method.no_wait);
 }
 
 // ---- queues -------------------------------------------------------------------------------------
@@ -161,9 +128,9 @@ void ChannelTopology::on_queue_declare(std::string_view arguments, int tried) {
     return declare_reply_queue(name, no_wait);
   }
   if (method.passive) {
-    auto queue = named_queue(name, id);  // here "" is not the last queue (QUE-02)
-    if (!queue) return;
-    queue->touched();  // x-expires
+    const auto queue = channel_.find_queue(name);  // here "" is not the last queue (QUE-02)
+    if (!queue) return channel_.error(queue.error(), id);
+    (*queue)->touched();  // x-expires
     last_queue_ = name;
     return reply_declare(name, no_wait);
   }
@@ -181,25 +148,18 @@ void ChannelTopology::on_queue_declare(std::string_view arguments, int tried) {
   const bool generated = name.empty();
   if (generated) name = channel_.broker().random_name("amq.gen-");
   def.name = name;
-  if (channel_.wait_for_end(name)) return;
-  const auto existing = may_declare_queue(channel_.broker(), channel_.asker(), def, generated);
-  if (!existing) return channel_.error(existing.error(), id);
-  if (!*existing && !def.durable && !def.exclusive) {  // RabbitMQ closes the connection (QUE-07)
-    const auto ok = channel_.broker().options().access.restrictions.permit("transient_nonexcl_queues");
-    if (!ok) return channel_.error(ReplyCode::internal_error, ok.error().text, id);
-  }
-  last_queue_ = name;
-  if (!*existing)
-    return channel_.apply(metadata::DeclareQueue{std::move(def)}, id,
-                          [this, name, no_wait] { reply_declare(name, no_wait, true); });
-  (*existing)->touched();
-  // Of a node that hangs nobody knows for a minute whether its queues will end: nobody waits for so
-  // long.
-  constexpr int kOften = 5;  // a second each, behind those of wait_for_end
-  reply_declare(
-      name, no_wait, false,
-      [this, same = std::string(arguments), tried] { on_queue_declare(same, tried + 1); },
-      tried < kOften);
+  const auto declared = [this, name, no_wait, same = std::string(arguments),
+                         tried](const Result<bool>& made) {
+    last_queue_ = name;
+    if (*made) return reply_declare(name, no_wait, true);
+    // Of a node that hangs nobody knows for a minute whether its queues will end: nobody waits for
+    // so long.
+    constexpr int kOften = 5;  // a second each, behind those of the Topology
+    reply_declare(
+        name, no_wait, false, [this, same, tried] { on_queue_declare(same, tried + 1); },
+        tried < kOften);
+  };
+  topology_.declare_queue({std::move(def), generated, tried == 0}, answer<bool>(id, declared));
 }
 
 /// Tells whether a requester is still there (CNS-24).
@@ -254,7 +214,8 @@ void ChannelTopology::reply_declare(const std::string& name, bool no_wait, bool 
         broker.queue_deleter().judges(queue->def().uid))
       return broker.queue_deleter().when_gone(queue->def().uid, anew);
     // The leader may have carried the deletion out first, and looks down then.
-    const bool deleted = depth.error != QueueError::none && broker.catalogue().find_queue(queue->def().uid) == nullptr;
+    const bool deleted = depth.error != QueueError::none &&
+                         broker.catalogue().find_queue(queue->def().uid) == nullptr;
     if ((depth.error == QueueError::gone || deleted) && again)
       return broker.env().catch_up([anew](bool) { anew(); });
     if (depth.error == QueueError::none)
@@ -262,7 +223,7 @@ void ChannelTopology::reply_declare(const std::string& name, bool no_wait, bool 
     else if (depth.error == QueueError::home_down && again && broker.env().lacks_majority())
       answer({});
     else
-      queue_error(depth.error, queue->def(), amqp::QueueDeclare::kId);
+      channel_.error(channel_.error_of(depth.error, queue->def()), amqp::QueueDeclare::kId);
     resume();
   });
 }
@@ -297,59 +258,32 @@ void ChannelTopology::on_queue_bind(MethodId id, std::string_view arguments) {
   if (def.destination == kReplyTo || def.destination.starts_with(kReplyToPrefix))
     return channel_.error(ReplyCode::access_refused,
                           "operation not permitted on " + def.destination, id);
-  bind(std::move(def), id == amqp::QueueUnbind::kId, id, no_wait);
+  bind(def, id == amqp::QueueUnbind::kId, id, no_wait);
 }
 
-void ChannelTopology::bind(metadata::BindingDef def, bool remove, MethodId id, bool no_wait) {
-  const auto ok = [this, remove, to_queue = def.to_queue, no_wait] {
+void ChannelTopology::bind(const metadata::BindingDef& def, bool remove, MethodId id,
+                           bool no_wait) {
+  const auto ok = [this, remove, to_queue = def.to_queue, no_wait](const auto&) {
     if (no_wait) return;
     if (to_queue && remove) channel_.reply(amqp::QueueUnbindOk{});
     if (to_queue && !remove) channel_.reply(amqp::QueueBindOk{});
     if (!to_queue && remove) channel_.reply(amqp::ExchangeUnbindOk{});
     if (!to_queue && !remove) channel_.reply(amqp::ExchangeBindOk{});
   };
-  if (!remove) {
-    if (auto allowed = may_bind(channel_.broker(), channel_.asker(), def); !allowed)
-      return channel_.error(allowed.error(), id);
-    return channel_.apply(metadata::Bind{std::move(def)}, id, ok);
-  }
-  const auto allowed = may_unbind(channel_.broker(), channel_.asker(), def);
-  const auto& catalogue = channel_.broker().catalogue();
-  const bool there = catalogue.find_exchange(def.vhost, def.source) != nullptr &&
-                     (def.to_queue ? catalogue.find_queue(def.vhost, def.destination) != nullptr
-                                   : catalogue.find_exchange(def.vhost, def.destination) != nullptr);
-  // Without an end there is no binding either: that is what was asked for. Nor does a lock matter then.
-  if (!allowed && (allowed.error().code == Errc::not_found
-                       ? !there
-                       : allowed.error().code == Errc::already_exists && !binding_exists(catalogue, def)))
-    return channel_.nothing_to_delete(id, ok);
-  if (!allowed) return channel_.error(allowed.error(), id);
-  channel_.apply(metadata::Unbind{std::move(def)}, id, ok);
+  remove ? topology_.unbind(def, answer<void>(id, ok)) : topology_.bind(def, answer<void>(id, ok));
 }
 
 void ChannelTopology::on_queue_purge(std::string_view arguments) {
   amqp::QueuePurge method;
   if (!channel_.read(arguments, method)) return;
   std::string name = clean(method.queue);
-  if (!resolve_name(name, method.kId) || !channel_.may_read(name, method.kId)) return;
-  auto queue = named_queue(name, method.kId);
-  if (!queue) return;
-  if (queue->def().type == metadata::QueueType::stream)
-    return channel_.error(ReplyCode::not_implemented,
-                          "purge of a stream: " + channel_.where("queue", name), method.kId);
-  const bool no_wait = method.no_wait;
-  QueueEndpoint& endpoint = *queue;
-  purge_as(channel_.broker(), actor_of(channel_.session()), endpoint, [this, alive = channel_.alive(), queue, no_wait,
-                  resume = channel_.suspend()](const Asked<std::uint64_t>& removed) {
-    if (alive.expired()) return;
-    amqp::QueuePurgeOk ok;
-    ok.message_count = static_cast<std::uint32_t>(removed.value);
-    if (removed.error != QueueError::none)
-      queue_error(removed.error, queue->def(), amqp::QueuePurge::kId);
-    else if (!no_wait)
-      channel_.reply(ok);
-    resume();
-  });
+  if (!resolve_name(name, method.kId)) return;
+  topology_.purge(name, answer<std::uint64_t>(
+                            method.kId, [this, no_wait = method.no_wait](const auto& removed) {
+                              amqp::QueuePurgeOk ok;
+                              ok.message_count = static_cast<std::uint32_t>(*removed);
+                              if (!no_wait) channel_.reply(ok);
+                            }));
 }
 
 void ChannelTopology::on_queue_delete(std::string_view arguments) {
@@ -359,37 +293,12 @@ void ChannelTopology::on_queue_delete(std::string_view arguments) {
   std::string name = clean(method.queue);
   if (!resolve_name(name, id)) return;
   const bool no_wait = method.no_wait;
-  const auto ok = [this, no_wait](std::uint64_t messages) {
+  const auto ok = [this, no_wait](const Result<std::uint64_t>& messages) {
     amqp::QueueDeleteOk done;
-    done.message_count = static_cast<std::uint32_t>(messages);
+    done.message_count = static_cast<std::uint32_t>(*messages);
     if (!no_wait) channel_.reply(done);
   };
-  const auto found =
-      may_delete_queue(channel_.broker(), channel_.asker(), channel_.vhost_name(), name);
-  if (!found) return channel_.error(found.error(), id);
-  if (!*found) return channel_.nothing_to_delete(id, [&ok] { ok(0); });
-  const auto& queue = *found;
-  const auto type = queue->def().type;
-  const bool old_stream = type == metadata::QueueType::stream && !queue->def().moves();  // a queue, as the first release kept it
-  if (type != metadata::QueueType::classic && !old_stream && (method.if_unused || method.if_empty))
-    return channel_.error(
-        ReplyCode::not_implemented,
-        "cannot delete " + channel_.where("queue", name) + ". queue.delete operations with " +
-            (method.if_unused ? "if-unused" : "if-empty") + " flag set are not supported by " +
-            metadata::queue_type_name(type) + " queues",
-        id);
-  delete_queue_as(channel_.broker(), actor_of(channel_.session()), queue, {method.if_unused, method.if_empty},
-                                 [this, alive = channel_.alive(), queue, ok,
-                                  resume = channel_.suspend()](const QueueDeletion& end) {
-                                   if (alive.expired()) return;
-                                   if (end.refused != QueueError::none)
-                                     queue_error(end.refused, queue->def(), amqp::QueueDelete::kId);
-                                   else if (!end.result)
-                                     channel_.error(end.result.error(), amqp::QueueDelete::kId);
-                                   else
-                                     ok(end.messages);
-                                   resume();
-                                 });
+  topology_.delete_queue(name, {method.if_unused, method.if_empty}, answer<std::uint64_t>(id, ok));
 }
 
 }  // namespace warren::broker

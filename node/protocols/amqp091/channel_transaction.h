@@ -7,20 +7,11 @@
 #include <string>
 #include <vector>
 
+#include "node/clients/message_writer.h"
+#include "node/clients/subscriptions.h"
 #include "node/protocols/amqp091/channel_calls.h"
-#include "node/protocols/amqp091/channel_deliveries.h"
 
 namespace warren::broker {
-
-/// A message that waits for the commit.
-struct KeptPublish {
-  BlockRef block;  // one record
-  bool mandatory;
-  bool unreachable;  // some queue's node was down when the message came
-  std::string reply_token;
-  std::vector<metadata::QueueUid> queues;  // empty for the default exchange; see route_of()
-  std::vector<std::string> extra_keys;     // of CC and BCC, through the default exchange
-};
 
 /// Owner: its channel.
 class ChannelTransaction {
@@ -28,7 +19,7 @@ class ChannelTransaction {
   /// Sends kept messages to their queues.
   using Publish = std::function<void(const std::vector<KeptPublish>&)>;
 
-  ChannelTransaction(ChannelCalls& channel, ChannelDeliveries& deliveries, Publish publish)
+  ChannelTransaction(ChannelCalls& channel, Subscriptions& deliveries, Publish publish)
       : channel_(channel), deliveries_(deliveries), publish_(std::move(publish)) {}
 
   bool on() const { return on_; }
@@ -55,7 +46,7 @@ class ChannelTransaction {
   void wait_for_disc();
 
   ChannelCalls& channel_;
-  ChannelDeliveries& deliveries_;
+  Subscriptions& deliveries_;
   const Publish publish_;
   bool on_{false};
   std::vector<KeptPublish> publishes_;

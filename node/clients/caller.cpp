@@ -1,0 +1,90 @@
+#include "node/clients/caller.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "node/broker/attribution.h"
+
+namespace warren::broker {
+
+Caller::Caller(ClientSession& session, std::uint16_t channel)
+    : broker_(session.broker()),
+      vhost_(broker_.vhost(session.vhost_name())->shared_from_this()),
+      who_(session.who()),
+      connection_(&session),
+      number_(channel) {}
+
+Caller::Caller(Broker& broker, VhostRuntime& vhost, const access::Identity& who, const Actor& actor)
+    : broker_(broker), vhost_(vhost.shared_from_this()), who_(who), actor_(&actor) {}
+
+Asker Caller::asker() const {
+  if (connection_ == nullptr) return {who_};
+  return {who_, connection_->id(), connection_->client_id()};
+}
+
+Actor Caller::actor() const { return connection_ == nullptr ? *actor_ : actor_of(*connection_); }
+
+TracedClient Caller::traced() const {
+  if (connection_ == nullptr) return {actor_->via, who_.name, 0};
+  return {connection_->name(), who_.name, number_};
+}
+
+void Caller::catch_up(Attempt attempt, Retry again) const {
+  broker_.env().catch_up([attempt, alive = alive(), again = std::move(again)](bool sure) mutable {
+    attempt.caught_up = true;
+    attempt.in_vain = !sure;
+    if (!alive.expired()) again(attempt);
+  });
+}
+
+bool Caller::may_retry(const Error& error, const Attempt& attempt) const {
+  // A call that needs more answers than a login keeps would never end.
+  if (access::is_pending(error))
+    return who_.remote && attempt.answers < static_cast<int>(access::RemoteLogin::kAnswersMax);
+  return error.code == Errc::not_found && may_catch_up(attempt);
+}
+
+void Caller::retry(const Error& error, Attempt attempt, Retry again) const {
+  if (!access::is_pending(error)) return catch_up(attempt, std::move(again));
+  ++attempt.answers;
+  who_.remote->when_answered([attempt, alive = alive(), again = std::move(again)] {
+    if (!alive.expired()) again(attempt);
+  });
+}
+
+Result<void> Caller::may_read(std::string_view queue) const {
+  return broker_.access().require(who_, vhost_name(), access::Permission::read,
+                                  access::ResourceKind::queue, queue);
+}
+
+Result<std::shared_ptr<QueueEndpoint>> Caller::find_queue(std::string_view name) const {
+  auto queue = broker_.endpoint(vhost_name(), name);
+  if (!queue) return make_error(Errc::not_found, "no " + where("queue", name));
+  if (auto own = may_use_queue(broker_, asker(), queue->def()); !own) return own.error();
+  if (!queue->reachable()) return error_of(QueueError::home_down, queue->def());
+  return queue;
+}
+
+Result<std::shared_ptr<QueueEndpoint>> Caller::readable_queue(std::string_view name) const {
+  if (auto allowed = may_read(name); !allowed) return allowed.error();
+  return find_queue(name);
+}
+
+Error Caller::error_of(QueueError refused, const metadata::QueueDef& def) const {
+  const std::string queue = where("queue", def.name);
+  switch (refused) {
+    case QueueError::exclusive_use:
+      return make_error(Errc::permission_denied, queue + " in exclusive use");
+    case QueueError::home_down: return make_error(Errc::not_found, broker_.home_down_text(def));
+    case QueueError::in_use: return make_error(Errc::conflict, queue + " in use");
+    case QueueError::not_empty: return make_error(Errc::conflict, queue + " not empty");
+    default: return make_error(Errc::not_found, "no " + queue);
+  }
+}
+
+std::string Caller::where(std::string_view kind, std::string_view name) const {
+  return fmt::format("{} '{}' in vhost '{}'", kind, name, vhost_name());
+}
+
+}  // namespace warren::broker

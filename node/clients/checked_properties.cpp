@@ -1,0 +1,77 @@
+#include "node/clients/checked_properties.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "node/broker/policies/policy_definition.h"
+
+namespace warren::broker {
+
+namespace {
+
+/// Does a message ask for more than a majority's discs before it is confirmed?
+Result<bool> wants_all_copies(const Broker& broker, std::string_view headers) {
+  amqp::RawPair pair;
+  while (amqp::take_pair(headers, pair) && pair.name != "x-confirm-after") {
+  }
+  const std::string_view said = pair.value.payload;
+  if (pair.value.tag != 'S' || std::ranges::count(kConfirmClasses, said) == 0)
+    return make_error(Errc::invalid_argument,
+                      fmt::format("invalid x-confirm-after: one of {} is expected",
+                                  fmt::join(kConfirmClasses, ", ")));
+  if (said != "all-disc") return false;
+  if (!broker.catalogue().has_flag("replicated_classic_queues"))
+    return make_error(
+        Errc::invalid_argument,
+        "x-confirm-after 'all-disc' needs the feature flag replicated_classic_queues");
+  return true;
+}
+
+}  // namespace
+
+Result<void> CheckedProperties::check(const Caller& caller, std::string_view props) {
+  props_.clear();
+  amqp::PropertiesScan scan;
+  if (!amqp::scan_properties(props, scan))
+    return make_error(Errc::corruption, "malformed properties");
+  if (scan.has(amqp::kFlagUserId))
+    if (auto allowed = caller.broker().access().check_user_id(caller.who(), scan.user_id); !allowed)
+      return allowed;
+  expiration_ = kNoExpiration;
+  if (scan.has(amqp::kFlagExpiration)) {
+    const auto expiration = amqp::parse_expiration(scan.expiration);
+    if (!expiration) return make_error(Errc::invalid_argument, expiration.error().text);
+    expiration_ = *expiration;
+  }
+  flags_ = static_cast<std::uint8_t>((scan.persistent() ? kPersistent : 0) |
+                                     (scan.has_headers ? kHasHeaders : 0));
+  if (scan.has_confirm_after) {
+    const auto all_copies = wants_all_copies(caller.broker(), scan.headers);
+    if (!all_copies) return all_copies.error();
+    if (*all_copies) flags_ |= kAllCopies;
+  }
+  props_.assign(props);
+  amqp::scan_properties(props_, scan_);
+  return {};
+}
+
+std::string with_stamps(const Broker& broker, std::string_view props) {
+  const auto& options = broker.options();
+  auto properties = amqp::decode_properties(props);
+  if (!properties) return std::string(props);
+  FieldTable headers = properties->headers.value_or(FieldTable{});
+  const Millis now = broker.wall_ms();
+  if (options.stamp_time && (*options.stamp_time || !properties->timestamp)) {
+    properties->timestamp = static_cast<std::uint64_t>(now) / 1000;
+    headers.set("timestamp_in_ms", FieldValue(static_cast<std::int64_t>(now)));
+  }
+  if (options.stamp_node && (*options.stamp_node || headers.find("x-routed-by") == nullptr))
+    headers.set("x-routed-by", FieldValue(options.node_name));
+  properties->headers = std::move(headers);
+  return amqp::encode_properties(*properties);
+}
+
+}  // namespace warren::broker

@@ -1,0 +1,169 @@
+// How a MessageWriter finds the queues of a message.
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "node/broker/dead_letter.h"
+#include "node/clients/message_writer.h"
+
+namespace warren::broker {
+
+Result<void> MessageWriter::resolve(std::string_view exchange, std::string_view key) {
+  route_ = cached_.route = nullptr;
+  if (key.size() > kMaxNameBytes || exchange.size() > kMaxNameBytes) [[unlikely]]
+    return make_error(
+        Errc::invalid_argument,
+        fmt::format("the {} is longer than {} bytes",
+                    key.size() > kMaxNameBytes ? "routing key" : "exchange's name", kMaxNameBytes));
+  exchange_.assign(exchange);
+  key_.assign(key);
+  const Route* found = routes_.find(routed_at_, exchange, key);
+  if (found == nullptr) {
+    if (!exchange.empty() || !key.starts_with(kReplyToPrefix))
+      if (auto allowed = may_publish(caller_.broker(), caller_.asker(), caller_.vhost_name(),
+                                     exchange, {&key, 1});
+          !allowed)
+        return allowed;
+    make_room_for_routes();
+    if (caller_.vhost().router.depends_on_headers(exchange)) {
+      route_ = &(own_route_ = Route{});  // made when the properties are here
+      return {};
+    }
+    found = &routes_.put(routed_at_, exchange, key, make_route(exchange, key, {}, {}, {}));
+  }
+  cached_ = {found, routed_at_};
+  route_ = found;
+  return {};
+}
+
+/// For exchanges that route by headers, and for messages with CC or BCC.
+Result<void> MessageWriter::route_by_properties(std::string_view props) {
+  const amqp::PropertiesScan& scan = checked_.scan();
+  std::vector<std::string_view> extra;
+  if (scan.has_extra_keys) {
+    if (auto keys = collect_extra_keys(scan.headers, extra); !keys)
+      return make_error(Errc::invalid_argument, keys.error().text);
+    if (auto allowed =
+            may_publish(caller_.broker(), caller_.asker(), caller_.vhost_name(), exchange_, extra);
+        !allowed)
+      return allowed;
+  }
+  make_room_for_routes();
+  own_route_ = make_route(exchange_, key_, extra, scan.headers, props);
+  route_ = &own_route_;
+  routed_at_ = caller_.broker().route_version(caller_.vhost());
+  return {};
+}
+
+void MessageWriter::make_room_for_routes() {
+  constexpr std::size_t kTargetsMost = 4096;
+  if (targets_.size() <= kTargetsMost) return;
+  if (batch_) flush_batch();
+  cached_ = {};
+  routes_.clear();
+  targets_.clear();
+}
+
+/// A queue or binding may just have been made through another node. The node looks at most ten
+/// times a second per route, so that a client that publishes to nobody does not pay for it each
+/// time.
+bool MessageWriter::look_for_targets(const Attempt& attempt) {
+  const Route& route = *route_;
+  if (!route.reply_token.empty() || route.unreachable || &route == &own_route_) return false;
+  constexpr Millis kEvery = 100;
+  const Millis now = caller_.broker().steady_ms();
+  if (!attempt.caught_up && route.empty_at != 0 && now - route.empty_at < kEvery) return false;
+  if (caller_.may_catch_up(attempt)) {
+    route_ = nullptr;
+    return true;
+  }
+  route.empty_at = std::max<Millis>(now, 1);
+  route.unsure = attempt.in_vain;
+  return false;
+}
+
+MessageWriter::Target* MessageWriter::target(metadata::QueueUid uid) {
+  auto& slot = targets_[uid];
+  if (!slot) {
+    auto queue = caller_.broker().queues().endpoint(uid);
+    if (!queue) {
+      targets_.erase(uid);
+      return nullptr;
+    }
+    slot = std::make_unique<Target>();
+    slot->queue = std::move(queue);
+  } else if (!slot->listed) {
+    if (auto queue = caller_.broker().queues().endpoint(uid))
+      slot->queue = std::move(queue);  // it may have another way since
+  }
+  return slot.get();
+}
+
+MessageWriter::Route MessageWriter::make_route(std::string_view exchange, std::string_view key,
+                                               std::span<const std::string_view> extra,
+                                               std::string_view headers, std::string_view props) {
+  Route route;
+  if (exchange.empty() && key.starts_with(kReplyToPrefix)) {
+    route.reply_token = key;
+    return route;
+  }
+  route.counts = caller_.vhost().exchange_counts(exchange);
+  std::vector<metadata::QueueUid> uids;
+  const auto routed = caller_.vhost().router.route(exchange, key, extra, headers, uids, props);
+  // A message that is held back returns when it would go nowhere at this moment.
+  if (std::vector<metadata::QueueUid> now;
+      unroutable_ == IfUnroutable::give_back && routed == routing::Routed::held) {
+    caller_.vhost().router.route(exchange, key, extra, headers, now, props, routing::Hold::none);
+    if (now.empty()) uids.clear();
+  }
+  for (const auto uid : uids)
+    if (Target* t = target(uid)) {
+      if (t->queue->reachable()) {
+        route.held = t->queue->def().delays && (route.targets.empty() || route.held);
+        route.targets.push_back(t);
+      } else {
+        route.unreachable = true;
+      }
+    }
+  return route;
+}
+
+/// Queues that were deleted while the message arrived: it must not count as taken by them.
+void MessageWriter::leave_out_deleted() {
+  Route left = *route_;
+  left.targets.clear();
+  for (Target* t : route_->targets)
+    if (const auto uid = t->queue->def().uid;
+        caller_.broker().queues().endpoint(uid) &&
+        caller_.broker().queue_deleter().state(uid) == QueueDeleter::State::open)
+      left.targets.push_back(t);
+  route_ = &(own_route_ = std::move(left));
+}
+
+/// The queues of then that are still there. The default exchange leads to names, whose queues may
+/// have been declared since.
+MessageWriter::Route MessageWriter::route_of(const KeptPublish& kept) {
+  const MessageView message(kept.block->data());
+  if (message.exchange().empty() && kept.reply_token.empty()) {
+    const std::vector<std::string_view> extra(kept.extra_keys.begin(), kept.extra_keys.end());
+    Route route = make_route({}, message.routing_key(), extra, {}, {});
+    route.unsure = kept.unreachable;
+    return route;
+  }
+  Route route;
+  route.unreachable = kept.unreachable;
+  route.reply_token = kept.reply_token;
+  for (const auto uid : kept.queues) {
+    if (!caller_.broker().queues().endpoint(uid)) continue;
+    Target* t = target(uid);
+    if (t->queue->reachable())
+      route.targets.push_back(t);
+    else
+      route.unreachable = true;
+  }
+  return route;
+}
+
+}  // namespace warren::broker

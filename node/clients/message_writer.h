@@ -1,0 +1,205 @@
+#pragma once
+// Publishing for every protocol and the HTTP API: routes a message, checks it, copies it once into
+// the block of a batch, and hands batches to queues.
+// Use: route(), begin(), append() until nothing is missing, finish(); flush() at the end of a read.
+
+#include <boost/container/small_vector.hpp>
+#include <cstdint>
+#include <cstring>
+#include <functional>
+#include <map>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "node/broker/routing/route_cache.h"
+#include "node/clients/caller.h"
+#include "node/clients/checked_properties.h"
+
+namespace warren::broker {
+
+/// Hears of the batches that are numbered or belong to a transaction. It must abandon() those that
+/// are not settled before it goes, unless the batches own it.
+class BatchPublisher : public Publisher {
+ public:
+  /// The batch goes to its queues, and on_settled() follows.
+  virtual void on_dispatched(const PublishBatchRef& batch) = 0;
+};
+
+/// What the publisher wants for a message that no queue takes.
+enum class IfUnroutable : std::uint8_t {
+  drop,
+  give_back,  ///< also a delayed message that would go nowhere at this moment
+  report,     ///< as give_back, but a delayed exchange keeps the message in any case
+};
+
+/// A message that waits for the commit of a transaction.
+struct KeptPublish {
+  BlockRef block;  ///< one record
+  IfUnroutable unroutable;
+  bool unreachable;  ///< some queue's node was down when the message came
+  std::string reply_token;
+  std::vector<metadata::QueueUid> queues;  ///< none through the default exchange
+  std::vector<std::string> extra_keys;     ///< of CC and BCC, through the default exchange
+};
+
+/// Owner: the owner of its Caller.
+/// Invariants: 1. a batch is handed to queues only with complete records; 2. a record whose body is
+/// still arriving takes no more memory than four times what came, and kBlockMax.
+class MessageWriter final {
+ public:
+  enum class Outcome : std::uint8_t { queued, replied, returned, dropped };
+
+  MessageWriter(Caller& caller, BatchPublisher& publisher);
+  /// The batches own the publisher, so the writer may go as soon as it has flushed.
+  MessageWriter(Caller& caller, std::shared_ptr<BatchPublisher> publisher);
+
+  /// From here on messages have numbers from 1, and the publisher hears of their batches.
+  /// Requires: flush() has been called since the last message.
+  void number_messages() { next_seq_ += next_seq_ == 0 ? 1 : 0; }
+  /// `token` replaces the reply-to of direct reply-to while it is not empty. It outlives the
+  /// writer.
+  void use_reply_token(const std::string& token) { reply_token_ = &token; }
+
+  /// Errors: those of may_publish(), for which Caller::may_retry may hold; invalid_argument: the
+  /// exchange's name or the key is longer than 255 bytes.
+  Result<void> route(std::string_view exchange, std::string_view key, IfUnroutable unroutable) {
+    open_.writing = false;
+    unroutable_ = unroutable;
+    routed_at_ = caller_.broker().route_version(caller_.vhost());
+    route_ = cached_.route;
+    if (route_ != nullptr && cached_.version == routed_at_ && key == key_ && exchange == exchange_)
+        [[likely]]
+      return {};
+    return resolve(exchange, key);
+  }
+  /// True: the route leads nowhere, but another node may know a queue. The protocol then calls
+  /// Caller::catch_up and routes again. Requires: route() has succeeded.
+  bool needs_catch_up(const Attempt& attempt) {
+    return route_->targets.empty() && look_for_targets(attempt);
+  }
+  bool has_route() const { return route_ != nullptr; }
+
+  /// `props` are encoded as in AMQP 0-9-1. Requires: has_route().
+  /// Errors: corruption: malformed properties; invalid_argument: a size or a property is refused;
+  /// unsupported: `native` needs a feature flag; those of may_publish() for CC and BCC.
+  Result<void> begin(std::string_view props, std::uint64_t body_size,
+                     const NativeSection* native = nullptr);
+  /// True between begin() and finish() or keep().
+  bool writing() const { return open_.writing; }
+  /// Bytes of the body that have not come.
+  std::uint64_t missing() const { return open_.body_left; }
+  /// Requires: bytes.size() <= missing().
+  void append(std::string_view bytes) {
+    if (bytes.size() > static_cast<std::size_t>(open_.end - open_.at)) [[unlikely]]
+      grow_record(bytes.size());
+    std::memcpy(open_.at, bytes.data(), bytes.size());
+    open_.at += bytes.size();
+    open_.body_left -= bytes.size();
+  }
+  /// Adds the message to the batch. Requires: nothing is missing().
+  Outcome finish();
+  /// The message that finish() has taken; valid until the next call that changes the writer.
+  MessageView finished() const { return MessageView(batch_->block->data() + open_.offset); }
+
+  /// Instead of finish(): takes the message out, for a transaction.
+  KeptPublish keep();
+  /// Publishes and flushes what keep() gave. `returned` gets the messages that are given back.
+  void publish_kept(const std::vector<KeptPublish>& messages,
+                    const std::function<void(MessageView)>& returned);
+
+  /// Hands the complete messages to their queues.
+  void flush() {
+    if (batch_) flush_batch();
+  }
+  /// The publisher hears nothing of the batch that is being gathered.
+  void abandon() {
+    if (batch_) batch_->abandon();
+  }
+  /// Memory of what is gathered and not handed to queues yet.
+  std::size_t batch_bytes() const { return batch_ ? batch_->block->capacity() : 0; }
+
+ private:
+  // Large enough to make full log entries and amortise everything per batch; small enough that a
+  // batch stays in the second-level cache between the reader and the consumers.
+  static constexpr std::size_t kBlockMax = 128 << 10;
+  static constexpr std::size_t kBlockMin = 1024;
+
+  /// A queue that this writer publishes to, with what goes there at the next flush.
+  struct Target {
+    std::shared_ptr<QueueEndpoint> queue;
+    std::vector<RecordRef> records;
+    bool listed{false};
+  };
+  struct Route {
+    boost::container::small_vector<Target*, 4> targets;
+    std::string reply_token;  // direct reply-to instead of queues
+    bool unreachable{false};  // some queue's node is down: it is left out, and confirms are nacks
+    bool held{false};         // by a delayed exchange, until it is due
+    mutable bool unsure{false};  // it leads nowhere, as far as a node without a majority knows
+    std::shared_ptr<ExchangeCounts> counts;
+    mutable Millis empty_at{0};  // when the node last caught up and it still led nowhere
+  };
+  /// The cache's entry for exchange_ and key_.
+  struct CachedRoute {
+    const Route* route{nullptr};
+    std::uint64_t version{0};
+  };
+  /// The record that is being written. Until it is finished, its native section counts as body.
+  struct OpenRecord {
+    std::uint64_t body_size{0}, body_left{0};
+    char* at{nullptr};
+    char* end{nullptr};  // of the room that the record has so far
+    std::uint32_t offset{0};
+    bool writing{false};
+    NativeFormat native_format{};
+    std::size_t native_room{0};  // 0 = no section
+    std::string native;
+  };
+
+  // message_routes.cpp
+  Result<void> resolve(std::string_view exchange, std::string_view key);
+  Route make_route(std::string_view exchange, std::string_view key,
+                   std::span<const std::string_view> extra, std::string_view headers,
+                   std::string_view props);
+  Result<void> route_by_properties(std::string_view props);
+  Route route_of(const KeptPublish& kept);
+  Target* target(metadata::QueueUid uid);
+  bool look_for_targets(const Attempt& attempt);
+  void leave_out_deleted();
+  void make_room_for_routes();
+
+  Result<void> begin_changed(std::string_view props, const NativeSection* native);
+  Result<void> open_record(std::string_view props);
+  void grow_record(std::size_t more);
+  void close_record();
+  void add_native();
+  Outcome hand_over(const Route& route);
+  Outcome hand_to_nobody(const Route& route);
+  void new_batch(std::size_t need);
+  PublishBatchRef open_batch(std::size_t bytes);
+  void flush_batch();
+
+  Caller& caller_;
+  BatchPublisher& publisher_;
+  std::shared_ptr<BatchPublisher> shared_publisher_;
+  const std::string* reply_token_{nullptr};
+  std::uint64_t next_seq_{0};  // 0 = messages are not numbered
+  std::map<metadata::QueueUid, std::unique_ptr<Target>> targets_;
+  routing::RouteCache<Route> routes_;
+  CachedRoute cached_;
+  std::vector<Target*> dirty_;
+  PublishBatchRef batch_;
+  std::size_t next_capacity_{kBlockMin};
+  std::string exchange_, key_;
+  IfUnroutable unroutable_{IfUnroutable::drop};
+  Route own_route_;  // of a message whose route may not be cached
+  const Route* route_{nullptr};
+  std::uint64_t routed_at_{0};  // Broker::route_version when the message began
+  CheckedProperties checked_;
+  OpenRecord open_;
+};
+
+}  // namespace warren::broker

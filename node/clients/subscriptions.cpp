@@ -1,0 +1,260 @@
+#include "node/clients/subscriptions.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "node/broker/policies/consumer_arguments.h"
+#include "node/queues/stream/stream_start.h"
+
+namespace warren::broker {
+
+std::uint64_t Subscription::room() const {
+  return shares_limits() ? owner_->shared_room() : kNoLimit;
+}
+
+bool Subscription::can_take() const {
+  ClientSession& connection = *owner_->caller_.connection();
+  if (connection.output_open() && room() != 0) return true;
+  starved_ = true;
+  connection.starve();
+  return false;
+}
+
+void Subscription::cancelled() { owner_->end_by_server(*this); }
+
+Subscriptions::Subscriptions(Caller& caller)
+    : caller_(caller),
+      prefetch_(caller.broker().options().default_prefetch),
+      get_holder_(caller.broker().next_holder()) {}
+
+void Subscriptions::release() {
+  for (auto& [tag, consumer] : consumers_) consumer->queue_->release(consumer->holder_);
+  for (auto& consumer : retired_) consumer->queue_->release(consumer->holder_);
+  for (auto& [uid, queue] : got_from_) queue->release(get_holder_);
+  unacked_.clear();
+}
+
+void Subscriptions::describe(ChannelInfo& info) const {
+  info.consumers = consumers_.size();
+  info.unacked = unacked_.size() - settled_inside_ - kept_count_;
+  info.acks_uncommitted = kept_count_;
+  info.prefetch = prefetch_;
+  info.global_prefetch = shared_prefetch_;
+  info.unacked_since = unacked_.empty() ? 0 : unacked_.front().since;
+}
+
+// ---- prefetch -----------------------------------------------------------------------------------
+
+void Subscriptions::set_prefetch(std::uint32_t count) {
+  prefetch_ = count;
+  if (std::exchange(shared_prefetch_, 0) != 0) resume_consumers();
+}
+
+void Subscriptions::set_shared_prefetch(std::uint32_t count) {
+  if (shared_prefetch_ == 0 && count != 0) {
+    // Deliveries that are out already count from now on.
+    shared_unacked_ = 0;
+    for (Unacked& u : unacked_)
+      if (u.queue != nullptr && u.holder != get_holder_ &&
+          u.queue->def().type == metadata::QueueType::classic) {
+        u.counted = true;
+        ++shared_unacked_;
+      }
+    for (auto& [tag, consumer] : consumers_)
+      consumer->shared_limit_ = !consumer->no_ack_ && consumer->shares_limits();
+  }
+  shared_prefetch_ = count;
+  resume_consumers();
+}
+
+/// The consumer that was asked first the last time is asked last, because the first one takes all
+/// that a shared prefetch leaves.
+void Subscriptions::resume_consumers() {
+  const auto resume = [this](Subscription& consumer) {
+    if (!consumer.starved_) return false;
+    if (!caller_.connection()->output_open()) {
+      caller_.connection()->starve();  // the drained output asks again
+      return false;
+    }
+    if (consumer.room() == 0 && !consumer.no_ack_)
+      return false;  // those may have some on their way
+    consumer.starved_ = false;
+    consumer.queue_->resume(consumer.holder_);
+    return true;
+  };
+  bool first = shared_prefetch_ != 0;
+  auto next = consumers_.upper_bound(resumed_first_);
+  for (std::size_t left = consumers_.size(); left > 0; --left, ++next) {
+    if (next == consumers_.end()) next = consumers_.begin();
+    if (resume(*next->second) && std::exchange(first, false)) resumed_first_ = next->first;
+  }
+  // A cancelled one still gets what is on its way, and is only then let go.
+  for (auto& consumer : retired_)
+    if (consumer->leaving_) resume(*consumer);
+}
+
+// ---- consumers ----------------------------------------------------------------------------------
+
+Result<void> Subscriptions::check_stream_consumer(const metadata::QueueDef& def,
+                                                  const ConsumerSpec& spec) const {
+  const std::string stream = caller_.where("queue", def.name);
+  if (prefetch_ == 0)
+    return make_error(Errc::invalid_argument,
+                      "consumer prefetch count is not set for '" + stream + "'");
+  if (spec.no_ack)
+    return make_error(Errc::unsupported,
+                      "automatic acknowledgement not supported by stream queues " + stream);
+  if (const auto start = parse_stream_start(spec.arguments, stream); !start)
+    return make_error(Errc::invalid_argument, start.error().text);
+  if (const auto filter = parse_stream_filter(spec.arguments, stream); !filter)
+    return make_error(Errc::invalid_argument, filter.error().text);
+  return {};
+}
+
+/// Also reads the consumer's priority from its arguments.
+Result<void> Subscriptions::check_consumer(const metadata::QueueDef& def,
+                                           ConsumerSpec& spec) const {
+  if (auto fits = validate_consumer_arguments(def, spec.arguments); !fits) return fits;
+  if (is_stream(def))
+    if (auto fits = check_stream_consumer(def, spec); !fits) return fits;
+  if (def.type != metadata::QueueType::classic && shared_prefetch_ != 0)
+    return make_error(Errc::unsupported,
+                      caller_.where("queue", def.name) + " does not support global qos");
+  if (const auto most = caller_.broker().options().consumers_max_per_channel;
+      most != 0 && consumers_.size() >= most)
+    return make_error(Errc::exhausted,
+                      fmt::format("reached maximum ({}) of consumers per channel", most));
+  const FieldValue* priority = spec.arguments.find("x-priority");
+  if (priority == nullptr) return {};
+  const auto value = priority->as_int();
+  if (!value)
+    return make_error(Errc::invalid_argument,
+                      fmt::format("invalid arg 'x-priority' for {}: \"expected integer, got {}\"",
+                                  caller_.where("queue", def.name), priority->type_name()));
+  spec.priority = static_cast<std::int32_t>(std::clamp<std::int64_t>(*value, INT32_MIN, INT32_MAX));
+  return {};
+}
+
+Result<void> Subscriptions::subscribe(std::string_view queue_name, ConsumerSpec spec,
+                                      std::unique_ptr<Subscription> sink,
+                                      std::function<void(const Result<void>&)> done) {
+  if (auto allowed = caller_.may_read(queue_name); !allowed) return allowed;
+  if (has(spec.tag))
+    return make_error(Errc::conflict, "attempt to reuse consumer tag '" + spec.tag + "'");
+  const auto found = caller_.find_queue(queue_name);
+  if (!found) return found.error();
+  const auto& queue = *found;
+  if (auto fits = check_consumer(queue->def(), spec); !fits) return fits;
+  const ClientSession& connection = *caller_.connection();
+  spec.holder = caller_.broker().next_holder();
+  spec.prefetch = spec.no_ack ? 0 : prefetch_;
+  spec.channel_name = connection.channel_name(caller_.number());
+  spec.user = connection.user();
+  spec.connection = connection.id();
+  Subscription& consumer = *sink;
+  consumer.owner_ = this;
+  consumer.queue_ = queue;
+  consumer.tag_ = spec.tag;
+  consumer.holder_ = spec.holder;
+  consumer.no_ack_ = spec.no_ack;
+  consumer.type_ = queue->def().type;
+  consumer.shared_limit_ = shared_prefetch_ != 0 && !spec.no_ack;
+  consumers_.emplace(spec.tag, std::move(sink));  // already now, so that release() finds it
+  auto subscribed = [this, alive = caller_.alive(), queue, tag = spec.tag, acks = !spec.no_ack,
+                     done = std::move(done)](QueueError refused) {
+    if (alive.expired()) return;
+    if (refused != QueueError::none) {
+      consumers_.erase(tag);
+      return done(caller_.error_of(refused, queue->def()));
+    }
+    if (has(tag))
+      caller_.broker().events().consumer(*caller_.connection(), caller_.number(), tag, queue->def(),
+                                         acks, true);
+    done({});
+  };
+  queue->subscribe(std::move(spec), consumer, std::move(subscribed));
+  return {};
+}
+
+void Subscriptions::cancel(const std::string& tag, std::function<void()> done) {
+  auto entry = consumers_.extract(tag);
+  Subscription& consumer = *entry.mapped();
+  retire(std::move(entry.mapped()));
+  const metadata::QueueDef& def = consumer.queue_->def();
+  caller_.broker().events().consumer(*caller_.connection(), caller_.number(), tag, def,
+                                     !consumer.no_ack_, false);
+  if (!done) return leave(consumer, [] {});
+  leave(consumer, [this, uid = def.uid, done = std::move(done)] {
+    caller_.broker().queue_deleter().when_gone(uid, [alive = caller_.alive(), done] {
+      if (!alive.expired()) done();
+    });
+  });
+}
+
+void Subscriptions::leave(Subscription& consumer, std::function<void()> then) {
+  consumer.leaving_ = true;
+  consumer.queue_->unsubscribe(consumer.holder_,
+                               [alive = caller_.alive(), &consumer, then = std::move(then)] {
+                                 if (alive.expired()) return;
+                                 consumer.leaving_ = false;
+                                 then();
+                               });
+}
+
+void Subscriptions::end_by_server(Subscription& consumer) {
+  auto entry = consumers_.extract(consumer.tag());
+  if (entry.empty()) return;
+  if (entry.mapped().get() != &consumer) {  // it was cancelled before, and its tag is used again
+    consumers_.insert(std::move(entry));
+    return;
+  }
+  retire(std::move(entry.mapped()));
+  consumer.on_cancelled();
+}
+
+void Subscriptions::recheck_permissions() {
+  std::vector<Subscription*> lost;
+  for (auto& [tag, consumer] : consumers_)
+    if (auto allowed = caller_.may_read(consumer->queue_->def().name);
+        !allowed && !access::is_pending(allowed.error()))
+      lost.push_back(consumer.get());
+  for (Subscription* consumer : lost) {
+    leave(*consumer, [] {});
+    end_by_server(*consumer);
+  }
+}
+
+Result<void> Subscriptions::get(std::string_view queue_name, bool no_ack,
+                                std::function<void(const Result<Got>&)> done) {
+  const auto found = caller_.readable_queue(queue_name);
+  if (!found) return found.error();
+  const auto& queue = *found;
+  if (queue->def().type == metadata::QueueType::stream)
+    return make_error(Errc::unsupported,
+                      "basic.get on a stream: " + caller_.where("queue", queue_name));
+  remember_got_from(queue);  // also without acks: release() must end a get that waits
+  queue->get(
+      get_holder_, no_ack,
+      [this, alive = caller_.alive(), no_ack, queue, done = std::move(done)](const GetResult& got) {
+        if (alive.expired()) return;
+        const metadata::QueueDef& def = queue->def();
+        if (got.error == QueueError::unsupported)
+          return done(
+              make_error(Errc::already_exists, "cannot obtain access to locked " +
+                                                   caller_.where("queue", def.name) +
+                                                   ". basic.get operations are not supported by "
+                                                   "quorum queues with single active consumer"));
+        if (got.error != QueueError::none) return done(caller_.error_of(got.error, def));
+        if (!got.delivery) {
+          caller_.count(&MessageCounts::get_empty);
+          return done(Got{});
+        }
+        caller_.count(no_ack ? &MessageCounts::get_no_ack : &MessageCounts::get);
+        const std::uint64_t tag = note(*queue, get_holder_, *got.delivery, no_ack, false);
+        done(Got{&*got.delivery, tag, got.remaining, def.type});
+      });
+  return {};
+}
+
+}  // namespace warren::broker

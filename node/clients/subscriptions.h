@@ -1,0 +1,192 @@
+#pragma once
+// Consuming for every protocol and the HTTP API: a client's consumers, its prefetch limits, and the
+// deliveries that it has not acknowledged. The protocol writes the deliveries themselves.
+
+#include <algorithm>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "node/clients/caller.h"
+
+namespace warren::broker {
+
+class Subscriptions;
+
+/// One consumer. A protocol derives from it: deliver() calls Subscriptions::hold and writes the
+/// message into the connection's output. Owner: its Subscriptions.
+class Subscription : public ConsumerSink {
+ public:
+  bool can_take() const final;
+  std::uint64_t room() const final;
+  void cancelled() final;
+
+  const std::string& tag() const { return tag_; }
+  bool of_stream() const { return type_ == metadata::QueueType::stream; }
+
+ protected:
+  /// The server has ended the consumer: its queue is gone, or the client may not read it any more.
+  virtual void on_cancelled() = 0;
+
+ private:
+  friend class Subscriptions;
+
+  /// A shared prefetch concerns classic queues only.
+  bool shares_limits() const { return type_ == metadata::QueueType::classic; }
+
+  Subscriptions* owner_{nullptr};
+  std::shared_ptr<QueueEndpoint> queue_;
+  std::string tag_;
+  HolderId holder_{0};
+  bool no_ack_{false};
+  metadata::QueueType type_{};
+  bool shared_limit_{false};        // counts against the shared prefetch
+  bool leaving_{false};             // the queue may still deliver, so this object must stay
+  mutable bool starved_{false};     // has refused a delivery, and must be resumed
+  Millis timeout_ms_{0};            // Broker::consumer_timeout of its queue,
+  std::uint64_t timeout_epoch_{0};  // as it was at this policy_epoch()
+};
+
+/// Owner: the owner of its Caller. Callbacks come within the call or later, but not after the
+/// Caller has been closed. Invariant: unacked_ is sorted by delivery tag.
+class Subscriptions final {
+ public:
+  explicit Subscriptions(Caller& caller);
+
+  /// For each consumer that subscribes from now on; it ends a shared prefetch. 0 = no limit.
+  void set_prefetch(std::uint32_t count);
+  /// For all consumers of classic queues together.
+  void set_shared_prefetch(std::uint32_t count);
+
+  /// Of `spec` the protocol gives tag, no_ack, exclusive and arguments. `done` is called only when
+  /// this call succeeds. Requires: the Caller has a connection.
+  /// Errors: those of Caller::readable_queue; conflict: the tag is in use; exhausted: too many
+  /// consumers; invalid_argument and unsupported: the queue takes no such consumer.
+  Result<void> subscribe(std::string_view queue_name, ConsumerSpec spec,
+                         std::unique_ptr<Subscription> sink,
+                         std::function<void(const Result<void>&)> done);
+  bool has(std::string_view tag) const { return consumers_.contains(tag); }
+  /// `done` may be empty. It is called when nothing more is delivered, and a queue that ends with
+  /// its last consumer is gone. Requires: has(tag).
+  void cancel(const std::string& tag, std::function<void()> done);
+  /// Counts and traces a delivery, and keeps it until it is settled. Gives its tag.
+  std::uint64_t hold(const Subscription& consumer, const Delivery& delivery) {
+    caller_.count(consumer.no_ack_ ? &MessageCounts::deliver_no_ack : &MessageCounts::deliver);
+    return note(*consumer.queue_, consumer.holder_, delivery, consumer.no_ack_,
+                consumer.shared_limit_);
+  }
+  /// A tag for a delivery that no queue has made.
+  std::uint64_t take_tag() { return next_tag_++; }
+
+  struct Got {
+    const Delivery* delivery{nullptr};  ///< valid during the call; null = the queue is empty
+    std::uint64_t tag{0};
+    std::uint32_t remaining{0};
+    metadata::QueueType type{};
+  };
+  /// Takes one message. `done` is called only when this call succeeds.
+  /// Errors: those of Caller::readable_queue; unsupported: a stream.
+  Result<void> get(std::string_view queue_name, bool no_ack,
+                   std::function<void(const Result<Got>&)> done);
+
+  /// Settles the delivery, and with `multiple` all before it; tag 0 then means all. False: the tag
+  /// is unknown.
+  bool settle(std::uint64_t tag, bool multiple, Settle how);
+  /// Requeues all deliveries at once, except those that a transaction has settled.
+  void requeue_all();
+  /// The client is gone: consumers end, and all deliveries return to their queues.
+  void release();
+
+  /// From here on settlements are kept until settle_kept() or forget_kept().
+  void begin_transactions() { transactional_ = true; }
+  bool has_kept() const { return !kept_.empty(); }
+  /// `each` is called for the queues of what was kept, when they have been told.
+  void settle_kept(const std::function<void(QueueEndpoint&)>& each);
+  /// The deliveries that were kept are the client's again.
+  void forget_kept();
+
+  /// The connection's output has room again.
+  void resume_consumers();
+  /// Gives the limit when a delivery has waited longer than that for its acknowledgement.
+  std::optional<Millis> timed_out(Millis now);
+  /// Cancels the consumers of queues that the client may not read any more.
+  void recheck_permissions();
+  /// Fills in what concerns consumers and deliveries.
+  void describe(ChannelInfo& info) const;
+
+ private:
+  friend class Subscription;
+
+  struct Unacked {
+    std::uint64_t tag;
+    HolderId holder;
+    Position position;
+    QueueEndpoint* queue;  // null = settled already
+    Millis since;
+    bool counted;           // against the shared prefetch
+    std::uint32_t kept{0};  // a transaction settles it: the number of the Kept, from 1
+  };
+  /// One settlement that waits for the commit. It concerns the deliveries in [first, last] that are
+  /// marked with its number.
+  struct Kept {
+    std::uint64_t first, last;
+    Settle how;
+  };
+
+  std::uint64_t note(QueueEndpoint& queue, HolderId holder, const Delivery& delivery, bool no_ack,
+                     bool counted) {
+    if (delivery.redelivered) caller_.count(&MessageCounts::redeliver);
+    if (caller_.vhost().tracing) [[unlikely]]
+      trace_delivery(caller_.broker(), caller_.vhost(), caller_.traced(), queue.def(), delivery);
+    if (!no_ack) {
+      unacked_.push_back(
+          {next_tag_, holder, delivery.position, &queue, caller_.broker().steady_ms(), counted});
+      shared_unacked_ += counted ? 1 : 0;
+    }
+    return next_tag_++;
+  }
+  std::uint64_t shared_room() const {
+    if (shared_prefetch_ == 0) return ConsumerSink::kNoLimit;
+    return shared_prefetch_ - std::min(shared_prefetch_, shared_unacked_);
+  }
+  Result<void> check_consumer(const metadata::QueueDef& def, ConsumerSpec& spec) const;
+  Result<void> check_stream_consumer(const metadata::QueueDef& def, const ConsumerSpec& spec) const;
+  void end_by_server(Subscription& consumer);
+  /// Unsubscribes. The consumer stays until the queue has let it go.
+  void leave(Subscription& consumer, std::function<void()> then);
+
+  // subscriptions_settle.cpp
+  std::size_t unacked_from(std::uint64_t tag) const;
+  void settle_range(std::size_t from, std::size_t to, Settle how, std::uint32_t kept = 0);
+  void keep_settle(std::size_t from, std::size_t to, Settle how);
+  void trim_unacked();
+  /// Keeps an ended consumer for its deliveries, and forgets those that have none left.
+  void retire(std::unique_ptr<Subscription> consumer);
+  void remember_got_from(const std::shared_ptr<QueueEndpoint>& queue);
+
+  Caller& caller_;
+  std::map<std::string, std::unique_ptr<Subscription>, std::less<>> consumers_;
+  std::vector<std::unique_ptr<Subscription>> retired_;  // ended; kept for deliveries not settled
+  std::size_t retired_look_{64};                        // look through retired_ at this size
+  std::deque<Unacked> unacked_;
+  std::string resumed_first_;      // tag of the consumer that was resumed first the last time
+  std::size_t settled_inside_{0};  // tombstones in unacked_
+  std::uint64_t next_tag_{1};
+  std::uint32_t prefetch_;
+  std::uint32_t shared_prefetch_{0}, shared_unacked_{0};
+  const HolderId get_holder_;
+  std::map<metadata::QueueUid, std::shared_ptr<QueueEndpoint>> got_from_;
+  std::size_t got_from_look_{64};  // look through got_from_ at this size
+  bool transactional_{false};
+  std::vector<Kept> kept_;
+  std::size_t kept_count_{0};    // deliveries that they name
+  std::uint64_t kept_below_{0};  // delivery tags: nothing below it is left to settle
+};
+
+}  // namespace warren::broker

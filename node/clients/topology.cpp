@@ -1,0 +1,192 @@
+#include "node/clients/topology.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "node/broker/attribution.h"
+
+namespace warren::broker {
+
+namespace {
+
+Topology::Done<> as_made(const Topology::Done<bool>& done) {
+  return [done](const Result<void>& result) {
+    done(result ? Result<bool>(true) : Result<bool>(result.error()));
+  };
+}
+
+}  // namespace
+
+template <class T, class Again>
+void Topology::fail_or_retry(const Error& error, Attempt attempt, const Done<T>& done,
+                             const Again& again) {
+  if (!caller_.may_retry(error, attempt)) return done(error);
+  caller_.retry(error, attempt, again);
+}
+
+template <class T, class Again>
+void Topology::nothing_to_delete(Attempt attempt, const Done<T>& done, const Again& again) {
+  if (caller_.may_catch_up(attempt)) return caller_.catch_up(attempt, again);
+  if (!attempt.in_vain) return done(Result<T>());
+  done(make_error(Errc::unavailable,
+                  "no_majority: this node does not know the object and cannot ask the cluster; "
+                  "nothing was changed"));
+}
+
+void Topology::apply(const metadata::Command& command, Done<> done) {
+  const bool deletes = std::holds_alternative<metadata::DeleteExchange>(command);
+  apply_as(caller_.broker(), caller_.actor(), command,
+           [alive = caller_.alive(), deletes, done = std::move(done)](const Result<void>& result) {
+             if (alive.expired()) return;
+             // Another client was quicker, and the object is gone as it should be.
+             const bool gone = deletes && !result && result.error().code == Errc::not_found;
+             done(gone ? Result<void>() : result);
+           });
+}
+
+// ---- exchanges and bindings ---------------------------------------------------------------------
+
+void Topology::declare_exchange(const metadata::ExchangeDef& def, const Done<bool>& done,
+                                Attempt attempt) {
+  const auto exists = may_declare_exchange(caller_.broker(), caller_.asker(), def);
+  if (!exists)
+    return fail_or_retry(exists.error(), attempt, done,
+                         [=, this](Attempt next) { declare_exchange(def, done, next); });
+  if (*exists) return done(false);
+  apply(metadata::DeclareExchange{def}, as_made(done));
+}
+
+void Topology::delete_exchange(const std::string& name, bool if_unused, const Done<>& done,
+                               Attempt attempt) {
+  const auto again = [=, this](Attempt next) { delete_exchange(name, if_unused, done, next); };
+  const std::string& vhost = caller_.vhost_name();
+  if (auto allowed = may_delete_exchange(caller_.broker(), caller_.asker(), vhost, name); !allowed)
+    return fail_or_retry(allowed.error(), attempt, done, again);
+  if (caller_.broker().catalogue().find_exchange(vhost, name) == nullptr)
+    return nothing_to_delete(attempt, done, again);
+  apply(metadata::DeleteExchange{vhost, name, if_unused}, done);
+}
+
+void Topology::bind(const metadata::BindingDef& def, const Done<>& done, Attempt attempt) {
+  if (auto allowed = may_bind(caller_.broker(), caller_.asker(), def); !allowed)
+    return fail_or_retry(allowed.error(), attempt, done,
+                         [=, this](Attempt next) { bind(def, done, next); });
+  apply(metadata::Bind{def}, done);
+}
+
+void Topology::unbind(const metadata::BindingDef& def, const Done<>& done, Attempt attempt) {
+  const auto allowed = may_unbind(caller_.broker(), caller_.asker(), def);
+  if (allowed) return apply(metadata::Unbind{def}, done);
+  const auto again = [=, this](Attempt next) { unbind(def, done, next); };
+  const auto& catalogue = caller_.broker().catalogue();
+  const bool has_ends =
+      catalogue.find_exchange(def.vhost, def.source) != nullptr &&
+      (def.to_queue ? catalogue.find_queue(def.vhost, def.destination) != nullptr
+                    : catalogue.find_exchange(def.vhost, def.destination) != nullptr);
+  // A binding that lacks an end does not exist. Without a binding, a queue's lock does not matter.
+  const Errc code = allowed.error().code;
+  if ((code == Errc::not_found && !has_ends) ||
+      (code == Errc::already_exists && !binding_exists(catalogue, def)))
+    return nothing_to_delete(attempt, done, again);
+  fail_or_retry(allowed.error(), attempt, done, again);
+}
+
+// ---- queues -------------------------------------------------------------------------------------
+
+/// True: the queue of that name may be about to be deleted, and the declare is made again when
+/// that is decided, or has been refused.
+bool Topology::wait_for_end(const QueueDeclaration& queue, const Done<bool>& done,
+                            Attempt attempt) {
+  Broker& broker = caller_.broker();
+  const auto* def = broker.catalogue().find_queue(queue.def.vhost, queue.def.name);
+  if (def == nullptr || !queue.waits_for_end) return false;
+  const auto state = broker.queue_deleter().state(def->uid);
+  // It takes a minute to know whether the queue of a node that hangs will end. No client waits
+  // that long.
+  constexpr int kOften = 5;
+  const bool elsewhere = !def->moves() && def->home != broker.options().self;
+  const bool judged =
+      broker.queue_deleter().judges(def->uid) && (!elsewhere || attempt.waited < kOften);
+  if (state == QueueDeleter::State::open && !judged) return false;
+  if (state == QueueDeleter::State::stuck) {
+    done(make_error(Errc::conflict,
+                    caller_.where("queue", def->name) +
+                        " is being deleted, and the cluster has no majority to agree to it"));
+    return true;
+  }
+  ++attempt.waited;
+  attempt.caught_up = attempt.in_vain = false;
+  broker.queue_deleter().when_gone(def->uid, [=, this, alive = caller_.alive()] {
+    if (!alive.expired()) declare_queue(queue, done, attempt);
+  });
+  return true;
+}
+
+void Topology::declare_queue(const QueueDeclaration& queue, const Done<bool>& done,
+                             Attempt attempt) {
+  if (wait_for_end(queue, done, attempt)) return;
+  metadata::QueueDef def = queue.def;
+  const auto existing = may_declare_queue(caller_.broker(), caller_.asker(), def, queue.generated);
+  if (!existing)
+    return fail_or_retry(existing.error(), attempt, done,
+                         [=, this](Attempt next) { declare_queue(queue, done, next); });
+  if (*existing) {
+    (*existing)->touched();
+    return done(false);
+  }
+  // RabbitMQ takes this for an internal error, which ends a connection.
+  if (!def.durable && !def.exclusive && caller_.connection() != nullptr)
+    if (auto ok = caller_.broker().options().access.restrictions.permit("transient_nonexcl_queues");
+        !ok)
+      return done(make_error(Errc::internal, ok.error().text));
+  apply(metadata::DeclareQueue{std::move(def)}, as_made(done));
+}
+
+void Topology::delete_queue(const std::string& name, DeleteIf condition,
+                            const Done<std::uint64_t>& done, Attempt attempt) {
+  const auto again = [=, this](Attempt next) { delete_queue(name, condition, done, next); };
+  const auto found =
+      may_delete_queue(caller_.broker(), caller_.asker(), caller_.vhost_name(), name);
+  if (!found) return fail_or_retry(found.error(), attempt, done, again);
+  if (!*found) return nothing_to_delete(attempt, done, again);
+  const auto& queue = *found;
+  const auto type = queue->def().type;
+  // The first release kept a stream as a plain queue.
+  const bool old_stream = type == metadata::QueueType::stream && !queue->def().moves();
+  if (type != metadata::QueueType::classic && !old_stream && condition.any())
+    return done(make_error(
+        Errc::unsupported,
+        fmt::format("cannot delete {}. queue.delete operations with {} flag set are not supported "
+                    "by {} queues",
+                    caller_.where("queue", name), condition.unused ? "if-unused" : "if-empty",
+                    metadata::queue_type_name(type))));
+  delete_queue_as(caller_.broker(), caller_.actor(), queue, condition,
+                  [this, alive = caller_.alive(), queue, done](const QueueDeletion& end) {
+                    if (alive.expired()) return;
+                    if (end.refused != QueueError::none)
+                      return done(caller_.error_of(end.refused, queue->def()));
+                    if (!end.result) return done(end.result.error());
+                    done(std::uint64_t{end.messages});
+                  });
+}
+
+void Topology::purge(const std::string& name, const Done<std::uint64_t>& done, Attempt attempt) {
+  const auto found = caller_.readable_queue(name);
+  if (!found)
+    return fail_or_retry(found.error(), attempt, done,
+                         [=, this](Attempt next) { purge(name, done, next); });
+  const auto& queue = *found;
+  if (queue->def().type == metadata::QueueType::stream)
+    return done(
+        make_error(Errc::unsupported, "purge of a stream: " + caller_.where("queue", name)));
+  purge_as(caller_.broker(), caller_.actor(), *queue,
+           [this, alive = caller_.alive(), queue, done](const Asked<std::uint64_t>& removed) {
+             if (alive.expired()) return;
+             if (removed.error != QueueError::none)
+               return done(caller_.error_of(removed.error, queue->def()));
+             done(removed.value);
+           });
+}
+
+}  // namespace warren::broker

@@ -1,0 +1,55 @@
+#pragma once
+// Declares, binds, deletes and purges for a client of any protocol: the checks of rights.h, then a
+// command to the catalogue in the client's name.
+
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "node/clients/caller.h"
+
+namespace warren::broker {
+
+/// Owner: the owner of its Caller. Each `done` is called once, within the call or later, unless the
+/// Caller has been closed. A call is made again by itself when it meets an unknown name while the
+/// node may be behind, or a pending permission check; `attempt` is for that.
+/// Errors: those of rights.h and of the catalogue.
+class Topology final {
+ public:
+  template <class T = void>
+  using Done = std::function<void(const Result<T>&)>;
+
+  explicit Topology(Caller& caller) : caller_(caller) {}
+
+  struct QueueDeclaration {
+    metadata::QueueDef def;
+    bool generated{false};     ///< the server has chosen the name
+    bool waits_for_end{true};  ///< of a queue of that name that is being deleted
+  };
+
+  /// Both give true when the object was made, and false when an equal one existed.
+  void declare_exchange(const metadata::ExchangeDef& def, const Done<bool>& done,
+                        Attempt attempt = {});
+  void declare_queue(const QueueDeclaration& queue, const Done<bool>& done, Attempt attempt = {});
+  void bind(const metadata::BindingDef& def, const Done<>& done, Attempt attempt = {});
+  /// Removing what does not exist succeeds, provided that the node can be sure of that.
+  void unbind(const metadata::BindingDef& def, const Done<>& done, Attempt attempt = {});
+  void delete_exchange(const std::string& name, bool if_unused, const Done<>& done,
+                       Attempt attempt = {});
+  /// Both give the number of messages that were removed.
+  void delete_queue(const std::string& name, DeleteIf condition, const Done<std::uint64_t>& done,
+                    Attempt attempt = {});
+  void purge(const std::string& name, const Done<std::uint64_t>& done, Attempt attempt = {});
+
+ private:
+  template <class T, class Again>
+  void fail_or_retry(const Error& error, Attempt attempt, const Done<T>& done, const Again& again);
+  template <class T, class Again>
+  void nothing_to_delete(Attempt attempt, const Done<T>& done, const Again& again);
+  bool wait_for_end(const QueueDeclaration& queue, const Done<bool>& done, Attempt attempt);
+  void apply(const metadata::Command& command, Done<> done);
+
+  Caller& caller_;
+};
+
+}  // namespace warren::broker
