@@ -2,7 +2,7 @@
 
 #include "cluster/metadata/walk.h"
 #include "node/broker/definitions/definitions.h"
-#include "node/clients/rights.h"
+#include "node/http/handlers/api_caller.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/server/call.h"
 
@@ -150,9 +150,9 @@ void post_binding(const CallRef& call) {
   }
   if (!read_arguments(call, body, def.arguments)) return;
   if (def.routing_key.size() > 255) return call->fail(400, "bad_request", "the routing key is longer than 255 bytes");
-  if (auto allowed = broker::may_bind(call->broker(), {call->user}, def); !allowed) return call->fail(allowed.error());
   const std::string location = in_location(def.destination) + "/" + in_location(properties_key(def.routing_key, def.arguments));
-  call->apply(metadata::Bind{std::move(def)}, [call, location] {
+  const auto bind = [&](auto& topology, const auto& done) { topology.bind(def, done); };
+  change_topology<void>(call, bind, [call, location](const auto&) {
     Response response;
     response.status = 201;
     response.headers.emplace_back("location", location);
@@ -166,8 +166,8 @@ void get_binding(const CallRef& call) {
 
 void delete_binding(const CallRef& call) {
   find_binding(call, [call](const metadata::BindingDef& found) {
-    if (auto allowed = broker::may_unbind(call->broker(), {call->user}, found); !allowed) return call->fail(allowed.error());
-    call->apply(metadata::Unbind{found}, [call] { call->no_content(); });
+    change_topology<void>(call, [&](auto& topology, const auto& done) { topology.unbind(found, done); },
+                          [call](const auto&) { call->no_content(); });
   });
 }
 

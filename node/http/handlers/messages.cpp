@@ -3,10 +3,10 @@
 #include "base/encoding.h"
 #include "base/lenient_values.h"
 #include "base/text.h"
-#include "node/broker/dead_letter.h"
 #include "node/broker/definitions/definitions.h"
-#include "node/broker/delivery_headers.h"
-#include "node/clients/rights.h"
+#include "node/clients/message_writer.h"
+#include "node/clients/subscriptions.h"
+#include "node/http/handlers/api_caller.h"
 #include "node/control/message_row.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/server/call.h"
@@ -57,18 +57,21 @@ Result<void> read_properties(const json::object& from, amqp::BasicProperties& ou
 }
 
 /// Answers when every queue has the message, or when the broker goes before.
-class Settled final : public broker::Publisher {
+class Settled final : public broker::BatchPublisher {
  public:
   explicit Settled(CallRef call) : call_(std::move(call)) {}
   ~Settled() override {
     call_->fail(503, "unavailable", "the broker stopped before all queues had accepted the message");
   }
+  void on_dispatched(const broker::PublishBatchRef&) override {}
   void on_settled(broker::PublishBatch& batch) override {
     if (batch.rejected.empty())
-      call_->ok(json::object{{"routed", true}});
+      call_->ok(json::object{{"routed", routed}});
     else
       call_->fail(400, "bad_request", "a queue refused the message");
   }
+
+  bool routed{false};
 
  private:
   CallRef call_;
@@ -91,7 +94,6 @@ void publish(const CallRef& call) {
     if (!body.contains(key) || !body[key].is_string())
       return call->fail(400, "bad_request", std::string("key_missing: ") + key);
   const std::string key = text_of(body, "routing_key", "");
-  if (key.size() > 255) return call->fail(400, "bad_request", "the routing key is longer than 255 bytes");
   std::string payload = text_of(body, "payload", "");
   if (const auto encoding = text_of(body, "payload_encoding", ""); encoding == "base64") {
     auto decoded = from_base64(payload);
@@ -106,24 +108,17 @@ void publish(const CallRef& call) {
   amqp::BasicProperties properties;
   if (const auto* given = body.if_contains("properties"); given != nullptr && given->is_object())
     if (auto valid = read_properties(given->as_object(), properties); !valid) return call->fail(valid.error());
-  if (properties.user_id)
-    if (auto valid = broker.access().check_user_id(call->user, *properties.user_id); !valid)
-      return call->fail(valid.error());
-  std::vector<std::string_view> keys{key};
-  const std::string headers = properties.headers.value_or(FieldTable{}).encode();
-  if (auto extra = broker::collect_extra_keys(headers, keys); !extra) return call->fail(extra.error());
-  if (auto allowed = broker::may_publish(broker, {call->user}, call->at("vhost"), exchange, keys); !allowed)
-    return call->fail(allowed.error());
-  std::string wire = amqp::encode_properties(properties);
-  if (auto stripped = broker::without_bcc(wire)) wire = std::move(*stripped);
-  auto* vhost = broker.vhost(call->at("vhost"));
+  if (broker.vhost(call->at("vhost")) == nullptr) return call->not_found();
+  ApiCaller api(call);
   const auto settled = std::make_shared<Settled>(call);
-  const std::size_t queues =
-      broker.publish_internal(*vhost, exchange, std::vector<std::string>(keys.begin(), keys.end()), wire, payload, settled);
-  vhost->exchange_counts(exchange)->add(queues);  // as a channel does; other internal messages are no traffic
-  ++vhost->messages.publish;
-  if (queues == 0) ++vhost->messages.return_unroutable;
-  if (queues == 0) return call->ok(json::object{{"routed", false}});
+  broker::MessageWriter writer(api.caller, std::shared_ptr<broker::BatchPublisher>(settled));
+  writer.number_messages();
+  if (auto routed = writer.route(exchange, key, broker::IfUnroutable::report); !routed) return call->fail(routed.error());
+  if (auto begun = writer.begin(amqp::encode_properties(properties), payload.size()); !begun)
+    return call->fail(begun.error());
+  writer.append(payload);
+  settled->routed = writer.finish() != broker::MessageWriter::Outcome::returned;
+  writer.flush();
   if (!call->node.cluster().other_names().empty())
     call->give_up_in_time("not all queues have confirmed the message, since a node does not answer; it may still arrive");
 }
@@ -134,24 +129,30 @@ namespace {
 
 /// A get under way: one message after the other, settled at the end.
 struct Taking : std::enable_shared_from_this<Taking> {
+  /// The broker owns this part, because no queue may outlive it.
+  struct Held {
+    explicit Held(const CallRef& request) : api(request), taken(api.caller) {}
+    ApiCaller api;
+    broker::Subscriptions taken;
+  };
+
   CallRef call;
+  std::weak_ptr<Held> held;
   metadata::QueueUid uid{0};
-  broker::HolderId holder{0};
   std::int64_t left{0};
   std::size_t truncate{SIZE_MAX}, bytes{0};
   bool base64{false};
   broker::Settle how{broker::Settle::requeue};
-  std::vector<broker::Position> positions;
   json::array messages;
 
   void next() {
-    auto queue = call->broker().queues().endpoint(uid);
-    if (!queue || left == 0 || bytes >= kGetBytesMax || call->answered()) return finish();
+    const auto own = held.lock();
+    if (!own || left == 0 || bytes >= kGetBytesMax || call->answered()) return finish();
     --left;
-    queue->get(holder, false, [self = shared_from_this()](const broker::GetResult& got) {
-      if (got.error == broker::QueueError::home_down) self->lost();
-      if (got.error != broker::QueueError::none || !got.delivery) return self->finish();
-      self->take(got);
+    const auto got = [self = shared_from_this()](const Result<broker::Subscriptions::Got>& one) {
+      if (!one && one.error().code == Errc::not_found) self->lost();
+      if (!one || one->delivery == nullptr) return self->finish();
+      self->take(*one);
       // Not from inside the queue's own call.
       self->call->node.loop().post([self] {
         if (self->call->node.app() == nullptr) return;
@@ -159,13 +160,12 @@ struct Taking : std::enable_shared_from_this<Taking> {
         self->next();
         self->call->node.loop().want_turn();
       });
-    });
+    };
+    if (const auto asked = own->taken.get(call->at("name"), false, got); !asked) got(asked.error());
   }
 
-  void take(const broker::GetResult& got) {
+  void take(const broker::Subscriptions::Got& got) {
     const auto& delivery = *got.delivery;
-    if (auto* vhost = call->broker().vhost(call->at("vhost"))) ++vhost->messages.get;
-    positions.push_back(delivery.position);
     call->heard_ms = call->node.loop().steady_ms();
     const std::string_view body = delivery.message.body();
     const std::string_view cut = body.substr(0, truncate);
@@ -187,14 +187,16 @@ struct Taking : std::enable_shared_from_this<Taking> {
   }
 
   void finish() {
-    if (call->node.app() == nullptr) return;
-    if (auto queue = call->broker().queues().endpoint(uid)) {
+    const auto own = held.lock();
+    if (call->node.app() == nullptr || !own) return;
+    call->broker().clients().let_go(own);
+    if (call->broker().queues().endpoint(uid)) {
       // Nobody saw them when the time was over before.
-      queue->settle(holder, positions, call->answered() ? broker::Settle::unseen : how);
-      queue->release(holder);
-      if (!call->answered() && how != broker::Settle::requeue && !positions.empty())
+      own->taken.settle(0, true, call->answered() ? broker::Settle::unseen : how);
+      own->taken.release();
+      if (!call->answered() && how != broker::Settle::requeue && !messages.empty())
         AuditLine("get_messages").add("vhost", call->at("vhost")).add("name", call->at("name"))
-            .add_number("removed", static_cast<std::int64_t>(positions.size())).write(call->node.log(), actor_of(*call));
+            .add_number("removed", static_cast<std::int64_t>(messages.size())).write(call->node.log(), actor_of(*call));
     }
     call->list(std::move(messages));
   }
@@ -235,9 +237,11 @@ void get_messages(const CallRef& call) {
     return call->fail(400, "bad_request", "NOT_IMPLEMENTED - get from a stream");
   taking->base64 = encoding == "base64";
   if (const auto most = number("truncate"); most && *most >= 0) taking->truncate = static_cast<std::size_t>(*most);
+  const auto held = std::make_shared<Taking::Held>(call);
+  call->broker().clients().keep(held);
+  taking->held = held;
   taking->call = call;
   taking->uid = queue->def().uid;
-  taking->holder = call->broker().next_holder();
   taking->left = *count < 0 ? kGetMax : std::min(*count, kGetMax);  // scripts ask for all with -1
   taking->next();
   expect_home(call, *queue);

@@ -1,7 +1,7 @@
 // Queues and exchanges: listed, declared, deleted, purged.
 
 #include "node/broker/definitions/definitions.h"
-#include "node/clients/rights.h"
+#include "node/http/handlers/api_caller.h"
 #include "node/control/admin.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/lists/listing.h"
@@ -78,13 +78,8 @@ void put_queue(const CallRef& call) {
       !read_arguments(call, body, def.arguments))
     return;
   if (def.name.size() > 255) return call->fail(400, "bad_request", "the name is longer than 255 bytes");
-  const auto existing = broker::may_declare_queue(call->broker(), {call->user}, def);
-  if (!existing) return call->fail(existing.error());
-  if (*existing) {
-    (*existing)->touched();
-    return call->no_content();
-  }
-  call->apply(metadata::DeclareQueue{std::move(def)}, [call] { call->created_or_updated(false); });
+  change_topology<bool>(call, [&](auto& topology, const auto& done) { topology.declare_queue({def}, done); },
+                        [call](const auto& made) { *made ? call->created_or_updated(false) : call->no_content(); });
 }
 
 std::shared_ptr<broker::QueueEndpoint> open_queue(const CallRef& call, bool without_leader) {
@@ -229,20 +224,21 @@ void put_exchange(const CallRef& call) {
   bool delayed = false;  // LavinMQ's API has a field for its argument
   if (!read_flag(call, body, "delayed", delayed)) return;
   if (delayed) def.arguments.set("x-delayed-exchange", FieldValue(true));
-  const auto exists = broker::may_declare_exchange(call->broker(), {call->user}, def);
-  if (!exists && exists.error().code == Errc::unsupported) return call->fail(400, "bad_request", exists.error().text);
-  if (!exists) return call->fail(exists.error());
-  if (*exists) return call->no_content();
-  call->apply(metadata::DeclareExchange{std::move(def)}, [call] { call->created_or_updated(false); });
+  const auto declare = [&](broker::Topology& topology, const auto& done) {
+    topology.declare_exchange(def, [call, done](const Result<bool>& made) {
+      if (!made && made.error().code == Errc::unsupported) return call->fail(400, "bad_request", made.error().text);
+      done(made);
+    });
+  };
+  change_topology<bool>(call, declare, [call](const auto& made) { *made ? call->created_or_updated(false) : call->no_content(); });
 }
 
 void delete_exchange(const CallRef& call) {
   const std::string name = call->at("name");
   if (call->broker().catalogue().find_exchange(call->at("vhost"), name) == nullptr) return call->not_found();
-  if (auto allowed = broker::may_delete_exchange(call->broker(), {call->user}, call->at("vhost"), name); !allowed)
-    return call->fail(allowed.error());
-  call->apply(metadata::DeleteExchange{call->at("vhost"), name, call->request.flag("if-unused")},
-              [call] { call->no_content(); });
+  const bool if_unused = call->request.flag("if-unused");
+  change_topology<void>(call, [&](auto& topology, const auto& done) { topology.delete_exchange(name, if_unused, done); },
+                        [call](const auto&) { call->no_content(); });
 }
 
 }  // namespace warren::http
