@@ -25,6 +25,16 @@ class PipeLossTest : public ClusterTest {
     std::sort(all.begin(), all.end());
     return all;
   }
+  /// A publish to a group is sent again or refused by the broker's own ticks.
+  void pass(Millis by) {
+    ClusterTest::pass(by);
+    for (Node& n : nodes_) {
+      if (!n.alive) continue;
+      n.broker->queues().tick_leaderships();
+      n.broker->tick();
+    }
+    settle();
+  }
   TestClient& c;
   ConfirmLedger confirms;
   std::uint64_t seq{0};
@@ -438,7 +448,7 @@ TEST_F(JournalPipeLossTest, ANodeThatWasNeverHeardOfIsDownAfterAWhile) {
   EXPECT_EQ(settled(), Numbers{-1});
 }
 
-TEST_F(JournalPipeLossTest, NonsenseFromAPeerEndsTheSessionOnly) {
+TEST_F(PipeLossTest, NonsenseFromAPeerEndsTheSessionOnly) {
   Prng prng(7);
   confirms_on(c);
   for (int i = 0; i < 300; ++i) {
