@@ -3,10 +3,11 @@ set(calls auth/call_seal auth/client_handshake auth/cookie auth/crypto auth/hand
     calls/control_client calls/packed_text calls/reply_reader
     sockets/grpc_wire sockets/node_registry sockets/resolver sockets/socket_stream sockets/tls_files)
 list(TRANSFORM calls APPEND .cpp)
-add_library(warren_calls STATIC ${calls})
+large_units(call_units warren_calls SOURCES ${calls})
+add_library(warren_calls STATIC ${call_units})
 target_link_libraries(warren_calls PUBLIC warren_flags warren_base warren_proto Boost::headers Boost::json
                       OpenSSL::SSL OpenSSL::Crypto ZLIB::ZLIB PkgConfig::NGHTTP2)
 
 warren_room(warren_transport DEPS warren_calls FOLDERS auth calls peers sockets
-            TOGETHER ALONE doctor.cpp front_door.cpp EXCEPT ${calls})
+            TOGETHER ALONE doctor.cpp front_door.cpp APART front_door.cpp EXCEPT ${calls})
 target_link_libraries(warren_transport PRIVATE warren_proto_grpc)

@@ -16,6 +16,7 @@ if(WARREN_FUZZ)
 endif()
 
 option(WARREN_UNITY "Compile several files of a large room at once: four times faster, for all of it" ON)
+include(large_units)
 
 option(WARREN_PCH "Precompile the headers of libraries: reading them is most of a compilation" ON)
 
@@ -83,15 +84,18 @@ endfunction()
 
 # warren_room(<name> [DEPS target...] [TOGETHER [ALONE file...]] [EXCEPT file...]): every .cpp of the current folder but
 # those, found anew at each configure. TOGETHER: several at once, but for those that are ALONE. FOLDERS: these
-# folders below it belong to the room, too.
+# folders below it belong to the room, too. APART takes the place of ALONE in large units (large_units.cmake).
 function(warren_room name)
-  cmake_parse_arguments(ARG "TOGETHER" "" "DEPS;ALONE;EXCEPT;FOLDERS" ${ARGN})
+  cmake_parse_arguments(ARG "TOGETHER" "" "DEPS;ALONE;APART;EXCEPT;FOLDERS" ${ARGN})
   list(TRANSFORM ARG_FOLDERS APPEND /*.cpp)
   file(GLOB sources CONFIGURE_DEPENDS *.cpp ${ARG_FOLDERS})
   foreach(except ${ARG_EXCEPT})
     list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/${except})
   endforeach()
-  if(ARG_TOGETHER)
+  file(RELATIVE_PATH folder ${CMAKE_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
+  if(ARG_TOGETHER AND WARREN_LARGE_UNITS AND folder MATCHES "${WARREN_LARGE_UNIT_FOLDERS}")
+    large_units(sources ${name} APART ${ARG_APART} SOURCES ${sources})
+  elseif(ARG_TOGETHER)
     together(sources together ALONE ${ARG_ALONE} SOURCES ${sources})
   endif()
   if(sources)
