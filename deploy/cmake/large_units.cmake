@@ -3,7 +3,7 @@
 
 string(REGEX MATCH "^Rel" release_build "${CMAKE_BUILD_TYPE}")
 include(CMakeDependentOption)
-cmake_dependent_option(WARREN_LARGE_UNITS "Compile the upper layers in large combined units" ON
+cmake_dependent_option(WARREN_LARGE_UNITS "Compile the upper layers and the tests in large combined units" ON
                        "WARREN_UNITY;release_build" OFF)
 set(WARREN_LARGE_UNIT_FILES 24)
 # The rooms with the heaviest headers. Lower rooms keep small units, because tests and tools link only parts of them.

@@ -18,11 +18,11 @@ fail() {
   exit 1
 }
 
-# Compilers at once: one per processor, and no more than the memory has room for (1.3 GB each at worst).
+# Compilers at once: one per processor, and no more than the memory has room for (about 2 GB each for the largest units).
 build_jobs() {
   local cores memory
   cores=$(nproc)
-  memory=$(awk '/MemAvailable/ {print int($2 / 1300000)}' /proc/meminfo)
+  memory=$(awk '/MemAvailable/ {print int($2 / 2000000)}' /proc/meminfo)
   [ "${memory:-1}" -lt 1 ] && memory=1
   echo $((cores < memory ? cores : memory))
 }
