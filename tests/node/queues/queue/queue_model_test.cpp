@@ -2,6 +2,7 @@
 // judges every event (delivery, dead letter, confirm) when it happens, and at rest that nothing
 // was forgotten. A failing seed is printed; WARREN_SEED repeats it, WARREN_RUNS plays more.
 #include "base/prng.h"
+#include "node/queues/queue/log_codec.h"
 #include "tests/node/queues/queue/queue_fixture.h"
 
 #include <deque>
@@ -128,6 +129,8 @@ class Model : public Publisher, public QueueHost {
     ModelMessage* m = find(d.message);
     ASSERT_NE(m, nullptr) << "a message that nobody published";
     if (m == std::exchange(got_, nullptr)) m->at = At::ready;
+    while (m != head() && dies_unseen(head())) {
+    }
     EXPECT_EQ(m, head()) << "out of order: id " << m->id;
     EXPECT_EQ(m->at, At::ready);
     EXPECT_EQ(std::string(d.message.body()), m->body);
@@ -219,6 +222,35 @@ class Model : public Publisher, public QueueHost {
     }
   }
 
+  /// A copy sends its dead letters in order. While one waits for its body, those behind it have left the
+  /// ready messages without a word to the host. False when this message has no reason to die.
+  bool dies_unseen(ModelMessage* m) {
+    if (!shape_.durable || shape_.journal || !shape_.limits || m == nullptr) return false;
+    if (clock_.wall_ms() < m->expires_at && (m != head() || count(At::ready) <= 40)) return false;
+    m->at = At::held;
+    rejecting_.insert(m->id);
+    return true;
+  }
+  /// Finds the messages by their number and size: expired heads of the levels up to `level`, then the excess.
+  bool find_unseen_deaths(int level, std::uint64_t messages, std::uint64_t bytes) {
+    if (messages == 0) return bytes == 0;
+    ModelMessage* m = head(level);
+    const bool due = m != nullptr && (level < 0 || clock_.wall_ms() >= m->expires_at);
+    if (due && m->body.size() <= bytes && dies_unseen(m)) {
+      if (find_unseen_deaths(level, messages - 1, bytes - m->body.size())) return true;
+      m->at = At::ready;
+      rejecting_.erase(m->id);
+    }
+    return level >= 0 && find_unseen_deaths(level - 1, messages, bytes);
+  }
+  void note_unseen_deaths() {
+    QueueStats unseen = queue_->stats();
+    if (unseen.unacked <= count(At::held)) return;
+    for (const auto& [id, m] : messages_)
+      if (m.at == At::held) unseen.unacked_bytes -= m.body.size();
+    find_unseen_deaths(shape_.max_priority, unseen.unacked - count(At::held), unseen.unacked_bytes);
+  }
+
   void step() {
     low_ = log_.last + 1;
     switch (rng_.below(20)) {
@@ -236,12 +268,14 @@ class Model : public Publisher, public QueueHost {
       case 18: if (rng_.chance(1, 6) && shape_.durable) crash(); break;
       default: pump(); break;
     }
+    note_unseen_deaths();
     if (rng_.chance(1, 2) && pump_wanted_) pump();
     static_cast<ServedQueue&>(*queue_).shrink_if_idle();
     check();
   }
   void check() {
     queue_->check_invariants();
+    note_unseen_deaths();
     const QueueStats s = queue_->stats();
     std::uint64_t ready = 0, held = 0, ready_bytes = 0, held_bytes = 0, kept = 0, kept_bytes = 0;
     for (const auto& [id, m] : messages_) {
@@ -292,9 +326,7 @@ class Model : public Publisher, public QueueHost {
     std::vector<Message> in;
     std::vector<RecordRef> refs;
     const int n = 1 + static_cast<int>(rng_.below(rng_.chance(1, 10) ? 30 : 4));
-    int mode = static_cast<int>(rng_.below(4));  // all persistent, none, mixed, part of a block
-    // A copy keeps the transient messages of a mixed record across a crash, which the model cannot predict.
-    if (mode == 2 && shape_.durable && !shape_.journal && !shape_.quorum) mode = 0;
+    const int mode = static_cast<int>(rng_.below(4));  // all persistent, none, mixed, part of a block
     std::vector<int> ids;
     for (int i = 0; i < n; ++i) {
       Message message;
@@ -328,7 +360,7 @@ class Model : public Publisher, public QueueHost {
         if (shape_.limits) ttl = std::min<std::uint64_t>(ttl, 400);
         if (ttl != kNoExpiration) m.expires_at = clock_.wall_ms() + static_cast<Millis>(ttl);
         m.zero_ttl = ttl == 0;
-        m.enqueued = logged ? log_.last : 0;
+        m.enqueued = record_of(m.body, before);
         messages_[m.id] = m;
       }
       EXPECT_EQ(logged, any && shape_.durable);
@@ -336,6 +368,19 @@ class Model : public Publisher, public QueueHost {
     }
     next_id_ += n;
     batch->answered();
+  }
+  /// The record behind `index` that holds this message; 0 = none does. A copy writes several for a mixed batch.
+  LogIndex record_of(std::string_view body, LogIndex index) const {
+    for (auto at = log_.records.upper_bound(index); at != log_.records.end(); ++at) {
+      if (*codec::kind_of(at->second) != codec::Kind::enqueue) continue;
+      const auto head = codec::decode_enqueue(at->second);
+      for (std::string_view rest = std::string_view(at->second).substr(head->head_bytes); !rest.empty();) {
+        const MessageView m(rest.data());
+        if (m.body() == body) return at->first;
+        rest.remove_prefix(m.record_size());
+      }
+    }
+    return 0;
   }
   void subscribe() {
     if (sinks_.size() >= 4) return;
@@ -390,8 +435,10 @@ class Model : public Publisher, public QueueHost {
       --gets_;
       if (r.delivery) {
         delivered(*r.delivery, kGetter, no_ack, &get_held_);
+        if (r.remaining < count(At::ready)) note_unseen_deaths();
         EXPECT_EQ(r.remaining, count(At::ready));
       } else {
+        note_unseen_deaths();
         EXPECT_EQ(count(At::ready), 0u);
       }
     });
@@ -405,6 +452,7 @@ class Model : public Publisher, public QueueHost {
       purge->removed = n.value;
       if (purge->expected) EXPECT_EQ(n.value, *purge->expected);
     });
+    note_unseen_deaths();
     purge->expected = count(At::ready);  // consumers were served first
     if (purge->removed) EXPECT_EQ(*purge->removed, *purge->expected);
     for (auto& [id, m] : messages_)
@@ -640,8 +688,8 @@ INSTANTIATE_TEST_SUITE_P(
     ::testing::Values(Shape{"transient", false, false, 0, false, false},
                       Shape{"transient_small_memory", false, false, 0, false, true},
                       Shape{"transient_small_limits", false, false, 3, true, true},
-                      // The model does not know that a copy may hold a dead letter back for a while.
-                      Shape{"journal_limits", true, false, 0, true, true, true},
+                      Shape{"limits", true, false, 0, true, true},
+                      Shape{"priorities_limits", true, false, 3, true, true},
                       Shape{"journal_priorities_limits", true, false, 3, true, true, true},
                       Shape{"journal_small_memory", true, false, 0, false, true, true},
                       Shape{"journal_quorum", true, true, 0, false, false, true},
