@@ -167,7 +167,7 @@ TEST_F(SessionTest, CountsComeBackToZero) {
     clients_.clear();
     sync();
   }
-  EXPECT_EQ(broker_->channel_count(), 0U);
+  EXPECT_EQ(broker_->clients().channel_count(), 0U);
   EXPECT_TRUE(broker_->sessions().empty());
   EXPECT_EQ(broker_->vhost("/")->connections, 0U);
   EXPECT_EQ(broker_->totals.connections_created, 3U);
