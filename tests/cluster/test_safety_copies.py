@@ -77,6 +77,7 @@ def test_REP_7_a_damaged_store_gives_its_other_messages_and_the_delayed_ones(bed
     channel.basic_publish("later", "key", "due tomorrow",
                           pika.BasicProperties(delivery_mode=2, headers={"x-delay": 86_400_000}))
     channel.connection.close()
+    bed.ctl("n1", "scrub", tool="rabbitmq-diagnostics")  # It makes the queues write checkpoints.
     bed["n1"].stop()
     marks = [LARGE[1][at:at + 24].encode() for at in range(20_000, 21_000, 24)]
     flip_bit(*next((table, at) for table in store_of(bed["n1"]).glob("*.sst") for mark in marks
