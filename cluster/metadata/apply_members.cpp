@@ -12,6 +12,24 @@ namespace warren::metadata {
 
 namespace {
 
+/// The member as the command leaves it. New tags must not bring back a member that was removed, or
+/// undo a change of its name or type.
+Result<MemberDef> member_after(const Catalogue& catalogue, const PutMember& command) {
+  MemberDef def = command.def;
+  if (def.id == 0 || def.node_id.size() != 16 || def.name.empty())
+    return make_error(Errc::invalid_argument, "a member needs an id and a name");
+  const MemberDef* listed = catalogue.find_member(def.id);
+  if (!command.tags_only) {
+    def.tags = listed == nullptr ? decltype(def.tags)() : listed->tags;
+    return def;
+  }
+  if (listed == nullptr)
+    return make_error(Errc::not_found, "not_a_cluster_node: the node is not a member of this cluster");
+  def = *listed;
+  def.tags = command.def.tags;
+  return def;
+}
+
 /// Would the cluster have a disc node without these two?
 bool disc_node_left(const std::map<std::uint64_t, MemberDef>& members, std::uint64_t without,
                     std::uint64_t and_without) {
@@ -87,9 +105,9 @@ Result<void> Applier::operator()(const PutCluster& command) {
 }
 
 Result<void> Applier::operator()(const PutMember& command) {
-  const MemberDef& def = command.def;
-  if (def.id == 0 || def.node_id.size() != 16 || def.name.empty())
-    return make_error(Errc::invalid_argument, "a member needs an id and a name");
+  const Result<MemberDef> after = member_after(c_, command);
+  if (!after) return after.error();
+  const MemberDef& def = *after;
   if (const MemberDef* same_name = c_.find_member(std::string_view(def.name));
       same_name != nullptr && same_name->id != def.id && same_name->id != command.replaces)
     return make_error(Errc::already_exists,

@@ -51,7 +51,8 @@ struct DeleteParameter { std::string vhost, component, name; };
 struct PutCluster { ClusterDef def; };
 /// A node comes, or changes name or kind. `replaces` is the id under which the same node was a member
 /// before it lost its state: it goes in the same step, with the queues that lived there.
-struct PutMember { MemberDef def; std::uint64_t replaces{0}; };
+/// With `tags_only`, it sets the tags of a listed member and nothing else; otherwise the member keeps its tags.
+struct PutMember { MemberDef def; std::uint64_t replaces{0}; bool tags_only{false}; };
 /// A node goes for good, with every queue that lives only there. The last disc node stays.
 struct RemoveMember { std::uint64_t id{0}; };
 /// A node was restarted or is held for dead: its exclusive and transient queues are gone. `alone`: it is

@@ -65,6 +65,7 @@ struct FillCommand {
   void operator()(const PutMember& c) {
     write(c.def, *to.mutable_put_member()->mutable_member());
     to.mutable_put_member()->set_replaces(c.replaces);
+    to.mutable_put_member()->set_tags_only(c.tags_only);
   }
   void operator()(const RemoveMember& c) { to.mutable_remove_member()->set_id(c.id); }
   void operator()(const DropTransient& c) {
@@ -168,6 +169,7 @@ Result<Command> decode_command(std::string_view bytes) {
       if (!read(in.put_member().member(), put.def))
         return make_error(Errc::corruption, "metadata command: bad value");
       put.replaces = in.put_member().replaces();
+      put.tags_only = in.put_member().tags_only();
       return Command(std::move(put));
     }
     case pb::Command::kRemoveMember: return Command(RemoveMember{in.remove_member().id()});

@@ -222,10 +222,16 @@ void write(const MemberDef& from, pb::Member& to) {
   to.set_node_id(from.node_id);
   to.set_name(from.name);
   to.set_ram(from.ram);
+  for (const auto& [name, value] : from.tags) {
+    pb::MemberTag& tag = *to.add_tags();
+    tag.set_name(name);
+    tag.set_value(value);
+  }
 }
 
 bool read(const pb::Member& from, MemberDef& to) {
   to = {from.id(), from.node_id(), from.name(), from.ram()};
+  for (const pb::MemberTag& tag : from.tags()) to.tags[tag.name()] = tag.value();
   return to.id != 0 && to.node_id.size() == kIdBytes;
 }
 

@@ -124,6 +124,7 @@ struct MemberDef {
   std::string node_id;  ///< 16 bytes
   std::string name;     ///< rabbit@host
   bool ram{false};      ///< a learner that keeps everything in memory
+  std::map<std::string, std::string, std::less<>> tags{};  ///< its node_tags settings; see zones.h
   bool operator==(const MemberDef&) const = default;
 };
 
