@@ -130,6 +130,8 @@ inline constexpr QueueArgument kRows[] = {
      {"replicas", kEvery, kCopies, "number of replicas (1 to 7)", Operators::decide}},
     {"x-quorum-target-group-size",      kEvery,      kAny,      {},            kArgument,
      {"target-group-size", kQuorum, kSize, "target group size", Operators::decide}},
+    {"x-member-placement-tag",          kEvery,      kAny,      {},            kArgument,
+     {"member-placement-tag", kEvery, kShortText, "name of a node tag", Operators::decide}},
 };
 // clang-format on
 

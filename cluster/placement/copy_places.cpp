@@ -8,17 +8,73 @@ namespace warren::queue_logs {
 
 namespace {
 
+using Replicas = std::vector<std::uint64_t>;
+
+/// The number of `replicas` on other nodes of this node's zone.
+std::size_t zone_mates(const CopyPlace& place, const Replicas& replicas, const CopyPlan& plan) {
+  if (place.zone.empty()) return 0;
+  return static_cast<std::size_t>(std::ranges::count_if(replicas, [&](std::uint64_t node) {
+    const auto other = std::ranges::find(plan.places, node, &CopyPlace::node);
+    return node != place.node && other != plan.places.end() && other->zone == place.zone;
+  }));
+}
+
+/// Returns the places that `wanted` accepts, sorted by `key(place, zone mates)`.
+template <class Wanted, class Key>
+std::vector<CopyPlace> sorted_places(const CopyPlan& plan, const Replicas& replicas,
+                                     const Wanted& wanted, const Key& key) {
+  std::vector<std::pair<const CopyPlace*, std::size_t>> found;
+  for (const CopyPlace& place : plan.places)
+    if (wanted(place)) found.emplace_back(&place, zone_mates(place, replicas, plan));
+  std::ranges::sort(found, {}, [&](const auto& one) { return key(*one.first, one.second); });
+  std::vector<CopyPlace> out;
+  out.reserve(found.size());
+  for (const auto& one : found) out.push_back(*one.first);
+  return out;
+}
+
+/// Returns the nodes that could take a replica beside `replicas`, best first. `leaving` is not
+/// among them.
+std::vector<CopyPlace> free_beside(const Replicas& replicas, const CopyPlan& plan,
+                                   std::uint64_t leaving = 0) {
+  return sorted_places(
+      plan, replicas,
+      [&](const CopyPlace& place) {
+        return place.node != leaving && std::ranges::count(replicas, place.node) == 0;
+      },
+      [](const CopyPlace& place, std::size_t mates) {
+        return std::tuple(place.away, !place.named, mates, place.copies, place.node);
+      });
+}
+
+/// The best node to take over a replica, and how the move changes the spread over the zones.
+struct Replacement {
+  CopyPlace place;
+  bool spreads{false}, crowds{false};
+};
+
+/// Returns nothing if no responding node can take the replica of `old`.
+std::optional<Replacement> replacement_for(const CopyPlace& old, const metadata::QueueDef& def,
+                                           const CopyPlan& plan) {
+  Replicas staying = def.replicas;
+  std::erase(staying, old.node);
+  const std::vector<CopyPlace> free = free_beside(staying, plan, old.node);
+  if (free.empty() || free.front().away) return std::nullopt;
+  const std::size_t before = zone_mates(old, staying, plan);
+  const std::size_t after = zone_mates(free.front(), staying, plan);
+  return Replacement{free.front(), after<before, after> before};
+}
+
 /// Returns the nodes whose replica may be removed, in order of preference.
 std::vector<CopyPlace> movable(const metadata::QueueDef& def, const CopyPlan& plan,
                                std::uint64_t leader) {
-  std::vector<CopyPlace> out;
-  for (const CopyPlace& place : plan.places)
-    if (place.node != leader && def.has_copy(place.node)) out.push_back(place);
-  std::ranges::sort(out, [](const CopyPlace& a, const CopyPlace& b) {
-    return std::tuple(!a.lost, !a.away, a.named, b.copies, b.node) <
-           std::tuple(!b.lost, !b.away, b.named, a.copies, a.node);
-  });
-  return out;
+  return sorted_places(
+      plan, def.replicas,
+      [&](const CopyPlace& place) { return place.node != leader && def.has_copy(place.node); },
+      [](const CopyPlace& place, std::size_t mates) {  // ~ puts larger numbers first
+        return std::tuple(!place.lost, !place.away, place.named, ~mates, ~place.copies,
+                          ~place.node);
+      });
 }
 
 /// Whether the leader's replica is on a node that the policy does not name.
@@ -56,24 +112,18 @@ bool far_apart(std::size_t more, std::size_t fewer, std::size_t nodes) {
 }  // namespace
 
 std::vector<CopyPlace> free_places(const metadata::QueueDef& def, const CopyPlan& plan) {
-  std::vector<CopyPlace> out;
-  for (const CopyPlace& place : plan.places)
-    if (!def.has_copy(place.node)) out.push_back(place);
-  std::ranges::sort(out, [](const CopyPlace& a, const CopyPlace& b) {
-    return std::tuple(a.away, !a.named, a.copies, a.node) <
-           std::tuple(b.away, !b.named, b.copies, b.node);
-  });
-  return out;
+  return free_beside(def.replicas, plan);
 }
 
 std::vector<std::uint64_t> first_copies(const metadata::QueueDef& def, const CopyPlan& plan,
                                         bool cluster_goes_on) {
   std::vector<std::uint64_t> copies{def.home};
   std::size_t here = 1;
-  for (const CopyPlace& place : free_places(def, plan)) {
-    if (copies.size() >= def.copies) break;
-    copies.push_back(place.node);
-    here += place.away ? 0 : 1;
+  while (copies.size() < def.copies) {
+    const std::vector<CopyPlace> free = free_beside(copies, plan);
+    if (free.empty()) break;
+    copies.push_back(free.front().node);
+    here += free.front().away ? 0 : 1;
   }
   // Absent nodes have handed over their votes. They get their replicas from the group later.
   if (cluster_goes_on && 2 * here <= copies.size()) copies.resize(here);
@@ -101,9 +151,27 @@ std::optional<CopyChange> next_change(const metadata::QueueDef& def, const CopyP
     return heir != 0 ? CopyChange{.lead = heir} : CopyChange{.remove = copies.front().node};
   }
   if (free.empty()) return std::nullopt;
-  if (copies.front().lost && !free.front().away)
-    return CopyChange{free.front().node, copies.front().node};
+  if (copies.front().lost)
+    if (const auto next = replacement_for(copies.front(), def, plan))
+      return CopyChange{next->place.node, copies.front().node};
   return towards_named(copies, free.front(), plan, leader);
+}
+
+std::optional<CopyChange> zone_change(const metadata::QueueDef& def, const CopyPlan& plan,
+                                      std::uint64_t leader) {
+  bool crowded = false;
+  for (const CopyPlace& place : plan.places) {
+    if (!def.has_copy(place.node)) continue;
+    if (place.away) return std::nullopt;
+    crowded = crowded || zone_mates(place, def.replicas, plan) > 0;
+  }
+  if (!crowded) return std::nullopt;
+  // If the leader's zone has too many replicas, one of the others there moves.
+  for (const CopyPlace& old : movable(def, plan, leader))
+    if (const auto next = replacement_for(old, def, plan);
+        next && next->spreads && (next->place.named || !old.named))
+      return CopyChange{next->place.node, old.node};
+  return std::nullopt;
 }
 
 bool cannot_wait(const metadata::QueueDef& def, const CopyPlan& plan) {
@@ -131,13 +199,15 @@ std::size_t moves_at_once(const std::vector<CopyPlace>& places) {
 
 std::optional<CopyChange> evening_change(const metadata::QueueDef& def, const CopyPlan& plan,
                                          std::uint64_t leader) {
-  const std::vector<CopyPlace> free = free_places(def, plan), copies = movable(def, plan, leader);
-  if (free.empty() || copies.empty() || free.front().away || copies.front().away)
-    return std::nullopt;
-  if (copies.front().named && !free.front().named) return std::nullopt;
-  if (!far_apart(copies.front().copies, free.front().copies, plan.places.size()))
-    return std::nullopt;
-  return CopyChange{free.front().node, copies.front().node};
+  for (const CopyPlace& old : movable(def, plan, leader)) {
+    if (old.away) break;
+    const auto next = replacement_for(old, def, plan);
+    if (next && !next->crowds && (next->place.named || !old.named) &&
+        far_apart(old.copies, next->place.copies, plan.places.size()))
+      return CopyChange{next->place.node, old.node};
+    if (old.zone.empty()) break;  // only another zone could make a later replica a better choice
+  }
+  return std::nullopt;
 }
 
 }  // namespace warren::queue_logs

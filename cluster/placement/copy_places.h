@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "cluster/metadata/types.h"
@@ -18,6 +19,7 @@ struct CopyPlace {
   bool away{false};       ///< the node does not respond, or is in maintenance
   bool lost{false};       ///< absent for so long that its replicas are rebuilt elsewhere
   bool named{false};      ///< the queue's policy names the node
+  std::string zone{};     ///< "" = the node shares its zone with no other node
 };
 
 struct CopyPlan {
@@ -34,7 +36,8 @@ struct CopyChange {
 };
 
 /// Returns the nodes that could take another replica, best first. Nodes that respond are preferred,
-/// then nodes that the policy names, then nodes with the fewest replicas.
+/// then nodes that the policy names, then nodes in the zone with the fewest of the queue's
+/// replicas, then nodes with the fewest replicas.
 std::vector<CopyPlace> free_places(const metadata::QueueDef& def, const CopyPlan& plan);
 
 /// Returns the founding members of a new queue's group, with its home node first. An absent node is
@@ -51,6 +54,11 @@ std::vector<std::uint64_t> first_copies(const metadata::QueueDef& def, const Cop
 std::optional<CopyChange> next_change(const metadata::QueueDef& def, const CopyPlan& plan,
                                       std::uint64_t leader);
 
+/// Returns a move that spreads the replicas more evenly over the zones, or nothing. No replica
+/// moves while one is on an absent node. Requires: next_change() returns nothing.
+std::optional<CopyChange> zone_change(const metadata::QueueDef& def, const CopyPlan& plan,
+                                      std::uint64_t leader);
+
 /// Whether the next step is too urgent to wait until every replica is a voter. That is so if a
 /// replica is on a lost node, or if one is on an absent node while a responding node could take a
 /// missing replica.
@@ -62,8 +70,8 @@ bool is_uneven(const std::vector<CopyPlace>& places);
 /// The number of replicas that each node may move before it waits for the result.
 std::size_t moves_at_once(const std::vector<CopyPlace>& places);
 
-/// Returns a move that evens out the replica counts, or nothing if they are nearly even.
-/// Requires: next_change() returns nothing.
+/// Returns a move that evens out the replica counts, or nothing if they are nearly even. The
+/// move never makes the zones less even. Requires: next_change() returns nothing.
 std::optional<CopyChange> evening_change(const metadata::QueueDef& def, const CopyPlan& plan,
                                          std::uint64_t leader);
 

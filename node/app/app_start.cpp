@@ -169,7 +169,7 @@ Result<void> App::open_group() {
                                                                   *queue_groups_, *group_, *ports_,
                                                                   *sockets_, disc_is_short});
   placement_ = std::make_unique<QueuePlacement>(
-      QueuePlacement::Links{loop_, settings_, identity_, *broker_, *group_, *maintenance_});
+      QueuePlacement::Links{loop_, settings_, identity_, *broker_, *group_, *maintenance_, log_});
   group_->names([this](raft::NodeId id) {
     const auto* member = broker_->catalogue().find_member(id.value);
     return member == nullptr ? std::string() : member->name;

@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "cluster/membership/node_tags.h"
+#include "cluster/metadata/zones.h"
 #include "cluster/placement/copy_places.h"
 #include "cluster/placement/placement.h"
 #include "cluster/raft/quorum.h"
@@ -91,6 +93,8 @@ queue_logs::CopyPlan QueuePlacement::copy_plan(const metadata::QueueDef& def) co
   else if (classic)
     plan.copies = std::max(def.copies, wanted_copies(def));
   const auto& copies = links_.broker.catalogue().queue_shares().copies();
+  const std::string& tag = wishes.placement_tag;
+  const bool by_tag = !tag.empty() && membership::is_tag_in_use(links_.broker.catalogue(), tag);
   for (const auto& [id, member] : links_.broker.catalogue().members()) {
     if (member.ram) continue;
     const raft::NodeId node(id);
@@ -99,6 +103,7 @@ queue_logs::CopyPlan QueuePlacement::copy_plan(const metadata::QueueDef& def) co
                            (node != links_.identity.self && links_.group.suspected(node)) ||
                                links_.maintenance.rests(node),
                            is_lost(node), std::ranges::count(wishes.nodes, member.name) > 0});
+    plan.places.back().zone = by_tag ? metadata::tag_of(member, tag) : metadata::zone_of(member);
   }
   return plan;
 }
@@ -127,6 +132,18 @@ void QueuePlacement::place_copies(metadata::QueueDef& def) const {
       queue_logs::first_copies(def, plan, raft::has_quorum(links_.group.config(), answers));
 }
 
+/// Clients declare the same queues again and again, so the log names a tag only when it changes.
+void QueuePlacement::warn_of_unknown_tag(const metadata::QueueDef& def) {
+  if (def.arguments.find("x-member-placement-tag") == nullptr) return;
+  std::string tag = broker::effective_copies(def, {}).placement_tag;
+  if (tag.empty() || tag == unknown_tag_ ||
+      membership::is_tag_in_use(links_.broker.catalogue(), tag))
+    return;
+  links_.log.warning(LogArea::queue, "queue '{}' in vhost '{}': {}", def.name, def.vhost,
+                     membership::unknown_tag_warning(tag));
+  unknown_tag_ = std::move(tag);
+}
+
 void QueuePlacement::propose(std::vector<metadata::Command> commands,
                              std::function<void(std::vector<Result<void>>)> done) {
   for (const auto& command : commands)
@@ -141,6 +158,7 @@ void QueuePlacement::propose(std::vector<metadata::Command> commands,
     if (declare == nullptr) continue;
     place(declare->def);
     place_copies(declare->def);
+    warn_of_unknown_tag(declare->def);
     ++placed[declare->def.home];
     ++placing_[declare->def.home];
   }

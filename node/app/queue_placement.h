@@ -6,9 +6,11 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <string>
 #include <vector>
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "base/result.h"
 #include "cluster/metadata/catalogue.h"
 #include "cluster/raft/types.h"
@@ -39,6 +41,7 @@ class QueuePlacement {
     const broker::Broker& broker;
     MetadataGroup& group;
     const Maintenance& maintenance;
+    Logger& log;
   };
 
   explicit QueuePlacement(const Links& links) : links_(links) {}
@@ -56,8 +59,10 @@ class QueuePlacement {
  private:
   void place(metadata::QueueDef& def) const;
   void place_copies(metadata::QueueDef& def) const;
+  void warn_of_unknown_tag(const metadata::QueueDef& def);
 
   Links links_;
+  std::string unknown_tag_;                       ///< the last one that the log named
   std::map<std::uint64_t, std::size_t> placing_;  ///< proposed queues, by their future home
 };
 

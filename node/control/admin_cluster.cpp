@@ -2,6 +2,7 @@
 
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
+#include "node/control/zone_report.h"
 #include "node/runtime/last_resort.h"
 #include "node/runtime/lost_members.h"
 #include "node/runtime/member_changes.h"
@@ -116,6 +117,7 @@ class StatusReport {
         (!member->node_id.empty() && membership::to_hex(member->node_id) != std::string_view(id->get_string())))
       return missed(name, "another node runs under this name");
     running_.insert(name);
+    zones_.add(name, answer);
     const auto take = [&](const char* key, json::object& into) {
       if (const auto* value = from->if_contains(key)) into[name] = *value;
     };
@@ -179,6 +181,7 @@ class StatusReport {
     const auto queues = queues_.least(app->broker().catalogue().queue_shares().durable(), can_lose.nodes);
     out["can_lose"] = json::object{{"metadata", can_lose.nodes}, {"queues", queues.nodes}, {"may_stop", can_lose.may_stop},
                                    {"text", can_lose.text + queues.text + lost_}};
+    zones_.put(*app, out);
     return out;
   }
 
@@ -207,6 +210,7 @@ class StatusReport {
   json::object versions_, cores_, maintenance_, listeners_, stale_;
   json::array alarms_;
   membership::QueueLosses queues_;
+  ZoneReport zones_;
   std::string lost_;  // members that lost entries, in words
   std::vector<membership::FlagView> flags_;  // of the others
   std::map<std::string, json::value> unreachable_;

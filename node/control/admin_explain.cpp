@@ -15,6 +15,7 @@
 #include "node/control/copy_lag.h"
 #include "node/control/copy_reasons.h"
 #include "node/control/queue_facts.h"
+#include "node/control/zone_report.h"
 #include "node/message/message.h"
 #include "node/message/properties.h"
 #include "node/queues/logs/group_members.h"
@@ -290,6 +291,7 @@ void explain(AdminCall& call) {
   if (kind == "queue") return explain_queue(call);
   if (kind == "route") return explain_route(call);
   if (kind == "stop") return explain_stop(call);
+  if (kind == "zone") return explain_zone(call);
   call.sink->fail(Errc::invalid_argument,
                   fmt::format("unknown subject '{}': expected queue, stop or route", kind));
 }

@@ -10,6 +10,7 @@
 
 #include "base/release.h"
 #include "cluster/metadata/walk.h"
+#include "cluster/metadata/zones.h"
 #include "node/app/maintenance.h"
 #include "node/broker/client.h"
 #include "node/broker/routing/exchange_types.h"
@@ -191,6 +192,8 @@ json::object node_row(const AdminCall& call, const Sums& sums) {
     if (rates.wanted()) row[std::string(name) + "_details"] = json::object{{"rate", 0.0}};
   }
   row["totals"] = totals(call, sums, rates);
+  if (const auto* self = call.broker().catalogue().find_member(call.app->group()->self().value))
+    if (const auto zone = metadata::zone_of(*self); !zone.empty()) row["zone"] = zone;
   return row;
 }
 
@@ -265,7 +268,10 @@ void member_totals(AdminCall& call) {
 }  // namespace
 
 json::object absent_node_row(const metadata::MemberDef& member) {
-  return {{"name", member.name}, {"type", member.ram ? "ram" : "disc"}, {"running", false}};
+  json::object row{
+      {"name", member.name}, {"type", member.ram ? "ram" : "disc"}, {"running", false}};
+  if (const auto zone = metadata::zone_of(member); !zone.empty()) row["zone"] = zone;
+  return row;
 }
 
 void add_node_methods(AdminTable& table) {

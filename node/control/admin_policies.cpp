@@ -8,6 +8,7 @@
 #include "node/broker/definitions/without_effect.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
+#include "node/control/zone_report.h"
 
 #include <sys/random.h>
 
@@ -30,6 +31,7 @@ json::object made(Node& node, const std::vector<std::string>& without_effect) {
 
 void apply(AdminCall& call, const metadata::Command& command) {
   auto idle = broker::without_effect({&command, 1});
+  for (auto& warning : placement_warnings(call.broker().catalogue(), command)) idle.push_back(std::move(warning));
   broker::apply_as(call.broker(), call.sink->caller().for_events(), command,
                    [&node = call.node, sink = call.sink, idle = std::move(idle)](Result<void> result) {
     if (!result) return sink->fail(result.error().code, result.error().text);

@@ -1,6 +1,7 @@
 // Control methods about copies of queues and of the metadata. Those of queues with one copy, on its home, are answered
 // as RabbitMQ 3.10.8 answers for a quorum queue with one member.
 
+#include "cluster/metadata/zones.h"
 #include "node/access/patterns.h"
 #include "node/app/maintenance.h"
 #include "node/control/row_mergers.h"
@@ -234,14 +235,23 @@ void grow(AdminCall& call) {
   change_copies_on(call, std::move(queues), ChangeReplica::What::add);
 }
 
-/// The disc node with the fewest copies that has none of this queue yet; null when there is none.
+/// The disc node with the fewest copies that has none of this queue yet, in the zone with the fewest of its copies;
+/// null when there is none.
 const metadata::MemberDef* place_for_copy(const AdminCall& call, const QueueDef& def) {
   const auto& shares = call.broker().catalogue().queue_shares().copies();
   const auto load = [&](std::uint64_t member) { return shares.contains(member) ? shares.at(member) : 0; };
+  const auto rank = [&](const metadata::MemberDef& member) {
+    const auto zone = metadata::zone_of(member);
+    const auto mates = std::ranges::count_if(def.replicas, [&](std::uint64_t id) {
+      const auto* other = call.broker().catalogue().find_member(id);
+      return !zone.empty() && other != nullptr && metadata::zone_of(*other) == zone;
+    });
+    return std::pair(mates, load(member.id));
+  };
   const metadata::MemberDef* best = nullptr;
   for (const auto& [id, member] : call.broker().catalogue().members())
     if (const raft::NodeId node(id); !member.ram && !def.has_copy(id) && !call.app->group()->suspected(node) &&
-                                     !call.app->maintenance().rests(node) && (best == nullptr || load(id) < load(best->id)))
+                                     !call.app->maintenance().rests(node) && (best == nullptr || rank(member) < rank(*best)))
       best = &member;
   return best;
 }

@@ -1,6 +1,7 @@
 #include "node/runtime/cluster_service.h"
 
 #include "cluster/membership/duties.h"
+#include "cluster/membership/voter_choice.h"
 #include "node/app/app.h"
 #include "node/runtime/absence_watch.h"
 #include "node/runtime/kept_stores.h"
@@ -223,7 +224,9 @@ void ClusterService::await_vote(std::function<void()> done) {
       App* app = self.node_.member_app();
       const auto* group = app == nullptr ? nullptr : app->group();
       const raft::Core* core = group == nullptr ? nullptr : app->group()->replica().core(kMetadataGroup);
-      const bool counted = core != nullptr && core->config().is_voter(group->self()) && !core->config_pending();
+      const bool counted = core != nullptr && !core->config_pending() &&
+                           (core->config().is_voter(group->self()) ||
+                            (core->config().is_member(group->self()) && membership::limits_voters(app->broker().catalogue())));
       const bool ready = counted && !self.state().taking_over;
       if (core == nullptr || ready || self.state().ram || self.node_.loop().steady_ms() >= until) return done();
       self.after(kTick.count(), [&self, until, done] { again(self, until, done); });

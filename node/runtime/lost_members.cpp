@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/membership/voter_choice.h"
 #include "node/app/app.h"
 #include "node/runtime/cluster_service.h"
 #include "node/runtime/node.h"
@@ -69,9 +70,11 @@ void LostMembers::tick() {
   look_at_ = now + kLostEvery;
   const raft::Config config = group->config();
   const auto all = cluster_.members();
+  const bool some_stand_by = membership::limits_voters(app->broker().catalogue());
   const bool whole = std::all_of(all.begin(), all.end(), [&](const metadata::MemberDef& member) {
     const raft::NodeId id(member.id);
-    return member.ram || (config.is_voter(id) && (id == group->self() || cluster_.net().up(id)));
+    return member.ram || ((some_stand_by || config.is_voter(id)) &&
+                          (id == group->self() || cluster_.net().up(id)));
   });
   std::vector<metadata::MemberDef> lost;
   for (const auto& member : all)

@@ -9,7 +9,10 @@
 #include <vector>
 
 #include "cluster/membership/duties.h"
+#include "cluster/membership/node_tags.h"
 #include "cluster/membership/reconcile.h"
+#include "cluster/membership/voter_choice.h"
+#include "cluster/metadata/zones.h"
 #include "node/app/app.h"
 #include "node/runtime/cluster_service.h"
 #include "node/runtime/node.h"
@@ -120,10 +123,27 @@ void MemberChanges::await_removed(raft::NodeId node, Millis until,
       });
 }
 
+void MemberChanges::announce_tags(App& app) {
+  constexpr Millis kRetryMs = 2'000;
+  const auto& tags = node_.settings().cluster.node_tags;
+  const auto& catalogue = app.broker().catalogue();
+  if ((tags.contains("zone") || tags.contains("az")) && !catalogue.cluster().id.empty() &&
+      !catalogue.has_flag(metadata::kZonesFlag) && !std::exchange(warned_of_flag_, true))
+    cluster_.warn(
+        "this node's zone has no effect until the feature flag is enabled: rabbitmqctl "
+        "enable_feature_flag node_zones");
+  auto put = membership::tag_announcement(app.group()->self().value, tags, catalogue);
+  if (!put || node_.loop().steady_ms() < announce_at_ || app.group()->leader() == raft::kNoNode)
+    return;
+  announce_at_ = node_.loop().steady_ms() + kRetryMs;
+  app.broker().apply(std::move(*put), [](const Result<void>&) {});
+}
+
 /// One step of the group's membership towards the catalogue's list, while this node leads.
 void MemberChanges::reconcile() {
   App* app = node_.member_app();
   MetadataGroup* group = app == nullptr ? nullptr : app->group();
+  if (group != nullptr && !cluster_.state().taking_over) announce_tags(*app);
   // While the state file says so, a restart takes the group over again. Until that ends, no other
   // member may get a vote.
   if (group == nullptr || !group->leads() || cluster_.state().taking_over) return;
@@ -132,8 +152,17 @@ void MemberChanges::reconcile() {
     now.caught_up = membership::caught_up(*group->replica().core(kMetadataGroup), node);
     return now;
   };
-  const auto step = membership::next_step(app->broker().catalogue().members(), group->config(),
-                                          group->self(), look);
+  const auto is_lost = [&](raft::NodeId node) {
+    const std::int64_t after = node_.settings().queues.replica_replace_after_ms;
+    return after != 0 && after != config::kInfinity && group->suspected(node) &&
+           group->replica().peers().silent_for(node, after, node_.loop().steady_ms());
+  };
+  const auto& catalogue = app->broker().catalogue();
+  const auto step =
+      catalogue.has_flag(metadata::kZonesFlag)
+          ? membership::next_metadata_step(catalogue.members(), group->config(), group->self(),
+                                           look, is_lost)
+          : membership::next_step(catalogue.members(), group->config(), group->self(), look);
   if (!step) return;
   auto changed = group->change_config(*step);
   node_.loop().want_turn();

@@ -13,6 +13,7 @@
 
 namespace warren::server {
 
+class App;
 class ClusterService;
 class Node;
 
@@ -27,7 +28,7 @@ class MemberChanges {
   /// Takes a member off the list. `done` runs when the group no longer counts it. Requires: the app
   /// runs.
   void dismiss(const std::string& node_id, std::function<void(Result<void>)> done);
-  /// Call on every tick.
+  /// Call on every tick. Records this node's tags, and changes the group's membership.
   void reconcile();
   /// Call when the app has started. Removes the members that a forced start left behind.
   void leave_behind();
@@ -35,10 +36,13 @@ class MemberChanges {
   void forget_asked();
 
  private:
+  void announce_tags(App& app);
   void await_removed(raft::NodeId node, Millis until, std::function<void(Result<void>)> done);
 
   Node& node_;
   ClusterService& cluster_;
+  Millis announce_at_{0};
+  bool warned_of_flag_{false};
   std::shared_ptr<char> alive_{std::make_shared<char>()};
 };
 

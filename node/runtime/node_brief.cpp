@@ -9,6 +9,7 @@
 
 #include "cluster/membership/node_view.h"
 #include "cluster/membership/queue_losses.h"
+#include "cluster/placement/zone_losses.h"
 #include "node/app/maintenance.h"
 #include "node/net/client_ports.h"
 #include "node/queues/logs/group_members.h"
@@ -23,6 +24,25 @@ namespace warren::server {
 namespace json = boost::json;
 
 namespace {
+
+/// For each zone, counts the queues that this node leads and that would survive its loss.
+json::object queues_surviving_zone(const App& app) {
+  const MetadataGroup& group = *app.group();
+  const raft::Core* metadata = group.replica().core(kMetadataGroup);
+  const auto is_up = [&](raft::NodeId node) { return group.answers(node); };
+  json::object out;
+  for (const auto& [zone, nodes] : placement::zones_of(app.broker().catalogue().members())) {
+    std::size_t queues = 0;
+    for (const auto& [config, groups] : group.replica().shared().memberships()) {
+      if (groups.led == 0 || !placement::keeps_majority(config, nodes, is_up)) continue;
+      const bool with_metadata = metadata != nullptr && metadata->role() == raft::Role::leader &&
+                                 metadata->config() == config;
+      queues += groups.led - (with_metadata ? 1 : 0);
+    }
+    out[zone] = queues;
+  }
+  return out;
+}
 
 /// Counts the loss tolerance of the queues that this node leads.
 membership::QueueLosses led_queues(const App& app) {
@@ -54,29 +74,31 @@ json::object node_brief_of(Node& node) {
     incarnations[membership::to_hex(peer.peer.node_id)] =
         std::max(peer.incarnation, group == nullptr ? 0 : group->incarnation_of(peer.peer.id));
   }
-  return {{"node_id", membership::to_hex(node.local_state().node_id)},
-          {"running", running},
-          {"version", json::object{{"rabbitmq_name", "RabbitMQ"},
-                                   {"rabbitmq_version", kCompatible},
-                                   {"erlang_version", kRuntime},
-                                   {"warren_version", kVersion}}},
-          {"cpu_cores", static_cast<std::uint64_t>(sysconf(_SC_NPROCESSORS_ONLN))},
-          {"maintenance", rests ? "marked for maintenance" : "not under maintenance"},
-          {"stops", node.app_stops()},
-          {"alarms", alarms_json(node)},
-          {"disc_stalls", group != nullptr && group->replica().disc_stalls()},
-          {"queues_can_lose", group != nullptr ? led_queues(*app).to_json() : nullptr},
-          {"lost_entries", node.cluster().lost_members().lost_here()},
-          {"limited_use", node.cluster().peer_status().connection_counts()},
-          {"hears", group == nullptr ? json::value() : json::value_from(heard_members(*app))},
-          {"is_cut", node.partition_watch().is_cut()},
-          {"is_fit_to_lead", node.partition_watch().is_fit_to_lead()},
-          {"incarnations", std::move(incarnations)},
-          {"started_ms", node.started_wall_ms()},
-          {"synced_batches", group != nullptr ? app->store().synced_batches() : 0},
-          {"listeners", listeners_json(node)},
-          {"flags", membership::to_json(node.cluster().flags())},
-          {"unreachable", running ? unreachable : json::array()}};
+  return {
+      {"node_id", membership::to_hex(node.local_state().node_id)},
+      {"running", running},
+      {"version", json::object{{"rabbitmq_name", "RabbitMQ"},
+                               {"rabbitmq_version", kCompatible},
+                               {"erlang_version", kRuntime},
+                               {"warren_version", kVersion}}},
+      {"cpu_cores", static_cast<std::uint64_t>(sysconf(_SC_NPROCESSORS_ONLN))},
+      {"maintenance", rests ? "marked for maintenance" : "not under maintenance"},
+      {"stops", node.app_stops()},
+      {"alarms", alarms_json(node)},
+      {"disc_stalls", group != nullptr && group->replica().disc_stalls()},
+      {"queues_can_lose", group != nullptr ? led_queues(*app).to_json() : nullptr},
+      {"queues_surviving_zone", group != nullptr ? queues_surviving_zone(*app) : json::object()},
+      {"lost_entries", node.cluster().lost_members().lost_here()},
+      {"limited_use", node.cluster().peer_status().connection_counts()},
+      {"hears", group == nullptr ? json::value() : json::value_from(heard_members(*app))},
+      {"is_cut", node.partition_watch().is_cut()},
+      {"is_fit_to_lead", node.partition_watch().is_fit_to_lead()},
+      {"incarnations", std::move(incarnations)},
+      {"started_ms", node.started_wall_ms()},
+      {"synced_batches", group != nullptr ? app->store().synced_batches() : 0},
+      {"listeners", listeners_json(node)},
+      {"flags", membership::to_json(node.cluster().flags())},
+      {"unreachable", running ? unreachable : json::array()}};
 }
 
 json::array listeners_json(const Node& node) {

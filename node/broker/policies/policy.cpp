@@ -234,6 +234,7 @@ CopyWishes effective_copies(const QueueDef& queue, const AppliedPolicies& polici
   // All legacy values for spreading leaders mean `balanced`.
   const std::string locator = queue_locator(queue, policies);
   if (!locator.empty() && locator != "client-local") out.leader_locator = "balanced";
+  out.placement_tag = merged.word(queue_argument("x-member-placement-tag")).value_or("");
   out.confirm_after = text(merged.policy("confirm-after")).value_or("");
   out.min_confirm_discs =
       static_cast<std::size_t>(number(merged.policy("min-confirm-discs")).value_or(0));

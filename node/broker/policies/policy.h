@@ -52,6 +52,7 @@ struct CopyWishes {
   std::string confirm_after;       ///< "" = majority-disc
   std::size_t min_confirm_discs{0};  ///< 0 = the node's setting
   bool initial{false};             ///< a policy says `copies` only of queues that are new
+  std::string placement_tag{};     ///< the node tag over whose values the copies are spread; "" = zones
   bool operator==(const CopyWishes&) const = default;
 };
 /// The word for where the queue is to live: argument, else policy; "" when neither says.

@@ -198,11 +198,16 @@ Result<void> validate_policy(const metadata::PolicyDef& policy) {
 
 Result<void> check_policy_flags(const metadata::PolicyDef& policy,
                                 const metadata::Catalogue& catalogue) {
-  if (catalogue.has_flag("min_confirm_discs")) return {};
-  const auto definition = parse_policy_definition(policy.definition, policy.is_operator);
-  if (!definition || !definition->contains("min-confirm-discs")) return {};
-  return refused(fmt::format(
-      "policy '{}': min-confirm-discs needs the feature flag min_confirm_discs", policy.name));
+  constexpr std::pair<const char*, const char*> kFlagOfKey[] = {
+      {"min-confirm-discs", "min_confirm_discs"}, {"member-placement-tag", "node_zones"}};
+  for (const auto& [key, flag] : kFlagOfKey) {
+    if (catalogue.has_flag(flag)) continue;
+    const auto definition = parse_policy_definition(policy.definition, policy.is_operator);
+    if (definition && definition->contains(key))
+      return refused(
+          fmt::format("policy '{}': {} needs the feature flag {}", policy.name, key, flag));
+  }
+  return {};
 }
 
 std::vector<std::string_view> unsupported_keys(const PolicyDefinition& definition, QueueType type) {

@@ -113,8 +113,9 @@ const Command kTable[] = {
      .scopes = kBoth,
      .group = Group::observe,
      .summary = "Explains why messages wait (queue <name>), where a message goes (route <exchange> <key>) and if a "
-                "node may stop (stop <node>)",
+                "node or a zone may stop (stop <node>, stop --zone <zone>)",
      .arguments = "kind subject*",
+     .options = "zone=str",
      .flags = kApp | kVhost | kCheck,
      .run = run_explain},
     {.name = "sync_queue",

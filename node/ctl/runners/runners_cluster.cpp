@@ -194,15 +194,19 @@ int run_grow(Context& context, const Invocation& invocation) {
 /// `explain queue q`, `explain stop n`, `explain route x key`.
 int run_explain(Context& context, const Invocation& invocation) {
   const std::string kind = invocation.text("kind");
-  const json::array& subject = invocation.args.at("subject").as_array();
+  json::array subject = invocation.args.at("subject").as_array();
+  const std::string zone = invocation.text("zone");
+  if (!zone.empty()) subject.emplace_back(zone);
   const std::size_t wanted = kind == "route" ? 2 : 1;
-  if ((kind != "queue" && kind != "stop" && kind != "route") || subject.size() != wanted) {
+  if ((kind != "queue" && kind != "stop" && kind != "route") || subject.size() != wanted ||
+      (!zone.empty() && kind != "stop")) {
     return usage_error(context, invocation,
                        "Error (argument validation): explain queue <queue> | stop <node> | route "
-                       "<exchange> <routing key>");
+                       "<exchange> <routing key> | stop --zone <zone>");
   }
   json::object args = call_args(invocation);
   args["subject"] = subject[0];
+  if (!zone.empty()) args["kind"] = "zone";
   if (wanted == 2) args["routing_key"] = subject[1];
   if (const int failed = connect(context, invocation); failed != kExitOk) return failed;
   const Outcome outcome = ask(context, invocation, std::move(args));

@@ -37,6 +37,22 @@ Term nodes_term(const json::value& status) {
   return Term::pair("nodes", Term::list(std::move(kinds)));
 }
 
+json::array zones_in(const json::value& status) {
+  const json::value* can_lose = find_at(status, "can_lose");
+  return can_lose == nullptr ? json::array() : list_at(*can_lose, "zones");
+}
+
+Term zones_term(const json::array& zones) {
+  std::vector<Term> all;
+  for (const json::value& zone : zones) {
+    all.push_back(Term::tuple(
+        {Term::binary(text_at(zone, "name")),
+         Term::list({Term::pair("nodes", Term::list(atoms(list_at(zone, "nodes")))),
+                     Term::pair("can_lose", Term::atom(text_at(zone, "can_lose")))})}));
+  }
+  return Term::pair("zones", Term::list(std::move(all)));
+}
+
 /// One pair per running node, with its alarms.
 Term alarms_term(const json::value& status) {
   std::vector<Term> nodes;
@@ -155,6 +171,20 @@ std::string basics(const json::value& status) {
                                        number_at(*lose, "metadata"), number_at(*lose, "queues"))
                          : text) +
            "\n";
+    if (const std::string zones = text_at(*lose, "zone_text"); !zones.empty())
+      out += "Zone tolerance: " + zones + "\n";
+  }
+  return out;
+}
+
+std::string zone_lines(const json::array& zones) {
+  std::string out;
+  for (const json::value& zone : zones) {
+    std::string nodes;
+    for (const json::value& node : list_at(zone, "nodes"))
+      nodes += (nodes.empty() ? "" : ", ") + string_of(node);
+    out += fmt::format("Zone: {}, can be lost: {}, nodes: {}\n", text_at(zone, "name"),
+                       text_at(zone, "can_lose") == "true" ? "yes" : "no", nodes);
   }
   return out;
 }
@@ -233,6 +263,7 @@ Term cluster_status_term(const json::value& status, bool full) {
     if (find_at(status, "versions") != nullptr) parts.push_back(versions_term(status));
     if (find_at(status, "maintenance_status") != nullptr) parts.push_back(maintenance_term(status));
     if (find_at(status, "feature_flags") != nullptr) parts.push_back(flags_term(status));
+    if (const json::array zones = zones_in(status); !zones.empty()) parts.push_back(zones_term(zones));
   }
   return Term::list(std::move(parts));
 }
@@ -250,6 +281,10 @@ std::string cluster_status_text(const json::value& status, bool bold) {
     return string_of(a) < string_of(b);
   });
   sections.add("Running Nodes", each(running));
+  if (const json::array zones = zones_in(status); !zones.empty())
+    sections.add("Zones", zone_lines(zones));
+  if (const json::array voters = list_at(status, "metadata_voters"); !voters.empty())
+    sections.add("Metadata Voters", each(voters));
   if (find_at(status, "versions") != nullptr) sections.add("Versions", version_lines(status));
   if (find_at(status, "maintenance_status") != nullptr) {
     std::string lines;

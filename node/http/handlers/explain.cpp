@@ -17,6 +17,10 @@ void explain_stop(const CallRef& call) {
   call->pass_on("explain", json::object{{"kind", "stop"}, {"subject", call->at("node")}});
 }
 
+void explain_zone(const CallRef& call) {
+  call->pass_on("explain", json::object{{"kind", "zone"}, {"subject", call->at("zone")}});
+}
+
 void explain_route(const CallRef& call) {
   call->pass_on("explain", json::object{{"kind", "route"},
                                         {"vhost", call->at("vhost")},

@@ -62,6 +62,7 @@ void list_queues(const CallRef&);
 void explain_queue(const CallRef&);
 void explain_route(const CallRef&);
 void explain_stop(const CallRef&);
+void explain_zone(const CallRef&);
 
 // live.cpp
 void live(const CallRef&);

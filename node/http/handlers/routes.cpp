@@ -61,6 +61,7 @@ const std::vector<Route>& all_routes() {
       {"GET", "/explain/queue/:vhost/:name", kAny, explain_queue},
       {"GET", "/explain/route/:vhost/:name", kAny, explain_route},
       {"GET", "/explain/stop/:node", kMonitors, explain_stop},
+      {"GET", "/explain/zone/:zone", kMonitors, explain_zone},
       {"GET", "/fault-tolerance", kMonitors, fault_tolerance},
       {"GET", "/failovers", kAny, list_failovers},
       {"GET", "/search", kAny, search},

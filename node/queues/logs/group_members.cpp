@@ -186,8 +186,9 @@ bool GroupMembers::is_settled(QueueUid uid) {
 /// Returns whether the queue has the replicas that it should have. If not, requests that one be
 /// added, removed or replaced.
 bool GroupMembers::has_its_copies(const metadata::QueueDef& def) {
-  const auto change = next_change(def, links_.plan(def), links_.self.value);
-  if (!change) return true;  // until the members or the policies change
+  const CopyPlan plan = links_.plan(def);
+  const auto change = next_change(def, plan, links_.self.value);
+  if (!change) return is_spread_over_zones(def, plan);  // until the members or the policies change
   // A leader that is about to hand over leaves removals to its successor, so that its own replica
   // does not become the only one.
   if (change->add == 0 && links_.rests && links_.rests(links_.self)) return true;
@@ -198,6 +199,19 @@ bool GroupMembers::has_its_copies(const metadata::QueueDef& def) {
     return false;
   }
   this->change(def, *change);
+  return false;
+}
+
+/// If not, requests a move, unless too many of this node's queues are being moved already.
+bool GroupMembers::is_spread_over_zones(const metadata::QueueDef& def, const CopyPlan& plan) {
+  constexpr std::size_t kMovesAtOnce = 4;  // each new replica costs its node time and disc space
+  const auto move = zone_change(def, plan, links_.self.value);
+  if (!move) return true;
+  std::erase_if(moving_, [&](QueueUid uid) { return uid == def.uid || !unsettled_.contains(uid); });
+  if (changes_ == 0 || moving_.size() >= kMovesAtOnce) return false;
+  --changes_;
+  moving_.insert(def.uid);
+  change(def, *move);
   return false;
 }
 

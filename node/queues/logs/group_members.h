@@ -101,13 +101,14 @@ class GroupMembers {
                     std::map<std::uint64_t, metadata::MemberDef>& members) const;
   void change(const metadata::QueueDef& def, const CopyChange& change);
   bool has_its_copies(const metadata::QueueDef& def);
+  bool is_spread_over_zones(const metadata::QueueDef& def, const CopyPlan& plan);
 
   Links links_;
   std::set<metadata::QueueUid> unsettled_;
   metadata::QueueUid looked_at_{0};
   bool all_wanted_{false};  ///< look_at() is pending for all uids after `wanted_to_`
   metadata::QueueUid wanted_to_{0};
-  std::set<metadata::QueueUid> moving_;  ///< queues whose replicas even_out() is moving
+  std::set<metadata::QueueUid> moving_;  ///< queues whose replicas move to even out nodes or zones
   metadata::QueueUid evened_to_{0};
   /// Queues with a change request that the catalogue has not answered yet.
   std::shared_ptr<std::set<metadata::QueueUid>> asked_{

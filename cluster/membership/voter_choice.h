@@ -1,0 +1,34 @@
+#pragma once
+// Chooses the disc nodes that vote on the metadata. In most clusters all of them do. In a large
+// cluster, or one with zones of different sizes, the others are learners that stand by. Pure.
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+
+#include "cluster/membership/votes.h"
+#include "cluster/metadata/catalogue.h"
+#include "cluster/raft/config.h"
+
+namespace warren::membership {
+
+inline constexpr std::size_t kMostMetadataVoters = 7;
+
+/// Whether some disc nodes get no vote: there are more than seven, or the cluster survives the loss
+/// of any zone only with fewer voters.
+bool limits_voters(const std::map<std::uint64_t, metadata::MemberDef>& members);
+
+/// The same for a cluster, whose voters are limited only when its feature flag is on.
+bool limits_voters(const metadata::Catalogue& catalogue);
+
+/// The next membership of the metadata group. It is next_step() unless limits_voters() holds.
+/// Otherwise the votes are spread evenly over the zones, and a node that stands by replaces a voter
+/// that stops or for which `is_lost` holds. The new voter gets its vote before the old one loses
+/// its own. Requires: the feature flag node_zones is on.
+std::optional<raft::Config> next_metadata_step(
+    const std::map<std::uint64_t, metadata::MemberDef>& members, const raft::Config& current,
+    raft::NodeId self, const Look& look, const std::function<bool(raft::NodeId)>& is_lost);
+
+}  // namespace warren::membership

@@ -1,0 +1,155 @@
+#include "node/control/zone_report.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "base/json_text.h"
+#include "cluster/membership/node_tags.h"
+#include "cluster/membership/voter_choice.h"
+#include "cluster/metadata/zones.h"
+#include "cluster/transport/calls/call_args.h"
+#include "node/control/admin_values.h"
+#include "node/runtime/node_brief.h"
+
+namespace warren::server {
+
+namespace json = boost::json;
+
+namespace {
+
+std::vector<std::string> sorted_names(const metadata::Catalogue& catalogue,
+                                      const std::vector<raft::NodeId>& nodes) {
+  std::vector<std::string> names;
+  for (const raft::NodeId node : nodes)
+    if (const auto* member = catalogue.find_member(node.value)) names.push_back(member->name);
+  std::ranges::sort(names);
+  return names;
+}
+
+/// The advice for a cluster whose disc nodes are in fewer than three zones; "" for any other.
+std::string advice_on_zones(const metadata::Catalogue& catalogue) {
+  std::set<std::string_view> zones;
+  for (const auto& [id, member] : catalogue.members())
+    if (!member.ram) zones.insert(metadata::zone_of(member));
+  if (zones.contains("") || zones.size() > 2) return "";
+  return "to survive the loss of a zone, spread the disc nodes over three zones";
+}
+
+void answer_zone(const AdminCall& call, const ZoneReport& report) {
+  const std::string zone = call.text("subject");
+  const auto& catalogue = call.broker().catalogue();
+  const auto losses = report.losses(*call.app);
+  const auto loss = std::ranges::find(losses, zone, &placement::ZoneLoss::zone);
+  if (loss == losses.end())
+    return call.sink->fail(Errc::not_found, fmt::format("no node is in zone '{}' any more", zone));
+  std::vector<std::string> reasons;
+  if (!loss->metadata_survives) {
+    const std::string advice = advice_on_zones(catalogue);
+    reasons.push_back("the cluster's metadata would lose its majority if these nodes failed" +
+                      (advice.empty() ? "" : "; " + advice));
+  }
+  if (loss->queues_stopped > 0)
+    reasons.push_back(
+        fmt::format("{} durable queue{} would have no majority of running copies outside the zone",
+                    loss->queues_stopped, loss->queues_stopped == 1 ? "" : "s"));
+  const auto nodes = sorted_names(catalogue, placement::zones_of(catalogue.members())[zone]);
+  std::string text = fmt::format("zone {} has the nodes {}{}", zone, fmt::join(nodes, ", "),
+                                 reasons.empty() ? "; the cluster survives its loss" : "");
+  for (const std::string& reason : reasons) text += "\n- " + reason;
+  call.sink->done(json::object{
+      {"ok", reasons.empty()}, {"text", std::move(text)}, {"reasons", strings_json(reasons)}});
+}
+
+}  // namespace
+
+void ZoneReport::add(const std::string& member, const json::value& brief) {
+  const json::object* said = brief.if_object();
+  if (said == nullptr || !transport::flag_arg(*said, "running")) return;
+  running_.insert(member);
+  const json::value* counts = said->if_contains("queues_surviving_zone");
+  if (counts == nullptr || !counts->is_object()) return;
+  for (const auto& [zone, count] : counts->get_object()) {
+    boost::system::error_code wrong;
+    const auto queues = count.to_number<std::uint32_t>(wrong);
+    if (!wrong) going_on_[std::string(zone)] += queues;
+  }
+}
+
+std::vector<placement::ZoneLoss> ZoneReport::losses(const App& app) const {
+  const auto& catalogue = app.broker().catalogue();
+  const auto is_up = [&](raft::NodeId node) {
+    const auto* member = catalogue.find_member(node.value);
+    return member != nullptr && running_.contains(member->name);
+  };
+  return placement::zone_losses(placement::zones_of(catalogue.members()), app.group()->config(),
+                                is_up, going_on_, catalogue.queue_shares().durable());
+}
+
+void ZoneReport::put(const App& app, json::object& status) const {
+  const auto& catalogue = app.broker().catalogue();
+  json::object tags;
+  for (const auto& [id, member] : catalogue.members())
+    if (!member.tags.empty()) tags[member.name] = json::value_from(member.tags);
+  if (!tags.empty()) status["node_tags"] = std::move(tags);
+
+  const placement::Zones zones = placement::zones_of(catalogue.members());
+  if (!zones.empty() || catalogue.members().size() > membership::kMostMetadataVoters)
+    status["metadata_voters"] = strings_json(sorted_names(catalogue, app.group()->config().voters));
+  if (zones.empty()) return;
+
+  const auto all = losses(app);
+  json::array rows;
+  for (const placement::ZoneLoss& loss : all)
+    rows.push_back(
+        json::object{{"name", loss.zone},
+                     {"nodes", strings_json(sorted_names(catalogue, zones.at(loss.zone)))},
+                     {"can_lose", loss.survived()},
+                     {"metadata_survives", loss.metadata_survives},
+                     {"queues_stopped", loss.queues_stopped}});
+  json::object& can_lose = status["can_lose"].as_object();
+  can_lose["zones"] = std::move(rows);
+  can_lose["zone_text"] = placement::zone_summary(all, advice_on_zones(catalogue));
+}
+
+void explain_zone(AdminCall& call) {
+  const std::string zone = call.text("subject");
+  const placement::Zones zones = placement::zones_of(call.broker().catalogue().members());
+  if (!zones.contains(zone)) {
+    std::vector<std::string> names;
+    for (const auto& [name, nodes] : zones) names.push_back(name);
+    return call.sink->fail(
+        Errc::not_found,
+        fmt::format("no node is in zone '{}'; {}", zone,
+                    names.empty() ? "set node_tags.zone in each node's rabbitmq.conf"
+                                  : fmt::format("the zones are {}", fmt::join(names, ", "))));
+  }
+  call.node.cluster().ask_members(call.node.cluster().other_names(), "node_brief", {},
+                                  call.within(call.node.settings().cluster.status_timeout_ms),
+                                  [call](const std::vector<transport::NodeAnswer>& answers) {
+                                    if (!call.goes_on()) return;
+                                    ZoneReport report;
+                                    report.add(call.node.settings().node_name,
+                                               node_brief_of(call.node));
+                                    for (const auto& one : answers)
+                                      if (one.answer) report.add(one.node_name, one.answer->result);
+                                    answer_zone(call, report);
+                                  });
+}
+
+std::vector<std::string> placement_warnings(const metadata::Catalogue& catalogue,
+                                            const metadata::Command& command) {
+  const auto* policy = std::get_if<metadata::PutPolicy>(&command);
+  if (policy == nullptr) return {};
+  const json::value definition = parsed_json(policy->def.definition);
+  const std::string tag = definition.is_object()
+                              ? transport::text_arg(definition.get_object(), "member-placement-tag")
+                              : "";
+  if (tag.empty() || membership::is_tag_in_use(catalogue, tag)) return {};
+  return {membership::unknown_tag_warning(tag)};
+}
+
+}  // namespace warren::server
