@@ -26,7 +26,7 @@ BlockRef chosen_records(const Block& from, std::vector<RecordRef>& records) {
 }  // namespace
 
 Out ClientSide::op(Op op) {
-  if (link_.full() && op != Op::publish && op != Op::publish_next) link_.cut();
+  if (link_.full() && op != Op::publish && op != Op::publish_next && op != Op::same_block) link_.cut();
   if (link_.out().empty()) host_.want_pipe_turn();
   Out out(link_.out());
   out.u8(static_cast<std::uint8_t>(op));
@@ -62,15 +62,24 @@ void ClientSide::publish(const metadata::QueueDef& queue, PublishBatch& batch,
   unanswered_.push_back(std::move(entry));
   write_publish(unanswered_.back(), unanswered_.back().parts.back(), true);
   last_whole_ = whole;
-  last_cut_ = link_.cuts();
+}
+
+/// Each replicated queue gets a batch of its own, but the batches of one publish have one block.
+bool ClientSide::follows_same_block(const Unanswered& entry) {
+  if (!link_.third() || last_cut_ != link_.cuts()) return false;
+  const Unanswered* last = find_unanswered(last_written_);
+  return last != nullptr && last->block == entry.block;
 }
 
 void ClientSide::write_publish(const Unanswered& entry, const Part& part, bool with_block) {
   if (with_block) {
-    Out out = op(Op::block);
+    const bool same = follows_same_block(entry);
+    Out out = op(same ? Op::same_block : Op::block);
     out.num(entry.id);
     out.num(entry.id - unanswered_.front().id);
-    out.text(entry.block->bytes());
+    if (!same) out.text(entry.block->bytes());
+    last_written_ = entry.id;
+    last_cut_ = link_.cuts();
   }
   const std::uint64_t sequence = entry.batch->origin.sequence;
   Out out = op(sequence == 0 ? Op::publish : Op::publish_next);

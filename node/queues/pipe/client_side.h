@@ -110,6 +110,7 @@ class ClientSide {
   Out op(Op op);
   std::uint64_t request(metadata::QueueUid uid, HolderId holder, Answer done);
   void write_publish(const Unanswered& entry, const Part& part, bool with_block);
+  bool follows_same_block(const Unanswered& entry);
   void resend();
   static std::vector<std::uint32_t> numbers_of(const Part& part, const PublishBatch& batch);
   void answer_part(Unanswered& entry, Part& part, std::span<const std::uint32_t> rejected);
@@ -149,6 +150,7 @@ class ClientSide {
   std::vector<PublishBatchRef> answered_;  ///< to be told
   bool last_whole_{false};     ///< the message under way holds the whole block of unanswered_.back(),
   std::uint64_t last_cut_{0};  ///< when this is the number of the link's cuts
+  std::uint64_t last_written_{0};  ///< the id of the last block that was written, in the same message
 
   std::uint64_t next_request_{1};
   ByQueue<Request> requests_;

@@ -106,12 +106,12 @@ void HomeSide::finish_batch() {
   if (HomeBatch* batch = std::exchange(open_, nullptr)) batch->batch().answered();
 }
 
-bool HomeSide::on_block(In& in) {
+bool HomeSide::on_block(In& in, bool same) {
   finish_batch();
   const std::uint64_t id = in.num();
   const std::uint64_t behind = in.num();
-  const std::string_view bytes = in.text();
-  if (!in.ok() || id == 0 || behind >= id) return false;
+  if (!same) last_block_ = {in.text(), nullptr};
+  if (!in.ok() || !last_block_.bytes || id == 0 || behind >= id) return false;
   // Everything below was heard of: the peer waits for it no longer.
   refusals_.erase(refusals_.begin(), refusals_.lower_bound(id - behind));
   lost_.erase(lost_.begin(), lost_.lower_bound(id - behind));
@@ -120,7 +120,8 @@ bool HomeSide::on_block(In& in) {
     return true;
   }
   last_id_ = id;
-  auto batch = std::make_unique<HomeBatch>(*this, id, arrived(bytes, host_.pipe_wall_ms()));
+  if (!last_block_.block) last_block_.block = arrived(*last_block_.bytes, host_.pipe_wall_ms());
+  auto batch = std::make_unique<HomeBatch>(*this, id, last_block_.block);
   open_ = batch.get();
   pending_.emplace(id, std::move(batch));
   return true;
@@ -352,7 +353,7 @@ void HomeSide::end_queue(std::uint64_t request, metadata::QueueUid uid, Question
 
 bool HomeSide::on_op(Op op, In& in) {
   if (op == Op::publish || op == Op::publish_next) return on_publish(in, op == Op::publish_next);
-  if (op == Op::block) return on_block(in);
+  if (op == Op::block || op == Op::same_block) return on_block(in, op == Op::same_block);
   finish_batch();
   switch (op) {
     case Op::subscribe: return on_subscribe(in);
@@ -470,6 +471,7 @@ void HomeSide::forget_publisher() {
 }
 
 void HomeSide::on_loss(Loss) {
+  last_block_ = {};
   finish_batch();
   ++session_;
   host_.local_queues().on_session_lost(peer_);

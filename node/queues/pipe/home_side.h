@@ -9,6 +9,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -66,7 +67,10 @@ class HomeSide {
   /// False when it is no operation that a home node takes.
   bool on_op(Op op, In& in);
   /// Behind the last operation of a message.
-  void end_message() { finish_batch(); }
+  void end_message() {
+    finish_batch();
+    last_block_ = {};
+  }
   /// `slot`: never used before by this node.
   void on_open(std::uint64_t slot);
   void on_loss(Loss loss);
@@ -111,7 +115,7 @@ class HomeSide {
   HolderId mapped(HolderId holder) const { return base_ | holder; }
   bool take_holder(In& in, HolderId& holder) const;
   void finish_batch();
-  bool on_block(In& in);
+  bool on_block(In& in, bool same);
   bool on_publish(In& in, bool sequenced);
   bool on_attach(In& in, bool active);
   /// Why there is no queue of that uid here.
@@ -150,6 +154,10 @@ class HomeSide {
   std::set<std::uint64_t> lost_;   ///< told, perhaps not heard: the queue had another leader by then
   HomeBatch* open_{nullptr};       ///< the block under way
   std::uint64_t repeated_{0};      ///< id of the block under way, that came before
+  struct LastBlock {
+    std::optional<std::string_view> bytes;  ///< in the message that is being read
+    BlockRef block;                         ///< their copy, once a batch has needed it
+  } last_block_;
 
   std::map<metadata::QueueUid, std::deque<Parked>> parked_;
   std::size_t parked_bytes_{0};

@@ -1,6 +1,7 @@
 #include "node/queues/pipe/link.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace warren::broker::pipe {
 
@@ -9,28 +10,26 @@ namespace {
 constexpr unsigned kForgetAfter = 8;  // hellos without agreement
 /// A frame that has begun to go cannot be overtaken. So they are short while others wait.
 constexpr std::size_t kCrowdedBytes = 64U << 10;
+constexpr std::size_t kSharedPayloadBytes = 4096;  // a smaller one is copied in less time
+
+std::uint8_t version_of(const Frame& hello) { return !hello.second ? 1 : !hello.third ? 2 : 3; }
 
 }  // namespace
 
 void Link::cut() {
   if (pending_.empty()) return;
   ++cuts_;
-  std::string_view rest = pending_;
+  const auto message = std::make_shared<const std::string>(std::exchange(pending_, {}));
+  std::string_view rest = *message;
   std::size_t most = options_.frame_bytes + options_.frame_bytes / 4;
   if (rest.size() > kCrowdedBytes && transport_ != nullptr && transport_->unsent_bytes(peer_) > kCrowdedBytes)
     most = std::min(most, kCrowdedBytes);
   while (!rest.empty()) {
     const std::size_t n = std::min(rest.size(), most);
-    if (n == pending_.size()) {
-      retained_ += n;
-      outbox_.push_back({std::move(pending_), false});
-      break;
-    }
-    outbox_.push_back({std::string(rest.substr(0, n)), rest.size() > n});
+    outbox_.push_back({message, rest.substr(0, n), rest.size() > n});
     retained_ += n;
     rest.remove_prefix(n);
   }
-  pending_.clear();
 }
 
 void Link::flush(Millis now) {
@@ -51,8 +50,14 @@ void Link::send_some() {
     const Kept& kept = outbox_[next_];
     frame.seq = first_seq_ + next_;
     frame.more = kept.more;
-    frame.payload = kept.payload;
-    transport_->send(peer_, encode_frame(frame));
+    if (kept.payload.size() < kSharedPayloadBytes) {
+      frame.payload = kept.payload;
+      transport_->send(peer_, encode_frame(frame));
+    } else {
+      Rope bytes(encode_frame(frame));  // the payload ends the frame
+      bytes.share(kept.payload, kept.message);
+      transport_->send_rope(peer_, std::move(bytes));
+    }
     sent_seq_ = std::max(sent_seq_, frame.seq);
     ++next_;
     told_ = received_;
@@ -64,7 +69,7 @@ void Link::hello(bool ask, Millis now) {
   if (transport_ == nullptr) return;
   Frame frame = frame_of(FrameKind::hello);
   frame.ask = ask;
-  frame.second = true;
+  frame.second = frame.third = true;
   if (ask) asked_at_ = now;
   told_ = received_;
   transport_->send(peer_, encode_frame(frame));
@@ -122,7 +127,7 @@ void Link::on_hello(const Frame& frame, Millis now) {
     // What the peer said before is old news, though it may arrive late.
     if (frame.from.incarnation < known_.incarnation) return;
     if (frame.from.incarnation == known_.incarnation && frame.from.session < known_.session) return;
-    second_ = frame.second;
+    version_ = version_of(frame);
     // A session that never opened has carried nothing: there is nothing to lose, and two sides that
     // begin anew at once would never agree if each of them did so again for the other.
     if (known_.incarnation != 0 && frame.from.incarnation != known_.incarnation)
@@ -132,7 +137,7 @@ void Link::on_hello(const Frame& frame, Millis now) {
     known_ = frame.from;
     changed = true;
   }
-  second_ = frame.second;
+  version_ = version_of(frame);
   const bool agreed = frame.about == me_;
   if (agreed) {
     if (!confirmed(frame.received)) return start_over(now);

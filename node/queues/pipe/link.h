@@ -7,6 +7,7 @@
 #include "node/queues/pipe/wire.h"
 
 #include <deque>
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -74,13 +75,16 @@ class Link {
   bool has_work() const { return !pending_.empty() || next_ < outbox_.size(); }
   std::size_t retained_bytes() const { return retained_ + pending_.size(); }
   /// The peer takes operations of version 2.
-  bool second() const { return second_; }
+  bool second() const { return version_ >= 2; }
+  /// The peer of this session is known to take operations of version 3.
+  bool third() const { return opened_ && version_ >= 3; }
   std::uint64_t peer_incarnation() const { return known_.incarnation; }
   std::uint64_t session() const { return me_.session; }
 
  private:
   struct Kept {
-    std::string payload;
+    std::shared_ptr<const std::string> message;  ///< its frames and the transport share it
+    std::string_view payload;
     bool more;
   };
 
@@ -102,7 +106,7 @@ class Link {
   bool up_{false};        ///< our stream to the peer stands
   bool agreed_{false};    ///< since the stream stands, the peer told what it has
   bool opened_{false};
-  bool second_{false};
+  std::uint8_t version_{1};  ///< of the operations that the peer's last hello offered
   Millis asked_at_{0};
   unsigned unanswered_{0};  ///< hellos since the last agreement
 

@@ -79,13 +79,20 @@ struct Pipes::Peer final : LinkUser {
         since(pipes.host_.pipe_now()) {}
 
   void on_message(std::string_view bytes) override {
-    // Messages in it are kept with the block.
-    const BlockRef block = Block::copy_of(bytes);
+    BlockRef block;  // a copy of `bytes`, for the operations whose messages are kept with it
     const std::uint64_t session = link.session();
-    In in(block->bytes());
+    In in(bytes);
     bool good = true;
     while (good && !in.at_end() && session == link.session()) {
       const auto op = static_cast<Op>(in.u8());
+      // Published records get a block of their own, so a message with nothing else is not copied.
+      const bool publishes = op == Op::block || op == Op::same_block || op == Op::publish || op == Op::publish_next;
+      if (!block && !publishes) {
+        block = Block::copy_of(bytes);
+        const std::size_t offset = in.offset();
+        in = In(block->bytes());
+        in.raw(offset);
+      }
       good = take(op, in, block) && in.ok();
     }
     if (session != link.session()) return;

@@ -1,6 +1,6 @@
 #pragma once
 // The bytes of a pipe between two nodes, version 1: frames of the link, and the operations inside
-// them. What came with version 2 goes only to a peer whose hello says that it takes it. Numbers are
+// them. What came with a later version goes only to a peer whose hello says that it takes it. Numbers are
 // LEB128 varints. Peers' bytes are input: readers validate, never assert.
 
 #include "base/bytes.h"
@@ -92,6 +92,7 @@ struct Frame {
   bool more{false};        ///< data: the message goes on in the next frame
   bool second{false};      ///< hello: the sender takes the operations of version 2, too
   std::string_view payload;
+  bool third{false};       ///< hello: and those of version 3
 };
 
 std::string encode_frame(const Frame& frame);
@@ -117,6 +118,7 @@ enum class Op : std::uint8_t {
   who_leads = 12,   ///< uid
   attach_active = 13,  ///< version 2: as attach, then Subscribers: active (0 = not here), count, again, ever
   allow = 14,       ///< version 2: holder, how many deliveries it may get in all since it subscribed
+  same_block = 15,  ///< version 3: as block, without bytes: those of the last block in this message
   // both ways
   reply = 20,       ///< token, record: a direct reply
   reply_known = 21, ///< request, token

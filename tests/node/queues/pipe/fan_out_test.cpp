@@ -1,0 +1,48 @@
+// A publish to many replicated queues of another node crosses the link once.
+#include <string>
+#include <vector>
+
+#include "tests/node/queues/pipe/pipe_fixture.h"
+
+namespace warren::broker::test {
+namespace {
+
+class PipeFanOutTest : public ClusterTest {
+ protected:
+  static constexpr std::size_t kQueues = 5;
+
+  /// Publishes two messages to all queues, and returns how often they crossed the link.
+  std::size_t copies_sent() {
+    auto& client = client_on(1);
+    for (std::size_t i = 0; i < kQueues; ++i) {
+      const std::string name = std::to_string(i);
+      queue_on(2, name, true);
+      amqp::QueueBind bind;
+      bind.queue = name;
+      bind.exchange = "amq.fanout";
+      EXPECT_EQ(ask(client, bind).id(), amqp::QueueBindOk::kId);
+    }
+    const std::vector<std::string> bodies{std::string(700'000, 'a'), std::string(700'000, 'b')};
+    for (const std::string& body : bodies)
+      client.send(publish_frame(1, Pub{"amq.fanout", "", body}));
+    turn(node(1));
+    std::size_t bytes = 0;
+    for (const std::string& frame : net_.wire(1, 2)) bytes += frame.size();
+    settle();
+    for (std::size_t i = 0; i < kQueues; ++i) EXPECT_TRUE(drain(2, std::to_string(i)) == bodies);
+    return bytes / 1'400'000;
+  }
+};
+
+TEST_F(PipeFanOutTest, SendsEachBlockOnce) { EXPECT_EQ(copies_sent(), 1U); }
+
+TEST_F(PipeFanOutTest, SendsAnEarlierReleaseOneBlockForEachQueue) {
+  net_.first_release = 2;
+  part(1, 2);
+  join(1, 2);
+  settle();
+  EXPECT_EQ(copies_sent(), kQueues);
+}
+
+}  // namespace
+}  // namespace warren::broker::test
