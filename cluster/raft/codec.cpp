@@ -1,6 +1,7 @@
 #include "cluster/raft/codec.h"
 
 #include "base/assert.h"
+#include "cluster/raft/body_table.h"
 
 namespace warren::raft {
 namespace {
@@ -12,14 +13,21 @@ constexpr std::size_t kWireEntryBytes = 8 + 1 + 4;
 /// A smaller body is copied in less time than it is shared.
 constexpr std::size_t kSharedBytes = 4096;
 
+/// In the kind of an entry: its bytes are followed by the number of its tail in the frame's table.
+constexpr std::uint8_t kSharedTail = 0x80;
+
 struct Encoder {
   Rope& rope;
+  const BodyTable* bodies;
   ByteWriter out{rope.text()};
 
-  void body(const Slice& slice) {
-    if (slice.bytes.size() < kSharedBytes || slice.owner == nullptr) return out.str32(slice.bytes);
-    out.u32(static_cast<std::uint32_t>(slice.bytes.size()));
-    rope.share(slice.bytes, slice.owner);
+  void entry(const Entry& e) {
+    out.u64(e.term);
+    const auto number = bodies == nullptr ? std::nullopt : bodies->number_of(e.body.tail);
+    out.u8(static_cast<std::uint8_t>(static_cast<std::uint8_t>(e.kind) | (number ? kSharedTail : 0)));
+    if (!number) return encode_body(e.body, rope);
+    out.str32(e.body.bytes);
+    out.u32(*number);
   }
 
   void echo(const Echo& e) {
@@ -48,11 +56,7 @@ struct Encoder {
     out.u64(p.commit);
     echo(p.echo);
     out.u32(static_cast<std::uint32_t>(p.entries.size()));
-    for (const Entry& entry : p.entries) {
-      out.u64(entry.term);
-      out.u8(static_cast<std::uint8_t>(entry.kind));
-      body(entry.body);
-    }
+    for (const Entry& e : p.entries) entry(e);
   }
   void operator()(const AppendReply& p) {
     out.u8(p.ok);
@@ -72,7 +76,7 @@ struct Encoder {
     out.u64(p.base.term);
     out.u64(p.base.config_index);
     out.str32(encode_config(p.base.config));
-    body(p.body);
+    encode_body(p.body, rope);
   }
   void operator()(const SnapshotReply& p) {
     out.u64(p.transfer);
@@ -88,7 +92,8 @@ struct Encoder {
 
 class Decoder {
  public:
-  Decoder(ByteReader& in, const std::shared_ptr<const void>& owner) : in_(in), owner_(owner) {}
+  Decoder(ByteReader& in, const std::shared_ptr<const void>& owner, std::span<const Slice> bodies)
+      : in_(in), owner_(owner), bodies_(bodies) {}
 
   /// A boolean is 0 or 1; anything else is damage.
   bool flag() {
@@ -169,14 +174,23 @@ class Decoder {
     e.index = index;
     e.term = in_.u64();
     std::uint8_t kind = in_.u8();
+    const bool shared = kind == (kSharedTail | static_cast<std::uint8_t>(EntryKind::data));
+    if (shared) kind = static_cast<std::uint8_t>(EntryKind::data);
     if (kind > static_cast<std::uint8_t>(EntryKind::config)) in_.fail();
     e.kind = static_cast<EntryKind>(kind);
     e.body = Slice{owner_, in_.str32()};
+    if (!shared) return e;
+    if (const std::size_t number = in_.u32(); number < bodies_.size()) {
+      e.body.tail = bodies_[number].bytes;
+    } else {
+      in_.fail();
+    }
     return e;
   }
 
   ByteReader& in_;
   const std::shared_ptr<const void>& owner_;
+  std::span<const Slice> bodies_;
 };
 
 template <std::size_t I = 0>
@@ -194,22 +208,34 @@ bool fill_payload(std::size_t kind, Decoder& decoder, Payload& payload) {
 
 }  // namespace
 
-void encode_message(const Message& message, Rope& out) {
+void encode_body(const Slice& body, Rope& out) {
+  ByteWriter(out.text()).u32(static_cast<std::uint32_t>(body.size()));
+  for (const std::string_view part : {body.bytes, body.tail}) {
+    if (part.size() < kSharedBytes || body.owner == nullptr) {
+      out.text().append(part);
+    } else {
+      out.share(part, body.owner);
+    }
+  }
+}
+
+void encode_message(const Message& message, Rope& out, const BodyTable* bodies) {
   ByteWriter writer(out.text());
   writer.u8(static_cast<std::uint8_t>(message.payload.index() + 1));
   writer.u64(message.from.value);
   writer.u64(message.to.value);
   writer.u64(message.term);
-  std::visit(Encoder{out}, message.payload);
+  std::visit(Encoder{out, bodies}, message.payload);
 }
 
-Result<Message> decode_message(ByteReader& in, const std::shared_ptr<const void>& owner) {
+Result<Message> decode_message(ByteReader& in, const std::shared_ptr<const void>& owner,
+                               std::span<const Slice> bodies) {
   std::size_t kind = in.u8();
   Message message;
   message.from = NodeId(in.u64());
   message.to = NodeId(in.u64());
   message.term = in.u64();
-  Decoder decoder(in, owner);
+  Decoder decoder(in, owner, bodies);
   bool known = in.ok() && kind >= 1 && fill_payload(kind - 1, decoder, message.payload);
   if (!known || !in.ok()) {
     in.fail();

@@ -74,7 +74,7 @@ bool Core::entries_valid(const Append& append) {
   for (const Entry& entry : append.entries) {
     if (entry.index != ++index) return bad(Refusal::not_contiguous);
     if (entry.term < term || entry.term > hard_.term) return bad(Refusal::wrong_term);
-    if (entry.body.bytes.size() > kMaxBodyBytes) return bad(Refusal::oversize);
+    if (entry.body.size() > kMaxBodyBytes) return bad(Refusal::oversize);
     if (entry.kind == EntryKind::config && !decode_config(entry.body.bytes)) {
       return bad(Refusal::bad_config);
     }

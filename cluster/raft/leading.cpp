@@ -51,10 +51,10 @@ Result<Index> Core::propose(Term term, std::vector<Slice> bodies) {
   if (bodies.empty()) return make_error(Errc::invalid_argument, "empty proposal");
   std::uint64_t bytes = 0;
   for (const Slice& body : bodies) {
-    if (body.bytes.size() > kMaxBodyBytes) {
+    if (body.size() > kMaxBodyBytes) {
       return make_error(Errc::invalid_argument, "proposal is larger than allowed");
     }
-    bytes += body.bytes.size() + kEntryOverhead;
+    bytes += body.size() + kEntryOverhead;
   }
   if (lead().uncommitted_bytes > 0 && lead().uncommitted_bytes + bytes > options_->max_uncommitted_bytes) {
     return make_error(Errc::exhausted, "too many uncommitted bytes");

@@ -31,7 +31,19 @@ enum class EntryKind : std::uint8_t {
 struct Slice {
   std::shared_ptr<const void> owner;
   std::string_view bytes;
+  /// The value is `bytes` followed by `tail`. Entries of several groups may have the very same tail: a message body.
+  /// Its identity is its address and size, as long as an owner lives. Only data entries in memory have one.
+  std::string_view tail{};
 
+  std::size_t size() const { return bytes.size() + tail.size(); }
+  /// The same value without a tail. Copies it unless the two parts are neighbours.
+  Slice joined() const {
+    if (tail.empty() || bytes.data() + bytes.size() == tail.data()) return {owner, {bytes.data(), size()}};
+    std::string all;
+    all.reserve(size());
+    all.append(bytes).append(tail);
+    return of(std::move(all));
+  }
   static Slice of(std::string text) {
     auto kept = std::make_shared<const std::string>(std::move(text));
     std::string_view view = *kept;
@@ -58,7 +70,7 @@ struct Entry {
   EntryKind kind{EntryKind::noop};
   Slice body;
 
-  std::uint64_t bytes() const { return body.bytes.size() + kEntryOverhead; }
+  std::uint64_t bytes() const { return body.size() + kEntryOverhead; }
 };
 
 /// What must survive a crash beside the log. `commit` is a hint that shortens recovery.

@@ -1,5 +1,7 @@
 #include "cluster/replica/frame.h"
 
+#include "cluster/raft/body_table.h"
+
 #include <algorithm>
 
 namespace warren::replica {
@@ -9,6 +11,7 @@ constexpr std::uint16_t kMagic = 0x5752;  // "WR"
 constexpr std::uint8_t kHasHeartbeat = 1;
 constexpr std::uint8_t kHasReply = 2;
 constexpr std::uint8_t kHasDisc = 4;  // behind the heartbeat
+constexpr std::uint8_t kHasBodies = 8;  // before the messages
 static_assert(raft::kMaxBodyBytes + (1 << 20) < kMaxFrameBytes, "what a core takes must reach its peers");
 
 }  // namespace
@@ -22,7 +25,7 @@ Rope encode_frame(const Frame& frame) {
   out.u8(kFrameVersion);
   const bool has_disc = frame.heartbeat && frame.heartbeat->disc_ms != 0;
   out.u8(static_cast<std::uint8_t>((frame.heartbeat ? kHasHeartbeat : 0) | (has_disc ? kHasDisc : 0) |
-                                   (frame.reply ? kHasReply : 0)));
+                                   (frame.reply ? kHasReply : 0) | (frame.bodies.empty() ? 0 : kHasBodies)));
   out.u64(frame.head.cluster);
   out.u64(frame.head.from.value);
   out.u64(frame.head.to.value);
@@ -36,10 +39,13 @@ Rope encode_frame(const Frame& frame) {
     out.i64(frame.reply->sent_ms);
     out.u64(frame.reply->followed_digest);
   }
+  if (!frame.bodies.empty()) out.u32(static_cast<std::uint32_t>(frame.bodies.size()));
+  for (const raft::Slice& body : frame.bodies) raft::encode_body(body, rope);
+  const raft::BodyTable table(frame.bodies);
   out.u32(static_cast<std::uint32_t>(frame.messages.size()));
   for (const GroupMessage& m : frame.messages) {
     out.u64(m.group);
-    raft::encode_message(m.message, rope);
+    raft::encode_message(m.message, rope, &table);
   }
   return rope;
 }
@@ -64,8 +70,16 @@ Result<Frame> decode_frame(const std::shared_ptr<const std::string>& bytes) {
     Millis sent = in.i64();
     frame.reply = HeartbeatReply{sent, in.u64()};
   }
+  if (flags & kHasBodies) {
+    const std::size_t bodies = in.u32();
+    if (bodies == 0 || bodies > kMaxFrameMessages) in.fail();
+    while (in.ok() && frame.bodies.size() < bodies) {
+      frame.bodies.push_back({bytes, in.str32()});
+      if (frame.bodies.back().bytes.empty()) in.fail();
+    }
+  }
   std::size_t count = in.u32();
-  if (!in.ok() || flags > (kHasHeartbeat | kHasReply | kHasDisc) || count > kMaxFrameMessages) {
+  if (!in.ok() || flags > (kHasHeartbeat | kHasReply | kHasDisc | kHasBodies) || count > kMaxFrameMessages) {
     return make_error(Errc::corruption, "peer frame: malformed head");
   }
   // No message is shorter than its kind, two nodes, a term and the group.
@@ -74,7 +88,7 @@ Result<Frame> decode_frame(const std::shared_ptr<const std::string>& bytes) {
   for (std::size_t i = 0; i < count; ++i) {
     GroupMessage m;
     m.group = in.u64();
-    auto message = raft::decode_message(in, bytes);
+    auto message = raft::decode_message(in, bytes, frame.bodies);
     if (!message) return message.error();
     m.message = std::move(*message);
     frame.messages.push_back(std::move(m));

@@ -52,6 +52,8 @@ struct Frame {
   std::optional<Heartbeat> heartbeat;
   std::optional<HeartbeatReply> reply;
   std::vector<GroupMessage> messages;
+  /// Tails that entries of these messages share, each once and none empty; only with the feature flag shared_bodies.
+  std::vector<raft::Slice> bodies{};
 };
 
 /// Shares the large bodies. Requires: every Append in it has its entries.

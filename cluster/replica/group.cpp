@@ -208,8 +208,11 @@ Result<void> Group::submit(raft::Write& write, Turn& turn) {
     last_written_ = std::min(last_written_, *write.truncate_from - 1);
   }
   for (raft::Entry& entry : write.append) {
-    turn.batch.put_shared(Keyspace::log, storage::log_key(record_.log_uid, entry.index),
-                          raft::encode_entry_head(entry), entry.body.bytes, entry.body.owner);
+    const raft::Slice& body = entry.body;
+    std::string head = raft::encode_entry_head(entry);
+    if (!body.tail.empty()) head.append(body.bytes);
+    turn.batch.put_shared(Keyspace::log, storage::log_key(record_.log_uid, entry.index), std::move(head),
+                          body.tail.empty() ? body.bytes : body.tail, body.owner);
     last_written_ = entry.index;
     bytes_since_checkpoint_ += entry.bytes();
     cache_.append(entry);
@@ -284,6 +287,7 @@ Result<void> Group::apply_ready() {
     if (!entry && is_repaired(entry.error())) return {};
     if (!entry) return entry.error();
     if (entry->kind == raft::EntryKind::data && !std::exchange(skip_one_, false)) {
+      if (!entry->body.tail.empty() && !machine_->takes_tails()) entry->body = entry->body.joined();
       machine_->apply(Command{entry->index, entry->term, entry->body});
       if (machine_->unfinished()) return {};
     }

@@ -55,8 +55,9 @@ std::string encode_repair_frame(const RepairFrame& frame) {
     for (const EntryCopy& copy : answer->copies) {
       out.u64(copy.index);
       out.u8(copy.committed ? 1 : 0);
-      out.str32(copy.entry ? raft::encode_entry_head(*copy.entry).append(copy.entry->body.bytes)
-                           : std::string());
+      out.str32(copy.entry
+                    ? raft::encode_entry_head(*copy.entry).append(copy.entry->body.joined().bytes)
+                    : std::string());
     }
   } else if (const auto* state = std::get_if<RebuildAnswer>(&frame.payload)) {
     for (const bool fact : {state->leads, state->votes, state->knows_leader}) out.u8(fact ? 1 : 0);

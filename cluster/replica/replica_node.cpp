@@ -225,7 +225,7 @@ Result<raft::Slice> ReplicaNode::entry(GroupUid uid, raft::Index index) const {
   const Group* group = find(uid);
   if (group == nullptr) return make_error(Errc::not_found, "group: not on this node");
   auto entry = group->entry_at(index);
-  if (entry) return std::move(entry->body);
+  if (entry) return entry->body.joined();
   // A machine whose log is what it keeps has other readers, so one lost entry only holds up those who want it.
   const bool waits = context_.repair != nullptr && context_.repair->is_unreadable(uid, index) &&
                      (!context_.repair->is_lost(uid, index) ||

@@ -1,5 +1,6 @@
 // A turn of the node: every group's writes in one batch, every peer's messages in one frame.
 #include "cluster/raft/mutant.h"
+#include "cluster/replica/frame_filler.h"
 #include "cluster/replica/replica_node.h"
 
 #include <algorithm>
@@ -132,14 +133,14 @@ void ReplicaNode::send_mail(std::vector<GroupMessage> mail) {
   if (!std::is_sorted(mail.begin(), mail.end(), by_peer)) {
     std::stable_sort(mail.begin(), mail.end(), by_peer);
   }
-  Frame frame, ahead;
-  std::size_t bytes = 0;
+  FrameFiller frame(options_.max_frame_bytes);
+  if (mail.size() > 1 && options_.shares_bodies && options_.shares_bodies()) frame.find_shared(mail);
+  Frame ahead;
   raft::NodeId to{};
   const Transport* current = nullptr;
   auto flush = [&] {
-    if (!frame.messages.empty()) send(to, std::exchange(frame, Frame{}));
+    if (!frame.empty()) send(to, frame.take());
     if (!ahead.messages.empty()) send(to, std::exchange(ahead, Frame{}), true);
-    bytes = 0;
   };
   for (GroupMessage& m : mail) {
     const Transport& transport = transport_of(transport_, m.group);
@@ -148,9 +149,7 @@ void ReplicaNode::send_mail(std::vector<GroupMessage> mail) {
       to = m.message.to;
       current = &transport;
     }
-    std::size_t size = 64;
     if (auto* append = std::get_if<raft::Append>(&m.message.payload)) {
-      for (const raft::Entry& entry : append->entries) size += entry.bytes();
       // The peer takes less than we give: leave it behind rather than fill memory for it.
       if (!append->entries.empty() && transport.unsent_bytes(to) > options_.max_unsent_bytes) {
         continue;
@@ -161,13 +160,11 @@ void ReplicaNode::send_mail(std::vector<GroupMessage> mail) {
         if (ahead.messages.size() >= kMaxFrameMessages) flush();
         continue;
       }
-    } else if (auto* chunk = std::get_if<raft::SnapshotChunk>(&m.message.payload)) {
-      size += chunk->body.bytes.size();
+    } else if (std::holds_alternative<raft::SnapshotChunk>(m.message.payload)) {
       if (transport.unsent_bytes(to) > options_.max_unsent_bytes) continue;
     }
-    if (bytes + size > options_.max_frame_bytes || frame.messages.size() >= kMaxFrameMessages) flush();
-    bytes += size;
-    frame.messages.push_back(std::move(m));
+    if (!frame.fits(m)) flush();
+    frame.add(std::move(m));
   }
   flush();
 }

@@ -76,6 +76,8 @@ class StateMachine {
   /// Does the entry mean nothing once this process has ended? With a single member it then counts before it is on the
   /// disc: after a loss of power the log may end before it.
   virtual bool passes(const raft::Slice&) const { return false; }
+  /// True when apply() takes a body with a tail (raft::Slice). Other machines get every body in one piece.
+  virtual bool takes_tails() const { return false; }
   /// Leadership or term changed; also called with effective once it is reached.
   virtual void on_leadership(const Leadership&) {}
   /// Nothing has come for a while, and the group waits for nothing: what is quickly made again may leave memory.

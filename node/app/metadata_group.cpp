@@ -23,7 +23,7 @@ metadata::ProposerOptions proposer_options(const GroupOptions& options) {
   return out;
 }
 
-replica::ReplicaOptions replica_options(const GroupOptions& options) {
+replica::ReplicaOptions replica_options(const GroupOptions& options, const metadata::CatalogueOwner& owner) {
   const auto& from = options.cluster_settings;
   replica::ReplicaOptions out;
   out.self = options.self;
@@ -36,6 +36,7 @@ replica::ReplicaOptions replica_options(const GroupOptions& options) {
   out.raft.election_ms = from.suspect_min_ms;
   out.raft.quorum_ms = 2 * from.suspect_min_ms;
   out.raft.max_append_bytes = static_cast<std::uint64_t>(from.append_bytes);
+  out.shares_bodies = [&owner] { return owner.catalogue().has_flag("shared_bodies"); };
   out.raft.quiet = true;
   out.raft.prompt_commit = true;
   out.liveness.heartbeat_ms = from.peer_heartbeat_ms;
@@ -61,7 +62,7 @@ MetadataGroup::MetadataGroup(GroupOptions options, Links links)
   replica::Transport& transport = links_.consensus != nullptr ? *links_.consensus : nowhere_;
   Loop& loop = links_.loop;
   replica_ = std::make_unique<replica::ReplicaNode>(
-      replica_options(options_), links_.store, links_.committer, transport, loop, links_.log,
+      replica_options(options_, links_.owner), links_.store, links_.committer, transport, loop, links_.log,
       [&loop](std::function<void()> work) {
         loop.post([&loop, work = std::move(work)] {
           loop.refresh();

@@ -127,6 +127,7 @@ Result<void> Queues::Host::open() {
   broker->begin_boot();
   broker->pipes().start(incarnation, *pipes);
   replica::ReplicaOptions replicas;
+  replicas.shares_bodies = [] { return true; };
   replicas.self = id;
   replicas.cluster = kCluster;
   replicas.incarnation = incarnation;

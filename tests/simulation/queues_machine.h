@@ -28,9 +28,11 @@ class WatchedMachine final : public replica::StateMachine {
 
   bool followers_wait() const override { return machine_->followers_wait(); }
   void apply(const replica::Command& command) override {
-    if (truth_ && !machine_->unfinished()) truth_->applied(command.index, command.body.bytes);  // else it comes again
-    if (machine_->unfinished() || !damage_.drops(command.body.bytes)) machine_->apply(command);
+    const raft::Slice whole = command.body.joined();
+    if (truth_ && !machine_->unfinished()) truth_->applied(command.index, whole.bytes);  // else it comes again
+    if (machine_->unfinished() || !damage_.drops(whole.bytes)) machine_->apply(command);
   }
+  bool takes_tails() const override { return machine_->takes_tails(); }
   bool unfinished() const override { return machine_->unfinished(); }
   void checkpoint(replica::RowSink& rows) override { machine_->checkpoint(rows); }
   std::vector<raft::Index> live() const override { return machine_->live(); }

@@ -29,6 +29,7 @@ class CopyMachine final : public replica::StateMachine {
 
   bool followers_wait() const override { return false; }
   void apply(const replica::Command& command) override;
+  bool takes_tails() const override { return true; }
   bool unfinished() const override { return machine().unfinished(); }
   void checkpoint(replica::RowSink& rows) override;
   std::vector<raft::Index> live() const override { return machine().live(); }

@@ -100,9 +100,9 @@ class QueueGroups::Log final : public broker::QueueLog {
  private:
   broker::LogIndex add(std::string head, std::string_view tail = {}, const BlockRef& block = {}) {
     for (raft::Slice& entry : broker::entries_of(std::move(head), tail, block)) {
-      bytes_ += entry.bytes.size();
-      pending_bytes += entry.bytes.size();
-      all_.bytes_in_flight_ += entry.bytes.size();
+      bytes_ += entry.size();
+      pending_bytes += entry.size();
+      all_.bytes_in_flight_ += entry.size();
       pending.push_back(std::move(entry));
       ++last_;
     }

@@ -220,7 +220,7 @@ void QueueGroups::propose(metadata::QueueUid uid, Log& log) {
   std::size_t count = log.pending.size();
   if (bytes > kAtOnce)
     for (bytes = count = 0; count < log.pending.size() && bytes <= kAtOnce; ++count)
-      bytes += log.pending[count].bytes.size();
+      bytes += log.pending[count].size();
   const auto end = log.pending.begin() + static_cast<std::ptrdiff_t>(count);
   auto refused = std::make_shared<std::optional<Error>>();
   replica_->propose(uid, log.term, {log.pending.begin(), end},

@@ -33,12 +33,27 @@ const char* put_before(std::string_view head, std::string_view bytes, const Bloc
   return mostly ? block->put_in_front(head) : nullptr;
 }
 
+/// The head is put before the block where that is possible, so that joining the two costs nothing.
+raft::Slice with_shared_tail(std::string head, std::string_view tail, const BlockRef& block) {
+  if (const char* at = put_before(head, tail, block))
+    return {std::shared_ptr<const void>(at, [block](const void*) {}), {at, head.size()}, tail};
+  auto parts = std::make_shared<const std::pair<std::string, BlockRef>>(std::move(head), block);
+  const std::string_view own_head = parts->first;
+  return {std::move(parts), own_head, tail};
+}
+
 }  // namespace
 
 std::vector<raft::Slice> entries_of(std::string head, std::string_view tail,
                                     const BlockRef& block) {
   std::vector<raft::Slice> entries;
   const std::size_t size = head.size() + tail.size();
+  // The queue itself keeps a block that its messages fill to a quarter.
+  if (block && tail.size() >= std::max(kSharedTailBytes, block->capacity() / 4) &&
+      size <= raft::kMaxBodyBytes) {
+    entries.push_back(with_shared_tail(std::move(head), tail, block));
+    return entries;
+  }
   if (const char* at = size <= raft::kMaxBodyBytes ? put_before(head, tail, block) : nullptr) {
     entries.push_back({std::shared_ptr<const void>(at, [block](const void*) {}), {at, size}});
     return entries;

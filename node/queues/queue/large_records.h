@@ -21,6 +21,9 @@ namespace warren::broker {
 /// Bytes of a piece.
 inline constexpr std::size_t kPieceBytes = std::size_t{8} << 20;
 
+/// Messages of at least this size are the tail of their entry, which other queues' entries share.
+inline constexpr std::size_t kSharedTailBytes = 2048;
+
 /// Returns the entries for the record `head` + `tail`, in order; a small record is one entry.
 /// `block` holds the tail. If it holds little else, the entry shares the block instead of copying.
 std::vector<raft::Slice> entries_of(std::string head, std::string_view tail = {},

@@ -209,7 +209,9 @@ class Ledger {
   // ---- recovery: restore(), then replay() in order, then recovered() unless this is a replica
   Result<void> restore(const std::vector<std::pair<std::string, std::string>>& rows);
   /// `levels` = priority levels of the queue.
-  Result<void> replay(LogIndex index, std::string_view record, unsigned levels);
+  /// With `messages`, `record` is only the head of the enqueue record that they belong to.
+  Result<void> replay(LogIndex index, std::string_view record, unsigned levels,
+                      std::string_view messages = {});
   /// Ends recovery and gives the live positions; those below watermark() may have been delivered.
   IntervalSet recovered();
 
@@ -304,7 +306,8 @@ class Ledger {
   Recorded& recording();
   Result<void> restore_chunk(std::string_view value);
   const Appended* appended_at(LogIndex index);
-  Result<void> replay_enqueue(LogIndex index, std::string_view record, unsigned levels);
+  Result<void> replay_enqueue(LogIndex index, std::string_view record, unsigned levels,
+                              std::string_view messages);
   bool replay_remove(const codec::Remove& remove);
   std::uint64_t forget_recovered(Range piece, bool purged);
 

@@ -87,7 +87,7 @@ Result<void> Ledger::restore_chunk(std::string_view value) {
   return {};
 }
 
-Result<void> Ledger::replay(LogIndex index, std::string_view record, unsigned levels) {
+Result<void> Ledger::replay(LogIndex index, std::string_view record, unsigned levels, std::string_view messages) {
   if (index <= covers_) return {};
   Recorded& r = recording();
   if (index <= r.index && r.index != covers_) return damaged("records out of order");
@@ -102,11 +102,11 @@ Result<void> Ledger::replay(LogIndex index, std::string_view record, unsigned le
   r.index = index;
   if (led_)
     while (!copy_->unrecorded.empty() && copy_->unrecorded.front().first <= index) copy_->unrecorded.pop_front();
-  log_bytes_ += record.size();
+  log_bytes_ += record.size() + messages.size();
   switch (*kind) {
     case codec::Kind::enqueue:
     case codec::Kind::sequenced:
-      return replay_enqueue(index, record, levels);
+      return replay_enqueue(index, record, levels, messages);
     case codec::Kind::returned: {
       auto returned = codec::decode_returned(record);
       if (!returned) return returned.error();
@@ -146,12 +146,12 @@ const Ledger::Appended* Ledger::appended_at(LogIndex index) {
   return !appended.empty() && appended.front().index == index ? &appended.front() : nullptr;
 }
 
-Result<void> Ledger::replay_enqueue(LogIndex index, std::string_view record, unsigned levels) {
+Result<void> Ledger::replay_enqueue(LogIndex index, std::string_view record, unsigned levels, std::string_view messages) {
   auto head = codec::decode_enqueue(record);
   if (!head) return head.error();
   Recorded& r = recording();
   if (head->first < r.next) return damaged("positions go back");
-  std::string_view rest = record.substr(head->head_bytes);
+  std::string_view rest = messages.empty() ? record.substr(head->head_bytes) : messages;
   Run run;
   run.first = head->first;
   run.count = head->count;

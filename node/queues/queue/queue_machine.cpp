@@ -4,7 +4,16 @@ namespace warren::broker {
 
 namespace {
 constexpr unsigned kLevels = 256;  // raw priorities; the leader interprets them
+
+/// True when the tail is exactly the messages of an enqueue record, as a leader divides it.
+bool has_messages_as_tail(const raft::Slice& entry) {
+  const auto kind = codec::kind_of(entry.bytes);
+  if (!kind || (*kind != codec::Kind::enqueue && *kind != codec::Kind::sequenced)) return false;
+  const auto head = codec::decode_enqueue(entry.bytes);
+  return head && head->head_bytes == entry.bytes.size();
 }
+
+}  // namespace
 
 Ledger& QueueMachine::awake() {
   if (ledger_) return *ledger_;
@@ -42,6 +51,8 @@ void QueueMachine::apply(const replica::Command& command) {
   // The node learns of a new leader only at the end of its turn, but its queue must not see that
   // leader's records.
   if (command.term != led_term_ || command.index <= led_from_) overrule();
+  if (!command.body.tail.empty() && !has_messages_as_tail(command.body))
+    return apply({command.index, command.term, command.body.joined()});
   const auto record = large_.take(command.index, command.body);
   if (!record) return owner_.on_unreadable(record.error());
   if (!*record) return;
@@ -49,7 +60,7 @@ void QueueMachine::apply(const replica::Command& command) {
   // A reassembled record cannot be fetched again.
   const bool in_pieces = (*record)->bytes.data() != command.body.bytes.data();
   do {
-    if (auto done = ledger.replay(command.index, (*record)->bytes, kLevels); !done)
+    if (auto done = ledger.replay(command.index, (*record)->bytes, kLevels, (*record)->tail); !done)
       return owner_.on_unreadable(done.error());
   } while (in_pieces && ledger.recorded().unfinished);
 }

@@ -3,14 +3,20 @@
 namespace warren::broker {
 
 void StreamMachine::apply(const replica::Command& command) {
-  const std::string_view record = command.body.bytes;
+  raft::Slice body = command.body;
+  if (!body.tail.empty()) {
+    const auto head = decode_chunk(body.bytes);
+    if (!head || head->head_bytes != body.bytes.size()) body = body.joined();
+  }
+  const std::string_view record = body.bytes;
   if (stream_record(record) == StreamRecord::cut) {
     const auto first = decode_cut(record);
     return first ? index_->cut(*first) : unreadable_(first.error());
   }
   const auto chunk = decode_chunk(record);
   if (!chunk) return unreadable_(chunk.error());
-  const std::string_view messages = record.substr(chunk->head_bytes);
+  const std::string_view messages =
+      body.tail.empty() ? record.substr(chunk->head_bytes) : body.tail;
   index_->add(command.index, *chunk, messages.size());
   if (!chunk->held_back) return;
   if (!MessageView::valid(messages))

@@ -40,6 +40,7 @@ constexpr FeatureFlag kFlags[] = {
 #if !WARREN_TEST_EARLIER
     {"replicated_streams", stable, ""},
 #endif
+    {"shared_bodies", stable, ""},
     {"stream_queue", required, ""},
     {"user_limits", required, ""},
     {"virtual_host_metadata", required, ""},
