@@ -227,6 +227,7 @@ void Queues::waiting_for_leader(std::int64_t bytes) {
 void Queues::tick() {
   tell_lead_news();
   shrink_idle();
+  budget_.recent().sweep();
   release_departures();
   constexpr std::size_t kAtOnce = 2'000;
   for (std::size_t n = std::min(kAtOnce, ticking_.size()); n > 0 && !ticking_.empty(); --n) {

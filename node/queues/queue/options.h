@@ -4,6 +4,8 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "node/message/recent_bodies.h"
+
 namespace warren::broker {
 
 /// Bodies in memory of all queues of a shard. Over the limit every queue keeps only its floor.
@@ -15,10 +17,13 @@ class MemoryBudget {
   void sub(std::size_t bytes) { used_ -= bytes; }
   std::size_t used() const { return used_; }
   bool over() const { return used_ > limit_; }
+  /// Large messages that queues have read back from their logs.
+  RecentBodies& recent() { return recent_; }
 
  private:
   std::size_t limit_;
   std::size_t used_{0};
+  RecentBodies recent_;
 };
 
 struct QueueOptions {

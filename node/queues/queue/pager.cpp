@@ -217,8 +217,9 @@ bool Pager::arrived(LogIndex index, BlockRef block, bool* damaged) {
     *damaged = true;
     return false;
   }
-  run->base = static_cast<std::uint32_t>(head->head_bytes);
-  keep(*run, std::move(block));
+  auto records = budget_->recent().share({std::move(block), static_cast<std::uint32_t>(head->head_bytes)});
+  run->base = records.offset;
+  keep(*run, std::move(records.block));
   return true;
 }
 

@@ -1,0 +1,33 @@
+#pragma once
+// Lets queues that read the same large messages back from their logs keep them in memory once.
+
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "base/block.h"
+
+namespace warren::broker {
+
+/// Remembers the blocks that were read last, and finds one by its content. Owner: the shard.
+class RecentBodies {
+ public:
+  /// The records in `block` from `offset` to its end.
+  struct Records {
+    BlockRef block;
+    std::uint32_t offset{0};
+  };
+  static constexpr std::size_t kLeastBytes = 16 << 10;  ///< smaller ones are not worth a search
+  static constexpr std::size_t kMost = 256;             ///< beyond it the oldest is forgotten
+
+  /// Returns equal records that are in memory already, or else `read` itself.
+  Records share(Records read);
+  /// Frees the blocks that nothing else uses.
+  void sweep();
+  std::size_t size() const { return known_.size(); }
+
+ private:
+  std::vector<Records> known_;  ///< the oldest first
+};
+
+}  // namespace warren::broker
