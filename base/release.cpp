@@ -24,6 +24,7 @@ constexpr FeatureFlag kFlags[] = {
     {"message_deduplication", stable, "exchanges and queues leave out messages that came before"},
     {"min_confirm_discs", stable, "policies may have the key min-confirm-discs"},
     {"native_messages", stable, "a message may keep the encoding of the protocol that it was published with"},
+    {"node_zones", stable, "copies of queues and votes on the metadata are spread over the zones of the nodes"},
     {"paused_queues", stable, "a paused durable queue stays paused when its leader changes or its nodes restart"},
     {"quorum_queue", required, "replicated queues"},
     {"replicated_classic_queues", stable, "durable classic queues have a copy on several disc nodes"},

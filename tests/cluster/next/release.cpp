@@ -30,6 +30,7 @@ constexpr FeatureFlag kFlags[] = {
     {"min_confirm_discs", stable, ""},
     {"on_trial", experimental, "what the later release tries"},
     {"native_messages", stable, ""},
+    {"node_zones", stable, ""},
     {"paused_queues", stable, ""},
 #endif
     {"quorum_queue", required, ""},
