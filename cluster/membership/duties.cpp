@@ -39,7 +39,7 @@ std::vector<metadata::Command> introduction(const LocalState& self, const std::s
   const bool needed = entry == nullptr && !WARREN_MUTANT(45) && counted.config.is_voter(raft::NodeId(number)) &&
                       !another_votes(catalogue, counted, number);
   if (founder || needed || (entry != nullptr && entry->name != self_name)) {
-    metadata::PutMember put{{number, self.node_id, self_name, self.ram}};
+    metadata::PutMember put{{number, self.node_id, self_name, self.ram, self.witness}};
     // This node was to come back as that one, and did not.
     const auto* unborn = needed ? catalogue.find_member(std::string_view(self_name)) : nullptr;
     if (unborn != nullptr) put.replaces = unborn->id;
@@ -74,6 +74,7 @@ std::optional<LocalState> remembered(const LocalState& self, const metadata::Cat
   if (catalogue.find_member(member_number(self.node_id)) == nullptr) return std::nullopt;
   LocalState now = self;
   now.members = kept_in_touch(self.members, catalogue, counted);
+  for (metadata::MemberDef& member : now.members) member.out_by = member.out_token = 0;  // only the catalogue has these
   now.synced = !now.ram;
   now.flags = catalogue.cluster().flags;
   if (!catalogue.cluster().name.empty()) now.cluster_name = catalogue.cluster().name;
@@ -143,7 +144,7 @@ std::vector<metadata::Command> keep_other_copies(const metadata::Catalogue& cata
 
 metadata::PutMember entry_of(const JoinRequest& request) {
   metadata::PutMember put;
-  put.def = {member_number(request.node_id), request.node_id, request.name, request.ram};
+  put.def = {member_number(request.node_id), request.node_id, request.name, request.ram, request.witness};
   if (!request.replaces.empty()) put.replaces = member_number(request.replaces);
   return put;
 }

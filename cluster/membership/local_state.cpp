@@ -55,6 +55,7 @@ Result<metadata::MemberDef> member_of(const json::value& value) {
   member.id = member_number(*id);
   member.name = text_of(*from, "name");
   member.ram = flag_of(*from, "ram");
+  member.witness = flag_of(*from, "witness");
   if (member.name.empty()) return damaged("a member has no name");
   return member;
 }
@@ -127,7 +128,7 @@ std::string encode(const LocalState& state) {
   json::array members;
   for (const auto& member : state.members)
     members.push_back(json::object{
-        {"name", member.name}, {"node_id", to_hex(member.node_id)}, {"ram", member.ram}});
+        {"name", member.name}, {"node_id", to_hex(member.node_id)}, {"ram", member.ram}, {"witness", member.witness}});
   json::array forget;
   for (const auto& name : state.forget) forget.push_back(json::value(name));
   json::array formerly;
@@ -142,6 +143,7 @@ std::string encode(const LocalState& state) {
                                       {"cluster_id", to_hex(state.cluster_id)},
                                       {"cluster_name", state.cluster_name},
                                       {"ram", state.ram},
+                                      {"witness", state.witness},
                                       {"wipe", state.wipe},
                                       {"keep_store", state.keep_store},
                                       {"synced", state.synced},
@@ -187,6 +189,7 @@ Result<LocalState> decode(std::string_view text) {
   state.incarnation = static_cast<std::uint64_t>(incarnation->get_int64());
   state.cluster_name = text_of(*from, "cluster_name");
   state.ram = flag_of(*from, "ram");
+  state.witness = flag_of(*from, "witness");
   state.wipe = flag_of(*from, "wipe");
   state.synced = flag_of(*from, "synced");
   state.force_boot = flag_of(*from, "force_boot");

@@ -24,6 +24,23 @@ inline constexpr std::size_t kLeftBehindMost = 256;
 inline constexpr const char* kDamagedStore = "damaged";
 inline constexpr const char* kKeptStore = "kept";
 
+/// The kind of member that a node is. A plain `true` means a RAM node, and `false` a disc node.
+struct NodeType {
+  NodeType(bool is_ram = false) : ram(is_ram) {}
+  /// "ram", "witness", or else a disc node.
+  static NodeType named(std::string_view name) {
+    NodeType type(name == "ram");
+    type.witness = name == "witness";
+    return type;
+  }
+  const char* name() const { return witness ? "witness" : ram ? "ram" : "disc"; }
+  bool holds_copies() const { return !ram && !witness; }
+  bool operator==(const NodeType&) const = default;
+
+  bool ram{false};
+  bool witness{false};
+};
+
 /// Invariants: `node_id` has 16 bytes; a founded cluster has an id of 16 bytes and lists this node.
 struct LocalState {
   std::string node_id;
@@ -31,6 +48,7 @@ struct LocalState {
   std::string cluster_id;        ///< "" = never founded or joined anything
   std::string cluster_name;
   bool ram{false};
+  bool witness{false};
   /// The data belong to a cluster that was left: wipe them before anything else. Survives a crash
   /// between the decision and the wiping.
   bool wipe{false};
@@ -61,6 +79,7 @@ struct LocalState {
   std::vector<std::string> flags;  ///< feature flags that are on, as last known
   std::string release;             ///< the one that used the data directory last; "" = of before this was kept
 
+  NodeType type() const { return witness ? NodeType::named("witness") : NodeType(ram); }
   bool founded() const { return !cluster_id.empty(); }
   bool alone() const { return members.size() <= 1; }
   bool operator==(const LocalState&) const = default;

@@ -87,7 +87,7 @@ json::array members_to_json(const std::vector<metadata::MemberDef>& members) {
   json::array out;
   for (const auto& member : members)
     out.push_back(json::object{
-        {"name", member.name}, {"node_id", to_hex(member.node_id)}, {"ram", member.ram}});
+        {"name", member.name}, {"node_id", to_hex(member.node_id)}, {"ram", member.ram}, {"witness", member.witness}});
   return out;
 }
 
@@ -101,7 +101,7 @@ Result<std::vector<metadata::MemberDef>> members_from_json(const json::value& va
     auto id = id_of(*from, "node_id", false);
     auto name = name_of(*from, "name");
     if (!id || !name) return strange("a member");
-    out.push_back({member_number(*id), *id, *name, flag_of(*from, "ram")});
+    out.push_back({member_number(*id), *id, *name, flag_of(*from, "ram"), flag_of(*from, "witness")});
   }
   return out;
 }
@@ -196,7 +196,7 @@ Result<Admission> admission_from_json(const json::value& value) {
 json::object to_json(const JoinRequest& request) {
   return {{"name", request.name}, {"node_id", to_hex(request.node_id)}, {"ram", request.ram},
           {"replaces", to_hex(request.replaces)}, {"flags", to_json(request.flags)},
-          {"lost", request.lost}};
+          {"lost", request.lost}, {"witness", request.witness}};
 }
 
 Result<JoinRequest> join_request_from_json(const json::object& args) {
@@ -211,6 +211,7 @@ Result<JoinRequest> join_request_from_json(const json::object& args) {
   out.node_id = *id;
   out.replaces = *replaces;
   out.ram = flag_of(args, "ram");
+  out.witness = flag_of(args, "witness");
   out.lost = flag_of(args, "lost");
   const json::value* flags = args.if_contains("flags");
   auto known = flag_view_from_json(out.name, flags == nullptr ? json::value() : *flags);

@@ -40,6 +40,7 @@ struct JoinRequest {
   std::string replaces;  ///< the node id that this one follows, or ""
   FlagView flags;        ///< with the name again; `enabled` is not sent
   bool lost{false};      ///< what `replaces` stored is gone or damaged; refused while queues live only there
+  bool witness{false};
 };
 boost::json::object to_json(const JoinRequest& request);
 /// Errors: invalid_argument naming the field.

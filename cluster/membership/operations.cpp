@@ -1,6 +1,7 @@
 #include "cluster/membership/operations.h"
 
 #include "cluster/membership/survivor.h"
+#include "cluster/membership/witness_role.h"
 #include "cluster/raft/mutant.h"
 
 #include <fmt/format.h>
@@ -137,12 +138,13 @@ Result<void> Operations::check_admission(const Admission& admission) {
 }
 
 /// Asks `target`, of that cluster, to take this node in under a new identity, then becomes that.
-void Operations::enter(const std::string& target, const std::string& cluster_id, bool ram,
+void Operations::enter(const std::string& target, const std::string& cluster_id, NodeType type,
                        const Former& former, Done done) {
   if (auto begun = begin_join(cluster_id); !begun) return done(begun.error());
-  const JoinRequest request{env_.self_name(), env_.state().joining_as, ram, former.node_id, own_flags(), former.keep != nullptr};
+  const JoinRequest request{env_.self_name(), env_.state().joining_as, type.ram, former.node_id, own_flags(), former.keep != nullptr,
+                            type.witness};
   env_.ask(target, "member_join", to_json(request), options_.command_ms,
-           [this, ram, keep = former.keep, done = std::move(done)](Result<json::value> answer) {
+           [this, type, keep = former.keep, done = std::move(done)](Result<json::value> answer) {
              if (!answer) return done(answer.error());
              auto admission = admission_from_json(*answer);
              if (!admission) return done(admission.error());
@@ -151,7 +153,8 @@ void Operations::enter(const std::string& target, const std::string& cluster_id,
              state.node_id = env_.state().joining_as;
              state.cluster_id = admission->cluster_id;
              state.cluster_name = admission->cluster_name;
-             state.ram = ram;
+             state.ram = type.ram;
+             state.witness = type.witness;
              state.members = admission->members;
              state.formerly = admission->formerly;
              if (keep != nullptr) state.keep_store = keep;
@@ -227,14 +230,14 @@ void Operations::reset(bool force, Done done) {
 
 // ---- joining -------------------------------------------------------------------------------------------
 
-void Operations::join(const std::string& target, bool ram, Done done) {
+void Operations::join(const std::string& target, NodeType type, Done done) {
   done = begin("join_cluster " + target, std::move(done));
   if (!done) return;
   if (target == env_.self_name())
     return done(make_error(Errc::invalid_argument,
                            "cannot_cluster_node_with_itself: cannot cluster node with itself: " + target));
   env_.ask(target, "cluster_probe", {}, options_.probe_ms,
-           [this, target, ram, done = std::move(done)](Result<json::value> answer) {
+           [this, target, type, done = std::move(done)](Result<json::value> answer) {
              if (!answer) return done(unreachable(target, answer.error()));
              auto view = view_from_json(*answer);
              if (!view) return done(view.error());
@@ -242,39 +245,40 @@ void Operations::join(const std::string& target, bool ram, Done done) {
              if (!verdict) return done(verdict.error());
              if (*verdict == JoinVerdict::already_member)
                return done(std::string("The node is already a member of this cluster"));
+             if (auto may = may_enter_as(type, env_.self_name(), *view); !may) return done(may.error());
              const bool leaves = !env_.state().alone();
-             leave([this, target, cluster = view->cluster_id, ram, leaves, done](Result<void> left) {
+             leave([this, target, cluster = view->cluster_id, type, leaves, done](Result<void> left) {
                // Nobody lists us any more. Should the target be gone now, the former members may never be there again
                // to say so, and this node would wait for them at each start.
                if (left && leaves) left = start_anew();
                if (!left) return done(left.error());
-               enter(target, cluster, ram, {}, leaves ? explain_left(env_.self_name(), done) : done);
+               enter(target, cluster, type, {}, leaves ? explain_left(env_.self_name(), done) : done);
              });
            });
 }
 
 // ---- change of type ------------------------------------------------------------------------------------
 
-void Operations::change_type(bool to_ram, Done done) {
+void Operations::change_type(NodeType type, Done done) {
   done = begin("change_cluster_node_type", std::move(done));
   if (!done) return;
-  auto verdict = may_change_type(env_.state(), to_ram);
+  auto verdict = may_change_type(env_.state(), type);
   if (!verdict) return done(verdict.error());
   if (*verdict == TypeVerdict::is_already)
-    return done(std::string("Node type is already ") + (to_ram ? "ram" : "disc"));
-  probe(others(), [this, to_ram, done = std::move(done)](Views answers) {
+    return done(std::string("Node type is already ") + type.name());
+  probe(others(), [this, type, done = std::move(done)](Views answers) {
     for (const auto& answer : answers)
-      if (runs_here(answer)) return change_type_through(answer.name, to_ram, done);
+      if (runs_here(answer)) return change_type_through(answer.name, type, done);
     done(make_error(Errc::unavailable, "no_online_cluster_nodes: Could not find any online cluster nodes. If "
                                        "the cluster has changed, you can use the 'update_cluster_nodes' command."));
   });
 }
 
 /// The node comes back as another member of the same name: what it voted is lost with its memory or disc.
-void Operations::change_type_through(const std::string& through, bool to_ram, Done done) {
+void Operations::change_type_through(const std::string& through, NodeType type, Done done) {
   const std::string old_id = env_.state().node_id;
-  if (!to_ram) return enter(through, env_.state().cluster_id, false, {old_id}, std::move(done));
-  env_.start_quietly([this, through, old_id, done = std::move(done)](Result<void> started) {
+  if (type.holds_copies() || env_.state().ram) return enter(through, env_.state().cluster_id, type, {old_id}, std::move(done));
+  env_.start_quietly([this, through, type, old_id, done = std::move(done)](Result<void> started) {
     if (!started) return done(started.error());
     const auto queues = env_.queues_with_messages();
     const auto stop = [this, done](Result<std::string> result) {
@@ -283,22 +287,23 @@ void Operations::change_type_through(const std::string& through, bool to_ram, Do
     if (!queues.empty()) {
       std::string names;
       for (const auto& name : queues) names += (names.empty() ? "" : ", ") + name;
-      return stop(make_error(Errc::conflict, "a RAM node keeps no messages on disc, and these queues hold some "
-                                             "here: " + names + ". Consume, move or delete them first."));
+      return stop(make_error(Errc::conflict, std::string(type.ram ? "a RAM node" : "a witness") + " keeps no messages on disc, and "
+                                             "these queues hold some here: " + names + ". Consume, move or delete them first."));
     }
     if (auto begun = begin_join(env_.state().cluster_id); !begun) return stop(begun.error());
-    const JoinRequest request{env_.self_name(), env_.state().joining_as, true, old_id, own_flags()};
+    const JoinRequest request{env_.self_name(), env_.state().joining_as, type.ram, old_id, own_flags(), false, type.witness};
     env_.ask(through, "member_join", to_json(request), options_.command_ms,
-             [this, stop, done](Result<json::value> answer) {
+             [this, type, stop, done](Result<json::value> answer) {
                auto admission = answer ? admission_from_json(*answer) : Result<Admission>(answer.error());
                if (!admission) return stop(admission.error());
                if (auto same = check_admission(*admission); !same) return stop(same.error());
-               env_.stop_quietly([this, done, admission = std::move(*admission)] {
+               env_.stop_quietly([this, type, done, admission = std::move(*admission)] {
                  LocalState state;
                  state.node_id = env_.state().joining_as;
                  state.cluster_id = admission.cluster_id;
                  state.cluster_name = admission.cluster_name;
-                 state.ram = true;
+                 state.ram = type.ram;
+                 state.witness = type.witness;
                  state.members = admission.members;
                  if (auto became = become(std::move(state)); !became) return done(became.error());
                  done(std::string());
@@ -315,7 +320,7 @@ void Operations::rebuild(Done done, const char* keep) {
     std::string failures;
     for (const auto& answer : answers) {
       if (runs_here(answer) && lists_us(answer.view->members))
-        return enter(answer.name, self.cluster_id, false, {self.node_id, keep}, done);
+        return enter(answer.name, self.cluster_id, self.witness ? self.type() : NodeType(), {self.node_id, keep}, done);
       failures += fmt::format("{}{}: {}", failures.empty() ? "" : "; ", answer.name,
                               answer.view ? "its broker is stopped" : answer.failure);
     }
@@ -342,25 +347,22 @@ void Operations::update_nodes(const std::string& seed, Done done) {
            });
 }
 
-void Operations::form(const std::vector<std::string>& configured, bool ram, Done done) {
-  if (!env_.state().founded() && ram && configured.empty())
-    return done(make_error(Errc::invalid_argument,
-                           "cannot_create_standalone_ram_node: a RAM node needs a cluster to join at its first "
-                           "start; configure peers, or start it as a disc node and join"));
-  form(PeerSource{[configured](const PeerSource::Found& found) { found(configured); }}, ram, std::move(done));
+void Operations::form(const std::vector<std::string>& configured, NodeType type, Done done) {
+  if (auto may = may_form_as(type, env_.self_name(), configured); !may && !env_.state().founded()) return done(may.error());
+  form(PeerSource{[configured](const PeerSource::Found& found) { found(configured); }}, type, std::move(done));
 }
 
-void Operations::form(PeerSource source, bool ram, Done done) {
+void Operations::form(PeerSource source, NodeType type, Done done) {
   if (env_.state().founded()) return done(std::string());
   done = begin("first start", std::move(done));
   if (!done) return;
-  form_round(std::make_shared<const PeerSource>(std::move(source)), ram, options_.retries, std::move(done));
+  form_round(std::make_shared<const PeerSource>(std::move(source)), type, type.witness ? -1 : options_.retries, std::move(done));
 }
 
-void Operations::form_round(std::shared_ptr<const PeerSource> source, bool ram, std::int64_t left, Done done) {
+void Operations::form_round(std::shared_ptr<const PeerSource> source, NodeType type, std::int64_t left, Done done) {
   const auto again = [=, this](const std::string& why) {
     if (left == 0 || interrupted_) return done(make_error(Errc::unavailable, "peer discovery gave up: this node " + why));
-    env_.after(options_.retry_ms, [=, this] { form_round(source, ram, left < 0 ? left : left - 1, done); });
+    env_.after(options_.retry_ms, [=, this] { form_round(source, type, left < 0 ? left : left - 1, done); });
   };
   source->find([=, this](Result<std::vector<std::string>> names) {
     if (!names && names.error().code == Errc::invalid_argument) return done(names.error());
@@ -370,15 +372,15 @@ void Operations::form_round(std::shared_ptr<const PeerSource> source, bool ram, 
     }
     const bool may_found = !source->grows || complete(*names, env_.self_name(), source->size_hint);
     probe(peers_to_ask(*names, env_.self_name()), [=, this, known = *names](const Views& answers) {
-      form_step(known, may_found, ram, answers, again, done);
+      form_step(known, may_found, type, answers, again, done);
     });
   });
 }
 
-void Operations::form_step(const std::vector<std::string>& names, bool may_found, bool ram, const Views& answers,
+void Operations::form_step(const std::vector<std::string>& names, bool may_found, NodeType type, const Views& answers,
                            const std::function<void(const std::string&)>& again, const Done& done) {
   if (auto split = split_clusters(answers)) return done(make_error(Errc::conflict, *split));
-  const auto step = next_discovery_step(names, env_.self_name(), ram, answers, may_found);
+  const auto step = next_discovery_step(names, env_.self_name(), !type.holds_copies(), answers, may_found);
   env_.say_of_round("peer discovery: this node " + step.text);
   if (step.kind == DiscoveryStep::Kind::found) {
     LocalState state = env_.state();
@@ -389,19 +391,19 @@ void Operations::form_step(const std::vector<std::string>& names, bool may_found
     return done(std::string());
   }
   if (step.kind == DiscoveryStep::Kind::wait) return again(step.text);
-  std::string cluster;
-  for (const auto& answer : answers)
-    if (answer.name == step.target && answer.view) cluster = answer.view->cluster_id;
-  enter(step.target, cluster, ram, {}, [=, this](Result<std::string> entered) {
+  const NodeView& target = *std::ranges::find(answers, step.target, &PeerAnswer::name)->view;
+  const Done then = [=, this](Result<std::string> entered) {
     if (entered) return done(std::string());
     env_.say_of_round("peer discovery: " + step.target + " refused this node: " + entered.error().text);
     again("could not join " + step.target + ": " + entered.error().text);
-  });
+  };
+  if (auto may = may_enter_as(type, env_.self_name(), target); !may) return then(may.error());
+  enter(step.target, target.cluster_id, type, {}, then);
 }
 
 void Operations::rejoin(const std::string& target, const std::string& cluster_id, Done done) {
   done = begin("join " + target + " after force_boot", std::move(done));
-  if (done) enter(target, cluster_id, false, {env_.state().node_id, kKeptStore}, std::move(done));
+  if (done) enter(target, cluster_id, env_.state().witness ? env_.state().type() : NodeType(), {env_.state().node_id, kKeptStore}, std::move(done));
 }
 
 /// The list as a member that runs has it: whoever we knew may have gone, or come back under another id, and

@@ -68,10 +68,10 @@ class Operations {
   Operations(OperationsEnv& env, OperationsOptions options) : env_(env), options_(options) {}
 
   // All require that the app is stopped. Errors: conflict while another operation is under way.
-  void join(const std::string& target, bool ram, Done done);
+  void join(const std::string& target, NodeType type, Done done);
   /// `force`: without a word to anybody.
   void reset(bool force, Done done);
-  void change_type(bool to_ram, Done done);
+  void change_type(NodeType type, Done done);
   /// This node's store is damaged or gone, and with it what it voted: it comes back as another member of the same
   /// name, and has all it needs from the others. Errors: unavailable when none of them runs; conflict when queues
   /// live only here. The store is kept under the label `keep`.
@@ -81,8 +81,8 @@ class Operations {
   /// Takes the list of members from `seed`, which must list this node.
   void update_nodes(const std::string& seed, Done done);
   /// First start: founds or joins according to the configured peers; nothing when already in a cluster.
-  void form(const std::vector<std::string>& configured, bool ram, Done done);
-  void form(PeerSource source, bool ram, Done done);
+  void form(const std::vector<std::string>& configured, NodeType type, Done done);
+  void form(PeerSource source, NodeType type, Done done);
   /// Asks all other members what they are. This node follows one that went on with it (survivor.h).
   void probe_members(std::function<void(std::vector<PeerAnswer>)> done) { probe(others(), std::move(done)); }
   /// Asks the reachable members whether this node is still one. Errors: inconsistent_cluster.
@@ -117,12 +117,12 @@ class Operations {
     std::string node_id;
     const char* keep{nullptr};  ///< it gives its store up by itself, and keeps it under this label
   };
-  void enter(const std::string& target, const std::string& cluster_id, bool ram, const Former& former, Done done);
+  void enter(const std::string& target, const std::string& cluster_id, NodeType type, const Former& former, Done done);
   Result<void> become(LocalState state);
   Result<void> start_anew();
-  void change_type_through(const std::string& through, bool to_ram, Done done);
-  void form_round(std::shared_ptr<const PeerSource> source, bool ram, std::int64_t left, Done done);
-  void form_step(const std::vector<std::string>& names, bool may_found, bool ram, const Views& answers,
+  void change_type_through(const std::string& through, NodeType type, Done done);
+  void form_round(std::shared_ptr<const PeerSource> source, NodeType type, std::int64_t left, Done done);
+  void form_step(const std::vector<std::string>& names, bool may_found, NodeType type, const Views& answers,
                  const std::function<void(const std::string&)>& again, const Done& done);
   /// `said_no`: a member whose no of an earlier round stands until it says yes.
   void check_membership(int tries, std::string said_no, Done done);

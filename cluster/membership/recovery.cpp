@@ -58,6 +58,9 @@ std::string take_over_text(const Recovery& plan, const std::string& self_name) {
 
 Result<void> may_force_boot(const LocalState& self) {
   if (self.alone()) return {};
+  if (self.witness)
+    return make_error(Errc::conflict, "cannot_force_boot: a witness has no messages to go on with; do this on a disc "
+                                      "node, or 'rabbitmqctl force_reset' this one");
   if (self.ram)
     return make_error(Errc::conflict, "cannot_force_boot: a RAM node has no copy of the metadata to start from; "
                                       "do this on a disc node");

@@ -1,5 +1,7 @@
 #include "cluster/membership/rules.h"
 
+#include "cluster/membership/witness_role.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -9,9 +11,9 @@ namespace warren::membership {
 namespace {
 
 bool is_only_disc_node(const LocalState& self) {
-  if (self.ram || self.alone()) return false;
+  if (!self.type().holds_copies() || self.alone()) return false;
   return std::none_of(self.members.begin(), self.members.end(), [&](const auto& member) {
-    return !member.ram && member.node_id != self.node_id;
+    return member.holds_copies() && member.node_id != self.node_id;
   });
 }
 
@@ -65,11 +67,14 @@ Result<void> may_leave(const LocalState& self) {
   return {};
 }
 
-Result<TypeVerdict> may_change_type(const LocalState& self, bool to_ram) {
-  if (self.ram == to_ram) return TypeVerdict::is_already;
+Result<TypeVerdict> may_change_type(const LocalState& self, NodeType to) {
+  if (self.type() == to) return TypeVerdict::is_already;
   if (self.alone())
     return make_error(Errc::conflict, "not_clustered: Non-clustered nodes can only be disc nodes.");
-  if (to_ram && is_only_disc_node(self)) return only_disc_node();
+  if (!to.holds_copies() && is_only_disc_node(self)) return only_disc_node();
+  const auto own = std::ranges::find(self.members, self.node_id, &metadata::MemberDef::node_id);
+  if (to.witness && own != self.members.end())
+    if (auto may = may_be_witness(own->name, self.members, self.flags); !may) return may.error();
   return TypeVerdict::change;
 }
 

@@ -55,8 +55,8 @@ Result<JoinVerdict> may_join(const LocalState& self, const std::string& self_nam
 Result<void> may_leave(const LocalState& self);
 
 enum class TypeVerdict : std::uint8_t { change, is_already };
-/// Errors: not_clustered, resetting_only_disc_node.
-Result<TypeVerdict> may_change_type(const LocalState& self, bool to_ram);
+/// Errors: not_clustered, resetting_only_disc_node, cannot_be_witness.
+Result<TypeVerdict> may_change_type(const LocalState& self, NodeType to);
 
 /// The member that is to be forgotten. `running`: its app answers.
 /// Errors: not_a_cluster_node, and that a running node must be stopped first.

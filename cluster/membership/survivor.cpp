@@ -22,6 +22,8 @@ bool has(const std::vector<std::string>& ids, const std::string& id) {
 Result<metadata::MemberDef> may_go_on_alone(const LocalState& self, const std::string& self_name,
                                             const metadata::Catalogue& catalogue,
                                             const Counted& counted) {
+  if (std::ranges::any_of(catalogue.members(), [](const auto& one) { return one.second.witness; }))
+    return refused("the cluster has a witness, which decides which data node goes on");
   const raft::NodeId number(member_number(self.node_id));
   const metadata::MemberDef* other = nullptr;
   std::size_t discs = 0;

@@ -47,6 +47,7 @@ class Applier {
   Result<void> operator()(const ChangeReplica& command);
   Result<void> operator()(const KeepStream& command);
   Result<void> operator()(const PauseQueue& command);
+  Result<void> operator()(const MarkMember& command);
 
   // own.cpp: what one member decides
   Result<void> own(const DeclareQueue& command);
@@ -87,6 +88,8 @@ class Applier {
   void erase_messages(Queues& queues, const std::string& name);
   /// Deletes the queues that live on a node: all of them, or those that end with it.
   void erase_queues_of(std::uint64_t home, bool only_transient);
+  void put_member(const MemberDef& def);
+  void erase_member(std::uint64_t id);
   void take_copies_from(std::uint64_t member);
   void erase_exchange(Vhost& vhost, const std::string& name, std::deque<std::string>& sources);
   /// Deletes those of `sources` that are auto-delete and have no binding left, and what follows.

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <set>
 #include <string>
+#include <utility>
 
 namespace warren::metadata {
 
@@ -34,8 +35,16 @@ Result<MemberDef> member_after(const Catalogue& catalogue, const PutMember& comm
 bool disc_node_left(const std::map<std::uint64_t, MemberDef>& members, std::uint64_t without,
                     std::uint64_t and_without) {
   return std::any_of(members.begin(), members.end(), [&](const auto& entry) {
-    return !entry.second.ram && entry.first != without && entry.first != and_without;
+    return entry.second.holds_copies() && entry.first != without && entry.first != and_without;
   });
+}
+
+/// PutMember does not change the role of a witness, nor the record of who is in sync.
+MemberDef with_record_of(const MemberDef* known, MemberDef def) {
+  if (known != nullptr) def.witness = known->witness;
+  def.out_by = known == nullptr ? 0 : known->out_by;
+  def.out_token = known == nullptr ? 0 : known->out_token;
+  return def;
 }
 
 bool has(const std::vector<std::uint64_t>& members, std::uint64_t id) {
@@ -44,6 +53,18 @@ bool has(const std::vector<std::uint64_t>& members, std::uint64_t id) {
 
 auto is(std::uint64_t member) {
   return [member](std::uint64_t id) { return id == member; };
+}
+
+Result<ClusterDef> merged(const ClusterDef& known, ClusterDef wanted) {
+  if (wanted.id.empty()) wanted.id = known.id;
+  if (!known.id.empty() && wanted.id != known.id)
+    return make_error(Errc::conflict, "the cluster has another id already");
+  if (wanted.name.empty() && !wanted.flags.empty()) wanted.name = known.name;
+  if (wanted.name.empty()) return make_error(Errc::invalid_argument, "a cluster needs a name");
+  std::set<std::string> flags(known.flags.begin(), known.flags.end());
+  flags.insert(wanted.flags.begin(), wanted.flags.end());
+  wanted.flags.assign(flags.begin(), flags.end());
+  return wanted;
 }
 
 /// False: it has no copy anyway.
@@ -88,17 +109,10 @@ void Applier::take_copies_from(std::uint64_t member) {
 }
 
 Result<void> Applier::operator()(const PutCluster& command) {
-  ClusterDef wanted = command.def;
-  if (wanted.id.empty()) wanted.id = c_.cluster_.id;
-  if (!c_.cluster_.id.empty() && wanted.id != c_.cluster_.id)
-    return make_error(Errc::conflict, "the cluster has another id already");
-  if (wanted.name.empty() && !wanted.flags.empty()) wanted.name = c_.cluster_.name;
-  if (wanted.name.empty()) return make_error(Errc::invalid_argument, "a cluster needs a name");
-  std::set<std::string> flags(c_.cluster_.flags.begin(), c_.cluster_.flags.end());
-  flags.insert(wanted.flags.begin(), wanted.flags.end());
-  wanted.flags.assign(flags.begin(), flags.end());
-  if (wanted == c_.cluster_) return {};
-  c_.cluster_ = std::move(wanted);
+  auto wanted = merged(c_.cluster_, command.def);
+  if (!wanted) return wanted.error();
+  if (*wanted == c_.cluster_) return {};
+  c_.cluster_ = std::move(*wanted);
   put_row(c_.cluster_);
   effect(MembersChanged{});
   return {};
@@ -112,25 +126,35 @@ Result<void> Applier::operator()(const PutMember& command) {
       same_name != nullptr && same_name->id != def.id && same_name->id != command.replaces)
     return make_error(Errc::already_exists,
                       fmt::format("inconsistent_cluster: another node is a member as '{}'", def.name));
-  if (def.ram && !disc_node_left(c_.members_, def.id, command.replaces))
+  if (!def.holds_copies() && !disc_node_left(c_.members_, def.id, command.replaces))
     return make_error(Errc::conflict, fmt::format("resetting_only_disc_node: '{}' is the only disc node "
                                                   "of the cluster", def.name));
-  if (command.replaces != 0 && command.replaces != def.id) {
-    const auto old = c_.members_.find(command.replaces);
-    if (old != c_.members_.end()) {
-      erase_queues_of(old->first, false);
-      take_copies_from(old->first);
-      erase_row(old->second);
-      c_.members_.erase(old);
-      effect(MembersChanged{});
-    }
-  }
-  auto [at, is_new] = c_.members_.try_emplace(def.id, def);
-  if (!is_new && at->second == def) return {};
-  at->second = def;
+  const auto pair = witnessed_pair(c_.members_);
+  if (command.replaces != def.id && c_.members_.contains(command.replaces)) erase_member(command.replaces);
+  put_member(with_record_of(c_.find_member(def.id), def));
+  for (const MemberDef& member : marks_after_change(c_.members_, pair)) put_member(member);
+  return {};
+}
+
+Result<void> Applier::operator()(const MarkMember& command) {
+  const auto member = marked(c_.members_, command);
+  if (!member) return member.error();
+  put_member(*member);
+  return {};
+}
+
+void Applier::put_member(const MemberDef& def) {
+  if (std::exchange(c_.members_[def.id], def) == def) return;
   put_row(def);
   effect(MembersChanged{});
-  return {};
+}
+
+void Applier::erase_member(std::uint64_t id) {
+  erase_queues_of(id, false);
+  take_copies_from(id);
+  erase_row(c_.members_.at(id));
+  c_.members_.erase(id);
+  effect(MembersChanged{});
 }
 
 Result<void> Applier::operator()(const RemoveMember& command) {
@@ -140,11 +164,9 @@ Result<void> Applier::operator()(const RemoveMember& command) {
   if (!disc_node_left(c_.members_, command.id, 0))
     return make_error(Errc::conflict, fmt::format("resetting_only_disc_node: '{}' is the only disc node "
                                                   "of the cluster", at->second.name));
-  erase_queues_of(command.id, false);
-  take_copies_from(command.id);
-  erase_row(at->second);
-  c_.members_.erase(at);
-  effect(MembersChanged{});
+  const auto pair = witnessed_pair(c_.members_);
+  erase_member(command.id);
+  for (const MemberDef& member : marks_after_change(c_.members_, pair)) put_member(member);
   return {};
 }
 
@@ -170,7 +192,7 @@ Result<void> Applier::operator()(const ChangeReplica& command) {
   switch (command.what) {
     case ChangeReplica::What::add: {
       const auto member = c_.members_.find(command.member);
-      if (member == c_.members_.end() || member->second.ram)
+      if (member == c_.members_.end() || !member->second.holds_copies())
         return make_error(Errc::invalid_argument, "copies of queues must be on disc nodes of the cluster");
       if (has(queue.replicas, command.member)) return {};
       if (queue.founders.empty()) queue.founders = queue.replicas;

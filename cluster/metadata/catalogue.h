@@ -6,6 +6,7 @@
 #include "cluster/metadata/kept_def.h"
 #include "cluster/metadata/queue_shares.h"
 #include "cluster/metadata/types.h"
+#include "cluster/metadata/witness.h"
 
 #include <cstdint>
 #include <map>
@@ -89,7 +90,7 @@ using Command =
                  PutTopicPermission, DeleteTopicPermission, DeclareExchange, DeleteExchange,
                  DeclareQueue, DeleteQueue, DeleteQueues, Bind, Unbind, PutPolicy, DeletePolicy,
                  PutParameter, DeleteParameter, PutCluster, PutMember, RemoveMember,
-                 DropTransient, ChangeReplica, KeepStream, PauseQueue>;
+                 DropTransient, ChangeReplica, KeepStream, PauseQueue, MarkMember>;
 
 // ---- effects: what the node must do after an apply, in order; idempotent ----------------------
 

@@ -82,6 +82,13 @@ struct FillCommand {
     to.mutable_keep_stream()->set_uid(c.uid);
     to.mutable_keep_stream()->set_ms(c.ms);
   }
+  void operator()(const MarkMember& c) {
+    auto& out = *to.mutable_mark_member();
+    out.set_member(c.member);
+    out.set_by(c.by);
+    out.set_token(c.token);
+    out.set_out(c.out);
+  }
   void operator()(const PauseQueue& c) {
     to.mutable_pause_queue()->set_uid(c.uid);
     to.mutable_pause_queue()->set_paused(c.paused);
@@ -183,6 +190,10 @@ Result<Command> decode_command(std::string_view bytes) {
     }
     case pb::Command::kKeepStream: return Command(KeepStream{in.keep_stream().uid(), in.keep_stream().ms()});
     case pb::Command::kPauseQueue: return Command(PauseQueue{in.pause_queue().uid(), in.pause_queue().paused()});
+    case pb::Command::kMarkMember: {
+      const auto& c = in.mark_member();
+      return Command(MarkMember{c.member(), c.by(), c.token(), c.out()});
+    }
     case pb::Command::KIND_NOT_SET: break;
   }
   return make_error(Errc::corruption, "metadata command: of no known kind");

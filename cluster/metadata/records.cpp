@@ -222,6 +222,9 @@ void write(const MemberDef& from, pb::Member& to) {
   to.set_node_id(from.node_id);
   to.set_name(from.name);
   to.set_ram(from.ram);
+  to.set_witness(from.witness);
+  to.set_out_by(from.out_by);
+  to.set_out_token(from.out_token);
   for (const auto& [name, value] : from.tags) {
     pb::MemberTag& tag = *to.add_tags();
     tag.set_name(name);
@@ -230,7 +233,7 @@ void write(const MemberDef& from, pb::Member& to) {
 }
 
 bool read(const pb::Member& from, MemberDef& to) {
-  to = {from.id(), from.node_id(), from.name(), from.ram()};
+  to = {from.id(), from.node_id(), from.name(), from.ram(), from.witness(), from.out_by(), from.out_token()};
   for (const pb::MemberTag& tag : from.tags()) to.tags[tag.name()] = tag.value();
   return to.id != 0 && to.node_id.size() == kIdBytes;
 }

@@ -124,7 +124,12 @@ struct MemberDef {
   std::string node_id;  ///< 16 bytes
   std::string name;     ///< rabbit@host
   bool ram{false};      ///< a learner that keeps everything in memory
+  bool witness{false};  ///< votes on the metadata, and holds no queues
+  /// The data node that has recorded this one as out of sync, and its token (witness.h); else 0.
+  std::uint64_t out_by{0}, out_token{0};
   std::map<std::string, std::string, std::less<>> tags{};  ///< its node_tags settings; see zones.h
+  bool holds_copies() const { return !ram && !witness; }
+  bool out() const { return out_by != 0; }
   bool operator==(const MemberDef&) const = default;
 };
 

@@ -25,6 +25,7 @@ struct AppIdentity {
   bool synced{false};       ///< the store held the group once: without it, it was lost
   bool taking_over{false};  ///< of a cluster without a majority: the group is this node's alone
   bool ram{false};          ///< keeps everything in memory, and only listens in the group
+  bool witness{false};      ///< holds no queues, and opens no client ports
   bool serves{true};        ///< false: a member without listeners, to vote on its own leaving
   /// What a founder puts into the empty catalogue before anything else: its cluster with the
   /// feature flags, and itself. Queues are made as the flags say.

@@ -87,7 +87,7 @@ void LeaderBalancer::look() {
     const auto look_at = [&](const auto&, const auto& def) {
       const std::uint64_t leader = def.moves() ? broker.queues().leader_of(def.uid) : 0;
       // In a classic queue with two replicas, one has no vote.
-      const bool may_move = !queue_logs::has_one_vote(def);
+      const bool may_move = !queue_logs::has_one_vote(def, broker.catalogue());
       if (leader != 0)
         led->push_back({def.uid, leader, may_move ? def.replicas : std::vector<std::uint64_t>()});
     };

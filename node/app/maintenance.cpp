@@ -34,7 +34,8 @@ void Maintenance::drain(Millis spread_ms) {
 
 Result<void> Maintenance::revive() {
   if (!drain_) return {};
-  if (auto open = links_.ports.open(); !open) return open;
+  if (auto open = links_.identity.witness ? Result<void>() : links_.ports.open(); !open)
+    return open;
   drain_.reset();
   links_.broker.queues().dead_letters().hold_back_movable(0);
   links_.queue_groups.members_changed();
@@ -68,7 +69,7 @@ void Maintenance::hand_over() {
 bool Maintenance::somebody_has_room() const {
   const auto alarms = links_.broker.alarms().list();
   for (const auto& [id, member] : links_.broker.catalogue().members()) {
-    if (raft::NodeId(id) == links_.identity.self || member.ram ||
+    if (raft::NodeId(id) == links_.identity.self || !member.holds_copies() ||
         links_.group.suspected(raft::NodeId(id)))
       continue;
     const auto full = [&name = member.name](const auto& alarm) {

@@ -36,9 +36,11 @@ void QueuePlacement::place(metadata::QueueDef& def) const {
       has_copies(def) ? broker::effective_copies(def, policies).nodes : std::vector<std::string>();
   const bool elsewhere =
       !named.empty() && std::ranges::count(named, links_.settings.node_name) == 0;
-  if (!spread && !elsewhere && !(links_.identity.ram && def.durable)) return;
+  if (!spread && !elsewhere && !links_.identity.witness && !(links_.identity.ram && def.durable))
+    return;
   std::vector<broker::Place> places;
   for (const auto& [id, member] : links_.broker.catalogue().members()) {
+    if (member.witness) continue;
     const bool self = id == links_.identity.self.value;
     places.push_back({id, member.ram, !links_.group.answers(raft::NodeId(id)),
                       self ? spread && links_.maintenance.draining()
@@ -96,7 +98,7 @@ queue_logs::CopyPlan QueuePlacement::copy_plan(const metadata::QueueDef& def) co
   const std::string& tag = wishes.placement_tag;
   const bool by_tag = !tag.empty() && membership::is_tag_in_use(links_.broker.catalogue(), tag);
   for (const auto& [id, member] : links_.broker.catalogue().members()) {
-    if (member.ram) continue;
+    if (!member.holds_copies()) continue;
     const raft::NodeId node(id);
     const auto found = copies.find(id);
     plan.places.push_back({id, found == copies.end() ? 0 : found->second,
@@ -130,6 +132,12 @@ void QueuePlacement::place_copies(metadata::QueueDef& def) const {
     place.away = place.away || !answers(raft::NodeId(place.node));
   def.replicas =
       queue_logs::first_copies(def, plan, raft::has_quorum(links_.group.config(), answers));
+  // With a witness both copies vote from the start, also those of a classic queue.
+  if (def.replicas.size() > 1 || def.copies < 2 ||
+      !metadata::witnessed_pair(links_.broker.catalogue().members()))
+    return;
+  for (const queue_logs::CopyPlace& place : plan.places)
+    if (place.node != def.home && !place.away) def.replicas.push_back(place.node);
 }
 
 /// Clients declare the same queues again and again, so the log names a tag only when it changes.

@@ -221,6 +221,7 @@ ClusterSettings cluster(const Config& c) {
   const auto range = maybe_int(c, "distribution.listener.port_range.min");
   out.dist_port = range ? static_cast<std::uint16_t>(*range) : c.env().dist_port;
   out.ram_node = c.get_string("cluster_formation.node_type") == "ram";
+  out.witness_node = c.get_string("cluster_formation.node_type") == "witness";
   out.discovery = known_discovery(c.get_string("cluster_formation.peer_discovery_backend"));
   out.peers = texts(c, "cluster_formation.classic_config.nodes.$num");
   out.dns_hostname = c.get_string("cluster_formation.dns.hostname");

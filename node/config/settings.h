@@ -125,6 +125,7 @@ struct ClusterSettings {
   std::string dist_address;  ///< empty: all interfaces
   std::uint16_t dist_port{25672};
   bool ram_node{false};            ///< kind on joining at first start
+  bool witness_node{false};        ///< the same
   std::string discovery;           ///< classic_config or dns
   std::vector<std::string> peers;  ///< rabbit@host
   std::string dns_hostname;

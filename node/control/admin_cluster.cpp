@@ -250,7 +250,7 @@ bool refuses_ram(AdminCall& call) {
 
 void join_cluster(AdminCall& call) {
   if (refuses_ram(call)) return;
-  call.node.cluster().operations().join(call.text("node"), call.text("node_type", "disc") == "ram", to(call.sink));
+  call.node.cluster().operations().join(call.text("node"), membership::NodeType::named(call.text("node_type", "disc")), to(call.sink));
 }
 
 void reset(AdminCall& call) { call.node.cluster().operations().reset(false, to(call.sink)); }
@@ -258,7 +258,7 @@ void force_reset(AdminCall& call) { call.node.cluster().operations().reset(true,
 
 void change_type(AdminCall& call) {
   if (refuses_ram(call)) return;
-  call.node.cluster().operations().change_type(call.text("node_type") == "ram", to(call.sink));
+  call.node.cluster().operations().change_type(membership::NodeType::named(call.text("node_type")), to(call.sink));
 }
 
 void update_nodes(AdminCall& call) { call.node.cluster().operations().update_nodes(call.text("node"), to(call.sink)); }

@@ -312,7 +312,7 @@ void hand_over_lead(AdminCall& call, const metadata::QueueDef& def, const std::s
       call.app->maintenance().rests(raft::NodeId(to->id)))
     return call.sink->fail(Errc::unavailable,
                            fmt::format("node {} is down or in maintenance", node));
-  if (queue_logs::has_one_vote(def))
+  if (queue_logs::has_one_vote(def, call.broker().catalogue()))
     return call.sink->fail(Errc::conflict,
                            "the second of two copies has no vote; it leads when the first one's "
                            "node is drained or stopped");

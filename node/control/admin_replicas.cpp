@@ -250,7 +250,7 @@ const metadata::MemberDef* place_for_copy(const AdminCall& call, const QueueDef&
   };
   const metadata::MemberDef* best = nullptr;
   for (const auto& [id, member] : call.broker().catalogue().members())
-    if (const raft::NodeId node(id); !member.ram && !def.has_copy(id) && !call.app->group()->suspected(node) &&
+    if (const raft::NodeId node(id); member.holds_copies() && !def.has_copy(id) && !call.app->group()->suspected(node) &&
                                      !call.app->maintenance().rests(node) && (best == nullptr || rank(member) < rank(*best)))
       best = &member;
   return best;
@@ -335,7 +335,7 @@ void initial_sync(AdminCall& call) {
   if (!for_queues(call, [&](const QueueDef& def) {
         if (!def.has_copy(self.value)) return;
         const raft::Core* core = call.app->group()->replica().core(def.uid);
-        if (core == nullptr || !(queue_logs::has_one_vote(def) ? core->config().is_member(self) : core->config().is_voter(self)))
+        if (core == nullptr || !(queue_logs::has_one_vote(def, call.broker().catalogue()) ? core->config().is_member(self) : core->config().is_voter(self)))
           filling.push_back(fmt::format("'{}' in vhost '{}'", def.name, def.vhost));
       }))
     return;

@@ -66,7 +66,7 @@ std::vector<raft::NodeId> planned_copies(const App& app, const metadata::QueueDe
   for (const auto& [id, member] : app.broker().catalogue().members()) {
     if (copies.size() >= wanted) break;
     const raft::NodeId node(id);
-    if (!member.ram && !def.has_copy(id) && app.group()->answers(node) &&
+    if (member.holds_copies() && !def.has_copy(id) && app.group()->answers(node) &&
         !app.maintenance().rests(node))
       copies.push_back(node);
   }

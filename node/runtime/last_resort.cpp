@@ -49,7 +49,8 @@ membership::Situation situation_of(const Node& node) {
                                                       {core->config(), core->config_pending()})
                               .has_value();
     for (const auto& [id, member] : catalogue.members())
-      if (!member.ram && member.node_id != state.node_id && app.group()->answers(raft::NodeId(id)))
+      if (member.holds_copies() && member.node_id != state.node_id &&
+          app.group()->answers(raft::NodeId(id)))
         now.other_disc_node = member.name;
   }
   now.has_majority = now.serves && node.app()->group()->without_majority_ms() <= 0;

@@ -12,6 +12,7 @@
 #include "cluster/membership/node_tags.h"
 #include "cluster/membership/reconcile.h"
 #include "cluster/membership/voter_choice.h"
+#include "cluster/membership/witness_role.h"
 #include "cluster/metadata/zones.h"
 #include "node/app/app.h"
 #include "node/runtime/cluster_service.h"
@@ -41,6 +42,11 @@ void MemberChanges::admit(const membership::JoinRequest& request,
     cluster_.warn("refused to let " + request.name + " join: " + fit.error().text);
     return done(fit.error());
   }
+  if (request.witness)
+    if (auto may = membership::may_be_witness(request.name, cluster_.members(),
+                                              node_.app()->broker().catalogue().cluster().flags);
+        !may)
+      return done(may.error());
   const metadata::PutMember put = membership::entry_of(request);
   const std::uint64_t replaces = put.replaces;
   if (auto may = membership::may_dismiss(node_.app()->broker().catalogue(), counted_members(node_),
@@ -163,7 +169,12 @@ void MemberChanges::reconcile() {
           ? membership::next_metadata_step(catalogue.members(), group->config(), group->self(),
                                            look, is_lost)
           : membership::next_step(catalogue.members(), group->config(), group->self(), look);
-  if (!step) return;
+  if (!step) {
+    const auto heir = membership::better_metadata_leader(app->broker().catalogue().members(),
+                                                         group->config(), group->self(), look);
+    if (heir && group->replica().transfer(kMetadataGroup, *heir)) node_.loop().want_turn();
+    return;
+  }
   auto changed = group->change_config(*step);
   node_.loop().want_turn();
   if (!changed) node_.log().debug(LogArea::cluster, "membership waits: {}", changed.error().text);

@@ -322,7 +322,8 @@ void Node::launch(StartMode mode) {
   identity.synced = state_.synced;
   identity.taking_over = state_.taking_over;
   identity.ram = state_.ram;
-  identity.serves = mode == StartMode::serve;
+  identity.witness = state_.witness;
+  identity.serves = mode == StartMode::serve && !state_.witness;
   identity.introduction = membership::introduction(state_, settings_.node_name, settings_.cluster.name,
                                                    membership::founding_flags(release()), {}, {});
   identity.consensus = &cluster_->net().lane(transport::Lane::consensus);

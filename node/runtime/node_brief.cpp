@@ -155,7 +155,13 @@ std::string quorum_critical_text(const Node& node, const App& app) {
     return static_cast<std::size_t>(std::count_if(voters.begin(), voters.end(), is_up));
   };
   /// A group of one has nobody to wait for.
+  const auto& members = app.broker().catalogue().members();
+  const bool witnessed =
+      metadata::witnessed_pair(members) &&
+      std::ranges::none_of(members, [](const auto& one) { return one.second.out(); });
   const auto critical = [&](const std::vector<raft::NodeId>& voters) {
+    if (witnessed && voters.size() == 2 && up(voters) == 2 && up(group.config().voters) == 3)
+      return false;
     return voters.size() > 1 &&
            std::find(voters.begin(), voters.end(), group.self()) != voters.end() &&
            up(voters) - 1 < voters.size() / 2 + 1;
@@ -169,8 +175,9 @@ std::string quorum_critical_text(const Node& node, const App& app) {
   /// This node has the only vote: the other replicas are not voters at present, or this replica is
   /// leaving and cannot go yet.
   const auto lone = [&](const metadata::QueueDef& def, const raft::Core& core) {
-    const bool shared = !def.has_copy(group.self().value) ||
-                        (def.replicas.size() > 1 && !queue_logs::has_one_vote(def));
+    const bool shared =
+        !def.has_copy(group.self().value) ||
+        (def.replicas.size() > 1 && !queue_logs::has_one_vote(def, app.broker().catalogue()));
     return shared && core.config().voters == std::vector{group.self()};
   };
   // The few distinct memberships are checked first, because there may be very many queues.

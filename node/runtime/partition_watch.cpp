@@ -58,8 +58,9 @@ void PartitionWatch::tick() {
 
 bool PartitionWatch::is_fit_to_lead() const {
   App* const app = node_.app();
-  return app != nullptr && !app->maintenance().rests(app->group()->self()) &&
-         !app->monitor().disk_alarm() && node_.loop().steady_ms() >= unfit_until_;
+  return app != nullptr && !node_.local_state().witness &&
+         !app->maintenance().rests(app->group()->self()) && !app->monitor().disk_alarm() &&
+         node_.loop().steady_ms() >= unfit_until_;
 }
 
 /// Leaders move only after two such results in a row, because the nodes do not all notice a

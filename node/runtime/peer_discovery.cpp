@@ -36,14 +36,16 @@ Result<std::vector<std::string>> hosts_behind(const std::string& seed,
 
 void PeerDiscovery::form(membership::Operations& operations, membership::Done done) {
   const auto& settings = node_.settings().cluster;
+  const auto type = settings.witness_node ? membership::NodeType::named("witness")
+                                          : membership::NodeType(settings.ram_node);
   const auto formed = [this, done = std::move(done)](Result<std::string> result) {
     if (result && node_.settings().cluster.discovery == "k8s")
       tell_pod_event(fmt::format("Node {} is registered", env_.self_name()), false);
     done(std::move(result));
   };
   if (settings.discovery == "dns" || settings.discovery == "k8s")
-    return operations.form(dns_peers(), settings.ram_node, formed);
-  operations.form(settings.peers, settings.ram_node, formed);
+    return operations.form(dns_peers(), type, formed);
+  operations.form(settings.peers, type, formed);
 }
 
 void PeerDiscovery::discover(const membership::PeerSource::Found& found) {

@@ -67,6 +67,16 @@ membership::Reachability reachability_of(const Node& node, raft::NodeId peer) {
   const bool connected = peer == app->group()->self() ||
                          (node.cluster().net().up(peer) && !app->group()->suspected(peer));
   const auto* member = app->broker().catalogue().find_member(peer.value);
+  // The last data node keeps its vote when it stops, or the cluster could not start without the
+  // witness.
+  const auto stays = [&](const auto& other) {
+    const raft::NodeId id(other.first);
+    return other.second.holds_copies() && !app->maintenance().rests(id) &&
+           (id == app->group()->self() || !app->group()->suspected(id));
+  };
+  if (member != nullptr && member->witness &&
+      std::ranges::none_of(app->broker().catalogue().members(), stays))
+    return {connected, false, true};
   return {connected, false, app->maintenance().rests(peer) || (member != nullptr && member->ram)};
 }
 

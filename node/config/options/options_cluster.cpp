@@ -106,7 +106,7 @@ const std::vector<OptionSpec>& cluster_options() {
       {.key = "cluster_formation.node_type",
        .type = choice,
        .default_text = "disc",
-       .choices = "disc|disk|ram",
+       .choices = "disc|disk|ram|witness",
        .doc = "Kind of this node when it joins at first start."},
       {.key = "cluster_formation.discovery_retry_limit",
        .type = integer,

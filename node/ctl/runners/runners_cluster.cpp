@@ -63,15 +63,15 @@ int forget_offline(Context& context, const Invocation& named, const StoppedNode&
 }  // namespace
 
 int run_join_cluster(Context& context, const Invocation& invocation) {
-  if (invocation.flag("disc") && invocation.flag("ram")) {
+  if (int{invocation.flag("disc")} + int{invocation.flag("ram")} + int{invocation.flag("witness")} > 1) {
     (void)usage_error(context, invocation,
-                      "Error (argument validation): The node type must be either disc or ram.");
+                      "Error (argument validation): The node type must be either disc or ram, or witness.");
     return kExitData;  // as RabbitMQ 3.10.8
   }
   Invocation named = invocation;
   named.args["node_to_join"] = node_argument(context, invocation, "node");
   json::object args{{"node", named.args.at("node_to_join")},
-                    {"node_type", invocation.flag("ram") ? "ram" : "disc"},
+                    {"node_type", invocation.flag("witness") ? "witness" : invocation.flag("ram") ? "ram" : "disc"},
                     {"timeout_ms", timeout_of(invocation)}};
   return run_plain(context, named, std::move(args));
 }
@@ -79,8 +79,8 @@ int run_join_cluster(Context& context, const Invocation& invocation) {
 int run_change_type(Context& context, const Invocation& invocation) {
   std::string type = invocation.text("node_type");
   if (type == "disk") type = "disc";
-  if (type != "disc" && type != "ram") {
-    return bad_argument(context, invocation, "The node type must be either disc or ram.");
+  if (type != "disc" && type != "ram" && type != "witness") {
+    return bad_argument(context, invocation, "The node type must be either disc or ram, or witness.");
   }
   Invocation named = invocation;
   named.args["node_type"] = type;

@@ -73,7 +73,7 @@ bool ConfirmDiscs::expects_copies(QueueUid uid, const Led& led, std::size_t leas
   const auto* def = catalogue.find_queue(uid);
   if (def == nullptr || links_.wanted_copies(*def) < least) return false;
   const auto running = std::ranges::count_if(catalogue.members(), [this](const auto& member) {
-    return !member.second.ram && links_.connected(raft::NodeId(member.first));
+    return member.second.holds_copies() && links_.connected(raft::NodeId(member.first));
   });
   return static_cast<std::size_t>(running) >= least;
 }

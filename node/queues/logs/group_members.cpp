@@ -17,6 +17,10 @@ bool has_one_vote(const metadata::QueueDef& def) {
   return def.type != metadata::QueueType::quorum && def.replicas.size() == 2;
 }
 
+bool has_one_vote(const metadata::QueueDef& def, const metadata::Catalogue& catalogue) {
+  return has_one_vote(def) && !metadata::witnessed_pair(catalogue.members());
+}
+
 bool lacks_membership(const raft::Core& leader, raft::NodeId node) {
   const raft::Progress* progress = leader.progress(node);
   return progress != nullptr && progress->confirmed_ms() != 0 &&
@@ -114,7 +118,7 @@ void GroupMembers::step() {
 /// a node failure in between could stop the queue.
 void GroupMembers::keep_leaving(const metadata::QueueDef& def, const raft::Config& now,
                                 std::map<std::uint64_t, metadata::MemberDef>& members) const {
-  if (def.leaving.empty() || has_one_vote(def)) return;
+  if (def.leaving.empty() || has_one_vote(def, links_.owner.catalogue())) return;
   if (std::ranges::none_of(members, [&](const auto& member) {
         return !member.second.ram && !now.is_voter(raft::NodeId(member.first));
       }))
@@ -144,14 +148,15 @@ bool GroupMembers::is_settled(QueueUid uid) {
     members.erase(aside->second.member.value);
   const bool rests = links_.rests && links_.rests(links_.self);
   // A leader whose replica is being removed needs another voter to hand over to.
-  const bool alone = def->type != metadata::QueueType::quorum && def->has_copy(links_.self.value) &&
-                     def->replicas.size() <= 2 &&
+  const bool witnessed = metadata::witnessed_pair(owner.catalogue().members()).has_value();
+  const bool alone = !witnessed && def->type != metadata::QueueType::quorum &&
+                     def->has_copy(links_.self.value) && def->replicas.size() <= 2 &&
                      core->config().voters == std::vector{links_.self} && !rests;
   const membership::Look look = [&](raft::NodeId node) {
     return membership::Reachability{links_.connected(node), membership::caught_up(*core, node),
                                     links_.rests && links_.rests(node)};
   };
-  auto step = step_to_one_vote(*def, core->config(), links_.self, look);
+  auto step = witnessed ? std::nullopt : step_to_one_vote(*def, core->config(), links_.self, look);
   if (!step) step = take_early_vote(*def, *core, look);
   if (!step)
     step = membership::next_step(members, core->config(), links_.self, [&](raft::NodeId node) {
@@ -161,6 +166,7 @@ bool GroupMembers::is_settled(QueueUid uid) {
     });
   if (!step) step = give_early_vote(members, *def, *core, look);
   if (step) {
+    if (links_.permits && !links_.permits(uid, core->config(), *step)) return false;
     // The membership entry occupies a log index, so the queue's next record must skip it.
     if (links_.replica.change_config(uid, core->term(), *step)) links_.skip(uid);
     return false;
@@ -176,7 +182,7 @@ bool GroupMembers::is_settled(QueueUid uid) {
   if (rests && membership::has_to_give(config, core->config_pending(), links_.self, look))
     return false;
   // While a replica is not a voter yet, the group may not survive the next failure.
-  const std::size_t votes = has_one_vote(*def) ? 1 : def->replicas.size();
+  const std::size_t votes = has_one_vote(*def, owner.catalogue()) ? 1 : def->replicas.size();
   const bool complete = def->leaving.empty() && !config.joint() && config.voters.size() == votes &&
                         config.voters.size() + config.learners.size() == def->replicas.size();
   if (!complete && (config.joint() || !cannot_wait(*def, links_.plan(*def)))) return false;

@@ -31,6 +31,8 @@ struct Leaderless {
 /// then becomes a voter as soon as it is up to date. In a quorum queue every replica votes, as
 /// RabbitMQ's users expect.
 bool has_one_vote(const metadata::QueueDef& def);
+/// The same in this cluster: with a witness, both of two replicas vote (witness_failover.h).
+bool has_one_vote(const metadata::QueueDef& def, const metadata::Catalogue& catalogue);
 
 /// Whether the member's log ends before the committed membership entry. That is the case for a new
 /// replica that votes while it is still being filled.
@@ -57,6 +59,8 @@ class GroupMembers {
     std::function<void(metadata::QueueUid)> taken_over;
     /// Returns the uid of this node's next replica in ascending order, or 0 after the last.
     std::function<metadata::QueueUid(metadata::QueueUid)> next_copy;
+    /// As WitnessFailover::permits; may be empty.
+    std::function<bool(metadata::QueueUid, const raft::Config&, const raft::Config&)> permits{};
   };
   explicit GroupMembers(Links links) : links_(std::move(links)) {}
 

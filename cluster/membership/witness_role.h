@@ -1,0 +1,37 @@
+#pragma once
+// The rules for a witness as a member: when one may join, and who leads the metadata. A witness
+// votes in the metadata group and holds no queues. Pure.
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "cluster/membership/rules.h"
+#include "cluster/membership/votes.h"
+#include "cluster/metadata/witness.h"
+
+namespace warren::membership {
+
+/// Checks that a witness is of use in the cluster of these members, with these feature flags.
+/// A member of the same `name` is the node that the witness replaces. Errors: conflict, with
+/// advice.
+Result<void> may_be_witness(const std::string& name,
+                            const std::vector<metadata::MemberDef>& members,
+                            const std::vector<std::string>& enabled_flags);
+
+/// Checks, before the node changes anything, that it may join the cluster of `target` as that type.
+Result<void> may_enter_as(NodeType type, const std::string& name, const NodeView& target);
+/// Checks that a node of that type can find a cluster among the configured peers at its first
+/// start.
+Result<void> may_form_as(NodeType type, const std::string& name,
+                         const std::vector<std::string>& peers);
+
+/// The voter to which `self`, the leader of the metadata, should hand the lead, if any. The lead
+/// belongs on a data node that is in sync: that node goes on when the two data nodes lose each
+/// other.
+std::optional<raft::NodeId> better_metadata_leader(const metadata::Members& members,
+                                                   const raft::Config& config, raft::NodeId self,
+                                                   const Look& look);
+
+}  // namespace warren::membership
