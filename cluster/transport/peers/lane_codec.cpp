@@ -17,8 +17,9 @@ constexpr std::size_t kLongHeadBytes = 9;
 constexpr std::array<std::size_t, kLanes> kShare{16u << 10, 112u << 10, 64u << 10, 64u << 10};
 /// Less is not worth a chunk of its own.
 constexpr std::size_t kChunkMinBytes = 1024;
-/// A frame's memory is taken as it arrives beyond this, whatever its length claims to be.
-constexpr std::size_t kReserveMaxBytes = 1u << 20;
+/// A frame's memory is taken as it arrives beyond this, whatever its length claims to be. A smaller
+/// frame is never moved while it grows, and reserved pages cost nothing until they are written.
+constexpr std::size_t kReserveMaxBytes = 20u << 20;
 
 }  // namespace
 
