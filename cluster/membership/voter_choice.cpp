@@ -1,5 +1,7 @@
 #include "cluster/membership/voter_choice.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <string_view>
 #include <utility>
@@ -55,6 +57,15 @@ bool limits_voters(const std::map<std::uint64_t, metadata::MemberDef>& members) 
 
 bool limits_voters(const metadata::Catalogue& catalogue) {
   return catalogue.has_flag(metadata::kZonesFlag) && limits_voters(catalogue.members());
+}
+
+Result<void> has_room_for_member(const metadata::Catalogue& catalogue) {
+  const bool limited = catalogue.has_flag(metadata::kZonesFlag);
+  const std::size_t most = limited ? raft::kMaxLearners : raft::kMaxMembers;
+  if (catalogue.members().size() < most) return {};
+  return make_error(Errc::exhausted,
+                    fmt::format("a cluster has at most {} nodes{}", most,
+                                limited ? "" : " until the feature flag node_zones is enabled"));
 }
 
 std::optional<raft::Config> next_metadata_step(

@@ -8,6 +8,7 @@
 #include <map>
 #include <optional>
 
+#include "base/result.h"
 #include "cluster/membership/votes.h"
 #include "cluster/metadata/catalogue.h"
 #include "cluster/raft/config.h"
@@ -22,6 +23,9 @@ bool limits_voters(const std::map<std::uint64_t, metadata::MemberDef>& members);
 
 /// The same for a cluster, whose voters are limited only when its feature flag is on.
 bool limits_voters(const metadata::Catalogue& catalogue);
+
+/// Whether the metadata group can take one more node. Errors: exhausted.
+Result<void> has_room_for_member(const metadata::Catalogue& catalogue);
 
 /// The next membership of the metadata group. It is next_step() unless limits_voters() holds.
 /// Otherwise the votes are spread evenly over the zones, and a node that stands by replaces a voter

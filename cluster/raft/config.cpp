@@ -76,7 +76,7 @@ Result<void> check_config(const Config& config) {
     if (!list->empty() && list->front() == kNoNode) {
       return make_error(Errc::invalid_argument, "membership: node id 0");
     }
-    if (list->size() > kMaxMembers) {
+    if (list->size() > (list == &config.learners ? kMaxLearners : kMaxMembers)) {
       return make_error(Errc::invalid_argument, "membership: more members than allowed");
     }
   }

@@ -80,6 +80,29 @@ TEST(VoterChoice, ZON_5_AtMostSevenNodesVoteAndTheOthersLearn) {
   }
 }
 
+TEST(VoterChoice, ZON_5_TheMembershipOfAHundredNodesCanBeStored) {
+  ZonedCluster cluster(std::string(100, '-'));
+  cluster.settle();
+  EXPECT_EQ(cluster.config.learners.size(), 93U);
+  EXPECT_EQ(raft::decode_config(raft::encode_config(cluster.config)).value(), cluster.config);
+}
+
+TEST(VoterChoice, ZON_5_ANodeBeyondTheLimitIsRefused) {
+  metadata::Catalogue catalogue;
+  const auto grow_to = [&](std::uint64_t count) {
+    for (std::uint64_t id = catalogue.members().size() + 1; id <= count; ++id) {
+      ASSERT_TRUE(has_room_for_member(catalogue)) << id;
+      ASSERT_TRUE(
+          catalogue.apply(metadata::PutMember{{id, std::string(16, 'n'), std::to_string(id)}}));
+    }
+    EXPECT_FALSE(has_room_for_member(catalogue));
+  };
+  grow_to(64);
+  ASSERT_TRUE(
+      catalogue.apply(metadata::PutCluster{{std::string(16, 'c'), "east", {"node_zones"}}}));
+  grow_to(128);
+}
+
 TEST(VoterChoice, ZON_3_VotesMoveWhenTagsAreAddedAndNeverFallBelowTheirNumber) {
   ZonedCluster cluster("---------");
   cluster.settle();
