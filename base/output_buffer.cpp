@@ -13,6 +13,7 @@ namespace {
 // gets chunks that make few, large writes.
 constexpr std::size_t kSmallChunk = 4096 - sizeof(Block);
 constexpr std::size_t kLargeChunk = 65536 - sizeof(Block);
+constexpr std::size_t kKeptPieces = 8;
 
 }  // namespace
 
@@ -33,7 +34,7 @@ void OutputBuffer::append_shared(const BlockRef& keep, std::string_view bytes) {
 
 std::size_t OutputBuffer::gather(std::span<std::string_view> pieces) const {
   std::size_t n = 0;
-  for (const Piece& piece : pieces_) {
+  for (const Piece& piece : std::span(pieces_).subspan(first_)) {
     if (n == pieces.size()) break;
     if (piece.size != 0) pieces[n++] = {piece.at, piece.size};
   }
@@ -44,19 +45,23 @@ void OutputBuffer::consume(std::size_t n) {
   WARREN_ASSERT(n <= size_);
   size_ -= n;
   while (n > 0) {
-    Piece& front = pieces_.front();
+    Piece& front = pieces_[first_];
     const std::size_t part = std::min(n, front.size);
     front.at += part;
     front.size -= part;
     n -= part;
-    if (front.size == 0) pieces_.pop_front();
+    if (front.size == 0) pieces_[first_++].block.reset();
   }
-  if (size_ == 0) clear();
+  if (size_ == 0) return clear();
+  if (first_ < kKeptPieces || first_ < pieces_.size() / 2) return;
+  pieces_.erase(pieces_.begin(), pieces_.begin() + static_cast<std::ptrdiff_t>(first_));
+  first_ = 0;
 }
 
 void OutputBuffer::clear() {
   pieces_.clear();
-  pieces_.shrink_to_fit();
+  if (pieces_.capacity() > kKeptPieces) std::vector<Piece>().swap(pieces_);
+  first_ = 0;
   tail_.reset();
   size_ = 0;
 }

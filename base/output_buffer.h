@@ -3,15 +3,15 @@
 // reference. A protocol fills it, and the socket empties it with scatter-gather writes.
 
 #include <cstddef>
-#include <deque>
 #include <span>
 #include <string_view>
+#include <vector>
 
 #include "base/block.h"
 
 namespace warren {
 
-/// Owner: the connection. Holds no memory while everything is sent.
+/// Owner: the connection. Holds room for a few pieces, and no bytes, while everything is sent.
 class OutputBuffer {
  public:
   /// Below this size a copy costs less than another scatter-gather element.
@@ -47,7 +47,8 @@ class OutputBuffer {
 
   void begin_piece(std::size_t n);
 
-  std::deque<Piece> pieces_;
+  std::vector<Piece> pieces_;
+  std::size_t first_{0};  // of the pieces that are not sent; those before it hold nothing
   BlockRef tail_;  // chunk that may still grow; the last piece when that piece points into it
   std::size_t size_{0};
 };
