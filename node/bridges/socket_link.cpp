@@ -173,12 +173,8 @@ void SocketLink::write_some() {
     std::array<std::string_view, kLinkPieces> pieces;
     std::size_t sent = 0;
     if (tls_ != nullptr) {
-      if (output != nullptr && tls_->outgoing().size() < kLinkAheadMax) {
-        const std::size_t count = output->gather(pieces);
-        std::size_t taken = 0;
-        for (std::size_t i = 0; i < count; ++i) tls_->encrypt(pieces[i]), taken += pieces[i].size();
-        output->consume(taken);
-      }
+      if (output != nullptr && tls_->outgoing().size() < kLinkAheadMax)
+        tls_->encrypt(*output, kLinkAheadMax);
       std::string& outgoing = tls_->outgoing();
       if (outgoing.empty()) return;
       if (!write(outgoing, sent)) return wait_writable();

@@ -7,7 +7,10 @@
 #include <openssl/x509.h>
 #include <openssl/x509v3.h>
 
+#include <algorithm>
 #include <array>
+#include <cstring>
+#include <utility>
 
 namespace warren::server {
 
@@ -111,19 +114,57 @@ Result<void> TlsContext::limit_to(const std::vector<std::string>& versions, cons
 
 TlsContext::~TlsContext() { SSL_CTX_free(context_); }
 
+namespace {
+
+constexpr std::size_t kRecordMax = 16 << 10;  // plain bytes of one TLS record
+
+/// A BIO on a TlsPipe. OpenSSL's memory BIOs would copy every byte once more each way.
+const BIO_METHOD* pipe_method() {
+  static const BIO_METHOD* const method = [] {
+    BIO_METHOD* made = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "pipe");
+    BIO_meth_set_read(made, [](BIO* bio, char* into, int size) {
+      std::string_view& incoming = static_cast<TlsPipe*>(BIO_get_data(bio))->incoming;
+      BIO_clear_retry_flags(bio);
+      if (incoming.empty()) {
+        BIO_set_retry_read(bio);
+        return -1;
+      }
+      const std::size_t n = incoming.copy(into, static_cast<std::size_t>(size));
+      incoming.remove_prefix(n);
+      return static_cast<int>(n);
+    });
+    BIO_meth_set_write(made, [](BIO* bio, const char* bytes, int size) {
+      static_cast<TlsPipe*>(BIO_get_data(bio))->outgoing.append(bytes, static_cast<std::size_t>(size));
+      return size;
+    });
+    BIO_meth_set_ctrl(made, [](BIO*, int command, long, void*) { return command == BIO_CTRL_FLUSH ? 1L : 0L; });
+    return made;
+  }();
+  return method;
+}
+
+}  // namespace
+
+void TlsFilter::attach() {
+  BIO* bio = BIO_new(pipe_method());
+  BIO_set_data(bio, &pipe_);
+  BIO_set_init(bio, 1);
+  SSL_set_bio(ssl_, bio, bio);
+}
+
 TlsFilter::TlsFilter(const TlsContext& context) : ssl_(SSL_new(context.get())) {
-  SSL_set_bio(ssl_, BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
+  attach();
   SSL_set_accept_state(ssl_);
 }
 
 TlsFilter::~TlsFilter() { SSL_free(ssl_); }
 
 Result<void> TlsFilter::decrypt(std::string_view ciphertext, std::string& plain) {
-  ERR_clear_error();  // SSL_get_error looks at the thread's queue, whoever left something in it
-  BIO_write(SSL_get_rbio(ssl_), ciphertext.data(), static_cast<int>(ciphertext.size()));
   if (!established_) {
+    ERR_clear_error();  // SSL_get_error looks at the thread's queue, whoever left something in it
+    pipe_.incoming = ciphertext;
     const int result = SSL_do_handshake(ssl_);
-    drain();
+    ciphertext = std::exchange(pipe_.incoming, {});
     if (result != 1) {
       const int why = SSL_get_error(ssl_, result);
       if (why == SSL_ERROR_WANT_READ || why == SSL_ERROR_WANT_WRITE) return {};
@@ -131,18 +172,55 @@ Result<void> TlsFilter::decrypt(std::string_view ciphertext, std::string& plain)
     }
     established_ = true;
   }
-  std::array<char, 16384> chunk;
+  std::array<char, kRecordMax> chunk;
   for (;;) {
-    const int n = SSL_read(ssl_, chunk.data(), static_cast<int>(chunk.size()));
+    const auto n = read(ciphertext, chunk);
+    if (!n) return n.error();
+    if (*n == 0) return {};
+    plain.append(chunk.data(), *n);
+  }
+}
+
+Result<std::size_t> TlsFilter::read(std::string_view& ciphertext, std::span<char> into) {
+  ERR_clear_error();
+  pipe_.incoming = ciphertext;
+  std::size_t got = 0;
+  while (got < into.size() && !failure_) {
+    const int n = SSL_read(ssl_, into.data() + got, static_cast<int>(std::min(into.size() - got, kRecordMax)));
     if (n > 0) {
-      plain.append(chunk.data(), static_cast<std::size_t>(n));
+      got += static_cast<std::size_t>(n);
       continue;
     }
-    drain();
     const int why = SSL_get_error(ssl_, n);
-    if (why == SSL_ERROR_WANT_READ || why == SSL_ERROR_WANT_WRITE) return {};
-    if (why == SSL_ERROR_ZERO_RETURN) return make_error(Errc::cancelled, "the peer closed TLS");
-    return refuse("TLS record refused");
+    if (why == SSL_ERROR_ZERO_RETURN)
+      failure_ = make_error(Errc::cancelled, "the peer closed TLS");
+    else if (why != SSL_ERROR_WANT_READ && why != SSL_ERROR_WANT_WRITE)
+      failure_ = refuse("TLS record refused");
+    else if (pipe_.incoming.empty())
+      break;
+  }
+  ciphertext = std::exchange(pipe_.incoming, {});
+  if (got == 0 && failure_) return *failure_;
+  return got;
+}
+
+void TlsFilter::encrypt(OutputBuffer& output, std::size_t most) {
+  std::array<char, kRecordMax> record;
+  std::array<std::string_view, 32> pieces;
+  while (!output.empty() && most > 0) {
+    const std::size_t count = output.gather(pieces);
+    std::string_view next = pieces[0];
+    if (next.size() >= kRecordMax) {  // whole records straight from where they lie
+      next = next.substr(0, std::max(kRecordMax, std::min(next.size(), most) / kRecordMax * kRecordMax));
+    } else if (count > 1) {
+      std::size_t size = 0;
+      for (std::size_t i = 0; i < count && size < kRecordMax; ++i)
+        size += pieces[i].copy(record.data() + size, kRecordMax - size);
+      next = {record.data(), size};
+    }
+    encrypt(next);
+    output.consume(next.size());
+    most -= std::min(most, next.size());
   }
 }
 
@@ -154,21 +232,6 @@ void TlsFilter::encrypt(std::string_view plain) {
       break;
     }
     plain.remove_prefix(static_cast<std::size_t>(n));
-  }
-}
-
-std::string& TlsFilter::outgoing() {
-  drain();
-  return outgoing_;
-}
-
-void TlsFilter::drain() {
-  char* data = nullptr;
-  BIO* out = SSL_get_wbio(ssl_);
-  const long size = BIO_get_mem_data(out, &data);
-  if (size > 0) {
-    outgoing_.append(data, static_cast<std::size_t>(size));
-    (void)BIO_reset(out);
   }
 }
 

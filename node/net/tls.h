@@ -2,10 +2,13 @@
 // TLS as a filter over bytes: ciphertext in, plain bytes out, and back. OpenSSL works on memory, so
 // that the socket's driver stays the same with and without TLS.
 
+#include "base/output_buffer.h"
 #include "base/result.h"
 #include "node/config/settings.h"
 
 #include <memory>
+#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -75,6 +78,12 @@ std::vector<std::string> known_tls_versions();
 /// OpenSSL's names of the suites that are on by default, or of all; the preferred first.
 std::vector<std::string> known_cipher_suites(bool all);
 
+/// The ciphertext on both sides of a TlsFilter. OpenSSL reads and writes it in place.
+struct TlsPipe {
+  std::string_view incoming;  ///< only during a call
+  std::string outgoing;
+};
+
 /// One connection's TLS state. Owner: the connection.
 class TlsFilter {
  public:
@@ -88,18 +97,24 @@ class TlsFilter {
   /// Takes ciphertext, appends what it decrypts to.
   /// Errors: invalid_argument when the peer breaks the protocol; cancelled when it closed cleanly.
   Result<void> decrypt(std::string_view ciphertext, std::string& plain);
+  /// Decrypts until `into` is full or `ciphertext` is used up, which it takes from the front. Gives how many bytes
+  /// it has put there; 0 = more ciphertext is needed. Requires: established(). Errors: as decrypt().
+  Result<std::size_t> read(std::string_view& ciphertext, std::span<char> into);
+  /// Encrypts and takes up to `most` bytes of the output. Small pieces share a record.
+  void encrypt(OutputBuffer& output, std::size_t most);
   /// Encrypts and queues. Requires: established().
   void encrypt(std::string_view plain);
   /// Ciphertext to be sent (also of the handshake); the caller removes what it sent.
-  std::string& outgoing();
+  std::string& outgoing() { return pipe_.outgoing; }
   bool established() const { return established_; }
   TlsFacts facts() const;
 
  private:
-  void drain();
+  void attach();
 
   ssl_st* ssl_;
-  std::string outgoing_;
+  TlsPipe pipe_;
+  std::optional<Error> failure_;  // came behind bytes that read() had to give first
   bool established_{false};
 };
 

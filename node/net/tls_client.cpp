@@ -56,7 +56,7 @@ Result<std::shared_ptr<TlsContext>> TlsContext::make_client(const TlsClientSetti
 
 TlsFilter::TlsFilter(const TlsContext& context, const std::string& server_name)
     : ssl_(SSL_new(context.get())) {
-  SSL_set_bio(ssl_, BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
+  attach();
   SSL_set_connect_state(ssl_);
   if (server_name.empty()) return;
   if (is_address(server_name)) {
