@@ -104,6 +104,7 @@ void App::publish_log_line(LogLevel level, std::string line) {
 
 void App::turn() {
   if (down_) return;
+  if (broker_->flow().memory_may_be_short() && !monitor_.memory_alarm()) monitor_.doubt_memory();
   if (monitor_.is_due(loop_.steady_ms())) check_resources();
   broker_->end_turn();
   queue_groups_->before_turn();
@@ -195,6 +196,7 @@ void App::check_resources() {
     room->keep_free(monitor_.disk_limit());
   }
   const std::uint64_t used = monitor_.memory_used(), limit = monitor_.memory_limit();
+  broker_->flow().set_memory_room(used < limit ? limit - used : 0);
   broker_->alarms().bodies().look(used > limit ? used - limit : 0,
                                   broker_->options().max_message_size);
   const auto report = [this](const char* resource, bool active) {

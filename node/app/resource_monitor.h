@@ -26,6 +26,9 @@ class ResourceMonitor {
   /// Memory or disc could have reached its limit since the last check.
   bool is_due(Millis now) const { return now >= disk_due_ || now >= memory_due_; }
 
+  /// The next check reads the memory, whenever it did last.
+  void doubt_memory() { memory_due_ = 0; }
+
   bool memory_alarm() const { return memory_used_ > memory_limit(); }
   bool disk_alarm() const { return disk_full_ || (disk_free_ < disk_limit() && disk_known_); }
   std::uint64_t memory_used() const { return memory_used_; }

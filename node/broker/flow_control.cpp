@@ -7,15 +7,30 @@
 
 namespace warren::broker {
 
+/// A byte that a client sends may be in memory four times: in its block, and in the store's write
+/// batch, log buffer and memory table.
+void FlowControl::set_memory_room(std::uint64_t bytes) {
+  constexpr std::uint64_t kGrowth = 4, kLeast = 1 << 20;
+  memory_share_ = std::max(bytes / kGrowth, kLeast);
+  turn_bytes_ = std::min(memory_share_, kBytesPerTurn);
+  unmeasured_ = 0;
+}
+
+void FlowControl::when_room(std::function<void()> go_on) {
+  waiting_.push_back(std::move(go_on));
+  broker_.env().want_turn();
+}
+
 void FlowControl::check() {
   const std::uint64_t waiting = broker_.queues().waiting_bytes();
-  const std::uint64_t most = broker_.options().queue.flow_bytes;
+  const std::uint64_t most = std::min(broker_.options().queue.flow_bytes, memory_share_);
   if (!closed_) {
     closed_ = waiting > most;
     return;
   }
   if (waiting > most / 2) return;
   closed_ = false;
+  if (!waiting_.empty()) broker_.env().want_turn();
   std::vector<Client*> paused;
   for (const auto& [id, client] : broker_.clients().all())
     if (client->info().gate == PublishGate::flow) paused.push_back(client);
@@ -68,7 +83,15 @@ void FlowControl::defer(Client& client) {
 
 void FlowControl::begin_turn() {
   ++turn_;
-  copies_ = 0;
+  // These have a budget of their own, so that a long commit does not shut the sockets out.
+  copies_ = bytes_ = 0;
+  for (std::size_t n = waiting_.size(); n > 0 && has_room(); --n) {
+    const auto go_on = std::move(waiting_.front());
+    waiting_.pop_front();
+    go_on();
+  }
+  if (!waiting_.empty() && !closed_) broker_.env().want_turn();
+  copies_ = bytes_ = 0;
   // A few clients are enough to fill a turn, and waking more would be wasted work.
   constexpr std::size_t kAtOnce = 16;
   next_turn_.insert(next_turn_.end(), served_.begin(), served_.end());

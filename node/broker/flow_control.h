@@ -1,9 +1,12 @@
 #pragma once
 // Decides which publishers must pause, and tells them when they may go on. There are three reasons:
 // the node has too much on its way to discs and other nodes, a queue that this client publishes to
-// is slow, or the current turn has made enough copies of messages.
+// is slow, or the current turn has used up its budget of bytes or of copies. The limits in bytes
+// shrink as the node nears its memory watermark.
 
 #include <cstdint>
+#include <deque>
+#include <functional>
 #include <vector>
 
 #include "node/broker/client.h"
@@ -15,16 +18,30 @@ class QueueEndpoint;
 /// Owner: the broker.
 class FlowControl {
  public:
+  /// Some ten milliseconds. With a wide fan-out a few packets are millions of copies.
+  static constexpr std::size_t kCopiesPerTurn = 32'768;
+  /// About a millisecond of copying and checksums.
+  static constexpr std::uint64_t kBytesPerTurn = 4 << 20;
+
   explicit FlowControl(Broker& broker) : broker_(broker) {}
 
   /// Whether the client may publish one more message. If not, Client::gate_changed follows.
   bool admits(Client& client) {
     if (closed_ || (is_held(client.flow) && still_waits(client.flow))) return false;
-    if (copies_ < kCopiesPerTurn) return true;
+    return admits_part(client);
+  }
+  /// The same for a part of a message that has begun. Only the turn's budget counts.
+  bool admits_part(Client& client) {
+    if (turn_has_room()) return true;
     defer(client);
     return false;
   }
-  /// Records that a message was routed to `queues` queues.
+  /// Counts bytes that were read from a client, or that queues will have to copy or write.
+  void count_bytes(std::uint64_t bytes) {
+    bytes_ += bytes;
+    unmeasured_ += bytes;
+  }
+  /// Counts the queues that one message went into.
   void count_copies(FlowState& client, std::size_t queues) {
     copies_ += queues;
     client.published_in = turn_;
@@ -32,6 +49,18 @@ class FlowControl {
   /// The client has published to a queue that is not led here. This client alone waits while the
   /// queue's node has too much unanswered, or the queue has no leader.
   void published_to(Client& client, const QueueEndpoint& queue);
+
+  // For publishers that no socket holds back: commits and HTTP requests.
+  bool turn_has_room() const { return copies_ < kCopiesPerTurn && bytes_ < turn_bytes_; }
+  bool has_room() const { return !closed_ && turn_has_room(); }
+  /// Calls `go_on` between two turns, in order, when has_room() holds.
+  void when_room(std::function<void()> go_on);
+  std::size_t waiting_for_room() const { return waiting_.size(); }
+
+  /// The node has measured its memory, and may take so many bytes more.
+  void set_memory_room(std::uint64_t bytes);
+  /// Publishers may have used up the room since it was measured.
+  bool memory_may_be_short() const { return unmeasured_ > memory_share_; }
 
   /// Compares what the node has in flight with its limit.
   void check();
@@ -41,9 +70,6 @@ class FlowControl {
   void begin_turn();
 
  private:
-  /// Tens of milliseconds of work. With a wide fan-out, a few packets produce millions of copies.
-  static constexpr std::size_t kCopiesPerTurn = 32'768;
-
   static bool is_held(const FlowState& state) {
     return state.waits_for_member != 0 || state.waits_for_queue != 0;
   }
@@ -53,6 +79,11 @@ class FlowControl {
   Broker& broker_;
   bool closed_{false};  // for all publishers
   std::uint64_t turn_{1};
+  std::uint64_t memory_share_{~std::uint64_t{0}};  // of the memory room, that may be in flight
+  std::uint64_t unmeasured_{0};                    // bytes since the room was measured
+  std::uint64_t turn_bytes_{kBytesPerTurn};
+  std::uint64_t bytes_{0};  // in this turn
+  std::deque<std::function<void()>> waiting_;
   std::size_t copies_{0};                 // in this turn
   std::vector<std::uint64_t> next_turn_;  // clients that wait for a turn
   std::vector<std::uint64_t> served_;     // likewise, but already served in this turn

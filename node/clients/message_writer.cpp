@@ -10,6 +10,16 @@
 
 namespace warren::broker {
 
+namespace {
+
+/// Whether the logs of several queues share so many bytes of records, instead of copying them.
+bool is_shared(const Broker& broker, std::size_t bytes) {
+  constexpr std::size_t kSharedFrom = 2048;
+  return bytes >= kSharedFrom && broker.catalogue().has_flag("shared_bodies");
+}
+
+}  // namespace
+
 MessageWriter::MessageWriter(Caller& caller, BatchPublisher& publisher)
     : caller_(caller),
       publisher_(publisher),
@@ -75,6 +85,7 @@ Result<void> MessageWriter::begin_changed(std::string_view props, const NativeSe
 }
 
 /// A large body has a block of its own, which grows with what arrives: its size is only a claim.
+/// A client that has sent such a body before is believed, and its block need not grow.
 Result<void> MessageWriter::open_record(std::string_view props) {
   const std::size_t front = record_bytes(exchange_.size(), key_.size(), props.size(), 0);
   const std::size_t need = front + open_.body_size + open_.native_room;
@@ -85,9 +96,14 @@ Result<void> MessageWriter::open_record(std::string_view props) {
             Errc::invalid_argument,
             fmt::format("message size {} (with properties) is larger than {} queue '{}' takes ({})",
                         need, metadata::queue_type_name(def.type), def.name, kCopiedRecordMax));
-  const std::size_t now = need <= kBlockMax ? need : std::max(front, kBlockMax);
-  if (!batch_ || batch_->block->room() < now || (need > now && batch_->block->size() > 0))
-    new_batch(now);
+  const std::size_t now =
+      need <= std::max(kBlockMax, 2 * last_large_) ? need : std::max(front, kBlockMax);
+  if (need >= kOwnBlockFrom) [[unlikely]] {
+    flush();
+    batch_ = open_batch(Block::make(now, kEntryFront));
+  } else if (!batch_ || batch_->block->room() < need) {
+    new_batch(need);
+  }
   RecordHeader header{};
   header.body_size = static_cast<std::uint32_t>(need - front);
   header.priority = checked_.scan().priority;
@@ -118,6 +134,8 @@ inline void MessageWriter::close_record() {
   if (open_.native_room != 0) [[unlikely]]
     add_native();
   open_.writing = false;
+  if (open_.body_size > kBlockMax) [[unlikely]]
+    last_large_ = open_.body_size;
   caller_.count(&MessageCounts::publish);
   caller_.broker().totals.sizes.add(open_.body_size);
 }
@@ -207,7 +225,8 @@ KeptPublish MessageWriter::keep() {
   else if (std::vector<std::string_view> extra;
            checked_.scan().has_extra_keys && collect_extra_keys(checked_.scan().headers, extra))
     kept.extra_keys.assign(extra.begin(), extra.end());
-  const bool alone = open_.offset == 0 && batch_->count == 0 && batch_->block->size() > kBlockMax;
+  const bool alone =
+      open_.offset == 0 && batch_->count == 0 && batch_->block->size() >= kOwnBlockFrom;
   if (alone) {  // not copied
     kept.block = std::move(batch_->block);
     batch_.reset();
@@ -218,26 +237,35 @@ KeptPublish MessageWriter::keep() {
   return kept;
 }
 
-void MessageWriter::publish_kept(const std::vector<KeptPublish>& messages,
+void MessageWriter::publish_kept(KeptPublishes& messages,
                                  const std::function<void(MessageView)>& returned) {
   batch_.reset();  // at most scratch space of kept publishes
-  const auto arrival =
-      static_cast<std::uint64_t>(caller_.broker().wall_ms());  // what is committed arrives now
-  for (const KeptPublish& kept : messages) {
-    const MessageView message(kept.block->data());
+  const auto arrival = static_cast<std::uint64_t>(caller_.broker().wall_ms());
+  std::uint64_t bytes = 0, copies = 0;
+  while (!messages.empty() && bytes < FlowControl::kBytesPerTurn &&
+         copies < FlowControl::kCopiesPerTurn) {
+    KeptPublish& kept = messages.front();
+    const std::size_t size = MessageView(kept.block->data()).record_size();
+    if (size >= kOwnBlockFrom) flush();
     own_route_ = route_of(kept);
     unroutable_ = kept.unroutable;
-    if (!batch_ || batch_->block->room() < message.record_size()) {
-      new_batch(message.record_size());
-      batch_->in_tx = true;
+    if (size >= kOwnBlockFrom) {
+      batch_ = open_batch(std::move(kept.block));
+      open_.offset = 0;
+    } else {
+      if (!batch_ || batch_->block->room() < size) new_batch(size);
+      open_.offset = static_cast<std::uint32_t>(batch_->block->size());
+      std::memcpy(batch_->block->append(size), kept.block->data(), size);
     }
-    open_.offset = static_cast<std::uint32_t>(batch_->block->size());
-    char* record = batch_->block->append(message.record_size());
-    std::memcpy(record, message.raw(), message.record_size());
-    set_arrival(record, arrival);
+    batch_->in_tx = true;
+    set_arrival(batch_->block->data() + open_.offset, arrival);
     if (hand_over(own_route_) == Outcome::returned) returned(finished());
+    const std::size_t queues = std::max<std::size_t>(own_route_.targets.size(), 1);
+    bytes += is_shared(caller_.broker(), size) ? size : size * queues;
+    copies += queues;
+    messages.pop_front();
   }
-  if (batch_) flush_batch();
+  flush();
 }
 
 // ---- batches ------------------------------------------------------------------------------------
@@ -247,14 +275,14 @@ void MessageWriter::new_batch(std::size_t need) {
     flush_batch();
     next_capacity_ = kBlockMax;
   }
-  batch_ = open_batch(std::max(need, next_capacity_));
+  batch_ = open_batch(Block::make(std::max(need, next_capacity_), kEntryFront));
 }
 
-PublishBatchRef MessageWriter::open_batch(std::size_t bytes) {
+PublishBatchRef MessageWriter::open_batch(BlockRef block) {
   PublishBatchRef batch(shared_publisher_
                             ? new PublishBatch(std::shared_ptr<Publisher>(shared_publisher_))
                             : new PublishBatch(&publisher_));
-  batch->block = Block::make(bytes, kEntryFront);
+  batch->block = std::move(block);
   batch->first_seq = next_seq_;
   batch->begun_ms = caller_.broker().steady_ms();
   return batch;
@@ -262,47 +290,56 @@ PublishBatchRef MessageWriter::open_batch(std::size_t bytes) {
 
 /// Hands every complete record to its queues. A record still being read moves to a fresh batch.
 void MessageWriter::flush_batch() {
-  std::string partial;
+  if (open_.writing && open_.offset == 0) return;
+  const PublishBatchRef batch = std::exchange(batch_, nullptr);
   if (open_.writing) {
-    if (open_.offset == 0) return;
-    const Block& block = *batch_->block;
-    const auto done = static_cast<std::size_t>(open_.at - (block.data() + open_.offset));
-    partial.assign(block.data() + open_.offset, done);
-    batch_->block->shrink_to(open_.offset);
-  }
-  PublishBatchRef batch = std::move(batch_);
-  batch_.reset();
-  if (batch->count > 0) {
-    // A block that stayed mostly empty would pin its slack for as long as a message waits.
-    const std::size_t used = batch->block->size();
-    next_capacity_ = std::clamp(used * 2, kBlockMin, kBlockMax);
-    if (used * 2 < batch->block->capacity()) batch->block = Block::copy_of(batch->block->bytes());
-    if (batch->first_seq != 0 || batch->in_tx)
-      publisher_.on_dispatched(batch);
-    else
-      batch->abandon();
-    batch->expect();
-    for (Target* t : dirty_) {
-      t->listed = false;
-      batch->queue_types |=
-          static_cast<std::uint8_t>(1U << static_cast<unsigned>(t->queue->def().type));
-      t->queue->publish(*batch, t->records);
-      if (caller_.connection() != nullptr && !caller_.broker().queues().is_home(t->queue->def()))
-        caller_.broker().flow().published_to(*caller_.connection(), *t->queue);
-      t->records.clear();
-    }
-    dirty_.clear();
-    batch->answered();
-  }
-  if (open_.writing) {
-    const std::size_t whole = MessageView(partial.data()).record_size();
-    batch_ = open_batch(std::max(whole, kBlockMax));
+    const char* record = batch->block->data() + open_.offset;
+    const auto done = static_cast<std::size_t>(open_.at - record);
+    const std::size_t whole = MessageView(record).record_size();
+    batch_ = open_batch(Block::make(kBlockMax, kEntryFront));
     char* at = batch_->block->append(whole);
-    std::memcpy(at, partial.data(), partial.size());
-    open_.offset = 0;
-    open_.at = at + partial.size();
+    std::memcpy(at, record, done);
+    batch->block->shrink_to(std::exchange(open_.offset, 0));
+    open_.at = at + done;
     open_.end = at + whole;
   }
+  if (batch->count == 0) return;
+  // A block that stayed mostly empty would pin its slack for as long as a message waits.
+  const std::size_t used = batch->block->size();
+  next_capacity_ = std::clamp(used * 2, kBlockMin, kBlockMax);
+  if (used * 2 < batch->block->capacity())
+    batch->block = Block::copy_of(batch->block->bytes(), kEntryFront);
+  if (batch->first_seq != 0 || batch->in_tx)
+    publisher_.on_dispatched(batch);
+  else
+    batch->abandon();
+  batch->expect();
+  const std::uint64_t logged = hand_to_queues(*batch);
+  // The socket has counted what it has just read. Large and kept records were read in other turns.
+  FlowControl& flow = caller_.broker().flow();
+  if (used > kBlockMax || batch->in_tx || caller_.connection() == nullptr) flow.count_bytes(used);
+  if (const std::size_t each = used / batch->count;
+      logged > batch->count && !is_shared(caller_.broker(), each))
+    flow.count_bytes((logged - batch->count) * each);
+  batch->answered();
+}
+
+/// Gives the number of records that went to durable queues.
+std::uint64_t MessageWriter::hand_to_queues(PublishBatch& batch) {
+  std::uint64_t logged = 0;
+  for (Target* t : dirty_) {
+    const metadata::QueueDef& def = t->queue->def();
+    const bool elsewhere = !caller_.broker().queues().is_home(def);
+    t->listed = false;
+    batch.queue_types |= static_cast<std::uint8_t>(1U << static_cast<unsigned>(def.type));
+    if (def.durable) logged += t->records.size();
+    t->queue->publish(batch, t->records);
+    if (elsewhere && caller_.connection() != nullptr)
+      caller_.broker().flow().published_to(*caller_.connection(), *t->queue);
+    t->records.clear();
+  }
+  dirty_.clear();
+  return logged;
 }
 
 }  // namespace warren::broker

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <cstring>
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <span>
@@ -45,9 +46,12 @@ struct KeptPublish {
   std::vector<std::string> extra_keys;     ///< of CC and BCC, through the default exchange
 };
 
+using KeptPublishes = std::list<KeptPublish>;
+
 /// Owner: the owner of its Caller.
 /// Invariants: 1. a batch is handed to queues only with complete records; 2. a record whose body is
-/// still arriving takes no more memory than four times what came, and kBlockMax.
+/// still arriving takes no more memory than four times what came, kBlockMax, and twice the
+/// last large record of this writer.
 class MessageWriter final {
  public:
   enum class Outcome : std::uint8_t { queued, replied, returned, dropped };
@@ -89,15 +93,23 @@ class MessageWriter final {
                      const NativeSection* native = nullptr);
   /// True between begin() and finish() or keep().
   bool writing() const { return open_.writing; }
+  std::uint64_t body_size() const { return open_.body_size; }
   /// Bytes of the body that have not come.
   std::uint64_t missing() const { return open_.body_left; }
   /// Requires: bytes.size() <= missing().
   void append(std::string_view bytes) {
     if (bytes.size() > static_cast<std::size_t>(open_.end - open_.at)) [[unlikely]]
       grow_record(bytes.size());
-    std::memcpy(open_.at, bytes.data(), bytes.size());
+    if (bytes.data() != open_.at) [[likely]]
+      std::memcpy(open_.at, bytes.data(), bytes.size());
     open_.at += bytes.size();
     open_.body_left -= bytes.size();
+  }
+  /// The place of the next `bytes` of the body. What is put there needs append() too, but no copy.
+  /// Requires: bytes <= missing().
+  std::span<char> room(std::size_t bytes) {
+    if (bytes > static_cast<std::size_t>(open_.end - open_.at)) grow_record(bytes);
+    return {open_.at, bytes};
   }
   /// Adds the message to the batch. Requires: nothing is missing().
   Outcome finish();
@@ -106,9 +118,9 @@ class MessageWriter final {
 
   /// Instead of finish(): takes the message out, for a transaction.
   KeptPublish keep();
-  /// Publishes and flushes what keep() gave. `returned` gets the messages that are given back.
-  void publish_kept(const std::vector<KeptPublish>& messages,
-                    const std::function<void(MessageView)>& returned);
+  /// Takes messages that keep() gave from the front, up to the budget of one turn, and publishes
+  /// and flushes them. `returned` gets those that are given back.
+  void publish_kept(KeptPublishes& messages, const std::function<void(MessageView)>& returned);
 
   /// Hands the complete messages to their queues.
   void flush() {
@@ -125,6 +137,8 @@ class MessageWriter final {
   // Large enough to make full log entries and amortise everything per batch; small enough that a
   // batch stays in the second-level cache between the reader and the consumers.
   static constexpr std::size_t kBlockMax = 128 << 10;
+  // A record of this size has a block of exactly its size, so it is never moved.
+  static constexpr std::size_t kOwnBlockFrom = 32 << 10;
   static constexpr std::size_t kBlockMin = 1024;
 
   /// A queue that this writer publishes to, with what goes there at the next flush.
@@ -179,8 +193,9 @@ class MessageWriter final {
   Outcome hand_over(const Route& route);
   Outcome hand_to_nobody(const Route& route);
   void new_batch(std::size_t need);
-  PublishBatchRef open_batch(std::size_t bytes);
+  PublishBatchRef open_batch(BlockRef block);
   void flush_batch();
+  std::uint64_t hand_to_queues(PublishBatch& batch);
 
   Caller& caller_;
   BatchPublisher& publisher_;
@@ -193,6 +208,7 @@ class MessageWriter final {
   std::vector<Target*> dirty_;
   PublishBatchRef batch_;
   std::size_t next_capacity_{kBlockMin};
+  std::size_t last_large_{0};  // size of the last record above kBlockMax that came whole
   std::string exchange_, key_;
   IfUnroutable unroutable_{IfUnroutable::drop};
   Route own_route_;  // of a message whose route may not be cached

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -48,6 +49,15 @@ class Protocol {
   virtual void tick() = 0;
   /// The socket is gone.
   virtual void disconnected(const std::string& why) = 0;
+
+  struct BodyWindow {
+    std::span<char> body;  ///< the place of the bytes that come next; empty = there is none
+    std::size_t gap{0};    ///< bytes between these and the next window; 0 = none follows
+  };
+  /// In the middle of a large body the driver may read straight into the message's block. It then
+  /// offers those bytes to on_bytes() as usual, before it calls anything else, and they are not
+  /// copied.
+  virtual BodyWindow body_window() { return {}; }
 
   /// An alarm holds up the rest of a message, so the driver must look whether the peer has gone.
   virtual bool held_in_message() const { return false; }

@@ -22,6 +22,7 @@ using access::ResourceKind;
 
 namespace {
 
+constexpr std::size_t kWaitingMax = 1'024;        // publishes that wait for the flow control
 constexpr std::int64_t kGetMax = 10'000;           // messages in one answer
 constexpr std::size_t kGetBytesMax = 64UL << 20;  // and their payloads
 
@@ -85,6 +86,14 @@ std::string text_of(const json::object& body, const char* key, std::string_view 
 }  // namespace
 
 void publish(const CallRef& call) {
+  if (auto& flow = call->broker().flow(); !flow.has_room() && !call->broker().alarms().any()) {
+    const char* const busy = "the node has too many messages in flight; this one was not published";
+    if (flow.waiting_for_room() >= kWaitingMax) return call->fail(503, "unavailable", busy);
+    flow.when_room([call] {
+      if (!call->answered()) publish(call);
+    });
+    return call->give_up_in_time("the node has too many messages in flight; this one may still arrive");
+  }
   json::object body;
   if (!call->read_body(body)) return;
   const std::string exchange = exchange_name(call->at("name"));

@@ -2,6 +2,8 @@
 
 #include "node/protocols/amqp091/channel_publisher.h"
 
+#include <algorithm>
+
 namespace warren::broker {
 
 using amqp::BasicPublish;
@@ -10,11 +12,11 @@ using amqp::ReplyCode;
 ChannelPublisher::ChannelPublisher(ChannelCalls& channel, ChannelDeliveries& deliveries)
     : channel_(channel),
       confirms_(channel),
-      transaction_(channel, deliveries.subscriptions(),
-                   [this](const auto& messages) {
-                     writer_.publish_kept(
-                         messages, [this](MessageView message) { return_unroutable(message); });
-                   }),
+      transaction_(channel, deliveries.subscriptions(), [this](KeptPublishes& messages) {
+        writer_.publish_kept(messages, [this](MessageView message) {
+          if (!channel_.closed()) return_unroutable(message);
+        });
+      }),
       writer_(channel, *this) {
   writer_.use_reply_token(deliveries.reply_token());
 }
@@ -63,6 +65,14 @@ void ChannelPublisher::on_content_body(std::string_view bytes) {
   writer_.append(bytes);
   if (writer_.missing() == 0) finish();
   channel_.end();
+}
+
+Protocol::BodyWindow ChannelPublisher::body_window(std::size_t in_frame) {
+  // For smaller bodies and frames, reads of their own cost more than the copy.
+  constexpr std::size_t kBodyLeast = 256 << 10, kFrameLeast = 8 << 10, kWindowMax = 256 << 10;
+  if (!writer_.writing() || writer_.body_size() < kBodyLeast || in_frame < kFrameLeast) return {};
+  const bool frame_follows = in_frame <= kWindowMax && writer_.missing() >= in_frame + kFrameLeast;
+  return {writer_.room(std::min(in_frame, kWindowMax)), frame_follows ? amqp::kFrameOverhead : 0};
 }
 
 void ChannelPublisher::finish() {

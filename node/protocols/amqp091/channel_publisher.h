@@ -27,6 +27,8 @@ class ChannelPublisher final : public BatchPublisher {
   void on_content_header_again(std::string_view props) {
     on_content_header(waiting_body_size_, props);
   }
+  /// `in_frame`: the bytes that the current body frame still has.
+  Protocol::BodyWindow body_window(std::size_t in_frame);
   void on_content_body(std::string_view bytes);
 
   /// What is complete is on its way before a method that comes behind it.

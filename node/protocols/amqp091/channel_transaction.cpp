@@ -22,7 +22,6 @@ void ChannelTransaction::on_rollback() {
 
 /// Applies the deferred publishes and settlements. The reply is sent when every queue has them.
 void ChannelTransaction::on_commit() {
-  const auto publishes = std::exchange(publishes_, {});
   auto resume = channel_.suspend();
   failed_ = false;
   done_ = [this, resume] {
@@ -33,7 +32,19 @@ void ChannelTransaction::on_commit() {
     resume();
   };
   waiting_ = 1;  // held until everything has been handed over
-  publish_(publishes);
+  publishes_.empty() || channel_.broker().flow().turn_has_room() ? publish_some() : wait_for_room();
+}
+
+void ChannelTransaction::wait_for_room() {
+  channel_.broker().flow().when_room([this, alive = channel_.alive()] {
+    if (!alive.expired()) publish_some();
+  });
+}
+
+/// A commit that exceeds the budget of a turn goes on in the next.
+void ChannelTransaction::publish_some() {
+  publish_(publishes_);
+  if (!publishes_.empty()) return wait_for_room();
   settles_ = deliveries_.has_kept();
   deliveries_.settle_kept([this](QueueEndpoint& queue) {
     ++waiting_;
@@ -59,6 +70,8 @@ void ChannelTransaction::settled(const PublishBatch& batch) {
 }
 
 void ChannelTransaction::abandon() {
+  // A commit that has been asked for is not left half done.
+  while (done_ && !publishes_.empty()) publish_(publishes_);
   for (auto& batch : batches_) batch->abandon();
   batches_.clear();
 }

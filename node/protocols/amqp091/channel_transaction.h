@@ -16,8 +16,8 @@ namespace warren::broker {
 /// Owner: its channel.
 class ChannelTransaction {
  public:
-  /// Sends kept messages to their queues.
-  using Publish = std::function<void(const std::vector<KeptPublish>&)>;
+  /// Takes as many messages from the front as one turn may publish, and sends them to their queues.
+  using Publish = std::function<void(KeptPublishes&)>;
 
   ChannelTransaction(ChannelCalls& channel, Subscriptions& deliveries, Publish publish)
       : channel_(channel), deliveries_(deliveries), publish_(std::move(publish)) {}
@@ -42,6 +42,8 @@ class ChannelTransaction {
   void abandon();
 
  private:
+  void publish_some();
+  void wait_for_room();
   void answered();
   void wait_for_disc();
 
@@ -49,7 +51,7 @@ class ChannelTransaction {
   Subscriptions& deliveries_;
   const Publish publish_;
   bool on_{false};
-  std::vector<KeptPublish> publishes_;
+  KeptPublishes publishes_;
   std::uint32_t waiting_{0};              // outstanding answers for the current commit
   std::uint32_t settles_waiting_{0};      // those that concern only settlements
   std::vector<PublishBatchRef> batches_;  // of the commit under way

@@ -169,12 +169,26 @@ amqp::PublishGate Session::publish_gate() {
 /// about.
 amqp::PublishGate Session::body_gate() {
   auto& alarms = broker().alarms();
-  if (!alarms.any() || peer_gone_) return amqp::PublishGate::open;
+  if (peer_gone_) return amqp::PublishGate::open;
+  if (!alarms.any())
+    return broker().flow().admits_part(*this) ? amqp::PublishGate::open : amqp::PublishGate::flow;
   if (alarms.is_set(broker().options().node_name, "memory") &&
       alarms.bodies().may_send(id(), partial_of(connection_), traffic().recv_oct))
     return amqp::PublishGate::open;
   connection_.alarm_changed(true, alarms.reason());
   return amqp::PublishGate::alarm;
+}
+
+/// Queues get a large message all at once, so several must not become whole in the same turn.
+amqp::PublishGate Session::last_bytes_gate() {
+  const bool open = broker().alarms().any() || peer_gone_ || broker().flow().admits(*this);
+  return open ? amqp::PublishGate::open : amqp::PublishGate::flow;
+}
+
+Protocol::BodyWindow Session::body_window() {
+  const auto due = connection_.body_due();
+  if (due.channel == nullptr || due.bytes == 0) return {};
+  return static_cast<Channel*>(due.channel)->body_window(due.bytes);
 }
 
 void Session::mind_turn() {

@@ -48,6 +48,7 @@ class Session final : public ClientSession, private amqp::ConnectionHandler {
   bool trusted() const override { return connection_.trusted(); }
   void tick() override;
   void disconnected(const std::string& why) override;
+  BodyWindow body_window() override;
   bool held_in_message() const override;
   bool peer_gone() override;
 
@@ -64,6 +65,7 @@ class Session final : public ClientSession, private amqp::ConnectionHandler {
       std::uint16_t number, std::unique_ptr<amqp::ChannelHandler>& handler) override;
   amqp::PublishGate publish_gate() override;
   amqp::PublishGate body_gate() override;
+  amqp::PublishGate last_bytes_gate() override;
   bool on_closing(const std::string& why) override;
   void on_refused(const std::string& why) override;
   bool waits() const override { return waits_; }

@@ -7,6 +7,7 @@ namespace warren::amqp {
 namespace {
 
 constexpr Millis kClientLeavesMs = 10'000;  // from close-ok until we close TCP in its place
+constexpr std::uint64_t kLargeBody = 1 << 20;  // handing it to queues is a good part of a turn
 constexpr std::uint32_t kFrameSlack = 8;  // clients that count frame_max without header and end
 
 const char* what_it_speaks(std::string_view header) {
@@ -254,7 +255,6 @@ bool Connection::deliver(Slot& s, std::uint16_t number, std::uint8_t type, std::
       gate_ = handler_.publish_gate();
       held_in_body_ = false;
       if (gate_ != PublishGate::open) return false;
-      ever_published_ = true;
       mark_dirty(number, s);
       s.expect = Expect::header;
       s.handler->on_publish(payload.substr(4));
@@ -282,10 +282,10 @@ bool Connection::deliver(Slot& s, std::uint16_t number, std::uint8_t type, std::
   return true;
 }
 
-/// `now` bytes of a body are at hand. The last ones are always taken: whole, a message can leave memory.
+/// `now` bytes of a body are at hand.
 bool Connection::more_may_come(const Slot& s, std::size_t now) {
-  if (now >= s.body_left) return true;
-  gate_ = handler_.body_gate();
+  if (now >= s.body_left && s.body_size <= kLargeBody) return true;
+  gate_ = now >= s.body_left ? handler_.last_bytes_gate() : handler_.body_gate();
   held_in_body_ = gate_ != PublishGate::open;
   return !held_in_body_;
 }

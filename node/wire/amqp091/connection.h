@@ -90,6 +90,8 @@ class ConnectionHandler {
   virtual PublishGate publish_gate() = 0;
   /// Whether the client may send more of a message that needs several frames.
   virtual PublishGate body_gate() { return PublishGate::open; }
+  /// The same for the last bytes of a large message. No alarm may hold them up: once whole, a message can leave memory.
+  virtual PublishGate last_bytes_gate() { return PublishGate::open; }
   /// All channels are closed and the client is about to hear of it: exclusive queues go now. False:
   /// the answer to the client's connection.close waits for Connection::closing_done().
   virtual bool on_closing(const std::string& why) = 0;
@@ -154,7 +156,12 @@ class Connection {
   PublishGate gate() const { return gate_; }
   HalfReceived half_received() const;
   bool blocked_told() const { return blocked_told_; }
-  bool ever_published() const { return ever_published_; }
+  /// Where the next bytes belong while a body frame is taken in parts; no channel otherwise.
+  struct BodyDue {
+    ChannelHandler* channel{nullptr};
+    std::size_t bytes{0};
+  };
+  BodyDue body_due() const { return {channel(body_frame_channel_), body_frame_left_}; }
   std::uint32_t frame_max() const { return frame_max_; }
   std::uint16_t channel_max() const { return channel_max_; }
   std::uint16_t heartbeat_s() const { return heartbeat_s_; }
@@ -219,7 +226,6 @@ class Connection {
   bool heard_{false};            // a byte of the peer
   bool trusted_{false};          // connection.open was granted
   bool blocked_told_{false};
-  bool ever_published_{false};
   bool close_waits_{false};      // for the inboxes
   bool close_ok_due_{false};     // the client closes; on_closing asked to wait
   bool deaf_{false};             // frames cannot be told apart any more: input is thrown away

@@ -382,7 +382,6 @@ TEST(ConnectionGate, StopsAtAPublishAndLosesNothing) {
     EXPECT_TRUE(client.connection.paused());
     EXPECT_EQ(client.connection.gate(), shut);
     EXPECT_EQ(client.broker.log.size(), 1U);
-    EXPECT_FALSE(client.connection.ever_published());
     client.send(publish_frames(2, "c", "3"));
     EXPECT_EQ(client.broker.log.size(), 1U);
     client.open_gate();
