@@ -141,31 +141,27 @@ void SocketSession::on_readable() {
       self->wait_readable();
     });
   }
+  if (const auto window = tls_ ? broker::Protocol::BodyWindow() : body_window(); !window.body.empty())
+    return read_body(window);
   char* buffer = shared_.buffer.data();
-  const std::size_t kept = kept_.size();
+  const std::size_t kept = tls_ && !awaits_proxy_ ? 0 : kept_.size();  // what TLS keeps is plain text
   const std::size_t needed = kept + shared_.read_max;
   if (needed > shared_.buffer.size()) shared_.buffer.resize(needed), buffer = shared_.buffer.data();
   std::memcpy(buffer, kept_.data(), kept);
   const bool trusted = session_ && session_->trusted();
   const std::size_t most = trusted ? read_size_.get(shared_.read_max) : std::min(kReadUntrustedMax, shared_.read_max);
   const ssize_t n = ::recv(socket_.native_handle(), buffer + kept, most, MSG_DONTWAIT);
-  if (n < 0 && (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR)) return wait_readable();
-  if (n <= 0) {
-    if (session_ && !session_->finished())
-      session_->disconnected(n == 0 ? "client unexpectedly closed TCP connection"
-                                    : std::string("socket error: ") + std::strerror(errno));
-    return close();
-  }
+  if (n <= 0) return end_input(n);
   if (!opened_counted_) shared_.strangers.heard(this, shared_.loop.steady_ms());
   auto got = static_cast<std::size_t>(n);
-  std::size_t start = tls_ ? kept : 0;  // what is kept of TLS is plain text; it goes in front of the new
+  std::size_t start = 0;
   if (awaits_proxy_) {
     const auto taken = take_proxy_header({buffer, kept + got});
     if (!taken) return;
     if (awaits_proxy_ || *taken == kept + got) return wait_readable();
     start = *taken;
     got = kept + got - *taken;
-  } else if (!tls_) {
+  } else {
     got += kept;
   }
   const bool full = trusted && static_cast<std::size_t>(n) == most;
@@ -174,14 +170,60 @@ void SocketSession::on_readable() {
   if (tls_) {
     open = feed_tls({buffer + start, got});
   } else {
-    if (session_) {
-      session_->client().traffic().recv_oct += static_cast<std::size_t>(n);
-      ++session_->client().traffic().recv_cnt;
-    }
+    count_read(static_cast<std::size_t>(n));
     open = feed({buffer + start, got});
   }
   if (full) read_size_.adapt(ReadSize::Clock::now() - began, shared_.read_max);
   read_on(open);
+}
+
+/// A read has given nothing: the socket is empty, closed or broken.
+void SocketSession::end_input(ssize_t result) {
+  if (result < 0 && (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR)) return wait_readable();
+  if (session_ && !session_->finished())
+    session_->disconnected(result == 0 ? "client unexpectedly closed TCP connection"
+                                       : std::string("socket error: ") + std::strerror(errno));
+  close();
+}
+
+void SocketSession::count_read(std::size_t bytes) {
+  if (!session_) return;
+  broker::SessionTraffic& traffic = session_->client().traffic();
+  traffic.recv_oct += bytes;
+  ++traffic.recv_cnt;
+  shared_.broker.flow().count_bytes(bytes);
+}
+
+broker::Protocol::BodyWindow SocketSession::body_window() {
+  if (!session_ || !kept_.empty() || session_->paused()) return {};
+  return session_->body_window();
+}
+
+/// Reads parts of a large body straight into its block, and what follows each into the buffer.
+void SocketSession::read_body(broker::Protocol::BodyWindow window) {
+  // Enough for the frames that begin the next message, and little of its body.
+  constexpr std::size_t kBehindBody = 4096;
+  for (std::size_t total = 0; !window.body.empty() && total < shared_.read_max; window = body_window()) {
+    const std::size_t behind = window.gap != 0 ? window.gap : std::min(kBehindBody, shared_.buffer.size());
+    std::array<iovec, 2> vectors{{{window.body.data(), window.body.size()}, {shared_.buffer.data(), behind}}};
+    msghdr message{};
+    message.msg_iov = vectors.data();
+    message.msg_iovlen = vectors.size();
+    const ssize_t n = ::recvmsg(socket_.native_handle(), &message, MSG_DONTWAIT);
+    if (n <= 0) return end_input(n);
+    const auto got = static_cast<std::size_t>(n);
+    const std::size_t of_body = std::min(got, window.body.size());
+    count_read(got);
+    if (!feed({window.body.data(), of_body})) return;
+    const std::string_view rest(shared_.buffer.data(), got - of_body);
+    if (!kept_.empty())
+      kept_.append(rest);
+    else if (!rest.empty() && !feed(rest))
+      return;
+    if (rest.size() < behind) break;
+    total += got;
+  }
+  read_on(true);
 }
 
 void SocketSession::read_on(bool open) {
@@ -219,11 +261,28 @@ bool SocketSession::feed_tls(std::string_view ciphertext) {
     hand_over(ciphertext);
     return false;  // read on when it is back
   }
-  std::string plain = std::move(kept_);
-  kept_.clear();
-  const std::size_t before = plain.size();
-  const auto result = tls_->decrypt(ciphertext, plain);
-  return take_plain(result, plain, before);
+  constexpr std::size_t kDecryptedAhead = 32 << 10;  // of earlier reads, that OpenSSL may still hold
+  count_read(0);  // one read of the socket, whose bytes count as they are decrypted
+  for (std::size_t gap = 0;;) {
+    const auto window = body_window();
+    const std::size_t kept = kept_.size();
+    std::span<char> into = window.body;
+    if (into.empty()) {
+      const std::size_t room = gap != 0 ? gap : ciphertext.size() + kDecryptedAhead;
+      if (shared_.plain.size() < kept + room) shared_.plain.resize(kept + room);
+      kept_.copy(shared_.plain.data(), kept);
+      into = {shared_.plain.data() + kept, room};
+    }
+    const auto got = tls_->read(ciphertext, into);
+    if (!got) return take_plain(got.error(), {});
+    if (*got == 0) break;
+    session_->client().traffic().recv_oct += *got;
+    shared_.broker.flow().count_bytes(*got);
+    if (!feed({into.data() - kept, kept + *got})) return false;
+    gap = window.gap;
+  }
+  if (!tls_->outgoing().empty()) write_some();
+  return !closed_;
 }
 
 /// Until the step is done nothing is read or written, and only close() is called.
@@ -235,15 +294,15 @@ void SocketSession::hand_over(std::string_view ciphertext) {
     self->handed_over_ = false;
     self->opened_ += self->shared_.loop.steady_ms() - since;
     self->tls_ = std::move(step.tls);
-    self->read_on(self->take_plain(step.result, step.plain, 0));
+    self->read_on(self->take_plain(step.result, step.plain));
   });
 }
 
-/// `plain`: its first `before` bytes were offered already. False when the connection has closed.
-bool SocketSession::take_plain(const Result<void>& result, const std::string& plain, std::size_t before) {
+/// False when the connection has closed.
+bool SocketSession::take_plain(const Result<void>& result, const std::string& plain) {
   if (tls_->established() && !session_) begin_session();
   if (!result) {
-    if (session_ && plain.size() > before) feed(plain);  // what came before the end still counts
+    if (session_ && !plain.empty()) feed(plain);  // what came before the end still counts
     if (session_) session_->disconnected(result.error().text);
     else
       shared_.broker.log().warning(LogArea::connection, "TLS connection refused: {}", result.error().text);
@@ -255,8 +314,7 @@ bool SocketSession::take_plain(const Result<void>& result, const std::string& pl
     write_some();
     return !closed_;
   }
-  session_->client().traffic().recv_oct += plain.size() - before;
-  ++session_->client().traffic().recv_cnt;
+  count_read(plain.size());
   const bool open = feed(plain);
   if (!tls_->outgoing().empty()) write_some();
   return open;
@@ -301,12 +359,7 @@ void SocketSession::write_some() {
     std::array<std::string_view, kPieces> pieces;
     if (tls_) {
       const std::size_t ahead = session_ ? std::min(kEncryptedMax, session_->output_max()) : 0;
-      if (output != nullptr && tls_->established() && tls_->outgoing().size() < ahead) {
-        const std::size_t n = output->gather(pieces);
-        std::size_t taken = 0;
-        for (std::size_t i = 0; i < n; ++i) tls_->encrypt(pieces[i]), taken += pieces[i].size();
-        if (taken > 0) output->consume(taken);
-      }
+      if (output != nullptr && tls_->established() && tls_->outgoing().empty()) tls_->encrypt(*output, ahead);
       count = tls_->outgoing().empty() ? 0 : 1;
       pieces[0] = tls_->outgoing();
     } else {

@@ -43,6 +43,7 @@ struct SocketShared {
   std::size_t read_max{256 << 10};  ///< bytes read from a connection at once
   /// Bytes kept of the last read come first, the socket fills the rest.
   std::vector<char> buffer = std::vector<char>(256 << 10);
+  std::vector<char> plain{};  ///< the same for decrypted bytes; empty without TLS
   std::map<SocketSession*, std::shared_ptr<SocketSession>> sessions;
   Handshakes handshakes{loop};
   AfterPause after_pause{};
@@ -72,9 +73,13 @@ class SocketSession final : public broker::SessionDriver,
   void wait_readable();
   void on_readable();
   bool feed(std::string_view bytes);
+  broker::Protocol::BodyWindow body_window();
+  void read_body(broker::Protocol::BodyWindow window);
+  void end_input(ssize_t result);
+  void count_read(std::size_t bytes);
   bool feed_tls(std::string_view ciphertext);
   void hand_over(std::string_view ciphertext);
-  bool take_plain(const Result<void>& decrypted, const std::string& plain, std::size_t before);
+  bool take_plain(const Result<void>& decrypted, const std::string& plain);
   void read_on(bool open);
   std::optional<std::size_t> take_proxy_header(std::string_view bytes);
   void begin_session();
