@@ -12,6 +12,7 @@ namespace warren::server {
 DataRepair::DataRepair(replica::ReplicaNode& replica, storage::Store& store,
                        metadata::CatalogueOwner& owner, Loop& loop, Logger& log)
     : owner_(owner),
+      store_(store),
       scrub_(storage::scrub_of(store)),
       copies_(replica, copy_links()),
       queues_({replica, copies_, loop, log, [&loop] { loop.want_turn(); }}) {}
@@ -31,6 +32,10 @@ replica::CopyRepair::Links DataRepair::copy_links() const {
 }
 
 void DataRepair::tick() {
+  if (!shares_bodies_ && owner_.catalogue().has_flag("shared_bodies")) {
+    shares_bodies_ = true;
+    storage::share_bodies(store_);
+  }
   copies_.tick();
   queues_.step();
 }

@@ -37,9 +37,11 @@ class DataRepair {
   replica::CopyRepair::Links copy_links() const;
 
   metadata::CatalogueOwner& owner_;
+  storage::Store& store_;
   storage::Scrub* const scrub_;
   replica::CopyRepair copies_;
   queue_logs::QueueRepair queues_;
+  bool shares_bodies_{false};  ///< The store has been told that it may.
 };
 
 }  // namespace warren::server

@@ -1,4 +1,5 @@
 #include "base/bytes.h"
+#include "storage/disc/batch_encoder.h"
 #include "storage/disc/batch_stamp.h"
 #include "storage/disc/disc_store_impl.h"
 #include "storage/disc/flush.h"
@@ -47,18 +48,19 @@ class DiscIterator final : public Iterator {
       : open_(std::move(open)), space_(space), passed_(from), to_(to), bound_(slice(to_)) {
     seek();
     settle();
+    while (!takes_row()) step();
   }
 
-  bool valid() const override { return !at_loss_ && at_->Valid(); }
+  bool valid() const override { return !at_loss_ && !failure_ && at_->Valid(); }
   void next() override {
-    passed_ = key_behind(space_, key());
-    at_->Next();
-    settle();
+    do step();
+    while (!takes_row());
   }
   std::string_view key() const override { return view(at_->key()); }
-  std::string_view value() const override { return view(at_->value()); }
+  std::string_view value() const override { return resolved_ ? std::string_view(*resolved_) : view(at_->value()); }
   Result<void> status() const override {
     if (at_loss_) return lost_row("scan");
+    if (failure_) return *failure_;
     const auto status = at_->status();
     if (status.ok()) return {};
     open_->health.report("scan", status);
@@ -66,6 +68,28 @@ class DiscIterator final : public Iterator {
   }
 
  private:
+  void step() {
+    passed_ = key_behind(space_, key());
+    at_->Next();
+    settle();
+  }
+
+  /// Fetches the row's shared body. Bodies themselves are passed, and so are dead rows whose body has gone.
+  bool takes_row() {
+    resolved_.reset();
+    if (space_ != Keyspace::log || !valid()) return true;
+    if (decode_body(key(), view(at_->value()))) return false;
+    const auto reference = decode_reference(view(at_->value()));
+    if (!reference) return true;
+    auto whole = open_->resolve(key(), *reference);
+    if (whole) {
+      resolved_ = std::move(*whole);
+    } else {
+      failure_ = whole.error();
+    }
+    return failure_ || resolved_;
+  }
+
   void seek() {
     rocksdb::ReadOptions read;
     read.total_order_seek = true;
@@ -95,6 +119,8 @@ class DiscIterator final : public Iterator {
   rocksdb::Slice bound_;
   std::unique_ptr<rocksdb::Iterator> at_;
   bool at_loss_{false};
+  std::optional<std::string> resolved_;  // the value of a row that refers to a body
+  std::optional<Error> failure_;         // of reading that body
 };
 
 }  // namespace
@@ -108,12 +134,49 @@ OpenDatabase::~OpenDatabase() {
   if (db->Close().ok() && !health.broken()) copies->protect_manifest();
 }
 
+Result<std::optional<std::string>> OpenDatabase::read_row(Keyspace space, std::string_view key) {
+  std::string value;
+  const auto read = [&] {
+    return db->Get(rocksdb::ReadOptions(), families[static_cast<std::size_t>(space)], slice(key), &value);
+  };
+  auto status = read();
+  if (status.IsCorruption()) {
+    copies->restore_table_of(status);
+    status = read();  // in any case: another thread may have restored the file meanwhile
+  }
+  // Behind the read: a block is emptied only after its rows are known as lost.
+  if (lost->contains(space, key)) return lost_row("read");
+  if (status.ok()) return std::optional<std::string>(std::move(value));
+  if (status.IsNotFound()) return std::optional<std::string>{};
+  const bool of_group = space == Keyspace::log || space == Keyspace::queue_state;
+  if (of_group && scrub->confine_later(status)) return lost_row("read");
+  health.report("read", status);
+  return health.why();
+}
+
+Result<std::optional<std::string>> OpenDatabase::resolve(std::string_view key, const BodyReference& reference) {
+  if (reference.body == 0) return std::optional<std::string>(reference.head);
+  const std::string body_key = log_key(kBodyGroup, reference.body);
+  auto row = read_row(Keyspace::log, body_key);
+  // A lost body is forgotten once its users are known as lost, which may have happened just now.
+  if (row && !*row && lost->contains(Keyspace::log, key)) return lost_row("read");
+  if (!row || !*row) return row;
+  const auto body = decode_body(body_key, **row);
+  if (!body) return make_error(Errc::corruption, "read: a shared body is malformed");
+  (*row)->replace(0, (*row)->size() - body->bytes.size(), reference.head);
+  return row;
+}
+
 DiscStore::DiscStore(std::shared_ptr<OpenDatabase> open, std::string path, Logger& log,
                      std::uint64_t last_number, std::uint32_t last_check, const LogSecret& secret)
     : open_(std::move(open)), lost_(open_->lost), copies_(open_->copies), scrub_(open_->scrub), path_(std::move(path)),
       log_(log), number_(last_number), synced_through_(last_number), check_(last_check), secret_(secret.encode()) {}
 
 DiscStore::~DiscStore() { close(); }
+
+void share_bodies(Store& store) {
+  if (auto* disc = dynamic_cast<DiscStore*>(&store)) disc->share_bodies();
+}
 
 Scrub* scrub_of(Store& store) {
   auto* disc = dynamic_cast<DiscStore*>(&store);
@@ -178,20 +241,13 @@ void DiscStore::add_retired() {
 Result<void> DiscStore::write(const WriteBatch& batch, Durability durability) {
   auto open = usable();
   if (!open) return open.error();
-  begin_batch(batch.bytes() + batch.ops().size() * kOpOverhead + kBatchOverhead);
-  for (const auto& op : batch.ops()) {
-    auto* family = (*open)->families[static_cast<std::size_t>(op.space)];
-    if (op.erase) {
-      batch_.Delete(family, op.key);
-      continue;
-    }
-    const rocksdb::Slice key = op.key;
-    const rocksdb::Slice value[2] = {op.head, slice(op.tail)};
-    batch_.Put(family, rocksdb::SliceParts(&key, 1), rocksdb::SliceParts(value, 2));
-  }
+  BatchEncoder encoder(batch, share_bodies_);
+  begin_batch(encoder.bytes() + batch.ops().size() * kOpOverhead + kBatchOverhead);
+  // RocksDB numbers all rows that it ever stored, so no body gets the number of another.
+  encoder.write_to(batch_, (*open)->families, (*open)->db->GetLatestSequenceNumber() + 1);
   add_retired();
-  bytes_written_.fetch_add(batch.bytes(), std::memory_order_relaxed);
-  (*open)->log_files->add_bytes(batch.bytes());
+  bytes_written_.fetch_add(encoder.bytes(), std::memory_order_relaxed);
+  (*open)->log_files->add_bytes(encoder.bytes());
   if (!(*open)->lost->replaced_by(batch)) return commit_batch(**open, durability);
   // After a loss of power an older version of the row would pass for the new one.
   auto written = commit_batch(**open, Durability::synced);
@@ -202,24 +258,10 @@ Result<void> DiscStore::write(const WriteBatch& batch, Durability durability) {
 Result<std::optional<std::string>> DiscStore::get(Keyspace space, std::string_view key) const {
   auto open = usable();
   if (!open) return open.error();
-  std::string value;
-  const auto read = [&] {
-    return (*open)->db->Get(rocksdb::ReadOptions(), (*open)->families[static_cast<std::size_t>(space)],
-                            slice(key), &value);
-  };
-  auto status = read();
-  if (status.IsCorruption()) {
-    copies_->restore_table_of(status);
-    status = read();  // in any case: another thread may have restored the file meanwhile
-  }
-  // Behind the read: a block is emptied only after its rows are known as lost.
-  if ((*open)->lost->contains(space, key)) return lost_row("read");
-  if (status.ok()) return std::optional<std::string>(std::move(value));
-  if (status.IsNotFound()) return std::optional<std::string>{};
-  const bool of_group = space == Keyspace::log || space == Keyspace::queue_state;
-  if (of_group && scrub_->confine_later(status)) return lost_row("read");
-  (*open)->health.report("read", status);
-  return (*open)->health.why();
+  auto row = (*open)->read_row(space, key);
+  const auto reference = space == Keyspace::log && row && *row ? decode_reference(**row) : std::nullopt;
+  if (reference) return (*open)->resolve(key, *reference);
+  return row;
 }
 
 Result<std::unique_ptr<Iterator>> DiscStore::scan(Keyspace space, std::string_view from,

@@ -57,6 +57,10 @@ struct DiscOptions {
 /// Repeat: a torn, unacknowledged tail of the write-ahead log is cut off, logged and then gone.
 Result<std::unique_ptr<Store>> open_disc_store(DiscOptions options, Logger& log);
 
+/// From now on, a tail that several log entries of one write have in common is stored once. Earlier releases cannot
+/// read such a store. Does nothing unless it is a disc store. Any thread may call.
+void share_bodies(Store& store);
+
 /// Null unless it is a disc store. Lives as long as the store, also after `close`.
 Scrub* scrub_of(Store& store);
 

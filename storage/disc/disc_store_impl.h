@@ -49,6 +49,7 @@ struct OpenDatabase {
   const std::shared_ptr<SafetyCopies> copies;
   std::shared_ptr<TableScrub> scrub;
   std::shared_ptr<FloorTable> floors = std::make_shared<FloorTable>();
+  const std::shared_ptr<BodyUsers> body_users = std::make_shared<BodyUsers>();
   std::shared_ptr<Watch> watch;
   ChainCheck chain;  // RocksDB keeps a pointer to it
   std::shared_ptr<LogFiles> log_files;
@@ -58,6 +59,10 @@ struct OpenDatabase {
   std::vector<rocksdb::ColumnFamilyHandle*> families;  // by keyspace, then the store's own
 
   rocksdb::ColumnFamilyHandle* own() const { return families.back(); }
+  /// A row as it is stored. Errors: as Store::get.
+  Result<std::optional<std::string>> read_row(Keyspace space, std::string_view key);
+  /// The value of the entry with this key; nothing when it is dead and its body has gone. Errors: the same.
+  Result<std::optional<std::string>> resolve(std::string_view key, const BodyReference& reference);
 };
 
 /// Thread safety and errors: as Store. A failed read breaks it, too, unless the damage can be
@@ -81,6 +86,7 @@ class DiscStore final : public Store {
   std::uint64_t synced_batches() const override { return synced_through_.load(std::memory_order_relaxed); }
   void close() override;
 
+  void share_bodies() { share_bodies_ = true; }
   Scrub& scrub() { return *scrub_; }
   /// Reads the retired groups back; forgets those of which no row is left. Called once, on open.
   Result<void> load_retired();
@@ -123,6 +129,7 @@ class DiscStore final : public Store {
   std::vector<GroupUid> retired_;    // to be written with the next batch
   std::vector<GroupUid> forgotten_;  // their rows are gone: to be erased with the next batch
 
+  std::atomic<bool> share_bodies_{false};
   std::atomic<std::uint64_t> bytes_written_{0};
   std::atomic<std::uint64_t> syncs_{0};
 };

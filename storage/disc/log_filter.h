@@ -3,6 +3,7 @@
 // consumed messages die in memory and nobody ever writes a tombstone.
 // Owner: RocksDB, one filter per table file and thread.
 
+#include "storage/disc/body_users.h"
 #include "storage/disc/floor_table.h"
 
 #include <rocksdb/compaction_filter.h>
@@ -16,7 +17,7 @@ namespace warren::storage {
 /// row may show again; harmless, because a row below its floor is never read.
 class LogFilter final : public rocksdb::CompactionFilter {
  public:
-  explicit LogFilter(FloorSnapshot floors) : floors_(std::move(floors)) {}
+  LogFilter(FloorSnapshot floors, const BodyUsers& users) : floors_(std::move(floors)), users_(users) {}
 
   Decision FilterV2(int level, const rocksdb::Slice& key, ValueType type,
                     const rocksdb::Slice& value, std::string* new_value,
@@ -25,6 +26,7 @@ class LogFilter final : public rocksdb::CompactionFilter {
 
  private:
   FloorSnapshot floors_;
+  const BodyUsers& users_;
   // Rows come in order: the group of the last row is nearly always that of the next.
   mutable const FloorSnapshot::Group* group_{nullptr};
   mutable GroupUid group_uid_{0};
@@ -33,8 +35,9 @@ class LogFilter final : public rocksdb::CompactionFilter {
 class LogFilterFactory final : public rocksdb::CompactionFilterFactory {
  public:
   /// `wait`: how long a flush waits for fresh floors.
-  LogFilterFactory(std::shared_ptr<const FloorTable> floors, std::chrono::milliseconds wait)
-      : floors_(std::move(floors)), wait_(wait) {}
+  LogFilterFactory(std::shared_ptr<const FloorTable> floors, std::shared_ptr<const BodyUsers> users,
+                   std::chrono::milliseconds wait)
+      : floors_(std::move(floors)), users_(std::move(users)), wait_(wait) {}
 
   /// Never during recovery, and never before all floors are known.
   bool ShouldFilterTableFileCreation(rocksdb::TableFileCreationReason reason) const override;
@@ -44,6 +47,7 @@ class LogFilterFactory final : public rocksdb::CompactionFilterFactory {
 
  private:
   std::shared_ptr<const FloorTable> floors_;
+  std::shared_ptr<const BodyUsers> users_;
   std::chrono::milliseconds wait_;
 };
 

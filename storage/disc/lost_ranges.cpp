@@ -107,6 +107,16 @@ void LostRanges::forget_log(GroupUid uid) {
   empty_ = ranges_.empty();
 }
 
+void LostRanges::forget(const std::vector<LostRows>& ranges) {
+  const std::lock_guard change(change_mutex_);
+  {
+    const std::lock_guard lock(mutex_);
+    for (const LostRows& rows : ranges) std::erase(ranges_, rows);
+    empty_ = ranges_.empty();
+  }
+  (void)save(all());  // see the invariant
+}
+
 bool LostRanges::overlaps(Keyspace space, std::string_view from, std::string_view to) const {
   if (empty() || (!to.empty() && to <= from)) return false;
   const std::lock_guard lock(mutex_);

@@ -26,6 +26,8 @@ class LostRanges {
   Result<void> add(const std::vector<LostRows>& ranges);
   /// Drops the ranges of a log that will never be read again.
   void forget_log(GroupUid uid);
+  /// Nobody reads these ranges again.
+  void forget(const std::vector<LostRows>& ranges);
 
   /// Whether a key in [from, to) is lost. An empty `to` is the end of the keyspace.
   bool overlaps(Keyspace space, std::string_view from, std::string_view to) const;

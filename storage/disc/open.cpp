@@ -78,7 +78,7 @@ Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions
   open->copies->restore_all();
   auto* machine = env != nullptr ? env : rocksdb::Env::Default();
   open->scrub = std::make_shared<TableScrub>(
-      TableScrub::Links{options.path, *machine, *open->lost, *open->copies, open->health, log},
+      TableScrub::Links{options.path, *machine, *open->lost, *open->copies, *open->body_users, open->health, log},
       options.scrub_interval);
   open->watch = std::make_shared<Watch>(open->health, [&opened = *open](const rocksdb::Status& status) {
     return opened.copies->restore_table_of(status) || opened.scrub->confine_later(status);
@@ -96,13 +96,15 @@ Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions
   open->log_files->add_bytes(scan->bytes);
   open->env = rocksdb::NewCompositeEnv(open->log_files);
   database.env = open->env.get();
-  const auto families =
-      column_families(options, std::make_shared<LogFilterFactory>(open->floors, options.floors_wait), cache);
+  const auto families = column_families(
+      options, std::make_shared<LogFilterFactory>(open->floors, open->body_users, options.floors_wait),
+      std::make_shared<CensusFactory>(open->floors, open->body_users), cache);
   rocksdb::DB* db = nullptr;
   const auto status =
       rocksdb::DB::Open(database, options.path, families, &open->families, &db);
   if (!status.ok()) return open_error(status, open->chain, options.path);
   open->db.reset(db);
+  open->body_users->attach(*db, *open->families[static_cast<std::size_t>(Keyspace::log)]);
   if (in_memory) {
     const auto set = db->SetOptions(open->families[static_cast<std::size_t>(Keyspace::log)],
                                     {{"write_buffer_size", std::to_string(write_buffer)}});

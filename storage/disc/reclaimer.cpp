@@ -88,14 +88,32 @@ void Reclaimer::learn_files() {
   rocksdb::TablePropertiesCollection tables;
   if (!db_.GetPropertiesOfAllTables(&family_, &tables).ok()) return;
   std::map<std::string, std::vector<GroupRows>> fresh;
+  keepers_.clear();
   for (const auto& [path, table] : tables) {
     const std::string name = "/" + std::filesystem::path(path).filename().string();
     const auto& properties = table->user_collected_properties;
     const auto at = properties.find(kCensusProperty);
     if (at == properties.end()) continue;
     if (auto groups = decode_census(at->second)) fresh.emplace(name, std::move(*groups));
+    const auto kept = properties.find(kKeepersProperty);
+    if (kept == properties.end()) continue;
+    if (auto keepers = decode_census(kept->second)) keepers_.emplace(name, std::move(*keepers));
   }
   census_ = std::move(fresh);
+}
+
+/// A keeper that has neither a floor nor rows was retired, and has been forgotten.
+std::uint64_t Reclaimer::dead_body_bytes(const std::string& file, const FloorSnapshot& floors) const {
+  const auto at = keepers_.find(file);
+  if (at == keepers_.end()) return 0;
+  std::uint64_t dead = dead_bytes(at->second, floors);
+  rocksdb::ReadOptions read;
+  read.total_order_seek = true;
+  const std::unique_ptr<rocksdb::Iterator> log(db_.NewIterator(read, &family_));
+  for (const GroupRows& keeper : at->second)
+    if (floors.find(keeper.uid) == nullptr && !has_rows(*log, keeper.uid) && log->status().ok())
+      dead += keeper.bytes;
+  return dead;
 }
 
 std::vector<Reclaimer::File> Reclaimer::mostly_dead(bool& busy) {
@@ -114,7 +132,7 @@ std::vector<Reclaimer::File> Reclaimer::mostly_dead(bool& busy) {
       if (at == census_.end()) continue;
       std::uint64_t bytes = 0;
       for (const auto& rows : at->second) bytes += rows.bytes;
-      const std::uint64_t dead = dead_bytes(at->second, floors);
+      const std::uint64_t dead = dead_bytes(at->second, floors) + dead_body_bytes(file.name, floors);
       if (dead * 2 <= bytes) continue;
       busy = busy || file.being_compacted;
       if (!file.being_compacted) out.push_back({file.smallestkey, file.largestkey, bytes - std::min(bytes, dead)});

@@ -74,6 +74,7 @@ class Reclaimer {
   bool holds_old_logs() const;
   /// `busy`: one of them is being compacted, and what that leaves may be mostly dead, too.
   std::vector<File> mostly_dead(bool& busy);
+  std::uint64_t dead_body_bytes(const std::string& file, const FloorSnapshot& floors) const;
   void learn_files();
   void forget_gone();
 
@@ -85,6 +86,7 @@ class Reclaimer {
 
   std::mutex work_mutex_;  // one round at a time
   std::map<std::string, std::vector<GroupRows>> census_;  // by file name; under work_mutex_
+  std::map<std::string, std::vector<GroupRows>> keepers_;  // the same for shared bodies
   std::uint64_t seen_changes_{0};                         // under work_mutex_
   std::uint64_t seen_bytes_{0}, flushed_bytes_{0};  // under work_mutex_: of LogFiles, at the last look and the last flush
   std::uint64_t asked_at_{0};    // under work_mutex_: last batch when floors were asked for

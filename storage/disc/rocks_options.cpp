@@ -43,6 +43,7 @@ rocksdb::ColumnFamilyOptions small_family(const std::shared_ptr<rocksdb::Cache>&
 
 rocksdb::ColumnFamilyOptions log_family(const DiscOptions& options,
                                         std::shared_ptr<LogFilterFactory> filter,
+                                        std::shared_ptr<CensusFactory> census,
                                         const std::shared_ptr<rocksdb::Cache>& cache) {
   auto out = small_family(cache, options.log_write_buffer_bytes);
   // Two sealed buffers are flushed as one: what the second one's checkpoints declare dead in the
@@ -59,7 +60,7 @@ rocksdb::ColumnFamilyOptions log_family(const DiscOptions& options,
   // From the first level on: the disc takes fewer bytes, and what it takes is what a stream waits for.
   out.compression_per_level = {rocksdb::kLZ4Compression, rocksdb::kLZ4Compression};
   out.compaction_filter_factory = std::move(filter);
-  out.table_properties_collector_factories.push_back(std::make_shared<CensusFactory>());
+  out.table_properties_collector_factories.push_back(std::move(census));
   out.periodic_compaction_seconds = 24 * 3600;  // the safety net below the reclaiming of dead rows
   out.prefix_extractor.reset(rocksdb::NewFixedPrefixTransform(8));
   out.table_factory = table_format(cache, 32 * 1024);
@@ -112,10 +113,10 @@ rocksdb::DBOptions database_options(const DiscOptions& options, bool fresh) {
 
 std::vector<rocksdb::ColumnFamilyDescriptor> column_families(
     const DiscOptions& options, std::shared_ptr<LogFilterFactory> log_filter,
-    const std::shared_ptr<rocksdb::Cache>& cache) {
+    std::shared_ptr<CensusFactory> census, const std::shared_ptr<rocksdb::Cache>& cache) {
   return {
       {"hs", small_family(cache, 4 * kMiB)},
-      {"log", log_family(options, std::move(log_filter), cache)},
+      {"log", log_family(options, std::move(log_filter), std::move(census), cache)},
       {"qs", small_family(cache, 8 * kMiB)},
       {"meta", small_family(cache, 4 * kMiB)},
       {rocksdb::kDefaultColumnFamilyName, small_family(cache, kMiB)},

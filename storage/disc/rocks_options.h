@@ -5,6 +5,7 @@
 #include "storage/api/store.h"
 #include "storage/disc/disc_store.h"
 #include "storage/disc/log_filter.h"
+#include "storage/disc/table_census.h"
 
 #include <rocksdb/cache.h>
 #include <rocksdb/db.h>
@@ -21,6 +22,6 @@ rocksdb::DBOptions database_options(const DiscOptions& options, bool fresh);
 /// which holds the store's own rows.
 std::vector<rocksdb::ColumnFamilyDescriptor> column_families(
     const DiscOptions& options, std::shared_ptr<LogFilterFactory> log_filter,
-    const std::shared_ptr<rocksdb::Cache>& cache);
+    std::shared_ptr<CensusFactory> census, const std::shared_ptr<rocksdb::Cache>& cache);
 
 }  // namespace warren::storage

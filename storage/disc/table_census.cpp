@@ -3,17 +3,22 @@
 #include "base/bytes.h"
 
 #include <algorithm>
+#include <map>
 
 namespace warren::storage {
 namespace {
 
 class Census final : public rocksdb::TablePropertiesCollector {
  public:
+  Census(const FloorTable& floors, const BodyUsers& users) : floors_(floors), users_(users) {}
+
   rocksdb::Status AddUserKey(const rocksdb::Slice& key, const rocksdb::Slice& value,
                              rocksdb::EntryType, rocksdb::SequenceNumber, std::uint64_t) override {
     if (key.size() != 16) return rocksdb::Status::OK();
     const auto uid = load_be<std::uint64_t>(key.data());
     const auto index = load_be<std::uint64_t>(key.data() + 8);
+    if (const auto body = decode_body(key.ToStringView(), value.ToStringView()))
+      count_body(*body, key.size() + value.size());
     if (groups_.empty() || groups_.back().uid != uid) {
       if (groups_.size() >= kCensusGroupsMax) {
         too_many_ = true;
@@ -29,13 +34,33 @@ class Census final : public rocksdb::TablePropertiesCollector {
   }
   rocksdb::Status Finish(rocksdb::UserCollectedProperties* properties) override {
     if (!too_many_) (*properties)[kCensusProperty] = encode_census(groups_);
+    std::vector<GroupRows> keepers;
+    keepers.reserve(keepers_.size());
+    for (const auto& [uid, rows] : keepers_) keepers.push_back(rows);
+    if (!keepers.empty()) (*properties)[kKeepersProperty] = encode_census(keepers);
     groups_.clear();
+    keepers_.clear();
     return rocksdb::Status::OK();
   }
   rocksdb::UserCollectedProperties GetReadableProperties() const override { return {}; }
   const char* Name() const override { return "warren.census"; }
 
  private:
+  void count_body(const SharedBody& body, std::uint64_t bytes) {
+    if (!snapshot_) snapshot_ = floors_.snapshot();
+    const BodyUser keeper = users_.keeper(body, *snapshot_).value_or(body.user(0));
+    GroupRows& rows =
+        keepers_.try_emplace(keeper.uid, GroupRows{keeper.uid, keeper.index, keeper.index, 0, 0}).first->second;
+    rows.first = std::min(rows.first, keeper.index);
+    rows.last = std::max(rows.last, keeper.index);
+    ++rows.count;
+    rows.bytes += bytes;
+  }
+
+  const FloorTable& floors_;
+  const BodyUsers& users_;
+  std::optional<FloorSnapshot> snapshot_;  // taken at the first body
+  std::map<GroupUid, GroupRows> keepers_;
   std::vector<GroupRows> groups_;
   bool too_many_{false};
 };
@@ -101,7 +126,7 @@ std::uint64_t dead_bytes(const std::vector<GroupRows>& groups, const FloorSnapsh
 }
 
 rocksdb::TablePropertiesCollector* CensusFactory::CreateTablePropertiesCollector(Context) {
-  return new Census;  // RocksDB takes ownership
+  return new Census(*floors_, *users_);  // RocksDB takes ownership
 }
 
 }  // namespace warren::storage

@@ -3,14 +3,17 @@
 // to find the files that are mostly dead. Owner: the collector belongs to RocksDB, the rest to
 // Reclaimer.
 
+#include "storage/disc/body_users.h"
 #include "storage/disc/floor_table.h"
 
 #include <rocksdb/table_properties.h>
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace warren::storage {
@@ -26,6 +29,9 @@ struct GroupRows {
 
 /// The property's name in a table file.
 inline constexpr const char* kCensusProperty = "warren.groups";
+/// The same form for the file's shared bodies. Each is counted as a row of one user that was live
+/// when the file was made, its keeper.
+inline constexpr const char* kKeepersProperty = "warren.keepers";
 /// Files with more groups carry no census and are left to the periodic compaction.
 inline constexpr std::size_t kCensusGroupsMax = 16384;
 
@@ -39,8 +45,15 @@ std::uint64_t dead_bytes(const std::vector<GroupRows>& groups, const FloorSnapsh
 
 class CensusFactory final : public rocksdb::TablePropertiesCollectorFactory {
  public:
+  CensusFactory(std::shared_ptr<const FloorTable> floors, std::shared_ptr<const BodyUsers> users)
+      : floors_(std::move(floors)), users_(std::move(users)) {}
+
   rocksdb::TablePropertiesCollector* CreateTablePropertiesCollector(Context context) override;
   const char* Name() const override { return "warren.census_factory"; }
+
+ private:
+  std::shared_ptr<const FloorTable> floors_;
+  std::shared_ptr<const BodyUsers> users_;
 };
 
 }  // namespace warren::storage

@@ -116,13 +116,14 @@ void TableScrub::work() {
     counted_from_ms_ = std::clamp<std::int64_t>(counted_from_ms_, 0, scrub_wall_ms());
     const std::chrono::milliseconds waited(scrub_wall_ms() - counted_from_ms_);
     const bool due = asked_ || (interval_.count() > 0 && waited >= interval_);
-    if (!due && suspects_.empty()) {
+    if (!due && suspects_.empty() && !bodies_lost_) {
       wake_.wait_for(
           lock, interval_.count() > 0 ? std::min(interval_ - waited, kLongestWait) : kLongestWait);
       continue;
     }
     lock.unlock();
     due ? pass() : confine_suspects();
+    lose_body_users();
     lock.lock();
   }
 }
@@ -160,6 +161,7 @@ void TableScrub::pass() {
     state_.faults += faulty ? 1 : 0;
     state_.bytes_read = done += table.size;
   }
+  lose_body_users();
   counted_from_ms_ = scrub_wall_ms();
   {
     const std::lock_guard lock(mutex_);
@@ -190,6 +192,26 @@ void TableScrub::confine_suspects() {
     names.swap(suspects_);
   }
   for (const std::string& name : names) confine_file(name);
+}
+
+/// The list of a body's users is lost with it, so the log is searched for them. If that fails, the
+/// bodies stay lost, and each user is found damaged when it is read.
+void TableScrub::lose_body_users() {
+  {
+    const std::lock_guard lock(mutex_);
+    if (!std::exchange(bodies_lost_, false)) return;
+  }
+  std::vector<LostRows> bodies = links_.lost.all();
+  std::erase_if(bodies, [](const LostRows& rows) { return !is_body_range(rows); });
+  if (bodies.empty()) return;
+  std::vector<LostRows> users;
+  const auto status = links_.body_users.find_users(
+      bodies, [this] { return !stopping_; }, users);
+  if (!status.ok()) {
+    confine_later(status);  // which leads here again
+  } else if (users.size() <= LostRanges::kRangesMax / 2 && links_.lost.add(users)) {
+    links_.lost.forget(bodies);
+  }
 }
 
 /// A reader needs the file, so damage that cannot be confined breaks the store.
@@ -230,7 +252,9 @@ Result<void> TableScrub::examine(const rocksdb::LiveFileMetaData& table, const R
   {
     const std::lock_guard lock(mutex_);
     state_.faults += damage->blocks.size();
+    bodies_lost_ = true;
   }
+  wake_.notify_all();
   links_.log.error(LogArea::storage,
                    "damaged blocks taken out of a table file={} blocks={} first_offset={}: check "
                    "the disc and the memory of this host",

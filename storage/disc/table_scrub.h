@@ -17,6 +17,7 @@
 
 #include "base/log.h"
 #include "storage/api/scrub.h"
+#include "storage/disc/body_users.h"
 #include "storage/disc/damaged_blocks.h"
 #include "storage/disc/lost_ranges.h"
 #include "storage/disc/safety_copies.h"
@@ -34,6 +35,7 @@ class TableScrub final : public Scrub {
     rocksdb::Env& env;
     LostRanges& lost;
     SafetyCopies& copies;
+    const BodyUsers& body_users;
     Health& health;
     Logger& log;
   };
@@ -63,6 +65,7 @@ class TableScrub final : public Scrub {
   void work();
   void pass();
   void confine_suspects();
+  void lose_body_users();
   bool confine_file(const std::string& name);
   Result<void> examine(const rocksdb::LiveFileMetaData& table, const ReadPace& pace);
   bool pace(std::uint64_t bytes);
@@ -80,6 +83,7 @@ class TableScrub final : public Scrub {
   std::condition_variable wake_;
   std::atomic<bool> stopping_{false};
   std::set<std::string> suspects_;   // names of table files
+  bool bodies_lost_{true};           // some may be, and their users are not yet known as lost
   bool asked_{false};                // for a pass that has not begun
   bool hurried_{false};              // somebody waits for the running pass
   std::int64_t counted_from_ms_{0};  // wall time; the next pass is due an interval later

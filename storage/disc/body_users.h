@@ -1,0 +1,42 @@
+#pragma once
+// Answers which entries still need a shared body. Owner: the open database. Any thread may call.
+
+#include <rocksdb/db.h>
+
+#include <atomic>
+#include <functional>
+#include <optional>
+#include <vector>
+
+#include "storage/api/scrub.h"
+#include "storage/disc/floor_table.h"
+#include "storage/disc/shared_body.h"
+
+namespace warren::storage {
+
+class BodyUsers {
+ public:
+  /// Until then, an entry without a floor counts as live.
+  /// Requires: both live as long as a flush or compaction runs.
+  void attach(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& log);
+
+  /// One of the users that may still be read; nothing when the body is dead. Bodies with the same
+  /// live groups get the same one.
+  std::optional<BodyUser> keeper(const SharedBody& body, const FloorSnapshot& floors) const;
+
+  /// Reads the whole log, and adds the entries whose bodies are in `lost` to `users`.
+  /// `go_on` answers false to end the reading. Requires: attach().
+  rocksdb::Status find_users(const std::vector<LostRows>& lost, const std::function<bool()>& go_on,
+                             std::vector<LostRows>& users) const;
+
+ private:
+  bool is_live(BodyUser user, const FloorSnapshot& floors) const;
+
+  rocksdb::ColumnFamilyHandle* log_{nullptr};
+  std::atomic<rocksdb::DB*> db_{nullptr};  // set behind log_
+};
+
+/// Whether the range holds shared bodies, and no entries of a group.
+bool is_body_range(const LostRows& rows);
+
+}  // namespace warren::storage
