@@ -109,7 +109,7 @@ CanLose can_lose(std::size_t voters, std::size_t running, std::size_t waiting) {
   if (voters == 1 && waiting > 0)
     out.text += fmt::format(": one goes on alone, {} without a vote until {} back and up to date", nodes(waiting),
                             waiting == 1 ? "it is" : "they are");
-  if (voters == 2) out.text += ": two disc nodes survive no crash, join a third";
+  if (voters == 2) out.text += ": two disc nodes survive no crash, join a third or a witness";
   if (voters > 2 && running < voters)
     out.text += fmt::format(": {} of {} run", running, nodes(voters));
   if (out.may_stop > 0) out.text += fmt::format("; {} may be stopped in order", out.may_stop);

@@ -1,5 +1,6 @@
 // The cluster: what members tell each other, joining and leaving, and what all of them say together.
 
+#include "cluster/membership/witness_status.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
 #include "node/control/zone_report.h"
@@ -140,11 +141,12 @@ class StatusReport {
 
   json::object result() {
     const std::string& self = node_.settings().node_name;
-    json::array disc, ram, running;
+    json::array disc, ram, running, witnesses, out_of_sync;
     std::size_t voters = 0, voters_running = 0;
     const App* app = node_.app();
     for (const auto& member : members_) {
-      (member.ram ? ram : disc).push_back(json::value(member.name));
+      (member.witness ? witnesses : member.ram ? ram : disc).push_back(json::value(member.name));
+      if (member.out()) out_of_sync.push_back(json::value(member.name));
       const bool votes = !member.ram && (app == nullptr || app->group()->config().is_voter(raft::NodeId(member.id)));
       const bool lost = votes && node_.cluster().lost_members().lost_entries(member.id);
       if (lost)
@@ -158,7 +160,9 @@ class StatusReport {
     const auto& settings = node_.settings().cluster;
     json::object tags;
     for (const auto& [key, value] : settings.cluster_tags) tags[key] = value;
-    auto can_lose = membership::can_lose(voters, voters_running, disc.size() - voters);
+    auto can_lose = membership::can_lose(voters, voters_running, disc.size() + witnesses.size() - voters);
+    if (!witnesses.empty())
+      can_lose = membership::with_witness(std::move(can_lose), members_, [this](const auto& member) { return running_.contains(member.name); });
     if (2 * voters_running <= voters) can_lose.text += "; " + membership::way_out(situation_of(node_));
     json::object out{{"cluster_name", name()},
                      {"cluster_id", membership::to_hex(node_.local_state().cluster_id)},
@@ -172,7 +176,9 @@ class StatusReport {
                      {"asked_node", self},
                      {"stale_since", stale_}};
     if (const std::string& doing = node_.cluster().operations().doing(); !doing.empty()) out["doing"] = doing;
+    if (!witnesses.empty()) out["witness_nodes"] = witnesses;
     if (node_.app() == nullptr) return out;
+    if (!witnesses.empty()) out["out_of_sync_nodes"] = out_of_sync;
     out["versions"] = versions_;
     out["cpu_cores"] = cores_;
     out["maintenance_status"] = maintenance_;
@@ -250,7 +256,13 @@ bool refuses_ram(AdminCall& call) {
 
 void join_cluster(AdminCall& call) {
   if (refuses_ram(call)) return;
-  call.node.cluster().operations().join(call.text("node"), membership::NodeType::named(call.text("node_type", "disc")), to(call.sink));
+  const auto type = membership::NodeType::named(call.text("node_type", "disc"));
+  call.node.cluster().operations().join(call.text("node"), type, [&node = call.node, sink = call.sink, type](Result<std::string> joined) {
+    const bool new_disc_node = joined && joined->empty() && type.holds_copies();
+    const std::string advice = new_disc_node ? membership::witness_advice(node.local_state().members) : "";
+    if (advice.empty()) return to(sink)(std::move(joined));
+    sink->done(json::object{{"warnings", strings_json({advice})}});
+  });
 }
 
 void reset(AdminCall& call) { call.node.cluster().operations().reset(false, to(call.sink)); }

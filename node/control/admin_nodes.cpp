@@ -138,7 +138,7 @@ json::object node_row(const AdminCall& call, const Sums& sums) {
                                     {"ssl_opts", json::array{}},
                                     {"port", std::to_string(plugin.port)}});
   json::object row{{"name", settings.node_name},
-                   {"type", node.local_state().ram ? "ram" : "disc"},
+                   {"type", node.local_state().type().name()},
                    {"running", true},
                    {"os_pid", std::to_string(getpid())},
                    {"uptime", node.uptime_ms()},
@@ -268,8 +268,11 @@ void member_totals(AdminCall& call) {
 }  // namespace
 
 json::object absent_node_row(const metadata::MemberDef& member) {
-  json::object row{
-      {"name", member.name}, {"type", member.ram ? "ram" : "disc"}, {"running", false}};
+  json::object row{{"name", member.name},
+                   {"type", member.witness ? "witness"
+                            : member.ram   ? "ram"
+                                           : "disc"},
+                   {"running", false}};
   if (const auto zone = metadata::zone_of(member); !zone.empty()) row["zone"] = zone;
   return row;
 }

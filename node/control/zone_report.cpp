@@ -10,6 +10,7 @@
 #include "base/json_text.h"
 #include "cluster/membership/node_tags.h"
 #include "cluster/membership/voter_choice.h"
+#include "cluster/metadata/witness.h"
 #include "cluster/metadata/zones.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/control/admin_values.h"
@@ -33,9 +34,17 @@ std::vector<std::string> sorted_names(const metadata::Catalogue& catalogue,
 /// The advice for a cluster whose disc nodes are in fewer than three zones; "" for any other.
 std::string advice_on_zones(const metadata::Catalogue& catalogue) {
   std::set<std::string_view> zones;
-  for (const auto& [id, member] : catalogue.members())
-    if (!member.ram) zones.insert(metadata::zone_of(member));
+  std::size_t disc_nodes = 0;
+  for (const auto& [id, member] : catalogue.members()) {
+    if (member.witness && metadata::witnessed_pair(catalogue.members())) return "";
+    if (!member.holds_copies()) continue;
+    zones.insert(metadata::zone_of(member));
+    ++disc_nodes;
+  }
   if (zones.contains("") || zones.size() > 2) return "";
+  if (zones.size() == 2 && disc_nodes == 2)
+    return "to survive the loss of either zone, add a witness in a third zone (rabbitmqctl "
+           "join_cluster --witness)";
   return "to survive the loss of a zone, spread the disc nodes over three zones";
 }
 

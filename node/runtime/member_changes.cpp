@@ -49,6 +49,9 @@ void MemberChanges::admit(const membership::JoinRequest& request,
       return done(may.error());
   const metadata::PutMember put = membership::entry_of(request);
   const std::uint64_t replaces = put.replaces;
+  if (const auto& catalogue = node_.app()->broker().catalogue();
+      catalogue.find_member(std::string_view(request.name)) == nullptr)
+    if (auto room = membership::has_room_for_member(catalogue); !room) return done(room.error());
   if (auto may = membership::may_dismiss(node_.app()->broker().catalogue(), counted_members(node_),
                                          replaces);
       !may)

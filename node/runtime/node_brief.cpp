@@ -9,6 +9,7 @@
 
 #include "cluster/membership/node_view.h"
 #include "cluster/membership/queue_losses.h"
+#include "cluster/membership/witness_status.h"
 #include "cluster/placement/zone_losses.h"
 #include "node/app/maintenance.h"
 #include "node/net/client_ports.h"
@@ -30,11 +31,14 @@ json::object queues_surviving_zone(const App& app) {
   const MetadataGroup& group = *app.group();
   const raft::Core* metadata = group.replica().core(kMetadataGroup);
   const auto is_up = [&](raft::NodeId node) { return group.answers(node); };
+  const auto& members = app.broker().catalogue().members();
   json::object out;
-  for (const auto& [zone, nodes] : placement::zones_of(app.broker().catalogue().members())) {
+  for (const auto& [zone, nodes] : placement::zones_of(members)) {
     std::size_t queues = 0;
     for (const auto& [config, groups] : group.replica().shared().memberships()) {
-      if (groups.led == 0 || !placement::keeps_majority(config, nodes, is_up)) continue;
+      if (groups.led == 0 ||
+          !placement::keeps_majority(membership::deciding_nodes(config, members), nodes, is_up))
+        continue;
       const bool with_metadata = metadata != nullptr && metadata->role() == raft::Role::leader &&
                                  metadata->config() == config;
       queues += groups.led - (with_metadata ? 1 : 0);
@@ -53,7 +57,8 @@ membership::QueueLosses led_queues(const App& app) {
   for (const auto& [config, groups] : group.replica().shared().memberships()) {
     const bool with_metadata = metadata != nullptr && metadata->role() == raft::Role::leader &&
                                metadata->config() == config;
-    out.add(config, groups.led - std::min<std::size_t>(groups.led, with_metadata ? 1 : 0), is_up);
+    out.add(membership::deciding_nodes(config, app.broker().catalogue().members()),
+            groups.led - std::min<std::size_t>(groups.led, with_metadata ? 1 : 0), is_up);
   }
   out.add_on_one_disc(app.queue_groups().queues_on_one_disc());
   return out;

@@ -34,6 +34,8 @@ Term nodes_term(const json::value& status) {
   std::vector<Term> kinds{Term::pair("disc", Term::list(atoms(list_at(status, "disk_nodes"))))};
   const json::array ram = list_at(status, "ram_nodes");
   if (!ram.empty()) kinds.push_back(Term::pair("ram", Term::list(atoms(ram))));
+  if (const json::array witnesses = list_at(status, "witness_nodes"); !witnesses.empty())
+    kinds.push_back(Term::pair("witness", Term::list(atoms(witnesses))));
   return Term::pair("nodes", Term::list(std::move(kinds)));
 }
 
@@ -275,6 +277,10 @@ std::string cluster_status_text(const json::value& status, bool bold) {
   sections.add("Disk Nodes", each(list_at(status, "disk_nodes")));
   if (const json::array ram = list_at(status, "ram_nodes"); !ram.empty())
     sections.add("RAM Nodes", each(ram));
+  if (const json::array witnesses = list_at(status, "witness_nodes"); !witnesses.empty())
+    sections.add("Witness Nodes", each(witnesses));
+  if (const json::array behind = list_at(status, "out_of_sync_nodes"); !behind.empty())
+    sections.add("Nodes Out of Sync", each(behind));
   // By name; the term and JSON forms have the asked node last, as RabbitMQ 3.10.8 does.
   json::array running = list_at(status, "running_nodes");
   std::sort(running.begin(), running.end(), [](const json::value& a, const json::value& b) {

@@ -1,0 +1,51 @@
+#include "cluster/membership/witness_status.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace warren::membership {
+
+raft::Config deciding_nodes(const raft::Config& queue, const metadata::Members& members) {
+  if (queue.voters.size() != 2 || queue.joint() || !metadata::witnessed_pair(members)) return queue;
+  std::vector<raft::NodeId> voters = queue.voters;
+  for (const auto& [id, member] : members) {
+    if (member.out()) return queue;
+    if (member.witness) voters.emplace_back(id);
+  }
+  return raft::make_config(std::move(voters), {});
+}
+
+CanLose with_witness(CanLose counted, const std::vector<metadata::MemberDef>& members,
+                     const std::function<bool(const metadata::MemberDef&)>& runs) {
+  std::size_t data_nodes = 0;
+  std::string troubles;
+  for (const metadata::MemberDef& member : members) {
+    if (member.ram) continue;
+    if (!runs(member))
+      troubles += fmt::format("; {}{} is down", member.witness ? "the witness " : "", member.name);
+    else if (member.out())
+      troubles += fmt::format("; {} is not in sync yet", member.name);
+    else if (!member.witness)
+      ++data_nodes;
+  }
+  counted.may_stop = std::min(counted.may_stop, std::max<std::size_t>(data_nodes, 1) - 1);
+  if (!counted.text.starts_with("no majority"))
+    counted.text = fmt::format("can lose {} more node{}, counting the witness", counted.nodes,
+                               counted.nodes == 1 ? "" : "s");
+  else
+    counted.text = "no majority; changes fail until enough nodes are back";
+  counted.text += troubles;
+  return counted;
+}
+
+std::string witness_advice(const std::vector<metadata::MemberDef>& members) {
+  if (std::ranges::count_if(members, &metadata::MemberDef::holds_copies) != 2 ||
+      std::ranges::any_of(members, &metadata::MemberDef::witness))
+    return "";
+  return "with two disc nodes, the crash of either stops the cluster. Join a third disc node, or a "
+         "witness on a small third host: rabbitmqctl join_cluster --witness";
+}
+
+}  // namespace warren::membership
