@@ -41,6 +41,13 @@ rocksdb::ColumnFamilyOptions small_family(const std::shared_ptr<rocksdb::Cache>&
   return out;
 }
 
+/// A group's record, whose key is one letter and its uid, is written again with each of its appends.
+rocksdb::ColumnFamilyOptions hard_state_family(const std::shared_ptr<rocksdb::Cache>& cache) {
+  auto out = small_family(cache, 4 * kMiB);
+  out.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewFixedPrefixTransform(9));
+  return out;
+}
+
 rocksdb::ColumnFamilyOptions log_family(const DiscOptions& options,
                                         std::shared_ptr<LogFilterFactory> filter,
                                         std::shared_ptr<CensusFactory> census,
@@ -63,6 +70,8 @@ rocksdb::ColumnFamilyOptions log_family(const DiscOptions& options,
   out.table_properties_collector_factories.push_back(std::move(census));
   out.periodic_compaction_seconds = 24 * 3600;  // the safety net below the reclaiming of dead rows
   out.prefix_extractor.reset(rocksdb::NewFixedPrefixTransform(8));
+  // An entry lies next to its group's last one, so the search for its place begins there.
+  out.memtable_insert_with_hint_prefix_extractor = out.prefix_extractor;
   out.table_factory = table_format(cache, 32 * 1024);
   return out;
 }
@@ -115,7 +124,7 @@ std::vector<rocksdb::ColumnFamilyDescriptor> column_families(
     const DiscOptions& options, std::shared_ptr<LogFilterFactory> log_filter,
     std::shared_ptr<CensusFactory> census, const std::shared_ptr<rocksdb::Cache>& cache) {
   return {
-      {"hs", small_family(cache, 4 * kMiB)},
+      {"hs", hard_state_family(cache)},
       {"log", log_family(options, std::move(log_filter), std::move(census), cache)},
       {"qs", small_family(cache, 8 * kMiB)},
       {"meta", small_family(cache, 4 * kMiB)},
