@@ -90,6 +90,8 @@ class QueueGroups::Log final : public broker::QueueLog {
   std::vector<raft::Slice> pending;
   std::uint64_t pending_bytes{0};
   std::vector<broker::LogIndex> reads;
+  std::size_t bytes_read{0};      ///< in the last turn that served its reads
+  std::uint32_t turns_waited{0};  ///< by its reads, because other queues used up those turns
   std::weak_ptr<broker::ServedQueue> queue;
   broker::LogIndex durable{0};  ///< reported to the queue in the next turn
   AllCopies all_copies;

@@ -165,11 +165,28 @@ void QueueGroups::before_turn() {
                        def->vhost, begun.error().text);
     }
   }
+  std::vector<std::pair<metadata::QueueUid, Log*>> readers;
   for (const auto uid : std::exchange(busy_, {})) {
     const auto found = copies_.find(uid);
     if (found == copies_.end() || !found->second.log) continue;
     propose(uid, *found->second.log);
-    read(uid, *found->second.log);
+    if (!found->second.log->reads.empty()) readers.emplace_back(uid, found->second.log.get());
+  }
+  // Entries stay in memory until their queues have seen them, so a turn reads only so much.
+  constexpr std::size_t kReadPerTurn = std::size_t{4} << 20;
+  std::stable_sort(readers.begin(), readers.end(), [](const auto& a, const auto& b) {
+    return a.second->turns_waited > b.second->turns_waited;
+  });
+  std::size_t bytes = 0;
+  for (const auto& [uid, log] : readers) {
+    if (bytes < kReadPerTurn) {
+      read(uid, *log);
+      bytes += log->bytes_read;
+      continue;
+    }
+    ++log->turns_waited;
+    busy_.insert(uid);
+    links_.turns.want();
   }
 }
 
@@ -250,6 +267,7 @@ void QueueGroups::propose(metadata::QueueUid uid, Log& log) {
 }
 
 void QueueGroups::read(metadata::QueueUid uid, Log& log) {
+  log.bytes_read = log.turns_waited = 0;
   for (const broker::LogIndex index : std::exchange(log.reads, {})) {
     const auto fetch = [this, uid](raft::Index at) { return replica_->entry(uid, at); };
     auto body = fetch(index);
@@ -259,6 +277,7 @@ void QueueGroups::read(metadata::QueueUid uid, Log& log) {
       busy_.insert(uid);
       continue;
     }
+    if (body) log.bytes_read += body->size();
     links_.turns.post([queue = log.queue, index, body = std::move(body)] {
       const auto reader = queue.lock();
       if (!reader) return;
