@@ -34,6 +34,7 @@ constexpr FeatureFlag kFlags[] = {
     {"stream_queue", required, "queues of type stream"},
     {"user_limits", required, "limits of connections and channels per user"},
     {"virtual_host_metadata", required, "descriptions and tags of virtual hosts"},
+    {"witness", stable, "a witness lets either of two data nodes go on alone"},
 };
 
 constexpr Release kRelease{"0.3.0", 1, 2, kFlags};

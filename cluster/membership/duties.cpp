@@ -74,7 +74,7 @@ std::optional<LocalState> remembered(const LocalState& self, const metadata::Cat
   if (catalogue.find_member(member_number(self.node_id)) == nullptr) return std::nullopt;
   LocalState now = self;
   now.members = kept_in_touch(self.members, catalogue, counted);
-  for (metadata::MemberDef& member : now.members) member.out_by = member.out_token = 0;  // only the catalogue has these
+  for (metadata::MemberDef& member : now.members) member.out_marks.clear();  // only the catalogue has these
   now.synced = !now.ram;
   now.flags = catalogue.cluster().flags;
   if (!catalogue.cluster().name.empty()) now.cluster_name = catalogue.cluster().name;

@@ -42,8 +42,7 @@ bool disc_node_left(const std::map<std::uint64_t, MemberDef>& members, std::uint
 /// PutMember does not change the role of a witness, nor the record of who is in sync.
 MemberDef with_record_of(const MemberDef* known, MemberDef def) {
   if (known != nullptr) def.witness = known->witness;
-  def.out_by = known == nullptr ? 0 : known->out_by;
-  def.out_token = known == nullptr ? 0 : known->out_token;
+  def.out_marks = known == nullptr ? decltype(def.out_marks)() : known->out_marks;
   return def;
 }
 
@@ -129,10 +128,10 @@ Result<void> Applier::operator()(const PutMember& command) {
   if (!def.holds_copies() && !disc_node_left(c_.members_, def.id, command.replaces))
     return make_error(Errc::conflict, fmt::format("resetting_only_disc_node: '{}' is the only disc node "
                                                   "of the cluster", def.name));
-  const auto pair = witnessed_pair(c_.members_);
+  const auto before = witnessed_nodes(c_.members_);
   if (command.replaces != def.id && c_.members_.contains(command.replaces)) erase_member(command.replaces);
   put_member(with_record_of(c_.find_member(def.id), def));
-  for (const MemberDef& member : marks_after_change(c_.members_, pair)) put_member(member);
+  for (const MemberDef& member : marks_after_change(c_.members_, before)) put_member(member);
   return {};
 }
 
@@ -164,9 +163,9 @@ Result<void> Applier::operator()(const RemoveMember& command) {
   if (!disc_node_left(c_.members_, command.id, 0))
     return make_error(Errc::conflict, fmt::format("resetting_only_disc_node: '{}' is the only disc node "
                                                   "of the cluster", at->second.name));
-  const auto pair = witnessed_pair(c_.members_);
+  const auto before = witnessed_nodes(c_.members_);
   erase_member(command.id);
-  for (const MemberDef& member : marks_after_change(c_.members_, pair)) put_member(member);
+  for (const MemberDef& member : marks_after_change(c_.members_, before)) put_member(member);
   return {};
 }
 

@@ -223,8 +223,11 @@ void write(const MemberDef& from, pb::Member& to) {
   to.set_name(from.name);
   to.set_ram(from.ram);
   to.set_witness(from.witness);
-  to.set_out_by(from.out_by);
-  to.set_out_token(from.out_token);
+  for (const auto& [by, token] : from.out_marks) {
+    auto& mark = *to.add_out_marks();
+    mark.set_by(by);
+    mark.set_token(token);
+  }
   for (const auto& [name, value] : from.tags) {
     pb::MemberTag& tag = *to.add_tags();
     tag.set_name(name);
@@ -233,7 +236,8 @@ void write(const MemberDef& from, pb::Member& to) {
 }
 
 bool read(const pb::Member& from, MemberDef& to) {
-  to = {from.id(), from.node_id(), from.name(), from.ram(), from.witness(), from.out_by(), from.out_token()};
+  to = {from.id(), from.node_id(), from.name(), from.ram(), from.witness()};
+  for (const auto& mark : from.out_marks()) to.out_marks[mark.by()] = mark.token();
   for (const pb::MemberTag& tag : from.tags()) to.tags[tag.name()] = tag.value();
   return to.id != 0 && to.node_id.size() == kIdBytes;
 }

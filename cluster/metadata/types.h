@@ -125,11 +125,13 @@ struct MemberDef {
   std::string name;     ///< rabbit@host
   bool ram{false};      ///< a learner that keeps everything in memory
   bool witness{false};  ///< votes on the metadata, and holds no queues
-  /// The data node that has recorded this one as out of sync, and its token (witness.h); else 0.
-  std::uint64_t out_by{0}, out_token{0};
+  /// The data nodes that have recorded this one as out of sync, each with its token (witness.h).
+  std::map<std::uint64_t, std::uint64_t> out_marks{};
   std::map<std::string, std::string, std::less<>> tags{};  ///< its node_tags settings; see zones.h
   bool holds_copies() const { return !ram && !witness; }
-  bool out() const { return out_by != 0; }
+  bool out() const { return !out_marks.empty(); }
+  /// This node is out of sync in the queues that it shares with `other`.
+  bool out_for(std::uint64_t other) const { return out_marks.contains(other); }
   bool operator==(const MemberDef&) const = default;
 };
 

@@ -1,18 +1,35 @@
 #include "cluster/metadata/witness.h"
 
+#include <algorithm>
+#include <set>
+#include <string_view>
+
+#include "cluster/metadata/zones.h"
 #include "cluster/raft/mutant.h"
 
 namespace warren::metadata {
 
+bool has_witness(const Members& members) {
+  return std::ranges::any_of(members, [](const auto& member) { return member.second.witness; });
+}
+
+std::vector<std::uint64_t> witnessed_nodes(const Members& members) {
+  std::vector<std::uint64_t> nodes;
+  if (!has_witness(members)) return nodes;
+  for (const auto& [id, member] : members)
+    if (member.holds_copies()) nodes.push_back(id);
+  return nodes;
+}
+
+bool is_witnessed_pair_of_zones(const Members& members) {
+  std::set<std::string_view> zones;
+  for (const std::uint64_t id : witnessed_nodes(members)) zones.insert(zone_of(members.at(id)));
+  return zones.size() == 2 && !zones.contains("");
+}
+
 std::optional<DataPair> witnessed_pair(const Members& members) {
-  DataPair pair;
-  std::size_t data_nodes = 0;
-  bool witness = false;
-  for (const auto& [id, member] : members) {
-    witness = witness || member.witness;
-    if (member.holds_copies()) (data_nodes++ == 0 ? pair.first : pair.second) = id;
-  }
-  return witness && data_nodes == 2 ? std::optional(pair) : std::nullopt;
+  const std::vector<std::uint64_t> nodes = witnessed_nodes(members);
+  return nodes.size() == 2 ? std::optional(DataPair(nodes[0], nodes[1])) : std::nullopt;
 }
 
 Result<MemberDef> marked(const Members& members, const MarkMember& command) {
@@ -21,41 +38,38 @@ Result<MemberDef> marked(const Members& members, const MarkMember& command) {
       command.token <= kUncheckedToken)
     return make_error(Errc::conflict, "the mark does not name two members and a token");
   MemberDef member = found->second;
-  if (member.out() && member.out_by != command.by)
-    return make_error(Errc::conflict, "another node has marked that node as out of sync");
+  const auto mark = member.out_marks.find(command.by);
   if (!command.out) {
-    if (member.out_token != command.token)
+    if (mark == member.out_marks.end() || mark->second != command.token)
       return make_error(Errc::conflict, "that node was marked again in the meantime");
-    member.out_by = member.out_token = 0;
+    member.out_marks.erase(mark);
     return member;
   }
-  if (!member.out()) {
-    if (!witnessed_pair(members) || !member.holds_copies() || !by->second.holds_copies())
-      return make_error(Errc::conflict, "these are not the two data nodes of a witness");
-    if (by->second.out() && !WARREN_MUTANT(101))
+  if (mark == member.out_marks.end()) {
+    if (!has_witness(members) || !member.holds_copies() || !by->second.holds_copies())
+      return make_error(Errc::conflict, "these are not two data nodes of a witness");
+    if (by->second.out_for(member.id) && !WARREN_MUTANT(101))
       return make_error(Errc::conflict, "this node is out of sync itself");
   }
-  member.out_by = command.by;
-  member.out_token = command.token;
+  member.out_marks[command.by] = command.token;
   return member;
 }
 
 std::vector<MemberDef> marks_after_change(const Members& members,
-                                          const std::optional<DataPair>& before) {
+                                          const std::vector<std::uint64_t>& before) {
+  const std::vector<std::uint64_t> nodes = witnessed_nodes(members);
+  const bool some_went = !std::ranges::includes(nodes, before);
+  const auto is_new = [&](std::uint64_t id) { return !std::ranges::binary_search(before, id); };
   std::vector<MemberDef> changed;
-  const auto set = [&changed](MemberDef member, std::uint64_t by, std::uint64_t token) {
-    member.out_by = by;
-    member.out_token = token;
-    changed.push_back(std::move(member));
-  };
-  if (const auto pair = witnessed_pair(members); pair && pair != before) {
-    set(members.at(pair->first), pair->second, kUncheckedToken);
-    set(members.at(pair->second), pair->first, kUncheckedToken);
-    return changed;
+  for (const auto& [id, member] : members) {
+    auto marks = member.out_marks;
+    // A node that has left the cluster can never remove its mark.
+    std::erase_if(marks, [&](const auto& mark) { return !members.contains(mark.first); });
+    for (const std::uint64_t other : nodes)
+      if (member.holds_copies() && other != id && (some_went || is_new(id) || is_new(other)))
+        marks[other] = kUncheckedToken;
+    if (marks != member.out_marks) changed.emplace_back(member).out_marks = std::move(marks);
   }
-  // A node that has left the cluster can never remove its mark.
-  for (const auto& [id, member] : members)
-    if (member.out() && !members.contains(member.out_by)) set(member, 0, 0);
   return changed;
 }
 

@@ -1,5 +1,6 @@
 #pragma once
-// The record of which data nodes are in sync, in a cluster of two disc nodes and a witness. The
+// The record of which data nodes are in sync, in a cluster with a witness. It is kept for each
+// ordered pair of data nodes, and covers the queues whose only two copies are on these nodes. The
 // record is part of the list of members, and these functions are the rules for changing it. Pure.
 
 #include <cstdint>
@@ -29,6 +30,12 @@ struct MarkMember {
   bool out{true};
 };
 
+bool has_witness(const Members& members);
+/// The data nodes in ascending order; none when the cluster has no witness.
+std::vector<std::uint64_t> witnessed_nodes(const Members& members);
+/// The cluster has a witness, and its data nodes are in exactly two zones. Only a queue with one
+/// copy in each zone then survives the loss of either.
+bool is_witnessed_pair_of_zones(const Members& members);
 /// The two data nodes, when the members are exactly two disc nodes, a witness, and any RAM nodes.
 std::optional<DataPair> witnessed_pair(const Members& members);
 
@@ -36,9 +43,10 @@ std::optional<DataPair> witnessed_pair(const Members& members);
 /// change.
 Result<MemberDef> marked(const Members& members, const MarkMember& command);
 
-/// The members whose marks change because the list has changed; `before` is the former pair.
-/// Both nodes of a new pair are out until each has checked the other.
+/// The members whose marks change because the list has changed; `before` is the former result of
+/// witnessed_nodes(). Both nodes of a new pair are out until each has checked the other. So are
+/// those of all pairs when a data node has gone, since more queues then have just two copies.
 std::vector<MemberDef> marks_after_change(const Members& members,
-                                          const std::optional<DataPair>& before);
+                                          const std::vector<std::uint64_t>& before);
 
 }  // namespace warren::metadata

@@ -82,7 +82,7 @@ void App::start(std::function<void(Result<void>)> done) {
       [this](raft::NodeId node) { return maintenance_->rests(node); },
       [this](raft::NodeId node) { return placement_->is_lost(node); },
       [this](raft::NodeId node) { return maintenance_->stops(node); },
-      settings_.queues.confirm_after == "all-disc"});
+      settings_.queues.confirm_after == "all-disc", identity_.incarnation});
   stores_ = std::make_unique<queue_logs::StoredQueues>(store(), *journal_, queue_groups_.get(),
                                                        storage_.pages());
   broker::BrokerOptions options = broker_options(settings_, identity_);

@@ -77,6 +77,8 @@ std::uint32_t QueuePlacement::wanted_copies(const metadata::QueueDef& def) const
                         ? links_.settings.queues.quorum_initial_size
                     : set == 2 ? 3
                                : set;
+  if (!wishes.copies && metadata::is_witnessed_pair_of_zones(links_.broker.catalogue().members()))
+    return static_cast<std::uint32_t>(std::min(usual, 2));
   return static_cast<std::uint32_t>(wishes.copies.value_or(usual));
 }
 
@@ -134,10 +136,10 @@ void QueuePlacement::place_copies(metadata::QueueDef& def) const {
       queue_logs::first_copies(def, plan, raft::has_quorum(links_.group.config(), answers));
   // With a witness both copies vote from the start, also those of a classic queue.
   if (def.replicas.size() > 1 || def.copies < 2 ||
-      !metadata::witnessed_pair(links_.broker.catalogue().members()))
+      !metadata::has_witness(links_.broker.catalogue().members()))
     return;
-  for (const queue_logs::CopyPlace& place : plan.places)
-    if (place.node != def.home && !place.away) def.replicas.push_back(place.node);
+  const auto free = queue_logs::free_places(def, plan);
+  if (!free.empty() && !free.front().away) def.replicas.push_back(free.front().node);
 }
 
 /// Clients declare the same queues again and again, so the log names a tag only when it changes.

@@ -162,10 +162,10 @@ std::string quorum_critical_text(const Node& node, const App& app) {
   /// A group of one has nobody to wait for.
   const auto& members = app.broker().catalogue().members();
   const bool witnessed =
-      metadata::witnessed_pair(members) &&
+      metadata::has_witness(members) &&
       std::ranges::none_of(members, [](const auto& one) { return one.second.out(); });
   const auto critical = [&](const std::vector<raft::NodeId>& voters) {
-    if (witnessed && voters.size() == 2 && up(voters) == 2 && up(group.config().voters) == 3)
+    if (witnessed && voters.size() == 2 && up(voters) == 2 && voters != group.config().voters)
       return false;
     return voters.size() > 1 &&
            std::find(voters.begin(), voters.end(), group.self()) != voters.end() &&

@@ -62,7 +62,8 @@ def test_CLU_25_flags_of_one_release(bed):
        ["compared_replicas", "connection_queues", "copy_digests", "copy_repair", "delayed_messages",
         "extended_arguments",
         "message_deduplication", "min_confirm_discs", "native_messages", "node_zones",
-        "paused_queues", "replicated_classic_queues", "replicated_queues", "replicated_streams", "shared_bodies"])
+        "paused_queues", "replicated_classic_queues", "replicated_queues", "replicated_streams", "shared_bodies",
+        "witness"])
     for which in ("quorum_queue", "all"):
         bed.ctl("n2", "enable_feature_flag", which)
     shows(bed.ctl("n2", "enable_feature_flag", "no_such_flag", code=64).stderr, "no_such_flag", "rabbit@n2")

@@ -18,7 +18,7 @@ bool has_one_vote(const metadata::QueueDef& def) {
 }
 
 bool has_one_vote(const metadata::QueueDef& def, const metadata::Catalogue& catalogue) {
-  return has_one_vote(def) && !metadata::witnessed_pair(catalogue.members());
+  return has_one_vote(def) && !metadata::has_witness(catalogue.members());
 }
 
 bool lacks_membership(const raft::Core& leader, raft::NodeId node) {
@@ -148,7 +148,7 @@ bool GroupMembers::is_settled(QueueUid uid) {
     members.erase(aside->second.member.value);
   const bool rests = links_.rests && links_.rests(links_.self);
   // A leader whose replica is being removed needs another voter to hand over to.
-  const bool witnessed = metadata::witnessed_pair(owner.catalogue().members()).has_value();
+  const bool witnessed = metadata::has_witness(owner.catalogue().members());
   const bool alone = !witnessed && def->type != metadata::QueueType::quorum &&
                      def->has_copy(links_.self.value) && def->replicas.size() <= 2 &&
                      core->config().voters == std::vector{links_.self} && !rests;

@@ -7,6 +7,7 @@
 #include "node/queues/logs/confirm_discs.h"
 #include "node/queues/logs/group_members.h"
 #include "node/queues/logs/led_log.h"
+#include "node/queues/logs/witness_failover.h"
 
 namespace warren::queue_logs {
 
@@ -52,13 +53,20 @@ void QueueGroups::start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwn
       ConfirmDiscs::Links{replica, *owner_, links_.clock, links_.connected, links_.stops,
                           [this](const auto& def) { return links_.plan(def).copies; }},
       confirms);
+  const auto proposed = [this](metadata::QueueUid uid) { return all_proposed(uid); };
+  const auto skip = [this](metadata::QueueUid uid) {
+    if (const auto found = copies_.find(uid); found != copies_.end() && found->second.log)
+      found->second.log->skip();
+  };
+  const auto next_copy = [this](metadata::QueueUid behind) {
+    const auto next = copies_.upper_bound(behind);
+    return next == copies_.end() ? 0 : next->first;
+  };
+  witness_ = std::make_unique<WitnessFailover>(WitnessFailover::Links{
+      replica, *owner_, links_.clock, links_.log, links_.self, links_.incarnation, confirms.patience_ms, links_.connected, links_.rests, proposed, skip, next_copy, [this](const auto& def) { return links_.plan(def).copies; }, links_.turns.want});
   members_ = std::make_unique<GroupMembers>(GroupMembers::Links{
       replica, *owner_, links_.self, links_.connected, links_.rests, links_.plan,
-      [this](metadata::QueueUid uid) { return all_proposed(uid); },
-      [this](metadata::QueueUid uid) {
-        if (const auto found = copies_.find(uid); found != copies_.end() && found->second.log)
-          found->second.log->skip();
-      },
+      proposed, skip,
       [this](metadata::QueueUid uid) {
         const auto found = copies_.find(uid);
         return found == copies_.end() ? 0 : found->second.machine->messages();
@@ -68,10 +76,7 @@ void QueueGroups::start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwn
         if (def != nullptr && def->type != metadata::QueueType::stream)
           disputed_[uid] = copies_.at(uid).machine->queue().next_position();
       },
-      [this](metadata::QueueUid behind) {
-        const auto next = copies_.upper_bound(behind);
-        return next == copies_.end() ? 0 : next->first;
-      }});
+      next_copy, std::bind_front(&WitnessFailover::permits, witness_.get())});
   // Drops the replicas of queues that were deleted while this node was away.
   for (const auto uid : replica.left())
     if (owner_->catalogue().find_queue(uid) == nullptr) dropped_.insert(uid);
@@ -165,6 +170,7 @@ void QueueGroups::before_turn() {
                        def->vhost, begun.error().text);
     }
   }
+  witness_->turn();
   std::vector<std::pair<metadata::QueueUid, Log*>> readers;
   for (const auto uid : std::exchange(busy_, {})) {
     const auto found = copies_.find(uid);
@@ -215,7 +221,7 @@ bool QueueGroups::more_to_come(metadata::QueueUid uid) const {
   const auto* def = owner_->catalogue().find_queue(uid);
   if (def == nullptr) return false;
   const auto has_room = [this](const auto& member) {
-    return member.first != links_.self.value && !member.second.ram;
+    return member.first != links_.self.value && member.second.holds_copies();
   };
   return def->replicas.size() > 1 ||
          (def->copies > 1 && std::ranges::any_of(owner_->catalogue().members(), has_room));
@@ -403,6 +409,7 @@ void QueueGroups::tick() {
   if (replica_ == nullptr) return;
   if (!left_.empty() || confirms_->waits()) links_.turns.want();
   confirms_->tick();
+  witness_->tick();
   members_->step();
   for (const auto uid : std::exchange(unsure_, {})) {
     const auto found = copies_.find(uid);

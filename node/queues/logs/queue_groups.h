@@ -22,6 +22,7 @@ namespace warren::queue_logs {
 
 class ConfirmDiscs;
 class GroupMembers;
+class WitnessFailover;
 struct CopyPlan;
 
 /// Pure. Owner: the broker's thread. Nothing here touches the replica inside its turn: what the broker asks for then is done in
@@ -46,6 +47,8 @@ class QueueGroups : private broker::CopyOwner {
     std::function<bool(raft::NodeId)> stops{};
     /// Messages count as safe when all copies have them on disc, unless a policy says otherwise (confirm-after).
     bool needs_all_copies{false};
+    /// Differs for each start of this node (witness_failover.h).
+    std::uint64_t incarnation{0};
   };
   explicit QueueGroups(Links links);
   ~QueueGroups() override;
@@ -136,6 +139,7 @@ class QueueGroups : private broker::CopyOwner {
   std::unique_ptr<GroupsOwner> owner_;  ///< null before start()
   std::unique_ptr<GroupMembers> members_;
   std::unique_ptr<ConfirmDiscs> confirms_;
+  std::unique_ptr<WitnessFailover> witness_;
   broker::QueueOptions options_;
   broker::MemoryBudget budget_;  ///< of copies that are not led here: they keep no bodies for long
   std::vector<std::shared_ptr<broker::Ledger>> left_;  ///< of copies that went, with their messages

@@ -16,34 +16,39 @@ constexpr Millis kMarkWantedMs = 300;
 // These bounds keep a turn below a millisecond.
 constexpr std::size_t kWitnessLooks = 500, kTakeOversPerTurn = 64;
 
+/// The other node of a queue that has copies on exactly two nodes, `self` among them; else 0.
+/// Copies that are being removed count, because they may still vote.
+std::uint64_t partner_in(const metadata::QueueDef& def, raft::NodeId self) {
+  if (def.replicas.size() + def.leaving.size() != 2 || !def.still_has_copy(self.value)) return 0;
+  for (const std::uint64_t id : def.replicas)
+    if (id != self.value) return id;
+  for (const std::uint64_t id : def.leaving)
+    if (id != self.value) return id;
+  return 0;
+}
+
+bool only_these_vote(const raft::Config& config, raft::NodeId one, raft::NodeId other) {
+  return config.voters.size() == 2 && !config.joint() && config.is_voter(one) &&
+         config.is_voter(other);
+}
+
 }  // namespace
 
 WitnessFailover::WitnessFailover(Links links)
     : links_(std::move(links)), tokens_(links_.incarnation ^ links_.self.value) {}
 
-bool WitnessFailover::is_active() const {
-  return metadata::witnessed_pair(links_.owner.catalogue().members()).has_value();
+bool WitnessFailover::is_witnessed() const {
+  return metadata::has_witness(links_.owner.catalogue().members());
 }
 
-const metadata::MemberDef* WitnessFailover::own_entry() const {
-  return links_.owner.catalogue().find_member(links_.self.value);
+bool WitnessFailover::is_out_for(std::uint64_t other) const {
+  const metadata::MemberDef* own = links_.owner.catalogue().find_member(links_.self.value);
+  return own != nullptr && own->out_for(other) && !WARREN_MUTANT(101);
 }
 
-/// The other data node. After the pair has ended, it is a node that still has this node's mark.
-const metadata::MemberDef* WitnessFailover::other_entry() const {
-  const metadata::Members& members = links_.owner.catalogue().members();
-  const std::uint64_t self = links_.self.value;
-  if (const auto pair = metadata::witnessed_pair(members)) {
-    if (pair->first != self && pair->second != self) return nullptr;
-    return &members.at(pair->first == self ? pair->second : pair->first);
-  }
-  for (const auto& [id, member] : members)
-    if (member.out_by == self) return &member;
-  return nullptr;
-}
-
-bool WitnessFailover::holds_mark(const metadata::MemberDef& other) const {
-  return token_ != 0 && other.out_token == token_ && other.out_by == links_.self.value;
+bool WitnessFailover::holds_mark(const metadata::MemberDef& other) {
+  const auto mark = other.out_marks.find(links_.self.value);
+  return mark != other.out_marks.end() && mark->second == peers_[other.id].token;
 }
 
 bool WitnessFailover::has_failed(raft::NodeId node) const {
@@ -52,48 +57,64 @@ bool WitnessFailover::has_failed(raft::NodeId node) const {
          !links_.replica.disc_stalls();
 }
 
-void WitnessFailover::tick() { advance(); }
-
-void WitnessFailover::advance() {
+void WitnessFailover::tick() {
   urgent_ = false;
-  const metadata::MemberDef* other = other_entry();
-  if (other == nullptr) return;
-  const raft::NodeId peer(other->id);
-  const bool failed = has_failed(peer), in_sync = !own_entry()->out() || WARREN_MUTANT(101);
-  if (failed && in_sync && is_active() && (holds_mark(*other) || WARREN_MUTANT(100)))
-    go_on_without(peer);
-  const Millis now = links_.clock.steady_ms();
-  if (holds_mark(*other)) {
-    if (!failed && !rests(peer) && now >= wanted_until_) check_return(*other);
+  const metadata::Catalogue& catalogue = links_.owner.catalogue();
+  const metadata::MemberDef* own = catalogue.find_member(links_.self.value);
+  if (own == nullptr || !own->holds_copies()) return;
+  std::erase_if(peers_,
+                [&](const auto& peer) { return catalogue.find_member(peer.first) == nullptr; });
+  // The marks outlive the witness, until each node has caught up. A proposal may change the list.
+  const bool witnessed = is_witnessed();
+  std::vector<std::uint64_t> others;
+  for (const auto& [id, member] : catalogue.members())
+    if (id != own->id && member.holds_copies() && (witnessed || member.out_for(own->id)))
+      others.push_back(id);
+  for (const std::uint64_t id : others)
+    if (const metadata::MemberDef* other = catalogue.find_member(id)) advance(*other);
+}
+
+void WitnessFailover::advance(const metadata::MemberDef& other) {
+  const raft::NodeId node(other.id);
+  const Peer& peer = peers_[other.id];
+  const bool failed = has_failed(node), in_sync = !is_out_for(other.id);
+  if (failed && in_sync && is_witnessed() && (holds_mark(other) || WARREN_MUTANT(100)))
+    go_on_without(node);
+  const bool asked = links_.clock.steady_ms() < peer.wanted_until;
+  if (holds_mark(other)) {
+    if (!failed && !rests(node) && !asked) check_return(other);
     return;
   }
   // A node that is about to stop leaves the record to the one that stays.
-  const bool wanted = failed || (!rests(links_.self) && (rests(peer) || now < wanted_until_));
-  if (other->out() || (wanted && in_sync)) propose(*other, true);
+  const bool wanted = failed || (!rests(links_.self) && (rests(node) || asked));
+  if (other.out_for(links_.self.value) || (wanted && in_sync)) propose(other, true);
   // The catalogue may show the mark before the proposal is answered.
-  urgent_ = proposing_ && failed;
+  urgent_ = urgent_ || (peer.proposing && failed);
 }
 
 void WitnessFailover::propose(const metadata::MemberDef& other, bool out) {
-  if (proposing_ || links_.clock.steady_ms() < propose_not_before_) return;
-  if (out) token_ = tokens_.next() | (metadata::kUncheckedToken + 1);
-  const metadata::MarkMember command{other.id, links_.self.value, token_, out};
-  if (!out && !WARREN_MUTANT(103)) token_ = 0;
-  taken_to_ = checked_to_ = 0;
-  proposing_ = true;
-  const bool news = out != other.out(), failed = has_failed(raft::NodeId(other.id));
-  links_.owner.apply_all({command}, [this, alive = std::weak_ptr<char>(alive_), name = other.name,
-                                     out, news, failed](const Result<void>& result) {
+  Peer& peer = peers_[other.id];
+  if (peer.proposing || links_.clock.steady_ms() < peer.propose_not_before) return;
+  if (out) peer.token = tokens_.next() | (metadata::kUncheckedToken + 1);
+  const metadata::MarkMember command{other.id, links_.self.value, peer.token, out};
+  if (!out && !WARREN_MUTANT(103)) peer.token = 0;
+  peer.taken_to = peer.checked_to = 0;
+  peer.proposing = true;
+  const bool news = out != other.out_for(links_.self.value);
+  const bool failed = has_failed(raft::NodeId(other.id));
+  links_.owner.apply_all({command}, [this, alive = std::weak_ptr<char>(alive_), id = other.id,
+                                     name = other.name, out, news,
+                                     failed](const Result<void>& result) {
     if (alive.expired()) return;
-    proposing_ = false;
-    if (!result) propose_not_before_ = links_.clock.steady_ms() + kProposeAgainMs;
+    peers_[id].proposing = false;
+    if (!result) peers_[id].propose_not_before = links_.clock.steady_ms() + kProposeAgainMs;
     if (!result || !news) return;
     if (!out)
       links_.log.info(LogArea::cluster, "node {} is recorded as in sync", name);
     else if (failed)
       links_.log.warning(LogArea::cluster,
                          "node {} has failed and is recorded as out of sync; this node leads the "
-                         "queues and confirms alone until that node has caught up",
+                         "queues that the two share, and confirms alone until that node is back",
                          name);
     else
       links_.log.info(LogArea::cluster,
@@ -105,36 +126,32 @@ void WitnessFailover::propose(const metadata::MemberDef& other, bool out) {
 
 /// Passes over the groups again and again, because queues may be declared or become ready later.
 void WitnessFailover::go_on_without(raft::NodeId other) {
+  Peer& peer = peers_[other.value];
   std::size_t taken = 0;
   for (std::size_t n = 0; n < kWitnessLooks && taken < kTakeOversPerTurn; ++n) {
-    taken_to_ = links_.next_copy(taken_to_);
-    if (taken_to_ == 0) break;
-    if (go_on_without(other, taken_to_)) ++taken;
+    peer.taken_to = links_.next_copy(peer.taken_to);
+    if (peer.taken_to == 0) break;
+    if (go_on_without(other, peer.taken_to)) ++taken;
   }
   if (taken == 0) return;
-  checked_to_ = 0;
-  urgent_ = taken_to_ != 0;
+  peer.checked_to = 0;
+  urgent_ = urgent_ || peer.taken_to != 0;
   links_.want_turn();
 }
 
 bool WitnessFailover::go_on_without(raft::NodeId other, metadata::QueueUid uid) {
   const raft::Core* core = links_.replica.core(uid);
-  if (core == nullptr) return false;
-  const raft::Config& config = core->config();
-  if (config.voters.size() != 2 || config.joint() || !config.is_voter(links_.self) ||
-      !config.is_voter(other))
-    return false;
-  // A removed copy is not kept up to date, and a copy that is being rebuilt lacks entries.
+  if (core == nullptr || !only_these_vote(core->config(), links_.self, other)) return false;
+  // A third copy may have got a vote that is unknown here. A copy that is being rebuilt lacks
+  // entries.
   const auto* def = links_.owner.catalogue().find_queue(uid);
-  if (def == nullptr || !def->still_has_copy(links_.self.value) ||
+  if (def == nullptr || partner_in(*def, links_.self) != other.value ||
       core->promised() > core->log().end())
     return false;
   if (core->role() != raft::Role::leader) return links_.replica.take_over(uid).has_value();
   // A leader keeps its term, so its clients notice nothing. If it cannot change the membership now,
   // it soon steps down for lack of a majority.
-  std::vector<raft::NodeId> learners = config.learners;
-  learners.push_back(other);
-  const raft::Config alone = raft::make_config({links_.self}, std::move(learners));
+  const raft::Config alone = raft::make_config({links_.self}, {other});
   if (!links_.proposed(uid) || !links_.replica.change_config(uid, core->term(), alone))
     return false;
   links_.skip(uid);
@@ -143,55 +160,67 @@ bool WitnessFailover::go_on_without(raft::NodeId other, metadata::QueueUid uid) 
 
 // ---- changes of voters --------------------------------------------------------------------------
 
+/// Answers whether this node holds the mark. If not, tick() proposes it.
+bool WitnessFailover::asks_for_mark(std::uint64_t other) {
+  const metadata::MemberDef* member = links_.owner.catalogue().find_member(other);
+  if (member == nullptr) return true;
+  peers_[other].wanted_until = links_.clock.steady_ms() + kMarkWantedMs;
+  return holds_mark(*member);
+}
+
 bool WitnessFailover::permits(metadata::QueueUid uid, const raft::Config& now,
                               const raft::Config& next) {
-  const metadata::MemberDef* own = own_entry();
-  if (own == nullptr || next.voters == now.voters || WARREN_MUTANT(104)) return true;
-  const bool active = is_active();
-  // Without a pair the usual rules hold, but the other node may have taken over this node's groups.
-  if (!active && own->out()) return false;
-  const metadata::MemberDef* other = active ? other_entry() : nullptr;
-  if (other == nullptr) {
-    checked_to_ = 0;
-    return true;
+  const auto* def = links_.owner.catalogue().find_queue(uid);
+  if (def == nullptr || next.voters == now.voters || WARREN_MUTANT(104)) return true;
+  for (const raft::NodeId voter : now.voters)  // That node may have taken the group over.
+    if (is_out_for(voter.value) && only_these_vote(now, links_.self, voter)) return false;
+  bool permitted = true;
+  const std::uint64_t partner = partner_in(*def, links_.self);
+  if (is_witnessed() && (partner != 0 || next.voters.size() == 1)) {
+    if (!next.is_voter(links_.self)) {
+      // The other node takes this node's vote away, once it leads.
+      const raft::NodeId heir = next.voters.front();
+      if (links_.connected(heir) && !rests(heir)) (void)links_.replica.transfer(uid, heir);
+      return false;
+    }
+    // If only this node is out, the proposal would be refused until the other one has checked it.
+    if (partner != 0) permitted = asks_for_mark(partner);
+    for (const std::uint64_t id : def->replicas)
+      if (id != links_.self.value && !asks_for_mark(id)) permitted = false;
   }
-  const raft::NodeId peer(other->id);
-  if (!next.is_voter(links_.self)) {
-    // The other node takes this node's vote away, once it leads.
-    if (links_.connected(peer) && !rests(peer)) (void)links_.replica.transfer(uid, peer);
-    return false;
-  }
-  const bool demotes = now.is_voter(peer) && !next.is_voter(peer);
-  // A node that is out must first be checked by the other one, which must not be kept waiting.
-  if (own->out() && (demotes || !other->out())) return false;
-  wanted_until_ = links_.clock.steady_ms() + kMarkWantedMs;
-  if (!holds_mark(*other)) return false;
-  checked_to_ = 0;
+  if (!permitted) return false;
+  for (auto& [id, peer] : peers_)
+    if (def->still_has_copy(id)) peer.checked_to = std::min(peer.checked_to, uid - 1);
   return true;
 }
 
 // ---- the return of the other node ---------------------------------------------------------------
 
-/// Only this node can take a group out of sync, and each time it does, the check begins again.
+/// Only this node can take a shared group out of sync, and the check then goes back to that group.
 void WitnessFailover::check_return(const metadata::MemberDef& other) {
+  Peer& peer = peers_[other.id];
   for (std::size_t n = 0; n < kWitnessLooks; ++n) {
-    const metadata::QueueUid uid = links_.next_copy(checked_to_);
+    const metadata::QueueUid uid = links_.next_copy(peer.checked_to);
     if (uid == 0) return propose(other, false);
     if (!is_in_sync(raft::NodeId(other.id), uid) && !WARREN_MUTANT(102)) return;
-    checked_to_ = uid;
+    peer.checked_to = uid;
   }
 }
 
 bool WitnessFailover::is_in_sync(raft::NodeId other, metadata::QueueUid uid) const {
   const auto* def = links_.owner.catalogue().find_queue(uid);
+  if (def == nullptr || !def->still_has_copy(links_.self.value)) return true;
+  if (!def->still_has_copy(other.value))  // A queue with one copy may be about to get its second.
+    return def->replicas.size() > 1 || !is_witnessed() || links_.wanted_copies(*def) < 2;
   const raft::Core* core = links_.replica.core(uid);
-  if (def == nullptr || core == nullptr || !core->config().is_voter(links_.self)) return true;
-  if (!def->still_has_copy(other.value) && !core->config().is_voter(other))
-    return !is_active() || def->copies < 2 || !def->leaving.empty();  // else it gets a copy soon
+  if (core == nullptr) return false;  // The copy is damaged, and its membership is unknown.
+  const raft::Config& config = core->config();
+  if (!config.is_voter(links_.self)) return true;
   if (core->config_pending()) return false;
-  if (core->config().is_voter(other)) return true;
-  if (is_active()) return false;
-  // Without a pair the other node may remain a learner. It must only have learned of that.
+  const bool shared = partner_in(*def, links_.self) == other.value;
+  if (is_witnessed())
+    return shared ? only_these_vote(config, links_.self, other) : config.voters.size() > 1;
+  // Without a witness the other node may remain a learner. It must only have learned of that.
   const raft::Progress* progress = core->progress(other);
   return core->role() != raft::Role::leader ||
          (progress != nullptr && progress->match() >= core->config_at(core->commit_index()).first);

@@ -1,10 +1,11 @@
 #pragma once
-// Lets either of two data nodes go on alone, with the help of a witness. Each queue has both nodes
-// as voters, so both hold every committed entry. A node departs from that only after the metadata
-// has recorded the other one as out of sync (cluster/metadata/witness.h).
+// Lets either copy of a queue with two copies go on alone, with the help of a witness. Both copies
+// vote, so both hold every committed entry. A node departs from that only after the metadata has
+// recorded the other node as out of sync (cluster/metadata/witness.h).
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 
 #include "base/clock.h"
@@ -17,8 +18,10 @@ namespace warren::queue_logs {
 
 /// Pure. Owner: QueueGroups, outside the replica's turn.
 ///
-/// Invariant: a node that is recorded as in sync holds all committed entries of each group in which
-/// it counts two voters. The rules that keep it:
+/// The rules hold for each other data node, and for the queues that have copies on just that node
+/// and this one ("shared" below). Other queues follow Raft's majorities.
+/// Invariant: a node that is recorded as in sync holds all committed entries of each shared group
+/// in which it counts two voters.
 /// 1. This node changes voters only while it holds the mark: the other node is out under a token
 ///    that this process proposed. No other process can remove that mark.
 /// 2. It takes a vote away only if it is in sync itself. It never gives up its own vote.
@@ -39,6 +42,7 @@ class WitnessFailover {
     std::function<bool(metadata::QueueUid)> proposed;  ///< as GroupMembers::Links
     std::function<void(metadata::QueueUid)> skip;      ///< the same
     std::function<metadata::QueueUid(metadata::QueueUid)> next_copy;  ///< the same
+    std::function<std::size_t(const metadata::QueueDef&)> wanted_copies;
     std::function<void()> want_turn;
   };
   explicit WitnessFailover(Links links);
@@ -47,22 +51,31 @@ class WitnessFailover {
   void tick();
   /// Call before each turn of the replica. Continues the work that tick() began.
   void turn() {
-    if (urgent_) advance();
+    if (urgent_) tick();
   }
 
-  /// The cluster consists of two data nodes and a witness, so every copy of a queue votes.
-  bool is_active() const;
   /// Whether the leader of a queue's group may change the membership from `now` to `next`. If not,
   /// this class works towards the change, and the caller asks again later.
   bool permits(metadata::QueueUid uid, const raft::Config& now, const raft::Config& next);
 
  private:
-  const metadata::MemberDef* own_entry() const;
-  const metadata::MemberDef* other_entry() const;
-  bool holds_mark(const metadata::MemberDef& other) const;
+  /// The state of this node's dealings with one other data node.
+  struct Peer {
+    std::uint64_t token{0};  ///< of the newest mark that this process proposed; 0 = none, or spent
+    bool proposing{false};
+    Millis propose_not_before{0};
+    Millis wanted_until{0};            ///< a group has asked to change its voters
+    metadata::QueueUid taken_to{0};    ///< the position of go_on_without()
+    metadata::QueueUid checked_to{0};  ///< all groups up to this one are in sync
+  };
+
+  bool is_witnessed() const;
+  bool is_out_for(std::uint64_t other) const;
+  bool holds_mark(const metadata::MemberDef& other);
+  bool asks_for_mark(std::uint64_t other);
   bool has_failed(raft::NodeId node) const;
   bool rests(raft::NodeId node) const { return links_.rests && links_.rests(node); }
-  void advance();
+  void advance(const metadata::MemberDef& other);
   void propose(const metadata::MemberDef& other, bool out);
   void go_on_without(raft::NodeId other);
   bool go_on_without(raft::NodeId other, metadata::QueueUid uid);
@@ -71,13 +84,8 @@ class WitnessFailover {
 
   Links links_;
   Prng tokens_;
-  std::uint64_t token_{0};  ///< of the newest mark that this process proposed; 0 = none, or spent
-  bool proposing_{false};
+  std::map<std::uint64_t, Peer> peers_;
   bool urgent_{false};
-  Millis propose_not_before_{0};
-  Millis wanted_until_{0};            ///< a group has asked to change its voters
-  metadata::QueueUid taken_to_{0};    ///< the position of go_on_without()
-  metadata::QueueUid checked_to_{0};  ///< all groups up to this one are in sync
   std::shared_ptr<char> alive_{std::make_shared<char>()};
 };
 

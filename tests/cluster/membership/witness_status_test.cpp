@@ -14,7 +14,7 @@ TEST(WitnessStatus, TheWitnessCountsForAQueueOnlyWhileBothDataNodesAreInSync) {
   for (const auto& member : pair_with_witness()) members[member.id] = member;
   const raft::Config queue = raft::make_config({raft::NodeId(1), raft::NodeId(2)}, {});
   EXPECT_TRUE(deciding_nodes(queue, members).is_voter(raft::NodeId(3)));
-  members[2].out_by = 1;
+  members[2].out_marks[1] = 2;
   EXPECT_EQ(deciding_nodes(queue, members), queue);
 }
 
@@ -23,7 +23,7 @@ TEST(WitnessStatus, TheTextNamesTheNodesThatAreDownOrOutOfSync) {
   const CanLose whole = with_witness(can_lose(3, 3), members, [](const auto&) { return true; });
   EXPECT_EQ(whole.text, "can lose 1 more node, counting the witness");
   EXPECT_EQ(whole.may_stop, 1U);
-  members[1].out_by = 1;
+  members[1].out_marks[1] = 2;
   EXPECT_EQ(
       with_witness(can_lose(3, 2), members, [](const auto& one) { return !one.witness; }).text,
       "can lose 0 more nodes, counting the witness; b is not in sync yet; the witness w is down");

@@ -45,6 +45,7 @@ constexpr FeatureFlag kFlags[] = {
     {"stream_queue", required, ""},
     {"user_limits", required, ""},
     {"virtual_host_metadata", required, ""},
+    {"witness", stable, ""},
 #if !WARREN_TEST_EARLIER
     {"written_anew", stable, "what the later release stores in another form"},
 #endif
