@@ -1,0 +1,52 @@
+// A flush waits for consumers only where that keeps bodies out of table files.
+
+#include "storage/disc/flush_delay.h"
+
+#include <gtest/gtest.h>
+
+#include <cstdint>
+
+namespace warren::storage {
+namespace {
+
+class FlushDelayTest : public testing::Test {
+ protected:
+  /// How many bytes were written while the flush waited. Each look finds 100 more.
+  std::uint64_t flush(std::uint64_t kept,
+                      rocksdb::FlushReason reason = rocksdb::FlushReason::kWriteBufferFull) {
+    rocksdb::FlushJobInfo info{};
+    info.cf_name = "log";
+    info.flush_reason = reason;
+    info.table_properties.raw_value_size = kept;
+    written_ = 0;
+    delay_.OnFlushBegin(nullptr, info);
+    delay_.OnFlushCompleted(nullptr, info);
+    return written_;
+  }
+
+  std::uint64_t written_{0};
+  FlushDelay delay_{200, [this] { return written_ += 100; }};
+};
+
+TEST_F(FlushDelayTest, WaitsOnceHalfOfAFlushWasInFlight) {
+  EXPECT_EQ(flush(200), 0U);
+  EXPECT_EQ(flush(0), 400U);
+  EXPECT_EQ(flush(0, rocksdb::FlushReason::kManualFlush), 0U);
+}
+
+TEST_F(FlushDelayTest, NeverWaitsForABacklogOrWhenAllIsConsumed) {
+  for (const std::uint64_t kept : {10U, 10U, 400U, 400U}) EXPECT_EQ(flush(kept), 0U);
+  flush(200);
+  flush(400);
+  EXPECT_FALSE(delay_.delays());
+}
+
+TEST_F(FlushDelayTest, TriesWithoutWaitingNowAndThen) {
+  flush(200);
+  int waits = 0;
+  while (waits < 100 && flush(0) != 0) ++waits;
+  EXPECT_EQ(waits, 32);
+}
+
+}  // namespace
+}  // namespace warren::storage
