@@ -46,7 +46,7 @@ Result<void> CopyRepair::hold(GroupUid uid, const GroupRecord& record,
   if (why.code != Errc::corruption || !links_.is_dispensable(uid)) return why;
   auto survey = survey_log(node_.store_, record);
   if (!survey) return survey.error();
-  const auto rows =
+  auto rows =
       machine->restore(StoredRows(node_.store_, record.log_uid, record.bare_to), record.base.index);
   if (!rows && rows.error().code != Errc::corruption) return rows;
   // A readable log that contradicts its record gives no bound for what this member acknowledged.

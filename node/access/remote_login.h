@@ -29,6 +29,7 @@ struct PermissionQuestion {
   ResourceKind kind{ResourceKind::exchange};
   std::string name;
   std::string routing_key, client_id;  ///< of a topic
+  // NOLINTNEXTLINE(modernize-use-nullptr): the generated code compares with 0.
   auto operator<=>(const PermissionQuestion&) const = default;
 };
 

@@ -189,7 +189,7 @@ Result<void> App::open_group() {
 
 void App::complete_catalogue(std::function<void(Result<void>)> done) {
   if (broker_->catalogue().cluster().id.empty())
-    return broker_->apply_all(std::move(identity_.introduction), std::move(done));
+    return broker_->apply_all(identity_.introduction, std::move(done));
   std::vector<metadata::Command> commands;
   for (const auto& [name, vhost] : broker_->catalogue().vhosts())
     for (const auto& [queue_name, kept] : vhost.queues)

@@ -229,7 +229,7 @@ void close_on_others(AdminCall& call, const char* method, std::size_t closed) {
   args["local_only"] = true;
   call.node.cluster().ask_members(
       others, method, args, call.within(call.node.settings().cluster.status_timeout_ms),
-      [sink = call.sink, closed](std::vector<transport::NodeAnswer> answers) {
+      [sink = call.sink, closed](const std::vector<transport::NodeAnswer>& answers) {
         std::uint64_t all = closed;
         for (const auto& one : answers) {
           const auto* count = said_in(one.answer ? &one.answer->result : nullptr, "closed");

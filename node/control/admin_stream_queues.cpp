@@ -73,8 +73,7 @@ void stream_status(AdminCall& call) {
   json::object args = call.args;
   args["local_only"] = true;
   call.node.cluster().ask_members(
-      others, "stream_status", std::move(args),
-      call.within(call.node.settings().cluster.status_timeout_ms),
+      others, "stream_status", args, call.within(call.node.settings().cluster.status_timeout_ms),
       [sink = call.sink](const std::vector<transport::NodeAnswer>& answers) {
         for (const auto& one : answers) {
           if (!one.answer) sink->row({{"role", "undefined"}, {"node", one.node_name}});

@@ -39,6 +39,7 @@ void* more_in_huge_pages(Hooks*, void* at, std::size_t size, std::size_t alignme
 
 template <class T>
 bool read(const std::string& name, T& value) {
+  // NOLINTNEXTLINE(bugprone-sizeof-expression): the value is a pointer.
   std::size_t size = sizeof value;
   return mallctl(name.c_str(), &value, &size, nullptr, 0) == 0;
 }
@@ -71,6 +72,7 @@ void prepare_allocator() {
   usual = huge = *now;
   huge.more = more_in_huge_pages;
   Hooks* fresh = &huge;
+  // NOLINTNEXTLINE(bugprone-sizeof-expression): the value is a pointer.
   mallctl((arena + ".extent_hooks").c_str(), nullptr, nullptr, &fresh, sizeof fresh);
 }
 

@@ -178,7 +178,7 @@ void Client::on_tick(Millis now, bool reading) {
   if (output_.empty()) output_.append(kBeat);
 }
 
-void Client::fail(std::string why) {
+void Client::fail(const std::string& why) {
   if (state_ == State::over) return;
   const bool closing = state_ == State::closing;
   state_ = State::over;

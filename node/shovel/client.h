@@ -65,6 +65,7 @@ class Client {
   /// Requires: on_open() was called, and no call is under way.
   template <class Ok, class Method>
   void call(const Method& method, std::function<void(const Ok&)> done,
+            // NOLINTNEXTLINE(performance-unnecessary-value-param): it is moved below.
             std::function<void(std::uint16_t code, const std::string& text)> refused = {}) {
     begin_call(
         Ok::kId,
@@ -112,7 +113,7 @@ class Client {
   void content_header(std::string_view payload);
   void content_body(std::string_view payload);
   void end_content();
-  void fail(std::string why);
+  void fail(const std::string& why);
   void fail_unexpected(std::string_view what);
 
   ClientHandler& handler_;

@@ -85,7 +85,7 @@ struct GrpcWire::Callbacks {
                                std::uint32_t* flags, nghttp2_data_source*, void* object) {
     GrpcWire& wire = *static_cast<GrpcWire*>(object);
     const std::size_t size = std::min(most, wire.question_.size() - wire.asked_);
-    std::memcpy(into, wire.question_.data() + wire.asked_, size);
+    wire.question_.copy(reinterpret_cast<char*>(into), size, wire.asked_);
     wire.asked_ += size;
     if (wire.asked_ == wire.question_.size()) *flags |= NGHTTP2_DATA_FLAG_EOF;
     return static_cast<ssize_t>(size);
@@ -119,7 +119,7 @@ Result<> GrpcWire::flush(Time deadline) {
   for (ssize_t size = 0; (size = nghttp2_session_mem_send(http_.get(), &bytes)) > 0;)
     out += text_of(bytes, static_cast<std::size_t>(size));
   if (out.empty()) return {};
-  const Result<> sent = socket_->write(out, deadline);
+  Result<> sent = socket_->write(out, deadline);
   over_ |= !sent;
   return sent;
 }
@@ -203,7 +203,7 @@ void GrpcWire::give_up() {
 /// Reads more bytes, and pings the server if it is silent.
 Result<> GrpcWire::hear(Time deadline) {
   for (;;) {
-    const Result<> got =
+    Result<> got =
         socket_->read(in_, std::min(deadline, heard_ + (pinged_ ? 2 * kSilence : kSilence)));
     const Time now = SocketStream::Clock::now();
     if (got) {

@@ -115,7 +115,7 @@ class TlsStream final : public SocketStream {
     const std::size_t before = into.size();
     into.resize(before + kReadBytes);
     int got = 0;
-    const Result<> done = drive(
+    Result<> done = drive(
         [&] {
           return got = SSL_read(ssl_.get(), into.data() + before, static_cast<int>(kReadBytes));
         },

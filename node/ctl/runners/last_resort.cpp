@@ -30,6 +30,7 @@ int run_store_program(Context& context, std::vector<std::string> words, std::ost
       std::filesystem::read_symlink("/proc/self/exe", ignored).replace_filename("warren").string();
   words.insert(words.begin(), {"warren", "store"});
   std::vector<char*> argv;
+  argv.reserve(words.size() + 1);
   for (std::string& word : words) argv.push_back(word.data());
   argv.push_back(nullptr);
   std::array<int, 2> ends{};
@@ -137,6 +138,7 @@ int find_lost_queues(Context& context, const Invocation& invocation, BootPreview
   const auto survivors =
       membership::plan_recovery(preview.self, preview.own, preview.answers).survivors;
   std::vector<std::string> staying;
+  staying.reserve(survivors.size());
   for (const auto& member : survivors) staying.push_back(fmt::format("{:x}", member.id));
   const bool closed_here = !preview.own.open && context.world.data_dir &&
                            on_this_host(context.world, host_of(context.node));

@@ -64,7 +64,7 @@ void put_history(VhostTotals& totals, const std::vector<const Track*>& tracks,
 
 }  // namespace
 
-void ClusterSums::gather(const CallRef& call, Counts counts, Then then) {
+void ClusterSums::gather(const CallRef& call, const Counts& counts, const Then& then) {
   ask(call, counts, then, true);
 }
 
@@ -96,7 +96,7 @@ void ClusterSums::ask(const CallRef& call, const Counts& counts, const Then& the
 }
 
 ClusterSums::ClusterSums(CallRef call, Counts counts, json::object args, json::array nodes,
-                         server::UncountedQueues::Reports reports)
+                         const server::UncountedQueues::Reports& reports)
     : call_(std::move(call)),
       counts_(std::move(counts)),
       args_(std::move(args)),

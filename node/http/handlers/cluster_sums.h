@@ -23,10 +23,10 @@ class ClusterSums {
   using Then = std::function<void(const std::shared_ptr<const ClusterSums>&)>;
   /// Asks all members, and adds up the virtual hosts for which `counts` returns true. Errors are
   /// answered here.
-  static void gather(const CallRef& call, Counts counts, Then then);
+  static void gather(const CallRef& call, const Counts& counts, const Then& then);
 
   ClusterSums(CallRef call, Counts counts, boost::json::object args, boost::json::array nodes,
-              server::UncountedQueues::Reports reports);
+              const server::UncountedQueues::Reports& reports);
 
   struct Totals : VhostTotals {
     std::uint64_t unavailable_queues{0};

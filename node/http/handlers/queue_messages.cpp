@@ -98,7 +98,7 @@ class MessageMove : public std::enable_shared_from_this<MessageMove> {
 
   void go_on() {
     call_->attempt("move_messages", args_,
-                   [self = shared_from_this()](Call::Outcome came) { self->came(came); });
+                   [self = shared_from_this()](const Call::Outcome& came) { self->came(came); });
   }
 
  private:

@@ -319,7 +319,8 @@ void Connection::write(Response response) {
   head_ += "date: " + http_date(service_->node.loop().wall_ms() / 1000) + "\r\n";
   if (response.gzip) head_ += "content-encoding: gzip\r\n";
   if (response.gzip || response.live) asked_.gzip = false;
-  for (const auto& [name, value] : response.headers) head_ += name + ": " + value + "\r\n";
+  for (const auto& [name, value] : response.headers)
+    head_.append(name).append(": ").append(value).append("\r\n");
   if (!response.body.empty() || response.more)
     head_ += "content-type: " + response.content_type + "\r\n";
   piece_ = std::move(response.body);

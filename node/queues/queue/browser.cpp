@@ -47,6 +47,7 @@ std::vector<HeldBy> Browser::held_from(Position from, std::size_t most) const {
       return true;
     });
   std::vector<HeldBy> out;
+  out.reserve(first.size());
   for (const auto& [position, held] : first) out.push_back(held);
   return out;
 }

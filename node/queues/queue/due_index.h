@@ -21,6 +21,7 @@ class DueIndex {
   struct Entry {
     Millis at{0};  ///< wall time
     Position position{0};
+    // NOLINTNEXTLINE(modernize-use-nullptr): the generated code compares with 0.
     auto operator<=>(const Entry&) const = default;
   };
 

@@ -49,6 +49,7 @@ class QueueStores {
     return std::nullopt;
   }
   /// Connects the stream that receives the answers of a log from lead_log().
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): overrides keep the pointer.
   virtual void attach_stream(metadata::QueueUid, std::shared_ptr<ServedQueue>) {}
 
   /// Calls `done` when everything appended so far is durable, which may be at once. A failure is

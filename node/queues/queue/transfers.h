@@ -44,6 +44,7 @@ class Transfers {
   /// A MessageSource without its queue.
   struct Came {
     std::uint64_t position, timestamp_ms;
+    // NOLINTNEXTLINE(modernize-use-nullptr): the generated code compares with 0.
     auto operator<=>(const Came&) const = default;
   };
   using All = std::vector<Came>;  ///< ascending

@@ -21,7 +21,7 @@ constexpr Millis kClockBehindMs = 10;
 
 }  // namespace
 
-StreamQueue::StreamQueue(metadata::QueueDef def, QueueSettings settings, QueueHost& host,
+StreamQueue::StreamQueue(metadata::QueueDef def, const QueueSettings& settings, QueueHost& host,
                          QueueLog& log, std::shared_ptr<const StreamIndex> index,
                          MemoryBudget& memory)
     : def_(std::move(def)),

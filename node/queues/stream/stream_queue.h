@@ -28,7 +28,7 @@ class StreamQueue final : public ServedQueue {
  public:
   /// `index` belongs to this member's replica and advances as the group commits. `host`, `log` and
   /// `memory` outlive the queue.
-  StreamQueue(metadata::QueueDef def, QueueSettings settings, QueueHost& host, QueueLog& log,
+  StreamQueue(metadata::QueueDef def, const QueueSettings& settings, QueueHost& host, QueueLog& log,
               std::shared_ptr<const StreamIndex> index, MemoryBudget& memory);
 
   // ---- QueueEndpoint, ServedQueue

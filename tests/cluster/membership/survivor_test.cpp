@@ -15,7 +15,7 @@ metadata::MemberDef member(int n, bool ram = false) {
 raft::NodeId node(int n) { return raft::NodeId(member(n).id); }
 
 struct Cluster {
-  explicit Cluster(std::vector<metadata::MemberDef> members) {
+  explicit Cluster(const std::vector<metadata::MemberDef>& members) {
     self.node_id = id_of(1);
     self.cluster_id = id_of(100);
     self.synced = true;

@@ -69,9 +69,8 @@ TEST_F(HabitsTest, VariablesOfOldImagesMeanWhatTheyMeant) {
 TEST_F(HabitsTest, OldFilesOfTermsStartTheNode) {
   const std::string file = "/etc/rabbitmq/advanced.config";
   for (const char* setting :
-       {"{tcp_listen_options, [binary, {packet, raw}, {reuseaddr, true}, {backlog, 128}, {nodelay, "
-        "true}, "
-        "{exit_on_close, false}]}",
+       {("{tcp_listen_options, [binary, {packet, raw}, {reuseaddr, true}, {backlog, 128}, "
+         "{nodelay, true}, {exit_on_close, false}]}"),
         "{error_logger, tty}", "{sasl_error_logger, false}", "{channel_operation_timeout, 15000}",
         "{mnesia_table_loading_timeout, 30000}",
         "{cluster_partition_handling, {pause_if_all_down, ['rabbit@localhost'], autoheal}}",

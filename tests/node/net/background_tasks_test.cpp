@@ -80,7 +80,7 @@ TEST(Background, AnswersOnTheLoopInOrder) {
   std::mutex lock;
   std::vector<int> answers;
   {
-    Background background([&](std::function<void()> answer) {
+    Background background([&](const std::function<void()>& answer) {
       const std::lock_guard guard(lock);
       answer();
     });

@@ -20,6 +20,7 @@ constexpr const char* kAdvancedPath = "/etc/rabbitmq/advanced.config";
 
 std::vector<std::string> places_of(const std::vector<Listener>& listeners) {
   std::vector<std::string> out;
+  out.reserve(listeners.size());
   for (const Listener& one : listeners) out.push_back(one.address + " " + std::to_string(one.port));
   return out;
 }

@@ -84,7 +84,10 @@ std::set<std::string> field_names(const std::string& header) {
       if (depth == 0 && !name.empty() && (c == ',' || c == ';' || c == '{')) names.insert(name);
       if (c == '{' || (c == '<' && depth < 100)) depth += c == '{' ? 100 : 1;
       if (c == '}' || (c == '>' && depth < 100)) depth -= c == '}' ? 100 : 1;
-      name = is_name_character(c) ? name + c : "";
+      if (is_name_character(c))
+        name += c;
+      else
+        name.clear();
     }
   }
   return names;

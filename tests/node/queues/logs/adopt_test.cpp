@@ -75,8 +75,8 @@ class AdoptTest : public ::testing::Test {
 
   storage::MemoryStore store_;
   storage::InlineCommitter committer_{store_, storage::InlineCommitter::Mode::manual};
-  Journal journal_{Turns{[] {}, [](std::function<void()> work) { work(); }}, store_, committer_,
-                   [](const Error& error) { ADD_FAILURE() << error.text; }};
+  Journal journal_{Turns{[] {}, [](const std::function<void()>& work) { work(); }}, store_,
+                   committer_, [](const Error& error) { ADD_FAILURE() << error.text; }};
   broker::test::FakeHost host_;
   broker::test::FakePublisher publisher_;
   broker::MemoryBudget budget_;
@@ -129,6 +129,7 @@ TEST_F(AdoptTest, TransientMessagesOfACheckpointEnd) {
 
 TEST_F(AdoptTest, ManyTransientMessagesAreNamedInSeveralRecords) {
   std::vector<Message> messages;
+  messages.reserve(10'000);
   for (int i = 0; i < 10'000; ++i) messages.push_back({"body", i % 2 == 0});
   publish(messages);
   EXPECT_TRUE(adopt());

@@ -72,7 +72,7 @@ class GroupMembersTest : public ::testing::Test {
   }
 
   /// Only these hear each other.
-  void only(std::set<std::uint64_t> those) {
+  void only(const std::set<std::uint64_t>& those) {
     nodes.lose = [those](const Nodes::InFlight& f) {
       return !those.contains(f.from.value) || !those.contains(f.to.value);
     };

@@ -86,6 +86,7 @@ TEST_F(DelaysTest, ARefusedMessageIsSentAgainLater) {
 
 TEST_F(DelaysTest, AWindowIsUnderWayAndTheRestFollows) {
   std::vector<Message> messages;
+  messages.reserve(4'200);
   for (int i = 0; i < 4'200; ++i) messages.push_back({std::to_string(i), true, 0, 10});
   publish(messages);
   run();

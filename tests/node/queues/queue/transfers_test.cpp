@@ -9,7 +9,7 @@ namespace warren::broker::test {
 namespace {
 
 BlockRef message_from(const MessageSource& source) {
-  const BlockRef block = Block::make(record_bytes(0, 0, 2, 0) + sizeof source);
+  BlockRef block = Block::make(record_bytes(0, 0, 2, 0) + sizeof source);
   append_record(*block, RecordHeader{}, "", "", std::string_view("\0\0", 2));
   append_source(*block, block->data(), source);
   return block;

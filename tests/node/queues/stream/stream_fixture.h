@@ -53,6 +53,7 @@ class StreamTest : public ::testing::Test {
   /// One chunk.
   void publish(const std::vector<std::string>& bodies) {
     std::vector<Message> messages;
+    messages.reserve(bodies.size());
     for (const auto& body : bodies) messages.push_back({body});
     std::vector<RecordRef> refs;
     const auto batch = make_batch(publisher_, messages, ++sequence_, host_.clock.wall_ms(), refs);
