@@ -1,6 +1,8 @@
 /** The connectivity between nodes as each of them reports it, and the commands that repair it. */
 
+import { count } from "./format";
 import type { ClusterLink, Node } from "./model";
+import type { Tolerance } from "./verdict";
 
 export interface Reach {
   /** undefined: the node that would know does not answer. */
@@ -13,6 +15,30 @@ export function reach(from: Node, to: Node): Reach {
   const link = from.cluster_links?.find((one) => one.name === to.name);
   const cut = from.partitions?.includes(to.name) || link?.state === "down" || !link;
   return { up: !cut, ...(link ? { link } : {}) };
+}
+
+/** The nodes in the order of the map: those of a zone stand side by side, and those without one come last. */
+export function byZone(nodes: Node[]): Node[] {
+  return [...nodes].sort(
+    (a, b) => Number(!a.zone) - Number(!b.zone) || (a.zone ?? "").localeCompare(b.zone ?? ""),
+  );
+}
+
+/** What the map says about a node below its name. */
+export function role(node: Node): string {
+  if (!node.running) return node.type === "witness" ? "witness: no answer" : "no answer";
+  if (node.type === "witness") return "witness: only votes";
+  if (node.type === "ram") return "RAM: keeps nothing";
+  if (node.queues_led === undefined) return "disc";
+  const copies = node.queue_copies === undefined ? "" : `, ${count(node.queue_copies)} copies`;
+  return `leads ${count(node.queues_led)}${copies}`;
+}
+
+/** For each zone, a sentence that says whether the cluster survives its loss. */
+export function zoneLosses(tolerance: Tolerance | undefined): string[] {
+  return (tolerance?.zones ?? []).map((zone) =>
+    zone.can_lose ? `● Zone ${zone.name} can be lost.` : `▲ Losing zone ${zone.name} causes an outage.`,
+  );
 }
 
 export interface Trouble {

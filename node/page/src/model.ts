@@ -31,6 +31,7 @@ export interface Overview extends Gaps {
 export interface Node {
   name: string;
   type: string;
+  zone?: string;
   running: boolean;
   being_drained?: boolean;
   mem_used?: number;

@@ -14,6 +14,9 @@ export interface Finding {
 /** The fault tolerance as `cluster_status` reports it. Only the nodes know the voters and the replicas. */
 export interface Tolerance {
   text: string;
+  /** Only a cluster with zones has these two. */
+  zone_text?: string;
+  zones?: { name: string; can_lose: boolean }[];
 }
 
 const AWAY = new Set(["down", "minority", "stopped", "crashed", "damaged"]);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { reach, troubles } from "../src/cluster";
+import { byZone, reach, role, troubles, zoneLosses } from "../src/cluster";
 import { events, type Failover, told } from "../src/failovers";
 import type { Node } from "../src/model";
 
@@ -57,4 +57,32 @@ test("queues that lose their leader together are one event", () => {
   );
   const order = events([row("x", 9000), row("z", 5000, "c"), row("y", 1000)]).map((event) => event.from);
   assert.deepEqual(order, ["c", "a"], "by the time at which they began");
+});
+
+test("ZON-4: the map groups the nodes by zone and says which zones can be lost", () => {
+  const nodes = [
+    node("a", { zone: "west" }),
+    node("w"),
+    node("b", { zone: "east" }),
+    node("c", { zone: "west" }),
+  ];
+  assert.deepEqual(
+    byZone(nodes).map((one) => one.name),
+    ["b", "a", "c", "w"],
+  );
+  const zones = [
+    { name: "east", can_lose: true },
+    { name: "west", can_lose: false },
+  ];
+  assert.deepEqual(zoneLosses({ text: "", zones }), [
+    "● Zone east can be lost.",
+    "▲ Losing zone west causes an outage.",
+  ]);
+  assert.deepEqual(zoneLosses({ text: "" }), []);
+});
+
+test("WIT-1: the map does not show a witness as a node with queues", () => {
+  assert.equal(role(node("w", { type: "witness", queues_led: 0 })), "witness: only votes");
+  assert.equal(role(node("w", { type: "witness", running: false })), "witness: no answer");
+  assert.equal(role(node("a", { queues_led: 2, queue_copies: 3 })), "leads 2, 3 copies");
 });

@@ -74,7 +74,7 @@ export function Nodes() {
   const live = useLive<Node[]>("/nodes", 1000);
   const tolerance = useLive<Tolerance>("/fault-tolerance", 2000).data;
   const nodes = live.data;
-  const discs = nodes?.filter((node) => node.type !== "ram").length ?? 0;
+  const discs = nodes?.filter((node) => node.type !== "ram" && node.type !== "witness").length ?? 0;
   return (
     <>
       <h1>Nodes</h1>
@@ -89,8 +89,9 @@ export function Nodes() {
             </section>
           ))}
           {nodes.length > 1 && tolerance && <p>Fault tolerance: {tolerance.text}.</p>}
+          {tolerance?.zone_text && <p>Zone tolerance: {tolerance.zone_text}.</p>}
           <div class="sides">
-            <ClusterMap nodes={nodes} />
+            <ClusterMap nodes={nodes} tolerance={tolerance} />
             {nodes.length > 1 && <Matrix nodes={nodes} />}
           </div>
         </>

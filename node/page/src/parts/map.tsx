@@ -1,12 +1,12 @@
 /** The cluster as a picture: nodes in a ring, with the state of the links between them. The table beside it says the same. */
 
-import { type Reach, reach } from "../cluster";
-import { count } from "../format";
+import { byZone, type Reach, reach, role, zoneLosses } from "../cluster";
 import type { Node } from "../model";
 import { href } from "../router";
+import type { Tolerance } from "../verdict";
 
 const WIDTH = 620;
-const BOX = { width: 170, height: 46 };
+const BOX_WIDTH = 170;
 
 const short = (name: string) => (name.length > 20 ? `${name.slice(0, 19)}…` : name);
 
@@ -19,16 +19,20 @@ export function link(a: Node, b: Node): Reach {
 
 export const ms = (value: number) => `${value < 10 ? value.toFixed(1) : Math.round(value)} ms`;
 
-export function ClusterMap(props: { nodes: Node[] }) {
-  const { nodes } = props;
+export function ClusterMap(props: { nodes: Node[]; tolerance?: Tolerance | undefined }) {
+  const nodes = byZone(props.nodes);
   if (nodes.length < 2 || nodes.length > 9) return null;
-  const height = nodes.length === 2 ? 110 : nodes.length < 5 ? 250 : 360;
+  const losses = zoneLosses(props.tolerance);
+  // A box is one line higher when it names a zone.
+  const extra = nodes.some((node) => node.zone) ? 16 : 0;
+  const box = { width: BOX_WIDTH, height: 46 + extra };
+  const height = (nodes.length === 2 ? 110 : nodes.length < 5 ? 250 : 360) + extra * nodes.length;
   const spots = nodes.map((node, at) => {
     const angle = (at / nodes.length) * 2 * Math.PI - (nodes.length === 2 ? Math.PI : Math.PI / 2);
     return {
       node,
-      x: WIDTH / 2 + Math.cos(angle) * (WIDTH / 2 - BOX.width / 2 - 4),
-      y: height / 2 + Math.sin(angle) * (height / 2 - BOX.height / 2 - 4),
+      x: WIDTH / 2 + Math.cos(angle) * (WIDTH / 2 - box.width / 2 - 4),
+      y: height / 2 + Math.sin(angle) * (height / 2 - box.height / 2 - 4),
     };
   });
   return (
@@ -61,27 +65,27 @@ export function ClusterMap(props: { nodes: Node[] }) {
         {spots.map(({ node, x, y }) => (
           <a key={node.name} href={href(["nodes", node.name])} class={node.running ? "" : "away"}>
             <rect
-              x={x - BOX.width / 2}
-              y={y - BOX.height / 2}
-              width={BOX.width}
-              height={BOX.height}
-              rx={node.type === "ram" ? 22 : 5}
+              x={x - box.width / 2}
+              y={y - box.height / 2}
+              width={box.width}
+              height={box.height}
+              rx={node.type === "ram" || node.type === "witness" ? 22 : 5}
             />
-            <text x={x} y={y - 3} text-anchor="middle">
+            <text x={x} y={y - 3 - extra / 2} text-anchor="middle">
               {node.running ? "●" : "✖"} {short(node.name)}
             </text>
-            <text x={x} y={y + 14} text-anchor="middle" class="said">
-              {!node.running
-                ? "no answer"
-                : node.type === "ram"
-                  ? "RAM: keeps nothing"
-                  : node.queues_led === undefined
-                    ? "disc"
-                    : `leads ${count(node.queues_led)}${node.queue_copies === undefined ? "" : `, ${count(node.queue_copies)} copies`}`}
+            <text x={x} y={y + 14 - extra / 2} text-anchor="middle" class="said">
+              {role(node)}
             </text>
+            {node.zone && (
+              <text x={x} y={y + 22} text-anchor="middle" class="said">
+                zone {short(node.zone)}
+              </text>
+            )}
           </a>
         ))}
       </svg>
+      {losses.length > 0 && <figcaption>{losses.join(" ")}</figcaption>}
     </figure>
   );
 }
