@@ -32,7 +32,8 @@ Client::~Client() {
 }
 
 Client::Client(Client&& from) noexcept
-    : fd_(from.fd_), in_(std::move(from.in_)), in_at_(from.in_at_), in_end_(from.in_end_) {
+    : fd_(from.fd_), tls_(std::move(from.tls_)), blocking_(from.blocking_), in_(std::move(from.in_)),
+      in_at_(from.in_at_), in_end_(from.in_end_) {
   from.fd_ = -1;
 }
 
@@ -55,6 +56,11 @@ Result<Client> Client::connect(const Options& o, const std::string& name) {
     return refuse("cannot connect to " + o.host + ":" + port + ": " + std::strerror(errno));
   const int on = 1;
   setsockopt(client.fd_, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+  if (o.tls) {
+    auto tls = TlsStream::start(client.fd_, o.host, o.ca_file);
+    if (!tls) return tls.error();
+    client.tls_ = std::move(*tls);
+  }
 
   if (auto sent = client.send_all(amqp::kProtocolHeader); !sent) return sent.error();
   if (auto start = client.await(amqp::ConnectionStart::kId); !start) return start.error();
@@ -93,9 +99,13 @@ Result<Client> Client::connect(const Options& o, const std::string& name) {
   return client;
 }
 
+ssize_t Client::send(const char* bytes, std::size_t size) {
+  return tls_ ? tls_->send(bytes, size) : ::send(fd_, bytes, size, MSG_NOSIGNAL);
+}
+
 Result<void> Client::send_all(std::string_view bytes) {
   while (!bytes.empty()) {
-    const ssize_t n = ::send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
+    const ssize_t n = send(bytes.data(), bytes.size());
     if (n < 0 && errno == EINTR) continue;
     if (n <= 0) return refuse(std::string("cannot send: ") + std::strerror(errno));
     bytes.remove_prefix(static_cast<std::size_t>(n));
@@ -111,7 +121,8 @@ bool Client::fill() {
     in_at_ = 0;
   }
   if (in_.size() < in_end_ + kRead) in_.resize(in_end_ + kRead);
-  const ssize_t n = ::recv(fd_, in_.data() + in_end_, kRead, 0);
+  char* const room = in_.data() + in_end_;
+  const ssize_t n = tls_ ? tls_->receive(room, kRead, blocking_) : ::recv(fd_, room, kRead, 0);
   if (n < 0) return errno == EAGAIN || errno == EINTR;
   in_end_ += static_cast<std::size_t>(n);
   return n > 0;
@@ -146,13 +157,16 @@ Result<std::string> Client::await(amqp::MethodId id) {
 
 bool Client::write_some(const std::string& out, std::size_t& at) {
   while (at < out.size()) {
-    const ssize_t n = ::send(fd_, out.data() + at, out.size() - at, MSG_NOSIGNAL);
+    const ssize_t n = send(out.data() + at, out.size() - at);
     if (n < 0) return errno == EAGAIN || errno == EINTR;
     at += static_cast<std::size_t>(n);
   }
   return true;
 }
 
-void Client::set_non_blocking() { fcntl(fd_, F_SETFL, fcntl(fd_, F_GETFL) | O_NONBLOCK); }
+void Client::set_non_blocking() {
+  fcntl(fd_, F_SETFL, fcntl(fd_, F_GETFL) | O_NONBLOCK);
+  blocking_ = false;
+}
 
 }  // namespace warren::perf

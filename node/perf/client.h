@@ -5,7 +5,9 @@
 #include "base/result.h"
 #include "node/wire/amqp091/codec.h"
 #include "node/perf/options.h"
+#include "node/perf/tls_stream.h"
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -52,8 +54,11 @@ class Client {
  private:
   Result<std::string> await(amqp::MethodId id);
   Result<Frame> read_frame();
+  ssize_t send(const char* bytes, std::size_t size);
 
   int fd_{-1};
+  std::optional<TlsStream> tls_;
+  bool blocking_{true};
   std::string in_;
   std::size_t in_at_{0}, in_end_{0};
   std::string reply_;

@@ -12,6 +12,8 @@ namespace warren::perf {
 const char* const kUsage =
     "usage: warren perf [options]\n"
     "  -h, --uri URI            amqp://user:password@host:port/vhost (default amqp://guest:guest@127.0.0.1)\n"
+    "                           or amqps://... for TLS, on port 5671 unless another is given\n"
+    "      --cacert FILE        the CA that signed the broker's certificate (default: those of the system)\n"
     "  -x, --producers N        publishing connections (1)      -y, --consumers N   consuming ones (1)\n"
     "  -u, --queue NAME         queue, or stem of several (perf)    --queues N      how many (1)\n"
     "  -s, --size BYTES         body size (16; from 16 on order, loss and duplicates are checked)\n"
@@ -32,12 +34,14 @@ const char* const kUsage =
 namespace {
 
 Result<void> set_uri(Options& o, const std::string& text) {
-  const Error wrong = make_error(Errc::invalid_argument, "'" + text + "' is no amqp:// URI");
+  const Error wrong = make_error(Errc::invalid_argument, "'" + text + "' is no amqp:// URI, nor one with amqps://");
   const auto uri = split_uri(text);
-  if (!uri || uri->scheme != "amqp" || uri->unclosed_bracket) return wrong;
+  if (!uri || (uri->scheme != "amqp" && uri->scheme != "amqps") || uri->unclosed_bracket) return wrong;
   const auto host = percent_decode(uri->host), vhost = percent_decode(uri->path.value_or(""));
   const auto user = percent_decode(uri->user.value_or("")), password = percent_decode(uri->password.value_or(""));
   if (!host || !vhost || !user || !password) return wrong;
+  o.tls = uri->scheme == "amqps";
+  o.port = o.tls ? 5671 : 5672;
   if (!uri->port.empty()) {
     const char* end = uri->port.data() + uri->port.size();
     const auto read = std::from_chars(uri->port.data(), end, o.port);
@@ -84,7 +88,8 @@ Result<Options> parse_options(const std::vector<std::string>& args) {
       {"--queue-type", text(o.queue_type)}, {"--stream-offset", text(o.stream_offset)}, {"--fanout", number(o.fanout)},
       {"--topic", number(o.topic_bindings)}, {"-A", number(o.ack_every)}, {"-q", number(o.prefetch)},
       {"-c", number(o.confirm_window)}, {"-r", number(o.rate)}, {"-z", number(o.seconds)},
-      {"-C", number(o.messages)}, {"--json", text(o.json)}, {"--wait", number(o.drain_wait)}};
+      {"-C", number(o.messages)}, {"--json", text(o.json)}, {"--cacert", text(o.ca_file)},
+      {"--wait", number(o.drain_wait)}};
   const std::map<std::string, std::string> longs{
       {"--uri", "-h"}, {"--producers", "-x"}, {"--consumers", "-y"}, {"--queue", "-u"},
       {"--size", "-s"}, {"--exchange", "-e"}, {"--type", "-t"}, {"--routing-key", "-k"},
@@ -110,6 +115,7 @@ Result<Options> parse_options(const std::vector<std::string>& args) {
       return make_error(Errc::invalid_argument, args[i - 1] + ": " + set.error().text);
   }
   if (o.queues < 1 || o.ack_every < 1) return make_error(Errc::invalid_argument, "--queues and -A are at least 1");
+  if (!o.ca_file.empty() && !o.tls) return make_error(Errc::invalid_argument, "--cacert needs an amqps:// URI");
   if (o.random_percent > 100) return make_error(Errc::invalid_argument, "--random is at most 100");
   if (o.fanout > 0 && o.exchange.empty()) o.exchange = "perf.fanout", o.exchange_type = "fanout";
   if (o.topic_bindings > 0 && o.exchange.empty()) o.exchange = "perf.topic", o.exchange_type = "topic";

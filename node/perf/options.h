@@ -12,6 +12,8 @@ namespace warren::perf {
 struct Options {
   std::string host{"127.0.0.1"};
   std::uint16_t port{5672};
+  bool tls{false};
+  std::string ca_file;                ///< "" = the CAs of the system
   std::string user{"guest"}, password{"guest"}, vhost{"/"};
   int producers{1}, consumers{1};
   int queues{1};                      ///< producer i and consumer i use queue i mod queues

@@ -1,0 +1,25 @@
+"""`warren perf`, the load generator."""
+
+import json
+import subprocess
+
+from harness import case, eq, has
+from test_tls import tls_node
+
+
+@case(node="own", oracle=False, reason="RabbitMQ has no such program")
+def test_CON_35_perf_speaks_tls_and_verifies_the_broker(env):
+    node, port = tls_node(env, "perftls", "ssl_options.fail_if_no_peer_cert = false\n")
+
+    def perf(*words):
+        return subprocess.run([node.bin / "warren", "perf", "-h", f"amqps://guest:guest@127.0.0.1:{port}",
+                               "--quiet", "--json", "-", "--wait", "100", *words],
+                              capture_output=True, text=True, timeout=120)
+
+    for size in ("16", "1000000"):
+        done = perf("--cacert", node.folder / "ca.pem", "-s", size, "-c", "8", "-C", "40")
+        eq((done.returncode, done.stderr), (0, ""))
+        result = json.loads(done.stdout)
+        eq((result["received"], result["lost"]), (40, 0))
+    has(perf("-C", "1").stderr, "the certificate of 127.0.0.1 was refused")
+    has(perf("--cacert", node.folder / "missing.pem").stderr, "cannot read a CA certificate from")
