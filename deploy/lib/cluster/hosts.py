@@ -23,6 +23,7 @@ TOP = pathlib.Path(__file__).resolve().parents[3]
 BASE = pathlib.Path(os.environ.get("WARREN_CLUSTER_DIR", "/var/cache/warren-cluster"))
 NETWORK = "10.77.0."
 AMQP_PORT = 5672
+CLUSTER_PORT = 25672
 CLONE_NEWNET = 0x40000000
 
 
@@ -74,6 +75,7 @@ class Host:
         self.node = f"rabbit@{self.name}"
         self.lib, self.log, self.etc = (self.folder / part for part in ("lib", "log", "etc"))
         self.cookie = self.lib / ".erlang.cookie"
+        self.witness_mark = self.folder / "witness"  # exists when the node joined as a witness
         self.bin = cluster.bin  # another folder: another release on this host
 
     def alive(self):
@@ -158,8 +160,12 @@ class Host:
                                    + self.tail())
             time.sleep(0.05)
 
-    def answers(self, port=AMQP_PORT):
-        """True when something accepts connections on the port, seen from the host itself."""
+    def answers(self, port=None):
+        """True when something accepts connections on the port, seen from the host itself.
+
+        The default is the AMQP port; a witness has none, and is asked on its port for other nodes.
+        """
+        port = port or (CLUSTER_PORT if self.witness_mark.exists() else AMQP_PORT)
         try:
             with self.network(), socket.create_connection(("127.0.0.1", port), timeout=1):
                 return True
