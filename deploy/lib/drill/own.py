@@ -1,6 +1,6 @@
 """A cluster of the drill's own, made with deploy/cluster, and how each fault is played there.
 
-Three hosts have a node; the fourth, `clients`, is where the load connects from. Owner: deploy/drill.
+Each host has a node, except `clients`, from which the load connects. Owner: deploy/drill.
 """
 
 import argparse
@@ -18,6 +18,7 @@ from typing import Any, TypeVar
 import faults
 import flipped_bit
 import hosts
+import layout
 import pika
 from hosts import ClusterError
 from load import Gaps, Load
@@ -25,26 +26,33 @@ from plan import Fault
 from report import Played, Row
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
-NODES = ("n1", "n2", "n3")
 DISC_MB = 700
 SLOW_SYNC_MS = 1000
-CONFIG = """loopback_users = none
-cluster_formation.peer_discovery_backend = classic_config
-""" + "".join(f"cluster_formation.classic_config.nodes.{number} = rabbit@{name}\n"
-              for number, name in enumerate(NODES, 1))
+ZONES, WITNESS = ("a", "b", "c"), "witness"
+LAYOUTS = {"plain": "three hosts with a node each",
+           "small-discs": f"three hosts with a node each, with discs of {DISC_MB} MB",
+           "zones": "six hosts with a node each, in three zones",
+           "witness": "two hosts with a data node each, and one with a witness"}
 CALM_S = 0.5  # of load before each fault
 
 Found = TypeVar("Found")
 
 
+def config_of(nodes: list[str]) -> str:
+    return "loopback_users = none\ncluster_formation.peer_discovery_backend = classic_config\n" + "".join(
+        f"cluster_formation.classic_config.nodes.{number} = rabbit@{name}\n"
+        for number, name in enumerate(nodes, 1))
+
+
 class Cluster:
-    """Three joined nodes under load, from `with` to its end."""
+    """Joined nodes under load, from `with` to its end."""
 
     cluster: hosts.Cluster  # `make` sets these two.
     load: Load
 
-    def __init__(self, options: argparse.Namespace, say: Callable[[str], None], disc: bool = False) -> None:
-        self.options, self.say, self.disc = options, say, disc
+    def __init__(self, options: argparse.Namespace, say: Callable[[str], None], kind: str) -> None:
+        self.options, self.say, self.kind = options, say, kind
+        self.nodes = [f"n{number + 1}" for number in range({"zones": 6, "witness": 2}.get(kind, 3))]
         self.name, self.last_victim, self.no_slow_disc = f"drill-{os.getpid()}", "", ""
         self.rows: Played = []
         self.env: dict[str, str] = {}
@@ -63,24 +71,29 @@ class Cluster:
         hosts.destroy(self.name)
 
     def make(self) -> None:
-        command = [str(TOP / "deploy" / "cluster"), "up", "--names", ",".join((*NODES, "clients")),
+        names = [*self.nodes, *([WITNESS] if self.kind == "witness" else []), "clients"]
+        command = [str(TOP / "deploy" / "cluster"), "up", "--names", ",".join(names),
                    "--no-start", "--cluster", self.name, "--while", str(os.getpid())]
         command += ["--bin", self.options.bin] if self.options.bin else []
-        command += ["--disc", str(DISC_MB)] if self.disc else []
+        command += ["--disc", str(DISC_MB)] if self.kind == "small-discs" else []
         if subprocess.run(command, stdout=None if self.options.verbose else subprocess.DEVNULL).returncode:
             raise ClusterError("the hosts could not be made")
         self.cluster = hosts.find(self.name)
-        nodes = [self.cluster[name] for name in NODES]
+        nodes = [self.cluster[name] for name in self.nodes]
         self.prepare_slow_disc()
+        layout.assign_zones(nodes, ZONES if self.kind == "zones" else ())
         for host in nodes:
-            (host.etc / "rabbitmq.conf").write_text(CONFIG)
+            (host.etc / "rabbitmq.conf").write_text(config_of(self.nodes))
             host.start(env=self.env, wait=False)
         for host in nodes:
             host.wait_ready(120)
-        self.until(lambda: len(self.ask("cluster_status")["running_nodes"]) == len(NODES),
+        self.until(lambda: len(self.ask("cluster_status")["running_nodes"]) == len(self.nodes),
                    "the nodes do not find each other")
-        self.say(f"{', '.join(NODES)} are up and joined (deploy/cluster shell n1 --cluster {self.name})")
-        self.load = Load("drill", NODES, self.dial, self.options.queues)
+        if self.kind == "witness":
+            self.cluster[WITNESS].start()
+            layout.join(self.cluster[WITNESS], nodes[0], "witness")
+        self.say(f"{', '.join(names[:-1])} are up and joined (deploy/cluster shell n1 --cluster {self.name})")
+        self.load = Load("drill", self.nodes, self.dial, self.options.queues)
         self.load.start()
 
     def dial(self, name: str) -> pika.BlockingConnection:
@@ -92,7 +105,8 @@ class Cluster:
 
     def ask(self, *words: str) -> Any:
         """The answer of rabbitmqctl in JSON."""
-        text = self.cluster[NODES[0]].run("rabbitmqctl", "--silent", "--formatter", "json", *words).stdout
+        host = self.cluster[self.nodes[0]]
+        text = host.run("rabbitmqctl", "--silent", "--formatter", "json", *words).stdout
         return json.loads(text[min(text.index(sign) for sign in "[{" if sign in text):])
 
     def until(self, probe: Callable[[], Found], trouble: str, timeout: float = 90) -> Found:
@@ -104,7 +118,7 @@ class Cluster:
                     return found
             if time.monotonic() > deadline:
                 raise ClusterError(f"{trouble} (waited {timeout} s)\n"
-                                   + self.cluster[NODES[0]].run("rabbitmqctl", "cluster_status").stdout)
+                                   + self.cluster[self.nodes[0]].run("rabbitmqctl", "cluster_status").stdout)
             if time.monotonic() - told > 10:
                 self.say(f"   still waiting: {trouble}")
                 told = time.monotonic()
@@ -112,6 +126,8 @@ class Cluster:
 
     def whole(self) -> list[dict[str, Any]]:
         """The queues' rows once every replica is online, so that the next fault is the only one."""
+        if self.kind == "witness" and self.ask("cluster_status")["out_of_sync_nodes"]:
+            return []
         rows: list[dict[str, Any]] = self.ask("list_queues", "name", "leader", "members", "online")
         complete = all(len(row.get("online") or ()) >= len(row.get("members") or ()) for row in rows)
         return rows if complete else []
@@ -119,13 +135,13 @@ class Cluster:
     def leaders(self, rows: list[dict[str, Any]]) -> dict[str, str]:
         """{queue: host of its leader}, for the queues whose leader is known."""
         found = {row["name"]: (row.get("leader") or "").partition("@")[2] for row in rows}
-        return {queue: leader for queue, leader in found.items() if leader in NODES}
+        return {queue: leader for queue, leader in found.items() if leader in self.nodes}
 
     def settle(self) -> dict[str, str]:
         """Waits for all replicas, balances the leaders, and places clients where they will see a failover."""
         leaders = self.leaders(self.until(self.whole, "not every copy of every queue is back"))
-        if len({list(leaders.values()).count(name) for name in NODES}) > 1:
-            self.cluster[NODES[0]].run("rabbitmq-queues", "rebalance", "all")
+        if len({list(leaders.values()).count(name) for name in self.nodes}) > 1:
+            self.cluster[self.nodes[0]].run("rabbitmq-queues", "rebalance", "all")
             leaders = self.leaders(self.ask("list_queues", "name", "leader"))
         self.load.place(leaders)
         self.load.go_home()
@@ -135,7 +151,7 @@ class Cluster:
 
     def victim(self, leaders: dict[str, str]) -> str:
         """The node that leads the most queues, other than the previous victim."""
-        led = {name: list(leaders.values()).count(name) for name in NODES if name != self.last_victim}
+        led = {name: list(leaders.values()).count(name) for name in self.nodes if name != self.last_victim}
         self.last_victim = max(led, key=lambda name: led[name])
         return self.last_victim
 
@@ -162,11 +178,12 @@ class Cluster:
 
     def play_on(self, fault: Fault) -> None:
         page, gaps, note = self.load.ledger.turn(), Gaps(), ""
-        for step in NODES if fault.each else (None,):
+        for step in self.nodes if fault.each else (None,):
             leaders = self.settle()
             victim = step or self.victim(leaders)
-            self.say(f"{fault.name}{'' if fault.together else ' ' + victim}: {fault.about}")
-            self.load.measure({victim})
+            zone = layout.zone_of(self.cluster[victim])
+            self.say(f"{fault.name}{'' if fault.together else ' ' + (zone or victim)}: {fault.about}")
+            self.load.measure(set(layout.hosts_in(self.cluster, zone)) if zone else {victim})
             time.sleep(CALM_S)
             getattr(self, "do_" + fault.name.replace("-", "_"))(self.cluster[victim])
             if fault.blocks:
@@ -175,7 +192,7 @@ class Cluster:
                 note = "clients that did not get on within 60 s: " + "; ".join(late)
             gaps = gaps.worst(self.load.gaps())
             self.say(f"   longest gap: {gaps}")
-        name = fault.name if fault.each or fault.together else f"{fault.name} {victim}"
+        name = fault.name if fault.each or fault.together else f"{fault.name} {zone or victim}"
         row = Row(name, fault.budget_ms, gaps, note=note)
         self.load.count(row, page, 30)
         self.rows.append((row, page))
@@ -196,7 +213,7 @@ class Cluster:
         host.start(env=self.env)
 
     def do_power_failure(self, _: hosts.Host) -> None:
-        nodes = [self.cluster[name] for name in NODES]
+        nodes = [self.cluster[name] for name in self.nodes]
         for host in nodes:
             host.signal(signal.SIGKILL)
         for host in nodes:
@@ -214,6 +231,13 @@ class Cluster:
 
     def do_cut(self, host: hosts.Host, one_way: bool = False) -> None:
         faults.cut(self.cluster, host.name, one_way=one_way)
+        self.hold()
+        faults.heal(self.cluster)
+
+    do_witness_kill, do_witness_pause = do_kill, do_pause
+
+    def do_zone(self, host: hosts.Host) -> None:
+        layout.cut_zone(self.cluster, layout.zone_of(host))
         self.hold()
         faults.heal(self.cluster)
 

@@ -19,6 +19,7 @@ class Fault:
     each: bool = False   # on every node, one after the other
     together: bool = False  # on every node at the same moment
     blocks: bool = False  # publishers wait while it lasts, as they should: the gap counts from the mending on
+    layout: str = "plain"  # the kind of cluster that it needs: plain, small-discs, zones or witness
 
 
 FAULTS = {fault.name: fault for fault in (
@@ -38,7 +39,7 @@ FAULTS = {fault.name: fault for fault in (
           250, ""),
     Fault("full-disc", "another program fills its disc; publishers wait, and go on when there is room", 1000,
           f"fallocate -l $(df --output=avail -B1 {DATA} | tail -1) {DATA}/filler", f"rm {DATA}/filler",
-          blocks=True),
+          blocks=True, layout="small-discs"),
     Fault("power-failure", "all nodes die at the same moment, and start again", 3000,
           f"systemctl kill -s KILL {SERVICE}", f"systemctl start {SERVICE}", together=True, blocks=True),
     Fault("restart", "it is stopped in order and started again", 100, f"systemctl restart {SERVICE}"),
@@ -47,4 +48,8 @@ FAULTS = {fault.name: fault for fault in (
     Fault("rolling-upgrade", "every node gets the release of --to", 100,
           "rabbitmq-upgrade drain; rabbitmqctl stop; install the new release; "
           f"systemctl start {SERVICE}; rabbitmq-upgrade await_online_quorum_plus_one", each=True),
+    Fault("zone", "one of three zones with two nodes each is cut off", 1000, "", layout="zones"),
+    Fault("witness-kill", "kill -9 of one of two data nodes that have a witness", 1000, "", layout="witness"),
+    Fault("witness-pause", "one of two data nodes that have a witness stands still", 2000, "",
+          layout="witness"),
 )}

@@ -89,8 +89,9 @@ class Cluster:
     def play(self, fault: Fault) -> None:
         """Tells the user what to break, and measures until it is repaired."""
         if not fault.do:
-            self.rows.append((Row(fault.name, note="it damages data, so it is played only on a cluster of "
-                                                   "the drill's own"), None))
+            why = "it damages data" if fault.layout == "plain" else "it needs a certain layout of nodes"
+            note = f"{why}, so it is played only on a cluster of the drill's own"
+            self.rows.append((Row(fault.name, note=note), None))
             return
         names = list(self.nodes)
         victim = names[self.turn % len(names)]
