@@ -20,6 +20,7 @@ configMapGenerator:
   - name: warren
     files:
       - 20-cluster.conf
+      - 30-zone.conf
 images:
   - name: localhost/warren
     newName: localhost/warren  # or the registry that you pushed the image to
