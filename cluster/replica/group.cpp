@@ -13,6 +13,16 @@ namespace warren::replica {
 using raft::Index;
 using storage::Keyspace;
 
+namespace {
+
+/// Other groups may be sending the same messages from their logs at this moment.
+void share_read_tail(raft::Entry& entry, GroupContext& context) {
+  if (entry.kind == raft::EntryKind::data && entry.body.tail.empty())
+    entry.body = context.read_tails.share(std::move(entry.body));
+}
+
+}  // namespace
+
 Result<std::unique_ptr<Group>> Group::open(GroupContext& context, storage::GroupUid uid,
                                            const GroupRecord& record, raft::LogEnd promised,
                                            std::unique_ptr<StateMachine>& machine, Millis now,
@@ -73,7 +83,10 @@ std::uint64_t Group::bytes(Index index) const {
   // have windows of any size.
   auto entry = entry_at(index);
   if (!entry) return raft::kEntryOverhead;  // whoever sends it meets the same error, and handles it
-  if (!cache_.find(index)) sized_.emplace(index, *entry);
+  if (!cache_.find(index)) {
+    share_read_tail(*entry, context_);
+    sized_.emplace(index, *entry);
+  }
   return entry->bytes();
 }
 
@@ -241,6 +254,7 @@ Result<void> Group::mail(raft::Message message, Turn& turn) {
       auto entry = entry_at(i);
       if (!entry && is_repaired(entry.error())) return {};  // as if it were lost on its way
       if (!entry) return entry.error();
+      if (!cache_.find(i)) share_read_tail(*entry, context_);
       append->entries.push_back(std::move(*entry));
     }
   }

@@ -10,6 +10,7 @@
 #include "cluster/replica/log_cache.h"
 #include "cluster/replica/pinned.h"
 #include "cluster/replica/rebuild_rate.h"
+#include "cluster/replica/recent_tails.h"
 #include "cluster/replica/records.h"
 #include "cluster/replica/shared_groups.h"
 #include "cluster/replica/state_machine.h"
@@ -66,6 +67,7 @@ struct GroupContext {
   CopyRepair* repair{nullptr};  ///< null: damage stops the node
   /// Bytes of entries in the log caches, all groups together.
   std::uint64_t cached_bytes{0};
+  RecentTails read_tails{};  ///< of entries that were read from disc to be sent
 };
 
 using ProposeDone = std::function<void(Result<raft::Index>)>;

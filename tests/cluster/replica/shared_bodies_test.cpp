@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "cluster/replica/frame_filler.h"
+#include "cluster/replica/recent_tails.h"
 #include "tests/cluster/replica/bench_nodes.h"
 
 namespace warren::replica {
@@ -86,6 +87,24 @@ TEST(SharedBodiesTest, RefusesTruncatedFrameAndUnknownBodyNumber) {
   ASSERT_TRUE(decoded(bytes));
   bytes.back() = 1;
   EXPECT_FALSE(decoded(bytes));
+}
+
+TEST(SharedBodiesTest, EntriesReadFromDiscShareAnEqualEndWhileItIsInUse) {
+  RecentTails recent;
+  std::string body(50'000, 'b');
+  const auto read = [&](const std::string& head) {
+    return recent.share(raft::Slice::of(head + body));
+  };
+  raft::Slice first = read("head"), second = read("a longer head");
+  EXPECT_EQ(static_cast<const void*>(second.tail.data()),
+            static_cast<const void*>(first.tail.data()));
+  const std::weak_ptr<const void> row = first.owner;
+  first = {};
+  EXPECT_TRUE(second.joined().bytes == "a longer head" + body);
+  body[25'000] = 'x';
+  EXPECT_TRUE(read("head").joined().bytes == "head" + body);
+  second = {};
+  EXPECT_TRUE(row.expired());
 }
 
 TEST(SharedBodiesTest, AllMembersApplyAndStoreTheWholeEntryWithAndWithoutTheFlag) {
