@@ -8,10 +8,12 @@
 namespace warren::membership {
 
 raft::Config deciding_nodes(const raft::Config& queue, const metadata::Members& members) {
-  if (queue.voters.size() != 2 || queue.joint() || !metadata::witnessed_pair(members)) return queue;
+  if (queue.voters.size() != 2 || queue.joint() || !queue.learners.empty()) return queue;
   std::vector<raft::NodeId> voters = queue.voters;
   for (const auto& [id, member] : members) {
-    if (member.out()) return queue;
+    const auto has_marked_it = [&one = member](raft::NodeId by) { return one.out_for(by.value); };
+    if (queue.is_voter(raft::NodeId(id)) && std::ranges::any_of(queue.voters, has_marked_it))
+      return queue;
     if (member.witness) voters.emplace_back(id);
   }
   return raft::make_config(std::move(voters), {});

@@ -33,16 +33,18 @@ std::vector<std::string> sorted_names(const metadata::Catalogue& catalogue,
 
 /// The advice for a cluster whose disc nodes are in fewer than three zones; "" for any other.
 std::string advice_on_zones(const metadata::Catalogue& catalogue) {
+  if (metadata::is_witnessed_pair_of_zones(catalogue.members()))
+    return "a queue survives the loss of either zone only with exactly two copies (the policy key "
+           "replicas), and while both are in sync";
   std::set<std::string_view> zones;
   std::size_t disc_nodes = 0;
   for (const auto& [id, member] : catalogue.members()) {
-    if (member.witness && metadata::witnessed_pair(catalogue.members())) return "";
     if (!member.holds_copies()) continue;
     zones.insert(metadata::zone_of(member));
     ++disc_nodes;
   }
   if (zones.contains("") || zones.size() > 2) return "";
-  if (zones.size() == 2 && disc_nodes == 2)
+  if (zones.size() == 2 && disc_nodes % 2 == 0)
     return "to survive the loss of either zone, add a witness in a third zone (rabbitmqctl "
            "join_cluster --witness)";
   return "to survive the loss of a zone, spread the disc nodes over three zones";
