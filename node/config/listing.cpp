@@ -2,7 +2,10 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+#include <cctype>
 #include <iterator>
+#include <utility>
 
 namespace warren::config {
 
@@ -48,8 +51,7 @@ bool is_our_idle(const OptionSpec& spec) {
 
 void append_option(std::string& out, const OptionSpec& spec) {
   const auto to = std::back_inserter(out);
-  fmt::format_to(to, "| `{}`{}{} | ", spec.key, spec.needs_restart ? "" : " ↻",
-                 spec.state == OptionState::accepted ? " ∅" : "");
+  fmt::format_to(to, "| `{}`{} | ", spec.key, spec.needs_restart ? "" : " ↻");
   const std::string value =
       spec.default_text[0] == '\0' ? "" : fmt::format("`{}`", spec.default_text);
   fmt::format_to(to, "{} | {} | {}", value, range_text(spec), escaped(spec.doc));
@@ -60,12 +62,37 @@ void append_option(std::string& out, const OptionSpec& spec) {
   out += " |\n";
 }
 
+/// Lists the variables and keys without effect. Those with the same note share one item.
+void append_without_effect(std::string& out) {
+  std::vector<std::pair<std::string, std::string>> items;  // note, names
+  const auto add = [&items](const std::string& name, std::string note) {
+    if (!note.empty())
+      note[0] = static_cast<char>(std::toupper(static_cast<unsigned char>(note[0])));
+    if (!note.ends_with('.')) note += '.';
+    const auto same = std::ranges::find(items, note, &std::pair<std::string, std::string>::first);
+    if (same == items.end())
+      items.emplace_back(std::move(note), "`" + name + "`");
+    else
+      same->second += ", `" + name + "`";
+  };
+  for (const auto& spec : known_variables())
+    if (!spec.used) add(std::string("RABBITMQ_") + spec.name, spec.doc);
+  for (const auto& group : option_groups())
+    for (const auto& spec : *group.options)
+      if (spec.state == OptionState::accepted && !is_our_idle(spec)) add(spec.key, spec.doc);
+  out +=
+      "\n## Settings without effect\n\nThese variables and keys of RabbitMQ are accepted, so that "
+      "existing files keep working. They change nothing.\n\n";
+  for (const auto& [note, names] : items)
+    fmt::format_to(std::back_inserter(out), "- {}: {}\n", names, escaped(note));
+}
+
 constexpr const char* kIntroduction = R"(# Configuration
 
 Nothing has to be configured: without any setting a node listens on port 5672 of all interfaces, is called
 `rabbit@<short host name>` and keeps its data in `/var/lib/rabbitmq` (or in `~/.local/share/warren` where it may not
-write there). This page is made from the program's own tables; `rabbitmqctl environment` shows every effective value
-of a running node and where it came from.
+write there). This page is generated from the program's own tables. `rabbitmqctl environment` shows every effective value
+of a running node and where it came from. The [settings without effect](#settings-without-effect) are listed at the end.
 
 ## Where values come from
 
@@ -75,8 +102,10 @@ of a running node and where it came from.
 3. **`rabbitmq.conf`** (`/etc/rabbitmq/rabbitmq.conf`, or what `RABBITMQ_CONFIG_FILE` names, with or without its extension): lines
    `key = value`; `#` begins a comment; a value with a `#` goes in single quotes; `$(NAME)` is replaced by that variable.
 4. **`conf.d/*.conf`** (or what `RABBITMQ_CONFIG_FILES` names: a folder or a pattern), in the order of the names. A later value wins.
-5. **`advanced.config`**: Erlang terms, `[{rabbit, [{key, value}]}].` `{encrypted, …}` as `rabbitmqctl encode` writes it needs `config_entry_decoder`. An old `rabbitmq.config` is read when there is no `rabbitmq.conf`. As with RabbitMQ, settings that nobody knows do not stop the start; the log tells them.
-6. Variables that name a setting (`RABBITMQ_NODE_PORT`, `RABBITMQ_DEFAULT_USER`, …) beat the files.
+5. **`advanced.config`**: Erlang terms, such as `[{rabbit, [{key, value}]}].` A value from `rabbitmqctl encode` needs `config_entry_decoder`.
+   An old `rabbitmq.config` is read when there is no `rabbitmq.conf`. As in RabbitMQ, an unknown setting here is only logged.
+6. **Variables that name a setting**, such as `RABBITMQ_DEFAULT_USER`, override the files. The exception is `listeners.tcp.*`
+   in a file, which overrides `RABBITMQ_NODE_PORT`.
 
 An unknown key, a value out of range, or two values that contradict each other stop the start; the message names the file, the line and
 the nearest key. Keys of plugins that are not part of this server (`mqtt.*`, `stomp.*`, …) are accepted with a warning.
@@ -105,23 +134,24 @@ std::vector<ListedSetting> list_settings(const Config& config) {
 std::string configuration_page() {
   std::string out = kIntroduction;
   const auto to = std::back_inserter(out);
-  out += "## Variables\n\nAll begin with `RABBITMQ_`. ∅: accepted, without effect here.\n\n";
+  out += "## Variables\n\nAll begin with `RABBITMQ_`.\n\n";
   out += "| variable | default | meaning |\n|---|---|---|\n";
   for (const auto& spec : known_variables()) {
-    fmt::format_to(to, "| `{}`{} | {} | {} |\n", spec.name, spec.used ? "" : " ∅",
-                   escaped(spec.default_text), escaped(spec.doc));
+    if (!spec.used) continue;
+    fmt::format_to(to, "| `{}` | {} | {} |\n", spec.name, escaped(spec.default_text),
+                   escaped(spec.doc));
   }
   out += "\n## Keys of `rabbitmq.conf`\n\n";
   out +=
-      "`$name` and `$num` stand for a name and a number of your own. ↻: can be changed while the "
-      "node "
-      "runs. ∅: accepted and checked, without effect here.\n";
+      "`$name` and `$num` stand for a name and a number of your own. ↻ marks a key that can be "
+      "changed while the node runs.\n";
   for (const auto& group : option_groups()) {
     fmt::format_to(to, "\n### {}\n\n| key | default | value | meaning |\n|---|---|---|---|\n",
                    group.title);
     for (const auto& spec : *group.options)
-      if (!is_our_idle(spec)) append_option(out, spec);
+      if (spec.state == OptionState::active) append_option(out, spec);
   }
+  append_without_effect(out);
   return out;
 }
 

@@ -21,18 +21,17 @@ const std::vector<OptionSpec>& cluster_options() {
        .type = choice,
        .default_text = "ignore",
        .choices = "ignore|pause_minority|autoheal|pause_if_all_down",
-       .doc = "A minority never accepts changes, and recovers by itself. With `pause_minority` it also closes its client "
-              "connections and takes no new ones. With `autoheal`, one of two disc nodes goes on alone after the other "
-              "has been down for five times `warren.suspect_max`; if only the network between them fails, both do. "
-              "`pause_if_all_down` means `ignore`."},
+       .doc = "What a node does without a majority: keep its clients (`ignore`, `pause_if_all_down`), [close their "
+              "connections](failover.md#clients-of-a-node-that-is-cut-off) (`pause_minority`), or, as one of two "
+              "disc nodes, [go on alone](clustering.md#two-disc-nodes) (`autoheal`)."},
       {.key = "cluster_partition_handling.pause_if_all_down.recover",
        .type = choice,
        .choices = "ignore|autoheal",
        .state = OptionState::accepted,
-       .doc = "See above."},
+       .doc = "`pause_if_all_down` means `ignore`."},
       {.key = "cluster_partition_handling.pause_if_all_down.nodes.$num",
        .state = OptionState::accepted,
-       .doc = "See above."},
+       .doc = "`pause_if_all_down` means `ignore`."},
       {.key = "cluster_keepalive_interval",
        .type = duration,
        .default_text = "10000",
@@ -77,12 +76,12 @@ const std::vector<OptionSpec>& cluster_options() {
        .default_text = "443",
        .min = 1,
        .max = 65535,
-       .doc = "Its port."},
+       .doc = "Port of the Kubernetes API."},
       {.key = "cluster_formation.k8s.scheme",
        .type = choice,
        .default_text = "https",
        .choices = "https|http",
-       .doc = "How it is asked."},
+       .doc = "Scheme of the Kubernetes API."},
       {.key = "cluster_formation.k8s.service_name",
        .default_text = "rabbitmq",
        .doc = "Service whose endpoints are the nodes."},
@@ -92,11 +91,11 @@ const std::vector<OptionSpec>& cluster_options() {
        .doc = "Which field of an endpoint is the host in a node's name. Unset: the other nodes are named as this node "
               "is, after the pod's IP address, its DNS name with dashes, or its host name."},
       {.key = "cluster_formation.k8s.hostname_suffix",
-       .doc = "What comes behind it there.",
+       .doc = "Suffix that is appended to that host.",
        .example = "cluster_formation.k8s.hostname_suffix = .rabbitmq.default.svc.cluster.local"},
       {.key = "cluster_formation.k8s.token_path",
        .default_text = "/var/run/secrets/kubernetes.io/serviceaccount/token",
-       .doc = "File with the pod's token, read before each question."},
+       .doc = "File with the pod's token; it is read before each request."},
       {.key = "cluster_formation.k8s.cert_path",
        .default_text = "/var/run/secrets/kubernetes.io/serviceaccount/ca.crt",
        .doc = "File with the CA of the API's certificate."},
@@ -222,8 +221,8 @@ const std::vector<OptionSpec>& cluster_options() {
        .min = 1,
        .max = 7,
        .scope = OptionScope::cluster,
-       .doc = "A durable queue refuses publishes while a confirm would stand on fewer discs than this, or than the number of "
-              "copies that it is to have, whichever is less. The policy key `min-confirm-discs` takes precedence."},
+       .doc = "A durable queue refuses publishes while fewer discs than this are available for a confirm. The value "
+              "is capped at the queue's number of copies. The policy key `min-confirm-discs` takes precedence."},
       {.key = "warren.copy_compare_interval",
        .type = duration,
        .default_text = "60000",

@@ -68,7 +68,8 @@ const std::vector<OptionSpec>& warren_options() {
        .min = 1 << 20,
        .max = std::int64_t{1} << 40,
        .unit = "bytes",
-       .doc = "The same for all queues of the node together; beyond that, transient messages are paged out to disc too."},
+       .doc = "Message bodies that all queues of the node keep in memory together; beyond that, transient messages "
+              "are paged out to disc too."},
       {.key = "warren.read_buffer",
        .type = size,
        .default_text = "256KiB",
@@ -89,9 +90,8 @@ const std::vector<OptionSpec>& warren_options() {
        .min = 65536,
        .max = 1 << 30,
        .unit = "bytes",
-       .doc = "Published bytes of one connection that queues cannot take yet, because their channel waits for a "
-              "declaration or another operation; beyond that, the node stops reading from the connection. The node "
-              "handles them at once afterwards, and large values delay other clients."},
+       .doc = "Bytes that a connection may publish while its channel waits for another operation; beyond that, the "
+              "node stops reading from it. Large values delay other clients."},
       {.key = "warren.unauthenticated_connections",
        .type = integer,
        .default_text = "4096",
@@ -218,8 +218,8 @@ const std::vector<OptionSpec>& warren_options() {
        .min = 1 << 16,
        .max = std::int64_t{1} << 40,
        .unit = "bytes",
-       .doc = "Most bytes per second that this node sends to new copies of queues, if two others have the queue. Messages "
-              "since its last checkpoint follow at once."},
+       .doc = "Most bytes per second that this node sends to new copies of queues, if two others have the queue. "
+              "Messages since the queue's last checkpoint are sent without this limit."},
       {.key = "warren.confirm_after",
        .type = choice,
        .default_text = "majority-disc",
@@ -298,8 +298,7 @@ const std::vector<OptionSpec>& warren_options() {
        .default_text = "5",
        .min = 1,
        .max = 1000,
-       .doc = "How many stores that it has given up a node keeps in its data directory. Beyond that it deletes the "
-              "oldest."},
+       .doc = "Number of former stores that a node keeps in its data directory. Beyond that it deletes the oldest."},
       {.key = "warren.compat_level",
        .type = choice,
        .default_text = "3.10",
