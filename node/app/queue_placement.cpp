@@ -1,9 +1,11 @@
 #include "node/app/queue_placement.h"
 
 #include <algorithm>
+#include <boost/json.hpp>
 #include <string>
 #include <utility>
 
+#include "base/json_text.h"
 #include "cluster/membership/node_tags.h"
 #include "cluster/metadata/zones.h"
 #include "cluster/placement/copy_places.h"
@@ -19,7 +21,19 @@ namespace warren::server {
 
 namespace {
 constexpr std::uint32_t kMostCopies = 7;
+
+/// Whether the three copies of this queue stand for a request for two (see effective_copies).
+bool asks_for_two(const metadata::QueueDef& def, const broker::AppliedPolicies& policies) {
+  if (broker::effective_copies(def, {}).copies)
+    return broker::integer_argument(def.arguments, "x-replicas") == 2;
+  const boost::json::value definition = parsed_json(broker::effective_policy_definition(policies));
+  if (!definition.is_object()) return false;
+  for (const char* key : {"replicas", "ha-params"})
+    if (const auto* number = definition.get_object().if_contains(key))
+      return *number == boost::json::value(2);
+  return false;
 }
+}  // namespace
 
 /// A durable queue is placed on a disc node, and an exclusive queue on its client's node. Otherwise
 /// the declaration, the policy or the setting decides, in that order.
@@ -77,8 +91,11 @@ std::uint32_t QueuePlacement::wanted_copies(const metadata::QueueDef& def) const
                         ? links_.settings.queues.quorum_initial_size
                     : set == 2 ? 3
                                : set;
-  if (!wishes.copies && metadata::is_witnessed_pair_of_zones(links_.broker.catalogue().members()))
-    return static_cast<std::uint32_t>(std::min(usual, 2));
+  // With a witness between two zones, two copies survive the loss of a zone and three do not.
+  if (metadata::is_witnessed_pair_of_zones(links_.broker.catalogue().members())) {
+    if (!wishes.copies) return static_cast<std::uint32_t>(std::min(usual, 2));
+    if (wishes.copies == 3 && asks_for_two(def, links_.broker.policies_for(def))) return 2;
+  }
   return static_cast<std::uint32_t>(wishes.copies.value_or(usual));
 }
 

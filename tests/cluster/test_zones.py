@@ -177,3 +177,26 @@ def test_ZON_4_two_zones_of_one_node_are_advised_a_witness_and_then_survive(bed)
     bed["n2"].kill()
     until(lambda: bed.status("n1")["out_of_sync_nodes"] == ["rabbit@n2"], "it is recorded as out", 30)
     until(lambda: can_lose(bed) == "b", "no further zone can be lost", 30)
+
+
+@case(5, start=False, oracle=False, weight=25)
+def test_ZON_4_existing_queues_of_two_zones_are_protected_by_a_witness_and_a_policy(bed):
+    zones, data = "aabbc", bed.test.hosts[:4]
+    for name, zone in zip(bed.test.hosts, zones):
+        tag(bed, name, zone=zone)
+    bed.start(*bed.test.hosts)
+    for name in data[1:]:
+        bed.join(name, "n1")
+    for number, name in enumerate(data):
+        queue_at(bed, name, f"q.{name}", 2, QUORUM if number % 2 else None)
+    bed.ctl("n5", "stop_app")
+    bed.ctl("n5", "join_cluster", "--witness", "rabbit@n1")
+    bed.ctl("n5", "start_app")
+    until(lambda: "exactly two copies" in bed.ctl("n1", "cluster_status").text, "the advice", 30)
+    bed.ctl("n1", "set_policy", "two-zones", ".*", '{"replicas": 2}', "--apply-to", "queues")
+    until(lambda: spreads(bed, zones) == {"ab"} and can_lose(bed) == "abc", "any zone can be lost", 60)
+    bed.power_off("n1", "n2")
+    until(lambda: {row["state"] for row in bed.rows("n3", "list_queues", "state")} == {"running"},
+          "all queues go on", 60)
+    for name in data:
+        eq(bed.drain("n3", f"q.{name}"), ["0", "1"])
