@@ -15,19 +15,21 @@ struct Situation {
   bool has_metadata{true};      ///< a disc node has it stored, a RAM node has it in memory
   bool serves{false};           ///< its broker runs; otherwise it is stopped or waits at its start
   bool may_go_on_alone{false};  ///< see survivor.h
-  std::string other_disc_node{};  ///< one that answers; empty when none is known to
-  bool has_majority{false};       ///< of the metadata
+  std::string other_disc_node{};  ///< a disc node that responds; empty if none is known
+  bool has_majority{false};       ///< whether the metadata group has a majority
 };
 
-/// Any node on which a change of the members has just succeeded.
+/// The situation of a node on which a membership change has just succeeded.
 inline const Situation kWithMajority{"", false, true, true, false, "", true};
 
-/// The commands that go on without the missing disc nodes, as a clause that begins with "only if".
+/// The commands that let the cluster continue without the missing disc nodes, as a clause that
+/// begins with "only if".
 std::string way_out(const Situation& situation);
 
-/// The commands that bring queues back whose leader is missing. `lost` are the members with the
-/// missing copies; none when they have left the cluster already. `copies_remain`: another node has
-/// a copy. Without a majority for the metadata this is way_out(), since nothing else would work.
+/// Returns the commands that bring back queues whose leader is missing. `lost` lists the members
+/// that hold the missing copies, and is empty if they have already left the cluster.
+/// `copies_remain` says that another node has a copy. If the metadata group has no majority, the
+/// result is way_out(), because no other command would work.
 std::string way_out_for_queues(const Situation& situation, const std::vector<std::string>& lost,
                                bool copies_remain = true);
 

@@ -21,7 +21,7 @@ using VoterCandidates = std::vector<const metadata::MemberDef*>;
 /// achieves that, as with two zones, it is as large as the limit allows.
 std::vector<raft::NodeId> spread_votes(const VoterCandidates& candidates) {
   struct Seat {
-    std::size_t in_zone;  ///< voters in the node's zone, once it votes too
+    std::size_t in_zone;  ///< voters in the node's zone, counting this node
     raft::NodeId node;
   };
   std::vector<Seat> seats;

@@ -1,6 +1,6 @@
 #pragma once
-// The rules for a witness as a member: when one may join, and who leads the metadata. A witness
-// votes in the metadata group and holds no queues. Pure.
+// The membership rules for a witness: when it may join, and which node leads the metadata group. A
+// witness votes in the metadata group and holds no queues. Pure.
 
 #include <optional>
 #include <string>
@@ -13,9 +13,8 @@
 
 namespace warren::membership {
 
-/// Checks that a witness is of use in the cluster of these members, with these feature flags.
-/// A member of the same `name` is the node that the witness replaces. Errors: conflict, with
-/// advice.
+/// Checks that a witness is useful in a cluster with these members and feature flags. A member
+/// called `name` is the node that the witness replaces. Errors: conflict, with advice.
 Result<void> may_be_witness(const std::string& name,
                             const std::vector<metadata::MemberDef>& members,
                             const std::vector<std::string>& enabled_flags);
@@ -27,9 +26,9 @@ Result<void> may_enter_as(NodeType type, const std::string& name, const NodeView
 Result<void> may_form_as(NodeType type, const std::string& name,
                          const std::vector<std::string>& peers);
 
-/// The voter to which `self`, the leader of the metadata, should hand the lead, if any. The lead
-/// belongs on a data node that is in sync: that node goes on when the two data nodes lose each
-/// other.
+/// Returns the voter to which `self`, the leader of the metadata group, should transfer the
+/// leadership, if any. The leader should be a data node that is in sync, because the leader's side
+/// continues when the two data nodes lose contact.
 std::optional<raft::NodeId> better_metadata_leader(const metadata::Members& members,
                                                    const raft::Config& config, raft::NodeId self,
                                                    const Look& look);

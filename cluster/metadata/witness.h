@@ -25,7 +25,8 @@ using DataPair = std::pair<std::uint64_t, std::uint64_t>;
 struct MarkMember {
   std::uint64_t member{0};
   std::uint64_t by{0};  ///< the other data node, which proposes the command
-  /// With `out`, a number that `by` has never used. Without, the token that the record must have.
+  /// If `out` is true, a number that `by` has never used. Otherwise the token that the record must
+  /// have.
   std::uint64_t token{0};
   bool out{true};
 };
@@ -33,19 +34,20 @@ struct MarkMember {
 bool has_witness(const Members& members);
 /// The data nodes in ascending order; none when the cluster has no witness.
 std::vector<std::uint64_t> witnessed_nodes(const Members& members);
-/// The cluster has a witness, and its data nodes are in exactly two zones. Only a queue with one
-/// copy in each zone then survives the loss of either.
+/// Whether the cluster has a witness and its data nodes are in exactly two zones. Only a queue with
+/// one copy in each zone then survives the loss of either zone.
 bool is_witnessed_pair_of_zones(const Members& members);
 /// The two data nodes, when the members are exactly two disc nodes, a witness, and any RAM nodes.
 std::optional<DataPair> witnessed_pair(const Members& members);
 
-/// The member as the command leaves it. Errors: conflict, when the record does not allow the
-/// change.
+/// Returns the member as it is after the command. Errors: conflict, when the record does not allow
+/// the change.
 Result<MemberDef> marked(const Members& members, const MarkMember& command);
 
-/// The members whose marks change because the list has changed; `before` is the former result of
-/// witnessed_nodes(). Both nodes of a new pair are out until each has checked the other. So are
-/// those of all pairs when a data node has gone, since more queues then have just two copies.
+/// Returns the members whose marks change because the member list has changed. `before` is the
+/// former result of witnessed_nodes(). Both nodes of a new pair are out of sync until each has
+/// checked the other. When a data node has left, the same holds for all pairs, because more queues
+/// then have just two copies.
 std::vector<MemberDef> marks_after_change(const Members& members,
                                           const std::vector<std::uint64_t>& before);
 

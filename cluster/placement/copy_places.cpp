@@ -166,7 +166,7 @@ std::optional<CopyChange> zone_change(const metadata::QueueDef& def, const CopyP
     crowded = crowded || zone_mates(place, def.replicas, plan) > 0;
   }
   if (!crowded) return std::nullopt;
-  // If the leader's zone has too many replicas, one of the others there moves.
+  // If the leader's zone has too many replicas, a follower in that zone moves.
   for (const CopyPlace& old : movable(def, plan, leader))
     if (const auto next = replacement_for(old, def, plan);
         next && next->spreads && (next->place.named || !old.named))

@@ -35,7 +35,7 @@ struct ZoneLoss {
   bool survived() const { return metadata_survives && queues_stopped == 0; }
 };
 
-/// `going_on` counts the durable queues that survive the loss of each zone. All other of the
+/// `going_on` counts the durable queues that survive the loss of each zone. The rest of the
 /// `durable` queues count as stopped, including those that no leader has counted.
 std::vector<ZoneLoss> zone_losses(const Zones& zones, const raft::Config& metadata,
                                   const IsUp& is_up, const QueuesByZone& going_on,

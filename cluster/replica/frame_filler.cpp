@@ -6,10 +6,11 @@ namespace warren::replica {
 
 namespace {
 
-/// A frame takes further shared bodies up to this size. A follower acts on a frame only when it is
-/// whole, and keeps all of it in memory as long as it holds one of its entries.
+/// A frame accepts further shared bodies up to this size. A follower processes only complete
+/// frames, and keeps a whole frame in memory as long as it holds one of the frame's entries.
 constexpr std::size_t kFrameWithBodiesBytes = std::size_t{16} << 20;
-/// Beyond that it takes only messages whose bodies it has, which are small.
+/// Beyond kFrameWithBodiesBytes, a frame accepts only messages whose bodies it already contains.
+/// Those messages are small.
 constexpr std::size_t kFullFrameBytes = kMaxFrameBytes - (std::size_t{8} << 20);
 constexpr std::size_t kMessageOverhead = 64;
 

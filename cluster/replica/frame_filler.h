@@ -1,6 +1,6 @@
 #pragma once
 // Divides a turn's messages for one peer into frames, so that a body which several entries share is
-// in a frame once. No state lasts beyond a frame, so a lost frame concerns no other.
+// sent once per frame. No state outlives a frame, so a lost frame does not affect the others.
 
 #include <cstddef>
 #include <cstdint>
@@ -16,13 +16,13 @@ namespace warren::replica {
 /// Owner: the node, for one turn. The messages keep their bodies alive meanwhile.
 class FrameFiller {
  public:
-  /// `frame_bytes` bounds what is not shared. A single message may exceed it.
+  /// `frame_bytes` limits the bytes that are not shared. A single message may exceed the limit.
   explicit FrameFiller(std::size_t frame_bytes) : frame_bytes_(frame_bytes) {}
 
   /// Finds the bodies that go to one peer more than once. Without this call nothing is shared.
   /// Requires: the peers understand frames with shared bodies.
   void find_shared(std::span<const GroupMessage> mail);
-  /// False when the frame has to be taken before this message is added.
+  /// Returns false if take() must be called before this message is added.
   bool fits(const GroupMessage& message) const;
   void add(GroupMessage message);
   bool empty() const { return frame_.messages.empty(); }
@@ -32,11 +32,11 @@ class FrameFiller {
  private:
   struct Size {
     std::size_t plain{0};
-    std::size_t shared{0};  ///< of shared bodies that the frame does not have yet
+    std::size_t shared{0};  ///< bytes of shared bodies that are not in the frame yet
   };
   struct Body {
     std::size_t uses{0};
-    std::size_t in_frame{0};  ///< the number of the last frame that has it
+    std::size_t in_frame{0};  ///< the number of the last frame that contains the body
   };
   /// The peer, and the identity of a tail. The order of addresses has no effect on any frame.
   using Key = std::tuple<raft::NodeId, std::uintptr_t, std::size_t>;
