@@ -8,7 +8,8 @@
 namespace warren::storage {
 namespace {
 
-/// Reading a shared body takes a second look-up, so small savings are not made.
+/// Reading a shared body takes a second look-up, so a body is shared only if that saves enough
+/// bytes.
 constexpr std::size_t kSharedTailBytesMin = 2U << 10;
 constexpr std::size_t kSavedBytesMin = 8U << 10;
 constexpr std::size_t kBytesPerBodyUser = 48;  // its key in the body's row, and its reference

@@ -1,6 +1,6 @@
 #pragma once
-// Turns the operations of a batch into RocksDB's, and stores a tail that several log entries have
-// in common once. Owner: DiscStore, for one write.
+// Converts the operations of a batch into RocksDB operations. A tail that several log entries have
+// in common is stored once. Owner: DiscStore, for one write.
 
 #include <rocksdb/db.h>
 #include <rocksdb/write_batch.h>
@@ -21,7 +21,7 @@ class BatchEncoder {
   /// `share`: whether bodies may be shared. Requires: `batch` outlives this object.
   BatchEncoder(const WriteBatch& batch, bool share);
 
-  /// About the bytes of keys and values that write_to() adds.
+  /// The approximate size of the keys and values that write_to() adds.
   std::size_t bytes() const { return bytes_; }
   /// Numbers the bodies from `first_body` on, and adds more rows than it has bodies.
   void write_to(rocksdb::WriteBatch& out, const std::vector<rocksdb::ColumnFamilyHandle*>& families,
@@ -29,7 +29,7 @@ class BatchEncoder {
 
  private:
   struct Body {
-    std::string users;  ///< their keys
+    std::string users;  ///< the keys of the entries that use the body
     std::size_t count{0};
     std::uint64_t number{0};  ///< 0 until its row is written
   };

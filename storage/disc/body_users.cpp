@@ -10,8 +10,9 @@
 namespace warren::storage {
 namespace {
 
-/// A table is rewritten whenever the keepers of its bodies are dead. In a scrambled order that
-/// happens about five times while 100 queues are emptied one after the other, and not 100 times.
+/// A table is rewritten whenever the keepers of its bodies (see keeper()) are dead. With keepers in
+/// a scrambled order, emptying 100 queues one after the other causes about five rewrites instead of
+/// 100.
 std::uint64_t keeper_rank(GroupUid uid) { return uid * 0x9e37'79b9'7f4a'7c15U; }
 
 }  // namespace
@@ -25,7 +26,8 @@ void BodyUsers::attach(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& log) {
   db_ = &db;
 }
 
-/// A group without a floor is new, or was retired and forgotten when its last row had gone.
+/// A group without a floor is either new, or was retired and then forgotten after its last row was
+/// deleted.
 bool BodyUsers::is_live(BodyUser user, const FloorSnapshot& floors) const {
   if (const auto* group = floors.find(user.uid)) return !judge(group, user.uid, user.index).dead;
   rocksdb::DB* const db = db_;

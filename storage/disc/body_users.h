@@ -16,16 +16,16 @@ namespace warren::storage {
 
 class BodyUsers {
  public:
-  /// Until then, an entry without a floor counts as live.
-  /// Requires: both live as long as a flush or compaction runs.
+  /// Before attach() is called, an entry without a floor counts as live.
+  /// Requires: `db` and `log` outlive every flush and compaction.
   void attach(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& log);
 
-  /// One of the users that may still be read; nothing when the body is dead. Bodies with the same
-  /// live groups get the same one.
+  /// Returns one log entry that uses the body and may still be read, or nullopt if the body is
+  /// dead. Bodies with the same live groups get the same keeper.
   std::optional<BodyUser> keeper(const SharedBody& body, const FloorSnapshot& floors) const;
 
-  /// Reads the whole log, and adds the entries whose bodies are in `lost` to `users`.
-  /// `go_on` answers false to end the reading. Requires: attach().
+  /// Reads the whole log, and adds the entries whose bodies are in `lost` to `users`. `go_on`
+  /// returns false to stop the scan. Requires: attach().
   rocksdb::Status find_users(const std::vector<LostRows>& lost, const std::function<bool()>& go_on,
                              std::vector<LostRows>& users) const;
 
@@ -33,7 +33,7 @@ class BodyUsers {
   bool is_live(BodyUser user, const FloorSnapshot& floors) const;
 
   rocksdb::ColumnFamilyHandle* log_{nullptr};
-  std::atomic<rocksdb::DB*> db_{nullptr};  // set behind log_
+  std::atomic<rocksdb::DB*> db_{nullptr};  // set after log_
 };
 
 /// Whether the range holds shared bodies, and no entries of a group.

@@ -12,8 +12,8 @@ bool flushes_full_log_buffers(const rocksdb::FlushJobInfo& info) {
 
 }  // namespace
 
-/// Waiting costs memory, so it is left out where it gains nothing: when nearly everything is dead
-/// already, and when nearly everything stays, as in a growing backlog.
+/// Delaying a flush costs memory, so it is skipped where it gains nothing: when nearly all rows are
+/// dead already, and when nearly all rows stay, as in a growing backlog.
 void FlushDelay::note_kept(std::uint64_t bytes) {
   constexpr int kFlushesBetweenTrials = 32;
   const std::uint64_t flushed = 2 * buffer_bytes_;
@@ -24,7 +24,7 @@ void FlushDelay::note_kept(std::uint64_t bytes) {
   }
 }
 
-/// The buffers that are to be flushed are chosen by now, and the floors are asked for afterwards.
+/// At this point RocksDB has chosen the buffers to flush, but has not yet asked for the floors.
 void FlushDelay::OnFlushBegin(rocksdb::DB*, const rocksdb::FlushJobInfo& info) {
   constexpr std::chrono::milliseconds kStep{5};
   constexpr int kStepsMax = 100;

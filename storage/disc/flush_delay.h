@@ -1,6 +1,7 @@
 #pragma once
-// Holds the flush of full log buffers back while their messages are on their way to consumers, so
-// that they die in memory. Owner: RocksDB, which calls it on the thread that flushes.
+// Delays the flush of full log buffers while their messages are on their way to consumers, so that
+// those messages are acknowledged before they are written to a table. Owner: RocksDB, which calls
+// it on the flush thread.
 
 #include <rocksdb/listener.h>
 
@@ -11,17 +12,17 @@
 
 namespace warren::storage {
 
-/// A window of 16 messages of 1 MiB is half of what one flush takes. Flushed at once, those bodies
-/// would be copied, compressed, checksummed and written, and be dead a moment later.
+/// A window of 16 messages of 1 MiB is half of one flush. Without the delay, those bodies would be
+/// copied, compressed, checksummed and written, only to be dead a moment later.
 class FlushDelay final : public rocksdb::EventListener {
  public:
-  /// `written` answers how many bytes the store has taken so far.
+  /// `written` returns how many bytes have been written to the store so far.
   FlushDelay(std::uint64_t buffer_bytes, std::function<std::uint64_t()> written)
       : buffer_bytes_(buffer_bytes), written_(std::move(written)) {}
 
-  /// A flush of two full buffers has put so many bytes into its table.
+  /// Records how many bytes a flush of two full buffers has written to its table.
   void note_kept(std::uint64_t bytes);
-  /// Whether the next such flush waits.
+  /// Whether the next flush of full buffers will be delayed.
   bool delays() const { return delayed_flushes_ > 0; }
 
   void OnFlushBegin(rocksdb::DB* db, const rocksdb::FlushJobInfo& info) override;
@@ -30,7 +31,7 @@ class FlushDelay final : public rocksdb::EventListener {
  private:
   const std::uint64_t buffer_bytes_;
   const std::function<std::uint64_t()> written_;
-  std::atomic<int> delayed_flushes_{0};  // that are still to come
+  std::atomic<int> delayed_flushes_{0};  // how many more flushes will be delayed
 };
 
 }  // namespace warren::storage

@@ -26,7 +26,7 @@ class LostRanges {
   Result<void> add(const std::vector<LostRows>& ranges);
   /// Drops the ranges of a log that will never be read again.
   void forget_log(GroupUid uid);
-  /// Nobody reads these ranges again.
+  /// Forgets ranges that will never be read again.
   void forget(const std::vector<LostRows>& ranges);
 
   /// Whether a key in [from, to) is lost. An empty `to` is the end of the keyspace.

@@ -12,7 +12,8 @@
 namespace warren::storage {
 namespace {
 
-/// Two tables differ in more bytes than these, because each holds the random name of its session.
+/// Two different tables differ in more bytes than this, because each contains the random id of the
+/// RocksDB session that wrote it.
 constexpr std::uint64_t kFewDifferingBytes = 8;
 
 bool is_present(const std::string& path) {
@@ -48,8 +49,9 @@ bool SafetyCopies::restore_table(const std::string& path) {
   if (!copy || !is_present(path)) return false;
   const std::uint64_t differing = copy->differing_bytes();
   if (differing == 0) return false;
-  // An earlier release knows no copies, and may have given the number of a table to another one.
-  // A footer has no checksum, so a table that is nearly its copy is not even opened.
+  // An earlier release knows nothing of safety copies, and may have reused the file number for
+  // another table. A table that differs only slightly from its copy is restored without being
+  // opened, because the footer has no checksum.
   if (differing > kFewDifferingBytes && is_sound_table(path)) {
     SafetyCopy::remove(path);
     return false;
@@ -88,8 +90,8 @@ void SafetyCopies::protect_manifest() {
   if (const auto copy = SafetyCopy::take(path, {{0, size}})) copy->save();
 }
 
-/// Each opening begins a new manifest and deletes the former one. So the copy is deleted before,
-/// and only a store that was closed in order has one.
+/// RocksDB begins a new manifest and deletes the old one each time it opens. So the copy is deleted
+/// before the opening, and only a store that was closed cleanly has a copy.
 void SafetyCopies::restore_manifest(const std::string& name) {
   const std::string path = directory_ + "/" + name;
   const auto copy = SafetyCopy::load(path);

@@ -1,6 +1,6 @@
 #pragma once
-// Keeps the vital bytes of a store's files a second time, and writes them back into a file that is
-// damaged. Owner: the open database. Any thread may call.
+// Keeps a second copy of the vital bytes of a store's files, and writes them back into a damaged
+// file. Owner: the open database. Any thread may call.
 
 #include <rocksdb/listener.h>
 #include <rocksdb/status.h>
@@ -26,16 +26,16 @@ class SafetyCopies final : public rocksdb::EventListener {
   /// Restores all files, and deletes the copies of files that are gone.
   /// Requires: the database is not open yet.
   void restore_all();
-  /// Answers whether the table was damaged and has its vital bytes back.
+  /// Returns whether the table was damaged and its vital bytes have been restored.
   bool restore_table(const std::string& path);
-  /// The same for the table that a failure names. Answers whether the read is worth another try.
+  /// Does the same for the table that `status` names. Returns whether the read should be retried.
   bool restore_table_of(const rocksdb::Status& status);
-  /// Makes the copy of a table unless it has a sound one.
+  /// Makes a safety copy of the table unless an intact one exists.
   void protect_table(const std::string& path);
   /// Requires: the database is closed.
   void protect_manifest();
 
-  /// Whether copies are made: they are wanted, and the disc has room.
+  /// Whether safety copies are made, which is when they are enabled and the disc has room.
   bool active() const { return vital_group_ && !(room_ && room_->is_tight()); }
   /// How many files were restored since the store was opened.
   std::uint64_t restored() const { return restored_.load(); }

@@ -30,7 +30,7 @@ std::uint64_t size_of_file(const std::string& path) {
   return failed ? 0 : size;
 }
 
-/// Shorter than the range when the file ends or fails before.
+/// The result is shorter than the range if the file ends early or a read fails.
 std::string read_byte_range(const std::string& path, ByteRange range) {
   std::string bytes(range.size, '\0');
   std::ifstream in(path, std::ios::binary);

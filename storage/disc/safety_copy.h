@@ -1,6 +1,6 @@
 #pragma once
-// The safety copy of a file that does not change any more: some ranges of its bytes, with a
-// checksum, in a file of the same name with ".copy" behind it. Owner: SafetyCopies.
+// The safety copy of an immutable file: some ranges of its bytes, with a checksum. It is stored
+// under the file's name with ".copy" appended. Owner: SafetyCopies.
 
 #include <cstdint>
 #include <optional>
@@ -21,14 +21,15 @@ struct ByteRange {
 
 class SafetyCopy {
  public:
-  /// Copies these ranges of the file. Nothing when they cannot be read.
+  /// Copies these ranges of the file. Returns nullopt if they cannot be read.
   static std::optional<SafetyCopy> take(const std::string& file,
                                         const std::vector<ByteRange>& ranges);
-  /// Nothing when the file has no copy, or the copy is incomplete or damaged.
+  /// Returns nullopt if the file has no copy, or the copy is incomplete or damaged.
   static std::optional<SafetyCopy> load(const std::string& file);
   static void remove(const std::string& file);
 
-  /// Not synced: load() ignores a copy that a crash has torn. Answers whether it was written.
+  /// The file is not synced, because load() ignores a copy that a crash has torn. Returns whether
+  /// the copy was written.
   bool save() const;
   /// Whether the file has the size that it had when the copy was taken.
   bool has_same_size() const;

@@ -13,7 +13,7 @@ constexpr std::size_t kUserKeyBytes = 16;
 
 std::string tag_of_kind(char kind) { return std::string(kSharedTag) + kind; }
 
-/// The bytes behind the tag and the kind.
+/// Returns the bytes that follow the tag and the kind.
 std::optional<std::string_view> behind_tag(std::string_view row, char kind) {
   if (row.size() <= kSharedTag.size() || !row.starts_with(kSharedTag) ||
       row[kSharedTag.size()] != kind)

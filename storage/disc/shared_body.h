@@ -1,6 +1,7 @@
 #pragma once
-// The stored form of a body that several log entries share. The body is a row of the log of group
-// 0 and lists its users. The row of each user holds its own head and the number of the body. Pure.
+// The stored form of a body that several log entries share. The body is a row in the log of group
+// 0, and lists the entries that use it (its users). The row of each user holds its own head and the
+// number of the body. Pure.
 
 #include <cstdint>
 #include <optional>
@@ -19,12 +20,12 @@ struct BodyUser {
 };
 
 struct BodyReference {
-  std::uint64_t body{0};  ///< 0: there is none, and `head` is the whole value
+  std::uint64_t body{0};  ///< 0 if there is no body and `head` is the whole value
   std::string_view head;
 };
 
 struct SharedBody {
-  std::string_view users;  ///< their keys, back to back
+  std::string_view users;  ///< the users' keys, concatenated
   std::string_view bytes;
 
   std::size_t user_count() const;
@@ -33,15 +34,15 @@ struct SharedBody {
 
 /// The bytes that precede the head in the row of a user.
 std::string reference_prefix(std::uint64_t body);
-/// Nothing when the row is a plain value.
+/// Returns nullopt if the row is a plain value.
 std::optional<BodyReference> decode_reference(std::string_view row);
 /// Whether the plain value `head` + `tail` has to be stored as a reference without a body, because
-/// it begins with the tag of this format. No row of a release does.
+/// it begins with the tag of this format. No row that a release writes begins with that tag.
 bool needs_escape(std::string_view head, std::string_view tail);
 
 /// The bytes that precede the body in its row. `users` are log keys, back to back.
 std::string body_prefix(std::string_view users);
-/// Nothing when the row is no body.
+/// Returns nullopt if the row is not a body.
 std::optional<SharedBody> decode_body(std::string_view key, std::string_view row);
 
 }  // namespace warren::storage

@@ -36,7 +36,7 @@ std::string table_path(const rocksdb::LiveFileMetaData& table) {
   return table.directory + "/" + table.relative_filename;
 }
 
-/// The page cache would answer for the disc.
+/// Evicts the file from the page cache, so that the scrub reads the disc itself.
 void drop_cached_pages(const std::string& path) {
   const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
   if (fd < 0) return;
@@ -60,7 +60,7 @@ void TableScrub::run(rocksdb::DB& db, std::function<void()> flush) {
   state_.checked_ms = counted_from_ms_;
   thread_ = std::thread([this, known] {
     if (!known && interval_.count() > 0) save_times();
-    for (const auto& table : tables())  // those of an earlier release have no copies yet
+    for (const auto& table : tables())  // tables of an earlier release have no copies yet
       if (!stopping_) links_.copies.protect_table(table_path(table));
     work();
   });
@@ -79,7 +79,8 @@ std::uint64_t TableScrub::start() {
   const std::lock_guard lock(mutex_);
   asked_ = hurried_ = true;
   wake_.notify_all();
-  // A pass that runs has read some files already, perhaps long ago.
+  // A running pass has already read some files, perhaps long ago, so the caller waits for the next
+  // pass.
   return state_.passes + (state_.running ? 2 : 1);
 }
 
@@ -110,7 +111,8 @@ void TableScrub::save_times() {
 }
 
 void TableScrub::work() {
-  constexpr std::chrono::milliseconds kLongestWait = std::chrono::hours(1);  // clocks are set
+  // The wall clock may jump.
+  constexpr std::chrono::milliseconds kLongestWait = std::chrono::hours(1);
   std::unique_lock lock(mutex_);
   while (!stopping_) {
     counted_from_ms_ = std::clamp<std::int64_t>(counted_from_ms_, 0, scrub_wall_ms());
@@ -174,7 +176,7 @@ void TableScrub::pass() {
   links_.log.info(LogArea::storage, "scrub finished files={} bytes={}", all.size(), done);
 }
 
-/// Counts bytes before compression, so the disc gives less than the rate.
+/// Counts uncompressed bytes, so the actual read rate from the disc is below the limit.
 bool TableScrub::pace(std::uint64_t bytes) {
   unpaced_bytes_ += bytes;
   if (unpaced_bytes_ < kPacedBytes) return true;
@@ -194,8 +196,9 @@ void TableScrub::confine_suspects() {
   for (const std::string& name : names) confine_file(name);
 }
 
-/// The list of a body's users is lost with it, so the log is searched for them. If that fails, the
-/// bodies stay lost, and each user is found damaged when it is read.
+/// The list of a body's users is lost together with the body, so the log is searched for them. If
+/// the search fails, the bodies stay marked as lost, and each user is found to be damaged when it
+/// is read.
 void TableScrub::lose_body_users() {
   {
     const std::lock_guard lock(mutex_);
@@ -208,7 +211,7 @@ void TableScrub::lose_body_users() {
   const auto status = links_.body_users.find_users(
       bodies, [this] { return !stopping_; }, users);
   if (!status.ok()) {
-    confine_later(status);  // which leads here again
+    confine_later(status);  // which calls this function again
   } else if (users.size() <= LostRanges::kRangesMax / 2 && links_.lost.add(users)) {
     links_.lost.forget(bodies);
   }
@@ -238,7 +241,8 @@ Result<void> TableScrub::examine(const rocksdb::LiveFileMetaData& table, const R
   auto damage = find(pace);
   if (damage && damage->blocks.empty()) return {};
   if (!damage && damage.error().code != Errc::corruption) return damage.error();
-  // Once more: another thread may have been emptying a block while it was read.
+  // The file is read again, because another thread may have been emptying a block during the first
+  // read.
   const std::lock_guard confine(confine_mutex_);
   damage = find([this](std::uint64_t) { return !stopping_; });
   if (!damage) return damage.error();

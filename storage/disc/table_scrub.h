@@ -25,9 +25,9 @@
 
 namespace warren::storage {
 
-/// Bytes that have a safety copy are restored. Of the others, only data blocks of the log and of
-/// checkpoints can be confined. Any other damage breaks the store when a reader needs those bytes;
-/// a pass only reports it.
+/// Bytes that have a safety copy are restored. Among the other bytes, damage can be contained only
+/// in data blocks of the log and of checkpoints. Any other damage breaks the store when a reader
+/// needs those bytes; a scrub pass only reports it.
 class TableScrub final : public Scrub {
  public:
   struct Links {
@@ -49,11 +49,11 @@ class TableScrub final : public Scrub {
   /// Repeat: does nothing.
   void stop();
 
-  /// A reader has met this failure. Answers whether it is a damaged block, which the thread then
-  /// confines.
+  /// Reports a read failure. Returns whether the cause is a damaged block, which the scrub thread
+  /// then confines.
   bool confine_later(const rocksdb::Status& status);
-  /// The same on the caller's thread, which reads one table file for it. Answers whether the read
-  /// may be tried again.
+  /// Confines the damage on the caller's thread, which reads one whole table file. Returns whether
+  /// the failed read may be retried.
   bool confine_now(const rocksdb::Status& status);
 
   std::uint64_t start() override;
@@ -83,7 +83,7 @@ class TableScrub final : public Scrub {
   std::condition_variable wake_;
   std::atomic<bool> stopping_{false};
   std::set<std::string> suspects_;   // names of table files
-  bool bodies_lost_{true};           // some may be, and their users are not yet known as lost
+  bool bodies_lost_{true};           // bodies may be lost whose users are not yet marked as lost
   bool asked_{false};                // for a pass that has not begun
   bool hurried_{false};              // somebody waits for the running pass
   std::int64_t counted_from_ms_{0};  // wall time; the next pass is due an interval later

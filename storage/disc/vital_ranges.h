@@ -11,11 +11,11 @@
 namespace warren::storage {
 
 /// In a table of the log: the blocks with entries of `vital_group`, and everything behind the data
-/// blocks (index, properties, footer). In any other table: all bytes.
-/// Nothing when one of those bytes fails its checksum.
+/// blocks (index, properties, footer). In any other table: all bytes. Returns nullopt if one of
+/// those bytes fails its checksum.
 std::optional<std::vector<ByteRange>> vital_ranges(const std::string& table, GroupUid vital_group);
 
-/// Reads the whole table, and answers whether all its checksums are right.
+/// Reads the whole table, and returns whether all its checksums are right.
 bool is_sound_table(const std::string& table);
 
 }  // namespace warren::storage
