@@ -96,7 +96,7 @@ void Channel::on_closed() {
 
 void Channel::flush_confirms() {
   if (!std::exchange(calls_.flush_due, false)) return;
-  // A transaction has no confirms; and what waited for its end may have been the end of this
+  // A transaction has no confirms. The frames that waited for its commit may have closed this
   // channel.
   if (!publisher_.transaction().end_commit()) publisher_.confirms().flush();
 }

@@ -1,5 +1,6 @@
 #pragma once
-// One AMQP channel: which part of it takes a method, and what it is asked from outside.
+// One AMQP channel. It dispatches each method to the part that handles it, and answers its
+// session's requests.
 
 #include <string>
 #include <string_view>
@@ -32,7 +33,9 @@ class Channel final : public amqp::ChannelHandler {
 
   /// Sends the confirms that are due, if any. Called at the end of a turn.
   void flush_confirms();
-  Protocol::BodyWindow body_window(std::size_t in_frame) { return publisher_.body_window(in_frame); }
+  Protocol::BodyWindow body_window(std::size_t in_frame) {
+    return publisher_.body_window(in_frame);
+  }
   void resume_consumers() { deliveries_.subscriptions().resume_consumers(); }
   void check_timeouts(Millis now) { deliveries_.check_timeouts(now); }
   void recheck_permissions() { deliveries_.subscriptions().recheck_permissions(); }

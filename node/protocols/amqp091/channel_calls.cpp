@@ -64,7 +64,7 @@ std::function<void()> ChannelCalls::suspend() {
     if (alive.expired()) return;
     --pending_;
     if (pending_ == 0 && !in_call_) {
-      // What waited may close this channel: `this` may be gone behind the call.
+      // The waiting frames may close this channel, so `this` may be destroyed by the call.
       Session& session = session_;
       session.connection().channel_ready(number());
       session.touch();

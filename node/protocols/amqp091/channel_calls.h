@@ -1,6 +1,6 @@
 #pragma once
-// The call that a channel is making: answers, errors, and what it waits for. The channel's parts
-// speak to their client and to the broker through it.
+// The method call that a channel is processing: its replies, its errors and what it waits for. The
+// parts of a channel reach the client and the broker through this class.
 
 #include <functional>
 #include <memory>
@@ -16,15 +16,16 @@ namespace warren::broker {
 /// Owner: its channel. Later frames of the channel wait while something is suspended.
 class ChannelCalls : public Caller {
  public:
-  /// Takes a method as if it had just come.
+  /// Handles a method as if it had just arrived.
   using Make = std::function<void(amqp::MethodId, std::string_view)>;
 
   ChannelCalls(Session& session, std::uint16_t number, Make make);
 
   Session& session() const { return session_; }
 
-  // ---- by the channel
-  /// Between the two a frame is taken; of a method it is known which, so that it can be made again.
+  // ---- used by the channel
+  /// begin() and end() enclose the handling of one frame. A method's id and arguments are kept, so
+  /// that the call can be repeated.
   void begin(amqp::MethodId id = 0, std::string_view arguments = {}) {
     in_call_ = true;
     call_id_ = id;
@@ -35,11 +36,11 @@ class ChannelCalls : public Caller {
     in_call_ = false;
   }
   bool waits() const { return pending_ > 0; }
-  /// Something is to be sent at the end of the turn: Channel::flush_confirms().
+  /// Schedules Channel::flush_confirms() for the end of the turn.
   void want_flush();
   bool flush_due{false};
 
-  // ---- by its parts
+  // ---- used by the channel's parts
   template <class Method>
   bool read(std::string_view arguments, Method& method) {
     if (amqp::decode(arguments, method)) return true;
@@ -52,25 +53,26 @@ class ChannelCalls : public Caller {
     session_.touch();
   }
   void error(amqp::ReplyCode code, std::string text, amqp::MethodId method);
-  /// Makes the call again instead, when Caller::may_retry holds.
+  /// If Caller::may_retry holds, the call is retried instead of failing.
   void error(const Error& error, amqp::MethodId method);
   /// Later frames wait until the returned function has been called (once).
   std::function<void()> suspend();
-  /// A name is unknown here, but another member may know it: waits until this node is not behind,
-  /// and does the whole call again. False: it is unknown to all.
+  /// Handles a name that is unknown here but may be known to another member: waits until this node
+  /// has caught up, and repeats the call. Returns false if this node cannot be behind or has
+  /// already repeated the call.
   bool look_again();
   const Attempt& attempt() const { return attempt_; }
 
  private:
-  /// Does the call that is being made once more when the returned function is called (once); later
-  /// frames wait for that.
+  /// Returns a function that repeats the current call. Call that function once. Later frames wait
+  /// until then.
   Retry make_again();
 
   Session& session_;
   const Make make_;
   int pending_{0};
   bool in_call_{false};
-  amqp::MethodId call_id_{0};  // of the call that is being made; 0 = none
+  amqp::MethodId call_id_{0};  // of the current call; 0 = none
   std::string_view call_arguments_;
   Attempt attempt_;
 };

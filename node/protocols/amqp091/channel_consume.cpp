@@ -1,4 +1,4 @@
-// Consuming: basic.qos, consume, cancel and get as calls of the Subscriptions, and deliveries as
+// Translates basic.qos, consume, cancel and get into calls of Subscriptions, and deliveries into
 // frames.
 
 #include "node/broker/delivery_headers.h"
@@ -122,7 +122,7 @@ void ChannelDeliveries::on_consume(std::string_view arguments) {
     else if (!result)
       channel_.error(result.error(), amqp::BasicConsume::kId);
     else if (!no_wait &&
-             subscriptions_.has(tag))  // else it was cancelled meanwhile, and the client knows
+             subscriptions_.has(tag))  // otherwise the client already knows of the cancel
       channel_.reply(ok);
     resume();
   };
@@ -181,7 +181,8 @@ void ChannelDeliveries::write_got(const Subscriptions::Got& got) {
   ok.routing_key = d.message.routing_key();
   ok.message_count = got.remaining;
   channel_.reply(ok);
-  // Of a quorum queue, basic.get gives the count also when it is 0; a consumer gets none then.
+  // For a quorum queue, basic.get includes the delivery count even when it is 0. A consumer gets no
+  // count in that case.
   const bool counted = d.delivery_count > 0 || got.type == metadata::QueueType::quorum;
   const std::string props = counted ? with_delivery_count(d.message.props(), d.delivery_count)
                                     : std::string(d.message.props());

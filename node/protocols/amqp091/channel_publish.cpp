@@ -1,4 +1,4 @@
-// Publishing: basic.publish and its content frames, as calls of the MessageWriter.
+// Translates basic.publish and its content frames into calls of MessageWriter.
 
 #include "node/protocols/amqp091/channel_publisher.h"
 
@@ -12,11 +12,12 @@ using amqp::ReplyCode;
 ChannelPublisher::ChannelPublisher(ChannelCalls& channel, ChannelDeliveries& deliveries)
     : channel_(channel),
       confirms_(channel),
-      transaction_(channel, deliveries.subscriptions(), [this](KeptPublishes& messages) {
-        writer_.publish_kept(messages, [this](MessageView message) {
-          if (!channel_.closed()) return_unroutable(message);
-        });
-      }),
+      transaction_(channel, deliveries.subscriptions(),
+                   [this](KeptPublishes& messages) {
+                     writer_.publish_kept(messages, [this](MessageView message) {
+                       if (!channel_.closed()) return_unroutable(message);
+                     });
+                   }),
       writer_(channel, *this) {
   writer_.use_reply_token(deliveries.reply_token());
 }
@@ -68,7 +69,7 @@ void ChannelPublisher::on_content_body(std::string_view bytes) {
 }
 
 Protocol::BodyWindow ChannelPublisher::body_window(std::size_t in_frame) {
-  // For smaller bodies and frames, reads of their own cost more than the copy.
+  // For smaller bodies and frames, a separate read costs more than the copy that it saves.
   constexpr std::size_t kBodyLeast = 256 << 10, kFrameLeast = 8 << 10, kWindowMax = 256 << 10;
   if (!writer_.writing() || writer_.body_size() < kBodyLeast || in_frame < kFrameLeast) return {};
   const bool frame_follows = in_frame <= kWindowMax && writer_.missing() >= in_frame + kFrameLeast;
@@ -83,8 +84,8 @@ void ChannelPublisher::finish() {
     return;
   if (outcome == MessageWriter::Outcome::returned) return_unroutable(writer_.finished());
   if (!confirms_.on()) return;
-  // As RabbitMQ: what goes nowhere is confirmed alone, and before what comes next. Some clients
-  // count the acks.
+  // As in RabbitMQ, an unroutable message gets its own confirm, before later messages are
+  // confirmed. Some clients count the acks.
   writer_.flush();
   channel_.flush_due = false;
   confirms_.flush();

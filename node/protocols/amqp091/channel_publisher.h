@@ -1,6 +1,6 @@
 #pragma once
-// What a client publishes on a channel: frames go to the MessageWriter, and its batches to confirms
-// or to a transaction.
+// The publishing side of a channel. It passes frames to the MessageWriter, and the writer's batches
+// to the confirms or to the transaction.
 
 #include <string_view>
 
@@ -27,11 +27,11 @@ class ChannelPublisher final : public BatchPublisher {
   void on_content_header_again(std::string_view props) {
     on_content_header(waiting_body_size_, props);
   }
-  /// `in_frame`: the bytes that the current body frame still has.
+  /// `in_frame` is the number of bytes that remain of the current body frame.
   Protocol::BodyWindow body_window(std::size_t in_frame);
   void on_content_body(std::string_view bytes);
 
-  /// What is complete is on its way before a method that comes behind it.
+  /// Sends the complete messages to their queues before a later method is handled.
   void flush_before_method() {
     if (!writer_.writing()) writer_.flush();
   }
@@ -40,14 +40,14 @@ class ChannelPublisher final : public BatchPublisher {
     confirms_.select();
     writer_.number_messages();
   }
-  /// The client is gone: nobody is to be told.
+  /// The client has gone, so no reply is sent.
   void abandon();
 
   ChannelConfirms& confirms() { return confirms_; }
   const ChannelConfirms& confirms() const { return confirms_; }
   ChannelTransaction& transaction() { return transaction_; }
   const ChannelTransaction& transaction() const { return transaction_; }
-  /// Memory of what is gathered and not handed to queues yet.
+  /// The memory of the batch that has not been sent to the queues yet.
   std::size_t batch_bytes() const { return writer_.batch_bytes(); }
 
   // ---- BatchPublisher
@@ -67,7 +67,7 @@ class ChannelPublisher final : public BatchPublisher {
   ChannelConfirms confirms_;
   ChannelTransaction transaction_;
   MessageWriter writer_;
-  std::uint64_t waiting_body_size_{0};  // of a content header that is taken again
+  std::uint64_t waiting_body_size_{0};  // from a content header that will be processed again
 };
 
 }  // namespace warren::broker

@@ -1,4 +1,5 @@
-// Exchanges, queues and bindings: methods become calls of the Topology, and its answers frames.
+// Translates the methods for exchanges, queues and bindings into calls of Topology, and the results
+// into frames.
 
 #include "node/protocols/amqp091/channel_topology.h"
 
@@ -11,7 +12,7 @@ using amqp::ReplyCode;
 
 namespace {
 
-/// Names lose line breaks, as clients of RabbitMQ are used to (EXC-04, QUE-03).
+/// Removes line breaks from a name, as RabbitMQ does.
 std::string clean(std::string_view name) {
   std::string out(name);
   std::erase_if(out, [](char c) { return c == '\r' || c == '\n'; });
@@ -45,8 +46,8 @@ template <class T, class Then>
 Topology::Done<T> ChannelTopology::answer(MethodId id, Then then) {
   return [this, id, then = std::move(then), resume = channel_.suspend()](const Result<T>& result) {
     if (result) then(result);
-    // As 3.10, which closes the connection (4.x: 406 for the channel); Pika's own suite asks for
-    // it.
+    // Closes the connection, as RabbitMQ 3.10 does (4.x closes the channel with 406). Pika's test
+    // suite expects that.
     else if (id == amqp::ExchangeDeclare::kId && result.error().code == Errc::unsupported)
       channel_.error(ReplyCode::command_invalid, result.error().text, id);
     else
@@ -128,7 +129,7 @@ void ChannelTopology::on_queue_declare(std::string_view arguments, int tried) {
     return declare_reply_queue(name, no_wait);
   }
   if (method.passive) {
-    const auto queue = channel_.find_queue(name);  // here "" is not the last queue (QUE-02)
+    const auto queue = channel_.find_queue(name);  // here "" does not mean the last declared queue
     if (!queue) return channel_.error(queue.error(), id);
     (*queue)->touched();  // x-expires
     last_queue_ = name;
@@ -152,9 +153,9 @@ void ChannelTopology::on_queue_declare(std::string_view arguments, int tried) {
                          tried](const Result<bool>& made) {
     last_queue_ = name;
     if (*made) return reply_declare(name, no_wait, true);
-    // Of a node that hangs nobody knows for a minute whether its queues will end: nobody waits for
-    // so long.
-    constexpr int kOften = 5;  // a second each, behind those of the Topology
+    // It takes a minute to learn whether an unresponsive node's queues will be deleted, so the
+    // client waits only a few rounds.
+    constexpr int kOften = 5;  // one second each, after the waits of Topology
     reply_declare(
         name, no_wait, false, [this, same, tried] { on_queue_declare(same, tried + 1); },
         tried < kOften);
@@ -162,7 +163,7 @@ void ChannelTopology::on_queue_declare(std::string_view arguments, int tried) {
   topology_.declare_queue({std::move(def), generated, tried == 0}, answer<bool>(id, declared));
 }
 
-/// Tells whether a requester is still there (CNS-24).
+/// Tells a replier whether the direct reply-to requester is still connected.
 void ChannelTopology::declare_reply_queue(const std::string& name, bool no_wait) {
   const auto answer = [this, name, no_wait](bool known) {
     if (!known)
@@ -184,8 +185,8 @@ void ChannelTopology::declare_reply_queue(const std::string& name, bool no_wait)
       });
 }
 
-/// `again`: declares the queue anew when it turns out to be gone. May be empty. `may_wait`: also
-/// when that is not known yet.
+/// `again`, if set, redeclares the queue when it turns out to be deleted. With `may_wait`, it is
+/// also used while that is undecided.
 void ChannelTopology::reply_declare(const std::string& name, bool no_wait, bool made,
                                     std::function<void()> again, bool may_wait) {
   if (no_wait) return;
@@ -213,7 +214,7 @@ void ChannelTopology::reply_declare(const std::string& name, bool no_wait, bool 
     if (depth.error == QueueError::home_down && may_wait &&
         broker.queue_deleter().judges(queue->def().uid))
       return broker.queue_deleter().when_gone(queue->def().uid, anew);
-    // The leader may have carried the deletion out first, and looks down then.
+    // The leader may have applied the deletion first, in which case the queue appears to be down.
     const bool deleted = depth.error != QueueError::none &&
                          broker.catalogue().find_queue(queue->def().uid) == nullptr;
     if ((depth.error == QueueError::gone || deleted) && again)

@@ -70,7 +70,7 @@ void ChannelTransaction::settled(const PublishBatch& batch) {
 }
 
 void ChannelTransaction::abandon() {
-  // A commit that has been asked for is not left half done.
+  // A commit that the client has requested is completed, never left half done.
   while (done_ && !publishes_.empty()) publish_(publishes_);
   for (auto& batch : batches_) batch->abandon();
   batches_.clear();

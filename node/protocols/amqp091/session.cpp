@@ -28,7 +28,7 @@ ClientState client_state_of(amqp::ConnectionState state) {
   return ClientState::closed;
 }
 
-// The codec lies below the broker and has a gate of its own, with the same values.
+// The codec must not depend on the broker, so it has its own PublishGate with the same values.
 static_assert(int(PublishGate::open) == int(amqp::PublishGate::open) &&
               int(PublishGate::alarm) == int(amqp::PublishGate::alarm) &&
               int(PublishGate::flow) == int(amqp::PublishGate::flow));
@@ -105,8 +105,8 @@ std::string Session::mechanisms() {
   return access::sasl_mechanisms(sasl_context());
 }
 
-/// Nothing while the answer is outstanding. The connection then keeps the frame, and offers it
-/// again when the answer has come.
+/// Returns nullopt while the answer is outstanding. The connection then keeps the frame, and offers
+/// it again when the answer has arrived.
 std::optional<Result<void>> Session::answer_of(const std::function<void(Done)>& ask) {
   if (!answer_)
     ask([this](Result<void> answer) {
@@ -126,7 +126,7 @@ amqp::Login Session::login(std::string_view mechanism, std::string_view response
       "Login was refused using authentication mechanism {}. For details see the broker logfile.",
       mechanism);
   if (!claim && mechanism == "EXTERNAL" && claim.error().code != Errc::unsupported) {
-    // A peer without a certificate is a login that failed, not a protocol error.
+    // A missing client certificate counts as a failed login, not as a protocol error.
     refuse_login(mechanism, claim.error().text);
     return {Outcome::refused, refused};
   }
@@ -165,8 +165,8 @@ amqp::PublishGate Session::publish_gate() {
   return static_cast<amqp::PublishGate>(now);
 }
 
-/// A large message is held up half-way, or many of them would fill the memory that an alarm is
-/// about.
+/// During an alarm, reading stops even in the middle of a large message. Otherwise many such
+/// messages would fill the memory that the alarm protects.
 amqp::PublishGate Session::body_gate() {
   auto& alarms = broker().alarms();
   if (peer_gone_) return amqp::PublishGate::open;
@@ -179,7 +179,8 @@ amqp::PublishGate Session::body_gate() {
   return amqp::PublishGate::alarm;
 }
 
-/// Queues get a large message all at once, so several must not become whole in the same turn.
+/// Queues receive a large message all at once, so several such messages must not be completed in
+/// the same turn.
 amqp::PublishGate Session::last_bytes_gate() {
   const bool open = broker().alarms().any() || peer_gone_ || broker().flow().admits(*this);
   return open ? amqp::PublishGate::open : amqp::PublishGate::flow;
@@ -198,7 +199,7 @@ void Session::mind_turn() {
   const PartialMessages half = partial_of(connection_);
   if (half.messages == 0) return alarms.bodies().forget(id());
   const bool held = connection_.gate() == amqp::PublishGate::alarm;
-  if (idle && !held) alarms.bodies().pass_over(id());  // it might have sent something
+  if (idle && !held) alarms.bodies().pass_over(id());  // it was allowed to send but did not
   if (held)
     gate_changed();
   else
@@ -242,7 +243,7 @@ void Session::flush() {
     if (channel != nullptr) channel->flush_confirms();
   }
   touched_channels_.clear();
-  // A channel that came to its end, or to the end of its waiting, may have let the input go on.
+  // A channel that has closed or stopped waiting may have unblocked the input.
   if (!connection_.paused() && !connection_.finished()) driver_.want_read();
   if (!connection_.output().empty() || connection_.finished()) driver_.want_write();
 }
@@ -278,7 +279,7 @@ void Session::gate_changed() {
 
 void Session::alarm_changed() {
   const bool active = broker().alarms().any();
-  // Only those that tried to publish hear of an alarm (CON-27).
+  // Only connections that have tried to publish are notified of an alarm.
   if (!active) connection_.alarm_changed(false, {});
   gate_changed();
 }

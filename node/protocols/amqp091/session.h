@@ -20,9 +20,9 @@ class Session final : public ClientSession, private amqp::ConnectionHandler {
 
   amqp::Connection& connection() { return connection_; }
   const amqp::Connection& connection() const { return connection_; }
-  /// Deliveries that waited for room in the output go on.
+  /// Resumes the deliveries that waited for room in the output buffer.
   void on_output_drained();
-  /// That channel has confirms to send.
+  /// Records that the channel has confirms to send.
   void touch_channel(std::uint16_t channel);
 
   // ---- Client ----
@@ -76,10 +76,10 @@ class Session final : public ClientSession, private amqp::ConnectionHandler {
 
   SessionDriver& driver_;
   amqp::Connection connection_;
-  bool waits_{false};                   // for the answer to a step of the handshake
-  std::optional<Result<void>> answer_;  // has come, and the step's frame is about to be taken again
+  bool waits_{false};                   // waits for the answer to a handshake step
+  std::optional<Result<void>> answer_;  // kept until the step's frame is processed again
   bool peer_gone_{false};
-  std::uint64_t received_before_{0};  // at the last tick of an alarm
+  std::uint64_t received_before_{0};  // bytes received up to the last tick during an alarm
   std::vector<std::uint16_t> touched_channels_;
 };
 
