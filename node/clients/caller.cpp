@@ -39,7 +39,7 @@ void Caller::catch_up(Attempt attempt, Retry again) const {
 }
 
 bool Caller::may_retry(const Error& error, const Attempt& attempt) const {
-  // A call that needs more answers than a login keeps would never end.
+  // A call that needs more answers than the login can cache would be retried forever.
   if (access::is_pending(error))
     return who_.remote && attempt.answers < static_cast<int>(access::RemoteLogin::kAnswersMax);
   return error.code == Errc::not_found && may_catch_up(attempt);

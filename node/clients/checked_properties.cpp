@@ -12,7 +12,8 @@ namespace warren::broker {
 
 namespace {
 
-/// Does a message ask for more than a majority's discs before it is confirmed?
+/// Returns whether the message must be on all discs, not only on a majority, before it is
+/// confirmed.
 Result<bool> wants_all_copies(const Broker& broker, std::string_view headers) {
   amqp::RawPair pair;
   while (amqp::take_pair(headers, pair) && pair.name != "x-confirm-after") {

@@ -1,6 +1,6 @@
 #pragma once
-// The properties of the last message that a client published, and what the broker needs of them.
-// Most publishers send the same bytes again, and those are not checked twice.
+// Caches the properties of the last message that a client published, and what the broker has
+// extracted from them. Most publishers send the same bytes again, and those are not checked twice.
 
 #include <cstdint>
 #include <string>
@@ -15,22 +15,24 @@ namespace warren::broker {
 class CheckedProperties {
  public:
   bool holds(std::string_view props) const { return props == props_ && !props.empty(); }
-  /// Errors: corruption: malformed; invalid_argument: user id, expiration or x-confirm-after.
+  /// Errors: corruption: the properties are malformed; invalid_argument: the user id, the
+  /// expiration or x-confirm-after is refused.
   Result<void> check(const Caller& caller, std::string_view props);
 
   const amqp::PropertiesScan& scan() const { return scan_; }
   std::uint64_t expiration() const { return expiration_; }
-  /// Of the record's header.
+  /// The flags for the record's header.
   std::uint8_t flags() const { return flags_; }
 
  private:
   std::string props_;
-  amqp::PropertiesScan scan_;  // of props_
+  amqp::PropertiesScan scan_;  // the result of scanning props_
   std::uint64_t expiration_{kNoExpiration};
   std::uint8_t flags_{0};
 };
 
-/// The properties with the time of arrival and this node's name, as message_interceptors ask.
+/// Returns the properties with the time of arrival and this node's name added, as the
+/// message_interceptors settings demand.
 std::string with_stamps(const Broker& broker, std::string_view props);
 
 }  // namespace warren::broker

@@ -34,7 +34,7 @@ Result<void> ClientSession::take_login(const std::string& claimed, Result<access
   broker().logins().add({peer().peer_host, user, protocol().label}, who.has_value());
   broker().events().login(*this, user, who.has_value(), who ? "" : who.error().text);
   if (!who) {
-    const std::string why = who.error().text;  // it names the user, unless a token did not
+    const std::string why = who.error().text;  // names the user, unless the token had no name
     broker().log().error(
         LogArea::connection, "{} connection {}: {} login refused: {}{}", protocol().logged, name(),
         mechanism_, why.starts_with("user '") ? "" : fmt::format("user '{}' - ", claimed), why);
@@ -42,7 +42,7 @@ Result<void> ClientSession::take_login(const std::string& claimed, Result<access
   }
   who_ = std::move(*who);
   if (std::string shown = user_provided_name(); !shown.empty()) {
-    // A client's text must not begin a line of its own.
+    // Control characters are replaced, so that a client cannot forge a log line.
     std::replace_if(
         shown.begin(), shown.end(), [](unsigned char c) { return c < 0x20 || c == 0x7F; }, '?');
     broker().log().info(LogArea::connection, "connection {} has a client-provided name: {}", name(),

@@ -28,7 +28,7 @@ Result<void> MessageWriter::resolve(std::string_view exchange, std::string_view 
         return allowed;
     make_room_for_routes();
     if (caller_.vhost().router.depends_on_headers(exchange)) {
-      route_ = &(own_route_ = Route{});  // made when the properties are here
+      route_ = &(own_route_ = Route{});  // computed when the properties arrive
       return {};
     }
     found = &routes_.put(routed_at_, exchange, key, make_route(exchange, key, {}, {}, {}));
@@ -66,9 +66,9 @@ void MessageWriter::make_room_for_routes() {
   targets_.clear();
 }
 
-/// A queue or binding may just have been made through another node. The node looks at most ten
-/// times a second per route, so that a client that publishes to nobody does not pay for it each
-/// time.
+/// A queue or binding may just have been created through another node. This node catches up at most
+/// ten times a second per route, so that a client whose messages are unroutable does not pay for a
+/// catch-up with each message.
 bool MessageWriter::look_for_targets(const Attempt& attempt) {
   const Route& route = *route_;
   if (!route.reply_token.empty() || route.unreachable || &route == &own_route_) return false;
@@ -96,7 +96,7 @@ MessageWriter::Target* MessageWriter::target(metadata::QueueUid uid) {
     slot->queue = std::move(queue);
   } else if (!slot->listed) {
     if (auto queue = caller_.broker().queues().endpoint(uid))
-      slot->queue = std::move(queue);  // it may have another way since
+      slot->queue = std::move(queue);  // the endpoint may have changed
   }
   return slot.get();
 }
@@ -112,7 +112,7 @@ MessageWriter::Route MessageWriter::make_route(std::string_view exchange, std::s
   route.counts = caller_.vhost().exchange_counts(exchange);
   std::vector<metadata::QueueUid> uids;
   const auto routed = caller_.vhost().router.route(exchange, key, extra, headers, uids, props);
-  // A message that is held back returns when it would go nowhere at this moment.
+  // A message for a delayed exchange is returned if it would be unroutable at this moment.
   if (std::vector<metadata::QueueUid> now;
       unroutable_ == IfUnroutable::give_back && routed == routing::Routed::held) {
     caller_.vhost().router.route(exchange, key, extra, headers, now, props, routing::Hold::none);
@@ -130,7 +130,8 @@ MessageWriter::Route MessageWriter::make_route(std::string_view exchange, std::s
   return route;
 }
 
-/// Queues that were deleted while the message arrived: it must not count as taken by them.
+/// Removes the queues that were deleted while the message was arriving, so that the message does
+/// not count as accepted by them.
 void MessageWriter::leave_out_deleted() {
   Route left = *route_;
   left.targets.clear();
@@ -142,8 +143,8 @@ void MessageWriter::leave_out_deleted() {
   route_ = &(own_route_ = std::move(left));
 }
 
-/// The queues of then that are still there. The default exchange leads to names, whose queues may
-/// have been declared since.
+/// Returns the originally routed queues that still exist. The default exchange routes by name, so
+/// its queue may have been declared since.
 MessageWriter::Route MessageWriter::route_of(const KeptPublish& kept) {
   const MessageView message(kept.block->data());
   if (message.exchange().empty() && kept.reply_token.empty()) {

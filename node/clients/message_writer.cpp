@@ -12,7 +12,7 @@ namespace warren::broker {
 
 namespace {
 
-/// Whether the logs of several queues share so many bytes of records, instead of copying them.
+/// Whether the logs of several queues share records of this total size instead of copying them.
 bool is_shared(const Broker& broker, std::size_t bytes) {
   constexpr std::size_t kSharedFrom = 2048;
   return bytes >= kSharedFrom && broker.catalogue().has_flag("shared_bodies");
@@ -50,7 +50,7 @@ Result<void> MessageWriter::begin(std::string_view props, std::uint64_t body_siz
   return open_record(props);
 }
 
-/// For a message that needs more than a copy of what has come.
+/// Begins a message that cannot be stored exactly as it arrived.
 Result<void> MessageWriter::begin_changed(std::string_view props, const NativeSection* native) {
   const Broker& broker = caller_.broker();
   const amqp::PropertiesScan& scan = checked_.scan();
@@ -69,7 +69,7 @@ Result<void> MessageWriter::begin_changed(std::string_view props, const NativeSe
   if (route_ == &own_route_ || scan.has_extra_keys)
     if (auto routed = route_by_properties(props); !routed) return routed;
   std::string changed;
-  if (scan.has_extra_keys && !route_->held)  // a delayed message needs them when it is due
+  if (scan.has_extra_keys && !route_->held)  // a delayed message keeps BCC until it is due
     if (auto stripped = without_bcc(props)) props = changed = std::move(*stripped);
   if (broker.options().stamp_time || broker.options().stamp_node)
     props = changed = with_stamps(broker, props);
@@ -84,8 +84,9 @@ Result<void> MessageWriter::begin_changed(std::string_view props, const NativeSe
   return open_record(props);
 }
 
-/// A large body has a block of its own, which grows with what arrives: its size is only a claim.
-/// A client that has sent such a body before is believed, and its block need not grow.
+/// A large body gets a block of its own. The block grows as bytes arrive, because the announced
+/// size cannot be trusted. If the client has sent such a body before, the whole block is allocated
+/// at once.
 Result<void> MessageWriter::open_record(std::string_view props) {
   const std::size_t front = record_bytes(exchange_.size(), key_.size(), props.size(), 0);
   const std::size_t need = front + open_.body_size + open_.native_room;
@@ -117,7 +118,8 @@ Result<void> MessageWriter::open_record(std::string_view props) {
   return {};
 }
 
-/// Room for `more` bytes of a body that does not fit yet. Growing fourfold copies a third of it.
+/// Makes room for `more` bytes of the body. The block grows fourfold, so all growth together copies
+/// only a third of its final size.
 void MessageWriter::grow_record(std::size_t more) {
   Block& old = *batch_->block;
   const auto done = static_cast<std::size_t>(open_.at - old.data());
@@ -188,7 +190,7 @@ MessageWriter::Outcome MessageWriter::hand_over(const Route& route) {
   return route.targets.empty() ? hand_to_nobody(route) : Outcome::queued;
 }
 
-/// The message goes to no queue. It may be a direct reply.
+/// Handles a message that goes to no queue. It may be a direct reply.
 MessageWriter::Outcome MessageWriter::hand_to_nobody(const Route& route) {
   Broker& broker = caller_.broker();
   if (!route.reply_token.empty()) {
@@ -206,7 +208,8 @@ MessageWriter::Outcome MessageWriter::hand_to_nobody(const Route& route) {
     return Outcome::returned;
   }
   caller_.count(&MessageCounts::drop_unroutable);
-  // The cluster may have a queue for it. Routes that depend on headers are not looked up again.
+  // The message is nacked if the cluster may have a queue for it that this node does not know.
+  // Routes that depend on headers are not looked up again.
   if (route.unsure || (route.reply_token.empty() && broker.env().lacks_majority()))
     batch_->reject(batch_->count - 1);
   return Outcome::dropped;
@@ -214,8 +217,8 @@ MessageWriter::Outcome MessageWriter::hand_to_nobody(const Route& route) {
 
 // ---- transactions -------------------------------------------------------------------------------
 
-/// What an exchange makes of a message is decided when it comes: bindings and permissions that
-/// change until the commit change nothing, and a commit has nothing left to refuse, as in RabbitMQ.
+/// A message is routed when it arrives, as in RabbitMQ. Later changes of bindings and permissions
+/// do not affect it, so the commit has nothing left to refuse.
 KeptPublish MessageWriter::keep() {
   close_record();
   const bool refused = route_->unreachable || (route_->unsure && unroutable_ == IfUnroutable::drop);
@@ -304,7 +307,7 @@ void MessageWriter::flush_batch() {
     open_.end = at + whole;
   }
   if (batch->count == 0) return;
-  // A block that stayed mostly empty would pin its slack for as long as a message waits.
+  // A mostly empty block would hold its unused memory for as long as one of its messages is queued.
   const std::size_t used = batch->block->size();
   next_capacity_ = std::clamp(used * 2, kBlockMin, kBlockMax);
   if (used * 2 < batch->block->capacity())
@@ -315,7 +318,8 @@ void MessageWriter::flush_batch() {
     batch->abandon();
   batch->expect();
   const std::uint64_t logged = hand_to_queues(*batch);
-  // The socket has counted what it has just read. Large and kept records were read in other turns.
+  // The socket has already counted the bytes of this read. Large records and those of a transaction
+  // were read in earlier turns, so they are counted here.
   FlowControl& flow = caller_.broker().flow();
   if (used > kBlockMax || batch->in_tx || caller_.connection() == nullptr) flow.count_bytes(used);
   if (const std::size_t each = used / batch->count;
@@ -324,7 +328,7 @@ void MessageWriter::flush_batch() {
   batch->answered();
 }
 
-/// Gives the number of records that went to durable queues.
+/// Returns the number of records that went to durable queues.
 std::uint64_t MessageWriter::hand_to_queues(PublishBatch& batch) {
   std::uint64_t logged = 0;
   for (Target* t : dirty_) {

@@ -1,7 +1,7 @@
 #pragma once
 // Publishing for every protocol and the HTTP API: routes a message, checks it, copies it once into
-// the block of a batch, and hands batches to queues.
-// Use: route(), begin(), append() until nothing is missing, finish(); flush() at the end of a read.
+// the block of a batch, and hands batches to queues. Usage: route(), begin(), append() until
+// nothing is missing, finish(); flush() at the end of a read.
 
 #include <boost/container/small_vector.hpp>
 #include <cstdint>
@@ -21,18 +21,18 @@
 
 namespace warren::broker {
 
-/// Hears of the batches that are numbered or belong to a transaction. It must abandon() those that
-/// are not settled before it goes, unless the batches own it.
+/// Is notified of batches whose messages are numbered or belong to a transaction. Before the
+/// publisher is destroyed, it must abandon() the unsettled batches, unless the batches own it.
 class BatchPublisher : public Publisher {
  public:
-  /// The batch goes to its queues, and on_settled() follows.
+  /// Called when the batch is sent to its queues. on_settled() follows later.
   virtual void on_dispatched(const PublishBatchRef& batch) = 0;
 };
 
 /// What the publisher wants for a message that no queue takes.
 enum class IfUnroutable : std::uint8_t {
   drop,
-  give_back,  ///< also a delayed message that would go nowhere at this moment
+  give_back,  ///< also returns a delayed message that is unroutable now
   report,     ///< as give_back, but a delayed exchange keeps the message in any case
 };
 
@@ -42,29 +42,30 @@ struct KeptPublish {
   IfUnroutable unroutable;
   bool unreachable;  ///< some queue's node was down when the message came
   std::string reply_token;
-  std::vector<metadata::QueueUid> queues;  ///< none through the default exchange
+  std::vector<metadata::QueueUid> queues;  ///< empty for the default exchange
   std::vector<std::string> extra_keys;     ///< of CC and BCC, through the default exchange
 };
 
 using KeptPublishes = std::list<KeptPublish>;
 
-/// Owner: the owner of its Caller.
+/// Owner: the object that owns the Caller.
 /// Invariants: 1. a batch is handed to queues only with complete records; 2. a record whose body is
-/// still arriving takes no more memory than four times what came, kBlockMax, and twice the
+/// still arriving takes no more memory than four times the bytes received, kBlockMax, and twice the
 /// last large record of this writer.
 class MessageWriter final {
  public:
   enum class Outcome : std::uint8_t { queued, replied, returned, dropped };
 
   MessageWriter(Caller& caller, BatchPublisher& publisher);
-  /// The batches own the publisher, so the writer may go as soon as it has flushed.
+  /// With this constructor the batches own the publisher, so the writer may be destroyed as soon as
+  /// it has flushed.
   MessageWriter(Caller& caller, std::shared_ptr<BatchPublisher> publisher);
 
-  /// From here on messages have numbers from 1, and the publisher hears of their batches.
+  /// Numbers the following messages from 1, and notifies the publisher of their batches.
   /// Requires: flush() has been called since the last message.
   void number_messages() { next_seq_ += next_seq_ == 0 ? 1 : 0; }
-  /// `token` replaces the reply-to of direct reply-to while it is not empty. It outlives the
-  /// writer.
+  /// While `token` is not empty, it replaces the reply-to property of a direct reply-to request.
+  /// `token` must outlive the writer.
   void use_reply_token(const std::string& token) { reply_token_ = &token; }
 
   /// Errors: those of may_publish(), for which Caller::may_retry may hold; invalid_argument: the
@@ -79,7 +80,7 @@ class MessageWriter final {
       return {};
     return resolve(exchange, key);
   }
-  /// True: the route leads nowhere, but another node may know a queue. The protocol then calls
+  /// Returns true if the route has no queues but another node may know one. The protocol then calls
   /// Caller::catch_up and routes again. Requires: route() has succeeded.
   bool needs_catch_up(const Attempt& attempt) {
     return route_->targets.empty() && look_for_targets(attempt);
@@ -94,7 +95,7 @@ class MessageWriter final {
   /// True between begin() and finish() or keep().
   bool writing() const { return open_.writing; }
   std::uint64_t body_size() const { return open_.body_size; }
-  /// Bytes of the body that have not come.
+  /// The number of body bytes that have not arrived yet.
   std::uint64_t missing() const { return open_.body_left; }
   /// Requires: bytes.size() <= missing().
   void append(std::string_view bytes) {
@@ -105,7 +106,8 @@ class MessageWriter final {
     open_.at += bytes.size();
     open_.body_left -= bytes.size();
   }
-  /// The place of the next `bytes` of the body. What is put there needs append() too, but no copy.
+  /// Returns the memory for the next `bytes` of the body. Bytes that are written there must still
+  /// be passed to append(), which then does not copy them.
   /// Requires: bytes <= missing().
   std::span<char> room(std::size_t bytes) {
     if (bytes > static_cast<std::size_t>(open_.end - open_.at)) grow_record(bytes);
@@ -113,20 +115,21 @@ class MessageWriter final {
   }
   /// Adds the message to the batch. Requires: nothing is missing().
   Outcome finish();
-  /// The message that finish() has taken; valid until the next call that changes the writer.
+  /// The message that finish() has just added. It is valid until the next call that changes the
+  /// writer.
   MessageView finished() const { return MessageView(batch_->block->data() + open_.offset); }
 
-  /// Instead of finish(): takes the message out, for a transaction.
+  /// Call instead of finish() in a transaction. Removes the message from the batch and returns it.
   KeptPublish keep();
-  /// Takes messages that keep() gave from the front, up to the budget of one turn, and publishes
-  /// and flushes them. `returned` gets those that are given back.
+  /// Takes messages from the front of `messages`, up to the budget of one turn, and publishes and
+  /// flushes them. `returned` is called for each message that is returned to the client.
   void publish_kept(KeptPublishes& messages, const std::function<void(MessageView)>& returned);
 
   /// Hands the complete messages to their queues.
   void flush() {
     if (batch_) flush_batch();
   }
-  /// The publisher hears nothing of the batch that is being gathered.
+  /// Detaches the publisher from the current batch, so that it is not notified of that batch.
   void abandon() {
     if (batch_) batch_->abandon();
   }
@@ -141,7 +144,7 @@ class MessageWriter final {
   static constexpr std::size_t kOwnBlockFrom = 32 << 10;
   static constexpr std::size_t kBlockMin = 1024;
 
-  /// A queue that this writer publishes to, with what goes there at the next flush.
+  /// A queue that this writer publishes to, with the records for the next flush.
   struct Target {
     std::shared_ptr<QueueEndpoint> queue;
     std::vector<RecordRef> records;
@@ -149,12 +152,12 @@ class MessageWriter final {
   };
   struct Route {
     boost::container::small_vector<Target*, 4> targets;
-    std::string reply_token;  // direct reply-to instead of queues
-    bool unreachable{false};  // some queue's node is down: it is left out, and confirms are nacks
-    bool held{false};         // by a delayed exchange, until it is due
-    mutable bool unsure{false};  // it leads nowhere, as far as a node without a majority knows
+    std::string reply_token;     // direct reply-to instead of queues
+    bool unreachable{false};     // a queue's node is down; it is skipped and confirms are nacks
+    bool held{false};            // by a delayed exchange, until it is due
+    mutable bool unsure{false};  // unroutable, but this node has no majority to be sure
     std::shared_ptr<ExchangeCounts> counts;
-    mutable Millis empty_at{0};  // when the node last caught up and it still led nowhere
+    mutable Millis empty_at{0};  // time of the last catch-up that found no queue
   };
   /// The cache's entry for exchange_ and key_.
   struct CachedRoute {
@@ -165,7 +168,7 @@ class MessageWriter final {
   struct OpenRecord {
     std::uint64_t body_size{0}, body_left{0};
     char* at{nullptr};
-    char* end{nullptr};  // of the room that the record has so far
+    char* end{nullptr};  // the end of the space allocated for the record so far
     std::uint32_t offset{0};
     bool writing{false};
     NativeFormat native_format{};
@@ -173,7 +176,7 @@ class MessageWriter final {
     std::string native;
   };
 
-  // message_routes.cpp
+  // Defined in message_routes.cpp.
   Result<void> resolve(std::string_view exchange, std::string_view key);
   Route make_route(std::string_view exchange, std::string_view key,
                    std::span<const std::string_view> extra, std::string_view headers,
@@ -208,7 +211,7 @@ class MessageWriter final {
   std::vector<Target*> dirty_;
   PublishBatchRef batch_;
   std::size_t next_capacity_{kBlockMin};
-  std::size_t last_large_{0};  // size of the last record above kBlockMax that came whole
+  std::size_t last_large_{0};  // size of the last complete record above kBlockMax
   std::string exchange_, key_;
   IfUnroutable unroutable_{IfUnroutable::drop};
   Route own_route_;  // of a message whose route may not be cached

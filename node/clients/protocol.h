@@ -1,6 +1,6 @@
 #pragma once
-// What a socket needs from the protocol that is spoken on it, and the reverse. A protocol is pure:
-// it takes bytes and fills an output buffer. A protocol may wrap another, as WebSocket does.
+// The interfaces between a socket and the protocol that is spoken on it. A protocol does no I/O: it
+// takes bytes and fills an output buffer. A protocol may wrap another one, as WebSocket does.
 
 #include <cstddef>
 #include <functional>
@@ -15,13 +15,14 @@
 
 namespace warren::broker {
 
-/// The socket's side. Owner: the same thread.
+/// The socket's side of the interface. Owner: the protocol's thread.
 class SessionDriver {
  public:
   virtual ~SessionDriver() = default;
-  /// Output is waiting, or the connection finished: write, then close if finished.
+  /// Output is waiting, or the connection has finished. The driver writes the output, and then
+  /// closes the socket if the connection has finished.
   virtual void want_write() = 0;
-  /// The connection may be read again: offer kept bytes first.
+  /// Reading may resume. The driver first offers the bytes that were not consumed before.
   virtual void want_read() = 0;
 };
 
@@ -31,38 +32,38 @@ class Protocol {
   virtual ~Protocol() = default;
 
   virtual Client& client() = 0;
-  /// Gives how many bytes it has taken. The rest is offered again when more has come, or after
-  /// SessionDriver::want_read.
+  /// Returns the number of bytes consumed. The driver offers the rest again when more bytes arrive,
+  /// or after SessionDriver::want_read.
   virtual std::size_t on_bytes(std::string_view bytes, Millis now) = 0;
   virtual OutputBuffer& output() = 0;
   /// The socket is not read while the output holds more bytes than this.
   virtual std::size_t output_max() const = 0;
-  /// The driver has sent a part of the output.
+  /// Called when the driver has sent a part of the output.
   virtual void on_sent(Millis now) = 0;
-  /// The socket is not read until SessionDriver::want_read.
+  /// While this is true, the driver does not read the socket until SessionDriver::want_read.
   virtual bool paused() const = 0;
-  /// The driver writes what is left and closes the socket.
+  /// When this is true, the driver writes the remaining output and closes the socket.
   virtual bool finished() const = 0;
-  /// The peer has logged in. Until then it gets little memory and little time.
+  /// Whether the peer has logged in. Before the login, tight memory and time limits apply.
   virtual bool trusted() const = 0;
   /// Called twice a second.
   virtual void tick() = 0;
-  /// The socket is gone.
+  /// Called when the socket is gone.
   virtual void disconnected(const std::string& why) = 0;
 
   struct BodyWindow {
-    std::span<char> body;  ///< the place of the bytes that come next; empty = there is none
+    std::span<char> body;  ///< where the next body bytes go; empty if there is no window
     std::size_t gap{0};    ///< bytes between these and the next window; 0 = none follows
   };
-  /// In the middle of a large body the driver may read straight into the message's block. It then
-  /// offers those bytes to on_bytes() as usual, before it calls anything else, and they are not
-  /// copied.
+  /// In the middle of a large body, the driver may read straight into the message's block. Before
+  /// any other call it must then pass those bytes to on_bytes() as usual, which does not copy them.
   virtual BodyWindow body_window() { return {}; }
 
-  /// An alarm holds up the rest of a message, so the driver must look whether the peer has gone.
+  /// Whether an alarm has stopped reading in the middle of a message. The driver must then check
+  /// whether the peer has disconnected.
   virtual bool held_in_message() const { return false; }
-  /// The peer went while it was held_in_message(). True: the protocol takes what has arrived of
-  /// the message. False: the driver drops the connection.
+  /// Called when the peer disconnects while held_in_message() is true. If the result is true, the
+  /// protocol consumes the bytes that have arrived. Otherwise the driver drops the connection.
   virtual bool peer_gone() { return false; }
 };
 

@@ -16,7 +16,7 @@ namespace warren::broker {
 struct Asker {
   const access::Identity& who;
   std::uint64_t connection{0};   ///< owns the exclusive queues that may be used; 0 for HTTP
-  std::string_view client_id{};  ///< of MQTT, for topic permissions
+  std::string_view client_id{};  ///< the MQTT client id, for topic permissions
 };
 
 // Errors of all: permission_denied (403), not_found (404), already_exists (405: exclusive to

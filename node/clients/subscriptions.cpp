@@ -53,7 +53,7 @@ void Subscriptions::set_prefetch(std::uint32_t count) {
 
 void Subscriptions::set_shared_prefetch(std::uint32_t count) {
   if (shared_prefetch_ == 0 && count != 0) {
-    // Deliveries that are out already count from now on.
+    // Deliveries that are already unacknowledged count against the new limit.
     shared_unacked_ = 0;
     for (Unacked& u : unacked_)
       if (u.queue != nullptr && u.holder != get_holder_ &&
@@ -68,8 +68,8 @@ void Subscriptions::set_shared_prefetch(std::uint32_t count) {
   resume_consumers();
 }
 
-/// The consumer that was asked first the last time is asked last, because the first one takes all
-/// that a shared prefetch leaves.
+/// The consumers are resumed in rotating order, because the first one uses up whatever a shared
+/// prefetch limit allows.
 void Subscriptions::resume_consumers() {
   const auto resume = [this](Subscription& consumer) {
     if (!consumer.starved_) return false;
@@ -89,7 +89,7 @@ void Subscriptions::resume_consumers() {
     if (next == consumers_.end()) next = consumers_.begin();
     if (resume(*next->second) && std::exchange(first, false)) resumed_first_ = next->first;
   }
-  // A cancelled one still gets what is on its way, and is only then let go.
+  // A cancelled consumer still receives its deliveries in flight, and is released only then.
   for (auto& consumer : retired_)
     if (consumer->leaving_) resume(*consumer);
 }
@@ -160,7 +160,7 @@ Result<void> Subscriptions::subscribe(std::string_view queue_name, ConsumerSpec 
   consumer.no_ack_ = spec.no_ack;
   consumer.type_ = queue->def().type;
   consumer.shared_limit_ = shared_prefetch_ != 0 && !spec.no_ack;
-  consumers_.emplace(spec.tag, std::move(sink));  // already now, so that release() finds it
+  consumers_.emplace(spec.tag, std::move(sink));  // added early, so that release() finds it
   auto subscribed = [this, alive = caller_.alive(), queue, tag = spec.tag, acks = !spec.no_ack,
                      done = std::move(done)](QueueError refused) {
     if (alive.expired()) return;
@@ -205,7 +205,7 @@ void Subscriptions::leave(Subscription& consumer, std::function<void()> then) {
 void Subscriptions::end_by_server(Subscription& consumer) {
   auto entry = consumers_.extract(consumer.tag());
   if (entry.empty()) return;
-  if (entry.mapped().get() != &consumer) {  // it was cancelled before, and its tag is used again
+  if (entry.mapped().get() != &consumer) {  // the consumer was cancelled and its tag reused
     consumers_.insert(std::move(entry));
     return;
   }
@@ -233,7 +233,7 @@ Result<void> Subscriptions::get(std::string_view queue_name, bool no_ack,
   if (queue->def().type == metadata::QueueType::stream)
     return make_error(Errc::unsupported,
                       "basic.get on a stream: " + caller_.where("queue", queue_name));
-  remember_got_from(queue);  // also without acks: release() must end a get that waits
+  remember_got_from(queue);  // also with no-ack, as release() must end a waiting get
   queue->get(
       get_holder_, no_ack,
       [this, alive = caller_.alive(), no_ack, queue, done = std::move(done)](const GetResult& got) {

@@ -31,13 +31,14 @@ class Subscription : public ConsumerSink {
   bool of_stream() const { return type_ == metadata::QueueType::stream; }
 
  protected:
-  /// The server has ended the consumer: its queue is gone, or the client may not read it any more.
+  /// Called when the server has cancelled the consumer, because its queue is gone or the client has
+  /// lost the read permission.
   virtual void on_cancelled() = 0;
 
  private:
   friend class Subscriptions;
 
-  /// A shared prefetch concerns classic queues only.
+  /// A shared prefetch limit applies only to classic queues.
   bool shares_limits() const { return type_ == metadata::QueueType::classic; }
 
   Subscriptions* owner_{nullptr};
@@ -49,22 +50,23 @@ class Subscription : public ConsumerSink {
   bool shared_limit_{false};        // counts against the shared prefetch
   bool leaving_{false};             // the queue may still deliver, so this object must stay
   mutable bool starved_{false};     // has refused a delivery, and must be resumed
-  Millis timeout_ms_{0};            // Broker::consumer_timeout of its queue,
-  std::uint64_t timeout_epoch_{0};  // as it was at this policy_epoch()
+  Millis timeout_ms_{0};            // cached Broker::consumer_timeout of the queue
+  std::uint64_t timeout_epoch_{0};  // the policy_epoch() at which timeout_ms_ was cached
 };
 
-/// Owner: the owner of its Caller. Callbacks come within the call or later, but not after the
-/// Caller has been closed. Invariant: unacked_ is sorted by delivery tag.
+/// Owner: the object that owns the Caller. Callbacks run synchronously or later, but never after
+/// the Caller has been closed. Invariant: unacked_ is sorted by delivery tag.
 class Subscriptions final {
  public:
   explicit Subscriptions(Caller& caller);
 
-  /// For each consumer that subscribes from now on; it ends a shared prefetch. 0 = no limit.
+  /// Sets the prefetch limit of each consumer that subscribes from now on, and ends a shared limit.
+  /// 0 means no limit.
   void set_prefetch(std::uint32_t count);
-  /// For all consumers of classic queues together.
+  /// Sets one prefetch limit for all consumers of classic queues together.
   void set_shared_prefetch(std::uint32_t count);
 
-  /// Of `spec` the protocol gives tag, no_ack, exclusive and arguments. `done` is called only when
+  /// The protocol fills in tag, no_ack, exclusive and arguments of `spec`. `done` is called only if
   /// this call succeeds. Requires: the Caller has a connection.
   /// Errors: those of Caller::readable_queue; conflict: the tag is in use; exhausted: too many
   /// consumers; invalid_argument and unsupported: the queue takes no such consumer.
@@ -72,16 +74,16 @@ class Subscriptions final {
                          std::unique_ptr<Subscription> sink,
                          std::function<void(const Result<void>&)> done);
   bool has(std::string_view tag) const { return consumers_.contains(tag); }
-  /// `done` may be empty. It is called when nothing more is delivered, and a queue that ends with
-  /// its last consumer is gone. Requires: has(tag).
+  /// `done` may be empty. It is called when deliveries have stopped and, if this was the last
+  /// consumer of an auto-delete queue, the queue is gone. Requires: has(tag).
   void cancel(const std::string& tag, std::function<void()> done);
-  /// Counts and traces a delivery, and keeps it until it is settled. Gives its tag.
+  /// Counts and traces a delivery, and keeps it until it is settled. Returns its delivery tag.
   std::uint64_t hold(const Subscription& consumer, const Delivery& delivery) {
     caller_.count(consumer.no_ack_ ? &MessageCounts::deliver_no_ack : &MessageCounts::deliver);
     return note(*consumer.queue_, consumer.holder_, delivery, consumer.no_ack_,
                 consumer.shared_limit_);
   }
-  /// A tag for a delivery that no queue has made.
+  /// Returns a delivery tag for a message that does not come from a queue.
   std::uint64_t take_tag() { return next_tag_++; }
 
   struct Got {
@@ -95,29 +97,30 @@ class Subscriptions final {
   Result<void> get(std::string_view queue_name, bool no_ack,
                    std::function<void(const Result<Got>&)> done);
 
-  /// Settles the delivery, and with `multiple` all before it; tag 0 then means all. False: the tag
-  /// is unknown.
+  /// Settles the delivery. With `multiple`, also settles all earlier ones, and tag 0 means all
+  /// deliveries. Returns false if the tag is unknown.
   bool settle(std::uint64_t tag, bool multiple, Settle how);
   /// Requeues all deliveries at once, except those that a transaction has settled.
   void requeue_all();
-  /// The client is gone: consumers end, and all deliveries return to their queues.
+  /// Call when the client is gone. Cancels the consumers and returns all deliveries to their
+  /// queues.
   void release();
 
   /// From here on settlements are kept until settle_kept() or forget_kept().
   void begin_transactions() { transactional_ = true; }
   bool has_kept() const { return !kept_.empty(); }
-  /// `each` is called for the queues of what was kept, when they have been told.
+  /// Applies the deferred settlements, and then calls `each` for the affected queues.
   void settle_kept(const std::function<void(QueueEndpoint&)>& each);
-  /// The deliveries that were kept are the client's again.
+  /// Discards the kept settlements, so that their deliveries are unacknowledged again.
   void forget_kept();
 
-  /// The connection's output has room again.
+  /// Call when the connection's output buffer has room again.
   void resume_consumers();
-  /// Gives the limit when a delivery has waited longer than that for its acknowledgement.
+  /// Returns the consumer timeout if a delivery has been unacknowledged for longer than that.
   std::optional<Millis> timed_out(Millis now);
   /// Cancels the consumers of queues that the client may not read any more.
   void recheck_permissions();
-  /// Fills in what concerns consumers and deliveries.
+  /// Fills in the fields about consumers and deliveries.
   void describe(ChannelInfo& info) const;
 
  private:
@@ -130,7 +133,7 @@ class Subscriptions final {
     QueueEndpoint* queue;  // null = settled already
     Millis since;
     bool counted;           // against the shared prefetch
-    std::uint32_t kept{0};  // a transaction settles it: the number of the Kept, from 1
+    std::uint32_t kept{0};  // the 1-based index of the Kept that settles it; 0 = none
   };
   /// One settlement that waits for the commit. It concerns the deliveries in [first, last] that are
   /// marked with its number.
@@ -161,12 +164,13 @@ class Subscriptions final {
   /// Unsubscribes. The consumer stays until the queue has let it go.
   void leave(Subscription& consumer, std::function<void()> then);
 
-  // subscriptions_settle.cpp
+  // Defined in subscriptions_settle.cpp.
   std::size_t unacked_from(std::uint64_t tag) const;
   void settle_range(std::size_t from, std::size_t to, Settle how, std::uint32_t kept = 0);
   void keep_settle(std::size_t from, std::size_t to, Settle how);
   void trim_unacked();
-  /// Keeps an ended consumer for its deliveries, and forgets those that have none left.
+  /// Keeps a cancelled consumer while it has unacknowledged deliveries, and destroys the retired
+  /// consumers that have none left.
   void retire(std::unique_ptr<Subscription> consumer);
   void remember_got_from(const std::shared_ptr<QueueEndpoint>& queue);
 

@@ -152,7 +152,7 @@ void Subscriptions::remember_got_from(const std::shared_ptr<QueueEndpoint>& queu
   got_from_.emplace(queue->def().uid, queue);
 }
 
-/// A queue may have a limit of its own.
+/// A queue may have its own consumer timeout.
 std::optional<Millis> Subscriptions::timed_out(Millis now) {
   if (caller_.closed() || unacked_.empty()) return std::nullopt;
   constexpr Millis kNever = std::numeric_limits<Millis>::max();

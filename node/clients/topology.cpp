@@ -39,7 +39,7 @@ void Topology::apply(const metadata::Command& command, Done<> done) {
   apply_as(caller_.broker(), caller_.actor(), command,
            [alive = caller_.alive(), deletes, done = std::move(done)](const Result<void>& result) {
              if (alive.expired()) return;
-             // Another client was quicker, and the object is gone as it should be.
+             // If another client has deleted the object first, the deletion counts as a success.
              const bool gone = deletes && !result && result.error().code == Errc::not_found;
              done(gone ? Result<void>() : result);
            });
@@ -84,7 +84,8 @@ void Topology::unbind(const metadata::BindingDef& def, const Done<>& done, Attem
       catalogue.find_exchange(def.vhost, def.source) != nullptr &&
       (def.to_queue ? catalogue.find_queue(def.vhost, def.destination) != nullptr
                     : catalogue.find_exchange(def.vhost, def.destination) != nullptr);
-  // A binding that lacks an end does not exist. Without a binding, a queue's lock does not matter.
+  // A binding whose source or destination is missing does not exist. If the binding does not exist,
+  // it does not matter that the queue is exclusive to another connection.
   const Errc code = allowed.error().code;
   if ((code == Errc::not_found && !has_ends) ||
       (code == Errc::already_exists && !binding_exists(catalogue, def)))
@@ -94,16 +95,16 @@ void Topology::unbind(const metadata::BindingDef& def, const Done<>& done, Attem
 
 // ---- queues -------------------------------------------------------------------------------------
 
-/// True: the queue of that name may be about to be deleted, and the declare is made again when
-/// that is decided, or has been refused.
+/// Returns true if a queue of that name may be about to be deleted. The declare is then either
+/// retried once the deletion is decided, or has already been refused.
 bool Topology::wait_for_end(const QueueDeclaration& queue, const Done<bool>& done,
                             Attempt attempt) {
   Broker& broker = caller_.broker();
   const auto* def = broker.catalogue().find_queue(queue.def.vhost, queue.def.name);
   if (def == nullptr || !queue.waits_for_end) return false;
   const auto state = broker.queue_deleter().state(def->uid);
-  // It takes a minute to know whether the queue of a node that hangs will end. No client waits
-  // that long.
+  // If a queue's node hangs, it takes a minute to learn whether the queue will be deleted. No
+  // client waits that long, so the number of waits is limited.
   constexpr int kOften = 5;
   const bool elsewhere = !def->moves() && def->home != broker.options().self;
   const bool judged =
@@ -135,7 +136,7 @@ void Topology::declare_queue(const QueueDeclaration& queue, const Done<bool>& do
     (*existing)->touched();
     return done(false);
   }
-  // RabbitMQ takes this for an internal error, which ends a connection.
+  // RabbitMQ treats this as an internal error, which closes the connection.
   if (!def.durable && !def.exclusive && caller_.connection() != nullptr)
     if (auto ok = caller_.broker().options().access.restrictions.permit("transient_nonexcl_queues");
         !ok)

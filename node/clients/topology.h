@@ -1,6 +1,6 @@
 #pragma once
-// Declares, binds, deletes and purges for a client of any protocol: the checks of rights.h, then a
-// command to the catalogue in the client's name.
+// Declares, binds, deletes and purges for a client of any protocol. Each operation runs the checks
+// of rights.h and then sends a command to the catalogue in the client's name.
 
 #include <cstdint>
 #include <functional>
@@ -10,9 +10,10 @@
 
 namespace warren::broker {
 
-/// Owner: the owner of its Caller. Each `done` is called once, within the call or later, unless the
-/// Caller has been closed. A call is made again by itself when it meets an unknown name while the
-/// node may be behind, or a pending permission check; `attempt` is for that.
+/// Owner: the object that owns the Caller. Each `done` is called once, synchronously or later,
+/// unless the Caller has been closed. An operation retries itself if a name is unknown while the
+/// node may be behind, or if a permission check is pending. `attempt` holds the state of these
+/// retries.
 /// Errors: those of rights.h and of the catalogue.
 class Topology final {
  public:
@@ -24,10 +25,10 @@ class Topology final {
   struct QueueDeclaration {
     metadata::QueueDef def;
     bool generated{false};     ///< the server has chosen the name
-    bool waits_for_end{true};  ///< of a queue of that name that is being deleted
+    bool waits_for_end{true};  ///< wait if a queue of that name is being deleted
   };
 
-  /// Both give true when the object was made, and false when an equal one existed.
+  /// Both functions report true if the object was created, and false if an equal one existed.
   void declare_exchange(const metadata::ExchangeDef& def, const Done<bool>& done,
                         Attempt attempt = {});
   void declare_queue(const QueueDeclaration& queue, const Done<bool>& done, Attempt attempt = {});
@@ -36,7 +37,7 @@ class Topology final {
   void unbind(const metadata::BindingDef& def, const Done<>& done, Attempt attempt = {});
   void delete_exchange(const std::string& name, bool if_unused, const Done<>& done,
                        Attempt attempt = {});
-  /// Both give the number of messages that were removed.
+  /// Both functions report the number of messages that were removed.
   void delete_queue(const std::string& name, DeleteIf condition, const Done<std::uint64_t>& done,
                     Attempt attempt = {});
   void purge(const std::string& name, const Done<std::uint64_t>& done, Attempt attempt = {});
