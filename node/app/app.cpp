@@ -27,8 +27,8 @@ namespace {
 constexpr std::chrono::milliseconds kTick{500};
 constexpr std::chrono::milliseconds kLazyDelay{20};
 constexpr Millis kTimerMax = 24 * 3600 * 1000;
-constexpr int kLetterTicks = 6;  // half seconds that dead letters get to arrive
-constexpr int kStopTicks = 10;   // half seconds that clients get to answer connection.close
+constexpr int kLetterTicks = 6;  // ticks (0.5 s) to wait for dead letters to arrive
+constexpr int kStopTicks = 10;   // ticks (0.5 s) to wait for connection.close-ok
 
 }  // namespace
 
@@ -115,7 +115,7 @@ void App::turn() {
     lazy_armed_ = true;
     lazy_timer_.expires_after(kLazyDelay);
     lazy_timer_.async_wait([this](boost::system::error_code ec) {
-      if (ec) return;  // cancelled, perhaps by the end of the app
+      if (ec) return;  // cancelled, perhaps because the app is gone
       lazy_armed_ = false;
       if (down_) return;
       journal_->flush_lazy();
@@ -236,7 +236,7 @@ void App::on_peer_up(raft::NodeId peer, std::uint64_t) {
   if (!group_ || down_) return;
   group_->on_peer_up(peer);
   broker_->pipes().on_peer_up(peer.value);
-  members_changed();  // its copies of queues may vote again
+  members_changed();  // the peer's queue copies may vote again
 }
 
 void App::on_peer_down(raft::NodeId peer) {
@@ -273,15 +273,16 @@ void App::stop(std::function<void()> done) {
   stopping_ = true;
   maintenance_->app_stops();
   broker_->queues().dead_letters().hold_back_all();
-  if (group_) queue_groups_->hand_leaders_over();  // nobody has to find out that this node is gone
+  if (group_) queue_groups_->hand_leaders_over();  // so that no peer waits for a timeout
   ports_->close();
   if (shovels_) shovels_->close();
   ports_->send_away("shutdown");
   loop_.want_turn();
 }
 
-/// The dead letter of a message that a queue has let go of is nowhere but in this process: first it
-/// waits for the record that says so, then for the queue that it goes to.
+/// Once a queue has released a message, its dead letter exists only in this process. The dead
+/// letter first waits until the release is logged, and then for the target queue. The stop waits
+/// for both.
 bool App::may_finish_stop() {
   if (!sockets_->sessions.empty()) return false;
   const bool all_arrived =
@@ -290,7 +291,7 @@ bool App::may_finish_stop() {
 }
 
 void App::finish_stop() {
-  if (!stopped_ || down_) return;  // asked for by a turn and by a tick at once
+  if (!stopped_ || down_) return;  // a turn and a tick may both call this
   if (const std::size_t letters = broker_->queues().dead_letters().under_way(); letters != 0)
     log_.warning(LogArea::queue,
                  "this node stops while {} dead letters or delayed messages have no answer from "
@@ -311,14 +312,15 @@ void App::finish_stop() {
   down_ = true;
   group_->stop();
   storage_.stop_writing();
-  // Completions of the last batches are on their way here; the app may go only behind them.
+  // The completions of the last write batches are still being posted to this thread. The app must
+  // not be destroyed before they have run.
   if (!journal_->waiting()) return close_store();
   journal_->on_progress([this] {
     if (!journal_->waiting()) close_store();
   });
 }
 
-/// Requires: down_, and nothing of the journal's is under way.
+/// Requires: down_ is set, and the journal has no writes in flight.
 void App::close_store() {
   loop_.post([this] {
     storage_.close();

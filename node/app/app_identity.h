@@ -16,29 +16,36 @@ class Transport;
 
 namespace warren::server {
 
-/// Who this node is, and how it finds the others.
+/// The identity of this node, and its connections to the other nodes.
 struct AppIdentity {
   raft::NodeId self{1};
   std::uint64_t cluster{1};
-  std::uint64_t incarnation{1};  ///< another one for each start of an app
-  bool joins{false};        ///< a cluster's members will send the catalogue: nothing is founded
-  bool synced{false};       ///< the store held the group once: without it, it was lost
-  bool taking_over{false};  ///< of a cluster without a majority: the group is this node's alone
-  bool ram{false};          ///< keeps everything in memory, and only listens in the group
-  bool witness{false};      ///< holds no queues, and opens no client ports
-  bool serves{true};        ///< false: a member without listeners, to vote on its own leaving
-  /// What a founder puts into the empty catalogue before anything else: its cluster with the
-  /// feature flags, and itself. Queues are made as the flags say.
+  std::uint64_t incarnation{1};  ///< differs for each start of an app
+  /// The node joins a cluster, whose members will send the catalogue. It founds no group.
+  bool joins{false};
+  /// The store once held the metadata group. If the group is missing now, the store was lost.
+  bool synced{false};
+  /// The cluster has lost its majority, and this node becomes the only member of the metadata
+  /// group.
+  bool taking_over{false};
+  /// A RAM node keeps everything in memory and does not vote in the metadata group.
+  bool ram{false};
+  bool witness{false};  ///< holds no queues, and opens no client ports
+  /// If false, the node opens no listeners and runs only to vote on its own removal.
+  bool serves{true};
+  /// The commands that a founding node applies first to the empty catalogue: the cluster with its
+  /// feature flags, and the node itself. The flags determine how queues are created.
   std::vector<metadata::Command> introduction;
-  replica::Transport* consensus{nullptr};  ///< null = alone
+  replica::Transport* consensus{nullptr};  ///< null if the node runs alone
   replica::Transport* metadata{nullptr};
   replica::Transport* queues{nullptr};
-  std::function<bool(std::uint64_t member)> in_maintenance;  ///< another one; may be empty
-  std::function<bool(std::uint64_t member)> disc_stalls;     ///< the same
-  std::function<bool(std::uint64_t member)> stops;           ///< the same
-  std::function<bool(std::uint64_t member)> is_cut;          ///< the same; see partition_watch.h
-  config::ProtectionSettings protection;  ///< whom it trusts, and what it refuses
-  /// Of a limit that holds for the cluster (connection_counts.h): what the other nodes have.
+  /// The state of another member. These four functions may be empty.
+  std::function<bool(std::uint64_t member)> in_maintenance;
+  std::function<bool(std::uint64_t member)> disc_stalls;  ///< the same
+  std::function<bool(std::uint64_t member)> stops;        ///< the same
+  std::function<bool(std::uint64_t member)> is_cut;       ///< see partition_watch.h
+  config::ProtectionSettings protection;                  ///< trusted peers and refused operations
+  /// Returns how much of a cluster-wide limit the other nodes use (connection_counts.h).
   std::function<std::uint64_t(std::string_view kind, std::string_view name)> used_elsewhere;
 };
 

@@ -1,4 +1,5 @@
-// What the settings mean for the broker, for connections, and for the first start.
+// Derives from the settings the options of the broker and of connections, and the objects that the
+// first start creates.
 
 #include "node/app/app_options.h"
 
@@ -82,7 +83,7 @@ broker::BrokerOptions broker_options(const config::Settings& settings,
   return options;
 }
 
-/// Null without the backend oauth2.
+/// Returns null unless the oauth2 backend is configured.
 Result<std::shared_ptr<const access::TokenVerifier>> token_verifier(
     const config::Settings& settings, const AppIdentity& identity, Logger& log) {
   const auto& names = settings.access.backends;

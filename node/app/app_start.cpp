@@ -30,9 +30,10 @@ namespace warren::server {
 
 namespace {
 
-constexpr Millis kPauseLeast = 200;  // some calls of tick_members()
+constexpr Millis kPauseLeast = 200;  // spans several calls of tick_members()
 
-/// RabbitMQ's file descriptor alarm: the rest is kept for files and the control service.
+/// Returns how many file descriptors client sockets may use, like RabbitMQ's file descriptor alarm.
+/// The rest is reserved for files and the control service.
 int descriptors_for_sockets() {
   rlimit files{};
   if (getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_cur == RLIM_INFINITY)
@@ -43,8 +44,8 @@ int descriptors_for_sockets() {
                                            std::numeric_limits<int>::max()));
 }
 
-/// The majority is lost: the metadata goes on with what this node has. So does every queue with a
-/// copy here, unless other survivors may have better copies.
+/// After the majority is lost, the metadata group continues with this node's data. So does every
+/// queue with a copy on this node, unless other survivors may have better copies.
 Result<void> take_over_groups(storage::Store& store, raft::NodeId self, bool alone, Logger& log) {
   if (auto taken = replica::take_over(store, kMetadataGroup, self); !taken || !alone) return taken;
   const auto queues = replica::take_over_all(store, self);
@@ -73,7 +74,8 @@ void App::start(std::function<void(Result<void>)> done) {
   journal_ = std::make_unique<queue_logs::Journal>(loop_.turns(), store(), storage_.committer(),
                                                    on_failure_);
   journal_->on_progress([this] { broker_->check_flow(); });
-  // Asked just before log rows reach a file: what is dead by then is never written there.
+  // The store calls this just before it flushes log rows to a file, so that rows which are already
+  // obsolete are never written.
   store().on_floors_wanted([this] { loop_.post([this] { write_checkpoints(); }); });
   queue_groups_ = std::make_unique<queue_logs::QueueGroups>(queue_logs::QueueGroups::Links{
       loop_, log_, loop_.turns(), identity_.self, on_failure_,
@@ -119,11 +121,12 @@ void App::start(std::function<void(Result<void>)> done) {
   if (auto opened = open_group(); !opened) return started(opened);
   group_->boot(
       [this](const Result<void>& result) {
-        // Inside the group's turn, which must not see the app change under it.
+        // This callback runs inside the group's turn, during which the app must not change. So the
+        // work is posted.
         loop_.post([this, result] {
           if (!start_done_) return;
-          // Before the queues come up, which takes a while: what others change meanwhile waits for
-          // this node.
+          // The group starts serving before the queues are recovered, which takes a while. Changes
+          // that other nodes make in the meantime then wait for this node.
           if (result && identity_.serves) group_->serve();
           if (!result) return started(result);
           complete_catalogue([this](const Result<void>& begun) {
@@ -217,10 +220,10 @@ void App::complete_catalogue(std::function<void(Result<void>)> done) {
   broker_->apply_all(std::move(commands), std::move(done));
 }
 
-/// A new leader asks the nodes that it hears what their clients hold. So this node hears them
-/// before it can lead a queue.
+/// A new leader asks the nodes that it can reach what their clients hold, so this node connects to
+/// them before it can lead a queue.
 void App::greet_peers() {
-  constexpr Millis kLongest = 500;  // one that is starting, too, does not answer yet
+  constexpr Millis kLongest = 500;  // a peer that is also starting does not answer
   if (identity_.queues != nullptr) broker_->pipes().start(identity_.incarnation, *identity_.queues);
   await_greetings(loop_.steady_ms() + kLongest);
 }
@@ -244,7 +247,8 @@ void App::come_up() {
   load_definitions(0);
 }
 
-/// The catalogue is complete: now each durable queue from its checkpoint and the records behind it.
+/// Once the catalogue is complete, recovers each durable queue from its checkpoint and the later
+/// records.
 Result<void> App::bring_up() {
   if (auto adopted = adopt_logs(); !adopted) return adopted;
   auto restored = stores_->restore([this] {
@@ -256,7 +260,8 @@ Result<void> App::bring_up() {
   });
   if (!restored) return restored;
   if (auto swept = journal_->sweep_retired(); !swept) return swept;
-  // What was deleted while this node was down, or just before it fell.
+  // Removes the logs of queues that were deleted while this node was down, or just before it
+  // crashed.
   auto retired = journal_->retire_others([this](storage::GroupUid uid) {
     const auto* def = broker_->catalogue().find_queue(uid);
     return uid >= kMetadataGroup || broker_->queues().served().contains(uid) ||
@@ -267,7 +272,8 @@ Result<void> App::bring_up() {
   return {};
 }
 
-/// Of those queues, also when the node fell in between.
+/// Converts the logs of queues that predate Raft groups, including a conversion that a crash
+/// interrupted.
 Result<void> App::adopt_logs() {
   auto& replica = group_->replica();
   for (const auto& [name, vhost] : broker_->catalogue().vhosts())
@@ -286,7 +292,7 @@ Result<void> App::adopt_logs() {
   return {};
 }
 
-/// Each file or folder behind the one before it, as later ones may refer to earlier ones.
+/// Loads the files and folders one after the other, because later ones may refer to earlier ones.
 void App::load_definitions(std::size_t next) {
   if (!start_done_) return;
   if (next == settings_.definitions.size()) return seed();
@@ -318,7 +324,8 @@ void App::load_definitions(std::size_t next) {
       {kInternalUser, "", "boot", path});
 }
 
-/// First start: the default virtual host and user (ACC-01), or the definitions instead.
+/// On the first start, creates the default virtual host and user, unless loaded definitions contain
+/// users.
 void App::seed() {
   if (!fresh_ || !broker_->catalogue().users().empty()) return started({});
   auto commands = default_objects(settings_, *this, broker_->catalogue());
@@ -329,15 +336,14 @@ void App::seed() {
       {kInternalUser, "", "boot"});
 }
 
-/// Damage that is met while the app starts ends the start, not the process: the other members can
-/// help at once.
+/// Damage that is found while the app starts fails the start but does not end the process, so that
+/// the other members can repair it at once.
 void App::store_failed(const Error& why) {
   if (given_up_) return;
   if (!start_done_ || why.code != Errc::corruption) return stop_node_(why);
-  loop_.post(
-      [this, why] {  // the group may be in its turn, and must not see the app change under it
-        if (start_done_) started(why);
-      });
+  loop_.post([this, why] {  // posted, because the app must not change during a turn of the group
+    if (start_done_) started(why);
+  });
 }
 
 void App::started(Result<void> result) {

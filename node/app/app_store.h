@@ -1,6 +1,6 @@
 #pragma once
-// Opens and closes what an app stores its data in: the store on disc or in memory, the thread that
-// commits to it, the reserve of disc space, and the area for paged-out messages.
+// Opens and closes the app's storage: the store on disc or in memory, the thread that commits to
+// it, the reserve of disc space, and the area for paged-out messages.
 
 #include <functional>
 #include <memory>
@@ -35,14 +35,15 @@ class AppStore {
     Loop& loop;
     Logger& log;
     std::function<void(const Error&)> on_broken;  ///< called on any thread
-    std::function<std::shared_ptr<broker::Queue>(metadata::QueueUid)> queue;  ///< null = it is gone
+    /// Null if the queue is gone.
+    std::function<std::shared_ptr<broker::Queue>(metadata::QueueUid)> queue;
     std::function<bool()> disk_alarm;
   };
 
   AppStore();
   ~AppStore();
 
-  /// `ram`: everything stays in memory. Errors: those of the store and of the page area.
+  /// With `ram`, everything stays in memory. Errors: those of the store and of the page area.
   Result<void> open(const config::Settings& settings, bool ram, Links links);
   /// Stops the committer. A write that waits for disc space gives up.
   void stop_writing();

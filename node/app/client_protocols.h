@@ -7,7 +7,8 @@
 
 namespace warren::server {
 
-/// Requires: both outlive what is returned. A connection gets the settings of the moment it begins.
+/// Requires: both arguments outlive the result. A connection uses the settings that are in force
+/// when it opens.
 std::vector<ClientProtocol> client_protocols(broker::Broker& broker,
                                              const config::Settings& settings);
 broker::MakeProtocol amqp091_protocol(broker::Broker& broker, const config::Settings& settings);

@@ -41,7 +41,7 @@ class DataRepair {
   storage::Scrub* const scrub_;
   replica::CopyRepair copies_;
   queue_logs::QueueRepair queues_;
-  bool shares_bodies_{false};  ///< The store has been told that it may.
+  bool shares_bodies_{false};  ///< the store has been allowed to share bodies
 };
 
 }  // namespace warren::server

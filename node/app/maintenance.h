@@ -44,16 +44,17 @@ class Maintenance {
 
   explicit Maintenance(Links links) : links_(std::move(links)) {}
 
-  /// Enters maintenance mode until revive() or the app's stop. Clients are closed (320) evenly over
-  /// `spread_ms`. Repeat: does nothing.
+  /// Enters maintenance mode until revive() or the app's stop. Client connections are closed with
+  /// reply code 320, spread evenly over `spread_ms`. Repeat: does nothing.
   void drain(Millis spread_ms);
   Result<void> revive();
   bool draining() const { return drain_.has_value(); }
-  /// Announces that this node stops soon. It serves until then, and its votes go to the others.
+  /// Announces that this node will stop soon. The node serves until then, but its votes move to
+  /// other nodes.
   void rest();
-  /// The member is in maintenance mode or about to stop, so it needs no vote.
+  /// Whether the member is in maintenance mode or about to stop, and so needs no vote.
   bool rests(raft::NodeId node) const;
-  /// The member is about to stop.
+  /// Whether the member is about to stop.
   bool stops(raft::NodeId node) const;
 
   /// Call twice a second.
@@ -61,7 +62,7 @@ class Maintenance {
   /// Call often. A drained node gives its leaderships away as soon as its dead letters have
   /// arrived.
   void look_at_dead_letters();
-  /// The app's stop has begun, and takes over from here.
+  /// Call when the app begins to stop. The stop sequence then takes over this class's work.
   void app_stops() { stopping_ = true; }
 
  private:

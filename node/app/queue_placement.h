@@ -53,7 +53,7 @@ class QueuePlacement {
   queue_logs::CopyPlan copy_plan(const metadata::QueueDef& def) const;
   bool has_copies(const metadata::QueueDef& def) const;
   std::uint32_t wanted_copies(const metadata::QueueDef& def) const;
-  /// The member has been away for longer than warren.replica_replace_after.
+  /// Whether the member has been away for longer than warren.replica_replace_after.
   bool is_lost(raft::NodeId node) const;
 
  private:
@@ -62,8 +62,8 @@ class QueuePlacement {
   void warn_of_unknown_tag(const metadata::QueueDef& def);
 
   Links links_;
-  std::string unknown_tag_;                       ///< the last one that the log named
-  std::map<std::uint64_t, std::size_t> placing_;  ///< proposed queues, by their future home
+  std::string unknown_tag_;                       ///< the tag of the last warning
+  std::map<std::uint64_t, std::size_t> placing_;  ///< number of proposed queues per home node
 };
 
 }  // namespace warren::server
