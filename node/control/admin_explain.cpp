@@ -1,5 +1,5 @@
-// Control methods that look closer: `explain` says why something does not move, `peek` shows a
-// message where it is.
+// The diagnostic control methods. `explain` says why something is stuck, and `peek` shows a message
+// without removing it.
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -29,10 +29,10 @@ namespace {
 namespace json = boost::json;
 using metadata::QueueDef;
 
-constexpr std::size_t kShown = 10;  // of a list in a text
+constexpr std::size_t kShown = 10;  // list items named in a text
 
-/// The answer of `explain`: what is, then what stands in the way; the tool exits with 1 when
-/// anything does.
+/// Sends the answer of `explain`: the current state, then the obstacles. The tool exits with 1 if
+/// there is an obstacle.
 void answer(const std::shared_ptr<transport::CallSink>& sink, std::string text,
             const std::vector<std::string>& reasons,
             const std::vector<std::string>& ruled_out = {}) {
@@ -43,7 +43,7 @@ void answer(const std::shared_ptr<transport::CallSink>& sink, std::string text,
   sink->done(out);
 }
 
-/// At most kShown of them, in quotes, and how many more there are.
+/// Quotes up to kShown names, and adds how many more there are.
 std::string listed(const std::vector<std::string>& names) {
   std::string out;
   for (std::size_t i = 0; i < std::min(names.size(), kShown); ++i)
@@ -62,7 +62,7 @@ bool is_away(const AdminCall& call, std::uint64_t id) {
   return raft::NodeId(id) != group.self() && group.suspected(raft::NodeId(id));
 }
 
-/// The copies that are away, each with how long.
+/// The absent replicas, each with the length of its absence.
 std::vector<std::string> missing_copies(const AdminCall& call, const QueueDef& def) {
   std::vector<std::string> out;
   for (const std::uint64_t id : def.replicas) {
@@ -77,7 +77,7 @@ std::vector<std::string> missing_copies(const AdminCall& call, const QueueDef& d
   return out;
 }
 
-/// What brings a queue back whose leader is missing; empty when none of its nodes is down.
+/// The advice for restoring a leaderless queue; empty if none of its nodes is down.
 std::string remedy(const AdminCall& call, const QueueDef& def) {
   std::vector<std::string> away;
   for (const std::uint64_t id : def.replicas)
@@ -90,8 +90,8 @@ std::string remedy(const AdminCall& call, const QueueDef& def) {
                                                     away.size() < def.replicas.size()));
 }
 
-/// Nobody leads it, so nobody can be asked: what this node knows of the reason. `core`: its copy's,
-/// if it has one.
+/// Explains a leaderless queue from this node's knowledge, since there is no leader to ask. `core`
+/// belongs to this node's replica, if it has one.
 void explain_leaderless(const AdminCall& call, const QueueDef& def, const raft::Core* core,
                         std::vector<std::string> reasons = {}) {
   for (auto& damage : damage_reasons(call, def)) reasons.push_back(std::move(damage));
@@ -122,8 +122,8 @@ void explain_leaderless(const AdminCall& call, const QueueDef& def, const raft::
   answer(call.sink, std::move(text), reasons);
 }
 
-/// The node to ask instead of this one, which has no copy and does not know the term: the leader's,
-/// or any with a copy.
+/// Chooses the node to ask when this node has no replica and does not know the term: the leader, or
+/// else any node with a replica.
 const metadata::MemberDef* node_with_copy(const AdminCall& call, const QueueDef& def) {
   std::uint64_t there = call.broker().queues().leader_of(def.uid);
   if (is_away(call, there)) there = 0;
@@ -134,7 +134,7 @@ const metadata::MemberDef* node_with_copy(const AdminCall& call, const QueueDef&
                                                   : call.broker().catalogue().find_member(there);
 }
 
-/// Another node knows more. When it does not answer, this one says what it knows.
+/// Asks a node that knows more. If it does not answer, this node reports what it knows.
 void explain_there(AdminCall& call, const std::string& node, metadata::QueueUid uid) {
   call.args["asked"] = true;
   call.node.cluster().ask_members(
@@ -154,7 +154,7 @@ void explain_there(AdminCall& call, const std::string& node, metadata::QueueUid 
       });
 }
 
-/// Its node knows what holds it up.
+/// Explains a queue that this node serves.
 void explain_here(const AdminCall& call, const broker::ServedQueue& queue,
                   const std::string& copies) {
   const auto stats = queue.stats();
@@ -177,7 +177,7 @@ void explain_queue(AdminCall& call) {
   if (known == nullptr || !queue)
     return call.sink->fail(Errc::not_found,
                            fmt::format("no queue '{}' in vhost '{}'", name, call.vhost()));
-  const QueueDef& def = *known;  // the endpoint's does not follow its copies
+  const QueueDef& def = *known;  // the endpoint's definition may have stale replicas
   const bool asked = call.flag("asked");
   const auto* home = call.broker().catalogue().find_member(
       def.moves() ? call.broker().queues().leader_of(def.uid) : def.home);
@@ -190,8 +190,8 @@ void explain_queue(AdminCall& call) {
         return explain_there(call, node->name, def.uid);
       return explain_leaderless(call, def, core);
     }
-    // An elected copy serves nobody until a majority has its first entry, and only its node knows
-    // what that waits for.
+    // An elected leader serves no clients until a majority has its first entry, and only its node
+    // knows what that is waiting for.
     const auto* elected = call.broker().catalogue().find_member(core->leader().value);
     if (core->role() == raft::Role::leader && !core->effective())
       return explain_leaderless(call, def, core);
@@ -246,7 +246,7 @@ void explain_stop_here(const AdminCall& call, std::string critical) {
     std::uint64_t queues{0}, ready{0};
   } last, kept, deleted;
   for (const auto& [uid, queue] : call.broker().queues().served()) {
-    const auto* def = catalogue.find_queue(uid);  // the served queue's does not follow its copies
+    const auto* def = catalogue.find_queue(uid);  // the served queue's may have stale replicas
     const auto runs_elsewhere = [&](std::uint64_t id) {
       return id != call.app->group()->self().value && !is_away(call, id);
     };
@@ -298,9 +298,9 @@ void explain(AdminCall& call) {
 
 // ---- peek ---------------------------------------------------------------------------------------
 
-constexpr std::int64_t kDeepest = 10'000;  // to go there is work for the broker's thread
+constexpr std::int64_t kDeepest = 10'000;  // the walk runs on the broker's thread
 
-/// A message as rows of names and values; names and order as 3.10.8 shows them.
+/// Shows a message as rows of names and values, with the names and order of RabbitMQ 3.10.8.
 void show(transport::CallSink& sink, const broker::Delivery& delivery) {
   const auto row = [&](std::string_view key, std::string value) {
     sink.row({{"keys", json::string(key)}, {"values", std::move(value)}});
@@ -336,7 +336,7 @@ void show(transport::CallSink& sink, const broker::Delivery& delivery) {
   row("header.x-delivery-count", std::to_string(delivery.delivery_count));
 }
 
-/// Looks again while the message is read from disc, until nobody waits any more.
+/// Retries while the message is being read from disc, until the caller gives up.
 void peek_here(Node& node, const std::shared_ptr<transport::CallSink>& sink, metadata::QueueUid uid,
                std::uint64_t position) {
   using broker::Peeked;
