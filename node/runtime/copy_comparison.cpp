@@ -53,8 +53,8 @@ const queue_logs::CopyMachine* copy_machine_of(App& app, metadata::QueueUid uid)
   return static_cast<const queue_logs::CopyMachine*>(app.group()->replica().machine(uid));
 }
 
-/// Adds a file to the folder, and deletes all but the newest. The names sort by their age.
-/// Answers the deleted files.
+/// Adds a file to the folder, and deletes all but the newest files. The names sort by age. Returns
+/// the deleted files.
 Result<std::vector<std::string>> keep_outvoted_file(const std::string& folder,
                                                     const std::string& name,
                                                     const std::string& text) {
@@ -76,7 +76,7 @@ Result<std::vector<std::string>> keep_outvoted_file(const std::string& folder,
 /// `held` is the leader's held_positions().
 Result<std::vector<queue_logs::ExtraMessage>> read_extra_messages(App& app, metadata::QueueUid uid,
                                                                   const json::value* held) {
-  constexpr std::size_t kMostBytes = 16 << 20;  // They are read on the loop.
+  constexpr std::size_t kMostBytes = 16 << 20;  // the messages are read on the event loop
   const queue_logs::CopyMachine* copy = copy_machine_of(app, uid);
   if (copy == nullptr || held == nullptr || !held->is_array())
     return make_error(Errc::unavailable, "the copy cannot be compared with that of the leader");
@@ -87,7 +87,7 @@ Result<std::vector<queue_logs::ExtraMessage>> read_extra_messages(App& app, meta
       kMostBytes);
 }
 
-/// Waits for the disc, so it runs beside the loop. Answers the line for the log.
+/// This function waits for the disc, so it runs on another thread. Returns the line for the log.
 Result<std::string> save_extra_messages(const std::string& folder, const std::string& name,
                                         const metadata::QueueDef& def,
                                         const std::vector<queue_logs::ExtraMessage>& extra) {

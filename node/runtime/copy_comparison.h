@@ -1,6 +1,6 @@
 #pragma once
-// Now and then this node asks the others for the digests of the queues that it has a copy of. A
-// copy here that differs from the majority is logged, counted and rebuilt.
+// Periodically compares this node's replicas with the digests of the other replicas. A local
+// replica that differs from the majority is logged, counted and rebuilt.
 // Owner: the runtime, on the loop's thread.
 
 #include <boost/asio/steady_timer.hpp>
@@ -58,12 +58,13 @@ class CopyComparison {
   const Millis interval_;
   boost::asio::steady_timer timer_;
   bool in_pass_{false};                      ///< over all copies of this node
-  metadata::QueueUid asked_to_{0};           ///< the pass goes on behind this queue
+  metadata::QueueUid asked_to_{0};           ///< the pass goes on after this queue
   std::deque<metadata::QueueUid> outvoted_;  ///< of the last answer; they are rebuilt first
   int attempts_{0};                          ///< for the first of them
-  std::future<Result<std::string>> saving_;  ///< of its extra messages; gives the line for the log
-  bool saved_{false};                        ///< those messages are on disc
-  int logged_{0};                            ///< undecided copies of this pass
+  /// Saves the copy's extra messages; yields the log line.
+  std::future<Result<std::string>> saving_;
+  bool saved_{false};  ///< those messages are on disc
+  int logged_{0};      ///< undecided copies of this pass
   Counts counts_;
 };
 

@@ -1,6 +1,6 @@
 #pragma once
-// The stores that a node has given up by itself. It keeps them in its data directory, because they
-// may hold the last copy of confirmed messages.
+// The stores that a node has abandoned automatically. It keeps them in its data directory, because
+// they may hold the last copy of confirmed messages.
 
 #include <cstddef>
 #include <string>
@@ -14,7 +14,7 @@ namespace warren::server {
 struct KeptStore {
   std::string path;
   std::vector<std::string> deleted;  ///< older ones that were beyond the bound
-  std::size_t count{0};              ///< of the stores that are kept now, with this one
+  std::size_t count{0};              ///< number of kept stores, including this one
 };
 
 /// Renames `<data_dir>/store` to `store.<label>-<n>`, where n is above that of every kept store,
