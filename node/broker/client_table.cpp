@@ -135,7 +135,8 @@ void ClientTable::vhost_deleted(const std::string& vhost) {
     client->close(CloseReason::vhost_deleted, "vhost '" + vhost + "' is deleted");
 }
 
-/// A token or a remote backend has its own permissions, whatever the catalogue has under that name.
+/// A user who logged in by token or remote backend has separate permissions, even if the catalogue
+/// has a user of the same name.
 void ClientTable::user_changed(const std::string& user) {
   const bool deleted = broker_.catalogue().find_user(user) == nullptr;
   for (const auto& [id, client] : clients_)

@@ -43,7 +43,8 @@ class ClientTable {
   /// or cannot be deleted now; in that case the deletion is repeated until they are gone.
   bool delete_exclusive_queues(std::uint64_t client, std::function<void()> done);
 
-  /// Owns what a request without a connection holds of queues, until let_go() or the broker's end.
+  /// Keeps alive the queue resources that a request without a connection holds, until let_go() is
+  /// called or the broker is destroyed.
   void keep(std::shared_ptr<void> held) { requests_.insert(std::move(held)); }
   void let_go(const std::shared_ptr<void>& held) { requests_.erase(held); }
 
@@ -71,7 +72,7 @@ class ClientTable {
   std::map<std::uint64_t, std::set<metadata::QueueUid>> exclusive_;  // by client
   std::map<std::uint64_t, bool> reviews_;  // clients whose user changed; true = it was deleted
   std::vector<std::uint64_t> touched_;
-  std::set<std::shared_ptr<void>> requests_;  // never walked through
+  std::set<std::shared_ptr<void>> requests_;  // never iterated, so the order does not matter
 };
 
 }  // namespace warren::broker

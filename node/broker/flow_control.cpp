@@ -83,7 +83,8 @@ void FlowControl::defer(Client& client) {
 
 void FlowControl::begin_turn() {
   ++turn_;
-  // These have a budget of their own, so that a long commit does not shut the sockets out.
+  // The waiting commits and requests get a separate budget, so that a long commit does not starve
+  // the sockets.
   copies_ = bytes_ = 0;
   for (std::size_t n = waiting_.size(); n > 0 && has_room(); --n) {
     const auto go_on = std::move(waiting_.front());

@@ -1,7 +1,7 @@
 #pragma once
 // Decides which publishers must pause, and tells them when they may go on. There are three reasons:
-// the node has too much on its way to discs and other nodes, a queue that this client publishes to
-// is slow, or the current turn has used up its budget of bytes or of copies. The limits in bytes
+// the node has too much data in flight to discs and other nodes, a queue that this client publishes
+// to is slow, or the current turn has used up its budget of bytes or of copies. The limits in bytes
 // shrink as the node nears its memory watermark.
 
 #include <cstdint>
@@ -18,7 +18,7 @@ class QueueEndpoint;
 /// Owner: the broker.
 class FlowControl {
  public:
-  /// Some ten milliseconds. With a wide fan-out a few packets are millions of copies.
+  /// Tens of milliseconds of work. With a wide fan-out, a few packets produce millions of copies.
   static constexpr std::size_t kCopiesPerTurn = 32'768;
   /// About a millisecond of copying and checksums.
   static constexpr std::uint64_t kBytesPerTurn = 4 << 20;
@@ -30,7 +30,7 @@ class FlowControl {
     if (closed_ || (is_held(client.flow) && still_waits(client.flow))) return false;
     return admits_part(client);
   }
-  /// The same for a part of a message that has begun. Only the turn's budget counts.
+  /// Like admits(), but for a further part of a message. Only the turn's budget is checked.
   bool admits_part(Client& client) {
     if (turn_has_room()) return true;
     defer(client);
@@ -50,16 +50,16 @@ class FlowControl {
   /// queue's node has too much unanswered, or the queue has no leader.
   void published_to(Client& client, const QueueEndpoint& queue);
 
-  // For publishers that no socket holds back: commits and HTTP requests.
+  // For publishers that cannot be paused through a socket: transaction commits and HTTP requests.
   bool turn_has_room() const { return copies_ < kCopiesPerTurn && bytes_ < turn_bytes_; }
   bool has_room() const { return !closed_ && turn_has_room(); }
   /// Calls `go_on` between two turns, in order, when has_room() holds.
   void when_room(std::function<void()> go_on);
   std::size_t waiting_for_room() const { return waiting_.size(); }
 
-  /// The node has measured its memory, and may take so many bytes more.
+  /// Call after the node has measured its memory. `bytes` is how much more it may use.
   void set_memory_room(std::uint64_t bytes);
-  /// Publishers may have used up the room since it was measured.
+  /// Whether publishers may have used up the free memory since it was last measured.
   bool memory_may_be_short() const { return unmeasured_ > memory_share_; }
 
   /// Compares what the node has in flight with its limit.
@@ -79,8 +79,8 @@ class FlowControl {
   Broker& broker_;
   bool closed_{false};  // for all publishers
   std::uint64_t turn_{1};
-  std::uint64_t memory_share_{~std::uint64_t{0}};  // of the memory room, that may be in flight
-  std::uint64_t unmeasured_{0};                    // bytes since the room was measured
+  std::uint64_t memory_share_{~std::uint64_t{0}};  // bytes of the free memory that may be in flight
+  std::uint64_t unmeasured_{0};                    // bytes counted since the memory was measured
   std::uint64_t turn_bytes_{kBytesPerTurn};
   std::uint64_t bytes_{0};  // in this turn
   std::deque<std::function<void()>> waiting_;
