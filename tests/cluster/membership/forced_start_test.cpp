@@ -203,7 +203,7 @@ TEST(ForcedStartTest, FRC_2_LateNodesJoinTheSuccessorAndKeepTheirStores) {
   world.run(60'000);
   world.force(2);
   world.run(60'000);
-  world[1].up = false;  // the third knows the successor by a node that has a new id
+  world[1].up = false;  // node 3 finds the successor through a node with a new id
   world.force(3);
   world.run(60'000);
   for (const std::size_t n : {2U, 3U}) {
