@@ -9,8 +9,8 @@ namespace warren {
 
 namespace {
 
-// The first chunk is small, so that a connection with one reply in flight stays cheap; a busy one
-// gets chunks that make few, large writes.
+// The first chunk is small, so that a connection with one reply in flight stays cheap. A busy
+// connection gets large chunks, which need fewer writes.
 constexpr std::size_t kSmallChunk = 4096 - sizeof(Block);
 constexpr std::size_t kLargeChunk = 65536 - sizeof(Block);
 constexpr std::size_t kKeptPieces = 8;
