@@ -47,7 +47,8 @@ std::optional<bool> RemoteLogin::allows(const PermissionQuestion& question) {
   const auto added = answers_.try_emplace(question);
   const auto entry = added.first;
   if (!added.second) return entry->second;
-  // An answer within the call wakes nobody: their calls must not run inside this one.
+  // If the backend answers synchronously, the waiting callers are not woken, because their calls
+  // must not run inside this call.
   const auto inside = std::make_shared<bool>(true);
   backend->authorize(user_, question, [weak = weak_from_this(), entry, inside](bool granted) {
     const auto self = weak.lock();

@@ -25,16 +25,16 @@ struct PermissionQuestion {
   enum class About : std::uint8_t { vhost, resource, topic };
   About about{About::vhost};
   std::string vhost;
-  Permission permission{Permission::read};  ///< of a resource or topic
+  Permission permission{Permission::read};  ///< for a resource or topic check
   ResourceKind kind{ResourceKind::exchange};
   std::string name;
-  std::string routing_key, client_id;  ///< of a topic
+  std::string routing_key, client_id;  ///< for a topic check
   // NOLINTNEXTLINE(modernize-use-nullptr): the generated code compares with 0.
   auto operator<=>(const PermissionQuestion&) const = default;
 };
 
-/// Calls each `done` once, on the broker's thread, within the call or later. A backend that fails
-/// or takes too long refuses.
+/// A backend calls each `done` once, on the broker's thread, either synchronously or later. A
+/// backend that fails or times out answers with a refusal.
 class RemoteBackend {
  public:
   virtual ~RemoteBackend() = default;
@@ -45,7 +45,8 @@ class RemoteBackend {
                          std::function<void(bool)> done) = 0;
 };
 
-/// One connection's login, with the answers that it has got. Owner: its Identity.
+/// The login of one connection, with a cache of the backend's answers. Owner: the connection's
+/// Identity.
 class RemoteLogin : public std::enable_shared_from_this<RemoteLogin> {
  public:
   /// Beyond this number the oldest answer is forgotten, and asked for again when it is needed.
@@ -55,14 +56,14 @@ class RemoteLogin : public std::enable_shared_from_this<RemoteLogin> {
               std::vector<std::string> tags);
 
   const std::vector<std::string>& tags() const { return tags_; }
-  // These give nothing while the backend has not answered.
+  // These functions return nullopt until the backend has answered.
   std::optional<bool> allows_vhost(std::string_view vhost);
   std::optional<bool> allows_resource(std::string_view vhost, Permission permission,
                                       ResourceKind kind, std::string_view name);
   std::optional<bool> allows_topic(std::string_view vhost, Permission permission,
                                    std::string_view exchange, std::string_view routing_key,
                                    std::string_view client_id);
-  /// Calls `then` when the next answer has come. Requires: a check has just been pending.
+  /// Calls `then` when the next answer arrives. Requires: a check has just returned "pending".
   void when_answered(std::function<void()> then) { waiting_.push_back(std::move(then)); }
 
  private:
@@ -74,7 +75,7 @@ class RemoteLogin : public std::enable_shared_from_this<RemoteLogin> {
   const std::weak_ptr<RemoteBackend> backend_;
   const std::string user_;
   const std::vector<std::string> tags_;
-  Answers answers_;                         // also the open questions
+  Answers answers_;                         // includes the questions that are still unanswered
   std::deque<Answers::iterator> answered_;  // the oldest first
   std::vector<std::function<void()>> waiting_;
 };
