@@ -1,5 +1,6 @@
 #pragma once
-// A request of the API as a caller of node/clients, which the messaging protocols use too.
+// Wraps a request of the HTTP API as a Caller, so that it can use node/clients like the messaging
+// protocols.
 
 #include <functional>
 #include <memory>

@@ -1,4 +1,4 @@
-// Health checks, and the aliveness test of old monitors.
+// The health checks, and the aliveness test that older monitoring tools use.
 
 #include <charconv>
 
