@@ -74,7 +74,7 @@ Result<void> ClientPorts::follow_plugins(std::set<std::string> enabled) {
   return opened_ && !paused_ && !failed_ ? listen() : Result<void>();
 }
 
-/// Opens the ports of the protocols that are wanted and have none.
+/// Opens the ports of each enabled protocol whose ports are not open yet.
 Result<void> ClientPorts::listen() {
   for (const ClientProtocol& protocol : protocols_) {
     const bool listens = std::any_of(listeners_.begin(), listeners_.end(), [&](const auto& one) {

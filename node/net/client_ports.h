@@ -1,5 +1,6 @@
 #pragma once
-// The ports on which a node takes clients, for all protocols. Owner: the app, on the loop's thread.
+// The ports on which a node accepts clients, for all protocols. Owner: the app, on the loop's
+// thread.
 
 #include <memory>
 #include <set>
@@ -29,7 +30,7 @@ class ClientPorts {
   /// Opens and closes the ports of protocols that need a plugin. Errors: as open(); the ports of
   /// other protocols stay open.
   Result<void> follow_plugins(std::set<std::string> enabled);
-  /// Closes connections, all but `may_stay` of them.
+  /// Closes client connections until only `may_stay` are left.
   void send_away(const std::string& reason, std::size_t may_stay = 0);
   /// Call periodically. With `cluster_partition_handling = pause_minority`, a node in the minority
   /// closes its client connections and accepts no new ones, so that the clients move to the
