@@ -208,7 +208,8 @@ bool GroupMembers::has_its_copies(const metadata::QueueDef& def) {
   return false;
 }
 
-/// If not, requests a move, unless too many of this node's queues are being moved already.
+/// If the replicas are not spread evenly, requests a move, unless too many of this node's queues
+/// are being moved already.
 bool GroupMembers::is_spread_over_zones(const metadata::QueueDef& def, const CopyPlan& plan) {
   constexpr std::size_t kMovesAtOnce = 4;  // each new replica costs its node time and disc space
   const auto move = zone_change(def, plan, links_.self.value);

@@ -31,7 +31,8 @@ struct Leaderless {
 /// then becomes a voter as soon as it is up to date. In a quorum queue every replica votes, as
 /// RabbitMQ's users expect.
 bool has_one_vote(const metadata::QueueDef& def);
-/// The same in this cluster: with a witness, both of two replicas vote (witness_failover.h).
+/// The same, but considering the cluster: with a witness, both of two replicas vote
+/// (witness_failover.h).
 bool has_one_vote(const metadata::QueueDef& def, const metadata::Catalogue& catalogue);
 
 /// Whether the member's log ends before the committed membership entry. That is the case for a new

@@ -7,7 +7,8 @@ namespace warren::queue_logs {
 
 bool may_have_lost_its_vote(const metadata::QueueDef& def, const raft::Core& copy) {
   if (WARREN_MUTANT(65)) return false;
-  // The other voter cannot have led since without the vote of this one.
+  // If this copy led last, the other voter cannot have become leader since, because it would have
+  // needed this copy's vote.
   const bool led_last = copy.vote() == copy.self() && copy.log().last_term() == copy.term();
   return !led_last && (has_one_vote(def) || !def.has_copy(copy.self().value));
 }

@@ -6,10 +6,11 @@
 
 namespace warren::queue_logs {
 
-/// Two voters both hold all that is committed, but a leader can take the other's vote away without
-/// its help. It does so at any time in a classic queue or stream with two copies, and then confirms
-/// alone. A follower that was cut off just before still counts two voters.
-/// Answers whether that may have happened to this copy, which then must not go on alone.
+/// With two voters, both hold every committed entry. But a leader can remove the other copy's vote
+/// without that copy's help. In a classic queue or stream with two copies the leader may do so at
+/// any time, and then confirms messages alone. A follower that was cut off just before still
+/// believes that there are two voters. Returns whether this may have happened to `copy`, which then
+/// must not continue alone.
 bool may_have_lost_its_vote(const metadata::QueueDef& def, const raft::Core& copy);
 
 }  // namespace warren::queue_logs

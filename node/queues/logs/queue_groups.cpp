@@ -63,10 +63,11 @@ void QueueGroups::start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwn
     return next == copies_.end() ? 0 : next->first;
   };
   witness_ = std::make_unique<WitnessFailover>(WitnessFailover::Links{
-      replica, *owner_, links_.clock, links_.log, links_.self, links_.incarnation, confirms.patience_ms, links_.connected, links_.rests, proposed, skip, next_copy, [this](const auto& def) { return links_.plan(def).copies; }, links_.turns.want});
+      replica, *owner_, links_.clock, links_.log, links_.self, links_.incarnation,
+      confirms.patience_ms, links_.connected, links_.rests, proposed, skip, next_copy,
+      [this](const auto& def) { return links_.plan(def).copies; }, links_.turns.want});
   members_ = std::make_unique<GroupMembers>(GroupMembers::Links{
-      replica, *owner_, links_.self, links_.connected, links_.rests, links_.plan,
-      proposed, skip,
+      replica, *owner_, links_.self, links_.connected, links_.rests, links_.plan, proposed, skip,
       [this](metadata::QueueUid uid) {
         const auto found = copies_.find(uid);
         return found == copies_.end() ? 0 : found->second.machine->messages();
@@ -178,7 +179,8 @@ void QueueGroups::before_turn() {
     propose(uid, *found->second.log);
     if (!found->second.log->reads.empty()) readers.emplace_back(uid, found->second.log.get());
   }
-  // Entries stay in memory until their queues have seen them, so a turn reads only so much.
+  // Entries stay in memory until their queues have processed them, so the bytes read per turn are
+  // limited.
   constexpr std::size_t kReadPerTurn = std::size_t{4} << 20;
   std::stable_sort(readers.begin(), readers.end(), [](const auto& a, const auto& b) {
     return a.second->turns_waited > b.second->turns_waited;

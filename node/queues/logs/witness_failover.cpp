@@ -11,7 +11,8 @@ namespace warren::queue_logs {
 namespace {
 
 constexpr Millis kProposeAgainMs = 200;
-// The mark stays for so long after a group asked for it, so that the group gets its turn.
+// The mark is kept for this long after a group has asked for it, so that the group has time to make
+// its change.
 constexpr Millis kMarkWantedMs = 300;
 // These bounds keep a turn below a millisecond.
 constexpr std::size_t kWitnessLooks = 500, kTakeOversPerTurn = 64;
@@ -64,7 +65,8 @@ void WitnessFailover::tick() {
   if (own == nullptr || !own->holds_copies()) return;
   std::erase_if(peers_,
                 [&](const auto& peer) { return catalogue.find_member(peer.first) == nullptr; });
-  // The marks outlive the witness, until each node has caught up. A proposal may change the list.
+  // The marks remain after the witness has left, until each node has caught up. The ids are copied
+  // first, because a proposal may change the member list.
   const bool witnessed = is_witnessed();
   std::vector<std::uint64_t> others;
   for (const auto& [id, member] : catalogue.members())
@@ -85,7 +87,7 @@ void WitnessFailover::advance(const metadata::MemberDef& other) {
     if (!failed && !rests(node) && !asked) check_return(other);
     return;
   }
-  // A node that is about to stop leaves the record to the one that stays.
+  // A node that is about to stop leaves the marking to the node that stays.
   const bool wanted = failed || (!rests(links_.self) && (rests(node) || asked));
   if (other.out_for(links_.self.value) || (wanted && in_sync)) propose(other, true);
   // The catalogue may show the mark before the proposal is answered.
@@ -142,8 +144,8 @@ void WitnessFailover::go_on_without(raft::NodeId other) {
 bool WitnessFailover::go_on_without(raft::NodeId other, metadata::QueueUid uid) {
   const raft::Core* core = links_.replica.core(uid);
   if (core == nullptr || !only_these_vote(core->config(), links_.self, other)) return false;
-  // A third copy may have got a vote that is unknown here. A copy that is being rebuilt lacks
-  // entries.
+  // A third copy may have been given a vote that this node does not know of. A copy that is being
+  // rebuilt lacks entries. In both cases this node must not continue alone.
   const auto* def = links_.owner.catalogue().find_queue(uid);
   if (def == nullptr || partner_in(*def, links_.self) != other.value ||
       core->promised() > core->log().end())
@@ -160,7 +162,7 @@ bool WitnessFailover::go_on_without(raft::NodeId other, metadata::QueueUid uid) 
 
 // ---- changes of voters --------------------------------------------------------------------------
 
-/// Answers whether this node holds the mark. If not, tick() proposes it.
+/// Returns whether this node holds the mark. If not, tick() proposes it.
 bool WitnessFailover::asks_for_mark(std::uint64_t other) {
   const metadata::MemberDef* member = links_.owner.catalogue().find_member(other);
   if (member == nullptr) return true;
@@ -196,7 +198,8 @@ bool WitnessFailover::permits(metadata::QueueUid uid, const raft::Config& now,
 
 // ---- the return of the other node ---------------------------------------------------------------
 
-/// Only this node can take a shared group out of sync, and the check then goes back to that group.
+/// Checks the groups in the order of their ids. Only this node can take a shared group out of sync,
+/// and permits() then moves the check back to that group.
 void WitnessFailover::check_return(const metadata::MemberDef& other) {
   Peer& peer = peers_[other.id];
   for (std::size_t n = 0; n < kWitnessLooks; ++n) {
@@ -220,7 +223,8 @@ bool WitnessFailover::is_in_sync(raft::NodeId other, metadata::QueueUid uid) con
   const bool shared = partner_in(*def, links_.self) == other.value;
   if (is_witnessed())
     return shared ? only_these_vote(config, links_.self, other) : config.voters.size() > 1;
-  // Without a witness the other node may remain a learner. It must only have learned of that.
+  // Without a witness the other node may remain a learner, provided that it has received the
+  // membership that says so.
   const raft::Progress* progress = core->progress(other);
   return core->role() != raft::Role::leader ||
          (progress != nullptr && progress->match() >= core->config_at(core->commit_index()).first);

@@ -1,7 +1,7 @@
 #pragma once
-// Lets either copy of a queue with two copies go on alone, with the help of a witness. Both copies
-// vote, so both hold every committed entry. A node departs from that only after the metadata has
-// recorded the other node as out of sync (cluster/metadata/witness.h).
+// Lets either copy of a queue with two copies continue alone, with the help of a witness. Both
+// copies vote, so both hold every committed entry. A node continues alone only after the metadata
+// group has recorded the other node as out of sync (cluster/metadata/witness.h).
 
 #include <cstdint>
 #include <functional>
@@ -61,10 +61,10 @@ class WitnessFailover {
  private:
   /// The state of this node's dealings with one other data node.
   struct Peer {
-    std::uint64_t token{0};  ///< of the newest mark that this process proposed; 0 = none, or spent
+    std::uint64_t token{0};  ///< token of this process's newest mark; 0 if none or spent
     bool proposing{false};
     Millis propose_not_before{0};
-    Millis wanted_until{0};            ///< a group has asked to change its voters
+    Millis wanted_until{0};            ///< set when a group asks to change its voters
     metadata::QueueUid taken_to{0};    ///< the position of go_on_without()
     metadata::QueueUid checked_to{0};  ///< all groups up to this one are in sync
   };

@@ -33,7 +33,8 @@ const char* put_before(std::string_view head, std::string_view bytes, const Bloc
   return mostly ? block->put_in_front(head) : nullptr;
 }
 
-/// The head is put before the block where that is possible, so that joining the two costs nothing.
+/// Where possible, the head is written directly before the tail in the block, so that joining the
+/// two needs no copy.
 raft::Slice with_shared_tail(std::string head, std::string_view tail, const BlockRef& block) {
   if (const char* at = put_before(head, tail, block))
     return {std::shared_ptr<const void>(at, [block](const void*) {}), {at, head.size()}, tail};
@@ -48,7 +49,8 @@ std::vector<raft::Slice> entries_of(std::string head, std::string_view tail,
                                     const BlockRef& block) {
   std::vector<raft::Slice> entries;
   const std::size_t size = head.size() + tail.size();
-  // The queue itself keeps a block that its messages fill to a quarter.
+  // The block is shared if the messages fill at least a quarter of it, because the queue keeps such
+  // a block anyway.
   if (block && tail.size() >= std::max(kSharedTailBytes, block->capacity() / 4) &&
       size <= raft::kMaxBodyBytes) {
     entries.push_back(with_shared_tail(std::move(head), tail, block));

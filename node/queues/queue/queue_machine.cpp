@@ -5,7 +5,8 @@ namespace warren::broker {
 namespace {
 constexpr unsigned kLevels = 256;  // raw priorities; the leader interprets them
 
-/// True when the tail is exactly the messages of an enqueue record, as a leader divides it.
+/// Returns whether the entry's tail is exactly the messages of an enqueue record, which is how a
+/// leader splits an entry.
 bool has_messages_as_tail(const raft::Slice& entry) {
   const auto kind = codec::kind_of(entry.bytes);
   if (!kind || (*kind != codec::Kind::enqueue && *kind != codec::Kind::sequenced)) return false;
