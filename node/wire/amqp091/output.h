@@ -9,7 +9,7 @@
 
 namespace warren::amqp {
 
-/// Owner: the connection. Holds nothing while everything is sent.
+/// Owner: the connection. The buffer holds no memory once everything is sent.
 class Output : public OutputBuffer {
  public:
   template <class Method>
@@ -19,7 +19,8 @@ class Output : public OutputBuffer {
     append(scratch_);
   }
   void heartbeat() { append({"\x08\0\0\0\0\0\0\xCE", kFrameOverhead}); }
-  /// Header and body frames of a content. `keep` owns `body`, null to copy it.
+  /// Writes the header and body frames of a message. `keep` owns `body`; if `keep` is null, the
+  /// body is copied.
   /// Shape: `props` = property flags and values; frames carry at most frame_max - 8 bytes.
   void content(std::uint16_t channel, std::string_view props, std::string_view body,
                std::uint32_t frame_max, const BlockRef& keep);
