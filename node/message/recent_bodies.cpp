@@ -17,8 +17,8 @@ RecentBodies::Records RecentBodies::share(Records read) {
   const std::string_view bytes = bytes_of_records(read);
   if (bytes.size() < kLeastBytes) return read;
   sweep();
-  // The front has the time of arrival and the properties. Few candidates are compared whole, so
-  // that many nearly equal messages cannot make a search slow.
+  // The first bytes contain the time of arrival and the properties. Only a few candidates are
+  // compared in full, so that many nearly equal messages cannot make a search slow.
   constexpr std::size_t kSample = 256;
   int comparisons_left = 4;
   for (auto it = known_.rbegin(); it != known_.rend() && comparisons_left > 0; ++it) {

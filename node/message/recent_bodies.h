@@ -1,5 +1,5 @@
 #pragma once
-// Lets queues that read the same large messages back from their logs keep them in memory once.
+// Keeps a large message in memory only once when several queues read it back from their logs.
 
 #include <cstddef>
 #include <cstdint>
