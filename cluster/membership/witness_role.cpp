@@ -69,6 +69,11 @@ std::optional<raft::NodeId> better_metadata_leader(const metadata::Members& memb
   };
   const auto own = members.find(self.value);
   if (own == members.end()) return std::nullopt;
+  // A transfer would delay the record of a node that has just failed.
+  for (const auto& [id, member] : members)
+    if (own->second.witness && member.holds_copies() && !member.out() &&
+        !look(raft::NodeId(id)).connected)
+      return std::nullopt;
   std::optional<raft::NodeId> best;
   int best_rank = rank(own->second);
   for (const raft::NodeId voter : config.voters) {

@@ -74,8 +74,10 @@ membership::Reachability reachability_of(const Node& node, raft::NodeId peer) {
     return other.second.holds_copies() && !app->maintenance().rests(id) &&
            (id == app->group()->self() || !app->group()->suspected(id));
   };
+  // Nor does a witness vote beside a single data node, which it could only stop.
+  const auto& members = app->broker().catalogue().members();
   if (member != nullptr && member->witness &&
-      std::ranges::none_of(app->broker().catalogue().members(), stays))
+      (std::ranges::none_of(members, stays) || metadata::witnessed_nodes(members).size() < 2))
     return {connected, false, true};
   return {connected, false, app->maintenance().rests(peer) || (member != nullptr && member->ram)};
 }
