@@ -55,6 +55,7 @@ void QueueGroups::start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwn
       confirms);
   const auto proposed = [this](metadata::QueueUid uid) { return all_proposed(uid); };
   const auto skip = [this](metadata::QueueUid uid) {
+    members_->look_at(uid);  // A vote that WitnessFailover has taken away must be given back.
     if (const auto found = copies_.find(uid); found != copies_.end() && found->second.log)
       found->second.log->skip();
   };
