@@ -46,6 +46,14 @@ MemberDef with_record_of(const MemberDef* known, MemberDef def) {
   return def;
 }
 
+/// A node that gets the second copy of a queue may still have an outdated one that was removed
+/// earlier. It must not go on alone with that, so it is out of sync until the other node has checked it.
+MemberDef with_new_copy(MemberDef member, const QueueDef& queue, const Members& members) {
+  if (queue.replicas.size() == 1 && !queue.founders.empty() && has_witness(members))
+    member.out_marks[queue.replicas.front()] = kUncheckedToken;
+  return member;
+}
+
 bool has(const std::vector<std::uint64_t>& members, std::uint64_t id) {
   return std::find(members.begin(), members.end(), id) != members.end();
 }
@@ -194,6 +202,7 @@ Result<void> Applier::operator()(const ChangeReplica& command) {
       if (member == c_.members_.end() || !member->second.holds_copies())
         return make_error(Errc::invalid_argument, "copies of queues must be on disc nodes of the cluster");
       if (has(queue.replicas, command.member)) return {};
+      put_member(with_new_copy(member->second, queue, c_.members_));
       if (queue.founders.empty()) queue.founders = queue.replicas;
       queue.leaving.erase_if(is(command.member));
       queue.replicas.push_back(command.member);

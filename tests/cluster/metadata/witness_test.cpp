@@ -84,6 +84,22 @@ TEST_F(WitnessTest, WIT_7_AJoinConcernsOnlyTheNewPairsAndARemovalAll) {
   EXPECT_TRUE(node.catalogue.find_member(1)->out_for(2));
 }
 
+TEST_F(WitnessTest, WIT_5_ANodeWhoseCopyIsAddedAgainIsOutUntilItIsChecked) {
+  check_both();
+  node.must(PutVhost{{.name = "/"}});
+  QueueDef def = queue("q", true);
+  def.uid = 7;
+  def.home = 1;
+  def.replicas = {1, 2};
+  def.copies = 2;
+  node.must(DeclareQueue{def});
+  node.must(ChangeReplica{7, 2, ChangeReplica::What::remove});
+  node.must(ChangeReplica{7, 2, ChangeReplica::What::gone});
+  EXPECT_FALSE(out(2));
+  node.must(ChangeReplica{7, 2, ChangeReplica::What::add});
+  EXPECT_TRUE(out(2) && !out(1));
+}
+
 TEST_F(WitnessTest, WIT_3_NoNodeIsMarkedWithoutAWitness) {
   check_both();
   node.must(RemoveMember{9});
