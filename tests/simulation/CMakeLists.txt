@@ -21,7 +21,7 @@ add_executable(warren-simulate simulate_main.cpp)
 target_link_libraries(warren-simulate PRIVATE warren_simulation)
 add_executable(warren-simulate-mutants simulate_main.cpp)
 target_link_libraries(warren-simulate-mutants PRIVATE warren_simulation_mutants)
-warren_test(simulation_test DEPS warren_simulation)
+warren_test(simulation_test DEPS warren_simulation warren_storage_memory)
 # A fifth of a run is allocation.
 if(TARGET PkgConfig::JEMALLOC AND NOT WARREN_SANITIZE)
   foreach(program warren-simulate warren-simulate-mutants simulation_test)

@@ -30,6 +30,8 @@ enum class Scene {
   mixed_queues,    ///< the queues, and beside them streams, delays, deduplication and idle queues (queue_kinds.h)
   lone_survivor,   ///< the same on two hosts, of which one goes on alone at times (queues_survivor.cpp)
   flipped_bits,    ///< mixed queues whose copies are damaged, compared and repaired (queue_flips.h, queue_digests.h)
+  witness,         ///< mixed queues on two data hosts with a witness (queue_witness.h)
+  zones,           ///< mixed queues on five hosts in three zones (queue_zones.h)
 };
 
 struct RunOptions {

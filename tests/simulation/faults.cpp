@@ -124,6 +124,23 @@ std::vector<Fault> plan_flips(std::uint64_t seed, int machines, Millis duration)
   return plan;
 }
 
+std::vector<Fault> plan_losses(std::uint64_t seed, int machines, Millis begin, Millis duration) {
+  constexpr std::array kMore{FaultKind::stop};
+  constexpr std::array<Millis, 5> kAway{100, 600, 2'200, 2'200, 3'000};
+  Prng prng(mix(seed, 0x1055E5));
+  std::vector<Fault> plan;
+  if (seed % 2 == 1) plan = plan_with(kMore, Prng(mix(seed, 0x5709)), seed, machines, duration);
+  std::erase_if(plan, [](const Fault& fault) { return fault.kind == FaultKind::clock_jump; });
+  for (Millis at = begin + prng.between(0, 500); at < duration;) {
+    const Millis away = kAway[prng.below(kAway.size())];
+    plan.push_back({at, FaultKind::host_lost, prng.below(2), prng.next(), away});
+    // The next loss comes during this one, during the return, or when all is well again.
+    at += prng.chance(1, 3) ? prng.between(1, away + 600) : away + prng.between(1'500, 2'500);
+  }
+  std::stable_sort(plan.begin(), plan.end(), [](const Fault& a, const Fault& b) { return a.at < b.at; });
+  return plan;
+}
+
 std::vector<Fault> plan_lost_partner(std::uint64_t seed, Millis duration) {
   constexpr std::array kBefore{FaultKind::heal, FaultKind::slow, FaultKind::transfer, FaultKind::cut_both};
   Prng prng(mix(seed, 0xA107E));

@@ -19,6 +19,9 @@ inline Plot plot_of(std::uint64_t seed) {
   return kPlots[seed % 6];
 }
 
+/// The data hosts in the world of the witness: one pair, or two zones of two.
+inline int witnessed_hosts(std::uint64_t seed) { return seed % 6 < 4 ? 2 : 4; }
+
 enum class FaultKind {
   kill,          ///< the process dies, sockets close
   power_loss,    ///< the machine goes dark: nobody is told
@@ -74,6 +77,9 @@ std::vector<Fault> plan_stops(std::uint64_t seed, int machines, Millis duration)
 std::vector<Fault> plan_steady_clocks(std::uint64_t seed, int machines, Millis duration);
 /// The plan with steady clocks and many flipped bits. Copies stay where they are: the last good one must not be removed.
 std::vector<Fault> plan_flips(std::uint64_t seed, int machines, Millis duration);
+/// Each fault is `host_lost`, which the worlds of the witness and of zones turn into their own kinds of loss. With an even
+/// seed that is all; an odd one adds the plan with steady clocks, slow discs and orderly stops.
+std::vector<Fault> plan_losses(std::uint64_t seed, int machines, Millis begin, Millis duration);
 /// One of two hosts is lost again and again, sometimes after it was cut off from the other.
 std::vector<Fault> plan_lost_partner(std::uint64_t seed, Millis duration);
 

@@ -4,6 +4,8 @@
 #include "tests/simulation/queue_digests.h"
 #include "tests/simulation/queue_discs.h"
 #include "tests/simulation/queue_flips.h"
+#include "tests/simulation/queue_witness.h"
+#include "tests/simulation/queue_zones.h"
 #include "tests/simulation/queues_machine.h"
 
 #include <algorithm>
@@ -57,8 +59,10 @@ std::vector<std::uint64_t> some_copies(Prng& prng, std::uint64_t hosts) {
 
 Queues::Queues(World& world, std::uint64_t seed, StoreKind store, Scene scene)
     : planned_(scene == Scene::planned_stops),
+      hands_over_(planned_ || scene == Scene::witness || scene == Scene::zones),
       pair_(scene == Scene::lone_survivor),
-      size_(pair_ ? 2 : planned_ ? 2 + Prng(mix(seed, 0x512E)).below(kHosts - 1) : kHosts),
+      size_(scene == Scene::witness ? static_cast<std::uint64_t>(witnessed_hosts(seed))
+            : pair_ ? 2 : planned_ ? 2 + Prng(mix(seed, 0x512E)).below(kHosts - 1) : kHosts),
       world_(world), network_(world, [this](int to, const std::shared_ptr<const Packet>& packet) {
         Host& host = *hosts_[static_cast<std::size_t>(to)];
         on(host, [&host, packet] { host.replica->on_frame(packet->sender, {packet, &packet->bytes}); });
@@ -91,7 +95,7 @@ Queues::Queues(World& world, std::uint64_t seed, StoreKind store, Scene scene)
                         disturbed();
                         h.broker->pipes().on_peer_up(peer.value);
                         h.silent_since[peer] = 0;
-                        if (planned_) ask_whether_it_rests(h, *hosts_[static_cast<std::size_t>(slot_of(peer))]);
+                        if (hands_over_) ask_whether_it_rests(h, *hosts_[static_cast<std::size_t>(slot_of(peer))]);
                         if (damage_) h.groups->members_changed();
                       });
                     },
@@ -108,11 +112,14 @@ Queues::Queues(World& world, std::uint64_t seed, StoreKind store, Scene scene)
                       on(host(at), [&h = host(at), from, frame] { h.broker->pipes().on_frame(from.value, frame); });
                     }});
   Change first{0, 0, {}, {}};
-  for (const auto& each : hosts_) each->away = each->gone = each->forgotten = each->id.value > size_;
-  for (const auto& each : hosts_)
-    if (!each->gone)
-      first.commands.emplace_back(metadata::PutMember{
-          {each->id.value, fmt::format("{:016}", each->id.value), each->name(), false}, 0});
+  if (scene == Scene::witness) witness_ = std::make_unique<Witness>(*this, seed);
+  if (scene == Scene::zones) zones_ = std::make_unique<Zones>(*this, seed);
+  for (const auto& each : hosts_) {
+    each->away = each->gone = each->forgotten = each->id.value > size_ + (witness_ ? 1 : 0);
+    metadata::MemberDef member{each->id.value, fmt::format("{:016}", each->id.value), each->name(), false};
+    member.witness = each->is_witness();
+    if (!each->gone) first.commands.emplace_back(metadata::PutMember{std::move(member), 0});
+  }
   metadata::PutVhost vhost;
   vhost.def.name = "/";
   first.commands.emplace_back(vhost);
@@ -143,6 +150,8 @@ Queues::Queues(World& world, std::uint64_t seed, StoreKind store, Scene scene)
   truths_[5] = std::make_shared<QueueTruth>(world_, classic, false);
   first.commands.emplace_back(metadata::DeclareQueue{std::move(classic)});
   if (has_kinds) kinds_ = std::make_unique<QueueKinds>(world_, seed, size_, first.commands);
+  for (auto& command : first.commands)
+    if (auto* declare = std::get_if<metadata::DeclareQueue>(&command); declare != nullptr && witness_) Witness::place(declare->def);
   agreed(std::make_shared<const Change>(std::move(first)));
   if (scene == Scene::damaged_queues) damage_ = std::make_unique<Prng>(mix(seed, 0xDA3A6E));
   if (scene == Scene::flipped_bits) {
@@ -183,6 +192,7 @@ Queues::~Queues() {
 }
 
 void Queues::connect(Host& host) {
+  if (host.is_witness()) return;
   if (kinds_) kinds_->connect(host.slot, *host.broker);
   for (const QueueUid uid : {QueueUid{5}, QueueUid{7}, QueueUid{9}})
     for (std::uint64_t n = world_.prng.below(3); n > 0; --n)
@@ -191,7 +201,7 @@ void Queues::connect(Host& host) {
 
 /// Somebody comes for the queue that will not be there for long.
 void Queues::visit(Host& host) {
-  if (passing_ == 0 || host.clients.size() >= 12 || !host.broker->queues().endpoint(passing_)) return;
+  if (passing_ == 0 || host.is_witness() || host.clients.size() >= 12 || !host.broker->queues().endpoint(passing_)) return;
   host.clients.push_back(std::make_unique<Client>(*this, host.slot, passing_, next_client_++));
 }
 
@@ -217,6 +227,7 @@ void Queues::kinds_loop() {
 void Queues::inject(const Fault& fault) {
   world_.trace("fault {}", simulation::describe(fault));
   if (fault.kind != FaultKind::stop) ++disturbances_;
+  if ((witness_ && witness_->inject(fault)) || (zones_ && zones_->inject(fault))) return;
   if (network_.inject(fault, kHosts)) return;
   Host& host = *hosts_[fault.a % hosts_.size()];
   switch (fault.kind) {
@@ -294,7 +305,7 @@ void Queues::change_copies(std::uint64_t random) {
   on(host, [this, &host, prng]() mutable {  // perhaps later, when its pause is over
     const auto* def = host.broker->catalogue().find_queue(prng.chance(1, 2) ? 7 : 9);
     const Host& place = *hosts_[prng.below(kHosts)];
-    if (place.away) return;
+    if (place.away || place.is_witness()) return;
     const std::uint64_t member = place.id.value;
     const auto what = def->has_copy(member) ? metadata::ChangeReplica::What::remove : metadata::ChangeReplica::What::add;
     if (what == metadata::ChangeReplica::What::remove && !is_whole()) return;  // it may be the last one that can be read
@@ -317,6 +328,7 @@ void Queues::change_queues() {
     for (std::uint64_t& place : replicas) place = hosts_[place - 1]->id.value;
     metadata::QueueDef def = queue_def(passing_, std::move(replicas));
     def.name = "passing";
+    if (witness_) Witness::place(def);
     let_expire(def);
     truths_[passing_] = std::make_shared<QueueTruth>(world_, def, false);
     commands.emplace_back(metadata::DeclareQueue{std::move(def)});
@@ -425,6 +437,7 @@ std::string Queues::unsettled() {
   for (const auto& host : hosts_)
     for (const auto& client : host->clients)
       if (auto what = client->waits_for(); !what.empty()) return fmt::format("a client of n{} waits for {}", host->id.value, what);
+  if (auto why = witness_ ? witness_->pending() : zones_ ? zones_->pending() : ""; !why.empty()) return why;
   if (flips_)
     for (const std::string& why : {flips_->unrepaired(), digests_->pending()})
       if (!why.empty()) return why;

@@ -134,6 +134,7 @@ class Queues {
     std::string name() const { return fmt::format("rabbit@n{}", slot + 1); }
     bool up() const { return broker != nullptr; }
     bool awake() const;
+    bool is_witness() const { return all.witness_ && id.value > all.size_; }
     void after_step();
     void tick();
     /// Carries out what the catalogue's list has up to there.
@@ -198,6 +199,8 @@ class Queues {
   class Flips;       // queue_flips.h
   class Digests;     // queue_digests.h
   class SecondDisc;  // queue_discs.h
+  class Witness;     // queue_witness.h
+  class Zones;       // queue_zones.h
 
   struct Change {
     int slot;
@@ -298,8 +301,9 @@ class Queues {
   std::string describe(QueueUid uid);
 
   const bool planned_;        ///< hosts stop in order, and the catalogue has its majority meanwhile
+  const bool hands_over_;     ///< a host that stops in order tells the others first
   const bool pair_;           ///< two hosts, of which one goes on alone at times, also with the catalogue
-  const std::uint64_t size_;  ///< so many hosts there are
+  const std::uint64_t size_;  ///< so many hosts have queues; a witness comes behind them
   World& world_;
   Network network_;
   std::unique_ptr<Lanes> lanes_;
@@ -331,6 +335,8 @@ class Queues {
   std::unique_ptr<Flips> flips_;      ///< null in all scenes but that of flipped bits
   std::unique_ptr<Digests> digests_;  ///< the same
   std::unique_ptr<SecondDisc> second_disc_;
+  std::unique_ptr<Witness> witness_;  ///< null in all scenes but its own
+  std::unique_ptr<Zones> zones_;      ///< the same
   std::uint64_t repaired_{0}, outvoted_{0}, beyond_majority_{0};  ///< as in RunResult
   bool calm_{false};
   bool quiet_{false};  ///< nothing new is published

@@ -15,7 +15,8 @@ namespace warren::simulation {
 using server::CopyReport;
 
 Queues::Host* Queues::anybody() const {
-  const auto found = std::ranges::find_if(hosts_, [](const auto& host) { return host->up(); });
+  const auto found = std::ranges::find_if(
+      hosts_, [](const auto& host) { return host->up() && !host->is_witness(); });
   return found == hosts_.end() ? nullptr : found->get();
 }
 

@@ -1,9 +1,11 @@
 // One host: its process as a real node puts it together, and the catalogue's list that all hosts hear of.
 #include "tests/simulation/queues.h"
 
+#include "cluster/metadata/zones.h"
 #include "node/broker/groups_owner.h"
 #include "tests/simulation/queue_digests.h"
 #include "tests/simulation/queue_flips.h"
+#include "tests/simulation/queue_witness.h"
 #include "tests/simulation/queues_machine.h"
 
 #include <algorithm>
@@ -112,7 +114,8 @@ Result<void> Queues::Host::open() {
   journal->on_progress([this] { broker->check_flow(); });
   queue_logs::QueueGroups::Links links{clock, logger, turns, id, on_failure, [this](NodeId node) { return !suspects(node.value); },
                                        [this](const metadata::QueueDef& def) { return copy_plan(def); }};
-  if (all.planned_) links.rests = links.stops = [this](NodeId node) { return resting.contains(node); };
+  links.incarnation = incarnation;
+  if (all.hands_over_) links.rests = links.stops = [this](NodeId node) { return resting.contains(node); };
   if (all.damage_) {
     links.lost = [this](NodeId node) { return silence(node) > kReplaceAfter; };
     disc.on_broken = on_failure;
@@ -150,11 +153,13 @@ Result<void> Queues::Host::open() {
 queue_logs::CopyPlan Queues::Host::copy_plan(const metadata::QueueDef& def) {
   queue_logs::CopyPlan plan{def.copies, {}};
   const auto& copies = broker->catalogue().queue_shares().copies();
-  for (const auto& [member, _] : broker->catalogue().members()) {
+  for (const auto& [member, listed] : broker->catalogue().members()) {
+    if (!listed.holds_copies()) continue;
     const bool away = (member != id.value && suspects(member)) || resting.contains(NodeId(member));
-    if (all.damage_ || all.planned_) {
+    if (all.damage_ || all.hands_over_) {
       const auto found = copies.find(member);
       plan.places.push_back({member, found == copies.end() ? 0 : found->second, away, silence(NodeId(member)) > kReplaceAfter});
+      plan.places.back().zone = metadata::zone_of(listed);
     } else if (def.has_copy(member) || !away) {
       plan.places.push_back({member});
     }
@@ -232,6 +237,7 @@ void Queues::Host::after_step() {
     groups->after_turn();
     journal->flush();
   }
+  if (all.witness_) all.witness_->check_votes(*this);
 }
 
 void Queues::Host::tick() {
@@ -302,8 +308,10 @@ void Queues::announce(const std::shared_ptr<const Change>& change) {
 /// Everybody hears of it in time.
 void Queues::agreed(const std::shared_ptr<const Change>& change) {
   list_.push_back(change);
-  for (const auto& command : change->commands)
+  for (const auto& command : change->commands) {
     if (!catalogue_.apply(command)) break;
+    if (witness_) witness_->agreed(command);
+  }
   for (const auto& [uid, truth] : truths_)
     if (catalogue_.find_queue(uid) == nullptr) truth->deleted();
   if (catalogue_.find_queue(passing_) == nullptr) passing_ = 0;

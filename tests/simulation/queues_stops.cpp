@@ -1,6 +1,7 @@
 // Planned stops: a node notifies the others, hands over its leaderships and votes, and exits. The
 // remaining nodes must continue without losing anything.
 
+#include "tests/simulation/queue_witness.h"
 #include "tests/simulation/queues.h"
 
 namespace warren::simulation {
@@ -92,6 +93,8 @@ void Queues::end_as_planned(Host& host, Micros away, std::size_t left) {
   std::vector<QueueUid> go_on;
   for (const QueueUid uid : host.served)
     if (somebody_stays(host, uid)) go_on.push_back(uid);
+  // Only a cluster without other faults is sure to take the votes over.
+  if (!planned_ && !(witness_ && witness_->expects_hand_over())) go_on.clear();
   // Over a long way the copies of those who were away may not be ready in time.
   if (left != 0 && go_on.size() == 2 && network_.distance_us == 0)
     throw Violation{"votes-are-taken",

@@ -1,7 +1,7 @@
 // warren-simulate: runs seeds, prints what broke, replays with a trace, shrinks.
 // Usage: warren-simulate [--seed N] [--count N] [--step N] [--seconds CPU] [--chaos MS] [--trace] [--shrink]
 //        [--store rows|disc] [--rough | --members | --queues | --damaged-queues | --planned-stops |
-//        --mixed-queues | --lone-survivor | --flipped-bits | --all] [--mutant N]
+//        --mixed-queues | --lone-survivor | --flipped-bits | --witness | --zones | --all] [--mutant N]
 // With --step 6 all seeds have the same plot, with --all each seed is of the next kind.
 
 #include "cluster/raft/mutant.h"
@@ -20,7 +20,7 @@ using warren::simulation::RunOptions;
 using warren::simulation::RunResult;
 
 constexpr const char* kScenes[] = {"", " --rough", " --members", " --queues", " --damaged-queues", " --planned-stops",
-                                   " --mixed-queues", " --lone-survivor", " --flipped-bits"};
+                                   " --mixed-queues", " --lone-survivor", " --flipped-bits", " --witness", " --zones"};
 
 double cpu_seconds() { return static_cast<double>(std::clock()) / CLOCKS_PER_SEC; }
 
@@ -48,6 +48,8 @@ int main(int argc, char** argv) {
     else if (!std::strcmp(argv[i], "--mixed-queues")) options.scene = warren::simulation::Scene::mixed_queues;
     else if (!std::strcmp(argv[i], "--lone-survivor")) options.scene = warren::simulation::Scene::lone_survivor;
     else if (!std::strcmp(argv[i], "--flipped-bits")) options.scene = warren::simulation::Scene::flipped_bits;
+    else if (!std::strcmp(argv[i], "--witness")) options.scene = warren::simulation::Scene::witness;
+    else if (!std::strcmp(argv[i], "--zones")) options.scene = warren::simulation::Scene::zones;
     else if (!std::strcmp(argv[i], "--all")) all = true;
     else if (!std::strcmp(argv[i], "--store")) {
       std::string kind = i + 1 < argc ? argv[++i] : "";
@@ -119,7 +121,7 @@ int main(int argc, char** argv) {
     std::puts(fmt::format("queues: confirmed={} delivered={} redelivered={} refused={} beyond_majority={}", acks, reads, again, refused, beyond_majority).c_str());
   if (options.scene == warren::simulation::Scene::damaged_queues)
     std::puts(fmt::format("damage: nodes_rebuilt={} nodes_lost={} queues_recovered={}", rebuilt, gone, recovered).c_str());
-  if (options.scene == warren::simulation::Scene::planned_stops)
+  if (options.scene == warren::simulation::Scene::planned_stops || options.scene >= warren::simulation::Scene::witness)
     std::puts(fmt::format("stops: nodes_stopped={} queues_went_on={}", stopped, went_on).c_str());
   if (options.scene >= warren::simulation::Scene::mixed_queues)
     std::puts(fmt::format("kinds: read_back={} rests={} queues_went_alone={}", read_back, rests, went_alone).c_str());

@@ -192,6 +192,14 @@ TEST(SimulationTest, REP_3_REP_6_CopiesWithFlippedBitsOrADroppedRemovalAreRepair
   run_seeds({.scene = Scene::flipped_bits}, 12, "--flipped-bits", {&RunResult::acks, &RunResult::repaired, &RunResult::outvoted});
 }
 
+TEST(SimulationTest, WIT_2_to_6_EitherOfTwoDataNodesGoesOnWithAWitnessAndNeverBoth) {
+  run_seeds({.scene = Scene::witness}, 24, "--witness", {&RunResult::acks, &RunResult::went_alone, &RunResult::stopped});
+}
+
+TEST(SimulationTest, ZON_2_ZON_3_CopiesSpreadOverTheZonesAndOutliveTheLossOfOne) {
+  run_seeds({.scene = Scene::zones}, 12, "--zones", {&RunResult::acks, &RunResult::went_on});
+}
+
 /// The leader has just started, and takes the node that has gone for one that stays when it hears that the third one stops.
 TEST(SimulationTest, VotesAreTakenWhenANodeFallsSilentDuringAStop) {
   RunOptions options;

@@ -1,7 +1,7 @@
 # The files with places for the queues' bugs are compiled again, with the bugs in them. As objects of the program they
 # take the place of the library's. A file that its library compiles together with others brings those along.
 warren_test(queue_gate_test DEPS warren_simulation)
-set(mutated "/(apply_topology|ledger|ledger_copy|queue|copy_machine|copy_audit|confirm_discs|lone_survivor)\\.cpp")
+set(mutated "/(apply_topology|ledger|ledger_copy|queue|copy_machine|copy_audit|confirm_discs|lone_survivor|witness|witness_failover|group_members)\\.cpp")
 foreach(room warren_metadata warren_queue warren_queue_logs)
   get_target_property(units ${room} SOURCES)
   foreach(unit ${units})

@@ -9,6 +9,10 @@ constexpr Mutant queue_mutant(int number, const char* what) {
   return {number, what, {.scene = Scene::queues}};
 }
 
+constexpr Mutant witness_mutant(int number, const char* what) {
+  return {number, what, {.scene = Scene::witness, .chaos_ms = 10'000}};
+}
+
 constexpr Mutant kMutants[] = {
     queue_mutant(20, "what is published again after a change of leader is taken twice"),
     queue_mutant(21, "a queue gets the uid of a deleted one, and what was settled there"),
@@ -25,6 +29,11 @@ constexpr Mutant kMutants[] = {
     {67,
      "a copy that dropped a removal is not outvoted",
      {.scene = Scene::flipped_bits, .chaos_ms = 1'000}},
+    witness_mutant(100, "a data node goes on alone without the record"),
+    witness_mutant(101, "a node that is out of sync records the other one as out"),
+    witness_mutant(102, "a node is recorded as in sync before it has caught up"),
+    witness_mutant(103, "a node goes on alone under a record that it has asked to remove"),
+    witness_mutant(104, "an orderly stop takes a vote away without the record"),
 };
 
 TEST(QueueMutantGate, EveryCataloguedBugIsNoticed) { expect_noticed(kMutants); }
