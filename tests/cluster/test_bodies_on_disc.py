@@ -1,0 +1,99 @@
+"""A body that many queues share is stored once on each disc, and lives as long as its last queue."""
+
+import random
+
+from harness import case, check, eq, shows, until
+from store_files import flip_bit, store_of
+from traffic import PERSISTENT
+
+ALL = ("n1", "n2", "n3")
+QUEUES = {f"{kind}{number}": {"x-queue-type": kind} for kind in ("classic", "quorum") for number in range(4)}
+BODIES = [random.Random(number).randbytes(100_000).hex() for number in range(5)]
+BYTES = sum(map(len, BODIES))
+CONF = "warren.rebalance_after = infinity\nqueue_leader_locator = client-local\n"
+
+
+def fan_out(bed):
+    channel = bed.channel("n1", confirm=True)
+    for queue, arguments in QUEUES.items():
+        channel.queue_declare(queue, durable=True, arguments=arguments)
+        channel.queue_bind(queue, "amq.fanout")
+        channel.basic_publish("", queue, "first", PERSISTENT)
+    for body in BODIES:
+        channel.basic_publish("amq.fanout", "", body, PERSISTENT)
+    channel.connection.close()
+
+
+def scrub(bed, name, code=0):
+    """It also writes checkpoints, and moves the write buffers into table files."""
+    return bed.ctl(name, "scrub", tool="rabbitmq-diagnostics", code=code).text
+
+
+def table_bytes(host):
+    try:
+        return sum(table.stat().st_size for table in store_of(host).glob("*.sst"))
+    except FileNotFoundError:  # a compaction has replaced it
+        return table_bytes(host)
+
+
+def flip(host, body):
+    marks = [body[at:at + 24].encode() for at in range(20_000, 21_000, 24)]
+    for table in store_of(host).glob("*.sst"):
+        data = table.read_bytes()
+        if found := [at for mark in marks if (at := data.find(mark)) >= 0]:
+            flip_bit(table, found[0])
+
+
+def drains_whole(bed, queue):
+    check(bed.drain("n1", queue) == ["first"] + BODIES, "messages of", queue, "are missing or changed")
+
+
+@case(1, weight=25, oracle=False)
+def test_a_shared_body_is_stored_once_and_goes_with_its_last_queue(bed):
+    fan_out(bed)
+    bed["n1"].kill()
+    bed.start("n1")
+    scrub(bed, "n1")
+    check(BYTES / 2 < table_bytes(bed["n1"]) < BYTES * 3 / 2, table_bytes(bed["n1"]), "bytes are stored")
+    deleted, *consumed, last = QUEUES
+    bed.ctl("n1", "delete_queue", deleted)
+    for queue in consumed:
+        drains_whole(bed, queue)
+    scrub(bed, "n1")
+    bed["n1"].kill()
+    bed.start("n1")
+    drains_whole(bed, last)
+    until(lambda: table_bytes(bed["n1"]) < BYTES / 4, "the space comes back", 120, 0.5)
+
+
+@case(weight=25, oracle=False, conf=CONF)
+def test_REP_3_shared_bodies_are_repaired_with_one_bit_on_each_node(bed):
+    fan_out(bed)
+    for name in ALL:
+        scrub(bed, name)
+    check(table_bytes(bed["n1"]) < BYTES * 3 / 2, table_bytes(bed["n1"]), "bytes are stored")
+    bed.power_off(*ALL)
+    for name, body in zip(ALL, BODIES):
+        flip(bed[name], body)
+    bed.start(*ALL)
+    for name in ALL:
+        until(lambda n=name: "No damage was found" in scrub(bed, n, None), f"{name} is sound", 60)
+        check(not list(bed[name].lib.rglob("store.damaged-*")), name, "gave its store up")
+    shows(bed["n1"].tail(400000), "damaged blocks taken out")
+    for queue in QUEUES:
+        drains_whole(bed, queue)
+
+
+@case(1, weight=10, oracle=False)
+def test_REP_4_the_only_copy_of_a_shared_body_is_missed_in_each_queue(bed):
+    fan_out(bed)
+    scrub(bed, "n1")
+    bed["n1"].stop()
+    eq(len(bed.ctl("n1", "export_kept_messages", "store").stdout.splitlines()), len(QUEUES) * 6)
+    flip(bed["n1"], BODIES[2])
+    bed.start("n1")
+    shows(scrub(bed, "n1", 69), *(f"queue '{queue}' in vhost '/' is damaged" for queue in QUEUES))
+    for queue in ("classic0", "quorum3"):
+        row, = bed.rows("n1", "repair_queue", queue, options=("--dry-run",))
+        bed.ctl("n1", "repair_queue", queue, "--token", row["token"])
+        check(bed.drain("n1", queue) == ["first"] + BODIES[:2] + BODIES[3:], "other messages differ")
