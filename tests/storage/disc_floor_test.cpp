@@ -245,6 +245,7 @@ TEST_F(DiscFloorTest, ReclaimsFilesThatAreMostlyDead) {
   store_->retire(2);
   EXPECT_EQ(disc(*store_).reclaim(), 1u);
   EXPECT_TRUE(present(2).empty());
+  store_->close();  // waits until the replaced files are deleted
   EXPECT_LT(store_->stats().disc_bytes, before);
 }
 
