@@ -703,9 +703,18 @@ def test_PUB_21_a_fast_publisher_is_held(env):
                      for _ in range(500))
 
     def publish():
-        while not stop.is_set():
-            conn.send(burst)
-            sent.append(500)
+        # Eight bursts ahead keep the node behind. Full socket buffers would be millions of copies,
+        # and the next answer would have to wait for all of them.
+        ahead = 0
+        while ahead > 0 or not stop.is_set():
+            if ahead < 8 and not stop.is_set():
+                conn.send(burst)
+                ch.send("queue.declare", queue=queues[-1], passive=True, arguments={})
+                sent.append(500)
+                ahead += 1
+            else:
+                ch.wait("queue.declare-ok")
+                ahead -= 1
     publisher = threading.Thread(target=publish)
     publisher.start()
     try:
