@@ -62,7 +62,7 @@ def has_messages(bed, host, bodies=BODIES):
 
 def has_no_majority(bed, host):
     until(lambda: bed.status(host)["can_lose"]["text"].startswith("no majority"), "no majority", 60)
-    with closes(541, "no majority"):
+    with closes(541, "no[ _]majority"):
         bed.channel(host).exchange_declare("another", durable=True)
 
 
