@@ -23,12 +23,13 @@ class PipeFanOutTest : public ClusterTest {
       EXPECT_EQ(ask(client, bind).id(), amqp::QueueBindOk::kId);
     }
     const std::vector<std::string> bodies{std::string(700'000, 'a'), std::string(700'000, 'b')};
-    for (const std::string& body : bodies)
-      client.send(publish_frame(1, Pub{"amq.fanout", "", body}));
-    turn(node(1));
     std::size_t bytes = 0;
-    for (const std::string& frame : net_.wire(1, 2)) bytes += frame.size();
-    settle();
+    for (const std::string& body : bodies) {
+      client.send(publish_frame(1, Pub{"amq.fanout", "", body}));
+      turn(node(1));
+      for (const std::string& frame : net_.wire(1, 2)) bytes += frame.size();
+      settle();
+    }
     for (std::size_t i = 0; i < kQueues; ++i) EXPECT_TRUE(drain(2, std::to_string(i)) == bodies);
     return bytes / 1'400'000;
   }
