@@ -264,8 +264,9 @@ Result<void> Journal::retire_others(const std::function<bool(storage::GroupUid)>
       gone.insert(uid);
   }
   if (auto status = (*states)->status(); !status) return status;
-  // A log without a checkpoint has no row: from one log to the next.
-  for (storage::GroupUid at = 0;;) {
+  // A log without a checkpoint has no row: from one log to the next. Group 0 is no queue: it
+  // holds the shared bodies, and a scan from there would read all of them.
+  for (storage::GroupUid at = 1;;) {
     auto entries = store_.scan(Keyspace::log, storage::log_key(at, 0), {});
     if (!entries) return entries.error();
     if (!(*entries)->valid()) {
