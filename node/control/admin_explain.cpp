@@ -293,7 +293,7 @@ void explain(AdminCall& call) {
   if (kind == "stop") return explain_stop(call);
   if (kind == "zone") return explain_zone(call);
   call.sink->fail(Errc::invalid_argument,
-                  fmt::format("unknown subject '{}': expected queue, stop or route", kind));
+                  fmt::format("unknown subject '{}': expected queue, route, stop or zone", kind));
 }
 
 // ---- peek ---------------------------------------------------------------------------------------
