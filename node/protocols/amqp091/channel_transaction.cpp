@@ -71,7 +71,10 @@ void ChannelTransaction::settled(const PublishBatch& batch) {
 
 void ChannelTransaction::abandon() {
   // A commit that the client has requested is completed, never left half done.
-  while (done_ && !publishes_.empty()) publish_(publishes_);
+  if (done_ && !publishes_.empty()) {
+    while (!publishes_.empty()) publish_(publishes_);
+    deliveries_.settle_kept([](QueueEndpoint&) {});
+  }
   for (auto& batch : batches_) batch->abandon();
   batches_.clear();
 }

@@ -72,6 +72,26 @@ TEST_F(TurnBudgetTest, CommitIsCompletedWhenItsClientGoes) {
   EXPECT_EQ(ready("q"), 10U);
 }
 
+TEST_F(TurnBudgetTest, CommitKeepsItsAcknowledgementsWhenItsClientGoes) {
+  TestClient& client = connect();
+  declare(client, "in", false);
+  declare(client, "q", false);
+  publish(client, "in", "work");
+  consume(client, "in", "c", false);
+  sync();
+  (void)client.receive();
+  ASSERT_EQ(ready("in"), 0U);
+  call(client, 1, amqp::TxSelect{});
+  client.send(1, amqp::BasicAck{1, false});
+  for (int i = 0; i < 10; ++i) publish(client, "q", std::string(kMiB, 'x'));
+  client.send(1, amqp::TxCommit{});
+  client.disconnect();
+  clients_.clear();
+  sync();
+  EXPECT_EQ(ready("q"), 10U);
+  EXPECT_EQ(ready("in"), 0U);
+}
+
 TEST_F(TurnBudgetTest, LessMayBeInFlightNearTheWatermark) {
   TestClient& client = connect();
   declare(client, "q", false);
