@@ -278,7 +278,13 @@ def test_WIT_7_two_zones_and_a_witness_survive_the_loss_of_either(bed):
     for lost, stays in ("ab", "ba"):
         await_record(bed, "n5")
         publishers = load(bed, zones[stays][0], queues)
+        # The links are cut one after the other. A node that still reaches a majority through its
+        # neighbour could record a survivor as out of sync, so the zone is paused meanwhile.
+        for name in zones[lost]:
+            bed[name].signal(signal.SIGSTOP)
         bed.split(zones[lost], zones[stays] + zones["c"])
+        for name in zones[lost]:
+            bed[name].signal(signal.SIGCONT)
         await_record(bed, "n5", *zones[lost])
         go_on(publishers)
         for publisher in publishers:
