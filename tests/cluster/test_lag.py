@@ -1,5 +1,6 @@
 """A copy that is behind does not count when an operator asks whether a node may go."""
 
+import os
 import re
 
 from harness import case, eq, shows, until
@@ -26,7 +27,7 @@ def fails(bed, name, *words, saying, tool="rabbitmqctl"):
 def publish_backlog(bed):
     channel = bed.channel("n1", confirm=True)
     for _ in range(BACKLOG):
-        channel.basic_publish("", "q", b"x" * 50_000, PERSISTENT)
+        channel.basic_publish("", "q", os.urandom(50_000), PERSISTENT)
     channel.connection.close()
 
 
