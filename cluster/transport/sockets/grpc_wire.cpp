@@ -25,10 +25,16 @@ std::string_view text_of(const std::uint8_t* bytes, std::size_t size) {
   return {reinterpret_cast<const char*>(bytes), size};
 }
 
-/// gRPC forbids dropping a status message because of its encoding, so invalid text is returned
-/// unchanged.
+/// gRPC forbids dropping a status message because of its encoding, so a malformed escape is kept
+/// as it is, and the others are still decoded.
 std::string without_percent(std::string_view text) {
-  return percent_decode(text).value_or(std::string(text));
+  std::string out;
+  while (!text.empty()) {
+    const auto byte = text.front() == '%' ? percent_decode(text.substr(0, 3)) : std::nullopt;
+    out += byte ? byte->front() : text.front();
+    text.remove_prefix(byte ? 3 : 1);
+  }
+  return out;
 }
 
 }  // namespace
