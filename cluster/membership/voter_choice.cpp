@@ -89,7 +89,7 @@ std::optional<raft::Config> next_metadata_step(
   const auto is_chosen = [&](raft::NodeId node) { return std::ranges::count(chosen, node) != 0; };
 
   // next_step() gives a vote only to a learner that has caught up.
-  const auto step = next_step(members, current, self, [&](raft::NodeId node) {
+  auto step = next_step(members, current, self, [&](raft::NodeId node) {
     Reachability now = look(node);
     now.caught_up = now.caught_up && is_chosen(node);
     return now;
