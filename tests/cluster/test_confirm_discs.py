@@ -123,7 +123,7 @@ def begin_to_replace_n3(bed, queue):
     channel = declare(bed, (queue,))
     until(lambda: bed.status("n1")["can_lose"]["queues"] == 1, "all vote", 60)
     for _ in range(200):
-        channel.basic_publish("", queue, os.urandom(200_000), PERSISTENT)
+        channel.basic_publish("", queue, os.urandom(100_000).hex(), PERSISTENT)
     bed.ctl("n3", "stop_app")
     bed.ctl("n3", "reset")
     bed.rate(200, "n3")

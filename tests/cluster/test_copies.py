@@ -224,7 +224,7 @@ def test_QUE_25_the_copy_of_a_replaced_node_votes(bed):
     bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)
     channel = bed.channel("n1", confirm=True)
     for _ in range(200):
-        channel.basic_publish("", "q", os.urandom(50_000), PERSISTENT)
+        channel.basic_publish("", "q", os.urandom(25_000).hex(), PERSISTENT)
     bed["n3"].kill()
     until(lambda: bed.running("n1") == {"n1", "n2"}, "n3 is seen as down", 20)
     bed.ctl("n1", "forget_cluster_node", bed["n3"].node)
@@ -246,7 +246,7 @@ def test_QUE_25_the_last_two_meet_over_a_slow_link(bed):
     bed["n3"].kill()
     channel = bed.channel("n2", confirm=True)
     for _ in range(300):
-        channel.basic_publish("", "q", os.urandom(50_000), PERSISTENT)
+        channel.basic_publish("", "q", os.urandom(25_000).hex(), PERSISTENT)
     bed.rate(2_000, "n3")
     bed.start("n3")
     bed["n1"].kill()

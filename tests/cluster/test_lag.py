@@ -27,7 +27,7 @@ def fails(bed, name, *words, saying, tool="rabbitmqctl"):
 def publish_backlog(bed):
     channel = bed.channel("n1", confirm=True)
     for _ in range(BACKLOG):
-        channel.basic_publish("", "q", os.urandom(50_000), PERSISTENT)
+        channel.basic_publish("", "q", os.urandom(25_000).hex(), PERSISTENT)
     channel.connection.close()
 
 

@@ -135,7 +135,7 @@ def test_RQ_06_a_new_member_votes_when_it_has_everything(bed):
     bed.ctl("n1", "delete_member", "q", bed["n3"].node, tool="rabbitmq-queues")
     channel = bed.channel("n1", confirm=True)
     for _ in range(300):
-        channel.basic_publish("", "q", os.urandom(50_000), PERSISTENT)
+        channel.basic_publish("", "q", os.urandom(25_000).hex(), PERSISTENT)
     bed.rate(2_000, "n3")
     bed.ctl("n1", "add_member", "q", bed["n3"].node, tool="rabbitmq-queues")
     until(lambda: members(bed, "n1") == {"n1": "voter", "n2": "voter", "n3": "promotable"},
