@@ -15,7 +15,8 @@ class SharedTailsTest : public QueueTest {
   BlockRef block_of_two_messages() {
     std::vector<RecordRef> refs;
     const std::vector<Message> messages(2, Message{std::string(3'000, 'm')});
-    return Block::copy_of(make_batch(publisher_, messages, 0, 0, refs)->block->bytes(), kEntryFront);
+    return Block::copy_of(make_batch(publisher_, messages, 0, 0, refs)->block->bytes(),
+                          kEntryFront);
   }
 };
 
