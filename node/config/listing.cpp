@@ -2,10 +2,7 @@
 
 #include <fmt/core.h>
 
-#include <algorithm>
-#include <cctype>
 #include <iterator>
-#include <utility>
 
 namespace warren::config {
 
@@ -62,29 +59,20 @@ void append_option(std::string& out, const OptionSpec& spec) {
   out += " |\n";
 }
 
-/// Lists the variables and keys without effect. Those with the same note share one item.
+/// Lists the variables and keys without effect, one in each row.
 void append_without_effect(std::string& out) {
-  std::vector<std::pair<std::string, std::string>> items;  // note, names
-  const auto add = [&items](const std::string& name, std::string note) {
-    if (!note.empty())
-      note[0] = static_cast<char>(std::toupper(static_cast<unsigned char>(note[0])));
-    if (!note.ends_with('.')) note += '.';
-    const auto same = std::ranges::find(items, note, &std::pair<std::string, std::string>::first);
-    if (same == items.end())
-      items.emplace_back(std::move(note), "`" + name + "`");
-    else
-      same->second += ", `" + name + "`";
-  };
-  for (const auto& spec : known_variables())
-    if (!spec.used) add(std::string("RABBITMQ_") + spec.name, spec.doc);
-  for (const auto& group : option_groups())
-    for (const auto& spec : *group.options)
-      if (spec.state == OptionState::accepted && !is_our_idle(spec)) add(spec.key, spec.doc);
   out +=
       "\n## Settings without effect\n\nThese variables and keys of RabbitMQ are accepted, so that "
-      "existing files keep working. They change nothing.\n\n";
-  for (const auto& [note, names] : items)
-    fmt::format_to(std::back_inserter(out), "- {}: {}\n", names, escaped(note));
+      "existing files keep working. They change nothing.\n"
+      "The variables, in capital letters, begin with `RABBITMQ_`.\n\n"
+      "| variable or key | note |\n|---|---|\n";
+  const auto to = std::back_inserter(out);
+  for (const auto& spec : known_variables())
+    if (!spec.used) fmt::format_to(to, "| `{}` | {} |\n", spec.name, escaped(spec.doc));
+  for (const auto& group : option_groups())
+    for (const auto& spec : *group.options)
+      if (spec.state == OptionState::accepted && !is_our_idle(spec))
+        fmt::format_to(to, "| `{}` | {} |\n", spec.key, escaped(spec.doc));
 }
 
 constexpr const char* kIntroduction = R"(# Configuration
