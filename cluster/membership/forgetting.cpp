@@ -23,9 +23,9 @@ struct SomeQueues {
 
 }  // namespace
 
-ForgettingCosts forgetting_costs(const metadata::Catalogue& catalogue,
-                                 const std::function<std::uint64_t(metadata::QueueUid)>& leader_of,
-                                 const metadata::MemberDef& member, bool can_start) {
+ForgetImpact forgetting_costs(const metadata::Catalogue& catalogue,
+                              const std::function<std::uint64_t(metadata::QueueUid)>& leader_of,
+                              const metadata::MemberDef& member, bool can_start) {
   SomeQueues deleted, down;
   for (const auto& [name, vhost] : catalogue.vhosts())
     vhost.each_queue([&](const metadata::QueueDef& def) {
@@ -35,7 +35,7 @@ ForgettingCosts forgetting_costs(const metadata::Catalogue& catalogue,
       const std::uint64_t leader = leader_of(def.uid);
       if (leader == 0 || leader == member.id) down.add(def);
     });
-  ForgettingCosts costs;
+  ForgetImpact costs;
   costs.leaves_queues_down = down.queues != 0;
   if (costs.leaves_queues_down && can_start)
     costs.refusal = fmt::format(

@@ -10,7 +10,7 @@
 
 namespace warren::membership {
 
-struct ForgettingCosts {
+struct ForgetImpact {
   /// Some queue has no other leader, and the member's replica may be the only one with all
   /// messages.
   bool leaves_queues_down{false};
@@ -24,8 +24,8 @@ struct ForgettingCosts {
 /// `leader_of` returns 0 for a queue without a leader. If the member can start again (`can_start`),
 /// the removal is refused when it would leave queues down. A permanently lost member must be
 /// forgotten before those queues can be recovered.
-ForgettingCosts forgetting_costs(const metadata::Catalogue& catalogue,
-                                 const std::function<std::uint64_t(metadata::QueueUid)>& leader_of,
-                                 const metadata::MemberDef& member, bool can_start);
+ForgetImpact forgetting_costs(const metadata::Catalogue& catalogue,
+                              const std::function<std::uint64_t(metadata::QueueUid)>& leader_of,
+                              const metadata::MemberDef& member, bool can_start);
 
 }  // namespace warren::membership

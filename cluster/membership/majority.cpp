@@ -4,9 +4,9 @@
 
 namespace warren::membership {
 
-GroupRest rest_of_group(const raft::Config& config,
-                        const std::function<bool(raft::NodeId)>& is_member) {
-  GroupRest rest;
+RemainingMembers rest_of_group(const raft::Config& config,
+                               const std::function<bool(raft::NodeId)>& is_member) {
+  RemainingMembers rest;
   for (const raft::NodeId node : config.members()) {
     (is_member(node) ? rest.here : rest.gone).push_back(node);
     rest.voters += config.is_voter(node) ? 1 : 0;

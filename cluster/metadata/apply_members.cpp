@@ -106,7 +106,7 @@ void Applier::take_copies_from(std::uint64_t member) {
       for (auto& [queue_name, kept] : *queues) {
         if (!kept->still_has_copy(member)) continue;
         QueueDef& queue = c_.edit(kept);
-        const QueueShares::Change change(c_.queue_shares_, queue);
+        const QueueCountsByMember::Change change(c_.queue_shares_, queue);
         const bool last = queue.replicas == std::vector{member};
         if (last) uids.push_back(queue.uid);
         const bool took = !last && take_copy(queue, member);
@@ -181,9 +181,9 @@ Result<void> Applier::operator()(const ChangeReplica& command) {
   const QueueDef* known = c_.find_queue(command.uid);
   if (known == nullptr) return make_error(Errc::not_found, "no such queue");
   const std::string vhost = known->vhost, name = known->name;
-  KeptDef& kept = find_vhost(vhost)->map_of(*known).find(name)->second;
+  SharedQueueDef& kept = find_vhost(vhost)->map_of(*known).find(name)->second;
   QueueDef& queue = c_.edit(kept);
-  const QueueShares::Change change(c_.queue_shares_, queue);
+  const QueueCountsByMember::Change change(c_.queue_shares_, queue);
   if (command.what == ChangeReplica::What::begin) {
     if (queue.moves()) return {};
     if (!queue.durable || queue.exclusive || queue.home != command.member)
@@ -228,7 +228,7 @@ Result<void> Applier::operator()(const ChangeReplica& command) {
 Result<void> Applier::change_queue(QueueUid uid, const std::function<void(QueueDef&)>& change) {
   const QueueDef* known = c_.find_queue(uid);
   if (known == nullptr) return make_error(Errc::not_found, "no such queue");
-  KeptDef& kept = find_vhost(known->vhost)->map_of(*known).find(known->name)->second;
+  SharedQueueDef& kept = find_vhost(known->vhost)->map_of(*known).find(known->name)->second;
   QueueDef& queue = c_.edit(kept);
   change(queue);
   put_row(queue);

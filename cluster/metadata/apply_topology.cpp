@@ -242,7 +242,7 @@ Result<void> Applier::operator()(const DeclareQueue& command) {
   if (!def.exclusive) def.owner_connection = 0;
   c_.queue_shares_.add(def);
   if (!def.own) put_row(def);
-  const KeptDef kept(std::move(def));
+  const SharedQueueDef kept(std::move(def));
   c_.queues_by_uid_.emplace(kept->uid, kept);
   queues.emplace(kept->name, kept);
   effect(QueuePut{kept});
@@ -265,7 +265,7 @@ Result<void> Applier::operator()(const DeleteQueues& command) {
   for (const QueueUid uid : command.uids) {
     const auto at = c_.queues_by_uid_.find(uid);
     if (at == c_.queues_by_uid_.end()) continue;  // gone already: that is what was asked for
-    const KeptDef queue = at->second;
+    const SharedQueueDef queue = at->second;
     const std::string& name = queue->name;
     Vhost& vhost = *find_vhost(queue->vhost);
     if (queue->own) continue;

@@ -58,7 +58,7 @@ Result<void> Applier::operator()(const DeleteVhost& command) {
   const std::string name = vhost.def.name;
   for (const auto& [key, binding] : vhost.bindings)
     erase_row(binding);
-  vhost.each_queue([this](const KeptDef& queue) {
+  vhost.each_queue([this](const SharedQueueDef& queue) {
     erase_row(*queue);
     c_.queues_by_uid_.erase(queue->uid);
     c_.queue_shares_.remove(queue);

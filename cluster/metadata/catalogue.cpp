@@ -49,7 +49,7 @@ const typename Map::mapped_type* find_in(const Map& map, const Key& key) {
   return at == map.end() ? nullptr : &at->second;
 }
 
-const QueueDef* def_of(const KeptDef* kept) { return kept == nullptr ? nullptr : &**kept; }
+const QueueDef* def_of(const SharedQueueDef* kept) { return kept == nullptr ? nullptr : &**kept; }
 
 }  // namespace
 
@@ -187,7 +187,7 @@ std::optional<std::string> check_vhost(const std::string& name, const Vhost& vho
 
 std::optional<std::string> Catalogue::check_invariants() const {
   std::size_t queues = 0;
-  QueueShares shares;
+  QueueCountsByMember shares;
   for (const auto& [name, vhost] : vhosts_) {
     if (auto broken = check_vhost(name, vhost)) return broken;
     queues += vhost.queues.size() + vhost.delays.size();

@@ -3,8 +3,8 @@
 // the same on every node), results and effects come out. Holds no clock, thread or randomness.
 
 #include "base/result.h"
-#include "cluster/metadata/kept_def.h"
-#include "cluster/metadata/queue_shares.h"
+#include "cluster/metadata/shared_queue_def.h"
+#include "cluster/metadata/queue_counts_by_member.h"
 #include "cluster/metadata/types.h"
 #include "cluster/metadata/witness.h"
 
@@ -98,8 +98,8 @@ struct VhostPut { std::string name; };
 struct VhostDeleted { std::string name; };
 struct ExchangePut { ExchangeDef def; };
 struct ExchangeDeleted { std::string vhost, name; };
-struct QueuePut { KeptDef def; };
-struct QueueDeleted { KeptDef def; };
+struct QueuePut { SharedQueueDef def; };
+struct QueueDeleted { SharedQueueDef def; };
 struct BindingPut { BindingDef def; };
 struct BindingDeleted { BindingDef def; };
 struct PoliciesChanged { std::string vhost; };
@@ -148,8 +148,8 @@ struct BindingByDestination {
 struct Vhost {
   VhostDef def;
   std::map<std::string, ExchangeDef, std::less<>> exchanges;
-  std::map<std::string, KeptDef, std::less<>> queues;
-  std::map<std::string, KeptDef, std::less<>> delays;  ///< of delayed exchanges, by their names: QueueDef::delays
+  std::map<std::string, SharedQueueDef, std::less<>> queues;
+  std::map<std::string, SharedQueueDef, std::less<>> delays;  ///< of delayed exchanges, by their names: QueueDef::delays
   std::map<BindingKey, BindingDef> bindings;
   std::set<BindingByDestination> by_destination;  ///< exactly the keys of `bindings`
   std::map<std::string, PolicyDef, std::less<>> policies;
@@ -197,7 +197,7 @@ class Catalogue {
   /// True when all members know what that feature flag stands for.
   bool has_flag(std::string_view name) const;
   std::size_t queue_count() const { return queues_by_uid_.size(); }
-  const QueueShares& queue_shares() const { return queue_shares_; }
+  const QueueCountsByMember& queue_shares() const { return queue_shares_; }
   /// Above every uid that was ever given out.
   QueueUid next_uid() const { return next_uid_; }
   const UserDef* find_user(std::string_view name) const;
@@ -242,10 +242,10 @@ class Catalogue {
 
  private:
   friend class Applier;
-  friend class OwnQueues;
+  friend class NodeLocalQueues;
 
   /// Of one of the vhosts, to be changed.
-  QueueDef& edit(KeptDef& queue) {
+  QueueDef& edit(SharedQueueDef& queue) {
     QueueDef& def = queue.edit(2);  // by its name and by its uid
     queues_by_uid_.insert_or_assign(def.uid, queue);
     return def;
@@ -256,8 +256,8 @@ class Catalogue {
   std::map<std::pair<std::string, std::string>, PermissionDef> permissions_;  // (vhost, user)
   std::map<std::string, std::vector<TopicPermissionDef>, std::less<>> topic_permissions_;  // by user
   std::map<std::pair<std::string, std::string>, std::map<std::string, ParameterDef>> parameters_;
-  std::map<QueueUid, KeptDef> queues_by_uid_;  // those of the vhosts
-  QueueShares queue_shares_;
+  std::map<QueueUid, SharedQueueDef> queues_by_uid_;  // those of the vhosts
+  QueueCountsByMember queue_shares_;
   ClusterDef cluster_;
   std::map<std::uint64_t, MemberDef> members_;
   QueueUid next_uid_{1};

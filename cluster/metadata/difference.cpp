@@ -33,7 +33,7 @@ bool has_same_binding(const Vhost& other, const Vhost& own, const BindingKey& ke
 void take_down(const Vhost& before, const Vhost& after, std::vector<Effect>& effects) {
   for (const auto& [key, binding] : before.bindings)
     if (!has_same_binding(after, before, key, binding)) effects.emplace_back(BindingDeleted{binding});
-  before.each_queue([&](const KeptDef& queue) {
+  before.each_queue([&](const SharedQueueDef& queue) {
     if (!has_queue(after, queue->name, queue)) effects.emplace_back(QueueDeleted{queue});
   });
   for (const auto& [name, exchange] : before.exchanges)
@@ -45,7 +45,7 @@ void build_up(const Vhost& before, const Vhost& after, std::vector<Effect>& effe
   if (before.def != after.def) effects.emplace_back(VhostPut{after.def.name});
   for (const auto& [name, exchange] : after.exchanges)
     if (!has_same(before.exchanges, name, exchange)) effects.emplace_back(ExchangePut{exchange});
-  after.each_queue([&](const KeptDef& queue) {
+  after.each_queue([&](const SharedQueueDef& queue) {
     if (!has_same(before.map_of(queue), queue->name, queue)) effects.emplace_back(QueuePut{queue});
   });
   for (const auto& [key, binding] : after.bindings)

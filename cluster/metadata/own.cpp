@@ -48,7 +48,7 @@ Result<void> Applier::own(const DeleteQueue& command) {
   return {};
 }
 
-Result<Applied> OwnQueues::apply(const Command& command) {
+Result<Applied> NodeLocalQueues::apply(const Command& command) {
   Applier applier(c_);
   const auto done = std::visit(
       [&](const auto& one) -> Result<void> {
@@ -62,7 +62,7 @@ Result<Applied> OwnQueues::apply(const Command& command) {
   return out;
 }
 
-std::vector<QueueDef> OwnQueues::queues_of(const Catalogue& catalogue, std::uint64_t home) {
+std::vector<QueueDef> NodeLocalQueues::queues_of(const Catalogue& catalogue, std::uint64_t home) {
   std::vector<QueueDef> out;
   for (auto at = catalogue.queues_by_uid_.lower_bound(kOwnUids);
        at != catalogue.queues_by_uid_.end(); ++at) {
@@ -72,7 +72,7 @@ std::vector<QueueDef> OwnQueues::queues_of(const Catalogue& catalogue, std::uint
   return out;
 }
 
-std::vector<Command> OwnQueues::of(const Catalogue& catalogue, std::uint64_t home) {
+std::vector<Command> NodeLocalQueues::of(const Catalogue& catalogue, std::uint64_t home) {
   std::vector<Command> out;
   for (const QueueDef& def : queues_of(catalogue, home)) {
     out.emplace_back(DeclareQueue{def});
@@ -82,13 +82,13 @@ std::vector<Command> OwnQueues::of(const Catalogue& catalogue, std::uint64_t hom
   return out;
 }
 
-void OwnQueues::set(QueueUid uid, bool own) {
+void NodeLocalQueues::set(QueueUid uid, bool own) {
   const auto at = c_.queues_by_uid_.find(uid);
   if (at != c_.queues_by_uid_.end())
     c_.edit(c_.vhosts_.at(at->second->vhost).queues.at(at->second->name)).own = own;
 }
 
-void OwnQueues::keep(const Catalogue& before, std::uint64_t home) {
+void NodeLocalQueues::keep(const Catalogue& before, std::uint64_t home) {
   for (Command& command : of(before, home))
     (void)apply(command);  // its vhost or exchange may be gone
 }

@@ -12,9 +12,9 @@ namespace warren::metadata {
 /// Members may briefly disagree about these queues, so the result of Catalogue::apply never depends
 /// on them. Such a queue becomes an ordinary one when a DeclareQueue with its uid and its Binds are
 /// written to the log. Owner: the catalogue.
-class OwnQueues {
+class NodeLocalQueues {
  public:
-  explicit OwnQueues(Catalogue& catalogue) : c_(catalogue) {}
+  explicit NodeLocalQueues(Catalogue& catalogue) : c_(catalogue) {}
 
   /// Errors: as Catalogue::apply; unsupported when all members have to agree.
   Result<Applied> apply(const Command& command);

@@ -31,7 +31,7 @@ Result<void> Catalogue::restore_row(std::string_view key, std::string_view value
       c.vhosts_[o.vhost].exchanges.insert_or_assign(o.name, o);
     }
     void operator()(QueueDef&& o) {
-      const KeptDef kept(std::move(o));
+      const SharedQueueDef kept(std::move(o));
       if (!c.queues_by_uid_.emplace(kept->uid, kept).second)
         c.restore_problems_.push_back(fmt::format("two queues have uid {}", kept->uid));
       if (kept->uid < kOwnUids) c.next_uid_ = std::max(c.next_uid_, kept->uid + 1);
@@ -135,7 +135,7 @@ std::vector<Effect> Catalogue::everything() const {
   for (const auto& [name, vhost] : vhosts_) {
     effects.emplace_back(VhostPut{name});
     for (const auto& [key, exchange] : vhost.exchanges) effects.emplace_back(ExchangePut{exchange});
-    vhost.each_queue([&](const KeptDef& queue) { effects.emplace_back(QueuePut{queue}); });
+    vhost.each_queue([&](const SharedQueueDef& queue) { effects.emplace_back(QueuePut{queue}); });
     for (const auto& [key, binding] : vhost.bindings) effects.emplace_back(BindingPut{binding});
     if (!vhost.policies.empty() || !vhost.operator_policies.empty())
       effects.emplace_back(PoliciesChanged{name});

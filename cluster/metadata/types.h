@@ -86,7 +86,7 @@ struct QueueDef {
   LazyContainer<std::vector<std::uint64_t>> joined;    ///< those of `replicas` that came later: they never found the group
   LazyContainer<std::vector<std::uint64_t>> leaving;   ///< shall have no copy any more, but the group may still count on it
   bool delays{false};  ///< holds back the messages of the delayed exchange of this name; no client sees it
-  bool own{false};     ///< its home alone decides about it, and tells the others; no row, no log (OwnQueues)
+  bool own{false};     ///< its home alone decides about it, and tells the others; no row, no log (NodeLocalQueues)
   bool paused{false};  ///< delivers nothing to its consumers, whoever leads it
   std::int64_t kept_ms{0};  ///< of a stream: how long messages are kept; 0 = as its arguments say
   bool moves() const { return !replicas.empty(); }

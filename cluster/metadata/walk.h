@@ -33,7 +33,7 @@ class Walk {
   static T& seen(T& object) {
     return object;
   }
-  static const QueueDef& seen(const KeptDef& queue) { return queue; }
+  static const QueueDef& seen(const SharedQueueDef& queue) { return queue; }
 
   std::optional<Key> last_;
 };

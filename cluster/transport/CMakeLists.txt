@@ -9,5 +9,5 @@ target_link_libraries(warren_calls PUBLIC warren_flags warren_base warren_proto 
                       OpenSSL::SSL OpenSSL::Crypto ZLIB::ZLIB PkgConfig::NGHTTP2)
 
 warren_room(warren_transport DEPS warren_calls FOLDERS auth calls peers sockets
-            TOGETHER ALONE doctor.cpp front_door.cpp APART front_door.cpp EXCEPT ${calls})
+            TOGETHER ALONE doctor.cpp inter_node_acceptor.cpp APART inter_node_acceptor.cpp EXCEPT ${calls})
 target_link_libraries(warren_transport PRIVATE warren_proto_grpc)

@@ -102,7 +102,7 @@ void App::start(std::function<void(Result<void>)> done) {
   sockets_->cert_login = cert_login(settings_);
   const Millis pause =
       std::max(kPauseLeast, settings_.cluster.suspect_min_ms - settings_.cluster.peer_heartbeat_ms);
-  sockets_->after_pause = AfterPause(pause, [this](std::function<void(bool)> done) {
+  sockets_->after_pause = PauseGuard(pause, [this](std::function<void(bool)> done) {
     catch_up([life = life(), done = std::move(done)](bool caught_up) {
       if (!life.expired()) done(caught_up);
     });

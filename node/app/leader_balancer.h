@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "cluster/metadata/queue_shares.h"
+#include "cluster/metadata/queue_counts_by_member.h"
 #include "cluster/placement/placement.h"
 
 namespace warren::server {
@@ -44,8 +44,8 @@ class LeaderBalancer {
   bool looking_{false};
   /// Balanced since then; an occasionally stalling disc must not restart the balancing.
   bool even_{false};
-  metadata::QueueShares::Counts copies_;  ///< the counts when the cluster was last balanced
-  std::vector<broker::LeadMove> moves_;   ///< of queues that this node leads
+  metadata::QueueCountsByMember::Counts copies_;  ///< the counts when the cluster was last balanced
+  std::vector<broker::LeadMove> moves_;           ///< of queues that this node leads
 };
 
 }  // namespace warren::server

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/broker/body_turns.h"
+#include "node/broker/partial_message_gate.h"
 
 namespace warren::broker {
 
@@ -35,11 +35,11 @@ class Alarms {
   }
 
   /// While this node's memory is short.
-  BodyTurns& bodies() { return bodies_; }
+  PartialMessageGate& bodies() { return bodies_; }
 
  private:
   std::set<std::pair<std::string, std::string>> active_;
-  BodyTurns bodies_;
+  PartialMessageGate bodies_;
 };
 
 }  // namespace warren::broker

@@ -20,7 +20,7 @@ Result<metadata::Applied> Broker::commit(const metadata::Command& command, bool 
 
 Result<metadata::Applied> Broker::change(const metadata::Command& command, bool tell, bool own) {
   auto told = tell ? events_.of_command(command) : decltype(events_.of_command(command)){};
-  auto applied = own ? metadata::OwnQueues(catalogue_).apply(command) : catalogue_.apply(command);
+  auto applied = own ? metadata::NodeLocalQueues(catalogue_).apply(command) : catalogue_.apply(command);
   if (applied && applied->changed) policies_.note(command, catalogue_);
   if (booting_) applied_.clear();
   if (!applied || booting_) return applied;
@@ -31,7 +31,7 @@ Result<metadata::Applied> Broker::change(const metadata::Command& command, bool 
 }
 
 void Broker::replace(metadata::Catalogue next) {
-  metadata::OwnQueues(next).keep(catalogue_, options_.self);
+  metadata::NodeLocalQueues(next).keep(catalogue_, options_.self);
   std::swap(catalogue_, next);
   applied_.clear();  // they lay in the former one
   policies_.clear();

@@ -79,7 +79,7 @@ void Broker::decide(metadata::Command command, std::function<void(Result<void>)>
 /// queue also go through the log, after those that the other nodes have already received.
 void Broker::have_agreed(const metadata::Bind& bind, std::function<void(Result<void>)> done) {
   const metadata::QueueDef def = *catalogue_.find_queue(bind.def.vhost, bind.def.destination);
-  metadata::OwnQueues(catalogue_).set(def.uid, false);
+  metadata::NodeLocalQueues(catalogue_).set(def.uid, false);
   const metadata::DeclareQueue declare{def};
   pipes_.tell_own(encode_command(declare), true, [this, declare, bind, done = std::move(done)] {
     const auto& [vhost, name] = std::tie(declare.def.vhost, declare.def.name);
@@ -91,7 +91,7 @@ void Broker::have_agreed(const metadata::Bind& bind, std::function<void(Result<v
                 if (agreed) return apply(bind, done);
                 const Errc code = agreed.error().code;
                 if (code == Errc::unavailable || code == Errc::timeout)
-                  metadata::OwnQueues(catalogue_).set(uid, true);
+                  metadata::NodeLocalQueues(catalogue_).set(uid, true);
                 done(agreed);
               });
   });
@@ -117,7 +117,7 @@ void Broker::ask_own() {
 
 std::vector<std::string> Broker::own_queues() {
   std::vector<std::string> out;
-  for (const auto& command : metadata::OwnQueues::of(catalogue_, options_.self))
+  for (const auto& command : metadata::NodeLocalQueues::of(catalogue_, options_.self))
     out.push_back(encode_command(command));
   return out;
 }
@@ -147,7 +147,7 @@ pipe::PipeHost::OwnTaken Broker::on_own(pipe::MemberId member, std::string_view 
 }
 
 void Broker::own_lost(pipe::MemberId member) {
-  for (const auto& queue : metadata::OwnQueues::queues_of(catalogue_, member))
+  for (const auto& queue : metadata::NodeLocalQueues::queues_of(catalogue_, member))
     (void)change(metadata::DeleteQueue{queue.vhost, queue.name, queue.uid}, false, true);
 }
 

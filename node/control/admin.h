@@ -1,12 +1,8 @@
 #pragma once
-// The control methods (docs/control-methods.md) as this node answers them. One file per area; each
-// registers its methods in a table.
-
-#include "cluster/transport/calls/control_api.h"
-#include "node/runtime/node.h"
+// The control methods (node/control/control-methods.md) as this node answers them. One file per
+// area; each registers its methods in a table.
 
 #include <boost/json.hpp>
-
 #include <functional>
 #include <map>
 #include <memory>
@@ -14,12 +10,15 @@
 #include <string_view>
 #include <utility>
 
+#include "cluster/transport/calls/control_api.h"
+#include "node/runtime/node.h"
+
 namespace warren::server {
 
 /// One call on the loop's thread. May be copied and kept until it is answered.
 struct AdminCall {
   Node& node;
-  App* app;                 ///< null while the app is stopped
+  App* app;  ///< null while the app is stopped
   boost::json::object args;
   std::shared_ptr<transport::CallSink> sink;
   std::weak_ptr<const void> life{life_of(app)};
@@ -38,8 +37,9 @@ struct AdminCall {
   /// All with `all_vhosts`, those of `vhosts`, or the one that is meant.
   std::vector<std::string> vhosts() const;
   broker::Broker& broker() const { return app->broker(); }
-  /// Answers in slices between turns: `step` sends a row or does another small part; false = that was all, and the
-  /// call is done. It is not called again once the caller has gone or the app stops. `cause` names it in LongTurns.
+  /// Answers in slices between turns: `step` sends a row or does another small part; false = that
+  /// was all, and the call is done. It is not called again once the caller has gone or the app
+  /// stops. `cause` names it in LongTurns.
   void in_slices(std::string cause, std::function<bool(const AdminCall&)> step) const;
 };
 
@@ -54,7 +54,8 @@ enum class Effect : std::uint8_t { changes, changes_unless_dry_run, reads };
 /// The event that a call waits for before its method runs.
 enum class Awaits : std::uint8_t {
   nothing,
-  catalogue,  ///< this node has caught up: the call may name an object just made through another node
+  catalogue,  ///< this node has caught up: the call may name an object just made through another
+              ///< node
   leaders,    ///< the elections of queues that have just lost their leader have ended
 };
 
@@ -67,19 +68,22 @@ struct AdminMethod {
   std::function<void(AdminCall&)> run;
   Effect effect{Effect::changes};
   Awaits awaits{Awaits::catalogue};  ///< counts only for a method that needs the app
-  /// Set for a cluster-wide list: `run` gives this node's rows, and this merges those of all members.
+  /// Set for a cluster-wide list: `run` gives this node's rows, and this merges those of all
+  /// members.
   MakeMerger merge{nullptr};
   /// If set, it rewrites the arguments before anything else reads them.
   void (*normalise)(boost::json::object& args){nullptr};
 };
 
 /// A method that only reads.
-inline AdminMethod reading(Needs needs, std::function<void(AdminCall&)> run, Awaits awaits = Awaits::nothing) {
+inline AdminMethod reading(Needs needs, std::function<void(AdminCall&)> run,
+                           Awaits awaits = Awaits::nothing) {
   return {needs, std::move(run), Effect::reads, awaits};
 }
 
 /// A list of the whole cluster, unless the caller says `local` or `local_only`. See row_mergers.h.
-inline AdminMethod cluster_list(Needs needs, std::function<void(AdminCall&)> run, MakeMerger merge) {
+inline AdminMethod cluster_list(Needs needs, std::function<void(AdminCall&)> run,
+                                MakeMerger merge) {
   return {needs, std::move(run), Effect::reads, Awaits::nothing, merge};
 }
 
@@ -116,13 +120,16 @@ void add_shovel_methods(AdminTable& table);
 void add_deprecated_feature_methods(AdminTable& table);
 
 /// Calls `then` on the loop after `ms`, unless nobody waits for the call any more.
-void later(Node& node, const std::shared_ptr<transport::CallSink>& sink, Millis ms, std::function<void()> then);
+void later(Node& node, const std::shared_ptr<transport::CallSink>& sink, Millis ms,
+           std::function<void()> then);
 class Rates;
 /// The row of list_queues for a queue that lives here.
-boost::json::object queue_row(const AdminCall& call, const broker::ServedQueue& queue, const Rates& rates);
+boost::json::object queue_row(const AdminCall& call, const broker::ServedQueue& queue,
+                              const Rates& rates);
 /// The row of list_queues for a queue that nobody answers for, from the catalogue.
 boost::json::object down_row(Node& node, const metadata::QueueDef& def, const std::string& home);
-/// Imports a document into the catalogue as `into_vhost` and `as_user` say. `text` is made on another thread.
+/// Imports a document into the catalogue as `into_vhost` and `as_user` say. `text` is made on
+/// another thread.
 void import_definitions(const AdminCall& call, std::function<std::string()> text);
 /// The rows of list_shovels when nobody says more than `why`.
 void show_idle_shovels(const AdminCall& call, const std::string& why);

@@ -273,10 +273,11 @@ struct Ranks {
   bool some(const AdminCall& call);
   void look(const AdminCall& call, metadata::QueueUid uid, const broker::ServedQueue& queue,
             QueueSamples::Rows::const_iterator& row);
-  SortKey key_of(const broker::ServedQueue& queue, const QueueLook* look, const Track* track) const;
+  SortKey key_of(const broker::ServedQueue& queue, const QueueSample* look,
+                 const Track* track) const;
 };
 
-SortKey Ranks::key_of(const broker::ServedQueue& queue, const QueueLook* look,
+SortKey Ranks::key_of(const broker::ServedQueue& queue, const QueueSample* look,
                       const Track* track) const {
   if (rate) return SortKey::of(track == nullptr ? 0.0 : track->rate(*rate));
   if (!column) return {};
@@ -314,7 +315,7 @@ bool Ranks::some(const AdminCall& call) {
 void Ranks::look(const AdminCall& call, metadata::QueueUid uid, const broker::ServedQueue& queue,
                  QueueSamples::Rows::const_iterator& row) {
   constexpr std::size_t kMany = 1000;
-  const QueueLook* seen = nullptr;
+  const QueueSample* seen = nullptr;
   const Track* track = nullptr;
   if (call.node.sampler && rate) {
     track = call.node.sampler->queues().track(uid);

@@ -1,5 +1,5 @@
 #pragma once
-// Broker values as the control methods show them (docs/control-methods.md §1).
+// Broker values as the control methods show them (node/control/control-methods.md §1).
 
 #include "base/field_table.h"
 #include "base/json_text.h"

@@ -5,7 +5,7 @@
 #include "base/shares.h"
 #include "node/broker/broker.h"
 #include "node/clients/protocol.h"
-#include "node/net/after_pause.h"
+#include "node/net/pause_guard.h"
 #include "node/net/handshakes.h"
 #include "node/net/loop.h"
 #include "node/net/proxy_header.h"
@@ -46,7 +46,7 @@ struct SocketShared {
   std::vector<char> plain{};  ///< the same for decrypted bytes; empty without TLS
   std::map<SocketSession*, std::shared_ptr<SocketSession>> sessions;
   Handshakes handshakes{loop};
-  AfterPause after_pause{};
+  PauseGuard after_pause{};
 };
 
 /// Owner: the loop's thread; kept alive by SocketShared::sessions until closed.

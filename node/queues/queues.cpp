@@ -39,7 +39,7 @@ std::shared_ptr<QueueEndpoint> Queues::endpoint(metadata::QueueUid uid) const {
 
 // ---- catalogue changes --------------------------------------------------------------------------
 
-void Queues::put(const metadata::KeptDef& kept) {
+void Queues::put(const metadata::SharedQueueDef& kept) {
   const metadata::QueueDef& def = *kept;
   if (groups_.contains(def.uid)) {
     if (const auto queue = served(def.uid)) {
@@ -62,7 +62,7 @@ void Queues::put(const metadata::KeptDef& kept) {
   remotes_.emplace(def.uid, links_.pipes.remote(kept));
 }
 
-void Queues::make_local(const metadata::KeptDef& def) {
+void Queues::make_local(const metadata::SharedQueueDef& def) {
   QueueLog* log = is_logged(*def) ? links_.stores.open_log(def->uid) : nullptr;
   const auto queue = std::make_shared<Queue>(def, links_.owner.settings_for(*def), *this, log,
                                              budget_, links_.options);

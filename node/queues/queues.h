@@ -67,7 +67,7 @@ class Queues final : public QueueHost,
 
   // ---- catalogue changes
   /// Adds the queue, or updates it when its replicas have changed.
-  void put(const metadata::KeptDef& kept);
+  void put(const metadata::SharedQueueDef& kept);
   void drop(const metadata::QueueDef& def);
 
   // ---- this member's replicas
@@ -191,10 +191,10 @@ class Queues final : public QueueHost,
   void served(ServedQueue& queue, std::uint64_t term) override;
   void want_leadership_turn() override { links_.owner.want_turn(); }
 
-  void add_group(const metadata::KeptDef& def);
+  void add_group(const metadata::SharedQueueDef& def);
   void drop_group(const metadata::QueueDef& def);
   void keep_or_drop_copy(const metadata::QueueDef& def);
-  void make_local(const metadata::KeptDef& def);
+  void make_local(const metadata::SharedQueueDef& def);
   void remember(const ServedQueue& former);
   void tell_lead_news();
   void shrink_idle();

@@ -16,7 +16,7 @@ std::string named(const metadata::QueueDef& def) {
 
 }  // namespace
 
-void Queues::add_group(const metadata::KeptDef& def) {
+void Queues::add_group(const metadata::SharedQueueDef& def) {
   GroupQueueHost& host = *this;
   groups_.emplace(def->uid, std::make_shared<GroupQueue>(def, host));
   keep_or_drop_copy(def);
@@ -85,7 +85,7 @@ std::shared_ptr<ServedQueue> Queues::make_queue(metadata::QueueUid uid, std::uin
   if (!led) return nullptr;
   if (led->ledger)
     leaderships_.void_disputed(uid, {led->disputed, led->ledger->recorded().next}, holdings);
-  const metadata::KeptDef& def = group->second->kept_def();
+  const metadata::SharedQueueDef& def = group->second->kept_def();
   const QueueSettings settings = links_.owner.settings_for(*def);
   if (led->stream) {
     auto stream =

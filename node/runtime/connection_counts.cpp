@@ -47,7 +47,7 @@ std::uint64_t used_in(const json::value* brief, std::string_view kind, std::stri
   return wrong ? 0 : number;
 }
 
-bool UseTold::has_news(broker::Broker& broker, Millis now) {
+bool ReportedConnectionCounts::has_news(broker::Broker& broker, Millis now) {
   constexpr Millis kLookEvery = 1'000, kRest = 100;
   const auto& totals = broker.totals;
   const std::uint64_t changes = totals.connections_created + totals.connections_closed +

@@ -21,7 +21,7 @@ std::uint64_t used_in(const boost::json::value* brief, std::string_view kind,
                       std::string_view name);
 
 /// The counts that were last reported. Owner: the loop's thread.
-class UseTold {
+class ReportedConnectionCounts {
  public:
   /// Recounts when a connection or channel has opened or closed, and otherwise once a second,
   /// because limits change too. A change is reported twice, because a call may be lost.

@@ -55,7 +55,7 @@ class PeerStatus {
   ClusterService& cluster_;
   membership::Briefs briefs_;
   membership::SyncedMarks marks_;
-  UseTold told_use_;
+  ReportedConnectionCounts told_use_;
   bool told_disc_stalls_{false};
 };
 

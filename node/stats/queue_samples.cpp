@@ -16,7 +16,7 @@ constexpr std::size_t kTrackStep = 64;    // idle tracks are cheaper
 constexpr std::size_t kIdleKinds = 16;    // idle queues differ in little but their Raft terms
 constexpr std::uint64_t kTrimEvery = 12;  // rounds between trims of idle queues' old samples
 
-const QueueLook kNothing{};
+const QueueSample kNothing{};
 
 /// Updates a sum after one of its parts has changed from `from` to `to`.
 template <class Figures>
@@ -41,9 +41,9 @@ QueueValues before_all(const QueueValues& now) {
   return then;
 }
 
-bool consumed(const QueueLook& look) { return look.figures.consumers > 0; }
-bool kept_up(const QueueLook& look) { return consumed(look) && look.figures.ready == 0; }
-bool idle(const QueueLook& look) {
+bool consumed(const QueueSample& look) { return look.figures.consumers > 0; }
+bool kept_up(const QueueSample& look) { return consumed(look) && look.figures.ready == 0; }
+bool idle(const QueueSample& look) {
   return look.figures.ready + look.figures.unacked + look.figures.consumers == 0 &&
          look.counters == broker::QueueCounters{};
 }
@@ -73,7 +73,7 @@ Past QueueSamples::past(metadata::QueueUid uid) const {
   return past;
 }
 
-void QueueSamples::begin_round(App& app, const LookRound& round) {
+void QueueSamples::begin_round(App& app, const SampleRound& round) {
   round_ = round;
   const bool other = app_.expired();
   if (other) {  // a new app, so all queues are new
@@ -135,7 +135,7 @@ void QueueSamples::look_at(App& app, metadata::QueueUid uid) {
   if (!queue->looked_at()) again_.insert(uid);
   const auto& def = queue->def();
   const auto stats = queue->stats();
-  QueueLook now{
+  QueueSample now{
       stats, stats.counters, {}, static_cast<std::size_t>(def.type) % totals_.by_type.size()};
   const auto* group = app.group();
   if (const raft::Core* core =
@@ -150,7 +150,7 @@ void QueueSamples::look_at(App& app, metadata::QueueUid uid) {
     forget(found);
     found = rows_.end();
   }
-  const QueueLook* before = found == rows_.end() ? nullptr : found->second.look.get();
+  const QueueSample* before = found == rows_.end() ? nullptr : found->second.look.get();
   follow(uid, before, now);
   VhostQueues& vhost = before == nullptr ? vhosts_[def.vhost] : *found->second.vhost;
   if (before == nullptr) ++totals_.count, ++vhost.queues;
@@ -162,7 +162,8 @@ void QueueSamples::look_at(App& app, metadata::QueueUid uid) {
 }
 
 /// Records the sample in the queue's history.
-void QueueSamples::follow(metadata::QueueUid uid, const QueueLook* before, const QueueLook& now) {
+void QueueSamples::follow(metadata::QueueUid uid, const QueueSample* before,
+                          const QueueSample& now) {
   const QueueValues values = values_of(now.figures, now.counters);
   auto found = tracks_.find(uid);
   const bool forgotten = found != tracks_.end() && found->second.seen < forget_before_;
@@ -185,7 +186,7 @@ void QueueSamples::follow(metadata::QueueUid uid, const QueueLook* before, const
   found->second.seen = round_.number;
 }
 
-void QueueSamples::count(const QueueLook& before, const QueueLook& now, VhostQueues& vhost) {
+void QueueSamples::count(const QueueSample& before, const QueueSample& now, VhostQueues& vhost) {
   add_change(totals_.figures, before.figures, now.figures);
   add_change(totals_.by_type[now.type], before.counters, now.counters);
   add_change(totals_.log, before.log, now.log);
@@ -198,7 +199,7 @@ void QueueSamples::count(const QueueLook& before, const QueueLook& now, VhostQue
 
 void QueueSamples::forget(Rows::iterator row) {
   const auto uid = row->first;
-  QueueLook nothing;
+  QueueSample nothing;
   nothing.type = row->second.look->type;
   count(*row->second.look, nothing, *row->second.vhost);
   --totals_.count;
@@ -235,13 +236,13 @@ bool QueueSamples::look_at_copies(App& app) {
   return more;
 }
 
-std::shared_ptr<const QueueLook> QueueSamples::kept(const QueueLook& look) {
-  if (!idle(look)) return std::make_shared<const QueueLook>(look);
+std::shared_ptr<const QueueSample> QueueSamples::kept(const QueueSample& look) {
+  if (!idle(look)) return std::make_shared<const QueueSample>(look);
   const auto same =
       std::find_if(idle_.begin(), idle_.end(), [&](const auto& one) { return *one == look; });
   if (same != idle_.end()) return *same;
   if (idle_.size() < kIdleKinds) idle_.emplace_back();
-  return idle_[next_idle_++ % idle_.size()] = std::make_shared<const QueueLook>(look);
+  return idle_[next_idle_++ % idle_.size()] = std::make_shared<const QueueSample>(look);
 }
 
 /// Advances the tracks of the queues that were not sampled in this round because they have not

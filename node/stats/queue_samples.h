@@ -25,12 +25,12 @@ struct LogFigures {
 };
 
 /// One sample of one queue.
-struct QueueLook {
+struct QueueSample {
   broker::QueueFigures figures;
   broker::QueueCounters counters;
   LogFigures log;
   std::size_t type{0};  ///< index into QueueTotals::by_type
-  bool operator==(const QueueLook&) const = default;
+  bool operator==(const QueueSample&) const = default;
 };
 
 /// The sums over a vhost's queues on this node.
@@ -69,7 +69,7 @@ struct QueueTotals {
 };
 
 /// The timing of one sampling round.
-struct LookRound {
+struct SampleRound {
   std::uint64_t number{0};
   double seconds{0};                    ///< since the previous round
   std::int64_t wall_s{0}, before_s{0};  ///< this round and the previous one
@@ -81,13 +81,13 @@ struct LookRound {
 class QueueSamples {
  public:
   struct Row {
-    std::shared_ptr<const QueueLook> look;  ///< idle queues with equal samples share one object
+    std::shared_ptr<const QueueSample> look;  ///< idle queues with equal samples share one object
     VhostQueues* vhost;
     std::int64_t since_s;  ///< time of the first sample on this node
   };
   using Rows = std::map<metadata::QueueUid, Row>;
 
-  void begin_round(App& app, const LookRound& round);
+  void begin_round(App& app, const SampleRound& round);
   /// Samples a few queues. Returns false when the round is complete.
   bool step(App& app);
   /// Discards the history recorded before the next round.
@@ -112,13 +112,13 @@ class QueueSamples {
   void look_at(App& app, metadata::QueueUid uid);
   void note_copies(const metadata::QueueDef& def, const raft::Core& core);
   bool look_at_copies(App& app);
-  void follow(metadata::QueueUid uid, const QueueLook* before, const QueueLook& now);
-  void count(const QueueLook& before, const QueueLook& now, VhostQueues& vhost);
+  void follow(metadata::QueueUid uid, const QueueSample* before, const QueueSample& now);
+  void count(const QueueSample& before, const QueueSample& now, VhostQueues& vhost);
   void forget(Rows::iterator row);
-  std::shared_ptr<const QueueLook> kept(const QueueLook& look);
+  std::shared_ptr<const QueueSample> kept(const QueueSample& look);
   bool look_at_tracks();
 
-  LookRound round_;
+  SampleRound round_;
   std::weak_ptr<const void> app_;
   int phase_{0};
   std::vector<metadata::QueueUid> changed_;
@@ -131,7 +131,7 @@ class QueueSamples {
   std::map<std::string, VhostQueues> vhosts_;
   Rows rows_;
   /// Recent samples of empty queues, for sharing.
-  std::vector<std::shared_ptr<const QueueLook>> idle_;
+  std::vector<std::shared_ptr<const QueueSample>> idle_;
   std::size_t next_idle_{0};
   QueueTotals totals_;
   std::map<metadata::QueueUid, Track> tracks_;

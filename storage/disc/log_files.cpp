@@ -135,14 +135,14 @@ rocksdb::IOStatus LogFiles::NewWritableFile(const std::string& name,
                             : target()->NewWritableFile(name, options, result, debug);
   if (!status.ok()) return status;
   if (reuse) reused_.fetch_add(1, std::memory_order_relaxed);
-  ahead_ = std::make_shared<LogAhead>(name, failed ? 0 : ready);
+  ahead_ = std::make_shared<WalPreallocator>(name, failed ? 0 : ready);
   *result = std::make_unique<PreparedLog>(std::move(*result), ahead_);
   return status;
 }
 
 void LogFiles::prepare_ahead() {
   if (room_ && room_->is_tight()) return;
-  std::shared_ptr<LogAhead> ahead;
+  std::shared_ptr<WalPreallocator> ahead;
   {
     std::lock_guard lock(mutex_);
     ahead = ahead_;

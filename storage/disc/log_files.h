@@ -3,7 +3,7 @@
 // third less CPU and half the time, because its size and extents do not change.
 // Owner: open_disc_store; RocksDB's threads call it.
 
-#include "storage/disc/log_ahead.h"
+#include "storage/disc/wal_preallocator.h"
 #include "storage/disc/room.h"
 
 #include <rocksdb/file_system.h>
@@ -56,7 +56,7 @@ class LogFiles final : public rocksdb::FileSystemWrapper {
   std::atomic<std::uint64_t> reused_{0};
   std::mutex mutex_;
   std::uint64_t next_spare_{0};  // under mutex_: names are never used twice in one run
-  std::shared_ptr<LogAhead> ahead_;  // under mutex_: of the newest log file
+  std::shared_ptr<WalPreallocator> ahead_;  // under mutex_: of the newest log file
 };
 
 /// The path of the mark.

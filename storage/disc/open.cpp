@@ -2,7 +2,7 @@
 #include "storage/disc/flush.h"
 #include "storage/disc/flush_delay.h"
 #include "storage/disc/rocks_options.h"
-#include "storage/disc/room_files.h"
+#include "storage/disc/space_aware_file_system.h"
 #include "storage/disc/table_check.h"
 #include "storage/disc/wal_scan.h"
 
@@ -91,7 +91,7 @@ Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions
   database.listeners.push_back(open->copies);
   database.info_log = std::make_shared<RocksLog>(log);
   auto files = machine->GetFileSystem();
-  if (open->room) files = std::make_shared<RoomFiles>(std::move(files), open->room);
+  if (open->room) files = std::make_shared<SpaceAwareFileSystem>(std::move(files), open->room);
   open->log_files = std::make_shared<LogFiles>(std::move(files), options.path, options.spare_logs_max, open->room);
   open->log_files->set_last_number(scan->last_number);
   open->log_files->add_bytes(scan->bytes);

@@ -1,7 +1,7 @@
 #include "storage/disc/watch.h"
 
 #include "storage/disc/directory.h"
-#include "storage/disc/room_files.h"
+#include "storage/disc/space_aware_file_system.h"
 
 #include <algorithm>
 #include <cstdio>
@@ -74,7 +74,7 @@ void Watch::OnCompactionBegin(rocksdb::DB*, const rocksdb::CompactionJobInfo& in
 
 void Watch::OnTableFileCreationStarted(const rocksdb::TableFileCreationBriefInfo& info) {
   const bool compacts = info.reason == rocksdb::TableFileCreationReason::kCompaction;
-  RoomFiles::next_table_compacts(compacts ? std::max(std::exchange(planned_bytes, 0), least_bytes) : 0);
+  SpaceAwareFileSystem::next_table_compacts(compacts ? std::max(std::exchange(planned_bytes, 0), least_bytes) : 0);
 }
 
 void Watch::OnFlushCompleted(rocksdb::DB*, const rocksdb::FlushJobInfo& info) {

@@ -1,6 +1,6 @@
 #pragma once
 // What stands between the control service and the node: a call by name with JSON arguments,
-// answered with rows and one result. The node implements Handler; docs/control-methods.md lists the
+// answered with rows and one result. The node implements Handler; node/control/control-methods.md lists the
 // methods.
 
 #include <boost/json/fwd.hpp>

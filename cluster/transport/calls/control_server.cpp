@@ -13,7 +13,7 @@
 #include "cluster/transport/auth/cookie_rotation.h"
 #include "cluster/transport/calls/dial.h"
 #include "cluster/transport/calls/doctor.h"
-#include "cluster/transport/sockets/front_door.h"
+#include "cluster/transport/sockets/inter_node_acceptor.h"
 #include "cluster/transport/sockets/grpc_common.h"
 #include "cluster/transport/sockets/node_registry.h"
 #include "cluster/transport/sockets/tls.h"
@@ -49,7 +49,7 @@ grpc::ServerWriteReactor<control::v1::CallReply>* refuse(const grpc::Status& sta
 class ControlService final : public control::v1::Control::CallbackService {
  public:
   /// `port` is known once the server listens.
-  ControlService(Handler& handler, Logger& log, SessionTable& sessions, FrontDoor& door,
+  ControlService(Handler& handler, Logger& log, SessionTable& sessions, InterNodeAcceptor& door,
                  const ControlServerOptions& options, const std::atomic<std::uint16_t>& port)
       : handler_(handler),
         log_(log),
@@ -205,7 +205,7 @@ class ControlService final : public control::v1::Control::CallbackService {
   Logger& log_;
   std::mutex rotation_lock_;
   SessionTable& sessions_;
-  FrontDoor& door_;
+  InterNodeAcceptor& door_;
   const ControlServerOptions& options_;
   const std::atomic<std::uint16_t>& port_;
   std::shared_ptr<Workers> workers_{std::make_shared<Workers>()};
@@ -225,7 +225,7 @@ struct ControlServer::Impl {
   Logger& log;
   ControlServerOptions options;
   std::unique_ptr<SessionTable> sessions;
-  std::unique_ptr<FrontDoor> door;
+  std::unique_ptr<InterNodeAcceptor> door;
   std::unique_ptr<ControlService> service;
   std::unique_ptr<grpc::Server> server;
   std::atomic<std::uint16_t> port{0};
@@ -248,7 +248,7 @@ Result<std::uint16_t> ControlServer::start(ControlServerOptions options) {
   const ControlServerOptions& chosen = impl_->options;
   impl_->sessions = std::make_unique<SessionTable>(chosen.cookies, chosen.identity, impl_->clock,
                                                    impl_->log, chosen.limits);
-  impl_->door = std::make_unique<FrontDoor>(impl_->clock, impl_->log);
+  impl_->door = std::make_unique<InterNodeAcceptor>(impl_->clock, impl_->log);
   impl_->service = std::make_unique<ControlService>(impl_->handler, impl_->log, *impl_->sessions,
                                                     *impl_->door, chosen, impl_->port);
   const std::string where = endpoint(chosen.address, chosen.port);

@@ -1,5 +1,5 @@
 #pragma once
-// Rows as text: one formatter per --formatter. Values come as JSON (docs/control-methods.md §1);
+// Rows as text: one formatter per --formatter. Values come as JSON (node/control/control-methods.md §1);
 // the column's kind says what they are. Formatters write to a stream and keep no rows, except the
 // pretty table.
 

@@ -1,6 +1,6 @@
 #pragma once
 // One request on its way to an answer: who asks, for what, and the ways to answer. Handlers get it,
-// ask the node through the control methods (docs/control-methods.md) or the broker, and answer once.
+// ask the node through the control methods (node/control/control-methods.md) or the broker, and answer once.
 
 #include "node/http/lists/listing.h"
 #include "node/http/protocol/message.h"
@@ -71,7 +71,7 @@ class Call : public std::enable_shared_from_this<Call> {
   using Shape = std::function<std::optional<boost::json::object>(const boost::json::object&)>;
   void list(const Question& question, Shape shape, Listing::Order order = Listing::Order::by_name);
   /// The rows of a listing of the whole cluster, now or within `warren.status_timeout`: silent members are
-  /// stood in for as the listing says (docs/control-methods.md). Errors are answered here, else `then` answers.
+  /// stood in for as the listing says (node/control/control-methods.md). Errors are answered here, else `then` answers.
   void gather(const Question& question, Then then);
   /// Two listings at once, so that a silent member is waited for once.
   void gather(const Question& one, const Question& other,

@@ -30,7 +30,7 @@ bool ends_with_leader(const ConsumerSpec& spec) {
 
 }  // namespace
 
-GroupQueue::GroupQueue(metadata::KeptDef def, GroupQueueHost& host)
+GroupQueue::GroupQueue(metadata::SharedQueueDef def, GroupQueueHost& host)
     : def_(std::move(def)), host_(host), since_(host.steady_ms()) {
   host_.leader_known(def_->uid, false);
   host_.want_ticks(def_->uid);

@@ -57,7 +57,7 @@ struct LeaderWay {
 /// change of leader but a pause.
 class GroupQueue final : public QueueEndpoint, private Publisher {
  public:
-  GroupQueue(metadata::KeptDef def, GroupQueueHost& host);
+  GroupQueue(metadata::SharedQueueDef def, GroupQueueHost& host);
   ~GroupQueue() override;
 
   // ---- who leads
@@ -89,7 +89,7 @@ class GroupQueue final : public QueueEndpoint, private Publisher {
 
   // ---- QueueEndpoint
   const metadata::QueueDef& def() const override { return *def_; }
-  const metadata::KeptDef& kept_def() const { return def_; }
+  const metadata::SharedQueueDef& kept_def() const { return def_; }
   bool reachable() const override { return !given_up_; }
   void publish(PublishBatch& batch, std::span<const RecordRef> records) override;
   void subscribe(ConsumerSpec spec, ConsumerSink& sink, std::function<void(QueueError)> done) override;
@@ -178,7 +178,7 @@ class GroupQueue final : public QueueEndpoint, private Publisher {
   std::int64_t bytes_of(const Sending& sending) const;
   Sending* sending_from(std::uint64_t sequence);
 
-  const metadata::KeptDef def_;
+  const metadata::SharedQueueDef def_;
   GroupQueueHost& host_;
   std::uint64_t leader_{0}, term_{0};
   std::uint64_t served_by_{0};  ///< last

@@ -20,7 +20,7 @@ namespace warren::queue_logs {
 /// A queue whose local replica knows of no leader.
 struct Leaderless {
   const metadata::QueueDef* def{nullptr};
-  membership::GroupRest rest;
+  membership::RemainingMembers rest;
   raft::LogEnd end;           ///< of this copy's log
   raft::Index committed{0};   ///< as far as this replica knows
   std::uint64_t messages{0};  ///< in the committed entries

@@ -255,9 +255,9 @@ void Pipes::tick() {
   }
 }
 
-std::shared_ptr<RemoteQueue> Pipes::remote(const metadata::KeptDef& def) { return remote(def, def->home); }
+std::shared_ptr<RemoteQueue> Pipes::remote(const metadata::SharedQueueDef& def) { return remote(def, def->home); }
 
-std::shared_ptr<RemoteQueue> Pipes::remote(const metadata::KeptDef& def, MemberId leader) {
+std::shared_ptr<RemoteQueue> Pipes::remote(const metadata::SharedQueueDef& def, MemberId leader) {
   return std::make_shared<RemoteQueue>(def, peer(leader).client);
 }
 

@@ -2,12 +2,12 @@
 // All pipes of a node: one link per peer, with our clients on one side of it and our queues on the
 // other. Pure: the owner brings frames, news about peers and time. Owner: the broker.
 
-#include "cluster/metadata/kept_def.h"
+#include "cluster/metadata/shared_queue_def.h"
 #include "node/queues/pipe/client_side.h"
 #include "node/queues/pipe/home_side.h"
 #include "node/queues/pipe/host.h"
 #include "node/queues/pipe/link.h"
-#include "node/queues/pipe/tellings.h"
+#include "node/queues/pipe/pending_announcements.h"
 
 #include <map>
 #include <memory>
@@ -22,7 +22,7 @@ class Pipes;
 /// A queue that lives on another node. Kept alive by channels, like a local one.
 class RemoteQueue final : public QueueEndpoint {
  public:
-  RemoteQueue(metadata::KeptDef def, ClientSide& side) : def_(std::move(def)), side_(side) {}
+  RemoteQueue(metadata::SharedQueueDef def, ClientSide& side) : def_(std::move(def)), side_(side) {}
 
   const metadata::QueueDef& def() const override { return *def_; }
   bool reachable() const override { return side_.reachable(); }
@@ -69,7 +69,7 @@ class RemoteQueue final : public QueueEndpoint {
   void ask(Question question, std::function<void(Asked<T>)> done, Read read);
   void tell(Question question, std::function<void(QueueError)> done = [](QueueError) {});
 
-  const metadata::KeptDef def_;
+  const metadata::SharedQueueDef def_;
   ClientSide& side_;
   bool deleted_{false};
 };
@@ -100,9 +100,9 @@ class Pipes {
   void tick();
 
   // ---- for the broker
-  std::shared_ptr<RemoteQueue> remote(const metadata::KeptDef& def);
+  std::shared_ptr<RemoteQueue> remote(const metadata::SharedQueueDef& def);
   /// The way to a queue with several copies while `leader` leads it.
-  std::shared_ptr<RemoteQueue> remote(const metadata::KeptDef& def, MemberId leader);
+  std::shared_ptr<RemoteQueue> remote(const metadata::SharedQueueDef& def, MemberId leader);
   /// On the stream that stands now: a process that has just started may know no queues yet.
   bool answers(MemberId peer) const;
   /// All do whose streams stand.
@@ -147,7 +147,7 @@ class Pipes {
   replica::Transport* transport_{nullptr};
   std::map<MemberId, std::unique_ptr<Peer>> peers_;
   std::uint64_t next_slot_{1};
-  Tellings own_told_;
+  PendingAnnouncements own_told_;
   std::string node_;
   std::vector<std::string> alarms_;
 };

@@ -123,7 +123,7 @@ enum class Op : std::uint8_t {
   reply = 20,       ///< token, record: a direct reply
   reply_known = 21, ///< request, token
   alarms = 22,      ///< node name, resources
-  own = 23,         ///< request or 0, command: about a queue of the sender's own (metadata::OwnQueues)
+  own = 23,         ///< request or 0, command: about a queue of the sender's own (metadata::NodeLocalQueues)
   own_wanted = 24,  ///< 0, "": all of those again
   // from the home node to the client's node
   answered = 30,    ///< n, n x (id, rejected numbers)

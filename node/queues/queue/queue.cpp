@@ -6,7 +6,7 @@
 
 namespace warren::broker {
 
-Queue::Queue(metadata::KeptDef def, QueueSettings settings, QueueHost& host, QueueLog* log,
+Queue::Queue(metadata::SharedQueueDef def, QueueSettings settings, QueueHost& host, QueueLog* log,
              MemoryBudget& budget, const QueueOptions& options)
     : def_(std::move(def)),
       settings_(std::move(settings)),
@@ -19,7 +19,7 @@ Queue::Queue(metadata::KeptDef def, QueueSettings settings, QueueHost& host, Que
   start();
 }
 
-Queue::Queue(metadata::KeptDef def, QueueSettings settings, QueueHost& host, QueueLog& log,
+Queue::Queue(metadata::SharedQueueDef def, QueueSettings settings, QueueHost& host, QueueLog& log,
              std::shared_ptr<Ledger> copy, MemoryBudget& budget, const QueueOptions& options)
     : def_(std::move(def)),
       settings_(std::move(settings)),

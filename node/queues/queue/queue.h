@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/metadata/kept_def.h"
+#include "cluster/metadata/shared_queue_def.h"
 #include "node/queues/queue/browser.h"
 #include "node/queues/queue/dispatcher.h"
 #include "node/queues/queue/ledger.h"
@@ -25,10 +25,10 @@ namespace warren::broker {
 class Queue final : public ServedQueue {
  public:
   /// `log` nullptr = transient. `host`, `log`, `budget` and `options` outlive the queue.
-  Queue(metadata::KeptDef def, QueueSettings settings, QueueHost& host, QueueLog* log,
+  Queue(metadata::SharedQueueDef def, QueueSettings settings, QueueHost& host, QueueLog* log,
         MemoryBudget& budget, const QueueOptions& options);
   /// Creates a replicated queue on its leader, served from the ledger of the local replica.
-  Queue(metadata::KeptDef def, QueueSettings settings, QueueHost& host, QueueLog& log,
+  Queue(metadata::SharedQueueDef def, QueueSettings settings, QueueHost& host, QueueLog& log,
         std::shared_ptr<Ledger> copy, MemoryBudget& budget, const QueueOptions& options);
   ~Queue() override;
 
@@ -124,7 +124,7 @@ class Queue final : public ServedQueue {
   QueueError why_deposed() const override { return deposed() ? over_ : QueueError::none; }
   QueueError why_gone() const { return over() ? over_ : QueueError::gone; }
 
-  const metadata::KeptDef def_;
+  const metadata::SharedQueueDef def_;
   KeptSettings settings_;
   QueueHost& host_;
   const std::shared_ptr<Ledger> kept_ledger_;  ///< shared with the replica, if there is one

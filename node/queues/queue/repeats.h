@@ -6,7 +6,7 @@
 #include <memory>
 #include <utility>
 
-#include "node/queues/queue/present_keys.h"
+#include "node/queues/queue/deduplication_keys.h"
 #include "node/queues/queue/producers.h"
 #include "node/queues/queue/transfers.h"
 
@@ -35,7 +35,7 @@ class Repeats {
   Transfers* transfers() { return few_ ? &few_->transfers : nullptr; }
 
   /// The keys of a deduplicating queue. The first call allocates them.
-  PresentKeys& keys() { return few().keys; }
+  DeduplicationKeys& keys() { return few().keys; }
   /// The messages [first, end) have left the queue.
   void gone(Position first, Position end) {
     if (few_) [[unlikely]]
@@ -48,7 +48,7 @@ class Repeats {
 
  private:
   struct Few {
-    PresentKeys keys;
+    DeduplicationKeys keys;
     Transfers transfers;
   };
   Few& few() {

@@ -44,8 +44,8 @@ class Forgetting : public testing::Test {
   }
 
   /// The costs of forgetting member 1. Member 2 leads the queues that are not in `leaders`.
-  ForgettingCosts costs(const std::map<metadata::QueueUid, std::uint64_t>& leaders,
-                        bool can_start) const {
+  ForgetImpact costs(const std::map<metadata::QueueUid, std::uint64_t>& leaders,
+                     bool can_start) const {
     const auto leader_of = [&](metadata::QueueUid uid) {
       return leaders.contains(uid) ? leaders.at(uid) : member(2).id;
     };
@@ -58,7 +58,7 @@ class Forgetting : public testing::Test {
 TEST_F(Forgetting, CLU10_queues_that_go_on_or_are_elsewhere_cost_nothing) {
   declare("led", {1, 2, 3});
   declare("transient", {1}, false);
-  const ForgettingCosts found = costs({{declare("elsewhere", {2, 3}), 0}}, true);
+  const ForgetImpact found = costs({{declare("elsewhere", {2, 3}), 0}}, true);
   EXPECT_FALSE(found.leaves_queues_down);
   EXPECT_THAT(found.refusal, IsEmpty());
   EXPECT_THAT(found.warnings, IsEmpty());
@@ -76,7 +76,7 @@ TEST_F(Forgetting, CLU10_a_member_that_can_start_is_kept_for_a_queue_without_ano
 
 TEST_F(Forgetting, CLU10_a_member_that_is_gone_is_forgotten_with_warnings) {
   const auto a = declare("a", {1, 2}), b = declare("b", {1, 2, 3}), only = declare("only", {1});
-  const ForgettingCosts found = costs({{a, 0}, {b, 0}, {only, 0}}, false);
+  const ForgetImpact found = costs({{a, 0}, {b, 0}, {only, 0}}, false);
   EXPECT_THAT(found.refusal, IsEmpty());
   EXPECT_THAT(found.warnings,
               ElementsAre(HasSubstr("no leader for queue 'a' in vhost '/' and 1 more"),

@@ -23,12 +23,12 @@ class OwnTest : public ::testing::Test {
     return def;
   }
   void own(const Command& command) {
-    const auto made = OwnQueues(knows.catalogue).apply(command);
+    const auto made = NodeLocalQueues(knows.catalogue).apply(command);
     ASSERT_TRUE(made) << made.error().text;
     EXPECT_TRUE(made->rows.empty());
   }
   Errc refuses(const Command& command) {
-    const auto made = OwnQueues(knows.catalogue).apply(command);
+    const auto made = NodeLocalQueues(knows.catalogue).apply(command);
     return made ? Errc::internal : made.error().code;
   }
   /// Applies the command on a member that knows the queue and on one that does not.
@@ -75,7 +75,7 @@ TEST_F(OwnTest, IsInvisibleToLoggedCommands) {
            DeleteQueue{"/", "reply"}, DeleteQueues{{reply().uid}},
            Unbind{binding("x", "reply", "k")}})
     both(command);
-  EXPECT_EQ(OwnQueues::of(knows.catalogue, 7).size(), 2U);
+  EXPECT_EQ(NodeLocalQueues::of(knows.catalogue, 7).size(), 2U);
   own(DeleteQueue{"/", "reply"});
   EXPECT_NE(knows.catalogue.find_exchange("/", "passing"), nullptr);
 }
@@ -109,15 +109,15 @@ TEST_F(OwnTest, BecomesAQueueAsAllOthers) {
 TEST_F(OwnTest, StaysWhenASnapshotTakesThePlaceOfEntries) {
   ignorant.must(DeclareQueue{queue("new")});
   Catalogue next = ignorant.catalogue;
-  OwnQueues(next).keep(knows.catalogue, 7);
-  EXPECT_EQ(OwnQueues::of(next, 7).size(), 2U);
-  EXPECT_TRUE(OwnQueues::of(next, 8).empty());
+  NodeLocalQueues(next).keep(knows.catalogue, 7);
+  EXPECT_EQ(NodeLocalQueues::of(next, 7).size(), 2U);
+  EXPECT_TRUE(NodeLocalQueues::of(next, 8).empty());
   for (const Effect& effect : next.difference(knows.catalogue))
     EXPECT_FALSE(std::holds_alternative<QueueDeleted>(effect));
   ignorant.must(DeleteExchange{"/", "x"});
   next = ignorant.catalogue;
-  OwnQueues(next).keep(knows.catalogue, 7);
-  EXPECT_EQ(OwnQueues::of(next, 7).size(), 1U) << "without the binding";
+  NodeLocalQueues(next).keep(knows.catalogue, 7);
+  EXPECT_EQ(NodeLocalQueues::of(next, 7).size(), 1U) << "without the binding";
   EXPECT_EQ(next.check_invariants(), std::nullopt);
 }
 

@@ -16,13 +16,13 @@ namespace warren::storage {
 /// Thread safety: one thread appends, another prepares.
 /// Invariants: zeros are written only from `ready_` on, and nothing is appended beyond it without
 /// the mutex.
-class LogAhead {
+class WalPreallocator {
  public:
   /// `ready` is the size of a reused file, or 0 for a new one.
-  LogAhead(const std::string& path, std::uint64_t ready);
-  ~LogAhead();
-  LogAhead(const LogAhead&) = delete;
-  LogAhead& operator=(const LogAhead&) = delete;
+  WalPreallocator(const std::string& path, std::uint64_t ready);
+  ~WalPreallocator();
+  WalPreallocator(const WalPreallocator&) = delete;
+  WalPreallocator& operator=(const WalPreallocator&) = delete;
 
   /// The next `bytes` are about to be appended.
   void append(std::uint64_t bytes);
@@ -42,10 +42,10 @@ class LogAhead {
   bool ended_;  ///< under mutex_
 };
 
-/// Wraps the log file that RocksDB writes, and reports each append to LogAhead.
+/// Wraps the log file that RocksDB writes, and reports each append to WalPreallocator.
 class PreparedLog final : public rocksdb::FSWritableFileOwnerWrapper {
  public:
-  PreparedLog(std::unique_ptr<rocksdb::FSWritableFile> file, std::shared_ptr<LogAhead> ahead)
+  PreparedLog(std::unique_ptr<rocksdb::FSWritableFile> file, std::shared_ptr<WalPreallocator> ahead)
       : FSWritableFileOwnerWrapper(std::move(file)), ahead_(std::move(ahead)) {}
   ~PreparedLog() override { ahead_->end(); }
 
@@ -67,7 +67,7 @@ class PreparedLog final : public rocksdb::FSWritableFileOwnerWrapper {
   }
 
  private:
-  std::shared_ptr<LogAhead> ahead_;
+  std::shared_ptr<WalPreallocator> ahead_;
 };
 
 }  // namespace warren::storage

@@ -1,11 +1,11 @@
-#include "node/broker/body_turns.h"
+#include "node/broker/partial_message_gate.h"
 
 #include <algorithm>
 #include <tuple>
 
 namespace warren::broker {
 
-void BodyTurns::look(std::uint64_t excess, std::uint64_t most) {
+void PartialMessageGate::look(std::uint64_t excess, std::uint64_t most) {
   most_ = most;
   if (excess == 0) {
     clients_.clear();
@@ -30,8 +30,8 @@ void BodyTurns::look(std::uint64_t excess, std::uint64_t most) {
     turn_ = next->first;
 }
 
-bool BodyTurns::may_send(std::uint64_t session, const PartialMessages& half,
-                         std::uint64_t received) {
+bool PartialMessageGate::may_send(std::uint64_t session, const PartialMessages& half,
+                                  std::uint64_t received) {
   Client& client = clients_[session];
   if (turn_ == session) unfreed_ += received - client.received;
   client.here = half.bytes;
@@ -43,13 +43,13 @@ bool BodyTurns::may_send(std::uint64_t session, const PartialMessages& half,
   return !client.waits;
 }
 
-void BodyTurns::pass_over(std::uint64_t session) {
+void PartialMessageGate::pass_over(std::uint64_t session) {
   if (turn_ != session) return;
   turn_ = 0;
   ++clients_[session].passed_over;
 }
 
-void BodyTurns::forget(std::uint64_t session) {
+void PartialMessageGate::forget(std::uint64_t session) {
   clients_.erase(session);
   if (turn_ == session) turn_ = 0;
 }

@@ -1,4 +1,4 @@
-#include "storage/disc/log_ahead.h"
+#include "storage/disc/wal_preallocator.h"
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -19,14 +19,14 @@ constexpr std::size_t kStep = 16u << 10;
 
 }  // namespace
 
-LogAhead::LogAhead(const std::string& path, std::uint64_t ready)
+WalPreallocator::WalPreallocator(const std::string& path, std::uint64_t ready)
     : ready_(ready), fd_(::open(path.c_str(), O_WRONLY | O_CLOEXEC)), ended_(fd_ < 0) {}
 
-LogAhead::~LogAhead() {
+WalPreallocator::~WalPreallocator() {
   if (fd_ >= 0) ::close(fd_);
 }
 
-void LogAhead::append(std::uint64_t bytes) {
+void WalPreallocator::append(std::uint64_t bytes) {
   const std::uint64_t end = written_.load(std::memory_order_relaxed) + bytes;
   if (end > ready_.load(std::memory_order_acquire)) {
     const std::lock_guard lock(mutex_);
@@ -35,7 +35,7 @@ void LogAhead::append(std::uint64_t bytes) {
   written_.store(end, std::memory_order_relaxed);
 }
 
-void LogAhead::prepare() {
+void WalPreallocator::prepare() {
   const std::uint64_t written = written_.load(std::memory_order_relaxed);
   const std::uint64_t came = written - std::exchange(seen_, written);
   const std::uint64_t wanted = std::clamp(2 * came, kLeast, kMost);
@@ -43,7 +43,7 @@ void LogAhead::prepare() {
   if (!write_zeros(written + wanted)) end();
 }
 
-bool LogAhead::write_zeros(std::uint64_t upto) {
+bool WalPreallocator::write_zeros(std::uint64_t upto) {
   static constexpr std::array<char, kStep> kZeros{};
   while (ready_.load() < upto) {
     const std::lock_guard lock(mutex_);
@@ -56,7 +56,7 @@ bool LogAhead::write_zeros(std::uint64_t upto) {
   return ::fdatasync(fd_) == 0;
 }
 
-void LogAhead::end() {
+void WalPreallocator::end() {
   const std::lock_guard lock(mutex_);
   ended_ = true;
 }

@@ -1,4 +1,4 @@
-#include "storage/disc/log_ahead.h"
+#include "storage/disc/wal_preallocator.h"
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
@@ -13,17 +13,17 @@
 namespace warren::storage {
 namespace {
 
-class LogAheadTest : public DiscTest {
+class WalPreallocatorTest : public DiscTest {
  protected:
-  LogAheadTest() { fd_ = ::open(path_.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0640); }
-  ~LogAheadTest() override { ::close(fd_); }
+  WalPreallocatorTest() { fd_ = ::open(path_.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0640); }
+  ~WalPreallocatorTest() override { ::close(fd_); }
 
   const std::string path_ = dir_.path() + "/000001.log";
   int fd_;
 };
 
-TEST_F(LogAheadTest, ZerosNeverGoOverWhatIsAppended) {
-  LogAhead ahead(path_, 0);
+TEST_F(WalPreallocatorTest, ZerosNeverGoOverWhatIsAppended) {
+  WalPreallocator ahead(path_, 0);
   std::atomic<bool> done{false};
   std::thread other([&] {
     while (!done) ahead.prepare();
@@ -44,8 +44,8 @@ TEST_F(LogAheadTest, ZerosNeverGoOverWhatIsAppended) {
   EXPECT_EQ(file.find_first_not_of('\0', all.size()), std::string::npos);
 }
 
-TEST_F(LogAheadTest, AnIdleFileGetsZerosOnceAndNoneBehindItsEnd) {
-  LogAhead ahead(path_, 0);
+TEST_F(WalPreallocatorTest, AnIdleFileGetsZerosOnceAndNoneBehindItsEnd) {
+  WalPreallocator ahead(path_, 0);
   ahead.prepare();
   const auto prepared = std::filesystem::file_size(path_);
   EXPECT_GT(prepared, 0U);
@@ -57,7 +57,7 @@ TEST_F(LogAheadTest, AnIdleFileGetsZerosOnceAndNoneBehindItsEnd) {
   EXPECT_EQ(std::filesystem::file_size(path_), prepared);
 }
 
-TEST_F(LogAheadTest, ZerosBehindTheLastBatchAreNoDamage) {
+TEST_F(WalPreallocatorTest, ZerosBehindTheLastBatchAreNoDamage) {
   auto store = must_open(dir_.store());
   ASSERT_TRUE(store->write(one_put(Keyspace::meta, "key", "value"), Durability::synced));
   const std::string copy = crash_copy(dir_.store());
@@ -70,7 +70,7 @@ TEST_F(LogAheadTest, ZerosBehindTheLastBatchAreNoDamage) {
 }
 
 /// After a power failure, any subset of the unsynced pages may be on the disc.
-TEST_F(LogAheadTest, HolesInWhatWasNotSyncedAreNoDamage) {
+TEST_F(WalPreallocatorTest, HolesInWhatWasNotSyncedAreNoDamage) {
   constexpr std::size_t kPage = 4096, kBlock = 32768;
   for (std::size_t size = 100; size < 400; size += 7) {
     const std::string directory = dir_.path() + "/holes" + std::to_string(size);

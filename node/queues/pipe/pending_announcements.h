@@ -12,7 +12,7 @@
 
 namespace warren::broker::pipe {
 
-class Tellings {
+class PendingAnnouncements {
  public:
   /// Starts an announcement and returns its number. `done` is called when each of `members` has
   /// acknowledged it or, unless `strict` is set, has been given up on.

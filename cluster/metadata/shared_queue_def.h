@@ -10,9 +10,9 @@ namespace warren::metadata {
 
 /// A copy-on-write handle, shared by the catalogue and all objects that represent the queue on this
 /// node.
-class KeptDef {
+class SharedQueueDef {
  public:
-  KeptDef(QueueDef def) : def_(std::make_shared<QueueDef>(std::move(def))) {}
+  SharedQueueDef(QueueDef def) : def_(std::make_shared<QueueDef>(std::move(def))) {}
   operator const QueueDef&() const { return *def_; }
   const QueueDef& operator*() const { return *def_; }
   const QueueDef* operator->() const { return def_.get(); }
@@ -22,7 +22,9 @@ class KeptDef {
     if (def_.use_count() > times) def_ = std::make_shared<QueueDef>(*def_);
     return *def_;
   }
-  bool operator==(const KeptDef& other) const { return def_ == other.def_ || *def_ == *other.def_; }
+  bool operator==(const SharedQueueDef& other) const {
+    return def_ == other.def_ || *def_ == *other.def_;
+  }
 
  private:
   std::shared_ptr<QueueDef> def_;  ///< null only after a move

@@ -11,7 +11,7 @@
 namespace warren::metadata {
 
 /// Counts the queues that are visible to clients. Owner: the catalogue.
-class QueueShares {
+class QueueCountsByMember {
  public:
   using Counts = std::map<std::uint64_t, std::size_t>;  ///< by member; a count of 0 has no entry
 
@@ -26,7 +26,7 @@ class QueueShares {
   /// A scope guard. The queue's home and replicas may be changed while the guard exists.
   class Change {
    public:
-    Change(QueueShares& shares, const QueueDef& queue) : shares_(shares), queue_(queue) {
+    Change(QueueCountsByMember& shares, const QueueDef& queue) : shares_(shares), queue_(queue) {
       shares_.remove(queue_);
     }
     ~Change() { shares_.add(queue_); }
@@ -34,11 +34,11 @@ class QueueShares {
     Change& operator=(const Change&) = delete;
 
    private:
-    QueueShares& shares_;
+    QueueCountsByMember& shares_;
     const QueueDef& queue_;
   };
 
-  bool operator==(const QueueShares&) const = default;
+  bool operator==(const QueueCountsByMember&) const = default;
 
  private:
   static void count(Counts& counts, std::uint64_t member, int by) {

@@ -1,18 +1,18 @@
 // Client input is held back after the node has been paused.
-#include "node/net/after_pause.h"
+#include "node/net/pause_guard.h"
 
 #include <gtest/gtest.h>
 
 namespace warren::server {
 namespace {
 
-struct AfterPauseTest : testing::Test {
+struct PauseGuardTest : testing::Test {
   std::vector<std::function<void(bool)>> asked;
-  AfterPause pause{300,
+  PauseGuard pause{300,
                    [this](std::function<void(bool)> done) { asked.push_back(std::move(done)); }};
 };
 
-TEST_F(AfterPauseTest, NothingWaitsWhileTheNodeRunsOrIsAlone) {
+TEST_F(PauseGuardTest, NothingWaitsWhileTheNodeRunsOrIsAlone) {
   pause.tick(1'000, true);
   EXPECT_FALSE(pause.holds(1'300));
   pause.tick(1'300, false);
@@ -20,7 +20,7 @@ TEST_F(AfterPauseTest, NothingWaitsWhileTheNodeRunsOrIsAlone) {
   EXPECT_TRUE(asked.empty());
 }
 
-TEST_F(AfterPauseTest, InputWaitsForAnAnswerThatWasAskedForBehindTheLastPause) {
+TEST_F(PauseGuardTest, InputWaitsForAnAnswerThatWasAskedForBehindTheLastPause) {
   pause.tick(1'000, true);
   ASSERT_TRUE(pause.holds(2'000));
   int gone_on = 0;
@@ -35,7 +35,7 @@ TEST_F(AfterPauseTest, InputWaitsForAnAnswerThatWasAskedForBehindTheLastPause) {
   EXPECT_EQ(gone_on, 1);
 }
 
-TEST_F(AfterPauseTest, InputWaitsForOneFailureAtMost) {
+TEST_F(PauseGuardTest, InputWaitsForOneFailureAtMost) {
   for (const Millis now : {1'000, 2'000, 3'000}) pause.tick(now, true);
   ASSERT_TRUE(pause.holds(3'000));
   asked.at(0)(false);

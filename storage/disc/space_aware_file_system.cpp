@@ -1,4 +1,4 @@
-#include "storage/disc/room_files.h"
+#include "storage/disc/space_aware_file_system.h"
 
 #include <algorithm>
 #include <utility>
@@ -42,12 +42,11 @@ class RoomFile final : public rocksdb::FSWritableFileOwnerWrapper {
 
 }  // namespace
 
-void RoomFiles::next_table_compacts(std::uint64_t bytes) { compacts_bytes = bytes; }
+void SpaceAwareFileSystem::next_table_compacts(std::uint64_t bytes) { compacts_bytes = bytes; }
 
-rocksdb::IOStatus RoomFiles::NewWritableFile(const std::string& name,
-                                             const rocksdb::FileOptions& options,
-                                             std::unique_ptr<rocksdb::FSWritableFile>* result,
-                                             rocksdb::IODebugContext* debug) {
+rocksdb::IOStatus SpaceAwareFileSystem::NewWritableFile(
+    const std::string& name, const rocksdb::FileOptions& options,
+    std::unique_ptr<rocksdb::FSWritableFile>* result, rocksdb::IODebugContext* debug) {
   const std::uint64_t bytes = name.ends_with(".sst") ? std::exchange(compacts_bytes, 0) : 0;
   if (bytes > 0) {
     if (!room_->can_spare(bytes)) return rocksdb::IOStatus::NoSpace("no room for a compaction");
@@ -60,10 +59,9 @@ rocksdb::IOStatus RoomFiles::NewWritableFile(const std::string& name,
   return status;
 }
 
-rocksdb::IOStatus RoomFiles::ReuseWritableFile(const std::string& name, const std::string& old,
-                                               const rocksdb::FileOptions& options,
-                                               std::unique_ptr<rocksdb::FSWritableFile>* result,
-                                               rocksdb::IODebugContext* debug) {
+rocksdb::IOStatus SpaceAwareFileSystem::ReuseWritableFile(
+    const std::string& name, const std::string& old, const rocksdb::FileOptions& options,
+    std::unique_ptr<rocksdb::FSWritableFile>* result, rocksdb::IODebugContext* debug) {
   std::uint64_t size = 0;
   if (!target()->GetFileSize(old, options.io_options, &size, debug).ok()) size = 0;
   auto status = target()->ReuseWritableFile(name, old, options, result, debug);

@@ -11,7 +11,7 @@ namespace warren::broker {
 
 /// If several messages have the same key, the last one counts. In an exchange's queue, the message
 /// leaves before the entry that remembers its key.
-class PresentKeys {
+class DeduplicationKeys {
  public:
   bool contains(const MessageKey& key) const { return last_.contains(key); }
   void add(const MessageKey& key, Position p) {

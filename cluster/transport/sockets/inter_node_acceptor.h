@@ -42,17 +42,17 @@ struct FrontDoorLimits {
 };
 
 /// Thread safety: trust() may be called from any thread; all other methods belong to one thread.
-class FrontDoor {
+class InterNodeAcceptor {
  public:
   using Acceptor = grpc::experimental::ExternalConnectionAcceptor;
   /// Receives a direct connection and its greeting. Returns false if authentication fails; the
   /// caller then still owns `fd`.
   using OnDirect = std::function<bool(int fd, std::string_view greeting)>;
 
-  FrontDoor(const Clock& clock, Logger& log, FrontDoorLimits limits = {});
-  ~FrontDoor();
-  FrontDoor(const FrontDoor&) = delete;
-  FrontDoor& operator=(const FrontDoor&) = delete;
+  InterNodeAcceptor(const Clock& clock, Logger& log, FrontDoorLimits limits = {});
+  ~InterNodeAcceptor();
+  InterNodeAcceptor(const InterNodeAcceptor&) = delete;
+  InterNodeAcceptor& operator=(const InterNodeAcceptor&) = delete;
 
   /// Starts listening and returns the port. "::" means every IPv4 and IPv6 address.
   /// Errors: io with the system's reason; invalid_argument.
@@ -65,7 +65,7 @@ class FrontDoor {
   void trust(const std::string& peer);
 
  private:
-  struct Stranger {
+  struct UnauthenticatedConnection {
     int fd{-1};      ///< our duplicate of the socket's descriptor
     int silent{-1};  ///< the descriptor, until the first bytes have arrived
     /// Not the node's clock, which stops while its event loop stalls.
@@ -99,7 +99,7 @@ class FrontDoor {
   std::thread thread_;
   std::mutex lock_;  ///< guards the fields below; no callback runs under it
   Id next_;
-  std::map<Id, Stranger> strangers_;
+  std::map<Id, UnauthenticatedConnection> strangers_;
   Shares<Id> places_;
   std::map<std::string, Millis> neighbours_;  ///< last authentication, by address
   std::uint64_t sum_{0};

@@ -5,9 +5,9 @@
 namespace warren::broker::test {
 namespace {
 
-class OwnQueuesTest : public ClusterTest {
+class NodeLocalQueuesTest : public ClusterTest {
  protected:
-  OwnQueuesTest() : ClusterTest(3) {
+  NodeLocalQueuesTest() : ClusterTest(3) {
     everywhere(metadata::PutCluster{{std::string(16, 'c'), "rabbit@n1", {"connection_queues"}}});
   }
   void majority(bool there) {
@@ -34,7 +34,7 @@ class OwnQueuesTest : public ClusterTest {
   std::size_t entries() const { return history_.size(); }
 };
 
-TEST_F(OwnQueuesTest, ARequesterNeedsNoMajority) {
+TEST_F(NodeLocalQueuesTest, ARequesterNeedsNoMajority) {
   majority(false);
   const std::size_t before = entries();
   auto& requester = client_on(1);
@@ -55,7 +55,7 @@ TEST_F(OwnQueuesTest, ARequesterNeedsNoMajority) {
   EXPECT_EQ(entries(), before) << "nothing went into the log";
 }
 
-TEST_F(OwnQueuesTest, AnAutoDeleteQueueGoesWithItsConsumer) {
+TEST_F(NodeLocalQueuesTest, AnAutoDeleteQueueGoesWithItsConsumer) {
   majority(false);
   auto& client = client_on(1);
   const std::string name = reply_queue(client, true);
@@ -68,7 +68,7 @@ TEST_F(OwnQueuesTest, AnAutoDeleteQueueGoesWithItsConsumer) {
   for (const MemberId id : {1, 2, 3}) EXPECT_FALSE(known(id, name)) << id;
 }
 
-TEST_F(OwnQueuesTest, ReconnectedMemberLearnsOfReplyQueues) {
+TEST_F(NodeLocalQueuesTest, ReconnectedMemberLearnsOfReplyQueues) {
   part(1, 3);
   give_up(3, 1);
   give_up(1, 3);
@@ -89,7 +89,7 @@ TEST_F(OwnQueuesTest, ReconnectedMemberLearnsOfReplyQueues) {
   EXPECT_FALSE(known(2, name) || known(3, name));
 }
 
-TEST_F(OwnQueuesTest, NobodyWaitsForAMemberThatDoesNotAnswer) {
+TEST_F(NodeLocalQueuesTest, NobodyWaitsForAMemberThatDoesNotAnswer) {
   part(1, 3);
   auto& client = client_on(1);
   client.send(declare_frame(1, "", false, {}, true, false));
@@ -107,7 +107,7 @@ TEST_F(OwnQueuesTest, NobodyWaitsForAMemberThatDoesNotAnswer) {
 }
 
 /// Such an exchange is deleted with its last binding, so the members must agree on its bindings.
-TEST_F(OwnQueuesTest, TheExchangeOfASubscriberEndsWithIt) {
+TEST_F(NodeLocalQueuesTest, TheExchangeOfASubscriberEndsWithIt) {
   auto& client = client_on(1);
   amqp::ExchangeDeclare passing;
   passing.exchange = "passing";
@@ -130,7 +130,7 @@ TEST_F(OwnQueuesTest, TheExchangeOfASubscriberEndsWithIt) {
   }
 }
 
-TEST_F(OwnQueuesTest, MemberCannotChangeAnotherMembersQueue) {
+TEST_F(NodeLocalQueuesTest, MemberCannotChangeAnotherMembersQueue) {
   auto& client = client_on(1);
   const std::string name = reply_queue(client);
   broker(2).pipes().tell_own(encode_command(metadata::DeleteQueue{"/", name, 0}), false, [] {});

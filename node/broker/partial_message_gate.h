@@ -18,7 +18,7 @@ struct PartialMessages {
 /// Invariant: the bytes admitted in turns that may still be in memory never exceed one message of
 /// the maximum size.
 /// Owner: the broker's thread.
-class BodyTurns {
+class PartialMessageGate {
  public:
   /// Call periodically with the memory in excess of the limit, or 0. Grants a turn if that would
   /// help. `most` is the maximum message size.

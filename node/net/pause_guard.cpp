@@ -1,15 +1,15 @@
-#include "node/net/after_pause.h"
+#include "node/net/pause_guard.h"
 
 #include <utility>
 
 namespace warren::server {
 
-void AfterPause::tick(Millis now, bool in_cluster) {
+void PauseGuard::tick(Millis now, bool in_cluster) {
   (void)holds(now);
   ran_at_ = in_cluster && catch_up_ ? now : 0;
 }
 
-void AfterPause::begin(Millis now) {
+void PauseGuard::begin(Millis now) {
   ran_at_ = now;
   catch_up_([this, number = ++asked_](bool caught_up) {
     if (caught_up && number != asked_) return;  // the node has paused again since

@@ -13,9 +13,9 @@
 
 namespace warren::storage {
 
-class RoomFiles final : public rocksdb::FileSystemWrapper {
+class SpaceAwareFileSystem final : public rocksdb::FileSystemWrapper {
  public:
-  RoomFiles(const std::shared_ptr<rocksdb::FileSystem>& base, std::shared_ptr<Room> room)
+  SpaceAwareFileSystem(const std::shared_ptr<rocksdb::FileSystem>& base, std::shared_ptr<Room> room)
       : FileSystemWrapper(base), room_(std::move(room)) {}
 
   const char* Name() const override { return "warren.room_files"; }

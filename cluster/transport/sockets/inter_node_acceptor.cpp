@@ -1,4 +1,4 @@
-#include "cluster/transport/sockets/front_door.h"
+#include "cluster/transport/sockets/inter_node_acceptor.h"
 
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -81,20 +81,20 @@ int listen_at(const Where& where) {
 
 }  // namespace
 
-FrontDoor::FrontDoor(const Clock& clock, Logger& log, FrontDoorLimits limits)
+InterNodeAcceptor::InterNodeAcceptor(const Clock& clock, Logger& log, FrontDoorLimits limits)
     : clock_(clock),
       log_(log),
       limits_(limits),
       next_(kFirstStranger),
       places_(limits.strangers_max, 0) {}
 
-FrontDoor::~FrontDoor() {
+InterNodeAcceptor::~InterNodeAcceptor() {
   stop();
   for (const int fd : {listener_, epoll_, wake_})
     if (fd >= 0) ::close(fd);
 }
 
-Result<std::uint16_t> FrontDoor::open(const std::string& address, std::uint16_t port) {
+Result<std::uint16_t> InterNodeAcceptor::open(const std::string& address, std::uint16_t port) {
   const auto where = numeric(address, port);
   if (!where) return make_error(Errc::invalid_argument, "not a numeric address");
   listener_ = listen_at(*where);
@@ -107,7 +107,7 @@ Result<std::uint16_t> FrontDoor::open(const std::string& address, std::uint16_t 
   return port_of(bound);
 }
 
-void FrontDoor::start(std::unique_ptr<Acceptor> acceptor, OnDirect on_direct) {
+void InterNodeAcceptor::start(std::unique_ptr<Acceptor> acceptor, OnDirect on_direct) {
   acceptor_ = std::move(acceptor);
   on_direct_ = std::move(on_direct);
   epoll_ = ::epoll_create1(EPOLL_CLOEXEC);
@@ -121,7 +121,7 @@ void FrontDoor::start(std::unique_ptr<Acceptor> acceptor, OnDirect on_direct) {
   thread_ = std::thread([this] { serve(); });
 }
 
-void FrontDoor::stop() {
+void InterNodeAcceptor::stop() {
   if (!thread_.joinable()) return;
   const std::uint64_t one = 1;
   (void)!::write(wake_, &one, sizeof one);
@@ -131,7 +131,7 @@ void FrontDoor::stop() {
   while (!strangers_.empty()) forget(strangers_.begin()->first);
 }
 
-void FrontDoor::serve() {
+void InterNodeAcceptor::serve() {
   for (;;) {
     std::array<epoll_event, kEventsAtOnce> events;
     const int count = ::epoll_wait(epoll_, events.data(), kEventsAtOnce,
@@ -154,7 +154,7 @@ void FrontDoor::serve() {
 }
 
 /// Accepts pending connections. Returns false if the host is out of descriptors or memory.
-bool FrontDoor::let_in() {
+bool InterNodeAcceptor::let_in() {
   for (int i = 0; i < kAcceptsAtOnce; ++i) {
     const int fd = ::accept4(listener_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (fd < 0) return errno != EMFILE && errno != ENFILE && errno != ENOBUFS && errno != ENOMEM;
@@ -164,7 +164,7 @@ bool FrontDoor::let_in() {
   return true;
 }
 
-void FrontDoor::give_to_grpc(int fd) {
+void InterNodeAcceptor::give_to_grpc(int fd) {
   Acceptor::NewConnectionParameters connection;
   connection.listener_fd = listener_;
   connection.fd = fd;
@@ -173,7 +173,7 @@ void FrontDoor::give_to_grpc(int fd) {
 
 /// Dispatches a connection by its first bytes. The bytes are only peeked at, so gRPC still receives
 /// them.
-void FrontDoor::greet(Id id) {
+void InterNodeAcceptor::greet(Id id) {
   std::array<char, kDirectGreetingBytes> first;
   int fd = -1;
   Greets how = Greets::unclear;
@@ -193,7 +193,7 @@ void FrontDoor::greet(Id id) {
   how == Greets::directly ? take_direct(id, fd) : give_to_grpc(fd);
 }
 
-void FrontDoor::greet_silent() {
+void InterNodeAcceptor::greet_silent() {
   std::vector<Id> silent;
   {
     const std::lock_guard guard(lock_);
@@ -203,7 +203,7 @@ void FrontDoor::greet_silent() {
   for (const Id id : silent) greet(id);
 }
 
-void FrontDoor::take_direct(Id id, int fd) {
+void InterNodeAcceptor::take_direct(Id id, int fd) {
   std::array<char, kDirectGreetingBytes> greeting;
   const ssize_t n = ::recv(fd, greeting.data(), greeting.size(), MSG_DONTWAIT);
   const bool taken = n == ssize_t{kDirectGreetingBytes} && on_direct_ &&
@@ -213,14 +213,14 @@ void FrontDoor::take_direct(Id id, int fd) {
   if (strangers_.contains(id)) forget(id);
 }
 
-void FrontDoor::watch(int fd) {
+void InterNodeAcceptor::watch(int fd) {
   sockaddr_storage peer{};
   socklen_t size = sizeof peer;
   if (::getpeername(fd, reinterpret_cast<sockaddr*>(&peer), &size) != 0) {
     ::close(fd);
     return;
   }
-  Stranger stranger;
+  UnauthenticatedConnection stranger;
   // The duplicate descriptor stays valid when gRPC closes its own.
   stranger.fd = ::fcntl(fd, F_DUPFD_CLOEXEC, 0);
   if (stranger.fd < 0) {
@@ -244,10 +244,10 @@ void FrontDoor::watch(int fd) {
   if (gone) cut(*gone, "too many connections have not proved the cookie");
 }
 
-void FrontDoor::look_at(Id id) {
+void InterNodeAcceptor::look_at(Id id) {
   const auto found = strangers_.find(id);
   if (found == strangers_.end()) return;
-  Stranger& stranger = found->second;
+  UnauthenticatedConnection& stranger = found->second;
   tcp_info info{};
   socklen_t size = sizeof info;
   if (::getsockopt(stranger.fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0 ||
@@ -265,14 +265,14 @@ void FrontDoor::look_at(Id id) {
   cut(most->first, "connections that have not proved the cookie sent too much together");
 }
 
-std::uint64_t FrontDoor::allowed(const std::string& address) const {
+std::uint64_t InterNodeAcceptor::allowed(const std::string& address) const {
   const auto proved = neighbours_.find(address);
   const bool known =
       proved != neighbours_.end() && clock_.steady_ms() - proved->second < limits_.neighbour_ms;
   return known ? limits_.neighbour_bytes_max : limits_.stranger_bytes_max;
 }
 
-void FrontDoor::cut(Id id, const char* why) {
+void InterNodeAcceptor::cut(Id id, const char* why) {
   const auto found = strangers_.find(id);
   if (found == strangers_.end()) return;
   ::shutdown(found->second.fd, SHUT_RDWR);  // gRPC sees EOF and frees its buffers
@@ -285,7 +285,7 @@ void FrontDoor::cut(Id id, const char* why) {
   forget(id);
 }
 
-void FrontDoor::forget(Id id) {
+void InterNodeAcceptor::forget(Id id) {
   const auto found = strangers_.find(id);
   ::epoll_ctl(epoll_, EPOLL_CTL_DEL, found->second.fd, nullptr);  // close alone would not end it
   ::close(found->second.fd);
@@ -298,7 +298,7 @@ void FrontDoor::forget(Id id) {
   places_.leave(id);
 }
 
-void FrontDoor::trust(const std::string& peer) {
+void InterNodeAcceptor::trust(const std::string& peer) {
   std::string address = peer_address(peer);
   address = address.substr(0, address.find('%'));
   std::uint16_t port = 0;

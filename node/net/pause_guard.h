@@ -11,15 +11,15 @@
 
 namespace warren::server {
 
-class AfterPause {
+class PauseGuard {
  public:
   /// Calls its argument later, when the node has caught up (true) or cannot do so at the moment.
   using CatchUp = std::function<void(std::function<void(bool)>)>;
 
   /// For a standalone node, where input is never held.
-  AfterPause() = default;
+  PauseGuard() = default;
   /// `limit` is the pause after which the other nodes continue without this one.
-  AfterPause(Millis limit, CatchUp catch_up) : limit_(limit), catch_up_(std::move(catch_up)) {}
+  PauseGuard(Millis limit, CatchUp catch_up) : limit_(limit), catch_up_(std::move(catch_up)) {}
 
   /// Notes that the node is running. Requires: called far more often than `limit` while
   /// `in_cluster`.
