@@ -54,4 +54,10 @@ std::optional<raft::NodeId> awaited_copy(Need need, raft::NodeId node, const raf
   return std::nullopt;
 }
 
+bool awaits_vote(raft::NodeId node, const raft::Config& config, bool changing,
+                 const Nodes& planned) {
+  if (planned.size() < 3 || std::ranges::find(planned, node) == planned.end()) return false;
+  return changing || config.joint() || !config.is_voter(node);
+}
+
 }  // namespace warren::membership

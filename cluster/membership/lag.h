@@ -14,7 +14,7 @@ namespace warren::membership {
 /// The condition that is checked for a node. The numeric values are sent between nodes.
 enum class Need : std::uint8_t {
   majority = 1,    ///< if the node is a voter, a majority without it is up to date
-  plus_one = 2,    ///< as `majority`, and the node's own replica is up to date
+  plus_one = 2,    ///< as `majority`, and the node's own replica is up to date and votes
   other_copy = 3,  ///< a replicated queue has an up-to-date replica on another node
   all_copies = 4,  ///< every replica on a running node is up to date
   own_copy = 5,    ///< the node's own replica is up to date
@@ -25,5 +25,11 @@ enum class Need : std::uint8_t {
 /// membership may not include all of them yet.
 std::optional<raft::NodeId> awaited_copy(Need need, raft::NodeId node, const raft::Config& config,
                                          const std::vector<raft::NodeId>& copies, const Look& look);
+
+/// Whether `node` is one of three or more `planned` voters and does not have a committed vote yet.
+/// Until it has, the group may not survive the loss of another node. `changing` means that the
+/// newest membership is not known to be committed.
+bool awaits_vote(raft::NodeId node, const raft::Config& config, bool changing,
+                 const std::vector<raft::NodeId>& planned);
 
 }  // namespace warren::membership

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/membership/voter_choice.h"
 #include "cluster/transport/calls/call_args.h"
 #include "node/app/app.h"
 #include "node/app/maintenance.h"
@@ -73,6 +74,22 @@ std::vector<raft::NodeId> planned_copies(const App& app, const metadata::QueueDe
   return copies;
 }
 
+/// The nodes that vote in a group once its membership has settled. `def` is null for the metadata.
+std::vector<raft::NodeId> planned_voters(App& app, const metadata::QueueDef* def) {
+  const metadata::Catalogue& catalogue = app.broker().catalogue();
+  std::vector<raft::NodeId> voters;
+  if (def == nullptr) {
+    if (membership::limits_voters(catalogue)) return voters;
+    for (const auto& [id, member] : catalogue.members())
+      if (member.holds_copies()) voters.emplace_back(id);
+    return voters;
+  }
+  voters = std::vector<raft::NodeId>(def->replicas.begin(), def->replicas.end());
+  const auto change = app.queue_groups().members().planned_change(*def);
+  if (change && change->add != 0) voters.emplace_back(change->add);
+  return voters;
+}
+
 /// Examines the groups that this node leads, a few in each turn, and rechecks those whose replicas
 /// may still catch up in time.
 class LagLook : public std::enable_shared_from_this<LagLook> {
@@ -109,6 +126,11 @@ class LagLook : public std::enable_shared_from_this<LagLook> {
   std::optional<raft::NodeId> awaited(const Open& open, const raft::Core& core) const {
     const MetadataGroup& group = *call_.app->group();
     const auto* def = call_.broker().catalogue().find_queue(open.uid);
+    if (question_.need == Need::plus_one && !question_.only_running &&
+        (def != nullptr || open.uid == kMetadataGroup) && !call_.app->maintenance().rests(node_) &&
+        membership::awaits_vote(node_, core.config(), core.config_pending(),
+                                planned_voters(*call_.app, def)))
+      return node_;
     std::vector<raft::NodeId> copies;
     if (def != nullptr &&
         (question_.need != Need::other_copy || def->type == metadata::QueueType::classic))

@@ -81,6 +81,11 @@ class GroupMembers {
   /// could then take over the vote.
   bool awaits_next_voter(metadata::QueueUid uid) const;
 
+  /// The next change of the queue's replicas that this node will request as its leader, if any.
+  std::optional<CopyChange> planned_change(const metadata::QueueDef& def) const {
+    return next_change(def, links_.plan(def), links_.self.value);
+  }
+
   /// Removes the member from the group for a few seconds, so that it can replace its replica with
   /// an empty one. The group then adds and fills it like any new replica. Returns true once this
   /// node leads the group and the removal is committed.

@@ -61,6 +61,19 @@ TEST(Lag, CLU24_the_only_voter_waits_for_a_copy_that_runs) {
   EXPECT_EQ((Group{.voters = {1}, .learners = {2}, .planned = {3}}).awaited(Need::majority, 1), 3U);
 }
 
+TEST(Lag, CLU24_a_new_copy_makes_no_plus_one_before_its_vote_is_committed) {
+  const auto awaits = [](const Ids& voters, const Ids& learners, bool changing, const Ids& plan) {
+    return awaits_vote(raft::NodeId(4), raft::make_config(nodes(voters), nodes(learners)), changing,
+                       nodes(plan));
+  };
+  EXPECT_TRUE(awaits({1, 2, 3}, {}, false, {1, 2, 4}));
+  EXPECT_TRUE(awaits({1, 2}, {4}, false, {1, 2, 4}));
+  EXPECT_TRUE(awaits({1, 2, 4}, {}, true, {1, 2, 4}));
+  EXPECT_FALSE(awaits({1, 2, 4}, {}, false, {1, 2, 4}));
+  EXPECT_FALSE(awaits({1}, {4}, false, {1, 4}));  // the second of two copies may never vote
+  EXPECT_FALSE(awaits({1, 2}, {3}, true, {1, 2, 3}));
+}
+
 TEST(Lag, the_own_copy_is_judged_without_the_others) {
   const Group group{.voters = {1, 2, 3}, .behind = {3}};
   EXPECT_EQ(group.awaited(Need::own_copy, 2), 0U);
