@@ -14,6 +14,10 @@ constexpr Millis kProposeAgainMs = 200;
 // The mark is kept for this long after a group has asked for it, so that the group has time to make
 // its change.
 constexpr Millis kMarkWantedMs = 300;
+// A node that does not hear the witness waits for this long before it marks a silent node.
+constexpr Millis kYieldMs = 5'000;
+// A witness that has been silent for no longer than this counts as heard.
+constexpr Millis kWitnessHeardMs = 200;
 // These bounds keep a turn below a millisecond.
 constexpr std::size_t kWitnessLooks = 500, kTakeOversPerTurn = 64;
 
@@ -58,6 +62,24 @@ bool WitnessFailover::has_failed(raft::NodeId node) const {
          !links_.replica.disc_stalls();
 }
 
+/// Whether this node lets the silent `node` propose its mark first. A node that has lost the
+/// witness as well is probably in a zone that is being cut off. It could still commit a mark
+/// through a neighbour, and the shared queues would then wait for the lost zone. The wait is
+/// bounded, because the witness itself may have failed. Safety does not depend on this rule.
+bool WitnessFailover::yields_to(raft::NodeId node) const {
+  const Millis now = links_.clock.steady_ms();
+  const auto& peers = links_.replica.peers();
+  const Millis silence = peers.silence_ms(node, now);
+  if (links_.connected(node) || silence >= kYieldMs) return false;
+  // A witness that fell silent together with `node` may not be suspected yet.
+  return std::ranges::any_of(links_.owner.catalogue().members(), [&](const auto& member) {
+    const raft::NodeId id(member.first);
+    return member.second.witness && !rests(id) &&
+           (!links_.connected(id) ||
+            peers.silence_ms(id, now) > std::max(kWitnessHeardMs, silence / 2));
+  });
+}
+
 void WitnessFailover::tick() {
   urgent_ = false;
   const metadata::Catalogue& catalogue = links_.owner.catalogue();
@@ -89,7 +111,8 @@ void WitnessFailover::advance(const metadata::MemberDef& other) {
   }
   // A node that is about to stop leaves the marking to the node that stays.
   const bool wanted = failed || (!rests(links_.self) && (rests(node) || asked));
-  if (other.out_for(links_.self.value) || (wanted && in_sync)) propose(other, true);
+  if (other.out_for(links_.self.value) || (wanted && in_sync && !yields_to(node)))
+    propose(other, true);
   // The catalogue may show the mark before the proposal is answered.
   urgent_ = urgent_ || (peer.proposing && failed);
 }

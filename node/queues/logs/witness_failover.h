@@ -74,6 +74,7 @@ class WitnessFailover {
   bool holds_mark(const metadata::MemberDef& other);
   bool asks_for_mark(std::uint64_t other);
   bool has_failed(raft::NodeId node) const;
+  bool yields_to(raft::NodeId node) const;
   bool rests(raft::NodeId node) const { return links_.rests && links_.rests(node); }
   void advance(const metadata::MemberDef& other);
   void propose(const metadata::MemberDef& other, bool out);
