@@ -1,7 +1,9 @@
 """The number of discs that a confirm stands on."""
 
+import contextlib
 import json
 import os
+import signal
 import time
 
 import pika
@@ -59,6 +61,32 @@ def test_DSC_1_two_disc_nodes_confirm_on_both_discs(bed):
     channel.basic_publish("", "classic", "alone", PERSISTENT)
     until_discs(bed, 1)
     eq(bed.drain("n1", "classic"), ["both", "alone"])
+
+
+@case(2, weight=10, oracle=False, conf="warren.suspect_min = 3000\n")
+def test_DSC_1_the_first_confirm_of_a_new_queue_stands_on_both_discs(bed):
+    """Each message is a long word, which the second node's files must hold when it is confirmed."""
+    def is_on_n2(body):
+        for path in bed["n2"].folder.rglob("*"):
+            with contextlib.suppress(OSError):  # The node deletes files meanwhile.
+                if path.is_file() and body.encode() in path.read_bytes():
+                    return True
+        return False
+
+    channel = bed.channel("n1", confirm=True)
+    for kind, arguments in KINDS.items():
+        body = os.urandom(16).hex()
+        channel.queue_declare(kind, durable=True, arguments=arguments)
+        channel.basic_publish("", kind, body, PERSISTENT)
+        bed["n2"].signal(signal.SIGSTOP)
+        stored = is_on_n2(body)
+        bed["n2"].signal(signal.SIGCONT)
+        check(stored, "the first message of the", kind, "queue was confirmed without n2")
+    channel.queue_declare("alone", durable=True)
+    bed["n2"].signal(signal.SIGSTOP)
+    channel.basic_publish("", "alone", "usable", PERSISTENT)
+    bed["n2"].signal(signal.SIGCONT)
+    eq(bed.drain("n1", "alone"), ["usable"])
 
 
 @case(weight=15, oracle=False)

@@ -23,7 +23,11 @@ std::size_t discs_to_await(const raft::Config& config, std::size_t in_sync, std:
 
 void ConfirmDiscs::lead(QueueUid uid) {
   end(uid);
-  led_[uid].since = links_.clock.steady_ms();
+  constexpr raft::Index kEmptyLog = 4;  // the entries of the group's founding and first elections
+  Led& led = led_[uid];
+  led.since = links_.clock.steady_ms();
+  const raft::Core* core = links_.replica.core(uid);
+  led.is_new = core != nullptr && core->config().single() && core->log().last_index() <= kEmptyLog;
   look_at(uid);
 }
 
@@ -78,6 +82,19 @@ bool ConfirmDiscs::expects_copies(QueueUid uid, const Led& led, std::size_t leas
   return static_cast<std::size_t>(running) >= least;
 }
 
+/// Whether a publish to a new queue, which has waited for so long, still waits for a second
+/// replica. It does while a node runs that has this replica or can be given it.
+bool ConfirmDiscs::awaits_second_copy(QueueUid uid, const raft::Core& leader, Millis waited) const {
+  const auto& catalogue = links_.owner.catalogue();
+  const auto* def = catalogue.find_queue(uid);
+  return def != nullptr && std::ranges::any_of(catalogue.members(), [&](const auto& member) {
+           const raft::NodeId node(member.first);
+           return node != leader.self() && member.second.holds_copies() &&
+                  (def->replicas.size() < 2 || def->has_copy(member.first)) &&
+                  links_.connected(node) && waited < patience_with(node);
+         });
+}
+
 bool ConfirmDiscs::takes(QueueUid uid, const broker::PublishBatch& batch,
                          std::span<const broker::RecordRef> records) {
   Led* const led = find(uid);
@@ -97,7 +114,10 @@ void ConfirmDiscs::add(QueueUid uid, broker::LogIndex index, broker::PublishBatc
   if (led == nullptr || core == nullptr) return;
   const std::size_t least = led->least > 1 && !AllCopies::are_dead(batch, records) ? led->least : 1;
   const raft::Config& config = core->config();
-  if (least == 1 && (config.single() || WARREN_MUTANT(66))) return;
+  if (led->is_new && led->waiting.empty())
+    led->is_new = awaits_second_copy(uid, *core, 0) &&
+                  links_.wanted_copies(*links_.owner.catalogue().find_queue(uid)) > 1;
+  if (least == 1 && ((config.single() && !led->is_new) || WARREN_MUTANT(66))) return;
   // Two voters may become one before the entry is committed; three or more cannot.
   if (least <= 2 && config.voters.size() > 2) return;
   batch.expect();
@@ -122,6 +142,13 @@ void ConfirmDiscs::take_answered(QueueUid uid, Led& led,
   const raft::Core* core = leading_core(uid);
   if (core == nullptr) return;  // end() follows.
   std::size_t in_sync = led.copies.count(*core, links_.connected);
+  if (led.is_new && !led.waiting.empty()) {
+    const Waiting& first = led.waiting.front();
+    if (in_sync < 2 || index_on_discs(*core, 2) < first.index) {
+      if (awaits_second_copy(uid, *core, links_.clock.steady_ms() - first.since)) return;
+    }
+    led.is_new = false;
+  }
   const auto is_stored = [&](const Waiting& waiting) {
     const std::size_t discs = discs_to_await(core->config(), in_sync, waiting.least);
     return index_on_discs(*core, std::max(discs, waiting.least)) >= waiting.index;
@@ -148,12 +175,18 @@ void ConfirmDiscs::take_answered(QueueUid uid, Led& led,
 void ConfirmDiscs::answer() {
   constexpr std::size_t kKept = 4;            // Idle queues are many.
   std::vector<broker::PublishBatchRef> done;  // A confirmed publisher may publish again at once.
+  constexpr std::size_t kHurriedPerTurn = 32;
+  std::vector<QueueUid> hurried;
   for (auto at = awaited_.begin(); at != awaited_.end();) {
     Led& led = led_.at(*at);
     take_answered(*at, led, done);
+    if (led.is_new && links_.hurry && hurried.size() < kHurriedPerTurn)
+      if (const raft::Core* core = leading_core(*at); core != nullptr && core->config().single())
+        hurried.push_back(*at);
     if (led.waiting.empty() && led.waiting.capacity() > kKept) led.waiting.shrink_to_fit();
     at = led.waiting.empty() ? awaited_.erase(at) : std::next(at);
   }
+  for (const QueueUid uid : hurried) links_.hurry(uid);
   for (const broker::PublishBatchRef& batch : done) batch->answered();
 }
 

@@ -41,6 +41,8 @@ class ConfirmDiscs {
     std::function<bool(raft::NodeId)> connected;
     std::function<bool(raft::NodeId)> stops;  ///< as QueueGroups::Links; may be empty
     std::function<std::size_t(const metadata::QueueDef&)> wanted_copies;
+    /// Asks for the next step towards a new queue's second replica at once; may be empty.
+    std::function<void(metadata::QueueUid)> hurry{};
   };
   ConfirmDiscs(Links links, const ConfirmOptions& options)
       : links_(std::move(links)), options_(options) {}
@@ -89,6 +91,7 @@ class ConfirmDiscs {
     std::uint8_t least{1};
     bool all_copies{false};
     bool on_one_disc{false};  ///< as counted in on_one_disc_
+    bool is_new{false};       ///< began with one empty replica, and its second is not in sync yet
   };
 
   /// Returns the queue's state with its policies refreshed, or null unless this node serves the
@@ -96,6 +99,7 @@ class ConfirmDiscs {
   Led* find(metadata::QueueUid uid);
   const raft::Core* leading_core(metadata::QueueUid uid) const;
   bool expects_copies(metadata::QueueUid uid, const Led& led, std::size_t least) const;
+  bool awaits_second_copy(metadata::QueueUid uid, const raft::Core& leader, Millis waited) const;
   Millis patience_with(raft::NodeId node) const;
   void take_answered(metadata::QueueUid uid, Led& led, std::vector<broker::PublishBatchRef>& done);
   void note(Led& led, bool on_one_disc);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 #include <map>
+#include <utility>
 
 #include "cluster/membership/duties.h"
 #include "cluster/membership/reconcile.h"
@@ -112,6 +113,12 @@ void GroupMembers::step() {
     looked_at_ = *at;
     if (is_settled(looked_at_)) unsettled_.erase(looked_at_);
   }
+}
+
+void GroupMembers::hurry(QueueUid uid) {
+  const auto allowed = std::exchange(changes_, 1);
+  if (!is_settled(uid)) look_at(uid);
+  changes_ = allowed;
 }
 
 /// A replica that is being removed stays in the group until the new replicas are voters. Otherwise

@@ -74,6 +74,9 @@ class GroupMembers {
   }
   /// Advances some groups by one step. Call it often, because the other groups wait their turn.
   void step();
+  /// Advances one group at once, beyond the bound on new replicas per step. It is meant for a new
+  /// queue whose publishers wait for its second replica, which costs little.
+  void hurry(metadata::QueueUid uid);
   /// Moves copies of queues that this node leads from nodes with many to those with few, some at a
   /// time. False when there is nothing to move now.
   bool even_out();

@@ -49,9 +49,10 @@ void QueueGroups::start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwn
   replica_ = &replica;
   owner_ = std::move(owner);
   confirms.all_copies = links_.needs_all_copies;
+  const auto copies = [this](const auto& def) { return links_.plan(def).copies; };
   confirms_ = std::make_unique<ConfirmDiscs>(
-      ConfirmDiscs::Links{replica, *owner_, links_.clock, links_.connected, links_.stops,
-                          [this](const auto& def) { return links_.plan(def).copies; }},
+      ConfirmDiscs::Links{replica, *owner_, links_.clock, links_.connected, links_.stops, copies,
+                          [this](metadata::QueueUid uid) { members_->hurry(uid); }},
       confirms);
   const auto proposed = [this](metadata::QueueUid uid) { return all_proposed(uid); };
   const auto skip = [this](metadata::QueueUid uid) {
@@ -65,8 +66,8 @@ void QueueGroups::start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwn
   };
   witness_ = std::make_unique<WitnessFailover>(WitnessFailover::Links{
       replica, *owner_, links_.clock, links_.log, links_.self, links_.incarnation,
-      confirms.patience_ms, links_.connected, links_.rests, proposed, skip, next_copy,
-      [this](const auto& def) { return links_.plan(def).copies; }, links_.turns.want});
+      confirms.patience_ms, links_.connected, links_.rests, proposed, skip, next_copy, copies,
+      links_.turns.want});
   members_ = std::make_unique<GroupMembers>(GroupMembers::Links{
       replica, *owner_, links_.self, links_.connected, links_.rests, links_.plan, proposed, skip,
       [this](metadata::QueueUid uid) {
@@ -377,8 +378,7 @@ void QueueGroups::follow_leadership(metadata::QueueUid uid) {
 }
 
 void QueueGroups::members_changed() {
-  if (members_ == nullptr) return;
-  members_->look_at_all();
+  if (members_ != nullptr) members_->look_at_all();
 }
 
 Result<void> QueueGroups::hand_over(metadata::QueueUid uid, raft::NodeId to) {

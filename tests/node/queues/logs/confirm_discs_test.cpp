@@ -130,6 +130,40 @@ TEST_F(ConfirmDiscsTest, DSC_1_AConfirmWaitsForTheCopyWithoutAVote) {
   EXPECT_EQ(discs->queues_on_one_disc(), 0U);
 }
 
+TEST_F(ConfirmDiscsTest, DSC_1_ANewQueueWaitsForItsSecondCopy) {
+  begin(2, {}, false);
+  constexpr std::size_t kBurst = 100;  // more than a new copy may lag and still be in sync
+  for (std::size_t i = 0; i < kBurst; ++i) publish();
+  pass(1'000);
+  EXPECT_EQ(answers(), Answers{});
+  stalled = {2};
+  join_others();
+  pass(1'000);
+  EXPECT_EQ(answers(), Answers{});
+  stalled = {};
+  pass(1'000);
+  EXPECT_EQ(answers(), Answers(kBurst, "ack"));
+}
+
+TEST_F(ConfirmDiscsTest, DSC_1_ANewQueueGoesOnWhenTheSecondNodeFails) {
+  begin(2, {}, false);
+  publish();
+  EXPECT_EQ(answers(), Answers{});
+  down = {2};
+  pass(20);
+  EXPECT_EQ(answers(), Answers{"ack"});
+}
+
+TEST_F(ConfirmDiscsTest, DSC_1_ASecondCopyThatNeverComesHoldsANewQueueUpOnce) {
+  begin(2, {}, false);
+  publish();
+  pass(kPatience - 100);
+  EXPECT_EQ(answers(), Answers{});
+  pass(140);
+  publish();
+  EXPECT_EQ(answers(), Answers(2, "ack"));
+}
+
 TEST_F(ConfirmDiscsTest, DSC_1_EitherOfTwoOtherCopiesIsEnough) {
   begin(3);
   stalled = {2};
