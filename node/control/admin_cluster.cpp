@@ -3,6 +3,7 @@
 #include "cluster/membership/witness_status.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
+#include "node/control/cluster_status.h"
 #include "node/control/zone_report.h"
 #include "node/runtime/last_resort.h"
 #include "node/runtime/lost_members.h"
@@ -223,25 +224,7 @@ class StatusReport {
 };
 
 void cluster_status(AdminCall& call) {
-  auto report = std::make_shared<StatusReport>(call.node);
-  report->add(call.node.settings().node_name, node_brief_of(call.node));
-  const auto others = call.node.cluster().other_names();
-  if (others.empty()) return call.sink->done(report->result());
-  const Millis deadline = call.within(call.node.settings().cluster.status_timeout_ms);
-  call.node.cluster().ask_members(
-      others, "node_brief", {}, deadline,
-      [&node = call.node, report, sink = call.sink](std::vector<transport::NodeAnswer> answers) {
-        for (auto& one : answers) {
-          if (one.answer) {
-            report->add(one.node_name, one.answer->result);
-            node.cluster().peer_status().remember_brief(one.node_name, std::move(one.answer->result));
-            continue;
-          }
-          if (const auto* before = node.cluster().peer_status().recent_brief(one.node_name)) report->add(one.node_name, *before);
-          report->missed(one.node_name, one.answer.error().text);
-        }
-        sink->done(report->result());
-      });
+  gather_cluster_status(call, [sink = call.sink](json::object status) { sink->done(std::move(status)); });
 }
 
 // ---- operators ---------------------------------------------------------------------------------------------
@@ -430,6 +413,28 @@ void await_online_nodes(AdminCall& call) {
 }
 
 }  // namespace
+
+void gather_cluster_status(const AdminCall& call, std::function<void(json::object)> then) {
+  auto report = std::make_shared<StatusReport>(call.node);
+  report->add(call.node.settings().node_name, node_brief_of(call.node));
+  const auto others = call.node.cluster().other_names();
+  if (others.empty()) return then(report->result());
+  const Millis deadline = call.within(call.node.settings().cluster.status_timeout_ms);
+  call.node.cluster().ask_members(
+      others, "node_brief", {}, deadline,
+      [&node = call.node, report, then = std::move(then)](std::vector<transport::NodeAnswer> answers) {
+        for (auto& one : answers) {
+          if (one.answer) {
+            report->add(one.node_name, one.answer->result);
+            node.cluster().peer_status().remember_brief(one.node_name, std::move(one.answer->result));
+            continue;
+          }
+          if (const auto* before = node.cluster().peer_status().recent_brief(one.node_name)) report->add(one.node_name, *before);
+          report->missed(one.node_name, one.answer.error().text);
+        }
+        then(report->result());
+      });
+}
 
 void add_cluster_methods(AdminTable& table) {
   table["cluster_probe"] = reading(Needs::nothing, cluster_probe);

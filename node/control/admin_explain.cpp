@@ -7,13 +7,17 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/metadata/witness.h"
+#include "cluster/placement/zone_losses.h"
 #include "node/app/app.h"
 #include "node/control/admin.h"
 #include "node/control/admin_copies.h"
 #include "node/control/admin_damage.h"
 #include "node/control/admin_values.h"
+#include "node/control/cluster_status.h"
 #include "node/control/copy_lag.h"
 #include "node/control/copy_reasons.h"
+#include "node/control/layout_notes.h"
 #include "node/control/queue_facts.h"
 #include "node/control/zone_report.h"
 #include "node/message/message.h"
@@ -35,8 +39,9 @@ constexpr std::size_t kShown = 10;  // list items named in a text
 /// there is an obstacle.
 void answer(const std::shared_ptr<transport::CallSink>& sink, std::string text,
             const std::vector<std::string>& reasons,
-            const std::vector<std::string>& ruled_out = {}) {
+            const std::vector<std::string>& ruled_out = {}, std::string_view notes = {}) {
   for (const auto& reason : reasons) text += "\n- " + reason;
+  text += notes;
   json::object out{
       {"ok", reasons.empty()}, {"text", std::move(text)}, {"reasons", strings_json(reasons)}};
   if (!ruled_out.empty()) out["ruled_out"] = strings_json(ruled_out);
@@ -266,12 +271,15 @@ void explain_stop_here(const AdminCall& call, std::string critical) {
   tell(kept, "only copy here: they are unavailable while the node is down");
   tell(deleted,
        "only copy here: they are transient or exclusive, and are deleted with their messages");
-  answer(call.sink,
-         fmt::format("node {} of {}: {} client connections would be closed{}",
-                     call.node.settings().node_name,
+  const std::string& self = call.node.settings().node_name;
+  const std::string text = fmt::format("node {} of {}: {} client connections would be closed{}", self,
                      std::max<std::size_t>(catalogue.members().size(), 1),
-                     call.broker().sessions().size(), reasons.empty() ? "; it may go" : ""),
-         reasons);
+                     call.broker().sessions().size(), reasons.empty() ? "; it may go" : "");
+  if (!metadata::has_witness(catalogue.members()) && placement::zones_of(catalogue.members()).empty())
+    return answer(call.sink, text, reasons);
+  gather_cluster_status(call, [sink = call.sink, self, text, reasons](const json::object& status) {
+    answer(sink, text, reasons, {}, layout_notes(status, self));
+  });
 }
 
 void explain_stop(AdminCall& call) {

@@ -229,6 +229,8 @@ def test_WIT_6_the_loss_of_the_witness_or_of_a_link_to_it_stops_nothing(bed):
     bed["n3"].kill()
     go_on(publishers)
     declare(bed, ("n2",))
+    shows(bed.ctl("n1", "explain", "stop", "rabbit@n1", code=None).text, r"Witness: rabbit@n3 \(down\)",
+          "Fault tolerance: can lose 0 more nodes")
     finish(bed, publishers, "n1")
 
 
@@ -278,13 +280,14 @@ def test_WIT_7_two_zones_and_a_witness_survive_the_loss_of_either(bed):
     for lost, stays in ("ab", "ba"):
         await_record(bed, "n5")
         publishers = load(bed, zones[stays][0], queues)
-        # The links are cut one after the other. A node that still reaches a majority through its
-        # neighbour could record a survivor as out of sync, so the zone is paused meanwhile.
-        for name in zones[lost]:
-            bed[name].signal(signal.SIGSTOP)
+        said = bed.ctl("n1", "explain", "stop", "rabbit@n3", code=None).text
+        shows(said, "Zone: b, together with rabbit@n4", "Zone tolerance: ", "Witness: rabbit@n5")
+        # The links fail one after the other. For a while, the first node of the zone misses a
+        # survivor and still reaches a majority, so it could record that survivor as out of sync.
+        bed.cut("n5", *zones[lost])
+        bed.cut(zones[stays][0], *zones[lost], one_way=True)
+        time.sleep(0.7)
         bed.split(zones[lost], zones[stays] + zones["c"])
-        for name in zones[lost]:
-            bed[name].signal(signal.SIGCONT)
         await_record(bed, "n5", *zones[lost])
         go_on(publishers)
         for publisher in publishers:

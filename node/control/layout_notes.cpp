@@ -1,0 +1,63 @@
+#include "node/control/layout_notes.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <string_view>
+#include <vector>
+
+#include "cluster/transport/calls/call_args.h"
+
+namespace warren::server {
+
+namespace {
+
+std::vector<std::string> nodes_under(const boost::json::object& object, std::string_view key) {
+  std::vector<std::string> nodes;
+  if (const boost::json::value* list = object.if_contains(key))
+    for (const boost::json::value& node : list->as_array()) nodes.emplace_back(node.as_string());
+  return nodes;
+}
+
+std::string note_on_zone(const boost::json::array& zones, const std::string& node) {
+  for (const boost::json::value& zone : zones) {
+    std::vector<std::string> nodes = nodes_under(zone.as_object(), "nodes");
+    if (std::erase(nodes, node) == 0) continue;
+    return fmt::format("\nZone: {}{}{}", transport::text_arg(zone.as_object(), "name"),
+                       nodes.empty() ? "" : ", together with ", fmt::join(nodes, ", "));
+  }
+  return "\nZone: none";
+}
+
+std::string note_on_witness(const boost::json::object& status, const std::string& node) {
+  const std::vector<std::string> witnesses = nodes_under(status, "witness_nodes");
+  if (witnesses.empty()) return "";
+  const std::string& witness = witnesses.front();
+  const bool runs = std::ranges::count(nodes_under(status, "running_nodes"), witness) != 0;
+  const std::vector<std::string> out = nodes_under(status, "out_of_sync_nodes");
+  std::string note =
+      fmt::format("\nWitness: {} ({}); {}", witness, runs ? "running" : "down",
+                  out.empty() ? "all data nodes are in sync"
+                              : fmt::format("out of sync: {}", fmt::join(out, ", ")));
+  if (node != witness)
+    return note + "\nWhile this node is stopped, each queue that it shares with just one other " +
+           "node confirms on one disc, and does not survive the loss of that node";
+  return note + "\nWhile the witness is stopped, a queue with two copies does not survive the " +
+         "crash of either of its nodes";
+}
+
+}  // namespace
+
+std::string layout_notes(const boost::json::object& status, const std::string& node) {
+  const boost::json::value* found = status.if_contains("can_lose");
+  if (found == nullptr) return "";  // The broker has stopped in the meantime.
+  const boost::json::object& can_lose = found->as_object();
+  std::string notes = "\nFault tolerance: " + transport::text_arg(can_lose, "text");
+  if (const boost::json::value* zones = can_lose.if_contains("zones"))
+    notes += "\nZone tolerance: " + transport::text_arg(can_lose, "zone_text") +
+             note_on_zone(zones->as_array(), node);
+  return notes + note_on_witness(status, node);
+}
+
+}  // namespace warren::server
