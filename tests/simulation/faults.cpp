@@ -141,6 +141,21 @@ std::vector<Fault> plan_losses(std::uint64_t seed, int machines, Millis begin, M
   return plan;
 }
 
+std::vector<Fault> plan_witness(std::uint64_t seed, Millis duration) {
+  const int machines = witnessed_hosts(seed) + 1;
+  std::vector<Fault> plan = plan_losses(seed, machines, 1'500, duration);
+  if (seed % 2 == 0) return plan;
+  const bool flips = witnessed_flips(seed);
+  // The last good copy of a message must not be removed.
+  if (flips) std::erase_if(plan, [](const Fault& fault) { return fault.kind == FaultKind::membership; });
+  Prng prng(mix(seed, 0xD15C5));
+  for (Millis at = prng.between(500, 1'500); at < duration; at += prng.between(1, flips ? 1'500 : 4'000))
+    plan.push_back({at, flips ? FaultKind::disc_rot : FaultKind::disc_lost, prng.below(static_cast<std::uint64_t>(machines)), 0,
+                    prng.between(20, 3'000)});
+  std::stable_sort(plan.begin(), plan.end(), [](const Fault& a, const Fault& b) { return a.at < b.at; });
+  return plan;
+}
+
 std::vector<Fault> plan_lost_partner(std::uint64_t seed, Millis duration) {
   constexpr std::array kBefore{FaultKind::heal, FaultKind::slow, FaultKind::transfer, FaultKind::cut_both};
   Prng prng(mix(seed, 0xA107E));

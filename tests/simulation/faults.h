@@ -22,6 +22,9 @@ inline Plot plot_of(std::uint64_t seed) {
 /// The data hosts in the world of the witness: one pair, or two zones of two.
 inline int witnessed_hosts(std::uint64_t seed) { return seed % 6 < 4 ? 2 : 4; }
 
+/// Whether bits flip in the world of the witness.
+inline bool witnessed_flips(std::uint64_t seed) { return seed % 4 == 3; }
+
 enum class FaultKind {
   kill,          ///< the process dies, sockets close
   power_loss,    ///< the machine goes dark: nobody is told
@@ -80,6 +83,8 @@ std::vector<Fault> plan_flips(std::uint64_t seed, int machines, Millis duration)
 /// Each fault is `host_lost`, which the worlds of the witness and of zones turn into their own kinds of loss. With an even
 /// seed that is all; an odd one adds the plan with steady clocks, slow discs and orderly stops.
 std::vector<Fault> plan_losses(std::uint64_t seed, int machines, Millis begin, Millis duration);
+/// The plan of losses. An odd seed adds either flipped bits, or lost discs, whose hosts come back as new members.
+std::vector<Fault> plan_witness(std::uint64_t seed, Millis duration);
 /// One of two hosts is lost again and again, sometimes after it was cut off from the other.
 std::vector<Fault> plan_lost_partner(std::uint64_t seed, Millis duration);
 

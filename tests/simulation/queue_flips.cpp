@@ -38,7 +38,7 @@ std::unique_ptr<replica::CopyRepair> Queues::Flips::make_repair(Host& host) {
 std::vector<raft::Index> Queues::Flips::readable(const Host& host, QueueUid uid) {
   std::vector<raft::Index> indexes;
   const raft::Core* core = host.up() ? host.replica->core(uid) : nullptr;
-  const storage::GroupUid log = stored_log_of(host.disc, uid);
+  const storage::GroupUid log = core == nullptr ? 0 : stored_log_of(host.disc, uid);
   if (core == nullptr || log == 0) return indexes;
   const raft::Index last = std::min(core->commit_index(), core->durable_index());
   for (raft::Index from = 0; from <= last;) {

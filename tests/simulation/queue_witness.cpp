@@ -3,7 +3,19 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/membership/duties.h"
+#include "cluster/metadata/witness.h"
+
 namespace warren::simulation {
+
+namespace {
+
+/// A zone that is isolated for a long time loses its links to the other zone within this time.
+Micros isolation_stagger(std::size_t victims, Micros away) {
+  return victims > 1 && away >= 3'000'000 ? 700'000 : 0;
+}
+
+}  // namespace
 
 void Queues::Witness::place(metadata::QueueDef& def) {
   if (def.replicas.size() <= 2) return;
@@ -20,12 +32,13 @@ Queues::Host* Queues::Witness::partner(const Host& one, QueueUid uid) const {
   if (def == nullptr || def->replicas.size() != 2 || !def->has_copy(one.id.value) ||
       moved_.contains(uid))
     return nullptr;
-  return &host(def->replicas[def->replicas[0] == one.id.value ? 1 : 0] - 1);
+  return &member(def->replicas[def->replicas[0] == one.id.value ? 1 : 0]);
 }
 
 std::string Queues::Witness::pending() const {
-  for (const auto& [id, member] : all_.catalogue_.members())
-    if (member.out()) return fmt::format("n{} is out of sync", id);
+  if (!metadata::has_witness(all_.catalogue_.members())) return "the witness has not joined again";
+  for (const auto& [id, listed] : all_.catalogue_.members())
+    if (listed.out()) return fmt::format("n{} is out of sync", id);
   return "";
 }
 
@@ -41,7 +54,7 @@ void Queues::Witness::check_votes(const Host& decider) const {
     if (other == nullptr) continue;
     if (is_alone(*other, uid))
       throw Violation{"only-one-goes-on", fmt::format("both nodes go on alone with q{}", uid)};
-    if (!is_out(*other, decider))
+    if (metadata::has_witness(all_.catalogue_.members()) && !is_out(*other, decider))
       throw Violation{"alone-only-by-record",
                       fmt::format("n{} has the only vote of q{}, though n{} is in sync",
                                   decider.id.value, uid, other->id.value)};
@@ -49,7 +62,7 @@ void Queues::Witness::check_votes(const Host& decider) const {
 }
 
 void Queues::Witness::check_in_sync(const Host& returned, const Host& by) const {
-  if (!by.up()) return;
+  if (!by.up() || !metadata::has_witness(all_.catalogue_.members())) return;
   for (const QueueUid uid : by.replica->groups()) {
     const raft::Index committed = by.replica->core(uid)->commit_index();
     // The first entry of a group comes with its founding.
@@ -68,11 +81,11 @@ void Queues::Witness::agreed(const metadata::Command& command) {
   all_.world_.trace("n{} records n{} as {}", mark->by, mark->member,
                     mark->out ? "out of sync" : "in sync");
   if (mark->out) return;
-  check_in_sync(host(mark->member - 1), host(mark->by - 1));
+  check_in_sync(member(mark->member), member(mark->by));
   // The proposer does not learn that its proposal was committed, and loses the other node.
   if (!all_.calm_ && all_.disturbances_ != 0 && prng_.chance(1, all_.size_ * all_.size_)) {
     ++all_.disturbances_;
-    lose(Loss::isolation, {&host(mark->by - 1)}, 1'500'000);
+    lose(Loss::isolation, {&member(mark->by)}, 1'500'000);
   }
 }
 
@@ -90,7 +103,10 @@ bool Queues::Witness::is_sound() const {
 bool Queues::Witness::inject(const Fault& fault) {
   if (fault.kind != FaultKind::host_lost) {
     rough_ = true;
-    return false;
+    if (fault.kind != FaultKind::disc_lost) return false;
+    for (std::uint64_t slot = 0; slot < all_.size_; ++slot) replace_data_host(host(slot));
+    if (fault.a == all_.size_) replace_witness(fault.ms * 1000);
+    return true;
   }
   const auto loss = static_cast<Loss>(fault.b % static_cast<std::uint64_t>(Loss::count));
   Hosts victims{&host(loss == Loss::witness ? all_.size_ : fault.a)};
@@ -101,7 +117,8 @@ bool Queues::Witness::inject(const Fault& fault) {
   lose(loss, victims, away);
   if (!sound) return true;
   sound_at_ = all_.disturbances_;
-  const Micros within = loss == Loss::kill ? 1'000'000 : 2'000'000;  // WIT-3
+  Micros within = loss == Loss::kill ? 1'000'000 : 2'000'000;  // WIT-3
+  if (loss == Loss::isolation) within += isolation_stagger(victims.size(), away);
   if (loss == Loss::witness) expect_no_change(away);
   if (loss >= Loss::stop || away <= within) return true;
   all_.world_.after(within, [this, victims, loss, before = all_.disturbances_] {
@@ -131,16 +148,84 @@ void Queues::Witness::lose(Loss loss, const Hosts& victims, Micros away) {
 /// Only an isolation also cuts the victims off from the witness.
 void Queues::Witness::cut(Loss loss, const Hosts& victims, Micros away) {
   Network& network = all_.network_;
+  const Micros stagger = loss == Loss::isolation ? isolation_stagger(victims.size(), away) : 0;
   for (const Host* victim : victims)
     for (const auto& other : all_.hosts_) {
       if (std::ranges::count(victims, other.get()) != 0) continue;
       if (other->is_witness() && loss != Loss::isolation) continue;
-      network.cut_one_way(victim->slot, other->slot);
-      if (loss != Loss::one_way_link) network.cut_one_way(other->slot, victim->slot);
+      const auto cut_link = [this, loss, a = victim->slot, b = other->slot] {
+        if (all_.calm_) return;
+        all_.network_.cut_one_way(a, b);
+        if (loss != Loss::one_way_link) all_.network_.cut_one_way(b, a);
+      };
+      if (stagger != 0 && !other->is_witness())
+        all_.world_.after(prng_.between(1, stagger), cut_link);
+      else
+        cut_link();
       all_.world_.after(away,
                         [&network, a = victim->slot, b = other->slot] { network.heal_pair(a, b); });
     }
 }
+
+// ---- changes of members -------------------------------------------------------------------------
+
+bool Queues::Witness::commits_without(const Host& absent) const {
+  return std::ranges::any_of(all_.hosts_, [&](const auto& each) {
+    return each.get() != &absent && each->awake() && all_.with_majority(each->slot);
+  });
+}
+
+void Queues::Witness::replace_witness(Micros away) {
+  Host& witness = host(all_.size_);
+  if (witness.away || !commits_without(witness)) return;
+  all_.world_.trace("the witness n{} is removed", witness.id.value);
+  witness.stop(true);
+  witness.away = witness.forgotten = true;
+  all_.agreed(
+      std::make_shared<const Change>(Change{0, 0, {metadata::RemoveMember{witness.id.value}}, {}}));
+  all_.world_.after(away, [this] { join_witness(); });
+}
+
+void Queues::Witness::join_witness() {
+  Host& witness = host(all_.size_);
+  if (!commits_without(witness)) {
+    all_.world_.after(100'000, [this] { join_witness(); });
+    return;
+  }
+  const std::uint64_t next = witness.id.value + kHosts;
+  metadata::MemberDef joining{next, fmt::format("{:016}", next), witness.name(), false};
+  joining.witness = true;
+  all_.agreed(std::make_shared<const Change>(Change{0, 0, {metadata::PutMember{joining, 0}}, {}}));
+  witness.forgotten = false;
+  witness.begin_anew();
+}
+
+void Queues::Witness::replace_data_host(Host& victim) {
+  if (victim.up() || !commits_without(victim)) return;
+  bool needed = false;
+  for (const auto& [name, vhost] : all_.catalogue_.vhosts())
+    vhost.each_queue([&](const metadata::QueueDef& def) {
+      // The queue in the journal has no other copy.
+      needed = needed || (is_classic(def.uid) && def.home == victim.id.value);
+      if (!def.still_has_copy(victim.id.value)) return;
+      const Host* other = partner(victim, def.uid);
+      needed = needed || other == nullptr || all_.leader_of(def.uid) != other ||
+               other->replica->core(def.uid)->config_pending() ||
+               other->replica->core(def.uid)->config().voters != std::vector{other->id};
+    });
+  if (needed) return;
+  const std::uint64_t before = victim.id.value, next = before + kHosts;
+  for (const QueueUid uid : all_.all_groups())
+    if (partner(victim, uid) != nullptr) moved_.insert(uid);
+  auto commands = membership::keep_other_copies(all_.catalogue_, {before});
+  commands.emplace_back(
+      metadata::PutMember{{next, fmt::format("{:016}", next), victim.name(), false}, before});
+  all_.agreed(std::make_shared<const Change>(Change{0, 0, std::move(commands), {}}));
+  ++all_.rebuilt_;
+  victim.begin_anew();
+}
+
+// ---- liveness -----------------------------------------------------------------------------------
 
 void Queues::Witness::check_failover(const Hosts& victims, bool either) {
   for (const QueueUid uid : all_.all_groups())

@@ -18,8 +18,8 @@ class Queues::Witness {
 
   /// Leaves a new queue with its first two copies, which are in different zones.
   static void place(metadata::QueueDef& def);
-  /// Carries out `host_lost`, and answers false for other faults. After one of those, no time limit
-  /// is checked any more.
+  /// Carries out `host_lost` and `disc_lost`, and answers false for other faults. After any fault
+  /// but `host_lost`, no time limit is checked any more.
   bool inject(const Fault& fault);
   /// The catalogue has just applied this command.
   void agreed(const metadata::Command& command);
@@ -35,6 +35,7 @@ class Queues::Witness {
   using Hosts = std::vector<Host*>;
 
   Host& host(std::uint64_t slot) const { return *all_.hosts_[slot]; }
+  Host& member(std::uint64_t id) const { return *all_.hosts_[(id - 1) % kHosts]; }
   bool is_out(const Host& marked, const Host& by) const;
   /// The host of the queue's other copy. Null unless the queue has had two copies from its
   /// beginning, and one of them is on `one`.
@@ -42,6 +43,13 @@ class Queues::Witness {
   bool is_sound() const;
   void lose(Loss loss, const Hosts& victims, Micros away);
   void cut(Loss loss, const Hosts& victims, Micros away);
+  /// The operator removes the witness from the cluster, and a new one joins `away` later.
+  void replace_witness(Micros away);
+  void join_witness();
+  /// The host loses its disc and joins as a new member, if its partners have gone on without it.
+  void replace_data_host(Host& victim);
+  /// Whether another host reaches a majority, and so can change the members.
+  bool commits_without(const Host& absent) const;
   /// With `either`, a victim may be the one that goes on.
   void check_failover(const Hosts& victims, bool either);
   void expect_no_change(Micros during);

@@ -158,6 +158,7 @@ Queues::Queues(World& world, std::uint64_t seed, StoreKind store, Scene scene)
     flips_ = std::make_unique<Flips>(*this, seed);
     digests_ = std::make_unique<Digests>(*this);
   }
+  if (witness_ && witnessed_flips(seed)) flips_ = std::make_unique<Flips>(*this, seed);
   second_disc_ = std::make_unique<SecondDisc>(*this);
   for (auto& each : hosts_) each->start();
   client_loop();
@@ -357,7 +358,7 @@ void Queues::heal_all() {
   network_.calm();
   for (auto& host : hosts_) {
     host->disc.heal();
-    if (flips_) host->disc.start();  // a scrub
+    if (flips_ && !host->gone) host->disc.start();  // a scrub
     if (host->paused_until > world_.now()) {
       host->paused_until = world_.now();
       resume(*host);
@@ -439,7 +440,7 @@ std::string Queues::unsettled() {
       if (auto what = client->waits_for(); !what.empty()) return fmt::format("a client of n{} waits for {}", host->id.value, what);
   if (auto why = witness_ ? witness_->pending() : zones_ ? zones_->pending() : ""; !why.empty()) return why;
   if (flips_)
-    for (const std::string& why : {flips_->unrepaired(), digests_->pending()})
+    for (const std::string& why : {flips_->unrepaired(), digests_ ? digests_->pending() : ""})
       if (!why.empty()) return why;
   for (const auto& [uid, truth] : truths_) {
     if (truth->is_deleted()) {

@@ -134,7 +134,7 @@ class Queues {
     std::string name() const { return fmt::format("rabbit@n{}", slot + 1); }
     bool up() const { return broker != nullptr; }
     bool awake() const;
-    bool is_witness() const { return all.witness_ && id.value > all.size_; }
+    bool is_witness() const { return all.witness_ && slot >= static_cast<int>(all.size_); }
     void after_step();
     void tick();
     /// Carries out what the catalogue's list has up to there.
