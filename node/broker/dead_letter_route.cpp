@@ -2,6 +2,7 @@
 
 #include "node/broker/broker.h"
 #include "node/broker/dead_letter.h"
+#include "node/message/conversion.h"
 #include "node/message/copy_record.h"
 #include "node/message/properties.h"
 
@@ -30,7 +31,9 @@ Departure route_dead_letter(Broker& broker, const metadata::QueueDef& def, Messa
   std::vector<metadata::QueueUid> uids;
   amqp::PropertiesScan scan;
   if (!amqp::scan_properties(dead.properties, scan)) return out;
-  vhost->router.route(dead.exchange, dead.routing_key, extra, scan.headers, uids, dead.properties);
+  const RoutingProperties routed(dead.properties, scan.headers, native_of(message));
+  vhost->router.route(dead.exchange, dead.routing_key, extra, routed.headers(), uids,
+                      routed.props());
   for (const auto uid : uids) {
     auto target = broker.queues().endpoint(uid);
     if (!target) continue;

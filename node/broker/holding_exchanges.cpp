@@ -11,6 +11,7 @@
 #include "node/broker/routing/delay.h"
 #include "node/broker/routing/holding.h"
 #include "node/broker/routing/stable_hash.h"
+#include "node/message/conversion.h"
 #include "node/message/copy_record.h"
 #include "node/message/properties.h"
 
@@ -136,8 +137,9 @@ Departure HoldingExchanges::route_due(const metadata::QueueDef& delay, Position 
   amqp::PropertiesScan sent;
   if (!amqp::scan_properties(props, sent)) return out;
   std::vector<metadata::QueueUid> uids;
-  vhost->router.route(delay.name, message.routing_key(), extra, sent.headers, uids, props,
-                      routing::Hold::behind);
+  const RoutingProperties routed(props, sent.headers, native_of(message));
+  vhost->router.route(delay.name, message.routing_key(), extra, routed.headers(), uids,
+                      routed.props(), routing::Hold::behind);
   for (const auto uid : uids)
     if (auto target = broker_.queues().endpoint(uid)) out.targets.push_back(std::move(target));
   if (out.targets.empty()) return out;

@@ -1,5 +1,6 @@
 #include "node/broker/trace.h"
 
+#include "node/message/conversion.h"
 #include "node/message/properties.h"
 #include "node/broker/broker.h"
 
@@ -14,7 +15,7 @@ FieldTable describe(MessageView message, const std::string& node, const VhostRun
   about.set("exchange_name", FieldValue(std::string(message.exchange())));
   about.set("routing_keys", FieldValue(FieldArray{FieldValue(std::string(message.routing_key()))}));
   FieldTable properties;
-  if (auto decoded = amqp::decode_properties(message.props())) {
+  if (auto decoded = amqp::decode_properties(basic_properties(message))) {
     if (decoded->headers) properties.set("headers", FieldValue(*decoded->headers));
     if (decoded->content_type) properties.set("content_type", FieldValue(*decoded->content_type));
     if (decoded->delivery_mode) properties.set("delivery_mode", FieldValue(std::int32_t{*decoded->delivery_mode}));

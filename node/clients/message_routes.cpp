@@ -3,10 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "node/broker/dead_letter.h"
 #include "node/clients/message_writer.h"
+#include "node/message/conversion.h"
 
 namespace warren::broker {
 
@@ -51,7 +53,10 @@ Result<void> MessageWriter::route_by_properties(std::string_view props) {
       return allowed;
   }
   make_room_for_routes();
-  own_route_ = make_route(exchange_, key_, extra, scan.headers, props);
+  std::optional<NativeSection> native;
+  if (open_.native_room != 0) native = NativeSection{open_.native_format, open_.native};
+  const RoutingProperties routed(props, scan.headers, native);
+  own_route_ = make_route(exchange_, key_, extra, routed.headers(), routed.props());
   route_ = &own_route_;
   routed_at_ = caller_.broker().route_version(caller_.vhost());
   return {};

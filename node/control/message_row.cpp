@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "cluster/transport/auth/crypto.h"
 #include "node/broker/definitions/definitions.h"
+#include "node/message/conversion.h"
 #include "node/message/text_properties.h"
 
 namespace warren::server {
@@ -38,7 +39,7 @@ json::object message_row(const broker::MessageView& message, const PayloadPart& 
   return {{"arrived_at", message.timestamp_ms()},
           {"exchange", json::string(message.exchange())},
           {"routing_key", json::string(message.routing_key())},
-          {"properties", properties_json(message.props())},
+          {"properties", properties_json(broker::basic_properties(message))},
           {"payload_bytes", body.size()},
           {"payload", is_text ? std::string(text) : transport::to_base64(shown)},
           {"payload_encoding", is_text ? "string" : "base64"}};
@@ -52,7 +53,8 @@ bool message_has(const broker::MessageView& message, std::string_view word) {
       if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
     return small.find(word) != std::string::npos;
   };
-  return word.empty() || in(message.routing_key()) || in(message.props()) || in(message.body());
+  return word.empty() || in(message.routing_key()) || in(broker::basic_properties(message)) ||
+         in(message.body());
 }
 
 }  // namespace warren::server

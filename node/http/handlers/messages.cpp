@@ -10,6 +10,7 @@
 #include "node/control/message_row.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/server/call.h"
+#include "node/message/conversion.h"
 #include "node/message/text_properties.h"
 
 #include <algorithm>
@@ -184,7 +185,7 @@ struct Taking : std::enable_shared_from_this<Taking> {
         {"payload_bytes", body.size()}, {"redelivered", delivery.redelivered},
         {"exchange", json::string(delivery.message.exchange())},
         {"routing_key", json::string(delivery.message.routing_key())}, {"message_count", got.remaining},
-        {"properties", server::properties_json(delivery.message.props())},
+        {"properties", server::properties_json(broker::basic_properties(delivery.message))},
         {"payload", text ? std::string(cut) : to_base64(cut)},
         {"payload_encoding", text ? "string" : "base64"}});
   }

@@ -2,12 +2,27 @@
 // frames.
 
 #include "node/broker/delivery_headers.h"
+#include "node/message/conversion.h"
 #include "node/protocols/amqp091/channel_deliveries.h"
 
 namespace warren::broker {
 
 using amqp::MethodId;
 using amqp::ReplyCode;
+
+namespace {
+
+/// Returns the properties of a delivery that cannot be sent as they are stored.
+std::string delivered_properties(const Delivery& delivery, bool of_stream) {
+  std::string converted;
+  std::string_view props = delivery.message.props();
+  if (delivery.message.has_native()) props = converted = basic_properties(delivery.message);
+  if (of_stream) return with_stream_offset(props, delivery.position - 1);
+  if (delivery.delivery_count > 0) return with_delivery_count(props, delivery.delivery_count);
+  return converted;
+}
+
+}  // namespace
 
 // ---- deliveries -------------------------------------------------------------------------------
 
@@ -55,13 +70,9 @@ void ChannelDeliveries::write_delivery(ChannelConsumer& consumer, const Delivery
   *at = static_cast<char>(amqp::kFrameEnd);
 
   const std::uint32_t frame_max = channel_.session().connection().frame_max();
-  if (consumer.of_stream()) {
-    const std::string props = with_stream_offset(delivery.message.props(), delivery.position - 1);
-    out.content(channel_.number(), props, delivery.message.body(), frame_max, *delivery.block);
-  } else if (delivery.delivery_count > 0) [[unlikely]] {
-    const std::string props =
-        with_delivery_count(delivery.message.props(), delivery.delivery_count);
-    out.content(channel_.number(), props, delivery.message.body(), frame_max, *delivery.block);
+  if (consumer.of_stream() || delivery.delivery_count > 0 || delivery.message.has_native()) {
+    out.content(channel_.number(), delivered_properties(delivery, consumer.of_stream()),
+                delivery.message.body(), frame_max, *delivery.block);
   } else {
     out.content(channel_.number(), delivery.message.props(), delivery.message.body(), frame_max,
                 *delivery.block);
@@ -184,8 +195,8 @@ void ChannelDeliveries::write_got(const Subscriptions::Got& got) {
   // For a quorum queue, basic.get includes the delivery count even when it is 0. A consumer gets no
   // count in that case.
   const bool counted = d.delivery_count > 0 || got.type == metadata::QueueType::quorum;
-  const std::string props = counted ? with_delivery_count(d.message.props(), d.delivery_count)
-                                    : std::string(d.message.props());
+  std::string props = basic_properties(d.message);
+  if (counted) props = with_delivery_count(props, d.delivery_count);
   auto& connection = channel_.session().connection();
   connection.output().content(channel_.number(), props, d.message.body(), connection.frame_max(),
                               *d.block);

@@ -1,5 +1,6 @@
 // Direct reply-to: consumers that receive replies without a queue.
 
+#include "node/message/conversion.h"
 #include "node/protocols/amqp091/channel_deliveries.h"
 
 namespace warren::broker {
@@ -38,7 +39,7 @@ void ChannelDeliveries::deliver_reply(MessageView message, const BlockRef& block
   method.exchange = message.exchange();
   method.routing_key = message.routing_key();
   out.method(channel_.number(), method);
-  out.content(channel_.number(), message.props(), message.body(),
+  out.content(channel_.number(), basic_properties(message), message.body(),
               channel_.session().connection().frame_max(), block);
   channel_.session().touch();
 }

@@ -1,0 +1,73 @@
+#include "node/message/conversion.h"
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <utility>
+
+namespace warren::broker {
+
+namespace {
+
+NativeConverter& converter_of(NativeFormat format) {
+  static std::array<NativeConverter, 256> converters;
+  return converters[static_cast<std::size_t>(format)];
+}
+
+/// The broker removes or rewrites these headers, so a native section must not bring them back.
+bool is_broker_header(std::string_view name) {
+  constexpr std::array<std::string_view, 4> kNames{"CC", "BCC", "x-delay", "x-death"};
+  return std::find(kNames.begin(), kNames.end(), name) != kNames.end();
+}
+
+amqp::BasicProperties merged_properties(std::string_view stored,
+                                        const std::optional<NativeSection>& native) {
+  auto decoded = amqp::decode_properties(stored);
+  amqp::BasicProperties out = decoded ? std::move(*decoded) : amqp::BasicProperties{};
+  const auto to_basic = native ? converter_of(native->format).to_basic : nullptr;
+  if (!native || to_basic == nullptr) return out;
+  amqp::BasicProperties sent = to_basic(native->bytes);
+  using Basic = amqp::BasicProperties;
+  // The delivery mode, priority, expiration, timestamp and user id are left out on purpose.
+  for (const auto text :
+       {&Basic::content_type, &Basic::content_encoding, &Basic::correlation_id, &Basic::reply_to,
+        &Basic::message_id, &Basic::type, &Basic::app_id, &Basic::cluster_id})
+    if (!(out.*text)) out.*text = std::move(sent.*text);
+  if (!sent.headers) return out;
+  FieldTable& headers = out.headers ? *out.headers : out.headers.emplace();
+  for (const auto& [name, value] : *sent.headers)
+    if (!is_broker_header(name) && headers.find(name) == nullptr) headers.set(name, value);
+  return out;
+}
+
+}  // namespace
+
+void install_converter(NativeFormat format, NativeConverter converter) {
+  converter_of(format) = converter;
+}
+
+std::string basic_properties(const MessageView& message) {
+  if (!message.has_native()) return std::string(message.props());
+  return amqp::encode_properties(merged_properties(message.props(), message.native()));
+}
+
+std::string section_for(NativeFormat format, const MessageView& message) {
+  if (message.has_native() && message.native().format == format)
+    return std::string(message.native().bytes);
+  const auto from_basic = converter_of(format).from_basic;
+  WARREN_ASSERT(from_basic != nullptr);
+  return from_basic(merged_properties(message.props(), native_of(message)));
+}
+
+RoutingProperties::RoutingProperties(std::string_view stored, std::string_view headers,
+                                     const std::optional<NativeSection>& native)
+    : props_(stored), headers_(headers) {
+  if (!native) return;
+  converted_ = amqp::encode_properties(merged_properties(stored, native));
+  if (amqp::PropertiesScan scan; amqp::scan_properties(converted_, scan)) {
+    props_ = converted_;
+    headers_ = scan.headers;
+  }
+}
+
+}  // namespace warren::broker

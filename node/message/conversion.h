@@ -1,0 +1,55 @@
+#pragma once
+// Converts the properties of a message between protocols. A message is stored as its publisher sent
+// it, and is converted when a consumer of another protocol, or an exchange, needs its properties.
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "node/message/message.h"
+#include "node/message/properties.h"
+
+namespace warren::broker {
+
+/// The two conversions of one native format. Neither may fail: a value that the other side cannot
+/// represent is left out. `to_basic` must cope with any bytes.
+struct NativeConverter {
+  amqp::BasicProperties (*to_basic)(std::string_view section){nullptr};
+  std::string (*from_basic)(const amqp::BasicProperties& properties){nullptr};
+};
+
+/// Sets the converter of a format for the whole process. Requires: no other thread converts.
+void install_converter(NativeFormat format, NativeConverter converter);
+
+/// Returns the encoded AMQP 0-9-1 properties of a message: those of its native section, overlaid
+/// with the stored ones. The values that the broker acts on or checks come from the stored
+/// properties alone. A section in a format without a converter adds nothing.
+std::string basic_properties(const MessageView& message);
+
+/// Returns the section that a consumer of `format` gets: the publisher's own bytes if it used that
+/// format, and a conversion otherwise. Requires: `format` has a converter.
+std::string section_for(NativeFormat format, const MessageView& message);
+
+/// The properties by which exchanges route a message. Without a native section, these are the
+/// given views and nothing is copied.
+class RoutingProperties {
+ public:
+  /// Requires: `headers` are the encoded headers of `stored`, and both outlive this object.
+  RoutingProperties(std::string_view stored, std::string_view headers,
+                    const std::optional<NativeSection>& native);
+  RoutingProperties(const RoutingProperties&) = delete;
+  RoutingProperties& operator=(const RoutingProperties&) = delete;
+
+  std::string_view props() const { return props_; }
+  std::string_view headers() const { return headers_; }
+
+ private:
+  std::string converted_;
+  std::string_view props_, headers_;
+};
+
+inline std::optional<NativeSection> native_of(const MessageView& message) {
+  return message.has_native() ? std::optional(message.native()) : std::nullopt;
+}
+
+}  // namespace warren::broker
