@@ -62,16 +62,21 @@ metadata::DeclareExchange own_exchange(const char* name) {
   return {std::move(def)};
 }
 
+void follow_flags(ClientPorts& ports, const broker::Broker& broker) {
+  ports.follow_feature_flags(
+      [&broker](std::string_view flag) { return broker.catalogue().has_flag(flag); });
+}
+
 }  // namespace
 
 void App::settings_changed() { broker_->change_options(broker_options(settings_, identity_)); }
 
 void App::apply_plugins(const std::vector<std::string>& enabled) {
-  if (auto open = ports_->follow_plugins({enabled.begin(), enabled.end()}); !open)
+  const auto plugins = config::with_dependencies({enabled.begin(), enabled.end()});
+  follow_flags(*ports_, *broker_);
+  if (auto open = ports_->follow_plugins(plugins); !open)
     log_.error(LogArea::general, "plugins: {}", open.error().text);
-  shovels_->configure(
-      identity_.protection.shovels,
-      config::with_dependencies({enabled.begin(), enabled.end()}).contains("rabbitmq_shovel"));
+  shovels_->configure(identity_.protection.shovels, plugins.contains("rabbitmq_shovel"));
   if (broker_->vhost("/") == nullptr) return;
   const auto propose = [this](metadata::Command command) {
     broker_->apply(command, [this](const Result<void>& result) {
@@ -163,6 +168,7 @@ void App::tick() {
     shovels_->tick();
     check_resources();
     ports_->follow_majority(group_->outvoted());
+    follow_flags(*ports_, *broker_);
     ports_->renew_certificates();
     broker_->queues().relieve_memory();
     broker_->tick();

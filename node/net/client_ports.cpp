@@ -74,6 +74,25 @@ Result<void> ClientPorts::follow_plugins(std::set<std::string> enabled) {
   return opened_ && !paused_ && !failed_ ? listen() : Result<void>();
 }
 
+void ClientPorts::follow_feature_flags(const std::function<bool(std::string_view)>& is_enabled) {
+  bool changed = false;
+  for (const ClientProtocol& protocol : protocols_) {
+    const std::string& flag = protocol.feature_flag;
+    if (flag.empty() || flags_.contains(flag)) continue;
+    if (is_enabled(flag)) {
+      flags_.insert(flag);
+      changed = true;
+    } else if (is_wanted(protocol) && waiting_.insert(protocol.name).second) {
+      log_.warning(LogArea::general,
+                   "the {} ports stay closed until the feature flag {} is enabled",
+                   protocol.purpose, flag);
+    }
+  }
+  if (!changed || !opened_ || paused_ || failed_) return;
+  if (const auto opened = listen(); !opened)
+    log_.error(LogArea::general, "a client port cannot be opened: {}", opened.error().text);
+}
+
 /// Opens the ports of each enabled protocol whose ports are not open yet.
 Result<void> ClientPorts::listen() {
   for (const ClientProtocol& protocol : protocols_) {
@@ -81,6 +100,7 @@ Result<void> ClientPorts::listen() {
       return one->protocol().name == protocol.name;
     });
     if (listens || !is_wanted(protocol)) continue;
+    if (!protocol.feature_flag.empty() && !flags_.contains(protocol.feature_flag)) continue;
     if (auto opened = listen_for(protocol); !opened) return opened;
   }
   return {};

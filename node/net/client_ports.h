@@ -2,9 +2,11 @@
 // The ports on which a node accepts clients, for all protocols. Owner: the app, on the loop's
 // thread.
 
+#include <functional>
 #include <memory>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -30,6 +32,8 @@ class ClientPorts {
   /// Opens and closes the ports of protocols that need a plugin. Errors: as open(); the ports of
   /// other protocols stay open.
   Result<void> follow_plugins(std::set<std::string> enabled);
+  /// Call periodically. Opens the ports of protocols whose feature flag has been enabled.
+  void follow_feature_flags(const std::function<bool(std::string_view)>& is_enabled);
   /// Closes client connections until only `may_stay` are left.
   void send_away(const std::string& reason, std::size_t may_stay = 0);
   /// Call periodically. With `cluster_partition_handling = pause_minority`, a node in the minority
@@ -53,6 +57,8 @@ class ClientPorts {
   Logger& log_;
   const std::vector<ClientProtocol> protocols_;
   std::set<std::string> plugins_;
+  std::set<std::string> flags_;    ///< the enabled feature flags that protocols need
+  std::set<std::string> waiting_;  ///< the protocols whose wait for a flag was logged
   std::vector<std::unique_ptr<Listener>> listeners_;
   bool opened_{false};
   bool paused_{false};

@@ -15,6 +15,8 @@ struct ClientProtocol {
   std::string plugin;   ///< must be enabled for the ports to open; empty = none is needed
   std::vector<config::Listener> addresses;
   broker::MakeProtocol make;
+  /// The ports stay closed until this feature flag is enabled; empty = none is needed.
+  std::string feature_flag{};
 };
 
 }  // namespace warren::server

@@ -414,6 +414,22 @@ TEST_P(SocketTest, PortsOfAProtocolFollowItsPlugin) {
   EXPECT_TRUE(ports.listeners().empty());
 }
 
+TEST_P(SocketTest, PortsOfAProtocolWaitForItsFeatureFlag) {
+  amqp091.addresses = {{"127.0.0.1", 0, false}};
+  ClientProtocol other = amqp091;
+  other.name = "other";
+  other.feature_flag = "native_messages";
+  const config::Settings settings{};
+  ClientPorts ports(settings, shared, node.broker().log(), {amqp091, other});
+  ASSERT_TRUE(ports.open());
+  ports.follow_feature_flags([](std::string_view) { return false; });
+  EXPECT_EQ(ports.listeners().size(), 1U);
+  ports.follow_feature_flags([](std::string_view flag) { return flag == "native_messages"; });
+  ASSERT_EQ(ports.listeners().size(), 2U);
+  EXPECT_EQ(ports.listeners()[1]->protocol().name, "other");
+  ports.close();
+}
+
 INSTANTIATE_TEST_SUITE_P(Wire, SocketTest, testing::Bool(),
                          [](const auto& info) { return info.param ? "Tls" : "Plain"; });
 
