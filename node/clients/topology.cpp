@@ -155,7 +155,9 @@ void Topology::delete_queue(const std::string& name, DeleteIf condition,
   const auto type = queue->def().type;
   // The first release kept a stream as a plain queue.
   const bool old_stream = type == metadata::QueueType::stream && !queue->def().moves();
-  if (type != metadata::QueueType::classic && !old_stream && condition.any())
+  // RabbitMQ refuses the conditions in queue.delete. The HTTP API honours them for every type.
+  if (type != metadata::QueueType::classic && !old_stream && condition.any() &&
+      caller_.connection() != nullptr)
     return done(make_error(
         Errc::unsupported,
         fmt::format("cannot delete {}. queue.delete operations with {} flag set are not supported "

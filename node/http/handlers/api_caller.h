@@ -23,6 +23,17 @@ struct ApiCaller {
   broker::Caller caller;
 };
 
+/// Answers with an error of Topology. For a queue that exists but cannot be reached, the protocols
+/// report not_found, whereas the API answers 503.
+inline void fail_change(Call& call, const Error& error) {
+  const auto* queue = call.serving() && error.code == Errc::not_found
+                          ? call.broker().catalogue().find_queue(call.at("vhost"), call.at("name"))
+                          : nullptr;
+  if (queue != nullptr && error.text == call.broker().home_down_text(*queue))
+    return call.fail(make_error(Errc::unavailable, error.text));
+  call.fail(error);
+}
+
 /// Calls `change` with a Topology and the callback to pass to it. An error becomes the request's
 /// answer, and a success goes to `then`.
 template <class T, class Change>
@@ -35,7 +46,7 @@ void change_topology(const CallRef& call, const Change& change, broker::Topology
   };
   const auto held = std::make_shared<Held>(call);
   const broker::Topology::Done<T> done = [held, then = std::move(then)](const Result<T>& result) {
-    result ? then(result) : held->api.call->fail(result.error());
+    result ? then(result) : fail_change(*held->api.call, result.error());
   };
   change(held->topology, done);
 }

@@ -3,6 +3,7 @@
 
 #include "base/json_text.h"
 #include "node/clients/rights.h"
+#include "node/http/handlers/api_caller.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/lists/rows.h"
 
@@ -184,11 +185,11 @@ void remove_messages(const CallRef& call) {
   if (!read_choice(call, body, args)) return;
   if (!args.contains("all"))
     return std::make_shared<MessageMove>(call, std::move(args), "removed")->go_on();
-  call->attempt("purge_queue", args, [call](const Call::Outcome& came) {
-    if (came.error) return call->fail(*came.error);
-    const auto* result = came.result.if_object();
-    call->ok({{"removed", result == nullptr ? 0 : number_at(*result, "purged")}, {"missing", 0}});
-  });
+  change_topology<std::uint64_t>(
+      call, [&](auto& topology, const auto& done) { topology.purge(call->at("name"), done); },
+      [call](const auto& removed) {
+        call->ok({{"removed", *removed}, {"missing", 0}});
+      });
 }
 
 void move_messages(const CallRef& call) {

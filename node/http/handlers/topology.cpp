@@ -102,10 +102,10 @@ void delete_queue(const CallRef& call) {
   const auto queue = broker::may_delete_queue(call->broker(), {call->user}, call->at("vhost"), call->at("name"));
   if (!queue) return call->fail(queue.error());
   if (!*queue) return call->not_found();
-  call->run("delete_queue",
-            {{"vhost", call->at("vhost")}, {"name", call->at("name")}, {"if_empty", call->request.flag("if-empty")},
-             {"if_unused", call->request.flag("if-unused")}},
-            [call] { call->no_content(); });
+  const broker::DeleteIf condition{call->request.flag("if-unused"), call->request.flag("if-empty")};
+  change_topology<std::uint64_t>(
+      call, [&](auto& topology, const auto& done) { topology.delete_queue(call->at("name"), condition, done); },
+      [call](const auto&) { call->no_content(); });
   expect_home(call, **queue);
 }
 
@@ -114,7 +114,8 @@ void purge_queue(const CallRef& call) {
   if (!queue || !permitted(call, Permission::read, ResourceKind::queue, call->at("name"))) return;
   if (queue->def().type == metadata::QueueType::stream)
     return call->fail(400, "bad_request", "NOT_IMPLEMENTED - purge of a stream");
-  call->run("purge_queue", {{"vhost", call->at("vhost")}, {"name", call->at("name")}}, [call] { call->no_content(); });
+  change_topology<std::uint64_t>(call, [&](auto& topology, const auto& done) { topology.purge(call->at("name"), done); },
+                                 [call](const auto&) { call->no_content(); });
   expect_home(call, *queue);
 }
 
