@@ -137,10 +137,10 @@ void clear_password(AdminCall& call) {
 }
 
 void authenticate_user(AdminCall& call) {
-  auto user = call.broker().access().authenticate(call.text("username"), call.text("password"), true,
-                                                   call.broker().wall_ms() / 1000);
-  if (!user) return call.sink->fail(Errc::unauthenticated, user.error().text);
-  done(call);
+  call.broker().access().log_in({call.text("username"), call.text("password")}, true, call.broker().wall_ms() / 1000,
+                                [call](const Result<access::Identity>& user) mutable {
+                                  user ? done(call) : call.sink->fail(Errc::unauthenticated, user.error().text);
+                                });
 }
 
 void set_user_tags(AdminCall& call) {

@@ -9,6 +9,7 @@
 
 #include "node/http/metrics/metrics.h"
 #include "node/http/server/call.h"
+#include "node/http/server/login.h"
 
 namespace warren::http {
 
@@ -48,19 +49,10 @@ std::optional<Response> refusal_by_settings(const config::HttpGuardSettings& set
   return std::nullopt;
 }
 
-bool may_read_metrics(broker::Broker& broker, const Request& request) {
-  std::pair<std::string, std::string> login;
-  if (const auto token = parse_bearer(request.authorization))
-    login.second = *token;
-  else if (auto basic = parse_basic(request.authorization))
-    login = std::move(*basic);
-  else
-    return false;
-  const auto who = broker.access().authenticate(login.first, login.second, request.loopback,
-                                                broker.wall_ms() / 1000);
-  broker.logins().add({request.peer_host, who ? who->name : login.first, "http"}, who.has_value());
-  return who && (broker.access().has_tag(*who, "monitoring") ||
-                 broker.access().has_tag(*who, "administrator"));
+Response metrics_login_failed() {
+  Response response = wrong_login();
+  response.headers.emplace_back("www-authenticate", "Basic realm=\"RabbitMQ Prometheus\"");
+  return response;
 }
 
 }  // namespace
@@ -80,19 +72,24 @@ void ApiGuard::serve(Request request, std::function<void(Response)> answer) cons
   handle(node_, std::move(request), std::move(answer));
 }
 
-bool ApiGuard::trusts(const Request& request) const {
-  if (settings_.passwords_refused && !parse_bearer(request.authorization)) return false;
-  return credentials_ok(node_, request);
+void ApiGuard::trusts(const Request& request, const std::function<void(bool)>& done) const {
+  if (settings_.passwords_refused && !parse_bearer(request.authorization)) return done(false);
+  check_credentials(node_, request, done);
 }
 
 void ApiGuard::serve_metrics(const Request& request,
                              const std::function<void(Response)>& answer) const {
-  if (!settings_.metrics_need_login ||
-      (node_.app() != nullptr && may_read_metrics(node_.app()->broker(), request)))
-    return handle_metrics(node_, request, answer);
-  Response response = wrong_login();
-  response.headers.emplace_back("www-authenticate", "Basic realm=\"RabbitMQ Prometheus\"");
-  answer(std::move(response));
+  if (!settings_.metrics_need_login) return handle_metrics(node_, request, answer);
+  const auto claim = claim_of(request);
+  if (!claim || node_.app() == nullptr) return answer(metrics_login_failed());
+  check_login(node_.app()->broker(), node_.app()->life(), request, *claim,
+              [&node = node_, request, answer](const Result<access::Identity>& who) {
+                if (!who) return answer(metrics_login_failed());
+                auto& rights = node.app()->broker().access();
+                if (!rights.has_tag(*who, "monitoring") && !rights.has_tag(*who, "administrator"))
+                  return answer(metrics_login_failed());
+                handle_metrics(node, request, answer);
+              });
 }
 
 }  // namespace warren::http

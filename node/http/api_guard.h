@@ -20,8 +20,8 @@ class ApiGuard {
   const config::HttpGuardSettings& settings() const { return settings_; }
   /// Answers a request to the management port, with the headers that the settings ask for.
   void serve(Request request, std::function<void(Response)> answer) const;
-  /// Whether a request to the management port may send a large body.
-  bool trusts(const Request& request) const;
+  /// Reports, now or later, whether a request to the management port may send a large body.
+  void trusts(const Request& request, const std::function<void(bool)>& done) const;
   /// Answers a request to the metrics port.
   void serve_metrics(const Request& request, const std::function<void(Response)>& answer) const;
 

@@ -35,7 +35,7 @@ Result<void> Management::open_api() {
                    [guard](Request request, std::function<void(Response)> answer) {
                      guard->serve(std::move(request), std::move(answer));
                    },
-                   [guard](const Request& request) { return guard->trusts(request); }, nullptr};
+                   [guard](const Request& request, const std::function<void(bool)>& done) { guard->trusts(request, done); }, nullptr};
   };
   Result<void> opened;
   if (settings.port) opened = open(api_, service(), {settings.address, *settings.port, nullptr}, "http", "HTTP API");
@@ -55,7 +55,7 @@ Result<void> Management::open_metrics() {
                    [guard](const Request& request, const std::function<void(Response)>& answer) {
                      guard->serve_metrics(request, answer);
                    },
-                   [](const Request&) { return false; }, nullptr};
+                   [](const Request&, const std::function<void(bool)>& done) { done(false); }, nullptr};
   };
   Result<void> opened;
   if (settings.metrics_port && !guard_->settings().metrics_only_tls)

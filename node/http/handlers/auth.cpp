@@ -5,6 +5,7 @@
 #include "node/http/handlers/handlers.h"
 #include "node/http/lists/rows.h"
 #include "node/http/protocol/session.h"
+#include "node/http/server/login.h"
 
 namespace warren::http {
 
@@ -38,15 +39,11 @@ bool read_login(const CallRef& call, std::string& name, std::string& password) {
   return false;
 }
 
-}  // namespace
-
-void log_in(const CallRef& call) {
-  std::string name, password;
-  if (!read_login(call, name, password)) return;
+void begin_session(const CallRef& call, const std::string& name,
+                   const Result<access::Identity>& who) {
+  if (!call->serving()) return call->fail(503, "unavailable", "the broker on this node is stopped");
   auto& broker = call->broker();
   const std::int64_t now_s = broker.wall_ms() / 1000;
-  const auto who = broker.access().authenticate(name, password, call->request.loopback, now_s);
-  broker.logins().add({call->request.peer_host, name, "http"}, who.has_value());
   if (!who) {
     call->node.log().warning(LogArea::general, "HTTP access denied: {}", who.error().text);
     // The client's address is checked only after the password has been verified.
@@ -63,6 +60,9 @@ void log_in(const CallRef& call) {
                           "policymaker, monitoring or administrator");
   if (who->token != nullptr)
     return call->fail(400, "bad_request", "a token needs no login: send it as a Bearer token");
+  if (who->remote != nullptr)  // a cookie is bound to the password hash in the catalogue
+    return call->fail(400, "bad_request",
+                      "a user of an external backend gets no session: send Basic credentials");
   const std::int64_t lasts_s = call->node.settings().http.session_timeout_min * 60;
   const Sessions sessions(call->node.cookie().secret);
   const std::string value =
@@ -71,6 +71,16 @@ void log_in(const CallRef& call) {
   response.headers.emplace_back("set-cookie", cookie(call, value, lasts_s));
   append_json(response.body, json::object{{"name", name}, {"tags", server::strings_json(tags)}});
   call->respond(std::move(response));
+}
+
+}  // namespace
+
+void log_in(const CallRef& call) {
+  std::string name, password;
+  if (!read_login(call, name, password)) return;
+  check_login(
+      call->broker(), call->app().life(), call->request, {name, password},
+      [call, name](const Result<access::Identity>& who) { begin_session(call, name, who); });
 }
 
 void log_out(const CallRef& call) {

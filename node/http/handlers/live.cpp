@@ -67,7 +67,7 @@ void Live::look() {
   const Millis now = call_->node.loop().steady_ms();
   if (now >= trusted_until_) {
     trusted_until_ = now + kTrusted;
-    if (!still_trusted(call_->node, call_->request)) return end(401, wrong_login().body);
+    if (!still_trusted(*call_)) return end(401, wrong_login().body);
   }
   looking_ = true;
   handle_for(call_->node, view_, call_->user, [weak = weak_from_this()](Response response) {

@@ -10,6 +10,7 @@
 #include "node/http/protocol/session.h"
 #include "node/http/protocol/sites.h"
 #include "node/http/server/collector.h"
+#include "node/http/server/login.h"
 #include "node/http/server/page.h"
 #include "node/http/server/refusals.h"
 
@@ -31,6 +32,13 @@ std::shared_ptr<Collector> collect(const Call& call, std::string_view method, co
   return sink;
 }
 
+bool may_enter(Call& call, std::string_view vhost) {
+  if (call.user.remote) return call.user.remote->allows_vhost(vhost).value_or(false);
+  return call.broker().access().can_access_vhost(call.user, vhost);
+}
+
+void dispatch(const CallRef& call);
+
 }  // namespace
 
 std::string Call::at(std::string_view name) const {
@@ -39,7 +47,7 @@ std::string Call::at(std::string_view name) const {
 }
 
 bool Call::sees(std::string_view vhost) {
-  return has_tag(Tag::administrator) || broker().access().can_access_vhost(user, vhost);
+  return has_tag(Tag::administrator) || may_enter(*this, vhost);
 }
 
 std::vector<std::string> Call::vhosts() {
@@ -127,6 +135,9 @@ void Call::fail(int status, std::string_view error, std::string_view reason) {
 }
 
 void Call::fail(const Error& error) {
+  // Handlers check permissions before they change anything, so a handler can be run again.
+  if (user.remote && access::is_pending(error))
+    return user.remote->when_answered([self = shared_from_this()] { dispatch(self); });
   const ApiRefusal refusal = refusal_for(request, error);
   fail(refusal.status, refusal.error, refusal.reason);
 }
@@ -316,7 +327,7 @@ Response error_response(int status, std::string_view error, std::string_view rea
 
 namespace {
 
-/// Who sent a cookie of log_in(); nothing when it is none, or does not count any more.
+/// Returns the user of a session cookie, or nothing if there is no valid cookie.
 std::optional<access::Identity> session_user(server::Node& node, const Request& request) {
   if (request.cookie.empty()) return std::nullopt;
   broker::Broker& broker = node.app()->broker();
@@ -330,26 +341,11 @@ std::optional<access::Identity> session_user(server::Node& node, const Request& 
   return who ? std::optional(std::move(*who)) : std::nullopt;
 }
 
-/// `login`: whom the request names, for counts.
-Result<access::Identity> check(server::Node& node, const Request& request, std::pair<std::string, std::string>& login) {
-  if (const auto token = parse_bearer(request.authorization))
-    login.second = *token;
-  else if (auto basic = parse_basic(request.authorization))
-    login = std::move(*basic);
-  else if (auto who = session_user(node, request))
-    return std::move(*who);
-  else
-    return make_error(Errc::unauthenticated, "no credentials");
-  broker::Broker& broker = node.app()->broker();
-  return broker.access().authenticate(login.first, login.second, request.loopback, broker.wall_ms() / 1000);
-}
-
-Result<access::Identity> authenticate(server::Node& node, const Request& request) {
-  std::pair<std::string, std::string> login;
-  auto who = check(node, request, login);
-  if (login == std::pair<std::string, std::string>()) return who;  // a session, or nobody
-  node.app()->broker().logins().add({request.peer_host, who ? who->name : login.first, "http"}, who.has_value());
-  return who;
+void authenticate(server::Node& node, const Request& request, const LoginDone& done) {
+  if (const auto claim = claim_of(request))
+    return check_login(node.app()->broker(), node.app()->life(), request, *claim, done);
+  if (auto who = session_user(node, request)) return done(std::move(*who));
+  done(make_error(Errc::unauthenticated, "no credentials"));
 }
 
 Response login_failed(const Request& request) {
@@ -369,7 +365,7 @@ bool vhost_allowed(Call& call, const Route& route) {
     call.fail(refusal.status, refusal.error, refusal.reason);
     return false;
   }
-  const bool enters = call.broker().access().can_access_vhost(call.user, vhost);
+  const bool enters = may_enter(call, vhost);
   const bool allowed = route.tag == Tag::administrator ||
                        (route.tag == Tag::policymaker && call.has_tag(Tag::administrator)) ||
                        (call.request.method == "GET" ? call.sees(vhost) : enters);
@@ -378,6 +374,7 @@ bool vhost_allowed(Call& call, const Route& route) {
 }
 
 void dispatch(const CallRef& call) {
+  if (!call->serving()) return call->fail(503, "unavailable", "the broker on this node is stopped");
   const std::vector<std::string> path(call->request.path.begin() + 1, call->request.path.end());
   Match match = match_route(all_routes(), call->request.method, path);
   if (match.route == nullptr) {
@@ -395,7 +392,32 @@ void dispatch(const CallRef& call) {
   call->parameters = std::move(match.parameters);
   if (!call->has_tag(match.route->tag))
     return call->fail(401, "not_authorised", missing_tag_reason(call->tags, match.route->tag));
-  if (vhost_allowed(*call, *match.route)) match.route->run(call);
+  const auto run = [call, route = match.route] {
+    if (!call->serving()) return call->fail(503, "unavailable", "the broker on this node is stopped");
+    if (vhost_allowed(*call, *route)) route->run(call);
+  };
+  if (!call->user.remote) return run();
+  std::vector<std::string> vhosts;
+  if (call->parameters.contains("vhost"))
+    vhosts.push_back(call->at("vhost"));
+  else
+    for (const auto& [name, vhost] : call->broker().catalogue().vhosts()) vhosts.push_back(name);
+  ask_about_vhosts(call->user.remote, std::move(vhosts), run);
+}
+
+void take_login(const CallRef& call, Result<access::Identity> user) {
+  if (!call->serving()) return call->fail(503, "unavailable", "the broker on this node is stopped");
+  const Request& asked = call->request;
+  if (!user) {
+    if (!asked.authorization.empty())
+      call->node.log().warning(LogArea::general, "HTTP access denied: {}", user.error().text);
+    if (user.error().code == Errc::permission_denied && parse_basic(asked.authorization))
+      return call->fail(401, "not_authorised", "User can only log in via localhost");
+    return call->respond(login_failed(asked));
+  }
+  call->user = std::move(*user);
+  call->tags = call->broker().access().tags(call->user);
+  dispatch(call);
 }
 
 /// Whether the path is there for everybody: probes have no password.
@@ -407,15 +429,20 @@ bool is_open(const Request& request) {
 
 }  // namespace
 
-bool credentials_ok(server::Node& node, const Request& request) {
-  if (node.app() == nullptr) return false;
-  const auto user = authenticate(node, request);
-  return user && tags_allow(node.app()->broker().access().tags(*user), Tag::management);
+void check_credentials(server::Node& node, const Request& request, const std::function<void(bool)>& done) {
+  if (node.app() == nullptr) return done(false);
+  authenticate(node, request, [&node, done](const Result<access::Identity>& user) {
+    done(user && tags_allow(node.app()->broker().access().tags(*user), Tag::management));
+  });
 }
 
-bool still_trusted(server::Node& node, const Request& request) {
-  std::pair<std::string, std::string> login;
-  return node.app() != nullptr && check(node, request, login);
+bool still_trusted(const Call& call) {
+  if (!call.serving()) return false;
+  if (call.user.remote) return true;  // a remote login lasts, as it does for a connection
+  const auto claim = claim_of(call.request);
+  if (!claim) return session_user(call.node, call.request).has_value();
+  broker::Broker& broker = call.node.app()->broker();
+  return broker.access().authenticate(*claim, call.request.loopback, broker.wall_ms() / 1000).has_value();
 }
 
 void handle_for(server::Node& node, Request request, const access::Identity& user, std::function<void(Response)> answer) {
@@ -447,21 +474,10 @@ void handle(server::Node& node, Request request, std::function<void(Response)> a
   const Request& asked = call->request;
   if (asked.path.empty() || asked.path.front() != "api") return call->not_found();
   if (node.app() == nullptr) return call->fail(503, "unavailable", "the broker on this node is stopped");
-  if (asked.method != "OPTIONS" && !is_open(asked)) {
-    auto user = authenticate(node, asked);
-    if (!user) {
-      if (!asked.authorization.empty())
-        node.log().warning(LogArea::general, "HTTP access denied: {}", user.error().text);
-      if (user.error().code == Errc::permission_denied && parse_basic(asked.authorization))
-        return call->fail(401, "not_authorised", "User can only log in via localhost");
-      return call->respond(login_failed(asked));
-    }
-    call->user = std::move(*user);
-    call->tags = call->broker().access().tags(call->user);
-  } else {
-    // OPTIONS reaches no handler, only the list of methods; an open path looks at no user.
-    if (asked.method == "OPTIONS") call->tags = {"administrator"};
-  }
+  if (asked.method != "OPTIONS" && !is_open(asked))
+    return authenticate(node, asked, [call](Result<access::Identity> user) { take_login(call, std::move(user)); });
+  // OPTIONS reaches no handler, only the list of methods; an open path looks at no user.
+  if (asked.method == "OPTIONS") call->tags = {"administrator"};
   dispatch(call);
 }
 

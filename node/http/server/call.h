@@ -136,9 +136,9 @@ void handle(server::Node& node, Request request, std::function<void(Response)> a
 /// Answers a request of a user who has logged in, as far as they may at this moment.
 void handle_for(server::Node& node, Request request, const access::Identity& user, std::function<void(Response)> answer);
 /// Whether the credentials of a request that was let in are still right; counts as no login.
-bool still_trusted(server::Node& node, const Request& request);
-/// Whether these credentials are right: asked before a large body is read.
-bool credentials_ok(server::Node& node, const Request& request);
+bool still_trusted(const Call& call);
+/// Reports, now or later, whether the credentials are right. It is called before a large body is read.
+void check_credentials(server::Node& node, const Request& request, const std::function<void(bool)>& done);
 
 /// {"error": ..., "reason": ...}
 Response error_response(int status, std::string_view error, std::string_view reason);

@@ -204,15 +204,35 @@ void Connection::discard_input() {
 }
 
 /// Checks a body's size. A client without valid credentials may not send a large body. A chunked
-/// body is checked as it grows. Returns false if the request has been answered.
+/// body is checked as it grows. Returns false if the request has been answered, or if it waits for
+/// the login.
 bool Connection::admit_body(std::size_t bytes) {
   if (bytes <= kBodyUnauthenticatedMax) return true;
-  trusted_ = trusted_ || service_->trusts(described());
+  if (!trusted_) {
+    enum class Login : std::uint8_t { asked, answered, awaited };
+    const auto login = std::make_shared<Login>(Login::asked);
+    service_->trusts(described(), [self = shared_from_this(), login](bool trusted) {
+      if (std::exchange(*login, Login::answered) == Login::awaited)
+        return self->resume_body(trusted);
+      self->trusted_ = trusted;
+    });
+    if (std::exchange(*login, Login::awaited) == Login::asked) return false;
+  }
   if (trusted_ && reserve(bytes)) return true;
   refuse(trusted_ ? error_response(503, "unavailable",
                                    "too many large requests are under way; try again")
                   : wrong_login());
   return false;
+}
+
+/// Continues with a large body after a login that was answered later.
+void Connection::resume_body(bool trusted) {
+  if (!socket_.is_open() || !parser_) return;
+  trusted_ = trusted;
+  if (!trusted) return refuse(wrong_login());
+  // A body of known length waits at its header, and a chunked one in its middle.
+  if (parser_->chunked() || on_header()) parse();
+  service_->node.loop().want_turn();
 }
 
 /// Handles the header before the body is read. Returns false if a response is sent first.

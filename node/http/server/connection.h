@@ -30,13 +30,13 @@ inline constexpr std::size_t kHeaderMax = 16 * 1024;
 
 class Connection;
 
-/// What a listener's connections share; they may outlive it.
+/// The state that a listener's connections share. They may outlive the listener.
 struct Service {
   server::Node& node;
   /// Answers a request once, now or later.
   std::function<void(Request, std::function<void(Response)>)> handle;
-  /// Whether these credentials are right and may use the API: asked before a large body is read.
-  std::function<bool(const Request&)> trusts;
+  /// Reports, now or later, whether the credentials allow a large body.
+  std::function<void(const Request&, const std::function<void(bool)>&)> trusts;
   std::shared_ptr<server::TlsContext> tls;  ///< null: in the clear
   std::size_t bodies{0};                    ///< bytes of large bodies, announced or arriving
   bool bodies_refused{false};               ///< a refusal was logged since `bodies` was last 0
@@ -73,6 +73,7 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   void discard_input();
   bool on_header();
   bool admit_body(std::size_t bytes);
+  void resume_body(bool trusted);
   std::size_t body_max() const;
   bool reserve(std::size_t bytes);
   Request described() const;

@@ -1,0 +1,31 @@
+#pragma once
+// Logs in the user of an HTTP request. A remote backend may answer later, so the results come by
+// callback. Owner: the loop's thread.
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "node/broker/broker.h"
+#include "node/http/protocol/message.h"
+
+namespace warren::http {
+
+using LoginDone = std::function<void(Result<access::Identity>)>;
+
+/// Returns the Basic credentials or the Bearer token of a request.
+std::optional<access::SaslClaim> claim_of(const Request& request);
+
+/// Checks the claim and counts the attempt. `done` is called once, synchronously or later. `life`
+/// expires with the broker.
+/// Errors: unauthenticated, permission_denied; unavailable if the broker has stopped meanwhile.
+void check_login(broker::Broker& broker, std::weak_ptr<const void> life, const Request& request,
+                 const access::SaslClaim& claim, LoginDone done);
+
+/// Calls `then` once the remote backend has said which of these virtual hosts the user may enter.
+void ask_about_vhosts(const std::shared_ptr<access::RemoteLogin>& login,
+                      std::vector<std::string> vhosts, std::function<void()> then);
+
+}  // namespace warren::http
