@@ -17,7 +17,7 @@ namespace warren::broker {
 
 class Broker;
 
-/// What is known of a peer when it connects.
+/// The facts about a peer that are known when it connects.
 struct PeerInfo {
   std::string peer_host, host;
   std::uint16_t peer_port{0}, port{0};
@@ -92,7 +92,7 @@ struct ChannelInfo {
   MessageCounts counts;
 };
 
-/// What FlowControl keeps for each client.
+/// The state that FlowControl keeps for each client.
 struct FlowState {
   bool waits_for_turn{false};
   std::uint64_t published_in{0};          ///< the last turn in which it published
@@ -119,7 +119,7 @@ class Client {
   virtual void recheck() = 0;
   virtual void close(CloseReason reason, std::string text) = 0;
   virtual ClientInfo info() const = 0;
-  /// What the client has said about itself.
+  /// The properties that the client has announced.
   virtual const FieldTable& properties() const = 0;
   virtual void each_channel(const std::function<void(const ChannelInfo&)>& visit) const = 0;
   virtual std::optional<ChannelInfo> channel(std::uint16_t number) const = 0;

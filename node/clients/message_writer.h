@@ -29,7 +29,7 @@ class BatchPublisher : public Publisher {
   virtual void on_dispatched(const PublishBatchRef& batch) = 0;
 };
 
-/// What the publisher wants for a message that no queue takes.
+/// The publisher's choice for a message that no queue takes.
 enum class IfUnroutable : std::uint8_t {
   drop,
   give_back,  ///< also returns a delayed message that is unroutable now

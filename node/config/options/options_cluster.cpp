@@ -21,7 +21,7 @@ const std::vector<OptionSpec>& cluster_options() {
        .type = choice,
        .default_text = "ignore",
        .choices = "ignore|pause_minority|autoheal|pause_if_all_down",
-       .doc = "What a node does without a majority: keep its clients (`ignore`, `pause_if_all_down`), [close their "
+       .doc = "The behaviour of a node without a majority: keep its clients (`ignore`, `pause_if_all_down`), [close their "
               "connections](failover.md#clients-of-a-node-that-is-cut-off) (`pause_minority`), or, as one of two "
               "disc nodes, [go on alone](clustering.md#two-disc-nodes) (`autoheal`)."},
       {.key = "cluster_partition_handling.pause_if_all_down.recover",
