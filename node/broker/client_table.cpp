@@ -20,6 +20,7 @@ std::uint64_t ClientTable::add(Client& client) {
 void ClientTable::remove(std::uint64_t id) {
   clients_.erase(id);
   broker_.alarms().bodies().forget(id);
+  broker_.flow().end_body(id);
   ++broker_.totals.connections_closed;
 }
 

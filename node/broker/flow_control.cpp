@@ -14,6 +14,23 @@ void FlowControl::set_memory_room(std::uint64_t bytes) {
   memory_share_ = std::max(bytes / kGrowth, kLeast);
   turn_bytes_ = std::min(memory_share_, kBytesPerTurn);
   unmeasured_ = 0;
+  large_bodies_.set_room(memory_share_);
+}
+
+bool FlowControl::admits_body(const Client& client, std::uint64_t missing, std::uint64_t received) {
+  return large_bodies_.may_send(client.id(), missing, received, broker_.steady_ms());
+}
+
+void FlowControl::end_body(std::uint64_t client) {
+  large_bodies_.forget(client);
+  if (large_bodies_.has_waiting()) broker_.env().want_turn();
+}
+
+void FlowControl::admit_large_bodies() {
+  if (!large_bodies_.has_waiting()) return;
+  if (closed_ || broker_.alarms().any()) return large_bodies_.excuse_delay(broker_.steady_ms());
+  for (const std::uint64_t id : large_bodies_.admit(broker_.steady_ms()))
+    if (Client* client = broker_.clients().find(id)) client->gate_changed();
 }
 
 void FlowControl::when_room(std::function<void()> go_on) {
@@ -26,7 +43,7 @@ void FlowControl::check() {
   const std::uint64_t most = std::min(broker_.options().queue.flow_bytes, memory_share_);
   if (!closed_) {
     closed_ = waiting > most;
-    return;
+    return admit_large_bodies();
   }
   if (waiting > most / 2) return;
   closed_ = false;
@@ -35,6 +52,7 @@ void FlowControl::check() {
   for (const auto& [id, client] : broker_.clients().all())
     if (client->info().gate == PublishGate::flow) paused.push_back(client);
   for (Client* client : paused) client->gate_changed();
+  admit_large_bodies();
 }
 
 void FlowControl::published_to(Client& client, const QueueEndpoint& queue) {
@@ -62,6 +80,7 @@ bool FlowControl::still_waits(const FlowState& state) const {
 }
 
 void FlowControl::release_publishers() {
+  admit_large_bodies();
   for (const std::uint64_t id : std::exchange(held_, {})) {
     Client* client = broker_.clients().find(id);
     if (client == nullptr) continue;

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "node/broker/client.h"
+#include "node/broker/large_body_admission.h"
 
 namespace warren::broker {
 
@@ -36,6 +37,11 @@ class FlowControl {
     defer(client);
     return false;
   }
+  /// Whether the node has memory for a body of which `missing` bytes are still to come. `received`
+  /// is the total of bytes received from the client. If not, Client::gate_changed follows.
+  bool admits_body(const Client& client, std::uint64_t missing, std::uint64_t received);
+  /// Call when a client has completed or abandoned a large body.
+  void end_body(std::uint64_t client);
   /// Counts bytes that were read from a client, or that queues will have to copy or write.
   void count_bytes(std::uint64_t bytes) {
     bytes_ += bytes;
@@ -75,6 +81,7 @@ class FlowControl {
   }
   bool still_waits(const FlowState& state) const;
   void defer(Client& client);
+  void admit_large_bodies();
 
   Broker& broker_;
   bool closed_{false};  // for all publishers
@@ -88,6 +95,7 @@ class FlowControl {
   std::vector<std::uint64_t> next_turn_;  // clients that wait for a turn
   std::vector<std::uint64_t> served_;     // likewise, but already served in this turn
   std::vector<std::uint64_t> held_;       // clients that wait for a queue or its node
+  LargeBodyAdmission large_bodies_;
 };
 
 }  // namespace warren::broker

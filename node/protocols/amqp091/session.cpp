@@ -170,8 +170,13 @@ amqp::PublishGate Session::publish_gate() {
 amqp::PublishGate Session::body_gate() {
   auto& alarms = broker().alarms();
   if (peer_gone_) return amqp::PublishGate::open;
-  if (!alarms.any())
-    return broker().flow().admits_part(*this) ? amqp::PublishGate::open : amqp::PublishGate::flow;
+  if (!alarms.any()) {
+    FlowControl& flow = broker().flow();
+    const bool open =
+        flow.admits_body(*this, connection_.half_received().least_left, traffic().recv_oct) &&
+        flow.admits_part(*this);
+    return open ? amqp::PublishGate::open : amqp::PublishGate::flow;
+  }
   if (alarms.is_set(broker().options().node_name, "memory") &&
       alarms.bodies().may_send(id(), partial_of(connection_), traffic().recv_oct))
     return amqp::PublishGate::open;
@@ -183,6 +188,7 @@ amqp::PublishGate Session::body_gate() {
 /// the same turn.
 amqp::PublishGate Session::last_bytes_gate() {
   const bool open = broker().alarms().any() || peer_gone_ || broker().flow().admits(*this);
+  if (open) broker().flow().end_body(id());
   return open ? amqp::PublishGate::open : amqp::PublishGate::flow;
 }
 

@@ -1,0 +1,67 @@
+// Large bodies are received only as far as the node has room, and no client can stall the others.
+#include "node/broker/large_body_admission.h"
+
+#include <gtest/gtest.h>
+
+namespace warren::broker {
+namespace {
+
+struct LargeBodyAdmissionTest : ::testing::Test {
+  using Clients = std::vector<std::uint64_t>;
+  static constexpr Millis kPatience = LargeBodyAdmission::kPatienceMs;
+
+  LargeBodyAdmissionTest() { admission.set_room(40 << 20); }
+  bool ask(std::uint64_t client, std::uint64_t missing_mib, std::uint64_t received_mib = 0,
+           Millis now = 0) {
+    return admission.may_send(client, missing_mib << 20, received_mib << 20, now);
+  }
+  LargeBodyAdmission admission;
+};
+
+TEST_F(LargeBodyAdmissionTest, ALM_01_BodiesThatDoNotFitWaitInOrder) {
+  for (std::uint64_t client = 1; client <= 24; ++client) EXPECT_EQ(ask(client, 16), client <= 2);
+  EXPECT_FALSE(ask(25, 2)) << "it fits, but others came first";
+  EXPECT_TRUE(ask(26, 1)) << "a small body never waits";
+  EXPECT_EQ(admission.admit(0), Clients{});
+  admission.forget(3);
+  admission.forget(1);
+  EXPECT_EQ(admission.admit(0), Clients{4});
+  EXPECT_TRUE(ask(4, 16));
+  EXPECT_FALSE(ask(5, 16));
+}
+
+TEST_F(LargeBodyAdmissionTest, ALM_01_OneBodyIsAdmittedWhateverItsSize) {
+  EXPECT_TRUE(ask(1, 128));
+  EXPECT_FALSE(ask(2, 128));
+  admission.forget(1);
+  EXPECT_EQ(admission.admit(0), Clients{2});
+}
+
+TEST_F(LargeBodyAdmissionTest, ALM_01_ASlowClientContinuesWithoutHoldingOthersUp) {
+  EXPECT_TRUE(ask(1, 40));
+  EXPECT_FALSE(ask(2, 40));
+  EXPECT_TRUE(ask(1, 39, 1, kPatience));
+  EXPECT_TRUE(ask(1, 39, 1, 2 * kPatience));
+  EXPECT_EQ(admission.admit(2 * kPatience), Clients{});
+  EXPECT_EQ(admission.admit(2 * kPatience + 1), Clients{2});
+  EXPECT_TRUE(ask(1, 38, 2, 3 * kPatience));
+  admission.forget(1);
+  EXPECT_FALSE(ask(3, 40)) << "the second client keeps its reservation";
+}
+
+TEST_F(LargeBodyAdmissionTest, ALM_01_AClientThatTheNodeHoldsIsNotSlow) {
+  EXPECT_TRUE(ask(1, 40));
+  EXPECT_FALSE(ask(2, 40));
+  admission.excuse_delay(10 * kPatience);
+  EXPECT_EQ(admission.admit(11 * kPatience), Clients{});
+}
+
+TEST_F(LargeBodyAdmissionTest, ALM_01_OtherMessagesDoNotKeepAnAbandonedReservation) {
+  EXPECT_TRUE(ask(1, 40));
+  EXPECT_FALSE(ask(2, 40));
+  EXPECT_TRUE(ask(1, 1, 80));
+  EXPECT_EQ(admission.admit(0), Clients{2});
+}
+
+}  // namespace
+}  // namespace warren::broker
