@@ -1,6 +1,7 @@
 #include "storage/disc/rocks_options.h"
 
 #include "base/crc32c.h"
+#include "storage/disc/compression_probe.h"
 #include "storage/disc/table_census.h"
 
 #include <rocksdb/slice_transform.h>
@@ -145,3 +146,15 @@ std::uint32_t Extend(std::uint32_t crc, const char* data, std::size_t n) {
   return warren::crc32c(crc, {data, n});
 }
 }  // namespace rocksdb::crc32c
+
+// RocksDB has no option that decides about compression block by block. It calls this function of LZ4
+// through the dynamic linker, and stores a block uncompressed when the function fails.
+extern "C" {
+__attribute__((visibility("default"))) int LZ4_compress_fast_continue(void* stream, const char* from,
+                                                                      char* to, int size, int capacity,
+                                                                      int acceleration);
+int LZ4_compress_fast_continue(void* stream, const char* from, char* to, int size, int capacity,
+                               int acceleration) {
+  return warren::storage::compress_if_worthwhile(stream, from, to, size, capacity, acceleration);
+}
+}
