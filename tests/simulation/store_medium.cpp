@@ -131,6 +131,7 @@ Result<void> StoreMedium::reopen() {
     return opened.error();
   }
   store_ = std::move(*opened);
+  storage::share_bodies(*store_);
   return {};
 }
 
