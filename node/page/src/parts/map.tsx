@@ -85,7 +85,7 @@ export function ClusterMap(props: { nodes: Node[]; tolerance?: Tolerance | undef
           </a>
         ))}
       </svg>
-      {losses.length > 0 && <figcaption>{losses.join(" ")}</figcaption>}
+      {losses.length > 0 && <figcaption>{losses.join("\n")}</figcaption>}
     </figure>
   );
 }
