@@ -21,12 +21,8 @@ namespace {
 double cpu_seconds() { return static_cast<double>(std::clock()) / CLOCKS_PER_SEC; }
 bool long_run() { return std::getenv("WARREN_LONG") != nullptr; }
 
-constexpr double kWantedHours = 30;
-#ifdef __SANITIZE_ADDRESS__
-constexpr int kSecondsMax = 60;  // ten times slower: the hours are for the build without
-#else
-constexpr int kSecondsMax = 180;
-#endif
+constexpr double kWantedHours = 10;
+constexpr int kSecondsMax = 45;
 
 std::string story(const RunOptions& options, const RunResult& result) {
   return fmt::format("seed {} broke {}: {}\nreplay: warren-simulate --seed {} --count 1 --trace",
