@@ -84,6 +84,29 @@ def test_REP_3_shared_bodies_are_repaired_with_one_bit_on_each_node(bed):
         drains_whole(bed, queue)
 
 
+@case(weight=25, oracle=False, conf=CONF)
+def test_QUE_25_a_new_copy_gets_shared_bodies_and_every_disc_is_freed(bed):
+    """After a checkpoint a new copy starts from a snapshot. It then serves the queue alone."""
+    fan_out(bed)
+    moved = "quorum1"
+
+    def change(command, name):
+        bed.ctl("n1", command, moved, bed[name].node, tool="rabbitmq-queues")
+
+    change("delete_member", "n3")
+    for name in ALL:
+        scrub(bed, name)
+    change("add_member", "n3")
+    change("delete_member", "n2")
+    change("delete_member", "n1")
+    for queue in QUEUES:
+        drains_whole(bed, queue)
+    for name in ALL:
+        scrub(bed, name)
+    until(lambda: all(table_bytes(bed[name]) < BYTES / 4 for name in ALL), "the space comes back", 120, 0.5,
+          last=lambda: [table_bytes(bed[name]) for name in ALL])
+
+
 @case(1, weight=10, oracle=False)
 def test_REP_4_the_only_copy_of_a_shared_body_is_missed_in_each_queue(bed):
     fan_out(bed)

@@ -1,0 +1,68 @@
+"""Large messages stay within a node's memory, and the memory is returned when they are gone."""
+
+import os
+import pathlib
+import re
+from concurrent.futures import ThreadPoolExecutor
+
+from harness import case, check, eq, until
+from store_files import store_of
+from traffic import PERSISTENT
+
+MIB = 1 << 20
+WATERMARK_MIB, LARGEST_MESSAGE_MIB = 192, 64
+CONF = (f"vm_memory_high_watermark.absolute = {WATERMARK_MIB}MiB\n"
+        f"max_message_size = {LARGEST_MESSAGE_MIB * MIB}\n")
+
+
+def memory_mib(bed, field):
+    status = pathlib.Path(f"/proc/{bed['n1'].servers()[0]}/status").read_text()
+    return int(re.search(field + r":\s+(\d+)", status)[1]) >> 10
+
+
+@case(1, weight=20, oracle=False, conf=CONF)
+def test_ALM_01_many_large_messages_at_once_pass_the_watermark_by_less_than_the_largest(bed):
+    """The messages together are twice the watermark, and all of them must be confirmed."""
+    body = os.urandom(6 * MIB)
+    channels = [bed.channel("n1", confirm=True, blocked_connection_timeout=None) for _ in range(64)]
+    channels[0].queue_declare("q", durable=True)
+    pool = ThreadPoolExecutor(len(channels))
+    publishes = [pool.submit(channel.basic_publish, "", "q", body, PERSISTENT) for channel in channels]
+    pool.shutdown(wait=False)
+    until(lambda: all(publish.done() for publish in publishes), "all messages are confirmed", 180,
+          last=lambda: (sum(publish.done() for publish in publishes), memory_mib(bed, "VmRSS")))
+    eq([publish.exception() for publish in publishes], [None] * len(channels))
+    peak = memory_mib(bed, "VmHWM")
+    check(peak < WATERMARK_MIB + LARGEST_MESSAGE_MIB, peak, "MiB at the peak")
+    eq(channels[0].queue_declare("q", passive=True).method.message_count, len(channels))
+
+
+@case(1, weight=5, oracle=False)
+def test_large_bodies_are_compressed_only_if_they_shrink(bed):
+    channel = bed.channel("n1", confirm=True)
+    channel.queue_declare("q", durable=True)
+    bodies = [os.urandom(MIB), b"text " * MIB, os.urandom(MIB)]
+    for body in bodies:
+        channel.basic_publish("", "q", body, PERSISTENT)
+    bed["n1"].stop()
+    stored = sum(table.stat().st_size for table in store_of(bed["n1"]).glob("*.sst"))
+    check(2 * MIB < stored < 3 * MIB, stored, "bytes are stored")
+    bed.start("n1")
+    channel = bed.channel("n1")
+    for body in bodies:
+        check(channel.basic_get("q", auto_ack=True)[2] == body, "a body has changed")
+
+
+@case(1, weight=10, oracle=False)
+def test_an_emptied_queue_does_not_keep_its_last_large_message(bed):
+    """The bound leaves room for the store's write buffers, which do not grow with the number of queues."""
+    channel = bed.channel("n1", confirm=True)
+    queues = [f"q{number}" for number in range(150)]
+    for queue in queues:
+        channel.queue_declare(queue, durable=True)
+    unused, body = memory_mib(bed, "VmRSS"), os.urandom(MIB)
+    for queue in queues:
+        channel.basic_publish("", queue, body, PERSISTENT)
+        channel.basic_ack(channel.basic_get(queue)[0].delivery_tag)
+    until(lambda: memory_mib(bed, "VmRSS") - unused < len(queues) / 2, "the memory is returned", 90,
+          last=lambda: memory_mib(bed, "VmRSS") - unused)
