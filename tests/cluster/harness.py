@@ -23,6 +23,7 @@ TOP = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(TOP / "deploy" / "lib" / "cluster"))
 import faults  # noqa: E402
 import hosts  # noqa: E402
+import sites  # noqa: E402
 
 TESTS = []
 _serial, _beds, _lock = itertools.count(1), set(), threading.Lock()
@@ -33,17 +34,20 @@ class Skip(Exception):
 
 
 class Test:
+    second = ()  # the hosts of a second site
+
     def __init__(self, function, name, args, settings):
         self.function, self.name, self.args = function, name, args
         self.__dict__.update(settings)
 
 
 def case(count=3, *, names=None, joined=True, start=True, ram=(), conf="", cookie=None, disc_mb=0,
-         env=None, long=False, alone=False, weight=1, oracle=True, waits="", table=None):
+         env=None, long=False, alone=False, weight=1, oracle=True, waits="", table=None, second_site=0):
     """Registers a test and says what it needs.
 
     count, names  hosts (n1, n2, ... without names)
     joined        all nodes are members of one cluster; `ram` of them as RAM nodes
+    second_site   so many more hosts (s1, s2, ...) form a cluster of their own, with another cookie
     start         nodes run when the test begins
     conf, env     text of rabbitmq.conf and environment of every node
     long          only with --long; alone: measures time, runs by itself; weight: seconds, roughly
@@ -54,7 +58,7 @@ def case(count=3, *, names=None, joined=True, start=True, ram=(), conf="", cooki
     settings = {"hosts": tuple(names or (f"n{n}" for n in range(1, count + 1))), "joined": joined,
                 "start": start, "ram": tuple(ram), "conf": conf, "cookie": cookie, "disc_mb": disc_mb,
                 "env": env, "long": long, "alone": alone, "weight": weight, "oracle": oracle,
-                "waits": waits}
+                "waits": waits, "second": tuple(sites.second_names(second_site))}
 
     def register(function):
         for suffix, arg in (table or {None: None}).items():
@@ -79,15 +83,16 @@ class Bed:
             _beds.add(self.name)
         if not test.hosts:
             return
-        self.cluster = hosts.create(self.name, test.hosts, self.bin, cookie=test.cookie,
+        self.cluster = hosts.create(self.name, test.hosts + test.second, self.bin, cookie=test.cookie,
                                     tied_to=os.getpid(), disc_mb=test.disc_mb)
         for host in self:
             (host.etc / "rabbitmq.conf").write_text(test.conf)
+        sites.separate([self[name] for name in test.second])
         if test.start:
-            self.start(*test.hosts)
-            if test.joined:
-                for name in test.hosts[1:]:
-                    self.join(name, test.hosts[0], ram=name in test.ram)
+            self.start(*test.hosts, *test.second)
+            for site in (test.hosts, test.second) if test.joined else ():
+                for name in site[1:]:
+                    self.join(name, site[0], ram=name in test.ram)
 
     def end(self):
         for stop in self._stops:
@@ -253,6 +258,12 @@ class Bed:
 
     def delay(self, ms, *names):
         faults.delay(self.cluster, ms, names)
+
+    def cut_sites(self):
+        sites.cut(self.cluster)
+
+    def site_delay(self, ms):
+        sites.delay(self.cluster, ms)
 
 
 def end_all():

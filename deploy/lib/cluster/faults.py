@@ -125,10 +125,10 @@ def empty(host):
 # -- delay ---------------------------------------------------------------------------------------------
 
 
-def end_relay(host):
+def end_relay(host, between_sites=False):
     """Ends the host's relay; its packets take the direct way again."""
     for pid, words in host.processes().items():
-        if str(RELAY) in words:
+        if str(RELAY) in words and between_sites == (len(words) > words.index(str(RELAY)) + 2):
             os.kill(pid, signal.SIGTERM)
             deadline = time.monotonic() + 10
             while hosts.start_time(pid) is not None:
@@ -137,10 +137,10 @@ def end_relay(host):
                 time.sleep(0.01)
 
 
-def start_relay(host, ms):
-    host.spawn(sys.executable, str(RELAY), str(ms), log="relay.log")
+def start_relay(host, ms, targets=()):
+    host.spawn(sys.executable, str(RELAY), str(ms), *targets, log="relay.log")
     deadline = time.monotonic() + 10
-    while "delay0" not in host.run("ip", "route").stdout:
+    while (f"{targets[-1]} dev site0" if targets else "delay0") not in host.run("ip", "route").stdout:
         if time.monotonic() > deadline:
             raise hosts.ClusterError(f"{host.name}: this kernel has no netem, and the relay could not start "
                                      f"instead (it needs /dev/net/tun):\n{host.tail(600)}")

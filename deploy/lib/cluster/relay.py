@@ -2,7 +2,9 @@
 
 A TUN device takes the packets (its two routes are more specific than eth0's), a raw socket bound to
 eth0 sends them on when their time has come, in their order. Runs inside the host; SIGTERM ends it and
-the device with it. Owner: faults.py. Run: relay.py MILLISECONDS
+the device with it. Owner: faults.py. Run: relay.py MILLISECONDS [ADDRESS...]
+
+With addresses, a device of its own delays only the packets to those hosts.
 """
 
 import collections
@@ -25,15 +27,16 @@ def ip(*words):
     subprocess.run(["ip", *words], check=True)
 
 
-def device():
+def device(targets):
+    name = "site0" if targets else "delay0"
     tun = os.open("/dev/net/tun", os.O_RDWR | os.O_NONBLOCK)
-    fcntl.ioctl(tun, TUNSETIFF, struct.pack("16sH22x", b"delay0", IFF_TUN | IFF_NO_PI))
+    fcntl.ioctl(tun, TUNSETIFF, struct.pack("16sH22x", name.encode(), IFF_TUN | IFF_NO_PI))
     address = subprocess.run(["ip", "-4", "-o", "addr", "show", "dev", "eth0"], check=True,
                              capture_output=True, text=True).stdout.split()[3].split("/")[0]
-    ip("link", "set", "delay0", "mtu", "1500", "txqueuelen", "10000", "up")
+    ip("link", "set", name, "mtu", "1500", "txqueuelen", "10000", "up")
     net = address.rsplit(".", 1)[0]
-    for half in (f"{net}.0/25", f"{net}.128/25"):
-        ip("route", "add", half, "dev", "delay0", "src", address)
+    for half in targets or (f"{net}.0/25", f"{net}.128/25"):
+        ip("route", "add", half, "dev", name, "src", address)
     return tun
 
 
@@ -61,7 +64,7 @@ def main():
     signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
     out = socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_RAW)
     out.setsockopt(socket.SOL_SOCKET, SO_BINDTODEVICE, b"eth0\0")
-    relay(device(), out, float(sys.argv[1]) / 1000)
+    relay(device(sys.argv[2:]), out, float(sys.argv[1]) / 1000)
 
 
 if __name__ == "__main__":
