@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "node/broker/definitions/definitions.h"
 #include "node/broker/definitions/json_values.h"
+#include "node/broker/definitions/last_backup.h"
 
 namespace warren::broker {
 
@@ -199,7 +200,9 @@ void DefinitionsExport::plan() {
         "global_parameters",
         [this] {
           auto all = catalogue_.parameters();
-          std::erase_if(all, [](const auto& def) { return !def.vhost.empty(); });
+          std::erase_if(all, [](const auto& def) {
+            return !def.vhost.empty() || def.name == kLastBackupParameter;
+          });
           return all;
         },
         [](const metadata::ParameterDef& def) {

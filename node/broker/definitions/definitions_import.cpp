@@ -5,6 +5,7 @@
 #include "node/broker/definitions/admission.h"
 #include "node/broker/definitions/definitions.h"
 #include "node/broker/definitions/json_values.h"
+#include "node/broker/definitions/last_backup.h"
 #include "node/broker/definitions/parameters.h"
 #include "node/broker/policies/policy_definition.h"
 #include "node/broker/policies/queue_arguments.h"
@@ -253,7 +254,8 @@ class Importer {
     metadata::ParameterDef def;
     WARREN_TAKE(def.name, fields.text("name"));
     fields.rename(fmt::format("global parameter '{}'", def.name));
-    if (def.name == "internal_cluster_id" || def.name == kImported) return {};  // another cluster's
+    if (def.name == "internal_cluster_id" || def.name == kImported || def.name == kLastBackupParameter)
+      return {};  // another cluster's
     const json::value* value = fields.find("value");
     if (value == nullptr) return fields.wrong("field 'value' is missing");
     def.value = json::serialize(*value);
