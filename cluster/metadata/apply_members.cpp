@@ -63,6 +63,12 @@ auto is(std::uint64_t member) {
 }
 
 Result<ClusterDef> merged(const ClusterDef& known, ClusterDef wanted) {
+  if (wanted.id.empty() && wanted.name.empty() && wanted.flags.empty() && wanted.site.revision != 0) {
+    auto site = site_after(known.site, std::move(wanted.site));
+    if (!site) return site.error();
+    return ClusterDef{known.id, known.name, known.flags, std::move(*site)};
+  }
+  wanted.site = known.site;
   if (wanted.id.empty()) wanted.id = known.id;
   if (!known.id.empty() && wanted.id != known.id)
     return make_error(Errc::conflict, "the cluster has another id already");

@@ -49,6 +49,7 @@ struct PutParameter { ParameterDef def; };
 struct DeleteParameter { std::string vhost, component, name; };
 
 /// Founds the cluster (once; another id later is a conflict), renames it (id "" = keep), or adds flags (name "" = keep).
+/// With nothing but `site`, it changes that as site_after() says; otherwise `site` is kept.
 struct PutCluster { ClusterDef def; };
 /// A node comes, or changes name or kind. `replaces` is the id under which the same node was a member
 /// before it lost its state: it goes in the same step, with the queues that lived there.

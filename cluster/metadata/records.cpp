@@ -133,6 +133,7 @@ void write(const QueueDef& from, pb::Queue& to) {
   to.mutable_leaving()->Assign(from.leaving.begin(), from.leaving.end());
   to.set_kept_ms(from.kept_ms);
   to.set_paused(from.paused);
+  to.set_source(from.source);
   to.set_user(from.user);
   to.set_delays(from.delays);
 }
@@ -156,6 +157,7 @@ bool read(const pb::Queue& from, QueueDef& to) {
   to.delays = from.delays();
   to.kept_ms = from.kept_ms();
   to.paused = from.paused();
+  to.source = from.source();
   to.user = from.user();
   return read_table(from.arguments(), to.arguments);
 }
@@ -210,10 +212,27 @@ void write(const ClusterDef& from, pb::Cluster& to) {
   to.set_id(from.id);
   to.set_name(from.name);
   for (const auto& flag : from.flags) to.add_flags(flag);
+  if (from.site == SiteDef{}) return;
+  pb::Site& site = *to.mutable_site();
+  site.set_revision(from.site.revision);
+  site.set_role(static_cast<std::uint32_t>(from.site.role));
+  site.set_epoch(from.site.epoch);
+  site.set_key(from.site.key);
+  site.set_peer_id(from.site.peer_id);
+  site.set_peer_name(from.site.peer_name);
+  for (const auto& address : from.site.addresses) site.add_addresses(address);
+  site.set_fencing(from.site.fencing);
+  site.set_complete_until_ms(from.site.complete_until_ms);
+  site.set_copies_since(from.site.copies_since);
 }
 
 bool read(const pb::Cluster& from, ClusterDef& to) {
   to = {from.id(), from.name(), {from.flags().begin(), from.flags().end()}};
+  const pb::Site& site = from.site();
+  if (site.role() > static_cast<std::uint32_t>(SiteRole::fenced)) return false;
+  to.site = {site.revision(), static_cast<SiteRole>(site.role()), site.epoch(), site.key(), site.peer_id(), site.peer_name(),
+             {site.addresses().begin(), site.addresses().end()}, site.fencing(), site.complete_until_ms(),
+             site.copies_since()};
   return to.id.empty() || to.id.size() == kIdBytes;
 }
 

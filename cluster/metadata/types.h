@@ -4,6 +4,7 @@
 
 #include "base/field_table.h"
 #include "base/lazy_container.h"
+#include "cluster/metadata/site.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -89,6 +90,7 @@ struct QueueDef {
   bool own{false};     ///< its home alone decides about it, and tells the others; no row, no log (NodeLocalQueues)
   bool paused{false};  ///< delivers nothing to its consumers, whoever leads it
   std::int64_t kept_ms{0};  ///< of a stream: how long messages are kept; 0 = as its arguments say
+  std::uint64_t source{0};  ///< names the queue of a primary that this one was made as a copy of; 0 = none
   bool moves() const { return !replicas.empty(); }
   bool has_copy(std::uint64_t member) const { return std::find(replicas.begin(), replicas.end(), member) != replicas.end(); }
   /// It has a copy, or one that is to go.
@@ -140,6 +142,7 @@ struct ClusterDef {
   std::string id;    ///< 16 bytes, chosen once by the founder; "" = not founded
   std::string name;  ///< shown; may be changed
   std::vector<std::string> flags;  ///< feature flags that are on, sorted; never switched off again
+  SiteDef site{};
   bool operator==(const ClusterDef&) const = default;
 };
 

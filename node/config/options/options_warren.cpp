@@ -293,6 +293,15 @@ const std::vector<OptionSpec>& warren_options() {
        .unit = "ms",
        .doc = "How long a node that starts after `force_boot` waits for a majority before it goes on without the nodes "
               "that do not answer."},
+      {.key = "warren.standby.port",
+       .type = integer,
+       .default_text = "0",
+       .max = 65535,
+       .doc = "Port of the link between a primary and a standby cluster; 0: the inter-node port + 1000. It is open only "
+              "while the cluster has a standby credential."},
+      {.key = "warren.standby.interface",
+       .doc = "Address of the listener for that link; unset: that of the inter-node listener.",
+       .example = "warren.standby.interface = 10.0.0.5"},
       {.key = "warren.kept_stores",
        .type = integer,
        .default_text = "5",

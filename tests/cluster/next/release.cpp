@@ -42,6 +42,7 @@ constexpr FeatureFlag kFlags[] = {
     {"replicated_streams", stable, ""},
 #endif
     {"shared_bodies", stable, ""},
+    {"standby", stable, ""},
     {"stream_queue", required, ""},
     {"user_limits", required, ""},
     {"virtual_host_metadata", required, ""},
