@@ -212,7 +212,15 @@ void ReplicaNode::drop(GroupUid uid, storage::WriteBatch batch) {
   if (auto erased = erase_rows(store_, group->record().log_uid, turn.batch); !erased) {
     return fail_stop(erased.error());
   }
-  turn.durable.push_back([this, group] { store_.retire(group->record().log_uid); });
+  // The store records a retirement only with its next write. Until then the log is marked as the
+  // journal marks its own, so that the node retires it when it starts after a crash.
+  std::string marker(sizeof(GroupUid), '\0');
+  store_be(marker.data(), group->record().log_uid);
+  turn.batch.put(Keyspace::hard_state, marker, "retired");
+  turn.durable.push_back([this, group, marker] {
+    store_.retire(group->record().log_uid);
+    founded_.erase(Keyspace::hard_state, marker);
+  });
   submit(turn);
 }
 

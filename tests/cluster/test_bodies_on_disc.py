@@ -99,6 +99,8 @@ def test_QUE_25_a_new_copy_gets_shared_bodies_and_every_disc_is_freed(bed):
     change("add_member", "n3")
     change("delete_member", "n2")
     change("delete_member", "n1")
+    bed.power_off(*ALL)
+    bed.start(*ALL)
     for queue in QUEUES:
         drains_whole(bed, queue)
     for name in ALL:
