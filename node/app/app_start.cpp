@@ -295,6 +295,11 @@ Result<void> App::adopt_logs() {
 /// Loads the files and folders one after the other, because later ones may refer to earlier ones.
 void App::load_definitions(std::size_t next) {
   if (!start_done_) return;
+  if (const auto& site = broker_->catalogue().cluster().site; site.passive()) {
+    if (next < settings_.definitions.size())
+      log_.info(LogArea::general, "definitions are not loaded: {}", metadata::site_refusal(site));
+    return started({});
+  }
   if (next == settings_.definitions.size()) return seed();
   const std::string& path = settings_.definitions[next];
   broker::ImportOptions options;

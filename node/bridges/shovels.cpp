@@ -34,7 +34,8 @@ void Shovels::configure(const config::ShovelSettings& settings, bool plugin_enab
 
 bool Shovels::may_run() {
   const Millis now = sockets_.loop.steady_ms();
-  const Lead lead = open_ && defaults_ ? links_.lead(now) : Lead::none;
+  const bool passive = sockets_.broker.catalogue().cluster().site.passive();
+  const Lead lead = open_ && defaults_ && !passive ? links_.lead(now) : Lead::none;
   if (lead == Lead::none) {
     leads_since_ = 0;
     return false;
@@ -54,7 +55,7 @@ void Shovels::close() {
 }
 
 bool Shovels::review_static() {
-  if (!open_ || !static_enabled_) {
+  if (!open_ || !static_enabled_ || sockets_.broker.catalogue().cluster().site.passive()) {
     static_runs_.clear();
     return false;
   }

@@ -202,7 +202,7 @@ Departure Broker::depart(QueueEndpoint& queue, const Delivery& message, DeathRea
 std::size_t Broker::publish_internal(VhostRuntime& vhost, std::string_view exchange,
                                      std::span<const std::string> keys, std::string_view props,
                                      std::string_view body, std::shared_ptr<Publisher> publisher) {
-  if (keys.empty()) return 0;
+  if (keys.empty() || catalogue_.cluster().site.passive()) return 0;
   amqp::PropertiesScan scan;
   if (!amqp::scan_properties(props, scan)) return 0;
   std::vector<std::string_view> extra(keys.begin() + 1, keys.end());

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "node/broker/broker.h"
+#include "node/broker/definitions/admission.h"
 
 namespace warren::broker {
 
@@ -33,6 +34,7 @@ Client* ClientTable::find(std::uint64_t id) const {
 
 Result<void> ClientTable::admit_connection(const VhostRuntime& vhost,
                                            const std::string& user) const {
+  if (auto serves = check_primary(broker_.catalogue()); !serves) return serves;
   if (const auto most = broker_.options().max_connections; most != 0 && clients_.size() > most)
     return make_error(
         Errc::exhausted,

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "node/broker/attribution.h"
+#include "node/broker/definitions/admission.h"
 
 namespace warren::broker {
 
@@ -146,6 +147,8 @@ void Topology::declare_queue(const QueueDeclaration& queue, const Done<bool>& do
 
 void Topology::delete_queue(const std::string& name, DeleteIf condition,
                             const Done<std::uint64_t>& done, Attempt attempt) {
+  if (auto serves = check_primary(caller_.broker().catalogue()); !serves)
+    return done(serves.error());
   const auto again = [=, this](Attempt next) { delete_queue(name, condition, done, next); };
   const auto found =
       may_delete_queue(caller_.broker(), caller_.asker(), caller_.vhost_name(), name);
@@ -175,6 +178,8 @@ void Topology::delete_queue(const std::string& name, DeleteIf condition,
 }
 
 void Topology::purge(const std::string& name, const Done<std::uint64_t>& done, Attempt attempt) {
+  if (auto serves = check_primary(caller_.broker().catalogue()); !serves)
+    return done(serves.error());
   const auto found = caller_.readable_queue(name);
   if (!found)
     return fail_or_retry(found.error(), attempt, done,

@@ -24,6 +24,9 @@ void list_shovels(AdminCall& call) {
     row["node"] = call.node.settings().node_name;
     if (!call.sink->row(row)) return;
   }
+  if (const auto& site = call.broker().catalogue().cluster().site;
+      site.passive() && call.app->group()->leads())
+    show_idle_shovels(call, metadata::site_refusal(site));
   if (!call.flag("local_only") && call.app->group()->leader() == raft::kNoNode)
     show_idle_shovels(call, "no node leads the cluster's metadata: shovels run on the leader");
   call.sink->done(json::object{});

@@ -8,6 +8,7 @@
 
 #include "base/json_limits.h"
 #include "node/broker/definitions/json_values.h"
+#include "node/broker/definitions/last_backup.h"
 #include "node/broker/policies/policy_definition.h"
 #include "node/broker/routing/delay.h"
 #include "node/broker/routing/holding.h"
@@ -93,10 +94,44 @@ class Admission {
   const metadata::Catalogue& catalogue_;
 };
 
+template <class... Kinds>
+bool is_command_of(const metadata::Command& command) {
+  return (std::holds_alternative<Kinds>(command) || ...);
+}
+
+/// Whether the command changes only what a standby does not copy from its primary.
+bool is_local_change(const metadata::Command& command, const metadata::Catalogue& catalogue) {
+  using namespace metadata;
+  if (const auto* put = std::get_if<PutParameter>(&command))
+    return is_local_parameter(put->def.vhost, put->def.name);
+  if (const auto* declare = std::get_if<DeclareExchange>(&command))
+    return declare->def.internal && declare->def.name.starts_with("amq.");
+  if (const auto* drop = std::get_if<DeleteQueue>(&command)) {
+    const QueueDef* queue = catalogue.find_queue(drop->vhost, drop->name);
+    return queue != nullptr && (!queue->durable || queue->exclusive);
+  }
+  return is_command_of<PutCluster, PutMember, RemoveMember, MarkMember, DropTransient,
+                       ChangeReplica, DeleteQueues>(command);
+}
+
 }  // namespace
+
+Result<void> check_primary(const metadata::Catalogue& catalogue) {
+  const metadata::SiteDef& site = catalogue.cluster().site;
+  if (!site.passive()) return {};
+  return make_error(Errc::unavailable, metadata::site_refusal(site));
+}
+
+bool is_local_parameter(std::string_view vhost, std::string_view name) {
+  return vhost.empty() &&
+         (name == "cluster_name" || name == "cluster_tags" || name == "internal_cluster_id" ||
+          name == "imported_definition_hash_value" || name == kLastBackupParameter);
+}
 
 Result<void> check_admission(const metadata::Command& command,
                              const metadata::Catalogue& catalogue) {
+  if (catalogue.cluster().site.passive() && !is_local_change(command, catalogue))
+    return check_primary(catalogue);
   return std::visit(Admission(catalogue), command);
 }
 

@@ -76,13 +76,16 @@ void check_alive(const CallRef& call) {
 }
 
 void check_in_service(const CallRef& call) {
+  if (const auto& site = call->broker().catalogue().cluster().site; site.passive())
+    return failed(call, "this cluster is not the primary", {{"role", metadata::site_role_name(site.role)}});
   if (call->app().maintenance().draining())
     return failed(call, "this node is in maintenance mode", {});
   call->app().ports().paused() ? check_alive(call) : check_passes(call);
 }
 
 void check_ready(const CallRef& call) {
-  call->app().maintenance().draining() ? check_in_service(call) : check_alive(call);
+  const bool passive = call->broker().catalogue().cluster().site.passive();
+  passive || call->app().maintenance().draining() ? check_in_service(call) : check_alive(call);
 }
 
 void check_port_listener(const CallRef& call) {

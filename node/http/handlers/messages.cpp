@@ -3,6 +3,7 @@
 #include "base/encoding.h"
 #include "base/lenient_values.h"
 #include "base/text.h"
+#include "node/broker/definitions/admission.h"
 #include "node/broker/definitions/definitions.h"
 #include "node/clients/message_writer.h"
 #include "node/clients/subscriptions.h"
@@ -87,6 +88,7 @@ std::string text_of(const json::object& body, const char* key, std::string_view 
 }  // namespace
 
 void publish(const CallRef& call) {
+  if (auto serves = broker::check_primary(call->broker().catalogue()); !serves) return call->fail(serves.error());
   if (auto& flow = call->broker().flow(); !flow.has_room() && !call->broker().alarms().any()) {
     const char* const busy = "the node has too many messages in flight; this one was not published";
     if (flow.waiting_for_room() >= kWaitingMax) return call->fail(503, "unavailable", busy);
@@ -215,6 +217,7 @@ struct Taking : std::enable_shared_from_this<Taking> {
 }  // namespace
 
 void get_messages(const CallRef& call) {
+  if (auto serves = broker::check_primary(call->broker().catalogue()); !serves) return call->fail(serves.error());
   json::object body;
   if (!call->read_body(body)) return;
   auto queue = open_queue(call);
