@@ -1,6 +1,6 @@
 # What the tools use: no gRPC.
 set(calls auth/call_seal auth/client_handshake auth/cookie auth/crypto auth/handshake auth/hello
-    calls/control_client calls/packed_text calls/reply_reader
+    calls/call_args calls/control_client calls/packed_text calls/reply_reader
     sockets/grpc_wire sockets/node_registry sockets/resolver sockets/socket_stream sockets/tls_files)
 list(TRANSFORM calls APPEND .cpp)
 large_units(call_units warren_calls SOURCES ${calls})

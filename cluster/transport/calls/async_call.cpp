@@ -5,6 +5,7 @@
 #include <chrono>
 
 #include "cluster/transport/auth/call_seal.h"
+#include "cluster/transport/calls/call_args.h"
 #include "cluster/transport/calls/reply_reader.h"
 #include "proto/control.grpc.pb.h"
 
@@ -27,7 +28,7 @@ class CallReader final : public grpc::ClientReadReactor<control::v1::CallReply> 
 
   void start(const boost::json::object& args) {
     request_.set_method(method_);
-    request_.set_args_json(boost::json::serialize(args));
+    request_.set_args_json(encode_call_json(args));
     request_.set_deadline_ms(static_cast<std::uint32_t>(deadline_ms_));
     const std::uint64_t number = ++session_->counter;
     reader_.open_with(seal_request(session_->proved, number, request_));

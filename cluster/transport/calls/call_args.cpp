@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
 #include <cmath>
 #include <limits>
 
@@ -29,7 +30,32 @@ bool is_finite(const json::value& value) {
 
 }  // namespace
 
-Result<json::object> parse_call_args(std::string_view text) {
+std::string encode_call_json(const json::object& object) {
+  const auto* raw = find(object, kRawBytesKey);
+  if (raw == nullptr || !raw->is_string()) return json::serialize(object);
+  json::object rest;
+  for (const auto& cell : object)
+    if (&cell.value() != raw) rest.emplace(cell.key(), cell.value());
+  std::string text = json::serialize(rest);
+  text.reserve(text.size() + 1 + raw->get_string().size());
+  text.push_back('\0');
+  text.append(raw->get_string().data(), raw->get_string().size());
+  return text;
+}
+
+std::string encode_call_json(const json::value& value) {
+  return value.is_object() ? encode_call_json(value.get_object()) : json::serialize(value);
+}
+
+std::pair<std::string_view, std::optional<std::string_view>> split_raw_bytes(
+    std::string_view text) {
+  const std::size_t cut = text.find('\0');
+  if (cut == std::string_view::npos) return {text, std::nullopt};
+  return {text.substr(0, cut), text.substr(cut + 1)};
+}
+
+Result<json::object> parse_call_args(std::string_view bytes) {
+  const auto [text, raw] = split_raw_bytes(bytes);
   boost::system::error_code error;
   json::parse_options parsing = deep_json();
   parsing.allow_invalid_utf8 = true;  // names are bytes
@@ -37,6 +63,7 @@ Result<json::object> parse_call_args(std::string_view text) {
   if (error || !args.is_object())
     return make_error(Errc::invalid_argument, "the arguments are not a JSON object");
   if (!is_finite(args)) return make_error(Errc::invalid_argument, "a number in the arguments is too large");
+  if (raw) args.get_object()[kRawBytesKey] = *raw;
   return std::move(args.get_object());
 }
 

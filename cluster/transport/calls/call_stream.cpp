@@ -2,6 +2,8 @@
 
 #include <boost/json.hpp>
 
+#include "cluster/transport/calls/call_args.h"
+
 namespace warren::transport {
 namespace {
 
@@ -165,7 +167,7 @@ bool StreamSink::row(const boost::json::object& row) {
 }
 
 void StreamSink::done(const boost::json::value& result) {
-  state_->finish(boost::json::serialize(result));
+  state_->finish(encode_call_json(result));
 }
 
 }  // namespace warren::transport

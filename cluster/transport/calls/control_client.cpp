@@ -6,6 +6,7 @@
 #include <chrono>
 
 #include "cluster/transport/auth/call_seal.h"
+#include "cluster/transport/calls/call_args.h"
 #include "cluster/transport/auth/crypto.h"
 #include "cluster/transport/auth/hello.h"
 #include "cluster/transport/calls/reply_reader.h"
@@ -125,7 +126,7 @@ Result<boost::json::value> ControlClient::call(const std::string& method,
                                                Millis deadline_ms) {
   control::v1::CallRequest request;
   request.set_method(method);
-  request.set_args_json(boost::json::serialize(args));
+  request.set_args_json(encode_call_json(args));
   request.set_deadline_ms(static_cast<std::uint32_t>(std::min<Millis>(deadline_ms, UINT32_MAX)));
   const std::uint64_t counter = ++impl_->counter;
   // The blocking caller passes rows on as they arrive, so only the final result counts against the

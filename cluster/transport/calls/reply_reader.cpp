@@ -1,11 +1,12 @@
 #include "cluster/transport/calls/reply_reader.h"
 
 #include "base/json_limits.h"
+#include "cluster/transport/calls/call_args.h"
 
 namespace warren::transport {
 namespace {
 
-boost::json::value parse(const std::string& text, boost::system::error_code& error) {
+boost::json::value parse(std::string_view text, boost::system::error_code& error) {
   boost::json::parse_options options = deep_json();
   options.allow_invalid_utf8 = true;  // names need not be UTF-8
   return boost::json::parse(text, error, {}, options);
@@ -58,8 +59,11 @@ Result<boost::json::value> ReplyReader::finish() const {
                       "the connection to the node broke before the answer was complete");
   }
   boost::system::error_code error;
-  boost::json::value value = parse(result_, error);
-  if (error) return make_error(Errc::corruption, "the node's answer is not JSON");
+  const auto [text, raw] = split_raw_bytes(result_);
+  boost::json::value value = parse(text, error);
+  if (error || (raw && !value.is_object()))
+    return make_error(Errc::corruption, "the node's answer is not JSON");
+  if (raw) value.get_object()[kRawBytesKey] = *raw;
   return value;
 }
 
