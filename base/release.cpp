@@ -22,6 +22,7 @@ constexpr FeatureFlag kFlags[] = {
     {"implicit_default_bindings", required, "bindings to the default exchange are not stored"},
     {"maintenance_mode_status", required, "nodes know which nodes are in maintenance mode"},
     {"message_deduplication", stable, "exchanges and queues leave out messages that came before"},
+    {"message_restore", stable, "messages may be loaded from a backup or from a primary cluster"},
     {"min_confirm_discs", stable, "policies may have the key min-confirm-discs"},
     {"native_messages", stable, "a message may keep the encoding of the protocol that it was published with"},
     {"node_zones", stable, "copies of queues and votes on the metadata are spread over the zones of the nodes"},

@@ -109,6 +109,7 @@ struct VhostRuntime : std::enable_shared_from_this<VhostRuntime> {
   MessageCounts messages;
   /// Lives while the objects get the settings of changed policies; true = another pass must follow.
   std::weak_ptr<bool> policy_pass;
+  std::uint64_t site_revision{0};  ///< of the cluster's role, when its queues last got their settings for it
   std::map<std::string, std::shared_ptr<ExchangeCounts>, std::less<>> exchanges;  ///< those that were published to
   std::shared_ptr<ExchangeCounts> exchange_counts(std::string_view name);
 };

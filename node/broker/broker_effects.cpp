@@ -179,6 +179,10 @@ void Broker::on(const metadata::MembersChanged&) {
   if (!catalogue_.cluster().name.empty()) options_.cluster_name = catalogue_.cluster().name;
   if (members_hook_) members_hook_();
   holding_.queues_may_be_missing();  // more feature flags may be on
+  const std::uint64_t revision = catalogue_.cluster().site.revision;  // queues become passive, or active
+  for (const auto& [name, listed] : catalogue_.vhosts())
+    if (VhostRuntime* runtime = vhost(name); runtime != nullptr && std::exchange(runtime->site_revision, revision) != revision)
+      on(metadata::PoliciesChanged{name});
   if (delays_known_ || !delays_messages()) return;
   delays_known_ = true;
   for (const auto& [name, vhost] : catalogue_.vhosts()) on(metadata::PoliciesChanged{name});
@@ -209,7 +213,7 @@ QueueSettings Broker::settings_for(const metadata::QueueDef& kept) const {
   settings.deduplicates = settings.remembers != 0 || (settings.deduplicates && catalogue_.has_flag("message_deduplication"));
   if (!delays_messages()) settings.retry.reset();  // an older member could not read when a message may go again
   settings.marks_dead = settings.dead_letter_exchange && delays_messages();  // which stands in the same place
-  return settings;
+  return catalogue_.cluster().site.passive() ? passive_settings(std::move(settings)) : settings;
 }
 
 Millis Broker::consumer_timeout(const metadata::QueueDef& def) const {

@@ -102,6 +102,7 @@ void ClusterService::open(const transport::PeerIdentity& self, const std::vector
   calls.self = self;
   calls.self.cluster_id.clear();  // it also asks nodes of other clusters, before it joins them
   calls.cookies = cookies;
+  calls.answer_max_bytes = std::size_t{1} << 30;  // read_contents returns the largest message whole
   calls.dial_deadline_ms = node_.settings().cluster.connect_timeout_ms;
   caller_ = std::make_unique<transport::PeerCaller>(std::move(calls), post, node_.loop());
 }

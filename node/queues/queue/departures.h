@@ -22,7 +22,8 @@ class Departures {
 
   // ---- time to live
   bool ttl_active() const {
-    return state_.settings->message_ttl_ms.has_value() || state_.ledger.any_expiration();
+    return state_.settings->message_ttl_ms.has_value() ||
+           (state_.ledger.any_expiration() && !state_.settings->passive);
   }
   bool expired(const MessageView& m, Position p) const;
   Step expire_heads();

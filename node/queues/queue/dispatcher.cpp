@@ -183,6 +183,7 @@ bool Dispatcher::pump() {
   state_.now_steady = state_.host.steady_ms();
   if (state_.ledger.failed()) return serve_gets(), false;
   const bool all_read = enqueuer_.read_backlog(*this);
+  if (state_.settings->passive) return state_.wants_pump;
   if (DelaySchedule* delayed = enqueuer_.delayed()) {
     if (all_read) delayed->pump();  // an unread message may be the first that is due
     return state_.wants_pump;
@@ -223,6 +224,7 @@ void Dispatcher::catch_up() {
   state_.now_wall = state_.host.wall_ms();
   state_.now_steady = state_.host.steady_ms();
   if (state_.ready.empty() || consumers_.next() == nullptr || state_.ledger.failed()) return;
+  if (state_.settings->passive) return;
   if (!departures_.ttl_active() || departures_.expire_heads() == Step::done) deliver_ready();
 }
 
@@ -247,7 +249,7 @@ void Dispatcher::get(HolderId id, bool no_ack, std::function<void(const GetResul
 }
 
 void Dispatcher::serve_gets() {
-  while (!gets_.empty()) {
+  while (!gets_.empty() && !state_.settings->passive) {
     PendingGet get = std::move(gets_.front());
     gets_.pop_front();
     if (!try_get(get)) {

@@ -108,6 +108,8 @@ class Dispatcher final : public LiveSource {
   void check_invariants() const;
 
  private:
+  friend class QueueLoader;  // node/queues/contents
+
   using Step = Departures::Step;
   using Returning = Departures::Returning;
   struct PendingGet {

@@ -6,11 +6,22 @@ namespace warren::broker {
 
 Enqueuer::Enqueuer(QueueState& state, Departures& departures, DeadLetterSender& dead_letters)
     : state_(state), departures_(departures) {
-  if (state_.settings->delays || state_.settings->deduplicates)
-    indexes_ = std::make_unique<Indexes>(state);
+  if (state_.settings->delays || state_.settings->deduplicates) make_indexes(dead_letters);
+}
+
+/// A passive queue has none, since a mirror removes messages from anywhere in it.
+void Enqueuer::make_indexes(DeadLetterSender& dead_letters) {
+  if (state_.settings->passive) return;
+  indexes_ = std::make_unique<Indexes>(state_);
   if (state_.settings->delays)
-    indexes_->delayed = std::make_unique<DelaySchedule>(state, dead_letters, indexes_->reader,
+    indexes_->delayed = std::make_unique<DelaySchedule>(state_, dead_letters, indexes_->reader,
                                                         indexes_->deduplicator);
+}
+
+void Enqueuer::settings_changed(DeadLetterSender& dead_letters) {
+  if (indexes_ || !state_.settings->delays) return;
+  make_indexes(dead_letters);
+  begin_reading();
 }
 
 LogIndex Enqueuer::publish(PublishBatch& batch, std::span<const RecordRef> records,
@@ -68,6 +79,7 @@ bool Enqueuer::holds_up(PublishBatch& batch, std::span<const RecordRef> records)
   if (!indexes_ && !state_.settings->deduplicates) [[likely]]
     return false;
   if (!indexes_) {
+    if (state_.settings->passive) return false;
     indexes_ = std::make_unique<Indexes>(state_);
     begin_reading();
     state_.wants_pump = true;

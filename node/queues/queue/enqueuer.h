@@ -29,6 +29,8 @@ class Enqueuer {
   /// Returns nothing while keys are still being read, unless `all` is set.
   std::vector<HeldUpPublish> take_held_up(bool all);
 
+  /// A delaying queue that is no longer passive begins to read its due times.
+  void settings_changed(DeadLetterSender& dead_letters);
   /// The queue has messages from a log: their due times and keys have to be read.
   void begin_reading() {
     if (indexes_) indexes_->reader.begin();
@@ -41,6 +43,8 @@ class Enqueuer {
   DelaySchedule* delayed() const { return indexes_ ? indexes_->delayed.get() : nullptr; }
 
  private:
+  friend class QueueLoader;  // node/queues/contents
+
   /// The parts that only a queue which delays or deduplicates has.
   struct Indexes {
     explicit Indexes(QueueState& state) : reader(state), deduplicator(state) {}
@@ -49,6 +53,7 @@ class Enqueuer {
     std::unique_ptr<DelaySchedule> delayed;
   };
 
+  void make_indexes(DeadLetterSender& dead_letters);
   bool came_again(const PublishBatch& batch, std::span<const RecordRef> records) const;
   LogIndex as_safe_as_all();
   void note(const MessageView& m, Position p);

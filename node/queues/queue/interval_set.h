@@ -101,6 +101,13 @@ class IntervalSet {
     return it == ranges.end() ? Range{} : Range{it->first, it->second};
   }
 
+  /// The highest position below `end`; 0 when there is none.
+  Position last_below(Position end) const {
+    const auto& ranges = *ranges_;
+    const auto it = ranges.lower_bound(end);
+    return it == ranges.begin() ? 0 : std::min(end, std::prev(it)->second) - 1;
+  }
+
   /// Calls `f(Range)` for every piece inside [first, end), ascending.
   template <class F>
   void each(Position first, Position end, F&& f) const {

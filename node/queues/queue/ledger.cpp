@@ -101,9 +101,10 @@ bool Ledger::logs_any(const PublishBatch& batch, std::span<const RecordRef> reco
 }
 
 LogIndex Ledger::append(const PublishBatch& batch, std::span<const RecordRef> records,
-                        const Scan& scan, std::vector<std::uint8_t> levels, bool deliverable, const Origin& origin) {
+                        const Scan& scan, std::vector<std::uint8_t> levels, bool deliverable, const Origin& origin,
+                        const codec::ReturnedMessages& counts) {
   WARREN_ASSERT(!records.empty() && records.size() <= Run::kMaxCount);
-  const bool logged = log_ != nullptr && (scan.persistent.count != 0 || logs_all());
+  const bool logged = log_ != nullptr && (scan.persistent.count != 0 || logs_all() || origin.incarnation == Producers::kLoad);
   Run run;
   const auto count = static_cast<std::uint32_t>(records.size());
   run.first = next_;
@@ -143,7 +144,7 @@ LogIndex Ledger::append(const PublishBatch& batch, std::span<const RecordRef> re
     if (deliverable) watermark_ = std::max(watermark_, next_);
     run.covered = watermark_ >= next_;
     const std::uint64_t refused = origin.sequence == 0 ? 0 : repeats_.producers().logged(origin);
-    index = append_record(codec::encode_enqueue(run.first, count, deliverable ? watermark_ : 0, origin, refused),
+    index = append_record(codec::encode_enqueue(run.first, count, deliverable ? watermark_ : 0, origin, refused, counts),
                           {run.block->data() + run.base, scan.record_bytes}, run.block);
     run.index = index;
     if (deliverable) watermarks_.push_back({index, watermark_});

@@ -107,9 +107,10 @@ class Ledger {
   // ---- adding messages
   /// Adds one run of at most Run::kMaxCount records. `deliverable` says that a consumer may get
   /// them before anything else is logged. `origin` is given with the last run of a batch. Returns
-  /// the index to wait for; 0 = none.
+  /// the index to wait for; 0 = none. The run of a load is always logged, with its `counts`.
   LogIndex append(const PublishBatch& batch, std::span<const RecordRef> records, const Scan& scan,
-                  std::vector<std::uint8_t> levels, bool deliverable, const Origin& origin = {});
+                  std::vector<std::uint8_t> levels, bool deliverable, const Origin& origin = {},
+                  const codec::ReturnedMessages& counts = {});
   Position next() const { return next_; }
   /// The number of these records that fit into one run.
   std::size_t one_run(const PublishBatch& batch, std::span<const RecordRef> records) const;
@@ -262,6 +263,9 @@ class Ledger {
   void check_invariants() const;
 
  private:
+  friend class QueueLoader;  // these two are in node/queues/contents
+  friend class ServedContents;
+
   struct Waiting {
     LogIndex index{0};
     PublishBatchRef batch;

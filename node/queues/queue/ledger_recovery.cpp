@@ -106,6 +106,7 @@ Result<void> Ledger::replay(LogIndex index, std::string_view record, unsigned le
   switch (*kind) {
     case codec::Kind::enqueue:
     case codec::Kind::sequenced:
+    case codec::Kind::loaded:
       return replay_enqueue(index, record, levels, messages);
     case codec::Kind::returned: {
       auto returned = codec::decode_returned(record);
@@ -184,6 +185,7 @@ Result<void> Ledger::replay_enqueue(LogIndex index, std::string_view record, uns
   if (leveled || !extra.transients.empty())
     run.extra = std::make_unique<RunExtra>(std::move(extra));
   if (head->origin.sequence != 0) r.producers.replay(head->origin, head->refused);
+  for (const auto& [position, count] : head->counts) r.failures[position] = count;
   r.live.insert(run.first, run.end());
   r.tally.add(head->count, body_bytes);
   r.next = run.end();
@@ -264,7 +266,7 @@ IntervalSet Ledger::recovered() {
   serve(r);
   pager_.start_cold();
   failures_ = std::move(r.failures);
-  repeats_ = {{}, std::move(r.transfers)};
+  repeats_ = {std::move(r.producers), std::move(r.transfers)};
   IntervalSet live = std::move(r.live);
   recorded_.reset();
   return live;

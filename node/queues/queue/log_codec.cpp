@@ -1,5 +1,6 @@
 #include "node/queues/queue/log_codec.h"
 
+#include "node/queues/queue/producers.h"
 #include "node/queues/queue/varint.h"
 
 namespace warren::broker::codec {
@@ -85,13 +86,15 @@ ReturnedMessages take_counts(ByteReader& in, Position from) {
 }  // namespace
 
 std::string encode_enqueue(Position first, std::uint32_t count, Position watermark, const Origin& origin,
-                           std::uint64_t refused) {
-  std::string out = head(origin.sequence == 0 ? Kind::enqueue : Kind::sequenced);
+                           std::uint64_t refused, const ReturnedMessages& counts) {
+  const bool loaded = origin.incarnation == Producers::kLoad;
+  std::string out = head(origin.sequence == 0 ? Kind::enqueue : loaded ? Kind::loaded : Kind::sequenced);
   put(out, first);
   put(out, count);
   put(out, watermark);
   if (origin.sequence != 0)
     for (const std::uint64_t v : {origin.member, origin.incarnation, origin.sequence, refused}) put(out, v);
+  if (loaded) put_counts(out, counts, first);
   return out;
 }
 
@@ -120,7 +123,7 @@ Result<Kind> kind_of(std::string_view record) {
   if (static_cast<std::uint8_t>(record[0]) != kVersion)
     return make_error(Errc::unsupported, "queue log: record of an unknown version");
   const auto kind = static_cast<std::uint8_t>(record[1]);
-  if (kind < 1 || kind > static_cast<std::uint8_t>(Kind::sequenced))
+  if ((kind < 1 || kind > static_cast<std::uint8_t>(Kind::sequenced)) && kind != static_cast<std::uint8_t>(Kind::loaded))
     return make_error(Errc::unsupported, "queue log: record of an unknown kind");
   return static_cast<Kind>(kind);
 }
@@ -131,12 +134,14 @@ Result<Enqueue> decode_enqueue(std::string_view record) {
   out.first = take(in);
   const std::uint64_t count = take(in);
   out.watermark = take(in);
-  if (record.size() > 1 && record[1] == static_cast<char>(Kind::sequenced)) {
+  const bool loaded = record.size() > 1 && record[1] == static_cast<char>(Kind::loaded);
+  if (loaded || (record.size() > 1 && record[1] == static_cast<char>(Kind::sequenced))) {
     out.origin.member = take(in);
     out.origin.incarnation = take(in);
     out.origin.sequence = take(in);
     out.refused = take(in);
-    if (out.origin.sequence == 0) in.fail();
+    if (loaded) out.counts = take_counts(in, out.first);
+    if (out.origin.sequence == 0 || (!out.counts.empty() && out.counts.back().first >= out.first + count)) in.fail();
   }
   if (!in.ok() || count == 0 || count > Run::kMaxCount || out.first == 0 ||
       out.first + count >= kPositionLimit || out.watermark >= kPositionLimit)

@@ -27,6 +27,7 @@ enum class Kind : std::uint8_t {
   last_piece = 8,
   chunk = 9,       ///< these two only in streams (node/queues/stream)
   cut = 10,
+  loaded = 11,  ///< as sequenced, and the messages' failed deliveries; needs kMessageRestoreFlag
 };
 
 /// Why messages left; kept for people who read logs, no behaviour depends on it.
@@ -35,15 +36,6 @@ inline constexpr std::uint64_t kMaxRecordBytes = (1u << 28) - 1;
 
 enum class Gone : std::uint8_t { settled = 0, purged = 1 };
 
-/// Messages [first, first + count); their records follow the head back to back.
-struct Enqueue {
-  Position first{0};
-  std::uint32_t count{0};
-  Position watermark{0};  ///< everything below may have been delivered
-  Origin origin;              ///< of a sequenced one
-  std::uint64_t refused{0};   ///< the highest number of that node that was refused
-  std::size_t head_bytes{0};
-};
 struct Remove {
   Gone why{Gone::settled};
   std::uint64_t body_bytes{0};  ///< of all the messages named
@@ -66,19 +58,33 @@ struct Returns {
   static constexpr Millis kDead = Millis{1} << 43, kBeyondLimit = Millis{1} << 32;
 };
 using ReturnedMessages = std::vector<std::pair<Position, Returns>>;
+/// Messages [first, first + count); their records follow the head back to back.
+struct Enqueue {
+  Position first{0};
+  std::uint32_t count{0};
+  Position watermark{0};  ///< everything below may have been delivered
+  Origin origin;              ///< of a sequenced one
+  std::uint64_t refused{0};   ///< the highest number of that node that was refused
+  std::size_t head_bytes{0};
+  ReturnedMessages counts{};  ///< of a loaded one
+};
 struct Returned {
   ReturnedMessages counts;
 };
 
+/// Only the origin of a load (Producers::of_load) may have `counts`.
 std::string encode_enqueue(Position first, std::uint32_t count, Position watermark, const Origin& origin = {},
-                           std::uint64_t refused = 0);
+                           std::uint64_t refused = 0, const ReturnedMessages& counts = {});
 std::string encode_remove(Gone why, std::uint64_t body_bytes, const std::vector<Range>& ranges);
 std::string encode_returned(const ReturnedMessages& counts);
 std::string encode_watermark(Position watermark);
 
+inline bool has_messages(Kind kind) {
+  return kind == Kind::enqueue || kind == Kind::sequenced || kind == Kind::loaded;
+}
 /// The kind of a record. Errors: corruption, unsupported (a version or kind of the future).
 Result<Kind> kind_of(std::string_view record);
-/// Each requires the kind it is named after, the first also `sequenced`. Errors: corruption.
+/// Each requires the kind it is named after, the first also `sequenced` or `loaded`. Errors: corruption.
 Result<Enqueue> decode_enqueue(std::string_view record);
 Result<Remove> decode_remove(std::string_view record);
 Result<Returned> decode_returned(std::string_view record);

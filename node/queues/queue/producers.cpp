@@ -49,6 +49,16 @@ void Producers::replay(const Origin& origin, std::uint64_t refused) {
   taken.refused = std::max(taken.refused, refused);
 }
 
+/// The multiplier keeps a source with a small number apart from a member with that number.
+Origin Producers::of_load(std::uint64_t source, Position next) {
+  return {source * 0x9E3779B97F4A7C15ULL, kLoad, next};
+}
+
+Position Producers::loaded(std::uint64_t source) const {
+  const auto found = taken_.find(of_load(source, 0).member);
+  return found == taken_.end() || found->second.incarnation != kLoad ? 1 : found->second.last;
+}
+
 std::string Producers::encode() const {
   std::string out(1, static_cast<char>(kVersion));
   put_varint(out, taken_.size());

@@ -35,6 +35,13 @@ class Producers {
   /// A record says so.
   void replay(const Origin& origin, std::uint64_t refused);
 
+  /// A load (node/queues/contents) counts as a producer. Its number is the position in its source
+  /// up to which it has been loaded, so the log records that together with the messages.
+  static constexpr std::uint64_t kLoad = ~std::uint64_t{0};  ///< in the place of the incarnation
+  static Origin of_load(std::uint64_t source, Position next);
+  /// The position in `source` from which a load goes on; 1 if nothing has been loaded.
+  Position loaded(std::uint64_t source) const;
+
   bool empty() const { return taken_.empty(); }
   std::string encode() const;
   /// Errors: corruption, unsupported.

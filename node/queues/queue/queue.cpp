@@ -146,6 +146,7 @@ void Queue::release_range(HolderId first, HolderId end) {
 
 void Queue::purge(std::function<void(Asked<std::uint64_t> removed)> done) {
   if (over()) return done({0, why_deposed()});
+  if (settings_->passive) return done({0, QueueError::unsupported});
   const std::uint64_t removed = dispatcher_.purge();
   after();
   when_durable([removed, done = std::move(done)](QueueError error) { done({removed, error}); });
@@ -186,7 +187,7 @@ QueueDepth Queue::depth() const {
 
 Browser Queue::browser() {
   if (over()) return {};
-  return {dispatcher_, !closed_ && !take_over_, [this] { after(); }};
+  return {dispatcher_, !closed_ && !take_over_ && !settings_->passive, [this] { after(); }};
 }
 
 QueueStats Queue::stats() const {
@@ -214,7 +215,7 @@ void Queue::pump() {
   // A new leader would publish again what this one has not logged as gone.
   if (settings_->delays && ledger_.has_pending()) ledger_.hurry();
   ledger_.end_turn(dispatcher_, dispatcher_.reader_run());
-  const Millis at = dispatcher_.next_timer();
+  const Millis at = settings_->passive ? 0 : dispatcher_.next_timer();
   if (at != 0 && (timer_at_ == 0 || at < timer_at_)) {
     timer_at_ = at;
     host_.want_timer(*this, at);
@@ -296,6 +297,7 @@ void Queue::apply_settings(QueueSettings settings) {
   settings.single_active = settings_->single_active;
   const bool new_lease = settings.expires_ms != settings_->expires_ms;
   settings_ = KeptSettings(std::move(settings));
+  if (!over()) dispatcher_.enqueuer().settings_changed(dispatcher_.dead_letters());
   dispatcher_.settings_changed(new_lease);
   after();
 }

@@ -109,6 +109,9 @@ class Queue final : public ServedQueue {
   void check_invariants() const;
 
  private:
+  friend class QueueLoader;  // these two are in node/queues/contents
+  friend class ServedContents;
+
   void shrink_if_idle() override;
   void after();
   void note_change();

@@ -9,7 +9,7 @@ constexpr unsigned kLevels = 256;  // raw priorities; the leader interprets them
 /// leader splits an entry.
 bool has_messages_as_tail(const raft::Slice& entry) {
   const auto kind = codec::kind_of(entry.bytes);
-  if (!kind || (*kind != codec::Kind::enqueue && *kind != codec::Kind::sequenced)) return false;
+  if (!kind || !codec::has_messages(*kind)) return false;
   const auto head = codec::decode_enqueue(entry.bytes);
   return head && head->head_bytes == entry.bytes.size();
 }

@@ -64,9 +64,19 @@ struct QueueSettings {
   StreamRetention retention{};  ///< only of streams
   bool delays{false};  ///< holds messages back for a delayed exchange: QueueHost says until when
   bool paused{false};  ///< when it is made; ServedQueue::set_paused says it from then on
+  bool passive{false};  ///< no message leaves, except by a mirror's load (node/queues/contents)
 
   bool operator==(const QueueSettings&) const = default;
 };
+
+/// The settings of a queue in a standby cluster, which does nothing by itself.
+inline QueueSettings passive_settings(QueueSettings settings) {
+  settings.passive = true;
+  settings.message_ttl_ms = settings.expires_ms = std::nullopt;
+  settings.max_length = settings.max_length_bytes = std::nullopt;
+  settings.retention.max_age_ms = settings.retention.max_length_bytes = -1;
+  return settings;
+}
 
 /// A queue's settings; most queues obey none, and then this is one pointer.
 class KeptSettings {

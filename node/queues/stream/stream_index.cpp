@@ -93,6 +93,11 @@ LogIndex StreamIndex::following(LogIndex entry) const {
   return next == blocks_.end() ? 0 : next->entry;
 }
 
+LogIndex StreamIndex::end_of_block(LogIndex entry) const {
+  const At at = block_of(entry);
+  return at == blocks_.end() ? entry : at->last_entry();
+}
+
 std::size_t StreamIndex::mean_entry_bytes(LogIndex entry) const {
   const At at = block_of(entry);
   return at == blocks_.end() ? 0 : at->bytes / at->entries;

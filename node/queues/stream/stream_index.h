@@ -49,6 +49,8 @@ class StreamIndex {
   LogIndex entry_since(Millis ms) const;
   /// The entry after `entry`, even if `entry` has been dropped; 0 if there is none yet.
   LogIndex following(LogIndex entry) const;
+  /// The last entry of the block that `entry` is in. All entries in between are chunks.
+  LogIndex end_of_block(LogIndex entry) const;
   /// The mean size of the entries around `entry`.
   std::size_t mean_entry_bytes(LogIndex entry) const;
 

@@ -68,6 +68,8 @@ class StreamQueue final : public ServedQueue {
   void check_invariants() const;
 
  private:
+  friend class StreamLoader;  // node/queues/contents
+
   struct Reader {
     ConsumerSpec spec;
     ConsumerSink* sink{nullptr};  ///< null until the reader resubscribes after a leader change

@@ -27,6 +27,7 @@ constexpr FeatureFlag kFlags[] = {
     {"maintenance_mode_status", required, ""},
 #if !WARREN_TEST_EARLIER
     {"message_deduplication", stable, ""},
+    {"message_restore", stable, ""},
     {"min_confirm_discs", stable, ""},
     {"on_trial", experimental, "what the later release tries"},
     {"native_messages", stable, ""},

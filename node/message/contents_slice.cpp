@@ -1,0 +1,161 @@
+#include "node/message/contents_slice.h"
+
+#include <initializer_list>
+
+#include "base/bytes.h"
+#include "node/message/message.h"
+
+namespace warren::broker {
+
+namespace {
+
+constexpr std::uint8_t kSliceVersion = 1;
+/// A queue's positions stay far below 2^48, the limit of its log records.
+constexpr std::uint64_t kSlicePositionLimit = std::uint64_t{1} << 47;
+/// A queue's log keeps a retry time in 43 bits.
+constexpr std::uint64_t kSliceTimeLimit = std::uint64_t{1} << 43;
+
+void put_slice_numbers(std::string& out, std::initializer_list<std::uint64_t> numbers) {
+  for (std::uint64_t number : numbers) {
+    for (; number >= 0x80; number >>= 7) out.push_back(static_cast<char>(number | 0x80));
+    out.push_back(static_cast<char>(number));
+  }
+}
+
+/// Reads a LEB128 number, and fails the reader unless it is below `limit`.
+std::uint64_t take_slice_number(ByteReader& in, std::uint64_t limit = kSlicePositionLimit) {
+  std::uint64_t number = 0;
+  for (unsigned shift = 0; shift < 56 && in.ok(); shift += 7) {
+    const std::uint8_t byte = in.u8();
+    number |= std::uint64_t{byte & 0x7fU} << shift;
+    if ((byte & 0x80) != 0) continue;
+    if (number < limit) return number;
+    break;
+  }
+  in.fail();
+  return 0;
+}
+
+void take_stretches(ByteReader& in, ContentsSlice& slice) {
+  std::uint64_t end = slice.from;
+  for (std::uint64_t n = take_slice_number(in); n > 0 && in.ok(); --n) {
+    ContentsSlice::Stretch stretch;
+    stretch.first = end + take_slice_number(in);
+    stretch.count = static_cast<std::uint32_t>(take_slice_number(in, UINT32_MAX));
+    stretch.bytes = take_slice_number(in, UINT32_MAX);
+    if (slice.stream) {
+      stretch.wall_ms = static_cast<std::int64_t>(take_slice_number(in));
+      stretch.begins_segment = take_slice_number(in, 2) != 0;
+    }
+    end = stretch.first + stretch.count;
+    if (stretch.count == 0 || end >= kSlicePositionLimit) in.fail();
+    slice.stretches.push_back(stretch);
+  }
+  slice.next = end;
+}
+
+void take_returned(ByteReader& in, ContentsSlice& slice) {
+  std::uint64_t position = 0;
+  for (std::uint64_t n = take_slice_number(in); n > 0 && in.ok(); --n) {
+    const std::uint64_t gap = take_slice_number(in);
+    ContentsSlice::Returned returned{position += gap};
+    returned.failures = static_cast<std::uint32_t>(take_slice_number(in, std::uint64_t{1} << 32));
+    returned.retry_at_ms = static_cast<std::int64_t>(take_slice_number(in, kSliceTimeLimit));
+    returned.state = static_cast<ContentsSlice::Returned::State>(take_slice_number(in, 3));
+    if (gap == 0 || position >= slice.next) in.fail();
+    slice.returned.push_back(returned);
+  }
+}
+
+void take_mirror_part(ByteReader& in, ContentsSlice& slice) {
+  slice.window.first = take_slice_number(in);
+  slice.window.end = slice.window.first + take_slice_number(in);
+  std::uint64_t end = slice.window.first;
+  for (std::uint64_t n = take_slice_number(in); n > 0 && in.ok(); --n) {
+    const std::uint64_t first = end + take_slice_number(in);
+    end = first + take_slice_number(in);
+    if (first == end || end > slice.window.end) in.fail();
+    slice.live.push_back({first, end});
+  }
+  slice.anchor = take_slice_number(in);
+  slice.anchor_fingerprint = in.u64();
+  if (slice.window.end > slice.from || slice.anchor >= slice.from) in.fail();
+}
+
+bool has_whole_records(const ContentsSlice& slice) {
+  std::string_view rest = slice.records;
+  for (const ContentsSlice::Stretch& stretch : slice.stretches) {
+    if (stretch.bytes > rest.size()) return false;
+    std::string_view own = rest.substr(0, stretch.bytes);
+    rest.remove_prefix(own.size());
+    for (std::uint32_t n = stretch.count; n > 0; --n) {
+      if (!MessageView::valid(own)) return false;
+      own.remove_prefix(MessageView(own.data()).record_size());
+    }
+    if (!own.empty()) return false;
+  }
+  return rest.empty();
+}
+
+}  // namespace
+
+std::uint64_t ContentsSlice::messages() const {
+  std::uint64_t count = 0;
+  for (const Stretch& stretch : stretches) count += stretch.count;
+  return count;
+}
+
+std::string encode_slice(const ContentsSlice& slice) {
+  std::string out{static_cast<char>(kSliceVersion), static_cast<char>(slice.stream)};
+  put_slice_numbers(out, {slice.from, slice.source_first, slice.source_end, slice.delivered_below,
+                          slice.stretches.size()});
+  std::uint64_t end = slice.from;
+  for (const ContentsSlice::Stretch& stretch : slice.stretches) {
+    put_slice_numbers(out, {stretch.first - end, stretch.count, stretch.bytes});
+    if (slice.stream)
+      put_slice_numbers(out, {static_cast<std::uint64_t>(stretch.wall_ms),
+                              std::uint64_t{stretch.begins_segment}});
+    end = stretch.first + stretch.count;
+  }
+  put_slice_numbers(out, {slice.returned.size()});
+  std::uint64_t position = 0;
+  for (const ContentsSlice::Returned& returned : slice.returned) {
+    put_slice_numbers(out, {returned.position - position, returned.failures,
+                            static_cast<std::uint64_t>(returned.retry_at_ms),
+                            static_cast<std::uint64_t>(returned.state)});
+    position = returned.position;
+  }
+  end = slice.window.first;
+  put_slice_numbers(out, {end, slice.window.end - end, slice.live.size()});
+  for (const ContentsSlice::Positions& range : slice.live) {
+    put_slice_numbers(out, {range.first - end, range.end - range.first});
+    end = range.end;
+  }
+  put_slice_numbers(out, {slice.anchor});
+  ByteWriter(out).u64(slice.anchor_fingerprint);
+  out.reserve(out.size() + slice.records.size());
+  out.append(slice.records);
+  return out;
+}
+
+Result<ContentsSlice> decode_slice(std::string_view bytes) {
+  ByteReader in(bytes);
+  if (const std::uint8_t version = in.u8(); in.ok() && version > kSliceVersion)
+    return make_error(Errc::unsupported, "the messages are in the format of a later release");
+  if (bytes.empty() || bytes.front() == 0) in.fail();
+  ContentsSlice slice;
+  slice.stream = take_slice_number(in, 2) != 0;
+  slice.from = take_slice_number(in);
+  slice.source_first = take_slice_number(in);
+  slice.source_end = take_slice_number(in);
+  slice.delivered_below = take_slice_number(in, kSlicePositionLimit * 2);
+  take_stretches(in, slice);
+  take_returned(in, slice);
+  take_mirror_part(in, slice);
+  slice.records = in.bytes(in.remaining());
+  if (!in.ok() || slice.from == 0 || slice.source_first == 0 || !has_whole_records(slice))
+    return make_error(Errc::corruption, "a slice of a queue's messages is damaged");
+  return slice;
+}
+
+}  // namespace warren::broker
