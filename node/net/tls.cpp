@@ -182,10 +182,12 @@ Result<void> TlsFilter::decrypt(std::string_view ciphertext, std::string& plain)
 }
 
 Result<std::size_t> TlsFilter::read(std::string_view& ciphertext, std::span<char> into) {
-  ERR_clear_error();
   pipe_.incoming = ciphertext;
   std::size_t got = 0;
-  while (got < into.size() && !failure_) {
+  // A call of SSL_read that finds nothing costs almost as much as decrypting a small record.
+  const auto has_input = [this] { return !pipe_.incoming.empty() || SSL_has_pending(ssl_) != 0; };
+  if (has_input() && ERR_peek_error() != 0) ERR_clear_error();
+  while (got < into.size() && !failure_ && has_input()) {
     const int n = SSL_read(ssl_, into.data() + got, static_cast<int>(std::min(into.size() - got, kRecordMax)));
     if (n > 0) {
       got += static_cast<std::size_t>(n);
