@@ -95,6 +95,24 @@ def test_WIT_1_a_witness_has_no_ports_and_no_copies_and_is_refused_where_it_is_u
     eq((bed.members("n1"), bed.status("n1")["witness_nodes"]), (set(DATA), ["rabbit@n3"]))
 
 
+@case(1, start=False, oracle=False, weight=3)
+def test_WIT_1_a_witness_is_refused_as_the_first_node(bed):
+    conf = bed["n1"].etc / "rabbitmq.conf"
+    usual = conf.read_text() if conf.exists() else ""
+    conf.write_text(usual + "cluster_formation.node_type = witness\n")
+    bed.start("n1", wait=False)
+    until(lambda: "cannot_be_witness" in bed["n1"].tail(4000), "n1 refuses to start", 30)
+    shows(bed["n1"].tail(4000), "join_cluster --witness")
+    bed["n1"].wait_gone(30)
+    conf.write_text(usual)
+    bed.start("n1")
+    bed.ctl("n1", "stop_app")
+    shows(bed.ctl("n1", "change_cluster_node_type", "witness", code=None).stderr, "not_clustered")
+    bed.ctl("n1", "start_app")
+    status = bed.status("n1")
+    eq((status["disk_nodes"], status.get("witness_nodes")), (["rabbit@n1"], None))
+
+
 @case(3, oracle=False, weight=20)
 def test_WIT_1_a_disc_node_becomes_a_witness_and_back(bed):
     publishers = load(bed, "n1", declare(bed, ("n1", "n3")))
