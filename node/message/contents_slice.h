@@ -1,6 +1,6 @@
 #pragma once
 // A part of a queue's contents as it travels to a backup or to a standby cluster. The bytes are
-// described in node/queues/contents/README.md. Backup files hold them, so they never change.
+// described in node/queues/contents/README.md.
 
 #include <cstddef>
 #include <cstdint>

@@ -1,0 +1,38 @@
+#include "node/queues/contents/contents_source.h"
+
+#include <algorithm>
+
+namespace warren::broker {
+
+Result<MessageView> RunWalk::advance_to(Position p) {
+  for (;; ++at_) {
+    if (!MessageView::valid(rest_))
+      return make_error(Errc::corruption, "a message in a log entry is not whole");
+    const MessageView message(rest_.data());
+    if (at_ == p) return message;
+    rest_.remove_prefix(message.record_size());
+  }
+}
+
+/// FNV-1a of both ends of the record. Its header has the size and the time of arrival.
+std::uint64_t fingerprint_of(const MessageView& message) {
+  constexpr std::size_t kEndBytes = 512;
+  const std::string_view record = message.record();
+  const std::size_t bytes = std::min(kEndBytes, record.size());
+  std::uint64_t hash = 0xcbf29ce484222325ULL;
+  for (const std::string_view end : {record.substr(0, bytes), record.substr(record.size() - bytes)})
+    for (const char byte : end) hash = (hash ^ static_cast<std::uint8_t>(byte)) * 0x100000001b3ULL;
+  return hash | 1;
+}
+
+Result<std::uint64_t> fingerprint_at(ContentsSource& source, Position p) {
+  auto run = source.run_of(p, 0);
+  if (!run) return run.error();
+  RunWalk walk(std::move(*run));
+  if (!walk.reaches(p)) return std::uint64_t{0};
+  const auto message = walk.advance_to(p);
+  if (!message) return message.error();
+  return fingerprint_of(*message);
+}
+
+}  // namespace warren::broker

@@ -1,0 +1,132 @@
+#include "node/queues/contents/copy_contents.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "node/queues/logs/copy_machine.h"
+
+namespace warren::broker {
+
+namespace {
+
+class LedgerContents final : public ContentsSource {
+ public:
+  LedgerContents(QueueMachine& machine, FetchEntry fetch)
+      : ledger_(machine.ledger()), fetch_(std::move(fetch)) {
+    if (ledger_) return;
+    // An idle copy without messages keeps no ledger, and should not get one for being read.
+    resting_.next = machine.next_position();
+    machine.on_rest();
+  }
+
+  ContentsSummary summary() override {
+    const Recorded& now = recorded();
+    return {false, now.live.empty() ? now.next : now.live.front().first, now.next, now.watermark,
+            now.tally.count};
+  }
+  Range live_from(Position from) override { return recorded().live.next_from(from); }
+  Position last_live_below(Position end) override { return recorded().live.last_below(end); }
+  const Returned& returned() override { return recorded().failures; }
+
+  Result<StoredRun> run_of(Position p, LogIndex) override {
+    if (!ledger_ || !recorded().live.contains(p))
+      return make_error(Errc::internal, "a message that has left the queue was asked for");
+    const RunTable& runs = ledger_->runs();
+    hint_ = runs.find(p, hint_);
+    if (!runs.valid(hint_) || !runs.at(hint_).contains(p))
+      return make_error(Errc::corruption, "a message has no log entry");
+    auto run = logged_run(runs.at(hint_).index, fetch_);
+    if (run && (p < run->first || p >= run->end()))
+      return make_error(Errc::corruption, "a log entry holds other messages than it should");
+    return run;
+  }
+
+ private:
+  const Recorded& recorded() const { return ledger_ ? ledger_->recorded() : resting_; }
+
+  const std::shared_ptr<const Ledger> ledger_;
+  const FetchEntry fetch_;
+  Recorded resting_;
+  std::uint64_t hint_{0};
+};
+
+class StreamContents final : public ContentsSource {
+ public:
+  StreamContents(std::shared_ptr<const StreamIndex> index, FetchEntry fetch)
+      : index_(std::move(index)), fetch_(std::move(fetch)) {}
+
+  ContentsSummary summary() override {
+    return {true, index_->first(), index_->next(), 0, index_->messages()};
+  }
+  Range live_from(Position from) override {
+    const Range kept{std::max(from, index_->first()), index_->next()};
+    return kept.first < kept.end ? kept : Range{};
+  }
+  Position last_live_below(Position end) override {
+    const Position last = std::min(end, index_->next()) - 1;
+    return last >= index_->first() ? last : 0;
+  }
+  const Returned& returned() override { return none_; }
+
+  Result<StoredRun> run_of(Position p, LogIndex previous) override {
+    auto entry = previous != 0 ? Result<LogIndex>(index_->following(previous)) : search(p);
+    if (!entry) return entry.error();
+    for (LogIndex at = *entry; at != 0; at = index_->following(at)) {
+      auto run = chunk_at(at);
+      if (!run || run->end() > p) return run;
+    }
+    return StoredRun{};
+  }
+
+ private:
+  /// The run is empty where repair_queue has replaced a lost chunk.
+  Result<StoredRun> chunk_at(LogIndex entry) const {
+    auto record = fetch_(entry);
+    if (!record) return record.error();
+    const auto chunk = decode_for_reader(record->bytes);
+    if (!chunk) return chunk.error();
+    return StoredRun{chunk->first,  chunk->count, record->bytes.substr(chunk->head_bytes),
+                     record->owner, entry,        chunk->ms,
+                     chunk->segment};
+  }
+
+  /// The entry that holds `p`, or an earlier one of the same block.
+  Result<LogIndex> search(Position p) const {
+    if (index_->last_first() != 0 && p >= index_->last_first()) return index_->last_entry();
+    LogIndex low = index_->entry_for(p);
+    for (LogIndex high = low == 0 ? 0 : index_->end_of_block(low); low < high;) {
+      const LogIndex middle = high - (high - low) / 2;
+      const auto run = chunk_at(middle);
+      if (!run) return run.error();
+      if (run->count != 0 && run->first <= p)
+        low = middle;
+      else
+        high = middle - 1;
+    }
+    return low;
+  }
+
+  const std::shared_ptr<const StreamIndex> index_;
+  const FetchEntry fetch_;
+  const Returned none_;
+};
+
+}  // namespace
+
+std::unique_ptr<ContentsSource> copy_contents(queue_logs::CopyMachine& copy, bool stream,
+                                              FetchEntry fetch) {
+  if (stream) return std::make_unique<StreamContents>(copy.stream(), std::move(fetch));
+  return std::make_unique<LedgerContents>(copy.queue(), std::move(fetch));
+}
+
+Result<StoredRun> logged_run(LogIndex index, const FetchEntry& fetch) {
+  auto record = fetch(index);
+  if (record) record = whole_record(index, std::move(*record), fetch);
+  if (!record) return record.error();
+  const auto head = codec::decode_enqueue(record->bytes);
+  if (!head) return head.error();
+  return StoredRun{head->first, head->count, record->bytes.substr(head->head_bytes), record->owner,
+                   index};
+}
+
+}  // namespace warren::broker

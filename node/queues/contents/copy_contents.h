@@ -1,0 +1,24 @@
+#pragma once
+// The committed messages of one copy of a queue or a stream. The copy may lead or follow, or have
+// been replayed from a store that no node has open.
+
+#include <memory>
+
+#include "node/queues/contents/contents_source.h"
+#include "node/queues/queue/large_records.h"
+
+namespace warren::queue_logs {
+class CopyMachine;
+}
+
+namespace warren::broker {
+
+/// `fetch` reads an entry of the copy's log. The source is valid until the copy applies an entry.
+std::unique_ptr<ContentsSource> copy_contents(queue_logs::CopyMachine& copy, bool stream,
+                                              FetchEntry fetch);
+
+/// Reads the enqueue record that ends with the entry `index`.
+/// Errors: corruption, and those of `fetch`.
+Result<StoredRun> logged_run(LogIndex index, const FetchEntry& fetch);
+
+}  // namespace warren::broker

@@ -1,0 +1,218 @@
+#include "node/queues/contents/queue_loader.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace warren::broker {
+
+namespace {
+
+constexpr std::size_t kMessagesPerLoadedRecord = 2048;
+constexpr std::size_t kMirrorRemovalsPerStep = 1024;
+constexpr std::size_t kMirrorRunCost = 64;  // reading a run costs about as much as so many removals
+
+}  // namespace
+
+QueueLoader::QueueLoader(Queue& queue, LoadRequest request)
+    : SliceLoader(std::move(request)), queue_(queue), state_(queue_.dispatcher_.state_) {}
+
+Result<ContentsStep> QueueLoader::check_queue() {
+  if (queue_.over() || queue_.closed_)
+    return make_error(Errc::unavailable, "the queue has another leader, or is being deleted");
+  if (state_.ledger.log() == nullptr)
+    return make_error(Errc::unsupported, "messages can be loaded only into a durable queue");
+  return queue_.take_over_ ? ContentsStep::waits : ContentsStep::done;
+}
+
+Position QueueLoader::loaded() {
+  return state_.ledger.repeats().producers().loaded(request_.source);
+}
+
+Result<void> QueueLoader::check_mirror() {
+  if (!state_.settings->passive) return make_error(Errc::unavailable, "the queue is not passive");
+  const Ledger& ledger = state_.ledger;
+  if (!ledger.is_copy() || ledger.next() != loaded() ||
+      state_.ready.count() != ledger.logged_tally().count ||
+      queue_.dispatcher_.enqueuer_.indexes_ != nullptr)
+    return diverged("it has been used for other messages");
+  return {};
+}
+
+void QueueLoader::changed() {
+  state_.wants_pump = true;
+  queue_.after();
+}
+
+// ---- removing -----------------------------------------------------------------------------------
+
+/// The slice has every live position of its window, and every live message from `from` to `next`.
+/// The queue has some of the latter if it has been given them before.
+void QueueLoader::list_gone() {
+  Position from = slice().window.first;
+  const auto stay = [&](Position first, Position end) {
+    if (from < first) gone_.push_back({from, first});
+    from = end;
+  };
+  for (const ContentsSlice::Positions& range : slice().live) stay(range.first, range.end);
+  stay(slice().window.end, slice().from);
+  for (const ContentsSlice::Stretch& stretch : slice().stretches)
+    stay(stretch.first, stretch.first + stretch.count);
+  std::ranges::reverse(gone_);
+}
+
+Result<ContentsStep> QueueLoader::follow_removals(ContentsSource& own) {
+  if (!std::exchange(listed_, true)) list_gone();
+  if (state_.ready.count() > kMirrorRemovalsPerStep && !gone_.empty() &&
+      gone_.back().first <= state_.ready.next_from(0)->first &&
+      gone_.back().end >= state_.ledger.next())
+    outcome_.removed += queue_.dispatcher_.purge();
+  const auto removed = remove_some(own);
+  if (gone_.empty()) follow_failures();
+  if (outcome_.removed != 0 || state_.ledger.has_pending()) changed();
+  if (!removed) return removed.error();
+  return gone_.empty() ? ContentsStep::done : ContentsStep::more;
+}
+
+/// The queue's sums need the size of each message that leaves, and only its record has that.
+Result<void> QueueLoader::remove_some(ContentsSource& own) {
+  for (std::size_t cost = 0; cost < kMirrorRemovalsPerStep && !gone_.empty(); ++cost) {
+    const auto ready = state_.ready.next_from(gone_.back().first);
+    if (!ready || ready->first >= gone_.back().end) {
+      gone_.pop_back();
+      continue;
+    }
+    const Position p = ready->first;
+    if (!removing_.reaches(p)) {
+      if (own.summary().end <= p) return make_error(Errc::unavailable, "it is not committed yet");
+      auto run = own.run_of(p, 0);
+      if (!run) return run.error();
+      cost += kMirrorRunCost + run->records.size() / 1024;
+      removing_ = RunWalk(std::move(*run));
+    }
+    const auto message = removing_.advance_to(p);
+    if (!message) return message.error();
+    const Held held = state_.held_of(*message, p, ready->level, true);
+    state_.ready.take(*ready);
+    state_.ready_bytes -= held.body_bytes;
+    state_.take_out(held);
+    ++outcome_.removed;
+  }
+  return {};
+}
+
+void QueueLoader::follow_failures() {
+  for (const ContentsSlice::Returned& returned : slice().returned) {
+    const Position p = returned.position;
+    if (returned.failures <= state_.ledger.failures(p)) continue;
+    if (const auto ready = state_.ready.next_from(p); ready && ready->first == p)
+      state_.ledger.set_failures(p, {returned.failures, 0});
+  }
+}
+
+// ---- adding -------------------------------------------------------------------------------------
+
+/// A message waits for a retry, or stays a dead letter, only in a queue that has those features.
+codec::Returns QueueLoader::returns_here(const ContentsSlice::Returned& returned,
+                                         const MessageView& m) const {
+  using State = ContentsSlice::Returned::State;
+  const QueueSettings& settings = *state_.settings;
+  if (request_.mirror || settings.delays) return {returned.failures, 0};
+  if (returned.state != State::ready && settings.marks_dead && state_.ledger.is_copy())
+    return codec::Returns::of_dead(returned.failures, returned.state == State::beyond_limit,
+                                   static_cast<std::uint32_t>(m.body_size()));
+  const bool waits = settings.retry && returned.retry_at_ms > state_.host.wall_ms();
+  return {returned.failures, waits ? returned.retry_at_ms : 0};
+}
+
+/// Takes the messages for the positions from `first` on.
+QueueLoader::Batch QueueLoader::gather(SliceWalk& walk, Position first) {
+  const auto delivered = [this](Position p) {
+    return request_.mirror || p < slice().delivered_below;
+  };
+  Batch loaded{PublishBatchRef(new PublishBatch(nullptr)), {}, {}, delivered(walk.position())};
+  const auto& all_returned = slice().returned;
+  auto returned = std::ranges::lower_bound(all_returned, walk.position(), {},
+                                           &ContentsSlice::Returned::position);
+  const char* const begin = walk.message().raw();
+  std::size_t bytes = 0;
+  for (; !walk.at_end() && loaded.records.size() < kMessagesPerLoadedRecord; walk.advance()) {
+    const MessageView m = walk.message();
+    const Position here = first + loaded.records.size();
+    if (bytes != 0 &&
+        (bytes + m.record_size() > kRecordBytes || delivered(walk.position()) != loaded.delivered ||
+         (request_.mirror && walk.position() != here)))
+      break;
+    while (returned != all_returned.end() && returned->position < walk.position()) ++returned;
+    if (returned != all_returned.end() && returned->position == walk.position())
+      loaded.counts.emplace_back(here, returns_here(*returned, m));
+    loaded.records.push_back({loaded.batch->count++, static_cast<std::uint32_t>(bytes)});
+    bytes += m.record_size();
+    loaded.source_next = walk.position() + 1;
+  }
+  loaded.batch->block = Block::copy_of({begin, bytes}, kEntryFront);
+  return loaded;
+}
+
+/// Returns the priority levels as Ledger::append takes them.
+std::vector<std::uint8_t> QueueLoader::make_ready(const Batch& loaded, Position first) {
+  const auto add = [&](unsigned level, Range range) {
+    loaded.delivered ? state_.ready.recover(level, range)
+                     : state_.ready.push(level, range.first, range.end);
+  };
+  std::vector<std::uint8_t> levels;
+  if (state_.top_level == 0) {
+    add(0, {first, first + loaded.records.size()});
+    return levels;
+  }
+  for (const RecordRef& record : loaded.records) {
+    const MessageView m(loaded.batch->block->data() + record.offset);
+    levels.push_back(std::min(m.priority(), state_.top_level));
+    add(levels.back(), {first + record.number, first + record.number + 1});
+  }
+  return levels;
+}
+
+/// Takes a message that waits for a retry, or that is a dead letter, out of the ready ones.
+void QueueLoader::set_aside(Position p, const codec::Returns& returns, const MessageView& m) {
+  const ReadyIndex::Head ready = *state_.ready.next_from(p);
+  state_.ready.take(ready);
+  if (!returns.dead()) return state_.retries.add(p, returns.until, ready.level);
+  state_.ready_bytes -= m.body_size();
+  queue_.dispatcher_.dead_letters().keep(
+      state_.held_of(m, p, ready.level, true),
+      returns.beyond_limit() ? DeathReason::delivery_limit : DeathReason::rejected);
+}
+
+Result<std::size_t> QueueLoader::add_record(SliceWalk& walk) {
+  Ledger& ledger = state_.ledger;
+  if (request_.mirror) ledger.next_ = walk.position();
+  const Position first = ledger.next();
+  const Batch loaded = gather(walk, first);
+  const Block& block = *loaded.batch->block;
+  const Scan scan = scan_records(block, loaded.records);
+  ledger.append(*loaded.batch, loaded.records, scan, make_ready(loaded, first), loaded.delivered,
+                Producers::of_load(request_.source, loaded.source_next), loaded.counts);
+  state_.ready_bytes += scan.bodies.bytes;
+  const Tally& kept = state_.all_kept ? scan.bodies : scan.persistent;
+  state_.persistent.add(kept.count, kept.bytes);
+  for (const auto& [p, returns] : loaded.counts) {
+    ledger.failures_[p] = returns;  // the record holds them already
+    if (returns.until != 0)
+      set_aside(p, returns, MessageView(block.data() + loaded.records[p - first].offset));
+  }
+  Enqueuer& enqueuer = queue_.dispatcher_.enqueuer_;
+  if (enqueuer.indexes_) enqueuer.note_run(*loaded.batch, loaded.records, first);
+  outcome_.added += loaded.records.size();
+  changed();
+  return block.size();
+}
+
+std::uint64_t QueueLoader::confirm(PublishBatch& batch, std::span<const RecordRef> records) {
+  Ledger& ledger = state_.ledger;
+  ledger.hurry();
+  ledger.answer_at(ledger.last_index(), batch, records);
+  const QueueStats stats = queue_.stats();
+  return stats.ready + stats.unacked;
+}
+
+}  // namespace warren::broker

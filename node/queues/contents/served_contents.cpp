@@ -1,0 +1,110 @@
+#include "node/queues/contents/served_contents.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "node/queues/contents/copy_contents.h"
+#include "node/queues/queue/queue.h"
+
+namespace warren::broker {
+
+ServedContents::ServedContents(Queue& queue, FetchEntry fetch, bool only_durable)
+    : queue_(queue), fetch_(std::move(fetch)), only_durable_(only_durable) {}
+
+bool ServedContents::can_read(const Queue& queue) { return !queue.over() && !queue.take_over_; }
+
+bool ServedContents::has_unlogged(const Queue& queue) {
+  return queue.ledger_.copy_ && queue.ledger_.copy_->unlogged;
+}
+
+std::uint64_t ServedContents::journal_version(const Queue& queue) {
+  return queue.ledger_.last_index_ + queue.ledger_.durable_;
+}
+
+ContentsSummary ServedContents::summary() {
+  const Ledger& ledger = queue_.ledger_;
+  ContentsSummary summary{false, 1, ledger.next(), ledger.watermark(), ledger.logged_tally().count};
+  if (only_durable_) return summary;
+  const QueueStats stats = queue_.stats();
+  summary.messages = stats.ready + stats.unacked;
+  // No watermark covers the deliveries of messages that are not logged.
+  if (summary.messages != ledger.logged_tally().count &&
+      stats.counters.deliver + stats.counters.get != 0)
+    summary.delivered_below = summary.end;
+  return summary;
+}
+
+const std::vector<Range>& ServedContents::live_in(std::uint64_t run_id) {
+  if (std::exchange(listed_, run_id) == run_id) return live_;
+  live_.clear();
+  const Run& run = queue_.ledger_.runs().at(run_id);
+  const bool durable = run.logged() && run.index <= queue_.ledger_.durable_;
+  if (run.dead() || run.live == 0 || (only_durable_ && !durable)) return live_;
+  queue_.dispatcher_.live_in(run.first, run.end(), live_);
+  std::ranges::sort(live_, {}, &Range::first);
+  return live_;
+}
+
+Range ServedContents::live_from(Position from) {
+  const RunTable& runs = queue_.ledger_.runs();
+  for (std::uint64_t id = runs.find(from, runs.valid(listed_) ? listed_ : 0); runs.valid(id);
+       ++id) {
+    const std::vector<Range>& live = live_in(id);
+    const auto at = std::ranges::upper_bound(live, from, {}, &Range::end);
+    if (at != live.end()) return {std::max(from, at->first), at->end};
+  }
+  return {};
+}
+
+Position ServedContents::last_live_below(Position end) {
+  const RunTable& runs = queue_.ledger_.runs();
+  for (std::uint64_t id = std::min(runs.find(end, 0) + 1, runs.end_id()); id-- > runs.front_id();) {
+    const std::vector<Range>& live = live_in(id);
+    const auto at = std::ranges::lower_bound(live, end, {}, &Range::first);
+    if (at != live.begin()) return std::min(end, std::prev(at)->end) - 1;
+  }
+  return 0;
+}
+
+/// Each publish has a page of its own, so the following ones are asked for too.
+void ServedContents::request_pages(std::uint64_t run_id) {
+  constexpr std::uint64_t kRuns = 256;
+  Ledger& ledger = queue_.ledger_;
+  const std::uint64_t end = std::min(run_id + kRuns, ledger.runs().end_id());
+  for (std::size_t bytes = 0; run_id < end && bytes < ledger.options().read_ahead_bytes; ++run_id) {
+    const Run& run = ledger.runs().at(run_id);
+    if (run.paged == 0 || run.live == 0 || run.block) continue;
+    bytes += run.bytes;
+    ledger.pager().request(run_id);
+  }
+}
+
+Result<StoredRun> ServedContents::run_of(Position p, LogIndex) {
+  Ledger& ledger = queue_.ledger_;
+  const std::uint64_t id = ledger.runs().find(p, ledger.runs().valid(listed_) ? listed_ : 0);
+  Run& run = ledger.runs().at(id);
+  if (!run.block && run.logged()) return logged_run(run.index, fetch_);
+  if (ledger.failed()) return make_error(Errc::corruption, "a page of the queue cannot be read");
+  if (!run.block) {
+    request_pages(id);
+    return make_error(Errc::unavailable, "a message is being read from disc");
+  }
+  std::string records;
+  const char* next = run.block->data() + run.base;
+  for (std::uint32_t n = 0; n < run.count; ++n) {
+    const MessageView message(run.sparse ? run.block->data() + run.extra->offsets[n] : next);
+    records.append(message.record());
+    next = message.raw() + message.record_size();
+  }
+  StoredRun stored{run.first, static_cast<std::uint32_t>(run.count), {}, {}};
+  if (run.paged != 0) ledger.pager().cool(run, ledger.durable_);
+  raft::Slice kept = raft::Slice::of(std::move(records));
+  stored.records = kept.bytes;
+  stored.owner = std::move(kept.owner);
+  return stored;
+}
+
+const ContentsSource::Returned& ServedContents::returned() { return queue_.ledger_.returned(); }
+
+}  // namespace warren::broker

@@ -1,0 +1,47 @@
+#pragma once
+// The messages of a queue as the node that serves it sees them. This is the only view of a queue in
+// the journal of the first release, and of transient messages that a lone node does not log.
+
+#include <cstdint>
+#include <vector>
+
+#include "node/queues/contents/contents_source.h"
+#include "node/queues/queue/large_records.h"
+
+namespace warren::broker {
+
+class Queue;
+
+/// Owner: the queue's thread.
+class ServedContents final : public ContentsSource {
+ public:
+  /// `fetch` reads an entry of the queue's log. With `only_durable`, the messages that a restart
+  /// could take back are left out, because their positions would be given to other messages.
+  /// Requires: can_read(queue).
+  ServedContents(Queue& queue, FetchEntry fetch, bool only_durable);
+
+  /// False while the queue is being taken over, and after its end.
+  static bool can_read(const Queue& queue);
+  /// Whether a replicated queue may hold messages that are not in its log.
+  static bool has_unlogged(const Queue& queue);
+  /// A number that changes with the durable state of a queue in the journal.
+  static std::uint64_t journal_version(const Queue& queue);
+
+  ContentsSummary summary() override;
+  Range live_from(Position from) override;
+  Position last_live_below(Position end) override;
+  Result<StoredRun> run_of(Position p, LogIndex previous) override;
+  const Returned& returned() override;
+
+ private:
+  const std::vector<Range>& live_in(std::uint64_t run_id);
+  void request_pages(std::uint64_t run_id);
+
+  Queue& queue_;
+  const FetchEntry fetch_;
+  const bool only_durable_;
+  std::uint64_t listed_{~std::uint64_t{0}};  ///< the run that `live_` belongs to
+  std::vector<Range> live_;                  ///< ascending
+};
+
+}  // namespace warren::broker

@@ -1,0 +1,157 @@
+#include "node/queues/contents/slice_reader.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace warren::broker {
+
+namespace {
+
+constexpr int kRunsReadPerStep = 16;
+constexpr std::size_t kBytesReadPerStep = 128 << 10;
+
+ContentsSlice::Returned returned_for_slice(Position p, const codec::Returns& returns) {
+  using State = ContentsSlice::Returned::State;
+  if (!returns.dead()) return {p, returns.count, returns.until, State::ready};
+  return {p, returns.count, 0, returns.beyond_limit() ? State::beyond_limit : State::rejected};
+}
+
+Result<ContentsStep> waits_or_fails(const Error& error) {
+  if (error.code == Errc::unavailable) return ContentsStep::waits;
+  return error;
+}
+
+}  // namespace
+
+SliceReader::SliceReader(const ReadRequest& request) : request_(request), at_(request.from) {
+  slice_.from = slice_.next = request.from;
+}
+
+Result<void> SliceReader::begin(ContentsSource& source) {
+  if (request_.mirror) {
+    slice_.anchor = source.last_live_below(request_.from);
+    if (slice_.anchor != 0) {
+      const auto fingerprint = fingerprint_at(source, slice_.anchor);
+      if (!fingerprint) return fingerprint.error();
+      slice_.anchor_fingerprint = *fingerprint;
+    }
+  }
+  const ContentsSummary summary = source.summary();
+  slice_.stream = summary.stream;
+  outcome_.end = slice_.source_end = summary.end;
+  outcome_.messages = summary.messages;
+  limit_ = request_.until != 0 ? request_.until : summary.end;
+  if (request_.mirror && !summary.stream) describe_window(source);
+  begun_ = true;
+  return {};
+}
+
+/// The window ends early where it would list too many ranges or returned messages.
+void SliceReader::describe_window(ContentsSource& source) {
+  ContentsSlice::Positions& window = slice_.window;
+  window = {std::min(request_.live_from, request_.from), request_.from};
+  const ContentsSource::Returned& returned = source.returned();
+  auto beyond = returned.lower_bound(window.first);
+  for (std::size_t n = 0; n < kWindowRanges && beyond != returned.end(); ++n) ++beyond;
+  if (beyond != returned.end()) window.end = std::min(window.end, beyond->first);
+  std::size_t ranges = 0;
+  for (Range range = source.live_from(window.first); range.end != 0 && range.first < window.end;
+       range = source.live_from(range.end)) {
+    if (++ranges > kWindowRanges) {
+      window.end = range.first;
+      break;
+    }
+    const Position end = std::min(range.end, window.end);
+    if (!slice_.live.empty() && slice_.live.back().end == range.first)
+      slice_.live.back().end = end;
+    else
+      slice_.live.push_back({range.first, end});
+  }
+  add_returned(source, {window.first, window.end});
+  outcome_.live_next = window.end < request_.from ? window.end : 0;
+}
+
+void SliceReader::add_returned(ContentsSource& source, Range range) {
+  const ContentsSource::Returned& returned = source.returned();
+  for (auto at = returned.lower_bound(range.first); at != returned.end() && at->first < range.end;
+       ++at)
+    slice_.returned.push_back(returned_for_slice(at->first, at->second));
+}
+
+Result<ContentsStep> SliceReader::step(ContentsSource& source) {
+  if (!begun_)
+    if (const auto begun = begin(source); !begun) return waits_or_fails(begun.error());
+  const ContentsSummary summary = source.summary();
+  slice_.source_first = summary.first;
+  slice_.delivered_below = summary.delivered_below;
+  std::size_t bytes = 0;
+  for (int runs = 0; runs < kRunsReadPerStep && bytes < kBytesReadPerStep; ++runs) {
+    const Range live = source.live_from(at_);
+    outcome_.more = live.end != 0 && live.first < limit_;
+    if (!outcome_.more || records_.size() >= request_.max_bytes) return ContentsStep::done;
+    at_ = live.first;
+    auto run = source.run_of(at_, previous_);
+    // The slice ends where it would have to wait, so that no time-out discards what has been read.
+    if (!run && run.error().code == Errc::unavailable && !records_.empty())
+      return ContentsStep::done;
+    if (!run) return waits_or_fails(run.error());
+    if (run->count == 0) {  // the stream has lost its last chunk
+      at_ = live.end;
+      continue;
+    }
+    bytes += run->records.size();
+    previous_ = run->entry;
+    const auto has_room = copy_run(source, std::move(*run));
+    if (!has_room) return has_room.error();
+    if (!*has_room) return ContentsStep::done;
+  }
+  return ContentsStep::more;
+}
+
+Result<bool> SliceReader::copy_run(ContentsSource& source, StoredRun run) {
+  const auto fits = [this](std::size_t bytes) {
+    return records_.empty() || records_.size() + bytes <= request_.max_bytes;
+  };
+  if (slice_.stream && !fits(run.records.size())) return false;  // a chunk stays whole
+  at_ = std::max(at_, run.first);
+  const Position end = slice_.stream ? run.end() : std::min(run.end(), limit_);
+  RunWalk walk(std::move(run));
+  for (Range live = source.live_from(at_); live.end != 0 && live.first < end;
+       live = source.live_from(at_)) {
+    const Position wanted_end = std::min(live.end, end);
+    const char* first = nullptr;
+    std::size_t bytes = 0;
+    Position p = live.first;
+    for (; p < wanted_end; ++p) {
+      const auto message = walk.advance_to(p);
+      if (!message) return message.error();
+      if (!slice_.stream && (bytes != 0 || !records_.empty()) &&
+          records_.size() + bytes + message->record_size() > request_.max_bytes)
+        break;
+      if (first == nullptr) first = message->raw();
+      bytes += message->record_size();
+    }
+    if (p == live.first) return false;
+    if (slice_.stream || slice_.stretches.empty() || slice_.next != live.first)
+      slice_.stretches.push_back({live.first, 0, 0, walk.run().wall_ms,
+                                  walk.run().begins_segment && live.first == walk.run().first});
+    slice_.stretches.back().count += static_cast<std::uint32_t>(p - live.first);
+    slice_.stretches.back().bytes += bytes;
+    records_.append(first, bytes);
+    add_returned(source, {live.first, p});
+    at_ = slice_.next = p;
+    if (p < wanted_end) return false;
+  }
+  at_ = std::max(at_, end);
+  return true;
+}
+
+ReadOutcome SliceReader::finish() {
+  slice_.records = records_;
+  outcome_.slice = encode_slice(slice_);
+  outcome_.next = slice_.next;
+  outcome_.count = slice_.messages();
+  return std::move(outcome_);
+}
+
+}  // namespace warren::broker

@@ -1,0 +1,78 @@
+#include "node/queues/contents/stream_loader.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "cluster/raft/types.h"
+
+namespace warren::broker {
+
+StreamLoader::StreamLoader(StreamQueue& stream, LoadRequest request)
+    : SliceLoader(std::move(request)), stream_(stream) {}
+
+Result<ContentsStep> StreamLoader::check_queue() {
+  if (stream_.over() || stream_.closed_)
+    return make_error(Errc::unavailable, "the stream has another leader, or is being deleted");
+  return ContentsStep::done;
+}
+
+Position StreamLoader::loaded() { return stream_.taken_.producers.loaded(request_.source); }
+
+Result<void> StreamLoader::check_mirror() {
+  if (stream_.next_ != loaded()) return diverged("it has been used for other messages");
+  return {};
+}
+
+/// A stream's last segment cannot be dropped, so the cut follows the new chunks (see confirm()).
+Result<ContentsStep> StreamLoader::follow_removals(ContentsSource&) { return ContentsStep::done; }
+
+void StreamLoader::follow_retention() {
+  const Position first = slice().source_first;
+  const bool has_later_segment =
+      stream_.index_->segments().size() > 1 || stream_.last_ > stream_.durable_;
+  if (first <= stream_.index_->first() || !has_later_segment) return;
+  stream_.last_ = stream_.log_.append(encode_cut(first), {}, nullptr);
+}
+
+Result<std::size_t> StreamLoader::add_record(SliceWalk& walk) {
+  const ContentsSlice::Stretch stretch = walk.stretch();
+  const Position source_next = stretch.first + stretch.count;
+  const MessageView first = walk.message();
+  Chunk chunk{stream_.next_ == loaded() ? walk.position() : stream_.next_,
+              static_cast<std::uint32_t>(source_next - walk.position()),
+              std::max(stream_.last_ms_, stretch.wall_ms)};
+  chunk.segment =
+      (stretch.begins_segment && walk.position() == stretch.first) ||
+      (!request_.mirror &&
+       stream_.segment_bytes_ >= static_cast<std::uint64_t>(stream_.retention_.segment_bytes));
+  chunk.origin = Producers::of_load(request_.source, source_next);
+  chunk.held_back = chunk.count == 1 && (first.flags() & kHasSource) != 0;
+  std::size_t bytes = 0;
+  for (std::uint32_t n = 0; n < chunk.count; ++n, walk.advance())
+    bytes += walk.message().record_size();
+  std::string head = encode_chunk(chunk);
+  if (head.size() + bytes > raft::kMaxBodyBytes)
+    return make_error(Errc::unsupported, "a chunk is too large for a stream");
+
+  const BlockRef block = Block::copy_of({first.raw(), bytes}, kEntryFront);
+  stream_.last_ = stream_.log_.append(std::move(head), block->bytes(), block);
+  (void)stream_.taken_.producers.logged(chunk.origin);
+  if (chunk.held_back) stream_.taken_.transfers.note(first);
+  stream_.next_ = chunk.end();
+  stream_.last_ms_ = chunk.ms;
+  stream_.segment_bytes_ = (chunk.segment ? 0 : stream_.segment_bytes_) + bytes;
+  outcome_.added += chunk.count;
+  return bytes;
+}
+
+std::uint64_t StreamLoader::confirm(PublishBatch& batch, std::span<const RecordRef> records) {
+  const bool follows = request_.mirror && request_.slice && !outcome_.gap;
+  if (follows) follow_retention();
+  stream_.answer_at(stream_.last_, batch, records);
+  // The index does not have the chunks and the cut of this load yet.
+  const Position first = std::max(stream_.index_->first(), follows ? slice().source_first : 1);
+  return stream_.next_ - std::min(first, stream_.next_);
+}
+
+}  // namespace warren::broker
