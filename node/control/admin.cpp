@@ -84,6 +84,7 @@ const AdminTable& admin_methods() {
     add_explain_methods(all);
     add_thread_methods(all);
     add_message_methods(all);
+    add_contents_methods(all);
     add_shovel_methods(all);
     return all;
   }();

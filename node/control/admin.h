@@ -116,6 +116,7 @@ void add_recovery_methods(AdminTable& table);
 void add_explain_methods(AdminTable& table);
 void add_thread_methods(AdminTable& table);
 void add_message_methods(AdminTable& table);
+void add_contents_methods(AdminTable& table);
 void add_shovel_methods(AdminTable& table);
 void add_deprecated_feature_methods(AdminTable& table);
 

@@ -1,5 +1,6 @@
 #include "node/offline/stored_data.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -7,9 +8,12 @@
 #include "cluster/metadata/machine.h"
 #include "cluster/replica/records.h"
 #include "node/app/metadata_group.h"
+#include "node/queues/contents/copy_contents.h"
+#include "node/queues/contents/slice_loader.h"
+#include "node/queues/contents/slice_reader.h"
 #include "node/queues/logs/copy_machine.h"
 #include "node/queues/logs/journal.h"
-#include "node/queues/stream/stream_codec.h"
+#include "node/queues/logs/lost_messages.h"
 
 namespace warren::server {
 
@@ -80,42 +84,26 @@ Result<void> replay_stored(const storage::Store& store, const replica::GroupReco
                            });
 }
 
-/// Visits those of the messages [first, first + count) that `live` has; all when it is null.
-Result<void> visit_records(std::string_view records, broker::Position first, std::uint32_t count,
-                           const broker::IntervalSet* live, const StoredMessage& visit) {
-  for (broker::Position at = first; at < first + count; ++at) {
-    if (!broker::MessageView::valid(records))
-      return make_error(Errc::corruption, "a message in an entry is not whole");
-    const broker::MessageView message(records.data());
-    if (live == nullptr || live->contains(at)) visit(message);
-    records.remove_prefix(message.record_size());
+/// Damage loses one entry, and `note` is told of it. The other messages are still valid.
+Result<void> visit_slices(broker::ContentsSource& source, std::size_t max_bytes,
+                          const StoredSlice& visit, const std::function<void(const Error&)>& note) {
+  broker::ReadRequest request;
+  request.max_bytes = std::max<std::size_t>(1, max_bytes);
+  for (bool more = true; more;) {
+    broker::SliceReader reader(request);
+    for (auto step = reader.step(source); !step || *step != broker::ContentsStep::done;
+         step = reader.step(source)) {
+      if (step && *step == broker::ContentsStep::more) continue;
+      note(step ? make_error(Errc::io, "a log entry cannot be read") : step.error());
+      reader.skip_unreadable();
+    }
+    broker::ReadOutcome read = reader.finish();
+    more = read.more;
+    request.from = read.next;
+    if (read.count == 0) break;
+    if (auto visited = visit(std::move(read.slice)); !visited) return visited;
   }
   return {};
-}
-
-Result<void> visit_queue_entry(const replica::StoredRows& rows, raft::Index index,
-                               const broker::IntervalSet& live, const StoredMessage& visit) {
-  const auto fetch = [&rows](raft::Index at) { return rows.entry(at); };
-  auto record = fetch(index);
-  if (record) record = broker::whole_record(index, std::move(*record), fetch);
-  if (!record) return record.error();
-  const auto head = broker::codec::decode_enqueue(record->bytes);
-  if (!head) return head.error();
-  return visit_records(record->bytes.substr(head->head_bytes), head->first, head->count, &live,
-                       visit);
-}
-
-Result<void> visit_stream_entry(const storage::Store& store, const replica::GroupRecord& record,
-                                raft::Index index, const StoredMessage& visit) {
-  const auto entry = replica::read_entry(store, record.log_uid, index, record.bare_to);
-  if (!entry) return entry.error();
-  const std::string_view bytes = entry->body.bytes;
-  if (entry->kind != raft::EntryKind::data ||
-      broker::stream_record(bytes) != broker::StreamRecord::chunk)
-    return {};
-  const auto chunk = broker::decode_chunk(bytes);
-  if (!chunk) return chunk.error();
-  return visit_records(bytes.substr(chunk->head_bytes), chunk->first, chunk->count, nullptr, visit);
 }
 
 }  // namespace
@@ -135,8 +123,8 @@ Result<StoredMetadata> read_stored_metadata(const storage::Store& store) {
   return StoredMetadata{std::move(owner.held), std::move(copy)};
 }
 
-Result<void> each_stored_message(const storage::Store& store, const metadata::QueueDef& queue,
-                                 const StoredMessage& visit) {
+Result<void> each_stored_slice(const storage::Store& store, const metadata::QueueDef& queue,
+                               std::size_t max_bytes, const StoredSlice& visit) {
   auto record = stored_group(store, queue.uid);
   if (record && !*record && !queue.moves()) record = stored_journal(store, queue.uid);
   if (!record) return record.error();
@@ -148,20 +136,33 @@ Result<void> each_stored_message(const storage::Store& store, const metadata::Qu
   const bool stream = queue.type == metadata::QueueType::stream && queue.moves();
   if (stream) machine.declare(queue.type);
   membership::MetadataCopy log;
-  // Damage ends the replay or loses one entry. The other messages are still valid.
+  // Damage ends the replay. The messages before it are still valid.
   Result<void> outcome = replay_stored(store, **record, machine, owner, log);
-  const auto note = [&outcome](Result<void> result) {
-    if (outcome) outcome = std::move(result);
+  const auto note = [&outcome](const Error& error) {
+    if (outcome) outcome = error;
   };
-  if (stream) {
-    for (raft::Index index = machine.live_from(); index <= log.end.index; ++index)
-      note(visit_stream_entry(store, **record, index, visit));
-  } else if (const auto ledger = machine.ledger()) {
-    const replica::StoredRows rows(store, (*record)->log_uid, (*record)->bare_to);
-    for (const raft::Index index : ledger->live_indexes())
-      note(visit_queue_entry(rows, index, ledger->recorded().live, visit));
-  }
-  return outcome;
+  const replica::StoredRows rows(store, (*record)->log_uid, (*record)->bare_to);
+  const auto source = broker::copy_contents(machine, stream, [&](raft::Index index) {
+    auto entry = rows.entry(index);
+    if (entry || !stream) return entry;
+    note(entry.error());
+    return Result<raft::Slice>(raft::Slice::of(queue_logs::empty_record(true)));
+  });
+  const auto visited = visit_slices(*source, max_bytes, visit, note);
+  return visited ? outcome : visited;
+}
+
+Result<void> each_stored_message(const storage::Store& store, const metadata::QueueDef& queue,
+                                 const StoredMessage& visit) {
+  constexpr std::size_t kSliceBytes = 1 << 20;
+  return each_stored_slice(store, queue, kSliceBytes,
+                           [&](const std::string& bytes) -> Result<void> {
+                             const auto slice = broker::decode_slice(bytes);
+                             if (!slice) return slice.error();
+                             for (broker::SliceWalk walk(*slice); !walk.at_end(); walk.advance())
+                               visit(walk.message());
+                             return {};
+                           });
 }
 
 }  // namespace warren::server

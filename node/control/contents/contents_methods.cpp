@@ -1,0 +1,187 @@
+// The control methods read_contents and load_contents, which a backup, a restore and a standby use.
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "cluster/transport/calls/call_args.h"
+#include "node/control/contents/contents_call.h"
+#include "node/control/contents/contents_listing.h"
+#include "node/control/contents/slice_uploads.h"
+
+namespace warren::server {
+
+namespace json = boost::json;
+using broker::ContentsStep;
+
+namespace {
+
+class ReadContents final : public ContentsCall {
+ public:
+  explicit ReadContents(AdminCall call)
+      : ContentsCall(std::move(call), "read_contents", kPatienceMs),
+        budget_(std::clamp<std::uint64_t>(unsigned_arg(call_.args, "max_bytes", kCallBytes), 1,
+                                          broker::kLoadCallBytes)),
+        room_(budget_) {}
+
+ private:
+  static constexpr Millis kPatienceMs = 3'000;
+  static constexpr std::uint64_t kCallBytes = 4 << 20;
+  static constexpr std::uint64_t kPositionMax = (std::uint64_t{1} << 47) - 1;
+
+  bool tries_as_follower(const Item& item) const override {
+    return !call_.flag("leader") && call_.app->group()->replica().core(item.def.uid) != nullptr;
+  }
+
+  /// Another node gets a part of the call's budget that follows the number of its items.
+  void adapt(json::object& args, std::size_t items) override {
+    const std::uint64_t share = std::max<std::uint64_t>(1, budget_ * items / item_count());
+    args["max_bytes"] = share;
+    room_ -= std::min(room_, share);
+  }
+
+  Result<ContentsStep> step(std::size_t number, Item& item) override {
+    auto job = jobs_.find(number);
+    if (job == jobs_.end()) {
+      broker::ReadRequest request;
+      request.from = unsigned_arg(item.args, "from", 1);
+      request.until = unsigned_arg(item.args, "until", 0);
+      request.max_bytes = unsigned_arg(item.args, "max_bytes", request.max_bytes);
+      request.mirror = transport::flag_arg(item.args, "mirror");
+      request.live_from = std::max<std::uint64_t>(1, unsigned_arg(item.args, "live_from", 1));
+      if (request.from == 0 || request.from > kPositionMax)
+        return make_error(Errc::invalid_argument, "'from' is not a position");
+      job = jobs_.try_emplace(number, contents_host(*call_.app), item.def, request).first;
+    }
+    // The first slice here is never empty for want of room, so that every call makes progress.
+    auto stepped = job->second.step(std::max<std::uint64_t>(room_, has_read_ ? 0 : 1));
+    if (!stepped || *stepped != ContentsStep::done) return stepped;
+    broker::ReadOutcome read = job->second.finish();
+    item.result = json::object{{"uid", item.def.uid},
+                               {"size", read.slice.size()},
+                               {"next", read.next},
+                               {"more", read.more},
+                               {"end", read.end},
+                               {"count", read.count},
+                               {"messages", read.messages},
+                               {"version", job->second.version()},
+                               {"live_next", read.live_next}};
+    room_ -= std::min<std::uint64_t>(room_, read.slice.size());
+    has_read_ |= read.count != 0;
+    item.output = std::move(read.slice);
+    jobs_.erase(job);
+    return stepped;
+  }
+
+  const std::uint64_t budget_;
+  std::uint64_t room_;
+  bool has_read_{false};
+  std::map<std::size_t, broker::ReadJob> jobs_;
+};
+
+class LoadContents final : public ContentsCall {
+ public:
+  LoadContents(AdminCall call, std::shared_ptr<SliceUploads> uploads)
+      : ContentsCall(std::move(call), "load_contents", kPatienceMs), uploads_(std::move(uploads)) {}
+
+ private:
+  static constexpr Millis kPatienceMs = 15'000;
+
+  struct Load {
+    std::string uploaded;  ///< a slice that came in parts; the job points into it
+    std::unique_ptr<broker::LoadJob> job;
+  };
+
+  bool holds_up_its_queue(std::size_t number) const override {
+    return !loads_.at(number).job->appended();
+  }
+
+  /// A stale call must not change a cluster that has been promoted, or made a standby, meanwhile.
+  Result<void> check_role(const Item& item) const {
+    const metadata::SiteDef& site = call_.broker().catalogue().cluster().site;
+    if (!transport::flag_arg(item.args, "mirror")) {
+      if (!site.passive()) return {};
+      return make_error(Errc::permission_denied, metadata::site_refusal(site));
+    }
+    if (site.role == metadata::SiteRole::standby) return {};
+    return make_error(Errc::unavailable, "this cluster is not a standby");
+  }
+
+  /// Leaves the load without a job when more parts of its slice are to come.
+  Result<void> begin(const Item& item, Load& load) {
+    broker::LoadRequest request{unsigned_arg(item.args, "source", 0),
+                                transport::flag_arg(item.args, "mirror"), std::nullopt};
+    if (request.source == 0) return make_error(Errc::invalid_argument, "'source' is missing");
+    std::string_view bytes = item.input;
+    if (item.args.contains("upload")) {
+      auto whole =
+          uploads_->add(call_.node,
+                        {unsigned_arg(item.args, "upload", 0), unsigned_arg(item.args, "total", 0),
+                         unsigned_arg(item.args, "offset", 0)},
+                        bytes);
+      if (!whole) return whole.error();
+      if (whole->empty()) return {};
+      bytes = load.uploaded = std::move(*whole);
+    }
+    if (!bytes.empty()) {
+      auto slice = broker::decode_slice(bytes);
+      if (!slice) return slice.error();
+      request.slice = std::move(*slice);
+    }
+    load.job =
+        std::make_unique<broker::LoadJob>(contents_host(*call_.app), item.def, std::move(request));
+    return {};
+  }
+
+  Result<ContentsStep> step(std::size_t number, Item& item) override {
+    Load& load = loads_[number];
+    if (!load.job || !load.job->appended())
+      if (const auto allowed = check_role(item); !allowed) return allowed.error();
+    if (!load.job) {
+      if (const auto begun = begin(item, load); !begun) return begun.error();
+      if (load.job) return ContentsStep::more;
+      item.result = json::object{{"staged", true}};
+      return ContentsStep::done;
+    }
+    const broker::Alarms& alarms = call_.broker().alarms();
+    auto stepped = load.job->step(!alarms.any());
+    if (!stepped && stepped.error().code == Errc::exhausted)
+      return make_error(Errc::unavailable,
+                        fmt::format("no messages are added while a node is {}", alarms.reason()));
+    if (!stepped || *stepped != ContentsStep::done) return stepped;
+    const broker::LoadOutcome& loaded = load.job->outcome();
+    item.result = json::object{{"next", loaded.next},
+                               {"added", loaded.added},
+                               {"removed", loaded.removed},
+                               {"messages", loaded.messages},
+                               {"gap", loaded.gap}};
+    return stepped;
+  }
+
+  const std::shared_ptr<SliceUploads> uploads_;
+  std::map<std::size_t, Load> loads_;
+};
+
+}  // namespace
+
+void add_contents_methods(AdminTable& table) {
+  table["list_contents"] = reading(Needs::app, list_contents);
+  table["read_contents"] = reading(Needs::app, [](AdminCall& call) {
+    std::make_shared<ReadContents>(std::move(call))->start();
+  });
+  // A restore is audited once, when it begins, and not for each of its thousands of calls.
+  table["load_contents"] =
+      reading(Needs::app, [uploads = std::make_shared<SliceUploads>()](AdminCall& call) {
+        if (!call.broker().catalogue().has_flag(broker::kMessageRestoreFlag))
+          return call.sink->fail(Errc::unsupported,
+                                 fmt::format("loading messages needs the feature flag {}",
+                                             broker::kMessageRestoreFlag));
+        std::make_shared<LoadContents>(std::move(call), uploads)->start();
+      });
+}
+
+}  // namespace warren::server
