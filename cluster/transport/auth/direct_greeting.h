@@ -10,6 +10,8 @@ namespace warren::transport {
 
 inline constexpr char kDirectMethod[] = "warren direct connection";
 inline constexpr char kDirectLabel[] = "warren direct accept";
+/// The proof with this label is never sent. It binds TLS on the connection to the session.
+inline constexpr char kDirectTlsLabel[] = "warren direct tls";
 
 struct DirectGreeting {
   std::string session_id;   ///< kSessionIdBytes

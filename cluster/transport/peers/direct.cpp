@@ -17,6 +17,7 @@
 #include "cluster/transport/auth/direct_greeting.h"
 #include "cluster/transport/peers/peer_streams.h"
 #include "cluster/transport/sockets/send_backlog.h"
+#include "cluster/transport/sockets/tls_files.h"
 
 namespace warren::transport {
 namespace {
@@ -47,6 +48,25 @@ ssize_t send_from(int fd, const Rope& message, std::size_t offset) {
   return ::sendmsg(fd, &head, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
+/// Starts a handshake, and calls `done` on the event loop if `owner` still exists by then.
+template <class Done>
+std::unique_ptr<DirectTlsHandshake> start_handshake(Tcp::socket& socket, DirectTls::Side side,
+                                                    std::string secret,
+                                                    const std::weak_ptr<void>& owner, Done done) {
+  return std::make_unique<DirectTlsHandshake>(
+      socket.native_handle(), side, std::move(secret),
+      [loop = socket.get_executor(), owner, done](DirectTlsHandshake::Outcome tls) {
+        boost::asio::post(loop, [owner, done, tls = std::move(tls)] {
+          if (const auto alive = owner.lock()) done(tls);
+        });
+      });
+}
+
+void log_tls_failure(PeerNetCore& core, const std::string& why) {
+  core.log.warning(LogArea::cluster,
+                   "no direct connection to a peer, queue traffic uses gRPC: reason=\"{}\"", why);
+}
+
 }  // namespace
 
 // ---- the sending end
@@ -73,9 +93,10 @@ void DirectOut::connect(Session& session, std::uint64_t number, std::function<vo
   greeting.proof = proof(kDirectMethod);
   greeting_ = greeting_bytes(greeting);
   answer_ = proof(kDirectLabel);
+  tls_secret_ = proof(kDirectTlsLabel);
   timer_.expires_after(kGreetingDeadline);
   timer_.async_wait([self = shared_from_this(), where = session.address](error_code ended) {
-    if (ended || !self->done_) return;
+    if (ended || !self->done_ || self->handshake_) return;
     self->core_->swallowed(where);
     self->finish(false);
   });
@@ -98,16 +119,38 @@ void DirectOut::greet() {
 
 void DirectOut::check_answer() {
   greeting_.resize(answer_.size());
-  boost::asio::async_read(socket_, boost::asio::buffer(greeting_),
-                          [self = shared_from_this()](error_code broke, std::size_t) {
-                            self->finish(!broke && equal_secret(self->greeting_, self->answer_));
-                          });
+  boost::asio::async_read(
+      socket_, boost::asio::buffer(greeting_),
+      [self = shared_from_this()](error_code broke, std::size_t) {
+        const bool proved = !broke && equal_secret(self->greeting_, self->answer_);
+        proved && !tls_in_use().empty() ? self->start_tls() : self->finish(proved);
+      });
+}
+
+void DirectOut::start_tls() {
+  if (!done_) return;
+  timer_.expires_after(DirectTlsHandshake::kDeadline);
+  timer_.async_wait([self = shared_from_this()](error_code ended) {
+    if (ended || !self->done_) return;
+    log_tls_failure(*self->core_, "TLS: the handshake did not end in time");
+    self->finish(false);
+  });
+  handshake_ = start_handshake(socket_, DirectTls::Side::opener, std::move(tls_secret_),
+                               weak_from_this(), [this](const DirectTlsHandshake::Outcome& tls) {
+                                 if (!done_) return;
+                                 if (tls)
+                                   tls_ = *tls;
+                                 else
+                                   log_tls_failure(*core_, tls.error().text);
+                                 finish(tls_ != nullptr);
+                               });
 }
 
 void DirectOut::finish(bool taken) {
   const auto done = std::exchange(done_, nullptr);
   if (!done) return;
   timer_.cancel();
+  handshake_.reset();
   greeting_.clear();
   done(taken);
 }
@@ -138,6 +181,8 @@ void DirectOut::write() {
       sent_ = 0;
       message_.clear();
       if (!stream_->next_write(message_)) return;
+      if (const Result<> sealed = tls_ ? tls_->encrypt(message_) : Result<>(); !sealed)
+        return stream_->direct_broke(sealed.error().text);
     }
     if (written >= kTurnBytes) return write_soon();
     const ssize_t n = send_from(socket_.native_handle(), message_, sent_);
@@ -161,14 +206,19 @@ void DirectOut::close() {
   done_ = nullptr;
   stream_ = nullptr;
   timer_.cancel();
+  handshake_.reset();
   error_code none;
   socket_.close(none);
 }
 
 // ---- the receiving end
 
-DirectIn::DirectIn(std::shared_ptr<PeerNetCore> core, std::string answer)
-    : core_(std::move(core)), socket_(*core_->options.loop.io), answer_(std::move(answer)) {}
+DirectIn::DirectIn(std::shared_ptr<PeerNetCore> core, std::string answer, std::string tls_secret)
+    : core_(std::move(core)),
+      socket_(*core_->options.loop.io),
+      timer_(*core_->options.loop.io),
+      answer_(std::move(answer)),
+      tls_secret_(std::move(tls_secret)) {}
 
 bool DirectIn::take(int fd) {
   error_code failed;
@@ -180,6 +230,32 @@ void DirectIn::begin(std::shared_ptr<InStream> stream) {
   const ssize_t n =
       ::send(socket_.native_handle(), answer_.data(), answer_.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
   if (n != static_cast<ssize_t>(answer_.size())) return close();
+  tls_in_use().empty() ? attach(std::move(stream)) : start_tls(stream);
+}
+
+/// If the handshake fails, the peer notices that as well and continues over gRPC.
+void DirectIn::start_tls(const std::shared_ptr<InStream>& stream) {
+  // The opener's deadline must pass first, or it could use a connection that is closed here.
+  timer_.expires_after(2 * DirectTlsHandshake::kDeadline);
+  timer_.async_wait([self = shared_from_this()](error_code ended) {
+    if (!ended && self->handshake_) self->close();
+  });
+  const std::weak_ptr<InStream> wanted = stream;
+  handshake_ =
+      start_handshake(socket_, DirectTls::Side::acceptor, std::move(tls_secret_), weak_from_this(),
+                      [this, wanted](const DirectTlsHandshake::Outcome& tls) {
+                        if (!handshake_) return;
+                        if (!tls) log_tls_failure(*core_, tls.error().text);
+                        const auto receiver = wanted.lock();
+                        if (!tls || !receiver) return close();
+                        handshake_.reset();
+                        timer_.cancel();
+                        tls_ = *tls;
+                        core_->enter([&] { attach(receiver); });
+                      });
+}
+
+void DirectIn::attach(std::shared_ptr<InStream> stream) {
   stream_ = std::move(stream);
   stream_->take_direct(shared_from_this());
 }
@@ -206,12 +282,16 @@ void DirectIn::read() {
   }
   heard_ = true;
   std::vector<LaneFrame> frames;
-  const Result<> decoded = reader_.feed({buffer.data(), static_cast<std::size_t>(n)}, frames);
+  const std::string_view bytes(buffer.data(), static_cast<std::size_t>(n));
+  const auto decode = [&](std::string_view text) { return reader_.feed(text, frames); };
+  const Result<> decoded = tls_ ? tls_->decrypt(bytes, decode) : decode(bytes);
   if (!decoded) return stream_->direct_broke(decoded.error().text);
   if (stream_->take_frames(std::move(frames))) read_on();
 }
 
 void DirectIn::close() {
+  timer_.cancel();
+  handshake_.reset();
   stream_ = nullptr;
   error_code none;
   socket_.close(none);

@@ -1,8 +1,8 @@
 #pragma once
-// Direct connections are plain TCP connections on which a node's event loop reads and writes a
+// Direct connections are TCP connections on which a node's event loop reads and writes a
 // stream's frames itself, without HTTP/2 and without waking another thread. The gRPC stream remains
-// alongside: it opens or refuses the stream, and the direct connection ends with it. Private to
-// cluster/transport.
+// alongside: it opens or refuses the stream, and the direct connection ends with it. With TLS
+// between nodes, its frames are encrypted (direct_tls.h). Private to cluster/transport.
 
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -13,6 +13,7 @@
 #include <optional>
 #include <string>
 
+#include "cluster/transport/peers/direct_tls.h"
 #include "cluster/transport/peers/lane_codec.h"
 #include "cluster/transport/peers/peer_core.h"
 
@@ -38,6 +39,7 @@ class DirectOut final : public std::enable_shared_from_this<DirectOut> {
   using Socket = boost::asio::ip::tcp::socket;
   void greet();
   void check_answer();
+  void start_tls();
   void finish(bool taken);
   void write();
   void wrote();
@@ -49,18 +51,21 @@ class DirectOut final : public std::enable_shared_from_this<DirectOut> {
   std::function<void(bool)> done_;
   std::string greeting_;  ///< later holds the peer's answer
   std::string answer_;    ///< the proof that the other side must give
+  std::string tls_secret_;
+  std::shared_ptr<DirectTls> tls_;  ///< null without TLS
   Rope message_;
   std::size_t sent_{0};  ///< of message_
   /// The time since which `message_` has been waiting for the socket.
   std::optional<std::chrono::steady_clock::time_point> waits_since_;
   bool waiting_{false};  ///< write() will be called
+  std::unique_ptr<DirectTlsHandshake> handshake_;
 };
 
 /// The receiving end. It may be created on any thread, and then belongs to the event loop.
 class DirectIn final : public std::enable_shared_from_this<DirectIn> {
  public:
   /// `answer` is the proof with which this node authenticates itself.
-  DirectIn(std::shared_ptr<PeerNetCore> core, std::string answer);
+  DirectIn(std::shared_ptr<PeerNetCore> core, std::string answer, std::string tls_secret);
 
   /// Takes over a connected socket whose greeting has been read. If it returns false, the caller
   /// still owns `fd`.
@@ -72,15 +77,21 @@ class DirectIn final : public std::enable_shared_from_this<DirectIn> {
   void close();
 
  private:
+  void start_tls(const std::shared_ptr<InStream>& stream);
+  void attach(std::shared_ptr<InStream> stream);
   void read();
 
   std::shared_ptr<PeerNetCore> core_;
   std::shared_ptr<InStream> stream_;
   boost::asio::ip::tcp::socket socket_;
+  boost::asio::steady_timer timer_;  ///< limits the handshake, and keeps this object alive for it
   std::string answer_;
+  std::string tls_secret_;
+  std::shared_ptr<DirectTls> tls_;  ///< null without TLS
   LaneReader reader_;
   bool waiting_{false};  ///< read() will be called
   bool heard_{false};    ///< data has arrived, so closing it also ends the stream
+  std::unique_ptr<DirectTlsHandshake> handshake_;
 };
 
 }  // namespace warren::transport

@@ -94,8 +94,10 @@ class PeerModule final : public RpcModule,
     const std::shared_ptr<PeerLink> link = core->link_to(peer->node_id);
     const auto stream = link ? link->attach(greeting) : nullptr;
     if (!stream) return false;
-    auto direct = std::make_shared<DirectIn>(
-        core, sessions_->answer_proof(greeting.session_id, greeting.number, kDirectLabel, request));
+    const auto proof = [&](const char* label) {
+      return sessions_->answer_proof(greeting.session_id, greeting.number, label, request);
+    };
+    auto direct = std::make_shared<DirectIn>(core, proof(kDirectLabel), proof(kDirectTlsLabel));
     if (!direct->take(fd)) return false;
     core->post([direct, stream] { direct->begin(stream); });
     return true;

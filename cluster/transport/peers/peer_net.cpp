@@ -9,7 +9,6 @@
 #include "cluster/transport/sockets/node_registry.h"
 #include "cluster/transport/peers/peer_accept.h"
 #include "cluster/transport/peers/peer_link.h"
-#include "cluster/transport/sockets/tls_files.h"
 
 namespace warren::transport {
 namespace {
@@ -99,7 +98,7 @@ void PeerNetCore::enter(const std::function<void()>& work) {
   });
 }
 
-bool PeerNetCore::goes_direct() const { return options.loop.io != nullptr && tls_in_use().empty(); }
+bool PeerNetCore::goes_direct() const { return options.loop.io != nullptr; }
 
 bool PeerNetCore::goes_direct(const std::string& address) const {
   constexpr Millis kAvoidedMs = 600'000;
