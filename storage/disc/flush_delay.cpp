@@ -1,5 +1,6 @@
 #include "storage/disc/flush_delay.h"
 
+#include <bit>
 #include <chrono>
 #include <thread>
 
@@ -13,13 +14,17 @@ bool flushes_full_log_buffers(const rocksdb::FlushJobInfo& info) {
 }  // namespace
 
 /// Delaying a flush costs memory, so it is skipped where it gains nothing: when nearly all rows are
-/// dead already, and when nearly all rows stay, as in a growing backlog.
+/// dead already, and when nearly all rows stay, as in a growing backlog. A large window of messages
+/// in flight looks like a backlog until a flush waits, so the delay is tried at growing intervals.
 void FlushDelay::note_kept(std::uint64_t bytes) {
   constexpr int kFlushesBetweenTrials = 32;
   const std::uint64_t flushed = 2 * buffer_bytes_;
   if (bytes > flushed / 4 * 3) {
-    delayed_flushes_ = 0;
-  } else if (bytes > flushed / 8) {
+    const unsigned count = ++kept_whole_;
+    const bool lags =
+        bytes > flushed / 4 * 5;  // more buffers were waiting, so a delay could stall writes
+    delayed_flushes_ = count >= 2 && std::has_single_bit(count) && !lags ? 1 : 0;
+  } else if (kept_whole_.exchange(0) >= 2 || bytes > flushed / 8) {
     delayed_flushes_ = kFlushesBetweenTrials;
   }
 }

@@ -32,6 +32,7 @@ class FlushDelay final : public rocksdb::EventListener {
   const std::uint64_t buffer_bytes_;
   const std::function<std::uint64_t()> written_;
   std::atomic<int> delayed_flushes_{0};  // how many more flushes will be delayed
+  std::atomic<unsigned> kept_whole_{0};  // flushes in a row that have kept nearly all rows
 };
 
 }  // namespace warren::storage

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include <cstdint>
+#include <vector>
 
 namespace warren::storage {
 namespace {
@@ -34,11 +35,28 @@ TEST_F(FlushDelayTest, WaitsOnceHalfOfAFlushWasInFlight) {
   EXPECT_EQ(flush(0, rocksdb::FlushReason::kManualFlush), 0U);
 }
 
-TEST_F(FlushDelayTest, NeverWaitsForABacklogOrWhenAllIsConsumed) {
+TEST_F(FlushDelayTest, DoesNotWaitWhenABacklogBeginsOrAllIsConsumed) {
   for (const std::uint64_t kept : {10U, 10U, 400U, 400U}) EXPECT_EQ(flush(kept), 0U);
   flush(200);
   flush(400);
   EXPECT_FALSE(delay_.delays());
+}
+
+TEST_F(FlushDelayTest, TriesWaitingEverMoreRarelyInABacklog) {
+  std::vector<int> delayed;
+  for (int number = 1; number <= 20; ++number)
+    if (flush(400) != 0) delayed.push_back(number);
+  EXPECT_EQ(delayed, (std::vector{3, 5, 9, 17}));
+}
+
+TEST_F(FlushDelayTest, KeepsWaitingWhenATrialShowsThatTheMessagesWereInFlight) {
+  flush(400);
+  flush(400);
+  for (int number = 0; number < 10; ++number) EXPECT_EQ(flush(0), 400U);
+}
+
+TEST_F(FlushDelayTest, NeverWaitsWhileFlushesFallBehind) {
+  for (int number = 0; number < 10; ++number) EXPECT_EQ(flush(800), 0U);
 }
 
 TEST_F(FlushDelayTest, TriesWithoutWaitingNowAndThen) {
