@@ -159,6 +159,7 @@ void import_packed(const AdminCall& asked, const std::shared_ptr<const json::str
   constexpr std::size_t kMost = 512 << 20;
   json::object options;
   for (const char* key : {"into_vhost", "as_user"}) options[key] = asked.text(key);
+  for (const char* key : {"dry_run", "skip_if_unchanged"}) options[key] = asked.flag(key);
   const AdminCall call{asked.node, asked.app, std::move(options), asked.sink};
   asked.node.loop().background().run([call, packed] {
     auto text = std::make_shared<Result<std::string>>(transport::unpack_text(*packed, kMost));
