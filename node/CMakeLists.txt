@@ -1,4 +1,4 @@
-foreach(room config message wire/amqp091 shovel access broker/routing queues/queue queues/stream queues/pipe queues/group
+foreach(room config message wire/amqp091 shovel access backup broker/routing queues/queue queues/stream queues/pipe queues/group
         queues broker/policies broker/definitions broker clients protocols/amqp091
         queues/logs queues/contents net bridges app runtime stats control
         offline page http ctl perf main)

@@ -1,0 +1,1 @@
+warren_room(warren_backup DEPS warren_base warren_access warren_message Boost::json PkgConfig::ZSTD TOGETHER)

@@ -1,0 +1,160 @@
+#include "node/backup/forwarding.h"
+
+#include "base/uri.h"
+#include "node/access/patterns.h"
+#include "node/backup/json_fields.h"
+
+namespace warren::backup {
+namespace {
+
+std::optional<std::string> optional_text(const json::value& object, std::string_view key) {
+  if (!field(object, key).is_string()) return std::nullopt;
+  return text_field(object, key);
+}
+
+/// The host of a URI may be this cluster under any name, so only its vhost is looked at.
+std::set<std::string> vhosts_of_uris(const json::value& uris) {
+  std::set<std::string> vhosts;
+  const auto add = [&vhosts](const json::value& uri) {
+    const auto parts = uri.is_string() ? split_uri(uri.get_string()) : std::nullopt;
+    if (!parts) return;
+    const std::string vhost = percent_decode(parts->path.value_or("")).value_or("");
+    vhosts.insert(vhost.empty() ? "/" : vhost);
+  };
+  add(uris);
+  if (uris.is_array())
+    for (const json::value& uri : uris.get_array()) add(uri);
+  return vhosts;
+}
+
+bool may_route(const std::string& type, const std::string& binding_key,
+               const std::optional<std::string>& key) {
+  if (!key || binding_key == *key) return true;
+  if (type != "topic") return type != "direct";
+  const std::size_t wildcard = binding_key.find_first_of("*#");
+  if (wildcard == std::string::npos) return false;
+  return key->starts_with(binding_key.substr(0, wildcard == 0 ? 0 : wildcard - 1));
+}
+
+}  // namespace
+
+Forwarding::Forwarding(const json::value& definitions, const json::array& shovel_rows)
+    : patterns_(std::make_unique<access::Patterns>()), queues_(declared_queues(definitions)) {
+  for (const json::value& exchange : list_field(definitions, "exchanges"))
+    exchanges_[{text_field(exchange, "vhost"), text_field(exchange, "name")}] = &exchange;
+  for (const json::value& binding : list_field(definitions, "bindings"))
+    bindings_[{text_field(binding, "vhost"), text_field(binding, "source")}].push_back(&binding);
+  for (const json::value& policy : list_field(definitions, "policies"))
+    policies_[text_field(policy, "vhost")].push_back(&policy);
+  for (const json::value& parameter : list_field(definitions, "parameters")) {
+    const json::value& value = field(parameter, "value");
+    const std::string component = text_field(parameter, "component");
+    if (component == "operator_policy") policies_[text_field(parameter, "vhost")].push_back(&value);
+    if (component != "shovel") continue;
+    const AnyOr queue = optional_text(value, "dest-queue");
+    add_shovel(field(value, "src-uri"), text_field(value, "src-queue"), field(value, "dest-uri"),
+               queue ? "" : optional_text(value, "dest-exchange"),
+               queue ? queue : optional_text(value, "dest-exchange-key"));
+  }
+  for (const json::value& row : shovel_rows) {
+    const AnyOr queue = optional_text(row, "destination_queue");
+    add_shovel(field(row, "source"), text_field(row, "source_queue"), field(row, "destination"),
+               queue ? "" : optional_text(row, "destination_exchange"),
+               queue ? queue : optional_text(row, "destination_exchange_key"));
+  }
+}
+
+Forwarding::~Forwarding() = default;
+
+void Forwarding::add_shovel(const json::value& from, const std::string& queue,
+                            const json::value& to, const AnyOr& exchange, const AnyOr& key) {
+  for (const std::string& source : vhosts_of_uris(from))
+    for (const std::string& target : vhosts_of_uris(to))
+      shovels_[{source, queue}].push_back({target, exchange, key});
+}
+
+std::vector<std::string> Forwarding::settings_of(const Name& name, const json::value& object,
+                                                 std::string_view argument, std::string_view key) {
+  std::vector<std::string> values;
+  if (auto own = optional_text(field(object, "arguments"), argument))
+    values.push_back(std::move(*own));
+  for (const json::value* policy : policies_[name.first]) {
+    auto value = optional_text(field(*policy, "definition"), key);
+    if (value && patterns_->matches(text_field(*policy, "pattern"), name.second))
+      values.push_back(std::move(*value));
+  }
+  return values;
+}
+
+std::set<QueueName> Forwarding::targets_of(const QueueName& source) {
+  std::set<QueueName> targets;
+  const Name name{source.vhost, source.name};
+  const auto add = [&](const Destination& destination) {
+    const std::set<QueueName>& queues = reached(destination);
+    targets.insert(queues.begin(), queues.end());
+  };
+  if (source.delayed) {
+    add({source.vhost, source.name, std::nullopt});
+    targets.erase(source);  // a due message is not delayed again
+    return targets;
+  }
+  if (const auto shovels = shovels_.find(name); shovels != shovels_.end())
+    for (const Destination& destination : shovels->second) add(destination);
+  targets.erase(source);  // a shovel to a queue of the same name leads to another broker
+  const auto declared = queues_.find(source);
+  if (declared == queues_.end()) return targets;
+  const json::value& queue = *declared->second;
+  const auto exchanges = settings_of(name, queue, "x-dead-letter-exchange", "dead-letter-exchange");
+  const auto keys =
+      settings_of(name, queue, "x-dead-letter-routing-key", "dead-letter-routing-key");
+  // Of several policies that match, the one in force may have no routing key.
+  const bool key_is_known =
+      field(field(queue, "arguments"), "x-dead-letter-routing-key").is_string() ||
+      (exchanges.size() == 1 && keys.size() == 1);
+  for (const std::string& exchange : exchanges)
+    add({source.vhost, exchange, key_is_known ? AnyOr(keys.front()) : std::nullopt});
+  return targets;
+}
+
+const std::set<QueueName>& Forwarding::reached(const Destination& destination) {
+  const auto& [vhost, first, key] = destination;
+  const auto [entry, is_new] = reached_.try_emplace({vhost, first, key});
+  std::set<QueueName>& queues = entry->second;
+  if (!is_new) return queues;
+  if (!first || (first->empty() && !key)) {
+    for (auto at = queues_.lower_bound({vhost}); at != queues_.end() && at->first.vhost == vhost;
+         ++at)
+      queues.insert(at->first);
+    return queues;
+  }
+  std::set<std::string> seen;
+  for (std::vector<std::string> open{*first}; !open.empty();) {
+    const Name exchange{vhost, std::move(open.back())};
+    open.pop_back();
+    if (seen.insert(exchange.second).second) follow(exchange, key, open, queues);
+  }
+  return queues;
+}
+
+void Forwarding::follow(const Name& exchange, const AnyOr& key, std::vector<std::string>& exchanges,
+                        std::set<QueueName>& queues) {
+  const auto& [vhost, name] = exchange;
+  if (name.empty() && key) queues.insert({vhost, *key});
+  if (queues_.contains({vhost, name, true})) queues.insert({vhost, name, true});
+  static const json::value predeclared;
+  const auto declared = exchanges_.find(exchange);
+  const json::value& object = declared != exchanges_.end() ? *declared->second : predeclared;
+  for (std::string& alternate :
+       settings_of(exchange, object, "alternate-exchange", "alternate-exchange"))
+    exchanges.push_back(std::move(alternate));
+  const std::string type = name.starts_with("amq.") ? name.substr(4) : text_field(object, "type");
+  for (const json::value* binding : bindings_[exchange]) {
+    if (!may_route(type, text_field(*binding, "routing_key"), key)) continue;
+    if (text_field(*binding, "destination_type") == "queue")
+      queues.insert({vhost, text_field(*binding, "destination")});
+    else
+      exchanges.push_back(text_field(*binding, "destination"));
+  }
+}
+
+}  // namespace warren::backup

@@ -1,0 +1,59 @@
+#pragma once
+// Finds the queues that the broker itself may move a queue's messages to: by dead-lettering, by a
+// shovel, or at the end of a delay. The answer may name too many queues, but never too few. Pure.
+
+#include <boost/json/value.hpp>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "node/backup/saved_queue.h"
+
+namespace warren::access {
+class Patterns;
+}
+
+namespace warren::backup {
+
+class Forwarding {
+ public:
+  /// `shovel_rows` are the rows of list_shovels, which include the static shovels.
+  /// Requires: `definitions` outlives this object.
+  Forwarding(const boost::json::value& definitions, const boost::json::array& shovel_rows);
+  ~Forwarding();
+
+  std::set<QueueName> targets_of(const QueueName& source);
+
+ private:
+  using Name = std::pair<std::string, std::string>;  ///< vhost, name
+  /// Nothing stands for any routing key, or for any exchange.
+  using AnyOr = std::optional<std::string>;
+  struct Destination {
+    std::string vhost;
+    AnyOr exchange, key;
+  };
+
+  void add_shovel(const boost::json::value& from, const std::string& queue,
+                  const boost::json::value& to, const AnyOr& exchange, const AnyOr& key);
+  /// The values that the object's argument `argument` and the policy key `key` have for it.
+  std::vector<std::string> settings_of(const Name& name, const boost::json::value& object,
+                                       std::string_view argument, std::string_view key);
+  const std::set<QueueName>& reached(const Destination& destination);
+  void follow(const Name& exchange, const AnyOr& key, std::vector<std::string>& exchanges,
+              std::set<QueueName>& queues);
+
+  std::unique_ptr<access::Patterns> patterns_;
+  std::map<QueueName, const boost::json::value*> queues_;
+  std::map<Name, const boost::json::value*> exchanges_;
+  std::map<Name, std::vector<const boost::json::value*>> bindings_;         ///< by their source
+  std::map<std::string, std::vector<const boost::json::value*>> policies_;  ///< by vhost
+  std::map<Name, std::vector<Destination>> shovels_;                        ///< by their source
+  std::map<std::tuple<std::string, AnyOr, AnyOr>, std::set<QueueName>> reached_;
+};
+
+}  // namespace warren::backup
