@@ -9,6 +9,7 @@
 #include "node/control/admin_values.h"
 #include "node/control/audited_call.h"
 #include "node/control/await_leaders.h"
+#include "node/control/backup/admin_backup.h"
 #include "node/control/cluster_listing.h"
 
 namespace warren::server {
@@ -86,6 +87,7 @@ const AdminTable& admin_methods() {
     add_message_methods(all);
     add_contents_methods(all);
     add_shovel_methods(all);
+    add_backup_methods(all);
     return all;
   }();
   return table;

@@ -32,7 +32,7 @@ constexpr std::string_view kAuditedArguments[] = {
     "priority", "apply_to", "description", "default_queue_type", "limit", "policy", "target",
     "vhost_pattern", "queue_pattern", "strategy", "count", "partitions", "global", "offline",
     "relative", "absolute", "mem_relative", "resource", "active", "level", "category", "enabled",
-    "reason"};
+    "backup_id", "backup_file", "message_count", "file_bytes", "complete", "reason"};
 // clang-format on
 constexpr std::string_view kAuditedResults[] = {"purged", "messages", "moved", "closed"};
 

@@ -5,11 +5,14 @@
 #include <boost/json.hpp>
 #include <cstdio>
 #include <filesystem>
+#include <optional>
 
 #include "cluster/membership/node_view.h"
 #include "cluster/membership/recovery.h"
+#include "node/backup/files.h"
 #include "node/control/lost_queues.h"
 #include "node/control/message_row.h"
+#include "node/offline/store_backup.h"
 #include "node/offline/stored_data.h"
 #include "node/runtime/data_owner.h"
 #include "storage/disc/disc_store.h"
@@ -52,11 +55,30 @@ int print_stored_messages(const storage::Store& store, const metadata::Catalogue
   return store_failure(fmt::format("the store has no queue '{}' in vhost '{}'", only[1], only[0]));
 }
 
+int print_store_backup(const storage::Store& store, const metadata::Catalogue& catalogue,
+                       const std::vector<std::string>& words) {
+  std::optional<std::string> vhost, pattern;
+  for (const std::string& word : words) {
+    if (!word.starts_with("vhost=") && !word.starts_with("queue="))
+      return store_failure("'" + word + "' is neither vhost=VHOST nor queue=PATTERN");
+    (word.starts_with("vhost=") ? vhost : pattern) = word.substr(word.find('=') + 1);
+  }
+  const auto selection = backup::Selection::make(std::move(vhost), std::move(pattern));
+  if (!selection) return store_failure(selection.error().text);
+  const auto out = backup::OutputFile::open("-");
+  if (!out) return store_failure(out.error().text);
+  const auto written =
+      write_store_backup(store, catalogue, *selection,
+                         [&out](std::string_view bytes) { return (*out)->write(bytes); });
+  return written ? 0 : store_failure(written.error().text);
+}
+
 }  // namespace
 
 int store_tool_main(const std::vector<std::string>& args) {
   const bool messages = (args.size() == 2 || args.size() == 4) && args[0] == "messages";
-  if (!messages && (args.size() < 3 || args[0] != "losses")) {
+  const bool saves = args.size() >= 2 && args[0] == "backup";
+  if (!messages && !saves && (args.size() < 3 || args[0] != "losses")) {
     std::fputs("usage: warren store messages DIR [VHOST QUEUE]\n", stderr);
     return kStoreUsage;
   }
@@ -78,6 +100,8 @@ int store_tool_main(const std::vector<std::string>& args) {
     code = store_failure(stored.error().text);
   } else if (messages) {
     code = print_stored_messages(**store, stored->catalogue, rest);
+  } else if (saves) {
+    code = print_store_backup(**store, stored->catalogue, rest);
   } else {
     print_json_line(membership::to_json(stored->copy));
     for (const auto* queue : membership::queues_lost(stored->catalogue, member_numbers(rest)))

@@ -11,6 +11,7 @@ namespace warren::server {
 ///   messages DIR [VHOST QUEUE]   each message, with its vhost and queue
 ///   losses DIR MEMBER...         the copy of the metadata, then each queue that has no copy on
 ///                                these members (numbers in hexadecimal)
+/// `backup DIR [vhost=VHOST] [queue=PATTERN]` writes a backup instead, to standard output.
 /// Returns the exit code. Errors are printed.
 int store_tool_main(const std::vector<std::string>& args);
 

@@ -201,7 +201,7 @@ void DefinitionsExport::plan() {
         [this] {
           auto all = catalogue_.parameters();
           std::erase_if(all, [](const auto& def) {
-            return !def.vhost.empty() || def.name == kLastBackupParameter;
+            return !def.vhost.empty() || is_backup_record(def.name);
           });
           return all;
         },

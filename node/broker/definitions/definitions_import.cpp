@@ -254,7 +254,7 @@ class Importer {
     metadata::ParameterDef def;
     WARREN_TAKE(def.name, fields.text("name"));
     fields.rename(fmt::format("global parameter '{}'", def.name));
-    if (def.name == "internal_cluster_id" || def.name == kImported || def.name == kLastBackupParameter)
+    if (def.name == "internal_cluster_id" || def.name == kImported || is_backup_record(def.name))
       return {};  // another cluster's
     const json::value* value = fields.find("value");
     if (value == nullptr) return fields.wrong("field 'value' is missing");

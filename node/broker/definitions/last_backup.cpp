@@ -7,6 +7,16 @@
 
 namespace warren::broker {
 
+namespace {
+
+constexpr std::string_view kRestoreParameterPrefix = "warren_restore_";
+
+std::string restore_parameter(std::string_view key) {
+  return std::string(kRestoreParameterPrefix).append(key);
+}
+
+}  // namespace
+
 std::optional<LastBackup> last_backup(const metadata::Catalogue& catalogue) {
   for (const metadata::ParameterDef& parameter : catalogue.parameters()) {
     if (!parameter.vhost.empty() || parameter.name != kLastBackupParameter) continue;
@@ -29,6 +39,30 @@ metadata::Command record_backup(const LastBackup& backup) {
                                   {"bytes", backup.bytes}};
   return metadata::PutParameter{
       {"", "", std::string(kLastBackupParameter), boost::json::serialize(value)}};
+}
+
+std::optional<std::string> unfinished_restore(const metadata::Catalogue& catalogue,
+                                              std::string_view key) {
+  const std::string name = restore_parameter(key);
+  for (const metadata::ParameterDef& parameter : catalogue.parameters()) {
+    if (!parameter.vhost.empty() || parameter.name != name) continue;
+    if (const auto run = parse_json(parameter.value); run && run->is_string())
+      return std::string(run->get_string());
+  }
+  return std::nullopt;
+}
+
+metadata::Command record_restore(std::string_view key, std::string_view run) {
+  return metadata::PutParameter{
+      {"", "", restore_parameter(key), boost::json::serialize(boost::json::value(run))}};
+}
+
+metadata::Command forget_restore(std::string_view key) {
+  return metadata::DeleteParameter{"", "", restore_parameter(key)};
+}
+
+bool is_backup_record(std::string_view name) {
+  return name == kLastBackupParameter || name.starts_with(kRestoreParameterPrefix);
 }
 
 }  // namespace warren::broker

@@ -1,9 +1,10 @@
 #pragma once
-// The record of the cluster's last complete backup. It is kept as a global parameter, so every
-// member has it. Definitions neither export nor import it. Pure.
+// The records of the cluster's last complete backup and of unfinished restores. They are global
+// parameters, so every member has them. Definitions neither export nor import them. Pure.
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "cluster/metadata/catalogue.h"
@@ -24,5 +25,15 @@ struct LastBackup {
 std::optional<LastBackup> last_backup(const metadata::Catalogue& catalogue);
 
 metadata::Command record_backup(const LastBackup& backup);
+
+/// `key` names a file and the queues that it is restored into. `run` is what the tool needs to go
+/// on where it stopped.
+std::optional<std::string> unfinished_restore(const metadata::Catalogue& catalogue,
+                                              std::string_view key);
+metadata::Command record_restore(std::string_view key, std::string_view run);
+metadata::Command forget_restore(std::string_view key);
+
+/// True for the names of these global parameters.
+bool is_backup_record(std::string_view name);
 
 }  // namespace warren::broker

@@ -1,4 +1,5 @@
 // Virtual hosts, policies, parameters, definitions.
+#include "node/ctl/backup/backup_command.h"
 #include "node/ctl/invocation/command.h"
 #include "node/ctl/runners/runners.h"
 
@@ -224,6 +225,13 @@ const Command kTable[] = {
      .banner = "Listing global runtime parameters ...",
      .columns = "name value",
      .default_columns = "name value"},
+    {.name = "backup",
+     .group = Group::definitions,
+     .summary = "Saves or restores definitions and messages: backup create|verify|list|restore FILE",
+     .arguments = "action file",
+     .options = "vhost=str,p queue=str pace=int skip-unavailable! data-dir=str as=str to-vhost=str "
+                "append! start-over! dry-run!",
+     .run = run_backup},
     {.name = "export_definitions",
      .group = Group::definitions,
      .summary = "Writes users, virtual hosts, queues, exchanges, bindings, policies to a file "

@@ -1,63 +1,34 @@
 #include "node/ctl/runners/last_resort.h"
 
-#include <fcntl.h>
 #include <fmt/format.h>
-#include <spawn.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
-#include <array>
-#include <cerrno>
-#include <cstring>
-#include <filesystem>
 #include <ostream>
 #include <sstream>
 
 #include "cluster/membership/node_view.h"
 #include "cluster/membership/recovery.h"
 #include "node/ctl/invocation/diagnostics.h"
+#include "node/ctl/runners/store_program.h"
 
 namespace warren::ctl {
 namespace {
 
 constexpr Millis kPreviewProbeMs = 2'000, kPreviewListMs = 30'000;
 
-/// Runs `warren store` from the folder of this program and copies its output to `out`. It prints
-/// its own errors. Returns its exit code.
+/// Runs `warren store` and copies its output to `out`. Returns its exit code.
 int run_store_program(Context& context, std::vector<std::string> words, std::ostream& out) {
-  std::error_code ignored;
-  const std::string program =
-      std::filesystem::read_symlink("/proc/self/exe", ignored).replace_filename("warren").string();
-  words.insert(words.begin(), {"warren", "store"});
-  std::vector<char*> argv;
-  argv.reserve(words.size() + 1);
-  for (std::string& word : words) argv.push_back(word.data());
-  argv.push_back(nullptr);
-  std::array<int, 2> ends{};
-  int failure = ::pipe2(ends.data(), O_CLOEXEC) == 0 ? 0 : errno;
-  pid_t child = 0;
-  if (failure == 0) {
-    posix_spawn_file_actions_t actions;
-    posix_spawn_file_actions_init(&actions);
-    posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO);
-    failure = ::posix_spawn(&child, program.c_str(), &actions, nullptr, argv.data(), environ);
-    posix_spawn_file_actions_destroy(&actions);
-    ::close(ends[1]);
-    std::string buffer(std::size_t{1} << 16, '\0');
-    for (ssize_t got = 1; out && (got > 0 || (got < 0 && errno == EINTR));) {
-      got = ::read(ends[0], buffer.data(), buffer.size());
-      if (got > 0) out.write(buffer.data(), got);
-    }
-    ::close(ends[0]);
-  }
-  if (failure != 0) {
-    context.world.err << fmt::format("Error: cannot run {}: {}\n", program, std::strerror(failure));
+  const auto program = StoreProgram::start(std::move(words));
+  if (!program) {
+    context.world.err << "Error: " << program.error().text << "\n";
     return kExitUnavailable;
   }
-  int status = 0;
-  while (::waitpid(child, &status, 0) < 0 && errno == EINTR) {
+  std::string buffer(std::size_t{1} << 16, '\0');
+  for (std::size_t got = buffer.size(); out && got == buffer.size();) {
+    got = (*program)->read(buffer);
+    out.write(buffer.data(), static_cast<std::streamsize>(got));
   }
-  if (out.flush()) return WIFEXITED(status) ? WEXITSTATUS(status) : kExitSoftware;
+  const int code = (*program)->finish();
+  if (out.flush()) return code < 0 ? kExitSoftware : code;
   context.world.err << "Error: the output could not be written\n";
   return kExitSoftware;
 }

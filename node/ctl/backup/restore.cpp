@@ -1,0 +1,332 @@
+#include "node/ctl/backup/restore.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <ostream>
+#include <utility>
+#include <vector>
+
+#include "cluster/transport/calls/packed_text.h"
+#include "node/backup/files.h"
+#include "node/backup/json_fields.h"
+#include "node/backup/message_section.h"
+#include "node/backup/restore_plan.h"
+#include "node/ctl/backup/backup_command.h"
+#include "node/ctl/backup/message_loader.h"
+
+namespace warren::ctl {
+namespace {
+
+constexpr Millis kDefinitionsMs = 600'000;
+constexpr std::size_t kMostRefusalsShown = 10;
+
+/// FNV-1a. Every release must compute the same value, so that it can finish another's restore.
+std::uint64_t restore_hash(std::string_view text) {
+  std::uint64_t hash = 0xcbf29ce484222325;
+  for (const char byte : text) hash = (hash ^ static_cast<unsigned char>(byte)) * 0x100000001b3;
+  return hash;
+}
+
+/// One run of the command, from the plan to the last message.
+class Restore {
+ public:
+  Restore(Context& context, const Invocation& invocation, Progress& progress,
+          const backup::BackupSummary& summary)
+      : context_(context),
+        invocation_(invocation),
+        progress_(progress),
+        summary_(summary),
+        link_(context, invocation, progress),
+        loader_(link_) {}
+
+  /// Makes the plan, and compares it with the cluster. Nothing is changed.
+  Result<> prepare();
+  Result<> preview();
+  Result<> carry_out(backup::InputFile& file, backup::FrameReader& frames);
+
+ private:
+  struct Queue {
+    const backup::QueueSummary* saved;
+    std::uint32_t number;
+    LoadTarget target;
+    bool exists{false};
+    std::string refusal{};
+  };
+
+  Result<> find_targets(const ClusterCatalogue& catalogue);
+  void judge(Queue& queue, const ClusterCatalogue& catalogue) const;
+  Result<> refusals() const;
+  Result<json::value> import(const json::value& definitions, bool dry_run);
+  Result<> restore_all(backup::InputFile& file, backup::FrameReader& frames);
+  Result<> load_messages(backup::InputFile& file, backup::FrameReader& frames);
+  std::uint64_t missing_messages(const Queue& queue) const;
+  void report();
+
+  Context& context_;
+  const Invocation& invocation_;
+  Progress& progress_;
+  const backup::BackupSummary& summary_;
+  ClusterLink link_;
+  MessageLoader loader_;
+  backup::RestorePlan plan_;
+  std::vector<Queue> queues_;  ///< in the order of loading
+  std::string key_;            ///< names this file and these targets in the cluster
+  std::string run_;            ///< names this attempt and those that it continues
+  bool resumed_{false};
+  std::uint64_t loaded_{0}, loaded_before_{0};
+};
+
+Result<> Restore::prepare() {
+  const auto live = link_.call("export_definitions", {}, {}, kDefinitionsMs);
+  if (!live) return live.error();
+  auto plan =
+      backup::plan_restore(summary_,
+                           {option_of(invocation_, "vhost"), option_of(invocation_, "queue"),
+                            option_of(invocation_, "as"), option_of(invocation_, "to_vhost")},
+                           *live);
+  if (!plan) return plan.error();
+  plan_ = std::move(*plan);
+  std::string identity = summary_.header.id;
+  const auto declared = backup::declared_queues(*live);
+  for (const auto& [number, name] : plan_.targets) {
+    identity += fmt::format(" {} {} {}{}", number, name.vhost.size(), name.vhost, name.name);
+    queues_.push_back({&summary_.queues[number], number, {name}, declared.contains(name)});
+  }
+  // Expired and due messages move on as soon as they are loaded, so their targets come first. A
+  // backup has sources before their targets. A stream keeps its offsets only while it is empty.
+  std::ranges::reverse(queues_);
+  std::ranges::stable_sort(queues_, {}, [](const Queue& queue) {
+    return queue.saved->queue.type == "stream" ? 0 : queue.target.name.delayed ? 2 : 1;
+  });
+  key_ = fmt::format("{:016x}", restore_hash(identity));
+  const auto catalogue = link_.catalogue(key_);
+  if (!catalogue) return catalogue.error();
+  if (std::string why = backup::text_field(catalogue->facts, "restore_refusal"); !why.empty())
+    return make_error(Errc::unavailable, std::move(why));
+  run_ = backup::text_field(catalogue->facts, "run");
+  resumed_ = !run_.empty() && !invocation_.flag("start_over");
+  if (!resumed_) run_ = backup::new_backup_id();
+  if (auto found = find_targets(*catalogue); !found) return found;
+  for (Queue& queue : queues_) judge(queue, *catalogue);
+  return {};
+}
+
+Result<> Restore::find_targets(const ClusterCatalogue& catalogue) {
+  std::vector<LoadTarget*> targets;
+  for (Queue& queue : queues_) {
+    if (queue.saved->messages == 0) continue;
+    const auto found = catalogue.queues.find(queue.target.name);
+    queue.target.uid = found != catalogue.queues.end() ? found->second.uid : 0;
+    queue.target.source = restore_hash(fmt::format("{} {}", run_, queue.number)) >> 1 | 1;
+    targets.push_back(&queue.target);
+  }
+  return loader_.ask(targets);
+}
+
+void Restore::judge(Queue& queue, const ClusterCatalogue& catalogue) const {
+  if (queue.saved->messages == 0 || !queue.exists) return;
+  const auto live = catalogue.queues.find(queue.target.name);
+  const std::string& type = queue.saved->queue.type;
+  if (live == catalogue.queues.end())
+    queue.refusal = "is not durable";
+  else if ((live->second.type == "stream") != (type == "stream"))
+    queue.refusal =
+        fmt::format("has the type {}, and the type {} in the backup", live->second.type, type);
+  else if (queue.target.held > 0 && !resumed_ && !invocation_.flag("append"))
+    queue.refusal = "holds " + count_text(queue.target.held, "message");
+}
+
+Result<> Restore::refusals() const {
+  std::string text;
+  std::size_t count = 0;
+  for (const Queue& queue : queues_)
+    if (!queue.refusal.empty() && ++count <= kMostRefusalsShown)
+      text += fmt::format("{} {}\n", describe(queue.target.name), queue.refusal);
+  if (count == 0) return {};
+  if (count > kMostRefusalsShown)
+    text += fmt::format("and {} more; --dry-run shows all\n", count - kMostRefusalsShown);
+  return make_error(Errc::conflict,
+                    text +
+                        "Nothing was changed. Use --append to add messages behind those of a "
+                        "queue, or --queue NAME --as NEW_NAME to restore beside it.");
+}
+
+Result<json::value> Restore::import(const json::value& definitions, bool dry_run) {
+  json::object args{{"dry_run", dry_run}};
+  const std::string text = json::serialize(definitions);
+  args["packed_definitions"] = transport::pack_text(text);
+  auto result = link_.call("import_definitions", args, {}, kDefinitionsMs);
+  if (!result) return result;
+  if (dry_run && !backup::flag_field(*result, "ok"))
+    return make_error(Errc::conflict, "the definitions of the backup cannot be imported: " +
+                                          backup::text_field(*result, "fault"));
+  for (const json::value& warning : backup::list_field(*result, "warnings"))
+    if (warning.is_string())
+      context_.world.err << "Warning: " << std::string_view(warning.get_string()) << "\n";
+  return result;
+}
+
+std::uint64_t Restore::missing_messages(const Queue& queue) const {
+  std::uint64_t missing = 0;
+  for (const backup::QueuePart& part : queue.saved->parts)
+    if (part.next > queue.target.next) missing += part.messages;
+  return missing;
+}
+
+Result<> Restore::preview() {
+  const auto changes = import(plan_.definitions, true);
+  if (!changes) return changes.error();
+  std::ranges::sort(queues_, {}, [](const Queue& queue) { return queue.target.name; });
+  std::vector<json::object> rows;
+  for (const Queue& queue : queues_) {
+    const std::uint64_t missing = missing_messages(queue);
+    const std::string action = !queue.refusal.empty()  ? "refuse: it " + queue.refusal
+                               : !queue.exists         ? "declare and load"
+                               : missing == 0          ? "nothing to load"
+                               : queue.target.next > 1 ? "continue"
+                               : queue.target.held > 0 ? "append"
+                                                       : "load";
+    rows.push_back({{"vhost", queue.target.name.vhost},
+                    {"name", queue.target.name.name},
+                    {"type", queue.saved->queue.type},
+                    {"messages", missing},
+                    {"action", action}});
+  }
+  print_backup_rows(context_, invocation_, "vhost name type messages=number action", rows);
+  if (invocation_.machine() || invocation_.globals.silent) return refusals();
+  std::ostream& out = context_.world.out;
+  const json::array& listed = backup::list_field(*changes, "changes");
+  const std::uint64_t total = backup::number_field(*changes, "total");
+  out << fmt::format("Definitions: {}\n", count_text(total + plan_.shovels.size(), "change"));
+  for (const json::value& change : listed) {
+    const std::string vhost = backup::text_field(change, "vhost");
+    out << fmt::format("  {} {} '{}'{}\n", backup::text_field(change, "action"),
+                       backup::text_field(change, "kind"), backup::text_field(change, "name"),
+                       vhost.empty() ? "" : " in vhost '" + vhost + "'");
+  }
+  if (total > listed.size()) out << fmt::format("  and {} more\n", total - listed.size());
+  for (const json::value& shovel : plan_.shovels)
+    out << fmt::format("  start shovel '{}' in vhost '{}'\n", backup::text_field(shovel, "name"),
+                       backup::text_field(shovel, "vhost"));
+  out << "Dry run: nothing was done.\n";
+  return refusals();
+}
+
+Result<> Restore::carry_out(backup::InputFile& file, backup::FrameReader& frames) {
+  if (auto allowed = refusals(); !allowed) return allowed;
+  if (const auto valid = import(plan_.definitions, true); !valid) return valid.error();
+  json::object audit = audit_fields(invocation_, summary_.header.id);
+  audit["restore"] = key_;
+  audit["run"] = run_;
+  audit["start_over"] = invocation_.flag("start_over");
+  const auto started = link_.call("restore_started", audit);
+  if (!started) return started.error();
+  run_ = backup::text_field(*started, "run");
+  Result<> done = restore_all(file, frames);
+  audit["message_count"] = loaded_ + loaded_before_;
+  if (done)
+    if (const auto finished = link_.call("restore_finished", audit); !finished)
+      done = finished.error();
+  if (done) {
+    report();
+    return {};
+  }
+  audit["reason"] = done.error().text;
+  (void)link_.try_call("restore_failed", audit);
+  return make_error(done.error().code,
+                    done.error().text +
+                        "\nThe restore is not complete. The same command goes on "
+                        "where this one stopped, and loads no message twice.");
+}
+
+Result<> Restore::restore_all(backup::InputFile& file, backup::FrameReader& frames) {
+  progress_.note(resumed_ ? "Continuing an interrupted restore of this backup ..."
+                          : fmt::format("Restoring the backup of {} through node {} ...",
+                                        utc_text(summary_.header.began_ms), context_.node));
+  if (const auto imported = import(plan_.definitions, false); !imported) return imported.error();
+  const auto catalogue = link_.catalogue();
+  if (!catalogue) return catalogue.error();
+  if (auto found = find_targets(*catalogue); !found) return found;
+  if (auto loaded = load_messages(file, frames); !loaded) return loaded;
+  if (plan_.shovels.empty()) return {};
+  json::object shovels;
+  shovels["parameters"] = plan_.shovels;
+  const auto imported = import(shovels, false);
+  return imported ? Result<>() : imported.error();
+}
+
+Result<> Restore::load_messages(backup::InputFile& file, backup::FrameReader& frames) {
+  std::uint64_t total = 0, bytes = 0;
+  for (const Queue& queue : queues_) {
+    if (queue.saved->messages > 0 && queue.target.uid == 0)
+      return about_queue(queue.target.name,
+                         make_error(Errc::conflict,
+                                    "it is missing or has another type after the "
+                                    "definitions were imported"));
+    total += queue.saved->messages;
+    loaded_before_ += queue.saved->messages - missing_messages(queue);
+  }
+  Pace pace(context_.world, pace_of(invocation_, 100));
+  std::string records;
+  for (Queue& queue : queues_) {
+    for (const backup::QueuePart& part : queue.saved->parts) {
+      if (part.next <= queue.target.next) continue;
+      if (auto moved = file.seek(part.place.offset); !moved) return moved;
+      frames.continue_at(part.place);
+      const auto section = frames.next();
+      if (!section) return section.error();
+      const auto decoded = backup::decode_messages(section->content, &records);
+      if (!decoded) return backup::damaged_at(part.place.offset, decoded.error().text);
+      if (auto added = loader_.add(queue.target, broker::encode_slice(decoded->slice)); !added)
+        return added;
+      loaded_ += part.messages;
+      bytes += decoded->body_bytes;
+      progress_.count("Restored", loaded_before_ + loaded_, bytes, total);
+      pace.rest();
+    }
+  }
+  return loader_.flush();
+}
+
+void Restore::report() {
+  if (print_formatted(context_, invocation_,
+                      json::object{{"result", "ok"},
+                                   {"queues", queues_.size()},
+                                   {"messages", loaded_before_ + loaded_},
+                                   {"messages_loaded_before", loaded_before_}}) ||
+      invocation_.globals.quiet || invocation_.globals.silent)
+    return;
+  context_.world.out << fmt::format(
+      "Restored {} into {} in {:.1f} s.\n", count_text(loaded_before_ + loaded_, "message"),
+      count_text(queues_.size(), "queue"), static_cast<double>(progress_.elapsed_ms()) / 1000);
+  if (loaded_before_ > 0)
+    context_.world.out << fmt::format(
+        "The interrupted restore had loaded {} of them, which were not loaded again.\n",
+        loaded_before_);
+}
+
+}  // namespace
+
+int restore_backup(Context& context, const Invocation& invocation) {
+  std::string spool = context.world.env("TMPDIR").value_or("");
+  if (spool.empty()) spool = "/var/tmp";
+  const auto file = backup::InputFile::open(invocation.text("file"), true, spool);
+  if (!file) return backup_error(context, invocation, file.error());
+  // A wrong node or cookie is reported before the long check, and the connection is made anew.
+  if (const int failed = connect(context, invocation); failed != kExitOk) return failed;
+  context.client.reset();
+  backup::FrameReader frames([&file](std::span<char> into) { return (*file)->read(into); });
+  Progress progress(context.world, invocation);
+  const auto summary = check_backup(invocation, frames, progress);
+  if (!summary) return backup_error(context, invocation, summary.error());
+  warn_of_gaps(context.world, *summary);
+  if (const int failed = connect(context, invocation); failed != kExitOk) return failed;
+  Restore restore(context, invocation, progress, *summary);
+  Result<> done = restore.prepare();
+  if (done)
+    done = invocation.flag("dry_run") ? restore.preview() : restore.carry_out(**file, frames);
+  return done ? kExitOk : backup_error(context, invocation, done.error());
+}
+
+}  // namespace warren::ctl

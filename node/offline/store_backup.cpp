@@ -1,0 +1,85 @@
+#include "node/offline/store_backup.h"
+
+#include <chrono>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "base/release.h"
+#include "cluster/replica/records.h"
+#include "node/backup/backup_file.h"
+#include "node/backup/json_fields.h"
+#include "node/broker/definitions/definitions.h"
+#include "node/offline/stored_data.h"
+
+namespace warren::server {
+
+namespace {
+
+constexpr std::size_t kStoreSliceBytes = std::size_t{1} << 20;
+
+std::uint64_t unix_time_ms() {
+  using namespace std::chrono;
+  return static_cast<std::uint64_t>(
+      duration_cast<milliseconds>(system_clock::now().time_since_epoch()).count());
+}
+
+bool lacks_copy(const storage::Store& store, const metadata::Catalogue& catalogue,
+                const metadata::QueueDef& queue) {
+  if (catalogue.members().size() <= 1) return false;
+  const auto row = store.get(storage::Keyspace::hard_state, replica::group_key(queue.uid));
+  return row && !*row;
+}
+
+Result<> write_stored_queue(const storage::Store& store, const metadata::Catalogue& catalogue,
+                            const metadata::QueueDef& queue, backup::SavedQueue saved,
+                            backup::BackupWriter& writer) {
+  const auto number = writer.add_queue(std::move(saved));
+  if (!number) return number.error();
+  Result<> written;
+  const auto read =
+      each_stored_slice(store, queue, kStoreSliceBytes, [&](const std::string& bytes) -> Result<> {
+        const auto slice = broker::decode_slice(bytes);
+        if (!slice) return slice.error();
+        written = writer.add_messages(*number, *slice);
+        return written;
+      });
+  if (!written) return written;
+  if (!read)
+    writer.mark_incomplete(*number, read.error().text);
+  else if (writer.summary().queues[*number].messages == 0 && lacks_copy(store, catalogue, queue))
+    writer.mark_incomplete(*number, "this node has no copy of it");
+  return {};
+}
+
+}  // namespace
+
+Result<> write_store_backup(const storage::Store& store, const metadata::Catalogue& catalogue,
+                            const backup::Selection& selection, backup::ByteSink sink) {
+  boost::json::value definitions = backup::parse_object(broker::export_definitions(catalogue, {}));
+  if (definitions.is_null()) return make_error(Errc::internal, "the definitions are not JSON");
+  selection.narrow(definitions);
+  if (auto found = selection.check_found(definitions); !found) return found;
+  backup::BackupWriter writer(std::move(sink));
+  const backup::BackupHeader header{.id = backup::new_backup_id(),
+                                    .began_ms = unix_time_ms(),
+                                    .cluster_name = catalogue.cluster().name,
+                                    .product_version = std::string(release().version),
+                                    .from_data_dir = true,
+                                    .vhost = selection.vhost(),
+                                    .queue_pattern = selection.pattern()};
+  if (auto begun = writer.begin(header, definitions); !begun) return begun;
+  for (const auto& [name, definition] : backup::declared_queues(definitions)) {
+    const metadata::QueueDef* queue = name.delayed ? catalogue.find_delay(name.vhost, name.name)
+                                                   : catalogue.find_queue(name.vhost, name.name);
+    if (queue == nullptr || !queue->durable || !selection.takes(name)) continue;
+    const char* type = name.delayed ? "delayed" : metadata::queue_type_name(queue->type);
+    if (auto written =
+            write_stored_queue(store, catalogue, *queue, {name, type, *definition}, writer);
+        !written)
+      return written;
+  }
+  return writer.finish(unix_time_ms());
+}
+
+}  // namespace warren::server
