@@ -71,7 +71,14 @@ void ChannelPublisher::on_content_body(std::string_view bytes) {
 Protocol::BodyWindow ChannelPublisher::body_window(std::size_t in_frame) {
   // For smaller bodies and frames, a separate read costs more than the copy that it saves.
   constexpr std::size_t kBodyLeast = 256 << 10, kFrameLeast = 8 << 10, kWindowMax = 256 << 10;
-  if (!writer_.writing() || writer_.body_size() < kBodyLeast || in_frame < kFrameLeast) return {};
+  if (!writer_.writing() || writer_.body_size() < kBodyLeast) return {};
+  if (in_frame < kFrameLeast) {
+    // An ordinary read is a multiple of the usual frame size, so every further one would also end
+    // just before the end of a frame. A short read gets into the next frame instead.
+    const bool large_frames = channel_.session().connection().frame_max() >= 8 * kFrameLeast;
+    if (!large_frames) return {};
+    return {writer_.room(in_frame), 0};
+  }
   const bool frame_follows = in_frame <= kWindowMax && writer_.missing() >= in_frame + kFrameLeast;
   return {writer_.room(std::min(in_frame, kWindowMax)), frame_follows ? amqp::kFrameOverhead : 0};
 }
