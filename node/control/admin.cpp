@@ -11,6 +11,7 @@
 #include "node/control/await_leaders.h"
 #include "node/control/backup/admin_backup.h"
 #include "node/control/cluster_listing.h"
+#include "node/control/standby/admin_standby.h"
 
 namespace warren::server {
 
@@ -88,6 +89,7 @@ const AdminTable& admin_methods() {
     add_contents_methods(all);
     add_shovel_methods(all);
     add_backup_methods(all);
+    add_standby_methods(all);
     return all;
   }();
   return table;

@@ -8,6 +8,7 @@
 #include "node/offline/store_tool.h"
 #include "node/runtime/data_owner.h"
 #include "node/runtime/node.h"
+#include "node/standby/service/standby_service.h"
 
 #ifdef WARREN_WITH_PERF
 #include "node/perf/perf.h"
@@ -21,6 +22,7 @@
 #include <cstdio>
 #include <cstring>
 #include <filesystem>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -90,7 +92,10 @@ int server_main(const std::vector<std::string>& args) {
   warren::server::Node running(std::move(*config), warren::server::handle_admin_call);
   warren::http::Management management(running);
   running.on_plugins([&management](const auto& plugins) { return management.apply(plugins); });
-  return running.run();
+  running.standby = std::make_shared<warren::server::StandbyService>(running);
+  const int exit_code = running.run();
+  running.standby.reset();  // before the node's loop
+  return exit_code;
 }
 
 int run_tools(char** argv) {

@@ -2,6 +2,7 @@
 #include "node/ctl/invocation/command.h"
 #include "node/ctl/runners/last_resort.h"
 #include "node/ctl/runners/runners.h"
+#include "node/ctl/runners/standby.h"
 
 namespace warren::ctl {
 namespace {
@@ -109,6 +110,14 @@ const Command kTable[] = {
      .flags = kTimeout300 | kApp,
      .banner = "Will wait for at least {count} nodes to join the cluster of {node}. Timeout: "
                "{timeout_s} seconds."},
+    {.name = "standby",
+     .group = Group::cluster,
+     .summary = "Runs a standby cluster. Actions: credential (on the primary), follow <address>..., status, wait, "
+                "promote, switchover, detach",
+     .arguments = "action addresses*",
+     .options = "credential-file=str discard-data! force! max-lag=num rotate! revoke!",
+     .flags = kApp,
+     .run = run_standby},
     {.name = "explain",
      .scopes = kBoth,
      .group = Group::observe,

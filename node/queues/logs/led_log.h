@@ -27,7 +27,10 @@ class QueueGroups::Log final : public broker::QueueLog {
   ~Log() override { all_.bytes_in_flight_ -= bytes_; }
 
   bool replicated() const override { return true; }
-  bool shared() const override { return shared_; }
+  /// A standby cluster gets only what is logged.
+  bool shared() const override {
+    return shared_ || !all_.owner_->catalogue().cluster().site.key.empty();
+  }
   bool alone() const override { return !shared_ && all_.owner_->catalogue().members().size() < 2; }
   broker::LogIndex append(std::string head, std::string_view tail, BlockRef block) override {
     const auto index = add(std::move(head), tail, block);

@@ -1,0 +1,255 @@
+#include "node/ctl/runners/standby.h"
+
+#include <fmt/chrono.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <ctime>
+#include <fstream>
+#include <istream>
+#include <ostream>
+
+#include "node/ctl/invocation/context.h"
+#include "node/ctl/runners/show.h"
+
+namespace warren::ctl {
+namespace {
+
+std::string standby_time_text(std::int64_t wall_ms) {
+  return fmt::format("{:%Y-%m-%d %H:%M:%S}.{:03} UTC",
+                     fmt::gmtime(static_cast<std::time_t>(wall_ms / 1000)), wall_ms % 1000);
+}
+
+std::string standby_lag_text(const json::value& status) {
+  const json::value* seconds = find_at(status, "lag_seconds");
+  const std::int64_t messages = number_at(status, "lag_messages");
+  if (seconds == nullptr || !seconds->is_number())
+    return fmt::format("no complete copy yet, {} messages", messages);
+  return fmt::format("{:.1f} s, {} messages", seconds->to_number<double>(), messages);
+}
+
+bool is_true_at(const json::value& object, std::string_view key) {
+  const json::value* value = find_at(object, key);
+  return value != nullptr && *value == true;
+}
+
+const json::array& items_at(const json::value& object, std::string_view key) {
+  static const json::array kNone;
+  const json::value* value = find_at(object, key);
+  return value != nullptr && value->is_array() ? value->get_array() : kNone;
+}
+
+// ---- what the actions print ---------------------------------------------------------------------
+
+void show_standbys_of_primary(std::ostream& out, const json::value& status) {
+  if (!is_true_at(status, "has_credential"))
+    out << "Standbys: none; 'rabbitmqctl standby credential' lets another cluster follow\n";
+  else if (items_at(status, "standbys").empty())
+    out << "Standbys: none is connected\n";
+  for (const json::value& one : items_at(status, "standbys"))
+    out << fmt::format("Standby {}: {}, lag {}\n", text_at(one, "name"),
+                       is_true_at(one, "connected") ? "connected" : "not connected",
+                       standby_lag_text(one));
+  if (const std::string former = text_at(status, "fencing"); !former.empty())
+    out << fmt::format("Former primary {}: not fenced yet; it is fenced as soon as it answers\n",
+                       former);
+}
+
+void show_standby_status(std::ostream& out, const json::value& status) {
+  const std::string role = text_at(status, "role");
+  out << fmt::format("Role: {}\nEpoch: {}\n", role, number_at(status, "epoch"));
+  if (const std::int64_t port = number_at(status, "port"); port != 0)
+    out << "Port: " << port << "\n";
+  std::string addresses;
+  for (const json::value& address : items_at(status, "addresses"))
+    addresses += " " + std::string(address.as_string());
+  if (find_at(status, "primary") == nullptr)
+    show_standbys_of_primary(out, status);
+  else
+    out << fmt::format("Primary: {} at{}\n", text_at(status, "primary"), addresses);
+  if (role == "standby") {
+    out << fmt::format("Link: {}\nLag: {}\n", text_at(status, "link"), standby_lag_text(status));
+    if (const std::int64_t complete = number_at(status, "complete_until_ms"); complete != 0)
+      out << "Complete up to: " << standby_time_text(complete) << "\n";
+    out << fmt::format("Queues: {}, of which {} are behind\n", number_at(status, "queues"),
+                       number_at(status, "queues_behind"));
+  }
+  for (const char* key : {"error", "port_error"})
+    if (const std::string why = text_at(status, key); !why.empty())
+      out << "Problem: " << why << "\n";
+  if (role == "fenced")
+    out << "\nThis cluster serves no clients, and may hold messages that the new primary lacks. To "
+           "save them and follow it:\n  rabbitmqctl backup create FILE\n  rabbitmqctl standby "
+           "follow"
+        << addresses << " --discard-data\n";
+}
+
+void show_standby_credential(std::ostream& out, const json::value& result) {
+  const std::string credential = text_at(result, "credential");
+  out << (credential.empty() ? "The credential is revoked, and the port is closed." : credential)
+      << "\n";
+}
+
+void show_standby_following(std::ostream& out, const json::value& result) {
+  out << fmt::format(
+      "This cluster is a standby of '{}'. It serves no clients, and takes its users from there.\n"
+      "'rabbitmqctl standby wait' returns when the copy is complete.\n",
+      text_at(result, "primary"));
+}
+
+void show_standby_completeness(std::ostream& out, const json::value& result) {
+  const std::int64_t complete = number_at(result, "complete_until_ms");
+  if (complete == 0) {
+    out << fmt::format("It has no complete copy of '{}'.\n", text_at(result, "primary"));
+    return;
+  }
+  out << fmt::format(
+      "It is complete up to {} ({:.1f} s ago). Later messages of '{}' may be missing.\n",
+      standby_time_text(complete),
+      static_cast<double>(number_at(result, "now_ms") - complete) / 1000,
+      text_at(result, "primary"));
+}
+
+void show_standby_promoted(std::ostream& out, const json::value& result) {
+  out << "This cluster is the primary, and serves clients.\n";
+  show_standby_completeness(out, result);
+  out << "The former primary is fenced as soon as it answers.\n";
+}
+
+void show_standby_detached(std::ostream& out, const json::value& result) {
+  out << "This cluster is independent, and serves clients.\n";
+  show_standby_completeness(out, result);
+}
+
+void show_standby_switched(std::ostream& out, const json::value& result) {
+  out << fmt::format(
+      "This cluster is the primary, and '{}' is its standby. Clients were paused for {:.1f} s.\n"
+      "The new standby copies all queues again; 'rabbitmqctl standby wait' there returns when it "
+      "is "
+      "complete.\n",
+      text_at(result, "primary"), static_cast<double>(number_at(result, "pause_ms")) / 1000);
+}
+
+void show_standby_caught_up(std::ostream& out, const json::value& status) {
+  out << fmt::format("The standby has caught up with '{}'. Lag: {}\n", text_at(status, "primary"),
+                     standby_lag_text(status));
+}
+
+struct StandbyAction {
+  std::string_view name;
+  std::string_view options;  ///< each between spaces
+  bool takes_addresses;
+  void (*show)(std::ostream&, const json::value&);
+};
+
+constexpr StandbyAction kStandbyActions[] = {
+    {"credential", " rotate revoke ", false, show_standby_credential},
+    {"follow", " credential-file discard-data ", true, show_standby_following},
+    {"status", "", false, show_standby_status},
+    {"wait", " max-lag ", false, show_standby_caught_up},
+    {"promote", " force ", false, show_standby_promoted},
+    {"switchover", " force ", true, show_standby_switched},
+    {"detach", "", false, show_standby_detached},
+};
+
+// ---- what they do -------------------------------------------------------------------------------
+
+/// The credential is never an argument, because other users of the host can see those.
+Result<std::string> read_standby_credential(Context& context, const std::string& path) {
+  constexpr std::size_t kBytesMax = 1024;
+  std::ifstream file;
+  if (path != "-") file.open(path);
+  std::istream& in = path == "-" ? context.world.in : file;
+  if (!in)
+    return make_error(Errc::invalid_argument,
+                      fmt::format("cannot read {}: {}", path, std::strerror(errno)));
+  std::string text(kBytesMax, '\0');
+  in.get(text.data(), static_cast<std::streamsize>(text.size()));
+  text.resize(static_cast<std::size_t>(in.gcount()));
+  const auto is_text = [](char c) { return (c >= ' ' && c <= '~') || c == '\r' || c == '\t'; };
+  if (text.empty() || !std::ranges::all_of(text, is_text))
+    return make_error(Errc::invalid_argument, fmt::format("{} holds no standby credential",
+                                                          path == "-" ? "standard input" : path));
+  return text;
+}
+
+/// All times are those of the standby's clock.
+Outcome await_standby(Context& context, const Invocation& invocation) {
+  constexpr long kLookMs = 100;
+  constexpr std::int64_t kProgressEveryMs = 5000;
+  const json::value* max_lag = invocation.args.if_contains("max_lag");
+  std::int64_t began = 0, told = 0;
+  for (;; context.world.sleep_ms(kLookMs)) {
+    Outcome status = ask_method(context, invocation, "standby_status", {});
+    if (status.exit != kExitOk) return status;
+    const auto failed = [&](Errc code, std::string text) {
+      return Outcome{print_error(context, invocation, make_error(code, std::move(text))), {}};
+    };
+    if (const std::string role = text_at(status.result, "role"); role != "standby")
+      return failed(Errc::conflict, "this cluster is not a standby; its role is " + role);
+    const std::int64_t now = number_at(status.result, "now_ms");
+    if (began == 0) began = told = now;
+    const json::value* lag = find_at(status.result, "lag_seconds");
+    if (max_lag == nullptr ? number_at(status.result, "equal_until_ms") > began
+                           : lag != nullptr && lag->is_number() &&
+                                 lag->to_number<double>() <= max_lag->to_number<double>())
+      return status;
+    const std::string problem = text_at(status.result, "error");
+    const std::string state =
+        fmt::format("link: {}; lag: {}{}", text_at(status.result, "link"),
+                    standby_lag_text(status.result), problem.empty() ? "" : "; " + problem);
+    if (const Millis limit = timeout_of(invocation); limit != 0 && now - began >= limit)
+      return failed(Errc::timeout, "the standby has not caught up (" + state + ")");
+    if (now - told < kProgressEveryMs || invocation.globals.quiet || invocation.globals.silent)
+      continue;
+    told = now;
+    context.world.err << "Waiting; " << state << "\n";
+  }
+}
+
+std::string standby_usage_problem(const StandbyAction& action, const Invocation& invocation) {
+  for (const OptionSpec& option : options_of(*invocation.command))
+    if (invocation.args.contains(option.key()) &&
+        action.options.find(" " + option.name + " ") == std::string_view::npos)
+      return fmt::format("'standby {}' has no option --{}.", action.name, option.name);
+  const bool has_addresses = !invocation.text("addresses").empty();
+  if (has_addresses && !action.takes_addresses) return "too many arguments.";
+  if (!has_addresses && action.name == "follow")
+    return "'standby follow' needs the addresses of the primary's nodes.";
+  if (invocation.flag("rotate") && invocation.flag("revoke"))
+    return "--rotate and --revoke exclude each other.";
+  const json::value* max_lag = invocation.args.if_contains("max_lag");
+  if (max_lag != nullptr && !(max_lag->to_number<double>() > 0))
+    return "--max-lag is a number of seconds above 0.";
+  return {};
+}
+
+}  // namespace
+
+int run_standby(Context& context, const Invocation& invocation) {
+  const std::string name = invocation.text("action");
+  const auto* action = std::ranges::find(kStandbyActions, name, &StandbyAction::name);
+  const std::string problem =
+      action == std::end(kStandbyActions)
+          ? "the action must be credential, follow, status, wait, promote, switchover or detach."
+          : standby_usage_problem(*action, invocation);
+  if (!problem.empty())
+    return usage_error(context, invocation, "Error (argument validation): " + problem);
+  json::object args = call_args(invocation);
+  if (invocation.args.contains("credential_file")) {
+    const auto credential = read_standby_credential(context, invocation.text("credential_file"));
+    if (!credential) return print_error(context, invocation, credential.error());
+    args["credential"] = *credential;
+  }
+  if (const int failed = connect(context, invocation); failed != kExitOk) return failed;
+  const Outcome outcome = name == "wait"
+                              ? await_standby(context, invocation)
+                              : ask_method(context, invocation, "standby_" + name, std::move(args));
+  if (outcome.exit == kExitOk && !print_formatted(context, invocation, outcome.result))
+    action->show(context.world.out, outcome.result);
+  return outcome.exit;
+}
+
+}  // namespace warren::ctl

@@ -1,0 +1,68 @@
+#include "node/standby/link/definition_feed.h"
+
+#include <utility>
+
+#include "base/bytes.h"
+
+namespace warren::standby {
+
+void DefinitionFeed::next_page(Reply reply) {
+  if (busy_) return reply(make_error(Errc::conflict, "definitions are already being read"));
+  if (!walk_ && !sweep_from_) {
+    if (version_ == env_.catalogue_version()) return reply(Body{});
+    version_ = env_.catalogue_version();
+    ++round_;
+    walk_.emplace(env_.catalogue(), false);
+  }
+  busy_ = true;
+  env_.in_slices(
+      [this, alive = std::weak_ptr(alive_), began = env_.steady_ms(), reply = std::move(reply)] {
+        if (alive.expired()) return false;
+        const bool more = step();
+        if (more && page_.size() < kPageBytes) return true;
+        busy_ = false;
+        json::object fields{{"more", more}, {"took_ms", env_.steady_ms() - began}};
+        reply(Body{std::move(fields), std::exchange(page_, {})});
+        return false;
+      });
+}
+
+bool DefinitionFeed::step() {
+  if (!walk_) return sweep();
+  if (!walk_->next([this](const metadata::Command& command) { compare(command); })) {
+    walk_.reset();
+    sweep_from_.emplace();
+  }
+  return true;
+}
+
+void DefinitionFeed::compare(const metadata::Command& command) {
+  const std::string bytes = metadata::encode_command(command);
+  const std::size_t hash = std::hash<std::string>()(bytes);
+  const auto [at, is_new] = sent_.try_emplace(definition_key(command));
+  if (is_new || at->second.hash != hash) {
+    ByteWriter out(page_);
+    out.u8(static_cast<std::uint8_t>(DefinitionChange::put));
+    out.str32(bytes);
+  }
+  at->second = {hash, round_};
+}
+
+bool DefinitionFeed::sweep() {
+  constexpr int kKeysPerStep = 256;
+  auto at = sent_.lower_bound(sweep_from_.value_or(""));
+  for (int n = 0; n < kKeysPerStep && at != sent_.end(); ++n) {
+    if (at->second.round == round_) {
+      ++at;
+      continue;
+    }
+    ByteWriter out(page_);
+    out.u8(static_cast<std::uint8_t>(DefinitionChange::erase));
+    out.str32(at->first);
+    at = sent_.erase(at);
+  }
+  sweep_from_ = at == sent_.end() ? std::nullopt : std::optional(at->first);
+  return sweep_from_.has_value();
+}
+
+}  // namespace warren::standby

@@ -1,0 +1,131 @@
+#pragma once
+// Keeps a standby's queues equal to the primary's: it reads the queues that have changed and loads
+// what it gets. It stores nothing, because each queue knows how far it has got. Pure.
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "node/standby/link/conversation.h"
+#include "node/standby/link/frontier.h"
+#include "node/standby/link/removals.h"
+#include "node/standby/link/slice_loads.h"
+
+namespace warren::standby {
+
+/// A queue of the primary that may have changed.
+struct QueueChange {
+  metadata::QueueUid uid{0};
+  std::uint64_t version{0}, end{0}, messages{0};
+};
+
+/// Owner: the follower. Queues are named by the primary's uids, and times are steady times of this
+/// node.
+/// Invariants: 1. a queue is in at most one job; 2. a removal is applied only when all queues have
+/// the messages that were published before it, or after kHoldMs. So a message that has moved from
+/// one queue to another is in at least one of them.
+class QueuePuller {
+ public:
+  static constexpr std::size_t kJobsMax = 8;
+  static constexpr std::size_t kQueuesPerJob = 128;
+  static constexpr std::size_t kJobBytes = std::size_t{4} << 20;
+  static constexpr Millis kHoldMs = 60'000;
+
+  /// `diverged` is told of a local queue that cannot be continued and must be declared again.
+  QueuePuller(SiteEnv& env, Conversation& primary,
+              std::function<void(metadata::QueueUid copy, const std::string& why)> diverged)
+      : env_(env), primary_(primary), diverged_(std::move(diverged)) {}
+
+  void follow(metadata::QueueUid original, const metadata::QueueDef& copy);
+  void forget(metadata::QueueUid original);
+  /// Every queue that the primary had at this time has been given to follow().
+  void defined_until(Millis time) { defined_until_ = time; }
+  /// `whole`: no other queue has changed up to `asked`. Nothing is read before the first call.
+  void changed(const std::vector<QueueChange>& changes, Millis asked, bool whole);
+  /// Starts the work that is due.
+  void pump();
+
+  /// The standby has every message that the primary had at this time, and still has.
+  Millis complete_until() const { return additions_.earliest(known_until()); }
+  /// The same, and it has none that the primary had removed by then.
+  Millis equal_until() const {
+    return std::min(complete_until(), removals_.earliest(known_until()));
+  }
+  /// Messages that the primary's queues hold beyond their copies. It is exact when nothing changes.
+  std::uint64_t surplus() const;
+
+  struct Figures {
+    std::uint64_t queues{0}, queues_behind{0}, lag_messages{0}, copied_messages{0}, copied_bytes{0};
+    std::string problem;  ///< of one queue that cannot be copied
+  };
+  Figures figures() const;
+
+ private:
+  struct Mirror {
+    metadata::QueueUid copy{0};
+    std::uint64_t source{0};
+    std::uint64_t next{0};                 ///< the position to read from; 0 = ask the copy
+    std::optional<std::uint64_t> version;  ///< whose messages the copy has
+    std::optional<std::uint64_t> settled;  ///< whose removals the copy has
+    std::optional<std::uint64_t> noticed;  ///< reported since the last read began
+    std::uint64_t live_from{1};            ///< where the next window of removals begins
+    std::uint64_t cycle_version{0};
+    Millis cycle_began{0};
+    std::unique_ptr<Removals> held;
+    std::uint64_t read_end{0}, lag{0}, their_messages{0}, our_messages{0};
+    Millis not_before{0};
+    bool busy{false}, queued{false}, backlog{false}, diverged{false};
+    bool anew{false};  ///< it replaces a diverged copy, and no load has succeeded yet
+  };
+  struct Item {
+    metadata::QueueUid original{0}, copy{0};
+    bool reads{false}, more{false};
+    std::uint64_t version{0}, end{0}, count{0}, bytes{0};
+    std::unique_ptr<Removals> applied{};
+  };
+  struct Job {
+    std::vector<Item> items;
+    Millis began{0};
+  };
+  using JobRef = std::shared_ptr<Job>;
+
+  Millis known_until() const { return std::min(listed_until_, defined_until_); }
+  Mirror* mirror_of(const Item& item);
+  bool wants_read(metadata::QueueUid original, const Mirror& mirror) const;
+  bool may_apply(const Removals& removals) const;
+  void schedule(metadata::QueueUid original, Mirror& mirror);
+  void set_lag(Mirror& mirror, std::uint64_t end, std::uint64_t messages);
+  bool start_job();
+  void ask_positions(const JobRef& job);
+  void read(const JobRef& job);
+  void load(const JobRef& job, const Result<Body>& answer);
+  Result<std::string> prepare(Item& item, Mirror& mirror, const json::object& row,
+                              std::string_view bytes, Millis began);
+  void finish(const Item& item, Mirror& mirror, const Loaded& loaded, Millis began);
+  void fail(Item& item, const Error& why, bool by_copy);
+  void end_job();
+
+  SiteEnv& env_;
+  Conversation& primary_;
+  const std::function<void(metadata::QueueUid, const std::string&)> diverged_;
+  std::map<metadata::QueueUid, Mirror> mirrors_;
+  Frontier additions_, removals_;
+  std::deque<metadata::QueueUid> ready_;
+  std::set<std::pair<Millis, metadata::QueueUid>> holding_;  ///< by Removals::received
+  std::set<std::pair<Millis, metadata::QueueUid>> retries_;  ///< by Mirror::not_before
+  std::map<metadata::QueueUid, std::string> problems_;
+  std::size_t jobs_{0};
+  bool listed_{false};
+  Millis listed_until_{kNever}, defined_until_{kNever};
+  std::uint64_t lag_{0}, copied_messages_{0}, copied_bytes_{0};
+  const std::shared_ptr<char> alive_{std::make_shared<char>()};
+};
+
+}  // namespace warren::standby

@@ -1,0 +1,168 @@
+#include "node/standby/link/responder.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/bytes.h"
+#include "node/standby/link/credential.h"
+#include "node/standby/link/queue_puller.h"
+
+namespace warren::standby {
+namespace {
+
+using metadata::SiteDef;
+using metadata::SiteRole;
+
+Done as_empty_answer(Reply reply) {
+  return [reply = std::move(reply)](const Result<void>& result) {
+    result ? reply(Body{}) : reply(result.error());
+  };
+}
+
+std::vector<std::string> addresses_in(const Body& request) {
+  std::vector<std::string> addresses = texts_in(request.fields, "addresses");
+  std::erase_if(addresses, [](const std::string& text) { return !parse_address(text); });
+  addresses.resize(std::min(addresses.size(), kAddressesMax));
+  return addresses;
+}
+
+Body packed_changes(const json::object& listed) {
+  Body answer;
+  ByteWriter out(answer.bytes);
+  for (const json::value& row : array_in(listed, "queues"))
+    if (row.is_object())
+      for (const char* key : {"uid", "version", "end", "messages"})
+        out.u64(number_in(row.get_object(), key));
+  const json::value* since = listed.if_contains("since");
+  answer.fields["since"] = since == nullptr ? json::value() : *since;
+  if (const std::uint64_t count = number_in(listed, "leaderless"); count != 0)
+    answer.fields["incomplete"] =
+        fmt::format("{} queues of the primary have no leader that answers", count);
+  return answer;
+}
+
+}  // namespace
+
+void end_hand_over(SiteEnv& env, const char* why) {
+  SiteDef site = env.catalogue().cluster().site;
+  if (site.role != SiteRole::handing_over) return;
+  env.log().warning(LogArea::cluster, "standby: the switchover to '{}' is given up: {}",
+                    site.peer_name, why);
+  site.role = SiteRole::primary;
+  change_site(env, std::move(site), [](const Result<void>&) {});
+}
+
+void Responder::serve(const std::string& method, const Body& request, Reply reply) {
+  if (!env_.in_majority())
+    return reply(
+        make_error(Errc::unavailable, "that node does not reach a majority of its cluster"));
+  if (method == "hello") return hello(request, reply);
+  if (!peer_) return reply(make_error(Errc::invalid_argument, "a connection begins with hello"));
+  if (method == "fence") return fence(*peer_, request, std::move(reply));
+  if (auto readable = check_readable(); !readable) return reply(readable.error());
+  if (method == "definitions") return feed_.next_page(std::move(reply));
+  if (method == "changes") return changes(*peer_, request, std::move(reply));
+  if (method == "read") return read(request, std::move(reply));
+  if (method == "freeze") return freeze(*peer_, std::move(reply));
+  if (method == "hand_over") return hand_over(request, std::move(reply));
+  if (method != "thaw")
+    return reply(make_error(Errc::unsupported, "the primary does not know the request " + method));
+  thaw();
+  reply(Body{});
+}
+
+/// Only the standby of this very primary gets its data. So the connection ends when either changes.
+Result<void> Responder::check_readable() const {
+  const metadata::ClusterDef& own = env_.catalogue().cluster();
+  if (own.site.role == SiteRole::standby || own.site.role == SiteRole::fenced)
+    return make_error(Errc::conflict, fmt::format("'{}' is not a primary any more", own.name));
+  if (!peer_ || peer_->role != SiteRole::standby || peer_->peer_id != own.id ||
+      peer_->epoch != own.site.epoch)
+    return make_error(Errc::conflict, fmt::format("this cluster does not follow '{}'", own.name));
+  return {};
+}
+
+void Responder::hello(const Body& request, const Reply& reply) {
+  auto peer = decode_hello(request);
+  if (!peer) return reply(peer.error());
+  peer_ = std::move(*peer);
+  reply(encode_hello(hello_of(env_.catalogue().cluster())));
+}
+
+void Responder::changes(const Hello& peer, const Body& request, Reply reply) {
+  heard_(peer, request.fields);
+  Body list;
+  if (const json::value* since = request.fields.if_contains("since");
+      since != nullptr && !since->is_null())
+    list.fields["since"] = *since;
+  env_.call("list_contents", std::move(list), [reply = std::move(reply)](const Result<Body>& rows) {
+    rows ? reply(packed_changes(rows->fields)) : reply(rows.error());
+  });
+}
+
+void Responder::read(const Body& request, Reply reply) {
+  json::array items;
+  for (const json::value& asked : array_in(request.fields, "queues")) {
+    if (!asked.is_object() || items.size() == QueuePuller::kQueuesPerJob)
+      return reply(make_error(Errc::invalid_argument, "a malformed request for messages"));
+    json::object item{{"mirror", true}};
+    for (const char* key : {"uid", "from", "live_from", "max_bytes"})
+      item[key] = number_in(asked.get_object(), key);
+    items.emplace_back(std::move(item));
+  }
+  Body call{{{"leader", true}, {"max_bytes", QueuePuller::kJobBytes}}};
+  call.fields["queues"] = std::move(items);
+  env_.call("read_contents", std::move(call), std::move(reply));
+}
+
+void Responder::freeze(const Hello& peer, Reply reply) {
+  SiteDef site = env_.catalogue().cluster().site;
+  if (site.role != SiteRole::primary)
+    return reply(make_error(Errc::conflict, "another switchover is under way"));
+  site.role = SiteRole::handing_over;
+  if (site.peer_id != peer.id) {
+    site.addresses.clear();
+    site.fencing = false;
+  }
+  site.peer_id = peer.id;
+  site.peer_name = peer.name;
+  frozen_in_ = site.revision + 1;
+  change_site(
+      env_, std::move(site),
+      [&env = env_, revision = frozen_in_, reply = std::move(reply)](const Result<void>& frozen) {
+        frozen ? env.await_quiet(revision, reply) : reply(frozen.error());
+      });
+}
+
+void Responder::thaw() {
+  if (frozen_in_ != 0 && env_.catalogue().cluster().site.revision == std::exchange(frozen_in_, 0))
+    end_hand_over(env_, "the standby has not completed it");
+}
+
+/// The revision proves that no client has been served since the standby's last reads.
+void Responder::hand_over(const Body& request, Reply reply) {
+  SiteDef site = env_.catalogue().cluster().site;
+  if (site.role != SiteRole::handing_over || site.revision != frozen_in_)
+    return reply(make_error(Errc::conflict, "the primary has given up the switchover"));
+  site.role = SiteRole::standby;
+  site.fencing = false;
+  site.copies_since = site.revision + 1;
+  site.complete_until_ms = 0;
+  ++site.epoch;
+  // Addresses that an operator gave for this peer earlier are better than guessed ones.
+  if (site.addresses.empty() || flag_in(request.fields, "given"))
+    site.addresses = addresses_in(request);
+  change_site(env_, std::move(site), as_empty_answer(std::move(reply)));
+}
+
+void Responder::fence(const Hello& peer, const Body& request, Reply reply) {
+  auto site = fenced_by(env_.catalogue().cluster(), peer, addresses_in(request));
+  if (!site) return reply(site.error());
+  if (*site == env_.catalogue().cluster().site) return reply(Body{});
+  change_site(env_, std::move(*site), as_empty_answer(std::move(reply)));
+}
+
+}  // namespace warren::standby

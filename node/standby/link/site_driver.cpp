@@ -1,0 +1,326 @@
+#include "node/standby/link/site_driver.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "node/standby/link/responder.h"
+
+namespace warren::standby {
+namespace {
+
+using metadata::SiteDef;
+using metadata::SiteRole;
+
+constexpr Millis kRedialMs = 300;
+constexpr Millis kRecordEveryMs = 60'000;
+constexpr Millis kUnsureMaxMs = 10'000;
+
+}  // namespace
+
+// ---- the connection -----------------------------------------------------------------------------
+
+bool SiteDriver::tick(bool leads) {
+  notice_change();
+  if (std::exchange(leads_, leads) != leads) disconnect();
+  const bool dials = leads && (site().role == SiteRole::standby ||
+                               (site().role == SiteRole::primary && site().fencing));
+  if (dials && !committing_ && !site().addresses.empty()) keep_connected();
+  if (follower_) follower_->tick();
+  if (leads && site().role == SiteRole::standby) record_progress();
+  if (leads && site().role == SiteRole::handing_over &&
+      env_.steady_ms() - revision_seen_at_ >= Switchover::kPrimaryWaitsMs) {
+    revision_seen_at_ = env_.steady_ms();
+    end_hand_over(env_, "the standby has not completed it in time");
+  }
+  if (promotion_) advance_promotion();
+  swap_ ? advance_swap() : switchover_.reset();
+  return (dials && site().passive()) || promotion_ || swap_;
+}
+
+void SiteDriver::notice_change() {
+  if (revision_ == site().revision) return;
+  revision_ = site().revision;
+  revision_seen_at_ = env_.steady_ms();
+  disconnect();
+  errors_.assign(site().addresses.size(), "");
+  next_address_ = failures_ = 0;
+  dial_at_ = 0;
+  complete_until_ms_ = site().complete_until_ms;
+  equal_until_ms_ = 0;
+  leaders_progress_.clear();
+}
+
+void SiteDriver::disconnect() {
+  if (switchover_ && swap_) {
+    swap_->paused_at = switchover_->paused_at();
+    if (switchover_->may_have_happened() && swap_->unsure_since == 0)
+      swap_->unsure_since = env_.steady_ms();
+    else if (swap_->paused_at != 0 && swap_->unsure_since == 0)
+      end_swap(make_error(Errc::unavailable, "the link to the primary was interrupted"));
+  }
+  switchover_.reset();
+  follower_.reset();
+  connection_.reset();
+  greeted_ = false;
+}
+
+void SiteDriver::keep_connected() {
+  if (connection_ && connection_->failure() != nullptr) {
+    const std::string why = connection_->failure()->text;
+    if (std::exchange(errors_[next_address_], why) != why)
+      env_.log().warning(LogArea::cluster, "standby: no link to '{}' at {}", site().peer_name, why);
+    disconnect();
+    next_address_ = (next_address_ + 1) % errors_.size();
+    if (++failures_ % errors_.size() == 0) dial_at_ = env_.steady_ms() + kRedialMs;
+  }
+  if (!connection_ && env_.steady_ms() >= dial_at_)
+    connection_ =
+        std::make_unique<PeerConnection>(env_, site().addresses[next_address_], site().key);
+  if (follower_ && follower_->answered_until() != kNever && failures_ != 0) {
+    failures_ = 0;
+    errors_.assign(errors_.size(), "");
+  }
+  const Hello* other = connection_ ? connection_->hello() : nullptr;
+  if (other == nullptr || std::exchange(greeted_, true)) return;
+  if (other->id != site().peer_id)
+    return connection_->fail(make_error(
+        Errc::conflict, fmt::format("this is a node of another cluster, '{}'", other->name)));
+  site().role == SiteRole::standby ? greeted_as_standby(*other) : fence();
+}
+
+void SiteDriver::greeted_as_standby(const Hello& other) {
+  if (has_handed_over(env_.catalogue().cluster(), other)) {
+    SiteDef next = promoted(site(), false);
+    next.epoch = other.epoch;
+    return commit(std::move(next));
+  }
+  if (auto allowed = may_copy(env_.catalogue().cluster(), other); !allowed)
+    return connection_->fail(allowed.error());
+  if (other.epoch != site().epoch) return commit(following(site(), other));
+  env_.log().info(LogArea::cluster, "standby: following '{}' at {}", other.name,
+                  connection_->address());
+  const auto report = [this] {
+    json::object lag{{"lag_messages", follower_->queues().figures().lag_messages}};
+    if (complete_until_ms_ != 0)
+      lag["lag_ms"] = std::max<Millis>(0, env_.wall_ms() - complete_until_ms_);
+    return lag;
+  };
+  follower_ = std::make_unique<Follower>(
+      env_, connection_->conversation(),
+      Follower::Hooks{[this](const Error& why) { connection_->fail(why); },
+                      [this] { become_incomplete(); }, report});
+}
+
+void SiteDriver::fence() {
+  Body request;
+  request.fields["addresses"] = to_json_array(env_.own_addresses());
+  connection_->conversation().ask("fence", std::move(request), [this](const Result<Body>& answer) {
+    if (!answer) return connection_->fail(answer.error());
+    if (revision_ != site().revision) return;
+    env_.log().warning(LogArea::cluster, "standby: the former primary '{}' serves no clients",
+                       site().peer_name);
+    SiteDef next = site();
+    next.fencing = false;
+    commit(std::move(next));
+  });
+}
+
+/// If the change fails, the next connection finds its reason again.
+void SiteDriver::commit(SiteDef next, Done done) {
+  committing_ = true;
+  change_site(env_, std::move(next), [this, done = std::move(done)](const Result<void>& result) {
+    committing_ = false;
+    if (!result && connection_) connection_->fail(result.error());
+    if (done) done(result);
+  });
+}
+
+// ---- progress -----------------------------------------------------------------------------------
+
+void SiteDriver::record_progress() {
+  const Millis now = env_.steady_ms();
+  if (follower_ && !committing_) {
+    const auto raise = [&](std::int64_t& wall, Millis steady) {
+      if (steady != kNever) wall = std::max(wall, env_.wall_ms() - (now - steady));
+    };
+    raise(complete_until_ms_, follower_->queues().complete_until());
+    raise(equal_until_ms_, follower_->queues().equal_until());
+  }
+  const std::int64_t stored = site().complete_until_ms;
+  const bool due = stored == 0 || !follower_ || complete_until_ms_ - stored >= kRecordEveryMs;
+  if (!due || complete_until_ms_ <= stored || now < record_at_ || committing_) return;
+  constexpr Millis kRecordGapMs = 1000;
+  record_at_ = now + kRecordGapMs;
+  SiteDef same = site();
+  same.complete_until_ms = complete_until_ms_;
+  env_.propose({site_command(std::move(same))}, [](const auto&) {});
+}
+
+void SiteDriver::become_incomplete() {
+  if (std::exchange(complete_until_ms_, 0) == 0 || committing_) return;
+  equal_until_ms_ = 0;
+  SiteDef next = site();
+  next.complete_until_ms = 0;
+  commit(std::move(next));
+}
+
+json::object SiteDriver::progress() const {
+  const bool current = revision_ == site().revision;
+  if (!leads_ && current && !leaders_progress_.empty()) return leaders_progress_;
+  const auto figures =
+      follower_ && current ? follower_->queues().figures() : QueuePuller::Figures();
+  const std::int64_t complete = current ? complete_until_ms_ : site().complete_until_ms;
+  const bool linked = current && follower_ && follower_->answered_until() != kNever;
+  std::string error = linked ? follower_->problem() : "";
+  for (const std::string& one : errors_)
+    if (current && !linked && !one.empty()) error += (error.empty() ? "" : "; ") + one;
+  return {{"revision", site().revision},
+          {"link", !linked         ? "connecting"
+                   : complete == 0 ? "copying"
+                                   : "following"},
+          {"error", error},
+          {"complete_until_ms", complete},
+          {"equal_until_ms", current ? equal_until_ms_ : 0},
+          {"lag_messages", figures.lag_messages},
+          {"queues", linked ? figures.queues : env_.catalogue().queue_count()},
+          {"queues_behind", figures.queues_behind},
+          {"copied_messages", figures.copied_messages},
+          {"copied_bytes", figures.copied_bytes}};
+}
+
+void SiteDriver::take_progress(const json::object& progress) {
+  notice_change();
+  if (leads_ || number_in(progress, "revision") != site().revision) return;
+  leaders_progress_ = progress;
+  complete_until_ms_ = static_cast<std::int64_t>(number_in(progress, "complete_until_ms"));
+}
+
+// ---- the operator's commands --------------------------------------------------------------------
+
+Result<void> SiteDriver::check_idle_standby(const char* command) const {
+  if (site().role == SiteRole::primary)
+    return make_error(Errc::conflict, fmt::format("this cluster is a primary; run 'standby {}' on "
+                                                  "a node of the standby",
+                                                  command));
+  if (site().role != SiteRole::standby)
+    return make_error(Errc::conflict, metadata::site_refusal(site()));
+  if (promotion_ || swap_)
+    return make_error(Errc::conflict, "a promotion or a switchover is under way");
+  return {};
+}
+
+void SiteDriver::promote(bool force, Answer answer) {
+  notice_change();
+  if (site().role == SiteRole::fenced && force) return promote_now(std::move(answer));
+  if (site().role == SiteRole::fenced)
+    return answer(make_error(
+        Errc::conflict,
+        metadata::site_refusal(site()) + ". If that cluster is lost for good, add --force"));
+  if (auto may = check_idle_standby("promote"); !may) return answer(may.error());
+  if (force) return promote_now(std::move(answer));
+  failures_ = std::min<std::size_t>(failures_, 1);  // every address is tried once more
+  dial_at_ = 0;
+  promotion_ = Promotion{env_.steady_ms(), std::move(answer)};
+}
+
+void SiteDriver::advance_promotion() {
+  const auto refuse = [this](Errc code, std::string text) {
+    std::exchange(promotion_, std::nullopt)->answer(make_error(code, std::move(text)));
+  };
+  if (!promotion_ || committing_) return;
+  if (!leads_ || site().role != SiteRole::standby)
+    return refuse(Errc::unavailable, "the cluster's leader or role has changed; try again");
+  if (follower_ && follower_->answered_until() > promotion_->asked)
+    return refuse(
+        Errc::conflict,
+        fmt::format("the primary '{}' still answers. 'standby switchover' swaps the roles "
+                    "without a loss; 'standby promote --force' takes over at once",
+                    site().peer_name));
+  const bool all_failed = !follower_ && failures_ > errors_.size();
+  if (!all_failed && env_.steady_ms() - promotion_->asked < kPromoteWaitMs) return;
+  if (complete_until_ms_ == 0)
+    return refuse(Errc::conflict,
+                  "this standby has no complete copy of its primary; add --force to go on with "
+                  "what it has");
+  promote_now(std::exchange(promotion_, std::nullopt)->answer);
+}
+
+void SiteDriver::promote_now(Answer answer) {
+  SiteDef next = promoted(site(), true);
+  next.complete_until_ms = complete_until_ms_;
+  const json::object outcome{{"primary", next.peer_name},
+                             {"complete_until_ms", next.complete_until_ms}};
+  commit(std::move(next), [outcome, answer = std::move(answer)](const Result<void>& result) {
+    result ? answer(outcome) : answer(result.error());
+  });
+}
+
+void SiteDriver::detach(Answer answer) {
+  notice_change();
+  if (auto may = check_idle_standby("detach"); !may) return answer(may.error());
+  const json::object outcome{{"primary", site().peer_name},
+                             {"complete_until_ms", complete_until_ms_}};
+  commit(detached(site()), [outcome, answer = std::move(answer)](const Result<void>& result) {
+    result ? answer(outcome) : answer(result.error());
+  });
+}
+
+void SiteDriver::switchover(Switchover::Options options, Answer answer) {
+  notice_change();
+  if (auto may = check_idle_standby("switchover"); !may) return answer(may.error());
+  auto addresses = normal_addresses(std::move(options.addresses));
+  if (!addresses) return answer(addresses.error());
+  options.given = !addresses->empty();
+  options.addresses = options.given ? std::move(*addresses) : env_.own_addresses();
+  switchover_.reset();
+  swap_ = Swap{std::move(options), std::move(answer)};
+}
+
+void SiteDriver::advance_swap() {
+  if (!swap_ || committing_) return;
+  Swap& swap = *swap_;
+  const Millis now = env_.steady_ms();
+  if (site().role == SiteRole::primary) return end_swap({});
+  if (swap.unsure_since != 0) {
+    if (now - swap.unsure_since < kUnsureMaxMs) return;
+    return end_swap(
+        make_error(Errc::timeout, "the primary has not confirmed that it stepped down"));
+  }
+  if (!leads_) return end_swap(make_error(Errc::unavailable, "the cluster's leader has changed"));
+  if (!follower_) {
+    if (failures_ < errors_.size() && now < swap.options.catch_up_until) return;
+    return end_swap(make_error(
+        Errc::unavailable, "a switchover needs both clusters, and the primary does not answer (" +
+                               text_in(progress(), "error") +
+                               "); if it is lost, use 'standby promote'"));
+  }
+  if (!switchover_)
+    switchover_ = std::make_unique<Switchover>(env_, connection_->conversation(), *follower_,
+                                               swap.options, [this](const Result<void>& result) {
+                                                 if (!result && !switchover_->may_have_happened())
+                                                   return end_swap(result);
+                                                 if (swap_) swap_->unsure_since = env_.steady_ms();
+                                                 if (!result)
+                                                   return connection_->fail(result.error());
+                                                 commit(promoted(site(), false));
+                                               });
+  switchover_->tick();
+}
+
+void SiteDriver::end_swap(const Result<void>& result) {
+  const std::optional<Swap> swap = std::exchange(swap_, std::nullopt);
+  if (!swap) return;
+  if (result)
+    return swap->answer(json::object{{"primary", site().peer_name},
+                                     {"pause_ms", env_.steady_ms() - swap->paused_at}});
+  const char* const outcome =
+      swap->unsure_since == 0
+          ? ". The roles have not changed"
+          : ". If it has, this cluster becomes the primary when the link is back; see 'standby "
+            "status' on both";
+  swap->answer(make_error(result.error().code, result.error().text + outcome));
+}
+
+}  // namespace warren::standby

@@ -1,0 +1,29 @@
+#pragma once
+// Loads slices into this cluster's queues, in as many calls of load_contents as their size needs.
+// Pure.
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "node/standby/link/site_env.h"
+
+namespace warren::standby {
+
+struct SliceLoad {
+  metadata::QueueUid queue{0};
+  std::uint64_t source{0};
+  std::string slice{};  ///< encoded; empty to ask how far the queue has got
+};
+
+struct Loaded {
+  std::uint64_t next{0};      ///< the first position of the source that the queue lacks
+  std::uint64_t messages{0};  ///< in the queue
+};
+
+/// `done` gets one result for each load, in order. Requires: `loads` is not empty.
+void load_slices(SiteEnv& env, std::vector<SliceLoad> loads,
+                 std::function<void(std::vector<Result<Loaded>>)> done);
+
+}  // namespace warren::standby

@@ -1,0 +1,276 @@
+#include "node/standby/service/link_socket.h"
+
+#include <fmt/format.h>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+
+#include <algorithm>
+#include <array>
+#include <boost/asio/connect.hpp>
+#include <chrono>
+#include <cstring>
+#include <mutex>
+#include <utility>
+#include <vector>
+
+#include "base/bytes.h"
+
+namespace warren::server {
+namespace {
+
+using boost::asio::ip::tcp;
+
+constexpr std::string_view kLinkIdentity = "warren-standby-1";
+constexpr std::size_t kLinkRecordBytes = 16 << 10;
+constexpr int kLinkRecordsPerTurn = 16;  // about 0.2 ms of encryption
+constexpr std::chrono::milliseconds kLinkHeartbeat{500};
+
+unsigned copy_link_key(SSL* ssl, unsigned char* into, unsigned room) {
+  const std::string& key = static_cast<const LinkSocket*>(SSL_get_app_data(ssl))->key();
+  if (key.size() > room) return 0;
+  std::ranges::copy(key, into);
+  return static_cast<unsigned>(key.size());
+}
+
+/// No certificate is trusted or offered, so a handshake without the key fails.
+SSL_CTX* make_link_context() {
+  SSL_CTX* context = SSL_CTX_new(TLS_method());
+  if (context == nullptr) return nullptr;
+  SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION);
+  SSL_CTX_set_ciphersuites(context, "TLS_AES_128_GCM_SHA256:TLS_CHACHA20_POLY1305_SHA256");
+  SSL_CTX_set_num_tickets(context, 0);
+  SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
+  SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
+  SSL_CTX_set_psk_server_callback(
+      context, [](SSL* ssl, const char* identity, unsigned char* key, unsigned room) {
+        return identity != nullptr && identity == kLinkIdentity ? copy_link_key(ssl, key, room) : 0;
+      });
+  SSL_CTX_set_psk_client_callback(context, [](SSL* ssl, const char*, char* identity, unsigned most,
+                                              unsigned char* key, unsigned room) {
+    if (most <= kLinkIdentity.size()) return 0U;
+    *std::ranges::copy(kLinkIdentity, identity).out = '\0';
+    return copy_link_key(ssl, key, room);
+  });
+  return context;
+}
+
+/// Lets a resolver thread that outlives its connection find that the loop may be gone.
+struct LinkLookup {
+  std::mutex lock;
+  Loop* loop{nullptr};
+};
+
+}  // namespace
+
+LinkSocket::LinkSocket(Loop& loop, std::string key, standby::Channel::Events events)
+    : loop_(loop),
+      key_(std::move(key)),
+      events_(std::move(events)),
+      socket_(loop.io()),
+      timer_(loop.io()),
+      heard_at_(loop.steady_ms()) {}
+
+LinkSocket::~LinkSocket() { SSL_free(ssl_); }
+
+// ---- opening and closing ------------------------------------------------------------------------
+
+void LinkSocket::dial(const standby::Address& address, transport::Workers& resolver) {
+  dials_ = true;
+  watch();
+  const auto lookup = std::make_shared<LinkLookup>();
+  lookup->loop = &loop_;
+  end_lookup_ = [lookup] {
+    const std::lock_guard held(lookup->lock);
+    lookup->loop = nullptr;
+  };
+  // A job that is refused ends as a time-out.
+  (void)resolver.run([lookup, weak = weak_from_this(), address] {
+    const auto hosts = transport::resolve_host(address.host);
+    const std::lock_guard held(lookup->lock);
+    if (lookup->loop == nullptr) return;
+    lookup->loop->post([weak, hosts, address] {
+      const auto self = weak.lock();
+      if (!self || self->closed_) return;
+      if (hosts) return self->connect(*hosts, address.port);
+      self->fail(make_error(Errc::unavailable, "the host name does not resolve"));
+    });
+  });
+}
+
+void LinkSocket::connect(const std::vector<std::string>& hosts, std::uint16_t port) {
+  std::vector<tcp::endpoint> endpoints;
+  for (const std::string& host : hosts) {
+    boost::system::error_code invalid;
+    const auto ip = boost::asio::ip::make_address(host, invalid);
+    if (!invalid) endpoints.emplace_back(ip, port);
+  }
+  boost::asio::async_connect(
+      socket_, endpoints,
+      [self = shared_from_this()](const boost::system::error_code& failure, const tcp::endpoint&) {
+        if (self->closed_) return;
+        if (!failure) return self->begin_tls();
+        const bool refused = failure == boost::asio::error::connection_refused;
+        self->fail(make_error(
+            Errc::unavailable,
+            refused ? "connection refused (the node is down, or its cluster has no standby "
+                      "credential, or this is not its warren.standby.port)"
+                    : failure.message()));
+      });
+}
+
+void LinkSocket::accept(tcp::socket socket) {
+  socket_ = std::move(socket);
+  watch();
+  begin_tls();
+}
+
+void LinkSocket::begin_tls() {
+  static SSL_CTX* const context = make_link_context();
+  boost::system::error_code failure;
+  socket_.set_option(tcp::no_delay(true), failure);
+  socket_.non_blocking(true, failure);
+  ssl_ = context == nullptr || failure ? nullptr : SSL_new(context);
+  if (ssl_ == nullptr) return;  // the connection ends as a time-out
+  SSL_set_app_data(ssl_, this);
+  if (dials_) SSL_set_verify(ssl_, SSL_VERIFY_PEER, nullptr);
+  SSL_set_fd(ssl_, socket_.native_handle());
+  dials_ ? SSL_set_connect_state(ssl_) : SSL_set_accept_state(ssl_);
+  work_soon();
+}
+
+void LinkSocket::watch() {
+  timer_.expires_after(kLinkHeartbeat);
+  timer_.async_wait([self = shared_from_this()](const boost::system::error_code& cancelled) {
+    if (cancelled || self->closed_) return;
+    self->loop_.refresh();
+    self->work();  // this process may have been paused while bytes arrived
+    if (self->loop_.steady_ms() - self->heard_at_ > kSilenceMs)
+      self->fail(make_error(Errc::timeout, fmt::format("no answer for {} s", kSilenceMs / 1000)));
+    if (self->closed_) return;
+    if (self->established_ && self->output_.empty()) self->send({}, {});
+    self->watch();
+  });
+}
+
+void LinkSocket::close() {
+  closed_ = true;
+  if (end_lookup_) end_lookup_();
+  boost::system::error_code ignored;
+  socket_.close(ignored);
+  timer_.cancel();
+}
+
+void LinkSocket::fail(const Error& why) {
+  if (closed_) return;
+  close();
+  events_.closed(why);
+}
+
+// ---- bytes --------------------------------------------------------------------------------------
+
+void LinkSocket::send(std::string head, std::string bytes) {
+  if (closed_) return;
+  std::string first;
+  ByteWriter(first).u32(static_cast<std::uint32_t>(head.size() + bytes.size()));
+  first += std::exchange(head, {});
+  if (bytes.size() < kLinkRecordBytes) first += std::exchange(bytes, {});
+  output_.push_back(std::move(first));
+  if (!bytes.empty()) output_.push_back(std::move(bytes));
+  work_soon();
+}
+
+void LinkSocket::work_soon() {
+  if (std::exchange(posted_, true)) return;
+  loop_.post([self = shared_from_this()] {
+    self->posted_ = false;
+    self->loop_.refresh();
+    self->work();
+  });
+}
+
+void LinkSocket::work() {
+  if (closed_ || ssl_ == nullptr) return;
+  if (!established_) {
+    ERR_clear_error();
+    if (const int result = SSL_do_handshake(ssl_); result != 1) return wait_or_fail(result);
+    if (SSL_session_reused(ssl_) != 1)
+      return fail(make_error(Errc::unauthenticated, "the other side has not used the credential"));
+    established_ = true;
+    heard_at_ = loop_.steady_ms();
+  }
+  bool reads = true, writes = true;
+  for (int n = 0; n < kLinkRecordsPerTurn && (reads || writes); ++n) {
+    writes = writes && write_some();
+    reads = reads && read_some();
+  }
+  if (reads || writes) work_soon();
+}
+
+bool LinkSocket::write_some() {
+  if (closed_ || output_.empty()) return false;
+  const std::string_view piece = std::string_view(output_.front()).substr(sent_, kLinkRecordBytes);
+  ERR_clear_error();
+  const int result = SSL_write(ssl_, piece.data(), static_cast<int>(piece.size()));
+  if (result <= 0) return wait_or_fail(result), false;
+  sent_ += static_cast<std::size_t>(result);
+  if (sent_ == output_.front().size()) {
+    output_.pop_front();
+    sent_ = 0;
+  }
+  return true;
+}
+
+bool LinkSocket::read_some() {
+  if (closed_) return false;
+  std::array<char, kLinkRecordBytes> plain;
+  ERR_clear_error();
+  const int result = SSL_read(ssl_, plain.data(), static_cast<int>(plain.size()));
+  if (result <= 0) return wait_or_fail(result), false;
+  heard_at_ = loop_.steady_ms();
+  take({plain.data(), static_cast<std::size_t>(result)});
+  return true;
+}
+
+void LinkSocket::take(std::string_view plain) {
+  const auto fill = [&plain](std::string& buffer, std::size_t size) {
+    const std::string_view part = plain.substr(0, size - buffer.size());
+    buffer += part;
+    plain.remove_prefix(part.size());
+    return buffer.size() == size;
+  };
+  while (!closed_ && fill(length_, sizeof(std::uint32_t))) {
+    const std::size_t size = load_be<std::uint32_t>(length_.data());
+    if (size > kFrameBytesMax) return fail(make_error(Errc::corruption, "a frame is too large"));
+    frame_.reserve(size);
+    if (!fill(frame_, size)) return;
+    length_.clear();
+    if (size != 0) events_.frame(std::exchange(frame_, {}));  // an empty frame is a heartbeat
+  }
+}
+
+void LinkSocket::wait_or_fail(int result) {
+  const int reason = SSL_get_error(ssl_, result);
+  if (reason != SSL_ERROR_WANT_READ && reason != SSL_ERROR_WANT_WRITE) return fail(tls_failure());
+  const bool to_read = reason == SSL_ERROR_WANT_READ;
+  if (std::exchange(to_read ? awaits_read_ : awaits_write_, true)) return;
+  socket_.async_wait(to_read ? tcp::socket::wait_read : tcp::socket::wait_write,
+                     [self = shared_from_this(), to_read](const boost::system::error_code&) {
+                       (to_read ? self->awaits_read_ : self->awaits_write_) = false;
+                       self->loop_.refresh();
+                       self->work();
+                     });
+}
+
+Error LinkSocket::tls_failure() const {
+  const int reason = ERR_GET_REASON(ERR_peek_error());
+  ERR_clear_error();
+  if (established_) return make_error(Errc::unavailable, "the connection was closed");
+  if (reason == SSL_R_BINDER_DOES_NOT_VERIFY || reason == SSL_R_SSLV3_ALERT_ILLEGAL_PARAMETER ||
+      reason == SSL_R_TLSV1_ALERT_DECRYPT_ERROR)
+    return make_error(Errc::unauthenticated,
+                      "wrong credential: it belongs to another cluster, or has been replaced");
+  return make_error(Errc::unavailable, dials_ ? "this is not the warren.standby.port of a node"
+                                              : "it does not speak the standby protocol");
+}
+
+}  // namespace warren::server

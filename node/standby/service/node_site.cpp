@@ -1,0 +1,262 @@
+#include "node/standby/service/node_site.h"
+
+#include <algorithm>
+#include <atomic>
+#include <boost/asio/steady_timer.hpp>
+#include <chrono>
+
+#include "cluster/transport/calls/call_args.h"
+#include "node/bridges/shovels.h"
+#include "node/net/client_ports.h"
+#include "node/runtime/node.h"
+#include "node/standby/service/link_socket.h"
+
+namespace warren::server {
+namespace {
+
+namespace json = boost::json;
+
+constexpr Millis kContentsCallMs = 15'000, kContentsListMs = 3000;
+constexpr Millis kQuietWithinMs = 10'000;
+
+/// Receives the answer of a control method that this node calls on itself.
+class OwnCallSink final : public transport::CallSink {
+ public:
+  OwnCallSink(Loop& loop, Millis deadline, standby::Reply reply)
+      : loop_(loop), deadline_(deadline), reply_(std::move(reply)) {}
+
+  bool row(const json::object&) override { return true; }
+  void done(const json::value& result) override {
+    standby::Body body;
+    if (result.is_object())
+      for (const auto& [key, value] : result.get_object()) {
+        if (key == transport::kRawBytesKey && value.is_string())
+          body.bytes = std::string_view(value.get_string());
+        else
+          body.fields[key] = value;
+      }
+    end(std::move(body));
+  }
+  void fail(Errc code, std::string text) override { end(make_error(code, std::move(text))); }
+  bool closed() const override { return ended_; }
+  Millis deadline_ms() const override { return deadline_; }
+  const transport::PeerIdentity& peer() const override { return nobody_; }
+
+ private:
+  void end(Result<standby::Body> answer) {
+    if (ended_.exchange(true)) return;
+    loop_.post([&loop = loop_, reply = std::move(reply_), answer = std::move(answer)]() mutable {
+      loop.refresh();
+      reply(std::move(answer));
+    });
+  }
+
+  Loop& loop_;
+  const Millis deadline_;
+  standby::Reply reply_;
+  std::atomic<bool> ended_{false};
+  const transport::PeerIdentity nobody_{};
+};
+
+class DialledChannel final : public standby::Channel {
+ public:
+  explicit DialledChannel(std::shared_ptr<LinkSocket> socket) : socket_(std::move(socket)) {}
+  ~DialledChannel() override { socket_->close(); }
+  void send(std::string head, std::string bytes) override {
+    socket_->send(std::move(head), std::move(bytes));
+  }
+
+ private:
+  const std::shared_ptr<LinkSocket> socket_;
+};
+
+/// The settings of a virtual host's queues change in slices.
+bool all_queues_passive(broker::Broker& broker) {
+  return std::ranges::all_of(broker.catalogue().vhosts(), [&broker](const auto& entry) {
+    const broker::VhostRuntime* vhost = broker.vhost(entry.first);
+    return vhost == nullptr || vhost->policy_pass.expired();
+  });
+}
+
+/// Queues that end with their consumers or their connection do not count.
+std::uint64_t transient_messages(const broker::Broker& broker) {
+  std::uint64_t sum = 0;
+  for (const auto& [uid, queue] : broker.queues().served()) {
+    const metadata::QueueDef& def = queue->def();
+    if (def.type != metadata::QueueType::classic || def.exclusive ||
+        (def.auto_delete && !def.durable))
+      continue;
+    const broker::QueueStats stats = queue->stats();
+    const std::uint64_t all = stats.ready + stats.unacked;
+    sum += all - (def.durable ? std::min(all, stats.persistent) : 0);
+  }
+  return sum;
+}
+
+/// Names what a switchover still waits for. A member that none of the others hears cannot confirm
+/// anything in the queues that those lead, so it is not waited for.
+std::string not_quiet(const std::vector<transport::NodeAnswer>& answers, std::uint64_t revision) {
+  for (const auto& one : answers) {
+    const json::object* state = one.answer ? one.answer->result.if_object() : nullptr;
+    if (state != nullptr) {
+      if (standby::number_in(*state, "revision") < revision || !standby::flag_in(*state, "quiet"))
+        return "node " + one.node_name + " of the primary still has clients or messages under way";
+      continue;
+    }
+    if (!one.answer && one.answer.error().text.starts_with("app_not_running")) continue;
+    for (const auto& other : answers)
+      if (other.answer && other.answer->result.is_object() &&
+          std::ranges::count(standby::texts_in(other.answer->result.get_object(), "suspects"),
+                             one.node_name) == 0)
+        return "node " + one.node_name + " of the primary does not answer";
+  }
+  return {};
+}
+
+}  // namespace
+
+NodeSite::NodeSite(Node& node) : node_(node), app_(*node.app()), life_(app_.life()) {}
+
+bool NodeSite::app_runs() const { return !life_.expired() && node_.app() != nullptr; }
+
+std::uint16_t NodeSite::port() const {
+  const auto configured = node_.config().get_int("warren.standby.port");
+  if (configured != 0) return static_cast<std::uint16_t>(configured);
+  const int above = node_.control_port() + standby::kPortOffset;
+  return static_cast<std::uint16_t>(above <= UINT16_MAX ? above : above - 2 * standby::kPortOffset);
+}
+
+Millis NodeSite::steady_ms() const { return node_.loop().steady_ms(); }
+Millis NodeSite::wall_ms() const { return node_.loop().wall_ms(); }
+Logger& NodeSite::log() { return node_.log(); }
+const metadata::Catalogue& NodeSite::catalogue() const { return app_.broker().catalogue(); }
+bool NodeSite::in_majority() const { return !app_.group()->outvoted(); }
+
+std::uint64_t NodeSite::catalogue_version() const {
+  return app_.group()->replica().core(kMetadataGroup)->applied_index();
+}
+
+void NodeSite::in_slices(std::function<bool()> step) {
+  app_.in_slices("standby", [this, alive = std::weak_ptr(alive_), step = std::move(step)] {
+    return !alive.expired() && app_runs() && step();
+  });
+}
+
+void NodeSite::propose(std::vector<metadata::Command> commands,
+                       std::function<void(std::vector<Result<void>>)> done) {
+  app_.propose(std::move(commands), [&loop = node_.loop(), done = guarded(std::move(done))](
+                                        std::vector<Result<void>> results) {
+    loop.post([done, results = std::move(results)]() mutable { done(std::move(results)); });
+  });
+  node_.loop().want_turn();
+}
+
+void NodeSite::call(const std::string& method, standby::Body request, standby::Reply reply) {
+  if (!request.bytes.empty()) request.fields[transport::kRawBytesKey] = request.bytes;
+  const Millis limit = method == "list_contents" ? kContentsListMs : kContentsCallMs;
+  const auto timer = std::make_shared<boost::asio::steady_timer>(
+      node_.loop().io(), std::chrono::milliseconds(2 * limit));
+  const auto sink = std::make_shared<OwnCallSink>(
+      node_.loop(), limit,
+      [weak = std::weak_ptr(timer),
+       reply = guarded(std::move(reply))](Result<standby::Body> answer) mutable {
+        if (const auto waiting = weak.lock()) waiting->cancel();
+        reply(std::move(answer));
+      });
+  timer->async_wait([timer, sink](const boost::system::error_code& cancelled) {
+    if (!cancelled) sink->fail(Errc::timeout, "no answer in time");
+  });
+  node_.call(method, std::move(request.fields), sink);
+}
+
+std::unique_ptr<standby::Channel> NodeSite::dial(const standby::Address& address,
+                                                 const std::string& key,
+                                                 standby::Channel::Events events) {
+  const auto socket =
+      std::make_shared<LinkSocket>(node_.loop(), key,
+                                   standby::Channel::Events{guarded(std::move(events.frame)),
+                                                            guarded(std::move(events.closed))});
+  socket->dial(address, resolver_);
+  return std::make_unique<DialledChannel>(socket);
+}
+
+// ---- the other members --------------------------------------------------------------------------
+
+std::vector<std::string> NodeSite::own_addresses() const {
+  std::vector<std::string> addresses;
+  for (const auto& [id, member] : catalogue().members()) {
+    if (member.witness || addresses.size() == standby::kAddressesMax) continue;
+    const auto told = ports_.find(member.name);
+    const std::string host = member.name.substr(member.name.find('@') + 1);
+    addresses.push_back(
+        standby::Address{host, told == ports_.end() ? port() : told->second}.text());
+  }
+  return addresses;
+}
+
+json::object NodeSite::describe(bool count) {
+  broker::Broker& broker = app_.broker();
+  const auto has_clients = [&broker] {
+    return std::ranges::any_of(broker.sessions(), [](const auto& entry) {
+      return !entry.second->over() && !entry.second->vhost_name().empty();
+    });
+  };
+  if (site().passive() && has_clients()) {
+    app_.shovels().tick();
+    app_.ports().send_away(metadata::site_refusal(site()));
+  }
+  json::array suspects;
+  for (const auto& [id, member] : catalogue().members())
+    if (id != app_.group()->self().value && app_.suspects(id)) suspects.emplace_back(member.name);
+  const bool quiet = count && site().passive() && !has_clients() && all_queues_passive(broker) &&
+                     app_.queue_groups().bytes_in_flight() == 0 &&
+                     broker.queues().dead_letters().under_way() == 0;
+  return {{"port", port()},
+          {"revision", site().revision},
+          {"quiet", quiet},
+          {"transient", quiet ? transient_messages(broker) : 0},
+          {"suspects", std::move(suspects)}};
+}
+
+void NodeSite::tell_members(const json::object& news, transport::PeerCaller::AllDone done) {
+  std::vector<std::string> names;
+  for (const auto& [id, member] : catalogue().members())
+    if (!member.witness && id != app_.group()->self().value) names.push_back(member.name);
+  if (names.empty()) return node_.loop().post(guarded([done = std::move(done)] { done({}); }));
+  node_.cluster().ask_members(
+      names, "standby_member", news, node_.settings().cluster.status_timeout_ms,
+      guarded([this, done = std::move(done)](std::vector<transport::NodeAnswer> answers) {
+        std::erase_if(ports_, [this](const auto& known) {
+          return catalogue().find_member(known.first) == nullptr;
+        });
+        for (const auto& one : answers)
+          if (one.answer && one.answer->result.is_object())
+            ports_[one.node_name] = static_cast<std::uint16_t>(
+                standby::number_in(one.answer->result.get_object(), "port"));
+        done(std::move(answers));
+      }));
+}
+
+void NodeSite::await_quiet(std::uint64_t revision, standby::Reply reply) {
+  poll_quiet(revision, steady_ms() + kQuietWithinMs, std::move(reply));
+}
+
+void NodeSite::poll_quiet(std::uint64_t revision, Millis until, standby::Reply reply) {
+  const auto judge = [=, this,
+                      reply = std::move(reply)](std::vector<transport::NodeAnswer> answers) {
+    answers.push_back({node_.settings().node_name, transport::CallAnswer{{}, describe(true)}});
+    const std::string waits_for = not_quiet(answers, revision);
+    std::uint64_t transient = 0;
+    for (const auto& one : answers)
+      if (one.answer && one.answer->result.is_object())
+        transient += standby::number_in(one.answer->result.get_object(), "transient");
+    if (waits_for.empty()) return reply(standby::Body{{{"transient", transient}}});
+    if (steady_ms() >= until || site().revision != revision)
+      return reply(make_error(Errc::unavailable, waits_for));
+    constexpr Millis kAgainMs = 20;
+    node_.cluster().after(kAgainMs, guarded([=, this] { poll_quiet(revision, until, reply); }));
+  };
+  tell_members({{"count", true}}, judge);
+}
+
+}  // namespace warren::server
