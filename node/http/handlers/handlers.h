@@ -70,6 +70,10 @@ void live(const CallRef&);
 // failovers.cpp
 void list_failovers(const CallRef&);
 
+// sites.cpp
+void get_backup(const CallRef&);
+void get_standby(const CallRef&);
+
 // topology.cpp
 void get_queue(const CallRef&);
 void put_queue(const CallRef&);

@@ -63,6 +63,8 @@ const std::vector<Route>& all_routes() {
       {"GET", "/explain/stop/:node", kMonitors, explain_stop},
       {"GET", "/explain/zone/:zone", kMonitors, explain_zone},
       {"GET", "/fault-tolerance", kMonitors, fault_tolerance},
+      {"GET", "/backup", kMonitors, get_backup},
+      {"GET", "/standby", kMonitors, get_standby},
       {"GET", "/failovers", kAny, list_failovers},
       {"GET", "/search", kAny, search},
       {"GET", "/live", kAny, live},
