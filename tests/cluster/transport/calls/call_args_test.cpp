@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <limits>
+#include <string>
 
 namespace warren::transport {
 namespace {
@@ -26,6 +27,17 @@ TEST(CallArgs, ANumberOfAnyType) {
   EXPECT_EQ(number_arg(args, "real", 1), 2);
   EXPECT_EQ(number_arg(args, "text", 1), 1);
   EXPECT_EQ(number_arg(args, "none", 1), 1);
+}
+
+TEST(CallArgs, RawBytesTravelAsTheyAre) {
+  const std::string bytes("\0\"\\\xff{}\0", 7);
+  const json::object args{{"name", std::string("a\0b", 3)}, {kRawBytesKey, bytes}};
+  const std::string sent = encode_call_json(args);
+  EXPECT_TRUE(sent.ends_with(bytes));
+  const auto parsed = parse_call_args(sent);
+  ASSERT_TRUE(parsed);
+  EXPECT_EQ(*parsed, args);
+  EXPECT_EQ(encode_call_json(json::object{{"name", "a"}}), R"({"name":"a"})");
 }
 
 }  // namespace
