@@ -32,6 +32,7 @@ enum class Scene {
   flipped_bits,    ///< mixed queues whose copies are damaged, compared and repaired (queue_flips.h, queue_digests.h)
   witness,         ///< mixed queues on two data hosts with a witness (queue_witness.h)
   zones,           ///< mixed queues on five hosts in three zones (queue_zones.h)
+  backups,  ///< the mixed queues, which are backed up, restored and mirrored (queue_backups.h)
 };
 
 struct RunOptions {
@@ -67,6 +68,8 @@ struct RunResult {
   /// Of flipped bits: entries fetched from another copy, and copies rebuilt because their digest differed.
   std::uint64_t repaired{0}, outvoted{0};
   std::uint64_t beyond_majority{0};  ///< confirms of a group with one voter that were found on a second disc
+  /// Of backups: messages that were compared in a restored queue and in a mirror, and loads that failed.
+  std::uint64_t restored{0}, mirrored{0}, failed_loads{0};
   std::deque<std::string> trace;
 };
 /// One run from start to end. The same options give the same result, step for step.

@@ -1,6 +1,7 @@
 // The cluster of queues: what there is in the beginning, faults, the operator, and what must be true in the end.
 #include "tests/simulation/queues.h"
 
+#include "tests/simulation/queue_backups.h"
 #include "tests/simulation/queue_digests.h"
 #include "tests/simulation/queue_discs.h"
 #include "tests/simulation/queue_flips.h"
@@ -150,6 +151,7 @@ Queues::Queues(World& world, std::uint64_t seed, StoreKind store, Scene scene)
   truths_[5] = std::make_shared<QueueTruth>(world_, classic, false);
   first.commands.emplace_back(metadata::DeclareQueue{std::move(classic)});
   if (has_kinds) kinds_ = std::make_unique<QueueKinds>(world_, seed, size_, first.commands);
+  if (scene == Scene::backups) backups_ = std::make_unique<Backups>(*this, seed, first.commands);
   for (auto& command : first.commands)
     if (auto* declare = std::get_if<metadata::DeclareQueue>(&command); declare != nullptr && witness_) Witness::place(declare->def);
   agreed(std::make_shared<const Change>(std::move(first)));
@@ -273,6 +275,7 @@ void Queues::inject(const Fault& fault) {
 std::vector<QueueUid> Queues::all_groups() const {
   std::vector<QueueUid> uids = kinds_ ? kinds_->groups() : std::vector<QueueUid>();
   for (const auto& [uid, truth] : truths_) uids.push_back(uid);
+  if (backups_) backups_->add_groups(uids);
   return uids;
 }
 
@@ -464,6 +467,7 @@ std::string Queues::unsettled() {
     for (const QueueUid uid : kinds_->groups())
       if (auto why = unequal(uid); !why.empty()) return fmt::format("q{}: {}", uid, why);
   }
+  if (backups_) return backups_->pending();
   return damage_ ? uncopied() : "";
 }
 
@@ -537,6 +541,7 @@ void Queues::add_to(RunResult& result) const {
   result.repaired += repaired_;
   result.outvoted += outvoted_;
   result.beyond_majority += beyond_majority_;
+  if (backups_) backups_->add_to(result);
   if (kinds_) result.read_back = kinds_->read();
 }
 

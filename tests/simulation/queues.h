@@ -201,6 +201,7 @@ class Queues {
   class SecondDisc;  // queue_discs.h
   class Witness;     // queue_witness.h
   class Zones;       // queue_zones.h
+  class Backups;     // queue_backups.h
 
   struct Change {
     int slot;
@@ -337,6 +338,7 @@ class Queues {
   std::unique_ptr<SecondDisc> second_disc_;
   std::unique_ptr<Witness> witness_;  ///< null in all scenes but its own
   std::unique_ptr<Zones> zones_;      ///< the same
+  std::unique_ptr<Backups> backups_;  ///< the same
   std::uint64_t repaired_{0}, outvoted_{0}, beyond_majority_{0};  ///< as in RunResult
   bool calm_{false};
   bool quiet_{false};  ///< nothing new is published

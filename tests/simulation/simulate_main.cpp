@@ -1,7 +1,7 @@
 // warren-simulate: runs seeds, prints what broke, replays with a trace, shrinks.
 // Usage: warren-simulate [--seed N] [--count N] [--step N] [--seconds CPU] [--chaos MS] [--trace] [--shrink]
 //        [--store rows|disc] [--rough | --members | --queues | --damaged-queues | --planned-stops |
-//        --mixed-queues | --lone-survivor | --flipped-bits | --witness | --zones | --all] [--mutant N]
+//        --mixed-queues | --lone-survivor | --flipped-bits | --witness | --zones | --backups | --all] [--mutant N]
 // With --step 6 all seeds have the same plot, with --all each seed is of the next kind.
 
 #include "cluster/raft/mutant.h"
@@ -20,7 +20,8 @@ using warren::simulation::RunOptions;
 using warren::simulation::RunResult;
 
 constexpr const char* kScenes[] = {"", " --rough", " --members", " --queues", " --damaged-queues", " --planned-stops",
-                                   " --mixed-queues", " --lone-survivor", " --flipped-bits", " --witness", " --zones"};
+                                   " --mixed-queues", " --lone-survivor", " --flipped-bits", " --witness", " --zones",
+                                   " --backups"};
 
 double cpu_seconds() { return static_cast<double>(std::clock()) / CLOCKS_PER_SEC; }
 
@@ -50,6 +51,7 @@ int main(int argc, char** argv) {
     else if (!std::strcmp(argv[i], "--flipped-bits")) options.scene = warren::simulation::Scene::flipped_bits;
     else if (!std::strcmp(argv[i], "--witness")) options.scene = warren::simulation::Scene::witness;
     else if (!std::strcmp(argv[i], "--zones")) options.scene = warren::simulation::Scene::zones;
+    else if (!std::strcmp(argv[i], "--backups")) options.scene = warren::simulation::Scene::backups;
     else if (!std::strcmp(argv[i], "--all")) all = true;
     else if (!std::strcmp(argv[i], "--store")) {
       std::string kind = i + 1 < argc ? argv[++i] : "";

@@ -106,7 +106,7 @@ void add(RunResult& sum, const RunResult& run) {
        {&RunResult::acks, &RunResult::reads, &RunResult::again, &RunResult::refused, &RunResult::joined, &RunResult::left,
         &RunResult::forgotten, &RunResult::changed_type, &RunResult::rebuilt, &RunResult::gone, &RunResult::recovered,
         &RunResult::stopped, &RunResult::went_on, &RunResult::rests, &RunResult::went_alone, &RunResult::repaired,
-        &RunResult::outvoted, &RunResult::beyond_majority})
+        &RunResult::outvoted, &RunResult::beyond_majority, &RunResult::restored, &RunResult::mirrored, &RunResult::failed_loads})
     sum.*counter += run.*counter;
   for (const auto& [queue, messages] : run.read_back) sum.read_back[queue] += messages;
   sum.simulated_ms += run.simulated_ms;
@@ -194,6 +194,10 @@ TEST(SimulationTest, WIT_2_to_6_EitherOfTwoDataNodesGoesOnWithAWitnessAndNeverBo
 
 TEST(SimulationTest, ZON_2_ZON_3_CopiesSpreadOverTheZonesAndOutliveTheLossOfOne) {
   run_seeds({.scene = Scene::zones}, 12, "--zones", {&RunResult::acks, &RunResult::went_on});
+}
+
+TEST(SimulationTest, BAK_2_BAK_4_SBY_3_RestoredAndMirroredQueuesHaveEveryMessageOnce) {
+  run_seeds({.scene = Scene::backups}, 8, "--backups", {&RunResult::restored, &RunResult::mirrored, &RunResult::failed_loads});
 }
 
 /// The leader has just started, and takes the node that has gone for one that stays when it hears that the third one stops.
