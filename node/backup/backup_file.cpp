@@ -13,6 +13,9 @@
 namespace warren::backup {
 namespace {
 
+/// A shorter section is not worth a thread.
+constexpr std::size_t kWriteBesideBytes = std::size_t{256} << 10;
+
 void count_part(BackupSummary& summary, QueueSummary& queue, const QueuePart& part,
                 std::uint64_t body_bytes) {
   queue.parts.push_back(part);
@@ -118,7 +121,10 @@ class SummaryBuilder {
 
 }  // namespace
 
+Result<> BackupWriter::await_writing() { return writing_.valid() ? writing_.get() : Result<>(); }
+
 Result<> BackupWriter::write(SectionType type, std::string_view content) {
+  if (auto earlier = await_writing(); !earlier) return earlier;
   Result<> written = frames_.write(type, content);
   summary_.file_bytes = frames_.bytes_written();
   return written;
@@ -157,7 +163,13 @@ Result<> BackupWriter::add_messages(std::uint32_t number, const broker::Contents
                                   describe(queue.queue.id), slice.from, queue.next()));
   const std::uint64_t body_bytes = encode_messages(number, slice, section_);
   count_part(summary_, queue, {{}, slice.next, slice.messages()}, body_bytes);
-  return write(SectionType::messages, section_);
+  if (section_.size() < kWriteBesideBytes) return write(SectionType::messages, section_);
+  if (auto earlier = await_writing(); !earlier) return earlier;
+  section_.swap(section_in_writing_);
+  writing_ = std::async(std::launch::async, [this] {
+    return frames_.write(SectionType::messages, section_in_writing_);
+  });
+  return {};
 }
 
 void BackupWriter::mark_incomplete(std::uint32_t queue, std::string why) {

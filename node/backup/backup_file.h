@@ -5,6 +5,7 @@
 #include <boost/json/value.hpp>
 #include <cstdint>
 #include <functional>
+#include <future>
 #include <optional>
 #include <string>
 #include <utility>
@@ -53,7 +54,9 @@ struct BackupSummary {
   std::vector<unsigned> skipped_types;
 };
 
-/// Order: begin, then queues and messages, then finish. Errors of every call: those of the sink.
+/// A large section is compressed and written on another thread, which then calls the sink.
+/// Order: begin, then queues and messages, then finish.
+/// Errors of every call: those of the sink, possibly from an earlier section.
 class BackupWriter {
  public:
   explicit BackupWriter(ByteSink sink) : frames_(std::move(sink)) {}
@@ -71,10 +74,12 @@ class BackupWriter {
 
  private:
   Result<> write(SectionType type, std::string_view content);
+  Result<> await_writing();
 
   FrameWriter frames_;
   BackupSummary summary_;
-  std::string section_;
+  std::string section_, section_in_writing_;
+  std::future<Result<>> writing_;  ///< last, so that it is awaited first
 };
 
 /// Reads a backup to its end and checks all of it. `progress` is called after each section.

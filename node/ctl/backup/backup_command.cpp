@@ -82,9 +82,9 @@ struct BackupAction {
 };
 
 constexpr std::array<BackupAction, 4> kBackupActions{{
-    {"create", " vhost queue pace skip-unavailable data-dir ", create_backup},
-    {"verify", "", verify_backup},
-    {"list", " vhost queue ", list_backup},
+    {"create", " vhost queue pace skip-unavailable data-dir dry-run ", create_backup},
+    {"verify", " dry-run ", verify_backup},
+    {"list", " vhost queue dry-run ", list_backup},
     {"restore", " vhost queue pace as to-vhost append start-over dry-run ", restore_backup},
 }};
 
@@ -153,6 +153,11 @@ int run_backup(Context& context, const Invocation& invocation) {
     return refuse("the name of the file or directory is empty.");
   if (const std::int64_t pace = pace_of(invocation, 100); pace < 1 || pace > 100)
     return bad_argument(context, invocation, "--pace is a percentage from 1 to 100");
+  if (invocation.flag("dry_run") && name != "restore") {  // as for other commands
+    if (!invocation.globals.quiet && !invocation.globals.silent)
+      context.world.out << "Dry run: nothing was done.\n";
+    return kExitOk;
+  }
   // A closed pipe and a limit on the size of files are reported as errors of a write.
   if (name == "create" || name == "restore") {
     (void)std::signal(SIGPIPE, SIG_IGN);

@@ -10,10 +10,10 @@
 #include "cluster/transport/calls/packed_text.h"
 #include "node/backup/files.h"
 #include "node/backup/json_fields.h"
-#include "node/backup/message_section.h"
 #include "node/backup/restore_plan.h"
 #include "node/ctl/backup/backup_command.h"
 #include "node/ctl/backup/message_loader.h"
+#include "node/ctl/backup/slice_prefetch.h"
 
 namespace warren::ctl {
 namespace {
@@ -209,7 +209,7 @@ Result<> Restore::preview() {
   for (const json::value& shovel : plan_.shovels)
     out << fmt::format("  start shovel '{}' in vhost '{}'\n", backup::text_field(shovel, "name"),
                        backup::text_field(shovel, "vhost"));
-  out << "Dry run: nothing was done.\n";
+  out << "Dry run: nothing was done.\n" << std::flush;
   return refusals();
 }
 
@@ -244,6 +244,7 @@ Result<> Restore::restore_all(backup::InputFile& file, backup::FrameReader& fram
   progress_.note(resumed_ ? "Continuing an interrupted restore of this backup ..."
                           : fmt::format("Restoring the backup of {} through node {} ...",
                                         utc_text(summary_.header.began_ms), context_.node));
+  progress_.note("Importing the definitions ...");
   if (const auto imported = import(plan_.definitions, false); !imported) return imported.error();
   const auto catalogue = link_.catalogue();
   if (!catalogue) return catalogue.error();
@@ -258,35 +259,38 @@ Result<> Restore::restore_all(backup::InputFile& file, backup::FrameReader& fram
 
 Result<> Restore::load_messages(backup::InputFile& file, backup::FrameReader& frames) {
   std::uint64_t total = 0, bytes = 0;
-  for (const Queue& queue : queues_) {
+  std::vector<SlicePrefetch::Wanted> wanted;
+  std::vector<std::pair<LoadTarget*, std::uint64_t>> parts;  // with their counts of messages
+  for (Queue& queue : queues_) {
     if (queue.saved->messages > 0 && queue.target.uid == 0)
       return about_queue(queue.target.name,
-                         make_error(Errc::conflict,
-                                    "it is missing or has another type after the "
-                                    "definitions were imported"));
+                         make_error(Errc::conflict, "it was deleted, or is not durable"));
     total += queue.saved->messages;
     loaded_before_ += queue.saved->messages - missing_messages(queue);
-  }
-  Pace pace(context_.world, pace_of(invocation_, 100));
-  std::string records;
-  for (Queue& queue : queues_) {
     for (const backup::QueuePart& part : queue.saved->parts) {
       if (part.next <= queue.target.next) continue;
-      if (auto moved = file.seek(part.place.offset); !moved) return moved;
-      frames.continue_at(part.place);
-      const auto section = frames.next();
-      if (!section) return section.error();
-      const auto decoded = backup::decode_messages(section->content, &records);
-      if (!decoded) return backup::damaged_at(part.place.offset, decoded.error().text);
-      if (auto added = loader_.add(queue.target, broker::encode_slice(decoded->slice)); !added)
-        return added;
-      loaded_ += part.messages;
-      bytes += decoded->body_bytes;
-      progress_.count("Restored", loaded_before_ + loaded_, bytes, total);
-      pace.rest();
+      wanted.push_back({part.place, queue.target.next});
+      parts.emplace_back(&queue.target, part.messages);
     }
   }
-  return loader_.flush();
+  progress_.note(fmt::format("Loading {} ...", count_text(total - loaded_before_, "message")));
+  Pace pace(context_.world, pace_of(invocation_, 100));
+  SlicePrefetch prefetch(file, frames, std::move(wanted));
+  for (auto part = parts.begin(); part != parts.end();) {
+    const auto slices = prefetch.next();
+    if (!slices) return slices.error();
+    for (const SlicePrefetch::Slice& slice : *slices) {
+      const auto [target, messages] = *part++;
+      if (auto added = loader_.add(*target, slice.bytes); !added) return added;
+      loaded_ += slice.new_messages;
+      loaded_before_ += messages - slice.new_messages;
+      bytes += slice.body_bytes;
+    }
+    if (auto flushed = loader_.flush(); !flushed) return flushed;
+    progress_.count("Restored", loaded_before_ + loaded_, bytes, total);
+    if (part != parts.end()) pace.rest();
+  }
+  return {};
 }
 
 void Restore::report() {
