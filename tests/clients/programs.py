@@ -172,3 +172,18 @@ def tutorials(suite):
     desk.mkdir()
     return suite.run_command("tutorials", ["/usr/bin/python3", HERE / "python" / "tutorials.py"],
                              environment(suite, TUTORIAL_DESK=str(desk)))
+
+
+@program
+def stomp(suite):
+    """The STOMP clients, on a node of their own."""
+    folder, port, web_port = HERE / "stomp", node.free_port(), node.free_port()
+    if not (folder / "node_modules" / ".package-lock.json").exists():
+        build(["npm", "ci", "--no-audit", "--no-fund", "--ignore-scripts"], cwd=folder)
+    suite.node("stomp", plugins=("rabbitmq_stomp", "rabbitmq_web_stomp"),
+               config=f"stomp.listeners.tcp.1 = {port}\nweb_stomp.tcp.port = {web_port}\n").start()
+    env = environment(suite, STOMP_PORT=str(port), WEB_STOMP_PORT=str(web_port))
+    results = [suite.run_command(name, [interpreter, folder / file], env) for name, interpreter, file in (
+        ("stomp_py", "/usr/bin/python3", "stomp_py.py"), ("net_stomp", "perl", "net_stomp.pl"),
+        ("php_stomp", "php", "client.php"), ("stomp_npm", "node", "clients.mjs"))]
+    return sum(passed for passed, _ in results), [failure for _, failures in results for failure in failures]

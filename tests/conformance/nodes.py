@@ -26,6 +26,9 @@ GROUPS = {
     "advanced": dict(advanced="[{rabbit,[{default_consumer_prefetch,{false,3}}]}].\n"),
     "tokens": dict(config=lambda folder: tokens.Issuer(folder).config(),
                    plugins=("rabbitmq_management", "rabbitmq_auth_backend_oauth2")),
+    "stomp": dict(config=lambda _: f"stomp.listeners.tcp.1 = 127.0.0.1:{node_mod.free_port()}\n"
+                                   f"web_stomp.tcp.port = {node_mod.free_port()}\nstomp.max_frame_size = 300000\n",
+                  plugins=("rabbitmq_management", "rabbitmq_stomp", "rabbitmq_web_stomp")),
     "own": None,
 }
 

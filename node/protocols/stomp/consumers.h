@@ -1,0 +1,75 @@
+#pragma once
+// The subscriptions of a STOMP session: SUBSCRIBE, UNSUBSCRIBE, ACK, NACK, and MESSAGE frames.
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "node/clients/subscriptions.h"
+#include "node/protocols/stomp/connection.h"
+#include "node/protocols/stomp/queues.h"
+
+namespace warren::stomp {
+
+/// Owner: the session.
+class Consumers {
+ public:
+  Consumers(Connection& connection, broker::Caller& caller, DestinationQueues& queues)
+      : connection_(connection), caller_(caller), queues_(queues), subscriptions_(caller) {}
+
+  void on_subscribe();
+  void on_unsubscribe();
+  void on_ack() { settle(broker::Settle::ack); }
+  void on_nack();
+  /// Calls `then` with the queue behind a /temp-queue/ destination. The first call for a
+  /// destination declares the queue and subscribes to it.
+  void reply_queue(const std::string& destination, const DestinationQueues::Named& then);
+
+  broker::Subscriptions& subscriptions() { return subscriptions_; }
+  const broker::Subscriptions& subscriptions() const { return subscriptions_; }
+
+ private:
+  enum class AckMode : std::uint8_t { automatic, cumulative, individual };
+  struct Request {
+    std::string tag;
+    std::optional<std::string> id;
+    std::string queue;
+    AckMode mode{AckMode::automatic};
+    bool owns_queue{false};  ///< the queue was declared for this subscription
+    std::uint32_t prefetch{0};
+    FieldTable arguments;
+  };
+  class Consumer final : public broker::Subscription {
+   public:
+    Consumer(Consumers& owner, Request from) : request(std::move(from)), consumers_(owner) {}
+    void deliver(const broker::Delivery& delivery) override { consumers_.write(*this, delivery); }
+
+    const Request request;
+    std::deque<std::uint64_t> unacknowledged;  ///< delivery tags; only for AckMode::cumulative
+
+   private:
+    void on_cancelled() override { consumers_.on_cancelled(*this); }
+    Consumers& consumers_;
+  };
+
+  OrRefusal<Request> read_request() const;
+  void consume(const Request& request, const std::function<void()>& then,
+               broker::Attempt attempt = {});
+  void settle(broker::Settle how);
+  bool settle_through(Consumer& consumer, std::uint64_t tag, broker::Settle how);
+  void write(Consumer& consumer, const broker::Delivery& delivery);
+  void on_cancelled(const Consumer& consumer);
+
+  Connection& connection_;
+  broker::Caller& caller_;
+  DestinationQueues& queues_;
+  broker::Subscriptions subscriptions_;
+  std::map<std::string, Consumer*, std::less<>> by_tag_;  // owned by subscriptions_
+  std::string head_;                                      // of the MESSAGE frame being written
+};
+
+}  // namespace warren::stomp

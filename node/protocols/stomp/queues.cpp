@@ -1,0 +1,111 @@
+#include "node/protocols/stomp/queues.h"
+
+#include <utility>
+
+#include "node/protocols/stomp/headers.h"
+
+namespace warren::stomp {
+
+bool is_durable_subscription(const Frame& frame) {
+  return flag_of(frame, "durable", false) || flag_of(frame, "persistent", false);
+}
+
+metadata::QueueDef DestinationQueues::definition(const std::string& name) const {
+  metadata::QueueDef def;
+  def.vhost = caller_.vhost_name();
+  def.name = name;
+  def.user = caller_.who().name;
+  def.home = caller_.broker().options().self;
+  return def;
+}
+
+void DestinationQueues::declare(metadata::QueueDef def, bool generated, const Then& then) {
+  def.owner_connection = def.exclusive ? caller_.connection()->id() : 0;
+  topology_.declare_queue({std::move(def), generated}, [this, then](const Result<bool>& made) {
+    made ? then() : connection_.refuse(refusal_of(made.error()));
+  });
+}
+
+/// `def` has the defaults for the headers that are absent.
+void DestinationQueues::declare_with_headers(metadata::QueueDef def, const Then& then) {
+  const Frame& frame = connection_.frame();
+  auto arguments = queue_arguments_of(frame);
+  if (!arguments) return connection_.refuse(arguments.error());
+  def.arguments = std::move(*arguments);
+  def.exclusive = flag_of(frame, "exclusive", def.exclusive);
+  def.auto_delete = flag_of(frame, "auto-delete", def.auto_delete);
+  declare(std::move(def), false, then);
+}
+
+void DestinationQueues::declare_shared(const std::string& name, const Then& then) {
+  if (declared_.contains(name)) {
+    const broker::Broker& broker = caller_.broker();
+    const auto* known = broker.catalogue().find_queue(caller_.vhost_name(), name);
+    if (known != nullptr &&
+        caller_.broker().queue_deleter().state(known->uid) == broker::QueueDeleter::State::open)
+      return then();
+  }
+  metadata::QueueDef def = definition(name);
+  def.durable = flag_of(connection_.frame(), "durable", true);
+  declare_with_headers(std::move(def), [this, name, then] {
+    if (declared_.size() >= kRememberedMax) declared_.clear();
+    declared_.insert(name);
+    then();
+  });
+}
+
+void DestinationQueues::declare_for_subscription(const Destination& destination,
+                                                 const Named& then) {
+  const Frame& frame = connection_.frame();
+  const bool durable = is_durable_subscription(frame);
+  const std::string* id = frame.find("id");
+  const std::string* chosen = frame.find("x-queue-name");
+  if (durable && id == nullptr)
+    return connection_.refuse(
+        {"Missing Header", "Header 'id' is required for durable subscriptions"});
+  if (chosen != nullptr && (chosen->empty() || chosen->size() > broker::kMaxNameBytes ||
+                            chosen->find_first_of("\r\n") != std::string::npos))
+    return connection_.refuse(invalid_header("x-queue-name", "one line of 1 to 255 bytes"));
+  std::string name;
+  if (chosen != nullptr)
+    name = *chosen;
+  else if (durable && destination.exchange == connection_.options().default_topic_exchange)
+    name = durable_subscription_queue(destination.key, *id);
+  else if (durable)
+    name = durable_subscription_queue(destination_name(destination.exchange, destination.key, {}),
+                                      *id);
+  else
+    name = caller_.broker().random_name("stomp-subscription-");
+  metadata::QueueDef def = definition(name);
+  def.durable = durable;
+  def.auto_delete = true;
+  def.exclusive = !durable && chosen == nullptr;
+  declare_with_headers(std::move(def), [name, then] { then(name); });
+}
+
+void DestinationQueues::declare_temporary(const Named& then) {
+  const std::string name = caller_.broker().random_name("amq.gen-");
+  metadata::QueueDef def = definition(name);
+  def.exclusive = def.auto_delete = true;
+  declare(std::move(def), true, [name, then] { then(name); });
+}
+
+void DestinationQueues::bind(const Destination& destination, const std::string& queue,
+                             const Then& then) {
+  metadata::BindingDef def;
+  def.vhost = caller_.vhost_name();
+  def.source = destination.exchange;
+  def.destination = queue;
+  def.routing_key = destination.key;
+  topology_.bind(def, [this, then](const Result<void>& bound) {
+    bound ? then() : connection_.refuse(refusal_of(bound.error()));
+  });
+}
+
+void DestinationQueues::remove(const std::string& queue, const Then& then) {
+  topology_.delete_queue(queue, {}, [this, then](const Result<std::uint64_t>& removed) {
+    removed ? then() : connection_.refuse(refusal_of(removed.error()));
+  });
+}
+
+}  // namespace warren::stomp

@@ -1,0 +1,48 @@
+#pragma once
+// Declares and deletes the queues that a session's destinations name.
+
+#include <functional>
+#include <set>
+#include <string>
+
+#include "node/clients/topology.h"
+#include "node/protocols/stomp/connection.h"
+#include "node/protocols/stomp/destination.h"
+
+namespace warren::stomp {
+
+/// Each function calls `then` on success, at once or later. Otherwise it refuses the frame.
+/// Owner: the session.
+class DestinationQueues {
+ public:
+  using Then = std::function<void()>;
+  using Named = std::function<void(const std::string& queue)>;
+
+  DestinationQueues(Connection& connection, broker::Caller& caller)
+      : connection_(connection), caller_(caller), topology_(caller) {}
+
+  /// Declares the queue of /queue/name with the frame's headers, unless this session has done so.
+  void declare_shared(const std::string& name, const Then& then);
+  /// Declares the queue of a subscription to a topic or an exchange.
+  void declare_for_subscription(const Destination& destination, const Named& then);
+  void declare_temporary(const Named& then);
+  void bind(const Destination& destination, const std::string& queue, const Then& then);
+  void remove(const std::string& queue, const Then& then);
+
+ private:
+  static constexpr std::size_t kRememberedMax = 4096;
+
+  metadata::QueueDef definition(const std::string& name) const;
+  void declare_with_headers(metadata::QueueDef def, const Then& then);
+  void declare(metadata::QueueDef def, bool generated, const Then& then);
+
+  Connection& connection_;
+  broker::Caller& caller_;
+  broker::Topology topology_;
+  std::set<std::string> declared_;  // forgotten as a whole at kRememberedMax
+};
+
+/// Whether the frame asks for a durable subscription. `persistent` is the header's older name.
+bool is_durable_subscription(const Frame& frame);
+
+}  // namespace warren::stomp

@@ -1,0 +1,63 @@
+#pragma once
+// The RECEIPT frames of a session. They are sent in the order of their frames, and each waits until
+// the queues have confirmed every message that was sent before or with its frame.
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string>
+
+#include "node/clients/message_writer.h"
+#include "node/protocols/stomp/connection.h"
+
+namespace warren::stomp {
+
+/// Owner: the session.
+class Receipts final : public broker::BatchPublisher {
+ public:
+  Receipts(Connection& connection, broker::Caller& caller)
+      : connection_(connection), caller_(caller) {}
+
+  /// Call for each message that is given to the writer.
+  void count_message() { ++sent_; }
+  /// `of_message` says that the frame is the SEND that was counted last.
+  void add(const std::string& id, bool of_message);
+
+  struct RefusedMessage {
+    std::optional<std::string> receipt;
+  };
+  /// Writes the receipts that are due. Stops at a message that a queue has refused, and returns it.
+  std::optional<RefusedMessage> flush();
+  /// Whether every message is confirmed and every receipt is written.
+  bool idle() const { return confirmed_ == sent_ && waiting_.empty(); }
+  /// While this holds, the session reads no further frame.
+  bool full() const { return waiting_bytes_ > kWaitingBytesMax; }
+  std::size_t unconfirmed() const { return sent_ - confirmed_; }
+  std::size_t batches() const { return batches_.size(); }
+  void abandon();
+
+  void on_dispatched(const broker::PublishBatchRef& batch) override { batches_.push_back(batch); }
+  void on_settled(broker::PublishBatch&) override { caller_.connection()->touch(); }
+
+ private:
+  static constexpr std::size_t kWaitingBytesMax = 1 << 20;
+  struct Waiting {
+    std::string id;
+    std::uint64_t after;  ///< the number of messages that must be confirmed first
+    bool of_message;
+  };
+
+  void count_confirmed(const broker::PublishBatch& batch, std::uint32_t messages);
+
+  Connection& connection_;
+  broker::Caller& caller_;
+  std::deque<broker::PublishBatchRef> batches_;
+  std::deque<Waiting> waiting_;
+  std::size_t waiting_bytes_{0};
+  std::uint64_t sent_{0}, confirmed_{0};
+};
+
+std::string receipt_frame(Version version, const std::string& id);
+
+}  // namespace warren::stomp

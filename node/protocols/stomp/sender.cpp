@@ -1,0 +1,60 @@
+#include "node/protocols/stomp/sender.h"
+
+#include <string>
+#include <utility>
+
+#include "node/protocols/stomp/headers.h"
+
+namespace warren::stomp {
+
+Sender::Sender(Connection& connection, broker::Caller& caller, DestinationQueues& queues,
+               Consumers& consumers, Receipts& receipts)
+    : connection_(connection),
+      caller_(caller),
+      queues_(queues),
+      consumers_(consumers),
+      receipts_(receipts),
+      writer_(caller, receipts) {
+  writer_.number_messages();  // A later frame's receipt covers a message that asked for none.
+}
+
+void Sender::on_send() {
+  const Frame& frame = connection_.frame();
+  auto destination = destination_of(frame, connection_.options().default_topic_exchange);
+  if (!destination) return connection_.refuse(destination.error());
+  auto properties = properties_of(frame);
+  if (!properties) return connection_.refuse(properties.error());
+  destination_ = std::move(*destination);
+  properties_ = std::move(*properties);
+  if (destination_.kind != Destination::Kind::queue) return resolve_reply_to();
+  queues_.declare_shared(destination_.key, [this] { resolve_reply_to(); });
+}
+
+void Sender::resolve_reply_to() {
+  const auto& reply_to = properties_.reply_to;
+  if (!reply_to || !reply_to->starts_with(kTempQueuePrefix)) return publish();
+  consumers_.reply_queue(*reply_to, [this](const std::string& queue) {
+    properties_.reply_to = queue;
+    publish();
+  });
+}
+
+void Sender::publish(broker::Attempt attempt) {
+  const auto again = [this](broker::Attempt next) { publish(next); };
+  const std::string_view body = connection_.frame().body();
+  Result<void> begun =
+      writer_.route(destination_.exchange, destination_.key, broker::IfUnroutable::drop);
+  if (begun && writer_.needs_catch_up(attempt)) return caller_.catch_up(attempt, again);
+  if (begun) begun = writer_.begin(amqp::encode_properties(properties_), body.size());
+  if (!begun) {
+    if (caller_.may_retry(begun.error(), attempt))
+      return caller_.retry(begun.error(), attempt, again);
+    return connection_.refuse(refusal_of(begun.error()));
+  }
+  if (!body.empty()) writer_.append(body);
+  writer_.finish();
+  receipts_.count_message();
+  connection_.complete();
+}
+
+}  // namespace warren::stomp

@@ -1,0 +1,34 @@
+#pragma once
+// Turns SEND frames into calls of MessageWriter.
+
+#include "node/clients/message_writer.h"
+#include "node/protocols/stomp/consumers.h"
+#include "node/protocols/stomp/receipts.h"
+
+namespace warren::stomp {
+
+/// Owner: the session.
+class Sender {
+ public:
+  Sender(Connection& connection, broker::Caller& caller, DestinationQueues& queues,
+         Consumers& consumers, Receipts& receipts);
+
+  void on_send();
+  broker::MessageWriter& writer() { return writer_; }
+  const broker::MessageWriter& writer() const { return writer_; }
+
+ private:
+  void resolve_reply_to();
+  void publish(broker::Attempt attempt = {});
+
+  Connection& connection_;
+  broker::Caller& caller_;
+  DestinationQueues& queues_;
+  Consumers& consumers_;
+  Receipts& receipts_;
+  broker::MessageWriter writer_;
+  Destination destination_;           // of the current frame
+  amqp::BasicProperties properties_;  // likewise
+};
+
+}  // namespace warren::stomp

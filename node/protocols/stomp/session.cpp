@@ -1,0 +1,403 @@
+#include "node/protocols/stomp/session.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/text.h"
+
+namespace warren::stomp {
+namespace {
+
+using broker::PublishGate;
+
+constexpr std::size_t kFrameBeforeLoginMax = FrameReader::kHeadBytesMax;
+constexpr std::size_t kOutputBeforeLoginMax = 16 << 10;
+constexpr int kRefusedLoginsMax = 3;
+constexpr Millis kDrainAfterErrorMs = 2'000;
+constexpr Millis kSessionTickMs = 500;
+
+const char* listed_name(bool web, Version version) {
+  constexpr std::array kPlain{"STOMP 1.0", "STOMP 1.1", "STOMP 1.2"};
+  constexpr std::array kWeb{"Web STOMP 1.0", "Web STOMP 1.1", "Web STOMP 1.2"};
+  return (web ? kWeb : kPlain).at(static_cast<std::size_t>(version));
+}
+
+/// `name` and `value` are a further header, if the name is not empty.
+std::string error_frame(Version version, const Refusal& refusal, std::string_view name,
+                        std::string_view value) {
+  std::string frame = "ERROR\n";
+  append_header(frame, version, "message", refusal.message);
+  append_header(frame, version, name, value);
+  const std::string body = refusal.closes ? refusal.detail : refusal.detail + "\n";  // as RabbitMQ
+  frame += fmt::format("content-type:text/plain\nversion:{}\ncontent-length:{}\n\n{}", kAllVersions,
+                       body.size(), body);
+  return frame.append(kFrameEnd);
+}
+
+std::string error_frame(Version version, const Refusal& refusal, const std::string* receipt) {
+  return receipt == nullptr ? error_frame(version, refusal, {}, {})
+                            : error_frame(version, refusal, "receipt-id", *receipt);
+}
+
+std::string log_text(const Refusal& refusal) {
+  constexpr std::size_t kLongest = 512;
+  return printable(
+      fmt::format("{}: {}", refusal.message, std::string_view(refusal.detail).substr(0, kLongest)));
+}
+
+}  // namespace
+
+Session::Session(broker::Broker& broker, broker::SessionDriver& driver, broker::PeerInfo peer,
+                 broker::StompOptions options)
+    : SessionNames{{listed_name(options.web, Version::v1_0), options.web ? "Web STOMP" : "STOMP",
+                    "stomp", "stomp"}},
+      ClientSession(broker, std::move(peer), names),
+      driver_(driver),
+      options_(std::move(options)),
+      reader_(options_.implicit_connect ? options_.max_frame_size
+                                        : std::min(options_.max_frame_size, kFrameBeforeLoginMax)),
+      opened_ms_(broker.steady_ms()),
+      received_ms_(opened_ms_),
+      sent_ms_(opened_ms_) {
+  set_output(output_);
+}
+
+Session::~Session() { disconnected("the node closed the connection"); }
+
+// ---- input --------------------------------------------------------------------------------------
+
+bool Session::paused() const {
+  if (state_ >= State::draining) return state_ != State::closed;
+  return busy_ || gate_ != PublishGate::open || !committed_.empty() ||
+         (channel_ && channel_->receipts.full());
+}
+
+std::size_t Session::on_bytes(std::string_view bytes, Millis now) {
+  const std::size_t offered = bytes.size();
+  received_ms_ = now;
+  if (state_ == State::silent) {
+    note_first_byte();
+    state_ = State::connecting;
+  }
+  while (!paused() && !finished() && read_frame(bytes)) {
+    busy_ = true;
+    dispatch(false);
+    if (busy_) frame_.own_body();
+    apply_committed();
+  }
+  if (state_ == State::running) channel_->sender.writer().flush();
+  return offered - bytes.size();
+}
+
+/// Returns true when frame_ is complete. The body of a SEND is not read while the gate is closed.
+bool Session::read_frame(std::string_view& bytes) {
+  Result<bool> read = reader_.in_body() ? Result<bool>(true) : reader_.read_head(bytes, frame_);
+  if (read && *read) {
+    if (!admitted_ && channel_ && frame_.command == "SEND") {
+      gate_ = gate();
+      if (gate_ != PublishGate::open) return false;
+      admitted_ = true;
+    }
+    read = reader_.read_body(bytes, frame_);
+  }
+  if (!read) {
+    const char* message =
+        read.error().code == Errc::exhausted ? "Frame too large" : "Malformed frame";
+    refuse({message, read.error().text, true});
+    return false;
+  }
+  if (*read) admitted_ = false;
+  return *read;
+}
+
+/// `committed` says that the frame comes from a transaction that is being applied.
+void Session::dispatch(bool committed) {
+  const std::string& command = frame_.command;
+  if (!channel_) {
+    const bool is_connect = command == "CONNECT" || command == "STOMP";
+    if (is_connect || options_.implicit_connect) return connect(!is_connect);
+    return refuse({"Illegal command", "You must log in using CONNECT first"});
+  }
+  const bool is_send = command == "SEND", is_ack = command == "ACK";
+  if (is_send || is_ack || command == "NACK") {
+    if (committed || frame_.find("transaction") == nullptr) {
+      if (is_send) return channel_->sender.on_send();
+      return is_ack ? channel_->consumers.on_ack() : channel_->consumers.on_nack();
+    }
+    if (const auto refusal = channel_->transactions.keep(frame_)) return refuse(*refusal);
+    // As in RabbitMQ, a SEND gets its receipt after the commit, and an ACK gets it at once.
+    return is_send ? end_frame() : complete();
+  }
+  if (command == "SUBSCRIBE") return channel_->consumers.on_subscribe();
+  if (command == "UNSUBSCRIBE") return channel_->consumers.on_unsubscribe();
+  if (command == "BEGIN") {
+    const auto refusal = channel_->transactions.begin(frame_);
+    return refusal ? refuse(*refusal) : complete();
+  }
+  if (command == "COMMIT" || command == "ABORT") return committed ? complete() : end_transaction();
+  if (command != "DISCONNECT")
+    return refuse({"Bad command", fmt::format("Could not interpret command \"{}\"",
+                                              printable(command.substr(0, 64)))});
+  const std::string* receipt = frame_.find("receipt");
+  drain(receipt == nullptr ? "" : receipt_frame(version_, *receipt), LogLevel::info,
+        "closed by the client");
+}
+
+void Session::end_frame() {
+  busy_ = false;
+  if (!frame_.stored_body.empty()) std::string().swap(frame_.stored_body);
+  touch();
+}
+
+void Session::complete() {
+  if (const std::string* receipt = frame_.find("receipt"))
+    channel_->receipts.add(*receipt, frame_.command == "SEND");
+  end_frame();
+}
+
+void Session::refuse(const Refusal& refusal) {
+  // After an error of the reader, the headers may be those of the previous frame.
+  const std::string* receipt = busy_ || reader_.in_body() ? frame_.find("receipt") : nullptr;
+  std::string error = error_frame(version_, refusal, receipt);
+  if (refusal.closes) return drain(std::move(error), LogLevel::error, log_text(refusal));
+  broker().log().debug(LogArea::connection, "STOMP connection {}: {}", name(), log_text(refusal));
+  to_client().append(error);
+  end_frame();
+}
+
+void Session::report(const Refusal& refusal, std::string_view subscription) {
+  if (state_ == State::running)
+    to_client().append(error_frame(version_, refusal, "subscription", subscription));
+}
+
+// ---- transactions -------------------------------------------------------------------------------
+
+void Session::end_transaction() {
+  std::list<Frame> frames;
+  if (const auto refusal = channel_->transactions.end(frame_, frames)) return refuse(*refusal);
+  if (frame_.command == "ABORT") return complete();
+  for (Frame& kept : frames)
+    if (kept.command != "SEND")
+      std::erase_if(kept.headers, [](const auto& header) { return header.first == "receipt"; });
+  frames.emplace_back(frame_).borrowed_body = {};  // for its receipt
+  committed_ = std::move(frames);
+  end_frame();
+}
+
+/// A large transaction takes several turns. No alarm stops it, because its messages are in memory.
+void Session::apply_committed() {
+  while (state_ == State::running && !busy_ && !committed_.empty() &&
+         broker().flow().admits_part(*this)) {
+    frame_ = std::move(committed_.front());
+    committed_.pop_front();
+    broker().flow().count_bytes(frame_.body().size());
+    busy_ = true;
+    dispatch(true);
+  }
+}
+
+// ---- login --------------------------------------------------------------------------------------
+
+void Session::connect(bool implicit) {
+  const auto request = read_connect(implicit ? Frame() : frame_, options_, peer());
+  if (!request) return refuse(request.error());
+  // The event for the new connection shows the version and the properties.
+  names.listed = listed_name(options_.web, request->version);
+  session_id_ = broker().random_name("session-");
+  properties_.set("product", FieldValue("STOMP client"));
+  properties_.set("session_id", FieldValue(session_id_));
+  log_in(request->mechanism, request->claim,
+         [this, asked = *request, implicit](const Result<void>& known) {
+           if (!known)
+             return refuse_connect(fmt::format("Access refused for user '{}'", asked.claim.user));
+           enter_vhost(asked.vhost, [this, asked, implicit](const Result<void>& entered) {
+             if (entered) return open(asked, implicit);
+             broker().log().error(LogArea::connection, "STOMP connection {}: {}", name(),
+                                  printable(entered.error().text));
+             refuse_connect(entered.error().code == Errc::exhausted
+                                ? entered.error().text
+                                : fmt::format("Virtual host '{}' access denied", asked.vhost));
+           });
+         });
+}
+
+void Session::refuse_connect(const std::string& detail) {
+  who_ = {};
+  refuse({"Bad CONNECT", detail, ++refused_logins_ == kRefusedLoginsMax});
+}
+
+void Session::open(const ConnectRequest& request, bool implicit) {
+  if (const auto room = broker().clients().admit_channel(user()); !room)
+    return refuse({"Bad CONNECT", room.error().text, true});
+  state_ = State::running;
+  heart_beats_ = request.heart_beats;
+  reader_.set_version(version_ = request.version);
+  reader_.set_frame_max(options_.max_frame_size);
+  channel_ = std::make_unique<Channel>(*this, static_cast<Connection&>(*this));
+  broker().clients().channel_opened(*this, Channel::kNumber);
+  if (implicit) return dispatch(false);
+  const auto& node = broker().options();
+  to_client().append(connected_frame(
+      request, session_id_, options_.hide_server_info ? "" : node.product + "/" + node.version));
+  end_frame();
+}
+
+// ---- output -------------------------------------------------------------------------------------
+
+OutputBuffer& Session::to_client() {
+  touch();
+  return output_;
+}
+
+/// A client that is behind with its deliveries must still be able to acknowledge them.
+std::size_t Session::output_max() const {
+  return channel_ ? std::max<std::size_t>(4 << 20, 2 * broker().options().output_bytes)
+                  : kOutputBeforeLoginMax;
+}
+
+void Session::on_sent(Millis now) {
+  sent_ms_ = now;
+  if (starvation_ended() && state_ == State::running)
+    channel_->consumers.subscriptions().resume_consumers();
+}
+
+void Session::flush() {
+  apply_committed();
+  if (channel_ && state_ <= State::draining) {
+    channel_->sender.writer().flush();
+    if (const auto refused = channel_->receipts.flush())
+      fail({"Message refused",
+            "A queue has refused a message or cannot be reached. The message may not be stored.",
+            true},
+           refused->receipt ? &*refused->receipt : nullptr);
+    else if (state_ == State::draining && channel_->receipts.idle())
+      shut();
+  }
+  if (!paused() && !finished()) driver_.want_read();
+  if (!output_.empty() || finished()) driver_.want_write();
+}
+
+void Session::gate_changed() {
+  gate_ = PublishGate::open;  // the next attempt to read finds out
+  touch();
+}
+
+// ---- the end ------------------------------------------------------------------------------------
+
+/// Stops deliveries at once. `last_frame` is sent when the earlier frames have their receipts.
+void Session::drain(std::string last_frame, LogLevel level, std::string why) {
+  if (state_ >= State::ending) return;
+  const bool was_running = state_ == State::running;
+  state_ = State::draining;
+  ending_ = {std::move(last_frame), std::move(why), level, broker().steady_ms()};
+  touch();
+  if (!channel_) return shut();
+  if (!was_running) return;
+  channel_->caller.close();
+  channel_->sender.writer().flush();
+  channel_->consumers.subscriptions().release();
+  channel_->transactions.clear();
+  committed_.clear();
+}
+
+void Session::fail(const Refusal& refusal, const std::string* receipt) {
+  drain(error_frame(version_, refusal, receipt), LogLevel::warning, log_text(refusal));
+  shut();
+}
+
+void Session::shut() {
+  if (state_ != State::draining) return;
+  state_ = State::ending;
+  if (channel_) {
+    channel_->receipts.abandon();
+    channel_->sender.writer().abandon();
+    broker().clients().channel_closed(*this, Channel::kNumber);
+  }
+  const auto finish = [this] {
+    if (std::exchange(state_, State::closed) == State::closed) return;
+    if (!ending_.last_frame.empty()) output_.append(ending_.last_frame);
+    touch();
+  };
+  if (end(ending_.level, ending_.why, finish)) finish();
+}
+
+void Session::close(broker::CloseReason, std::string text) {
+  fail({"connection_forced", "CONNECTION_FORCED - " + text, true});
+}
+
+void Session::disconnected(const std::string& why) {
+  if (state_ < State::draining) drain({}, LogLevel::warning, why);
+  ending_.last_frame.clear();
+  shut();
+  state_ = State::closed;
+}
+
+void Session::tick() {
+  const Millis now = broker().steady_ms();
+  if (state_ < State::running && now - opened_ms_ > options_.login_timeout_ms) {
+    drain({}, LogLevel::warning, "no CONNECT frame was accepted in time");
+  } else if (state_ == State::running) {
+    check_time_limits(now);
+  } else if (state_ == State::draining && ending_.level != LogLevel::info &&
+             now - ending_.since_ms > kDrainAfterErrorMs) {
+    shut();
+  }
+  const bool beats = heart_beats_.send != 0 && state_ != State::closed && output_.empty();
+  if (beats && now - sent_ms_ + kSessionTickMs > heart_beats_.send / 2) to_client().append("\n");
+}
+
+void Session::check_time_limits(Millis now) {
+  if (paused() || output_.size() > output_max() / 2) received_ms_ = now;  // the socket is not read
+  if (heart_beats_.silence != 0 && now - received_ms_ > heart_beats_.silence) {
+    drain({}, LogLevel::error,
+          fmt::format("missed heart-beats from the client for {} ms", heart_beats_.silence));
+    return shut();
+  }
+  if (const auto limit = channel_->consumers.subscriptions().timed_out(now))
+    return fail(refusal_of(make_error(
+        Errc::conflict,
+        fmt::format("delivery acknowledgement timed out. Timeout value used: {} ms", *limit))));
+  close_if_expired();
+}
+
+// ---- what the broker asks for -------------------------------------------------------------------
+
+void Session::recheck() {
+  if (state_ == State::running) channel_->consumers.subscriptions().recheck_permissions();
+}
+
+broker::ClientInfo Session::info() const {
+  using broker::ClientState;
+  constexpr std::array kStates{ClientState::connected, ClientState::starting, ClientState::running,
+                               ClientState::closing,   ClientState::closing,  ClientState::closed};
+  broker::ClientInfo info;
+  info.state = kStates.at(static_cast<std::size_t>(state_));
+  info.gate = gate_;
+  info.channels = channel_ && state_ <= State::draining ? 1 : 0;
+  info.output_bytes = output_.size();
+  info.heartbeat_s = static_cast<std::uint16_t>(heart_beats_.receive / 1000);
+  return info;
+}
+
+void Session::each_channel(const std::function<void(const broker::ChannelInfo&)>& visit) const {
+  if (const auto only = channel(Channel::kNumber)) visit(*only);
+}
+
+std::optional<broker::ChannelInfo> Session::channel(std::uint16_t number) const {
+  if (!channel_ || state_ > State::draining || number != Channel::kNumber) return std::nullopt;
+  return channel_->info();
+}
+
+}  // namespace warren::stomp
+
+namespace warren::broker {
+
+std::unique_ptr<Protocol> make_stomp_session(Broker& broker, SessionDriver& driver, PeerInfo peer,
+                                             StompOptions options) {
+  return std::make_unique<stomp::Session>(broker, driver, std::move(peer), std::move(options));
+}
+
+}  // namespace warren::broker

@@ -1,0 +1,34 @@
+#pragma once
+// The entry to the STOMP protocol: its options, and the function that makes a session.
+
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "base/clock.h"
+#include "node/clients/protocol.h"
+
+namespace warren::broker {
+
+struct StompOptions {
+  /// The login of a client that names none. Without a default user, such a client is refused.
+  std::optional<std::string> default_user{"guest"}, default_pass{"guest"};
+  std::string default_vhost{"/"};
+  std::string default_topic_exchange{"amq.topic"};
+  bool default_nack_requeue{true};
+  bool implicit_connect{false};
+  bool ssl_cert_login{false};
+  bool hide_server_info{false};
+  Millis login_timeout_ms{10'000};
+  std::size_t max_frame_size{4 << 20};
+  bool web{false};  ///< the session runs over WebSocket, and is listed as "Web STOMP"
+  /// The user and the password of the HTTP upgrade request, for a client that names no login.
+  std::optional<std::pair<std::string, std::string>> http_login;
+};
+
+std::unique_ptr<Protocol> make_stomp_session(Broker& broker, SessionDriver& driver, PeerInfo peer,
+                                             StompOptions options);
+
+}  // namespace warren::broker

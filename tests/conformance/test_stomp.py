@@ -1,0 +1,459 @@
+"""STOMP with raw frames on one side and AMQP on the other. Most rules are checked over WebSocket too."""
+
+import re
+import socket
+
+import node as nodes
+from harness import case, count, drain, eq, has, match, until, until_count, untyped
+from stomp_wire import Client, encode
+
+WHY = "the rules are those of RabbitMQ 4.2"
+FRAME_MAX = 300_000  # of the group's node
+SUBSCRIPTION_QUEUE = r"^stomp-subscription-[\w-]{22}$"
+
+
+def rule(table=None, web=True):
+    """Registers a test for both transports. Its second argument makes clients."""
+    cases = {"-".join(filter(None, (name, way))): (way, argument)
+             for name, argument in (table or {"": None}).items() for way in ("tcp", "ws")[:1 + web]}
+
+    def register(function):
+        def test(env, chosen):
+            way, argument = chosen
+            function(env, lambda: raw(env, way == "ws"), *([argument] if table else []))
+        test.__name__, test.__doc__ = function.__name__, function.__doc__
+        return case("stomp", oracle=False, reason=WHY, table=cases)(test)
+    return register
+
+
+def raw(env, web=False, node=None):
+    key = r"web_stomp\.tcp\.port" if web else r"stomp\.listeners\.tcp\.1"
+    port = re.search(rf"^{key} = (?:.*:)?(\d+)", (node or env.node).config_path.read_text(), re.M)[1]
+    client = Client(socket.create_connection(("127.0.0.1", int(port))), web)
+    env.undo(client.shut)
+    return client
+
+
+def queues(env, vhost):
+    return env.rows("list_queues", "name", "durable", "auto_delete", "exclusive", "arguments", vhost=vhost)
+
+
+def filled(env, *bodies):
+    """A durable queue with these messages, and a channel."""
+    ch, queue = env.ch(), env.name()
+    ch.declare(queue, durable=True)
+    for body in bodies:
+        ch.publish("", queue, body.encode())
+    until_count(ch, queue, len(bodies))
+    return ch, queue
+
+
+def left_after(client, ch, queue):
+    """The bodies in the queue once the client has left."""
+    client.call("DISCONNECT")
+    return [m.body.decode() for m in drain(ch, queue)]
+
+
+@rule({"none": (None, "1.0"), "old": ("1.0,1.1", "1.1"), "future": ("1.2,1.0,2.0", "1.2")})
+def test_STO_2_connected(env, new, versions):
+    client = new()
+    client.send("STOMP", {"accept-version": versions[0]} if versions[0] else {})
+    frame = client.expect("CONNECTED")
+    eq((frame["version"], frame["heart-beat"]), (versions[1], "0,0"))
+    match(frame["server"], r"^RabbitMQ/\d")
+    match(frame["session"], r"^session-[\w-]{22}$")
+    client.call("DISCONNECT")
+    client.expect_close()
+
+
+@rule(web=False)
+def test_STO_2_heart_beats(env, new):
+    client = new()
+    client.send("CONNECT", {"accept-version": "1.2", "heart-beat": "500,2500"})
+    eq(client.expect("CONNECTED")["heart-beat"], "2000,1000")
+    client.expect_close()  # because it is silent
+    assert client.beats > 0, "the server sent no heart-beat"
+
+
+@rule()
+def test_STO_2_a_refused_connect_may_be_repeated(env, new):
+    client, vhost = new(), env.vhost()
+    client.send("SEND", {"destination": "/queue/q"})
+    client.error("Illegal command")
+    client.send("CONNECT", {"accept-version": "2.0"})
+    client.error("Version mismatch")
+    client.send("CONNECT", {"login": "guest", "passcode": "wrong"})
+    has(client.error("Bad CONNECT").body.decode(), "Access refused for user 'guest'")
+    client.send("CONNECT", {"host": "nowhere"})
+    has(client.error("Bad CONNECT").body.decode(), "Virtual host 'nowhere' access denied")
+    client.connect(host=vhost).call("SEND", {"destination": "here"})
+    eq(count(env.ch(vhost=vhost), "here"), 1)
+
+
+@rule(web=False)
+def test_STO_2_a_user_needs_its_password_and_its_permissions(env, new):
+    user, client = env.user(write="^$"), new()
+    for attempt in range(3):
+        client.send("CONNECT", {"login": user})
+        client.error("Bad CONNECT", closes=attempt == 2)
+    client = new().connect(login=user, passcode="pw")
+    client.send("SEND", {"destination": "/topic/a"})
+    has(client.error("access_refused", closes=True).body.decode(), "ACCESS_REFUSED")
+
+
+@rule()
+def test_STO_3_queue_destinations(env, new):
+    client, ch, name = new().connect(), env.ch(), env.name()
+    client.call("SEND", {"destination": f"/queue/{name}%2Fx"}, "one")
+    client.call("SEND", {"destination": f"{name}%2Fx"}, "two")
+    eq(ch.declare(f"{name}/x", durable=True).message_count, 2)
+    client.call("SEND", {"destination": f"/amq/queue/{name}"}, "dropped")
+    client.call("SUBSCRIBE", {"destination": f"/amq/queue/{name}%2Fx", "id": "s"})
+    eq([(m.body, m["destination"]) for m in (client.read(), client.read())],
+       [(body, f"/queue/{name}%2Fx") for body in (b"one", b"two")])
+    client.send("SUBSCRIBE", {"destination": f"/amq/queue/{name}", "id": "t"})
+    has(client.error("not_found", closes=True).body.decode(), f"NOT_FOUND - no queue '{name}' in vhost '/'")
+
+
+@rule()
+def test_STO_4_topics_and_exchanges(env, new):
+    vhost = env.vhost()
+    client = new().connect(host=vhost)
+    client.call("SUBSCRIBE", {"destination": "/topic/a.*", "id": "s"})
+    client.call("SUBSCRIBE", {"destination": "/exchange/amq.fanout", "id": "t", "x-queue-name": "named"})
+    named, own = sorted(queues(env, vhost), key=lambda row: row["name"])
+    match(own["name"], SUBSCRIPTION_QUEUE)
+    eq([(q["durable"], q["auto_delete"], q["exclusive"]) for q in (own, named)],
+       [(False, True, True), (False, True, False)])
+    eq(sorted(row["consumer_tag"] for row in env.rows("list_consumers", vhost=vhost)), ["T_s", "T_t"])
+    for destination, wanted in (("/topic/a.b%2Fc", "s"), ("/exchange/amq.fanout", "t"),
+                                ("/exchange/amq.fanout/k", "t")):
+        client.call("SEND", {"destination": "/topic/b.unheard"})
+        client.call("SEND", {"destination": destination})
+        message = client.expect("MESSAGE")
+        eq((message["subscription"], message["destination"]), (wanted, destination))
+    client.call("UNSUBSCRIBE", {"id": "t"})
+    client.call("DISCONNECT")
+    eq(queues(env, vhost), [])
+
+
+@rule()
+def test_STO_4_a_durable_subscription_outlives_its_connection(env, new):
+    vhost = env.vhost()
+    durable = {"destination": "/topic/news", "id": "reader", "durable": "true", "auto-delete": "false"}
+    client = new().connect(host=vhost)
+    client.call("SUBSCRIBE", durable)
+    client.call("DISCONNECT")
+    client = new().connect(host=vhost)
+    client.call("SEND", {"destination": "/topic/news"}, "missed")
+    client.call("SUBSCRIBE", durable)
+    eq(client.expect("MESSAGE").body, b"missed")
+    (queue,) = queues(env, vhost)
+    eq(queue["name"], "stomp-subscription-4nVvzVGvGXmuH5JXuuSbkA", "the name that RabbitMQ 4.2.5 chooses")
+    client.call("UNSUBSCRIBE", durable)
+    eq(queues(env, vhost), [])
+
+
+@rule(web=False)
+def test_STO_5_headers_of_queues_and_consumers(env, new):
+    client, ch, name = new().connect(), env.ch(), env.name()
+    arguments = {"x-message-ttl": 600000, "x-expires": 900000, "x-max-length": 5, "x-max-length-bytes": 999,
+                 "x-max-priority": 3, "x-dead-letter-exchange": "dlx", "x-dead-letter-routing-key": "k"}
+    client.call("SUBSCRIBE", {"destination": name, "id": "s", "ack": "client", "prefetch-count": 1,
+                              "x-priority": 7, "auto-delete": "true", **arguments})
+    shown = env.http("GET", f"/api/queues/%2F/{name}")[1]
+    eq((shown["arguments"], shown["durable"], shown["auto_delete"]), (arguments, True, True))
+    (consumer,) = shown["consumer_details"]
+    eq((consumer["prefetch_count"], consumer["arguments"]), (1, {"x-priority": 7}))
+    for body in "ab":
+        client.call("SEND", {"destination": name}, body)  # does not declare the queue again
+    until_count(ch, name, 1)
+
+
+@rule(web=False)
+def test_STO_5_streams(env, new):
+    client = new().connect()
+    stream = {"destination": env.name(), "x-queue-type": "stream", "x-max-age": "1D"}
+    for body in "abc":
+        client.call("SEND", {**stream, "x-stream-filter-value": body}, body)
+    reader = {**stream, "ack": "client", "prefetch-count": 9}
+    client.call("SUBSCRIBE", {**reader, "id": "s", "x-stream-offset": "offset=1"})
+    eq([(m.body, m["x-stream-offset"]) for m in (client.read(), client.read())], [(b"b", "1"), (b"c", "2")])
+    client.call("SUBSCRIBE", {**reader, "id": "t", "x-stream-offset": "first", "x-stream-filter": "c,z"})
+    while (message := client.expect("MESSAGE")).body != b"c":
+        eq(message["subscription"], "t")
+
+
+@rule()
+def test_STO_6_temporary_queues(env, new):
+    ch, queue = filled(env)
+    asker, replier = new().connect(), new().connect()
+    request = {"destination": queue, "reply-to": "/temp-queue/foo"}
+    asker.call("SEND", request)
+    name = ch.get(queue, no_ack=True).props["reply_to"]
+    match(name, r"^amq\.gen-")
+    ch.publish("", name, b"from AMQP")
+    reply = asker.expect("MESSAGE")
+    eq((reply["subscription"], reply.body), ("/temp-queue/foo", b"from AMQP"))
+    replier.call("SUBSCRIBE", {"destination": queue, "id": "s"})
+    asker.call("SEND", request)
+    eq(replier.expect("MESSAGE")["reply-to"], f"/reply-queue/{name}")
+    replier.call("SEND", {"destination": f"/reply-queue/{name}"}, "from STOMP")
+    eq(asker.expect("MESSAGE").body, b"from STOMP")
+
+
+PROPERTIES = {"content_type": "a/b", "content_encoding": "gzip", "delivery_mode": 2, "priority": 4,
+              "correlation_id": "c", "expiration": "600000", "message_id": "m", "timestamp": 17, "type": "t",
+              "user_id": "guest", "app_id": "app"}
+AS_HEADERS = {"content-type": "a/b", "content-encoding": "gzip", "persistent": "true", "priority": "4",
+              "correlation-id": "c", "expiration": "600000", "amqp-message-id": "m", "timestamp": "17",
+              "type": "t", "user-id": "guest", "app-id": "app"}
+
+
+@rule()
+def test_STO_7_headers_become_properties(env, new):
+    ch, queue = filled(env)
+    new().connect().call("SEND", {"destination": queue, **AS_HEADERS, "own": "5"})
+    props = untyped(ch.get(queue, no_ack=True).props)
+    eq(props, {**PROPERTIES, "headers": {"own": "5", "receipt": "r1"}})
+
+
+@rule({"1.2": ("1.2", "\r\n", r"a\cb\n\r\\", "a:b\n\r\\"), "1.1": ("1.1", "\n", "a\\cb\\n\r", "a:b\n\r"),
+       "1.0": ("1.0", "\n", r"C:\temp", r"C:\temp")}, web=False)
+def test_STO_7_escapes_and_line_ends(env, new, form):
+    version, end, written, meant = form
+    ch, queue = filled(env)
+    client = new().connect(version)
+    frame = end.join(["SEND", f"destination:{queue}", f"h:{written}", "h:second", "content-length:3", "",
+                      "a\0b\0", ""]).encode()
+    client.write(frame)
+    for byte in frame:
+        client.write(bytes([byte]))
+    until_count(ch, queue, 2)
+    message = ch.get(queue, no_ack=True)
+    eq((untyped(message.props)["headers"], message.body), ({"h": meant}, b"a\0b"))
+    client.call("SUBSCRIBE", {"destination": queue, "id": "s"})
+    message = client.expect("MESSAGE")
+    eq((message["h"], message.body), (written, b"a\0b"))
+
+
+@rule()
+def test_STO_8_message_frames(env, new):
+    ch, queue = filled(env)
+    client, body = new().connect(), bytes(range(256)) * 800
+    headers = {"text": "x", "number": -5, "flag": True, "table": {"a": 1}, "list": [1], "void": None,
+               "content-length": "1", "destination": "/forged"}
+    ch.publish("", queue, body, {**PROPERTIES, "headers": headers})
+    client.call("SUBSCRIBE", {"destination": queue, "id": "s", "ack": "client"})
+    message, name = client.expect("MESSAGE"), f"T_s@@{client.session}@@1"
+    wanted = {"subscription": "s", "destination": f"/queue/{queue}", "message-id": name, "redelivered": "false",
+              "ack": name, "text": "x", "number": "-5", **AS_HEADERS, "content-length": len(body)}
+    eq(sorted(message.lines), sorted(f"{key}:{value}" for key, value in wanted.items()))
+    eq(message.body, body)
+
+
+@rule({"auto": ("1.2", "auto", None, []), "client": ("1.2", "client", "id", ["c"]),
+       "individual": ("1.2", "client-individual", "id", ["a", "c"]),
+       "1.0": ("1.0", "client", "message-id", ["c"])}, web=False)
+def test_STO_9_acknowledging_the_second_of_three(env, new, form):
+    version, mode, header, left = form
+    (ch, queue), (_, other) = filled(env, "a", "b", "c"), filled(env, "other")
+    client = new().connect(version)
+    client.call("SUBSCRIBE", {"destination": other, "id": "earlier", "ack": "client"})
+    client.expect("MESSAGE")
+    client.call("SUBSCRIBE", {"destination": queue, "ack": mode, **({} if version == "1.0" else {"id": "s"})})
+    messages = [client.expect("MESSAGE") for _ in "abc"]
+    if header:
+        client.call("ACK", {header: messages[1]["message-id"]})
+    eq(left_after(client, ch, queue), left)
+    eq(count(ch, other), 1, "the message of the other subscription")
+
+
+@rule()
+def test_STO_9_nack(env, new):
+    ch, queue = filled(env, "a")
+    client = new().connect()
+    client.call("SUBSCRIBE", {"destination": queue, "id": "s", "ack": "client-individual"})
+    client.call("NACK", {"id": client.expect("MESSAGE")["ack"]})
+    again = client.expect("MESSAGE")
+    eq(again["redelivered"], "true")
+    client.call("NACK", {"id": again["ack"], "requeue": "false"})
+    eq(left_after(client, ch, queue), [])
+
+
+@rule()
+def test_STO_9_transactions(env, new):
+    ch, queue = filled(env, "a", "b")
+    client, target = new().connect(), env.name()
+    client.call("SUBSCRIBE", {"destination": queue, "id": "s", "ack": "client-individual"})
+    for name in ("kept", "aborted"):
+        client.call("BEGIN", {"transaction": name})
+        client.send("SEND", {"destination": target, "transaction": name, "receipt": name}, name)
+        client.call("ACK", {"id": client.expect("MESSAGE")["ack"], "transaction": name})
+    client.call("ABORT", {"transaction": "aborted"})
+    client.send("COMMIT", {"transaction": "kept", "receipt": "commit"})
+    eq([client.expect("RECEIPT")["receipt-id"] for _ in range(2)], ["kept", "commit"])
+    eq(left_after(client, ch, queue), ["b"])
+    eq([m.body for m in drain(ch, target)], [b"kept"])
+
+
+@rule(web=False)
+def test_STO_9_a_transaction_larger_than_one_turn(env, new):
+    client, name = new().connect(), env.name()
+    client.call("BEGIN", {"transaction": "t"})
+    client.write(encode("SEND", {"destination": name, "transaction": "t"}, b"x" * 250_000) * 40)
+    client.call("COMMIT", {"transaction": "t"})
+    eq(count(env.ch(), name), 40)
+
+
+@rule()
+def test_STO_9_the_receipt_of_disconnect_covers_earlier_messages(env, new):
+    client, name = new().connect(), env.name()
+    client.write(b"".join(encode("SEND", {"destination": name, "persistent": "true"}, str(n)) for n in range(500)))
+    client.call("DISCONNECT")
+    client.expect_close()
+    eq(count(env.ch(), name), 500)
+
+
+@rule(web=False)
+def test_STO_9_an_alarm_holds_publishers_but_not_subscribers(env, new):
+    ch, queue = filled(env, "before")
+    sender, reader = new().connect(), new().connect()
+    env.undo(lambda: env.ctl("set_vm_memory_high_watermark", "0.4"))
+    env.ctl("set_vm_memory_high_watermark", "0")
+    until(lambda: any(row["state"] == "blocking" for row in env.rows("list_connections", "state")), "the alarm")
+    sender.send("SEND", {"destination": queue, "receipt": "held"}, "during")
+    until(lambda: any(row["state"] == "blocked" for row in env.rows("list_connections", "state")), "a blocked client")
+    eq(count(ch, queue), 1)
+    reader.call("SUBSCRIBE", {"destination": queue, "id": "s"})
+    eq(reader.expect("MESSAGE").body, b"before")
+    env.ctl("set_vm_memory_high_watermark", "0.4")
+    sender.expect("RECEIPT")
+    eq(reader.expect("MESSAGE").body, b"during")
+
+
+@rule()
+def test_STO_10_errors_that_keep_the_connection(env, new):
+    client = new().connect()
+    for message, command, headers in (
+            ("Bad command", "DANCE", {}), ("Bad command", "CONNECT", {}), ("Missing destination", "SEND", {}),
+            ("Unknown destination", "SEND", {"destination": "/nowhere/a"}),
+            ("Invalid destination", "SEND", {"destination": "/queue/a/b"}),
+            ("Invalid destination", "SEND", {"destination": "/queue/"}),
+            ("Invalid destination", "SEND", {"destination": "/topic/" + "k" * 256}),
+            ("Invalid destination", "SUBSCRIBE", {"destination": "/temp-queue/a", "id": "s"}),
+            ("Invalid header", "ACK", {}), ("Invalid header", "ACK", {"id": "T_s@@session-other@@1"}),
+            ("Invalid header", "SEND", {"destination": "/topic/a", "message-id": "m"}),
+            ("Invalid header", "SEND", {"destination": "/topic/a", "priority": "high"}),
+            ("Invalid header", "SEND", {"destination": "/topic/a", "type": "t" * 256}),
+            ("Invalid header", "SUBSCRIBE", {"destination": "/topic/a", "x-expires": "soon"}),
+            ("Invalid header", "SUBSCRIBE", {"destination": "/topic/a", "ack": "never"}),
+            ("Missing Header", "SUBSCRIBE", {"destination": "/topic/a", "durable": "true"}),
+            ("Bad transaction", "COMMIT", {"transaction": "t"}),
+            ("Bad transaction", "SEND", {"destination": "/topic/a", "transaction": "t"}),
+            ("No subscription found", "UNSUBSCRIBE", {"id": "s"})):
+        client.send(command, {**headers, "receipt": "mine"})
+        error = client.error(message)
+        eq((error["content-type"], error["version"], error["receipt-id"]), ("text/plain", "1.0,1.1,1.2", "mine"))
+        assert error.body.strip(), error
+    ch, queue = filled(env)
+    client.call("SUBSCRIBE", {"destination": queue, "id": "s"})
+    ch.delete(queue)
+    eq(client.error("Server cancelled subscription")["subscription"], "s")
+    client.call("SUBSCRIBE", {"destination": queue, "id": "s"})
+
+
+@rule()
+def test_STO_10_errors_that_close(env, new):
+    ch, queue = filled(env, "a")
+    client = new().connect()
+    client.call("SUBSCRIBE", {"destination": queue, "id": "s", "ack": "client"})
+    ack = {"id": client.expect("MESSAGE")["ack"]}
+    client.call("ACK", ack)
+    client.send("ACK", ack)
+    has(client.error("precondition_failed", closes=True).body.decode(), "unknown delivery tag 1")
+    client = new().connect()
+    client.call("SUBSCRIBE", {"destination": queue, "id": "s"})
+    client.send("SUBSCRIBE", {"destination": "/topic/a", "id": "s"})
+    client.error("Duplicated subscription identifier", closes=True)
+    for command in ("SEND", "SUBSCRIBE"):
+        client = new().connect()
+        client.send(command, {"destination": "/exchange/missing/k"})
+        has(client.error("not_found", closes=True).body.decode(), "no exchange 'missing'")
+
+
+SEND = b"SEND\ndestination:/topic/a\n"
+
+
+@rule({"escape": (SEND + b"h:\\t\n\n\0", "Malformed frame"),
+       "no colon": (SEND + b"h\n\n\0", "Malformed frame"),
+       "negative length": (SEND + b"content-length:-1\n\n\0", "Malformed frame"),
+       "short length": (SEND + b"content-length:1\n\nab\0", "Malformed frame"),
+       "announced size": (SEND + b"content-length:9223372036854775808\n\n", "Frame too large"),
+       "body": (SEND + b"\n" + b"x" * (FRAME_MAX - len(SEND)), "Frame too large"),
+       "headers": (SEND + b"h:1\n" * 256, "Frame too large"),
+       "open transactions": (b"".join(encode("BEGIN", {"transaction": n}) for n in range(129)),
+                             "Too many transactions")}, web=False)
+def test_STO_11_bad_input_is_answered_and_closes(env, new, bad):
+    client = new().connect()
+    client.write(encode("SEND", {"destination": env.name(), "receipt": "earlier"}) + bad[0])
+    eq(client.expect("RECEIPT")["receipt-id"], "earlier")
+    client.error(bad[1], closes=True)
+
+
+@rule()
+def test_STO_11_a_message_that_a_queue_refuses(env, new):
+    client = new().connect()
+    full = {"destination": env.name(), "x-max-length": 1, "x-overflow": "reject-publish"}
+    client.write(encode("SEND", {**full, "receipt": "taken"}) + encode("SEND", {**full, "receipt": "refused"}))
+    eq(client.expect("RECEIPT")["receipt-id"], "taken")
+    eq(client.error("Message refused", closes=True)["receipt-id"], "refused")
+
+
+@rule()
+def test_STO_12_listings_and_closing_by_an_operator(env, new):
+    vhost = env.vhost()
+    client = new().connect(host=vhost)
+    (shown,) = env.http("GET", f"/api/vhosts/{vhost}/connections")[1]
+    eq((shown["protocol"], shown["channels"]), ("Web " * client.web + "STOMP 1.2", 1))
+    if not client.web:
+        has(env.ctl("list_stomp_connections").out, f"{client.session}\t{shown['name']}")
+    env.ctl("close_all_connections", "-p", vhost, "enough")
+    has(client.error("connection_forced", closes=True).body.decode(), "enough")
+
+
+@rule()
+def test_STO_13_frames_of_the_spring_relay(env, new):
+    vhost = env.vhost()
+    system, user = new(), new()
+    for client in (system, user):
+        client.write(b"CONNECT\naccept-version:1.1,1.2\nlogin:guest\npasscode:guest\nheart-beat:10000,10000\n"
+                     + f"host:{vhost}\n\n\0".encode())
+        eq(client.expect("CONNECTED")["heart-beat"], "10000,10000")
+    own = {"destination": "/queue/errors-user4fzq1", "auto-delete": "true"}
+    user.call("SUBSCRIBE", {"id": "sub-0", **own})
+    system.write(b"\n")
+    system.send("SEND", {**own, "content-type": "application/json", "content-length": 2}, "{}")
+    eq(user.expect("MESSAGE").body, b"{}")
+    user.call("DISCONNECT")
+    until(lambda: not queues(env, vhost), "the deletion of the user's queue")
+
+
+@case("own", oracle=False, reason=WHY)
+def test_STO_1_settings_of_sessions(env):
+    config = (f"stomp.listeners.tcp.1 = 127.0.0.1:{nodes.free_port()}\nstomp.implicit_connect = true\n"
+              "stomp.hide_server_info = true\nstomp.default_topic_exchange = amq.direct\n"
+              "stomp.default_nack_requeue = false\nstomp.login_timeout = 1500\n")
+    own = env.suite.nodes.make(env.name("n"), config=config, plugins=("rabbitmq_stomp",)).start()
+    env.undo(own.stop)
+    silent, client = raw(env, node=own), raw(env, node=own)
+    client.call("SUBSCRIBE", {"destination": "/topic/k", "ack": "client"})
+    for body in (b"rejected", b"next"):
+        client.call("SEND", {"destination": "/exchange/amq.direct/k"}, body)
+        message = client.expect("MESSAGE")
+        eq((message["destination"], message.body), ("/topic/k", body))
+        client.call("NACK", {"message-id": message["message-id"]})
+    client = raw(env, node=own)
+    client.send("CONNECT")
+    assert "server" not in client.expect("CONNECTED").headers
+    silent.expect_close()
