@@ -44,5 +44,16 @@ await test("row 5: a chart has no figures of the time before the node started", 
   if (pictures) await page.screenshot({ path: `${pictures}/gaps.png`, fullPage: true });
   assert.deepEqual(faults, []);
 });
+
+await test("BAK-7, SBY-4: the overview shows the last backup and the standby", async () => {
+  await open("", "Overview");
+  await page.getByRole("definition").getByText("never", { exact: true }).waitFor();
+  await page.getByRole("definition").getByText("none", { exact: true }).waitFor();
+  // tests/monitoring checks that a real standby answers with these fields.
+  const json = { role: "standby", primary: "east", link: "following", lag_seconds: 90, lag_messages: 7 };
+  await page.route("**/api/standby", (route) => route.fulfill({ json }));
+  await page.getByRole("region", { name: "What needs you" }).getByText("1 min 30 s and 7 messages").waitFor();
+  assert.deepEqual(faults, []);
+});
 await leave();
 await end();

@@ -21,6 +21,7 @@ import { RangeChoice, samplesQuery } from "../parts/range";
 import { Table } from "../parts/table";
 import { vhost } from "../router";
 import { may } from "../session";
+import { type Backup, backupText, type Standby, siteFindings, standbyText } from "../sites";
 import { type Tolerance, verdict } from "../verdict";
 import { nodeColumns } from "./node_columns";
 
@@ -38,15 +39,36 @@ function useWorst(): { growing: Queue[] | undefined; away: Queue[] | undefined }
 
 const MOST = 8;
 
-function Verdict(props: { nodes: Node[] | undefined; queues: Queue[] | undefined; gaps: Gaps | undefined }) {
-  const { nodes, queues } = props;
+interface Sites {
+  backup: Backup | undefined;
+  standby: Standby | undefined;
+}
+
+function useSites(): Sites {
+  const backup = useLive<Backup>(may("monitoring") ? "/backup" : null, 5000);
+  const standby = useLive<Standby>(may("monitoring") ? "/standby" : null, 2000);
+  return { backup: backup.data, standby: standby.data };
+}
+
+function Verdict(props: {
+  nodes: Node[] | undefined;
+  queues: Queue[] | undefined;
+  gaps: Gaps | undefined;
+  sites: Sites;
+}) {
+  const { nodes, queues, sites } = props;
   const tolerance = useLive<Tolerance>(nodes?.some((node) => !node.running) ? "/fault-tolerance" : null);
   if ((!nodes && may("monitoring")) || !queues) return <p class="verdict faint">Looking …</p>;
-  const found = verdict(nodes ?? [], queues, tolerance.data, props.gaps?.unavailable_queues);
+  const found = [
+    ...verdict(nodes ?? [], queues, tolerance.data, props.gaps?.unavailable_queues),
+    ...siteFindings(sites.backup, sites.standby),
+  ].sort((a, b) => Number(b.outage ?? false) - Number(a.outage ?? false));
   const outage = found[0]?.outage;
   // Users who may not see the nodes hear of absent ones from the totals.
   for (const name of nodes ? [] : (props.gaps?.absent_nodes ?? []))
     found.push({ text: `${name} does not answer`, to: ["queues"], action: "open queues" });
+  if (found.length === 0 && sites.standby?.role === "standby")
+    return <p class="verdict good">● This cluster is a standby. It refuses clients until it is promoted.</p>;
   if (found.length === 0)
     return <p class="verdict good">● All is well: every node answers, no alarm, no queue is stuck.</p>;
   return (
@@ -184,6 +206,7 @@ function PortsAndChurn() {
 export function Overview() {
   const nodes = useLive<Node[]>(may("monitoring") ? "/nodes" : null, 1000);
   const { growing, away } = useWorst();
+  const sites = useSites();
   const all = useLive<Totals & Vhost>(
     `${vhost.value ? `/vhosts${path(vhost.value)}` : "/overview"}?${samplesQuery()}`,
     1000,
@@ -193,7 +216,12 @@ export function Overview() {
       <h1>
         Overview {vhost.value && <small>of {visible(vhost.value)}</small>} <RangeChoice />
       </h1>
-      <Verdict nodes={nodes.data} queues={growing && away && [...away, ...growing]} gaps={all.data} />
+      <Verdict
+        nodes={nodes.data}
+        queues={growing && away && [...away, ...growing]}
+        gaps={all.data}
+        sites={sites}
+      />
       <Movement all={all} />
       <Growing queues={growing} />
       {may("monitoring") && (
@@ -206,6 +234,13 @@ export function Overview() {
             id={(node) => node.name}
             empty="No node is known."
             standard="name"
+          />
+          <h2>Backup and standby</h2>
+          <Facts
+            of={[
+              ["Last backup", sites.backup && backupText(sites.backup)],
+              ["Standby", sites.standby && standbyText(sites.standby)],
+            ]}
           />
         </>
       )}
