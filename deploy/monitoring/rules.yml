@@ -75,3 +75,23 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "the disc of {{ $labels.instance }} holds up confirms"}
+      - alert: BackupTooOld
+        # 26 hours suit a nightly backup. The metric does not exist before the first backup.
+        expr: time() - max by (rabbitmq_cluster) (warren_last_backup_timestamp_seconds) > 93600
+        labels: {severity: warning}
+        annotations: {summary: "the last backup of {{ $labels.rabbitmq_cluster }} is {{ $value | humanizeDuration }} old"}
+      - alert: StandbyBehind
+        expr: max by (rabbitmq_cluster) (warren_standby_lag_seconds) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "the standby {{ $labels.rabbitmq_cluster }} is {{ $value | humanizeDuration }} behind its primary"}
+      - alert: StandbyMissing
+        expr: max by (rabbitmq_cluster) (warren_standbys_connected) == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "no standby is connected to {{ $labels.rabbitmq_cluster }}"}
+      - alert: SiteOutOfService
+        expr: max by (rabbitmq_cluster, role) (warren_site_role{role=~"fenced|handing_over"}) == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.rabbitmq_cluster }} is neither a primary nor a standby: role {{ $labels.role }}"}
