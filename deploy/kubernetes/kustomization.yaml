@@ -7,6 +7,7 @@
 #   kubectl apply -k deploy/kubernetes
 #
 # servicemonitor.yaml is for clusters with the Prometheus operator: add it below.
+# backup.yaml makes a backup every night: add it below.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 labels:
