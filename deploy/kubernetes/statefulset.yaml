@@ -88,6 +88,8 @@ spec:
               containerPort: 15692
             - name: nodes
               containerPort: 25672
+            - name: standby
+              containerPort: 26672
           # A node that is waiting for the others counts as alive, so that it is not killed.
           livenessProbe:
             exec:

@@ -59,3 +59,20 @@ def delay(cluster: Cluster, ms: float) -> None:
                 if ms:
                     faults.start_relay(host, ms, [other.address for other in others])
         state["site_delay"] = ms
+
+
+def standby_command(host: Host, *words: str, stdin: str = "") -> str:
+    """Runs `rabbitmqctl standby` on the host, and returns its output."""
+    done = host.run("rabbitmqctl", "--silent", "standby", *words, input=stdin, timeout=120)
+    if done.returncode:
+        raise ClusterError(f"[{host.name}] rabbitmqctl standby {' '.join(words)}: exit {done.returncode}\n"
+                           f"{done.stdout}{done.stderr}".rstrip())
+    return str(done.stdout)
+
+
+def follow(standby: Host, primary: Sequence[Host], *options: str) -> None:
+    """Makes the cluster of `standby` follow `primary`, and waits until its first copy is complete."""
+    credential = standby_command(primary[0], "credential")
+    standby_command(standby, "follow", *(host.name for host in primary), "--credential-file", "-", *options,
+                    stdin=credential)
+    standby_command(standby, "wait")

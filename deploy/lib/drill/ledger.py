@@ -7,7 +7,7 @@ Owner: load.py; tests/cluster may use it.
 import bisect
 import threading
 
-CONFIRMED, SEEN = 1, 2
+CONFIRMED, SEEN, EXCUSED = 1, 2, 4
 
 
 class Page:
@@ -45,9 +45,10 @@ class Stream:
     def same_channel(self, one: int, other: int) -> bool:
         return bisect.bisect_right(self.channels, one) == bisect.bisect_right(self.channels, other)
 
-    def lost(self, start: int = 0, end: int | None = None) -> list[int]:
+    def lost(self, start: int = 0, end: int | None = None, excused: bool = False) -> list[int]:
         """The numbers of the messages that were confirmed but never delivered."""
-        return [number for number, state in enumerate(self.state[start:end], start) if state == CONFIRMED]
+        wanted = CONFIRMED | (EXCUSED if excused else 0)
+        return [number for number, state in enumerate(self.state[start:end], start) if state == wanted]
 
 
 class Ledger:
@@ -88,15 +89,31 @@ class Ledger:
                 page.disorder.append((stream, number))
             stream.newest = max(stream.newest, number)
 
+    def excuse(self, numbers: dict[str, range]) -> None:
+        """Marks messages that were within a standby's lag when its primary was lost."""
+        with self.lock:
+            for name, some in numbers.items():
+                for number in some:
+                    self.streams[name].state[number] |= EXCUSED
+
     # -- reading ---------------------------------------------------------------------------------------
 
-    def lost(self, page: Page | None = None) -> list[tuple[str, int]]:
+    def sent(self) -> dict[str, int]:
+        """The number of messages that each publisher has sent."""
+        return {name: len(stream.state) for name, stream in self.streams.items()}
+
+    def settled(self) -> dict[str, int]:
+        """The same without each publisher's last message, which may still wait for its confirm."""
+        return {name: max(count - 1, 0) for name, count in self.sent().items()}
+
+    def lost(self, page: Page | None = None, excused: bool = False) -> list[tuple[str, int]]:
         """[(stream, number)] of the confirmed but undelivered messages, of one page or of all."""
         with self.lock:
             following = self.pages[self.pages.index(page) + 1:][:1] if page else []
             ends = following[0].starts if following else {}
             return [(stream.name, number) for name, stream in self.streams.items()
-                    for number in stream.lost(page.starts.get(name, 0) if page else 0, ends.get(name))]
+                    for number in stream.lost(page.starts.get(name, 0) if page else 0, ends.get(name),
+                                              excused)]
 
     def disordered(self, page: Page) -> int:
         """The number of confirmed messages delivered out of order. Refused messages do not count."""

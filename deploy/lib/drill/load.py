@@ -310,6 +310,7 @@ class Load:
         while time.monotonic() < deadline and self.ledger.lost(page):
             time.sleep(0.1)
         row.lost, row.disorder = len(self.ledger.lost(page)), self.ledger.disordered(page)
+        row.within_lag = len(self.ledger.lost(page, excused=True))
         row.twice, row.marked = page.twice, page.marked
 
     def stop(self) -> None:

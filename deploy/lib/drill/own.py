@@ -32,7 +32,8 @@ ZONES, WITNESS = ("a", "b", "c"), "witness"
 LAYOUTS = {"plain": "three hosts with a node each",
            "small-discs": f"three hosts with a node each, with discs of {DISC_MB} MB",
            "zones": "six hosts with a node each, in three zones",
-           "witness": "two hosts with a data node each, and one with a witness"}
+           "witness": "two hosts with a data node each, and one with a witness",
+           "sites": "two sites of three hosts each, a primary and its standby"}
 CALM_S = 0.5  # of load before each fault
 
 Found = TypeVar("Found")
@@ -70,8 +71,11 @@ class Cluster:
             self.load.stop()
         hosts.destroy(self.name)
 
+    def host_names(self) -> list[str]:
+        return [*self.nodes, *([WITNESS] if self.kind == "witness" else [])]
+
     def make(self) -> None:
-        names = [*self.nodes, *([WITNESS] if self.kind == "witness" else []), "clients"]
+        names = [*self.host_names(), "clients"]
         command = [str(TOP / "deploy" / "cluster"), "up", "--names", ",".join(names),
                    "--no-start", "--cluster", self.name, "--while", str(os.getpid())]
         command += ["--bin", self.options.bin] if self.options.bin else []
@@ -79,22 +83,29 @@ class Cluster:
         if subprocess.run(command, stdout=None if self.options.verbose else subprocess.DEVNULL).returncode:
             raise ClusterError("the hosts could not be made")
         self.cluster = hosts.find(self.name)
-        nodes = [self.cluster[name] for name in self.nodes]
         self.prepare_slow_disc()
-        layout.assign_zones(nodes, ZONES if self.kind == "zones" else ())
-        for host in nodes:
-            (host.etc / "rabbitmq.conf").write_text(config_of(self.nodes))
-            host.start(env=self.env, wait=False)
-        for host in nodes:
-            host.wait_ready(120)
-        self.until(lambda: len(self.ask("cluster_status")["running_nodes"]) == len(self.nodes),
-                   "the nodes do not find each other")
-        if self.kind == "witness":
-            self.cluster[WITNESS].start()
-            layout.join(self.cluster[WITNESS], nodes[0], "witness")
+        self.start_nodes()
         self.say(f"{', '.join(names[:-1])} are up and joined (deploy/cluster shell n1 --cluster {self.name})")
         self.load = Load("drill", self.nodes, self.dial, self.options.queues)
         self.load.start()
+
+    def start_nodes(self) -> None:
+        nodes = [self.cluster[name] for name in self.nodes]
+        layout.assign_zones(nodes, ZONES if self.kind == "zones" else ())
+        self.form(self.nodes)
+        if self.kind == "witness":
+            self.cluster[WITNESS].start()
+            layout.join(self.cluster[WITNESS], nodes[0], "witness")
+
+    def form(self, names: list[str]) -> None:
+        """Starts the nodes of these hosts as one cluster."""
+        for name in names:
+            (self.cluster[name].etc / "rabbitmq.conf").write_text(config_of(names))
+            self.cluster[name].start(env=self.env, wait=False)
+        for name in names:
+            self.cluster[name].wait_ready(120)
+        self.until(lambda: len(self.ask("cluster_status", on=names[0])["running_nodes"]) == len(names),
+                   "the nodes do not find each other")
 
     def dial(self, name: str) -> pika.BlockingConnection:
         with self.cluster["clients"].network():
@@ -103,9 +114,9 @@ class Cluster:
 
     # -- between faults --------------------------------------------------------------------------------
 
-    def ask(self, *words: str) -> Any:
+    def ask(self, *words: str, on: str = "") -> Any:
         """The answer of rabbitmqctl in JSON."""
-        host = self.cluster[self.nodes[0]]
+        host = self.cluster[on or self.nodes[0]]
         text = host.run("rabbitmqctl", "--silent", "--formatter", "json", *words).stdout
         return json.loads(text[min(text.index(sign) for sign in "[{" if sign in text):])
 
@@ -145,9 +156,12 @@ class Cluster:
             leaders = self.leaders(self.ask("list_queues", "name", "leader"))
         self.load.place(leaders)
         self.load.go_home()
+        self.require_flow()
+        return leaders
+
+    def require_flow(self) -> None:
         if late := self.load.wait_flow():
             raise ClusterError("with nothing broken, clients do not get on: " + "; ".join(late))
-        return leaders
 
     def victim(self, leaders: dict[str, str]) -> str:
         """The node that leads the most queues, other than the previous victim."""

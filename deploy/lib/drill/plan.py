@@ -19,7 +19,7 @@ class Fault:
     each: bool = False   # on every node, one after the other
     together: bool = False  # on every node at the same moment
     blocks: bool = False  # publishers wait while it lasts, as they should: the gap counts from the mending on
-    layout: str = "plain"  # the kind of cluster that it needs: plain, small-discs, zones or witness
+    layout: str = "plain"  # the kind of cluster that it needs: plain, small-discs, zones, witness or sites
 
 
 FAULTS = {fault.name: fault for fault in (
@@ -52,4 +52,6 @@ FAULTS = {fault.name: fault for fault in (
     Fault("witness-kill", "kill -9 of one of two data nodes that have a witness", 1000, "", layout="witness"),
     Fault("witness-pause", "one of two data nodes that have a witness stands still", 2000, "",
           layout="witness"),
+    Fault("switchover", "the primary and the standby swap their roles", 5000, "", layout="sites"),
+    Fault("site-loss", "all nodes of the primary die, and the standby is promoted", 5000, "", layout="sites"),
 )}

@@ -25,6 +25,7 @@ class Row:
     disorder: int = 0
     note: str = ""
     broken: bool = False   # the cluster did not come back from it
+    within_lag: int = 0    # lost with a site, and confirmed after the standby's last complete copy
 
     def failures(self, times: bool = True) -> list[str]:
         if self.gaps is None:
@@ -49,6 +50,10 @@ def verdict(row: Row, times: bool) -> str:
     return ", ".join(found) or ("ok" if row.gaps else "not played")
 
 
+def with_allowed(count: int, allowed: int) -> str:
+    return f"{count} (+{allowed})" if allowed else str(count)
+
+
 def cells(row: Row, times: bool) -> list[str]:
     gaps = row.gaps
     if gaps is None:
@@ -56,7 +61,7 @@ def cells(row: Row, times: bool) -> list[str]:
     budget = span(row.budget_ms / 1000) if row.budget_ms and times else "-"
     moved = span(gaps.moved) if gaps.moved else "-"
     return [row.name, span(gaps.confirms), span(gaps.deliveries), budget, moved,
-            str(row.lost), f"{row.twice}" + (f" (+{row.marked})" if row.marked else ""), str(row.disorder),
+            with_allowed(row.lost, row.within_lag), with_allowed(row.twice, row.marked), str(row.disorder),
             verdict(row, times)]
 
 
@@ -72,6 +77,8 @@ def table(rows: list[Row], times: bool = True) -> str:
 def last_line(rows: list[Row], confirmed: int, times: bool = True) -> str:
     """Reports first whether any message was harmed, since a missed time budget is not a loss."""
     head = f"{confirmed} messages were confirmed; "
+    if within_lag := sum(row.within_lag for row in rows):
+        head += f"{within_lag} were lost within the standby's lag; of the others, "
     failed = [row.name for row in rows if row.failures(times)]
     if any(row.failures(times=False) for row in rows):
         return head + "not as it should be: " + ", ".join(failed)
@@ -85,6 +92,8 @@ def notes(rows: list[Row], times: bool = True) -> list[str]:
     found = [f"{row.name}: {row.note}" for row in rows if row.note]
     found += [f"{row.name}: the {row.gaps.who} waited longest" for row in rows
               if row.gaps and "LATE" in row.failures(times)]
+    if any(row.within_lag for row in rows):
+        found.append("lost: (+N) had not reached the standby yet, as an asynchronous copy allows")
     if any(row.marked for row in rows):
         found.append("duplicated: (+N) came again marked `redelivered`, as AMQP allows after a failure")
     stall = max((row.gaps.stall for row in rows if row.gaps), default=0)
