@@ -128,6 +128,18 @@ TEST_F(MirrorTest, SBY_5_NothingLeavesAPassiveQueueUntilItIsPromoted) {
                                                   {"dropped", DeathReason::maxlen}}));
 }
 
+class PassiveQueueTest : public QueueTest {};
+
+TEST_F(PassiveQueueTest, SBY_7_AnAutoDeleteQueueOutlivesTheConsumersThatASwitchoverEnds) {
+  def_.auto_delete = true;
+  make(durable);
+  consume(1);
+  queue_->apply_settings(passive_settings({}));
+  queue_->release(1);
+  EXPECT_EQ(host_.deletes_wanted, 0);
+  EXPECT_FALSE(queue_->life_is_over());
+}
+
 TEST_F(MirrorTest, SBY_5_DelayedMessagesAreReleasedOnlyAfterThePromotion) {
   QueueSettings settings;
   settings.delays = true;
