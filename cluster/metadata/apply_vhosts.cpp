@@ -64,8 +64,8 @@ Result<void> Applier::operator()(const DeleteVhost& command) {
     c_.queue_shares_.remove(queue);
     effect(QueueDeleted{queue});
   });
-  for (const auto& [key, exchange] : vhost.exchanges)
-    erase_row(exchange);
+  for (const auto& [key, exchange] : vhost.exchanges) erase_row(exchange);
+  for (const auto& [key, entry] : vhost.client_state) erase_row(ClientStateEntry{name, key});
   for (const auto& [key, policy] : vhost.policies) erase_row(policy);
   for (const auto& [key, policy] : vhost.operator_policies) erase_row(policy);
   for (auto at = c_.parameters_.lower_bound({name, ""});

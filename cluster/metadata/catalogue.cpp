@@ -1,10 +1,12 @@
 #include "cluster/metadata/catalogue.h"
 
 #include "cluster/metadata/applier.h"
+#include "cluster/metadata/client_state_records.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <type_traits>
 
 namespace warren::metadata {
 
@@ -15,9 +17,16 @@ BindingKey binding_key(const BindingDef& def) {
 // ---- applying -----------------------------------------------------------------------------------
 
 Result<Applied> Catalogue::apply(const Command& command) {
-  Applier applier(*this);
-  if (auto done = std::visit(applier, command); !done) return done.error();
-  return applier.take();
+  return std::visit([this]<class One>(const One& one) -> Result<Applied> {
+    if constexpr (std::is_same_v<One, ChangeClientState>) {
+      const auto vhost = vhosts_.find(one.vhost);
+      return apply_client_state(vhost == vhosts_.end() ? nullptr : &vhost->second, one);
+    } else {
+      Applier applier(*this);
+      if (auto done = applier(one); !done) return done.error();
+      return applier.take();
+    }
+  }, command);
 }
 
 void Applier::put_row(RowObject object) {

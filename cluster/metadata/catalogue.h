@@ -3,6 +3,7 @@
 // the same on every node), results and effects come out. Holds no clock, thread or randomness.
 
 #include "base/result.h"
+#include "cluster/metadata/client_state.h"
 #include "cluster/metadata/shared_queue_def.h"
 #include "cluster/metadata/queue_counts_by_member.h"
 #include "cluster/metadata/types.h"
@@ -91,7 +92,7 @@ using Command =
                  PutTopicPermission, DeleteTopicPermission, DeclareExchange, DeleteExchange,
                  DeclareQueue, DeleteQueue, DeleteQueues, Bind, Unbind, PutPolicy, DeletePolicy,
                  PutParameter, DeleteParameter, PutCluster, PutMember, RemoveMember,
-                 DropTransient, ChangeReplica, KeepStream, PauseQueue, MarkMember>;
+                 DropTransient, ChangeReplica, KeepStream, PauseQueue, MarkMember, ChangeClientState>;
 
 // ---- effects: what the node must do after an apply, in order; idempotent ----------------------
 
@@ -155,6 +156,7 @@ struct Vhost {
   std::set<BindingByDestination> by_destination;  ///< exactly the keys of `bindings`
   std::map<std::string, PolicyDef, std::less<>> policies;
   std::map<std::string, PolicyDef, std::less<>> operator_policies;
+  ClientState client_state;
 
   /// The map that such a queue is in.
   auto& map_of(const QueueDef& queue) { return queue.delays ? delays : queues; }

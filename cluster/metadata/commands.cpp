@@ -1,5 +1,6 @@
 // Commands as entries of the replicated log.
 
+#include "cluster/metadata/client_state_records.h"
 #include "cluster/metadata/records.h"
 
 namespace warren::metadata {
@@ -89,6 +90,7 @@ struct FillCommand {
     out.set_token(c.token);
     out.set_out(c.out);
   }
+  void operator()(const ChangeClientState& c) { write(c, *to.mutable_change_client_state()); }
   void operator()(const PauseQueue& c) {
     to.mutable_pause_queue()->set_uid(c.uid);
     to.mutable_pause_queue()->set_paused(c.paused);
@@ -194,6 +196,7 @@ Result<Command> decode_command(std::string_view bytes) {
       const auto& c = in.mark_member();
       return Command(MarkMember{c.member(), c.by(), c.token(), c.out()});
     }
+    case pb::Command::kChangeClientState: return read_client_state(in.change_client_state());
     case pb::Command::KIND_NOT_SET: break;
   }
   return make_error(Errc::corruption, "metadata command: of no known kind");

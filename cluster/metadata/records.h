@@ -23,7 +23,8 @@ struct UidReservation {
 
 using RowObject =
     std::variant<VhostDef, UserDef, PermissionDef, TopicPermissionDef, ExchangeDef, QueueDef,
-                 BindingDef, PolicyDef, ParameterDef, UidReservation, ClusterDef, MemberDef>;
+                 BindingDef, PolicyDef, ParameterDef, UidReservation, ClusterDef, MemberDef,
+                 ClientStateEntry>;
 
 /// Keys: a letter for the kind, then each part of the identity, escaped so that parts cannot run
 /// into one another and order is kept.
@@ -44,6 +45,7 @@ void write(const PolicyDef& from, pb::Policy& to);
 void write(const ParameterDef& from, pb::Parameter& to);
 void write(const ClusterDef& from, pb::Cluster& to);
 void write(const MemberDef& from, pb::Member& to);
+void write(const ClientStateEntry& from, pb::ClientStateEntry& to);
 [[nodiscard]] bool read(const pb::Vhost& from, VhostDef& to);
 [[nodiscard]] bool read(const pb::User& from, UserDef& to);
 [[nodiscard]] bool read(const pb::Permission& from, PermissionDef& to);
@@ -55,5 +57,6 @@ void write(const MemberDef& from, pb::Member& to);
 [[nodiscard]] bool read(const pb::Parameter& from, ParameterDef& to);
 [[nodiscard]] bool read(const pb::Cluster& from, ClusterDef& to);
 [[nodiscard]] bool read(const pb::Member& from, MemberDef& to);
+[[nodiscard]] bool read(const pb::ClientStateEntry& from, ClientStateEntry& to);
 
 }  // namespace warren::metadata

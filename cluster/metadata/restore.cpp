@@ -49,6 +49,10 @@ Result<void> Catalogue::restore_row(std::string_view key, std::string_view value
     void operator()(ParameterDef&& o) {
       c.parameters_[{o.vhost, o.component}].insert_or_assign(o.name, o);
     }
+    void operator()(ClientStateEntry&& o) {
+      Vhost& vhost = c.vhosts_[o.vhost];
+      vhost.client_state.put(std::move(o));
+    }
     void operator()(ClusterDef&& o) { c.cluster_ = std::move(o); }
     void operator()(MemberDef&& o) { c.members_.insert_or_assign(o.id, o); }
     void operator()(UidReservation&& o) { c.next_uid_ = std::max(c.next_uid_, o.ceiling); }

@@ -72,6 +72,7 @@ RowWalk::RowWalk(const Catalogue& catalogue) : catalogue_(catalogue) {
   add_of_vhosts(&Vhost::bindings);
   add_of_vhosts(&Vhost::policies);
   add_of_vhosts(&Vhost::operator_policies);
+  add_of_vhosts(&Vhost::client_state);
   add(catalogue.users());
   add(catalogue.members());
   add_list([this] { return catalogue_.permissions(); });

@@ -56,6 +56,9 @@ struct KeyOf {
   std::string operator()(const ParameterDef& o) const {
     return KeyBuilder('a').part(o.vhost).part(o.component).part(o.name).take();
   }
+  std::string operator()(const ClientStateEntry& o) const {
+    return KeyBuilder('s').part(o.vhost).part(o.key).take();
+  }
   std::string operator()(const UidReservation&) const { return "n"; }
   std::string operator()(const ClusterDef&) const { return "c"; }
   std::string operator()(const MemberDef& o) const {
@@ -77,6 +80,7 @@ struct FillRow {
   void operator()(const ParameterDef& o) { write(o, *row.mutable_parameter()); }
   void operator()(const ClusterDef& o) { write(o, *row.mutable_cluster()); }
   void operator()(const MemberDef& o) { write(o, *row.mutable_member()); }
+  void operator()(const ClientStateEntry& o) { write(o, *row.mutable_client_state()); }
   void operator()(const UidReservation& o) { row.mutable_uids()->set_ceiling(o.ceiling); }
 };
 
@@ -119,6 +123,7 @@ Result<RowObject> decode_row(std::string_view value) {
     case pb::Row::kParameter: return read_object<ParameterDef>(row.parameter());
     case pb::Row::kCluster: return read_object<ClusterDef>(row.cluster());
     case pb::Row::kMember: return read_object<MemberDef>(row.member());
+    case pb::Row::kClientState: return read_object<ClientStateEntry>(row.client_state());
     case pb::Row::kUids: return RowObject(UidReservation{row.uids().ceiling()});
     case pb::Row::OBJECT_NOT_SET: break;
   }

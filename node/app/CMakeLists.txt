@@ -1,3 +1,4 @@
-warren_room(warren_app DEPS warren_bridges warren_amqp091 warren_queue_logs warren_transport warren_membership warren_replica
+warren_room(warren_app DEPS warren_bridges warren_mqtt_state
+            warren_amqp091 warren_queue_logs warren_transport warren_membership warren_replica
             warren_storage_disc warren_storage_memory warren_storage_journal warren_storage_scratch
             TOGETHER ALONE metadata_group.cpp)

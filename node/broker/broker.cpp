@@ -314,6 +314,7 @@ void Broker::tick() {
   queues_.tick();
   flow_.release_publishers();
   holding_.declare_missing_queues();
+  if (ClientStateKeeper* keeper = clients_.state_keeper(); keeper != nullptr && !booting_) keeper->tick();
 }
 
 void Broker::on_time(Millis now) {

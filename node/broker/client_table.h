@@ -8,10 +8,12 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/result.h"
 #include "node/broker/client.h"
+#include "node/broker/client_state_keeper.h"
 
 namespace warren::broker {
 
@@ -55,6 +57,10 @@ class ClientTable {
   bool any_touched() const { return !touched_.empty(); }
   void flush_touched();
 
+  void set_state_keeper(std::unique_ptr<ClientStateKeeper> keeper) { keeper_ = std::move(keeper); }
+  /// Null unless one has been set.
+  ClientStateKeeper* state_keeper() const { return keeper_.get(); }
+
   void alarms_changed();
   void vhost_deleted(const std::string& vhost);
   /// The user's connections are reviewed in the next turns.
@@ -72,6 +78,7 @@ class ClientTable {
   std::map<std::uint64_t, std::set<metadata::QueueUid>> exclusive_;  // by client
   std::map<std::uint64_t, bool> reviews_;  // clients whose user changed; true = it was deleted
   std::vector<std::uint64_t> touched_;
+  std::unique_ptr<ClientStateKeeper> keeper_;
   std::set<std::shared_ptr<void>> requests_;  // never iterated, so the order does not matter
 };
 

@@ -125,6 +125,10 @@ std::vector<std::string> Broker::own_queues() {
 pipe::PipeHost::OwnTaken Broker::on_own(pipe::MemberId member, std::string_view bytes) {
   const auto command = metadata::decode_command(bytes);
   if (!command) return OwnTaken::refused;
+  if (const auto* notice = std::get_if<metadata::ChangeClientState>(&*command)) {
+    if (ClientStateKeeper* keeper = clients_.state_keeper()) keeper->on_notice(*notice);
+    return OwnTaken::yes;
+  }
   if (booting_) return OwnTaken::later;
   const auto home_of = [this](const std::string& vhost, const std::string& name) {
     const auto* queue = catalogue_.find_queue(vhost, name);

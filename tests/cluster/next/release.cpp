@@ -30,6 +30,7 @@ constexpr FeatureFlag kFlags[] = {
     {"message_restore", stable, ""},
     {"min_confirm_discs", stable, ""},
     {"on_trial", experimental, "what the later release tries"},
+    {"mqtt", stable, ""},
     {"native_messages", stable, ""},
     {"node_zones", stable, ""},
     {"paused_queues", stable, ""},

@@ -1,0 +1,1 @@
+warren_room(warren_mqtt_state DEPS warren_broker TOGETHER)

@@ -1,0 +1,174 @@
+#include "node/protocols/mqtt/state/entries.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/bytes.h"
+#include "node/broker/broker.h"
+
+namespace warren::broker::mqtt_state {
+
+namespace {
+
+constexpr std::uint8_t kEntryVersion = 1;
+
+std::string with_packet_id(std::string prefix, std::uint16_t packet_id) {
+  ByteWriter(prefix).u16(packet_id);
+  return prefix;
+}
+
+/// Reads a message record, and fails the reader unless it is one.
+std::string read_record(ByteReader& in) {
+  const std::string_view record = in.str32();
+  if (!MessageView::valid(record)) in.fail();
+  return std::string(record);
+}
+
+}  // namespace
+
+std::string session_key(std::string_view client_id) { return kSession + std::string(client_id); }
+
+std::string packets_prefix(std::string_view client_id) {
+  return kPacket + std::string(client_id) + '\0';
+}
+
+std::string received_key(std::string_view client_id, std::uint16_t packet_id) {
+  return with_packet_id(packets_prefix(client_id) + 'i', packet_id);
+}
+
+std::string released_prefix(std::string_view client_id) { return packets_prefix(client_id) + 'o'; }
+
+std::string released_key(std::string_view client_id, std::uint16_t packet_id) {
+  return with_packet_id(released_prefix(client_id), packet_id);
+}
+
+// ---- values -------------------------------------------------------------------------------------
+
+std::string encode(const SessionRecord& session) {
+  std::string value;
+  ByteWriter out(value);
+  out.u8(kEntryVersion);
+  out.u32(session.expiry_s);
+  out.u64(session.ends_ms);
+  out.u64(session.will_ms);
+  out.u8(session.node_left ? 1 : 0);
+  out.u32(static_cast<std::uint32_t>(session.queues.size()));
+  for (const std::string& name : session.queues) out.str32(name);
+  out.u8(session.will ? 1 : 0);
+  if (!session.will) return value;
+  out.u32(session.will->delay_s);
+  out.u8(session.will->message.retain ? 1 : 0);
+  out.str32(session.will->message.topic);
+  out.str32(session.will->message.record);
+  return value;
+}
+
+std::optional<SessionRecord> decode_session(std::string_view value) {
+  ByteReader in(value);
+  if (in.u8() != kEntryVersion) return std::nullopt;
+  SessionRecord session;
+  session.expiry_s = in.u32();
+  session.ends_ms = in.u64();
+  session.will_ms = in.u64();
+  session.node_left = in.u8() != 0;
+  for (std::uint32_t count = in.u32(); count > 0 && in.ok(); --count)
+    session.queues.emplace_back(in.str32());
+  if (in.u8() != 0) {
+    Will& will = session.will.emplace();
+    will.delay_s = in.u32();
+    will.message.retain = in.u8() != 0;
+    will.message.topic = in.str32();
+    will.message.record = read_record(in);
+  }
+  return in.ok() ? std::optional(std::move(session)) : std::nullopt;
+}
+
+std::string encode(const OutboxRecord& outgoing) {
+  std::string value;
+  ByteWriter out(value);
+  out.u8(kEntryVersion);
+  out.str32(outgoing.packet_key);
+  out.str32(outgoing.record);
+  return value;
+}
+
+std::optional<OutboxRecord> decode_outbox(std::string_view value) {
+  ByteReader in(value);
+  if (in.u8() != kEntryVersion) return std::nullopt;
+  OutboxRecord outgoing;
+  outgoing.packet_key = in.str32();
+  outgoing.record = read_record(in);
+  return in.ok() ? std::optional(std::move(outgoing)) : std::nullopt;
+}
+
+std::string encode(const Released& delivery) {
+  std::string value;
+  ByteWriter out(value);
+  out.u8(kEntryVersion);
+  out.u16(delivery.packet_id);
+  out.u64(delivery.queue);
+  out.u64(delivery.position);
+  return value;
+}
+
+std::optional<Released> decode_released(std::string_view value) {
+  ByteReader in(value);
+  if (in.u8() != kEntryVersion) return std::nullopt;
+  const Released delivery{in.u16(), in.u64(), in.u64()};
+  return in.ok() ? std::optional(delivery) : std::nullopt;
+}
+
+// ---- the table ----------------------------------------------------------------------------------
+
+const metadata::ClientState* state_of(const metadata::Catalogue& catalogue,
+                                      std::string_view vhost) {
+  const metadata::Vhost* found = catalogue.find_vhost(vhost);
+  return found == nullptr ? nullptr : &found->client_state;
+}
+
+const Entry* find_entry(const Broker& broker, std::string_view vhost, std::string_view key) {
+  const metadata::ClientState* state = state_of(broker.catalogue(), vhost);
+  return state == nullptr ? nullptr : state->find(key);
+}
+
+std::uint64_t own_holder(const Broker& broker) {
+  return std::max<std::uint64_t>(broker.options().self, 1);
+}
+
+std::uint64_t new_revision(Broker& broker) { return 1 + broker.random_below(~std::uint64_t{0}); }
+
+void add_retained(Broker& broker, Change& change, std::string_view topic, MessageView message) {
+  std::string key = kRetained + std::string(topic);
+  if (message.body_size() == 0) return change.erase.push_back(std::move(key));
+  const bool expires = message.expiration_ms() != kNoExpiration;
+  change.put.push_back({.key = std::move(key),
+                        .revision = new_revision(broker),
+                        .due_ms = expires ? message.timestamp_ms() + message.expiration_ms() : 0,
+                        .value = std::string(message.record())});
+}
+
+Result<void> check_budget(const metadata::Catalogue& catalogue, const Change& change) {
+  if (!catalogue.has_flag(metadata::kClientStateFlag) || !catalogue.has_flag(kNativeMessagesFlag))
+    return make_error(Errc::unsupported, "MQTT needs the feature flags mqtt and native_messages");
+  const metadata::ClientState* own = state_of(catalogue, change.vhost);
+  for (const Entry& entry : change.put) {
+    const Entry* former = own == nullptr ? nullptr : own->find(entry.key);
+    if (former != nullptr && entry.value.size() <= former->value.size()) continue;
+    const bool retained = entry.key.front() == kRetained;
+    std::uint64_t bytes = metadata::ClientState::bytes_of(entry);
+    for (const auto& [name, vhost] : catalogue.vhosts()) {
+      const metadata::ClientState& state = vhost.client_state;
+      bytes += retained ? state.bytes(kRetained)
+                        : state.bytes(kSession) + state.bytes(kPacket) + state.bytes(kOutbox);
+    }
+    if (bytes > kBudgetBytes + (former == nullptr ? 0 : metadata::ClientState::bytes_of(*former)))
+      return make_error(Errc::exhausted,
+                        fmt::format("the cluster keeps at most {} MiB of {}", kBudgetBytes >> 20,
+                                    retained ? "retained messages" : "MQTT sessions"));
+  }
+  return {};
+}
+
+}  // namespace warren::broker::mqtt_state

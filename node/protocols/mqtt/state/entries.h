@@ -1,0 +1,77 @@
+#pragma once
+// MQTT's entries in the catalogue's client state: their keys, their values and their budgets. The
+// encodings are stored, so they must stay readable. Pure.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.h"
+#include "cluster/metadata/catalogue.h"
+#include "node/protocols/mqtt/state/session_handle.h"
+
+namespace warren::broker {
+class Broker;
+}
+
+namespace warren::broker::mqtt_state {
+
+using Change = metadata::ChangeClientState;
+using Entry = metadata::ClientStateEntry;
+
+/// The first byte of a key.
+inline constexpr char kSession = 's', kPacket = 'p', kRetained = 'r', kOutbox = 'o';
+/// The cluster keeps at most this much of retained messages, and as much again of everything else.
+inline constexpr std::uint64_t kBudgetBytes = std::uint64_t{256} << 20;
+
+std::string session_key(std::string_view client_id);
+/// The keys of a session's QoS 2 packets begin with this. A client id contains no U+0000.
+std::string packets_prefix(std::string_view client_id);
+/// A packet id that the client has used in a PUBLISH. The value is the message's key in the outbox.
+std::string received_key(std::string_view client_id, std::uint16_t packet_id);
+/// A packet id for which the client has sent PUBREC. The value is an encoded Released.
+std::string released_key(std::string_view client_id, std::uint16_t packet_id);
+std::string released_prefix(std::string_view client_id);
+
+/// The value of a session. The entry has a holder while the client is connected.
+struct SessionRecord {
+  static constexpr std::uint64_t kNever = ~std::uint64_t{0};
+
+  std::uint32_t expiry_s{0};
+  std::vector<std::string> queues{};
+  std::optional<Will> will{};
+  // The following fields count only while the client is not connected.
+  std::uint64_t ends_ms{0};  ///< the wall time at which the session ends
+  std::uint64_t will_ms{0};  ///< the wall time at which the will is due
+  bool node_left{false};     ///< any new connection of the client cancels the will
+};
+
+/// The value of an entry in the outbox.
+struct OutboxRecord {
+  std::string record;        ///< with its MessageSource
+  std::string packet_key{};  ///< the received_key of a QoS 2 message, which has the same revision
+};
+
+// Each decoder is safe on any bytes, and returns nothing for those that no version has written.
+std::string encode(const SessionRecord& session);
+std::optional<SessionRecord> decode_session(std::string_view value);
+std::string encode(const OutboxRecord& outgoing);
+std::optional<OutboxRecord> decode_outbox(std::string_view value);
+std::string encode(const Released& delivery);
+std::optional<Released> decode_released(std::string_view value);
+
+const metadata::ClientState* state_of(const metadata::Catalogue& catalogue, std::string_view vhost);
+const Entry* find_entry(const Broker& broker, std::string_view vhost, std::string_view key);
+/// This node as the holder of an entry.
+std::uint64_t own_holder(const Broker& broker);
+std::uint64_t new_revision(Broker& broker);
+
+/// Adds the change of the topic's retained message.
+void add_retained(Broker& broker, Change& change, std::string_view topic, MessageView message);
+/// Errors: exhausted, if the change makes the state grow beyond a budget; unsupported, without the
+/// feature flag.
+Result<void> check_budget(const metadata::Catalogue& catalogue, const Change& change);
+
+}  // namespace warren::broker::mqtt_state

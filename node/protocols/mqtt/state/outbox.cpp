@@ -1,0 +1,146 @@
+#include "node/protocols/mqtt/state/outbox.h"
+
+#include <algorithm>
+
+#include "base/bytes.h"
+#include "node/broker/broker.h"
+#include "node/message/conversion.h"
+#include "node/message/copy_record.h"
+#include "node/message/properties.h"
+
+namespace warren::broker::mqtt_state {
+
+namespace {
+
+std::vector<metadata::QueueUid> queues_of_record(VhostRuntime& vhost, MessageView message) {
+  std::vector<metadata::QueueUid> uids;
+  amqp::PropertiesScan scan;
+  if (!amqp::scan_properties(message.props(), scan)) return uids;
+  const RoutingProperties routed(message.props(), scan.headers, native_of(message));
+  vhost.router.route(message.exchange(), message.routing_key(), {}, routed.headers(), uids,
+                     routed.props());
+  return uids;
+}
+
+}  // namespace
+
+class Outbox::Answer final : public Publisher {
+ public:
+  explicit Answer(std::function<void(bool)> then) : then_(std::move(then)) {}
+  void on_settled(PublishBatch& batch) override { then_(batch.rejected.empty()); }
+
+ private:
+  std::function<void(bool)> then_;
+};
+
+Outbox::Outbox(Broker& broker) : broker_(broker) {}
+
+std::string Outbox::add(Change& change, const StoredMessage& message,
+                        const std::string& packet_key) {
+  constexpr std::uint64_t kNoQueue = std::uint64_t{1} << 63;  // no queue has such a uid
+  if (source_ == 0) source_ = kNoQueue | new_revision(broker_);
+  const auto now = static_cast<std::uint64_t>(broker_.wall_ms());
+  std::string key(1, kOutbox);
+  ByteWriter(key).u64(source_);
+  ByteWriter(key).u64(++sequence_);
+  const BlockRef copy = copy_record(
+      message.view(), {.timestamp_ms = now, .source = MessageSource{source_, sequence_, now}});
+  const std::uint64_t revision = new_revision(broker_);
+  const OutboxRecord outgoing{std::string(MessageView(copy->data()).record()), packet_key};
+  change.put.push_back(
+      {.key = key, .revision = revision, .holder = own_holder(broker_), .value = encode(outgoing)});
+  if (!packet_key.empty())
+    change.put.push_back({.key = packet_key, .revision = revision, .value = key});
+  if (message.retain) {
+    std::string record = message.record;
+    set_arrival(record.data(), now);
+    add_retained(broker_, change, message.topic, MessageView(record.data()));
+  }
+  return key;
+}
+
+void Outbox::send(const std::string& vhost, const std::string& key, Done done) {
+  const auto [at, is_new] = jobs_.try_emplace({vhost, key});
+  if (const auto outcome = at->second.outcome) return done ? done(*outcome) : void();
+  if (done) at->second.waiting.push_back(std::move(done));
+  if (!is_new) return;
+  queued_.push_back(at->first);
+  pump();
+}
+
+void Outbox::pump() {
+  if (std::exchange(pumping_, true)) return;
+  while (in_flight_ < kWindow && !queued_.empty()) {
+    const Id id = std::move(queued_.front());
+    queued_.pop_front();
+    ++in_flight_;
+    publish(id);
+  }
+  pumping_ = false;
+}
+
+void Outbox::publish(const Id& id) {
+  const Entry* entry = find_entry(broker_, id.first, id.second);
+  VhostRuntime* vhost = broker_.vhost(id.first);
+  const auto outgoing = entry == nullptr ? std::nullopt : decode_outbox(entry->value);
+  // Without an entry, another node has finished the work.
+  if (!outgoing || vhost == nullptr) return settled(id, true, {}, 0);
+  const auto uids = queues_of_record(*vhost, MessageView(outgoing->record.data()));
+  const auto then = [this, alive = std::weak_ptr<char>(alive_), id, routed = !uids.empty(),
+                     packet_key = outgoing->packet_key, revision = entry->revision](bool taken) {
+    if (alive.expired()) return;
+    settled(id,
+            taken ? Result<bool>(routed)
+                  : make_error(resource_refused, "a queue has refused the message"),
+            packet_key, revision);
+  };
+  const PublishBatchRef batch(new PublishBatch(std::make_shared<Answer>(then)));
+  batch->block = Block::copy_of(outgoing->record);
+  batch->count = 1;
+  const RecordRef record{0, 0};
+  batch->expect();
+  for (const metadata::QueueUid uid : uids)
+    if (const auto target = broker_.queues().endpoint(uid)) target->publish(*batch, {&record, 1});
+  batch->answered();
+  broker_.env().want_turn();
+}
+
+/// The packet id of a refused message is freed, so that the client can send the message again.
+void Outbox::settled(const Id& id, const Result<bool>& outcome, const std::string& packet_key,
+                     std::uint64_t revision) {
+  Job& job = jobs_.at(id);
+  job.erasure.emplace_back(Change{.vhost = id.first, .erase = {id.second}});
+  if (!outcome && !packet_key.empty())
+    job.erasure.emplace_back(
+        Change{.vhost = id.first, .expect = {{packet_key, revision}}, .erase = {packet_key}});
+  if (!outcome && packet_key.empty())
+    broker_.log().warning(LogArea::queue, "a queue in vhost '{}' has refused an MQTT will",
+                          id.first);
+  if (outcome) report(id, outcome);
+  erase(id, outcome);
+}
+
+void Outbox::erase(const Id& id, const Result<bool>& outcome) {
+  broker_.apply_all(jobs_.at(id).erasure, [this, alive = std::weak_ptr<char>(alive_), id,
+                                           outcome](const Result<void>& erased) {
+    if (alive.expired()) return;
+    if (!erased && find_entry(broker_, id.first, id.second) != nullptr)
+      return void(unerased_.emplace_back(id, outcome));
+    report(id, outcome);
+    jobs_.erase(id);
+    --in_flight_;
+    pump();
+  });
+}
+
+void Outbox::report(const Id& id, const Result<bool>& outcome) {
+  Job& job = jobs_.at(id);
+  job.outcome = outcome;
+  for (const Done& done : std::exchange(job.waiting, {})) done(outcome);
+}
+
+void Outbox::tick() {
+  for (const auto& [id, outcome] : std::exchange(unerased_, {})) erase(id, outcome);
+}
+
+}  // namespace warren::broker::mqtt_state

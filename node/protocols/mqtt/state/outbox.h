@@ -1,0 +1,64 @@
+#pragma once
+// Routes messages exactly once, even if the node dies meanwhile. A message is first written to the
+// catalogue, together with the change that causes it. It is then published with a MessageSource, so
+// that a queue drops a repetition, and finally erased. Owner: Sessions.
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "node/protocols/mqtt/state/entries.h"
+
+namespace warren::broker::mqtt_state {
+
+/// Invariant: at most kWindow messages are published and not yet erased. A queue remembers more
+/// than that of each source (Transfers::kKept), so it still knows any message that is repeated.
+class Outbox {
+ public:
+  static constexpr std::size_t kWindow = 256;
+  /// Reports whether a queue took the message. Errors: resource_refused.
+  using Done = std::function<void(const Result<bool>&)>;
+
+  explicit Outbox(Broker& broker);
+
+  /// Adds the message to the change, and its retained message if it has one. With a `packet_key`,
+  /// it also adds that entry. Returns the key to pass to send() once the change is committed.
+  std::string add(Change& change, const StoredMessage& message, const std::string& packet_key = {});
+  /// Publishes an entry and erases it. `done` may be empty. Repeat: only adds `done`.
+  void send(const std::string& vhost, const std::string& key, Done done);
+  /// Repeats the erasures that have failed.
+  void tick();
+
+ private:
+  class Answer;
+  using Id = std::pair<std::string, std::string>;  ///< the virtual host and the key
+  struct Job {
+    std::vector<Done> waiting;
+    std::vector<metadata::Command> erasure;
+    std::optional<Result<bool>> outcome;  ///< set once it may be reported
+  };
+
+  void pump();
+  void publish(const Id& id);
+  void settled(const Id& id, const Result<bool>& outcome, const std::string& packet_key,
+               std::uint64_t revision);
+  void erase(const Id& id, const Result<bool>& outcome);
+  void report(const Id& id, const Result<bool>& outcome);
+
+  Broker& broker_;
+  std::uint64_t source_{0};  ///< names this run of the node; drawn at the first use
+  std::uint64_t sequence_{0};
+  std::map<Id, Job> jobs_;
+  std::deque<Id> queued_;
+  std::vector<std::pair<Id, Result<bool>>> unerased_;
+  std::size_t in_flight_{0};
+  bool pumping_{false};
+  std::shared_ptr<char> alive_{std::make_shared<char>()};
+};
+
+}  // namespace warren::broker::mqtt_state

@@ -1,0 +1,68 @@
+#include "node/protocols/mqtt/state/retained.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "node/broker/broker.h"
+#include "node/protocols/mqtt/state/entries.h"
+
+namespace warren::broker::mqtt_state {
+
+bool topic_matches(std::string_view filter, std::string_view topic) {
+  if (topic.starts_with('$') && (filter.starts_with('+') || filter.starts_with('#'))) return false;
+  for (;;) {
+    const std::size_t filter_end = filter.find('/'), topic_end = topic.find('/');
+    const std::string_view level = filter.substr(0, filter_end);
+    if (level == "#") return true;
+    if (level != "+" && level != topic.substr(0, topic_end)) return false;
+    if (filter_end == std::string_view::npos) return topic_end == std::string_view::npos;
+    filter.remove_prefix(filter_end + 1);
+    if (topic_end == std::string_view::npos) return filter == "#";
+    topic.remove_prefix(topic_end + 1);
+  }
+}
+
+void retain(Broker& broker, const std::string& vhost, const StoredMessage& message,
+            std::function<void(Result<void>)> done) {
+  Change change{vhost};
+  add_retained(broker, change, message.topic, message.view());
+  if (auto room = check_budget(broker.catalogue(), change); !room) return done(std::move(room));
+  std::vector<metadata::Command> commands;
+  commands.emplace_back(std::move(change));
+  broker.apply_all(std::move(commands), std::move(done));
+}
+
+RetainedWalk::RetainedWalk(std::string vhost, std::string filter)
+    : vhost_(std::move(vhost)), filter_(std::move(filter)) {
+  // The filter a/# also matches the topic a.
+  const std::size_t wildcard = filter_.find_first_of("+#");
+  const bool parent = wildcard != std::string::npos && wildcard > 0 && filter_[wildcard] == '#';
+  from_ = prefix_ = kRetained + filter_.substr(0, parent ? wildcard - 1 : wildcard);
+}
+
+bool RetainedWalk::some(const metadata::Catalogue& catalogue, Millis wall_ms, std::size_t most,
+                        const Visit& visit) {
+  const metadata::ClientState* state = state_of(catalogue, vhost_);
+  if (state == nullptr) return false;
+  // Without a wildcard, only the first key can match.
+  const bool exact = filter_.find_first_of("+#") == std::string::npos;
+  const auto is_candidate = [&](const auto& at) {
+    return at != state->end() && (exact ? at->first == prefix_ : at->first.starts_with(prefix_));
+  };
+  auto at = state->lower_bound(from_);
+  for (bool goes_on = true; goes_on && most > 0 && is_candidate(at); ++at, --most) {
+    const Entry& entry = at->second;
+    const std::string_view topic = std::string_view(entry.key).substr(1);
+    const bool expired = entry.due_ms != 0 && std::cmp_less_equal(entry.due_ms, wall_ms);
+    if (!expired && topic_matches(filter_, topic) && MessageView::valid(entry.value))
+      goes_on = visit(topic, MessageView(entry.value.data()));
+  }
+  if (!is_candidate(at)) {
+    from_.assign(1, static_cast<char>(kRetained + 1));
+    return false;
+  }
+  from_ = at->first;
+  return true;
+}
+
+}  // namespace warren::broker::mqtt_state

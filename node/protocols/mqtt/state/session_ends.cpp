@@ -1,0 +1,75 @@
+#include "node/protocols/mqtt/state/session_ends.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "node/broker/broker.h"
+
+namespace warren::broker::mqtt_state {
+
+void SessionEnds::disconnect(const Entry& entry, Ending ending,
+                             std::optional<std::uint32_t> expiry_s, Millis grace_ms, Done done) {
+  SessionRecord session = decode_session(entry.value).value_or(SessionRecord{});
+  session.expiry_s = expiry_s.value_or(session.expiry_s);
+  const auto now = static_cast<std::uint64_t>(broker_.wall_ms());
+  const auto after = [now](std::uint32_t seconds) { return now + std::uint64_t{1'000} * seconds; };
+  session.ends_ms =
+      session.expiry_s == kNeverExpires ? SessionRecord::kNever : after(session.expiry_s);
+  if (ending == Ending::without_will) session.will.reset();
+  if (session.will) session.will_ms = std::min(after(session.will->delay_s), session.ends_ms);
+  session.node_left = ending == Ending::node_leaves;
+  if (session.node_left)
+    session.will_ms = std::max(session.will_ms, now + static_cast<std::uint64_t>(grace_ms));
+  store(entry, std::move(session), std::move(done));
+}
+
+void SessionEnds::advance(const Entry& entry, Done done) {
+  store(entry, decode_session(entry.value).value_or(SessionRecord{}), std::move(done));
+}
+
+void SessionEnds::store(const Entry& entry, SessionRecord session, Done done) {
+  const auto now = static_cast<std::uint64_t>(broker_.wall_ms());
+  SessionChange next{{.vhost = entry.vhost, .expect = {{entry.key, entry.revision}}}};
+  if (session.will && session.will_ms <= now) {
+    next.will_key = outbox_.add(next.change, session.will->message);
+    session.will.reset();
+  }
+  const bool ended = session.ends_ms <= now;
+  if (ended) discard(next, entry.key.substr(1), std::exchange(session.queues, {}));
+  std::uint64_t due = ended ? SessionRecord::kNever : session.ends_ms;
+  if (session.will) due = std::min(due, session.will_ms);
+  if (ended && !session.will)
+    next.change.erase.push_back(entry.key);
+  else
+    next.change.put.push_back({.key = entry.key,
+                               .revision = new_revision(broker_),
+                               .due_ms = due == SessionRecord::kNever ? 0 : due,
+                               .value = encode(session)});
+  commit(std::move(next), std::move(done));
+}
+
+void SessionEnds::discard(SessionChange& to, std::string_view client_id,
+                          const std::vector<std::string>& queues) const {
+  to.change.erase_prefixes.push_back(packets_prefix(client_id));
+  for (const std::string& name : queues)
+    if (const metadata::QueueDef* def = broker_.catalogue().find_queue(to.change.vhost, name))
+      if (std::ranges::count(to.queues, def->uid) == 0) to.queues.push_back(def->uid);
+}
+
+void SessionEnds::commit(SessionChange change, Done done) {
+  std::string vhost = change.change.vhost;
+  std::vector<metadata::Command> commands;
+  commands.emplace_back(std::move(change.change));
+  if (!change.queues.empty())
+    commands.emplace_back(metadata::DeleteQueues{std::move(change.queues)});
+  broker_.apply_all(
+      std::move(commands),
+      [this, alive = std::weak_ptr<char>(alive_), vhost = std::move(vhost),
+       will_key = std::move(change.will_key), done = std::move(done)](const Result<void>& result) {
+        if (alive.expired()) return;
+        if (result && !will_key.empty()) outbox_.send(vhost, will_key, {});
+        done(result);
+      });
+}
+
+}  // namespace warren::broker::mqtt_state

@@ -1,0 +1,53 @@
+#pragma once
+// Changes the entry of a session whose connection has ended: it publishes the will when that is
+// due, and discards the session when it expires. Owner: Sessions.
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "node/protocols/mqtt/state/entries.h"
+#include "node/protocols/mqtt/state/outbox.h"
+
+namespace warren::broker::mqtt_state {
+
+/// The time that a client has to come back after its node has died or stopped.
+inline constexpr Millis kWillGraceMs = 10'000;
+
+/// A change of one session, with the deletions and the will that belong to it.
+struct SessionChange {
+  Change change;
+  std::vector<metadata::QueueUid> queues{};  ///< to be deleted
+  std::string will_key{};                    ///< in the outbox; empty = no will goes out
+};
+
+/// Each change expects the revision that it was made from, so any node may try it.
+class SessionEnds {
+ public:
+  using Done = std::function<void(const Result<void>&)>;
+
+  SessionEnds(Broker& broker, Outbox& outbox) : broker_(broker), outbox_(outbox) {}
+
+  /// Ends the connection that holds `entry`. `grace_ms` is the least delay of Ending::node_leaves.
+  void disconnect(const Entry& entry, Ending ending, std::optional<std::uint32_t> expiry_s,
+                  Millis grace_ms, Done done);
+  /// Does what is due for a session without a connection.
+  void advance(const Entry& entry, Done done);
+
+  /// Adds the deletion of the session's packet ids, and of those of the queues that exist.
+  void discard(SessionChange& to, std::string_view client_id,
+               const std::vector<std::string>& queues) const;
+  void commit(SessionChange change, Done done);
+
+ private:
+  void store(const Entry& entry, SessionRecord session, Done done);
+
+  Broker& broker_;
+  Outbox& outbox_;
+  std::shared_ptr<char> alive_{std::make_shared<char>()};
+};
+
+}  // namespace warren::broker::mqtt_state

@@ -1,0 +1,158 @@
+#include "node/protocols/mqtt/state/session_handle.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "node/broker/broker.h"
+#include "node/protocols/mqtt/state/sessions.h"
+
+namespace warren::broker::mqtt_state {
+
+namespace {
+
+using ConnectionRef = std::shared_ptr<Connection>;
+
+/// A change that fails once the connection has lost its session.
+Change change_of_session(const Connection& connection) {
+  return {.vhost = connection.vhost,
+          .expect = {{session_key(connection.client_id), connection.revision}}};
+}
+
+/// Calls `done` unless the connection has been closed meanwhile.
+void commit_for(const ConnectionRef& connection, Change change, SessionHandle::Done done) {
+  Broker& broker = connection->sessions->broker();
+  if (auto room = check_budget(broker.catalogue(), change); !room) return done(room);
+  std::vector<metadata::Command> commands;
+  commands.emplace_back(std::move(change));
+  broker.apply_all(std::move(commands),
+                   [connection, done = std::move(done)](const Result<void>& result) {
+                     if (connection->sessions != nullptr) done(result);
+                   });
+}
+
+/// Answers when the message of a received packet id has reached its queues. Returns false if the
+/// packet id has not been received.
+bool await_received(const ConnectionRef& connection, const std::string& key,
+                    const Outbox::Done& done) {
+  Sessions& sessions = *connection->sessions;
+  const Entry* received = find_entry(sessions.broker(), connection->vhost, key);
+  if (received == nullptr) return false;
+  if (find_entry(sessions.broker(), connection->vhost, received->value) == nullptr) {
+    done(true);
+    return true;
+  }
+  sessions.outbox().send(connection->vhost, received->value,
+                         [connection, done](const Result<bool>& routed) {
+                           if (connection->sessions != nullptr) done(routed);
+                         });
+  return true;
+}
+
+}  // namespace
+
+SessionHandle::~SessionHandle() { close(Ending::with_will); }
+
+void SessionHandle::open(Sessions& sessions, Connect connect,
+                         std::function<void(const Result<bool>&)> done,
+                         std::function<void(Displaced)> displaced) {
+  const auto connection = connection_ = std::make_shared<Connection>();
+  connection->vhost = connect.vhost;
+  connection->client_id = connect.client_id;
+  connection->displaced = std::move(displaced);
+  connection->opening = std::make_unique<Connection::Opening>(
+      Connection::Opening{std::move(connect), std::move(done)});
+  sessions.open(connection);
+}
+
+void SessionHandle::close(Ending ending, std::optional<std::uint32_t> expiry_s) {
+  const auto connection = std::exchange(connection_, nullptr);
+  if (connection != nullptr && connection->sessions != nullptr)
+    connection->sessions->close(*connection, ending, expiry_s);
+}
+
+bool SessionHandle::outlives() const { return connection_ != nullptr && connection_->outlives; }
+
+// ---- QoS 2 from the client ----------------------------------------------------------------------
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): callers hand the message over.
+void SessionHandle::receive(std::uint16_t packet_id, StoredMessage message,
+                            std::function<void(const Result<bool>&)> done) {
+  const ConnectionRef connection = connection_;
+  if (connection == nullptr || connection->sessions == nullptr) return;
+  std::string key = received_key(connection->client_id, packet_id);
+  if (await_received(connection, key, done)) return;
+  Change change = change_of_session(*connection);
+  change.expect.emplace_back(key, 0);
+  connection->sessions->outbox().add(change, message, key);
+  // If the connection closes before the answer, the Sweeper finds the message in the outbox. A
+  // conflict may mean that the client has sent the packet twice.
+  commit_for(
+      connection, std::move(change),
+      [connection, key = std::move(key), done = std::move(done)](const Result<void>& result) {
+        if (!result && result.error().code != Errc::conflict) return done(result.error());
+        if (await_received(connection, key, done)) return;
+        done(result ? make_error(resource_refused, "a queue has refused the message")
+                    : result.error());
+      });
+}
+
+void SessionHandle::release(std::uint16_t packet_id,
+                            std::function<void(const Result<bool>&)> done) {
+  const ConnectionRef connection = connection_;
+  if (connection == nullptr || connection->sessions == nullptr) return;
+  Change change = change_of_session(*connection);
+  change.erase.push_back(received_key(connection->client_id, packet_id));
+  const bool known =
+      find_entry(connection->sessions->broker(), change.vhost, change.erase.front()) != nullptr;
+  commit_for(connection, std::move(change),
+             [known, done = std::move(done)](const Result<void>& result) {
+               done(result ? Result<bool>(known) : result.error());
+             });
+}
+
+// ---- QoS 2 to the client ------------------------------------------------------------------------
+
+void SessionHandle::note_released(const Released& delivery, Done done) {
+  const ConnectionRef connection = connection_;
+  if (connection == nullptr || connection->sessions == nullptr) return;
+  Change change = change_of_session(*connection);
+  change.put.push_back({.key = released_key(connection->client_id, delivery.packet_id),
+                        .revision = new_revision(connection->sessions->broker()),
+                        .value = encode(delivery)});
+  commit_for(connection, std::move(change), std::move(done));
+}
+
+/// The entry stays until the acknowledgement is durable, because the queue could otherwise deliver
+/// the message again after a failover. The erasure does not depend on the connection.
+void SessionHandle::note_completed(const Released& delivery) {
+  if (connection_ == nullptr || connection_->sessions == nullptr) return;
+  Broker& broker = connection_->sessions->broker();
+  const std::string key = released_key(connection_->client_id, delivery.packet_id);
+  const Entry* entry = find_entry(broker, connection_->vhost, key);
+  if (entry == nullptr) return;
+  const auto erase = [&broker, life = connection_->sessions->life(),
+                      change = Change{connection_->vhost, {{key, entry->revision}}, {key}}] {
+    if (!life.expired()) broker.apply(change, [](const Result<void>&) {});
+  };
+  const auto queue = broker.queues().endpoint(delivery.queue);
+  if (!queue) return erase();
+  queue->ask_settled([erase](const Asked<bool>& settled) {
+    if (settled.error != QueueError::home_down) erase();
+  });
+}
+
+std::vector<Released> SessionHandle::released() const {
+  std::vector<Released> all;
+  if (connection_ == nullptr || connection_->sessions == nullptr) return all;
+  const metadata::ClientState* state =
+      state_of(connection_->sessions->broker().catalogue(), connection_->vhost);
+  if (state == nullptr) return all;
+  const std::string prefix = released_prefix(connection_->client_id);
+  for (auto at = state->lower_bound(prefix); at != state->end() && at->first.starts_with(prefix);
+       ++at)
+    if (const auto delivery = decode_released(at->second.value)) all.push_back(*delivery);
+  std::ranges::stable_sort(all, {}, &Released::position);
+  return all;
+}
+
+}  // namespace warren::broker::mqtt_state

@@ -1,0 +1,267 @@
+#include "node/protocols/mqtt/state/sessions.h"
+
+#include <algorithm>
+
+#include "node/broker/broker.h"
+#include "node/protocols/mqtt/state/sweeper.h"
+
+namespace warren::broker::mqtt_state {
+
+namespace {
+
+/// A node that runs has this long to give a session up. After that it is treated as dead.
+constexpr Millis kHandOverMs = 3'000;
+/// A resumed session waits this long for the consumers of its former connection to go.
+constexpr Millis kConsumersGoneMs = 10'000;
+/// A notice closes a connection of this age whatever its stamp, because clocks may differ.
+constexpr Millis kSimultaneousMs = 5'000;
+
+/// Whether a queue of a persistent session exists, as it does after an import of definitions.
+bool has_lasting_queue(const Broker& broker, const Connect& connect) {
+  return std::ranges::any_of(connect.queues, [&](const std::string& name) {
+    const metadata::QueueDef* def = broker.catalogue().find_queue(connect.vhost, name);
+    return def != nullptr && def->durable && !def->exclusive;
+  });
+}
+
+}  // namespace
+
+void install_sessions(Broker& broker, std::function<bool()> leads) {
+  broker.clients().set_state_keeper(std::make_unique<Sessions>(broker, std::move(leads)));
+}
+
+Sessions& sessions_of(Broker& broker) {
+  auto* sessions = dynamic_cast<Sessions*>(broker.clients().state_keeper());
+  WARREN_ASSERT(sessions != nullptr);
+  return *sessions;
+}
+
+Sessions::Sessions(Broker& broker, std::function<bool()> leads)
+    : broker_(broker),
+      outbox_(broker),
+      ends_(broker, outbox_),
+      sweeper_(std::make_unique<Sweeper>(*this, ends_, std::move(leads))) {}
+
+Sessions::~Sessions() {
+  for (const auto& [id, connection] : connections_) connection->sessions = nullptr;
+}
+
+void Sessions::tick() {
+  if (broker_.catalogue().cluster().site.passive()) return;
+  for (const std::uint64_t revision : std::exchange(failed_closes_, {})) give_up(revision);
+  for (const auto& connection : std::exchange(waiting_, {})) go_on(connection);
+  outbox_.tick();
+  sweeper_->tick();
+}
+
+// ---- taking a client id over --------------------------------------------------------------------
+
+void Sessions::open(const std::shared_ptr<Connection>& connection) {
+  if (const auto old = connections_.find({connection->vhost, connection->client_id});
+      old != connections_.end())
+    displace(old->second, Displaced::taken_over);
+  // The low bits tell apart two nodes that choose a stamp in the same millisecond.
+  constexpr int kRandomBits = 16;
+  const auto time =
+      std::max(static_cast<std::uint64_t>(broker_.wall_ms()), (stamp_ >> kRandomBits) + 1);
+  const bool alone = broker_.catalogue().members().size() < 2;
+  if (!alone) stamp_ = (time << kRandomBits) | broker_.random_below(1U << kRandomBits);
+  connection->sessions = this;
+  connection->stamp = stamp_;
+  connection->opened_ms = connection->opening->since = broker_.steady_ms();
+  connections_.emplace(Id(connection->vhost, connection->client_id), connection);
+  if (alone) return go_on(connection);
+  const Change notice{.vhost = connection->vhost,
+                      .expect = {{session_key(connection->client_id), stamp_}}};
+  broker_.pipes().tell_own(metadata::encode_command(notice), false, [connection] {
+    if (connection->sessions != nullptr) connection->sessions->go_on(connection);
+  });
+}
+
+void Sessions::on_notice(const metadata::ChangeClientState& notice) {
+  for (const auto& [key, stamp] : notice.expect) {
+    if (!key.starts_with(kSession)) continue;
+    stamp_ = std::max(stamp_, stamp);
+    const auto found = connections_.find({notice.vhost, std::string_view(key).substr(1)});
+    if (found == connections_.end()) continue;
+    const Connection& old = *found->second;
+    if (old.stamp < stamp || broker_.steady_ms() - old.opened_ms > kSimultaneousMs)
+      displace(found->second, Displaced::taken_over);
+  }
+}
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): close() erases the caller's pointer.
+void Sessions::displace(std::shared_ptr<Connection> connection, Displaced why) {
+  const auto displaced = std::move(connection->displaced);
+  close(*connection, Ending::with_will, std::nullopt);
+  if (displaced) displaced(why);
+}
+
+// ---- opening ------------------------------------------------------------------------------------
+
+void Sessions::go_on(const std::shared_ptr<Connection>& connection) {
+  if (connection->sessions == nullptr || connection->opening == nullptr) return;
+  if (connection->opening->committed) return await_consumers(connection, 0);
+  const Entry* entry = find_entry(broker_, connection->vhost, session_key(connection->client_id));
+  if (entry == nullptr || entry->holder == 0 || !awaits_holder(connection, *entry))
+    claim(connection, entry);
+}
+
+/// Only the former connection's node knows whether it has ended with a will or without one. So that
+/// node gives the session up, unless it is dead.
+bool Sessions::awaits_holder(const std::shared_ptr<Connection>& connection, const Entry& entry) {
+  constexpr int kCatchUps = 8;  // a close usually takes no longer than these rounds
+  Connection::Opening& opening = *connection->opening;
+  opening.was_held = true;
+  const bool runs = entry.holder == own_holder(broker_)
+                        ? closing_.contains(entry.revision)
+                        : broker_.catalogue().find_member(entry.holder) != nullptr &&
+                              !broker_.env().suspects(entry.holder);
+  if (!runs || broker_.steady_ms() - opening.since >= kHandOverMs) return false;
+  if (++opening.catch_ups > kCatchUps) {
+    waiting_.push_back(connection);
+    return true;
+  }
+  // An empty change is answered when all that was proposed before it has been applied here.
+  broker_.apply(Change{connection->vhost}, [connection](const Result<void>&) {
+    if (connection->sessions != nullptr) connection->sessions->go_on(connection);
+  });
+  return true;
+}
+
+void Sessions::claim(const std::shared_ptr<Connection>& connection, const Entry* entry) {
+  Connection::Opening& opening = *connection->opening;
+  const Connect& connect = opening.connect;
+  const auto now = static_cast<std::uint64_t>(broker_.wall_ms());
+  const auto former = entry == nullptr ? std::nullopt : decode_session(entry->value);
+  const bool held = entry != nullptr && entry->holder != 0;
+  const bool lasts = !former ? has_lasting_queue(broker_, connect)
+                     : held  ? former->expiry_s > 0
+                             : former->ends_ms > now;
+  opening.present = lasts && !connect.clean_start;
+
+  const std::string key = session_key(connect.client_id);
+  SessionChange next{
+      {.vhost = connect.vhost, .expect = {{key, entry == nullptr ? 0 : entry->revision}}}};
+  if (!opening.present) {
+    ends_.discard(next, connect.client_id, connect.queues);
+    if (former) ends_.discard(next, connect.client_id, former->queues);
+  }
+  const bool recorded = connect.expiry_s > 0 || connect.will || opening.present;
+  if (!recorded && entry == nullptr && next.queues.empty()) return answer(*connection, false);
+  const std::uint64_t revision = recorded ? new_revision(broker_) : 0;
+  if (recorded)
+    next.change.put.push_back(
+        {.key = key,
+         .revision = revision,
+         .holder = own_holder(broker_),
+         .value = encode(SessionRecord{connect.expiry_s, connect.queues, connect.will})});
+  else
+    next.change.erase.push_back(key);
+  if (auto room = check_budget(broker_.catalogue(), next.change); !room)
+    return answer(*connection, room.error());
+  // A delayed will is cancelled by resuming its session, and is due when the session ends.
+  if (former && former->will && !held && !former->node_left &&
+      (!opening.present || former->will_ms <= now))
+    next.will_key = outbox_.add(next.change, former->will->message);
+  // The entry counts as being closed until the connection has it, so the Sweeper leaves it alone.
+  if (recorded) closing_.emplace(revision, Closing{connect.vhost, key, Ending::without_will, {}});
+  ends_.commit(std::move(next), [this, connection, revision](const Result<void>& result) {
+    claimed(connection, revision, result);
+  });
+}
+
+void Sessions::claimed(const std::shared_ptr<Connection>& connection, std::uint64_t revision,
+                       const Result<void>& result) {
+  const bool open = connection->sessions != nullptr;
+  if (!result || !open) {
+    if (revision != 0) give_up(revision);
+    if (!open) return;
+    if (result.error().code == Errc::conflict) return go_on(connection);
+    return answer(*connection, result.error());
+  }
+  closing_.erase(revision);
+  Connection::Opening& opening = *connection->opening;
+  connection->revision = revision;
+  connection->outlives = opening.connect.expiry_s > 0 || opening.present;
+  opening.committed = true;
+  opening.since = broker_.steady_ms();
+  await_consumers(connection, 0);
+}
+
+/// The unacknowledged messages of the former connection must be back in their queues first.
+void Sessions::await_consumers(const std::shared_ptr<Connection>& connection, std::size_t queue) {
+  const Connection::Opening& opening = *connection->opening;
+  const std::vector<std::string>& names = opening.connect.queues;
+  if (!opening.present || !opening.was_held || queue == names.size() ||
+      broker_.steady_ms() - opening.since >= kConsumersGoneMs)
+    return answer(*connection, opening.present);
+  const auto endpoint = broker_.endpoint(connection->vhost, names[queue]);
+  if (!endpoint) return await_consumers(connection, queue + 1);
+  endpoint->ask_depth([connection, queue](const Asked<QueueDepth>& depth) {
+    Sessions* sessions = connection->sessions;
+    if (sessions == nullptr) return;
+    if (depth.error == QueueError::none && depth.value.consumers > 0)
+      return sessions->waiting_.push_back(connection);
+    sessions->await_consumers(connection, queue + 1);
+  });
+}
+
+void Sessions::answer(Connection& connection, const Result<bool>& result) {
+  const auto opening = std::move(connection.opening);
+  if (!result) close(connection, Ending::without_will, std::nullopt);
+  opening->done(result);
+}
+
+// ---- closing ------------------------------------------------------------------------------------
+
+void Sessions::close(Connection& connection, Ending ending, std::optional<std::uint32_t> expiry_s) {
+  connection.sessions = nullptr;
+  const auto kept = connections_.extract({connection.vhost, connection.client_id});
+  if (connection.revision == 0) return;
+  // A client that has not been told of its connection leaves no will.
+  if (connection.opening != nullptr) ending = Ending::without_will;
+  closing_.emplace(connection.revision,
+                   Closing{connection.vhost, session_key(connection.client_id), ending, expiry_s});
+  give_up(connection.revision);
+}
+
+void Sessions::give_up(std::uint64_t revision) {
+  const Closing& closing = closing_.at(revision);
+  const Entry* entry = find_entry(broker_, closing.vhost, closing.key);
+  if (entry == nullptr || entry->revision != revision) return void(closing_.erase(revision));
+  ends_.disconnect(*entry, closing.ending, closing.expiry_s, kWillGraceMs,
+                   [this, revision](const Result<void>& result) {
+                     if (result) return void(closing_.erase(revision));
+                     failed_closes_.push_back(revision);
+                   });
+}
+
+bool Sessions::holds(const Entry& entry) const {
+  if (closing_.contains(entry.revision)) return true;
+  const auto found = connections_.find({entry.vhost, std::string_view(entry.key).substr(1)});
+  return found != connections_.end() && found->second->revision == entry.revision;
+}
+
+bool Sessions::check_connections(std::size_t most) {
+  auto at = checked_to_ ? connections_.upper_bound({checked_to_->first, checked_to_->second})
+                        : connections_.begin();
+  std::vector<std::shared_ptr<Connection>> lost;
+  for (; at != connections_.end() && most > 0; ++at, --most) {
+    const Connection& connection = *at->second;
+    checked_to_.emplace(connection.vhost, connection.client_id);
+    const Entry* entry = find_entry(broker_, connection.vhost, session_key(connection.client_id));
+    // A connection without an entry has missed a notice if another one holds its client id.
+    const bool keeps = connection.revision == 0
+                           ? entry == nullptr || entry->holder == 0 || connection.opening != nullptr
+                           : entry != nullptr && entry->revision == connection.revision;
+    if (!keeps) lost.push_back(at->second);
+  }
+  const bool more = at != connections_.end();
+  if (!more) checked_to_.reset();
+  for (const auto& connection : lost)
+    if (connection->sessions != nullptr) displace(connection, Displaced::given_up);
+  return more;
+}
+
+}  // namespace warren::broker::mqtt_state

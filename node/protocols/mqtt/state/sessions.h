@@ -1,0 +1,107 @@
+#pragma once
+// The MQTT connections of one node, as holders of sessions that belong to the cluster. Pure. Owner:
+// the broker, on its thread.
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "node/broker/client_state_keeper.h"
+#include "node/protocols/mqtt/state/outbox.h"
+#include "node/protocols/mqtt/state/session_ends.h"
+#include "node/protocols/mqtt/state/session_handle.h"
+
+namespace warren::broker::mqtt_state {
+
+class Sweeper;
+
+/// The state of one connection. Private to this folder.
+struct Connection {
+  /// Needed only until open() is answered.
+  struct Opening {
+    Connect connect;
+    std::function<void(const Result<bool>&)> done;
+    Millis since{0};
+    bool was_held{false};  ///< another connection had the session
+    bool committed{false};
+    bool present{false};
+    int catch_ups{0};
+  };
+
+  Sessions* sessions{nullptr};  ///< null once the connection is closed
+  std::string vhost, client_id;
+  std::uint64_t revision{0};  ///< of the session's entry; 0 = the connection holds none
+  std::uint64_t stamp{0};     ///< of two connections with one client id, the higher one stays
+  Millis opened_ms{0};
+  bool outlives{false};
+  std::unique_ptr<Opening> opening;
+  std::function<void(Displaced)> displaced;
+};
+
+/// Invariant: an entry that this node holds belongs to one of its connections, or to a close that
+/// is under way. The Sweeper ends any other, which a crash or a lost answer has left behind.
+class Sessions final : public ClientStateKeeper {
+ public:
+  /// `leads` says whether this node looks after the entries of dead nodes and those that are due.
+  Sessions(Broker& broker, std::function<bool()> leads);
+  ~Sessions() override;
+
+  void tick() override;
+  void on_notice(const metadata::ChangeClientState& notice) override;
+
+  // For SessionHandle.
+  void open(const std::shared_ptr<Connection>& connection);
+  void close(Connection& connection, Ending ending, std::optional<std::uint32_t> expiry_s);
+  Broker& broker() const { return broker_; }
+  Outbox& outbox() { return outbox_; }
+  std::weak_ptr<char> life() const { return alive_; }
+
+  // For the Sweeper.
+  /// Whether a connection of this node holds the entry, or is just giving it up.
+  bool holds(const Entry& entry) const;
+  /// Closes those of the next `most` connections that have lost their entry. Returns false after
+  /// the last connection.
+  bool check_connections(std::size_t most);
+
+ private:
+  using Id = std::pair<std::string_view, std::string_view>;  ///< views of a Connection's names
+  struct Closing {
+    std::string vhost, key;
+    Ending ending;
+    std::optional<std::uint32_t> expiry_s;
+  };
+
+  void displace(std::shared_ptr<Connection> connection, Displaced why);
+  void go_on(const std::shared_ptr<Connection>& connection);
+  bool awaits_holder(const std::shared_ptr<Connection>& connection, const Entry& entry);
+  void claim(const std::shared_ptr<Connection>& connection, const Entry* entry);
+  void claimed(const std::shared_ptr<Connection>& connection, std::uint64_t revision,
+               const Result<void>& result);
+  void await_consumers(const std::shared_ptr<Connection>& connection, std::size_t queue);
+  void answer(Connection& connection, const Result<bool>& result);
+  void give_up(std::uint64_t revision);
+
+  Broker& broker_;
+  Outbox outbox_;
+  SessionEnds ends_;
+  std::unique_ptr<Sweeper> sweeper_;
+  std::map<Id, std::shared_ptr<Connection>> connections_;
+  std::map<std::uint64_t, Closing> closing_;          ///< by the revision of the entry
+  std::vector<std::uint64_t> failed_closes_;          ///< tried again with the next tick
+  std::vector<std::shared_ptr<Connection>> waiting_;  ///< go on with the next tick
+  std::optional<std::pair<std::string, std::string>> checked_to_;
+  std::uint64_t stamp_{0};  ///< the highest that this node has made or heard
+  std::shared_ptr<char> alive_{std::make_shared<char>()};
+};
+
+/// Gives the broker its Sessions. Call once, on every node, whether or not it serves MQTT.
+void install_sessions(Broker& broker, std::function<bool()> leads);
+/// Requires: install_sessions() has been called.
+Sessions& sessions_of(Broker& broker);
+
+}  // namespace warren::broker::mqtt_state

@@ -1,0 +1,116 @@
+#include "node/protocols/mqtt/state/sweeper.h"
+
+#include "node/broker/broker.h"
+#include "node/protocols/mqtt/state/sessions.h"
+
+namespace warren::broker::mqtt_state {
+
+namespace {
+
+constexpr std::size_t kSweptPerStep = 16;
+constexpr std::size_t kChangesAtOnce = 2'000;
+/// A node checks its own entries and connections this often.
+constexpr Millis kOwnCheckMs = 3'000;
+/// A new leader may still suspect nodes from which it was cut off itself.
+constexpr Millis kLeaderSettlesMs = 2'000;
+
+}  // namespace
+
+Sweeper::Sweeper(Sessions& sessions, SessionEnds& ends, std::function<bool()> leads)
+    : sessions_(sessions), broker_(sessions.broker()), ends_(ends), leads_(std::move(leads)) {}
+
+void Sweeper::tick() {
+  const Millis now = broker_.steady_ms();
+  if (!leads_())
+    leads_since_.reset();
+  else if (!leads_since_)
+    leads_since_ = now;
+  if (pass_) return;
+  Pass pass{
+      {}, leads_since_.has_value(), !own_checked_ms_ || now - *own_checked_ms_ >= kOwnCheckMs};
+  if (!pass.leads && !pass.own) return;
+  if (pass.own) own_checked_ms_ = now;
+  for (const auto& [name, vhost] : broker_.catalogue().vhosts())
+    if (!vhost.client_state.by_due().empty() || !vhost.client_state.by_holder().empty())
+      pass.vhosts.push_back(name);
+  if (pass.vhosts.empty() && !pass.own) return;
+  pass_ = std::move(pass);
+  if (step()) broker_.env().in_slices("mqtt_sessions", [this] { return step(); });
+}
+
+bool Sweeper::step() {
+  Pass& pass = *pass_;
+  if (pass.vhosts.empty()) {
+    if (pass.own && sessions_.check_connections(4 * kSweptPerStep)) return true;
+    pass_.reset();
+    return false;
+  }
+  const metadata::ClientState* state = state_of(broker_.catalogue(), pass.vhosts.back());
+  const bool due = pass.stage == Stage::due;
+  if (state != nullptr && (due ? step_due(*state) : step_held(*state))) return true;
+  if (!due) pass.vhosts.pop_back();
+  pass.stage = due ? Stage::held : Stage::due;
+  pass.cursor.reset();
+  return true;
+}
+
+bool Sweeper::step_due(const metadata::ClientState& state) {
+  Cursor& cursor = pass_->cursor;
+  for (std::size_t n = 0; n < kSweptPerStep; ++n) {
+    const auto at = cursor ? state.by_due().upper_bound(*cursor) : state.by_due().begin();
+    if (!pass_->leads || at == state.by_due().end() || changing_.size() >= kChangesAtOnce ||
+        std::cmp_greater(at->first, broker_.wall_ms()))
+      return false;
+    cursor = *at;
+    const Entry& entry = *state.find(at->second);
+    SessionEnds::Done done = begin_change(entry);
+    if (!done) continue;
+    if (entry.key.front() == kSession)
+      ends_.advance(entry, std::move(done));
+    else
+      ends_.commit({{entry.vhost, {{entry.key, entry.revision}}, {entry.key}}}, std::move(done));
+  }
+  return true;
+}
+
+bool Sweeper::step_held(const metadata::ClientState& state) {
+  Cursor& cursor = pass_->cursor;
+  for (std::size_t n = 0; n < kSweptPerStep; ++n) {
+    const auto at = cursor ? state.by_holder().upper_bound(*cursor) : state.by_holder().begin();
+    if (at == state.by_holder().end() || changing_.size() >= kChangesAtOnce) return false;
+    cursor = *at;
+    const bool own = at->first == own_holder(broker_);
+    if (own ? !pass_->own : !is_dead(at->first)) {
+      cursor->second = "\xff";  // behind all keys of this holder
+      continue;
+    }
+    const Entry& entry = *state.find(at->second);
+    if (entry.key.front() == kOutbox)
+      sessions_.outbox().send(entry.vhost, entry.key, {});
+    else if (!own || !sessions_.holds(entry))
+      take_over(entry, own ? kWillGraceMs : 0);
+  }
+  return true;
+}
+
+bool Sweeper::is_dead(std::uint64_t member) const {
+  if (!leads_since_ || broker_.steady_ms() - *leads_since_ < kLeaderSettlesMs) return false;
+  return broker_.catalogue().find_member(member) == nullptr ||
+         broker_.env().dead_for_ms(member) >= kWillGraceMs;
+}
+
+void Sweeper::take_over(const Entry& entry, Millis grace_ms) {
+  if (SessionEnds::Done done = begin_change(entry))
+    ends_.disconnect(entry, Ending::node_leaves, std::nullopt, grace_ms, std::move(done));
+}
+
+SessionEnds::Done Sweeper::begin_change(const Entry& entry) {
+  if (!changing_.insert(entry.revision).second) return {};
+  // After a failure, the next pass finds the entry again.
+  return
+      [this, alive = std::weak_ptr<char>(alive_), revision = entry.revision](const Result<void>&) {
+        if (!alive.expired()) changing_.erase(revision);
+      };
+}
+
+}  // namespace warren::broker::mqtt_state
