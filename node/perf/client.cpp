@@ -37,7 +37,7 @@ Client::Client(Client&& from) noexcept
   from.fd_ = -1;
 }
 
-Result<Client> Client::connect(const Options& o, const std::string& name) {
+Result<Client> Client::open(const Options& o) {
   Client client;
   addrinfo hints{}, *found = nullptr;
   hints.ai_socktype = SOCK_STREAM;
@@ -61,7 +61,13 @@ Result<Client> Client::connect(const Options& o, const std::string& name) {
     if (!tls) return tls.error();
     client.tls_ = std::move(*tls);
   }
+  return client;
+}
 
+Result<Client> Client::connect(const Options& o, const std::string& name) {
+  auto socket = open(o);
+  if (!socket) return socket.error();
+  Client client(std::move(*socket));
   if (auto sent = client.send_all(amqp::kProtocolHeader); !sent) return sent.error();
   if (auto start = client.await(amqp::ConnectionStart::kId); !start) return start.error();
   FieldTable capabilities, properties;
@@ -103,6 +109,10 @@ ssize_t Client::send(const char* bytes, std::size_t size) {
   return tls_ ? tls_->send(bytes, size) : ::send(fd_, bytes, size, MSG_NOSIGNAL);
 }
 
+ssize_t Client::receive(char* bytes, std::size_t room) {
+  return tls_ ? tls_->receive(bytes, room, blocking_) : ::recv(fd_, bytes, room, 0);
+}
+
 Result<void> Client::send_all(std::string_view bytes) {
   while (!bytes.empty()) {
     const ssize_t n = send(bytes.data(), bytes.size());
@@ -122,7 +132,7 @@ bool Client::fill() {
   }
   if (in_.size() < in_end_ + kRead) in_.resize(in_end_ + kRead);
   char* const room = in_.data() + in_end_;
-  const ssize_t n = tls_ ? tls_->receive(room, kRead, blocking_) : ::recv(fd_, room, kRead, 0);
+  const ssize_t n = receive(room, kRead);
   if (n < 0) return errno == EAGAIN || errno == EINTR;
   in_end_ += static_cast<std::size_t>(n);
   return n > 0;

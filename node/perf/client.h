@@ -21,6 +21,8 @@ class Client {
   Client(Client&& from) noexcept;
   Client& operator=(Client&&) = delete;
 
+  /// Only connects, with TLS if the options say so. Another protocol may then use the socket.
+  static Result<Client> open(const Options& options);
   /// Connects, logs in, opens vhost and channel 1.
   static Result<Client> connect(const Options& options, const std::string& name);
 
@@ -38,6 +40,8 @@ class Client {
   Result<void> send_all(std::string_view bytes);
 
   int fd() const { return fd_; }
+  /// Works like recv(2). Requires: room for a whole TLS record.
+  ssize_t receive(char* bytes, std::size_t room);
   /// Reads what is there; false when the peer closed. Frames are then taken with next_frame.
   bool fill();
   struct Frame {

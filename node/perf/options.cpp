@@ -29,19 +29,26 @@ const char* const kUsage =
     "  -C, --messages N         per producer instead of a time      --drain         publish all, then consume\n"
     "      --keep               leave queues behind                 --json FILE     result as JSON\n"
     "      --wait S             seconds for what is still on its way at the end (10)\n"
-    "      --quiet              no progress line\n";
+    "      --quiet              no progress line\n"
+    "With mqtt://user:password@host:port or mqtts://..., the clients speak MQTT 3.1.1:\n"
+    "      --mqtt-qos N         0, 1 or 2 (0)                       --durable       persistent sessions\n"
+    "      --queues N           topics; each subscriber gets every message of its topic\n"
+    "  -c, --confirm N          window of unacknowledged or undelivered messages (100)\n"
+    "  -h, -x, -y, -u, -s, -r, -z, -C, --cacert, --keep, --json, --wait and --quiet apply as above.\n";
 
 namespace {
 
 Result<void> set_uri(Options& o, const std::string& text) {
-  const Error wrong = make_error(Errc::invalid_argument, "'" + text + "' is no amqp:// URI, nor one with amqps://");
+  const Error wrong = make_error(Errc::invalid_argument, "'" + text + "' is no amqp:// URI, nor one with amqps://, mqtt:// or mqtts://");
   const auto uri = split_uri(text);
-  if (!uri || (uri->scheme != "amqp" && uri->scheme != "amqps") || uri->unclosed_bracket) return wrong;
+  if (!uri || uri->unclosed_bracket) return wrong;
+  o.mqtt = uri->scheme == "mqtt" || uri->scheme == "mqtts";
+  if (!o.mqtt && uri->scheme != "amqp" && uri->scheme != "amqps") return wrong;
   const auto host = percent_decode(uri->host), vhost = percent_decode(uri->path.value_or(""));
   const auto user = percent_decode(uri->user.value_or("")), password = percent_decode(uri->password.value_or(""));
   if (!host || !vhost || !user || !password) return wrong;
-  o.tls = uri->scheme == "amqps";
-  o.port = o.tls ? 5671 : 5672;
+  o.tls = uri->scheme == "amqps" || uri->scheme == "mqtts";
+  o.port = o.mqtt ? (o.tls ? 8883 : 1883) : (o.tls ? 5671 : 5672);
   if (!uri->port.empty()) {
     const char* end = uri->port.data() + uri->port.size();
     const auto read = std::from_chars(uri->port.data(), end, o.port);
@@ -63,6 +70,21 @@ Result<void> set_number(T& to, const std::string& text) {
   if (end == text.c_str() || *end != '\0' || value < 0)
     return make_error(Errc::invalid_argument, "'" + text + "' is not a number of at least 0");
   to = static_cast<T>(value);
+  return {};
+}
+
+/// Refuses the options that mean nothing in the URI's protocol, and fills in the defaults of MQTT.
+Result<void> fit_protocol(Options& o) {
+  const auto refused = [](const char* why) { return make_error(Errc::invalid_argument, why); };
+  if (!o.mqtt) return o.mqtt_qos == 0 ? Result<void>() : refused("--mqtt-qos needs an mqtt:// URI");
+  if (!o.exchange.empty() || o.exchange_type != "direct" || !o.routing_key.empty() || o.fanout > 0 ||
+      o.topic_bindings > 0 || !o.queue_type.empty() || !o.stream_offset.empty() || o.random_percent > 0 ||
+      o.persistent || o.auto_ack || o.prefetch > 0 || o.ack_every != 1 || o.drain)
+    return refused("an option for AMQP cannot be used with MQTT");
+  if (o.mqtt_qos > 2) return refused("--mqtt-qos is 0, 1 or 2");
+  if (o.size_bytes < 16 || o.size_bytes > 250'000'000) return refused("with MQTT, -s is from 16 to 250000000");
+  if (o.confirm_window > 65'535) return refused("with MQTT, -c is at most 65535");
+  if (o.confirm_window == 0) o.confirm_window = 100;
   return {};
 }
 
@@ -89,7 +111,7 @@ Result<Options> parse_options(const std::vector<std::string>& args) {
       {"--topic", number(o.topic_bindings)}, {"-A", number(o.ack_every)}, {"-q", number(o.prefetch)},
       {"-c", number(o.confirm_window)}, {"-r", number(o.rate)}, {"-z", number(o.seconds)},
       {"-C", number(o.messages)}, {"--json", text(o.json)}, {"--cacert", text(o.ca_file)},
-      {"--wait", number(o.drain_wait)}};
+      {"--wait", number(o.drain_wait)}, {"--mqtt-qos", number(o.mqtt_qos)}};
   const std::map<std::string, std::string> longs{
       {"--uri", "-h"}, {"--producers", "-x"}, {"--consumers", "-y"}, {"--queue", "-u"},
       {"--size", "-s"}, {"--exchange", "-e"}, {"--type", "-t"}, {"--routing-key", "-k"},
@@ -117,6 +139,7 @@ Result<Options> parse_options(const std::vector<std::string>& args) {
   if (o.queues < 1 || o.ack_every < 1) return make_error(Errc::invalid_argument, "--queues and -A are at least 1");
   if (!o.ca_file.empty() && !o.tls) return make_error(Errc::invalid_argument, "--cacert needs an amqps:// URI");
   if (o.random_percent > 100) return make_error(Errc::invalid_argument, "--random is at most 100");
+  if (auto fits = fit_protocol(o); !fits) return fits.error();
   if (o.fanout > 0 && o.exchange.empty()) o.exchange = "perf.fanout", o.exchange_type = "fanout";
   if (o.topic_bindings > 0 && o.exchange.empty()) o.exchange = "perf.topic", o.exchange_type = "topic";
   if (o.fanout > 0) o.queues = o.fanout, o.consumers = o.consumers == 1 ? o.fanout : o.consumers;

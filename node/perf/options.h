@@ -13,6 +13,8 @@ struct Options {
   std::string host{"127.0.0.1"};
   std::uint16_t port{5672};
   bool tls{false};
+  bool mqtt{false};                   ///< the URI names MQTT; `queues` is then the number of topics
+  int mqtt_qos{0};
   std::string ca_file;                ///< "" = the CAs of the system
   std::string user{"guest"}, password{"guest"}, vhost{"/"};
   int producers{1}, consumers{1};

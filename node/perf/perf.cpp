@@ -1,6 +1,7 @@
 #include "node/perf/perf.h"
 
 #include "node/perf/load.h"
+#include "node/perf/mqtt_load.h"
 #include "node/perf/options.h"
 
 #include <boost/json.hpp>
@@ -77,7 +78,7 @@ int perf_main(int argc, char** argv) {
     published = t.published;
     received = t.received;
   };
-  const Totals t = run_load(*options, progress);
+  const Totals t = options->mqtt ? run_mqtt_load(*options, progress) : run_load(*options, progress);
   if (options->json != "-") {
     std::printf("published %llu in %.2f s (%.0f msg/s), received %llu in %.2f s (%.0f msg/s)\n",
                 static_cast<unsigned long long>(t.published), t.publish_seconds,
