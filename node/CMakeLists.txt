@@ -1,5 +1,5 @@
 foreach(room config message wire/amqp091 shovel access backup broker/routing queues/queue queues/stream queues/pipe queues/group
-        queues broker/policies broker/definitions broker clients protocols/amqp091
+        queues broker/policies broker/definitions broker clients protocols/amqp091 wire/stomp protocols/stomp
         protocols/mqtt/state
         queues/logs queues/contents net bridges app runtime stats standby/link standby/service control
         offline page http ctl perf main)
