@@ -74,7 +74,7 @@ bool QueuePuller::wants_read(QueueUid original, const Mirror& mirror) const {
 }
 
 bool QueuePuller::may_apply(const Removals& removals) const {
-  return complete_until() >= removals.received + kInTransitMs ||
+  return current_until() >= removals.received + kInTransitMs ||
          env_.steady_ms() >= removals.received + kHoldMs;
 }
 
@@ -90,7 +90,21 @@ void QueuePuller::schedule(QueueUid original, Mirror& mirror) {
   }
 }
 
+void QueuePuller::advance_completeness() {
+  constexpr std::size_t kRoundsMax = 1024;
+  const Millis current = current_until();
+  if (current == kNever) {
+    complete_until_ = kNever;
+    return rounds_.clear();
+  }
+  for (; !rounds_.empty() && rounds_.front().second + kInTransitMs <= current; rounds_.pop_front())
+    complete_until_ = rounds_.front().first;
+  if (rounds_.empty() || (rounds_.back().first < current && rounds_.size() < kRoundsMax))
+    rounds_.emplace_back(current, env_.steady_ms());
+}
+
 void QueuePuller::pump() {
+  advance_completeness();
   const auto wake = [this](auto& waiting, Millis until) {
     while (!waiting.empty() && waiting.begin()->first <= until) {
       const QueueUid original = waiting.extract(waiting.begin()).value().second;
@@ -99,7 +113,7 @@ void QueuePuller::pump() {
     }
   };
   wake(retries_, env_.steady_ms());
-  wake(holding_, std::max(complete_until() - kInTransitMs, env_.steady_ms() - kHoldMs));
+  wake(holding_, std::max(current_until() - kInTransitMs, env_.steady_ms() - kHoldMs));
   while (listed_ && jobs_ < kJobsMax && start_job()) continue;
 }
 

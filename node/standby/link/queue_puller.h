@@ -52,12 +52,16 @@ class QueuePuller {
   /// Starts the work that is due.
   void pump();
 
-  /// The standby has every message that the primary had at this time, and still has.
-  Millis complete_until() const { return additions_.earliest(known_until()); }
-  /// The same, and it has none that the primary had removed by then.
+  /// Every queue has been read at or after this time, or has not changed since its last read.
+  Millis current_until() const { return additions_.earliest(known_until()); }
+  /// The same, and the removals up to this time have been applied.
   Millis equal_until() const {
-    return std::min(complete_until(), removals_.earliest(known_until()));
+    return std::min(current_until(), removals_.earliest(known_until()));
   }
+  /// The standby has every message that was published before this time and not acknowledged. That
+  /// is one round behind current_until(): a message may have left a queue before that was read, and
+  /// entered another one after that was read.
+  Millis complete_until() const { return current_until() == kNever ? kNever : complete_until_; }
   /// Messages that the primary's queues hold beyond their copies. It is exact when nothing changes.
   std::uint64_t surplus() const;
 
@@ -102,6 +106,7 @@ class QueuePuller {
   bool may_apply(const Removals& removals) const;
   void schedule(metadata::QueueUid original, Mirror& mirror);
   void set_lag(Mirror& mirror, std::uint64_t end, std::uint64_t messages);
+  void advance_completeness();
   bool start_job();
   void ask_positions(const JobRef& job);
   void read(const JobRef& job);
@@ -124,6 +129,9 @@ class QueuePuller {
   std::size_t jobs_{0};
   bool listed_{false};
   Millis listed_until_{kNever}, defined_until_{kNever};
+  Millis complete_until_{kNever};
+  /// Values of current_until(), each with the time at which it was reached.
+  std::deque<std::pair<Millis, Millis>> rounds_;
   std::uint64_t lag_{0}, copied_messages_{0}, copied_bytes_{0};
   const std::shared_ptr<char> alive_{std::make_shared<char>()};
 };

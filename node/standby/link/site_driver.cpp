@@ -47,7 +47,7 @@ void SiteDriver::notice_change() {
   errors_.assign(site().addresses.size(), "");
   next_address_ = failures_ = 0;
   dial_at_ = 0;
-  complete_until_ms_ = site().complete_until_ms;
+  complete_until_ms_ = current_until_ms_ = site().complete_until_ms;
   equal_until_ms_ = 0;
   leaders_progress_.clear();
 }
@@ -104,7 +104,7 @@ void SiteDriver::greeted_as_standby(const Hello& other) {
   const auto report = [this] {
     json::object lag{{"lag_messages", follower_->queues().figures().lag_messages}};
     if (complete_until_ms_ != 0)
-      lag["lag_ms"] = std::max<Millis>(0, env_.wall_ms() - complete_until_ms_);
+      lag["lag_ms"] = std::max<Millis>(0, env_.wall_ms() - current_until_ms_);
     return lag;
   };
   follower_ = std::make_unique<Follower>(
@@ -145,8 +145,10 @@ void SiteDriver::record_progress() {
     const auto raise = [&](std::int64_t& wall, Millis steady) {
       if (steady != kNever) wall = std::max(wall, env_.wall_ms() - (now - steady));
     };
-    raise(complete_until_ms_, follower_->queues().complete_until());
-    raise(equal_until_ms_, follower_->queues().equal_until());
+    const QueuePuller& queues = follower_->queues();
+    raise(complete_until_ms_, queues.complete_until());
+    raise(current_until_ms_, queues.current_until());
+    raise(equal_until_ms_, std::min(queues.equal_until(), queues.complete_until()));
   }
   const std::int64_t stored = site().complete_until_ms;
   const bool due = stored == 0 || !follower_ || complete_until_ms_ - stored >= kRecordEveryMs;
@@ -182,6 +184,7 @@ json::object SiteDriver::progress() const {
                                    : "following"},
           {"error", error},
           {"complete_until_ms", complete},
+          {"current_until_ms", current && complete != 0 ? current_until_ms_ : complete},
           {"equal_until_ms", current ? equal_until_ms_ : 0},
           {"lag_messages", figures.lag_messages},
           {"queues", linked ? figures.queues : env_.catalogue().queue_count()},
@@ -195,6 +198,7 @@ void SiteDriver::take_progress(const json::object& progress) {
   if (leads_ || number_in(progress, "revision") != site().revision) return;
   leaders_progress_ = progress;
   complete_until_ms_ = static_cast<std::int64_t>(number_in(progress, "complete_until_ms"));
+  current_until_ms_ = static_cast<std::int64_t>(number_in(progress, "current_until_ms"));
 }
 
 // ---- the operator's commands --------------------------------------------------------------------

@@ -76,8 +76,8 @@ class SiteDriver {
   std::unique_ptr<Switchover> switchover_;
   std::size_t next_address_{0}, failures_{0};
   Millis dial_at_{0}, record_at_{0};
-  std::vector<std::string> errors_;                        ///< the last one of each address
-  std::int64_t complete_until_ms_{0}, equal_until_ms_{0};  ///< wall times
+  std::vector<std::string> errors_;  ///< the last one of each address
+  std::int64_t complete_until_ms_{0}, current_until_ms_{0}, equal_until_ms_{0};  ///< wall times
   json::object leaders_progress_;
   std::optional<Promotion> promotion_;
   std::optional<Swap> swap_;

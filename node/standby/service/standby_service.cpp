@@ -143,9 +143,9 @@ json::object StandbyService::status() {
   for (const auto& field : progress) status[field.key()] = field.value();
   status.erase("revision");
   status["lag_seconds"] = nullptr;
-  if (const auto complete = static_cast<Millis>(standby::number_in(progress, "complete_until_ms")))
+  if (const auto current = static_cast<Millis>(standby::number_in(progress, "current_until_ms")))
     status["lag_seconds"] =
-        static_cast<double>(std::max<Millis>(0, now->env.wall_ms() - complete)) / 1000;
+        static_cast<double>(std::max<Millis>(0, now->env.wall_ms() - current)) / 1000;
   return status;
 }
 
@@ -168,7 +168,7 @@ StandbyService::Answer StandbyService::after_all_members(Answer answer) {
     if (!result) return answer(std::move(result));
     const json::object look{{"look", true}};
     env.tell_members(look, [this, look, answer, outcome = std::move(*result)](
-                             std::vector<transport::NodeAnswer> members) mutable {
+                               std::vector<transport::NodeAnswer> members) mutable {
       members.push_back({node_.settings().node_name, transport::CallAnswer{{}, member(look)}});
       json::array warnings = standby::array_in(outcome, "warnings");
       for (const auto& one : members)
