@@ -125,7 +125,7 @@ Result<void> check_primary(const metadata::Catalogue& catalogue) {
 bool is_local_parameter(std::string_view vhost, std::string_view name) {
   return vhost.empty() &&
          (name == "cluster_name" || name == "cluster_tags" || name == "internal_cluster_id" ||
-          name == "imported_definition_hash_value" || name == kLastBackupParameter);
+          name == "imported_definition_hash_value" || is_backup_record(name));
 }
 
 Result<void> check_admission(const metadata::Command& command,
