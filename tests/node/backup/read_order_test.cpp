@@ -1,0 +1,110 @@
+#include "node/backup/read_order.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <random>
+#include <string>
+
+#include "node/backup/forwarding.h"
+#include "node/backup/json_fields.h"
+
+namespace warren::backup {
+namespace {
+
+using testing::ElementsAre;
+
+std::vector<std::string> forwarded_to(const QueueName& source) {
+  const json::value definitions = parse_object(R"({
+    "queues": [
+      {"vhost": "/", "name": "work", "arguments":
+        {"x-dead-letter-exchange": "x", "x-dead-letter-routing-key": "retry"}},
+      {"vhost": "/", "name": "retry", "arguments":
+        {"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "work"}},
+      {"vhost": "/", "name": "by-policy"}, {"vhost": "/", "name": "out"},
+      {"vhost": "/", "name": "parked"}, {"vhost": "v", "name": "out"}],
+    "exchanges": [
+      {"vhost": "/", "name": "x", "type": "direct"},
+      {"vhost": "/", "name": "dead", "type": "topic", "arguments": {"alternate-exchange": "later"}},
+      {"vhost": "/", "name": "later", "type": "x-delayed-message"}],
+    "bindings": [
+      {"vhost": "/", "source": "x", "destination": "work", "destination_type": "queue", "routing_key": "work"},
+      {"vhost": "/", "source": "x", "destination": "retry", "destination_type": "queue", "routing_key": "retry"},
+      {"vhost": "/", "source": "later", "destination": "parked", "destination_type": "queue"}],
+    "policies": [{"vhost": "/", "pattern": "^by-", "definition": {"dead-letter-exchange": "dead"}}],
+    "parameters": [{"vhost": "/", "component": "shovel", "value": {"src-uri": "amqp://", "src-queue": "out",
+      "dest-uri": ["amqp://elsewhere", "amqp:///v"], "dest-queue": "out"}}]})");
+  std::vector<std::string> names;
+  for (const QueueName& target : Forwarding(definitions, {}).targets_of(source))
+    names.push_back(target.vhost + (target.delayed ? " delayed " : " ") + target.name);
+  return names;
+}
+
+TEST(Forwarding, BAK_2_FollowsDeadLettersShovelsAndDelays) {
+  EXPECT_THAT(forwarded_to({"/", "work"}), ElementsAre("/ retry"));
+  EXPECT_THAT(forwarded_to({"/", "retry"}), ElementsAre("/ work"));
+  EXPECT_THAT(forwarded_to({"/", "by-policy"}), ElementsAre("/ delayed later", "/ parked"));
+  EXPECT_THAT(forwarded_to({"/", "later", true}), ElementsAre("/ parked"));
+  EXPECT_THAT(forwarded_to({"/", "out"}), ElementsAre("v out"));
+  EXPECT_THAT(forwarded_to({"/", "parked"}), ElementsAre());
+}
+
+TEST(ReadOrder, BAK_2_AChainIsReadOnceFromItsSource) {
+  ReadOrder order;
+  order.update({{"/", "a"}, {"/", "b"}, {"/", "c"}}, [](const QueueName& queue) {
+    return queue.name == "a" ? std::set<QueueName>{}
+                             : std::set<QueueName>{{"/", queue.name == "c" ? "b" : "a"}};
+  });
+  std::string visited;
+  for (std::vector<QueueName> next; !(next = order.next(9, [](auto&) { return true; })).empty();) {
+    visited += next.at(0).name;
+    order.visited(next.at(0), true);
+  }
+  EXPECT_EQ(visited, "cba");
+}
+
+// One message moves along random routes between any two readings. It must be seen, or the backup
+// must say that it may lack it.
+TEST(ReadOrder, BAK_2_NoMovingMessageEscapes) {
+  int unsettled = 0;
+  for (unsigned seed = 1; seed <= 400; ++seed) {
+    std::mt19937 random(seed);
+    std::vector<QueueName> queues;
+    for (const char* name : {"a", "b", "c", "d", "e"}) queues.push_back({"/", name});
+    std::map<QueueName, std::set<QueueName>> routes;
+    for (int i = 0; i < 6; ++i) routes[queues[random() % 5]].insert(queues[random() % 5]);
+    QueueName place = queues[random() % 5];
+    std::set<QueueName> left_unread;
+    bool seen = false;
+    ReadOrder order;
+    order.update(queues, [&routes](const QueueName& queue) { return routes[queue]; });
+    for (std::vector<QueueName> batch;
+         !(batch = order.next(1 + seed % 3, [](auto&) { return false; })).empty();)
+      for (const QueueName& queue : batch) {
+        // It flees from the queue that is about to be read, and sometimes moves anyway.
+        if (!routes[place].empty() && (place == queue || random() % 2 == 0)) {
+          left_unread.insert(place);
+          const auto choice = static_cast<std::ptrdiff_t>(random() % routes[place].size());
+          place = *std::next(routes[place].begin(), choice);
+        }
+        seen |= place == queue;
+        order.visited(queue, left_unread.erase(queue) != 0);
+      }
+    unsettled += seen ? 0 : 1;
+    EXPECT_TRUE(seen || !order.unsettled().empty()) << "seed " << seed;
+  }
+  EXPECT_LT(unsettled, 200);
+}
+
+TEST(ReadOrder, BAK_2_ARouteThatAppearsLaterIsFollowed) {
+  const auto small = [](const QueueName&) { return false; };
+  const std::vector<QueueName> queues{{"/", "source"}, {"/", "target"}};
+  ReadOrder order;
+  order.update(queues, [](const QueueName&) { return std::set<QueueName>{}; });
+  for (const QueueName& queue : order.next(9, small)) order.visited(queue, queue == queues[0]);
+  order.update(queues, [&](const QueueName&) { return std::set<QueueName>{queues[1]}; });
+  EXPECT_EQ(order.next(9, small), std::vector<QueueName>{queues[1]});
+}
+
+}  // namespace
+}  // namespace warren::backup
