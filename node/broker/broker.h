@@ -228,10 +228,9 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
     std::uint64_t connections_created{0}, connections_closed{0}, channels_created{0},
         channels_closed{0}, queues_declared{0}, queues_deleted{0};
     MessageCounts messages;
-    std::uint64_t published_with_confirms{0};
     /// From a publish to its confirm, as exact as the clock: 4 ms. By type; one that went to several counts for each.
     std::array<Durations, 3> confirm_times;
-    SizeCounts sizes;
+    std::map<std::string, ProtocolCounts> protocols;  ///< by ProtocolNames::label; an entry is never removed
   };
   Totals totals;
 

@@ -10,7 +10,7 @@ namespace warren::broker {
 
 Client::Client(Broker& broker, PeerInfo peer, const ProtocolNames& protocol)
     : broker_(broker),
-      protocol_(protocol),
+      protocol_(&protocol),
       peer_(std::move(peer)),
       id_(broker.clients().add(*this)),
       name_(!peer_.name.empty() ? peer_.name

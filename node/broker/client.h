@@ -26,6 +26,8 @@ struct PeerInfo {
   std::string tls_protocol, tls_cipher, tls_hash, tls_key_exchange;
   std::string cert_subject, cert_issuer, cert_validity;
   std::string cert_login;  ///< user name from the certificate, "" when none was verified
+  /// Set if the port requires that the client id equals a part of the certificate.
+  std::optional<std::string> cert_client_id;
   /// A client within this node has no socket. These are its connection's name and its identity.
   std::string name;
   std::optional<access::Identity> known;
@@ -121,11 +123,13 @@ class Client {
   virtual ClientInfo info() const = 0;
   /// The properties that the client has announced.
   virtual const FieldTable& properties() const = 0;
+  /// Returns the columns that only this protocol has in listings.
+  virtual FieldTable details() const { return {}; }
   virtual void each_channel(const std::function<void(const ChannelInfo&)>& visit) const = 0;
   virtual std::optional<ChannelInfo> channel(std::uint16_t number) const = 0;
 
   Broker& broker() const { return broker_; }
-  const ProtocolNames& protocol() const { return protocol_; }
+  const ProtocolNames& protocol() const { return *protocol_; }
   std::uint64_t id() const { return id_; }
   const std::string& name() const { return name_; }
   std::string channel_name(std::uint16_t number) const;
@@ -148,6 +152,9 @@ class Client {
   FlowState flow;
 
  protected:
+  /// For a protocol that learns its version from the client. Requires: no Caller exists yet.
+  void set_protocol(const ProtocolNames& protocol) { protocol_ = &protocol; }
+
   access::Identity who_;
   std::string mechanism_;
   std::string vhost_name_;
@@ -155,7 +162,7 @@ class Client {
 
  private:
   Broker& broker_;
-  const ProtocolNames& protocol_;
+  const ProtocolNames* protocol_;
   const PeerInfo peer_;
   const std::uint64_t id_;
   const std::string name_;

@@ -33,4 +33,17 @@ struct SizeCounts {
   }
 };
 
+/// Follows the values of metadata::QueueType as an index of ProtocolCounts::by_queue_type.
+inline constexpr std::size_t kMqttQos0Queues = 3;
+
+/// The counters of one protocol on one node.
+struct ProtocolCounts {
+  MessageCounts published;
+  std::array<MessageCounts, kMqttQos0Queues + 1> by_queue_type;  ///< deliveries and their settling
+  SizeCounts sizes;
+  std::uint64_t published_with_confirms{0};
+  std::uint64_t dropped{0};  ///< deliveries that were given up because the client does not read
+  std::uint64_t publishers{0}, consumers{0};
+};
+
 }  // namespace warren::broker

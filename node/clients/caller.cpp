@@ -12,11 +12,31 @@ Caller::Caller(ClientSession& session, std::uint16_t channel)
     : broker_(session.broker()),
       vhost_(broker_.vhost(session.vhost_name())->shared_from_this()),
       who_(session.who()),
+      protocol_(broker_.totals.protocols[session.protocol().label]),
       connection_(&session),
       number_(channel) {}
 
 Caller::Caller(Broker& broker, VhostRuntime& vhost, const access::Identity& who, const Actor& actor)
-    : broker_(broker), vhost_(vhost.shared_from_this()), who_(who), actor_(&actor) {}
+    : broker_(broker),
+      vhost_(vhost.shared_from_this()),
+      who_(who),
+      protocol_(broker.totals.protocols["amqp091"]),  // as in RabbitMQ, whose API uses a channel
+      actor_(&actor) {}
+
+Caller::~Caller() {
+  // A caller without a connection has neither, and may outlive the broker.
+  if (publishes_) --protocol_.publishers;
+  if (consumers_ != 0) protocol_.consumers -= consumers_;
+}
+
+void Caller::note_publisher() {
+  if (connection_ != nullptr && !std::exchange(publishes_, true)) ++protocol_.publishers;
+}
+
+void Caller::note_consumers(std::size_t count) {
+  protocol_.consumers += count;
+  protocol_.consumers -= std::exchange(consumers_, static_cast<std::uint32_t>(count));
+}
 
 Asker Caller::asker() const {
   if (connection_ == nullptr) return {who_};

@@ -32,6 +32,9 @@ class Caller {
   Caller(ClientSession& session, std::uint16_t channel);
   /// A caller without a connection. Requires: `who` and `actor` outlive it.
   Caller(Broker& broker, VhostRuntime& vhost, const access::Identity& who, const Actor& actor);
+  ~Caller();
+  Caller(const Caller&) = delete;
+  Caller& operator=(const Caller&) = delete;
 
   Broker& broker() const { return broker_; }
   VhostRuntime& vhost() const { return *vhost_; }
@@ -45,11 +48,19 @@ class Caller {
   TracedClient traced() const;
 
   const MessageCounts& counts() const { return counts_; }
+  ProtocolCounts& protocol_counts() const { return protocol_; }
+  /// Counts an event of publishing.
   void count(std::uint64_t MessageCounts::*what, std::uint64_t n = 1) {
-    counts_.*what += n;
-    vhost_->messages.*what += n;
-    broker_.totals.messages.*what += n;
+    add(protocol_.published, what, n);
   }
+  /// Counts an event of consuming. `queue_type` is an index of ProtocolCounts::by_queue_type.
+  template <class Type>
+  void count_delivery(Type queue_type, std::uint64_t MessageCounts::*what, std::uint64_t n = 1) {
+    add(protocol_.by_queue_type[static_cast<std::size_t>(queue_type)], what, n);
+  }
+  /// These two keep the protocol's numbers of publishers and consumers.
+  void note_publisher();
+  void note_consumers(std::size_t count);
 
   std::weak_ptr<char> alive() const { return alive_; }
   bool closed() const { return alive_ == nullptr; }
@@ -80,12 +91,22 @@ class Caller {
   std::string where(std::string_view kind, std::string_view name) const;
 
  private:
+  void add(MessageCounts& of_protocol, std::uint64_t MessageCounts::*what, std::uint64_t n) {
+    of_protocol.*what += n;
+    counts_.*what += n;
+    vhost_->messages.*what += n;
+    broker_.totals.messages.*what += n;
+  }
+
   Broker& broker_;
   const std::shared_ptr<VhostRuntime> vhost_;  // a request may outlast its virtual host
   const access::Identity& who_;
+  ProtocolCounts& protocol_;
   ClientSession* const connection_{nullptr};
   const Actor* const actor_{nullptr};  // set only without a connection
   const std::uint16_t number_{0};
+  bool publishes_{false};
+  std::uint32_t consumers_{0};
   std::shared_ptr<char> alive_{std::make_shared<char>()};
   MessageCounts counts_;
 };

@@ -19,6 +19,7 @@ Result<void> MessageWriter::resolve(std::string_view exchange, std::string_view 
         Errc::invalid_argument,
         fmt::format("the {} is longer than {} bytes",
                     key.size() > kMaxNameBytes ? "routing key" : "exchange's name", kMaxNameBytes));
+  caller_.note_publisher();
   exchange_.assign(exchange);
   key_.assign(key);
   const Route* found = routes_.find(routed_at_, exchange, key);

@@ -139,7 +139,7 @@ inline void MessageWriter::close_record() {
   if (open_.body_size > kBlockMax) [[unlikely]]
     last_large_ = open_.body_size;
   caller_.count(&MessageCounts::publish);
-  caller_.broker().totals.sizes.add(open_.body_size);
+  caller_.protocol_counts().sizes.add(open_.body_size);
 }
 
 /// Turns the room that was kept behind the body into the native section.
@@ -160,7 +160,7 @@ MessageWriter::Outcome MessageWriter::finish() {
   close_record();
   if (next_seq_ != 0) {
     ++next_seq_;
-    ++caller_.broker().totals.published_with_confirms;
+    ++caller_.protocol_counts().published_with_confirms;
   }
   if (routed_at_ != caller_.broker().route_version(caller_.vhost())) [[unlikely]]
     leave_out_deleted();

@@ -31,10 +31,16 @@ class Protocol {
  public:
   virtual ~Protocol() = default;
 
+  /// False while a wrapping protocol has not made the one inside it.
+  virtual bool has_client() const { return true; }
+  /// Requires: has_client().
   virtual Client& client() = 0;
   /// Returns the number of bytes consumed. The driver offers the rest again when more bytes arrive,
   /// or after SessionDriver::want_read.
   virtual std::size_t on_bytes(std::string_view bytes, Millis now) = 0;
+  /// Whether consumed bytes still wait within the protocol. After SessionDriver::want_read, the
+  /// driver then calls on_bytes() even if it has no bytes.
+  virtual bool holds_input() const { return false; }
   virtual OutputBuffer& output() = 0;
   /// The socket is not read while the output holds more bytes than this.
   virtual std::size_t output_max() const = 0;

@@ -161,11 +161,13 @@ Result<void> Subscriptions::subscribe(std::string_view queue_name, ConsumerSpec 
   consumer.type_ = queue->def().type;
   consumer.shared_limit_ = shared_prefetch_ != 0 && !spec.no_ack;
   consumers_.emplace(spec.tag, std::move(sink));  // added early, so that release() finds it
+  caller_.note_consumers(consumers_.size());
   auto subscribed = [this, alive = caller_.alive(), queue, tag = spec.tag, acks = !spec.no_ack,
                      done = std::move(done)](QueueError refused) {
     if (alive.expired()) return;
     if (refused != QueueError::none) {
       consumers_.erase(tag);
+      caller_.note_consumers(consumers_.size());
       return done(caller_.error_of(refused, queue->def()));
     }
     if (has(tag))
@@ -179,6 +181,7 @@ Result<void> Subscriptions::subscribe(std::string_view queue_name, ConsumerSpec 
 
 void Subscriptions::cancel(const std::string& tag, std::function<void()> done) {
   auto entry = consumers_.extract(tag);
+  caller_.note_consumers(consumers_.size());
   Subscription& consumer = *entry.mapped();
   retire(std::move(entry.mapped()));
   const metadata::QueueDef& def = consumer.queue_->def();
@@ -204,9 +207,11 @@ void Subscriptions::leave(Subscription& consumer, std::function<void()> then) {
 
 void Subscriptions::end_by_server(Subscription& consumer) {
   auto entry = consumers_.extract(consumer.tag());
+  caller_.note_consumers(consumers_.size());
   if (entry.empty()) return;
   if (entry.mapped().get() != &consumer) {  // the consumer was cancelled and its tag reused
     consumers_.insert(std::move(entry));
+    caller_.note_consumers(consumers_.size());
     return;
   }
   retire(std::move(entry.mapped()));
@@ -247,10 +252,10 @@ Result<void> Subscriptions::get(std::string_view queue_name, bool no_ack,
                                                    "quorum queues with single active consumer"));
         if (got.error != QueueError::none) return done(caller_.error_of(got.error, def));
         if (!got.delivery) {
-          caller_.count(&MessageCounts::get_empty);
+          caller_.count_delivery(def.type, &MessageCounts::get_empty);
           return done(Got{});
         }
-        caller_.count(no_ack ? &MessageCounts::get_no_ack : &MessageCounts::get);
+        caller_.count_delivery(def.type, no_ack ? &MessageCounts::get_no_ack : &MessageCounts::get);
         const std::uint64_t tag = note(*queue, get_holder_, *got.delivery, no_ack, false);
         done(Got{&*got.delivery, tag, got.remaining, def.type});
       });

@@ -79,7 +79,8 @@ class Subscriptions final {
   void cancel(const std::string& tag, std::function<void()> done);
   /// Counts and traces a delivery, and keeps it until it is settled. Returns its delivery tag.
   std::uint64_t hold(const Subscription& consumer, const Delivery& delivery) {
-    caller_.count(consumer.no_ack_ ? &MessageCounts::deliver_no_ack : &MessageCounts::deliver);
+    caller_.count_delivery(consumer.type_, consumer.no_ack_ ? &MessageCounts::deliver_no_ack
+                                                            : &MessageCounts::deliver);
     return note(*consumer.queue_, consumer.holder_, delivery, consumer.no_ack_,
                 consumer.shared_limit_);
   }
@@ -144,7 +145,7 @@ class Subscriptions final {
 
   std::uint64_t note(QueueEndpoint& queue, HolderId holder, const Delivery& delivery, bool no_ack,
                      bool counted) {
-    if (delivery.redelivered) caller_.count(&MessageCounts::redeliver);
+    if (delivery.redelivered) caller_.count_delivery(queue.def().type, &MessageCounts::redeliver);
     if (caller_.vhost().tracing) [[unlikely]]
       trace_delivery(caller_.broker(), caller_.vhost(), caller_.traced(), queue.def(), delivery);
     if (!no_ack) {

@@ -92,6 +92,8 @@ void Subscriptions::settle_range(std::size_t from, std::size_t to, Settle how, s
   // first.
   std::uint32_t freed = 0;
   const auto flush = [&] {
+    if (queue != nullptr && how == Settle::ack)
+      caller_.count_delivery(queue->def().type, &MessageCounts::ack, run.size());
     if (queue != nullptr) queue->settle(holder, {run.data(), run.size()}, how);
     run.clear();
   };
@@ -107,7 +109,6 @@ void Subscriptions::settle_range(std::size_t from, std::size_t to, Settle how, s
     if (u.counted) ++freed;
     u.queue = nullptr;
     ++settled_inside_;
-    if (how == Settle::ack) caller_.count(&MessageCounts::ack);
   }
   flush();
   shared_unacked_ -= freed;

@@ -232,7 +232,6 @@ bool Sampler::look_at_sessions() {
             channels_.erase(ChannelId{id, number});
           look(channels_, ChannelId{id, number}, counts);
           ++next_totals_.channels;
-          next_totals_.publishers += info.counts.publish > 0 ? 1 : 0;
           next_totals_.unacked += info.unacked;
           next_totals_.unconfirmed += info.unconfirmed;
           next_totals_.uncommitted += info.uncommitted;

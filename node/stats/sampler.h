@@ -45,7 +45,7 @@ struct VhostSums {
 /// because deleted objects stay in the sums.
 struct NodeTotals {
   QueueTotals queues;  ///< the counters include deleted queues
-  std::uint64_t connections{0}, channels{0}, publishers{0};
+  std::uint64_t connections{0}, channels{0};
   std::uint64_t unacked{0}, unconfirmed{0}, uncommitted{0}, acks_uncommitted{0}, prefetch{0},
       channel_consumers{0};
   std::uint64_t pending_bytes{0};

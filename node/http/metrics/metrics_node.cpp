@@ -23,15 +23,15 @@ using enum Metric;
 using server::MessageColumns;
 using server::NodeColumns;
 
-constexpr std::string_view kAmqp = R"(protocol="amqp091")";
 constexpr std::array kQueueTypes{"rabbit_classic_queue", "rabbit_quorum_queue",
-                                 "rabbit_stream_queue"};
+                                 "rabbit_stream_queue", "rabbit_mqtt_qos0_queue"};
 
 double number(std::uint64_t value) { return static_cast<double>(value); }
 
 /// Counts dead messages by what their queue does with them. As in RabbitMQ, impossible combinations
 /// have no series.
-void put_dead_letters(MetricsText& text, const std::array<broker::QueueCounters, 3>& by_type) {
+void put_dead_letters(MetricsText& text, const std::array<broker::QueueCounters, 3>& by_type,
+                      std::optional<std::uint64_t> dropped) {
   using broker::DeathReason;
   constexpr std::size_t kClassic = 0, kQuorum = 1;
   const auto family = [&](std::string_view name, const char* help) {
@@ -58,6 +58,7 @@ void put_dead_letters(MetricsText& text, const std::array<broker::QueueCounters,
   dead("expired", "Messages that died because their TTL expired", DeathReason::expired);
   dead("rejected", "Messages that died because consumers rejected them", DeathReason::rejected);
   dead("maxlen", "Messages that died because their queue was full", DeathReason::maxlen);
+  if (dropped) series(broker::kMqttQos0Queues, "disabled", *dropped);
   dead("delivery_limit", "Messages that died because of the delivery limit",
        DeathReason::delivery_limit);
   family("confirmed", "Dead-lettered messages that all target queues have confirmed");
@@ -66,29 +67,49 @@ void put_dead_letters(MetricsText& text, const std::array<broker::QueueCounters,
   series(kQuorum, "at_least_once", by_type[kQuorum].dead_letter_confirmed);
 }
 
-/// Counters of messages by what clients did, for the protocol, and by type of queue.
-void put_global(MetricsText& text, server::Node& node, const server::NodeTotals& last) {
-  const auto& totals = node.app()->broker().totals;
-  const auto& m = totals.messages;
-  const auto one = [&](const char* name, const char* help, std::uint64_t value) {
-    text.one(std::string("rabbitmq_global_messages_") + name + "_total", counter, help,
-             number(value), kAmqp);
-  };
-  one("received", "Messages that clients published", m.publish);
-  one("received_confirm", "Messages published on channels with confirms",
-      totals.published_with_confirms);
-  one("routed", "Messages routed to at least one queue",
-      m.publish - m.drop_unroutable - m.return_unroutable);
-  one("confirmed", "Messages confirmed to their publishers", m.confirm);
-  one("unroutable_dropped", "Unroutable messages that were dropped", m.drop_unroutable);
-  one("unroutable_returned", "Unroutable messages that were returned", m.return_unroutable);
+/// AMQP 0-9-1 always has series. Another protocol has them from its first client on.
+const std::map<std::string, broker::ProtocolCounts>& protocol_counts(server::Node& node) {
+  auto& protocols = node.app()->broker().totals.protocols;
+  protocols.try_emplace("amqp091");
+  return protocols;
+}
 
-  using C = broker::QueueCounters;
+void put_global(MetricsText& text, server::Node& node, const server::NodeTotals& last) {
+  using P = broker::ProtocolCounts;
+  using C = broker::MessageCounts;
+  const auto& protocols = protocol_counts(node);
+  const auto each = [&](const std::string& name, auto kind, const char* help, auto value) {
+    text.family("rabbitmq_global_" + name, kind, help);
+    for (const auto& [label, counts] : protocols)
+      text.series(labels({{"protocol", label}}), number(value(counts)));
+  };
+  const auto one = [&](const char* name, const char* help, auto value) {
+    each(fmt::format("messages_{}_total", name), counter, help, value);
+  };
+  one("received", "Messages that clients published",
+      [](const P& p) { return p.published.publish; });
+  one("received_confirm", "Messages published on channels with confirms",
+      [](const P& p) { return p.published_with_confirms; });
+  one("routed", "Messages routed to at least one queue", [](const P& p) {
+    return p.published.publish - p.published.drop_unroutable - p.published.return_unroutable;
+  });
+  one("confirmed", "Messages confirmed to their publishers",
+      [](const P& p) { return p.published.confirm; });
+  one("unroutable_dropped", "Unroutable messages that were dropped",
+      [](const P& p) { return p.published.drop_unroutable; });
+  one("unroutable_returned", "Unroutable messages that were returned",
+      [](const P& p) { return p.published.return_unroutable; });
+
+  const auto has_qos0 = [](const P& p) {
+    return p.dropped + p.by_queue_type[broker::kMqttQos0Queues].deliver_no_ack != 0;
+  };
   const auto by_type = [&](const char* name, const char* help, auto value) {
     text.family(std::string("rabbitmq_global_messages_") + name + "_total", counter, help);
-    for (std::size_t i = 0; i < kQueueTypes.size(); ++i)
-      text.series(labels({{"protocol", "amqp091"}, {"queue_type", kQueueTypes[i]}}),
-                  number(value(last.queues.by_type[i])));
+    for (const auto& [label, counts] : protocols)
+      for (std::size_t i = 0; i < kQueueTypes.size(); ++i)
+        if (i != broker::kMqttQos0Queues || has_qos0(counts))
+          text.series(labels({{"protocol", label}, {"queue_type", kQueueTypes[i]}}),
+                      number(value(counts.by_queue_type[i])));
   };
   by_type("delivered", "Messages delivered",
           [](const C& c) { return c.deliver + c.deliver_no_ack + c.get + c.get_no_ack; });
@@ -103,26 +124,30 @@ void put_global(MetricsText& text, server::Node& node, const server::NodeTotals&
   by_type("get_empty", "Gets from empty queues", [](const C& c) { return c.get_empty; });
   by_type("redelivered", "Messages delivered again", [](const C& c) { return c.redeliver; });
   by_type("acknowledged", "Messages acknowledged", [](const C& c) { return c.ack; });
-  put_dead_letters(text, last.queues.by_type);
-  text.one("rabbitmq_global_publishers", gauge, "Channels that have published",
-           number(last.publishers), kAmqp);
-  text.one("rabbitmq_global_consumers", gauge, "Consumers", number(last.channel_consumers), kAmqp);
+  std::optional<std::uint64_t> dropped;
+  for (const auto& [label, counts] : protocols)
+    if (has_qos0(counts)) dropped = dropped.value_or(0) + counts.dropped;
+  put_dead_letters(text, last.queues.by_type, dropped);
+  each("publishers", gauge, "Channels that have published",
+       [](const P& p) { return p.publishers; });
+  each("consumers", gauge, "Consumers", [](const P& p) { return p.consumers; });
 }
 
 void put_sizes(MetricsText& text, server::Node& node) {
   // Dashboard panels match the bounds as text.
   static constexpr std::array kBounds{"100.0", "1000.0", "10000.0", "100000.0", "1e+06",
                                       "1e+07", "5e+07",  "1e+08",   "+Inf"};
-  const auto& sizes = node.app()->broker().totals.sizes;
   text.family("rabbitmq_message_size_bytes", histogram,
               "Sizes of the bodies that clients published");
-  std::uint64_t below = 0;
-  for (std::size_t i = 0; i < kBounds.size(); ++i) {
-    below += sizes.counts[i];
-    text.series("_bucket", labels({{"protocol", "amqp091"}, {"le", kBounds[i]}}), number(below));
+  for (const auto& [label, counts] : protocol_counts(node)) {
+    std::uint64_t below = 0;
+    for (std::size_t i = 0; i < kBounds.size(); ++i) {
+      below += counts.sizes.counts[i];
+      text.series("_bucket", labels({{"protocol", label}, {"le", kBounds[i]}}), number(below));
+    }
+    text.series("_sum", labels({{"protocol", label}}), number(counts.sizes.bytes));
+    text.series("_count", labels({{"protocol", label}}), number(below));
   }
-  text.series("_sum", kAmqp, number(sizes.bytes));
-  text.series("_count", kAmqp, number(below));
 }
 
 void put_channels(MetricsText& text, server::Node& node, const server::NodeTotals& last) {
