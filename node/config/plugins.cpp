@@ -42,7 +42,7 @@ const std::vector<PluginInfo>& known_plugins() {
        "Management page and HTTP API", ""},
       {"rabbitmq_management_agent", "", "Gathers what the management page shows", ""},
       {"rabbitmq_message_deduplication", "", "De-duplication of messages", ""},
-      {"rabbitmq_mqtt", "", "MQTT", "MQTT is not served, no port is opened"},
+      {"rabbitmq_mqtt", "", "MQTT", ""},
       {"rabbitmq_peer_discovery_aws", "rabbitmq_peer_discovery_common", "Peer discovery in AWS",
        "there is no such peer discovery"},
       {"rabbitmq_peer_discovery_common", "", "What peer discovery backends share", ""},
@@ -62,7 +62,7 @@ const std::vector<PluginInfo>& known_plugins() {
       {"rabbitmq_shovel", "", "Moves messages between brokers", ""},
       {"rabbitmq_shovel_management", "rabbitmq_management rabbitmq_shovel",
        "Shovels in the management page", ""},
-      {"rabbitmq_stomp", "", "STOMP", "STOMP is not served, no port is opened"},
+      {"rabbitmq_stomp", "", "STOMP", ""},
       {"rabbitmq_stream", "", "Stream protocol",
        "the stream protocol is not served, no port is opened"},
       {"rabbitmq_stream_management", "rabbitmq_management rabbitmq_stream",
@@ -74,10 +74,8 @@ const std::vector<PluginInfo>& known_plugins() {
       {"rabbitmq_trust_store", "", "Client certificates by white list",
        "certificates are checked by their CA alone"},
       {"rabbitmq_web_dispatch", "", "HTTP listener of the plug-ins", ""},
-      {"rabbitmq_web_mqtt", "rabbitmq_mqtt", "MQTT over WebSocket",
-       "MQTT is not served, no port is opened"},
-      {"rabbitmq_web_stomp", "rabbitmq_stomp", "STOMP over WebSocket",
-       "STOMP is not served, no port is opened"},
+      {"rabbitmq_web_mqtt", "rabbitmq_mqtt", "MQTT over WebSocket", ""},
+      {"rabbitmq_web_stomp", "rabbitmq_stomp", "STOMP over WebSocket", ""},
   };
   return all;
 }

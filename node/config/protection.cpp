@@ -61,8 +61,13 @@ std::string fault_of_tls_option(std::string_view prefix, std::string_view name,
 }
 
 /// Empty if the node may start without the setting.
-std::string fault_of_unread(const Config& config, const UnreadSetting& setting) {
+std::string fault_of_unread(const Config& config, const UnreadSetting& setting,
+                            const std::set<std::string>& plugins) {
   const std::string_view key = setting.key;
+  for (const std::string plugin : {"web_mqtt", "web_stomp"})
+    if (const std::string prefix = plugin + ".ssl.";
+        key.starts_with(prefix) && plugins.contains("rabbitmq_" + plugin))
+      return fault_of_tls_option(prefix, key.substr(prefix.size()), setting.value);
   if (matches_any("management.*.max_connections|prometheus.*.max_connections", key)) {
     const auto wanted = parse_integer(setting.value);
     if (wanted && *wanted < kHttpConnectionsMax)
@@ -180,8 +185,8 @@ std::string fault_of_entry(const Config& config, const Entry& entry,
   if (std::string_view(entry.spec->key).ends_with("scope_aliases.$num.$name") &&
       !matches_any("*.alias|*.scope", key))
     return "a numbered alias has the parts alias and scope";
-  if (key.starts_with("listeners.ssl.") && entry.text != "none" &&
-      plugins.contains("rabbitmq_trust_store"))
+  if (matches_any("listeners.ssl.*|mqtt.listeners.ssl.*|stomp.listeners.ssl.*", key) &&
+      entry.text != "none" && plugins.contains("rabbitmq_trust_store"))
     return "the plugin rabbitmq_trust_store is enabled, and there is no trust store. Put the "
            "certificates to trust into ssl_options.cacertfile, set ssl_options.verify = "
            "verify_peer "
@@ -197,7 +202,7 @@ Result<void> check_protection(const Config& config, const std::vector<UnreadSett
     return make_error(Errc::unsupported, fmt::format("{}: {}: {}", origin.text(), key, fault));
   };
   for (const UnreadSetting& setting : unread)
-    if (const std::string fault = fault_of_unread(config, setting); !fault.empty())
+    if (const std::string fault = fault_of_unread(config, setting, plugins); !fault.empty())
       return refusal(setting.origin, setting.key, fault);
   for (const Entry& entry : config.entries()) {
     if (entry.origin.kind == OriginKind::default_value) continue;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/config/protocol_settings.h"
+
 namespace warren::config {
 
 namespace {
@@ -181,8 +183,12 @@ HttpGuardSettings http_guard_settings(const Config& c) {
 }  // namespace
 
 ProtectionSettings make_protection_settings(const Config& config) {
-  return {oauth_settings(config), config.get_string("anonymous_login_pass"),
-          restriction_settings(config), shovel_settings(config), http_guard_settings(config)};
+  return {oauth_settings(config),
+          config.get_string("anonymous_login_pass"),
+          restriction_settings(config),
+          shovel_settings(config),
+          http_guard_settings(config),
+          std::make_shared<ProtocolSettings>(make_protocol_settings(config))};
 }
 
 }  // namespace warren::config

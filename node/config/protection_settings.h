@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -59,12 +60,15 @@ struct HttpGuardSettings {
   TlsSettings api_tls, metrics_tls;  ///< those of HttpSettings, with their versions and ciphers
 };
 
+struct ProtocolSettings;
+
 struct ProtectionSettings {
   OAuthSettings oauth;
   std::string anonymous_password;  ///< empty: not checked
   RestrictionSettings restrictions;
   ShovelSettings shovels;
   HttpGuardSettings http_guard;
+  std::shared_ptr<const ProtocolSettings> protocols;  ///< null: only AMQP over TCP is served
 };
 
 /// Cannot fail, because load_config has checked every value.

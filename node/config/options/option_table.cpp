@@ -70,6 +70,9 @@ const std::vector<OptionGroup>& option_groups() {
       {"Logs", &log_options()},
       {"Management and metrics", &plugin_options()},
       {"Shovels", &shovel_options()},
+      {"MQTT", &mqtt_options()},
+      {"STOMP", &stomp_options()},
+      {"WebSocket", &websocket_options()},
       {"Warren's own", &warren_options()},
   };
   return groups;

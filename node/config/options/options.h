@@ -13,6 +13,9 @@ const std::vector<OptionSpec>& cluster_options();
 const std::vector<OptionSpec>& log_options();
 const std::vector<OptionSpec>& plugin_options();
 const std::vector<OptionSpec>& shovel_options();
+const std::vector<OptionSpec>& mqtt_options();
+const std::vector<OptionSpec>& stomp_options();
+const std::vector<OptionSpec>& websocket_options();
 const std::vector<OptionSpec>& warren_options();
 
 }  // namespace warren::config

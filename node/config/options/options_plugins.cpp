@@ -231,10 +231,10 @@ const std::vector<OptionSpec>& shovel_options() {
 
 const std::vector<ForeignPrefix>& foreign_prefixes() {
   static const std::vector<ForeignPrefix> table{
-      {"mqtt.", "MQTT"},
-      {"web_mqtt.", "MQTT over WebSocket"},
-      {"stomp.", "STOMP"},
-      {"web_stomp.", "STOMP over WebSocket"},
+      {"mqtt.", "parts of MQTT"},
+      {"web_mqtt.", "parts of MQTT over WebSocket"},
+      {"stomp.", "parts of STOMP"},
+      {"web_stomp.", "parts of STOMP over WebSocket"},
       {"stream.", "the stream protocol"},
       {"auth_ldap.", "LDAP authentication"},
       {"auth_cache.", "a cache in front of authentication"},
