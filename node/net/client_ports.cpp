@@ -6,6 +6,18 @@
 
 namespace warren::server {
 
+namespace {
+
+void close_connection(SocketSession& socket, const std::string& reason) {
+  if (broker::Client* client = socket.client())
+    client->close(broker::CloseReason::node_unavailable,
+                  "broker forced connection closure with reason '" + reason + "'");
+  else
+    socket.drop(reason);
+}
+
+}  // namespace
+
 Result<void> ClientPorts::open() {
   if (!paused_ && listeners_.empty()) {
     if (auto listening = listen(); !listening) {
@@ -49,16 +61,10 @@ void ClientPorts::follow_majority(bool outvoted) {
 void ClientPorts::send_away(const std::string& reason, std::size_t may_stay) {
   std::vector<std::shared_ptr<SocketSession>> open;
   for (auto& [key, socket] : sockets_.sessions)
-    if (socket->session() == nullptr ||
-        socket->session()->client().info().state < broker::ClientState::closing)
+    if (socket->client() == nullptr ||
+        socket->client()->info().state < broker::ClientState::closing)
       open.push_back(socket);
-  for (std::size_t i = 0; i + may_stay < open.size(); ++i) {
-    if (auto* session = open[i]->session())
-      session->client().close(broker::CloseReason::node_unavailable,
-                              "broker forced connection closure with reason '" + reason + "'");
-    else
-      open[i]->drop(reason);
-  }
+  for (std::size_t i = 0; i + may_stay < open.size(); ++i) close_connection(*open[i], reason);
   sockets_.loop.want_turn();
 }
 
@@ -67,7 +73,15 @@ bool ClientPorts::is_wanted(const ClientProtocol& protocol) const {
 }
 
 Result<void> ClientPorts::follow_plugins(std::set<std::string> enabled) {
+  const bool fewer =
+      !std::includes(enabled.begin(), enabled.end(), plugins_.begin(), plugins_.end());
   plugins_ = std::move(enabled);
+  if (fewer) {
+    // A socket leaves the map only in a later turn.
+    for (const auto& [key, socket] : sockets_.sessions)
+      if (!is_wanted(socket->protocol())) close_connection(*socket, "plugin disabled");
+    sockets_.loop.want_turn();
+  }
   for (auto& listener : listeners_)
     if (!is_wanted(listener->protocol())) listener->close();
   std::erase_if(listeners_, [this](const auto& one) { return !is_wanted(one->protocol()); });
@@ -82,7 +96,8 @@ void ClientPorts::follow_feature_flags(const std::function<bool(std::string_view
     if (is_enabled(flag)) {
       flags_.insert(flag);
       changed = true;
-    } else if (is_wanted(protocol) && waiting_.insert(protocol.name).second) {
+    } else if (is_wanted(protocol) && !protocol.addresses.empty() &&
+               waiting_.insert(protocol.name).second) {
       log_.warning(LogArea::general,
                    "the {} ports stay closed until the feature flag {} is enabled",
                    protocol.purpose, flag);
@@ -101,9 +116,34 @@ Result<void> ClientPorts::listen() {
     });
     if (listens || !is_wanted(protocol)) continue;
     if (!protocol.feature_flag.empty() && !flags_.contains(protocol.feature_flag)) continue;
-    if (auto opened = listen_for(protocol); !opened) return opened;
+    auto opened = listen_for(protocol);
+    if (opened) continue;
+    if (protocol.plugin.empty()) return opened;
+    log_.error(LogArea::general, "the {} ports stay closed: {}. Disable and enable {} to try again",
+               protocol.purpose, opened.error().text, protocol.plugin);
   }
   return {};
+}
+
+const config::TlsSettings& ClientPorts::tls_of(const ClientProtocol& protocol) const {
+  return protocol.tls ? *protocol.tls : settings_.tls;
+}
+
+Result<std::shared_ptr<const ClientProtocol>> ClientPorts::protocol_at(
+    std::string_view path) const {
+  const auto found = std::find_if(protocols_.begin(), protocols_.end(), [path](const auto& one) {
+    return std::any_of(one.upgrade_paths.begin(), one.upgrade_paths.end(),
+                       [path](const std::string& own) { return own == "*" || own == path; });
+  });
+  if (found == protocols_.end())
+    return make_error(Errc::not_found, "WebSocket is off (management.websocket)");
+  if (!is_wanted(*found))
+    return make_error(Errc::not_found, "the plugin " + found->plugin + " is not enabled");
+  if (!found->feature_flag.empty() && !flags_.contains(found->feature_flag))
+    return make_error(Errc::unavailable,
+                      "the feature flag " + found->feature_flag + " is not enabled");
+  if (!opened_ || paused_) return make_error(Errc::unavailable, "this node takes no clients now");
+  return std::make_shared<const ClientProtocol>(*found);
 }
 
 /// Opens all ports of the protocol, or none.
@@ -111,20 +151,22 @@ Result<void> ClientPorts::listen_for(const ClientProtocol& protocol) {
   std::shared_ptr<TlsContext> tls;
   for (const auto& wanted : protocol.addresses) {
     if (wanted.tls && !tls) {
-      auto made = TlsContext::make(settings_.tls);
+      auto made = TlsContext::make(tls_of(protocol));
       if (!made) return made.error();
       tls = *made;
     }
   }
   const std::size_t before = listeners_.size();
   for (const auto& wanted : protocol.addresses) {
-    auto listener = std::make_unique<Listener>(sockets_, settings_.sockets,
-                                               wanted.tls ? tls : nullptr, protocol);
+    auto listener =
+        std::make_unique<Listener>(sockets_, protocol.sockets.value_or(settings_.sockets),
+                                   wanted.tls ? tls : nullptr, protocol);
     if (auto opened = listener->open(wanted.address, wanted.port); !opened) {
       for (; listeners_.size() > before; listeners_.pop_back()) listeners_.back()->close();
       return opened;
     }
-    log_.info(LogArea::general, "started {} listener on {}:{}", wanted.tls ? "TLS" : "TCP",
+    log_.info(LogArea::general, "started {}{} listener on {}:{}",
+              protocol.plugin.empty() ? "" : protocol.purpose + " ", wanted.tls ? "TLS" : "TCP",
               listener->interface(), listener->port());
     listeners_.push_back(std::move(listener));
   }
@@ -135,27 +177,32 @@ void ClientPorts::renew_certificates() {
   constexpr Millis kEvery = 10'000;
   if (sockets_.loop.steady_ms() < certificates_due_) return;
   certificates_due_ = sockets_.loop.steady_ms() + kEvery;
-  const bool any = std::any_of(listeners_.begin(), listeners_.end(),
-                               [](const auto& listener) { return listener->tls(); });
-  if (!any) return;
+  std::set<std::string> files;
+  for (const auto& listener : listeners_)
+    if (const auto& tls = tls_of(listener->protocol()); listener->tls())
+      files.insert({tls.cert_file, tls.key_file, tls.ca_file});
+  if (files.empty()) return;
   std::string now;
-  for (const auto& file :
-       {settings_.tls.cert_file, settings_.tls.key_file, settings_.tls.ca_file}) {
+  for (const auto& file : files) {
     std::error_code missing;
     const auto changed = std::filesystem::last_write_time(file, missing);
     now += std::to_string(missing ? 0 : changed.time_since_epoch().count()) + " ";
   }
   const std::string before = std::exchange(certificates_, now);
   if (before.empty() || before == now) return;
-  auto tls = TlsContext::make(settings_.tls);
-  if (!tls) {
+  bool renewed = false;
+  for (auto& listener : listeners_) {
+    if (!listener->tls()) continue;
+    auto tls = TlsContext::make(tls_of(listener->protocol()));
     // Only some of the files may have been replaced so far, so the next change is tried again.
-    log_.warning(LogArea::general, "the certificate's files have changed and cannot be used: {}",
-                 tls.error().text);
-    return;
+    if (!tls)
+      log_.warning(LogArea::general, "the certificate's files have changed and cannot be used: {}",
+                   tls.error().text);
+    else
+      listener->renew(*tls);
+    renewed = renewed || tls.has_value();
   }
-  for (auto& listener : listeners_)
-    if (listener->tls()) listener->renew(*tls);
+  if (!renewed) return;
   log_.info(LogArea::general, "new TLS connections get the renewed certificate");
 }
 

@@ -24,13 +24,14 @@ class ClientPorts {
               std::vector<ClientProtocol> protocols)
       : settings_(settings), sockets_(sockets), log_(log), protocols_(std::move(protocols)) {}
 
-  /// Opens all ports or none; during a pause, they open when it ends. A repeated call does nothing.
-  /// Errors: those of a listener or of its certificate.
+  /// Opens the ports; during a pause, they open when it ends. A repeated call does nothing. The
+  /// failure of a plugin's ports is only logged. Errors: those of another listener or of its
+  /// certificate.
   Result<void> open();
   /// Stops listening. Established connections stay open.
   void close();
-  /// Opens and closes the ports of protocols that need a plugin. Errors: as open(); the ports of
-  /// other protocols stay open.
+  /// Opens and closes the ports of protocols that need a plugin, and closes the connections of
+  /// disabled plugins. Errors: as open().
   Result<void> follow_plugins(std::set<std::string> enabled);
   /// Call periodically. Opens the ports of protocols whose feature flag has been enabled.
   void follow_feature_flags(const std::function<bool(std::string_view)>& is_enabled);
@@ -40,6 +41,10 @@ class ClientPorts {
   /// closes its client connections and accepts no new ones, so that the clients move to the
   /// majority.
   void follow_majority(bool outvoted);
+  /// Returns the protocol for an upgrade to WebSocket at this path of the management port.
+  /// Errors: not_found; unavailable: the node takes no clients.
+  Result<std::shared_ptr<const ClientProtocol>> protocol_at(std::string_view path) const;
+  SocketShared& sockets() const { return sockets_; }
   bool paused() const { return paused_; }
   const std::vector<std::unique_ptr<Listener>>& listeners() const { return listeners_; }
   /// Call periodically. Reloads the certificates if their files have changed. Established
@@ -48,6 +53,7 @@ class ClientPorts {
 
  private:
   bool is_wanted(const ClientProtocol& protocol) const;
+  const config::TlsSettings& tls_of(const ClientProtocol& protocol) const;
   Result<void> listen();
   Result<void> listen_for(const ClientProtocol& protocol);
   void stop_listening();

@@ -14,7 +14,8 @@ using tcp = asio::ip::tcp;
 
 Listener::Listener(SocketShared& shared, const config::SocketSettings& options,
                    std::shared_ptr<TlsContext> tls, ClientProtocol protocol)
-    : shared_(shared), options_(options), tls_(std::move(tls)), protocol_(std::move(protocol)) {}
+    : shared_(shared), options_(options), tls_(std::move(tls)),
+      protocol_(std::make_shared<ClientProtocol>(std::move(protocol))) {}
 
 Result<void> Listener::open(const std::string& address, std::uint16_t port) {
   boost::system::error_code ec;
@@ -46,6 +47,12 @@ Result<void> Listener::open(const std::string& address, std::uint16_t port) {
   return {};
 }
 
+std::string Listener::name() const {
+  const std::string& plain = protocol_->name;
+  if (!tls_) return plain;
+  return plain.starts_with("http/") ? "https" + plain.substr(4) : plain + "/ssl";
+}
+
 void Listener::accept() {
   auto acceptor = acceptor_;
   acceptor->async_accept(
@@ -74,7 +81,8 @@ void Listener::accept() {
             socket.set_option(asio::socket_base::send_buffer_size(static_cast<int>(*options_.send_buffer)), ignored);
           if (options_.receive_buffer)
             socket.set_option(asio::socket_base::receive_buffer_size(static_cast<int>(*options_.receive_buffer)), ignored);
-          std::make_shared<SocketSession>(shared_, std::move(socket), tls_, protocol_.make)->start();
+          auto tls = tls_ ? std::make_unique<TlsFilter>(*tls_) : nullptr;
+          std::make_shared<SocketSession>(shared_, std::move(socket), std::move(tls), protocol_)->start();
           return accept();
         }
         // The listener rests a moment instead of spinning; clients wait to be accepted.

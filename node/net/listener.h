@@ -24,7 +24,9 @@ class Listener {
   std::uint16_t port() const { return port_; }
   /// As listings show it: "[::]" or the address.
   const std::string& interface() const { return interface_; }
-  const ClientProtocol& protocol() const { return protocol_; }
+  const ClientProtocol& protocol() const { return *protocol_; }
+  /// The name of the protocol in listings.
+  std::string name() const;
   bool tls() const { return tls_ != nullptr; }
   /// For connections from now on. Requires: tls().
   void renew(std::shared_ptr<TlsContext> tls) { tls_ = std::move(tls); }
@@ -35,7 +37,7 @@ class Listener {
   SocketShared& shared_;
   config::SocketSettings options_;
   std::shared_ptr<TlsContext> tls_;
-  ClientProtocol protocol_;
+  std::shared_ptr<const ClientProtocol> protocol_;
   std::shared_ptr<Acceptor> acceptor_;
   std::string interface_;
   std::uint16_t port_{0};

@@ -19,14 +19,14 @@ constexpr Millis kLingerMs = 30'000;  // for a peer to take what a finished conn
 
 }  // namespace
 
-SocketSession::SocketSession(SocketShared& shared, Socket socket, std::shared_ptr<TlsContext> tls,
-                             broker::MakeProtocol make)
+SocketSession::SocketSession(SocketShared& shared, Socket socket, std::unique_ptr<TlsFilter> tls,
+                             std::shared_ptr<const ClientProtocol> protocol)
     : shared_(shared),
       socket_(std::move(socket)),
-      tls_(tls ? std::make_unique<TlsFilter>(*tls) : nullptr),
-      make_(std::move(make)),
+      tls_(std::move(tls)),
+      protocol_(std::move(protocol)),
       opened_(shared.loop.steady_ms()),
-      awaits_proxy_(shared.proxy_protocol) {}
+      awaits_proxy_(protocol_->proxy_protocol.value_or(shared.proxy_protocol)) {}
 
 broker::PeerInfo SocketSession::peer_info() const {
   broker::PeerInfo info;
@@ -67,6 +67,7 @@ broker::PeerInfo SocketSession::peer_info() const {
     info.cert_issuer = facts.issuer;
     info.cert_validity = facts.validity;
     info.cert_login = login_of(facts, shared_.cert_login);
+    if (const auto& from = protocol_->client_id_from) info.cert_client_id = login_of(facts, *from);
   }
   return info;
 }
@@ -76,6 +77,16 @@ void SocketSession::start() {
   if (!take_place(peer_info().peer_host)) return;
   if (!tls_ && !awaits_proxy_) begin_session();
   wait_readable();
+}
+
+void SocketSession::resume(std::string_view input, bool may_be_local) {
+  shared_.sessions.emplace(this, shared_from_this());
+  awaits_proxy_ = false;
+  broker::PeerInfo peer = peer_info();
+  if (!take_place(peer.peer_host)) return;
+  peer.loopback = peer.loopback && may_be_local;
+  session_ = protocol_->make(*this, std::move(peer));
+  read_on(feed(input));
 }
 
 /// One of the places for strangers, on the account of `address`. False: there is none, and it is closed.
@@ -119,7 +130,7 @@ std::optional<std::size_t> SocketSession::take_proxy_header(std::string_view byt
 }
 
 void SocketSession::begin_session() {
-  session_ = make_(*this, peer_info());
+  session_ = protocol_->make(*this, peer_info());
 }
 
 void SocketSession::wait_readable() {
@@ -187,7 +198,7 @@ void SocketSession::end_input(ssize_t result) {
 }
 
 void SocketSession::count_read(std::size_t bytes) {
-  if (!session_) return;
+  if (client() == nullptr) return;
   broker::SessionTraffic& traffic = session_->client().traffic();
   traffic.recv_oct += bytes;
   ++traffic.recv_cnt;
@@ -237,6 +248,7 @@ void SocketSession::read_on(bool open) {
 bool SocketSession::feed(std::string_view bytes) {
   feeding_ = true;
   std::size_t done = 0;
+  if (bytes.empty() && session_->holds_input()) session_->on_bytes({}, shared_.loop.steady_ms());
   while (done < bytes.size() && !session_->finished()) {
     const std::size_t n = session_->on_bytes(bytes.substr(done), shared_.loop.steady_ms());
     done += n;
@@ -252,7 +264,8 @@ bool SocketSession::feed(std::string_view bytes) {
     kept_.assign(bytes.substr(done));
   }
   output_pause_ = output_full();
-  if (session_->finished() || !session_->output().empty()) shared_.broker.clients().touch(session_->client());
+  if (client() != nullptr && (session_->finished() || !session_->output().empty()))
+    shared_.broker.clients().touch(session_->client());
   return !closed_;
 }
 
@@ -276,7 +289,7 @@ bool SocketSession::feed_tls(std::string_view ciphertext) {
     const auto got = tls_->read(ciphertext, into);
     if (!got) return take_plain(got.error(), {});
     if (*got == 0) break;
-    session_->client().traffic().recv_oct += *got;
+    if (broker::Client* known = client()) known->traffic().recv_oct += *got;
     shared_.broker.flow().count_bytes(*got);
     if (!feed({into.data() - kept, kept + *got})) return false;
     gap = window.gap;
@@ -336,7 +349,7 @@ void SocketSession::want_read() {
     if (self->closed_ || self->reading_ || !self->session_) return;
     self->shared_.loop.refresh();
     if (self->session_->paused()) return;
-    if (!self->kept_.empty()) {
+    if (!self->kept_.empty() || self->session_->holds_input()) {
       const std::string bytes = std::move(self->kept_);
       self->kept_.clear();
       if (!self->feed(bytes)) return;
@@ -385,11 +398,11 @@ void SocketSession::write_some() {
       tls_->outgoing().erase(0, sent);
     else
       output->consume(sent);
-    if (session_) {
-      session_->client().traffic().send_oct += sent;
-      ++session_->client().traffic().send_cnt;
-      session_->on_sent(shared_.loop.steady_ms());
+    if (broker::Client* known = client()) {
+      known->traffic().send_oct += sent;
+      ++known->traffic().send_cnt;
     }
+    if (session_) session_->on_sent(shared_.loop.steady_ms());
     if (output_pause_ && session_->output().size() < session_->output_max() / 2) {
       output_pause_ = false;
       want_read();

@@ -5,6 +5,7 @@
 #include "base/shares.h"
 #include "node/broker/broker.h"
 #include "node/clients/protocol.h"
+#include "node/net/client_protocol.h"
 #include "node/net/pause_guard.h"
 #include "node/net/handshakes.h"
 #include "node/net/loop.h"
@@ -55,9 +56,16 @@ class SocketSession final : public broker::SessionDriver,
  public:
   using Socket = boost::asio::basic_stream_socket<boost::asio::ip::tcp, Loop::Executor>;
 
-  SocketSession(SocketShared& shared, Socket socket, std::shared_ptr<TlsContext> tls, broker::MakeProtocol make);
+  SocketSession(SocketShared& shared, Socket socket, std::unique_ptr<TlsFilter> tls,
+                std::shared_ptr<const ClientProtocol> protocol);
 
   void start();
+  /// Starts on a connection that another server has accepted, and whose TLS handshake is done. `input` is the plain
+  /// text that it has read. Unless `may_be_local`, the peer does not count as one on this host.
+  void resume(std::string_view input, bool may_be_local);
+  const ClientProtocol& protocol() const { return *protocol_; }
+  /// Null until the protocol's session exists.
+  broker::Client* client() { return session_ && session_->has_client() ? &session_->client() : nullptr; }
   void want_write() override;
   void want_read() override;
   /// Null until the PROXY header and the TLS handshake are done.
@@ -97,7 +105,7 @@ class SocketSession final : public broker::SessionDriver,
   SocketShared& shared_;
   Socket socket_;
   std::unique_ptr<TlsFilter> tls_;  // null also while a step of the handshake is under way beside the loop
-  broker::MakeProtocol make_;
+  std::shared_ptr<const ClientProtocol> protocol_;
   std::unique_ptr<broker::Protocol> session_;
   std::string kept_;          // read, not yet taken by the session
   std::optional<ProxyHeader> proxy_;

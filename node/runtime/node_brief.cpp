@@ -119,8 +119,7 @@ json::array listeners_json(const Node& node) {
   };
   if (node.app() != nullptr)
     for (const auto& listener : node.app()->ports().listeners())
-      add(listener->interface(), listener->port(),
-          (listener->protocol().name + (listener->tls() ? "/ssl" : "")).c_str(),
+      add(listener->interface(), listener->port(), listener->name().c_str(),
           (listener->protocol().purpose + (listener->tls() ? " over TLS" : "")).c_str());
   for (const auto& plugin : node.plugin_listeners)
     add(plugin.interface, plugin.port, plugin.protocol.c_str(), plugin.purpose.c_str());
