@@ -7,6 +7,7 @@
 #include "cluster/metadata/walk.h"
 #include "node/broker/attribution.h"
 #include "node/broker/client.h"
+#include "node/broker/definitions/definitions.h"
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
 #include "node/control/rates.h"
@@ -49,7 +50,7 @@ void list_bindings(AdminCall& call) {
   });
 }
 
-void show_connection(const AdminCall& call, const broker::Client& session) {
+void show_connection(const AdminCall& call, const broker::Client& session, bool detailed = false) {
   const auto& peer = session.peer();
   const broker::ClientInfo info = session.info();
   const auto& traffic = session.traffic();
@@ -85,6 +86,13 @@ void show_connection(const AdminCall& call, const broker::Client& session) {
                    {"user_provided_name", session.user_provided_name()},
                    {"opened", !session.vhost_name().empty()},
                    {"node", call.node.settings().node_name}};
+  if (detailed) {
+    row["conn_name"] = session.name();
+    row["connection_state"] = session.state_name();
+    for (const FieldTable& table : {session.properties(), session.details()})
+      for (auto& [name, value] : broker::table_to_json(table))
+        if (!row.contains(name)) row[name] = std::move(value);
+  }
   const Rates rates(call);
   rates.put(row, TrafficColumns::stats,
             std::array{static_cast<std::int64_t>(traffic.recv_oct),
@@ -100,6 +108,18 @@ void list_connections(AdminCall& call) {
         return walk.some(call.broker().sessions(), 1,
                          [&](auto, const auto* session) { show_connection(call, *session); });
       });
+}
+
+/// Lists the connections whose protocol's name begins with `family`, with that protocol's own
+/// columns.
+void list_connections_of(AdminCall& call, std::string_view family) {
+  call.in_slices("list_connections",
+                 [family, walk = metadata::Walk<std::uint64_t>()](const AdminCall& call) mutable {
+                   return walk.some(call.broker().sessions(), 1, [&](auto, const auto* session) {
+                     if (std::string_view(session->protocol().listed).starts_with(family))
+                       show_connection(call, *session, true);
+                   });
+                 });
 }
 
 void show_channel(const AdminCall& call, const broker::Client& session,
@@ -341,6 +361,15 @@ void delete_queue(AdminCall& call) {
 void add_list_methods(AdminTable& table) {
   table["list_bindings"] = reading(Needs::app_and_vhost, list_bindings);
   table["list_connections"] = cluster_list(Needs::app, list_connections, concatenate_rows);
+  table["list_mqtt_connections"] = cluster_list(
+      Needs::app, [](AdminCall& call) { list_connections_of(call, "MQTT"); }, concatenate_rows);
+  table["list_web_mqtt_connections"] = cluster_list(
+      Needs::app, [](AdminCall& call) { list_connections_of(call, "Web MQTT"); }, concatenate_rows);
+  table["list_stomp_connections"] = cluster_list(
+      Needs::app, [](AdminCall& call) { list_connections_of(call, "STOMP"); }, concatenate_rows);
+  table["list_web_stomp_connections"] = cluster_list(
+      Needs::app, [](AdminCall& call) { list_connections_of(call, "Web STOMP"); },
+      concatenate_rows);
   table["list_channels"] = cluster_list(Needs::app, list_channels, concatenate_rows);
   table["list_consumers"] = cluster_list(Needs::app_and_vhost, list_consumers, merge_consumer_rows);
   table["close_connection"] = {Needs::app, close_connection};

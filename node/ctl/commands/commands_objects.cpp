@@ -5,6 +5,9 @@
 namespace warren::ctl {
 namespace {
 
+constexpr const char* kMqttColumns = "conn_name connection_state=atom protocol user vhost host=host port=number peer_host=host peer_port=number ssl=bool auth_mechanism timeout=number connected_at=number node=atom client_id clean_sess=bool will_msg exchange prefetch=number messages_unconfirmed=number messages_unacknowledged=number ssl_login_name";
+constexpr const char* kStompColumns = "conn_name connection_state=atom protocol user vhost host=host port=number peer_host=host peer_port=number ssl=bool auth_mechanism timeout=number connected_at=number node=atom session_id implicit_connect=bool";
+
 constexpr unsigned kBoth = kCtl | kDiagnostics;
 
 constexpr std::string_view kQueueColumns =
@@ -70,7 +73,7 @@ const Command kTable[] = {
     {.name = "list_connections",
      .scopes = kBoth,
      .group = Group::observe,
-     .summary = "Lists AMQP 0-9-1 connections",
+     .summary = "Lists the connections of all protocols",
      .arguments = "columns*",
      .flags = kApp | kRows,
      .banner = "Listing connections ...",
@@ -85,6 +88,42 @@ const Command kTable[] = {
          "send_oct=number send_cnt=number send_pend=number connected_at=number user_provided_name "
          "node=atom",
      .default_columns = "user peer_host peer_port state"},
+    {.name = "list_mqtt_connections",
+     .scopes = kBoth,
+     .group = Group::observe,
+     .summary = "Lists MQTT connections",
+     .arguments = "columns*",
+     .flags = kApp | kRows,
+     .banner = "Listing MQTT connections ...",
+     .columns = kMqttColumns,
+     .default_columns = "client_id conn_name"},
+    {.name = "list_web_mqtt_connections",
+     .scopes = kBoth,
+     .group = Group::observe,
+     .summary = "Lists Web MQTT connections",
+     .arguments = "columns*",
+     .flags = kApp | kRows,
+     .banner = "Listing Web MQTT connections ...",
+     .columns = kMqttColumns,
+     .default_columns = "client_id conn_name"},
+    {.name = "list_stomp_connections",
+     .scopes = kBoth,
+     .group = Group::observe,
+     .summary = "Lists STOMP connections",
+     .arguments = "columns*",
+     .flags = kApp | kRows,
+     .banner = "Listing STOMP connections ...",
+     .columns = kStompColumns,
+     .default_columns = "session_id conn_name"},
+    {.name = "list_web_stomp_connections",
+     .scopes = kBoth,
+     .group = Group::observe,
+     .summary = "Lists Web STOMP connections",
+     .arguments = "columns*",
+     .flags = kApp | kRows,
+     .banner = "Listing Web STOMP connections ...",
+     .columns = kStompColumns,
+     .default_columns = "session_id conn_name"},
     {.name = "list_channels",
      .scopes = kBoth,
      .group = Group::observe,

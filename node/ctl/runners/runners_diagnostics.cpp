@@ -66,7 +66,9 @@ std::string listener_protocol(const std::string& given) {
     name += static_cast<char>(std::tolower(c));
     if (std::isalnum(c) != 0) letters += static_cast<char>(std::tolower(c));
   }
-  if (letters == "amqps") return "amqp/ssl";
+  if (letters == "amqps" || letters == "mqtts" || letters == "stomps")
+    return letters.substr(0, letters.size() - 1) + "/ssl";
+  if (letters == "webmqtt" || letters == "webstomp") return "http/web-" + letters.substr(3);
   return letters == "amqp091" || letters == "amqp10" ? "amqp" : name;
 }
 

@@ -107,7 +107,8 @@ void check_protocol_listener(const CallRef& call) {
   std::string wanted = lower_case(call->at("protocol"));
   if (wanted == "amqp091" || wanted == "amqp0.9.1" || wanted == "amqp10" || wanted == "amqp1.0")
     wanted = "amqp";
-  if (wanted == "amqps") wanted = "amqp/ssl";
+  if (wanted == "amqps" || wanted == "mqtts" || wanted == "stomps") wanted.replace(wanted.size() - 1, 1, "/ssl");
+  if (wanted == "web-mqtt" || wanted == "web-stomp") wanted.insert(0, "http/");
   json::array protocols;
   for (const auto& listener : listeners(call)) {
     if (listener.at("protocol") == json::string(wanted))
