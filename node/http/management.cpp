@@ -35,7 +35,8 @@ Result<void> Management::open_api() {
                    [guard](Request request, std::function<void(Response)> answer) {
                      guard->serve(std::move(request), std::move(answer));
                    },
-                   [guard](const Request& request, const std::function<void(bool)>& done) { guard->trusts(request, done); }, nullptr};
+                   [guard](const Request& request, const std::function<void(bool)>& done) { guard->trusts(request, done); },
+                   nullptr, true};
   };
   Result<void> opened;
   if (settings.port) opened = open(api_, service(), {settings.address, *settings.port, nullptr}, "http", "HTTP API");

@@ -9,6 +9,7 @@
 
 #include "node/http/protocol/sites.h"
 #include "node/http/server/call.h"
+#include "node/http/server/websocket_upgrade.h"
 
 namespace warren::http {
 
@@ -312,12 +313,36 @@ void Connection::run() {
   const auto target = parser_->get().target();
   if (!parse_target({target.data(), target.size()}, request))
     return write(error_response(400, "bad_request", "malformed path or query"));
+  if (service_->takes_websockets &&
+      beast::token_list(parser_->get()[beast::field::upgrade]).exists("websocket"))
+    return upgrade(request);
   request.body = std::move(parser_->get().body());
   timer_.cancel();
   serving_ = true;
   service_->handle(std::move(request), [self = shared_from_this()](Response response) {
     self->write(std::move(response));
   });
+}
+
+/// Gives the socket to the client ports, together with the request and the bytes behind it.
+void Connection::upgrade(const Request& request) {
+  auto protocol = websocket_protocol(service_->node, request);
+  if (!protocol) {
+    const bool missing = protocol.error().code == Errc::not_found;
+    return write(error_response(missing ? 404 : 503, missing ? "Object Not Found" : "unavailable",
+                                protocol.error().text));
+  }
+  const auto& message = parser_->get();
+  std::string input =
+      fmt::format("{} / HTTP/1.{}\r\n", std::string(message.method_string()), old_version_ ? 0 : 1);
+  for (const auto& field : message)
+    if (field.name() != beast::field::cookie)
+      input +=
+          fmt::format("{}: {}\r\n", std::string(field.name_string()), std::string(field.value()));
+  input += "\r\n" + input_;
+  hand_over_websocket(service_->node, request, std::move(*protocol), socket_, std::move(tls_),
+                      input);
+  close();
 }
 
 // ---- out ----------------------------------------------------------------------------------------

@@ -38,8 +38,9 @@ struct Service {
   /// Reports, now or later, whether the credentials allow a large body.
   std::function<void(const Request&, const std::function<void(bool)>&)> trusts;
   std::shared_ptr<server::TlsContext> tls;  ///< null: in the clear
-  std::size_t bodies{0};                    ///< bytes of large bodies, announced or arriving
-  bool bodies_refused{false};               ///< a refusal was logged since `bodies` was last 0
+  bool takes_websockets{false};
+  std::size_t bodies{0};       ///< bytes of large bodies, announced or arriving
+  bool bodies_refused{false};  ///< a refusal was logged since `bodies` was last 0
   std::set<Connection*> connections{};
   Shares<Connection*> places{kConnectionsMax, kSilenceMin};
   bool open{true};
@@ -78,6 +79,7 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   bool reserve(std::size_t bytes);
   Request described() const;
   void run();
+  void upgrade(const Request& request);
   void write(Response response);
   void go_on();
   bool fill();

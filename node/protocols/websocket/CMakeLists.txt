@@ -1,0 +1,1 @@
+warren_room(warren_websocket DEPS warren_clients warren_wire_websocket)
