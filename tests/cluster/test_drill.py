@@ -93,6 +93,15 @@ def test_drill_kill_and_cut(bed):
           r"^\d+ messages were confirmed; none was lost")
 
 
+@case(**NOTHING, weight=12)
+def test_MQT_21_drill_with_mqtt_clients(bed):
+    """Each subscriber must get messages again after the fault, or the drill notes that it did not get on."""
+    text = drill("--mqtt", "--queues", "classic", "--only", "kill", "--hold", "2", "--no-times",
+                 "--bin", bed.bin)
+    shows(text, r"^kill n\d .* 0 +0.* 0 +ok$", r"^\d+ messages were confirmed; none was lost")
+    check("did not get on" not in text, text)
+
+
 @case(**NOTHING, weight=25)
 def test_drill_flipped_bit(bed):
     text = drill("--only", "flipped-bit", "--no-times", "--bin", bed.bin)

@@ -88,6 +88,23 @@ class Cluster:
         self.say(f"{', '.join(names[:-1])} are up and joined (deploy/cluster shell n1 --cluster {self.name})")
         self.load = Load("drill", self.nodes, self.dial, self.options.queues)
         self.load.start()
+        if self.options.mqtt and self.kind == "sites":
+            self.say("the faults of two sites are played without MQTT clients")
+        elif self.options.mqtt:
+            self.add_mqtt_clients()
+
+    def add_mqtt_clients(self) -> None:
+        import mqtt_load  # Paho is needed only here.
+
+        def connect(client: Any, name: str) -> None:
+            with self.cluster["clients"].network():
+                client._connect_timeout = 1  # Paho 1.6 has no public setting for it.
+                client.connect(self.cluster[name].address, mqtt_load.PORT)
+
+        for name in self.nodes:
+            if (done := self.cluster[name].run("rabbitmq-plugins", "enable", "rabbitmq_mqtt")).returncode:
+                raise ClusterError(f"MQTT cannot be enabled on {name}: {done.stderr.strip()}")
+        mqtt_load.add_clients(self.load, connect)
 
     def start_nodes(self) -> None:
         nodes = [self.cluster[name] for name in self.nodes]
