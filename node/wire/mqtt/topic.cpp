@@ -1,0 +1,81 @@
+#include "node/wire/mqtt/topic.h"
+
+#include <algorithm>
+
+#include "node/wire/mqtt/fields.h"
+
+namespace warren::mqtt {
+
+bool valid_topic(std::string_view topic) {
+  return !topic.empty() && std::ranges::none_of(topic, [](char c) { return c == '+' || c == '#'; });
+}
+
+bool valid_filter(std::string_view filter) {
+  for (std::size_t at = 0; at < filter.size(); ++at) {
+    if (filter[at] != '+' && filter[at] != '#') continue;
+    if (at > 0 && filter[at - 1] != '/') return false;
+    if (at + 1 < filter.size() && (filter[at] == '#' || filter[at + 1] != '/')) return false;
+  }
+  return !filter.empty();
+}
+
+bool matches(std::string_view filter, std::string_view topic) {
+  if (topic.starts_with('$') && !filter.starts_with('$')) return false;
+  for (;;) {
+    if (filter == "#") return true;
+    const std::size_t filter_end = filter.find('/'), topic_end = topic.find('/');
+    const std::string_view level = filter.substr(0, filter_end);
+    if (level != "+" && level != topic.substr(0, topic_end)) return false;
+    if (filter_end == std::string_view::npos) return topic_end == std::string_view::npos;
+    filter.remove_prefix(filter_end + 1);
+    if (topic_end == std::string_view::npos) return filter == "#";
+    topic.remove_prefix(topic_end + 1);
+  }
+}
+
+std::optional<std::string_view> shared_filter(std::string_view filter) {
+  filter.remove_prefix(filter.find('/') + 1);
+  const std::size_t end = filter.find('/');
+  if (end == std::string_view::npos || !valid_topic(filter.substr(0, end)) ||
+      !valid_filter(filter.substr(end + 1)))
+    return std::nullopt;
+  return filter.substr(end + 1);
+}
+
+std::string to_routing_key(std::string_view topic) {
+  std::string key(topic);
+  for (char& c : key) c = c == '/' ? '.' : c == '+' ? '*' : c;
+  return key;
+}
+
+bool survives_translation(std::string_view topic) {
+  constexpr std::size_t kKeyMax = 255;
+  return topic.size() <= kKeyMax &&
+         std::ranges::none_of(topic, [](char c) { return c == '.' || c == '*'; });
+}
+
+std::string to_filter(std::string_view key) {
+  std::string filter(key);
+  for (char& c : filter) c = c == '.' ? '/' : c == '*' ? '+' : c;
+  return filter;
+}
+
+void to_topic(std::string_view key, std::string& topic) {
+  topic.assign(key.empty() ? "/" : key);
+  bool ascii = true;
+  for (char& c : topic) {
+    c = c == '.' ? '/' : c == '+' || c == '#' || c == '\0' ? '_' : c;
+    ascii = ascii && (c & 0x80) == 0;
+  }
+  if (!ascii && !valid_string(topic))
+    std::ranges::replace_if(
+        topic, [](char c) { return (c & 0x80) != 0; }, '_');
+}
+
+std::string_view cut_text(std::string_view text, std::size_t bytes) {
+  if (text.size() <= bytes) return text;
+  while (bytes > 0 && (text[bytes] & 0xC0) == 0x80) --bytes;
+  return text.substr(0, bytes);
+}
+
+}  // namespace warren::mqtt
