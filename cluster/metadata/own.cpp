@@ -17,7 +17,9 @@ Error needs_agreement() {
 
 Result<void> Applier::own(const DeclareQueue& command) {
   const QueueDef& def = command.def;
-  if (!def.exclusive || def.durable || def.moves() || def.uid < kOwnUids) return needs_agreement();
+  // The queue of a clean MQTT session is listed as durable, although it ends with its connection.
+  const bool lasts = def.durable && !def.name.starts_with("mqtt-subscription-");
+  if (!def.exclusive || lasts || def.moves() || def.uid < kOwnUids) return needs_agreement();
   if (const QueueDef* there = c_.find_queue(def.vhost, def.name)) {
     if (there->uid == def.uid) return {};
     return make_error(Errc::already_exists,

@@ -1,6 +1,7 @@
 // What the catalogue's changes do to the queues and routers of this node.
 
 #include "node/broker/broker.h"
+#include "node/broker/routing/mqtt_bindings.h"
 
 #include "cluster/metadata/own.h"
 #include "node/broker/policies/policy.h"
@@ -209,6 +210,8 @@ QueueSettings Broker::settings_for(const metadata::QueueDef& kept) const {
   QueueSettings settings = def.delays ? QueueSettings() : effective_settings(def, policies_for(def));
   settings.delays = def.delays;
   settings.paused = def.paused;
+  // A client may change the expiry of its session, which deletes these queues.
+  if (routing::is_mqtt_session_queue(def) && catalogue_.has_flag("mqtt")) settings.expires_ms.reset();
   if (def.delays) settings.remembers = holding_.cache_size(def);
   settings.deduplicates = settings.remembers != 0 || (settings.deduplicates && catalogue_.has_flag("message_deduplication"));
   if (!delays_messages()) settings.retry.reset();  // an older member could not read when a message may go again

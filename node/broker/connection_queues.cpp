@@ -4,6 +4,7 @@
 
 #include "cluster/metadata/own.h"
 #include "node/broker/broker.h"
+#include "node/broker/routing/mqtt_bindings.h"
 
 namespace warren::broker {
 
@@ -31,6 +32,31 @@ Result<void> check_unused(const metadata::Catalogue& catalogue,
   return {};
 }
 
+/// The name must be one that only one connection can have: a random one, or that of an MQTT
+/// session.
+bool may_be_node_local(const metadata::Catalogue& catalogue, const metadata::QueueDef& def) {
+  const bool unique = (!def.durable && def.name.starts_with("amq.gen-")) ||
+                      (routing::is_mqtt_session_queue(def) && catalogue.has_flag("mqtt"));
+  return def.exclusive && unique && catalogue.has_flag(kFlag);
+}
+
+/// An MQTT client may move to another node before the end of its former queue is known here.
+std::optional<metadata::DeleteQueue> end_of_former_queue(const metadata::Catalogue& catalogue,
+                                                         const metadata::Command& command,
+                                                         std::uint64_t sender, std::uint64_t self) {
+  const auto* declare = std::get_if<metadata::DeclareQueue>(&command);
+  if (declare == nullptr || declare->def.home != sender) return std::nullopt;
+  const auto* former = catalogue.find_queue(declare->def.vhost, declare->def.name);
+  if (former == nullptr || !former->own || former->home == sender || former->home == self)
+    return std::nullopt;
+  return metadata::DeleteQueue{former->vhost, former->name, former->uid};
+}
+
+bool ends_unknown_queue(const metadata::Catalogue& catalogue, const metadata::Command& command) {
+  const auto* gone = std::get_if<metadata::DeleteQueue>(&command);
+  return gone != nullptr && gone->uid != 0 && catalogue.find_queue(gone->uid) == nullptr;
+}
+
 }  // namespace
 
 /// Reply queues also count towards a vhost's limit and use exchanges. A logged command is checked
@@ -49,9 +75,7 @@ bool Broker::decides(const metadata::Command& command) const {
     return queue != nullptr && queue->own && queue->home == options_.self;
   };
   if (const auto* declare = std::get_if<metadata::DeclareQueue>(&command)) {
-    const auto& def = declare->def;
-    return def.exclusive && !def.durable && def.home == options_.self &&
-           def.name.starts_with("amq.gen-") && catalogue_.has_flag(kFlag);
+    return declare->def.home == options_.self && may_be_node_local(catalogue_, declare->def);
   }
   if (const auto* gone = std::get_if<metadata::DeleteQueue>(&command))
     return ours(gone->vhost, gone->name);
@@ -143,6 +167,9 @@ pipe::PipeHost::OwnTaken Broker::on_own(pipe::MemberId member, std::string_view 
     home = home_of(bind->def.vhost, bind->def.destination);
   else if (const auto* unbind = std::get_if<metadata::Unbind>(&*command))
     home = home_of(unbind->def.vhost, unbind->def.destination);
+  if (ends_unknown_queue(catalogue_, *command)) home = 0;
+  if (const auto end = end_of_former_queue(catalogue_, *command, member, options_.self))
+    (void)change(*end, false, true);
   if (home != member && home != 0) return OwnTaken::refused;  // 0: the queue was deleted meanwhile
   const auto made =
       home == 0 ? Result<metadata::Applied>(metadata::Applied{}) : change(*command, false, true);

@@ -12,7 +12,8 @@
 
 namespace warren::broker {
 
-Result<void> MessageWriter::resolve(std::string_view exchange, std::string_view key) {
+Result<void> MessageWriter::resolve(std::string_view exchange, std::string_view key,
+                                    std::string_view topic) {
   route_ = cached_.route = nullptr;
   if (key.size() > kMaxNameBytes || exchange.size() > kMaxNameBytes) [[unlikely]]
     return make_error(
@@ -22,7 +23,11 @@ Result<void> MessageWriter::resolve(std::string_view exchange, std::string_view 
   caller_.note_publisher();
   exchange_.assign(exchange);
   key_.assign(key);
-  const Route* found = routes_.find(routed_at_, exchange, key);
+  topic_.assign(topic);
+  // A writer that routes by topics has no key with U+0000, so the two cannot be confused.
+  const std::string marked_topic = topic.empty() ? std::string() : '\0' + topic_;
+  const std::string_view cached_as = topic.empty() ? key : marked_topic;
+  const Route* found = routes_.find(routed_at_, exchange, cached_as);
   if (found == nullptr) {
     if (!exchange.empty() || !key.starts_with(kReplyToPrefix))
       if (auto allowed = may_publish(caller_.broker(), caller_.asker(), caller_.vhost_name(),
@@ -30,11 +35,11 @@ Result<void> MessageWriter::resolve(std::string_view exchange, std::string_view 
           !allowed)
         return allowed;
     make_room_for_routes();
-    if (caller_.vhost().router.depends_on_headers(exchange)) {
+    if (topic.size() > kMaxNameBytes || caller_.vhost().router.depends_on_headers(exchange)) {
       route_ = &(own_route_ = Route{});  // computed when the properties arrive
       return {};
     }
-    found = &routes_.put(routed_at_, exchange, key, make_route(exchange, key, {}, {}, {}));
+    found = &routes_.put(routed_at_, exchange, cached_as, make_route(exchange, key, {}, {}, {}));
   }
   cached_ = {found, routed_at_};
   route_ = found;
@@ -117,7 +122,8 @@ MessageWriter::Route MessageWriter::make_route(std::string_view exchange, std::s
   }
   route.counts = caller_.vhost().exchange_counts(exchange);
   std::vector<metadata::QueueUid> uids;
-  const auto routed = caller_.vhost().router.route(exchange, key, extra, headers, uids, props);
+  const auto routed = caller_.vhost().router.route(exchange, key, extra, headers, uids, props,
+                                                   routing::Hold::all, topic_);
   // A message for a delayed exchange is returned if it would be unroutable at this moment.
   if (std::vector<metadata::QueueUid> now;
       unroutable_ == IfUnroutable::give_back && routed == routing::Routed::held) {

@@ -70,15 +70,17 @@ class MessageWriter final {
 
   /// Errors: those of may_publish(), for which Caller::may_retry may hold; invalid_argument: the
   /// exchange's name or the key is longer than 255 bytes.
-  Result<void> route(std::string_view exchange, std::string_view key, IfUnroutable unroutable) {
+  /// `topic` is the message's MQTT topic, if the key does not determine it.
+  Result<void> route(std::string_view exchange, std::string_view key, IfUnroutable unroutable,
+                     std::string_view topic = {}) {
     open_.writing = false;
     unroutable_ = unroutable;
     routed_at_ = caller_.broker().route_version(caller_.vhost());
     route_ = cached_.route;
-    if (route_ != nullptr && cached_.version == routed_at_ && key == key_ && exchange == exchange_)
-        [[likely]]
+    if (route_ != nullptr && cached_.version == routed_at_ && key == key_ &&
+        exchange == exchange_ && topic == topic_) [[likely]]
       return {};
-    return resolve(exchange, key);
+    return resolve(exchange, key, topic);
   }
   /// Returns true if the route has no queues but another node may know one. The protocol then calls
   /// Caller::catch_up and routes again. Requires: route() has succeeded.
@@ -177,7 +179,7 @@ class MessageWriter final {
   };
 
   // Defined in message_routes.cpp.
-  Result<void> resolve(std::string_view exchange, std::string_view key);
+  Result<void> resolve(std::string_view exchange, std::string_view key, std::string_view topic);
   Route make_route(std::string_view exchange, std::string_view key,
                    std::span<const std::string_view> extra, std::string_view headers,
                    std::string_view props);
@@ -212,7 +214,7 @@ class MessageWriter final {
   PublishBatchRef batch_;
   std::size_t next_capacity_{kBlockMin};
   std::size_t last_large_{0};  // size of the last complete record above kBlockMax
-  std::string exchange_, key_;
+  std::string exchange_, key_, topic_;
   IfUnroutable unroutable_{IfUnroutable::drop};
   Route own_route_;  // of a message whose route may not be cached
   const Route* route_{nullptr};

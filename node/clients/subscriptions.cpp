@@ -15,7 +15,7 @@ std::uint64_t Subscription::room() const {
 
 bool Subscription::can_take() const {
   ClientSession& connection = *owner_->caller_.connection();
-  if (connection.output_open() && room() != 0) return true;
+  if (connection.output_open() && !owner_->holds_back_ && room() != 0) return true;
   starved_ = true;
   connection.starve();
   return false;
@@ -66,6 +66,10 @@ void Subscriptions::set_shared_prefetch(std::uint32_t count) {
   }
   shared_prefetch_ = count;
   resume_consumers();
+}
+
+void Subscriptions::hold_back(bool hold) {
+  if (std::exchange(holds_back_, hold) && !hold) resume_consumers();
 }
 
 /// The consumers are resumed in rotating order, because the first one uses up whatever a shared
@@ -175,6 +179,7 @@ Result<void> Subscriptions::subscribe(std::string_view queue_name, ConsumerSpec 
                                          acks, true);
     done({});
   };
+  if (consumer.listed_tag != nullptr) spec.tag = consumer.listed_tag;
   queue->subscribe(std::move(spec), consumer, std::move(subscribed));
   return {};
 }

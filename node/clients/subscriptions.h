@@ -35,6 +35,9 @@ class Subscription : public ConsumerSink {
   /// lost the read permission.
   virtual void on_cancelled() = 0;
 
+  /// If this is set, listings show it instead of the tag, which must be unique.
+  const char* listed_tag{nullptr};
+
  private:
   friend class Subscriptions;
 
@@ -115,6 +118,8 @@ class Subscriptions final {
   /// Discards the kept settlements, so that their deliveries are unacknowledged again.
   void forget_kept();
 
+  /// While `hold` is true, the consumers take no deliveries.
+  void hold_back(bool hold);
   /// Call when the connection's output buffer has room again.
   void resume_consumers();
   /// Returns the consumer timeout if a delivery has been unacknowledged for longer than that.
@@ -189,6 +194,7 @@ class Subscriptions final {
   std::map<metadata::QueueUid, std::shared_ptr<QueueEndpoint>> got_from_;
   std::size_t got_from_look_{64};  // look through got_from_ at this size
   bool transactional_{false};
+  bool holds_back_{false};
   std::vector<Kept> kept_;
   std::size_t kept_count_{0};    // deliveries that they name
   std::uint64_t kept_below_{0};  // delivery tags: nothing below it is left to settle

@@ -7,6 +7,7 @@
 
 #include "cluster/metadata/walk.h"
 #include "cluster/transport/calls/call_args.h"
+#include "node/broker/routing/mqtt_bindings.h"
 #include "node/control/admin.h"
 #include "node/control/admin_copies.h"
 #include "node/control/admin_damage.h"
@@ -76,7 +77,8 @@ json::object queue_row(const AdminCall& call, const broker::ServedQueue& queue,
   json::object row = definition_row(call.node, def);
   row.insert(
       {{"pid", queue_pid(call.node, def.uid)},
-       {"type", metadata::queue_type_name(def.type)},
+       {"type", broker::routing::is_mqtt_qos0_queue(def) ? "rabbit_mqtt_qos0_queue"
+                                                         : metadata::queue_type_name(def.type)},
        {"messages_ready_ram", stats.ready_ram},
        {"messages_unacknowledged_ram", stats.unacked_ram},
        {"messages_ram", stats.ready_ram + stats.unacked_ram},

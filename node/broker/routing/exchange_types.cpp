@@ -5,8 +5,8 @@
 #include "node/broker/routing/hashing.h"
 #include "node/broker/routing/headers.h"
 #include "node/broker/routing/holding.h"
+#include "node/broker/routing/mqtt_bindings.h"
 #include "node/broker/routing/random.h"
-#include "node/broker/routing/topic.h"
 
 #include <algorithm>
 #include <array>
@@ -133,7 +133,7 @@ std::unique_ptr<Matcher> make_matcher(const metadata::ExchangeDef& def) {
   const auto type = routing_type(def);
   if (type == "direct") return std::make_unique<DirectMatcher>();
   if (type == "fanout") return std::make_unique<FanoutMatcher>();
-  if (type == "topic") return std::make_unique<TopicMatcher>();
+  if (type == "topic") return std::make_unique<TopicExchangeMatcher>();
   if (type == "headers") return std::make_unique<HeadersMatcher>();
   if (type == "x-consistent-hash") return std::make_unique<ConsistentHashMatcher>(def);
   if (type == "x-modulus-hash") return std::make_unique<ModulusHashMatcher>();

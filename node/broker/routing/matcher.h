@@ -35,6 +35,7 @@ struct RouteInput {
   std::span<const std::string_view> extra_keys;
   std::string_view headers;     ///< encoded pairs
   std::string_view properties;  ///< property bytes
+  std::string_view topic{};     ///< the MQTT topic, if the key does not determine it
 
   template <class Use>
   void each_key(Use use) const {

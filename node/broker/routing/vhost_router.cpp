@@ -287,7 +287,8 @@ std::uint64_t VhostRouter::version() const { return t_->version; }
 
 Routed VhostRouter::route(std::string_view exchange, std::string_view routing_key,
                           std::span<const std::string_view> extra_keys, std::string_view headers,
-                          std::vector<QueueUid>& out, std::string_view properties, Hold hold) {
+                          std::vector<QueueUid>& out, std::string_view properties, Hold hold,
+                          std::string_view topic) {
   Tables& t = *t_;
   const DestId* start = t.exchange_names.find(exchange);
   if (start == nullptr || t.destinations[*start].exchange == 0) return Routed::no_exchange;
@@ -297,7 +298,7 @@ Routed VhostRouter::route(std::string_view exchange, std::string_view routing_ke
   matches.add(*start);
   matches.take_hit();
   const bool internal = t.exchanges[t.destinations[*start].exchange - 1]->def.internal;
-  const RouteInput input{routing_key, extra_keys, headers, properties};
+  const RouteInput input{routing_key, extra_keys, headers, properties, topic};
   const bool may_hold = hold != Hold::none && !headers.empty();
   const auto holds = [headers](const Exchange& x) {
     return (x.holding.delays && delay_of(headers) != 0) ||

@@ -7,6 +7,7 @@
 #include "node/message/conversion.h"
 #include "node/message/copy_record.h"
 #include "node/message/properties.h"
+#include "node/wire/mqtt/section.h"
 
 namespace warren::broker::mqtt_state {
 
@@ -17,8 +18,10 @@ std::vector<metadata::QueueUid> queues_of_record(VhostRuntime& vhost, MessageVie
   amqp::PropertiesScan scan;
   if (!amqp::scan_properties(message.props(), scan)) return uids;
   const RoutingProperties routed(message.props(), scan.headers, native_of(message));
+  const auto section =
+      message.has_native() ? mqtt::decode_section(message.native().bytes) : std::nullopt;
   vhost.router.route(message.exchange(), message.routing_key(), {}, routed.headers(), uids,
-                     routed.props());
+                     routed.props(), routing::Hold::all, section ? section->topic : "");
   return uids;
 }
 

@@ -1,0 +1,64 @@
+#include "node/broker/routing/mqtt_bindings.h"
+
+#include "node/wire/mqtt/topic.h"
+
+namespace warren::broker::routing {
+namespace {
+
+/// Turns the levels of a topic or a filter into words. A first word keeps wildcards away from the
+/// topics that begin with "$". Dots and asterisks are escaped with U+0000, which no topic contains.
+std::string words_of_topic(std::string_view topic) {
+  std::string words(topic.starts_with('$') ? "$." : "t.");
+  for (const char c : topic) {
+    if (c == '.' || c == '*')
+      words.append({'\0', c == '.' ? 'd' : 'a'});
+    else
+      words.push_back(c == '/' ? '.' : c == '+' ? '*' : c);
+  }
+  return words;
+}
+
+/// The binding for a shared subscription only records a membership, so no topic reaches its words.
+std::string words_of_binding(const BindingRef& binding) {
+  const std::string filter = mqtt_filter_of(binding.key, binding.arguments);
+  return (mqtt::is_shared(filter) ? "s." : "") + words_of_topic(filter);
+}
+
+}  // namespace
+
+std::string mqtt_filter_of(std::string_view key, const FieldTable& arguments) {
+  const FieldValue* named = arguments.find(kMqttFilterArgument);
+  const auto filter = named == nullptr ? std::nullopt : named->as_string();
+  return filter ? std::string(*filter) : mqtt::to_filter(key);
+}
+
+bool TopicExchangeMatcher::add(const BindingRef& b) {
+  if (!b.dest_name.starts_with(kMqttQueuePrefix)) return keys_.add(b);
+  return filters_.add({b.dest, b.dest_name, words_of_binding(b), b.args, b.arguments});
+}
+
+bool TopicExchangeMatcher::remove(const BindingRef& b) {
+  if (!b.dest_name.starts_with(kMqttQueuePrefix)) return keys_.remove(b);
+  return filters_.remove({b.dest, b.dest_name, words_of_binding(b), b.args, b.arguments});
+}
+
+void TopicExchangeMatcher::route(const RouteInput& input, Matches& out) {
+  keys_.route(input, out);
+  if (filters_.node_count() == 1) return;
+  const auto walk = [&](std::string_view topic) {
+    filters_.route({words_of_topic(topic), {}, {}, {}}, out);
+  };
+  if (!input.topic.empty()) return walk(input.topic);
+  std::string topic;
+  input.each_key([&](std::string_view key) {
+    mqtt::to_topic(key, topic);
+    walk(topic);
+  });
+}
+
+void TopicExchangeMatcher::each(const UseBinding& use) const {
+  keys_.each(use);
+  filters_.each(use);
+}
+
+}  // namespace warren::broker::routing

@@ -1,0 +1,41 @@
+#pragma once
+// The bindings of MQTT subscriptions. A topic exchange matches them against a message's topic by
+// MQTT's rules, and all its other bindings against the routing key.
+
+#include <string>
+#include <string_view>
+
+#include "node/broker/routing/topic.h"
+
+namespace warren::broker::routing {
+
+/// The name of every queue of an MQTT subscription begins with this, as in RabbitMQ.
+inline constexpr std::string_view kMqttQueuePrefix = "mqtt-subscription-";
+/// The binding argument with the filter, if the binding key does not determine it.
+inline constexpr std::string_view kMqttFilterArgument = "x-mqtt-filter";
+
+std::string mqtt_filter_of(std::string_view key, const FieldTable& arguments);
+
+/// Whether the queue belongs to one session, whose expiry decides when it is deleted.
+inline bool is_mqtt_session_queue(const metadata::QueueDef& def) {
+  return def.name.starts_with(kMqttQueuePrefix) &&
+         (def.name.ends_with("qos0") || def.name.ends_with("qos1"));
+}
+inline bool is_mqtt_qos0_queue(const metadata::QueueDef& def) {
+  return def.exclusive && is_mqtt_session_queue(def) && def.name.ends_with('0');
+}
+
+/// The matcher of a topic exchange. Filters and topics are rewritten into words, so that the same
+/// kind of trie serves both.
+class TopicExchangeMatcher final : public Matcher {
+ public:
+  bool add(const BindingRef& binding) override;
+  bool remove(const BindingRef& binding) override;
+  void route(const RouteInput& input, Matches& out) override;
+  void each(const UseBinding& use) const override;
+
+ private:
+  TopicMatcher keys_, filters_;
+};
+
+}  // namespace warren::broker::routing

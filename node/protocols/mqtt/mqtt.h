@@ -1,0 +1,41 @@
+#pragma once
+// What a node needs in order to serve MQTT 3.1, 3.1.1 and 5.0.
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "base/clock.h"
+#include "node/clients/protocol.h"
+
+namespace warren::broker {
+
+/// The fields are named after the settings `mqtt.*`.
+struct MqttOptions {
+  bool allow_anonymous{true};
+  std::string default_user{"guest"}, default_pass{"guest"};
+  std::string vhost{"/"};
+  std::string exchange{"amq.topic"};
+  std::uint16_t prefetch{10};
+  std::uint32_t max_session_expiry_s{86'400};  ///< 0xFFFFFFFF = no limit
+  std::string durable_queue_type;              ///< empty = classic
+  bool disconnect_on_unauthorized{true};
+  std::uint16_t topic_alias_maximum{16};
+  std::size_t max_packet_size_unauthenticated{65'536};
+  std::size_t max_packet_size_authenticated{16 << 20};
+  std::uint32_t mailbox_soft_limit{200};  ///< 0 = QoS 0 messages are never dropped
+  Millis login_timeout_ms{10'000};
+  bool ssl_cert_login{false};
+  bool web{false};  ///< the connection is listed as "Web MQTT"
+};
+
+/// Requires: `options` outlive the session.
+std::unique_ptr<Protocol> make_mqtt_session(Broker& broker, SessionDriver& driver, PeerInfo peer,
+                                            const MqttOptions& options);
+
+/// Lets consumers of other protocols read the properties of MQTT messages. Every node calls it
+/// once, also if it serves no MQTT clients.
+void install_mqtt_converter();
+
+}  // namespace warren::broker

@@ -1,0 +1,283 @@
+#include "node/protocols/mqtt/publisher.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "node/protocols/mqtt/state/retained.h"
+#include "node/wire/mqtt/topic.h"
+
+namespace warren::broker {
+
+using mqtt::PacketType;
+using mqtt::Reason;
+
+namespace {
+
+/// The memory that counts for a message on its way to the cluster's metadata.
+std::size_t storing_cost(const mqtt_state::StoredMessage& message) {
+  constexpr std::size_t kOverhead = 2048;
+  return message.record.size() + kOverhead;
+}
+
+}  // namespace
+
+MqttPublisher::MqttPublisher(MqttContext& context)
+    : context_(context), writer_(context.caller, *this) {
+  writer_.number_messages();
+}
+
+bool MqttPublisher::waits() const {
+  constexpr std::size_t kAnswersMax = 16'384, kStoringBytesMax = 1 << 20;
+  return retries_ || answers_.size() >= kAnswersMax || storing_bytes_ >= kStoringBytesMax;
+}
+
+bool MqttPublisher::on_publish(mqtt::Publish publish) {
+  if (!publish.properties.encoded.empty() && !resolve_alias(publish)) return true;
+  encoder_.set_topic(publish.topic);
+  const Result<void> routed = route();
+  if (must_wait(routed)) return false;
+  if (publish.qos != 0 && !has_quota(publish)) return true;
+  const std::uint64_t number =
+      publish.qos == 0
+          ? kNoAnswer
+          : add_answer(publish.qos == 1 ? PacketType::puback : PacketType::pubrec, publish.id);
+  const bool repeated = publish.qos == 2 && !unreleased_.insert(publish.id).second;
+  if (repeated && !context_.handle.outlives()) return answer(number, Reason::success), true;
+  if (!routed) return refuse(number, routed.error()), true;
+  encoder_.encode(publish,
+                  context_.has_no_local ? std::string_view(context_.session.client_id()) : "",
+                  context_.broker().wall_ms());
+  if (publish.qos == 2 && context_.handle.outlives())
+    receive_once(publish, number);
+  else if (publish.retain || !staged_.empty())
+    stage(publish, number);
+  else
+    write(encoder_.props(), publish.payload, encoder_.native(), number);
+  return true;
+}
+
+bool MqttPublisher::resolve_alias(mqtt::Publish& publish) {
+  const auto alias = publish.properties.number(mqtt::PropertyId::topic_alias);
+  if (!alias) return true;
+  if (*alias == 0 || *alias > context_.options.topic_alias_maximum) {
+    context_.fail(Reason::topic_alias_invalid, "the topic alias is 0 or above the maximum");
+    return false;
+  }
+  std::string& topic = aliases_[static_cast<std::uint16_t>(*alias)];
+  if (!publish.topic.empty()) topic.assign(publish.topic);
+  if (topic.empty()) context_.fail(Reason::protocol_error, "the topic alias is unknown");
+  publish.topic = topic;
+  return !topic.empty();
+}
+
+Result<void> MqttPublisher::route() {
+  const std::string& exchange = context_.options.exchange;
+  const std::string_view topic = encoder_.exact_topic();
+  if (topic.size() > kMaxNameBytes) {  // The writer checks only the shortened key.
+    const std::string key = mqtt::to_routing_key(topic);
+    const std::string_view whole(key);
+    if (auto allowed = may_publish(context_.broker(), context_.caller.asker(),
+                                   context_.caller.vhost_name(), exchange, {&whole, 1});
+        !allowed)
+      return allowed;
+  }
+  return writer_.route(exchange, encoder_.key(), IfUnroutable::drop, topic);
+}
+
+bool MqttPublisher::must_wait(const Result<void>& routed) {
+  if (routed ? !writer_.needs_catch_up(attempt_)
+             : !context_.caller.may_retry(routed.error(), attempt_)) {
+    attempt_.answers = 0;
+    return false;
+  }
+  retries_ = true;
+  const auto again = [this](Attempt next) {
+    attempt_ = next;
+    retries_ = false;
+    context_.session.touch();
+  };
+  if (routed)
+    context_.caller.catch_up(attempt_, again);
+  else
+    context_.caller.retry(routed.error(), attempt_, again);
+  return true;
+}
+
+bool MqttPublisher::has_quota(const mqtt::Publish& publish) {
+  if (context_.version != mqtt::Version::v5 ||
+      open_pubacks_ + unreleased_.size() < kReceiveMaximum ||
+      (publish.qos == 2 && unreleased_.contains(publish.id)))
+    return true;
+  context_.fail(Reason::receive_maximum_exceeded, "the client has exceeded the receive maximum");
+  return false;
+}
+
+void MqttPublisher::write(std::string_view props, std::string_view body,
+                          const NativeSection* native, std::uint64_t answer_number) {
+  if (const auto begun = writer_.begin(props, body.size(), native); !begun)
+    return refuse(answer_number, begun.error());
+  if (!body.empty()) writer_.append(body);
+  const bool routed = writer_.finish() == MessageWriter::Outcome::queued;
+  ++sequence_;
+  if (answer_number == kNoAnswer) return;
+  Answer& waiting = answers_[answer_number - first_answer_];
+  waiting.state = Answer::State::in_batch;
+  waiting.sequence = answered_sequence_ = sequence_;
+  waiting.ack.reason = routed ? Reason::success : Reason::no_matching_subscribers;
+}
+
+void MqttPublisher::end_read(bool drained) {
+  writer_.flush();
+  // One catch-up covers all packets that had arrived before it.
+  if (drained) attempt_ = {};
+}
+
+void MqttPublisher::close() {
+  for (Staged& staged : staged_) staged.ready = true;
+  write_staged();
+  writer_.flush();
+  writer_.abandon();
+  for (const PublishBatchRef& batch : std::exchange(batches_, {})) batch->abandon();
+}
+
+// ---- messages that the cluster's metadata takes first
+// ---------------------------------------------
+
+void MqttPublisher::stage(const mqtt::Publish& publish, std::uint64_t answer_number) {
+  Broker& broker = context_.broker();
+  staged_.push_back({encoder_.stored(context_.options.exchange, publish, broker.wall_ms()),
+                     answer_number, !publish.retain});
+  const auto staged = std::prev(staged_.end());
+  storing_bytes_ += storing_cost(staged->message);
+  if (!publish.retain) return;
+  mqtt_state::retain(broker, context_.caller.vhost_name(), staged->message,
+                     [this, alive = context_.caller.alive(), staged](const Result<void>& kept) {
+                       if (alive.expired()) return;
+                       context_.session.touch();
+                       staged->ready = true;
+                       if (kept) return;
+                       refuse(staged->answer, kept.error());
+                       storing_bytes_ -= storing_cost(staged->message);
+                       staged_.erase(staged);
+                     });
+}
+
+void MqttPublisher::write_staged() {
+  if (staged_.empty()) return;
+  for (; !staged_.empty() && staged_.front().ready; staged_.pop_front()) {
+    const Staged& staged = staged_.front();
+    storing_bytes_ -= storing_cost(staged.message);
+    encoder_.set_topic(staged.message.topic);
+    const MessageView message = staged.message.view();
+    const NativeSection native = message.has_native() ? message.native() : NativeSection{};
+    if (const auto routed = route(); !routed)
+      refuse(staged.answer, routed.error());
+    else
+      write(message.props(), message.body(), message.has_native() ? &native : nullptr,
+            staged.answer);
+  }
+  writer_.flush();
+}
+
+void MqttPublisher::receive_once(const mqtt::Publish& publish, std::uint64_t answer_number) {
+  auto message = encoder_.stored(context_.options.exchange, publish, context_.broker().wall_ms());
+  const std::size_t cost = storing_cost(message);
+  storing_bytes_ += cost;
+  context_.caller.count(&MessageCounts::publish);
+  context_.handle.receive(
+      publish.id, std::move(message), [this, cost, answer_number](const Result<bool>& routed) {
+        storing_bytes_ -= cost;
+        if (routed)
+          return answer(answer_number, *routed ? Reason::success : Reason::no_matching_subscribers);
+        if (routed.error().code == mqtt_state::resource_refused)
+          return answer(answer_number, Reason::implementation_specific_error);
+        context_.fail(mqtt_reason_of(routed.error()), routed.error().text);
+      });
+}
+
+void MqttPublisher::on_pubrel(std::uint16_t id) {
+  const std::uint64_t number = add_answer(PacketType::pubcomp, id);
+  const auto complete = [this, number](bool known) {
+    answer(number, known ? Reason::success : Reason::packet_identifier_not_found);
+  };
+  const bool known = unreleased_.erase(id) != 0;
+  if (!context_.handle.outlives()) return complete(known);
+  context_.handle.release(id, [this, complete](const Result<bool>& released) {
+    if (released) return complete(*released);
+    context_.fail(mqtt_reason_of(released.error()), released.error().text);
+  });
+}
+
+// ---- answers
+// --------------------------------------------------------------------------------------
+
+std::uint64_t MqttPublisher::add_answer(PacketType type, std::uint16_t id) {
+  answers_.push_back({type, {id, Reason::success}});
+  if (type == PacketType::puback) ++open_pubacks_;
+  return first_answer_ + answers_.size() - 1;
+}
+
+void MqttPublisher::answer(std::uint64_t number, Reason reason) {
+  if (number == kNoAnswer) return;
+  Answer& waiting = answers_[number - first_answer_];
+  waiting.state = Answer::State::ready;
+  waiting.ack.reason = reason;
+  context_.session.touch();
+}
+
+/// Before version 5.0 an acknowledgement cannot carry a refusal. The connection is closed instead,
+/// unless the operator has asked to keep the connections of unauthorised publishers.
+void MqttPublisher::refuse(std::uint64_t answer_number, const Error& error) {
+  const Reason reason = error.code == Errc::invalid_argument ? Reason::implementation_specific_error
+                                                             : mqtt_reason_of(error);
+  const bool stays = reason == Reason::not_authorized
+                         ? !context_.options.disconnect_on_unauthorized
+                         : context_.version == mqtt::Version::v5 && answer_number != kNoAnswer;
+  if (!stays) return context_.fail(reason, error.text);
+  answer(answer_number, reason);
+}
+
+void MqttPublisher::on_dispatched(const PublishBatchRef& batch) {
+  if (batch->first_seq <= answered_sequence_)
+    batches_.push_back(batch);
+  else
+    batch->abandon();
+}
+
+/// Returns false while the queues have not answered.
+bool MqttPublisher::take_batch_result(Answer& answer) {
+  while (!batches_.empty() &&
+         batches_.front()->first_seq + batches_.front()->count <= answer.sequence) {
+    batches_.front()->abandon();
+    batches_.pop_front();
+  }
+  if (batches_.empty() || !batches_.front()->settled()) return false;
+  PublishBatch& batch = *batches_.front();
+  if (!std::ranges::is_sorted(batch.rejected)) std::ranges::sort(batch.rejected);
+  if (std::ranges::binary_search(batch.rejected,
+                                 static_cast<std::uint32_t>(answer.sequence - batch.first_seq)))
+    answer.ack.reason = Reason::implementation_specific_error;
+  if (answer.sequence == answered_sequence_) batches_.pop_front();
+  return true;
+}
+
+void MqttPublisher::flush() {
+  write_staged();
+  for (; !answers_.empty(); answers_.pop_front(), ++first_answer_) {
+    Answer& next = answers_.front();
+    if (next.state == Answer::State::pending) return;
+    if (next.state == Answer::State::in_batch && !take_batch_result(next)) return;
+    next.state = Answer::State::ready;
+    if (next.ack.reason == Reason::implementation_specific_error &&
+        context_.version != mqtt::Version::v5)
+      return context_.fail(next.ack.reason, "a queue has refused a message");
+    if (next.type == PacketType::puback) --open_pubacks_;
+    if (next.type == PacketType::pubrec && next.ack.reason >= Reason::unspecified_error)
+      unreleased_.erase(next.ack.id);
+    if (next.type != PacketType::pubcomp) context_.caller.count(&MessageCounts::confirm);
+    mqtt::write_acknowledgement(context_.session.output(), context_.version, next.type, next.ack);
+  }
+}
+
+}  // namespace warren::broker

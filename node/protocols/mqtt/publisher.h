@@ -1,0 +1,91 @@
+#pragma once
+// Takes a client's PUBLISH and PUBREL packets, and answers them in the order of their arrival.
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <list>
+#include <map>
+#include <set>
+#include <string>
+
+#include "node/clients/message_writer.h"
+#include "node/protocols/mqtt/context.h"
+#include "node/protocols/mqtt/conversion.h"
+
+namespace warren::broker {
+
+/// Owner: the session, which creates it at the first PUBLISH or PUBREL.
+class MqttPublisher final : private BatchPublisher {
+ public:
+  /// The number of QoS 1 and 2 messages that a version 5.0 client may have unanswered.
+  static constexpr std::uint16_t kReceiveMaximum = 1024;
+
+  explicit MqttPublisher(MqttContext& context);
+
+  /// Returns false if the packet must be offered again when waits() has become false.
+  bool on_publish(mqtt::Publish publish);
+  void on_pubrel(std::uint16_t id);
+  /// While this is true, no further packet may be offered.
+  bool waits() const;
+  /// Hands the messages to their queues. `drained` says that no input is left over.
+  void end_read(bool drained);
+  /// Writes the answers that are due.
+  void flush();
+  /// Publishes the messages that still wait, and stops listening to the queues.
+  void close();
+  std::size_t unconfirmed() const { return answers_.size(); }
+
+ private:
+  static constexpr std::uint64_t kNoAnswer = ~std::uint64_t{0};
+
+  struct Answer {
+    enum class State : std::uint8_t { pending, in_batch, ready };
+    mqtt::PacketType type;
+    mqtt::Acknowledgement ack;
+    State state{State::pending};
+    std::uint64_t sequence{0};  ///< of its message in the writer
+  };
+  /// A message that is being retained, or that has arrived behind such a message.
+  struct Staged {
+    mqtt_state::StoredMessage message;
+    std::uint64_t answer;
+    bool ready;
+  };
+
+  void on_dispatched(const PublishBatchRef& batch) override;
+  void on_settled(PublishBatch&) override { context_.session.touch(); }
+
+  bool resolve_alias(mqtt::Publish& publish);
+  Result<void> route();
+  bool must_wait(const Result<void>& routed);
+  bool has_quota(const mqtt::Publish& publish);
+  std::uint64_t add_answer(mqtt::PacketType type, std::uint16_t id);
+  void answer(std::uint64_t number, mqtt::Reason reason);
+  void refuse(std::uint64_t answer_number, const Error& error);
+  void write(std::string_view props, std::string_view body, const NativeSection* native,
+             std::uint64_t answer_number);
+  void receive_once(const mqtt::Publish& publish, std::uint64_t answer_number);
+  void stage(const mqtt::Publish& publish, std::uint64_t answer_number);
+  void write_staged();
+  bool take_batch_result(Answer& answer);
+
+  MqttContext& context_;
+  MessageWriter writer_;
+  MqttEncoder encoder_;
+  Attempt attempt_;
+  bool retries_{false};  // a packet waits for a catch-up or a permission
+  std::map<std::uint16_t, std::string> aliases_;
+  std::deque<Answer> answers_;
+  std::uint64_t first_answer_{0};  // the number of answers_.front()
+  std::size_t open_pubacks_{0};
+  std::set<std::uint16_t> unreleased_;  // QoS 2 messages without PUBCOMP
+  std::uint64_t sequence_{0};           // of the last message in the writer
+  std::uint64_t answered_sequence_{0};  // of the last one that gets an answer
+  std::list<PublishBatchRef> batches_;
+  std::list<Staged> staged_;
+  std::size_t storing_bytes_{
+      0};  // of staged messages and of those that the session state is taking
+};
+
+}  // namespace warren::broker

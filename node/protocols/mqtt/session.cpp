@@ -1,0 +1,304 @@
+#include "node/protocols/mqtt/session.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace warren::broker {
+
+using mqtt::PacketType;
+using mqtt::Reason;
+using mqtt_state::Ending;
+
+namespace {
+
+constexpr ProtocolNames kMqttBeforeConnect{"MQTT", "MQTT", "mqtt311", "mqtt"};
+constexpr ProtocolNames kWebMqttBeforeConnect{"Web MQTT", "Web MQTT", "mqtt311", "mqtt"};
+
+}  // namespace
+
+std::unique_ptr<Protocol> make_mqtt_session(Broker& broker, SessionDriver& driver, PeerInfo peer,
+                                            const MqttOptions& options) {
+  return std::make_unique<MqttSession>(broker, driver, std::move(peer), options);
+}
+
+MqttSession::MqttSession(Broker& broker, SessionDriver& driver, PeerInfo peer,
+                         const MqttOptions& options)
+    : ClientSession(broker, std::move(peer),
+                    options.web ? kWebMqttBeforeConnect : kMqttBeforeConnect),
+      driver_(driver),
+      options_(options),
+      heard_ms_(broker.steady_ms()) {
+  set_output(output_);
+}
+
+MqttSession::~MqttSession() {
+  finish(LogLevel::warning, "the node closed the connection", Ending::node_leaves);
+}
+
+// ---- input
+// ----------------------------------------------------------------------------------------
+
+bool MqttSession::paused() const {
+  if (state_ != ClientState::running) return state_ == ClientState::opening;
+  return gate_ != PublishGate::open || context_->failure || (publisher_ && publisher_->waits()) ||
+         (subscriber_ && subscriber_->waits());
+}
+
+std::size_t MqttSession::on_bytes(std::string_view bytes, Millis now) {
+  if (state_ == ClientState::connected && !bytes.empty()) {
+    state_ = ClientState::starting;
+    note_first_byte();
+  }
+  if (state_ == ClientState::running) heard_ms_ = now;
+  std::size_t done = 0;
+  while (!finished() && !paused() && done < bytes.size()) {
+    const std::string_view rest = bytes.substr(done);
+    if (gathered_header_.header_size != 0) {
+      done += gather(rest);
+      continue;
+    }
+    mqtt::FixedHeader header;
+    if (!read_header(rest, header)) break;
+    if (header.type == PacketType::publish && (gate_ = gate()) != PublishGate::open) break;
+    if (header.packet_size() > rest.size()) {
+      gathered_header_ = header;
+      done += header.header_size;
+    } else if (take_packet(header, rest.substr(header.header_size, header.body_size))) {
+      done += header.packet_size();
+    } else {
+      break;
+    }
+  }
+  was_paused_ = was_paused_ || paused();
+  if (publisher_ && !finished()) publisher_->end_read(!paused());
+  if (!output_.empty() || was_paused_) touch();
+  return done;
+}
+
+/// Returns false if more bytes are needed, or if the connection has been closed.
+bool MqttSession::read_header(std::string_view bytes, mqtt::FixedHeader& header) {
+  mqtt::Verdict verdict = mqtt::decode_header(bytes, version_, header);
+  const bool running = state_ == ClientState::running;
+  if (!verdict && running == (header.type == PacketType::connect))
+    verdict = {Reason::protocol_error,
+               running ? "a second CONNECT has arrived" : "the first packet is not CONNECT"};
+  const std::size_t most =
+      running ? options_.max_packet_size_authenticated : options_.max_packet_size_unauthenticated;
+  if (!verdict && header.header_size != 0 && header.packet_size() > most)
+    verdict = {Reason::packet_too_large, "a packet is larger than the maximum packet size"};
+  if (verdict) fail(verdict->reason, verdict->text);
+  return !verdict && header.header_size != 0;
+}
+
+/// The buffer grows with the bytes that arrive, because the announced size cannot be trusted.
+std::size_t MqttSession::gather(std::string_view bytes) {
+  const std::size_t missing = gathered_header_.body_size - gathered_.size();
+  if (gathered_header_.type == PacketType::publish && missing > bytes.size() &&
+      !broker().alarms().any() &&
+      !broker().flow().admits_body(*this, missing, traffic().recv_oct)) {
+    gate_ = PublishGate::flow;
+    return 0;
+  }
+  const std::string_view part = bytes.substr(0, missing);
+  gathered_.append(part);
+  take_gathered();
+  return part.size();
+}
+
+void MqttSession::take_gathered() {
+  if (gathered_header_.header_size == 0 || gathered_.size() < gathered_header_.body_size) return;
+  broker().flow().end_body(id());
+  if (!take_packet(gathered_header_, gathered_)) return;
+  gathered_header_ = {};
+  std::string().swap(gathered_);
+}
+
+bool MqttSession::take_packet(const mqtt::FixedHeader& header, std::string_view body) {
+  mqtt::Verdict verdict;
+  if (header.type == PacketType::publish) [[likely]] {
+    mqtt::Publish publish;
+    verdict = mqtt::decode_publish(header.flags, body, version_, publish);
+    if (!verdict) return publisher().on_publish(publish);
+  } else {
+    verdict = take_control_packet(header.type, body);
+  }
+  if (verdict) fail(verdict->reason, verdict->text);
+  return true;
+}
+
+mqtt::Verdict MqttSession::take_control_packet(PacketType type, std::string_view body) {
+  switch (type) {
+    case PacketType::connect: on_connect(body); return {};
+    case PacketType::disconnect: return on_disconnect(body);
+    case PacketType::pingreq:
+      if (!body.empty()) return mqtt::Violation{Reason::malformed_packet, "PINGREQ is not empty"};
+      mqtt::write_pingresp(output_);
+      return {};
+    case PacketType::subscribe:
+    case PacketType::unsubscribe: {
+      mqtt::FilterList filters;
+      if (auto verdict = mqtt::decode_filters(type, body, version_, filters)) return verdict;
+      subscriber().begin(type, std::move(filters));
+      return {};
+    }
+    default: break;
+  }
+  mqtt::Acknowledgement ack;
+  if (auto verdict = mqtt::decode_acknowledgement(body, version_, ack)) return verdict;
+  if (type == PacketType::pubrel)
+    publisher().on_pubrel(ack.id);
+  else
+    subscriber().deliveries().on_acknowledgement(type, ack);
+  return {};
+}
+
+mqtt::Verdict MqttSession::on_disconnect(std::string_view body) {
+  mqtt::Disconnect disconnect;
+  if (auto verdict = mqtt::decode_disconnect(body, version_, disconnect)) return verdict;
+  if (const auto expiry_s = disconnect.session_expiry_s) {
+    if (context_->session_expiry_s == 0 && *expiry_s != 0)
+      return mqtt::Violation{Reason::protocol_error,
+                             "DISCONNECT changes a session expiry interval of 0"};
+    context_->session_expiry_s = std::min(*expiry_s, options_.max_session_expiry_s);
+  }
+  finish(LogLevel::info, "closed by the client",
+         disconnect.reason == Reason::success ? Ending::without_will : Ending::with_will);
+  return {};
+}
+
+MqttPublisher& MqttSession::publisher() {
+  if (!publisher_) publisher_ = std::make_unique<MqttPublisher>(*context_);
+  return *publisher_;
+}
+
+MqttSubscriber& MqttSession::subscriber() {
+  if (!subscriber_) subscriber_ = std::make_unique<MqttSubscriber>(*context_);
+  return *subscriber_;
+}
+
+// ---- turns and ticks
+// ------------------------------------------------------------------------------
+
+void MqttSession::flush() {
+  if (state_ == ClientState::running) {
+    if (subscriber_) subscriber_->flush();
+    if (publisher_) publisher_->flush();
+    if (was_paused_ && !paused()) {
+      take_gathered();
+      if (publisher_ && !finished()) publisher_->end_read(false);
+    }
+    if (const auto failure = context_->failure) fail(failure->reason, failure->text);
+  }
+  if (std::exchange(was_paused_, paused()) && !paused() && !finished()) {
+    heard_ms_ = broker().steady_ms();
+    driver_.want_read();
+  }
+  if (!output_.empty() || finished()) driver_.want_write();
+}
+
+void MqttSession::gate_changed() {
+  if (std::exchange(gate_, PublishGate::open) != PublishGate::open) touch();
+}
+
+void MqttSession::on_sent(Millis now) {
+  // The socket is not read while the output is this full, so the client's pings would go unseen.
+  if (output_.size() > output_max()) heard_ms_ = now;
+  if (starvation_ended() && subscriber_ && !finished())
+    subscriber_->deliveries().on_output_drained();
+}
+
+void MqttSession::tick() {
+  if (finished()) return;
+  const Millis silent_ms = broker().steady_ms() - heard_ms_;
+  if (state_ < ClientState::opening && silent_ms >= options_.login_timeout_ms)
+    return finish(LogLevel::warning, "no CONNECT has arrived in time", Ending::with_will);
+  if (state_ != ClientState::running) return;
+  if (keep_alive_s_ != 0 && !was_paused_ && silent_ms >= Millis{keep_alive_s_} * 1500)
+    return fail(Reason::keep_alive_timeout, "the keep-alive interval has passed",
+                LogLevel::warning);
+  if (subscriber_) subscriber_->tick();
+  close_if_expired();
+}
+
+void MqttSession::recheck() {
+  if (subscriber_ && !finished()) subscriber_->deliveries().recheck_permissions();
+}
+
+// ---- the end
+// --------------------------------------------------------------------------------------
+
+void MqttSession::disconnected(const std::string& why) {
+  finish(LogLevel::warning, why, Ending::with_will);
+}
+
+void MqttSession::close(CloseReason reason, std::string text) {
+  if (reason == CloseReason::node_unavailable)
+    return fail(Reason::server_shutting_down, text, LogLevel::warning, Ending::node_leaves);
+  fail(reason == CloseReason::credentials_expired ? Reason::maximum_connect_time
+                                                  : Reason::administrative_action,
+       text, LogLevel::warning);
+}
+
+void MqttSession::fail(Reason reason, const std::string& why, LogLevel level, Ending ending) {
+  if (finished()) return;
+  if (state_ == ClientState::running && version_ == mqtt::Version::v5) {
+    mqtt::write_disconnect(output_, reason);
+  } else if (state_ == ClientState::opening) {
+    // CONNACK has fewer reason codes than DISCONNECT.
+    const bool allowed = reason < Reason::server_shutting_down ||
+                         reason == Reason::bad_authentication_method ||
+                         reason == Reason::quota_exceeded;
+    const bool violation = reason == Reason::malformed_packet || reason == Reason::protocol_error;
+    if (version_ == mqtt::Version::v5 || !violation)
+      mqtt::write_connack(output_, version_, allowed ? reason : Reason::server_unavailable, false,
+                          {});
+  }
+  finish(level, why, ending);
+}
+
+/// The client's last messages go out before its will.
+void MqttSession::finish(LogLevel level, const std::string& why, Ending ending) {
+  if (std::exchange(state_, ClientState::closed) == ClientState::closed) return;
+  gate_ = PublishGate::open;
+  if (context_) {
+    if (publisher_) publisher_->close();
+    context_->handle.close(ending, context_->session_expiry_s);
+    context_->caller.close();
+    if (subscriber_) subscriber_->close();
+  }
+  broker().flow().end_body(id());
+  end(level, why, [] {});
+  touch();
+}
+
+// ---- listings
+// -------------------------------------------------------------------------------------
+
+ClientInfo MqttSession::info() const {
+  ClientInfo info;
+  info.state = state_;
+  info.gate = gate_;
+  info.output_bytes = output_.size();
+  info.heartbeat_s = keep_alive_s_;
+  return info;
+}
+
+FieldTable MqttSession::details() const {
+  const auto count = [](std::size_t number) {
+    return FieldValue(static_cast<std::int64_t>(number));
+  };
+  FieldTable table;
+  table.set("client_id", FieldValue(client_id()));
+  table.set("clean_sess", FieldValue(clean_start_));
+  table.set("will_msg", FieldValue(has_will_));
+  table.set("prefetch",
+            count(context_ ? std::min(options_.prefetch, context_->limits.receive_maximum) : 0));
+  table.set("exchange", FieldValue(options_.exchange));
+  table.set("messages_unconfirmed", count(publisher_ ? publisher_->unconfirmed() : 0));
+  table.set("messages_unacknowledged",
+            count(subscriber_ ? subscriber_->deliveries().unacknowledged() : 0));
+  table.set("ssl_login_name", FieldValue(mechanism() == "EXTERNAL" ? user() : std::string("none")));
+  return table;
+}
+
+}  // namespace warren::broker

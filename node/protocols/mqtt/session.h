@@ -1,0 +1,95 @@
+#pragma once
+// One MQTT connection: it cuts the input into packets, carries out CONNECT and DISCONNECT, and
+// passes the other packets to its publisher and its subscriber. Pure. Owner: its driver.
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "node/clients/client_session.h"
+#include "node/protocols/mqtt/context.h"
+#include "node/protocols/mqtt/publisher.h"
+#include "node/protocols/mqtt/subscriber.h"
+
+namespace warren::broker {
+
+class MqttSession final : public ClientSession {
+ public:
+  MqttSession(Broker& broker, SessionDriver& driver, PeerInfo peer, const MqttOptions& options);
+  ~MqttSession() override;
+
+  // ---- Protocol
+  std::size_t on_bytes(std::string_view bytes, Millis now) override;
+  OutputBuffer& output() override { return output_; }
+  std::size_t output_max() const override { return 2 * broker().options().output_bytes; }
+  void on_sent(Millis now) override;
+  bool paused() const override;
+  bool finished() const override { return state_ == ClientState::closed; }
+  bool trusted() const override { return context_ != nullptr; }
+  void tick() override;
+  void disconnected(const std::string& why) override;
+  bool held_in_message() const override { return gate_ == PublishGate::alarm; }
+
+  // ---- Client
+  void flush() override;
+  void gate_changed() override;
+  void alarm_changed() override { gate_changed(); }
+  void recheck() override;
+  void close(CloseReason reason, std::string text) override;
+  ClientInfo info() const override;
+  const FieldTable& properties() const override { return properties_; }
+  FieldTable details() const override;
+  void each_channel(const std::function<void(const ChannelInfo&)>&) const override {}
+  std::optional<ChannelInfo> channel(std::uint16_t) const override { return std::nullopt; }
+
+ private:
+  /// The CONNECT packet while it is being carried out.
+  struct Opening {
+    std::string bytes;
+    mqtt::Connect connect;  ///< points into `bytes`
+    bool assigned_id{false};
+  };
+
+  // Defined in session_connect.cpp.
+  void on_connect(std::string_view body);
+  mqtt::Verdict choose_client_id();
+  void on_vhost_entered();
+  void open_session(Attempt attempt);
+  void on_session_opened(bool present);
+
+  bool read_header(std::string_view bytes, mqtt::FixedHeader& header);
+  std::size_t gather(std::string_view bytes);
+  void take_gathered();
+  /// Returns false if the packet must be offered again.
+  bool take_packet(const mqtt::FixedHeader& header, std::string_view body);
+  mqtt::Verdict take_control_packet(mqtt::PacketType type, std::string_view body);
+  mqtt::Verdict on_disconnect(std::string_view body);
+  MqttPublisher& publisher();
+  MqttSubscriber& subscriber();
+  /// Tells the client the reason, as far as its version allows, and ends the connection.
+  void fail(mqtt::Reason reason, const std::string& why, LogLevel level = LogLevel::error,
+            mqtt_state::Ending ending = mqtt_state::Ending::with_will);
+  void finish(LogLevel level, const std::string& why, mqtt_state::Ending ending);
+
+  SessionDriver& driver_;
+  const MqttOptions& options_;
+  OutputBuffer output_;
+  ClientState state_{ClientState::connected};
+  PublishGate gate_{PublishGate::open};
+  mqtt::Version version_{mqtt::Version::v311};
+  bool clean_start_{false}, has_will_{false};
+  bool was_paused_{false};
+  std::uint16_t keep_alive_s_{0};
+  Millis heard_ms_;  // until CONNECT has arrived: when the connection was made
+  FieldTable properties_;
+  mqtt::FixedHeader gathered_header_;  // of a packet that arrives in parts; header_size 0 = none
+  std::string gathered_;               // its body
+  std::unique_ptr<Opening> opening_;
+  std::unique_ptr<MqttContext> context_;  // from the login on
+  std::unique_ptr<MqttPublisher> publisher_;
+  std::unique_ptr<MqttSubscriber> subscriber_;
+};
+
+}  // namespace warren::broker

@@ -1,0 +1,171 @@
+// Carries out CONNECT: the login, the virtual host, the will, the session, and CONNACK.
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "node/protocols/mqtt/login.h"
+#include "node/protocols/mqtt/session.h"
+#include "node/protocols/mqtt/state/sessions.h"
+#include "node/wire/mqtt/topic.h"
+
+namespace warren::broker {
+
+using mqtt::PropertyId;
+using mqtt::Reason;
+
+namespace {
+
+const ProtocolNames& mqtt_protocol_names(mqtt::Version version, bool web) {
+  static constexpr std::array<ProtocolNames, 6> kNames{
+      {{"MQTT 3-1", "MQTT", "mqtt310", "mqtt"},
+       {"MQTT 3-1-1", "MQTT", "mqtt311", "mqtt"},
+       {"MQTT 5-0", "MQTT", "mqtt50", "mqtt"},
+       {"Web MQTT 3-1", "Web MQTT", "mqtt310", "mqtt"},
+       {"Web MQTT 3-1-1", "Web MQTT", "mqtt311", "mqtt"},
+       {"Web MQTT 5-0", "Web MQTT", "mqtt50", "mqtt"}}};
+  return kNames[static_cast<std::size_t>(version) - (web ? 0 : 3)];
+}
+
+FieldTable mqtt_client_properties(const std::string& client_id,
+                                  const mqtt::Properties& properties) {
+  FieldTable table, user;
+  table.set("client_id", FieldValue(client_id));
+  mqtt::FieldReader list(properties.encoded);
+  constexpr std::size_t kListedMax = 64;
+  for (mqtt::Property property; mqtt::next_property(list, property) && user.size() < kListedMax;)
+    if (property.id == PropertyId::user_property && property.name.size() <= kMaxNameBytes)
+      user.set(std::string(property.name), FieldValue(std::string(property.text)));
+  if (!user.empty()) table.set("user_property", FieldValue(std::move(user)));
+  return table;
+}
+
+}  // namespace
+
+void MqttSession::on_connect(std::string_view body) {
+  state_ = ClientState::opening;
+  opening_ = std::make_unique<Opening>();
+  opening_->bytes = body;
+  mqtt::Connect& connect = opening_->connect;
+  mqtt::Verdict verdict = mqtt::decode_connect(opening_->bytes, connect);
+  version_ = connect.version;
+  set_protocol(mqtt_protocol_names(version_, options_.web));
+  if (!verdict && connect.properties.find(PropertyId::authentication_method))
+    verdict = {Reason::bad_authentication_method, "enhanced authentication is not supported"};
+  if (!verdict) verdict = choose_client_id();
+  if (verdict) return fail(verdict->reason, verdict->text);
+  clean_start_ = connect.clean_start;
+  has_will_ = connect.will.has_value();
+  keep_alive_s_ = connect.keep_alive_s;
+  properties_ = mqtt_client_properties(client_id(), connect.properties);
+  const auto login = mqtt_login_of(connect, peer(), options_, broker().catalogue());
+  if (!login) {
+    refuse_login("PLAIN", login.error().text);
+    return fail(Reason::bad_user_name_or_password, "the login was refused", LogLevel::info);
+  }
+  log_in(login->mechanism, login->claim, [this, vhost = login->vhost](const Result<void>& known) {
+    if (!known)
+      return fail(known.error().code == Errc::permission_denied ? Reason::not_authorized
+                                                                : Reason::bad_user_name_or_password,
+                  "the login was refused", LogLevel::info);
+    enter_vhost(vhost, [this](const Result<void>& entered) {
+      if (entered) return on_vhost_entered();
+      const Error& error = entered.error();
+      fail(
+          error.code == Errc::not_found ? Reason::bad_user_name_or_password : mqtt_reason_of(error),
+          error.text);
+    });
+  });
+}
+
+mqtt::Verdict MqttSession::choose_client_id() {
+  const mqtt::Connect& connect = opening_->connect;
+  if (const auto& certified = peer().cert_client_id; certified && *certified != connect.client_id)
+    return mqtt::Violation{Reason::client_identifier_not_valid,
+                           "the client id differs from that in the certificate"};
+  opening_->assigned_id = connect.client_id.empty();
+  if (opening_->assigned_id && version_ != mqtt::Version::v5 && !connect.clean_start)
+    return mqtt::Violation{Reason::client_identifier_not_valid,
+                           "an empty client id needs a clean session"};
+  set_client_id(opening_->assigned_id ? broker().random_name("") : std::string(connect.client_id));
+  return {};
+}
+
+void MqttSession::on_vhost_entered() {
+  const mqtt::Connect& connect = opening_->connect;
+  context_ = std::make_unique<MqttContext>(*this, options_, version_);
+  MqttContext& context = *context_;
+  const auto number = [&](PropertyId id, std::uint32_t otherwise) {
+    return connect.properties.number(id).value_or(otherwise);
+  };
+  context.limits = {
+      static_cast<std::uint16_t>(number(PropertyId::receive_maximum, 65'535)),
+      static_cast<std::uint16_t>(number(PropertyId::topic_alias_maximum, 0)),
+      std::min(number(PropertyId::maximum_packet_size, mqtt::kVarintMax), mqtt::kVarintMax)};
+  const std::uint32_t before_v5 =
+      version_ == mqtt::Version::v5 || connect.clean_start ? 0 : mqtt_state::kNeverExpires;
+  context.session_expiry_s =
+      std::min(number(PropertyId::session_expiry, before_v5), options_.max_session_expiry_s);
+  open_session({});
+}
+
+void MqttSession::open_session(Attempt attempt) {
+  const mqtt::Connect& connect = opening_->connect;
+  MqttContext& context = *context_;
+  mqtt_state::Connect wanted{
+      vhost_name(),
+      client_id(),
+      connect.clean_start,
+      context.session_expiry_s,
+      {},
+      {mqtt_session_queue(client_id(), false), mqtt_session_queue(client_id(), true)}};
+  if (const auto& will = connect.will) {
+    const std::string key = mqtt::to_routing_key(will->topic);
+    const std::string_view whole(key);
+    if (const auto allowed = may_publish(broker(), context.caller.asker(), vhost_name(),
+                                         options_.exchange, {&whole, 1});
+        !allowed) {
+      if (!context.caller.may_retry(allowed.error(), attempt))
+        return fail(mqtt_reason_of(allowed.error()), allowed.error().text);
+      return context.caller.retry(allowed.error(), attempt,
+                                  [this](Attempt next) { open_session(next); });
+    }
+    MqttEncoder encoder;
+    encoder.set_topic(will->topic);
+    encoder.encode(*will, {}, broker().wall_ms());
+    wanted.will = {encoder.stored(options_.exchange, *will, broker().wall_ms()),
+                   will->properties.number(PropertyId::will_delay).value_or(0)};
+  }
+  context.handle.open(
+      mqtt_state::sessions_of(broker()), std::move(wanted),
+      [this](const Result<bool>& present) {
+        if (present) return on_session_opened(*present);
+        fail(present.error().code == Errc::exhausted ? Reason::quota_exceeded
+                                                     : Reason::server_unavailable,
+             present.error().text);
+      },
+      [this](mqtt_state::Displaced why) {
+        if (why == mqtt_state::Displaced::taken_over)
+          return fail(Reason::session_taken_over, "another connection has taken over the client id",
+                      LogLevel::warning);
+        fail(Reason::administrative_action, "the cluster has ended the session", LogLevel::warning);
+      });
+}
+
+void MqttSession::on_session_opened(bool present) {
+  const std::unique_ptr<Opening> opening = std::move(opening_);
+  std::string list;
+  mqtt::put_property(list, PropertyId::session_expiry, context_->session_expiry_s);
+  mqtt::put_property(list, PropertyId::receive_maximum, MqttPublisher::kReceiveMaximum);
+  mqtt::put_property(list, PropertyId::maximum_packet_size,
+                     static_cast<std::uint32_t>(options_.max_packet_size_authenticated));
+  mqtt::put_property(list, PropertyId::topic_alias_maximum, options_.topic_alias_maximum);
+  if (opening->assigned_id) mqtt::put_property(list, PropertyId::assigned_client_id, client_id());
+  mqtt::write_connack(output_, version_, Reason::success, present, list);
+  state_ = ClientState::running;
+  heard_ms_ = broker().steady_ms();
+  if (present) subscriber().restore();
+  touch();
+}
+
+}  // namespace warren::broker
