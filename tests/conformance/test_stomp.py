@@ -261,7 +261,8 @@ def test_STO_9_acknowledging_the_second_of_three(env, new, form):
     client = new().connect(version)
     client.call("SUBSCRIBE", {"destination": other, "id": "earlier", "ack": "client"})
     client.expect("MESSAGE")
-    client.call("SUBSCRIBE", {"destination": queue, "ack": mode, **({} if version == "1.0" else {"id": "s"})})
+    client.call("SUBSCRIBE", {"destination": queue, "ack": mode,
+                              **({} if version == "1.0" else {"id": "s"})})
     messages = [client.expect("MESSAGE") for _ in "abc"]
     if header:
         client.call("ACK", {header: messages[1]["message-id"]})
@@ -309,7 +310,7 @@ def test_STO_9_a_transaction_larger_than_one_turn(env, new):
 @rule()
 def test_STO_9_the_receipt_of_disconnect_covers_earlier_messages(env, new):
     client, name = new().connect(), env.name()
-    client.write(b"".join(encode("SEND", {"destination": name, "persistent": "true"}, str(n)) for n in range(500)))
+    client.write(encode("SEND", {"destination": name, "persistent": "true"}, "m") * 500)
     client.call("DISCONNECT")
     client.expect_close()
     eq(count(env.ch(), name), 500)
@@ -321,9 +322,9 @@ def test_STO_9_an_alarm_holds_publishers_but_not_subscribers(env, new):
     sender, reader = new().connect(), new().connect()
     env.undo(lambda: env.ctl("set_vm_memory_high_watermark", "0.4"))
     env.ctl("set_vm_memory_high_watermark", "0")
-    until(lambda: any(row["state"] == "blocking" for row in env.rows("list_connections", "state")), "the alarm")
+    until(lambda: {"state": "blocking"} in env.rows("list_connections", "state"), "the alarm")
     sender.send("SEND", {"destination": queue, "receipt": "held"}, "during")
-    until(lambda: any(row["state"] == "blocked" for row in env.rows("list_connections", "state")), "a blocked client")
+    until(lambda: {"state": "blocked"} in env.rows("list_connections", "state"), "a blocked client")
     eq(count(ch, queue), 1)
     reader.call("SUBSCRIBE", {"destination": queue, "id": "s"})
     eq(reader.expect("MESSAGE").body, b"before")
@@ -354,7 +355,8 @@ def test_STO_10_errors_that_keep_the_connection(env, new):
             ("No subscription found", "UNSUBSCRIBE", {"id": "s"})):
         client.send(command, {**headers, "receipt": "mine"})
         error = client.error(message)
-        eq((error["content-type"], error["version"], error["receipt-id"]), ("text/plain", "1.0,1.1,1.2", "mine"))
+        eq((error["content-type"], error["version"], error["receipt-id"]),
+           ("text/plain", "1.0,1.1,1.2", "mine"))
         assert error.body.strip(), error
     ch, queue = filled(env)
     client.call("SUBSCRIBE", {"destination": queue, "id": "s"})
@@ -405,7 +407,8 @@ def test_STO_11_bad_input_is_answered_and_closes(env, new, bad):
 def test_STO_11_a_message_that_a_queue_refuses(env, new):
     client = new().connect()
     full = {"destination": env.name(), "x-max-length": 1, "x-overflow": "reject-publish"}
-    client.write(encode("SEND", {**full, "receipt": "taken"}) + encode("SEND", {**full, "receipt": "refused"}))
+    client.write(encode("SEND", {**full, "receipt": "taken"})
+                 + encode("SEND", {**full, "receipt": "refused"}))
     eq(client.expect("RECEIPT")["receipt-id"], "taken")
     eq(client.error("Message refused", closes=True)["receipt-id"], "refused")
 

@@ -19,9 +19,14 @@ constexpr int kRefusedLoginsMax = 3;
 constexpr Millis kDrainAfterErrorMs = 2'000;
 constexpr Millis kSessionTickMs = 500;
 
-const char* listed_name(bool web, Version version) {
-  constexpr std::array kPlain{"STOMP 1.0", "STOMP 1.1", "STOMP 1.2"};
-  constexpr std::array kWeb{"Web STOMP 1.0", "Web STOMP 1.1", "Web STOMP 1.2"};
+const broker::ProtocolNames& names_of(bool web, Version version) {
+  using Names = std::array<broker::ProtocolNames, 3>;
+  static constexpr Names kPlain{{{"STOMP 1.0", "STOMP", "stomp", "stomp"},
+                                 {"STOMP 1.1", "STOMP", "stomp", "stomp"},
+                                 {"STOMP 1.2", "STOMP", "stomp", "stomp"}}};
+  static constexpr Names kWeb{{{"Web STOMP 1.0", "Web STOMP", "stomp", "stomp"},
+                               {"Web STOMP 1.1", "Web STOMP", "stomp", "stomp"},
+                               {"Web STOMP 1.2", "Web STOMP", "stomp", "stomp"}}};
   return (web ? kWeb : kPlain).at(static_cast<std::size_t>(version));
 }
 
@@ -52,9 +57,7 @@ std::string log_text(const Refusal& refusal) {
 
 Session::Session(broker::Broker& broker, broker::SessionDriver& driver, broker::PeerInfo peer,
                  broker::StompOptions options)
-    : SessionNames{{listed_name(options.web, Version::v1_0), options.web ? "Web STOMP" : "STOMP",
-                    "stomp", "stomp"}},
-      ClientSession(broker, std::move(peer), names),
+    : ClientSession(broker, std::move(peer), names_of(options.web, Version::v1_0)),
       driver_(driver),
       options_(std::move(options)),
       reader_(options_.implicit_connect ? options_.max_frame_size
@@ -205,7 +208,7 @@ void Session::connect(bool implicit) {
   const auto request = read_connect(implicit ? Frame() : frame_, options_, peer());
   if (!request) return refuse(request.error());
   // The event for the new connection shows the version and the properties.
-  names.listed = listed_name(options_.web, request->version);
+  set_protocol(names_of(options_.web, request->version));
   session_id_ = broker().random_name("session-");
   properties_.set("product", FieldValue("STOMP client"));
   properties_.set("session_id", FieldValue(session_id_));
@@ -380,6 +383,13 @@ broker::ClientInfo Session::info() const {
   info.output_bytes = output_.size();
   info.heartbeat_s = static_cast<std::uint16_t>(heart_beats_.receive / 1000);
   return info;
+}
+
+FieldTable Session::details() const {
+  FieldTable table;
+  table.set("session_id", FieldValue(session_id_));
+  table.set("implicit_connect", FieldValue(options_.implicit_connect));
+  return table;
 }
 
 void Session::each_channel(const std::function<void(const broker::ChannelInfo&)>& visit) const {

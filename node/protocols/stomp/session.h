@@ -14,13 +14,8 @@
 
 namespace warren::stomp {
 
-/// The listed name depends on the version. This is a base class so that it exists before Client.
-struct SessionNames {
-  broker::ProtocolNames names;
-};
-
 /// Owner: its driver.
-class Session final : private SessionNames, public broker::ClientSession, private Connection {
+class Session final : public broker::ClientSession, private Connection {
  public:
   Session(broker::Broker& broker, broker::SessionDriver& driver, broker::PeerInfo peer,
           broker::StompOptions options);
@@ -34,6 +29,7 @@ class Session final : private SessionNames, public broker::ClientSession, privat
   void close(broker::CloseReason reason, std::string text) override;
   broker::ClientInfo info() const override;
   const FieldTable& properties() const override { return properties_; }
+  FieldTable details() const override;
   void each_channel(const std::function<void(const broker::ChannelInfo&)>& visit) const override;
   std::optional<broker::ChannelInfo> channel(std::uint16_t number) const override;
 
