@@ -176,7 +176,7 @@ Result<std::string> read_standby_credential(Context& context, const std::string&
 }
 
 /// All times are those of the standby's clock.
-Outcome await_standby(Context& context, const Invocation& invocation) {
+Outcome await_standby(Context& context, const Invocation& invocation, Millis limit) {
   constexpr long kLookMs = 100;
   constexpr std::int64_t kProgressEveryMs = 5000;
   const json::value* max_lag = invocation.args.if_contains("max_lag");
@@ -200,7 +200,7 @@ Outcome await_standby(Context& context, const Invocation& invocation) {
     const std::string state =
         fmt::format("link: {}; lag: {}{}", text_at(status.result, "link"),
                     standby_lag_text(status.result), problem.empty() ? "" : "; " + problem);
-    if (const Millis limit = timeout_of(invocation); limit != 0 && now - began >= limit)
+    if (limit != 0 && now - began >= limit)
       return failed(Errc::timeout, "the standby has not caught up (" + state + ")");
     if (now - told < kProgressEveryMs || invocation.globals.quiet || invocation.globals.silent)
       continue;
@@ -243,10 +243,14 @@ int run_standby(Context& context, const Invocation& invocation) {
     if (!credential) return print_error(context, invocation, credential.error());
     args["credential"] = *credential;
   }
-  if (const int failed = connect(context, invocation); failed != kExitOk) return failed;
+  // The time-out of `wait` limits the wait, not each of its calls.
+  constexpr double kCallSeconds = 30;
+  Invocation calls = invocation;
+  if (name == "wait") calls.globals.timeout_s = kCallSeconds;
+  if (const int failed = connect(context, calls); failed != kExitOk) return failed;
   const Outcome outcome = name == "wait"
-                              ? await_standby(context, invocation)
-                              : ask_method(context, invocation, "standby_" + name, std::move(args));
+                              ? await_standby(context, calls, timeout_of(invocation))
+                              : ask_method(context, calls, "standby_" + name, std::move(args));
   if (outcome.exit == kExitOk && !print_formatted(context, invocation, outcome.result))
     action->show(context.world.out, outcome.result);
   return outcome.exit;

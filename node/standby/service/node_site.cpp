@@ -214,7 +214,7 @@ json::object NodeSite::describe(bool count) {
   return {{"port", port()},
           {"revision", site().revision},
           {"quiet", quiet},
-          {"transient", quiet ? transient_messages(broker) : 0},
+          {"transient", quiet || (count && !site().passive()) ? transient_messages(broker) : 0},
           {"suspects", std::move(suspects)}};
 }
 

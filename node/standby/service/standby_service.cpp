@@ -30,6 +30,15 @@ std::string link_interface(const Node& node) {
   return own.empty() ? node.settings().cluster.dist_address : own;
 }
 
+void add_member_warnings(const std::string& node, const json::object& state,
+                         json::array& warnings) {
+  if (const std::string why = standby::text_in(state, "port_error"); !why.empty())
+    warnings.emplace_back(fmt::format("node {} {}", node, why));
+  if (const std::uint64_t count = standby::number_in(state, "transient"); count != 0)
+    warnings.emplace_back(fmt::format(
+        "node {} keeps {} messages only in memory; a standby does not get those", node, count));
+}
+
 }  // namespace
 
 struct StandbyService::Run {
@@ -166,15 +175,14 @@ StandbyService::Answer StandbyService::after_all_members(Answer answer) {
   NodeSite& env = run()->env;
   return [this, &env, answer = std::move(answer)](Result<json::object> result) {
     if (!result) return answer(std::move(result));
-    const json::object look{{"look", true}};
+    const json::object look{{"look", true}, {"count", result->contains("credential")}};
     env.tell_members(look, [this, look, answer, outcome = std::move(*result)](
                                std::vector<transport::NodeAnswer> members) mutable {
       members.push_back({node_.settings().node_name, transport::CallAnswer{{}, member(look)}});
       json::array warnings = standby::array_in(outcome, "warnings");
       for (const auto& one : members)
         if (const json::object* state = one.answer ? one.answer->result.if_object() : nullptr)
-          if (const std::string why = standby::text_in(*state, "port_error"); !why.empty())
-            warnings.emplace_back(fmt::format("node {} {}", one.node_name, why));
+          add_member_warnings(one.node_name, *state, warnings);
       outcome["warnings"] = std::move(warnings);
       outcome["now_ms"] = node_.loop().wall_ms();
       answer(std::move(outcome));
