@@ -1,0 +1,286 @@
+// The link between two model clusters, under random changes and faults.
+
+#include <gmock/gmock.h>
+
+#include <optional>
+
+#include "node/standby/link/definition_walk.h"
+#include "tests/node/standby/two_sites.h"
+
+namespace warren::standby {
+namespace {
+
+using metadata::SiteRole;
+
+/// Cluster `b` follows cluster `a`, which has the queues `in` and `out`.
+struct Sites {
+  explicit Sites(unsigned seed) : time(seed) {
+    a.other = &b;
+    b.other = &a;
+    declare("in");
+    declare("out");
+    metadata::SiteDef site;
+    site.revision = 1;
+    site.key.assign(kKeyBytes, 'k');
+    a.must(site_command(site));
+    b.request =
+        std::make_unique<FollowRequest>(b, FollowRequest::Options{{"a"}, credential_text(site.key)},
+                                        [](const Result<void>& result) { EXPECT_TRUE(result); });
+    run(1500);
+  }
+  ~Sites() {
+    a.driver.reset();
+    b.driver.reset();
+  }
+
+  void declare(const std::string& name) {
+    metadata::DeclareQueue queue;
+    queue.def.vhost = "/";
+    queue.def.name = name;
+    a.apply(queue);
+  }
+  void run(Millis ms, const std::function<void()>& each = {}) {
+    for (Millis passed = 0; passed < ms; passed += 25) {
+      if (each) each();
+      a.tick();
+      b.tick();
+      time.pass(25);
+    }
+  }
+  /// What clients do on the primary: publish, move a message on, or acknowledge it.
+  void work() {
+    ModelSite& site = a.site().passive() ? b : a;
+    if (site.site().passive()) return;
+    ModelQueue &in = site.queue("in"), &out = site.queue("out");
+    const std::uint64_t choice = time.below(10);
+    if (choice < 5) {
+      in.publish(std::to_string(++published));
+      confirmed[std::to_string(published)] = time.now();
+    } else if (choice < 8 && !in.messages.empty()) {
+      out.publish(in.take(time.below(in.messages.size())));
+    } else if (choice == 9 && !out.messages.empty()) {
+      confirmed.erase(out.take(time.below(out.messages.size())));
+    }
+  }
+  void disturb() {
+    if (time.below(60) == 0) a.cut();
+    if (time.below(120) == 0) (time.below(2) == 0 ? a : b).fail_over();
+  }
+  void change_a_definition();
+  void expect_kept(ModelSite& site, Millis until) {
+    std::set<std::string> there;
+    for (const char* name : {"in", "out"})
+      for (const auto& [position, body] : site.queue(name).messages) there.insert(body);
+    for (const auto& [body, at] : confirmed)
+      EXPECT_TRUE(at >= until || there.contains(body)) << body << " of " << at << " is lost";
+  }
+  std::uint64_t figure(const char* name) const { return number_in(b.driver->progress(), name); }
+  SiteDriver::Answer keep_answer() {
+    answer.reset();
+    return [this](Result<json::object> result) { answer = std::move(result); };
+  }
+  void switch_to_b() {
+    b.driver->switchover({{}, false, false, time.now() + 60'000}, keep_answer());
+  }
+
+  Timeline time;
+  ModelSite a{time, "a"}, b{time, "b"};
+  std::uint64_t published{0};
+  std::map<std::string, Millis> confirmed;  ///< and not acknowledged
+  std::optional<Result<json::object>> answer;
+};
+
+void Sites::change_a_definition() {
+  const std::string name = "o" + std::to_string(time.below(4));
+  const std::string other = "o" + std::to_string(time.below(4));
+  const std::string vhost = time.below(2) == 0 ? "/" : "v";
+  const bool yes = time.below(2) == 0;
+  metadata::PutVhost put_vhost;
+  put_vhost.def.name = "v";
+  put_vhost.def.protected_from_deletion = yes;
+  if (time.below(2) == 0) put_vhost.def.limits["max-queues"] = 1;
+  metadata::DeclareQueue queue;
+  queue.def.vhost = vhost;
+  queue.def.name = name;
+  queue.def.durable = time.below(4) != 0;
+  const metadata::QueueDef* known = a.catalogue().find_queue(vhost, name);
+  const metadata::BindingDef binding{vhost, other, name, yes, "key", {}};
+  const std::vector<metadata::Command> commands{
+      put_vhost,
+      metadata::DeleteVhost{"v"},
+      queue,
+      queue,
+      metadata::DeleteQueue{vhost, name},
+      metadata::PauseQueue{known == nullptr ? 0 : known->uid, yes},
+      metadata::DeclareExchange{{vhost, name, yes ? "topic" : "direct", true, yes, false, {}, ""}},
+      metadata::DeleteExchange{vhost, name},
+      metadata::Bind{binding},
+      metadata::Bind{binding},
+      metadata::Unbind{binding},
+      metadata::PutUser{{name, other, "", {}, {}}},
+      metadata::DeleteUser{name},
+      metadata::PutPermission{{name, vhost, other, "", ""}},
+      metadata::PutPolicy{{vhost, name, other, "all", "{}", 0, yes}},
+      metadata::DeletePolicy{vhost, name, yes},
+      metadata::PutParameter{{vhost, "component", name, other}},
+      metadata::DeleteParameter{vhost, "component", name}};
+  a.apply(commands[time.below(commands.size())]);
+}
+
+std::set<std::string> definitions_of(const ModelSite& site) {
+  std::set<std::string> all;
+  const auto add = [&all](metadata::Command command) {
+    if (auto* queue = std::get_if<metadata::DeclareQueue>(&command)) queue->def.uid = 0;
+    all.insert(metadata::encode_command(command));
+  };
+  for (DefinitionWalk walk(site.catalogue(), false); walk.next(add);) continue;
+  return all;
+}
+
+void expect_equal_sites(Sites& sites) {
+  EXPECT_EQ(definitions_of(sites.a), definitions_of(sites.b));
+  for (const char* name : {"in", "out"})
+    EXPECT_EQ(sites.a.queue(name).messages, sites.b.queue(name).messages) << name;
+}
+
+class StandbyLinkSeeds : public testing::TestWithParam<unsigned> {};
+INSTANTIATE_TEST_SUITE_P(Seeds, StandbyLinkSeeds, testing::Range(0U, 12U));
+
+TEST_P(StandbyLinkSeeds, SBY_3_TheCopyBecomesEqualAfterCutsFailoversAndLostAnswers) {
+  Sites sites(GetParam());
+  sites.a.fault_percent = sites.b.fault_percent = 3;
+  sites.run(10'000, [&] {
+    sites.work();
+    sites.change_a_definition();
+    sites.disturb();
+  });
+  sites.a.fault_percent = sites.b.fault_percent = 0;
+  const auto calm = static_cast<std::uint64_t>(sites.time.now());
+  for (int n = 0; n < 600 && sites.figure("equal_until_ms") <= calm; ++n) sites.run(25);
+  ASSERT_GT(sites.figure("equal_until_ms"), calm) << sites.b.driver->progress();
+  expect_equal_sites(sites);
+  EXPECT_EQ(sites.figure("lag_messages"), 0U);
+  EXPECT_EQ(sites.b.catalogue().check_invariants(), std::nullopt);
+}
+
+TEST_P(StandbyLinkSeeds, SBY_6_TheStandbyAlwaysHasWhatItClaimsAlsoOfMessagesThatMove) {
+  Sites sites(GetParam());
+  sites.a.fault_percent = 3;
+  sites.run(6000, [&] {
+    sites.work();
+    sites.disturb();
+    sites.expect_kept(sites.b, static_cast<Millis>(sites.figure("complete_until_ms")));
+  });
+  sites.a.reachable = false;
+  sites.a.cut();
+  sites.b.driver->promote(false, sites.keep_answer());
+  sites.run(SiteDriver::kPromoteWaitMs + 200);
+  ASSERT_TRUE(sites.answer && *sites.answer);
+  sites.expect_kept(sites.b, static_cast<Millis>(number_in(**sites.answer, "complete_until_ms")));
+
+  sites.a.reachable = true;
+  sites.run(1000);
+  EXPECT_EQ(sites.a.site().role, SiteRole::fenced);
+  EXPECT_FALSE(sites.b.site().fencing);
+}
+
+TEST_P(StandbyLinkSeeds, SBY_7_ADisturbedSwitchoverLeavesOnePrimaryWithEveryMessage) {
+  Sites sites(GetParam());
+  const auto step = [&] {
+    sites.work();
+    ASSERT_TRUE(sites.a.site().passive() || sites.b.site().passive());
+  };
+  sites.run(1000, step);
+  sites.switch_to_b();
+  sites.run(100 * static_cast<Millis>(GetParam()), step);
+  GetParam() % 3 == 0 ? sites.a.cut() : (GetParam() % 3 == 1 ? sites.a : sites.b).fail_over();
+  sites.run(5000, step);
+  ASSERT_NE(sites.a.site().passive(), sites.b.site().passive());
+  sites.expect_kept(sites.a.site().passive() ? sites.b : sites.a, sites.time.now());
+  sites.run(8000);
+  expect_equal_sites(sites);
+}
+
+TEST(StandbyLink, SBY_7_TheNextGreetingCompletesASwitchoverWhoseLastAnswerWasLost) {
+  Sites sites(1);
+  sites.a.cut_after = "hand_over";
+  sites.run(500, [&] { sites.work(); });
+  sites.switch_to_b();
+  sites.run(4000, [&] { sites.work(); });
+  ASSERT_TRUE(sites.answer && *sites.answer);
+  EXPECT_EQ(sites.a.site().role, SiteRole::standby);
+  EXPECT_EQ(sites.b.site().role, SiteRole::primary);
+  EXPECT_EQ(sites.a.site().epoch, sites.b.site().epoch);
+  sites.expect_kept(sites.b, sites.time.now());
+}
+
+TEST(StandbyLink, SBY_7_APrimaryWhoseStandbyFallsSilentServesItsClientsAgain) {
+  Sites sites(1);
+  sites.switch_to_b();
+  for (int n = 0; n < 100 && !sites.a.site().passive(); ++n) sites.run(25);
+  ASSERT_EQ(sites.a.site().role, SiteRole::handing_over);
+  sites.a.one_way_ms = 1'000'000;
+  sites.run(Switchover::kPrimaryWaitsMs + 1000);
+  EXPECT_EQ(sites.a.site().role, SiteRole::primary);
+  EXPECT_EQ(sites.b.site().role, SiteRole::standby);
+  ASSERT_TRUE(sites.answer && !*sites.answer);
+  EXPECT_THAT(sites.answer->error().text, testing::HasSubstr("roles have not changed"));
+}
+
+TEST(StandbyLink, SBY_4_TheLagStaysBelowASecondWithARoundTripOf100Ms) {
+  Sites sites(1);
+  sites.run(5000, [&] {
+    sites.work();
+    EXPECT_LT(sites.time.now() - static_cast<Millis>(sites.figure("current_until_ms")), 1000);
+  });
+}
+
+TEST(StandbyLink, SBY_2_AQueueThatLostTheEndOfItsLogIsCopiedAnew) {
+  Sites sites(1);
+  for (const char* body : {"one", "two", "three"}) sites.a.queue("in").publish(body);
+  sites.run(1500);
+  sites.a.queue("in") = {{{1, "other"}}, 2, 99};
+  bool was_incomplete = false;
+  sites.run(4000, [&] { was_incomplete |= sites.b.site().complete_until_ms == 0; });
+  EXPECT_TRUE(was_incomplete);
+  expect_equal_sites(sites);
+  EXPECT_EQ(text_in(sites.b.driver->progress(), "link"), "following");
+}
+
+TEST(StandbyLink, SBY_8_APromotedClusterNeverFollowsItsOutdatedPrimary) {
+  Sites sites(1);
+  metadata::ClusterDef promoted_b = sites.b.catalogue().cluster();
+  promoted_b.site = promoted(promoted_b.site, true);
+  const Hello outdated = hello_of(sites.a.catalogue().cluster());
+  EXPECT_THAT(may_copy(promoted_b, outdated).error().text, testing::HasSubstr("outdated primary"));
+  EXPECT_FALSE(fenced_by(promoted_b, outdated, {}));
+}
+
+TEST(StandbyLink, AStandbyNeedsTheFeatureFlagsOfItsPrimary) {
+  Sites sites(1);
+  sites.a.must(metadata::PutCluster{{"", "", {"newer"}}});
+  sites.a.cut();
+  sites.run(1000);
+  EXPECT_THAT(text_in(sites.b.driver->progress(), "error"), testing::HasSubstr("flag newer"));
+}
+
+TEST(StandbyLink, ARoleChangesOnlyFromTheRevisionThatItWasMadeFromAndIsStored) {
+  Sites sites(1);
+  const metadata::SiteDef before = sites.b.site();
+  metadata::SiteDef next = promoted(before, true);
+  ++next.revision;
+  EXPECT_TRUE(sites.b.apply(site_command(next)));
+  EXPECT_FALSE(sites.b.apply(site_command(before)));
+  next.role = SiteRole::fenced;
+  EXPECT_FALSE(sites.b.apply(site_command(next)));
+  sites.b.must(metadata::PutCluster{{"", "renamed", {}}});
+  metadata::Catalogue restored;
+  for (const auto& row : sites.b.catalogue().rows())
+    EXPECT_TRUE(restored.restore_row(row.key, row.value.value_or("")));
+  (void)restored.restored();
+  EXPECT_EQ(restored.cluster().site.epoch, 1U);
+  EXPECT_TRUE(restored == sites.b.catalogue());
+}
+
+}  // namespace
+}  // namespace warren::standby
