@@ -1,6 +1,7 @@
 foreach(room config message wire/amqp091 wire/mqtt shovel access backup broker/routing queues/queue queues/stream queues/pipe queues/group
         queues broker/policies broker/definitions broker clients protocols/amqp091 wire/stomp protocols/stomp
         protocols/mqtt/state protocols/mqtt
+        wire/websocket protocols/websocket
         queues/logs queues/contents net bridges app runtime stats standby/link standby/service control
         offline page http ctl perf main)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${room}/CMakeLists.txt)

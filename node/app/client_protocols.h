@@ -3,14 +3,16 @@
 
 #include <vector>
 
+#include "node/config/protocol_settings.h"
 #include "node/net/client_protocol.h"
 
 namespace warren::server {
 
-/// Requires: both arguments outlive the result. A connection uses the settings that are in force
-/// when it opens.
+/// Without `plugins`, only AMQP over TCP is served. Requires: the arguments outlive the result. An
+/// AMQP connection uses the settings that are in force when it opens.
 std::vector<ClientProtocol> client_protocols(broker::Broker& broker,
-                                             const config::Settings& settings);
+                                             const config::Settings& settings,
+                                             const config::ProtocolSettings* plugins = nullptr);
 broker::MakeProtocol amqp091_protocol(broker::Broker& broker, const config::Settings& settings);
 
 }  // namespace warren::server
