@@ -1,6 +1,7 @@
 #include "node/ctl/backup/backup_command.h"
 
 #include <fmt/format.h>
+#include <malloc.h>
 
 #include <algorithm>
 #include <array>
@@ -73,6 +74,15 @@ int list_backup(Context& context, const Invocation& invocation) {
   print_backup_rows(context, invocation,
                     "vhost name type messages=number message_bytes=number incomplete", rows);
   return kExitOk;
+}
+
+/// Each call allocates and frees buffers of megabytes. Left to itself, glibc returns them to the
+/// kernel, which then has to clear new pages for the next call.
+void keep_freed_buffers() {
+#ifdef __GLIBC__
+  (void)::mallopt(M_MMAP_THRESHOLD, 16 << 20);
+  (void)::mallopt(M_TRIM_THRESHOLD, 64 << 20);
+#endif
 }
 
 struct BackupAction {
@@ -162,6 +172,7 @@ int run_backup(Context& context, const Invocation& invocation) {
   if (name == "create" || name == "restore") {
     (void)std::signal(SIGPIPE, SIG_IGN);
     (void)std::signal(SIGXFSZ, SIG_IGN);
+    keep_freed_buffers();
   }
   return action->run(context, invocation);
 }
