@@ -9,6 +9,10 @@
 namespace warren::transport {
 namespace {
 
+/// Stands in place of the method outside the encryption. The proof covers it.
+constexpr std::string_view kBulkCallMark = "bulk";
+constexpr std::size_t kBulkCallTagBytes = 16;
+
 constexpr std::string_view kToAnswerer = "warren call request v2";
 constexpr std::string_view kToCaller = "warren call answer v2";
 
@@ -45,19 +49,23 @@ std::optional<std::string> CallSeal::open(std::string_view sealed) {
 }
 
 std::unique_ptr<CallSeal> seal_request(const ClientSession& session, std::uint64_t call,
-                                       control::v1::CallRequest& request) {
+                                       control::v1::CallRequest& request, bool bulk) {
   if (session.version < kSealedVersion) return nullptr;
   auto seal =
       std::make_unique<CallSeal>(CallSeal::End::caller, session.key, session.session_id, call);
   std::string text = request.SerializeAsString();
   request.Clear();
   request.set_sealed(seal->seal(text));
+  if (bulk) request.set_method(std::string(kBulkCallMark));
   wipe(text);
   return seal;
 }
 
-const std::string& proved_part(const control::v1::CallRequest& request) {
-  return request.sealed().empty() ? request.args_json() : request.sealed();
+std::string proved_part(const control::v1::CallRequest& request) {
+  const std::string& sealed = request.sealed();
+  if (sealed.empty()) return request.args_json();
+  if (request.method() != kBulkCallMark || sealed.size() < kBulkCallTagBytes) return sealed;
+  return sealed.substr(sealed.size() - kBulkCallTagBytes);
 }
 
 }  // namespace warren::transport

@@ -37,10 +37,12 @@ class CallSeal {
 };
 
 /// Encrypts `request` if the session's version supports encryption. Returns null otherwise.
+/// A `bulk` request is understood only by nodes that know raw bytes in calls.
 std::unique_ptr<CallSeal> seal_request(const ClientSession& session, std::uint64_t call,
-                                       control::v1::CallRequest& request);
+                                       control::v1::CallRequest& request, bool bulk = false);
 
-/// The part of a request that the call's proof covers, in addition to the method.
-const std::string& proved_part(const control::v1::CallRequest& request);
+/// The part of a request that the call's proof covers, in addition to the method. Of a bulk
+/// request it is only the tag of the encryption, which in turn covers every byte.
+std::string proved_part(const control::v1::CallRequest& request);
 
 }  // namespace warren::transport

@@ -31,7 +31,7 @@ class CallReader final : public grpc::ClientReadReactor<control::v1::CallReply> 
     request_.set_args_json(encode_call_json(args));
     request_.set_deadline_ms(static_cast<std::uint32_t>(deadline_ms_));
     const std::uint64_t number = ++session_->counter;
-    reader_.open_with(seal_request(session_->proved, number, request_));
+    reader_.open_with(seal_request(session_->proved, number, request_, args.contains(kRawBytesKey)));
     sign_call(context_, session_->proved, number, request_.method(), proved_part(request_));
     context_.set_deadline(std::chrono::system_clock::now() +
                           std::chrono::milliseconds(deadline_ms_));

@@ -132,7 +132,7 @@ Result<boost::json::value> ControlClient::call(const std::string& method,
   // The blocking caller passes rows on as they arrive, so only the final result counts against the
   // limit.
   ReplyReader answer(kAnswerMaxBytes);
-  answer.open_with(seal_request(impl_->session, counter, request));
+  answer.open_with(seal_request(impl_->session, counter, request, args.contains(kRawBytesKey)));
   const Time deadline = in_ms(deadline_ms > 0 ? deadline_ms : kForEverMs);
   const auto failed = [&](const Error& error) {
     if (error.code != Errc::timeout) return error;

@@ -54,5 +54,24 @@ TEST(CallSealTest, OnlyTheNextMessageOfTheOtherEndOpens) {
   }
 }
 
+TEST(CallSealTest, TheProofOfABulkRequestCoversTheTagAndTheTagCoversTheBytes) {
+  ClientSession session;
+  session.session_id = "session";
+  session.key = "key";
+  session.version = kSealedVersion;
+  for (const bool bulk : {false, true}) {
+    control::v1::CallRequest request;
+    request.set_method("load_contents");
+    request.set_args_json(std::string(1000, 'x'));
+    ASSERT_NE(seal_request(session, 1, request, bulk), nullptr);
+    std::string sealed = request.sealed();
+    EXPECT_EQ(proved_part(request), bulk ? sealed.substr(sealed.size() - 16) : sealed);
+    EXPECT_EQ(request.method().empty(), !bulk) << "an ordinary call is as in earlier releases";
+    EXPECT_TRUE(CallSeal(End::answerer, "key", "session", 1).open(sealed));
+    sealed[500] ^= 1;
+    EXPECT_FALSE(CallSeal(End::answerer, "key", "session", 1).open(sealed));
+  }
+}
+
 }  // namespace
 }  // namespace warren::transport
