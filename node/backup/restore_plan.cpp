@@ -167,6 +167,13 @@ Result<RestorePlan> plan_restore(const BackupSummary& backup, const RestoreReque
   document = whole_definitions(backup);
   selection->narrow(document);
   const bool by_queue = request.queue || request.new_name || backup.header.queue_pattern;
+  document.as_object().erase("mqtt_state");
+  for (const json::value& entry : list_field(backup.definitions, "mqtt_state")) {
+    if (by_queue || !entry.is_object() || !selection->takes_vhost(text_field(entry, "vhost")))
+      continue;
+    json::object& restored = plan.mqtt_state.emplace_back(entry).get_object();
+    if (request.new_vhost) restored["vhost"] = *request.new_vhost;
+  }
   if (by_queue) {
     for (const std::string_view list : kVhostLists)
       keep_in_list(document, list, [&](const json::value& item) {

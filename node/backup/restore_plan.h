@@ -28,6 +28,8 @@ struct RestorePlan {
   boost::json::value definitions;
   /// Imported last, so that no shovel moves messages between queues that are half restored.
   boost::json::array shovels;
+  /// The MQTT sessions and retained messages. A restore of single queues has none.
+  boost::json::array mqtt_state;
 };
 
 /// A complete restore imports all definitions of the backup. A narrowed one only adds objects that

@@ -6,6 +6,7 @@
 
 #include "cluster/transport/calls/call_args.h"
 #include "node/control/admin_damage.h"
+#include "node/control/admin_mqtt_state.h"
 #include "node/control/admin_values.h"
 #include "node/control/audited_call.h"
 #include "node/control/await_leaders.h"
@@ -89,6 +90,7 @@ const AdminTable& admin_methods() {
     add_contents_methods(all);
     add_shovel_methods(all);
     add_backup_methods(all);
+    add_mqtt_state_methods(all);
     add_standby_methods(all);
     return all;
   }();

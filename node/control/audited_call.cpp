@@ -32,9 +32,9 @@ constexpr std::string_view kAuditedArguments[] = {
     "priority", "apply_to", "description", "default_queue_type", "limit", "policy", "target",
     "vhost_pattern", "queue_pattern", "strategy", "count", "partitions", "global", "offline",
     "relative", "absolute", "mem_relative", "resource", "active", "level", "category", "enabled",
-    "backup_id", "backup_file", "message_count", "file_bytes", "complete", "reason"};
+    "backup_id", "backup_file", "message_count", "file_bytes", "complete", "reason", "filter"};
 // clang-format on
-constexpr std::string_view kAuditedResults[] = {"purged", "messages", "moved", "closed"};
+constexpr std::string_view kAuditedResults[] = {"purged", "messages", "moved", "closed", "cleared"};
 
 void add_audited_value(AuditLine& line, std::string_view key, const json::value* value) {
   if (value == nullptr || value->is_null()) return;

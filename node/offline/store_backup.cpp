@@ -11,6 +11,7 @@
 #include "node/backup/json_fields.h"
 #include "node/broker/definitions/definitions.h"
 #include "node/offline/stored_data.h"
+#include "node/protocols/mqtt/state/saved_state.h"
 
 namespace warren::server {
 
@@ -60,6 +61,14 @@ Result<> write_store_backup(const storage::Store& store, const metadata::Catalog
   if (definitions.is_null()) return make_error(Errc::internal, "the definitions are not JSON");
   selection.narrow(definitions);
   if (auto found = selection.check_found(definitions); !found) return found;
+  boost::json::array mqtt_state;
+  for (const auto& [name, vhost] : catalogue.vhosts()) {
+    if (selection.pattern() || !selection.takes_vhost(name)) continue;
+    for (const auto& [key, entry] : vhost.client_state)
+      if (auto saved = broker::mqtt_state::saved_entry(entry))
+        mqtt_state.push_back(std::move(*saved));
+  }
+  if (!mqtt_state.empty()) definitions.as_object()["mqtt_state"] = std::move(mqtt_state);
   backup::BackupWriter writer(std::move(sink));
   const backup::BackupHeader header{.id = backup::new_backup_id(),
                                     .began_ms = unix_time_ms(),

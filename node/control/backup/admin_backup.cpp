@@ -43,6 +43,7 @@ json::object backup_facts(const AdminCall& call) {
                      {"cluster_name", call.broker().options().cluster_name},
                      {"product_version", release().version},
                      {"nodes", std::move(nodes)}};
+  facts["mqtt_state"] = catalogue.has_flag(metadata::kClientStateFlag);
   if (const auto restorable = check_restorable(catalogue); !restorable)
     facts["restore_refusal"] = restorable.error().text;
   if (const auto run = broker::unfinished_restore(catalogue, call.text("restore")))

@@ -9,6 +9,7 @@
 #include "cluster/transport/calls/call_args.h"
 #include "node/backup/forwarding.h"
 #include "node/backup/json_fields.h"
+#include "node/ctl/backup/mqtt_state.h"
 
 namespace warren::ctl {
 namespace {
@@ -60,6 +61,11 @@ Result<> ClusterReader::run(const std::string& id, const ClusterCatalogue& catal
     add_queues(catalogue, *first);
     options_.selection.narrow(*first);
     if (auto found = options_.selection.check_found(*first); !found) return found;
+    if (!options_.selection.pattern() && backup::flag_field(catalogue.facts, "mqtt_state")) {
+      auto entries = read_mqtt_state(link_, options_.selection.vhost());
+      if (!entries) return entries.error();
+      if (!entries->empty()) first->as_object()["mqtt_state"] = std::move(*entries);
+    }
     if (auto begun = writer_.begin(header, *first); !begun) return begun;
   }
   look_at_sizes();

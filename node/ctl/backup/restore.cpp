@@ -13,6 +13,7 @@
 #include "node/backup/restore_plan.h"
 #include "node/ctl/backup/backup_command.h"
 #include "node/ctl/backup/message_loader.h"
+#include "node/ctl/backup/mqtt_state.h"
 #include "node/ctl/backup/slice_prefetch.h"
 
 namespace warren::ctl {
@@ -209,6 +210,8 @@ Result<> Restore::preview() {
   for (const json::value& shovel : plan_.shovels)
     out << fmt::format("  start shovel '{}' in vhost '{}'\n", backup::text_field(shovel, "name"),
                        backup::text_field(shovel, "vhost"));
+  if (!plan_.mqtt_state.empty())
+    out << fmt::format("MQTT sessions and retained messages: {}\n", plan_.mqtt_state.size());
   out << "Dry run: nothing was done.\n" << std::flush;
   return refusals();
 }
@@ -250,6 +253,7 @@ Result<> Restore::restore_all(backup::InputFile& file, backup::FrameReader& fram
   if (!catalogue) return catalogue.error();
   if (auto found = find_targets(*catalogue); !found) return found;
   if (auto loaded = load_messages(file, frames); !loaded) return loaded;
+  if (auto loaded = load_mqtt_state(link_, plan_.mqtt_state); !loaded) return loaded;
   if (plan_.shovels.empty()) return {};
   json::object shovels;
   shovels["parameters"] = plan_.shovels;

@@ -46,6 +46,9 @@ struct DeletingCommand {
   Command operator()(const metadata::PutParameter& c) const {
     return metadata::DeleteParameter{c.def.vhost, c.def.component, c.def.name};
   }
+  Command operator()(const metadata::ChangeClientState& c) const {
+    return metadata::ChangeClientState{.vhost = c.vhost, .erase = {c.put.front().key}};
+  }
   /// DefinitionWalk gives no other command.
   template <class Other>
   Command operator()(const Other&) const {

@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "cluster/metadata/walk.h"
 #include "node/broker/definitions/admission.h"
+#include "node/protocols/mqtt/state/saved_state.h"
 
 namespace warren::standby {
 namespace {
@@ -53,6 +54,9 @@ struct KeyOfCommand {
   std::string operator()(const metadata::PutParameter& c) const {
     return joined_key('l', {c.def.vhost, c.def.component, c.def.name});
   }
+  std::string operator()(const metadata::ChangeClientState& c) const {
+    return c.put.size() == 1 ? joined_key('m', {c.vhost, c.put.front().key}) : std::string();
+  }
   template <class Other>
   std::string operator()(const Other&) const {
     return {};
@@ -89,6 +93,12 @@ struct CreatingCommand {
   Made operator()(const metadata::ParameterDef& def) const {
     if (broker::is_local_parameter(def.vhost, def.name)) return std::nullopt;
     return metadata::PutParameter{def};
+  }
+  /// A former primary also visits the entries that are not copied, and so deletes them.
+  Made operator()(const metadata::ClientStateEntry& entry) const {
+    if (!transient_queues && !broker::mqtt_state::is_copied_to_standby(entry.key))
+      return std::nullopt;
+    return metadata::ChangeClientState{.vhost = entry.vhost, .put = {entry}};
   }
 };
 
@@ -159,6 +169,7 @@ DefinitionWalk::DefinitionWalk(const Catalogue& catalogue, bool transient_queues
   add_of_vhosts(&metadata::Vhost::queues);
   add_of_vhosts(&metadata::Vhost::bindings);
   add_list(&Catalogue::parameters);
+  add_of_vhosts(&metadata::Vhost::client_state);
 }
 
 bool DefinitionWalk::next(const Visit& visit) {

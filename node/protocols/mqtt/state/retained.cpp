@@ -5,22 +5,9 @@
 
 #include "node/broker/broker.h"
 #include "node/protocols/mqtt/state/entries.h"
+#include "node/wire/mqtt/topic.h"
 
 namespace warren::broker::mqtt_state {
-
-bool topic_matches(std::string_view filter, std::string_view topic) {
-  if (topic.starts_with('$') && (filter.starts_with('+') || filter.starts_with('#'))) return false;
-  for (;;) {
-    const std::size_t filter_end = filter.find('/'), topic_end = topic.find('/');
-    const std::string_view level = filter.substr(0, filter_end);
-    if (level == "#") return true;
-    if (level != "+" && level != topic.substr(0, topic_end)) return false;
-    if (filter_end == std::string_view::npos) return topic_end == std::string_view::npos;
-    filter.remove_prefix(filter_end + 1);
-    if (topic_end == std::string_view::npos) return filter == "#";
-    topic.remove_prefix(topic_end + 1);
-  }
-}
 
 void retain(Broker& broker, const std::string& vhost, const StoredMessage& message,
             std::function<void(Result<void>)> done) {
@@ -45,7 +32,7 @@ bool RetainedWalk::some(const metadata::Catalogue& catalogue, Millis wall_ms, st
   const metadata::ClientState* state = state_of(catalogue, vhost_);
   if (state == nullptr) return false;
   // Without a wildcard, only the first key can match.
-  const bool exact = filter_.find_first_of("+#") == std::string::npos;
+  const bool exact = !filter_.empty() && filter_.find_first_of("+#") == std::string::npos;
   const auto is_candidate = [&](const auto& at) {
     return at != state->end() && (exact ? at->first == prefix_ : at->first.starts_with(prefix_));
   };
@@ -54,7 +41,8 @@ bool RetainedWalk::some(const metadata::Catalogue& catalogue, Millis wall_ms, st
     const Entry& entry = at->second;
     const std::string_view topic = std::string_view(entry.key).substr(1);
     const bool expired = entry.due_ms != 0 && std::cmp_less_equal(entry.due_ms, wall_ms);
-    if (!expired && topic_matches(filter_, topic) && MessageView::valid(entry.value))
+    if (!expired && (filter_.empty() || mqtt::matches(filter_, topic)) &&
+        MessageView::valid(entry.value))
       goes_on = visit(topic, MessageView(entry.value.data()));
   }
   if (!is_candidate(at)) {

@@ -20,9 +20,6 @@ class Broker;
 
 namespace warren::broker::mqtt_state {
 
-/// Whether a topic matches a valid filter by MQTT's rules.
-bool topic_matches(std::string_view filter, std::string_view topic);
-
 /// Replaces the retained message of the topic, or clears it if the body is empty. `done` is called
 /// once, when the change is on a majority of the discs and every node that serves clients has it.
 /// Successful calls are answered in order.
@@ -37,6 +34,7 @@ class RetainedWalk {
   /// The views are valid during the call. Returns false to pause the walk behind this message.
   using Visit = std::function<bool(std::string_view topic, MessageView message)>;
 
+  /// An empty filter matches every topic, also those that begin with $.
   RetainedWalk(std::string vhost, std::string filter);
   /// Looks at up to `most` topics, and leaves out expired messages. Returns false at the end.
   bool some(const metadata::Catalogue& catalogue, Millis wall_ms, std::size_t most,

@@ -85,10 +85,13 @@ bool Sweeper::step_held(const metadata::ClientState& state) {
       continue;
     }
     const Entry& entry = *state.find(at->second);
+    // The clients of a dead member have had their time. After a standby's promotion, the holders
+    // are members of another cluster, whose clients have not.
+    const bool is_listed = broker_.catalogue().find_member(entry.holder) != nullptr;
     if (entry.key.front() == kOutbox)
       sessions_.outbox().send(entry.vhost, entry.key, {});
     else if (!own || !sessions_.holds(entry))
-      take_over(entry, own ? kWillGraceMs : 0);
+      take_over(entry, own || !is_listed ? kWillGraceMs : 0);
   }
   return true;
 }
