@@ -145,9 +145,7 @@ class Translator {
 
   Result<void> application(const std::string& name, const Term& settings) {
     if (name == "kernel") return kernel(settings);
-    const bool protocol = name == "rabbitmq_mqtt" || name == "rabbitmq_stomp" || name == "rabbitmq_web_mqtt" ||
-                          name == "rabbitmq_web_stomp";
-    if (!protocol && name != "rabbit" && name != "rabbitmq_management" && name != "rabbitmq_prometheus")
+    if (name != "rabbit" && name != "rabbitmq_management" && name != "rabbitmq_prometheus")
       return plugins_.application(name, settings);
     for (const auto& setting : settings.items) {
       if (!setting.is_tuple(2) || !setting.items[0].is_scalar()) {
@@ -156,9 +154,7 @@ class Translator {
       }
       const std::string& key = setting.items[0].text;
       const Term& value = setting.items[1];
-      Result<bool> done = protocol           ? client_protocol(name.substr(name.find('_') + 1) + ".", key, value)
-                          : name == "rabbit" ? rabbit(key, value)
-                                             : plugin(name, key, value);
+      Result<bool> done = name == "rabbit" ? rabbit(key, value) : plugin(name, key, value);
       if (!done) return done.error();
       if (!done.value())
         if (auto known = unknown(key, setting); !known) return known;
@@ -294,31 +290,6 @@ class Translator {
     if (list.items.empty() && key == "loopback_users") line(key, "none", list.line);
     if (list.items.empty() && key == "default_user_tags") line(key + ".administrator", "false", list.line);
     for (const auto& item : list.items) line(key + "." + key_part(item.text), "true", item.line);
-    return true;
-  }
-
-  Result<bool> client_protocol(const std::string& prefix, const std::string& key, const Term& value) {
-    if (key == "tcp_listeners") return listeners(prefix + "listeners.tcp", value);
-    if (key == "ssl_listeners") return listeners(prefix + "listeners.ssl", value);
-    if (key == "tcp_config") {
-      for (const Term& item : value.items) {
-        if (!item.is_tuple(2)) continue;
-        const std::string option = prefix + "tcp." + item.items[0].text;
-        if (!option.ends_with(".ip"))
-          plugins_.flatten(option, item.items[1]);
-        else if (auto done = address(option, item.items[1]); !done)
-          return done.error();
-      }
-      return true;
-    }
-    if (key == "ssl_config") return properties(prefix + "ssl", value);
-    if (key == "default_user" && prefix == "stomp." && value.is_list()) {
-      for (const Term& item : value.items)
-        if (item.is_tuple(2))
-          plugins_.flatten(item.items[0].text == "login" ? "stomp.default_user" : "stomp.default_pass", item.items[1]);
-      return true;
-    }
-    plugins_.flatten(prefix + (key == "port" ? "tcp.port" : key), value);
     return true;
   }
 

@@ -32,13 +32,17 @@ constexpr std::array<NamePair, 5> kNestedNames{{
 }};
 
 /// Applications whose settings are checked one by one.
-constexpr std::array<std::string_view, 7> kReviewedApplications{"rabbitmq_auth_backend_oauth2",
-                                                                "rabbitmq_trust_store",
-                                                                "rabbitmq_web_dispatch",
-                                                                "rabbitmq_event_exchange",
-                                                                "amqp_client",
-                                                                "ssl",
-                                                                "crypto"};
+constexpr std::array<std::string_view, 11> kReviewedApplications{"rabbitmq_mqtt",
+                                                                 "rabbitmq_web_mqtt",
+                                                                 "rabbitmq_stomp",
+                                                                 "rabbitmq_web_stomp",
+                                                                 "rabbitmq_auth_backend_oauth2",
+                                                                 "rabbitmq_trust_store",
+                                                                 "rabbitmq_web_dispatch",
+                                                                 "rabbitmq_event_exchange",
+                                                                 "amqp_client",
+                                                                 "ssl",
+                                                                 "crypto"};
 
 bool is_named_pair(const Term& term) { return term.is_tuple(2) && term.items[0].is_scalar(); }
 
@@ -158,9 +162,52 @@ Result<void> PluginTranslator::oauth2(const std::string& prefix, const std::stri
   return {};
 }
 
+Result<void> PluginTranslator::listeners(const std::string& key, const Term& list) {
+  if (!list.is_list()) return refusal(list, key + " must be a list");
+  out_.replaces.push_back(key + ".$name");
+  if (list.items.empty()) line(key, "none", list);
+  int number = 0;
+  for (const Term& item : list.items) {
+    std::string text = item.text;
+    if (!item.is_scalar()) {
+      const auto place = item.items.size() >= 2 ? address_of_term(item.items[0]) : std::nullopt;
+      if (!place) return refusal(item, "a listener is a port or {\"address\", port}");
+      text = fmt::format("[{}]:{}", *place == "auto" ? "" : *place, item.items[1].text);
+    }
+    line(fmt::format("{}.{}", key, ++number), text, item);
+  }
+  return {};
+}
+
+Result<void> PluginTranslator::client_protocol(const std::string& prefix, const std::string& key,
+                                               const Term& value) {
+  if (key == "tcp_listeners" || key == "ssl_listeners")
+    return listeners(prefix + "listeners." + key.substr(0, 3), value);
+  const bool of_port = key == "tcp_config" || key == "ssl_config";
+  if (!of_port && !(key == "default_user" && prefix == "stomp.")) {
+    flatten(prefix + (key == "port" ? "tcp.port" : key), value);
+    return {};
+  }
+  for (const Term& item : value.items) {
+    if (!is_named_pair(item)) continue;
+    const std::string& name = item.items[0].text;
+    const std::string option = of_port ? fmt::format("{}{}.{}", prefix, key.substr(0, 3), name)
+                                       : prefix + (name == "login" ? key : "default_pass");
+    if (name != "ip")
+      flatten(option, item.items[1]);
+    else if (const auto address = address_of_term(item.items[1]))
+      line(option, *address, item);
+    else
+      return refusal(item, option + " is not an IP address");
+  }
+  return {};
+}
+
 Result<void> PluginTranslator::setting(const std::string& app, const std::string& key,
                                        const Term& value) {
   if (app == "rabbitmq_auth_backend_oauth2") return oauth2("auth_oauth2", key, value);
+  if (app.ends_with("_mqtt") || app.ends_with("_stomp"))
+    return client_protocol(app.substr(app.find('_') + 1) + ".", key, value);
   if (app == "rabbitmq_web_dispatch" && key == "auth_backends")
     return refusal(value,
                    "rabbitmq_web_dispatch's auth_backends: the HTTP API has no backends of its "

@@ -26,10 +26,14 @@ class PluginTranslator {
   void http_setting(const std::string& prefix, const std::string& key, const Term& value);
   /// Translates a nested setting of `rabbit`. Returns false if `key` is not one of them.
   bool nested_setting(const std::string& key, const Term& value);
-  /// Writes `{a, [{b, 1}]}` as `key.a.b = 1`, and `[x, y]` as `key.1 = x` and `key.2 = y`.
-  void flatten(const std::string& key, const Term& value);
 
  private:
+  /// Writes `{a, [{b, 1}]}` as `key.a.b = 1`, and `[x, y]` as `key.1 = x` and `key.2 = y`.
+  void flatten(const std::string& key, const Term& value);
+  /// `prefix` is that of MQTT, STOMP or one of their WebSocket forms, such as `mqtt.`.
+  Result<void> client_protocol(const std::string& prefix, const std::string& key,
+                               const Term& value);
+  Result<void> listeners(const std::string& key, const Term& list);
   Result<void> setting(const std::string& app, const std::string& key, const Term& value);
   Result<void> oauth2(const std::string& prefix, const std::string& key, const Term& value);
   Result<void> signing_keys(const Term& keys);

@@ -212,10 +212,10 @@ TEST_F(ConfigTest, ContradictionsAreRefused) {
 
 TEST_F(ConfigTest, KeysOfAbsentFeaturesAreSaidOnce) {
   const auto config =
-      with("mqtt.listeners.tcp.default = 1883\nmqtt.exchange = x\nstomp.tcp_port = 1\n");
+      with("stream.listeners.tcp.1 = 5552\nstream.heartbeat = 5\nfederation.x = 1\n");
   ASSERT_EQ(config.warnings().size(), 3u);
-  expect_contains(config.warnings()[1], "MQTT");
-  expect_contains(config.warnings()[2], "STOMP");
+  expect_contains(config.warnings()[1], "the stream protocol");
+  expect_contains(config.warnings()[2], "federation");
 }
 
 TEST_F(ConfigTest, AcceptedKeysAreSaidAndStillChecked) {
