@@ -27,3 +27,12 @@ spec:
       port: 15672
     - name: metrics
       port: 15692
+    # These answer once their plugins are enabled.
+    - name: mqtt
+      port: 1883
+    - name: stomp
+      port: 61613
+    - name: web-mqtt
+      port: 15675
+    - name: web-stomp
+      port: 15674

@@ -86,6 +86,14 @@ spec:
               containerPort: 15672
             - name: metrics
               containerPort: 15692
+            - name: mqtt
+              containerPort: 1883
+            - name: stomp
+              containerPort: 61613
+            - name: web-mqtt
+              containerPort: 15675
+            - name: web-stomp
+              containerPort: 15674
             - name: nodes
               containerPort: 25672
             - name: standby
