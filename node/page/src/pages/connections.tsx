@@ -15,7 +15,10 @@ export function connectionTone(state: string | undefined): Tone {
   return state === "blocked" || state === "blocking" ? "warn" : "idle";
 }
 
-export const clientOf = (one: Connection) => one.user_provided_name || one.name;
+export function clientOf(one: Connection): string {
+  const id = one.client_properties?.client_id;
+  return one.user_provided_name || (typeof id === "string" && id ? id : one.name);
+}
 
 const columns: Column<Connection>[] = [
   {
@@ -37,6 +40,13 @@ const columns: Column<Connection>[] = [
     title: "Address",
     cell: (one) => (one.peer_host ? `${one.peer_host}:${one.peer_port}` : NONE),
     by: (one) => one.peer_host,
+    wide: true,
+  },
+  {
+    id: "protocol",
+    title: "Protocol",
+    cell: (one) => one.protocol ?? NONE,
+    by: (one) => one.protocol,
     wide: true,
   },
   {
@@ -142,7 +152,7 @@ const groupColumns = (by: string): Column<Group>[] => [
 
 const MOST = 500;
 const COLUMNS =
-  "name,user_provided_name,user,vhost,peer_host,peer_port,state,blocked_by,channels,node,recv_oct_details.rate,send_oct_details.rate";
+  "name,protocol,client_properties.client_id,user_provided_name,user,vhost,peer_host,peer_port,state,blocked_by,channels,node,recv_oct_details.rate,send_oct_details.rate";
 
 export const closeConnections = (chosen: Connection[], done: () => void) =>
   confirm({
