@@ -187,3 +187,16 @@ def stomp(suite):
         ("stomp_py", "/usr/bin/python3", "stomp_py.py"), ("net_stomp", "perl", "net_stomp.pl"),
         ("php_stomp", "php", "client.php"), ("stomp_npm", "node", "clients.mjs"))]
     return sum(passed for passed, _ in results), [failure for _, failures in results for failure in failures]
+
+
+@program
+def websocket(suite):
+    """All protocols over WebSocket, from a browser."""
+    folder, mqtt_port, stomp_port = HERE / "websocket", node.free_port(), node.free_port()
+    if not (folder / "node_modules" / ".package-lock.json").exists():
+        build(["npm", "ci", "--no-audit", "--no-fund", "--ignore-scripts"], cwd=folder)
+    broker = suite.node("websocket", plugins=("rabbitmq_management", "rabbitmq_web_mqtt", "rabbitmq_web_stomp"),
+                        config=f"web_mqtt.tcp.port = {mqtt_port}\nweb_stomp.tcp.port = {stomp_port}\n"
+                               "mqtt.listeners.tcp = none\nstomp.listeners.tcp = none\n").start()
+    return suite.run_command("websocket", ["node", folder / "browser.mjs"], environment(
+        suite, WEB_MQTT_PORT=str(mqtt_port), WEB_STOMP_PORT=str(stomp_port), HTTP_PORT=str(broker.http_port)))

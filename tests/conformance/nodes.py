@@ -29,6 +29,10 @@ GROUPS = {
     "stomp": dict(config=lambda _: f"stomp.listeners.tcp.1 = 127.0.0.1:{node_mod.free_port()}\n"
                                    f"web_stomp.tcp.port = {node_mod.free_port()}\nstomp.max_frame_size = 300000\n",
                   plugins=("rabbitmq_management", "rabbitmq_stomp", "rabbitmq_web_stomp")),
+    "websocket": dict(config=lambda _: "".join(f"{key} = {node_mod.free_port()}\n" for key in (
+        "mqtt.listeners.tcp.1", "stomp.listeners.tcp.1", "web_mqtt.tcp.port", "web_stomp.tcp.port",
+        "prometheus.tcp.port")) + "web_stomp.use_http_auth = true\nweb_stomp.ws_opts.max_frame_size = 2000000\n",
+        plugins=("rabbitmq_management", "rabbitmq_prometheus", "rabbitmq_web_mqtt", "rabbitmq_web_stomp")),
     "own": None,
 }
 
