@@ -32,7 +32,8 @@ constexpr std::string_view kAuditedArguments[] = {
     "priority", "apply_to", "description", "default_queue_type", "limit", "policy", "target",
     "vhost_pattern", "queue_pattern", "strategy", "count", "partitions", "global", "offline",
     "relative", "absolute", "mem_relative", "resource", "active", "level", "category", "enabled",
-    "backup_id", "backup_file", "message_count", "file_bytes", "complete", "reason", "filter"};
+    "backup_id", "backup_file", "message_count", "file_bytes", "complete", "reason", "filter",
+    "addresses", "discard_data", "rotate", "revoke"};
 // clang-format on
 constexpr std::string_view kAuditedResults[] = {"purged", "messages", "moved", "closed", "cleared"};
 
