@@ -130,10 +130,6 @@ void Group::expire_reads(Millis now) {
   for (auto at = asked.begin(); at != asked.end();) {
     std::vector<PendingRead>& waiting = at->second.reads;
     take_late(waiting);
-    if (now >= at->second.again_ms) {
-      std::move(waiting.begin(), waiting.end(), std::back_inserter(reads_->fresh));
-      waiting.clear();
-    }
     at = waiting.empty() ? asked.erase(at) : std::next(at);
   }
   std::erase_if(reads_->granted, [&](auto& item) {
@@ -346,7 +342,15 @@ void Group::announce() {
 }
 
 void Group::ask_reads(Millis now) {
-  if (!reads_ || reads_->fresh.empty()) return;
+  if (!reads_) return;
+  // A repeat keeps its ticket, so that the first answer counts when it is only late.
+  for (auto& [ticket, asked] : reads_->asked) {
+    if (now < asked.again_ms) continue;
+    asked.again_ms = now + context_.options.read_retry_ms;
+    core_->tick(now);
+    core_->read(ticket);
+  }
+  if (reads_->fresh.empty()) return;
   // One round to the majority serves every read of this turn.
   core_->tick(now);
   std::uint64_t ticket = context_.next_ticket++;

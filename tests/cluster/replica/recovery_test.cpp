@@ -362,6 +362,27 @@ TEST_F(RecoveryTest, AReadOutlivesALostAnswerAndAnElection) {
   EXPECT_NE(nodes.leader(7), 0);
 }
 
+TEST_F(RecoveryTest, AnAnswerToAReadCountsAfterTheReadHasBeenRepeated) {
+  Nodes nodes(3);
+  nodes.found(7, 3);
+  nodes.run(3'000);
+  const int reader = nodes.leader(7) % 3 + 1;
+  std::vector<Nodes::InFlight> held;
+  nodes.lose = [&](const Nodes::InFlight& f) {
+    const auto frame = decode_frame(f.frame);
+    for (const auto& m : frame->messages)
+      if (std::holds_alternative<raft::ReadReply>(m.message.payload)) return held.push_back(f), true;
+    return false;
+  };
+  int answers = 0;
+  nodes.replica(reader).read(7, [&](const Result<Index>& at) { answers += at ? 1 : 100; });
+  nodes.run(400);
+  ASSERT_EQ(held.size(), 2u);
+  nodes.replica(reader).on_frame(held.front().from, held.front().frame);
+  nodes.run(20);
+  EXPECT_EQ(answers, 1);
+}
+
 /// A read of the former life of a process is answered late: the new life must not take it for its own.
 TEST_F(RecoveryTest, AnAnswerToAReadOfAFormerLifeIsNotTaken) {
   Nodes nodes(3);
