@@ -1,6 +1,7 @@
 #include "node/standby/link/definition_feed.h"
 
 #include <utility>
+#include <vector>
 
 #include "base/bytes.h"
 
@@ -8,6 +9,20 @@ namespace warren::standby {
 
 void DefinitionFeed::next_page(Reply reply) {
   if (busy_) return reply(make_error(Errc::conflict, "definitions are already being read"));
+  if (round_ == 0) {
+    // This node may be behind the one that the standby asked before, and the standby deletes every
+    // queue that is not listed. An empty command is answered when this node has caught up.
+    busy_ = true;
+    auto caught_up = [this, alive = std::weak_ptr(alive_),
+                      reply = std::move(reply)](const std::vector<Result<void>>& results) {
+      if (alive.expired()) return;
+      busy_ = false;
+      if (!results.front()) return reply(results.front().error());
+      ++round_;
+      next_page(reply);
+    };
+    return env_.propose({metadata::DeleteQueues{}}, std::move(caught_up));
+  }
   if (!walk_ && !sweep_from_) {
     if (version_ == env_.catalogue_version()) return reply(Body{});
     version_ = env_.catalogue_version();
