@@ -14,7 +14,10 @@ Follower::Follower(SiteEnv& env, Conversation& primary, Hooks hooks)
       hooks_(std::move(hooks)),
       puller_(env, primary,
               [this](metadata::QueueUid copy, const std::string& why) {
-                env_.log().warning(LogArea::cluster, "standby: {}; it is copied anew", why);
+                env_.log().warning(LogArea::cluster,
+                                   "standby: {}; it is copied anew, and messages that only this "
+                                   "standby has are deleted",
+                                   why);
                 hooks_.incomplete();
                 definitions_.copy_anew(copy);
               }),
