@@ -260,6 +260,12 @@ def test_BAK_4_an_interrupted_restore_goes_on_without_duplicates(bed):
     bed.start("n1")
     loaded = counts(bed, "n1")["again"]
     check(0 < loaded < 2000, "the restore was not interrupted:", loaded)
+    record = next(row for row in bed.rows("n1", "list_global_parameters") if "restore" in row["name"])
+    run = record["value"].strip('"')
+    began, _, name = run.partition("-")
+    bed.ctl("n1", "set_global_parameter", record["name"], f'"{int(began) - DAY_MS}-{name}"')
+    shows(backup(bed, "n1", " ".join(words), code=70), f"holds {loaded} message", "An interrupted restore")
+    bed.ctl("n1", "set_global_parameter", record["name"], f'"{run}"')
     shows(backup(bed, "n1", " ".join(words)), "^Continuing", f"had loaded {loaded} of them")
     check(bodies(bed, "n1", "again") == bodies(bed, "n1", "bulk"), "the queues differ")
     eq([row["name"] for row in bed.rows("n1", "list_global_parameters") if "restore" in row["name"]], [])

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <charconv>
 #include <ostream>
 #include <utility>
 #include <vector>
@@ -21,6 +22,15 @@ namespace {
 
 constexpr Millis kDefinitionsMs = 600'000;
 constexpr std::size_t kMostRefusalsShown = 10;
+/// After this time, the queues of an interrupted restore have probably been put to use.
+constexpr std::uint64_t kResumeWithinMs = std::uint64_t{24} * 3600 * 1000;
+
+/// The name of a run begins with the Unix time of its first attempt.
+bool is_recent_run(std::string_view run, std::uint64_t now_ms) {
+  std::uint64_t began_ms = 0;
+  (void)std::from_chars(run.data(), run.data() + run.size(), began_ms);
+  return now_ms < began_ms + kResumeWithinMs;
+}
 
 /// FNV-1a. Every release must compute the same value, so that it can finish another's restore.
 std::uint64_t restore_hash(std::string_view text) {
@@ -107,7 +117,9 @@ Result<> Restore::prepare() {
     return make_error(Errc::unavailable, std::move(why));
   run_ = backup::text_field(catalogue->facts, "run");
   resumed_ = !run_.empty() && !invocation_.flag("start_over");
-  if (!resumed_) run_ = backup::new_backup_id();
+  if (!resumed_)
+    run_ = fmt::format("{}-{}", backup::number_field(catalogue->facts, "now_ms"),
+                       backup::new_backup_id());
   if (auto found = find_targets(*catalogue); !found) return found;
   for (Queue& queue : queues_) judge(queue, *catalogue);
   return {};
@@ -129,12 +141,14 @@ void Restore::judge(Queue& queue, const ClusterCatalogue& catalogue) const {
   if (queue.saved->messages == 0 || !queue.exists) return;
   const auto live = catalogue.queues.find(queue.target.name);
   const std::string& type = queue.saved->queue.type;
+  const bool continues =
+      resumed_ && is_recent_run(run_, backup::number_field(catalogue.facts, "now_ms"));
   if (live == catalogue.queues.end())
     queue.refusal = "is not durable";
   else if ((live->second.type == "stream") != (type == "stream"))
     queue.refusal =
         fmt::format("has the type {}, and the type {} in the backup", live->second.type, type);
-  else if (queue.target.held > 0 && !resumed_ && !invocation_.flag("append"))
+  else if (queue.target.held > 0 && !continues && !invocation_.flag("append"))
     queue.refusal = "holds " + count_text(queue.target.held, "message");
 }
 
@@ -147,6 +161,10 @@ Result<> Restore::refusals() const {
   if (count == 0) return {};
   if (count > kMostRefusalsShown)
     text += fmt::format("and {} more; --dry-run shows all\n", count - kMostRefusalsShown);
+  if (resumed_)
+    text +=
+        "An interrupted restore of this backup has loaded some messages already, and --append "
+        "would not load those again.\n";
   return make_error(Errc::conflict,
                     text +
                         "Nothing was changed. Use --append to add messages behind those of a "
