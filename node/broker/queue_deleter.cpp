@@ -77,7 +77,8 @@ void QueueDeleter::judge(bool agreed) {
       continue;
     }
     const auto queue = broker_.queues().served(uid);
-    if (queue && queue->life_is_over())
+    // Queues become passive in slices, some time after a switchover has closed their consumers.
+    if (queue && queue->life_is_over() && !broker_.catalogue().cluster().site.passive())
       over.push_back(uid);
     else
       used.push_back(uid);
