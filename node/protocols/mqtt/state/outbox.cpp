@@ -124,8 +124,10 @@ void Outbox::settled(const Id& id, const Result<bool>& outcome, const std::strin
 }
 
 void Outbox::erase(const Id& id, const Result<bool>& outcome) {
+  // The captured copy must not be const: Boost turns a moved const result<bool> into its truth
+  // value.
   broker_.apply_all(jobs_.at(id).erasure, [this, alive = std::weak_ptr<char>(alive_), id,
-                                           outcome](const Result<void>& erased) {
+                                           outcome = outcome](const Result<void>& erased) {
     if (alive.expired()) return;
     if (!erased && find_entry(broker_, id.first, id.second) != nullptr)
       return void(unerased_.emplace_back(id, outcome));
