@@ -230,6 +230,13 @@ void MqttDeliveries::settle(const Origin& origin) {
 void MqttDeliveries::send_waiting() {
   for (; !waiting_.empty(); waiting_.pop_front()) {
     const Waiting& next = waiting_.front();
+    const auto now = static_cast<std::uint64_t>(context_.broker().wall_ms());
+    if (const std::uint64_t life = next.message.expiration_ms();
+        life != kNoExpiration && !next.origin.redelivered &&
+        now > next.message.timestamp_ms() + life) {
+      settle(next.origin);
+      continue;
+    }
     if (!send(next.message, decoder_.decode(next.message), &next.block, next.grant, next.origin))
       return;
   }
@@ -238,6 +245,16 @@ void MqttDeliveries::send_waiting() {
 void MqttDeliveries::flush() {
   send_waiting();
   if (!retained_.empty() && !holds_live_) send_some_retained();  // behind SUBACK
+  if (to_settle_.empty()) return;
+  // Clients usually acknowledge in order, and then one call settles all of these messages.
+  const std::uint64_t last = std::ranges::max(to_settle_);
+  const auto is_earlier = [last](const auto& open) {
+    return open.origin.tag != 0 && open.origin.tag < last;
+  };
+  if (std::ranges::none_of(in_flight_, is_earlier) && std::ranges::none_of(waiting_, is_earlier)) {
+    to_settle_.clear();
+    subscriptions_.settle(last, true, Settle::ack);
+  }
   // Settling may deliver further messages, which are appended.
   for (std::size_t i = 0; i < to_settle_.size(); ++i)
     subscriptions_.settle(to_settle_[i], false, Settle::ack);
