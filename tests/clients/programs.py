@@ -175,6 +175,16 @@ def tutorials(suite):
 
 
 @program
+def mqtt(suite):
+    """The MQTT clients, on a node of their own."""
+    port, web_port = node.free_port(), node.free_port()
+    suite.node("mqtt", plugins=("rabbitmq_mqtt", "rabbitmq_web_mqtt"),
+               config=f"mqtt.listeners.tcp.1 = {port}\nweb_mqtt.tcp.port = {web_port}\n").start()
+    return suite.run_command("mqtt", ["/usr/bin/python3", HERE / "mqtt" / "clients.py"],
+                             environment(suite, MQTT_PORT=str(port), WEB_MQTT_PORT=str(web_port)))
+
+
+@program
 def stomp(suite):
     """The STOMP clients, on a node of their own."""
     folder, port, web_port = HERE / "stomp", node.free_port(), node.free_port()

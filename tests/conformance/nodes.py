@@ -22,6 +22,9 @@ GROUPS = {
                          "credential_validator.min_length = 4\n",
                   logs_env=False,
                   oracle_advanced="[{rabbit,[{channel_tick_interval,300}]}].\n"),
+    "mqtt": dict(config=lambda _: "".join(f"{key} = {node_mod.free_port()}\n" for key in (
+        "mqtt.listeners.tcp.1", "web_mqtt.tcp.port", "prometheus.tcp.port")),
+        plugins=("rabbitmq_management", "rabbitmq_prometheus", "rabbitmq_mqtt", "rabbitmq_web_mqtt")),
     "conns": dict(config="connection_max = 3\nconsumer_max_per_channel = 2\n"),
     "advanced": dict(advanced="[{rabbit,[{default_consumer_prefetch,{false,3}}]}].\n"),
     "tokens": dict(config=lambda folder: tokens.Issuer(folder).config(),

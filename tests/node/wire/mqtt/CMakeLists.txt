@@ -1,0 +1,1 @@
+warren_test(mqtt_wire_test DEPS warren_wire_mqtt)
