@@ -7,6 +7,7 @@
 
 #include "node/config/formats/values.h"
 #include "node/config/protection_settings.h"
+#include "node/config/protocol_settings.h"
 
 namespace warren::config {
 
@@ -177,6 +178,13 @@ std::string fault_of_entry(const Config& config, const Entry& entry,
     if (key == prefix + "fail_if_no_peer_cert" && config.get_bool(key) &&
         config.get_string(prefix + "verify") != "verify_peer")
       return fmt::format("it needs {}verify = verify_peer", prefix);
+  if (matches_any("web_*.ssl.fail_if_no_peer_cert", key) && config.get_bool(key)) {
+    const ProtocolSettings all = make_protocol_settings(config);
+    const std::string plugin = key.substr(0, key.find('.'));
+    if (!(plugin == "web_mqtt" ? all.web_mqtt : all.web_stomp).ports.tls.verify_peer &&
+        plugins.contains("rabbitmq_" + plugin))
+      return fmt::format("it needs {}.ssl.verify = verify_peer", plugin);
+  }
   if (key == "auth_oauth2.verify_aud" && config.get_bool(key) && has_token_backend(config)) {
     const OAuthSettings tokens = make_protection_settings(config).oauth;
     if (tokens.resource_server_id.empty() && tokens.resource_servers.empty())

@@ -12,8 +12,8 @@ namespace {
 SocketSettings with_socket_options(const Config& c, const std::string& prefix, SocketSettings out) {
   if (c.has_value(prefix + "backlog"))
     out.backlog = static_cast<int>(c.get_int(prefix + "backlog"));
-  if (c.has_value(prefix + "nodelay")) out.nodelay = c.get_bool(prefix + "nodelay");
-  if (c.has_value(prefix + "keepalive")) out.keepalive = c.get_bool(prefix + "keepalive");
+  if (c.is_given(prefix + "nodelay")) out.nodelay = c.get_bool(prefix + "nodelay");
+  if (c.is_given(prefix + "keepalive")) out.keepalive = c.get_bool(prefix + "keepalive");
   if (c.has_value(prefix + "sndbuf")) out.send_buffer = c.get_int(prefix + "sndbuf");
   if (c.has_value(prefix + "recbuf")) out.receive_buffer = c.get_int(prefix + "recbuf");
   return out;
@@ -52,10 +52,10 @@ TlsSettings web_tls(const Config& c, const Settings& node, const std::string& pr
   take("password", out.key_password);
   if (c.has_value(prefix + "verify"))
     out.verify_peer = c.get_string(prefix + "verify") == "verify_peer";
-  if (c.has_value(prefix + "fail_if_no_peer_cert"))
+  if (c.is_given(prefix + "fail_if_no_peer_cert"))
     out.fail_if_no_peer_cert = c.get_bool(prefix + "fail_if_no_peer_cert");
   if (c.has_value(prefix + "depth")) out.depth = static_cast<int>(c.get_int(prefix + "depth"));
-  if (c.has_value(prefix + "honor_cipher_order"))
+  if (c.is_given(prefix + "honor_cipher_order"))
     out.honor_cipher_order = c.get_bool(prefix + "honor_cipher_order");
   const auto take_all = [&](const char* key, std::vector<std::string>& to) {
     const auto given = c.get_all(prefix + key);

@@ -20,7 +20,7 @@ OptionRows rows_of_plugin(const std::string& plugin, OptionRows rows, const Opti
   return rows;
 }
 
-constexpr const char* kAsForAmqp = "As for AMQP; unset: the value for AMQP.";
+constexpr const char* kAsForAmqp = "As for AMQP, whose value applies unless this key is given.";
 constexpr const char* kAsSslOptions = "As in `ssl_options`.";
 
 OptionRows plain_port_rows(const char* listeners_doc) {
@@ -40,8 +40,14 @@ OptionRows plain_port_rows(const char* listeners_doc) {
        .min = 1,
        .max = 2147483647,
        .doc = kAsForAmqp},
-      {.key = "tcp_listen_options.nodelay", .type = boolean, .doc = kAsForAmqp},
-      {.key = "tcp_listen_options.keepalive", .type = boolean, .doc = kAsForAmqp},
+      {.key = "tcp_listen_options.nodelay",
+       .type = boolean,
+       .default_text = "true",
+       .doc = kAsForAmqp},
+      {.key = "tcp_listen_options.keepalive",
+       .type = boolean,
+       .default_text = "false",
+       .doc = kAsForAmqp},
       {.key = "tcp_listen_options.sndbuf",
        .type = size,
        .min = 1,
@@ -115,14 +121,20 @@ OptionRows websocket_rows(const char* port, const char* tls_port_doc) {
        .type = choice,
        .choices = "verify_none|verify_peer",
        .doc = kAsSslOptions},
-      {.key = "ssl.fail_if_no_peer_cert", .type = boolean, .doc = kAsSslOptions},
+      {.key = "ssl.fail_if_no_peer_cert",
+       .type = boolean,
+       .default_text = "false",
+       .doc = kAsSslOptions},
       {.key = "ssl.depth", .type = integer, .max = 255, .doc = kAsSslOptions},
       {.key = "ssl.versions.$num",
        .type = choice,
        .choices = "tlsv1.3|tlsv1.2|tlsv1.1|tlsv1",
        .doc = kAsSslOptions},
       {.key = "ssl.ciphers.$num", .doc = kAsSslOptions},
-      {.key = "ssl.honor_cipher_order", .type = boolean, .doc = kAsSslOptions},
+      {.key = "ssl.honor_cipher_order",
+       .type = boolean,
+       .default_text = "true",
+       .doc = kAsSslOptions},
       {.key = "ws_path", .default_text = "/ws", .doc = "The path of the WebSocket."},
       {.key = "max_connections",
        .type = integer,
@@ -150,6 +162,7 @@ OptionRows websocket_rows(const char* port, const char* tls_port_doc) {
        .doc = "Closes a connection whose client sends nothing for this long."},
       {.key = "ws_opts.compress",
        .type = boolean,
+       .default_text = "false",
        .state = OptionState::accepted,
        .doc = "Messages are not compressed."},
   };
@@ -241,6 +254,7 @@ const std::vector<OptionSpec>& mqtt_options() {
            .doc = "The index of that name among those of its kind."},
           {.key = "sparkplug",
            .type = boolean,
+           .default_text = "false",
            .state = OptionState::accepted,
            .doc = "Topics with dots, such as `spBv1.0`, always arrive unchanged."},
           {.key = "retained_message_store",

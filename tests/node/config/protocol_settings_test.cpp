@@ -60,6 +60,7 @@ TEST_F(ProtocolSettingsTest, MQT_1_ErlangTermsHaveTheSameEffect) {
 TEST_F(ProtocolSettingsTest, WS_3_UnsupportedTlsOptionOfAnEnabledPluginStopsTheStart) {
   files.add("/etc/rabbitmq/enabled_plugins", "[rabbitmq_web_mqtt].");
   EXPECT_TRUE(contains(refusal("web_mqtt.ssl.crl_check = peer\n"), "web_mqtt.ssl.cacertfile"));
+  EXPECT_TRUE(contains(refusal("web_mqtt.ssl.fail_if_no_peer_cert = true\n"), "verify_peer"));
 }
 
 }  // namespace
