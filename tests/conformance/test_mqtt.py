@@ -20,6 +20,7 @@ def test_MQT_2_connack_names_the_limits(site):
                    "alias_maximum": 16})
     eq([site.raw(4).connect("", clean=clean, **site.login()).reason for clean in (True, False)], [0, 2])
     site.client(version=3).ping()
+    eq(site.raw(3).connect("", **site.login()).reason, 2)
 
 
 @rule()
@@ -55,6 +56,15 @@ def test_MQT_4_a_refused_topic_closes_the_connection(site, version):
     closes(client, 135)
     will = {"topic": "other", "payload": ""}
     eq(site.raw(version).connect("me", will=will, **site.login(user)).reason, 135 if version == 5 else 5)
+
+
+@rule()
+def test_MQT_4_a_session_is_not_discarded_without_the_right_to_its_queues(site):
+    site.stored("c", filters={"t": 1}).disconnect()
+    user = site.user(allowed=False)
+    site.put(f"permissions/{site.vhost}/{user}", {"configure": "^$", "write": ".*", "read": ".*"})
+    eq([site.raw().connect("c", **site.login(user)).reason, site.client(user=user).publish("t")], [135, 0])
+    eq(site.stored("c").message().topic, "t")
 
 
 @case("own", oracle=False, reason=WHY)

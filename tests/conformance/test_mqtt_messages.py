@@ -173,10 +173,11 @@ def test_MQT_18_members_of_a_shared_subscription_take_turns(site, version):
 
 @rule()
 def test_MQT_18_a_stored_session_stays_a_member(site):
-    site.stored("c", filters={"$share/g/t": 2}).disconnect()
+    member = site.stored("c")
+    eq([member.subscribe({"$share/g/t": 2}), member.disconnect()], [[1], []])
     site.client(filters={"$share/g/t": 1}).disconnect()
     eq(site.client().publish("t", qos=2), 0)
-    eq(site.stored("c").message().qos, 2)
+    eq(site.stored("c").message().qos, 1)
 
 
 @rule(web=True)

@@ -48,6 +48,8 @@ class MqttDeliveries::Consumer final : public Subscription {
 MqttDeliveries::MqttDeliveries(MqttContext& context, const MqttSubscriptionTable& table)
     : context_(context), table_(table), subscriptions_(context.caller) {
   subscriptions_.set_prefetch(static_cast<std::uint32_t>(window()));
+  // The client of a stored session may still hold a counted id of an earlier connection.
+  last_counted_id_ = static_cast<std::uint16_t>(context.broker().random_below(kCountedIds));
 }
 
 std::size_t MqttDeliveries::window() const {

@@ -45,6 +45,10 @@ bool MqttPublisher::on_publish(mqtt::Publish publish) {
   const bool repeated = publish.qos == 2 && !unreleased_.insert(publish.id).second;
   if (repeated && !context_.handle.outlives()) return answer(number, Reason::success), true;
   if (!routed) return refuse(number, routed.error()), true;
+  if (publish.payload.size() > context_.broker().options().max_message_size)
+    return refuse(number, make_error(Errc::invalid_argument,
+                                     "the message is larger than max_message_size")),
+           true;
   encoder_.encode(publish,
                   context_.has_no_local ? std::string_view(context_.session.client_id()) : "",
                   context_.broker().wall_ms());

@@ -71,6 +71,7 @@ void MqttSession::on_connect(std::string_view body) {
     enter_vhost(vhost, [this](const Result<void>& entered) {
       if (entered) return on_vhost_entered();
       const Error& error = entered.error();
+      if (error.code == Errc::unavailable) return fail(Reason::server_unavailable, error.text);
       fail(
           error.code == Errc::not_found ? Reason::bad_user_name_or_password : mqtt_reason_of(error),
           error.text);
@@ -84,6 +85,8 @@ mqtt::Verdict MqttSession::choose_client_id() {
     return mqtt::Violation{Reason::client_identifier_not_valid,
                            "the client id differs from that in the certificate"};
   opening_->assigned_id = connect.client_id.empty();
+  if (opening_->assigned_id && version_ == mqtt::Version::v31)
+    return mqtt::Violation{Reason::client_identifier_not_valid, "the client id is empty"};
   if (opening_->assigned_id && version_ != mqtt::Version::v5 && !connect.clean_start)
     return mqtt::Violation{Reason::client_identifier_not_valid,
                            "an empty client id needs a clean session"};
@@ -119,17 +122,26 @@ void MqttSession::open_session(Attempt attempt) {
       context.session_expiry_s,
       {},
       {mqtt_session_queue(client_id(), false), mqtt_session_queue(client_id(), true)}};
+  const auto refuse = [&](const Error& error) {
+    if (!context.caller.may_retry(error, attempt)) return fail(mqtt_reason_of(error), error.text);
+    context.caller.retry(error, attempt, [this](Attempt next) { open_session(next); });
+  };
+  // The holder of a session can have its queues deleted.
+  for (const std::string& queue : wanted.queues) {
+    if (broker().catalogue().find_queue(vhost_name(), queue) == nullptr) continue;
+    const auto allowed = broker().access().require(
+        who(), vhost_name(), access::Permission::configure, access::ResourceKind::queue, queue);
+    if (!allowed) return refuse(allowed.error());
+  }
   if (const auto& will = connect.will) {
+    if (will->payload.size() > broker().options().max_message_size)
+      return fail(Reason::quota_exceeded, "the will is larger than max_message_size");
     const std::string key = mqtt::to_routing_key(will->topic);
     const std::string_view whole(key);
     if (const auto allowed = may_publish(broker(), context.caller.asker(), vhost_name(),
                                          options_.exchange, {&whole, 1});
-        !allowed) {
-      if (!context.caller.may_retry(allowed.error(), attempt))
-        return fail(mqtt_reason_of(allowed.error()), allowed.error().text);
-      return context.caller.retry(allowed.error(), attempt,
-                                  [this](Attempt next) { open_session(next); });
-    }
+        !allowed)
+      return refuse(allowed.error());
     MqttEncoder encoder;
     encoder.set_topic(will->topic);
     encoder.encode(*will, {}, broker().wall_ms());

@@ -4,12 +4,33 @@
 #include <utility>
 
 #include "node/broker/routing/mqtt_bindings.h"
+#include "node/message/properties.h"
 #include "node/wire/mqtt/topic.h"
 
 namespace warren::broker {
 
 using mqtt::PacketType;
 using mqtt::Reason;
+
+namespace {
+
+void require_group_rights(MqttContext& context, const std::string& queue,
+                          const std::function<void(const Result<void>&)>& done, Attempt attempt) {
+  using access::Permission;
+  const Caller& caller = context.caller;
+  for (const Permission needed : {Permission::configure, Permission::write, Permission::read}) {
+    const auto allowed = caller.broker().access().require(caller.who(), caller.vhost_name(), needed,
+                                                          access::ResourceKind::queue, queue);
+    if (allowed) continue;
+    if (!caller.may_retry(allowed.error(), attempt)) return done(allowed);
+    return caller.retry(allowed.error(), attempt, [&context, queue, done](Attempt next) {
+      require_group_rights(context, queue, done, next);
+    });
+  }
+  done({});
+}
+
+}  // namespace
 
 MqttSubscriber::MqttSubscriber(MqttContext& context)
     : context_(context), topology_(context.caller), deliveries_(context, table_) {}
@@ -21,6 +42,9 @@ void MqttSubscriber::begin(PacketType type, mqtt::FilterList filters) {
   work_ = std::make_unique<Work>();
   work_->type = type;
   work_->filters = std::move(filters);
+  // A group's message goes to another member when a connection ends, which QoS 2 would forbid.
+  for (mqtt::FilterList::Entry& entry : work_->filters.entries)
+    if (mqtt::is_shared(entry.filter) && entry.options.qos == 2) entry.options.qos = 1;
   if (type == PacketType::subscribe) deliveries_.hold_live(true);
   context_.session.touch();
 }
@@ -122,6 +146,11 @@ void MqttSubscriber::plan_subscribe(const mqtt::FilterList::Entry& entry) {
   const bool is_new = former == table_.end();
   std::vector<Step>& steps = work_->steps;
   work_->code = static_cast<Reason>(entry.options.qos);
+  // A membership that the client may not use would make every later connection fail.
+  if (shared)
+    steps.emplace_back([this, group = mqtt_shared_queue(filter)](const Done& done) {
+      require_group_rights(context_, group, done, {});
+    });
   steps.emplace_back([this, queue](const Done& done) { declare(queue, done); });
   steps.emplace_back([this, name = queue.name, acknowledged](const Done& done) {
     deliveries_.consume({name, acknowledged}, done);
