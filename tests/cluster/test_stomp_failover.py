@@ -27,7 +27,8 @@ def test_STO_13_subscribers_and_receipted_messages_survive_a_node(bed):
     dying, staying = stomp(bed, "n1"), stomp(bed, "n2")
     dying.call("SUBSCRIBE", durable)
     dying.call("SEND", {"destination": "/queue/work", "persistent": "true"}, "held")
-    until(lambda: [len(row["online"]) for row in bed.rows("n2", "list_queues", "online")] == [3, 3], "all copies")
+    until(lambda: [len(row["online"]) for row in bed.rows("n2", "list_queues", "online")] == [3, 3],
+          "all copies")
     staying.call("SUBSCRIBE", {"destination": "/queue/work", "id": "s", "ack": "client", "prefetch-count": 1})
     held = staying.expect("MESSAGE")
     dying.call("SEND", {"destination": "/queue/work", "persistent": "true"}, "receipted")

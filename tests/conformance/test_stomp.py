@@ -6,6 +6,7 @@ import socket
 import node as nodes
 from harness import case, count, drain, eq, has, match, until, until_count, untyped
 from stomp_wire import Client, encode
+from test_tls import _certificates, _context
 
 WHY = "the rules are those of RabbitMQ 4.2"
 FRAME_MAX = 300_000  # of the group's node
@@ -246,8 +247,8 @@ def test_STO_8_message_frames(env, new):
     ch.publish("", queue, body, {**PROPERTIES, "headers": headers})
     client.call("SUBSCRIBE", {"destination": queue, "id": "s", "ack": "client"})
     message, name = client.expect("MESSAGE"), f"T_s@@{client.session}@@1"
-    wanted = {"subscription": "s", "destination": f"/queue/{queue}", "message-id": name, "redelivered": "false",
-              "ack": name, "text": "x", "number": "-5", **AS_HEADERS, "content-length": len(body)}
+    wanted = {"subscription": "s", "destination": f"/queue/{queue}", "message-id": name, "ack": name,
+              "redelivered": "false", "text": "x", "number": "-5", **AS_HEADERS, "content-length": len(body)}
     eq(sorted(message.lines), sorted(f"{key}:{value}" for key, value in wanted.items()))
     eq(message.body, body)
 
@@ -296,6 +297,26 @@ def test_STO_9_transactions(env, new):
     eq([client.expect("RECEIPT")["receipt-id"] for _ in range(2)], ["kept", "commit"])
     eq(left_after(client, ch, queue), ["b"])
     eq([m.body for m in drain(ch, target)], [b"kept"])
+
+
+@rule(web=False)
+def test_STO_9_a_commit_with_a_bad_frame_gets_no_receipt(env, new):
+    client = new().connect()
+    client.call("BEGIN", {"transaction": "t"})
+    client.send("SEND", {"destination": "/nowhere/a", "transaction": "t"})
+    client.send("COMMIT", {"transaction": "t", "receipt": "commit"})
+    client.error("Unknown destination", closes=True)
+
+
+@rule()
+def test_STO_10_a_flood_of_errors_is_answered_in_full(env, new):
+    client = new()
+    for message, frames in (("Illegal command", 500), ("Bad command", 2500)):
+        client.write(b"A\n\n\0" * frames)
+        for _ in range(frames):
+            client.error(message)
+        if message == "Illegal command":
+            client.connect()
 
 
 @rule(web=False)
@@ -460,3 +481,43 @@ def test_STO_1_settings_of_sessions(env):
     client.send("CONNECT")
     assert "server" not in client.expect("CONNECTED").headers
     silent.expect_close()
+
+
+@case("own", oracle=False, reason=WHY)
+def test_STO_1_tls_large_bodies_and_mqtt_user_properties(env):
+    own = env.suite.nodes.make(env.name("n"), plugins=("rabbitmq_stomp", "rabbitmq_mqtt"))
+    port, mqtt_port = nodes.free_port(), nodes.free_port()
+    _certificates(own.folder)
+    own.config_path.write_text(
+        f"stomp.listeners.tcp.1 = {nodes.free_port()}\nstomp.listeners.ssl.1 = {port}\n"
+        f"mqtt.listeners.tcp.1 = {mqtt_port}\nstomp.ssl_cert_login = true\n"
+        "ssl_cert_login_from = common_name\nssl_options.verify = verify_peer\n"
+        f"ssl_options.cacertfile = {own.folder}/ca.pem\nssl_options.certfile = {own.folder}/server.pem\n"
+        f"ssl_options.keyfile = {own.folder}/server.key\n")
+    env.undo(own.start().stop)
+    own.ctl("add_user", "client", "unused")
+    own.ctl("set_permissions", "client", ".*", ".*", ".*")
+    client = Client(_context(own.folder, True).wrap_socket(socket.create_connection(("127.0.0.1", port)),
+                                                           server_hostname="localhost"))
+    env.undo(client.shut)
+    client.connect().call("SUBSCRIBE", {"destination": "/topic/in", "id": "s"})
+    body = b"x" * 3_000_000
+    for headers in ({"content-length": len(body)}, {}):
+        client.call("SEND", {"destination": "/topic/in", "user-id": "client", **headers}, body)
+        eq(client.expect("MESSAGE").body == body, True)
+
+    def packet(first, content):
+        return bytes([first, len(content)]) + content
+
+    colour = b"\x26\0\6colour\0\3red"  # a user property of MQTT 5.0
+    with socket.create_connection(("127.0.0.1", mqtt_port), 30) as device:
+        device.sendall(packet(0x10, b"\0\4MQTT\5\2\0\0\0\0\1d") + packet(0x82, b"\0\1\0\0\3out\0")
+                       + packet(0x30, b"\0\2in" + bytes([len(colour)]) + colour + b"from MQTT"))
+        message = client.expect("MESSAGE")
+        eq((message["colour"], message.body), ("red", b"from MQTT"))
+        client.call("SEND", {"destination": "/topic/out", "colour": "red"}, "from STOMP")
+        heard = b""
+        while not heard.endswith(b"from STOMP"):
+            heard += (more := device.recv(4096))
+            assert more, heard
+        has(heard, colour)

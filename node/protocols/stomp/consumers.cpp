@@ -187,6 +187,12 @@ void Consumers::settle(broker::Settle how) {
 bool Consumers::settle_through(Consumer& consumer, std::uint64_t tag, broker::Settle how) {
   auto& waiting = consumer.unacknowledged;
   if (!std::ranges::binary_search(waiting, tag)) return subscriptions_.settle(tag, false, how);
+  broker::ChannelInfo all;
+  subscriptions_.describe(all);
+  if (all.unacked == waiting.size()) {  // no other subscription has any
+    waiting.erase(waiting.begin(), std::ranges::upper_bound(waiting, tag));
+    return subscriptions_.settle(tag, true, how);
+  }
   bool known = false;
   while (!waiting.empty() && waiting.front() <= tag) {
     const std::uint64_t next = waiting.front();

@@ -17,6 +17,9 @@ constexpr std::size_t kFrameBeforeLoginMax = FrameReader::kHeadBytesMax;
 constexpr std::size_t kOutputBeforeLoginMax = 16 << 10;
 constexpr int kRefusedLoginsMax = 3;
 constexpr Millis kDrainAfterErrorMs = 2'000;
+constexpr Millis kDrainAfterDisconnectMs = 30'000;
+/// What a frame without a body counts for in the byte budget of a turn.
+constexpr std::size_t kFrameCostBytes = 4096;
 constexpr Millis kSessionTickMs = 500;
 
 const broker::ProtocolNames& names_of(bool web, Version version) {
@@ -85,7 +88,7 @@ std::size_t Session::on_bytes(std::string_view bytes, Millis now) {
     note_first_byte();
     state_ = State::connecting;
   }
-  while (!paused() && !finished() && read_frame(bytes)) {
+  while (!paused() && !finished() && output_.size() <= output_max() && read_frame(bytes)) {
     busy_ = true;
     dispatch(false);
     if (busy_) frame_.own_body();
@@ -99,11 +102,7 @@ std::size_t Session::on_bytes(std::string_view bytes, Millis now) {
 bool Session::read_frame(std::string_view& bytes) {
   Result<bool> read = reader_.in_body() ? Result<bool>(true) : reader_.read_head(bytes, frame_);
   if (read && *read) {
-    if (!admitted_ && channel_ && frame_.command == "SEND") {
-      gate_ = gate();
-      if (gate_ != PublishGate::open) return false;
-      admitted_ = true;
-    }
+    if (channel_ && frame_.command == "SEND" && !admits_send()) return false;
     read = reader_.read_body(bytes, frame_);
   }
   if (!read) {
@@ -112,8 +111,22 @@ bool Session::read_frame(std::string_view& bytes) {
     refuse({message, read.error().text, true});
     return false;
   }
-  if (*read) admitted_ = false;
-  return *read;
+  if (!*read) return false;
+  admitted_ = false;
+  if (std::exchange(large_, false)) broker().flow().end_body(id());
+  return true;
+}
+
+/// A SEND passes the gate once. A large body also waits until the node has memory for it.
+bool Session::admits_send() {
+  if (!admitted_) gate_ = gate();
+  admitted_ = gate_ == PublishGate::open;
+  if (!admitted_) return false;
+  const std::size_t missing = reader_.missing(frame_);
+  large_ = large_ || missing > broker::LargeBodyAdmission::kLargeBytes;
+  if (large_ && !broker().flow().admits_body(*this, missing, traffic().recv_oct))
+    gate_ = PublishGate::flow;
+  return gate_ == PublishGate::open;
 }
 
 /// `committed` says that the frame comes from a transaction that is being applied.
@@ -165,9 +178,13 @@ void Session::refuse(const Refusal& refusal) {
   // After an error of the reader, the headers may be those of the previous frame.
   const std::string* receipt = busy_ || reader_.in_body() ? frame_.find("receipt") : nullptr;
   std::string error = error_frame(version_, refusal, receipt);
-  if (refusal.closes) return drain(std::move(error), LogLevel::error, log_text(refusal));
+  // A transaction that cannot be applied as a whole must not get the receipt of its COMMIT.
+  if (refusal.closes || !committed_.empty())
+    return drain(std::move(error), LogLevel::error, log_text(refusal));
   broker().log().debug(LogArea::connection, "STOMP connection {}: {}", name(), log_text(refusal));
   to_client().append(error);
+  broker().flow().count_bytes(kFrameCostBytes);
+  if (!broker().flow().admits_part(*this)) gate_ = PublishGate::flow;
   end_frame();
 }
 
@@ -196,7 +213,7 @@ void Session::apply_committed() {
          broker().flow().admits_part(*this)) {
     frame_ = std::move(committed_.front());
     committed_.pop_front();
-    broker().flow().count_bytes(frame_.body().size());
+    broker().flow().count_bytes(frame_.body().size() + kFrameCostBytes);
     busy_ = true;
     dispatch(true);
   }
@@ -344,9 +361,14 @@ void Session::tick() {
     drain({}, LogLevel::warning, "no CONNECT frame was accepted in time");
   } else if (state_ == State::running) {
     check_time_limits(now);
-  } else if (state_ == State::draining && ending_.level != LogLevel::info &&
-             now - ending_.since_ms > kDrainAfterErrorMs) {
-    shut();
+  } else if (state_ == State::draining) {
+    const bool after_error = ending_.level != LogLevel::info;
+    if (now - ending_.since_ms > (after_error ? kDrainAfterErrorMs : kDrainAfterDisconnectMs))
+      after_error
+          ? shut()
+          : fail({"Message not confirmed",
+                  "A queue has not confirmed a message in time. The message may not be stored.",
+                  true});
   }
   const bool beats = heart_beats_.send != 0 && state_ != State::closed && output_.empty();
   if (beats && now - sent_ms_ + kSessionTickMs > heart_beats_.send / 2) to_client().append("\n");

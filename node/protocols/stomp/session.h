@@ -65,6 +65,7 @@ class Session final : public broker::ClientSession, private Connection {
   void report(const Refusal& refusal, std::string_view subscription) override;
 
   bool read_frame(std::string_view& bytes);
+  bool admits_send();
   void dispatch(bool committed);
   void end_frame();
   void end_transaction();
@@ -87,6 +88,7 @@ class Session final : public broker::ClientSession, private Connection {
   broker::PublishGate gate_{broker::PublishGate::open};
   bool busy_{false};      // frame_ has not ended yet
   bool admitted_{false};  // the SEND that is being read has passed the gate
+  bool large_{false};     // that SEND has asked for memory for its body
   int refused_logins_{0};
   HeartBeats heart_beats_;
   Millis opened_ms_, received_ms_, sent_ms_;

@@ -114,6 +114,13 @@ Result<void> FrameReader::end_head(const Frame& frame) {
   return {};
 }
 
+std::size_t FrameReader::missing(const Frame& frame) const {
+  constexpr std::size_t kLarge = 256 << 10;
+  const std::size_t stored = frame.stored_body.size();
+  if (length_) return *length_ - stored;
+  return stored < kLarge ? 0 : frame_max_ - stored;
+}
+
 Result<bool> FrameReader::read_body(std::string_view& bytes, Frame& frame) {
   std::string& stored = frame.stored_body;
   const std::size_t rest = length_ ? *length_ - stored.size() : bytes.find('\0');

@@ -32,6 +32,10 @@ class FrameReader {
   /// The body may be borrowed from `bytes`. Requires: in_body(), and the frame of read_head().
   Result<bool> read_body(std::string_view& bytes, Frame& frame);
 
+  /// The bytes of the body that are still to come. Without content-length, a body that has grown
+  /// large is taken to reach the limit. Requires: in_body().
+  std::size_t missing(const Frame& frame) const;
+
  private:
   enum class Step : std::uint8_t { command, headers, body };
 

@@ -19,12 +19,13 @@ PORT = int(os.environ["STOMP_PORT"])
 def round_trip(kind, ack):
     frames, listener = queue.Queue(), stomp.ConnectionListener()
     listener.on_message = listener.on_error = frames.put
-    connection = kind([("127.0.0.1", PORT)])
+    connection = kind([("127.0.0.1", PORT)], **({} if kind is stomp.Connection10 else {"vhost": "/"}))
     connection.set_listener("", listener)
-    connection.connect("guest", "guest", wait=True, headers={"host": "/"})
+    connection.connect("guest", "guest", wait=True)
     destination = f"/queue/stomp.py-{kind.__name__}"
     connection.subscribe(destination, id="s", ack="client", headers={"prefetch-count": 1})
-    for body, finish in (("aborted", connection.abort), ("first", connection.commit), ("second", connection.commit)):
+    for body, finish in (("aborted", connection.abort), ("first", connection.commit),
+                         ("second", connection.commit)):
         transaction = connection.begin()
         connection.send(destination, body, transaction=transaction, colour="red")
         finish(transaction)
