@@ -27,7 +27,12 @@ void DefinitionFeed::next_page(Reply reply) {
     if (version_ == env_.catalogue_version()) return reply(Body{});
     version_ = env_.catalogue_version();
     ++round_;
-    walk_.emplace(env_.catalogue(), false);
+    walk_.emplace(env_.catalogue(), false, [this](const std::string& key, std::uint64_t revision) {
+      const auto found = sent_.find(key);
+      if (found == sent_.end() || found->second.hash != revision) return false;
+      found->second.round = round_;
+      return true;
+    });
   }
   busy_ = true;
   env_.in_slices(
@@ -53,7 +58,8 @@ bool DefinitionFeed::step() {
 
 void DefinitionFeed::compare(const metadata::Command& command) {
   const std::string bytes = metadata::encode_command(command);
-  const std::size_t hash = std::hash<std::string>()(bytes);
+  const metadata::ClientStateEntry* entry = client_entry_of(command);
+  const std::uint64_t hash = entry != nullptr ? entry->revision : std::hash<std::string>()(bytes);
   const auto [at, is_new] = sent_.try_emplace(definition_key(command));
   if (is_new || at->second.hash != hash) {
     ByteWriter out(page_);

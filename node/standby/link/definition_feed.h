@@ -32,7 +32,7 @@ class DefinitionFeed {
 
  private:
   struct Sent {
-    std::size_t hash{0};
+    std::uint64_t hash{0};   ///< for an entry of client state, its revision
     std::uint64_t round{0};  ///< the last comparison that found it
   };
 

@@ -15,6 +15,8 @@ using metadata::Command;
 
 constexpr std::uint64_t kPassesMax = 8;
 constexpr std::size_t kCommandsPerBatch = 32;
+/// Retained messages can be large, and an entry of the metadata's log has a limit.
+constexpr std::size_t kDefinitionBytesAtOnce = 128 << 10;
 
 /// These exchanges cannot be deleted, so a standby only adds those that it lacks.
 bool is_system_exchange(const Command& command) {
@@ -73,6 +75,7 @@ Result<void> DefinitionMirror::take(std::string_view page) {
       if (key.empty()) return malformed;
       if (const auto* declare = std::get_if<metadata::DeclareQueue>(&*command))
         now.queue = declare->def.uid;
+      if (const auto* entry = client_entry_of(*command)) now.revision = entry->revision;
     }
     in_step_ = false;
     if (const auto before = wanted_.extract(key))
@@ -97,7 +100,12 @@ void DefinitionMirror::apply(Done done) {
 void DefinitionMirror::begin_pass() {
   ++pass_;
   in_step_ = true;
-  walk_.emplace(env_.catalogue(), true);
+  walk_.emplace(env_.catalogue(), true, [this](const std::string& key, std::uint64_t revision) {
+    const auto found = wanted_.find(key);
+    if (found == wanted_.end() || found->second.revision != revision) return false;
+    found->second.pass = pass_;
+    return true;
+  });
   create_from_.clear();
   unlimited_.clear();
   std::erase_if(outdated_,
@@ -164,8 +172,13 @@ void DefinitionMirror::plan_removal(const Command& local) {
 bool DefinitionMirror::plan_some_creations() {
   constexpr int kPerStep = 64;
   auto at = wanted_.lower_bound(create_from_);
-  for (int n = 0; n < kPerStep && at != wanted_.end(); ++n, ++at)
-    if (at->second.pass != pass_) plan_creation(at->second);
+  std::size_t bytes = 0;
+  for (int n = 0; n < kPerStep && bytes < kDefinitionBytesAtOnce && at != wanted_.end();
+       ++n, ++at) {
+    if (at->second.pass == pass_) continue;
+    bytes += at->second.command.size();
+    plan_creation(at->second);
+  }
   if (at == wanted_.end()) return false;
   create_from_ = at->first;
   return true;
@@ -192,7 +205,9 @@ void DefinitionMirror::plan_creation(const Wanted& wanted) {
 void DefinitionMirror::commit() {
   if (plan_.empty()) return begin_pass();
   std::vector<Command> batch{site_command(site_)};
-  while (!plan_.empty() && batch.size() <= kCommandsPerBatch) {
+  std::size_t bytes = 0;
+  while (!plan_.empty() && batch.size() <= kCommandsPerBatch && bytes < kDefinitionBytesAtOnce) {
+    if (const auto* entry = client_entry_of(plan_.front())) bytes += entry->value.size();
     batch.push_back(std::move(plan_.front()));
     plan_.pop_front();
     // Queues are placed when they are proposed, by the policies that are committed then.

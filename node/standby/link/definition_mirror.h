@@ -46,7 +46,8 @@ class DefinitionMirror {
   struct Wanted {
     std::string command;  ///< encoded
     metadata::QueueUid queue{0};
-    std::uint64_t pass{0};  ///< the last one that found it in the catalogue
+    std::uint64_t revision{0};  ///< of an entry of client state
+    std::uint64_t pass{0};      ///< the last one that found it in the catalogue
   };
 
   void begin_pass();

@@ -25,6 +25,10 @@ std::string joined_key(char rank, std::initializer_list<std::string_view> parts)
   return key;
 }
 
+std::string client_entry_key(std::string_view vhost, std::string_view key) {
+  return joined_key('m', {vhost, key});
+}
+
 /// Policies come before queues, because a policy decides how many copies a new queue gets.
 struct KeyOfCommand {
   std::string operator()(const metadata::PutVhost& c) const {
@@ -55,7 +59,7 @@ struct KeyOfCommand {
     return joined_key('l', {c.def.vhost, c.def.component, c.def.name});
   }
   std::string operator()(const metadata::ChangeClientState& c) const {
-    return c.put.size() == 1 ? joined_key('m', {c.vhost, c.put.front().key}) : std::string();
+    return c.put.size() == 1 ? client_entry_key(c.vhost, c.put.front().key) : std::string();
   }
   template <class Other>
   std::string operator()(const Other&) const {
@@ -105,6 +109,11 @@ struct CreatingCommand {
 }  // namespace
 
 std::string definition_key(const Command& command) { return std::visit(KeyOfCommand(), command); }
+
+const metadata::ClientStateEntry* client_entry_of(const Command& command) {
+  const auto* change = std::get_if<metadata::ChangeClientState>(&command);
+  return change != nullptr && change->put.size() == 1 ? &change->put.front() : nullptr;
+}
 
 metadata::QueueDef portable_queue(const metadata::QueueDef& def) {
   metadata::QueueDef portable;
@@ -156,8 +165,24 @@ void DefinitionWalk::add_list(std::vector<Def> (Catalogue::*list)() const) {
       });
 }
 
-DefinitionWalk::DefinitionWalk(const Catalogue& catalogue, bool transient_queues)
-    : catalogue_(catalogue), transient_queues_(transient_queues) {
+/// A retained message can be large, so a step also ends by the bytes that it has visited.
+void DefinitionWalk::add_client_state() {
+  sections_.push_back([this, walk = metadata::VhostWalk<>(catalogue_)](const Visit& visit) mutable {
+    constexpr std::size_t kEntriesPerStep = 64, kBytesPerStep = 64 << 10;
+    std::size_t bytes = 0;
+    const auto look = [&](const std::string&, const metadata::ClientStateEntry& entry) {
+      if (known_ && known_(client_entry_key(entry.vhost, entry.key), entry.revision)) return;
+      bytes += entry.value.size();
+      offer(entry, visit);
+    };
+    for (std::size_t n = 0; n < kEntriesPerStep && bytes < kBytesPerStep; ++n)
+      if (!walk.some(catalogue_, &metadata::Vhost::client_state, 1, look)) return false;
+    return true;
+  });
+}
+
+DefinitionWalk::DefinitionWalk(const Catalogue& catalogue, bool transient_queues, Known known)
+    : catalogue_(catalogue), transient_queues_(transient_queues), known_(std::move(known)) {
   add_map(catalogue.vhosts());
   add_map(catalogue.users());
   add_list(&Catalogue::permissions);
@@ -169,7 +194,7 @@ DefinitionWalk::DefinitionWalk(const Catalogue& catalogue, bool transient_queues
   add_of_vhosts(&metadata::Vhost::queues);
   add_of_vhosts(&metadata::Vhost::bindings);
   add_list(&Catalogue::parameters);
-  add_of_vhosts(&metadata::Vhost::client_state);
+  add_client_state();
 }
 
 bool DefinitionWalk::next(const Visit& visit) {

@@ -256,6 +256,43 @@ TEST(StandbyLink, SBY_8_APromotedClusterNeverFollowsItsOutdatedPrimary) {
   EXPECT_FALSE(fenced_by(promoted_b, outdated, {}));
 }
 
+metadata::Command put_retained(const std::string& topic, std::uint64_t revision,
+                               std::size_t bytes) {
+  return metadata::ChangeClientState{
+      .vhost = "/", .put = {{"/", "r" + topic, revision, 0, 0, std::string(bytes, 'x')}}};
+}
+
+TEST(StandbyLink, ClientStateIsCopiedChangedAndDeleted) {
+  Sites sites(1);
+  for (int n = 0; n < 100; ++n) sites.a.must(put_retained(std::to_string(n), 1, 5000));
+  sites.run(4000);
+  EXPECT_EQ(definitions_of(sites.a), definitions_of(sites.b));
+  sites.a.must(put_retained("7", 2, 1));
+  sites.a.must(metadata::ChangeClientState{.vhost = "/", .erase = {"r8"}});
+  sites.run(4000);
+  const metadata::ClientState& copy = sites.b.catalogue().find_vhost("/")->client_state;
+  ASSERT_NE(copy.find("r7"), nullptr);
+  EXPECT_EQ(copy.find("r7")->value, "x");
+  EXPECT_EQ(copy.find("r8"), nullptr);
+  EXPECT_EQ(definitions_of(sites.a), definitions_of(sites.b));
+}
+
+TEST(StandbyLink, AWalkSkipsKnownClientStateAndTakesOneLargeEntryInAStep) {
+  Sites sites(1);
+  for (std::uint64_t n = 1; n <= 4; ++n) sites.a.must(put_retained(std::to_string(n), n, 100'000));
+  DefinitionWalk walk(sites.a.catalogue(), false,
+                      [](const std::string&, std::uint64_t revision) { return revision == 2; });
+  std::vector<std::uint64_t> visited;
+  for (bool more = true; more;) {
+    const std::size_t before = visited.size();
+    more = walk.next([&visited](const metadata::Command& command) {
+      if (const auto* entry = client_entry_of(command)) visited.push_back(entry->revision);
+    });
+    EXPECT_LE(visited.size(), before + 1);
+  }
+  EXPECT_THAT(visited, testing::ElementsAre(1U, 3U, 4U));
+}
+
 TEST(StandbyLink, AStandbyNeedsTheFeatureFlagsOfItsPrimary) {
   Sites sites(1);
   sites.a.must(metadata::PutCluster{{"", "", {"newer"}}});
