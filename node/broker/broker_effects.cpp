@@ -13,6 +13,15 @@ namespace {
 
 constexpr std::size_t kPoliciesAtOnce = 100;  // objects that get their settings in one turn
 
+/// Whether an MQTT session decides when the queue is deleted. A queue that was imported has none until its client
+/// connects. The session's key is that of node/protocols/mqtt/state/entries.h.
+bool ends_with_session(const metadata::QueueDef& def, const metadata::Catalogue& catalogue) {
+  const metadata::Vhost* vhost = catalogue.find_vhost(def.vhost);
+  if (vhost == nullptr || !routing::is_mqtt_session_queue(def)) return false;
+  const std::size_t prefix = std::string_view(routing::kMqttQueuePrefix).size(), suffix = std::string_view("qos1").size();
+  return vhost->client_state.find("s" + def.name.substr(prefix, def.name.size() - prefix - suffix)) != nullptr;
+}
+
 }  // namespace
 
 Result<metadata::Applied> Broker::commit(const metadata::Command& command, bool ours) {
@@ -211,7 +220,7 @@ QueueSettings Broker::settings_for(const metadata::QueueDef& kept) const {
   settings.delays = def.delays;
   settings.paused = def.paused;
   // A client may change the expiry of its session, which deletes these queues.
-  if (routing::is_mqtt_session_queue(def) && catalogue_.has_flag("mqtt")) settings.expires_ms.reset();
+  if (settings.expires_ms && ends_with_session(def, catalogue_)) settings.expires_ms.reset();
   if (def.delays) settings.remembers = holding_.cache_size(def);
   settings.deduplicates = settings.remembers != 0 || (settings.deduplicates && catalogue_.has_flag("message_deduplication"));
   if (!delays_messages()) settings.retry.reset();  // an older member could not read when a message may go again

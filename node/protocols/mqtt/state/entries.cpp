@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/crc32c.h"
 #include "node/broker/broker.h"
 
 namespace warren::broker::mqtt_state {
@@ -101,6 +102,28 @@ std::optional<OutboxRecord> decode_outbox(std::string_view value) {
   outgoing.packet_key = in.str32();
   outgoing.record = read_record(in);
   return in.ok() ? std::optional(std::move(outgoing)) : std::nullopt;
+}
+
+std::uint32_t checksum_of(MessageView message) {
+  return crc32c(crc32c(0, message.routing_key()), message.body());
+}
+
+std::string encode(const Refusal& refusal) {
+  std::string value;
+  ByteWriter out(value);
+  out.u8(kEntryVersion);
+  out.u64(refusal.source.queue);
+  out.u64(refusal.source.position);
+  out.u64(refusal.source.timestamp_ms);
+  out.u32(refusal.checksum);
+  return value;
+}
+
+std::optional<Refusal> decode_refusal(std::string_view value) {
+  ByteReader in(value);
+  if (in.u8() != kEntryVersion) return std::nullopt;  // A key in the outbox begins with kOutbox.
+  const Refusal refusal{{in.u64(), in.u64(), in.u64()}, in.u32()};
+  return in.ok() ? std::optional(refusal) : std::nullopt;
 }
 
 std::string encode(const Released& delivery) {

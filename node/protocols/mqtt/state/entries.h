@@ -29,7 +29,8 @@ inline constexpr std::uint64_t kBudgetBytes = std::uint64_t{256} << 20;
 std::string session_key(std::string_view client_id);
 /// The keys of a session's QoS 2 packets begin with this. A client id contains no U+0000.
 std::string packets_prefix(std::string_view client_id);
-/// A packet id that the client has used in a PUBLISH. The value is the message's key in the outbox.
+/// A packet id that the client has used in a PUBLISH. The value is the message's key in the outbox,
+/// or a Refusal.
 std::string received_key(std::string_view client_id, std::uint16_t packet_id);
 /// A packet id for which the client has sent PUBREC. The value is an encoded Released.
 std::string released_key(std::string_view client_id, std::uint16_t packet_id);
@@ -54,11 +55,21 @@ struct OutboxRecord {
   std::string packet_key{};  ///< the received_key of a QoS 2 message, which has the same revision
 };
 
+/// The value of a received packet id whose message a queue has refused. If the client sends that
+/// message again, it keeps its source, so the queues that did take it drop the repetition.
+struct Refusal {
+  MessageSource source{};
+  std::uint32_t checksum{0};  ///< of the message's routing key and body
+};
+std::uint32_t checksum_of(MessageView message);
+
 // Each decoder is safe on any bytes, and returns nothing for those that no version has written.
 std::string encode(const SessionRecord& session);
 std::optional<SessionRecord> decode_session(std::string_view value);
 std::string encode(const OutboxRecord& outgoing);
 std::optional<OutboxRecord> decode_outbox(std::string_view value);
+std::string encode(const Refusal& refusal);
+std::optional<Refusal> decode_refusal(std::string_view value);
 std::string encode(const Released& delivery);
 std::optional<Released> decode_released(std::string_view value);
 

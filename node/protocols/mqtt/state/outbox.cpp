@@ -46,8 +46,12 @@ std::string Outbox::add(Change& change, const StoredMessage& message,
   std::string key(1, kOutbox);
   ByteWriter(key).u64(source_);
   ByteWriter(key).u64(++sequence_);
-  const BlockRef copy = copy_record(
-      message.view(), {.timestamp_ms = now, .source = MessageSource{source_, sequence_, now}});
+  MessageSource source{source_, sequence_, now};
+  if (const Entry* packet = find_entry(broker_, change.vhost, packet_key))
+    if (const auto refusal = decode_refusal(packet->value);
+        refusal && refusal->checksum == checksum_of(message.view()))
+      source = refusal->source;
+  const BlockRef copy = copy_record(message.view(), {.timestamp_ms = now, .source = source});
   const std::uint64_t revision = new_revision(broker_);
   const OutboxRecord outgoing{std::string(MessageView(copy->data()).record()), packet_key};
   change.put.push_back(
@@ -87,15 +91,13 @@ void Outbox::publish(const Id& id) {
   VhostRuntime* vhost = broker_.vhost(id.first);
   const auto outgoing = entry == nullptr ? std::nullopt : decode_outbox(entry->value);
   // Without an entry, another node has finished the work.
-  if (!outgoing || vhost == nullptr) return settled(id, true, {}, 0);
+  if (!outgoing || vhost == nullptr) return settled(id, true);
   const auto uids = queues_of_record(*vhost, MessageView(outgoing->record.data()));
-  const auto then = [this, alive = std::weak_ptr<char>(alive_), id, routed = !uids.empty(),
-                     packet_key = outgoing->packet_key, revision = entry->revision](bool taken) {
+  const auto then = [this, alive = std::weak_ptr<char>(alive_), id,
+                     routed = !uids.empty()](bool taken) {
     if (alive.expired()) return;
-    settled(id,
-            taken ? Result<bool>(routed)
-                  : make_error(resource_refused, "a queue has refused the message"),
-            packet_key, revision);
+    settled(id, taken ? Result<bool>(routed)
+                      : make_error(resource_refused, "a queue has refused the message"));
   };
   const PublishBatchRef batch(new PublishBatch(std::make_shared<Answer>(then)));
   batch->block = Block::copy_of(outgoing->record);
@@ -109,16 +111,25 @@ void Outbox::publish(const Id& id) {
 }
 
 /// The packet id of a refused message is freed, so that the client can send the message again.
-void Outbox::settled(const Id& id, const Result<bool>& outcome, const std::string& packet_key,
-                     std::uint64_t revision) {
-  Job& job = jobs_.at(id);
-  job.erasure.emplace_back(Change{.vhost = id.first, .erase = {id.second}});
-  if (!outcome && !packet_key.empty())
-    job.erasure.emplace_back(
-        Change{.vhost = id.first, .expect = {{packet_key, revision}}, .erase = {packet_key}});
-  if (!outcome && packet_key.empty())
-    broker_.log().warning(LogArea::queue, "a queue in vhost '{}' has refused an MQTT will",
-                          id.first);
+void Outbox::note_refusal(const Id& id) {
+  const Entry* entry = find_entry(broker_, id.first, id.second);
+  const auto outgoing = entry == nullptr ? std::nullopt : decode_outbox(entry->value);
+  if (entry == nullptr || !outgoing) return;
+  if (outgoing->packet_key.empty())
+    return broker_.log().warning(LogArea::queue, "a queue in vhost '{}' has refused an MQTT will",
+                                 id.first);
+  const MessageView message(outgoing->record.data());
+  jobs_.at(id).erasure.emplace_back(
+      Change{.vhost = id.first,
+             .expect = {{outgoing->packet_key, entry->revision}},
+             .put = {{.key = outgoing->packet_key,
+                      .revision = new_revision(broker_),
+                      .value = encode(Refusal{message.source(), checksum_of(message)})}}});
+}
+
+void Outbox::settled(const Id& id, const Result<bool>& outcome) {
+  jobs_.at(id).erasure.emplace_back(Change{.vhost = id.first, .erase = {id.second}});
+  if (!outcome) note_refusal(id);
   if (outcome) report(id, outcome);
   erase(id, outcome);
 }

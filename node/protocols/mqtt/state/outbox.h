@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -45,8 +46,8 @@ class Outbox {
 
   void pump();
   void publish(const Id& id);
-  void settled(const Id& id, const Result<bool>& outcome, const std::string& packet_key,
-               std::uint64_t revision);
+  void note_refusal(const Id& id);
+  void settled(const Id& id, const Result<bool>& outcome);
   void erase(const Id& id, const Result<bool>& outcome);
   void report(const Id& id, const Result<bool>& outcome);
 

@@ -36,7 +36,7 @@ bool await_received(const ConnectionRef& connection, const std::string& key,
                     const Outbox::Done& done) {
   Sessions& sessions = *connection->sessions;
   const Entry* received = find_entry(sessions.broker(), connection->vhost, key);
-  if (received == nullptr) return false;
+  if (received == nullptr || decode_refusal(received->value)) return false;
   if (find_entry(sessions.broker(), connection->vhost, received->value) == nullptr) {
     done(true);
     return true;
@@ -82,7 +82,8 @@ void SessionHandle::receive(std::uint16_t packet_id, StoredMessage message,
   std::string key = received_key(connection->client_id, packet_id);
   if (await_received(connection, key, done)) return;
   Change change = change_of_session(*connection);
-  change.expect.emplace_back(key, 0);
+  const Entry* refused = find_entry(connection->sessions->broker(), change.vhost, key);
+  change.expect.emplace_back(key, refused == nullptr ? 0 : refused->revision);
   connection->sessions->outbox().add(change, message, key);
   // If the connection closes before the answer, the Sweeper finds the message in the outbox. A
   // conflict may mean that the client has sent the packet twice.
@@ -102,12 +103,11 @@ void SessionHandle::release(std::uint16_t packet_id,
   if (connection == nullptr || connection->sessions == nullptr) return;
   Change change = change_of_session(*connection);
   change.erase.push_back(received_key(connection->client_id, packet_id));
-  const bool known =
-      find_entry(connection->sessions->broker(), change.vhost, change.erase.front()) != nullptr;
-  commit_for(connection, std::move(change),
-             [known, done = std::move(done)](const Result<void>& result) {
-               done(result ? Result<bool>(known) : result.error());
-             });
+  if (find_entry(connection->sessions->broker(), change.vhost, change.erase.front()) == nullptr)
+    return done(false);
+  commit_for(connection, std::move(change), [done = std::move(done)](const Result<void>& result) {
+    done(result ? Result<bool>(true) : result.error());
+  });
 }
 
 // ---- QoS 2 to the client ------------------------------------------------------------------------

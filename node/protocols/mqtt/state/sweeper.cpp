@@ -34,7 +34,7 @@ void Sweeper::tick() {
     if (!vhost.client_state.by_due().empty() || !vhost.client_state.by_holder().empty())
       pass.vhosts.push_back(name);
   if (pass.vhosts.empty() && !pass.own) return;
-  pass_ = std::move(pass);
+  pass_ = std::make_unique<Pass>(std::move(pass));
   if (step()) broker_.env().in_slices("mqtt_sessions", [this] { return step(); });
 }
 

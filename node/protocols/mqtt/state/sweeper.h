@@ -46,7 +46,7 @@ class Sweeper {
   Broker& broker_;
   SessionEnds& ends_;
   const std::function<bool()> leads_;
-  std::optional<Pass> pass_;
+  std::unique_ptr<Pass> pass_;  ///< null between passes
   std::optional<Millis> leads_since_;
   std::optional<Millis> own_checked_ms_;
   std::set<std::uint64_t> changing_;  ///< the revisions of entries whose change is under way
