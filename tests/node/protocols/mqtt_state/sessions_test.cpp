@@ -1,0 +1,214 @@
+// Sessions, wills, QoS 2 packet ids and retained messages in a cluster of three brokers.
+#include "node/protocols/mqtt/state/saved_state.h"
+#include "tests/node/protocols/mqtt_state/state_fixture.h"
+
+namespace warren::broker::mqtt_state {
+namespace {
+
+using MqttStateTest = StateCluster;
+
+TEST_F(MqttStateTest, MQT_39_ACleanSessionWritesNothingAndIsStillTakenOver) {
+  const std::size_t commands = history_.size();
+  const auto first = connect(2, {"/", "a"}), other = connect(2, {"/", "b"});
+  const auto second = connect(3, {"/", "a"});
+  EXPECT_EQ(first->displaced, Displaced::taken_over);
+  EXPECT_TRUE(other->is_open());
+  EXPECT_EQ(history_.size(), commands);
+}
+
+TEST_F(MqttStateTest, MQT_13_OfTwoSimultaneousConnectionsOneStays) {
+  for (const Connect& both : {Connect{"/", "clean"}, persistent("kept")}) {
+    const auto one = dial(2, both), other = dial(3, both);
+    run(4'000);
+    EXPECT_NE(one->is_open(), other->is_open()) << both.client_id;
+  }
+}
+
+TEST_F(MqttStateTest, MQT_12_ASessionIsPresentUntilItExpiresWithItsQueues) {
+  Connect wish = persistent("a", 5);
+  wish.queues = {"own"};
+  EXPECT_FALSE(present(connect(2, wish)));
+  queue_on(1, "own");
+  run(4'000);
+  auto again = connect(3, wish);
+  EXPECT_TRUE(present(again));
+  run(20'000);
+  again->handle.close(Ending::without_will, 2);
+  run(1'500);
+  EXPECT_NE(broker(2).endpoint("/", "own"), nullptr);
+  run(1'500);
+  EXPECT_EQ(broker(2).endpoint("/", "own"), nullptr);
+  EXPECT_EQ(entries(), 0);
+  EXPECT_FALSE(present(connect(2, wish)));
+}
+
+TEST_F(MqttStateTest, MQT_12_AnImportedQueueIsASessionAndACleanStartDeletesIt) {
+  Connect wish = persistent("a");
+  wish.queues = {"own"};
+  queue_on(1, "own");
+  EXPECT_TRUE(present(connect(2, wish)));
+  wish.clean_start = true;
+  EXPECT_FALSE(present(connect(3, wish)));
+  EXPECT_EQ(broker(1).endpoint("/", "own"), nullptr);
+}
+
+TEST_F(MqttStateTest, MQT_14_AWillFollowsALossAndATakeOverButNoDisconnect) {
+  connect(2, with_will({"/", "a"}, "lost"))->handle.close(Ending::with_will);
+  EXPECT_EQ(published(), Bodies{"lost"});
+  const auto old = connect(2, with_will({"/", "a"}, "taken over"));
+  const auto next = connect(3, with_will({"/", "a"}, "never"));
+  EXPECT_EQ(published(), Bodies{"taken over"});
+  // The client is back on another node before its DISCONNECT has been committed.
+  next->handle.close(Ending::without_will);
+  const auto last = connect(1, {"/", "a"});
+  run(15'000);
+  EXPECT_EQ(published(), Bodies{});
+  EXPECT_EQ(entries(), 0);
+}
+
+TEST_F(MqttStateTest, MQT_14_ADelayedWillWaitsForItsDelayOrTheEndOfItsSession) {
+  for (const char* id : {"delay", "resumed", "discarded"})
+    connect(2, with_will(persistent(id), id, 6)).reset();
+  connect(2, with_will(persistent("expiry", 2), "expiry", 6)).reset();
+  run(1'000);
+  EXPECT_EQ(published(), Bodies{});
+  const auto resumed = connect(3, persistent("resumed")), fresh = connect(3, {"/", "discarded"});
+  EXPECT_EQ(published(), Bodies{"discarded"});
+  run(2'000);
+  EXPECT_EQ(published(), Bodies{"expiry"});
+  run(10'000);
+  EXPECT_EQ(published(), Bodies{"delay"});
+}
+
+TEST_F(MqttStateTest, MQT_22_TheWillsOfADeadNodeGoOutOnceUnlessTheClientIsBack) {
+  Connect gone = with_will({"/", "gone"}, "gone");
+  gone.will->message.retain = true;
+  const auto a = connect(2, gone), b = connect(2, with_will({"/", "back"}, "back"));
+  crash(2);
+  run(kWillGraceMs - 1'000);
+  const auto back = connect(3, {"/", "back"});
+  EXPECT_EQ(published(), Bodies{});
+  run(3'000);
+  EXPECT_EQ(published(), Bodies{"gone"});
+  EXPECT_EQ(retained(3, "#"), Bodies{"will=gone"});
+  start(2);
+  run(2 * kWillGraceMs);
+  EXPECT_EQ(published(), Bodies{});
+}
+
+TEST_F(MqttStateTest, MQT_22_ANodeThatRestartsQuicklySendsTheWillsOfItsEarlierRun) {
+  const auto device = connect(2, with_will({"/", "a"}, "gone"));
+  crash(2);
+  start(2);
+  run(kWillGraceMs - 1'000);
+  EXPECT_EQ(published(), Bodies{});
+  run(3'000);
+  EXPECT_EQ(published(), Bodies{"gone"});
+}
+
+TEST_F(MqttStateTest, MQT_14_ADisconnectWithoutAMajorityIsCommittedLater) {
+  const auto device = connect(2, with_will({"/", "a"}, "never"));
+  node(2).env->majority = false;
+  device->handle.close(Ending::without_will);
+  run(2 * kWillGraceMs);
+  node(2).env->majority = true;
+  run(2 * kWillGraceMs);
+  EXPECT_EQ(published(), Bodies{});
+  EXPECT_EQ(entries(), 0);
+}
+
+TEST_F(MqttStateTest, MQT_17_AReleasedDeliveryIsKnownOnAnotherNodeUntilItIsComplete) {
+  const auto first = connect(2, persistent("a"));
+  const Released delivery{7, broker(1).endpoint("/", "out")->def().uid, 99};
+  first->handle.note_released(delivery, [](const Result<void>& noted) { EXPECT_TRUE(noted); });
+  settle();
+  crash(2);
+  const auto second = connect(3, persistent("a"));
+  ASSERT_EQ(second->handle.released().size(), 1U);
+  EXPECT_EQ(second->handle.released()[0].position, 99U);
+  second->handle.note_completed(delivery);
+  run(1'000);
+  EXPECT_TRUE(second->handle.released().empty());
+}
+
+TEST_F(MqttStateTest, MQT_17_ARefusedMessageIsSentAgainOnlyToTheQueueThatRefusedIt) {
+  FieldTable full;
+  full.set("x-max-length", FieldValue(std::int64_t{1}));
+  full.set("x-overflow", FieldValue(std::string("reject-publish")));
+  queue_on(1, "full", true, full);
+  everywhere(metadata::Bind{{"/", "amq.topic", "full", true, "#", {}}});
+  const auto device = connect(2, persistent("a"));
+  std::optional<Result<bool>> answer;
+  for (const std::uint16_t id : {1, 2}) {
+    device->handle.receive(id, message("t", "m"), [&](const Result<bool>& got) { answer = got; });
+    settle();
+  }
+  ASSERT_TRUE(answer && !*answer);
+  EXPECT_EQ(answer->error().code, resource_refused);
+  EXPECT_EQ(drain(1, "full"), Bodies{"m"});
+  device->handle.receive(2, message("t", "m"), [&](const Result<bool>& got) { answer = got; });
+  settle();
+  EXPECT_TRUE(answer->has_value());
+  EXPECT_EQ(drain(1, "full"), Bodies{"m"});
+  EXPECT_EQ(published(), (Bodies{"m", "m"}));
+}
+
+TEST_F(MqttStateTest, MQT_19_RetainedMessagesAreFoundByWildcardsClearedAndExpired) {
+  const auto keep = [&](const StoredMessage& kept) {
+    retain(broker(2), "/", kept, [](const Result<void>& result) { EXPECT_TRUE(result); });
+    settle();
+  };
+  for (const char* topic : {"a", "a/", "a/b", "a/b.c", "a/b/c", "ab", "$x/b", "/b"})
+    keep(message(topic, "1"));
+  keep(message("brief", "1", false, "2000"));
+  EXPECT_EQ(retained(3, "a"), Bodies{"a=1"});
+  EXPECT_EQ(retained(3, "a/+"), (Bodies{"a/=1", "a/b=1", "a/b.c=1"}));
+  EXPECT_EQ(retained(3, "a/#"), (Bodies{"a=1", "a/=1", "a/b=1", "a/b.c=1", "a/b/c=1"}));
+  EXPECT_EQ(retained(3, "+/b"), (Bodies{"/b=1", "a/b=1"}));
+  EXPECT_EQ(retained(3, "$x/#"), Bodies{"$x/b=1"});
+  keep(message("a", ""));
+  keep(message("ab", "2"));
+  EXPECT_EQ(retained(3, "+"), (Bodies{"ab=2", "brief=1"}));
+  run(3'000);
+  EXPECT_EQ(retained(3, "+"), Bodies{"ab=2"});
+  EXPECT_EQ(entries(), 7);
+}
+
+TEST_F(MqttStateTest, MQT_19_TheBudgetRefusesGrowthButNoReplacement) {
+  metadata::Catalogue catalogue = broker(1).catalogue();
+  const auto change_of = [](const char* key, std::size_t bytes) {
+    return Change{.vhost = "/",
+                  .put = {{.key = key, .revision = 1, .value = std::string(bytes, 'x')}}};
+  };
+  ASSERT_TRUE(catalogue.apply(change_of("rsmall", 10)));
+  EXPECT_EQ(check_budget(catalogue, change_of("rlarge", kBudgetBytes - 500)).error().code,
+            Errc::exhausted);
+  EXPECT_TRUE(check_budget(catalogue, change_of("rsmall", kBudgetBytes - 500)));
+}
+
+TEST_F(MqttStateTest, ASavedSessionIsRestoredWithoutItsWillAndReplacesNothing) {
+  const auto device = connect(2, with_will(persistent("a", 5), "never"));
+  const auto saved = saved_entry(*find_entry(broker(1), "/", session_key("a")));
+  ASSERT_TRUE(saved);
+  EXPECT_TRUE(restoring_change(broker(1), *saved)->put.empty());
+  device->handle.close(Ending::without_will, 0);
+  run(60'000);
+  everywhere(*restoring_change(broker(1), *saved));
+  run(4'000);
+  EXPECT_EQ(entries(), 1);
+  run(2'000);
+  EXPECT_EQ(entries(), 0);
+  EXPECT_EQ(published(), Bodies{});
+  EXPECT_FALSE(restoring_change(broker(1), {{"vhost", "/"}, {"topic", "t"}, {"record", "AAAA"}}));
+}
+
+TEST(MqttEntriesTest, AValueThatIsCutAnywhereIsRefused) {
+  const std::string record = make_record("x", "k", std::string(2, '\0'), "body", nullptr, 1);
+  const std::string value = encode(SessionRecord{5, {"q"}, Will{{"t", record, true}, 3}});
+  EXPECT_EQ(decode_session(value)->will->message.view().body(), "body");
+  for (std::size_t size = 0; size < value.size(); ++size)
+    EXPECT_FALSE(decode_session(value.substr(0, size))) << size;
+}
+
+}  // namespace
+}  // namespace warren::broker::mqtt_state
