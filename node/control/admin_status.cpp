@@ -320,6 +320,13 @@ void plugins_changed(AdminCall& call) {
   if (auto applied = call.node.plugins_changed(); !applied)
     return call.sink->fail(applied.error().code, applied.error().text);
   const std::vector<std::string>& after = call.node.running_plugins();
+  // A closed port fails the command that enables its plugin, and a repetition of that command.
+  if (const App* app = call.node.app())
+    for (const std::string& plugin : after) {
+      if (after != before && std::find(before.begin(), before.end(), plugin) != before.end()) continue;
+      if (const auto open = app->ports().check_ports_of(plugin); !open)
+        return call.sink->fail(open.error().code, open.error().text);
+    }
   call.sink->done(json::object{{"started", without(after, before)}, {"stopped", without(before, after)}});
 }
 

@@ -114,13 +114,30 @@ Result<void> ClientPorts::listen() {
     const bool listens = std::any_of(listeners_.begin(), listeners_.end(), [&](const auto& one) {
       return one->protocol().name == protocol.name;
     });
+    failures_.erase(protocol.name);
     if (listens || !is_wanted(protocol)) continue;
     if (!protocol.feature_flag.empty() && !flags_.contains(protocol.feature_flag)) continue;
     auto opened = listen_for(protocol);
     if (opened) continue;
     if (protocol.plugin.empty()) return opened;
+    failures_[protocol.name] = opened.error().text;
     log_.error(LogArea::general, "the {} ports stay closed: {}. Disable and enable {} to try again",
                protocol.purpose, opened.error().text, protocol.plugin);
+  }
+  return {};
+}
+
+Result<void> ClientPorts::check_ports_of(std::string_view plugin) const {
+  for (const ClientProtocol& protocol : protocols_) {
+    if (protocol.plugin != plugin || protocol.addresses.empty()) continue;
+    std::string why;
+    if (const auto failure = failures_.find(protocol.name); failure != failures_.end())
+      why = failure->second;
+    else if (!protocol.feature_flag.empty() && !flags_.contains(protocol.feature_flag))
+      why = "they open when the feature flag " + protocol.feature_flag + " is enabled";
+    if (!why.empty())
+      return make_error(Errc::io,
+                        protocol.plugin + " is enabled, but its ports are closed: " + why);
   }
   return {};
 }

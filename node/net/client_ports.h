@@ -3,6 +3,7 @@
 // thread.
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -44,6 +45,9 @@ class ClientPorts {
   /// Returns the protocol for an upgrade to WebSocket at this path of the management port.
   /// Errors: not_found; unavailable: the node takes no clients.
   Result<std::shared_ptr<const ClientProtocol>> protocol_at(std::string_view path) const;
+  /// Errors: io, with the reason, if the ports of this enabled plugin have failed to open
+  /// or wait for a feature flag.
+  Result<void> check_ports_of(std::string_view plugin) const;
   SocketShared& sockets() const { return sockets_; }
   bool paused() const { return paused_; }
   const std::vector<std::unique_ptr<Listener>>& listeners() const { return listeners_; }
@@ -63,8 +67,9 @@ class ClientPorts {
   Logger& log_;
   const std::vector<ClientProtocol> protocols_;
   std::set<std::string> plugins_;
-  std::set<std::string> flags_;    ///< the enabled feature flags that protocols need
-  std::set<std::string> waiting_;  ///< the protocols whose wait for a flag was logged
+  std::set<std::string> flags_;                  ///< the enabled feature flags that protocols need
+  std::set<std::string> waiting_;                ///< the protocols whose wait for a flag was logged
+  std::map<std::string, std::string> failures_;  ///< by protocol: why its ports did not open
   std::vector<std::unique_ptr<Listener>> listeners_;
   bool opened_{false};
   bool paused_{false};
