@@ -67,7 +67,8 @@ TlsSettings web_tls(const Config& c, const Settings& node, const std::string& pr
   return out;
 }
 
-/// With only `ssl` keys, no unencrypted port is opened, as for the management API.
+/// As in RabbitMQ, the unencrypted port stays open beside a TLS port, unless `tcp.listener` is
+/// `none`.
 WebSocketSettings web_settings(const Config& c, const Settings& node, const std::string& plugin,
                                std::uint16_t default_tls_port) {
   WebSocketSettings out;
@@ -83,7 +84,7 @@ WebSocketSettings web_settings(const Config& c, const Settings& node, const std:
       out.ports.sockets.backlog = static_cast<int>(c.get_int(prefix + "backlog"));
     if (!listener.empty())
       add_listener(out.ports.addresses, listener, tls);
-    else if (tls ? tls_given : !tls_given || !first_given(c, prefix).empty())
+    else if (!tls || tls_given)
       out.ports.addresses.push_back({address, static_cast<std::uint16_t>(port), tls});
   }
   out.path = c.get_string(plugin + ".ws_path");

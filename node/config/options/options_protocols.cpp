@@ -306,14 +306,14 @@ const std::vector<OptionSpec>& websocket_options() {
     OptionRows rows =
         rows_of_plugin("web_mqtt",
                        websocket_rows("15675",
-                                      "The TLS port; 15676 if another `ssl` key is set. With only "
-                                      "these keys, no unencrypted port is opened."),
+                                      "The TLS port; 15676 if another `ssl` key is set. "
+                                      "`tcp.listener = none` closes the unencrypted port."),
                        {});
     const OptionRows stomp = rows_of_plugin(
         "web_stomp",
         websocket_rows("15674",
-                       "The TLS port; 15673 if another `ssl` key is set. With only these keys, no "
-                       "unencrypted port is opened."),
+                       "The TLS port; 15673 if another `ssl` key is set. `tcp.listener = none` "
+                       "closes the unencrypted port."),
         {{.key = "ws_frame",
           .type = choice,
           .default_text = "text",

@@ -25,12 +25,12 @@ TEST_F(ProtocolSettingsTest, MQT_1_DefaultPorts) {
             ":1883 :61613 :15675 :15674 ");
 }
 
-TEST_F(ProtocolSettingsTest, WS_3_TlsAloneOpensNoPlainPortAndInheritsVerification) {
+TEST_F(ProtocolSettingsTest, WS_3_TlsKeepsThePlainPortAndInheritsVerification) {
   const auto all = of(
       "ssl_options.certfile = /c\nssl_options.keyfile = /k\nssl_options.cacertfile = /a\n"
       "ssl_options.verify = verify_peer\nweb_mqtt.ssl.ip = 127.0.0.1\n"
       "web_stomp.tcp.listener = none\nstomp.listeners.tcp = none\nstomp.listeners.ssl.1 = 61614\n");
-  EXPECT_EQ(shown(all.web_mqtt.ports), "127.0.0.1:15676s ");
+  EXPECT_EQ(shown(all.web_mqtt.ports), ":15675 127.0.0.1:15676s ");
   EXPECT_TRUE(all.web_mqtt.ports.tls.verify_peer);
   EXPECT_EQ(shown(all.web_stomp.ports), "");
   EXPECT_EQ(shown(all.stomp.ports), ":61614s ");
