@@ -1,6 +1,7 @@
 #include "node/app/client_protocols.h"
 
 #include <algorithm>
+#include <charconv>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -82,6 +83,18 @@ broker::StompOptions stomp_options_of(const config::StompSettings& from) {
   return options;
 }
 
+/// The size of an incomplete frame follows from its content-length header.
+std::size_t stomp_frame_size(std::string_view output) {
+  if (const std::size_t whole = stomp::frame_size(output); whole != 0) return whole;
+  constexpr std::string_view kLength = "\ncontent-length:";
+  const std::size_t head = output.find("\n\n");
+  const std::size_t at = output.substr(0, head).find(kLength);
+  if (head == std::string_view::npos || at == std::string_view::npos) return 0;
+  std::uint32_t body = 0;
+  std::from_chars(output.data() + at + kLength.size(), output.data() + head, body);
+  return head + 2 + body + stomp::kFrameEnd.size();
+}
+
 void add_stomp_rows(std::vector<ClientProtocol>& rows, broker::Broker& broker,
                     const config::ProtocolSettings& plugins) {
   const broker::StompOptions options = stomp_options_of(plugins.stomp);
@@ -94,7 +107,7 @@ void add_stomp_rows(std::vector<ClientProtocol>& rows, broker::Broker& broker,
   endpoint.subprotocols = {"v12.stomp", "v11.stomp", "v10.stomp"};
   endpoint.takes_text = true;
   endpoint.sends_text = !plugins.web_stomp_binary;
-  endpoint.message_size = stomp::frame_size;
+  endpoint.message_size = stomp_frame_size;
   endpoint.make = [&broker, options, http_auth = plugins.web_stomp_http_auth](
                       broker::SessionDriver& driver, broker::PeerInfo peer,
                       std::string_view authorization) {

@@ -104,9 +104,9 @@ def test_WS_02_stomp_frames_span_and_share_messages(env):
         if at == 9:
             client.send(PING, b"there?")
             eq(client.read(), (PONG, b"there?"))
-    bodies = (b"\xff\xfe", b"x" * 900_000, b"")
+    bodies = (b"\xff\xfe", b"x" * 700_000, b"y" * 1_200_000, b"")
     client.send(BINARY, b"".join(encode("SEND", queue, body) for body in bodies))
-    for opcode, body in zip((TEXT, BINARY, TEXT, TEXT), ("grüß".encode(), *bodies)):
+    for opcode, body in zip((TEXT, BINARY, TEXT, BINARY, TEXT), ("grüß".encode(), *bodies)):
         got, payload = client.read()
         eq((got, payload[:8], payload.partition(b"\n\n")[2] == body + b"\0\n"), (opcode, b"MESSAGE\n", True))
 
@@ -180,6 +180,7 @@ def test_WS_03_ports_follow_plugins_settings_and_maintenance(env):
         mqtt.listeners.tcp.1 = 127.0.0.1:{taken.getsockname()[1]}
         stomp.listeners.tcp.1 = {node_mod.free_port()}
         web_stomp.ssl.port = {node_mod.free_port()}
+        web_stomp.tcp.listener = none
         web_stomp.ws_path = /stomp
         web_stomp.ws_frame = binary
         web_stomp.proxy_protocol = true
@@ -201,6 +202,11 @@ def test_WS_03_ports_follow_plugins_settings_and_maintenance(env):
     node.ctl("disable", "rabbitmq_web_stomp", tool="rabbitmq-plugins")
     eq(client.close_code(), 1000)
     eq(set(ports(node)), before)
+
+    node.ctl("disable", "rabbitmq_mqtt", tool="rabbitmq-plugins")
+    refused = node.ctl("enable", "rabbitmq_mqtt", tool="rabbitmq-plugins", check=False)
+    assert refused.rc != 0, refused
+    has(refused.err, "rabbitmq_mqtt is enabled, but its ports are closed: cannot listen on port")
 
     node.ctl("drain", tool="rabbitmq-upgrade")
     eq(dial(env, "http", node).status, 503)

@@ -47,11 +47,12 @@ class WebSocket:
         self.sock.sendall(frame(*args, **more))
 
     def read(self):
-        """Returns the opcode and the payload of the next frame."""
+        """Returns the opcode and the payload of the next message."""
         first, size = self.file.read(2)
         if size >= 126:
             size = int.from_bytes(self.file.read(2 if size == 126 else 8), "big")
-        return first & 15, self.file.read(size)
+        payload = self.file.read(size)
+        return first & 15, payload if first & 0x80 else payload + self.read()[1]
 
     def close_code(self):
         """Skips messages up to the close frame, and returns its code."""

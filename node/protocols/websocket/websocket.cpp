@@ -18,6 +18,16 @@ struct ServedEndpoint : WebSocketEndpoint {
   std::size_t connections{0};
 };
 
+/// Copies the first `most` bytes, or fewer if they lie in very many pieces.
+std::string front_of(const OutputBuffer& buffer, std::size_t most) {
+  std::array<std::string_view, 256> pieces;
+  const std::size_t count = buffer.gather(pieces);
+  std::string front;
+  for (std::size_t i = 0; i < count && front.size() < most; ++i)
+    front.append(pieces[i].substr(0, most - front.size()));
+  return front;
+}
+
 class WebSocket final : public Protocol, private SessionDriver {
  public:
   WebSocket(Broker& broker, std::shared_ptr<ServedEndpoint> endpoint, SessionDriver& driver,
@@ -59,6 +69,8 @@ class WebSocket final : public Protocol, private SessionDriver {
 
  private:
   static constexpr std::size_t kFrameBytes = 128 << 10;
+  /// A larger message is not checked for UTF-8 in one step, so it is sent in binary fragments.
+  static constexpr std::size_t kWholeMessageMax = 1 << 20;
 
   void want_write() override {
     frame_output();
@@ -71,6 +83,7 @@ class WebSocket final : public Protocol, private SessionDriver {
   void offer(Millis now);
   void frame_output();
   void frame_some();
+  void write_fragment(bool first);
   void close(std::uint16_t code, const std::string& why);
 
   Broker& broker_;
@@ -81,8 +94,9 @@ class WebSocket final : public Protocol, private SessionDriver {
   std::unique_ptr<websocket::Frames> frames_;  // from the upgrade on
   std::string plain_;                          // payload that the inner protocol has not taken
   std::optional<websocket::Closure> closure_;  // follows plain_
-  Millis heard_ms_;                            // before the upgrade: when the connection began
-  bool closed_{false};                         // nothing more is added to the output
+  std::size_t message_left_{0};  // unframed bytes of a message that is sent in fragments
+  Millis heard_ms_;              // before the upgrade: when the connection began
+  bool closed_{false};           // nothing more is added to the output
   std::unique_ptr<Protocol> inner_;
 };
 
@@ -174,18 +188,32 @@ void WebSocket::frame_some() {
   OutputBuffer& from = inner_->output();
   if (endpoint_->message_size == nullptr)
     return frames_->write(from, std::min(from.size(), kFrameBytes));
-  std::string all;
-  all.reserve(from.size());
-  for (std::array<std::string_view, 1> piece; from.gather(piece) != 0;) {
-    all.append(piece[0]);
-    from.consume(piece[0].size());
-  }
-  for (std::string_view rest = all; !rest.empty();) {
-    const std::size_t size = endpoint_->message_size(rest);
-    const std::string_view message = size == 0 ? rest : rest.substr(0, size);
+  if (message_left_ != 0) return write_fragment(false);
+  const auto write_whole = [&](std::string_view message) {
     frames_->write(endpoint_->sends_text && is_utf8(message), message);
-    rest.remove_prefix(message.size());
+    from.consume(message.size());
+  };
+  const std::string front = front_of(from, kFrameBytes);
+  std::string_view rest = front;
+  std::size_t size = endpoint_->message_size(rest);
+  for (; size != 0 && size <= rest.size(); size = endpoint_->message_size(rest)) {
+    write_whole(rest.substr(0, size));
+    rest.remove_prefix(size);
+    if (rest.empty()) return;
   }
+  if (rest.size() != front.size()) return;  // the next step begins with the message that was cut
+  size = size == 0 ? from.size() : std::min(size, from.size());
+  if (size <= kWholeMessageMax)
+    if (const std::string whole = front_of(from, size); whole.size() == size)
+      return write_whole(whole);
+  message_left_ = size;
+  write_fragment(true);
+}
+
+void WebSocket::write_fragment(bool first) {
+  const std::size_t size = std::min({message_left_, kFrameBytes, inner_->output().size()});
+  message_left_ -= size;
+  frames_->write(inner_->output(), size, first, message_left_ == 0);
 }
 
 /// `why` is empty if the client has sent a close frame.

@@ -22,6 +22,7 @@ struct WebSocketEndpoint {
   /// Output is sent as text wherever it is UTF-8. Requires: message_size is set.
   bool sends_text{false};
   /// If set, returns the size of the first unit of the output, which gets a message of its own.
+  /// It sees only the beginning of the output, so the size may exceed that; 0 = not known yet.
   std::size_t (*message_size)(std::string_view output){nullptr};
   std::uint64_t frame_max{std::numeric_limits<std::uint64_t>::max()};
   std::size_t connections_max{std::numeric_limits<std::size_t>::max()};

@@ -120,9 +120,9 @@ bool Frames::continues_text(std::string_view part, bool last) {
   return is_utf8(part.substr(0, whole));
 }
 
-void Frames::send(std::uint8_t opcode, std::size_t size, std::string_view part) {
+void Frames::send(std::uint8_t opcode, std::size_t size, std::string_view part, bool last) {
   wslay_frame_iocb frame{};
-  frame.fin = 1;
+  frame.fin = last ? 1 : 0;
   frame.opcode = opcode;
   frame.payload_length = size;
   frame.data = reinterpret_cast<const std::uint8_t*>(part.data());
@@ -135,12 +135,12 @@ void Frames::write(bool text, std::string_view payload) {
   send(text ? WSLAY_TEXT_FRAME : WSLAY_BINARY_FRAME, payload.size(), payload);
 }
 
-void Frames::write(OutputBuffer& from, std::size_t size) {
+void Frames::write(OutputBuffer& from, std::size_t size, bool first, bool last) {
   for (std::size_t left = size; left > 0;) {
     std::array<std::string_view, 1> piece;
     from.gather(piece);
     const std::string_view part = piece[0].substr(0, left);
-    send(WSLAY_BINARY_FRAME, size, part);
+    send(first ? WSLAY_BINARY_FRAME : WSLAY_CONTINUATION_FRAME, size, part, last);
     left -= part.size();
     from.consume(part.size());
   }

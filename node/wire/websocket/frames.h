@@ -38,15 +38,16 @@ class Frames {
 
   /// Writes one message.
   void write(bool text, std::string_view payload);
-  /// Moves the first `size` bytes of `from` into one binary message.
-  void write(OutputBuffer& from, std::size_t size);
+  /// Moves the first `size` bytes of `from` into one frame of a binary message. `first` and `last`
+  /// say whether the frame begins and ends the message.
+  void write(OutputBuffer& from, std::size_t size, bool first = true, bool last = true);
   void write_close(std::uint16_t code, std::string_view reason);
 
  private:
   std::optional<Closure> check_header(const wslay_frame_iocb& frame);
   std::optional<Closure> take_control(std::uint8_t opcode);
   bool continues_text(std::string_view part, bool last);
-  void send(std::uint8_t opcode, std::size_t size, std::string_view part);
+  void send(std::uint8_t opcode, std::size_t size, std::string_view part, bool last = true);
 
   OutputBuffer& out_;
   const bool takes_text_;
