@@ -199,6 +199,20 @@ def test_MQT_19_retained_messages_come_before_live_ones(site):
 
 
 @rule()
+def test_MQT_19_unacknowledged_retained_messages_come_again_after_a_resume(site):
+    publisher, topics = site.client(), [f"r/{number:02}" for number in range(15)]
+    for topic in topics:
+        publisher.publish(topic, qos=2, retain=True)
+    eq(site.stored("c", filters={"r/+": 2}).expect(PUBLISH).qos, 1)
+    client = site.stored("c")
+    eq([client.message().topic for _ in topics], topics)
+    client.ping()
+    client.disconnect()
+    publisher.publish("r/stored", retain=True, payload="")  # This commit follows the end of the mark.
+    eq(topics_until(site.stored("c"), "r/stored"), [])
+
+
+@rule()
 def test_MQT_19_the_read_permission_applies_to_each_retained_topic(site):
     user, publisher = site.user(), site.client()
     site.put(f"topic-permissions/{site.vhost}/{user}",

@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "node/broker/routing/mqtt_bindings.h"
 #include "node/wire/mqtt/topic.h"
 
 namespace warren::broker {
@@ -17,6 +18,9 @@ namespace {
 /// session repeats a message with the same id. The ids above it are counted.
 constexpr std::uint16_t kDerivedIdsMax = 49'152;
 constexpr std::uint16_t kCountedIds = 65'535 - kDerivedIdsMax;
+
+/// The session keeps the RetainedMark as a released message with the packet id 0, which none has.
+constexpr mqtt_state::Released kRetainedMark{};
 
 std::string mqtt_consumer_tag(const MqttDeliveries::Source& source) {
   if (!source.shared_filter.empty()) return mqtt_shared_queue(source.shared_filter);
@@ -35,6 +39,7 @@ class MqttDeliveries::Consumer final : public Subscription {
 
   const Source source;
   const metadata::QueueUid queue;
+  bool of_qos0_queue{false};
 
  private:
   void on_cancelled() override {
@@ -48,8 +53,6 @@ class MqttDeliveries::Consumer final : public Subscription {
 MqttDeliveries::MqttDeliveries(MqttContext& context, const MqttSubscriptionTable& table)
     : context_(context), table_(table), subscriptions_(context.caller) {
   subscriptions_.set_prefetch(static_cast<std::uint32_t>(window()));
-  // The client of a stored session may still hold a counted id of an earlier connection.
-  last_counted_id_ = static_cast<std::uint16_t>(context.broker().random_below(kCountedIds));
 }
 
 std::size_t MqttDeliveries::window() const {
@@ -68,9 +71,10 @@ void MqttDeliveries::consume(const Source& source, const Done& done, Attempt att
   if (subscriptions_.has(spec.tag)) return done({});
   const auto* def =
       context_.broker().catalogue().find_queue(context_.caller.vhost_name(), source.queue);
-  const auto asked = subscriptions_.subscribe(
-      source.queue, std::move(spec),
-      std::make_unique<Consumer>(*this, source, def == nullptr ? 0 : def->uid), done);
+  auto consumer = std::make_unique<Consumer>(*this, source, def == nullptr ? 0 : def->uid);
+  consumer->of_qos0_queue = def != nullptr && routing::is_mqtt_qos0_queue(*def);
+  const auto asked =
+      subscriptions_.subscribe(source.queue, std::move(spec), std::move(consumer), done);
   if (asked) return;
   if (!context_.caller.may_retry(asked.error(), attempt)) return done(asked);
   context_.caller.retry(asked.error(), attempt,
@@ -91,7 +95,13 @@ void MqttDeliveries::table_changed() {
     context_.has_no_local = context_.has_no_local || options.no_local;
     plain_ = plain_ && options.qos < 2 && !options.no_local && !options.retain_as_published &&
              options.id == 0;
+    if (mark_ == RetainedMark::resumed && options.qos != 0 && options.retain_handling != 2 &&
+        !mqtt::is_shared(filter))
+      send_retained(filter, options);
   }
+  if (mark_ != RetainedMark::resumed) return;
+  mark_ = RetainedMark::stored;
+  hold_live(holds_live_);
 }
 
 void MqttDeliveries::hold_live(bool hold) {
@@ -117,7 +127,11 @@ void MqttDeliveries::close() {
 
 void MqttDeliveries::deliver(const Consumer& consumer, const Delivery& delivery) {
   const Source& source = consumer.source;
-  const std::uint64_t tag = subscriptions_.hold(consumer, delivery);
+  std::uint64_t tag = 0;
+  if (consumer.of_qos0_queue && !context_.caller.vhost().tracing)
+    context_.caller.count_delivery(kMqttQos0Queues, &MessageCounts::deliver_no_ack);
+  else
+    tag = subscriptions_.hold(consumer, delivery);
   const Origin origin{consumer.queue, delivery.position, source.acknowledged ? tag : 0,
                       source.shared_filter.empty(), delivery.redelivered};
   context_.session.touch();
@@ -247,6 +261,7 @@ void MqttDeliveries::send_waiting() {
 void MqttDeliveries::flush() {
   send_waiting();
   if (!retained_.empty() && !holds_live_) send_some_retained();  // behind SUBACK
+  clear_mark_if_done();
   if (to_settle_.empty()) return;
   // Clients usually acknowledge in order, and then one call settles all of these messages.
   const std::uint64_t last = std::ranges::max(to_settle_);
@@ -285,6 +300,35 @@ bool MqttDeliveries::may_read_retained(std::string_view topic) {
       access::Permission::read, {context_.session.client_id()});
 }
 
+/// Returns false while the mark that the next topics of the walk need is being stored.
+bool MqttDeliveries::has_mark_for(const Retained& next, std::size_t topics) {
+  if (mark_ != RetainedMark::absent) return mark_ == RetainedMark::stored;
+  if (next.options.qos == 0 || !context_.handle.outlives()) return true;
+  bool needed = false;
+  mqtt_state::RetainedWalk ahead = next.walk;
+  ahead.some(context_.broker().catalogue(), context_.broker().wall_ms(), topics,
+             [&needed](std::string_view, MessageView message) {
+               needed = message.persistent();
+               return !needed;
+             });
+  if (!needed) return true;
+  mark_ = RetainedMark::storing;
+  context_.handle.note_released(kRetainedMark, [this](const Result<void>& stored) {
+    if (!stored) return context_.fail(mqtt_reason_of(stored.error()), stored.error().text);
+    mark_ = RetainedMark::stored;
+    context_.session.touch();
+  });
+  return false;
+}
+
+void MqttDeliveries::clear_mark_if_done() {
+  if (mark_ != RetainedMark::stored || !retained_.empty() ||
+      std::ranges::any_of(in_flight_, [](const InFlight& open) { return open.origin.queue == 0; }))
+    return;
+  mark_ = RetainedMark::absent;
+  context_.handle.note_completed(kRetainedMark);
+}
+
 void MqttDeliveries::send_some_retained() {
   constexpr std::size_t kTopicsPerCall = 64;
   ClientSession& session = context_.session;
@@ -293,13 +337,16 @@ void MqttDeliveries::send_some_retained() {
     if (!session.output_open()) session.starve();
     return session.output_open() && (next.options.qos == 0 || in_flight_.size() < window());
   };
-  if (!has_room()) return;
+  if (!has_room() || !has_mark_for(next, kTopicsPerCall)) return;
+  // A client may keep the id of a QoS 2 message across connections, and would drop another message
+  // with that id. Counted ids are not stored, so a stored session gets them only with QoS 1.
+  const std::uint8_t most_qos = context_.handle.outlives() ? 1 : 2;
   const auto visit = [&](std::string_view topic, MessageView message) {
     const mqtt::Section& section = decoder_.decode(message);
     if (!may_read_retained(topic) ||
         (next.options.no_local && section.publisher == session.client_id()))
       return true;
-    Grant grant{std::min(section.qos, next.options.qos), true};
+    Grant grant{std::min({section.qos, next.options.qos, most_qos}), true};
     if (next.options.id != 0) grant.subscription_ids.push_back(next.options.id);
     send(message, section, nullptr, grant, {});
     return has_room();
@@ -317,6 +364,9 @@ void MqttDeliveries::send_some_retained() {
 
 void MqttDeliveries::resume_released() {
   released_before_ = context_.handle.released();
+  if (std::erase_if(released_before_,
+                    [](const auto& one) { return one.packet_id == kRetainedMark.packet_id; }) != 0)
+    mark_ = RetainedMark::resumed;
   for (const mqtt_state::Released& released : released_before_) {
     in_flight_.push_back(
         {released.packet_id, InFlight::Awaits::pubcomp, {released.queue, released.position}});
@@ -345,6 +395,7 @@ void MqttDeliveries::on_acknowledgement(PacketType type, mqtt::Acknowledgement a
     context_.handle.note_completed({ack.id, found->origin.queue, found->origin.position});
   settle(found->origin);
   in_flight_.erase(found);
+  clear_mark_if_done();  // DISCONNECT may follow in the same read
 }
 
 /// Answers PUBREC. A session that outlives its connection first stores that the client has the

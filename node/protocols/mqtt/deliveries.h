@@ -84,6 +84,10 @@ class MqttDeliveries {
     mqtt::SubscriptionOptions options;
   };
 
+  /// A stored session records that it has unacknowledged retained messages. If it is resumed with
+  /// that mark, it gets its retained messages again.
+  enum class RetainedMark : std::uint8_t { absent, storing, stored, resumed };
+
   void deliver(const Consumer& consumer, const Delivery& delivery);
   bool grant_for(const Source& source, const mqtt::Section& message, Grant& grant) const;
   /// Requires: decoder_ has decoded the message. Returns false if the message has to wait.
@@ -94,6 +98,8 @@ class MqttDeliveries {
   void settle(const Origin& origin);
   void send_waiting();
   void send_some_retained();
+  bool has_mark_for(const Retained& next, std::size_t topics);
+  void clear_mark_if_done();
   bool may_read_retained(std::string_view topic);
   std::size_t window() const;
 
@@ -104,6 +110,7 @@ class MqttDeliveries {
   std::string properties_;  // of the packet that is being written
   bool plain_{true};        // no subscription has an option that a delivery must look up
   bool holds_live_{false};
+  RetainedMark mark_{RetainedMark::absent};
   std::uint16_t last_counted_id_{0};
   std::vector<InFlight> in_flight_;
   std::list<Waiting> waiting_;
