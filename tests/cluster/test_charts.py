@@ -35,6 +35,22 @@ def now(bed):
     return totals(bed)["messages_ready_details"]["samples"][0]["timestamp"]
 
 
+def await_history_of(bed, name, after):
+    """Waits until n1's history counts the events of that node, in a sample behind `after`.
+
+    The history leaves out everything that a node has counted before its first answer to n1.
+    """
+    channel = bed.channel(name)
+    probe = channel.queue_declare("", exclusive=True).method.queue
+
+    def counted():
+        channel.basic_get(probe)
+        counters = get(bed, "n1", "overview" + RANGE)["message_stats"]
+        return any(one > 0 and time > after for time, one in samples(counters, "get_empty").items())
+    until(counted, f"a sample with an event of {name}", 60 * bed.slow, pause=0.5)
+    channel.connection.close()
+
+
 def fill(bed, name, **arguments):
     channel = bed.channel(name, confirm=True)
     channel.queue_declare("orders", durable=True, arguments=arguments)
@@ -46,7 +62,7 @@ def fill(bed, name, **arguments):
 @case(**OURS)
 def test_OBS_03_totals_stay_when_a_leader_moves(bed):
     empty = sampled(bed, 0)
-    until(lambda: now(bed) > empty, "the next sample", 30, pause=0.5)
+    await_history_of(bed, "n2", empty)
     fill(bed, "n2")
     full = sampled(bed, 20)
     for to in ("n3", "n1", "n2", "n3"):
