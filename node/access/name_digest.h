@@ -1,5 +1,5 @@
 #pragma once
-// Shortens a text of any length to a part of a name, as RabbitMQ does. It is not meant to be secure.
+// Shortens a text of any length to a part of a name, as RabbitMQ does. The digest is not secure.
 
 #include <string>
 #include <string_view>
