@@ -1,5 +1,5 @@
 #pragma once
-// What a backup or a restore tells while it runs and when it ends, and how fast it may go.
+// The progress lines, the summary and the pace of a backup or a restore.
 
 #include <chrono>
 #include <cstdint>

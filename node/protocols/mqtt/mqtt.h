@@ -1,5 +1,5 @@
 #pragma once
-// What a node needs in order to serve MQTT 3.1, 3.1.1 and 5.0.
+// The interface through which a node serves MQTT 3.1, 3.1.1 and 5.0.
 
 #include <cstddef>
 #include <cstdint>

@@ -1,5 +1,5 @@
 #pragma once
-// What the parts of a STOMP session need from it. The session works on one frame at a time. Each
+// The interface of a STOMP session for its parts. The session works on one frame at a time. Each
 // frame ends with one call of complete() or refuse(), at once or later.
 
 #include <string>

@@ -1,5 +1,5 @@
 #pragma once
-// What a CONNECT frame asks for, and the heart-beats that follow from it. Pure.
+// Reads a client's CONNECT frame, and works out the heart-beat intervals. Pure.
 
 #include <string>
 

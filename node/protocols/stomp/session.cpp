@@ -18,7 +18,7 @@ constexpr std::size_t kOutputBeforeLoginMax = 16 << 10;
 constexpr int kRefusedLoginsMax = 3;
 constexpr Millis kDrainAfterErrorMs = 2'000;
 constexpr Millis kDrainAfterDisconnectMs = 30'000;
-/// What a frame without a body counts for in the byte budget of a turn.
+/// A frame without a body counts as this many bytes in the budget of a turn.
 constexpr std::size_t kFrameCostBytes = 4096;
 constexpr Millis kSessionTickMs = 500;
 

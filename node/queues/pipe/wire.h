@@ -1,6 +1,6 @@
 #pragma once
 // The bytes of a pipe between two nodes, version 1: frames of the link, and the operations inside
-// them. What came with a later version goes only to a peer whose hello says that it takes it. Numbers are
+// them. A message of a later version goes only to a peer whose hello names that version. Numbers are
 // LEB128 varints. Peers' bytes are input: readers validate, never assert.
 
 #include "base/bytes.h"

@@ -12,7 +12,7 @@ namespace warren::standby {
 
 inline constexpr std::uint64_t kLinkVersion = 1;
 
-/// What a cluster says about itself when a connection begins.
+/// The greeting in which a cluster describes itself when a connection begins.
 struct Hello {
   std::string id, name;
   metadata::SiteRole role{metadata::SiteRole::primary};

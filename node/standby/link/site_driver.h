@@ -1,5 +1,5 @@
 #pragma once
-// What the leader of a cluster's metadata does towards the other cluster: a standby follows its
+// The metadata's leader runs this class to deal with the other cluster: a standby follows its
 // primary, a promoted cluster fences its predecessor, and both carry out the operator's commands.
 // Pure.
 

@@ -1,5 +1,5 @@
 #pragma once
-// What the link between two clusters needs from the node that it runs in.
+// The interface through which the link between two clusters uses its node.
 
 #include <boost/json/object.hpp>
 #include <cstdint>
