@@ -6,6 +6,8 @@ import itertools
 import socket
 import struct
 
+import websocket_wire
+
 (CONNECT, CONNACK, PUBLISH, PUBACK, PUBREC, PUBREL, PUBCOMP, SUBSCRIBE, SUBACK, UNSUBSCRIBE, UNSUBACK,
  PINGREQ, PINGRESP, DISCONNECT) = range(1, 15)
 PROPERTIES = {
@@ -108,12 +110,7 @@ class Client:
         self.sock.close()
 
     def write(self, data):
-        if self.web:  # a binary message, masked with zeros
-            size = len(data)
-            length = bytes([0x80 | size]) if size < 126 else struct.pack("!BH", 0xFE, size) if size < 65536 \
-                else struct.pack("!BQ", 0xFF, size)
-            data = b"\x82" + length + bytes(4) + data
-        self.sock.sendall(data)
+        self.sock.sendall(websocket_wire.frame(websocket_wire.BINARY, data) if self.web else data)
 
     def _from_socket(self, count):
         try:

@@ -3,7 +3,8 @@
 import dataclasses
 import itertools
 import socket
-import struct
+
+import websocket_wire
 
 
 @dataclasses.dataclass
@@ -47,12 +48,7 @@ class Client:
         self.sock.close()
 
     def write(self, data):
-        if self.web:  # a binary message, masked with zeros
-            size = len(data)
-            length = bytes([0x80 | size]) if size < 126 else struct.pack("!BH", 0xFE, size) if size < 65536 \
-                else struct.pack("!BQ", 0xFF, size)
-            data = b"\x82" + length + bytes(4) + data
-        self.sock.sendall(data)
+        self.sock.sendall(websocket_wire.frame(websocket_wire.BINARY, data) if self.web else data)
 
     def more(self):
         """Reads further bytes into the buffer. Raises EOFError when the server has closed."""
