@@ -2,6 +2,7 @@
 
 #include "node/broker/broker.h"
 #include "node/broker/dead_letter.h"
+#include "node/broker/routing/mqtt_bindings.h"
 #include "node/message/conversion.h"
 #include "node/message/copy_record.h"
 #include "node/message/properties.h"
@@ -33,7 +34,8 @@ Departure route_dead_letter(Broker& broker, const metadata::QueueDef& def, Messa
   if (!amqp::scan_properties(dead.properties, scan)) return out;
   const RoutingProperties routed(dead.properties, scan.headers, native_of(message));
   vhost->router.route(dead.exchange, dead.routing_key, extra, routed.headers(), uids,
-                      routed.props());
+                      routed.props(), routing::Hold::all,
+                      routing::mqtt_topic_of(message, dead.routing_key));
   for (const auto uid : uids) {
     auto target = broker.queues().endpoint(uid);
     if (!target) continue;

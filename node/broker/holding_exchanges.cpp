@@ -10,6 +10,7 @@
 #include "node/broker/policies/queue_arguments.h"
 #include "node/broker/routing/delay.h"
 #include "node/broker/routing/holding.h"
+#include "node/broker/routing/mqtt_bindings.h"
 #include "node/broker/routing/stable_hash.h"
 #include "node/message/conversion.h"
 #include "node/message/copy_record.h"
@@ -139,7 +140,8 @@ Departure HoldingExchanges::route_due(const metadata::QueueDef& delay, Position 
   std::vector<metadata::QueueUid> uids;
   const RoutingProperties routed(props, sent.headers, native_of(message));
   vhost->router.route(delay.name, message.routing_key(), extra, routed.headers(), uids,
-                      routed.props(), routing::Hold::behind);
+                      routed.props(), routing::Hold::behind,
+                      routing::mqtt_topic_of(message, message.routing_key()));
   for (const auto uid : uids)
     if (auto target = broker_.queues().endpoint(uid)) out.targets.push_back(std::move(target));
   if (out.targets.empty()) return out;

@@ -1,5 +1,8 @@
 #include "node/broker/routing/mqtt_bindings.h"
 
+#include <algorithm>
+
+#include "node/wire/mqtt/section.h"
 #include "node/wire/mqtt/topic.h"
 
 namespace warren::broker::routing {
@@ -18,10 +21,22 @@ std::string words_of_topic(std::string_view topic) {
   return words;
 }
 
-/// The binding for a shared subscription only records a membership, so no topic reaches its words.
+/// The binding for a shared subscription only records a membership, so no message reaches its
+/// words. Its wildcards are escaped too, so that the words stand for exactly one group.
+std::string words_of_group(std::string_view filter) {
+  std::string words("s.");
+  for (const char c : filter) {
+    if (c == '.' || c == '*' || c == '#')
+      words.append({'\0', c == '.' ? 'd' : c == '*' ? 'a' : 'h'});
+    else
+      words.push_back(c);
+  }
+  return words;
+}
+
 std::string words_of_binding(const BindingRef& binding) {
   const std::string filter = mqtt_filter_of(binding.key, binding.arguments);
-  return (mqtt::is_shared(filter) ? "s." : "") + words_of_topic(filter);
+  return mqtt::is_shared(filter) ? words_of_group(filter) : words_of_topic(filter);
 }
 
 }  // namespace
@@ -30,6 +45,21 @@ std::string mqtt_filter_of(std::string_view key, const FieldTable& arguments) {
   const FieldValue* named = arguments.find(kMqttFilterArgument);
   const auto filter = named == nullptr ? std::nullopt : named->as_string();
   return filter ? std::string(*filter) : mqtt::to_filter(key);
+}
+
+std::string mqtt_members_topic(std::string_view shared_filter) {
+  return '\0' + std::string(shared_filter);
+}
+
+bool is_key_of_mqtt_topic(std::string_view key, std::string_view topic) {
+  return std::ranges::equal(key, mqtt::cut_text(topic, kMaxNameBytes), {}, {},
+                            [](char c) { return c == '/' ? '.' : c; });
+}
+
+std::string_view mqtt_topic_of(const MessageView& message, std::string_view key) {
+  if (!message.has_native() || message.native().format != NativeFormat::mqtt) return {};
+  const auto section = mqtt::decode_section(message.native().bytes);
+  return section && is_key_of_mqtt_topic(key, section->topic) ? section->topic : std::string_view();
 }
 
 bool TopicExchangeMatcher::add(const BindingRef& b) {
@@ -48,6 +78,8 @@ void TopicExchangeMatcher::route(const RouteInput& input, Matches& out) {
   const auto walk = [&](std::string_view topic) {
     filters_.route({words_of_topic(topic), {}, {}, {}}, out);
   };
+  if (input.topic.starts_with('\0'))
+    return filters_.route({words_of_group(input.topic.substr(1)), {}, {}, {}}, out);
   if (!input.topic.empty()) return walk(input.topic);
   std::string topic;
   input.each_key([&](std::string_view key) {

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "node/broker/routing/topic.h"
+#include "node/message/message.h"
 
 namespace warren::broker::routing {
 
@@ -15,6 +16,14 @@ inline constexpr std::string_view kMqttQueuePrefix = "mqtt-subscription-";
 inline constexpr std::string_view kMqttFilterArgument = "x-mqtt-filter";
 
 std::string mqtt_filter_of(std::string_view key, const FieldTable& arguments);
+/// Routing with this topic finds the queues of the members of a shared subscription. No message has
+/// such a topic, because it begins with U+0000.
+std::string mqtt_members_topic(std::string_view shared_filter);
+/// Whether `key` is the routing key that an MQTT message with this topic is published with.
+bool is_key_of_mqtt_topic(std::string_view key, std::string_view topic);
+/// Returns the topic for routing a stored message again with `key`. It is empty if the key
+/// determines the topic, or has replaced it.
+std::string_view mqtt_topic_of(const MessageView& message, std::string_view key);
 
 /// Whether the queue belongs to one session, whose expiry decides when it is deleted.
 inline bool is_mqtt_session_queue(const metadata::QueueDef& def) {

@@ -6,6 +6,7 @@
 #include <set>
 #include <variant>
 
+#include "node/broker/routing/mqtt_bindings.h"
 #include "node/message/conversion.h"
 #include "node/protocols/mqtt/mqtt.h"
 #include "node/wire/mqtt/topic.h"
@@ -136,7 +137,10 @@ const mqtt::Section& MqttDecoder::decode(MessageView message) {
       section_ = *section;
       from_mqtt_ = true;
     }
-  if (!section_.topic.empty()) return section_;
+  // A dead letter may have been given another routing key.
+  if (!section_.topic.empty() &&
+      routing::is_key_of_mqtt_topic(message.routing_key(), section_.topic))
+    return section_;
   if (topic_.empty() || message.routing_key() != key_) {
     key_.assign(message.routing_key());
     mqtt::to_topic(key_, topic_);
