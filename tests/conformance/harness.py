@@ -24,17 +24,19 @@ class Skip(Exception):
 
 
 class Test:
-    def __init__(self, function, name, args, node, oracle, reason, lone):
+    def __init__(self, function, name, args, node, oracle, reason, lone, long):
         self.function, self.name, self.args = function, name, args
         self.node, self.oracle, self.reason, self.lone = node, oracle, reason, lone
+        self.long = long
         self.row = "-".join(name.split("_")[1:3])
 
 
-def case(node="main", oracle=True, reason="", table=None, lone=""):
+def case(node="main", oracle=True, reason="", table=None, lone="", long=False):
     """Registers a test; `table` = {suffix: argument} makes one test per entry.
 
     oracle=False needs a reason and keeps the test away from RabbitMQ 3.10. `lone` is the reason
     why the test is about a node without a cluster; it is left out where the main node has one.
+    long=True keeps the test for --long; a set of suffixes keeps only those entries for it.
     """
     assert oracle or reason
 
@@ -42,7 +44,8 @@ def case(node="main", oracle=True, reason="", table=None, lone=""):
         for suffix, arg in (table or {None: None}).items():
             name = function.__name__ + ("" if suffix is None else f"[{suffix}]")
             args = () if table is None else (arg,)
-            TESTS.append(Test(function, name, args, node, oracle, reason, lone))
+            is_long = suffix in long if isinstance(long, set) else long
+            TESTS.append(Test(function, name, args, node, oracle, reason, lone, is_long))
         return function
     return register
 

@@ -1,8 +1,6 @@
-"""Gives each MQTT test a virtual host and clients for it, over TCP or WebSocket."""
+"""Gives each MQTT test a virtual host and clients for it, over TCP, TLS or WebSocket."""
 
-import re
-import socket
-
+import transports
 from harness import case, eq
 from mqtt_wire import DISCONNECT, Client
 
@@ -10,8 +8,8 @@ WHY = "the rules are those of RabbitMQ 4.2 and of the MQTT standards"
 
 
 class Site:
-    def __init__(self, env, web=False, node=None):
-        self.env, self.web, self.node = env, web, node or env.node
+    def __init__(self, env, way="tcp", node=None):
+        self.env, self.way, self.web, self.node = env, way, way in transports.WEB, node or env.node
         self.vhost = env.name("v")
         self.put(f"vhosts/{self.vhost}", {})
         self.allow("guest")
@@ -36,12 +34,8 @@ class Site:
             self.allow(name)
         return name
 
-    def port(self):
-        key = r"web_mqtt\.tcp\.port" if self.web else r"mqtt\.listeners\.tcp\.1"
-        return int(re.search(rf"^{key} = (?:.*:)?(\d+)", self.node.config_path.read_text(), re.M)[1])
-
-    def raw(self, version=5):
-        client = Client(socket.create_connection(("127.0.0.1", self.port())), version, self.web)
+    def raw(self, version=5, certificate=None):
+        client = Client(transports.connect(self.node, "mqtt", self.way, certificate), version, self.web)
         self.env.undo(client.shut)
         return client
 
@@ -69,17 +63,19 @@ class Site:
         return channel
 
 
-def rule(table=None, web=False):
-    """Registers a test that takes a Site. With `web`, it also runs over WebSocket."""
-    cases = {"-".join(filter(None, (name, way))): (way, argument)
-             for name, argument in (table or {"": None}).items() for way in ("tcp", "ws")[:1 + web]}
+def rule(table=None, web=False, long=False):
+    """Registers a test that takes a Site, for each transport.
+
+    Without --long it runs over TCP, with `web` also over WebSocket, and with `long` not at all.
+    """
+    cases, long_cases = transports.each_way(table, web)
 
     def register(function):
         def test(env, chosen):
             way, argument = chosen
-            function(Site(env, way == "ws"), *([argument] if table else []))
+            function(Site(env, way), *([argument] if table else []))
         test.__name__, test.__doc__ = function.__name__, function.__doc__
-        return case("mqtt", oracle=False, reason=WHY, table=cases)(test)
+        return case("mqtt", oracle=False, reason=WHY, table=cases, long=True if long else long_cases)(test)
     return register
 
 

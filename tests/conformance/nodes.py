@@ -7,6 +7,7 @@ import threading
 
 import node as node_mod
 import tokens
+import transports
 
 MANAGED = ("rabbitmq_management", "rabbitmq_event_exchange",
            "rabbitmq_consistent_hash_exchange")
@@ -22,15 +23,16 @@ GROUPS = {
                          "credential_validator.min_length = 4\n",
                   logs_env=False,
                   oracle_advanced="[{rabbit,[{channel_tick_interval,300}]}].\n"),
-    "mqtt": dict(config=lambda _: "".join(f"{key} = {node_mod.free_port()}\n" for key in (
-        "mqtt.listeners.tcp.1", "web_mqtt.tcp.port", "prometheus.tcp.port")),
-        plugins=("rabbitmq_management", "rabbitmq_prometheus", "rabbitmq_mqtt", "rabbitmq_web_mqtt")),
+    "mqtt": dict(config=lambda folder: transports.listeners(folder / "mqtt-certificates", "mqtt")
+                 + f"prometheus.tcp.port = {node_mod.free_port()}\n",
+                 plugins=("rabbitmq_management", "rabbitmq_prometheus",
+                          "rabbitmq_mqtt", "rabbitmq_web_mqtt")),
     "conns": dict(config="connection_max = 3\nconsumer_max_per_channel = 2\n"),
     "advanced": dict(advanced="[{rabbit,[{default_consumer_prefetch,{false,3}}]}].\n"),
     "tokens": dict(config=lambda folder: tokens.Issuer(folder).config(),
                    plugins=("rabbitmq_management", "rabbitmq_auth_backend_oauth2")),
-    "stomp": dict(config=lambda _: f"stomp.listeners.tcp.1 = 127.0.0.1:{node_mod.free_port()}\n"
-                                   f"web_stomp.tcp.port = {node_mod.free_port()}\nstomp.max_frame_size = 300000\n",
+    "stomp": dict(config=lambda folder: transports.listeners(folder / "stomp-certificates", "stomp")
+                  + "stomp.max_frame_size = 300000\n",
                   plugins=("rabbitmq_management", "rabbitmq_stomp", "rabbitmq_web_stomp")),
     "websocket": dict(config=lambda _: "".join(f"{key} = {node_mod.free_port()}\n" for key in (
         "mqtt.listeners.tcp.1", "stomp.listeners.tcp.1", "web_mqtt.tcp.port", "web_stomp.tcp.port",

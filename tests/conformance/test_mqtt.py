@@ -5,7 +5,7 @@ import socket
 import struct
 import urllib.request
 
-import node as nodes
+import transports
 from harness import case, eq, has, until
 from mqtt_site import WHY, Site, closes, rule
 from mqtt_wire import (CONNACK, CONNECT, DISCONNECT, PINGREQ, PUBACK, PUBLISH, PUBREC, SUBACK, SUBSCRIBE,
@@ -67,16 +67,16 @@ def test_MQT_4_a_session_is_not_discarded_without_the_right_to_its_queues(site):
     eq(site.stored("c").message().topic, "t")
 
 
-@case("own", oracle=False, reason=WHY)
-def test_MQT_1_settings_and_MQT_15_alarms(env):
-    port = nodes.free_port()
-    node = env.suite.nodes.make("mqtt-settings", plugins=("rabbitmq_management", "rabbitmq_mqtt"), config=(
-        f"mqtt.listeners.tcp.1 = 127.0.0.1:{port}\nmqtt.disconnect_on_unauthorized = false\n"
+@case("own", oracle=False, reason=WHY, table={way: way for way in transports.KEYS}, long={"ws", "tls", "wss"})
+def test_MQT_1_settings_and_MQT_15_alarms(env, way):
+    name, plugins = f"mqtt-settings-{way}", ("rabbitmq_management", "rabbitmq_mqtt", "rabbitmq_web_mqtt")
+    node = env.suite.nodes.make(name, plugins=plugins, config=lambda folder: (
+        transports.listeners(folder / name, "mqtt") + "mqtt.disconnect_on_unauthorized = false\n"
         "mqtt.allow_anonymous = false\nmqtt.prefetch = 2\nmqtt.durable_queue_type = quorum\n"
         "mqtt.max_session_expiry_interval_seconds = 600\nmqtt.topic_alias_maximum = 1\n"
         "mqtt.max_packet_size_authenticated = 70000\n"))
     node.start()
-    site = Site(env, node=node)
+    site, port = Site(env, way, node), transports.port(node, "mqtt", way)
     eq(site.raw().connect("c").reason, 134)
     user, own = restricted_user(site)
     client = site.stored("me", user=user)

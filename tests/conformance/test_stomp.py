@@ -1,9 +1,9 @@
 """STOMP with raw frames on one side and AMQP on the other. Most rules are checked over WebSocket too."""
 
-import re
 import socket
 
 import node as nodes
+import transports
 from harness import case, count, drain, eq, has, match, until, until_count, untyped
 from stomp_wire import Client, encode
 from test_tls import _certificates, _context
@@ -14,23 +14,23 @@ SUBSCRIPTION_QUEUE = r"^stomp-subscription-[\w-]{22}$"
 
 
 def rule(table=None, web=True):
-    """Registers a test for both transports. Its second argument makes clients."""
-    cases = {"-".join(filter(None, (name, way))): (way, argument)
-             for name, argument in (table or {"": None}).items() for way in ("tcp", "ws")[:1 + web]}
+    """Registers a test for each transport. Its second argument makes clients.
+
+    Without --long it runs over TCP, and with `web` also over WebSocket.
+    """
+    cases, long_cases = transports.each_way(table, web)
 
     def register(function):
         def test(env, chosen):
             way, argument = chosen
-            function(env, lambda: raw(env, way == "ws"), *([argument] if table else []))
+            function(env, lambda: raw(env, way), *([argument] if table else []))
         test.__name__, test.__doc__ = function.__name__, function.__doc__
-        return case("stomp", oracle=False, reason=WHY, table=cases)(test)
+        return case("stomp", oracle=False, reason=WHY, table=cases, long=long_cases)(test)
     return register
 
 
-def raw(env, web=False, node=None):
-    key = r"web_stomp\.tcp\.port" if web else r"stomp\.listeners\.tcp\.1"
-    port = re.search(rf"^{key} = (?:.*:)?(\d+)", (node or env.node).config_path.read_text(), re.M)[1]
-    client = Client(socket.create_connection(("127.0.0.1", int(port))), web)
+def raw(env, way="tcp", node=None, certificate=None):
+    client = Client(transports.connect(node or env.node, "stomp", way, certificate), way in transports.WEB)
     env.undo(client.shut)
     return client
 
@@ -463,21 +463,24 @@ def test_STO_13_frames_of_the_spring_relay(env, new):
     until(lambda: not queues(env, vhost), "the deletion of the user's queue")
 
 
-@case("own", oracle=False, reason=WHY)
-def test_STO_1_settings_of_sessions(env):
-    config = (f"stomp.listeners.tcp.1 = 127.0.0.1:{nodes.free_port()}\nstomp.implicit_connect = true\n"
+@case("own", oracle=False, reason=WHY, table={way: way for way in transports.KEYS}, long={"ws", "tls", "wss"})
+def test_STO_1_settings_of_sessions(env, way):
+    name = env.name("n")
+    config = ("stomp.implicit_connect = true\n"
               "stomp.hide_server_info = true\nstomp.default_topic_exchange = amq.direct\n"
               "stomp.default_nack_requeue = false\nstomp.login_timeout = 1500\n")
-    own = env.suite.nodes.make(env.name("n"), config=config, plugins=("rabbitmq_stomp",)).start()
+    own = env.suite.nodes.make(
+        name, config=lambda folder: transports.listeners(folder / name, "stomp") + config,
+        plugins=("rabbitmq_stomp", "rabbitmq_web_stomp")).start()
     env.undo(own.stop)
-    silent, client = raw(env, node=own), raw(env, node=own)
+    silent, client = raw(env, way, own), raw(env, way, own)
     client.call("SUBSCRIBE", {"destination": "/topic/k", "ack": "client"})
     for body in (b"rejected", b"next"):
         client.call("SEND", {"destination": "/exchange/amq.direct/k"}, body)
         message = client.expect("MESSAGE")
         eq((message["destination"], message.body), ("/topic/k", body))
         client.call("NACK", {"message-id": message["message-id"]})
-    client = raw(env, node=own)
+    client = raw(env, way, own)
     client.send("CONNECT")
     assert "server" not in client.expect("CONNECTED").headers
     silent.expect_close()
