@@ -81,7 +81,11 @@ void MqttSession::on_connect(std::string_view body) {
 
 mqtt::Verdict MqttSession::choose_client_id() {
   const mqtt::Connect& connect = opening_->connect;
-  if (const auto& certified = peer().cert_client_id; certified && *certified != connect.client_id)
+  const auto& certified = peer().cert_client_id;
+  if (certified && certified->empty())
+    return mqtt::Violation{Reason::client_identifier_not_valid,
+                           "the client has no certificate that names a client id"};
+  if (certified && *certified != connect.client_id)
     return mqtt::Violation{Reason::client_identifier_not_valid,
                            "the client id differs from that in the certificate"};
   opening_->assigned_id = connect.client_id.empty();
