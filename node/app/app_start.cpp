@@ -21,7 +21,6 @@
 #include "node/broker/definitions/without_effect.h"
 #include "node/broker/groups_owner.h"
 #include "node/net/client_ports.h"
-#include "node/protocols/mqtt/state/sessions.h"
 #include "node/queues/logs/adopt.h"
 #include "node/queues/logs/journal.h"
 #include "node/queues/logs/stored_queues.h"
@@ -92,7 +91,7 @@ void App::start(std::function<void(Result<void>)> done) {
   options.access.tokens = std::move(*tokens);
   broker_ = std::make_unique<broker::Broker>(*this, std::move(options));
   broker_->begin_boot();
-  broker::mqtt_state::install_sessions(*broker_, [this] {
+  install_mqtt_sessions(*broker_, identity_.protection.protocols.get(), [this] {
     const raft::Core* core = group_->replica().core(kMetadataGroup);
     return core != nullptr && core->effective();
   });

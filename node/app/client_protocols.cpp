@@ -12,6 +12,7 @@
 #include "base/encoding.h"
 #include "node/protocols/amqp091/session.h"
 #include "node/protocols/mqtt/mqtt.h"
+#include "node/protocols/mqtt/state/sessions.h"
 #include "node/protocols/stomp/stomp.h"
 #include "node/protocols/websocket/websocket.h"
 #include "node/wire/stomp/frame.h"
@@ -224,6 +225,15 @@ std::vector<ClientProtocol> client_protocols(broker::Broker& broker,
   add_stomp_rows(rows, broker, *plugins);
   if (plugins->management_websocket) rows.push_back(web_amqp091_row(broker, settings));
   return rows;
+}
+
+void install_mqtt_sessions(broker::Broker& broker, const config::ProtocolSettings* plugins,
+                           std::function<bool()> leads) {
+  auto budgets = broker::mqtt_state::kDefaultBudgets;
+  if (plugins != nullptr)
+    budgets = {static_cast<std::uint64_t>(plugins->mqtt.retained_messages_max_bytes),
+               static_cast<std::uint64_t>(plugins->mqtt.sessions_max_bytes)};
+  broker::mqtt_state::install_sessions(broker, std::move(leads), budgets);
 }
 
 }  // namespace warren::server

@@ -1,6 +1,7 @@
 #pragma once
 // The protocols that this node speaks with clients. A new protocol gets its row here.
 
+#include <functional>
 #include <vector>
 
 #include "node/config/protocol_settings.h"
@@ -14,5 +15,9 @@ std::vector<ClientProtocol> client_protocols(broker::Broker& broker,
                                              const config::Settings& settings,
                                              const config::ProtocolSettings* plugins = nullptr);
 broker::MakeProtocol amqp091_protocol(broker::Broker& broker, const config::Settings& settings);
+/// Gives the broker its MQTT sessions, with the budgets of `plugins` if there are any. `leads` says
+/// whether this node leads the metadata.
+void install_mqtt_sessions(broker::Broker& broker, const config::ProtocolSettings* plugins,
+                           std::function<bool()> leads);
 
 }  // namespace warren::server

@@ -122,6 +122,8 @@ MqttSettings mqtt_settings(const Config& c, const Settings& node) {
   }
   out.max_packet_size_unauthenticated = c.get_int("mqtt.max_packet_size_unauthenticated");
   out.max_packet_size_authenticated = c.get_int("mqtt.max_packet_size_authenticated");
+  out.retained_messages_max_bytes = c.get_int("mqtt.retained_messages_max_bytes");
+  out.sessions_max_bytes = c.get_int("mqtt.sessions_max_bytes");
   out.login_timeout_ms = c.get_int("mqtt.login_timeout");
   out.disconnect_on_unauthorized = c.get_bool("mqtt.disconnect_on_unauthorized");
   out.ssl_cert_login = c.get_bool("mqtt.ssl_cert_login");

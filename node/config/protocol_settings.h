@@ -25,6 +25,7 @@ struct MqttSettings {
   std::int64_t prefetch{0}, topic_alias_maximum{0}, mailbox_soft_limit{0};
   std::int64_t max_session_expiry_s{0};  ///< may be kInfinity
   std::int64_t max_packet_size_unauthenticated{0}, max_packet_size_authenticated{0};
+  std::int64_t retained_messages_max_bytes{0}, sessions_max_bytes{0};
   std::int64_t login_timeout_ms{0};
   bool disconnect_on_unauthorized{true};
   bool ssl_cert_login{false};

@@ -1,7 +1,5 @@
 #include "node/protocols/mqtt/state/entries.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -170,28 +168,6 @@ void add_retained(Broker& broker, Change& change, std::string_view topic, Messag
                         .revision = new_revision(broker),
                         .due_ms = expires ? message.timestamp_ms() + message.expiration_ms() : 0,
                         .value = std::string(message.record())});
-}
-
-Result<void> check_budget(const metadata::Catalogue& catalogue, const Change& change) {
-  if (!catalogue.has_flag(metadata::kClientStateFlag) || !catalogue.has_flag(kNativeMessagesFlag))
-    return make_error(Errc::unsupported, "MQTT needs the feature flags mqtt and native_messages");
-  const metadata::ClientState* own = state_of(catalogue, change.vhost);
-  for (const Entry& entry : change.put) {
-    const Entry* former = own == nullptr ? nullptr : own->find(entry.key);
-    if (former != nullptr && entry.value.size() <= former->value.size()) continue;
-    const bool retained = entry.key.front() == kRetained;
-    std::uint64_t bytes = metadata::ClientState::bytes_of(entry);
-    for (const auto& [name, vhost] : catalogue.vhosts()) {
-      const metadata::ClientState& state = vhost.client_state;
-      bytes += retained ? state.bytes(kRetained)
-                        : state.bytes(kSession) + state.bytes(kPacket) + state.bytes(kOutbox);
-    }
-    if (bytes > kBudgetBytes + (former == nullptr ? 0 : metadata::ClientState::bytes_of(*former)))
-      return make_error(Errc::exhausted,
-                        fmt::format("the cluster keeps at most {} MiB of {}", kBudgetBytes >> 20,
-                                    retained ? "retained messages" : "MQTT sessions"));
-  }
-  return {};
 }
 
 }  // namespace warren::broker::mqtt_state

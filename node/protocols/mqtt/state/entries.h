@@ -1,5 +1,5 @@
 #pragma once
-// MQTT's entries in the catalogue's client state: their keys, their values and their budgets. The
+// MQTT's entries in the catalogue's client state: their keys and their values. The
 // encodings are stored, so they must stay readable. Pure.
 
 #include <cstdint>
@@ -23,8 +23,6 @@ using Entry = metadata::ClientStateEntry;
 
 /// The first byte of a key.
 inline constexpr char kSession = 's', kPacket = 'p', kRetained = 'r', kOutbox = 'o';
-/// The cluster keeps at most this much of retained messages, and as much again of everything else.
-inline constexpr std::uint64_t kBudgetBytes = std::uint64_t{256} << 20;
 
 std::string session_key(std::string_view client_id);
 /// The keys of a session's QoS 2 packets begin with this. A client id contains no U+0000.
@@ -81,8 +79,5 @@ std::uint64_t new_revision(Broker& broker);
 
 /// Adds the change of the topic's retained message.
 void add_retained(Broker& broker, Change& change, std::string_view topic, MessageView message);
-/// Errors: exhausted, if the change makes the state grow beyond a budget; unsupported, without the
-/// feature flag.
-Result<void> check_budget(const metadata::Catalogue& catalogue, const Change& change);
 
 }  // namespace warren::broker::mqtt_state

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "node/broker/broker.h"
+#include "node/protocols/mqtt/state/budgets.h"
 #include "node/protocols/mqtt/state/entries.h"
 #include "node/wire/mqtt/topic.h"
 
@@ -13,7 +14,7 @@ void retain(Broker& broker, const std::string& vhost, const StoredMessage& messa
             std::function<void(Result<void>)> done) {
   Change change{vhost};
   add_retained(broker, change, message.topic, message.view());
-  if (auto room = check_budget(broker.catalogue(), change); !room) return done(std::move(room));
+  if (auto room = check_budget(broker, change); !room) return done(std::move(room));
   std::vector<metadata::Command> commands;
   commands.emplace_back(std::move(change));
   broker.apply_all(std::move(commands), std::move(done));

@@ -7,6 +7,7 @@
 #include "base/encoding.h"
 #include "node/broker/broker.h"
 #include "node/message/properties.h"
+#include "node/protocols/mqtt/state/budgets.h"
 #include "node/protocols/mqtt/state/entries.h"
 
 namespace warren::broker::mqtt_state {
@@ -75,7 +76,7 @@ Result<Change> restoring_change(Broker& broker, const boost::json::object& saved
   if (find_entry(broker, change.vhost, change.put.front().key) != nullptr)
     return Change{change.vhost};
   change.expect.emplace_back(change.put.front().key, 0);
-  if (auto room = check_budget(broker.catalogue(), change); !room) return room.error();
+  if (auto room = check_budget(broker, change); !room) return room.error();
   return change;
 }
 

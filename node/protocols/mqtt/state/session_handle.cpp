@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "node/broker/broker.h"
+#include "node/protocols/mqtt/state/budgets.h"
 #include "node/protocols/mqtt/state/sessions.h"
 
 namespace warren::broker::mqtt_state {
@@ -21,7 +22,7 @@ Change change_of_session(const Connection& connection) {
 /// Calls `done` unless the connection has been closed meanwhile.
 void commit_for(const ConnectionRef& connection, Change change, SessionHandle::Done done) {
   Broker& broker = connection->sessions->broker();
-  if (auto room = check_budget(broker.catalogue(), change); !room) return done(room);
+  if (auto room = check_budget(broker, change); !room) return done(room);
   std::vector<metadata::Command> commands;
   commands.emplace_back(std::move(change));
   broker.apply_all(std::move(commands),

@@ -26,8 +26,8 @@ bool has_lasting_queue(const Broker& broker, const Connect& connect) {
 
 }  // namespace
 
-void install_sessions(Broker& broker, std::function<bool()> leads) {
-  broker.clients().set_state_keeper(std::make_unique<Sessions>(broker, std::move(leads)));
+void install_sessions(Broker& broker, std::function<bool()> leads, StateBytes budgets) {
+  broker.clients().set_state_keeper(std::make_unique<Sessions>(broker, std::move(leads), budgets));
 }
 
 Sessions& sessions_of(Broker& broker) {
@@ -36,8 +36,9 @@ Sessions& sessions_of(Broker& broker) {
   return *sessions;
 }
 
-Sessions::Sessions(Broker& broker, std::function<bool()> leads)
+Sessions::Sessions(Broker& broker, std::function<bool()> leads, StateBytes budgets)
     : broker_(broker),
+      budgets_(budgets),
       outbox_(broker),
       ends_(broker, outbox_),
       sweeper_(std::make_unique<Sweeper>(*this, ends_, std::move(leads))) {}
@@ -158,7 +159,7 @@ void Sessions::claim(const std::shared_ptr<Connection>& connection, const Entry*
          .value = encode(SessionRecord{connect.expiry_s, connect.queues, connect.will})});
   else
     next.change.erase.push_back(key);
-  if (auto room = check_budget(broker_.catalogue(), next.change); !room)
+  if (auto room = check_budget(broker_.catalogue(), next.change, budgets_); !room)
     return answer(*connection, room.error());
   // A delayed will is cancelled by resuming its session, and is due when the session ends.
   if (former && former->will && !held && !former->node_left &&

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "node/broker/client_state_keeper.h"
+#include "node/protocols/mqtt/state/budgets.h"
 #include "node/protocols/mqtt/state/outbox.h"
 #include "node/protocols/mqtt/state/session_ends.h"
 #include "node/protocols/mqtt/state/session_handle.h"
@@ -49,7 +50,7 @@ struct Connection {
 class Sessions final : public ClientStateKeeper {
  public:
   /// `leads` says whether this node looks after the entries of dead nodes and those that are due.
-  Sessions(Broker& broker, std::function<bool()> leads);
+  Sessions(Broker& broker, std::function<bool()> leads, StateBytes budgets);
   ~Sessions() override;
 
   void tick() override;
@@ -59,6 +60,7 @@ class Sessions final : public ClientStateKeeper {
   void open(const std::shared_ptr<Connection>& connection);
   void close(Connection& connection, Ending ending, std::optional<std::uint32_t> expiry_s);
   Broker& broker() const { return broker_; }
+  StateBytes budgets() const { return budgets_; }
   Outbox& outbox() { return outbox_; }
   std::weak_ptr<char> life() const { return alive_; }
 
@@ -88,6 +90,7 @@ class Sessions final : public ClientStateKeeper {
   void give_up(std::uint64_t revision);
 
   Broker& broker_;
+  StateBytes budgets_;
   Outbox outbox_;
   SessionEnds ends_;
   std::unique_ptr<Sweeper> sweeper_;
@@ -101,7 +104,8 @@ class Sessions final : public ClientStateKeeper {
 };
 
 /// Gives the broker its Sessions. Call once, on every node, whether or not it serves MQTT.
-void install_sessions(Broker& broker, std::function<bool()> leads);
+void install_sessions(Broker& broker, std::function<bool()> leads,
+                      StateBytes budgets = kDefaultBudgets);
 /// Requires: install_sessions() has been called.
 Sessions& sessions_of(Broker& broker);
 

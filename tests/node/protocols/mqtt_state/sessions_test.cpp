@@ -181,9 +181,10 @@ TEST_F(MqttStateTest, MQT_19_TheBudgetRefusesGrowthButNoReplacement) {
                   .put = {{.key = key, .revision = 1, .value = std::string(bytes, 'x')}}};
   };
   ASSERT_TRUE(catalogue.apply(change_of("rsmall", 10)));
-  EXPECT_EQ(check_budget(catalogue, change_of("rlarge", kBudgetBytes - 500)).error().code,
+  const StateBytes budgets{.retained = 10'000, .sessions = 0};
+  EXPECT_EQ(check_budget(catalogue, change_of("rlarge", 9'500), budgets).error().code,
             Errc::exhausted);
-  EXPECT_TRUE(check_budget(catalogue, change_of("rsmall", kBudgetBytes - 500)));
+  EXPECT_TRUE(check_budget(catalogue, change_of("rsmall", 9'500), budgets));
 }
 
 TEST_F(MqttStateTest, ASavedSessionIsRestoredWithoutItsWillAndReplacesNothing) {
