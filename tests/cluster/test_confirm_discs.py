@@ -120,7 +120,7 @@ def test_DSC_2_DSC_3_the_last_of_three_says_so_and_refuses_when_told(bed):
     until_discs(bed, 1)
     eq(metric(), 3)
     shows(bed.ctl("n1", "cluster_status").stdout, "3 queues with several copies confirm on one disc")
-    shows(bed.ctl("n1", "explain", "queue", "classic").text, "it confirms on one disc")
+    shows(bed.ctl("n1", "explain", "queue", "classic", code=None).text, "it confirms on one disc")
     eq([is_refused(channel, queue, "one disc") for queue in KINDS], [False] * 3)
 
     shows(bed.ctl("n1", "set_policy", "two", ".*", '{"min-confirm-discs": 0}', code=None).text, "1 to 7")

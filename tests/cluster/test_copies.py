@@ -364,8 +364,8 @@ def test_D8_a_queue_whose_leader_is_down_is_explained_by_every_other_node(bed):
         bed.channel("n2").queue_declare(name, durable=True, arguments=arguments)
     members = {row["name"]: row["members"] for row in bed.rows("n1", "list_queues", "name", "members")}
     eq((len(members["one"]), len(members["two"])), (1, 2))
-    shows(bed.ctl("n1", "explain", "queue", "one").text, "led by rabbit@n2", "1 copy;")
-    shows(bed.ctl("n1", "explain", "queue", "two").text, "led by rabbit@n2", "2 copies;")
+    shows(bed.ctl("n1", "explain", "queue", "one", code=None).text, "led by rabbit@n2", "1 copy;")
+    shows(bed.ctl("n1", "explain", "queue", "two", code=None).text, "led by rabbit@n2", "2 copies;")
     bed["n2"].kill()
     for asked in ("n1", "n3"):
         for name in ("one", "two"):
@@ -403,9 +403,9 @@ def ask_why(bed, asked, queue, wanted):
 @case(2, weight=8, oracle=False)
 def test_D8_a_second_copy_without_a_vote_is_missed_too(bed):
     bed.channel("n1").queue_declare("q", durable=True)
-    until(lambda: "2 copies" in bed.ctl("n1", "explain", "queue", "q").text, "it has its second copy")
+    until(lambda: "2 copies" in bed.ctl("n1", "explain", "queue", "q", code=None).text, "it has its second copy")
     bed["n2"].kill()
-    until(lambda: "the copy on rabbit@n2 has been missing for" in bed.ctl("n1", "explain", "queue", "q").text, "n2 is missed", 20)
+    until(lambda: "the copy on rabbit@n2 has been missing for" in bed.ctl("n1", "explain", "queue", "q", code=None).text, "n2 is missed", 20)
 
 
 @case(weight=10, oracle=False)

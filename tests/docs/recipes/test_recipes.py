@@ -53,11 +53,28 @@ def fill(bed, host, queue="orders", bodies=BODIES, arguments=None):
 def fill_all_copies(bed, host):
     bed.ctl(host, "set_policy", "all", "^orders", '{"confirm-after": "all-disc", "min-confirm-discs": 2}')
     fill(bed, host)
+    until_all_vote(bed, host)
+    # A leader whose disc stalls steps down, and several recipes depend on which node leads.
+    until(lambda: bed.ctl(host, "transfer_leadership", "orders", bed[host].node, tool="rabbitmq-queues"),
+          f"{host} leads the queue", 60)
+
+
+def until_all_vote(bed, host):
+    """A node gets its votes shortly after its join. The recipes begin with a complete cluster."""
+    members = bed.members(host)
+    keys = ("may_stop",) if len(members) == 2 else ("metadata", "queues")
+    for name in members:
+        until(lambda n=name: {bed.status(n)["can_lose"][key] for key in keys} == {1},
+              f"{name} sees all votes", 60, last=lambda n=name: bed.status(n)["can_lose"])
 
 
 def has_messages(bed, host, bodies=BODIES):
     until(lambda: bed.rows(host, "list_queues", "state") == [{"state": "running"}], "the queue runs", 60)
     eq(bed.drain(host, "orders"), bodies)
+
+
+def has_members(bed, members):
+    until(lambda: bed.members("a") == members, f"members {members}", 60, last=lambda: bed.members("a"))
 
 
 def has_no_majority(bed, host):
@@ -78,7 +95,7 @@ def join_three_and_fill(bed):
 
 def survives_loss_of_a(bed, members):
     """The new node must have a complete copy, or the queue would have no majority."""
-    eq(bed.members("a"), set(members))
+    has_members(bed, set(members))
     bed["a"].kill()
     has_messages(bed, members[-1])
 
@@ -108,7 +125,7 @@ def test_restarts_and_nodes_that_come_back(bed):
 def test_remove_a_node(bed):
     fill_all_copies(bed, "c")
     follow(bed, "maintenance.md", "Remove a node")
-    eq(bed.members("a"), {"a", "b"})
+    has_members(bed, {"a", "b"})
     has_messages(bed, "a")
 
 
@@ -129,7 +146,7 @@ def test_one_of_two_is_lost(bed):
     bed["b"].kill()
     has_no_majority(bed, "a")
     follow(bed, "recovery.md", "5. ")
-    eq(bed.members("a"), {"a"})
+    has_members(bed, {"a"})
     has_messages(bed, "a")
 
 
@@ -145,6 +162,8 @@ def test_both_went_on_alone(bed):
     until(lambda: any("inconsistent_cluster" in host.tail(200000) for host in bed), "the refusal", 60)
     follow(bed, "recovery.md", "6. ")
     bed.until_running("ab", {"a", "b"}, 60)
+    if tokens := re.findall(r"--token (\w+)", bed.ctl("a", "force_recover", "--dry-run", code=None).text):
+        bed.ctl("a", "force_recover", "--token", tokens[-1], code=None)  # the recipe's last sentence
     has_messages(bed, "b")
 
 
@@ -154,8 +173,10 @@ def test_the_majority_is_lost_and_a_node_turns_up_again(bed):
     bed.power_off("b", "c")
     has_no_majority(bed, "a")
     shows(follow(bed, "recovery.md", "7. "), "would be removed")
-    eq(bed.members("a"), {"a"})
+    has_members(bed, {"a"})
     has_messages(bed, "a")
+    # With the short wait, b would found a cluster of its own if a were slow to answer.
+    (bed["b"].etc / "rabbitmq.conf").write_text("")
     follow(bed, "recovery.md", "8. ")
     bed.until_running("ab", {"a", "b"}, 60)
     logs(bed, "b", "the former store is kept in")
@@ -167,7 +188,7 @@ def test_the_majority_is_lost_and_a_node_turns_up_again(bed):
 @case(names=("a", "b"), joined=False, conf=CONF, weight=5)
 def test_only_a_ram_node_is_left(bed):
     follow(bed, "ram-nodes.md", "Add or change one")
-    eq(bed.status("a")["ram_nodes"], ["rabbit@b"])
+    until(lambda: bed.status("a")["ram_nodes"] == ["rabbit@b"], "b is a RAM node", 60)
     fill(bed, "b")
     bed["a"].kill()
     has_no_majority(bed, "b")
@@ -180,7 +201,8 @@ def test_one_queue_has_lost_its_majority(bed):
     join_three_and_fill(bed)
     for host in "de":
         bed.join(host, "a")
-    until(lambda: "can lose 2" in bed.status("a")["can_lose"]["text"], "five nodes vote", 60)
+    for host in "ade":
+        until(lambda h=host: "can lose 2" in bed.status(h)["can_lose"]["text"], "five nodes vote", 60)
     bed.power_off("b", "c")
     until(lambda: "has no leader" in bed.ctl("a", "explain", "queue", "orders", code=None).text,
           "the queue has no leader", 60)
