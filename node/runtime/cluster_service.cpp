@@ -150,17 +150,25 @@ void ClusterService::before_app(std::function<void(Result<void>)> done) {
     if (!formed) return done(formed.error());
     last_resort_->before_start([this, done](Result<std::string> recovered) {
       if (!recovered) return done(recovered.error());
-      check_then_dial(done);
+      constexpr int kAttempts = 4;
+      check_then_dial(done, kAttempts);
     });
   });
 }
 
 /// A node that was forgotten learns it before it does anything in a cluster's name.
-void ClusterService::check_then_dial(std::function<void(Result<void>)> done) {
+void ClusterService::check_then_dial(std::function<void(Result<void>)> done, int attempts) {
   if (state().taking_over) set_peers(state().members);
   if (state().alone() || state().taking_over) return done({});
-  operations_.check_membership([this, done = std::move(done)](Result<std::string> known) {
-    if (!known && known.error().code == Errc::conflict) return done(known.error());
+  operations_.check_membership([this, done = std::move(done), attempts](Result<std::string> known) {
+    const bool removed = !known && known.error().code == Errc::conflict;
+    // The node that refuses may have been too slow for the forced start's own question.
+    if (removed && state().force_boot && attempts > 1)
+      return last_resort_->before_start([this, done, attempts](const Result<std::string>& recovered) {
+        if (!recovered) return done(recovered.error());
+        check_then_dial(done, attempts - 1);
+      });
+    if (removed) return done(known.error());
     if (!known) say("starts without confirmation of its membership: " + known.error().text);
     set_peers(state().members);
     done({});

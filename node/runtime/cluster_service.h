@@ -105,7 +105,7 @@ class ClusterService final : public membership::OperationsEnv {
  private:
   void set_peers(const std::vector<metadata::MemberDef>& members);
   void tell_replica();
-  void check_then_dial(std::function<void(Result<void>)> done);
+  void check_then_dial(std::function<void(Result<void>)> done, int attempts);
   void remember_members();
   void introduce();
   void end_copy(raft::NodeId refused_by, const std::string& why);
