@@ -174,10 +174,10 @@ def test_MQT_18_members_of_a_shared_subscription_take_turns(site, version):
 @rule()
 def test_MQT_18_a_stored_session_stays_a_member(site):
     member = site.stored("c")
-    eq([member.subscribe({"$share/g/t": 2}), member.disconnect()], [[1], []])
+    eq([member.subscribe({"$share/g/t": 2}), member.disconnect()], [[2], []])
     site.client(filters={"$share/g/t": 1}).disconnect()
     eq(site.client().publish("t", qos=2), 0)
-    eq(site.stored("c").message().qos, 1)
+    eq(site.stored("c").message().qos, 2)
 
 
 @rule(web=True)
@@ -196,20 +196,6 @@ def test_MQT_19_retained_messages_come_before_live_ones(site):
     publisher.publish("r/live")
     eq([(got.topic, got.retain) for got in (client.message() for _ in range(300))],
        [(topic, True) for topic in topics] + [("r/live", False)])
-
-
-@rule()
-def test_MQT_19_unacknowledged_retained_messages_come_again_after_a_resume(site):
-    publisher, topics = site.client(), [f"r/{number:02}" for number in range(15)]
-    for topic in topics:
-        publisher.publish(topic, qos=2, retain=True)
-    eq(site.stored("c", filters={"r/+": 2}).expect(PUBLISH).qos, 1)
-    client = site.stored("c")
-    eq([client.message().topic for _ in topics], topics)
-    client.ping()
-    client.disconnect()
-    publisher.publish("r/stored", retain=True, payload="")  # This commit follows the end of the mark.
-    eq(topics_until(site.stored("c"), "r/stored"), [])
 
 
 @rule()

@@ -15,12 +15,10 @@ using mqtt::Reason;
 namespace {
 
 /// The packet ids up to this one are derived from positions in the session's queue, so a resumed
-/// session repeats a message with the same id. The ids above it are counted.
+/// session repeats a message with the same id. The ids above it are counted, and a stored
+/// session keeps their messages.
 constexpr std::uint16_t kDerivedIdsMax = 49'152;
 constexpr std::uint16_t kCountedIds = 65'535 - kDerivedIdsMax;
-
-/// The session keeps the RetainedMark as a released message with the packet id 0, which none has.
-constexpr mqtt_state::Released kRetainedMark{};
 
 std::string mqtt_consumer_tag(const MqttDeliveries::Source& source) {
   if (!source.shared_filter.empty()) return mqtt_shared_queue(source.shared_filter);
@@ -51,7 +49,11 @@ class MqttDeliveries::Consumer final : public Subscription {
 };
 
 MqttDeliveries::MqttDeliveries(MqttContext& context, const MqttSubscriptionTable& table)
-    : context_(context), table_(table), subscriptions_(context.caller) {
+    : context_(context),
+      table_(table),
+      subscriptions_(context.caller),
+      kept_(context.broker(), context.caller.vhost_name(), context.session.client_id()),
+      retained_(context, kept_) {
   subscriptions_.set_prefetch(static_cast<std::uint32_t>(window()));
 }
 
@@ -95,30 +97,26 @@ void MqttDeliveries::table_changed() {
     context_.has_no_local = context_.has_no_local || options.no_local;
     plain_ = plain_ && options.qos < 2 && !options.no_local && !options.retain_as_published &&
              options.id == 0;
-    if (mark_ == RetainedMark::resumed && options.qos != 0 && options.retain_handling != 2 &&
-        !mqtt::is_shared(filter))
-      send_retained(filter, options);
   }
-  if (mark_ != RetainedMark::resumed) return;
-  mark_ = RetainedMark::stored;
-  hold_live(holds_live_);
 }
 
 void MqttDeliveries::hold_live(bool hold) {
   holds_live_ = hold;
-  subscriptions_.hold_back(hold || !retained_.empty());
+  subscriptions_.hold_back(hold || holds_for_retained_);
 }
 
 void MqttDeliveries::on_output_drained() {
   subscriptions_.resume_consumers();
-  if (!retained_.empty()) context_.session.touch();
+  if (holds_for_retained_) context_.session.touch();
 }
 
 void MqttDeliveries::close() {
   for (const std::uint64_t tag : std::exchange(to_settle_, {}))
     subscriptions_.settle(tag, false, Settle::ack);
+  // A message whose claim may be committed must come back as redelivered.
   for (const Waiting& waiting : std::exchange(waiting_, {}))
-    subscriptions_.settle(waiting.origin.tag, false, Settle::unseen);
+    if (waiting.origin.tag != 0 && waiting.needs != Waiting::Needs::commit)
+      subscriptions_.settle(waiting.origin.tag, false, Settle::unseen);
   subscriptions_.release();
 }
 
@@ -142,10 +140,13 @@ void MqttDeliveries::deliver(const Consumer& consumer, const Delivery& delivery)
         return released.queue == origin.queue && released.position == origin.position;
       });
   if (was_released || !grant_for(source, section, grant)) return settle(origin);
-  if ((waiting_.empty() || !source.acknowledged) &&
+  const bool needs_claim = !origin.of_session && section.qos == 2 &&
+                           (origin.redelivered || (grant.qos == 2 && context_.handle.outlives()));
+  if (!needs_claim && (waiting_.empty() || !source.acknowledged) &&
       send(delivery.message, section, delivery.block, grant, origin))
     return;
-  waiting_.push_back({*delivery.block, delivery.message, std::move(grant), origin});
+  waiting_.push_back({*delivery.block, delivery.message, std::move(grant), origin,
+                      needs_claim ? Waiting::Needs::claim : Waiting::Needs::room});
 }
 
 /// Combines the options of the queue's matching subscriptions. Returns false if no-local forbids
@@ -182,8 +183,12 @@ bool MqttDeliveries::grant_for(const Source& source, const mqtt::Section& messag
 /// Returns 0 if the message has to wait for an acknowledgement.
 std::uint16_t MqttDeliveries::free_packet_id(const Origin& origin) {
   if (in_flight_.size() >= window()) return 0;
+  if (origin.kept_id != 0) return origin.kept_id;
   const auto in_use = [this](std::uint16_t id) {
-    return std::ranges::find(in_flight_, id, &InFlight::id) != in_flight_.end();
+    return std::ranges::find(in_flight_, id, &InFlight::id) != in_flight_.end() ||
+           (id > kDerivedIdsMax && std::ranges::any_of(waiting_, [id](const Waiting& waiting) {
+              return waiting.origin.kept_id == id;
+            }));
   };
   if (origin.of_session) {
     const auto id =
@@ -199,13 +204,14 @@ std::uint16_t MqttDeliveries::free_packet_id(const Origin& origin) {
 
 bool MqttDeliveries::send(MessageView message, const mqtt::Section& section, const BlockRef* block,
                           const Grant& grant, const Origin& origin) {
-  mqtt::Publish publish{section.topic,
-                        message.body(),
-                        {},
-                        0,
-                        grant.qos,
-                        grant.retain,
-                        grant.qos != 0 && origin.redelivered && origin.of_session};
+  mqtt::Publish publish{
+      section.topic,
+      message.body(),
+      {},
+      0,
+      grant.qos,
+      grant.retain,
+      grant.qos != 0 && origin.redelivered && (origin.of_session || origin.kept_id != 0)};
   if (grant.qos != 0) {
     publish.id = free_packet_id(origin);
     if (publish.id == 0) return false;
@@ -236,16 +242,25 @@ bool MqttDeliveries::send(MessageView message, const mqtt::Section& section, con
   else
     in_flight_.push_back(
         {publish.id, grant.qos == 1 ? InFlight::Awaits::puback : InFlight::Awaits::pubrec, origin});
+  // No other member of a group may get a QoS 2 message that has been sent.
+  if (grant.qos == 2 && !origin.of_session && origin.tag != 0)
+    to_settle_.push_back(std::exchange(in_flight_.back().origin.tag, 0));
   return true;
 }
 
 void MqttDeliveries::settle(const Origin& origin) {
   if (origin.tag != 0) to_settle_.push_back(origin.tag);
+  if (origin.kept_id == 0) return;
+  mqtt_state::Change change;
+  kept_.forget(change, origin.kept_id);
+  context_.handle.commit(std::move(change), [](const Result<void>&) {});
 }
 
 void MqttDeliveries::send_waiting() {
   for (; !waiting_.empty(); waiting_.pop_front()) {
     const Waiting& next = waiting_.front();
+    if (next.needs == Waiting::Needs::nothing_more) continue;
+    if (next.needs == Waiting::Needs::commit) return;
     const auto now = static_cast<std::uint64_t>(context_.broker().wall_ms());
     if (const std::uint64_t life = next.message.expiration_ms();
         life != kNoExpiration && !next.origin.redelivered &&
@@ -253,15 +268,17 @@ void MqttDeliveries::send_waiting() {
       settle(next.origin);
       continue;
     }
-    if (!send(next.message, decoder_.decode(next.message), &next.block, next.grant, next.origin))
+    if (next.needs == Waiting::Needs::claim ||
+        !send(next.message, decoder_.decode(next.message), &next.block, next.grant, next.origin))
       return;
   }
 }
 
 void MqttDeliveries::flush() {
   send_waiting();
-  if (!retained_.empty() && !holds_live_) send_some_retained();  // behind SUBACK
-  clear_mark_if_done();
+  claim_waiting();
+  if (holds_for_retained_ && !holds_live_ && waiting_.empty())
+    send_some_retained();  // behind SUBACK
   if (to_settle_.empty()) return;
   // Clients usually acknowledge in order, and then one call settles all of these messages.
   const std::uint64_t last = std::ranges::max(to_settle_);
@@ -278,101 +295,102 @@ void MqttDeliveries::flush() {
   to_settle_.clear();
 }
 
-// ---- retained messages
-// ----------------------------------------------------------------------------
+// ---- messages that the session keeps ------------------------------------------------------------
+
+void MqttDeliveries::claim_waiting() {
+  std::size_t used = in_flight_.size();
+  for (auto at = waiting_.begin(); at != waiting_.end() && used < window(); ++at, ++used)
+    if (at->needs == Waiting::Needs::claim) claim(*at);
+}
+
+/// Moves a QoS 2 message from its group into a stored session. Any other member only makes sure
+/// that no session has the message.
+void MqttDeliveries::claim(Waiting& shared) {
+  const mqtt_state::SharedMessage message{shared.origin.queue, shared.origin.position};
+  mqtt_state::Change change;
+  mqtt_state::KeptDeliveries::expect_unclaimed(change, message);
+  if (shared.grant.qos == 2 && context_.handle.outlives()) {
+    const Grant& grant = shared.grant;
+    shared.origin.kept_id = free_packet_id({});
+    kept_.claim(change, message, std::max(context_.options.max_session_expiry_s, 60U));
+    kept_.keep(change, {++last_kept_sequence_, shared.origin.kept_id, grant.qos, grant.retain,
+                        grant.subscription_ids.empty() ? 0 : grant.subscription_ids.front(),
+                        Block::copy_of(shared.message.record())});
+  }
+  shared.needs = Waiting::Needs::commit;
+  context_.handle.commit(std::move(change), [this, &shared, message](const Result<void>& result) {
+    if (!result && (result.error().code != Errc::conflict || !kept_.is_claimed(message)))
+      return context_.fail(mqtt_reason_of(result.error()), result.error().text);
+    context_.session.touch();
+    shared.needs = result ? Waiting::Needs::room : Waiting::Needs::nothing_more;
+    if (result && shared.origin.kept_id == 0) return;
+    const std::uint64_t tag = shared.origin.tag;
+    shared.origin = {.kept_id = shared.origin.kept_id};
+    subscriptions_.settle(tag, false, Settle::ack);
+    kept_.end_claim(message);
+  });
+}
+
+MqttDeliveries::Waiting& MqttDeliveries::add_waiting(const mqtt_state::KeptDelivery& delivery) {
+  Grant grant{delivery.qos, delivery.retain};
+  if (delivery.subscription_id != 0) grant.subscription_ids.push_back(delivery.subscription_id);
+  waiting_.push_back({delivery.record, MessageView(delivery.record->data()), std::move(grant),
+                      Origin{.kept_id = delivery.packet_id}});
+  return waiting_.back();
+}
 
 void MqttDeliveries::send_retained(const std::string& filter,
-                                   const mqtt::SubscriptionOptions& options) {
-  constexpr std::size_t kWalksMax = 65'536;
-  if (retained_.size() == kWalksMax)
-    return context_.fail(Reason::quota_exceeded,
-                         "the client subscribes without reading its retained messages");
-  retained_.push_back({{context_.caller.vhost_name(), filter}, options});
+                                   const mqtt::SubscriptionOptions& options, const Done& done) {
+  holds_for_retained_ = true;
+  retained_.add(filter, options, done);
+}
+
+/// Requires: no message is waiting.
+void MqttDeliveries::send_some_retained() {
+  if (retained_.empty()) {
+    holds_for_retained_ = false;
+    return hold_live(holds_live_);
+  }
+  if (!context_.session.output_open()) return context_.session.starve();
+  const std::size_t room = window() - std::min(window(), in_flight_.size());
+  if (room == 0 && retained_.needs_window()) return;
+  mqtt_state::Change change;
+  for (mqtt_state::KeptDelivery& delivery : retained_.next(room, change)) {
+    if (delivery.qos != 0 && context_.handle.outlives()) {
+      delivery.sequence = ++last_kept_sequence_;
+      delivery.packet_id = free_packet_id({});
+      kept_.keep(change, delivery);
+    }
+    add_waiting(delivery);
+  }
   context_.session.touch();
-}
-
-/// A remote backend has allowed the filter. It is not asked again for each topic.
-bool MqttDeliveries::may_read_retained(std::string_view topic) {
-  const Caller& caller = context_.caller;
-  if (caller.who().remote) return true;
-  return caller.broker().access().can_use_topic(
-      caller.who(), caller.vhost_name(), context_.options.exchange, mqtt::to_routing_key(topic),
-      access::Permission::read, {context_.session.client_id()});
-}
-
-/// Returns false while the mark that the next topics of the walk need is being stored.
-bool MqttDeliveries::has_mark_for(const Retained& next, std::size_t topics) {
-  if (mark_ != RetainedMark::absent) return mark_ == RetainedMark::stored;
-  if (next.options.qos == 0 || !context_.handle.outlives()) return true;
-  bool needed = false;
-  mqtt_state::RetainedWalk ahead = next.walk;
-  ahead.some(context_.broker().catalogue(), context_.broker().wall_ms(), topics,
-             [&needed](std::string_view, MessageView message) {
-               needed = message.persistent();
-               return !needed;
-             });
-  if (!needed) return true;
-  mark_ = RetainedMark::storing;
-  context_.handle.note_released(kRetainedMark, [this](const Result<void>& stored) {
+  if (change.put.empty() && change.erase.empty()) return send_waiting();
+  Waiting* const first = waiting_.empty() ? nullptr : &waiting_.front();
+  if (first != nullptr) first->needs = Waiting::Needs::commit;
+  context_.handle.commit(std::move(change), [this, first](const Result<void>& stored) {
     if (!stored) return context_.fail(mqtt_reason_of(stored.error()), stored.error().text);
-    mark_ = RetainedMark::stored;
+    if (first != nullptr) first->needs = Waiting::Needs::room;
     context_.session.touch();
   });
-  return false;
 }
 
-void MqttDeliveries::clear_mark_if_done() {
-  if (mark_ != RetainedMark::stored || !retained_.empty() ||
-      std::ranges::any_of(in_flight_, [](const InFlight& open) { return open.origin.queue == 0; }))
-    return;
-  mark_ = RetainedMark::absent;
-  context_.handle.note_completed(kRetainedMark);
-}
+// ---- acknowledgements ---------------------------------------------------------------------------
 
-void MqttDeliveries::send_some_retained() {
-  constexpr std::size_t kTopicsPerCall = 64;
-  ClientSession& session = context_.session;
-  Retained& next = retained_.front();
-  const auto has_room = [&] {
-    if (!session.output_open()) session.starve();
-    return session.output_open() && (next.options.qos == 0 || in_flight_.size() < window());
-  };
-  if (!has_room() || !has_mark_for(next, kTopicsPerCall)) return;
-  // A client may keep the id of a QoS 2 message across connections, and would drop another message
-  // with that id. Counted ids are not stored, so a stored session gets them only with QoS 1.
-  const std::uint8_t most_qos = context_.handle.outlives() ? 1 : 2;
-  const auto visit = [&](std::string_view topic, MessageView message) {
-    const mqtt::Section& section = decoder_.decode(message);
-    if (!may_read_retained(topic) ||
-        (next.options.no_local && section.publisher == session.client_id()))
-      return true;
-    Grant grant{std::min({section.qos, next.options.qos, most_qos}), true};
-    if (next.options.id != 0) grant.subscription_ids.push_back(next.options.id);
-    send(message, section, nullptr, grant, {});
-    return has_room();
-  };
-  if (!next.walk.some(context_.broker().catalogue(), context_.broker().wall_ms(), kTopicsPerCall,
-                      visit)) {
-    retained_.pop_front();
-    hold_live(holds_live_);
-  }
-  session.touch();
-}
-
-// ---- acknowledgements
-// -----------------------------------------------------------------------------
-
-void MqttDeliveries::resume_released() {
+void MqttDeliveries::resume() {
   released_before_ = context_.handle.released();
-  if (std::erase_if(released_before_,
-                    [](const auto& one) { return one.packet_id == kRetainedMark.packet_id; }) != 0)
-    mark_ = RetainedMark::resumed;
   for (const mqtt_state::Released& released : released_before_) {
     in_flight_.push_back(
         {released.packet_id, InFlight::Awaits::pubcomp, {released.queue, released.position}});
     mqtt::write_acknowledgement(context_.session.output(), context_.version, PacketType::pubrel,
                                 {released.packet_id});
   }
+  for (const mqtt_state::KeptDelivery& delivery : kept_.deliveries()) {
+    last_kept_sequence_ = delivery.sequence;
+    add_waiting(delivery).origin.redelivered = true;
+  }
+  retained_.resume();
+  holds_for_retained_ = !retained_.empty();
+  hold_live(holds_live_);
 }
 
 void MqttDeliveries::on_acknowledgement(PacketType type, mqtt::Acknowledgement ack) {
@@ -395,7 +413,6 @@ void MqttDeliveries::on_acknowledgement(PacketType type, mqtt::Acknowledgement a
     context_.handle.note_completed({ack.id, found->origin.queue, found->origin.position});
   settle(found->origin);
   in_flight_.erase(found);
-  clear_mark_if_done();  // DISCONNECT may follow in the same read
 }
 
 /// Answers PUBREC. A session that outlives its connection first stores that the client has the
@@ -405,6 +422,7 @@ void MqttDeliveries::release(InFlight& message) {
     if (!stored) return context_.fail(mqtt_reason_of(stored.error()), stored.error().text);
     InFlight& released = *std::ranges::find(in_flight_, id, &InFlight::id);
     released.awaits = InFlight::Awaits::pubcomp;
+    released.origin.kept_id = 0;
     if (const std::uint64_t tag = std::exchange(released.origin.tag, 0); tag != 0)
       subscriptions_.settle(tag, false, Settle::ack);
     mqtt::write_acknowledgement(context_.session.output(), context_.version, PacketType::pubrel,
@@ -415,8 +433,12 @@ void MqttDeliveries::release(InFlight& message) {
   if (message.awaits == InFlight::Awaits::pubcomp || !context_.handle.outlives())
     return send_pubrel({});
   message.awaits = InFlight::Awaits::storing;
-  context_.handle.note_released({message.id, message.origin.queue, message.origin.position},
-                                send_pubrel);
+  if (message.origin.kept_id == 0)
+    return context_.handle.note_released(
+        {message.id, message.origin.queue, message.origin.position}, send_pubrel);
+  mqtt_state::Change change;
+  kept_.release(change, message.id);
+  context_.handle.commit(std::move(change), send_pubrel);
 }
 
 }  // namespace warren::broker

@@ -14,7 +14,7 @@
 #include "node/protocols/mqtt/bindings.h"
 #include "node/protocols/mqtt/context.h"
 #include "node/protocols/mqtt/conversion.h"
-#include "node/protocols/mqtt/state/retained.h"
+#include "node/protocols/mqtt/retained_walks.h"
 
 namespace warren::broker {
 
@@ -37,11 +37,12 @@ class MqttDeliveries {
   void cancel_shared(const std::string& filter, std::function<void()> done);
   /// Call after each change of the table.
   void table_changed();
-  /// Repeats PUBREL for the messages that a resumed session has released.
-  void resume_released();
+  /// Repeats the PUBREL packets and the kept messages of a resumed session.
+  void resume();
   /// Holds live messages back, so that retained messages can go first.
   void hold_live(bool hold);
-  void send_retained(const std::string& filter, const mqtt::SubscriptionOptions& options);
+  void send_retained(const std::string& filter, const mqtt::SubscriptionOptions& options,
+                     const Done& done);
 
   void on_acknowledgement(mqtt::PacketType type, mqtt::Acknowledgement ack);
   /// Does the work that was not allowed inside a queue's call, and sends what has waited.
@@ -59,12 +60,13 @@ class MqttDeliveries {
     bool retain{false};
     std::vector<std::uint32_t> subscription_ids{};
   };
-  /// The place of a message in its queue. All fields are 0 for a retained message.
+  /// The place of a message in its queue. All fields are 0 if no queue has the message.
   struct Origin {
     metadata::QueueUid queue{0};
     Position position{0};
     std::uint64_t tag{0};  ///< 0 = there is nothing to settle
     bool of_session{false}, redelivered{false};
+    std::uint16_t kept_id{0};  ///< the packet id, if the session keeps the message
   };
   struct InFlight {
     enum class Awaits : std::uint8_t { puback, pubrec, storing, pubcomp };
@@ -72,21 +74,15 @@ class MqttDeliveries {
     Awaits awaits;
     Origin origin;
   };
-  /// A delivery for which the client has no room yet.
+  /// A delivery for which the client has no room yet, or which needs a commit first.
   struct Waiting {
+    enum class Needs : std::uint8_t { room, claim, commit, nothing_more };
     BlockRef block;
     MessageView message;
     Grant grant;
     Origin origin;
+    Needs needs{Needs::room};
   };
-  struct Retained {
-    mqtt_state::RetainedWalk walk;
-    mqtt::SubscriptionOptions options;
-  };
-
-  /// A stored session records that it has unacknowledged retained messages. If it is resumed with
-  /// that mark, it gets its retained messages again.
-  enum class RetainedMark : std::uint8_t { absent, storing, stored, resumed };
 
   void deliver(const Consumer& consumer, const Delivery& delivery);
   bool grant_for(const Source& source, const mqtt::Section& message, Grant& grant) const;
@@ -97,10 +93,10 @@ class MqttDeliveries {
   void release(InFlight& message);
   void settle(const Origin& origin);
   void send_waiting();
+  void claim_waiting();
+  void claim(Waiting& shared);
+  Waiting& add_waiting(const mqtt_state::KeptDelivery& delivery);
   void send_some_retained();
-  bool has_mark_for(const Retained& next, std::size_t topics);
-  void clear_mark_if_done();
-  bool may_read_retained(std::string_view topic);
   std::size_t window() const;
 
   MqttContext& context_;
@@ -110,13 +106,15 @@ class MqttDeliveries {
   std::string properties_;  // of the packet that is being written
   bool plain_{true};        // no subscription has an option that a delivery must look up
   bool holds_live_{false};
-  RetainedMark mark_{RetainedMark::absent};
+  bool holds_for_retained_{false};
+  std::uint64_t last_kept_sequence_{0};
   std::uint16_t last_counted_id_{0};
   std::vector<InFlight> in_flight_;
   std::list<Waiting> waiting_;
   std::vector<std::uint64_t> to_settle_;
   std::vector<mqtt_state::Released> released_before_;
-  std::list<Retained> retained_;
+  mqtt_state::KeptDeliveries kept_;
+  MqttRetainedWalks retained_;
   std::map<std::string, std::uint16_t, std::less<>> aliases_;
 };
 

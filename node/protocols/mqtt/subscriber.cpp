@@ -1,10 +1,12 @@
 #include "node/protocols/mqtt/subscriber.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "node/broker/routing/mqtt_bindings.h"
 #include "node/message/properties.h"
+#include "node/protocols/mqtt/state/shared_groups.h"
 #include "node/wire/mqtt/topic.h"
 
 namespace warren::broker {
@@ -42,16 +44,13 @@ void MqttSubscriber::begin(PacketType type, mqtt::FilterList filters) {
   work_ = std::make_unique<Work>();
   work_->type = type;
   work_->filters = std::move(filters);
-  // A group's message goes to another member when a connection ends, which QoS 2 would forbid.
-  for (mqtt::FilterList::Entry& entry : work_->filters.entries)
-    if (mqtt::is_shared(entry.filter) && entry.options.qos == 2) entry.options.qos = 1;
   if (type == PacketType::subscribe) deliveries_.hold_live(true);
   context_.session.touch();
 }
 
 void MqttSubscriber::restore() {
   begin(PacketType::connect, {});
-  deliveries_.resume_released();
+  deliveries_.resume();
   const metadata::Catalogue& catalogue = context_.broker().catalogue();
   const std::string& vhost = context_.caller.vhost_name();
   for (const bool acknowledged : {true, false}) {
@@ -167,7 +166,7 @@ void MqttSubscriber::plan_subscribe(const mqtt::FilterList::Entry& entry) {
     table_.insert_or_assign(filter, wanted);
     const std::uint8_t handling = wanted.options.retain_handling;
     if (!shared && (handling == 0 || (handling == 1 && is_new)))
-      deliveries_.send_retained(filter, wanted.options);
+      return deliveries_.send_retained(filter, wanted.options, done);
     // Messages that a group without members has collected belong to nobody.
     const std::string group = shared && is_new ? mqtt_shared_queue(filter) : "";
     if (group.empty() || !context_.broker().endpoint(context_.caller.vhost_name(), group) ||
@@ -184,6 +183,7 @@ void MqttSubscriber::plan_joining(const std::string& filter) {
       mqtt_shared_queue(filter), std::max(context_.options.max_session_expiry_s, 60U), true);
   const std::string matching(mqtt_matching_filter(filter));
   FieldTable arguments;
+  arguments.set(std::string(mqtt_state::kSharedFilterArgument), FieldValue(filter));
   if (!mqtt::survives_translation(matching))
     arguments.set(std::string(routing::kMqttFilterArgument), FieldValue(matching));
   std::vector<Step>& steps = work_->steps;
@@ -267,19 +267,13 @@ metadata::BindingDef MqttSubscriber::binding(const std::string& queue, const std
 }
 
 bool MqttSubscriber::has_other_members(const std::string& filter) const {
-  const auto* vhost = context_.broker().catalogue().find_vhost(context_.caller.vhost_name());
-  if (vhost == nullptr) return false;
   const std::string& id = context_.session.client_id();
-  const std::string own0 = mqtt_session_queue(id, false), own1 = mqtt_session_queue(id, true);
-  return std::ranges::any_of(vhost->bindings, [&](const auto& entry) {
-    const metadata::BindingDef& bound = entry.second;
-    const FieldValue* named = bound.arguments.find(routing::kMqttFilterArgument);
-    return named != nullptr && named->as_string() == filter && bound.destination != own0 &&
-           bound.destination != own1;
-  });
+  const std::array own{mqtt_session_queue(id, false), mqtt_session_queue(id, true)};
+  return mqtt_state::has_members(context_.broker(), context_.caller.vhost_name(),
+                                 context_.options.exchange, filter, own);
 }
 
-/// A group's queue that is left behind, for example by a crash, ends with its `x-expires`.
+/// The GroupSweeper deletes a queue that is left behind, for example by a crash.
 void MqttSubscriber::end_group_if_last(const std::string& filter) {
   Broker& broker = context_.broker();
   const auto queue = broker.endpoint(context_.caller.vhost_name(), mqtt_shared_queue(filter));

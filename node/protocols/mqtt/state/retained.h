@@ -39,6 +39,9 @@ class RetainedWalk {
   /// Looks at up to `most` topics, and leaves out expired messages. Returns false at the end.
   bool some(const metadata::Catalogue& catalogue, Millis wall_ms, std::size_t most,
             const Visit& visit);
+  /// The place at which the walk goes on, also for another walk with the same filter.
+  const std::string& cursor() const { return from_; }
+  void go_to(const std::string& cursor) { from_ = cursor; }
 
  private:
   std::string vhost_, filter_;

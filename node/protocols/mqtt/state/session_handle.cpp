@@ -156,4 +156,12 @@ std::vector<Released> SessionHandle::released() const {
   return all;
 }
 
+void SessionHandle::commit(Change change, Done done) {
+  const ConnectionRef connection = connection_;
+  if (connection == nullptr || connection->sessions == nullptr) return;
+  change.vhost = connection->vhost;
+  change.expect.emplace_back(session_key(connection->client_id), connection->revision);
+  commit_for(connection, std::move(change), std::move(done));
+}
+
 }  // namespace warren::broker::mqtt_state

@@ -12,6 +12,10 @@
 #include "node/protocols/mqtt/state/stored_message.h"
 #include "node/queues/queue/queue_api.h"
 
+namespace warren::metadata {
+struct ChangeClientState;
+}
+
 namespace warren::broker::mqtt_state {
 
 class Sessions;
@@ -48,7 +52,7 @@ enum class Ending : std::uint8_t {
 /// A QoS 2 delivery for which the client has sent PUBREC and not yet PUBCOMP.
 struct Released {
   std::uint16_t packet_id{0};
-  metadata::QueueUid queue{0};  ///< 0 for a retained message
+  metadata::QueueUid queue{0};  ///< 0 for a message that the session has kept
   Position position{0};
 };
 
@@ -98,6 +102,9 @@ class SessionHandle {
   /// For a resumed session: send PUBREL for each. If the queue delivers one of these positions
   /// again, acknowledge it without sending it.
   std::vector<Released> released() const;
+
+  /// Commits a change that KeptDeliveries has built, unless the session has been taken over.
+  void commit(metadata::ChangeClientState change, Done done);
 
  private:
   std::shared_ptr<Connection> connection_;

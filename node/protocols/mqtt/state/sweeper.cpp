@@ -25,6 +25,7 @@ void Sweeper::tick() {
     leads_since_.reset();
   else if (!leads_since_)
     leads_since_ = now;
+  if (leads_since_) groups_.step();
   if (pass_) return;
   Pass pass{
       {}, leads_since_.has_value(), !own_checked_ms_ || now - *own_checked_ms_ >= kOwnCheckMs};

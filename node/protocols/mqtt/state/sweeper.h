@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "node/protocols/mqtt/state/session_ends.h"
+#include "node/protocols/mqtt/state/shared_groups.h"
 
 namespace warren::broker::mqtt_state {
 
@@ -46,6 +47,7 @@ class Sweeper {
   Broker& broker_;
   SessionEnds& ends_;
   const std::function<bool()> leads_;
+  GroupSweeper groups_{broker_};
   std::unique_ptr<Pass> pass_;  ///< null between passes
   std::optional<Millis> leads_since_;
   std::optional<Millis> own_checked_ms_;
