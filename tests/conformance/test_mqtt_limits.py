@@ -43,7 +43,9 @@ def test_MQT_19_21_the_budgets_are_settings_and_metrics(env):
     will = {"topic": "w", "payload": bytes(30_000)}
     first = site.client(will=will)
     eq([site.raw(version).connect("c", will=will, **site.login()).reason for version in (4, 5)], [5, 151])
-    eq(site.stored("s").publish("r/c", bytes(30_000), qos=2), 151)
+    stored = site.stored("s")
+    stored.write(stored.publish_packet("r/c", bytes(30_000), qos=2))
+    closes(stored, 151)
     until(lambda: [size // 10_000 for size in sizes()] == [6, 3], "the will is counted", 30)
     first.disconnect()
     until(lambda: sizes()[1] < 10_000, "the will is forgotten", 30)
