@@ -21,6 +21,14 @@ import pika
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(TOP / "deploy" / "lib" / "cluster"))
+sys.path.append(str(TOP / "tests" / "support"))
+
+from scratch import memory_folder  # noqa: E402
+
+# A suite is a program named `run`. The benchmarks also import this file, and they need the real disc.
+# `hosts` reads the variable when it is imported, and so do the tools that a test starts.
+if pathlib.Path(sys.argv[0]).name == "run" and (memory := memory_folder()):
+    os.environ.setdefault("WARREN_CLUSTER_DIR", f"{memory}/warren-cluster")
 import faults  # noqa: E402
 import hosts  # noqa: E402
 import sites  # noqa: E402

@@ -15,6 +15,7 @@ import shutil
 import signal
 import socket
 import subprocess
+import sys
 import tempfile
 import time
 import urllib.error
@@ -23,6 +24,10 @@ import urllib.request
 import amqp_wire
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.append(str(ROOT / "tests" / "support"))
+
+from scratch import memory_folder  # noqa: E402
+
 ORACLE_BIN = pathlib.Path("/usr/lib/rabbitmq/bin")
 Done = collections.namedtuple("Done", "rc out err")
 
@@ -204,12 +209,13 @@ class Node:
         return self.log.read_text(errors="replace") if self.log.exists() else ""
 
 
-def workplace(keep=None):
-    """A folder for a run; a kept one is given by name."""
+def workplace(keep=None, in_memory=False):
+    """A folder for a run; a kept one is given by name. A benchmark needs the real disc."""
     if keep:
         pathlib.Path(keep).mkdir(parents=True, exist_ok=True)
         return pathlib.Path(keep)
-    return pathlib.Path(tempfile.mkdtemp(prefix="warren-conformance-"))
+    parent = memory_folder() if in_memory else None
+    return pathlib.Path(tempfile.mkdtemp(prefix="warren-conformance-", dir=parent))
 
 
 def remove(folder):
