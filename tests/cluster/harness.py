@@ -34,6 +34,8 @@ import hosts  # noqa: E402
 import sites  # noqa: E402
 
 TESTS = []
+PATIENCE_S = 60  # the shortest time-out of a wait that only guards against a hang
+MOST_VOTERS = 7
 _serial, _beds, _lock = itertools.count(1), set(), threading.Lock()
 
 
@@ -84,6 +86,7 @@ class Bed:
         self.name = f"t{os.getpid()}-{next(_serial)}"
         self.cluster, self._open, self._stops = None, [], []
         self.slow = 6 if self.oracle else 1  # its tools take seconds
+        self.timed = options.long  # whether verdicts that need a fast machine are made
 
     def make(self):
         test = self.test
@@ -101,6 +104,8 @@ class Bed:
             for site in (test.hosts, test.second) if test.joined else ():
                 for name in site[1:]:
                     self.join(name, site[0], ram=name in test.ram)
+                if len(site) > 1 and not self.oracle:
+                    self.await_votes(*site)
 
     def end(self):
         for stop in self._stops:
@@ -184,6 +189,25 @@ class Bed:
         self.ctl(name, "join_cluster", *(["--ram"] if ram else []), self[to].node)
         self.ctl(name, "start_app")
 
+    def await_votes(self, *names):
+        """Waits until these members see each other, and the disc nodes among them vote on the metadata."""
+        wanted = min(MOST_VOTERS, len(set(names) - set(self.test.ram)))
+
+        def voters():
+            return sum(row["Membership"] == "voter" for row in self.rows(names[0], "metadata_store_status"))
+
+        until(lambda: voters() == wanted, f"{wanted} nodes vote", last=voters)
+        self.until_running(names, names)
+
+    def await_copies(self, name):
+        """Waits until the other copies of every queue could go on without this node."""
+        self.ctl(name, "await_online_quorum_plus_one", "-t", PATIENCE_S, tool="rabbitmq-upgrade",
+                 timeout=2 * PATIENCE_S)
+
+    def in_time(self, seconds, what):
+        """Like `within`, but the time is judged only with --long."""
+        return within(seconds, what) if self.timed else contextlib.nullcontext()
+
     # -- asking ------------------------------------------------------------------------------------
 
     def status(self, name, code=0):
@@ -209,6 +233,12 @@ class Bed:
         status = self.status(name)
         return {node.split("@")[1] for node in status["disk_nodes"] + status.get("ram_nodes", [])}
 
+    def until_members(self, asked, wanted):
+        """Every asked node knows exactly these members."""
+        for name in asked:
+            until(lambda n=name: self.members(n) == set(wanted), f"{name} knows the members {wanted}",
+                  last=lambda n=name: self.members(n))
+
     def until_running(self, asked, wanted, timeout=15):
         """Every asked node sees exactly these running."""
         for name in asked:
@@ -219,7 +249,8 @@ class Bed:
 
     def connect(self, name, **parameters):
         """A Pika connection to the node of that host, from the host itself."""
-        parameters = {"socket_timeout": 5, "blocked_connection_timeout": 30, "heartbeat": 0, **parameters}
+        parameters = {"socket_timeout": PATIENCE_S, "stack_timeout": PATIENCE_S,
+                      "blocked_connection_timeout": PATIENCE_S, "heartbeat": 0, **parameters}
         with self[name].network():
             link = pika.BlockingConnection(pika.ConnectionParameters("127.0.0.1", 5672, **parameters))
         self._open.append(link)
@@ -292,11 +323,13 @@ def said(text):
 # -- waiting and checking ------------------------------------------------------------------------------
 
 
-def until(probe, what, timeout=10.0, pause=0.05, last=None):
+def until(probe, what, timeout=PATIENCE_S, pause=0.05, last=None):
     """Polls until `probe()` is true and returns its value; an AssertionError at the deadline.
 
     A probe that raises is not true yet; the last error is told at the deadline.
+    The deadline only guards against a hang, so it is at least PATIENCE_S away. `within` judges time.
     """
+    timeout = max(timeout, PATIENCE_S)
     deadline, error = time.monotonic() + timeout, ""
     while True:
         try:

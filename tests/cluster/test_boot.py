@@ -20,8 +20,7 @@ cluster_formation.discovery_retry_limit = 100
 
 def one_cluster(bed, timeout=30):
     bed.until_running(ALL, set(ALL), timeout)
-    for name in ALL:
-        eq(bed.members(name), set(ALL), f"members on {name}")
+    bed.until_members(ALL, ALL)
 
 
 @case(weight=8, table={"".join(order): order for order in itertools.permutations(ALL)})
@@ -149,6 +148,7 @@ def test_CLU_21_one_comes_later(bed):
 @case(conf=DISCOVERY, joined=False, weight=6)
 def test_CLU_21_a_restart_does_not_discover_again(bed):
     one_cluster(bed)
+    bed.await_votes(*ALL)
     bed["n3"].kill()
     bed.start("n3")
     one_cluster(bed)

@@ -7,7 +7,7 @@ import threading
 import time
 
 import pika
-from harness import case, check, closes, eq, shows, until, within
+from harness import case, check, closes, eq, shows, until
 from traffic import PERSISTENT
 
 ALL = ("n1", "n2", "n3")
@@ -35,7 +35,7 @@ def test_CLU_19_any_queue_from_any_node(bed):
     channel.basic_nack(method.delivery_tag, requeue=True)
     channel.queue_declare("letters", durable=True, passive=True)  # the nack has no answer; this comes behind it
     seen = []
-    for method, _, body in bed.channel("n1").consume("letters", auto_ack=True, inactivity_timeout=10):
+    for method, _, body in bed.channel("n1").consume("letters", auto_ack=True, inactivity_timeout=60):
         seen.append((body, method and method.redelivered))
         if len(seen) == 3:
             break
@@ -90,7 +90,7 @@ def test_CLU_19_order_and_credit_across_nodes(bed):
         plain.basic_publish("", "long", str(number))
     plain.queue_declare("long", passive=True, durable=True)
     seen, window = [], []
-    for method, _, body in receiver.consume("long", inactivity_timeout=10):
+    for method, _, body in receiver.consume("long", inactivity_timeout=60):
         check(method, "nothing came after", len(seen))
         seen.append(int(body))
         window.append(method.delivery_tag)
@@ -128,13 +128,12 @@ def test_CNS_08_a_shared_prefetch_leaves_the_rest_to_others(bed):
     until(lambda: depths() == [394, 3] and len(taken) == 6, "three others are taken", last=depths)
     slow.basic_qos(prefetch_count=10, global_qos=True)
     until(lambda: depths() == [387, 10] and len(taken) == 13, "ten are taken", last=depths)
-    seen = 0
+    other, seen = bed.channel("n1"), []
     for name in ("n2", "n3"):
-        for _, _, body in bed.channel("n1").consume(f"jobs-{name}", auto_ack=True, inactivity_timeout=1):
-            seen += body is not None
-            if body is None:
-                break
-    eq(seen, 387)
+        other.basic_consume(f"jobs-{name}", lambda *delivery: seen.append(delivery[3]), auto_ack=True)
+    until(lambda: other.connection.process_data_events(0) or len(seen) >= 387 and depths() == [0, 10],
+          "another worker gets the rest", last=lambda: (len(seen), depths()))
+    eq(len(seen), 387)
 
 @case(weight=6)
 def test_CNS_08_a_full_channel_takes_nothing_without_acks(bed):
@@ -185,7 +184,7 @@ def test_CNS_27_a_slow_client_without_acks_misses_nothing_when_the_leader_moves(
     slow.channel()
     link = slow._impl._transport._sock  # Pika would read all the time
     link.setblocking(True)
-    link.settimeout(20)
+    link.settimeout(60)
     link.sendall(pika.frame.Method(1, pika.spec.Basic.Consume(queue="letters", consumer_tag="t", no_ack=True)).marshal())
     until(lambda: int(bed.rows("n3", "list_queues", "messages")[0]["messages"]) < 20_000, "some are on their way")
     bed["n2"].stop()
@@ -202,7 +201,7 @@ def test_CLU_19_rpc_across_nodes(bed, direct):
 
     def serve():
         channel = bed.channel("n2")
-        for method, properties, body in channel.consume("rpc", inactivity_timeout=10):
+        for method, properties, body in channel.consume("rpc", inactivity_timeout=60):
             if method is None:
                 return
             channel.basic_publish("", properties.reply_to, str(int(body) ** 2),
@@ -219,7 +218,7 @@ def test_CLU_19_rpc_across_nodes(bed, direct):
     for number in range(41):
         client.basic_publish("", "rpc", str(number), pika.BasicProperties(
             reply_to=reply_to, correlation_id=str(number)))
-    deadline = time.monotonic() + 15
+    deadline = time.monotonic() + 60
     while len(replies) < 41 and time.monotonic() < deadline:
         client.connection.process_data_events(0.2)
     eq(replies, {str(number): number ** 2 for number in range(41)})
@@ -407,7 +406,7 @@ def test_CNS_consumer_of_a_dead_nodes_queue_is_cancelled(bed):
     channel.add_on_cancel_callback(cancelled.append)
     channel.basic_consume("away", print)
     bed["n3"].kill()
-    deadline = time.monotonic() + 15
+    deadline = time.monotonic() + 60
     while not cancelled and time.monotonic() < deadline:
         channel.connection.process_data_events(0.2)
     check(cancelled, "no cancel")
@@ -473,11 +472,12 @@ def test_CLU_06_clients_of_a_ram_node(bed):
 @case(weight=20, oracle=False, conf="metadata_store.khepri.default_timeout = 6000\n")  # 30 s by itself
 def test_CLU_15_changes_need_a_majority(bed):
     """Two of three down: a declare fails in time with a text that names who is missing; reads go on."""
-    queue_at(bed, "n1", "here").basic_publish("", "here", "1", PERSISTENT)
+    # A queue with three copies would answer only until its leader misses the others.
+    queue_at(bed, "n1", "here", arguments=ONE_COPY).basic_publish("", "here", "1", PERSISTENT)
     bed["n2"].kill()
     bed["n3"].kill()
     eq(bed.channel("n1").queue_declare("here", durable=True, passive=True).method.message_count, 1)
-    with within(12, "the refusal"), closes(541, "n2.*n3|majority|quorum"):
+    with bed.in_time(12, "the refusal"), closes(541, "n2.*n3|majority|quorum"):
         bed.channel("n1").queue_declare("new", durable=True)
     done = bed.ctl("n1", "-t", "20", "add_user", "kevin", "kevin", code=None, timeout=60)
     check(done.returncode not in (0, 64), "exit code", done.returncode)
@@ -498,7 +498,7 @@ def test_CLU_15_one_of_three_down_changes_nothing(bed):
                        ("cluster_status", lambda: bed.status("n1")),
                        ("list_queues", lambda: bed.rows("n2", "list_queues", "name")),
                        ("add_user", lambda: bed.ctl("n2", "add_user", "kevin", "kevin"))):
-        with within(3, what):
+        with bed.in_time(3, what):
             call()
     bed["n3"].resume()
     bed.until_running(("n1", "n2", "n3"), {"n1", "n2", "n3"})

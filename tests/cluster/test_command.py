@@ -126,11 +126,11 @@ def test_command_delay(bed):
         begin = time.monotonic()
         with made["n1"].network(), harness.hosts.socket.create_connection(("10.77.0.2", 8000), timeout=5):
             return time.monotonic() - begin
-    check(connect() < 0.035, "slow before the delay")
+    until(lambda: connect() < 0.035, "a quick connection before the delay")
     shows(cluster("delay", "40", "n1"), "^n1 .*delay 40 ms$")
     check(connect() >= 0.04, "not delayed")
     cluster("heal")
-    check(min(connect() for _ in range(5)) < 0.035, "still delayed")
+    until(lambda: connect() < 0.035, "a quick connection after the delay")
 
 
 @case(**NOTHING, table={"keeper killed": True, "tied process ended": False})

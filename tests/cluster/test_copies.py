@@ -213,6 +213,7 @@ def test_QUE_25_copies_are_taken_away_and_added(bed):
         bed[gone].kill()
         bed.start(gone)
     # The new copies are as good as the others.
+    bed.await_copies("n2")
     bed["n2"].kill()
     fill(bed, "n1", 150, 200)
     eq(bed.drain("n3", "q"), [str(i) for i in [*range(150), *range(100, 200)]])
@@ -263,6 +264,7 @@ def test_QUE_25_copies_grow_with_the_cluster(bed):
     fill(bed, "n2", 0, 100)
     bed.join("n3", "n1")
     until_copies(bed, ALL)
+    bed.await_votes(*ALL)
     bed["n1"].kill()
     fill(bed, "n3", 100, 200)
     eq(bed.drain("n3", "q"), [str(i) for i in range(200)])
@@ -276,6 +278,7 @@ def test_RQ_08_rebalance_spreads_the_leads(bed):
     def leads(asked="n1"):
         return [row["leader"].partition("@")[2] for row in bed.rows(asked, "list_queues", "name", "leader")]
     until(lambda: leads() == ["n1"] * 9, "whoever declares leads", last=leads)
+    bed.await_copies("n1")
     shown = bed.rows("n2", "rebalance", "all", tool="rabbitmq-queues")
     eq({row["Node name"]: row["Number of quorum queues"] for row in shown}, {bed[name].node: 3 for name in ALL})
     eq(sorted(leads()), sorted(ALL * 3))
@@ -386,6 +389,7 @@ def test_OBS_03_a_failover_is_remembered_when_its_new_leader_is_gone_too(bed):
     second = change[1].partition("@")[2]
     bed.start(first)
     bed.until_running(ALL, set(ALL))
+    bed.await_copies(second)
     bed[second].kill()
     last = next(name for name in ALL if name not in (first, second))
     for asked in (first, last):
@@ -418,6 +422,7 @@ def test_CLU_24_may_this_node_go_as_queues_see_it(bed):
     copies = next(row["members"] for row in bed.rows("n1", "list_queues", "name", "members") if row["name"] == "two")
     other = next(name for name in ("n2", "n3") if bed[name].node in copies)
     until(lambda: bed.ctl("n1", *leaderless, tool="rabbitmq-diagnostics", code=None).returncode == 0, "leaders")
+    bed.await_copies(next(name for name in ("n2", "n3") if name != other))
     text = bed.ctl("n1", *critical, tool="rabbitmq-queues", code=69).text
     check("1 queues would lose their majority" in text and "'two'" in text, text)
     bed.ctl(next(name for name in ("n2", "n3") if name != other), *critical, tool="rabbitmq-queues")
@@ -491,6 +496,7 @@ def test_D1_a_node_without_clients_hands_its_queues_over_before_it_stops(bed, st
     for link in bed["n1"], bed["n2"], bed["n3"]:
         eq(len(bed.rows(link.name, "list_queues", "name")), 20)
     other = next(name for name in ALL if name != first)
+    bed.await_copies(first)
     before = len(bed.rows(other, "failover_history"))
     stop(bed, first)
     rows = until(lambda: (rows := bed.rows(other, "failover_history"))[before + 19:] and rows[before:], "all have moved")

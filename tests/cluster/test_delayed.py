@@ -85,12 +85,14 @@ def test_DLY_06_a_leader_killed_while_it_sends_repeats_nothing(bed, queue_leader
 def test_DLY_08_what_became_due_while_nothing_ran_comes_at_the_start(bed):
     """In the order in which they were due; what is not due goes on waiting."""
     channel = declare(bed, "n1")
-    publish(channel, "second", 1200)
+    publish(channel, "second", 4000)
     publish(channel, "first", 1000)
     publish(channel, "not yet", 3_600_000)
+    over = time.monotonic() + 4.1
+    channel.connection.close()
     bed.ctl("n1", "stop")
     bed["n1"].wait_gone()
-    time.sleep(1.3)  # over their time
+    time.sleep(max(0, over - time.monotonic()))  # over their time
     bed.start("n1")
     got = []
     until(lambda: got.extend(bed.drain("n1", "work")) or len(got) >= 2, "they come", last=lambda: got)
@@ -111,8 +113,8 @@ def test_QUE_23_a_returned_message_waits_on_when_the_leader_dies(bed):
         "x-queue-type": "quorum", "x-delayed-retry-type": "all", "x-delayed-retry-min": 4000})
     channel.basic_publish("", "jobs", b"job")
     method, _, _ = channel.basic_get("jobs")
-    channel.basic_reject(method.delivery_tag, requeue=True)
     returned = time.time()
+    channel.basic_reject(method.delivery_tag, requeue=True)
     until(lambda: count(channel, "jobs") == 1, "it is back in the queue")
     time.sleep(0.5)  # settling is told to the other copies a little later
     bed["n1"].kill()

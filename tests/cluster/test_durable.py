@@ -195,6 +195,7 @@ def test_D05_confirms_wait_for_all_discs_where_a_policy_says_so(bed):
     publisher = threading.Thread(target=bed.channel("n1", confirm=True).basic_publish,
                                  args=("", "careful", "second", PERSISTENT))
     publisher.start()
+    until(lambda: channel.queue_declare("careful", passive=True).method.message_count == 2, "it has arrived")
     for i in range(200):
         channel.basic_publish("", "usual", str(i), PERSISTENT)
     check(publisher.is_alive(), "confirmed although a copy cannot have it")
@@ -298,9 +299,11 @@ def test_D1_a_leader_whose_disc_stands_still_hands_over(bed):
     bed.start("n2", "n3")
     for name in ("n2", "n3"):
         bed.join(name, "n1")
+    bed.await_votes(*ALL)
     bed.channel("n1").queue_declare("q", durable=True, arguments={"x-queue-type": "quorum"})
     channel = bed.channel("n2", confirm=True)
     channel.basic_publish("", "q", b"before")
+    bed.await_copies("n1")
     slow = bed["n1"].folder / "run" / "slow-sync"
     slow.write_text("3000")
     channel.basic_publish("", "q", b"after")

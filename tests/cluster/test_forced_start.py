@@ -168,6 +168,7 @@ def advice_of(bed, name):
 @case(3, conf=SHORT, weight=10, oracle=False)
 def test_FRC_5_the_advice_on_a_running_disc_node_works(bed):
     fill(bed, "n1", "q", numbers(3))
+    settled(bed, "n1", "q")
     bed.power_off("n2", "n3")
     advice = advice_of(bed, "n1")
     until(lambda: "-n rabbit@n1 force_boot" in bed.ctl("n1", "explain", "queue", "q", code=None).text,

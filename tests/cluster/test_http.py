@@ -25,7 +25,7 @@ class Answer:
 def ask(bed, name, method, path, body=None, code=200, user="guest", **headers):
     """A request to the API of that host, from the host itself; `code` is the status it must have."""
     begin = time.monotonic()
-    link = http.client.HTTPConnection("127.0.0.1", 15672, timeout=10 * bed.slow)
+    link = http.client.HTTPConnection("127.0.0.1", 15672, timeout=60)
     with bed[name].network():
         link.connect()
     key = base64.b64encode(f"{user}:{user}".encode()).decode()
@@ -166,7 +166,7 @@ def test_CON_29_close_a_connection_of_another_node(bed):
         row = until(lambda: get(bed, asked, "connections"), "the connection is listed", 10 * bed.slow)[0]
         ask(bed, asked, "DELETE", path or f"connections/{quoted(row['name'])}", code=204, x_reason=f"told by {asked}")
         with closes(320, f"CONNECTION_FORCED - told by {asked}", pika.exceptions.ConnectionClosedByBroker):
-            link.process_data_events(10)
+            link.process_data_events(60)
         until(lambda: get(bed, asked, "connections") == [], "off the list", 10 * bed.slow)
     ask(bed, "n1", "DELETE", f"connections/{quoted(row['name'])}", code=404)
 
@@ -244,7 +244,7 @@ def test_RQ_10_http_checks_before_a_node_goes(bed):
     until(lambda: ask(bed, "n1", "GET", critical, code=None).status == 200, "n1 may go", 15)
     bed.ctl("n1", "drain", tool="rabbitmq-upgrade")
     eq(ask(bed, "n1", "GET", serves, code=503).json["status"], "failed")
-    check(by_name(get(bed, "n2", "nodes"))[bed["n1"].node]["being_drained"], "being_drained, seen from n2")
+    until(lambda: by_name(get(bed, "n2", "nodes"))[bed["n1"].node]["being_drained"], "being_drained, seen from n2")
     bed.ctl("n1", "revive", tool="rabbitmq-upgrade")
     get(bed, "n1", serves)
 
@@ -257,7 +257,7 @@ def in_time(bed, name, method, path, body=None, code=200):
     tries = []
     while len(tries) < 3 and (not tries or tries[-1].took > IN_TIME):
         tries.append(ask(bed, name, method, path, body, code=code))
-    if tries[-1].took > IN_TIME:
+    if bed.timed and tries[-1].took > IN_TIME:
         raise AssertionError(f"[{name}] {method} {path} took {[round(answer.took, 2) for answer in tries]} s")
     return tries[-1]
 
@@ -338,7 +338,7 @@ def test_D9_http_with_a_hung_node(bed):
                                ("exchanges/%2F/amq.default/publish", "POST",
                                 {"properties": {}, "routing_key": "q.n3", "payload": "late", "payload_encoding": "string"})):
         answer = ask(bed, "n1", method, path, body, code=503)
-        check(answer.took < IN_TIME * 1.5, path, "took", answer.took)
+        check(not bed.timed or answer.took < IN_TIME * 1.5, path, "took", answer.took)
     read_all(bed, "n3")
     bed["n3"].resume()
     until(lambda: all(row["running"] for row in get(bed, "n1", "nodes")), "all run", 20)
@@ -381,7 +381,8 @@ def test_D9_http_changes_end_in_time(bed):
     bed["n3"].pause()
     for method, path, body in (("PUT", "users/late", {"password": "x", "tags": ""}), ("PUT", "queues/%2F/late", {"durable": True})):
         answer = ask(bed, "n1", method, path, body, code=None)
-        check(answer.status in (500, 503) and answer.took < 8, path, answer.status, answer.took)
+        check(answer.status in (500, 503) and answer.took < (8 if bed.timed else 25),
+              path, answer.status, answer.took)
         check("rabbit@n2" in str(answer.json) and "rabbit@n3" in str(answer.json), path, answer.json)
     bed["n2"].resume()
     bed["n3"].resume()

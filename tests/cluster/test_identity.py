@@ -79,11 +79,12 @@ def test_D12_a_copy_of_a_node_that_runs_ends(bed):
     shutil.copytree(bed["n2"].lib / "mnesia" / "rabbit@n2", bed["copy"].lib / "mnesia" / "rabbit@copy")
     bed.start("n2")
     bed.until_running(("n1", "n2"), {"n1", "n2"})
+    downs = bed["n1"].tail(50000).count("peer down: peer=rabbit@n2")
     bed.start("copy", wait=False)
     until(lambda: "rabbit@copy (from" in bed["copy"].tail(50000), "the copy says why", 30,
           last=lambda: bed["copy"].tail(3000))
     bed["copy"].wait_gone(30)
-    eq(bed["n1"].tail(50000).count("peer down: peer=rabbit@n2"), 1, "its own stop")
+    eq(bed["n1"].tail(50000).count("peer down: peer=rabbit@n2"), downs, "the times that n2 was missed")
     eq(bed.members("n1"), {"n1", "n2"})
 
 
@@ -138,6 +139,7 @@ def test_D12_a_damaged_store_is_rebuilt(bed):
     bed.until_running(ALL, set(ALL))
     eq(len(bed.rows("n3", "list_queues", "name")), 60)
     check(list((bed["n3"].lib / "mnesia" / "rabbit@n3").glob("store.damaged-*")), "the damaged files are gone")
+    bed.await_votes(*ALL)
     bed["n1"].kill()  # n3 counts again
     bed.channel("n2").queue_declare("after", durable=True)
 

@@ -86,7 +86,7 @@ def test_CLU_05_three_join_through_any_member(bed):
     """n3 leaves and comes back through n2: one cluster, seen alike from everywhere."""
     stopped(bed, "n3")
     bed.ctl("n3", "reset")
-    eq(bed.members("n1"), {"n1", "n2"})
+    bed.until_members(("n1", "n2"), {"n1", "n2"})
     bed.ctl("n3", "join_cluster", "rabbit@n2")
     bed.ctl("n3", "start_app")
     bed.until_running(("n1", "n2", "n3"), {"n1", "n2", "n3"})
@@ -171,8 +171,8 @@ def test_CLU_08_reset(bed):
     shows(bed.ctl("n3", "reset").stdout, r"^Resetting node rabbit@n3 \.\.\.$")
     bed.ctl("n3", "start_app")
     eq((bed.members("n3"), bed.rows("n3", "list_queues", "name")), ({"n3"}, []))
+    bed.until_members(("n1", "n2"), {"n1", "n2"})
     for name in ("n1", "n2"):
-        eq(bed.members(name), {"n1", "n2"})
         eq([row["name"] for row in bed.rows(name, "list_queues", "name")], ["kept"])
 
 
@@ -206,8 +206,7 @@ def test_CLU_10_forget(bed):
     bed["n3"].kill()
     until(lambda: bed.running("n1") == {"n1", "n2"}, "n3 is seen as down", 20)
     shows(bed.ctl("n1", "forget_cluster_node", "rabbit@n3").stdout, "^Removing node rabbit@n3 from the cluster$")
-    for name in ("n1", "n2"):
-        eq(bed.members(name), {"n1", "n2"})
+    bed.until_members(("n1", "n2"), {"n1", "n2"})
     for gone in ("rabbit@n3", "rabbit@nosuch"):
         shows(bed.ctl("n1", "forget_cluster_node", gone, code=69).stderr, "not_a_cluster_node")
     shows(bed.ctl("n1", "forget_cluster_node", "--offline", "rabbit@n2", code=64).stderr,

@@ -20,8 +20,7 @@ cluster_formation.target_cluster_size_hint = 3
 
 def one_cluster(bed, names, timeout=40):
     bed.until_running(names, set(names), timeout)
-    for name in names:
-        eq(bed.members(name), set(names), f"members on {name}")
+    bed.until_members(names, names)
 
 
 @case(names=PODS, conf=SET, joined=False, start=False, weight=15, oracle=False)
@@ -41,6 +40,7 @@ def test_K8S_1_pods_are_one_cluster(bed):
     bed.power_off(*PODS)
     bed.start(*PODS)
     one_cluster(bed, PODS)
+    bed.await_votes(*PODS)
     bed["w-0"].kill()
     shutil.rmtree(bed["w-0"].lib / "mnesia", ignore_errors=True)
     bed.start("w-0", wait=False)

@@ -7,6 +7,7 @@ behind are refused instead of making a second history.
 import shutil
 
 from harness import case, check, eq, shows, until
+from test_forced_start import settled
 from traffic import PERSISTENT
 
 QUORUM = {"x-queue-type": "quorum"}
@@ -42,6 +43,7 @@ def test_CLU_14_force_boot_of_a_stopped_node(bed):
     """Two of three are lost. The third serves its own copy, counts as the whole cluster, grows again."""
     for name in ("n1", "n2", "n3"):
         filled(bed, name)
+        bed.ctl("n1", "sync_queue", f"at.{name}")  # A confirm does not wait for the third copy.
     bed.ctl("n1", "add_user", "kevin", "kevin")
     bed.power_off("n1", "n2", "n3")
     bed.start("n1", wait=False)
@@ -61,7 +63,7 @@ def test_CLU_14_force_boot_of_a_stopped_node(bed):
         refused(bed, name, "n1")
     for name in ("n2", "n3"):
         anew(bed, name, "n1")
-    bed.until_running(("n1", "n2", "n3"), {"n1", "n2", "n3"})
+    bed.await_votes("n1", "n2", "n3")
     bed["n1"].kill()
     bed.start("n1")
     bed.until_running(("n1", "n2", "n3"), {"n1", "n2", "n3"})
@@ -76,6 +78,7 @@ def test_CLU_14_force_boot_keeps_quorum_queues(bed):
         channel.queue_declare(f"q.{name}", durable=True, arguments=QUORUM)
         for i in range(20):
             channel.basic_publish("", f"q.{name}", str(i), PERSISTENT)
+        settled(bed, "n3", f"q.{name}")  # A confirm does not wait for the third copy.
     until(lambda: all(row["messages"] == 20 for row in bed.rows("n3", "list_queues", "name", "messages")), "all are there")
     bed.power_off("n1", "n2", "n3")
     bed.ctl("n3", "force_boot")
@@ -88,6 +91,7 @@ def test_CLU_14_force_boot_keeps_quorum_queues(bed):
     anew(bed, "n1", "n3")
     anew(bed, "n2", "n3")
     until(lambda: voters(bed, "n3", "q.n1") == 3, "the queue has three copies again", 30, last=lambda: voters(bed, "n3", "q.n1"))
+    bed.await_votes("n3", "n1", "n2")
     bed["n3"].kill()
     eq(bed.drain("n1", "q.n1"), ["again"])
 
@@ -144,7 +148,7 @@ def test_CLU_14_force_boot_is_not_needed(bed):
     bed.until_running(("n1", "n2", "n3"), {"n1", "n2", "n3"})
 
 
-@case(2, conf=SHORT, weight=10, oracle=False)
+@case(2, conf=SHORT, weight=15, oracle=False)
 def test_CLU_14_force_boot_of_a_waiting_node(bed):
     """Typed while the node waits for the other; it goes on alone without another start."""
     filled(bed)
@@ -156,7 +160,7 @@ def test_CLU_14_force_boot_of_a_waiting_node(bed):
     eq((bed.members("n1"), bed.drain("n1", "at.n1")), ({"n1"}, ["kept"]))
 
 
-@case(2, weight=10, oracle=False)
+@case(2, weight=24, oracle=False)
 def test_CLU_14_a_force_boot_that_was_not_needed_is_over(bed):
     """Typed while the node waits; the other comes back first. It must not come true at a later start, alone."""
     bed.power_off("n1", "n2")

@@ -166,7 +166,7 @@ def test_CLU_19_random_reaches_every_node(bed):
     channel = bed.channel("n1")
     for number in range(30):
         channel.queue_declare(f"r.{number}", durable=True, arguments={"x-queue-master-locator": "random"})
-    eq(set(homes(bed, "r.")), set(ALL))
+    until(lambda: set(homes(bed, "r.")) == set(ALL), "queues on every node", last=lambda: homes(bed, "r."))
 
 
 # -- users -----------------------------------------------------------------------------------------

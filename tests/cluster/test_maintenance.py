@@ -21,7 +21,7 @@ def test_CLU_23_drain_and_revive(bed):
     here = bed.connect("n1")
     bed.ctl("n1", "drain", tool="rabbitmq-upgrade")
     try:
-        here.process_data_events(5)
+        here.process_data_events(60)
         why = None
     except pika.exceptions.ConnectionClosedByBroker as closed:
         why = closed
@@ -32,8 +32,8 @@ def test_CLU_23_drain_and_revive(bed):
         check(False, "a client came in")
     except GONE:
         pass
-    eq(states(bed, "n2"), {"n1": "marked for maintenance", "n2": "not under maintenance",
-                           "n3": "not under maintenance"})
+    wanted = {"n1": "marked for maintenance", "n2": "not under maintenance", "n3": "not under maintenance"}
+    until(lambda: states(bed, "n2") == wanted, "n2 knows of it", last=lambda: states(bed, "n2"))
     check("true" in bed.ctl("n1", "status", "--formatter", "json").stdout.split("is_under_maintenance")[1][:8], "status")
     sender = bed.channel("n2", confirm=True)  # the majority has a leader that is not n1
     sender.queue_declare("made.meanwhile", durable=True)
@@ -41,7 +41,7 @@ def test_CLU_23_drain_and_revive(bed):
     text = bed.ctl("n1", "check_if_node_is_quorum_critical", tool="rabbitmq-queues").text
     check("Node rabbit@n1 seems to be in maintenance mode, the check does not apply" in text, text)
     bed.ctl("n1", "revive", tool="rabbitmq-upgrade")
-    eq(set(states(bed, "n3").values()), {"not under maintenance"})
+    until(lambda: set(states(bed, "n3").values()) == {"not under maintenance"}, "n3 knows of the end")
     eq(bed.drain("n1", "q"), ["m"])
 
 
@@ -58,7 +58,7 @@ def test_CLU_23_clients_leave_evenly(bed):
         return sum(link.is_open for link in links)
     bed.ctl("n1", "drain", "--spread", "4", tool="rabbitmq-upgrade")
     counts = [alive()]
-    deadline = time.monotonic() + 20
+    deadline = time.monotonic() + 60
     while counts[-1] and time.monotonic() < deadline:
         time.sleep(0.2)
         counts.append(alive())

@@ -86,7 +86,7 @@ def test_OBS_06_a_node_that_is_cut_off_is_not_ready_for_clients(bed):
     connection = bed.connect("n3")
     bed.cut("n3")
     until(lambda: all(status(bed, "n3", path) == 503 for path in checks), "n3 says it", 20)
-    eq([status(bed, "n1", path) for path in checks], [200, 200])
+    until(lambda: all(status(bed, "n1", path) == 200 for path in checks), "the majority is ready")
     get(bed, "n3", IN_SERVICE)
     check(not any(closed_by_broker(connection) for _ in range(10)), "n3 paused without the setting")
     bed.heal()
@@ -171,9 +171,11 @@ def test_CLU_16_a_broken_link_moves_no_leader_to_a_disc_that_stalls(bed):
     bed["n2"].start(env=bed.slow_disc())
     for name in ("n2", "n3"):
         bed.join(name, "n1")
+    bed.await_votes("n1", "n2", "n3")
     channel = bed.channel("n1", confirm=True)
     channel.queue_declare("q", durable=True, arguments={"x-queue-type": "quorum"})
     channel.basic_publish("", "q", "first", PERSISTENT)
+    bed.await_copies("n1")
     (bed["n2"].folder / "run" / "slow-sync").write_text("700")
     bed.cut("n1", "n3")
     for n in range(8):  # each waits for that disc: together longer than leaders take to move

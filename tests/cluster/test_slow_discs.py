@@ -12,6 +12,7 @@ def begin(bed):
         host.start(env=bed.slow_disc())
     for name in ("n2", "n3"):
         bed.join(name, "n1")
+    bed.await_votes("n1", "n2", "n3")
 
 
 def slow_down(bed, ms, *names):

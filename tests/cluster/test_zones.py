@@ -20,6 +20,7 @@ def form(bed, zones, key="zone"):
     bed.start(*names)
     for name in names[1:]:
         bed.join(name, names[0])
+    bed.until_running(names, names)
     until(lambda: len(bed.status("n1").get("node_tags", {})) == len(zones), "all tags are known", 20)
 
 

@@ -10,7 +10,7 @@ import threading
 import time
 
 import pika
-from harness import check
+from harness import PATIENCE_S, check
 
 LOST = (pika.exceptions.AMQPError, OSError)
 PERSISTENT = pika.BasicProperties(delivery_mode=2)
@@ -29,7 +29,7 @@ class Worker(threading.Thread):
         super().__init__(name=name, daemon=True)
         self.bed, self.host, self.over, self.link = bed, host, threading.Event(), None
         self.errors, self.crash, self.channels = [], None, 0
-        bed.on_end(self.finish)
+        bed.on_end(lambda: self.finish(grace=0.5))
         self.start()
 
     def run(self):
@@ -48,8 +48,10 @@ class Worker(threading.Thread):
     def work(self, channel):
         raise NotImplementedError
 
-    def finish(self, timeout=10):
+    def finish(self, timeout=10, grace=15):
+        """A confirm that is under way may take `grace` seconds. After that, the connection is cut."""
         self.over.set()
+        self.join(grace)
         for _ in range(int(timeout * 2)):
             self.join(0.5)
             if not self.is_alive():
@@ -88,7 +90,7 @@ class Publisher(Worker):
             if self.pause:
                 self.over.wait(self.pause)
 
-    def wait_more(self, count, timeout=30):
+    def wait_more(self, count, timeout=PATIENCE_S):
         """Waits for `count` further confirms."""
         goal, deadline = len(self.confirmed) + count, time.monotonic() + timeout
         while len(self.confirmed) < goal:

@@ -205,7 +205,7 @@ def closes_connection(code, start="", ids=None):
     return _closes(ConnectionClosed, code, start, ids)
 
 
-def until(probe, what="condition", timeout=10.0, pause=0.02):
+def until(probe, what="condition", timeout=60.0, pause=0.02):
     """Polls until `probe()` is true and returns its value; an AssertionError at the deadline."""
     deadline = time.monotonic() + timeout
     while True:
@@ -222,7 +222,7 @@ def count(ch, queue):
     return ch.declare(queue, passive=True).message_count
 
 
-def until_count(ch, queue, n, timeout=10.0):
+def until_count(ch, queue, n, timeout=60.0):
     until(lambda: count(ch, queue) == n, f"{queue} has {n} ready", timeout)
 
 

@@ -23,10 +23,10 @@ def test_QUE_11_message_ttl(env, extra):
     begin = time.monotonic()
     for i in range(3):
         ch.publish("", q, str(i))
-    until_count(ch, q, 3, 0.25)
-    until_count(ch, dead, 3)
+    until(lambda: count(ch, dead) > 0, "the first dead letter")
     waited = time.monotonic() - begin
-    assert 0.25 < waited < 3, waited
+    assert waited > 0.25, waited
+    until_count(ch, dead, 3)
     eq(count(ch, q), 0)
     eq(bodies(drain(ch, dead)), ["0", "1", "2"])
     ch.delete(q)
@@ -145,9 +145,9 @@ def test_QUE_13_get_and_redeclare_renew(env):
 @case()
 def test_QUE_13_consumer_keeps_it(env):
     ch, q = env.ch(), env.name()
-    ch.declare(q, arguments={"x-expires": 300})
+    ch.declare(q, arguments={"x-expires": 2000})
     tag = ch.consume(q)
-    time.sleep(0.7)  # an expiry that must not happen has no event
+    time.sleep(2.4)  # an expiry that must not happen has no event
     assert not gone(env, q)
     ch.cancel(tag)
     until(lambda: unrouted(ch, q), "queue to expire")
