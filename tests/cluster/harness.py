@@ -60,7 +60,8 @@ def case(count=3, *, names=None, joined=True, start=True, ram=(), conf="", cooki
     second_site   so many more hosts (s1, s2, ...) form a cluster of their own, with another cookie
     start         nodes run when the test begins
     conf, env     text of rabbitmq.conf and environment of every node
-    long          only with --long; alone: measures time, runs by itself; weight: seconds, roughly
+    long          only with --long; a set of suffixes keeps only those entries of the table for it
+    alone, weight it measures time and runs by itself; its seconds, roughly
     oracle        False when RabbitMQ 3.10 cannot or does not do this
     waits         what is missing for it to pass; such a test runs only with --pending
     table         {suffix: argument}: one test per entry
@@ -71,9 +72,11 @@ def case(count=3, *, names=None, joined=True, start=True, ram=(), conf="", cooki
                 "waits": waits, "second": tuple(sites.second_names(second_site))}
 
     def register(function):
+        assert not isinstance(long, set) or long < set(table), f"{function.__name__}: wrong entries in `long`"
         for suffix, arg in (table or {None: None}).items():
             name = function.__name__ + ("" if suffix is None else f"[{suffix}]")
-            TESTS.append(Test(function, name, () if table is None else (arg,), settings))
+            own = {**settings, "long": suffix in long} if isinstance(long, set) else settings
+            TESTS.append(Test(function, name, () if table is None else (arg,), own))
         return function
     return register
 

@@ -194,7 +194,7 @@ def forwarding_to(queue, ttl=None):
     return arguments if ttl is None else {**arguments, "x-message-ttl": ttl}
 
 
-@case(3, second_site=1, oracle=False, weight=12)
+@case(3, second_site=1, oracle=False, weight=24)
 def test_BAK_2_moving_messages_are_saved_across_a_failover(bed):
     channel = bed.channel("n1")
     for queue, arguments in {"a-dead": None, "z-expiring": forwarding_to("a-dead", 200),
@@ -345,7 +345,7 @@ def test_BAK_3_bad_input_changes_nothing_and_the_kept_file_is_restored(bed):
     eq(last_backup(bed, "n1"), None)
 
 
-@case(2, second_site=1, oracle=False, weight=6)
+@case(2, second_site=1, oracle=False, weight=17)
 def test_BAK_6_a_stopped_node_and_a_kept_store_are_saved(bed):
     fill_sample(bed, "n1")
     bed.channel("n2").queue_declare("elsewhere", durable=True, arguments={"x-replicas": 1})

@@ -23,7 +23,8 @@ def one_cluster(bed, timeout=30):
     bed.until_members(ALL, ALL)
 
 
-@case(weight=8, table={"".join(order): order for order in itertools.permutations(ALL)})
+@case(weight=8, table={"".join(order): order for order in itertools.permutations(ALL)},
+      long={"n1n3n2", "n2n1n3", "n2n3n1", "n3n1n2"})
 def test_CLU_14_any_boot_order(bed, order):
     """Stopped one after the other, started one after the other, in each of the six orders (pain 13)."""
     channel = bed.channel("n2", confirm=True)
@@ -78,7 +79,7 @@ def test_CLU_21_discovery_makes_one_cluster(bed):
     eq([row["name"] for row in bed.rows("n3", "list_queues", "name")], ["kept"])
 
 
-@case(conf=DISCOVERY, joined=False, start=False, weight=15, oracle=False)
+@case(conf=DISCOVERY, joined=False, start=False, weight=15, oracle=False, long=True)
 def test_CLU_22_four_first_boots_make_four_clusters(bed):
     first_boots(bed, 4)
 

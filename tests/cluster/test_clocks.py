@@ -22,7 +22,8 @@ def confirmed_and_stored(bed, name, bodies):
 
 
 @case(ram=("n3",), weight=10, oracle=False,
-      table={"ahead_before_the_backup": (86_400, 0), "ahead_in_the_lost_run": (0, 3_600)})
+      table={"ahead_before_the_backup": (86_400, 0), "ahead_in_the_lost_run": (0, 3_600)},
+      long={"ahead_before_the_backup"})
 def test_CLU_21_a_restored_node_is_a_new_run_whatever_its_clock_says(bed, shifts):
     """On a RAM node: nothing else would notice that its data is older."""
     bed.channel("n1").queue_declare("q", durable=True)

@@ -24,7 +24,7 @@ def test_BAK_1_a_lone_node_saves_transient_messages_also_from_pages(bed):
     check(bed.drain("n1", "mixed") == sent, "the backup has changed the queue")
 
 
-@case(3, oracle=False)
+@case(3, oracle=False, weight=20)
 def test_BAK_1_a_message_of_several_log_entries_passes_through_a_node_without_a_copy(bed):
     large = os.urandom(70 << 20)
     channel = bed.channel("n1", confirm=True)

@@ -41,7 +41,7 @@ STRIKES = {
 }
 
 
-@case(weight=10, oracle=False, table=STRIKES)
+@case(weight=10, oracle=False, table=STRIKES, long={"is_cut_off", "stops", "has_its_app_stopped"})
 def test_QUE_22_clients_see_but_a_pause_when_the_leader(bed, strike):
     bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)
     first = until(lambda: leader(bed, "n1"), "a leader")
@@ -91,7 +91,7 @@ def load(bed):
     return Load(bed, arguments=QUORUM)
 
 
-@case(weight=12, oracle=False)
+@case(weight=19, oracle=False)
 def test_C3_copies_of_a_killed_node(bed):
     """Its queues go on without it; it comes back and catches up."""
     all_of_them = load(bed)
@@ -102,7 +102,7 @@ def test_C3_copies_of_a_killed_node(bed):
     all_of_them.check()
 
 
-@case(weight=12, oracle=False)
+@case(weight=22, oracle=False, long=True)
 def test_C3_copies_of_a_node_that_hangs(bed):
     all_of_them = load(bed)
     bed["n2"].pause()
@@ -113,7 +113,7 @@ def test_C3_copies_of_a_node_that_hangs(bed):
     all_of_them.check()
 
 
-@case(weight=12, oracle=False)
+@case(weight=12, oracle=False, long=True)
 def test_C3_copies_when_all_are_killed_at_once(bed):
     all_of_them = load(bed)
     bed.power_off(*ALL)
@@ -121,7 +121,7 @@ def test_C3_copies_when_all_are_killed_at_once(bed):
     all_of_them.check()
 
 
-@case(weight=15, oracle=False)
+@case(weight=29, oracle=False, long=True)
 def test_CLU_16_copies_on_two_sides(bed):
     """The majority serves every queue; the one alone confirms nothing."""
     all_of_them = load(bed)
@@ -137,7 +137,7 @@ def test_CLU_16_copies_on_two_sides(bed):
     all_of_them.check()
 
 
-@case(weight=12, oracle=False)
+@case(weight=27, oracle=False, long=True)
 def test_CLU_16_copies_that_do_not_all_hear_each_other(bed):
     all_of_them = load(bed)
     bed.cut("n1", "n3")
@@ -239,7 +239,7 @@ def test_QUE_25_the_copy_of_a_replaced_node_votes(bed):
     eq(len(bed.drain("n3", "q")), 210)
 
 
-@case(weight=25, oracle=False)
+@case(weight=25, oracle=False, long=True)
 def test_QUE_25_the_last_two_meet_over_a_slow_link(bed):
     """Heartbeats do not wait behind the backlog: the queue keeps its leader until the other copy has all of it."""
     bed.channel("n2").queue_declare("q", durable=True, arguments=QUORUM)
@@ -445,7 +445,7 @@ def test_CLU_23_maintenance_hands_over_queues(bed):
         bed.ctl(name, "revive", tool="rabbitmq-upgrade")
 
 
-@case(weight=15, oracle=False, table={"classic": ({}, 100), "quorum": (QUORUM, 40)})
+@case(weight=32, oracle=False, table={"classic": ({}, 100), "quorum": (QUORUM, 40)}, long={"classic"})
 def test_PUB_11_large_messages_between_nodes(bed, kind):
     """To a queue on another node and from there."""
     arguments, megabytes = kind
@@ -487,7 +487,7 @@ def test_QUE_32_a_queue_deleted_while_a_copy_is_away(bed):
 
 
 @case(weight=10, oracle=False, table={"stopped": lambda bed, host: bed.ctl(host, "stop"),
-                                      "terminated": lambda bed, host: bed[host].stop()})
+                                      "terminated": lambda bed, host: bed[host].stop()}, long={"terminated"})
 def test_D1_a_node_without_clients_hands_its_queues_over_before_it_stops(bed, stop):
     """Each queue has its next leader by then: nobody has to miss the old one first."""
     for number in range(20):

@@ -33,7 +33,8 @@ def stop_and_count(bed):
     eq(lengths(), {"q": 0, "dead": COUNT})
 
 
-@case(weight=10, oracle=False, table={"at_most_once": {}, "at_least_once": AT_LEAST_ONCE})
+@case(weight=20, oracle=False, table={"at_most_once": {}, "at_least_once": AT_LEAST_ONCE},
+      long={"at_most_once"})
 def test_CLU_13_a_stop_neither_loses_nor_repeats_dead_letters(bed, arguments):
     expires_now(bed, "n3", arguments)
     stop_and_count(bed)
@@ -56,7 +57,7 @@ def test_CLU_13_the_stop_of_a_lone_node_loses_no_dead_letter(bed):
     stop_and_count(bed)
 
 
-@case(1, weight=5, oracle=False)
+@case(1, weight=18, oracle=False)
 def test_DLX_07_a_crash_loses_no_dead_letter(bed):
     watcher = bed.channel("n1")
     expires_now(bed, "n1", {})

@@ -62,7 +62,8 @@ def test_DLY_06_a_killed_leader_loses_and_repeats_nothing(bed):
     until(lambda: held(bed, "n3") == 0, "nothing is held back")
 
 
-@case(3, weight=15, oracle=False, table={"and_its_queues_leader": "n1", "alone": "n2"})
+@case(3, weight=25, oracle=False, table={"and_its_queues_leader": "n1", "alone": "n2"},
+      long={"and_its_queues_leader"})
 def test_DLY_06_a_leader_killed_while_it_sends_repeats_nothing(bed, queue_leader):
     """Its node is killed while thousands are on their way to their queue: each is in the queue once."""
     bed.channel(queue_leader).queue_declare("work", durable=True)

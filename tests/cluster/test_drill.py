@@ -108,7 +108,7 @@ def test_drill_flipped_bit(bed):
     shows(text, r"^flipped-bit n\d .* 0 +0.* 0 +ok$")
 
 
-@case(**NOTHING, weight=15)
+@case(**NOTHING, weight=15, long=True)
 def test_drill_power_failure(bed):
     text = drill("--only", "power-failure", "--no-times", "--bin", bed.bin)
     shows(text, r"^power-failure .* 0 +0.* 0 +ok$", r"^\d+ messages were confirmed; none was lost")

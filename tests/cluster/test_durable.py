@@ -24,7 +24,7 @@ def may_stop(bed, name):
     return done.returncode == 0
 
 
-@case(weight=10, oracle=False, table=STRIKES)
+@case(weight=18, oracle=False, table=STRIKES, long={"hangs"})
 def test_D4_clients_see_but_a_pause_when_the_queues_node(bed, strike):
     bed.channel("n1").queue_declare("q", durable=True)
     here, there = "n2", "n3"

@@ -20,8 +20,9 @@ ALL = ("n1", "n2", "n3")
 class Load:
     """Nine publishers: from each node to the queue of each node."""
 
-    def __init__(self, bed, pause=0.004, arguments=None):
+    def __init__(self, bed, arguments=None):
         self.bed = bed
+        pause = 0.004 if bed.timed else 0.02  # Most of a test's time goes into reading the messages back.
         for name in ALL:
             channel = bed.channel(name)
             channel.queue_declare(f"q.{name}", durable=True, arguments=arguments)
@@ -52,7 +53,7 @@ class Load:
 # -- nodes -----------------------------------------------------------------------------------------
 
 
-@case(weight=12, oracle=False, table={name: name for name in ALL})
+@case(weight=18, oracle=False, table={name: name for name in ALL}, long={"n2", "n3"})
 def test_C3_kill_9_of_each_node(bed, victim):
     load = Load(bed)
     others = [name for name in ALL if name != victim]
@@ -63,7 +64,7 @@ def test_C3_kill_9_of_each_node(bed, victim):
     load.check()
 
 
-@case(weight=12, oracle=False, table={name: name for name in ALL})
+@case(weight=22, oracle=False, table={name: name for name in ALL}, long={"n2", "n3"})
 def test_C3_sigstop_of_each_node(bed, victim):
     """Three seconds of silence: the others go on; the one that wakes finds its place by itself."""
     load = Load(bed)
@@ -130,7 +131,7 @@ def deleted(bed, name, queue):
         return False
 
 
-@case(weight=15, oracle=False, table={name: name for name in ALL})
+@case(weight=33, oracle=False, table={name: name for name in ALL}, long={"n2", "n3"})
 def test_CLU_16_two_and_one(bed, lonely):
     """The majority goes on with every queue, the one alone confirms nothing."""
     load = Load(bed)
@@ -154,7 +155,8 @@ def test_CLU_16_two_and_one(bed, lonely):
     load.check()
 
 
-@case(weight=12, oracle=False, table={"n1 to n3": ("n1", "n3"), "n3 to n1": ("n3", "n1"), "n2 to n3": ("n2", "n3")})
+@case(weight=26, oracle=False, table={"n1 to n3": ("n1", "n3"), "n3 to n1": ("n3", "n1"), "n2 to n3": ("n2", "n3")},
+      long={"n3 to n1", "n2 to n3"})
 def test_CLU_16_one_way_cut(bed, pair):
     load = Load(bed)
     bed.cut(*pair, one_way=True)
@@ -163,7 +165,8 @@ def test_CLU_16_one_way_cut(bed, pair):
     load.check()
 
 
-@case(weight=12, oracle=False, table={"n1-n3": ("n1", "n3"), "n1-n2": ("n1", "n2"), "n2-n3": ("n2", "n3")})
+@case(weight=23, oracle=False, table={"n1-n3": ("n1", "n3"), "n1-n2": ("n1", "n2"), "n2-n3": ("n2", "n3")},
+      long={"n1-n2", "n2-n3"})
 def test_CLU_16_partial_cut(bed, pair):
     """Two do not hear each other, the third hears both: the one reached by all decides; all heals."""
     load = Load(bed)
@@ -179,7 +182,7 @@ def test_CLU_16_partial_cut(bed, pair):
 BLIPS = {"5 ms": 0.005, "50 ms": 0.05, "300 ms": 0.3, "1 s": 1.0, "5 s": 5.0}
 
 
-@case(weight=15, oracle=False, table=BLIPS)
+@case(weight=15, oracle=False, table=BLIPS, long={"5 ms", "50 ms", "1 s", "5 s"})
 def test_CLU_16_blip(bed, seconds):
     """Pain 10: however short or long, afterwards there is one cluster and nothing is lost."""
     load = Load(bed)
@@ -199,7 +202,7 @@ def test_CLU_16_long_cut(bed, seconds):
     test.check()
 
 
-@case(weight=15, oracle=False)
+@case(weight=28, oracle=False)
 def test_C3_loss_and_delay(bed):
     """5 % loss and 20 ms of delay on every cable: slower, and nothing else."""
     load = Load(bed)
@@ -217,7 +220,7 @@ def test_C3_loss_and_delay(bed):
 # -- detection -------------------------------------------------------------------------------------
 
 
-@case(alone=True, weight=8, oracle=False, table={"kill": 2.0, "cut": 5.0, "pause": 5.0})
+@case(alone=True, weight=8, oracle=False, table={"kill": 2.0, "cut": 5.0, "pause": 5.0}, long=True)
 def test_CLU_17_how_soon_a_dead_node_is_seen(bed, goal):
     """RabbitMQ needs 60 s for a silent node; the goals of reliability.md D with room for this machine."""
     how = {2.0: "kill"}.get(goal) or ("cut" if "[cut]" in bed.test.name else "pause")
@@ -228,7 +231,7 @@ def test_CLU_17_how_soon_a_dead_node_is_seen(bed, goal):
     bed.until_running(ALL, set(ALL), 15)
 
 
-@case(weight=15, oracle=False)
+@case(weight=15, oracle=False, long=True)
 def test_CLU_17_busy_is_not_dead(bed):
     """Short pauses of 200 ms, again and again, make nobody leave (pain 7)."""
     for _ in range(15):

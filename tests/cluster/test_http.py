@@ -310,7 +310,7 @@ def one_queue_each(bed):
         channel.connection.process_data_events(0)
 
 
-@case(env=PLUGIN, alone=True, weight=12, oracle=False)
+@case(env=PLUGIN, alone=True, weight=12, oracle=False, long=True)
 def test_D9_http_with_a_killed_node(bed):
     """Answers within a second, at once and later; what lived there is shown as down, and refused with its name."""
     one_queue_each(bed)

@@ -267,7 +267,7 @@ def commands_do_not_wait(bed, begin, end, commands):
     bed.until_running(ALL, set(ALL))
 
 
-@case(alone=True, weight=12, oracle=False)
+@case(alone=True, weight=12, oracle=False, long=True)
 def test_D9_commands_with_a_hung_node(bed):
     commands_do_not_wait(bed, bed["n3"].pause, bed["n3"].resume, COMMANDS)
 

@@ -55,7 +55,7 @@ def lacking(bed, asked):
             and f"rabbit@{name}." not in str(row["synchronised_slave_pids"])}
 
 
-@case(weight=20, oracle=False, env=PLUGIN, table={"classic": None, "quorum": QUORUM})
+@case(weight=20, oracle=False, env=PLUGIN, table={"classic": None, "quorum": QUORUM}, long={"quorum"})
 def test_CLU_24_a_rolling_restart_waits_for_the_node_that_is_back(bed, arguments):
     leave_behind(bed, "n3", ALL, arguments)
     behind = "queue 'q' in vhost '/'.* would have to wait: the copy on rabbit@n3 is behind"

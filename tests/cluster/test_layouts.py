@@ -58,7 +58,7 @@ def test_WIT_1_deploy_cluster_refuses_wrong_layouts(bed):
     check(hosts.find(bed.name) is None, "a refused command made hosts")
 
 
-@case(**NOTHING, weight=40)
+@case(**NOTHING, weight=40, long=True)
 def test_ZON_2_drill_cuts_a_zone_off(bed):
     text = drill("--only", "zone", "--hold", "3", "--no-times", "--bin", bed.bin)
     shows(text, r"^zone [abc] .* 0 +0.* 0 +ok$", r"^\d+ messages were confirmed; none was lost")

@@ -5,7 +5,8 @@ from test_two_nodes import QUORUM, stop_in_order, survives_a_loss
 from traffic import PERSISTENT
 
 
-@case(4, weight=30, oracle=False, table={"reset": ("reset",), "ram": ("change_cluster_node_type", "ram")})
+@case(4, weight=30, oracle=False, table={"reset": ("reset",), "ram": ("change_cluster_node_type", "ram")},
+      long={"ram"})
 def test_CLU_08_the_only_voter_of_a_queue_does_not_leave(bed, command):
     """The nodes of its other copies are stopped, and lack what was confirmed since."""
     channel = bed.channel("n1", confirm=True)

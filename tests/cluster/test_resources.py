@@ -47,7 +47,7 @@ def alarm(bed, name, resource="disk"):
     return resource in bed.ctl(name, "-q", "alarms", tool="rabbitmq-diagnostics").text.lower()
 
 
-@case(1, joined=False, disc_mb=1200, weight=30)
+@case(1, joined=False, disc_mb=1200, weight=62, long=True)
 def test_ALM_02_the_disc_alarm_comes_in_time_and_goes(bed):
     """With nothing configured publishers stop in time, and the space comes back behind consumers."""
     before = free(bed["n1"])

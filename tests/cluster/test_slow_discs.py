@@ -47,7 +47,8 @@ def test_CLU_17_a_cluster_whose_discs_are_all_slow_keeps_its_leaders(bed):
     eq([publisher.nacked, bed.rows("n2", "failover_history")], [0, []])
 
 
-@case(start=False, weight=15, oracle=False, table={"all": (450, "n2", "n3"), "one_survivor": (900, "n2")})
+@case(start=False, weight=15, oracle=False, table={"all": (450, "n2", "n3"), "one_survivor": (900, "n2")},
+      long={"all"})
 def test_CLU_17_nodes_with_slow_discs_elect_a_leader(bed, slow):
     publisher = publishing(bed)
     slow_down(bed, *slow)
@@ -69,7 +70,7 @@ def test_CLU_17_no_node_stands_still_for_its_state_file(bed):
     eq(bed.rows("n3", "failover_history"), [])
 
 
-@case(start=False, weight=30, oracle=False)
+@case(start=False, weight=49, oracle=False)
 def test_CLU_24_nodes_with_slow_discs_hand_their_votes_over(bed):
     publisher = publishing(bed)
     slow_down(bed, 900, "n1", "n2", "n3")
@@ -95,7 +96,7 @@ def test_QUE_06_an_auto_delete_queue_is_gone_before_cancel_ok_on_slow_discs(bed)
     eq(bed.drain("n3", "q"), ["for the new queue"])
 
 
-@case(start=False, weight=25, oracle=False, conf="warren.rebalance_after = 1000\n")
+@case(start=False, weight=38, oracle=False, conf="warren.rebalance_after = 1000\n")
 def test_CLU_17_leaders_do_not_spread_to_a_slow_disc(bed):
     begin(bed)
     slow_down(bed, 700, "n2")

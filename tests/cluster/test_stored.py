@@ -144,7 +144,7 @@ def killed_during_a_start(bed, flags, step):
 FIRST_STARTS = {"the first start": False, "the first with all flags": True}
 
 
-@case(1, start=False, weight=25, oracle=False, table=FIRST_STARTS)
+@case(1, start=False, weight=25, oracle=False, table=FIRST_STARTS, long={"the first start"})
 def test_CLU_26_a_node_with_the_first_releases_data_is_killed_during(bed, flags):
     killed_during_a_start(bed, flags, step=2)
 

@@ -61,7 +61,7 @@ def everything(bed, name, tag):
     channel.connection.close()
 
 
-@case(2, weight=10, oracle=False, table={how: how for how in STOPS})
+@case(2, weight=10, oracle=False, table={how: how for how in STOPS}, long={"SIGTERM"})
 def test_CLU_13_the_other_of_two_goes_on_whole(bed, how):
     """Whichever of them leads, one after the other is away for maintenance."""
     bed.channel("n1").queue_declare("copied", durable=True, arguments=QUORUM)
@@ -93,7 +93,8 @@ def test_CLU_13_a_restart_of_both_leaves_no_gap(bed):
     everything(bed, "n2", "alone")
 
 
-@case(3, weight=8, oracle=False, table={"together": 0, "one after the other": 0.08})
+@case(3, weight=8, oracle=False, table={"together": 0, "one after the other": 0.08},
+      long={"one after the other"})
 def test_CLU_13_two_of_three_stop(bed, gap):
     """The leader first; the second must neither take its leaderships nor count on its vote."""
     bed.channel("n1").queue_declare("copied", durable=True, arguments=QUORUM)
@@ -140,7 +141,7 @@ def test_CLU_10_the_other_of_two_is_forgotten(bed):
     eq(bed.members("n1"), {"n1"})
 
 
-@case(2, weight=12, oracle=False)
+@case(2, weight=19, oracle=False)
 def test_CLU_14_who_stopped_first_waits_for_the_last(bed):
     """Both are stopped, one behind the other. The first knows less: started alone it decides nothing."""
     until(lambda: voters(bed, "n1") == BOTH, "both vote", 15)
@@ -322,14 +323,14 @@ def test_CLU_16_autoheal_and_a_cut_make_two_clusters_that_are_never_mixed(bed):
     eq([row["name"] for row in bed.rows("n2", "list_queues", "name")], ["of.n1"])
 
 
-@case(3, weight=12, oracle=False)
+@case(3, weight=65, oracle=False)
 def test_CLU_08_nobody_leaves_so_that_the_others_stop(bed):
     """n2 is down for a reboot: a queue's copy on n3 is needed, until n3 has handed its votes over."""
     bed.channel("n1").queue_declare("copied", durable=True, arguments=QUORUM)
     until(lambda: voters(bed, "n1") == ALL, "all vote", 15)
     bed["n2"].kill()
     until(lambda: bed.running("n1") == {"n1", "n3"}, "n2 is seen as down", 20)
-    done = bed.ctl("n1", "delete_member", "copied", "rabbit@n3", tool="rabbitmq-queues", code=69)
+    done = bed.ctl("n1", "delete_member", "copied", "rabbit@n3", "-t", "10", tool="rabbitmq-queues", code=69)
     shows(done.text, "no_majority_left", "queue 'copied'", "rabbit@n2 does not answer")
     everything(bed, "n1", "refused")
     bed.ctl("n3", "stop_app")

@@ -129,7 +129,7 @@ def test_CLU_25_flags_are_enabled_only_with_all_members(bed):
     eq(state(bed, "n2"), "enabled")
 
 
-@case(weight=10, joined=False, start=False, oracle=False)
+@case(weight=15, joined=False, start=False, oracle=False)
 def test_CLU_26_queues_of_an_earlier_release_get_copies(bed):
     """What that release kept on one node opens as it is, and outlives the node once the cluster's flags are on."""
     put(bed, FIRST, "n1")

@@ -173,7 +173,8 @@ FAULTS = {
 }
 
 
-@case(3, joined=False, oracle=False, weight=25, table={fault: fault for fault in FAULTS})
+@case(3, joined=False, oracle=False, weight=25, table={fault: fault for fault in FAULTS},
+      long={"freeze", "drain"})
 def test_WIT_3_and_5_either_data_node_fails_and_returns(bed, fault):
     """The second failure shows that the returned node has what the other confirmed alone."""
     begin, end = FAULTS[fault]
@@ -252,7 +253,8 @@ def test_WIT_6_the_loss_of_the_witness_or_of_a_link_to_it_stops_nothing(bed):
     finish(bed, publishers, "n1")
 
 
-@case(3, joined=False, oracle=False, weight=25, table={"both ways": False, "one way": True})
+@case(3, joined=False, oracle=False, weight=25, table={"both ways": False, "one way": True},
+      long={"both ways"})
 def test_WIT_6_exactly_one_data_node_goes_on_when_they_lose_each_other(bed, one_way):
     queues = form(bed)
     publishers = {name: load(bed, name, queues) for name in DATA}
