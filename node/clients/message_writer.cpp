@@ -118,13 +118,14 @@ Result<void> MessageWriter::open_record(std::string_view props) {
   return {};
 }
 
-/// Makes room for `more` bytes of the body. The block grows fourfold, so all growth together copies
-/// only a third of its final size.
+/// Makes room for `more` bytes of the body. The block grows fourfold, in steps that are counted
+/// back from its final size. All earlier blocks together therefore have a third of that size.
 void MessageWriter::grow_record(std::size_t more) {
   Block& old = *batch_->block;
   const auto done = static_cast<std::size_t>(open_.at - old.data());
   const std::size_t whole = done + open_.body_left + open_.native_room;
-  const std::size_t capacity = std::min(whole, std::max(old.capacity() * 4, done + more));
+  std::size_t capacity = whole;
+  while (capacity / 4 >= done + more) capacity /= 4;
   BlockRef grown = Block::make(capacity, kEntryFront);
   std::memcpy(grown->append(capacity), old.data(), done);
   batch_->block = std::move(grown);

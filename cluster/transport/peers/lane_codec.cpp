@@ -17,9 +17,11 @@ constexpr std::size_t kLongHeadBytes = 9;
 constexpr std::array<std::size_t, kLanes> kShare{16u << 10, 112u << 10, 64u << 10, 64u << 10};
 /// Less is not worth a chunk of its own.
 constexpr std::size_t kChunkMinBytes = 1024;
-/// A frame's memory is taken as it arrives beyond this, whatever its length claims to be. A smaller
-/// frame is never moved while it grows, and reserved pages cost nothing until they are written.
+/// A frame up to this size gets its whole buffer at once, so it is never moved while it grows.
+/// Reserved pages cost nothing until they are written.
 constexpr std::size_t kReserveMaxBytes = 20u << 20;
+/// A larger frame gets its whole buffer only after this much of it has arrived.
+constexpr std::size_t kFirstPartBytes = 1u << 20;
 
 }  // namespace
 
@@ -116,7 +118,7 @@ Result<> LaneReader::take_head() {
       return make_error(Errc::corruption, "malformed peer stream: a frame is too large");
     partial.open = true;
     partial.bytes.clear();
-    partial.bytes.reserve(std::min(partial.total, kReserveMaxBytes));
+    partial.bytes.reserve(partial.total <= kReserveMaxBytes ? partial.total : kFirstPartBytes);
   }
   const std::size_t rest = partial.total - partial.bytes.size();
   const bool fits = last_ ? left_ == rest : left_ > 0 && left_ < rest;
@@ -128,6 +130,8 @@ Result<> LaneReader::take_head() {
 void LaneReader::take_body(std::string_view& bytes, std::vector<LaneFrame>& out) {
   Partial& partial = lanes_[lane_];
   const std::size_t length = std::min(left_, bytes.size());
+  // Growing step by step would leave freed copies that are together as large as the frame.
+  if (partial.bytes.size() + length > partial.bytes.capacity()) partial.bytes.reserve(partial.total);
   partial.bytes.append(bytes.substr(0, length));
   bytes.remove_prefix(length);
   left_ -= length;
