@@ -1,6 +1,7 @@
 #pragma once
 // Converts the operations of a batch into RocksDB operations. A tail that several log entries have
-// in common is stored once. Owner: DiscStore, for one write.
+// in common is stored once, and a large tail is left to a PieceWriter. Owner: DiscStore, for one
+// write.
 
 #include <rocksdb/db.h>
 #include <rocksdb/write_batch.h>
@@ -8,7 +9,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -18,9 +21,24 @@ namespace warren::storage {
 
 class BatchEncoder {
  public:
-  /// `share`: whether bodies may be shared. Requires: `batch` outlives this object.
-  BatchEncoder(const WriteBatch& batch, bool share);
+  /// A tail of this size is stored in pieces.
+  static constexpr std::size_t kLargeBodyBytes = 4U << 20;
 
+  struct Body {
+    std::string users;  ///< the keys of the entries that use the body
+    std::string_view bytes;
+    std::size_t count{0};
+    std::uint64_t number{0};  ///< 0 until its row is written
+    std::uint32_t pieces{1};
+  };
+
+  /// `share`: whether bodies may have rows of their own. The entries of `vital_group` keep their
+  /// bodies, because safety copies cover only that group's rows. Requires: `batch` outlives this
+  /// object.
+  BatchEncoder(const WriteBatch& batch, bool share, std::optional<GroupUid> vital_group);
+
+  /// The bodies that must be written in pieces before write_to() is called.
+  const std::vector<Body*>& large_bodies() { return large_bodies_; }
   /// The approximate size of the keys and values that write_to() adds.
   std::size_t bytes() const { return bytes_; }
   /// Numbers the bodies from `first_body` on, and adds more rows than it has bodies.
@@ -28,19 +46,17 @@ class BatchEncoder {
                 std::uint64_t first_body);
 
  private:
-  struct Body {
-    std::string users;  ///< the keys of the entries that use the body
-    std::size_t count{0};
-    std::uint64_t number{0};  ///< 0 until its row is written
-  };
   /// Tails are the same body when they are the same bytes in memory.
   using Identity = std::pair<std::uintptr_t, std::size_t>;
 
   static Identity identity_of(const WriteBatch::Op& op);
+  bool may_share_tail(const WriteBatch::Op& op) const;
   Body* body_of(const WriteBatch::Op& op);
 
   const WriteBatch& batch_;
+  const std::optional<GroupUid> vital_group_;
   std::map<Identity, Body> bodies_;
+  std::vector<Body*> large_bodies_;
   std::size_t bytes_;
 };
 

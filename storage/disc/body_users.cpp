@@ -38,6 +38,7 @@ bool BodyUsers::is_live(BodyUser user, const FloorSnapshot& floors) const {
 
 std::optional<BodyUser> BodyUsers::keeper(const SharedBody& body,
                                           const FloorSnapshot& floors) const {
+  if (body.number >= writing_from_) return body.user(0);
   std::optional<BodyUser> best;
   for (std::size_t n = 0; n < body.user_count(); ++n) {
     const BodyUser user = body.user(n);
@@ -58,8 +59,11 @@ rocksdb::Status BodyUsers::find_users(const std::vector<LostRows>& lost,
     if (!go_on()) return rocksdb::Status::Aborted();
     const auto reference = decode_reference(rows->value().ToStringView());
     if (!reference) continue;
-    const std::string body = log_key(kBodyGroup, reference->body);
-    const auto holds = [&](const LostRows& range) { return range.from <= body && body < range.to; };
+    const std::string first = log_key(kBodyGroup, reference->body);
+    const std::string last = log_key(kBodyGroup, reference->body + reference->pieces - 1);
+    const auto holds = [&](const LostRows& range) {
+      return range.from <= last && first < range.to;
+    };
     if (std::ranges::none_of(lost, holds)) continue;
     std::string key = rows->key().ToString();
     std::string behind = key_behind(Keyspace::log, key);

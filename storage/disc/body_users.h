@@ -4,6 +4,7 @@
 #include <rocksdb/db.h>
 
 #include <atomic>
+#include <cstdint>
 #include <functional>
 #include <optional>
 #include <vector>
@@ -20,6 +21,11 @@ class BodyUsers {
   /// Requires: `db` and `log` outlive every flush and compaction.
   void attach(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& log);
 
+  /// Until end_writing(), the bodies from number `first` on are live, although their entries have
+  /// not been written yet.
+  void begin_writing(std::uint64_t first) { writing_from_ = first; }
+  void end_writing() { writing_from_ = kNoBody; }
+
   /// Returns one log entry that uses the body and may still be read, or nullopt if the body is
   /// dead. Bodies with the same live groups get the same keeper.
   std::optional<BodyUser> keeper(const SharedBody& body, const FloorSnapshot& floors) const;
@@ -30,10 +36,13 @@ class BodyUsers {
                              std::vector<LostRows>& users) const;
 
  private:
+  static constexpr std::uint64_t kNoBody = ~std::uint64_t{0};
+
   bool is_live(BodyUser user, const FloorSnapshot& floors) const;
 
   rocksdb::ColumnFamilyHandle* log_{nullptr};
   std::atomic<rocksdb::DB*> db_{nullptr};  // set after log_
+  std::atomic<std::uint64_t> writing_from_{kNoBody};
 };
 
 /// Whether the range holds shared bodies, and no entries of a group.

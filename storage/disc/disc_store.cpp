@@ -3,6 +3,7 @@
 #include "storage/disc/batch_stamp.h"
 #include "storage/disc/disc_store_impl.h"
 #include "storage/disc/flush.h"
+#include "storage/disc/piece_writer.h"
 
 #include <rocksdb/convenience.h>
 
@@ -156,15 +157,26 @@ Result<std::optional<std::string>> OpenDatabase::read_row(Keyspace space, std::s
 
 Result<std::optional<std::string>> OpenDatabase::resolve(std::string_view key, const BodyReference& reference) {
   if (reference.body == 0) return std::optional<std::string>(reference.head);
-  const std::string body_key = log_key(kBodyGroup, reference.body);
-  auto row = read_row(Keyspace::log, body_key);
-  // A lost body is forgotten once its users are known as lost, which may have happened just now.
-  if (row && !*row && lost->contains(Keyspace::log, key)) return lost_row("read");
-  if (!row || !*row) return row;
-  const auto body = decode_body(body_key, **row);
-  if (!body) return make_error(Errc::corruption, "read: a shared body is malformed");
-  (*row)->replace(0, (*row)->size() - body->bytes.size(), reference.head);
-  return row;
+  std::string whole;
+  for (std::uint32_t piece = 0; piece < reference.pieces; ++piece) {
+    const std::string body_key = log_key(kBodyGroup, reference.body + piece);
+    auto row = read_row(Keyspace::log, body_key);
+    // A lost body is forgotten once its users are known as lost, which may have happened just now.
+    if (row && !*row && lost->contains(Keyspace::log, key)) return lost_row("read");
+    if (!row || !*row) return row;
+    const auto body = decode_body(body_key, **row);
+    if (!body) return make_error(Errc::corruption, "read: a shared body is malformed");
+    if (reference.pieces == 1) {
+      (*row)->replace(0, (*row)->size() - body->bytes.size(), reference.head);
+      return row;
+    }
+    if (piece == 0) {
+      whole.reserve(reference.head.size() + body->bytes.size() * reference.pieces);
+      whole.append(reference.head);
+    }
+    whole.append(body->bytes);
+  }
+  return std::optional<std::string>(std::move(whole));
 }
 
 DiscStore::DiscStore(std::shared_ptr<OpenDatabase> open, std::string path, Logger& log,
@@ -238,10 +250,27 @@ void DiscStore::add_retired() {
   forgotten_.clear();
 }
 
+/// The sync of the batch with the entries also covers the pieces before it.
+Result<void> DiscStore::write_piece(OpenDatabase& open, std::string_view key, std::string_view prefix,
+                                    std::string_view bytes) {
+  const std::size_t size = key.size() + prefix.size() + bytes.size();
+  begin_batch(size + kOpOverhead + kBatchOverhead);
+  const rocksdb::Slice whole_key = slice(key);
+  const std::array<rocksdb::Slice, 2> value{slice(prefix), slice(bytes)};
+  batch_.Put(open.families[static_cast<std::size_t>(Keyspace::log)], rocksdb::SliceParts(&whole_key, 1),
+             rocksdb::SliceParts(value.data(), 2));
+  bytes_written_.fetch_add(size, std::memory_order_relaxed);
+  open.log_files->add_bytes(size);
+  return commit_batch(open, Durability::buffered);
+}
+
 Result<void> DiscStore::write(const WriteBatch& batch, Durability durability) {
   auto open = usable();
   if (!open) return open.error();
-  BatchEncoder encoder(batch, share_bodies_);
+  BatchEncoder encoder(batch, share_bodies_, (*open)->vital_group);
+  PieceWriter pieces(**open, [this, &open](auto... row) { return write_piece(**open, row...); });
+  for (BatchEncoder::Body* body : encoder.large_bodies())
+    if (auto written = pieces.write(*body); !written) return written;
   begin_batch(encoder.bytes() + batch.ops().size() * kOpOverhead + kBatchOverhead);
   // RocksDB numbers all rows that it ever stored, so no body gets the number of another.
   encoder.write_to(batch_, (*open)->families, (*open)->db->GetLatestSequenceNumber() + 1);

@@ -6,6 +6,7 @@
 #include "storage/disc/directory.h"
 #include "storage/disc/disc_store.h"
 #include "storage/disc/floor_table.h"
+#include "storage/disc/flush_delay.h"
 #include "storage/disc/log_files.h"
 #include "storage/disc/log_secret.h"
 #include "storage/disc/lost_ranges.h"
@@ -37,6 +38,7 @@ Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions
 struct OpenDatabase {
   OpenDatabase(DirectoryLock held, const DiscOptions& options, Logger& log)
       : lock(std::move(held)), health(options.path, options.on_broken, log), room(options.room),
+        vital_group(options.vital_group),
         lost(std::make_shared<LostRanges>(options.path)), copies(std::make_shared<SafetyCopies>(options, log)) {}
   ~OpenDatabase();
   OpenDatabase(const OpenDatabase&) = delete;
@@ -45,6 +47,7 @@ struct OpenDatabase {
   DirectoryLock lock;
   Health health;
   const std::shared_ptr<Room> room;  // may be null
+  const std::optional<GroupUid> vital_group;
   const std::shared_ptr<LostRanges> lost;
   const std::shared_ptr<SafetyCopies> copies;
   std::shared_ptr<TableScrub> scrub;
@@ -53,6 +56,7 @@ struct OpenDatabase {
   std::shared_ptr<Watch> watch;
   ChainCheck chain;  // RocksDB keeps a pointer to it
   std::shared_ptr<LogFiles> log_files;
+  std::shared_ptr<FlushDelay> flush_delay;
   std::unique_ptr<rocksdb::Env> env;
   std::unique_ptr<rocksdb::DB> db;
   std::unique_ptr<Reclaimer> reclaimer;
@@ -107,6 +111,7 @@ class DiscStore final : public Store {
   Result<std::shared_ptr<OpenDatabase>> usable() const;
   void begin_batch(std::size_t bytes);
   Result<void> commit_batch(OpenDatabase& open, Durability durability);
+  Result<void> write_piece(OpenDatabase& open, std::string_view key, std::string_view prefix, std::string_view bytes);
   void add_retired();
 
   mutable std::mutex open_mutex_;

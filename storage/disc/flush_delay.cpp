@@ -36,7 +36,8 @@ void FlushDelay::OnFlushBegin(rocksdb::DB*, const rocksdb::FlushJobInfo& info) {
   if (!flushes_full_log_buffers(info) || !delays()) return;
   --delayed_flushes_;
   const std::uint64_t until = written_() + buffer_bytes_ * 3 / 2;
-  for (int step = 0; step < kStepsMax && written_() < until; ++step)
+  delaying_ = true;
+  for (int step = 0; step < kStepsMax && delaying_ && written_() < until; ++step)
     std::this_thread::sleep_for(kStep);
 }
 

@@ -24,6 +24,8 @@ class FlushDelay final : public rocksdb::EventListener {
   void note_kept(std::uint64_t bytes);
   /// Whether the next flush of full buffers will be delayed.
   bool delays() const { return delayed_flushes_ > 0; }
+  /// Lets a flush that is being delayed at this moment begin.
+  void end_delay() { delaying_ = false; }
 
   void OnFlushBegin(rocksdb::DB* db, const rocksdb::FlushJobInfo& info) override;
   void OnFlushCompleted(rocksdb::DB* db, const rocksdb::FlushJobInfo& info) override;
@@ -31,6 +33,7 @@ class FlushDelay final : public rocksdb::EventListener {
  private:
   const std::uint64_t buffer_bytes_;
   const std::function<std::uint64_t()> written_;
+  std::atomic<bool> delaying_{false};
   std::atomic<int> delayed_flushes_{0};  // how many more flushes will be delayed
   std::atomic<unsigned> kept_whole_{0};  // flushes in a row that have kept nearly all rows
 };

@@ -8,7 +8,7 @@ namespace warren::storage {
 namespace {
 
 constexpr std::string_view kSharedTag = "\xffshared";
-constexpr char kReferenceKind = 'r', kBodyKind = 'b';
+constexpr char kReferenceKind = 'r', kPiecesKind = 'p', kBodyKind = 'b';
 constexpr std::size_t kUserKeyBytes = 16;
 
 std::string tag_of_kind(char kind) { return std::string(kSharedTag) + kind; }
@@ -30,13 +30,18 @@ BodyUser SharedBody::user(std::size_t n) const {
   return {load_be<GroupUid>(key), load_be<std::uint64_t>(key + sizeof(GroupUid))};
 }
 
-std::string reference_prefix(std::uint64_t body) {
-  std::string out = tag_of_kind(kReferenceKind);
+std::string reference_prefix(std::uint64_t body, std::uint32_t pieces) {
+  std::string out = tag_of_kind(pieces == 1 ? kReferenceKind : kPiecesKind);
   ByteWriter(out).u64(body);
+  if (pieces != 1) ByteWriter(out).u32(pieces);
   return out;
 }
 
 std::optional<BodyReference> decode_reference(std::string_view row) {
+  constexpr std::size_t kPiecesBytes = sizeof(std::uint64_t) + sizeof(std::uint32_t);
+  if (const auto cut = behind_tag(row, kPiecesKind); cut && cut->size() >= kPiecesBytes)
+    return BodyReference{load_be<std::uint64_t>(cut->data()), cut->substr(kPiecesBytes),
+                         load_be<std::uint32_t>(cut->data() + sizeof(std::uint64_t))};
   const auto rest = behind_tag(row, kReferenceKind);
   if (!rest || rest->size() < sizeof(std::uint64_t)) return std::nullopt;
   return BodyReference{load_be<std::uint64_t>(rest->data()), rest->substr(sizeof(std::uint64_t))};
@@ -62,7 +67,8 @@ std::optional<SharedBody> decode_body(std::string_view key, std::string_view row
   ByteReader in(*rest);
   const std::string_view users = in.str32();
   if (!in.ok() || users.size() < kUserKeyBytes) return std::nullopt;
-  return SharedBody{users, rest->substr(sizeof(std::uint32_t) + users.size())};
+  return SharedBody{users, rest->substr(sizeof(std::uint32_t) + users.size()),
+                    load_be<std::uint64_t>(key.data() + sizeof(GroupUid))};
 }
 
 }  // namespace warren::storage

@@ -1,7 +1,8 @@
 #pragma once
 // The stored form of a body that several log entries share. The body is a row in the log of group
 // 0, and lists the entries that use it (its users). The row of each user holds its own head and the
-// number of the body. Pure.
+// number of the body. A large body is cut into pieces, which are such rows with consecutive
+// numbers. Pure.
 
 #include <cstdint>
 #include <optional>
@@ -22,18 +23,20 @@ struct BodyUser {
 struct BodyReference {
   std::uint64_t body{0};  ///< 0 if there is no body and `head` is the whole value
   std::string_view head;
+  std::uint32_t pieces{1};  ///< the number of rows, of which `body` is the first
 };
 
 struct SharedBody {
   std::string_view users;  ///< the users' keys, concatenated
   std::string_view bytes;
+  std::uint64_t number{0};
 
   std::size_t user_count() const;
   BodyUser user(std::size_t n) const;
 };
 
 /// The bytes that precede the head in the row of a user.
-std::string reference_prefix(std::uint64_t body);
+std::string reference_prefix(std::uint64_t body, std::uint32_t pieces = 1);
 /// Returns nullopt if the row is a plain value.
 std::optional<BodyReference> decode_reference(std::string_view row);
 /// Whether the plain value `head` + `tail` has to be stored as a reference without a body, because

@@ -15,9 +15,16 @@ CONF = (f"vm_memory_high_watermark.absolute = {WATERMARK_MIB}MiB\n"
         f"max_message_size = {LARGEST_MESSAGE_MIB * MIB}\n")
 
 
-def memory_mib(bed, field):
-    status = pathlib.Path(f"/proc/{bed['n1'].servers()[0]}/status").read_text()
+def memory_mib(bed, field, name="n1"):
+    status = pathlib.Path(f"/proc/{bed[name].servers()[0]}/status").read_text()
     return int(re.search(field + r":\s+(\d+)", status)[1]) >> 10
+
+
+def table_mib(host):
+    try:
+        return sum(table.stat().st_size for table in store_of(host).glob("*.sst")) >> 20
+    except FileNotFoundError:  # a compaction has replaced it
+        return 0
 
 
 @case(1, weight=20, oracle=False, conf=CONF)
@@ -35,6 +42,22 @@ def test_ALM_01_many_large_messages_at_once_pass_the_watermark_by_less_than_the_
     peak = memory_mib(bed, "VmHWM")
     check(peak < WATERMARK_MIB + LARGEST_MESSAGE_MIB, peak, "MiB at the peak")
     eq(channels[0].queue_declare("q", passive=True).method.message_count, len(channels))
+
+
+@case(3, weight=10, oracle=False, conf=("vm_memory_high_watermark.absolute = 128MiB\n"
+                                        f"max_message_size = {46 * MIB}\n"
+                                        "warren.store_write_buffer = 4MiB\n"))
+def test_ALM_01_the_largest_message_takes_no_node_further_than_its_size_past_the_watermark(bed):
+    """The bound also holds when a slow disc fills all eight write buffers."""
+    channel = bed.channel("n1", confirm=True, blocked_connection_timeout=None)
+    channel.queue_declare("q", durable=True, arguments={"x-queue-type": "quorum"})
+    body = os.urandom(46 * MIB)
+    channel.basic_publish("", "q", body, PERSISTENT)
+    for name in ("n1", "n2", "n3"):
+        until(lambda name=name: table_mib(bed[name]) >= 14, f"{name} has stored the message", 120)
+    peaks = [memory_mib(bed, "VmHWM", name) for name in ("n1", "n2", "n3")]
+    check(max(peaks) < 128 + 46, peaks, "MiB at the peak")
+    check(bed.channel("n1").basic_get("q", auto_ack=True)[2] == body, "the body has changed")
 
 
 @case(1, weight=5, oracle=False)

@@ -1,0 +1,56 @@
+#include "storage/disc/piece_writer.h"
+
+#include <cstdint>
+#include <string>
+#include <thread>
+
+#include "storage/disc/disc_store_impl.h"
+#include "storage/disc/shared_body.h"
+
+namespace warren::storage {
+
+PieceWriter::~PieceWriter() {
+  if (began_) open_.body_users->end_writing();
+}
+
+Result<void> PieceWriter::write(BatchEncoder::Body& body) {
+  // A smaller body adds no more to the write buffers than other traffic does.
+  constexpr std::size_t kPacedBytesMin = 16U << 20;
+  // Half of the time that the committer allows for a large write before the disc counts as stalled.
+  constexpr std::chrono::milliseconds kPatiencePerPiece{25};
+  // RocksDB numbers all rows that it ever stored, so no piece gets the number of another body.
+  body.number = open_.db->GetLatestSequenceNumber() + 1;
+  body.pieces = static_cast<std::uint32_t>((body.bytes.size() + kPieceBytes - 1) / kPieceBytes);
+  if (!std::exchange(began_, true)) open_.body_users->begin_writing(body.number);
+  const std::string prefix = body_prefix(body.users);
+  Clock::duration patience{};
+  if (body.bytes.size() >= kPacedBytesMin) patience = kPatiencePerPiece * body.pieces;
+  for (std::size_t piece = 0; piece < body.pieces; ++piece) {
+    patience -= await_flush(patience);
+    auto written = write_row_(log_key(kBodyGroup, body.number + piece), prefix,
+                              body.bytes.substr(piece * kPieceBytes, kPieceBytes));
+    if (!written) return written;
+  }
+  return {};
+}
+
+PieceWriter::Clock::duration PieceWriter::await_flush(Clock::duration patience) {
+  constexpr std::uint64_t kBuffersPerFlush = 2;
+  constexpr std::chrono::milliseconds kPollInterval{2};
+  auto* log = open_.families[static_cast<std::size_t>(Keyspace::log)];
+  const auto flush_is_due = [&] {
+    std::uint64_t full = 0;
+    return open_.db->GetIntProperty(log, rocksdb::DB::Properties::kNumImmutableMemTable, &full) &&
+           full >= kBuffersPerFlush;
+  };
+  const auto began = Clock::now();
+  while (Clock::now() - began < patience && !open_.health.broken() && flush_is_due()) {
+    // Further writes and fresh floors would both need this thread, so the flush need not wait.
+    open_.flush_delay->end_delay();
+    open_.floors->current();
+    std::this_thread::sleep_for(kPollInterval);
+  }
+  return Clock::now() - began;
+}
+
+}  // namespace warren::storage
