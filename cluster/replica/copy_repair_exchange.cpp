@@ -211,8 +211,9 @@ void CopyRepair::on_rebuild_answer(raft::NodeId peer, GroupUid uid, const Rebuil
   // A leaderless member may need this member's vote, which it gets only if its log is at least as
   // long.
   const raft::LogEnd end = copy.closed ? copy.closed->survey.end : group->core().promised();
-  if (answer.leads || (answer.votes && !answer.knows_leader && answer.end >= end))
-    rebuild(uid, copy);
+  // A leader of an earlier term has been deposed without knowing it, and lacks what came after.
+  const bool leads = answer.leads && answer.end.term >= end.term;
+  if (leads || (answer.votes && !answer.knows_leader && answer.end >= end)) rebuild(uid, copy);
 }
 
 void CopyRepair::rebuild(GroupUid uid, DamagedCopy& copy) {
