@@ -37,6 +37,13 @@ bool only_these_vote(const raft::Config& config, raft::NodeId one, raft::NodeId 
          config.is_voter(other);
 }
 
+/// Whether a voter lacks committed entries, because its copy is being rebuilt. Only a leader knows.
+bool is_being_refilled(const raft::Core& core, raft::NodeId voter) {
+  if (core.role() != raft::Role::leader) return false;
+  const raft::Progress* progress = core.progress(voter);
+  return progress == nullptr || progress->match() < core.commit_index();
+}
+
 }  // namespace
 
 WitnessFailover::WitnessFailover(Links links)
@@ -240,12 +247,15 @@ bool WitnessFailover::is_in_sync(raft::NodeId other, metadata::QueueUid uid) con
     return def->replicas.size() > 1 || !is_witnessed() || links_.wanted_copies(*def) < 2;
   const raft::Core* core = links_.replica.core(uid);
   if (core == nullptr) return false;  // The copy is damaged, and its membership is unknown.
+  const bool shared = partner_in(*def, links_.self) == other.value;
+  // A copy that is being rebuilt has no membership, or an outdated one from the refilled log.
+  if (shared && core->promised() > core->log().end()) return false;
   const raft::Config& config = core->config();
   if (!config.is_voter(links_.self)) return true;
   if (core->config_pending()) return false;
-  const bool shared = partner_in(*def, links_.self) == other.value;
+  if (is_witnessed() && !shared) return config.voters.size() > 1;
   if (is_witnessed())
-    return shared ? only_these_vote(config, links_.self, other) : config.voters.size() > 1;
+    return only_these_vote(config, links_.self, other) && !is_being_refilled(*core, other);
   // Without a witness the other node may remain a learner, provided that it has received the
   // membership that says so.
   const raft::Progress* progress = core->progress(other);
