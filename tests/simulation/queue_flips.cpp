@@ -66,9 +66,47 @@ bool Queues::Flips::flip(Host& victim, QueueUid uid) {
   const std::uint64_t among =
       prng_.chance(1, 2) ? indexes.size() : std::min<std::uint64_t>(indexes.size(), kRecent);
   const raft::Index index = indexes[indexes.size() - 1 - prng_.below(among)];
-  if (!victim.disc.flip(storage::log_key(stored_log_of(victim.disc, uid), index))) return false;
+  const std::string key = storage::log_key(stored_log_of(victim.disc, uid), index);
+  const auto row = victim.disc.get(storage::Keyspace::log, key);
+  if (!row || !*row || !victim.disc.flip(key)) return false;
+  if (all_.witness_) undo_if_beyond_repair(victim, {uid, index, key, **row}, false);
   all_.world_.trace("a bit flips in entry {} of q{} on n{}", index, uid, victim.id.value);
   return true;
+}
+
+/// The other copy may drop an entry after the flip, because its checkpoint covers it. If that copy
+/// is also behind the damaged one, it can neither supply the entry nor lead a rebuild.
+bool Queues::Flips::is_beyond_repair(const Host& victim, const Original& entry) const {
+  const replica::ClosedCopy* closed = victim.up() ? victim.repair->closed(entry.uid) : nullptr;
+  if (closed == nullptr || !victim.repair->is_lost(entry.uid, entry.index)) return false;
+  return std::ranges::none_of(all_.hosts_, [&](const auto& other) {
+    if (other.get() == &victim || other->gone) return false;
+    if (!other->up() || other->repair->closed_entry(entry.uid, entry.index)) return true;
+    const raft::Core* core = other->replica->core(entry.uid);
+    if (core == nullptr) return false;
+    const bool can_lead =
+        core->config().is_voter(other->id) && core->log().end() >= closed->survey.end;
+    return can_lead || std::ranges::count(readable(*other, entry.uid), entry.index) != 0;
+  });
+}
+
+/// Such a queue has to wait for an operator (REP-4). After it has waited for a while, the entry is
+/// put back, so that the run can show that the cluster has lost nothing in the meantime.
+void Queues::Flips::undo_if_beyond_repair(Host& victim, const Original& entry, bool was_calm) {
+  if (was_calm && is_beyond_repair(victim, entry)) {
+    all_.world_.trace("entry {} of q{} is beyond repair, and is put back on n{}", entry.index,
+                      entry.uid, victim.id.value);
+    storage::WriteBatch batch;
+    batch.put(storage::Keyspace::log, entry.key, entry.row);
+    victim.stop(false);
+    (void)victim.disc.write(batch, storage::Durability::synced);
+    return victim.start();
+  }
+  auto kept = std::make_shared<const Original>(entry);
+  all_.world_.after(10'000'000, [this, &victim, kept = std::move(kept), calm = all_.calm_] {
+    const auto is_it = [&](const storage::LostRows& rows) { return rows.from == kept->key; };
+    if (std::ranges::any_of(victim.disc.lost(), is_it)) undo_if_beyond_repair(victim, *kept, calm);
+  });
 }
 
 void Queues::Flips::inject(Host& host) {

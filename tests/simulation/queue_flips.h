@@ -26,6 +26,14 @@ class Queues::Flips {
   /// The indexes of the committed entries that the host's disc can read, ascending.
   static std::vector<raft::Index> readable(const Host& host, QueueUid uid);
   bool flip(Host& victim, QueueUid uid);
+  /// An entry as it was stored before its bit flipped.
+  struct Original {
+    QueueUid uid;
+    raft::Index index;
+    std::string key, row;
+  };
+  bool is_beyond_repair(const Host& victim, const Original& entry) const;
+  void undo_if_beyond_repair(Host& victim, const Original& entry, bool was_calm);
 
   Queues& all_;
   Prng prng_;

@@ -192,6 +192,16 @@ TEST(SimulationTest, WIT_2_to_6_EitherOfTwoDataNodesGoesOnWithAWitnessAndNeverBo
   run_seeds({.scene = Scene::witness}, 24, "--witness", {&RunResult::acks, &RunResult::went_alone, &RunResult::stopped});
 }
 
+/// Seed 39 rebuilds the copy of a node that returns, and seed 159 that of the node that went on
+/// alone. In seed 155 the only complete copy is beyond repair, and its partner must stay out.
+TEST(SimulationTest, WIT_5_REP_2_ADamagedCopyKeepsTheRecordOfTheWitnessTrue) {
+  RunResult sum;
+  for (const std::uint64_t seed : {39U, 155U, 159U})
+    run_round({.scene = Scene::witness}, seed, 1, "--witness", sum);
+  EXPECT_FALSE(sum.failed);
+  EXPECT_GT(sum.acks, 0U);
+}
+
 TEST(SimulationTest, ZON_2_ZON_3_CopiesSpreadOverTheZonesAndOutliveTheLossOfOne) {
   run_seeds({.scene = Scene::zones}, 12, "--zones", {&RunResult::acks, &RunResult::went_on});
 }
