@@ -10,7 +10,7 @@
 namespace warren::broker {
 
 std::uint64_t Subscription::room() const {
-  return shares_limits() ? owner_->shared_room() : kNoLimit;
+  return shares_limits() ? std::min(credit, owner_->shared_room()) : credit;
 }
 
 bool Subscription::can_take() const {
@@ -72,10 +72,15 @@ void Subscriptions::hold_back(bool hold) {
   if (std::exchange(holds_back_, hold) && !hold) resume_consumers();
 }
 
+void Subscriptions::resume(Subscription& consumer) {
+  consumer.starved_ = false;
+  consumer.queue_->resume(consumer.holder_);
+}
+
 /// The consumers are resumed in rotating order, because the first one uses up whatever a shared
 /// prefetch limit allows.
 void Subscriptions::resume_consumers() {
-  const auto resume = [this](Subscription& consumer) {
+  const auto resumed = [this](Subscription& consumer) {
     if (!consumer.starved_) return false;
     if (!caller_.connection()->output_open()) {
       caller_.connection()->starve();  // the drained output asks again
@@ -83,19 +88,18 @@ void Subscriptions::resume_consumers() {
     }
     if (consumer.room() == 0 && !consumer.no_ack_)
       return false;  // those may have some on their way
-    consumer.starved_ = false;
-    consumer.queue_->resume(consumer.holder_);
+    resume(consumer);
     return true;
   };
   bool first = shared_prefetch_ != 0;
   auto next = consumers_.upper_bound(resumed_first_);
   for (std::size_t left = consumers_.size(); left > 0; --left, ++next) {
     if (next == consumers_.end()) next = consumers_.begin();
-    if (resume(*next->second) && std::exchange(first, false)) resumed_first_ = next->first;
+    if (resumed(*next->second) && std::exchange(first, false)) resumed_first_ = next->first;
   }
   // A cancelled consumer still receives its deliveries in flight, and is released only then.
   for (auto& consumer : retired_)
-    if (consumer->leaving_) resume(*consumer);
+    if (consumer->leaving_) resumed(*consumer);
 }
 
 // ---- consumers ----------------------------------------------------------------------------------

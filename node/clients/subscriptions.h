@@ -29,6 +29,13 @@ class Subscription : public ConsumerSink {
 
   const std::string& tag() const { return tag_; }
   bool of_stream() const { return type_ == metadata::QueueType::stream; }
+  /// Requires: the consumer has been passed to Subscriptions::subscribe.
+  QueueEndpoint& queue() const { return *queue_; }
+
+  /// The number of deliveries that the consumer may still take, in a protocol whose clients grant
+  /// credit. The protocol counts it down, and calls Subscriptions::resume after it has raised it.
+  /// Requires: a consumer with credit acknowledges its deliveries.
+  std::uint64_t credit{kNoLimit};
 
  protected:
   /// Called when the server has cancelled the consumer, because its queue is gone or the client has
@@ -80,6 +87,9 @@ class Subscriptions final {
   /// `done` may be empty. It is called when deliveries have stopped and, if this was the last
   /// consumer of an auto-delete queue, the queue is gone. Requires: has(tag).
   void cancel(const std::string& tag, std::function<void()> done);
+  /// Cancels the consumer and returns its unacknowledged deliveries to the queue.
+  /// Requires: has(tag).
+  void drop(const std::string& tag, std::function<void()> done);
   /// Counts and traces a delivery, and keeps it until it is settled. Returns its delivery tag.
   std::uint64_t hold(const Subscription& consumer, const Delivery& delivery) {
     caller_.count_delivery(consumer.type_, consumer.no_ack_ ? &MessageCounts::deliver_no_ack
@@ -104,6 +114,9 @@ class Subscriptions final {
   /// Settles the delivery. With `multiple`, also settles all earlier ones, and tag 0 means all
   /// deliveries. Returns false if the tag is unknown.
   bool settle(std::uint64_t tag, bool multiple, Settle how);
+  /// Settles the deliveries with tags in [first, last] that are still unacknowledged.
+  /// Requires: no transactions.
+  void settle_between(std::uint64_t first, std::uint64_t last, Settle how);
   /// Requeues all deliveries at once, except those that a transaction has settled.
   void requeue_all();
   /// Call when the client is gone. Cancels the consumers and returns all deliveries to their
@@ -122,6 +135,8 @@ class Subscriptions final {
   void hold_back(bool hold);
   /// Call when the connection's output buffer has room again.
   void resume_consumers();
+  /// Call when the consumer's credit has grown.
+  void resume(Subscription& consumer);
   /// Returns the consumer timeout if a delivery has been unacknowledged for longer than that.
   std::optional<Millis> timed_out(Millis now);
   /// Cancels the consumers of queues that the client may not read any more.

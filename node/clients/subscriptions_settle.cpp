@@ -29,6 +29,22 @@ bool Subscriptions::settle(std::uint64_t tag, bool multiple, Settle how) {
   return true;
 }
 
+void Subscriptions::settle_between(std::uint64_t first, std::uint64_t last, Settle how) {
+  settle_range(unacked_from(first), unacked_from(last + 1), how);
+  trim_unacked();
+}
+
+void Subscriptions::drop(const std::string& tag, std::function<void()> done) {
+  const HolderId holder = consumers_.find(tag)->second->holder_;
+  cancel(tag, std::move(done));
+  for (std::size_t from = 0; from < unacked_.size(); ++from) {
+    std::size_t to = from;
+    while (to < unacked_.size() && unacked_[to].holder == holder) ++to;
+    if (to != from) settle_range(std::exchange(from, to), to, Settle::requeue);
+  }
+  trim_unacked();
+}
+
 void Subscriptions::requeue_all() {
   settle_range(0, unacked_.size(), Settle::requeue);
   trim_unacked();
