@@ -25,6 +25,13 @@ std::string mqtt_consumer_tag(const MqttDeliveries::Source& source) {
   return source.acknowledged ? "mqtt" : "mqtt-qos0";
 }
 
+bool has_release(const std::vector<mqtt_state::Released>& all, metadata::QueueUid queue,
+                 Position position) {
+  return std::ranges::any_of(all, [&](const mqtt_state::Released& released) {
+    return released.queue == queue && released.position == position;
+  });
+}
+
 }  // namespace
 
 class MqttDeliveries::Consumer final : public Subscription {
@@ -135,10 +142,7 @@ void MqttDeliveries::deliver(const Consumer& consumer, const Delivery& delivery)
   context_.session.touch();
   const mqtt::Section& section = decoder_.decode(delivery.message);
   Grant grant;
-  const bool was_released =
-      std::ranges::any_of(released_before_, [&](const mqtt_state::Released& released) {
-        return released.queue == origin.queue && released.position == origin.position;
-      });
+  const bool was_released = has_release(released_before_, origin.queue, origin.position);
   if (was_released || !grant_for(source, section, grant)) return settle(origin);
   const bool needs_claim = !origin.of_session && section.qos == 2 &&
                            (origin.redelivered || (grant.qos == 2 && context_.handle.outlives()));
@@ -261,6 +265,10 @@ void MqttDeliveries::send_waiting() {
     const Waiting& next = waiting_.front();
     if (next.needs == Waiting::Needs::nothing_more) continue;
     if (next.needs == Waiting::Needs::commit) return;
+    if (has_release(released_before_, next.origin.queue, next.origin.position)) {
+      settle(next.origin);
+      continue;
+    }
     const auto now = static_cast<std::uint64_t>(context_.broker().wall_ms());
     if (const std::uint64_t life = next.message.expiration_ms();
         life != kNoExpiration && !next.origin.redelivered &&
@@ -421,6 +429,13 @@ void MqttDeliveries::release(InFlight& message) {
   const auto send_pubrel = [this, id = message.id](const Result<void>& stored) {
     if (!stored) return context_.fail(mqtt_reason_of(stored.error()), stored.error().text);
     InFlight& released = *std::ranges::find(in_flight_, id, &InFlight::id);
+    // A queue whose leader changes may lose the acknowledgement, and deliver the message again.
+    constexpr std::size_t kRemembered = 256;
+    if (released.awaits != InFlight::Awaits::pubcomp && released.origin.of_session) {
+      if (released_before_.size() >= kRemembered + window())
+        released_before_.erase(released_before_.begin());
+      released_before_.push_back({id, released.origin.queue, released.origin.position});
+    }
     released.awaits = InFlight::Awaits::pubcomp;
     released.origin.kept_id = 0;
     if (const std::uint64_t tag = std::exchange(released.origin.tag, 0); tag != 0)
