@@ -5,7 +5,7 @@ list(FILTER simulation_sources EXCLUDE REGEX "_test.cpp$|_main.cpp$")
 together(together shipped ALONE members_host.cpp members_net.cpp
          SOURCES ${simulation_sources})
 add_library(warren_simulation STATIC ${together})
-target_link_libraries(warren_simulation PUBLIC warren_replica warren_membership warren_metadata warren_storage_disc warren_contents warren_broker)
+target_link_libraries(warren_simulation PUBLIC warren_replica warren_membership warren_metadata warren_storage_disc warren_contents warren_broker warren_mqtt)
 
 file(GLOB mutant_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/cluster/raft/*.cpp
      ${CMAKE_SOURCE_DIR}/cluster/replica/*.cpp ${CMAKE_SOURCE_DIR}/cluster/metadata/*.cpp

@@ -33,6 +33,7 @@ enum class Scene {
   witness,         ///< mixed queues on two data hosts with a witness (queue_witness.h)
   zones,           ///< mixed queues on five hosts in three zones (queue_zones.h)
   backups,  ///< the mixed queues, which are backed up, restored and mirrored (queue_backups.h)
+  mqtt,     ///< the queues, and MQTT devices on sockets (queue_mqtt.h)
 };
 
 struct RunOptions {
@@ -70,6 +71,7 @@ struct RunResult {
   std::uint64_t beyond_majority{0};  ///< confirms of a group with one voter that were found on a second disc
   /// Of backups: messages that were compared in a restored queue and in a mirror, and loads that failed.
   std::uint64_t restored{0}, mirrored{0}, failed_loads{0};
+  std::map<std::string, std::uint64_t> protocol_counts;  ///< events that the clients of a protocol have seen, by name
   std::deque<std::string> trace;
 };
 /// One run from start to end. The same options give the same result, step for step.

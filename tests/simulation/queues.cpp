@@ -5,6 +5,9 @@
 #include "tests/simulation/queue_digests.h"
 #include "tests/simulation/queue_discs.h"
 #include "tests/simulation/queue_flips.h"
+#include "tests/simulation/queue_mqtt.h"
+#include "tests/simulation/queue_proposals.h"
+#include "tests/simulation/queue_sockets.h"
 #include "tests/simulation/queue_witness.h"
 #include "tests/simulation/queue_zones.h"
 #include "tests/simulation/queues_machine.h"
@@ -81,9 +84,10 @@ Queues::Queues(World& world, std::uint64_t seed, StoreKind store, Scene scene)
   if (Prng(seed ^ 0xFA2).chance(1, 10)) network_.distance_us = prng.between(50'000, 250'000);
   constexpr std::array<Micros, 4> kGaps{1'000, 4'000, 15'000, 60'000};
   client_gap_us_ = kGaps[prng.below(kGaps.size())];
-  const bool has_kinds = scene >= Scene::mixed_queues;
+  const bool has_protocol = scene >= Scene::mqtt, has_kinds = scene >= Scene::mixed_queues && !has_protocol;
+  if (has_protocol) client_gap_us_ = kGaps.back();
   if (has_kinds) client_gap_us_ = std::max<Micros>(client_gap_us_, 15'000);
-  raft_.quiet = has_kinds;  // as a real node has it: idle groups come to rest
+  raft_.quiet = has_kinds || has_protocol;  // as a real node has it: idle groups come to rest
   for (int slot = 0; slot < kHosts; ++slot) hosts_.push_back(std::make_unique<Host>(*this, slot, store));
   const auto host = [this](int slot) -> Host& { return *hosts_[static_cast<std::size_t>(slot)]; };
   lanes_ = std::make_unique<Lanes>(
@@ -152,6 +156,11 @@ Queues::Queues(World& world, std::uint64_t seed, StoreKind store, Scene scene)
   first.commands.emplace_back(metadata::DeclareQueue{std::move(classic)});
   if (has_kinds) kinds_ = std::make_unique<QueueKinds>(world_, seed, size_, first.commands);
   if (scene == Scene::backups) backups_ = std::make_unique<Backups>(*this, seed, first.commands);
+  if (has_protocol) {
+    sockets_ = std::make_unique<Sockets>(*this, first.commands);
+    proposals_ = std::make_unique<Proposals>(*this);
+  }
+  if (scene == Scene::mqtt) protocol_ = make_mqtt_clients(world_, *sockets_);
   for (auto& command : first.commands)
     if (auto* declare = std::get_if<metadata::DeclareQueue>(&command); declare != nullptr && witness_) Witness::place(declare->def);
   agreed(std::make_shared<const Change>(std::move(first)));
@@ -468,6 +477,7 @@ std::string Queues::unsettled() {
       if (auto why = unequal(uid); !why.empty()) return fmt::format("q{}: {}", uid, why);
   }
   if (backups_) return backups_->pending();
+  if (protocol_) return protocol_->pending();
   return damage_ ? uncopied() : "";
 }
 
@@ -485,6 +495,7 @@ void Queues::demand(Millis within) {
     anybody()->clients.push_back(std::make_unique<Client>(*this, anybody()->slot, 7, next_client_++));
   while (confirms_ == before) wait_for("nothing is confirmed any more", end);
   quiet_ = true;
+  if (protocol_) protocol_->wind_down();
   drain(end);
   check_confirmed();
   if (digests_ && digests_->spoil_a_follower()) {
@@ -492,7 +503,9 @@ void Queues::demand(Millis within) {
     drain(world_.now() + allowed);
     digests_->disarm();
   }
+  if (protocol_) protocol_->before_restart();
   restart_all();
+  if (protocol_) protocol_->after_restart();
   drain(world_.now() + allowed);
   check_confirmed();
   if (kinds_) read_kinds(allowed);
@@ -542,6 +555,7 @@ void Queues::add_to(RunResult& result) const {
   result.outvoted += outvoted_;
   result.beyond_majority += beyond_majority_;
   if (backups_) backups_->add_to(result);
+  if (protocol_) protocol_->add_to(result);
   if (kinds_) result.read_back = kinds_->read();
 }
 

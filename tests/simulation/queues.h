@@ -13,6 +13,7 @@
 #include "tests/simulation/disc.h"
 #include "tests/simulation/lanes.h"
 #include "tests/simulation/network.h"
+#include "tests/simulation/protocol_clients.h"
 #include "tests/simulation/queue_kinds.h"
 #include "tests/simulation/queue_truth.h"
 
@@ -146,9 +147,9 @@ class Queues {
     void random(std::span<char> into) override;
     void propose(std::vector<metadata::Command> commands,
                  std::function<void(std::vector<Result<void>>)> done) override;
-    Millis dead_for_ms(std::uint64_t member) const override {
-      return replica->peers().suspected(NodeId(member)) || silence(NodeId(member)) > 1'000'000 ? 1 : 0;
-    }
+    Millis dead_for_ms(std::uint64_t member) const override;
+    bool may_be_behind() const override { return all.proposals_ != nullptr; }
+    void catch_up(std::function<void(bool)> done) override;
     broker::QueueStores& stores() override { return *kept; }
     void want_turn() override { turn_due = true; }
     Logger& log() override { return logger; }
@@ -202,6 +203,8 @@ class Queues {
   class Witness;     // queue_witness.h
   class Zones;       // queue_zones.h
   class Backups;     // queue_backups.h
+  class Sockets;     // queue_sockets.h
+  class Proposals;   // queue_proposals.h
 
   struct Change {
     int slot;
@@ -343,6 +346,9 @@ class Queues {
   bool calm_{false};
   bool quiet_{false};  ///< nothing new is published
   std::uint64_t confirms_{0}, refused_{0}, deliveries_{0}, again_{0}, rebuilt_{0}, gone_{0}, recovered_{0};
+  std::unique_ptr<ProtocolClients> protocol_;  ///< null in the scenes without a wire protocol
+  std::unique_ptr<Sockets> sockets_;           ///< the same
+  std::unique_ptr<Proposals> proposals_;       ///< the same
 };
 
 }  // namespace warren::simulation

@@ -5,6 +5,8 @@
 #include "node/broker/groups_owner.h"
 #include "tests/simulation/queue_digests.h"
 #include "tests/simulation/queue_flips.h"
+#include "tests/simulation/queue_proposals.h"
+#include "tests/simulation/queue_sockets.h"
 #include "tests/simulation/queue_witness.h"
 #include "tests/simulation/queues_machine.h"
 
@@ -128,6 +130,7 @@ Result<void> Queues::Host::open() {
   options.queue.removals_per_turn = 3;
   broker = std::make_unique<broker::Broker>(*this, options);
   broker->begin_boot();
+  if (all.protocol_) all.protocol_->install(*broker, [this] { return all.proposals_->leads(*this); });
   broker->pipes().start(incarnation, *pipes);
   replica::ReplicaOptions replicas;
   replicas.shares_bodies = [] { return true; };
@@ -198,6 +201,8 @@ void Queues::Host::stop(bool silent) {
   all.world_.trace("n{} stops{}", id.value, silent ? " silently" : "");
   all.disturbed();
   ++life;
+  if (all.protocol_) all.proposals_->stopped(*this);
+  if (all.protocol_) all.sockets_->stopped(*this, silent);
   clients.clear();  // they hold queues, which use all of the following
   if (all.kinds_) all.kinds_->disconnect(slot);
   if (repair) all.repaired_ += repair->counts().entries_repaired;
@@ -207,6 +212,7 @@ void Queues::Host::stop(bool silent) {
   broker.reset();
   groups.reset();
   journal.reset();
+  if (all.protocol_) all.proposals_->forget(*this);
   backlog.clear();
   disc.crash();
   all.lanes_->stopped(slot, silent);
@@ -281,8 +287,19 @@ void Queues::Host::propose(std::vector<metadata::Command> commands,
   for (const auto& command : commands)
     if (const auto* ended = std::get_if<metadata::DeleteQueues>(&command))
       for (const QueueUid uid : ended->uids) all.expired(uid);
+  if (all.proposals_) return all.proposals_->propose(*this, std::move(commands), std::move(done));
   auto change = std::make_shared<const Change>(Change{slot, life, std::move(commands), std::move(done)});
   all.world_.after(all.world_.prng.between(1'000, 15'000), [this, change = std::move(change)] { all.announce(change); });
+}
+
+void Queues::Host::catch_up(std::function<void(bool)> done) {
+  if (all.proposals_) return all.proposals_->catch_up(*this, std::move(done));
+  done(true);
+}
+
+Millis Queues::Host::dead_for_ms(std::uint64_t member) const {
+  if (all.proposals_) return all.proposals_->dead_for_ms(*this, NodeId(member));
+  return replica->peers().suspected(NodeId(member)) || silence(NodeId(member)) > 1'000'000 ? 1 : 0;
 }
 
 bool Queues::with_majority(int slot) const {

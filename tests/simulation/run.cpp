@@ -30,7 +30,7 @@ std::vector<Fault> plan_for(std::uint64_t seed, Millis chaos_ms, Scene scene) {
   if (scene == Scene::rough) return plan_rough(seed, kPlanMachines, chaos_ms);
   if (scene == Scene::damaged_queues) return plan_damage(seed, kPlanMachines, chaos_ms);
   if (scene == Scene::planned_stops) return plan_stops(seed, kPlanMachines, chaos_ms);
-  if (scene == Scene::mixed_queues || scene == Scene::backups) return plan_steady_clocks(seed, kPlanMachines, chaos_ms);
+  if (scene == Scene::mixed_queues || scene >= Scene::backups) return plan_steady_clocks(seed, kPlanMachines, chaos_ms);
   if (scene == Scene::flipped_bits) return plan_flips(seed, kPlanMachines, chaos_ms);
   if (scene == Scene::witness) return plan_witness(seed, chaos_ms);
   if (scene == Scene::zones) return plan_losses(seed, kPlanMachines, 6'000, chaos_ms);  // The copies move first.

@@ -1,7 +1,7 @@
 // warren-simulate: runs seeds, prints what broke, replays with a trace, shrinks.
 // Usage: warren-simulate [--seed N] [--count N] [--step N] [--seconds CPU] [--chaos MS] [--trace] [--shrink]
 //        [--store rows|disc] [--rough | --members | --queues | --damaged-queues | --planned-stops |
-//        --mixed-queues | --lone-survivor | --flipped-bits | --witness | --zones | --backups | --all] [--mutant N]
+//        --mixed-queues | --lone-survivor | --flipped-bits | --witness | --zones | --backups | --mqtt | --all] [--mutant N]
 // With --step 6 all seeds have the same plot, with --all each seed is of the next kind.
 
 #include "cluster/raft/mutant.h"
@@ -13,6 +13,8 @@
 #include <cstring>
 #include <ctime>
 #include <iterator>
+#include <map>
+#include <string>
 
 namespace {
 
@@ -21,7 +23,7 @@ using warren::simulation::RunResult;
 
 constexpr const char* kScenes[] = {"", " --rough", " --members", " --queues", " --damaged-queues", " --planned-stops",
                                    " --mixed-queues", " --lone-survivor", " --flipped-bits", " --witness", " --zones",
-                                   " --backups"};
+                                   " --backups", " --mqtt"};
 
 double cpu_seconds() { return static_cast<double>(std::clock()) / CLOCKS_PER_SEC; }
 
@@ -52,6 +54,7 @@ int main(int argc, char** argv) {
     else if (!std::strcmp(argv[i], "--witness")) options.scene = warren::simulation::Scene::witness;
     else if (!std::strcmp(argv[i], "--zones")) options.scene = warren::simulation::Scene::zones;
     else if (!std::strcmp(argv[i], "--backups")) options.scene = warren::simulation::Scene::backups;
+    else if (!std::strcmp(argv[i], "--mqtt")) options.scene = warren::simulation::Scene::mqtt;
     else if (!std::strcmp(argv[i], "--all")) all = true;
     else if (!std::strcmp(argv[i], "--store")) {
       std::string kind = i + 1 < argc ? argv[++i] : "";
@@ -70,6 +73,7 @@ int main(int argc, char** argv) {
   std::uint64_t joined = 0, left = 0, forgotten = 0, typed = 0, refused = 0, resumed = 0, again = 0;
   std::uint64_t rebuilt = 0, gone = 0, recovered = 0, stopped = 0, went_on = 0;
   std::uint64_t read_back = 0, rests = 0, went_alone = 0, repaired = 0, outvoted = 0, beyond_majority = 0;
+  std::map<std::string, std::uint64_t> protocol_counts;
   warren::Millis simulated = 0;
   int failures = 0;
   double said = begin;
@@ -99,6 +103,7 @@ int main(int argc, char** argv) {
     rests += result.rests, went_alone += result.went_alone;
     repaired += result.repaired, outvoted += result.outvoted, beyond_majority += result.beyond_majority;
     for (const auto& [queue, messages] : result.read_back) read_back += messages;
+    for (const auto& [event, times] : result.protocol_counts) protocol_counts[event] += times;
     if (trace) {
       for (const auto& line : result.trace) std::puts(line.c_str());
     }
@@ -129,6 +134,7 @@ int main(int argc, char** argv) {
     std::puts(fmt::format("kinds: read_back={} rests={} queues_went_alone={}", read_back, rests, went_alone).c_str());
   if (options.scene == warren::simulation::Scene::flipped_bits)
     std::puts(fmt::format("flips: entries_repaired={} copies_outvoted={}", repaired, outvoted).c_str());
+  for (const auto& [event, times] : protocol_counts) std::puts(fmt::format("{}: {}", event, times).c_str());
   std::printf("catalogue: changes=%llu refused=%llu lost=%llu fenced=%llu\n", static_cast<unsigned long long>(changes),
               static_cast<unsigned long long>(refusals), static_cast<unsigned long long>(lost),
               static_cast<unsigned long long>(fenced));

@@ -109,6 +109,7 @@ void add(RunResult& sum, const RunResult& run) {
         &RunResult::outvoted, &RunResult::beyond_majority, &RunResult::restored, &RunResult::mirrored, &RunResult::failed_loads})
     sum.*counter += run.*counter;
   for (const auto& [queue, messages] : run.read_back) sum.read_back[queue] += messages;
+  for (const auto& [event, times] : run.protocol_counts) sum.protocol_counts[event] += times;
   sum.simulated_ms += run.simulated_ms;
   sum.failed |= run.failed;
 }
@@ -208,6 +209,13 @@ TEST(SimulationTest, ZON_2_ZON_3_CopiesSpreadOverTheZonesAndOutliveTheLossOfOne)
 
 TEST(SimulationTest, BAK_2_BAK_4_SBY_3_RestoredAndMirroredQueuesHaveEveryMessageOnce) {
   run_seeds({.scene = Scene::backups}, 8, "--backups", {&RunResult::restored, &RunResult::mirrored, &RunResult::failed_loads});
+}
+
+TEST(SimulationTest, MQT_11_12_14_17_19_21_22_SessionsWillsAndRetainedMessagesOutliveFaults) {
+  const RunResult sum = run_seeds({.scene = Scene::mqtt}, 8, "--mqtt", {&RunResult::acks, &RunResult::rests});
+  for (const char* event : {"acknowledged publishes", "repeated publishes", "deliveries", "repeated deliveries", "resumed sessions",
+                            "due wills", "withdrawn wills", "retained messages"})
+    EXPECT_TRUE(sum.protocol_counts.contains(event)) << event;
 }
 
 /// The leader has just started, and takes the node that has gone for one that stays when it hears that the third one stops.
