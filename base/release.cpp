@@ -34,6 +34,7 @@ constexpr FeatureFlag kFlags[] = {
     {"replicated_streams", stable, "streams keep what was read, with a copy on several disc nodes"},
     {"shared_bodies", stable, "a message body that many durable queues get is sent and stored once"},
     {"standby", stable, "another cluster may copy this one, or this one another"},
+    {"stream_protocol", stable, "streams may hold the entries, publishing ids and offsets of the stream protocol"},
     {"stream_queue", required, "queues of type stream"},
     {"user_limits", required, "limits of connections and channels per user"},
     {"virtual_host_metadata", required, "descriptions and tags of virtual hosts"},

@@ -38,7 +38,7 @@ enum MessageFlags : std::uint8_t {
 inline constexpr std::string_view kNativeMessagesFlag = "native_messages";
 
 /// The protocol whose encoding a native section holds. The numbers are stored; 0 is not valid.
-enum class NativeFormat : std::uint8_t { mqtt = 1, amqp10 = 2 };
+enum class NativeFormat : std::uint8_t { mqtt = 1, amqp10 = 2, stream_entries = 3 };
 
 /// The parts of a message that a publisher of another protocol sent around the body, byte for byte.
 /// Shape in a record: u32 size of `bytes`, u8 format, `bytes`.
@@ -118,6 +118,15 @@ class MessageView {
     const auto b = body();
     const auto off = static_cast<std::size_t>(b.data() + b.size() - at_);
     return {static_cast<NativeFormat>(at_[off + 4]), {at_ + off + NativeSection::kFront, u32(off)}};
+  }
+  /// The positions that the record takes in a stream. Only a pack of entries takes several.
+  std::uint32_t positions() const {
+    if (!has_native()) [[likely]] return 1;
+    const NativeSection section = native();
+    std::uint32_t count = 1;
+    if (section.format == NativeFormat::stream_entries && section.bytes.size() >= sizeof count)
+      std::memcpy(&count, section.bytes.data(), sizeof count);
+    return count == 0 ? 1 : count;
   }
   /// Requires: kHasSource.
   MessageSource source() const {

@@ -116,7 +116,8 @@ std::vector<Holding> take_holdings(In& in) {
 void put_consumer(Out& out, const ConsumerSpec& spec) {
   out.num(spec.holder);
   out.text(spec.tag);
-  out.u8(static_cast<std::uint8_t>((spec.no_ack ? 1 : 0) | (spec.exclusive ? 2 : 0) | (spec.again ? 4 : 0)));
+  out.u8(static_cast<std::uint8_t>((spec.no_ack ? 1 : 0) | (spec.exclusive ? 2 : 0) | (spec.again ? 4 : 0) |
+                                   (spec.stream_protocol ? 8 : 0)));
   out.num(static_cast<std::uint32_t>(spec.priority));
   out.num(spec.prefetch);
   out.text(spec.arguments.encode());
@@ -133,6 +134,7 @@ ConsumerSpec take_consumer(In& in) {
   spec.no_ack = (flags & 1) != 0;
   spec.exclusive = (flags & 2) != 0;
   spec.again = (flags & 4) != 0;
+  spec.stream_protocol = (flags & 8) != 0;
   spec.priority = static_cast<std::int32_t>(in.num(UINT32_MAX));
   spec.prefetch = static_cast<std::uint32_t>(in.num(UINT32_MAX));
   auto arguments = FieldTable::decode(in.text());

@@ -145,6 +145,7 @@ struct ConsumerSpec {
   bool no_ack{false};
   bool exclusive{false};
   bool again{false};               ///< a former leader had it
+  bool stream_protocol{false};     ///< it reads whole chunks, or makes a request (stream_requests.h)
   std::int32_t priority{0};
   std::uint32_t prefetch{0};       ///< 0 = no limit
   FieldTable arguments;

@@ -34,6 +34,7 @@ constexpr FeatureFlag kFlags[] = {
     {"native_messages", stable, ""},
     {"node_zones", stable, ""},
     {"paused_queues", stable, ""},
+    {"stream_protocol", stable, ""},
 #endif
     {"quorum_queue", required, ""},
 #if !WARREN_TEST_EARLIER
