@@ -23,6 +23,7 @@ void AbsenceWatch::tick() {
   const metadata::AbsenceLimits limits{limit, node_.settings().cluster.net_ticktime_ms};
   for (const auto& [id, member] : app->broker().catalogue().members()) {
     if (member.node_id == node_.local_state().node_id) continue;
+    seen_.insert(id);
     const raft::NodeId node(id);
     const bool up = net_.up(node);
     // The streams of a hanging or partitioned node stay open for some time.
@@ -46,12 +47,13 @@ void AbsenceWatch::tick() {
     absence.drop_proposed = true;
     drop_queues_of(id);
   }
-  // A member may be removed before the limit has passed. Requests that await its answers would then
-  // wait forever.
-  for (auto& [id, absence] : absent_)
-    if (app->broker().catalogue().find_member(id) == nullptr &&
-        !std::exchange(absence.given_up, true))
-      app->on_node_down(raft::NodeId(id));
+  // A member may be removed while it answers, or before the limit has passed. Requests that await
+  // its answers must then end.
+  std::erase_if(seen_, [app](std::uint64_t id) {
+    if (app->broker().catalogue().find_member(id) != nullptr) return false;
+    app->on_node_down(raft::NodeId(id));
+    return true;
+  });
 }
 
 bool AbsenceWatch::process_ended(std::uint64_t member) const {

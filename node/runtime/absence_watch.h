@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 
 #include "base/clock.h"
 
@@ -38,6 +39,7 @@ class AbsenceWatch {
   Node& node_;
   const transport::PeerNet& net_;
   std::map<std::uint64_t, Absence> absent_;
+  std::set<std::uint64_t> seen_;  ///< the other members, as of the last check
   std::shared_ptr<char> alive_{std::make_shared<char>()};
 };
 

@@ -5,7 +5,7 @@ disc nodes, through maintenance, crash and cut. What may leave for good, and wha
 import time
 
 import pika
-from harness import case, check, closes, eq, shows, until
+from harness import case, check, closes, eq, shows, until, within
 from traffic import PERSISTENT
 
 QUORUM = {"x-queue-type": "quorum"}
@@ -336,5 +336,6 @@ def test_CLU_08_nobody_leaves_so_that_the_others_stop(bed):
     bed.ctl("n3", "stop_app")
     bed.ctl("n3", "reset")
     bed.ctl("n3", "start_app")
-    everything(bed, "n1", "left")
+    with within(45, "declaring after the leave"):  # the time-out for a silent member is 60 s
+        everything(bed, "n1", "left")
     eq(bed.members("n1"), BOTH)
