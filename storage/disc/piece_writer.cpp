@@ -15,7 +15,7 @@ PieceWriter::~PieceWriter() {
 
 Result<void> PieceWriter::write(BatchEncoder::Body& body) {
   // A smaller body adds no more to the write buffers than other traffic does.
-  constexpr std::size_t kPacedBytesMin = 16U << 20;
+  constexpr std::size_t kPacedBytesMin = 7U << 20;
   // Half of the time that the committer allows for a large write before the disc counts as stalled.
   constexpr std::chrono::milliseconds kPatiencePerPiece{25};
   // RocksDB numbers all rows that it ever stored, so no piece gets the number of another body.

@@ -60,6 +60,22 @@ def test_ALM_01_the_largest_message_takes_no_node_further_than_its_size_past_the
     check(bed.channel("n1").basic_get("q", auto_ack=True)[2] == body, "the body has changed")
 
 
+@case(3, weight=15, oracle=False, conf="vm_memory_high_watermark.absolute = 160MiB\n"
+                                       "warren.store_write_buffer = 4MiB\n")
+def test_ALM_01_a_message_of_several_log_entries_is_held_once(bed):
+    channel = bed.channel("n1", confirm=True, blocked_connection_timeout=None)
+    channel.queue_declare("q", durable=True)
+    body = os.urandom(120 * MIB)
+    channel.basic_publish("", "q", body, PERSISTENT)
+    for name in ("n1", "n2", "n3"):
+        until(lambda name=name: table_mib(bed[name]) >= 88, f"{name} has stored the message", 120)
+    peaks = [memory_mib(bed, "VmHWM", name) for name in ("n1", "n2", "n3")]
+    check(max(peaks) < 160 + 128, peaks, "MiB at the peak")
+    bed["n1"].kill()
+    got = until(lambda: bed.channel("n2").basic_get("q", auto_ack=True)[2], "n2 delivers the message")
+    check(got == body, "the body has changed")
+
+
 @case(1, weight=5, oracle=False)
 def test_large_bodies_are_compressed_only_if_they_shrink(bed):
     channel = bed.channel("n1", confirm=True)

@@ -13,6 +13,8 @@ namespace {
 
 constexpr std::size_t kHead = 2;  // version and kind
 constexpr std::uint8_t kRowVersion = 1;
+// Room for the largest message. Pages that are reserved but never written take no memory.
+constexpr std::size_t kLargestRecordBytes = (std::size_t{512} << 20) + kPieceBytes;
 
 std::string head_of(codec::Kind kind) {
   return {static_cast<char>(codec::kVersion), static_cast<char>(kind)};
@@ -68,11 +70,13 @@ std::vector<raft::Slice> entries_of(std::string head, std::string_view tail,
     const std::size_t end = std::min(size, at + kPieceBytes);
     std::string piece = head_of(end == size ? codec::Kind::last_piece : codec::Kind::piece);
     if (end == size) put_varint(piece, entries.size());
-    piece.reserve(piece.size() + end - at);
     if (at < head.size()) piece.append(head, at, end - at);
     const std::size_t from = std::max(at, head.size());
-    if (from < end) piece.append(tail.substr(from - head.size(), end - from));
-    entries.push_back(raft::Slice::of(std::move(piece)));
+    const std::string_view part = from < end ? tail.substr(from - head.size(), end - from) : "";
+    if (block && !part.empty())
+      entries.push_back(with_shared_tail(std::move(piece), part, block));
+    else
+      entries.push_back(raft::Slice::of(std::move(piece.append(part))));
   }
   return entries;
 }
@@ -83,19 +87,40 @@ Result<raft::Slice> whole_record(raft::Index index, raft::Slice last, const Fetc
   const std::uint64_t pieces = take_varint(in);
   if (!in.ok() || pieces == 0 || pieces >= index) return damaged();
   std::string record;
+  record.reserve(std::min<std::uint64_t>((pieces + 1) * kPieceBytes, kLargestRecordBytes));
   for (raft::Index at = index - pieces; at < index; ++at) {
     const auto piece = fetch(at);
     if (!piece) return piece.error();
     if (!is(*piece, codec::Kind::piece)) return damaged();
-    record.append(piece->bytes.substr(kHead));
+    record.append(piece->bytes.substr(kHead)).append(piece->tail);
   }
-  record.append(in.bytes(in.remaining()));
+  record.append(in.bytes(in.remaining())).append(last.tail);
   return raft::Slice::of(std::move(record));
+}
+
+bool is_piece(const raft::Slice& entry) {
+  return is(entry, codec::Kind::piece) || is(entry, codec::Kind::last_piece);
+}
+
+/// On the leader the tails of the pieces are neighbours in the publisher's block, so they only
+/// extend a view. On a follower each piece is copied as it comes, and its entry can then be freed.
+void LargeRecords::Unfinished::add(std::string_view bytes, const raft::Slice& entry) {
+  if (bytes.empty() && !tail.empty() && tail.data() + tail.size() == entry.tail.data()) {
+    tail = {tail.data(), tail.size() + entry.tail.size()};
+    owners.push_back(entry.owner);
+    return;
+  }
+  if (!tail.empty() || entry.tail.empty()) joined.reserve(kLargestRecordBytes);
+  joined.append(tail).append(bytes);
+  tail = entry.tail;
+  owners = {entry.owner};
 }
 
 Result<std::optional<raft::Slice>> LargeRecords::take(raft::Index index, const raft::Slice& entry) {
   if (is(entry, codec::Kind::piece)) {
-    open_.emplace_back(index, entry);
+    if (!open_) open_ = std::make_shared<Unfinished>();
+    open_->indexes.push_back(index);
+    open_->add(entry.bytes.substr(kHead), entry);
     return std::optional<raft::Slice>();
   }
   const auto open = std::exchange(open_, {});
@@ -103,14 +128,14 @@ Result<std::optional<raft::Slice>> LargeRecords::take(raft::Index index, const r
   if (!is(entry, codec::Kind::last_piece)) return std::optional(entry);
   ByteReader in(entry.bytes.substr(kHead));
   const std::uint64_t pieces = take_varint(in);
-  if (!in.ok() || pieces != open.size() || pieces == 0 || open.front().first != index - pieces)
+  if (!in.ok() || !open || pieces != open->indexes.size() ||
+      open->indexes.front() != index - pieces)
     return damaged();
-  std::string record;
-  record.reserve((pieces + 1) * kPieceBytes);
-  for (const auto& [at, piece] : open) record.append(piece.bytes.substr(kHead));
-  record.append(in.bytes(in.remaining()));
+  open->add(in.bytes(in.remaining()), entry);
   pieces_[index] = pieces;
-  return std::optional(raft::Slice::of(std::move(record)));
+  // The tail is kept apart only if it holds the messages, and the joined part their head.
+  if (open->joined.size() >= kPieceBytes) open->joined.append(std::exchange(open->tail, {}));
+  return std::optional(raft::Slice{open, open->joined, open->tail});
 }
 
 void LargeRecords::keep(const std::vector<raft::Index>& live) {
@@ -122,7 +147,7 @@ void LargeRecords::keep(const std::vector<raft::Index>& live) {
 std::vector<raft::Index> LargeRecords::with_pieces(std::vector<raft::Index> live) const {
   if (empty()) return live;
   std::vector<raft::Index> more;
-  for (const auto& [index, piece] : open_) more.push_back(index);
+  if (open_) more = open_->indexes;
   for (const auto& [index, pieces] : pieces_) {
     if (!std::binary_search(live.begin(), live.end(), index)) continue;
     for (raft::Index at = index - pieces; at < index; ++at) more.push_back(at);
@@ -139,8 +164,9 @@ std::string LargeRecords::encode() const {
     put_varint(row, index);
     put_varint(row, pieces);
   }
-  put_varint(row, open_.size());
-  for (const auto& [index, piece] : open_) put_varint(row, index);
+  put_varint(row, open_ ? open_->indexes.size() : 0);
+  if (open_)
+    for (const raft::Index index : open_->indexes) put_varint(row, index);
   return row;
 }
 
@@ -156,7 +182,7 @@ Result<void> LargeRecords::restore(std::string_view row, const FetchEntry& fetch
     const auto piece = fetch(index);
     if (!piece) return piece.error();
     if (!is(*piece, codec::Kind::piece)) return damaged();
-    open_.emplace_back(index, *piece);
+    if (const auto taken = take(index, *piece); !taken) return taken.error();
   }
   return in.ok() && in.at_end() ? Result<void>() : damaged();
 }

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -29,6 +30,9 @@ inline constexpr std::size_t kSharedTailBytes = 2048;
 std::vector<raft::Slice> entries_of(std::string head, std::string_view tail = {},
                                     const BlockRef& block = {});
 
+/// Whether the entry is a part of a record that was split.
+bool is_piece(const raft::Slice& entry);
+
 using FetchEntry = std::function<Result<raft::Slice>(raft::Index)>;
 /// Reassembles the record that ends with the entry `last`. Errors: corruption, and those of
 /// `fetch`.
@@ -46,7 +50,7 @@ class LargeRecords {
   /// Returns `live` together with the indexes of its records' other pieces.
   std::vector<raft::Index> with_pieces(std::vector<raft::Index> live) const;
 
-  bool empty() const { return pieces_.empty() && open_.empty(); }
+  bool empty() const { return pieces_.empty() && !open_; }
   /// The row of a checkpoint.
   static constexpr std::string_view kKey = "l";
   std::string encode() const;
@@ -54,10 +58,19 @@ class LargeRecords {
   Result<void> restore(std::string_view row, const FetchEntry& fetch);
 
  private:
+  /// The pieces of an incomplete record. Its bytes so far are `joined`, followed by `tail`.
+  struct Unfinished {
+    void add(std::string_view bytes, const raft::Slice& entry);
+
+    std::vector<raft::Index> indexes;
+    std::string joined;
+    std::string_view tail;
+    std::vector<std::shared_ptr<const void>> owners;  ///< of `tail`
+  };
+
   LazyContainer<std::map<raft::Index, std::uint64_t>>
       pieces_;  ///< piece counts, by the last entry's index
-  LazyContainer<std::vector<std::pair<raft::Index, raft::Slice>>>
-      open_;  ///< the pieces of an incomplete record
+  std::shared_ptr<Unfinished> open_;
 };
 
 }  // namespace warren::broker

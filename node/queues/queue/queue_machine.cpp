@@ -52,11 +52,12 @@ void QueueMachine::apply(const replica::Command& command) {
   // The node learns of a new leader only at the end of its turn, but its queue must not see that
   // leader's records.
   if (command.term != led_term_ || command.index <= led_from_) overrule();
-  if (!command.body.tail.empty() && !has_messages_as_tail(command.body))
+  if (!command.body.tail.empty() && !has_messages_as_tail(command.body) && !is_piece(command.body))
     return apply({command.index, command.term, command.body.joined()});
-  const auto record = large_.take(command.index, command.body);
+  auto record = large_.take(command.index, command.body);
   if (!record) return owner_.on_unreadable(record.error());
   if (!*record) return;
+  if (!(*record)->tail.empty() && !has_messages_as_tail(**record)) *record = (*record)->joined();
   Ledger& ledger = awake();
   // A reassembled record cannot be fetched again.
   const bool in_pieces = (*record)->bytes.data() != command.body.bytes.data();

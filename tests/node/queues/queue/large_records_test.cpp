@@ -77,6 +77,28 @@ TEST_F(LargeRecordsTest, ALargeOneComesWholeWithItsLastEntry) {
   EXPECT_EQ(whole_record(1, log[0], fetch())->bytes, small);
 }
 
+TEST_F(LargeRecordsTest, ThePiecesOfALargeMessageAreNotCopiedOnTheLeader) {
+  const BlockRef block = Block::copy_of(large);
+  log = entries_of("head ", block->bytes(), block);
+  ASSERT_EQ(log.size(), 7U);
+  EXPECT_TRUE(whole_record(7, log[6], fetch())->bytes == "head " + large);
+  LargeRecords leader, follower;
+  for (raft::Index index = 1; index < 7; ++index) {
+    EXPECT_FALSE(*leader.take(index, log[index - 1]));
+    const raft::Slice& sent = log[index - 1];
+    const auto copy = raft::Slice::of(std::string(sent.bytes).append(sent.tail));
+    const std::size_t head = sent.bytes.size();
+    EXPECT_FALSE(
+        *follower.take(index, {copy.owner, copy.bytes.substr(0, head), copy.bytes.substr(head)}));
+  }
+  const auto led = leader.take(7, log[6]), followed = follower.take(7, log[6]);
+  ASSERT_TRUE(led && *led && followed && *followed);
+  EXPECT_EQ((*led)->bytes, "head ");
+  EXPECT_EQ(static_cast<const void*>((*led)->tail.data()), block->data());
+  EXPECT_EQ((*led)->tail.size(), block->bytes().size());
+  EXPECT_TRUE((*followed)->joined().bytes == (*led)->joined().bytes);
+}
+
 TEST_F(LargeRecordsTest, PiecesOfALeaderThatFellAreForgotten) {
   append(large);
   LargeRecords records;
