@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
+#include <set>
 #include <utility>
 
 namespace warren::broker {
@@ -35,8 +36,12 @@ amqp::BasicProperties merged_properties(std::string_view stored,
     if (!(out.*text)) out.*text = std::move(sent.*text);
   if (!sent.headers) return out;
   FieldTable& headers = out.headers ? *out.headers : out.headers.emplace();
-  for (const auto& [name, value] : *sent.headers)
-    if (!is_broker_header(name) && headers.find(name) == nullptr) headers.set(name, value);
+  // A section may have very many headers, so names are looked up in a set.
+  std::set<std::string> names;
+  for (const auto& header : headers) names.insert(header.first);
+  for (auto& header : sent.headers->entries())
+    if (!is_broker_header(header.first) && names.insert(header.first).second)
+      headers.entries().push_back(std::move(header));
   return out;
 }
 

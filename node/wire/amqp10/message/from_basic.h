@@ -1,0 +1,39 @@
+#pragma once
+// Converts values and message properties from AMQP 0-9-1 to AMQP 1.0, as RabbitMQ 4 does. The
+// functions read the encoded properties in place. Pure.
+
+#include <string>
+#include <string_view>
+
+#include "base/field_table.h"
+#include "node/message/properties.h"
+#include "node/wire/amqp10/types/writer.h"
+
+namespace warren::amqp10 {
+
+/// The `type` property of a message whose body is encoded AMQP 1.0 sections.
+inline constexpr std::string_view kEncodedBodyType = "amqp-1.0";
+inline constexpr std::string_view kUuidPrefix = "urn:uuid:", kQueuesPrefix = "/queues/";
+/// The two names of the time that the setting message_interceptors adds to a message.
+inline constexpr std::string_view kReceivedTimeHeader = "timestamp_in_ms",
+                                  kReceivedTimeAnnotation = "x-opt-rabbitmq-received-time";
+
+/// Writes one value. An array becomes a list, and a table becomes a map whose keys are symbols.
+/// Requires: the value is part of a table that amqp::valid_table() accepts.
+void write_field(Writer& writer, const amqp::RawValue& value);
+/// Writes the arguments of a queue or binding as a map whose keys are strings.
+void write_arguments(Writer& writer, const FieldTable& arguments);
+
+/// Returns the key of the annotation that stands for a header, or "" if there is none.
+std::string_view annotation_key(const amqp::RawPair& header);
+/// Writes the value of that annotation.
+void write_annotation_value(Writer& writer, const amqp::RawPair& header);
+
+/// Both functions append nothing if the section would be empty.
+void append_properties_section(const amqp::PropertiesScan& properties, std::string& out);
+void append_application_properties_section(std::string_view headers, std::string& out);
+
+/// Percent-encodes a name for an address or a path.
+std::string encode_address_part(std::string_view name);
+
+}  // namespace warren::amqp10

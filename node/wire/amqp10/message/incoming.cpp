@@ -1,0 +1,150 @@
+#include "node/wire/amqp10/message/incoming.h"
+
+#include <charconv>
+#include <cstddef>
+#include <optional>
+#include <utility>
+
+#include "base/field_table.h"
+#include "node/message/properties.h"
+#include "node/wire/amqp10/message/conversion.h"
+#include "node/wire/amqp10/message/stored_sections.h"
+
+namespace warren::amqp10 {
+
+namespace {
+
+void append_basic_number(std::string& out, std::uint64_t number, int width) {
+  while (width-- > 0) out.push_back(static_cast<char>(number >> (8 * width)));
+}
+
+void append_basic_text(std::string& out, std::string_view text) {
+  out.push_back(static_cast<char>(text.size()));
+  out.append(text);
+}
+
+/// The broker and its queues look for these in the record's properties only.
+bool is_annotation_for_broker(std::string_view name) {
+  return name == "x-delay" || name == "x-confirm-after" || name == "x-stream-filter-value" ||
+         name == "x-deduplication-header";
+}
+
+bool is_list_of_routing_keys(const Value& value) {
+  if (value.type() != Type::list && value.type() != Type::array) return false;
+  for (Reader keys = value.items(); !keys.at_end();)
+    if (const auto key = keys.next().as_text(); !key || key->size() > broker::kMaxNameBytes)
+      return false;
+  return true;
+}
+
+bool is_null_or_at_most(const Value& value, std::int64_t most) {
+  const std::int64_t number = value.as_integer().value_or(-1);
+  return value.is_null() || (number >= 0 && number <= most);
+}
+
+}  // namespace
+
+Result<void> IncomingMessage::parse(std::string_view payload) {
+  if (auto read = read_sections(payload, sections_); !read) return read;
+  if (sections_.body_kind == 0) return make_error(Errc::corruption, "the message has no body");
+  if (auto stored = store_annotations(); !stored) return stored;
+  if (auto stored = store_properties(); !stored) return stored;
+  store_body();
+  return {};
+}
+
+Result<void> IncomingMessage::store_annotations() {
+  headers_.clear();
+  FieldTable headers;
+  for (Reader entries = sections_.message_annotations.items(); !entries.at_end();) {
+    const std::string_view name = entries.next().as_text().value_or("");
+    const Value value = entries.next();
+    const bool routes = name == "x-cc";
+    if (routes && !is_list_of_routing_keys(value))
+      return make_error(Errc::invalid_argument,
+                        "the annotation x-cc must be a list of strings of at most 255 bytes");
+    if (!routes && !is_annotation_for_broker(name)) continue;
+    if (auto field = to_field(value))
+      headers.set(std::string(routes ? "CC" : name), std::move(*field));
+  }
+  if (!headers.empty()) headers_ = headers.encode();
+  return {};
+}
+
+Result<void> IncomingMessage::store_properties() {
+  Reader header = sections_.header.items();
+  const Value durable = header.next(), priority = header.next(), ttl = header.next();
+  if (!(durable.is_null() || durable.as_bool()) || !is_null_or_at_most(priority, UINT8_MAX) ||
+      !is_null_or_at_most(ttl, UINT32_MAX))
+    return make_error(Errc::corruption, "malformed message: a header field has the wrong type");
+  Reader fields = sections_.properties.items();
+  fields.skip(static_cast<int>(Property::user_id));
+  const Value user = fields.next();
+  // Consumers rely on the broker's check of the user id, so no form of it may go unchecked.
+  if (!user.is_null() &&
+      (!(user.as_binary() || user.as_text()) || user.payload().size() > broker::kMaxNameBytes))
+    return make_error(Errc::invalid_argument, "user-id must be a binary of at most 255 bytes");
+  fields.skip(static_cast<int>(Property::creation_time) - static_cast<int>(Property::to));
+  const std::int64_t created_ms = fields.next().as_timestamp().value_or(0);
+
+  std::uint16_t flags = 0;
+  const auto has = [&flags](amqp::PropertyFlag flag, bool present) {
+    if (present) flags |= flag;
+    return present;
+  };
+  props_.assign(2, '\0');
+  if (has(amqp::kFlagHeaders, !headers_.empty())) {
+    append_basic_number(props_, headers_.size(), 4);
+    props_.append(headers_);
+  }
+  if (has(amqp::kFlagDeliveryMode, !durable.is_null()))
+    props_.push_back(durable.as_bool() == true ? 2 : 1);
+  if (has(amqp::kFlagPriority, !priority.is_null()))
+    props_.push_back(static_cast<char>(priority.as_integer().value_or(0)));
+  if (has(amqp::kFlagExpiration, !ttl.is_null())) {
+    char digits[20];
+    char* end = std::to_chars(digits, digits + sizeof digits, ttl.as_integer().value_or(0)).ptr;
+    append_basic_text(props_, {digits, end});
+  }
+  if (has(amqp::kFlagTimestamp, created_ms > 0))
+    append_basic_number(props_, static_cast<std::uint64_t>(created_ms / 1000), 8);
+  if (has(amqp::kFlagUserId, !user.payload().empty())) append_basic_text(props_, user.payload());
+  props_[0] = static_cast<char>(flags >> 8);
+  props_[1] = static_cast<char>(flags);
+  return {};
+}
+
+void IncomingMessage::store_body() {
+  body_.clear();
+  data_fronts_.clear();
+  body_size_ = 0;
+  const bool encoded = sections_.body_kind != kDataSection;
+  if (encoded) {
+    body_.push_back(sections_.body);
+    body_size_ = sections_.body.size();
+  }
+  for (Reader data(sections_.body); !encoded && !data.at_end();) {
+    const Value section = data.next();
+    const std::string_view content = section.payload();
+    const std::size_t front = section.encoded().size() - content.size();
+    body_.push_back(content);
+    body_size_ += content.size();
+    // The shortest front has a descriptor of three bytes, a constructor, and the size.
+    const bool shortest = front == (content.size() <= UINT8_MAX ? 5 : 8);
+    if (!shortest || body_.size() > 1 || !data.at_end())
+      append_data_front({section.encoded().substr(0, front), content.size()}, data_fronts_);
+  }
+  const StoredSections stored{encoded,
+                              sections_.message_annotations.encoded(),
+                              sections_.properties.encoded(),
+                              sections_.application_properties.encoded(),
+                              data_fronts_,
+                              sections_.footer.encoded()};
+  native_bytes_.clear();
+  if (encoded || !stored.message_annotations.empty() || !stored.properties.empty() ||
+      !stored.application_properties.empty() || !data_fronts_.empty() || !stored.footer.empty())
+    append_stored_sections(stored, native_bytes_);
+  native_.bytes = native_bytes_;
+}
+
+}  // namespace warren::amqp10

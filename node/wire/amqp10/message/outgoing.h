@@ -1,0 +1,52 @@
+#pragma once
+// Encodes a stored message of any protocol for a reader of AMQP 1.0. Pure.
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "node/message/message.h"
+#include "node/message/properties.h"
+
+namespace warren::amqp10 {
+
+/// What the queue says about one delivery.
+struct DeliveryFacts {
+  bool first_acquirer{true};
+  std::uint32_t delivery_count{0};             ///< the header's field: failed deliveries
+  std::optional<std::uint64_t> returns;        ///< the annotation x-delivery-count
+  std::optional<std::uint64_t> stream_offset;  ///< the annotation x-stream-offset
+  /// Encoded keys and values in turn, which replace the message annotations of the same keys.
+  std::string_view annotations;
+};
+
+/// The encoded message is front(), body() and back() in this order. body() is a part of the record,
+/// so it need not be copied. Keep one object for many messages: it then allocates nothing for a
+/// message that was published with AMQP 1.0.
+class OutgoingMessage {
+ public:
+  void build(const broker::MessageView& message, const DeliveryFacts& facts);
+
+  std::string_view front() const { return front_; }
+  std::string_view body() const { return body_; }
+  std::string_view back() const { return back_; }
+  std::size_t size() const { return front_.size() + body_.size() + back_.size(); }
+
+ private:
+  void add_annotations(const broker::MessageView& message, const amqp::PropertiesScan& basic,
+                       std::string_view published, const DeliveryFacts& facts);
+  void add_data(std::string_view fronts);
+
+  std::string front_, converted_;
+  std::vector<std::string_view> keys_;  // of the annotations that have been written
+  std::string_view body_, back_;
+};
+
+/// Appends the whole message as the entry of a stream: with x-exchange and x-routing-key, and
+/// without the facts of a delivery.
+void append_stream_entry(const broker::MessageView& message, std::string& out);
+
+}  // namespace warren::amqp10
