@@ -88,8 +88,15 @@ Result<void> Restrictions::check(std::span<const metadata::Command> commands,
   for (const auto& [component, limit] : parameter_limits)
     if (auto room = check_parameter_limit(component, limit, commands, catalogue); !room)
       return room;
-  if (denied_features.empty() && disabled_queue_types.empty()) return {};
+  if (denied_features.empty() && disabled_queue_types.empty() && disabled_exchange_types.empty())
+    return {};
   for (const auto& command : commands) {
+    if (const auto* exchange = std::get_if<metadata::DeclareExchange>(&command);
+        exchange != nullptr && disabled_exchange_types.contains(exchange->def.type) &&
+        catalogue.find_exchange(exchange->def.vhost, exchange->def.name) == nullptr)
+      return make_error(
+          Errc::invalid_argument,
+          fmt::format("{} exchange type is disabled by the configuration", exchange->def.type));
     const auto* queue = std::get_if<metadata::DeclareQueue>(&command);
     if (queue != nullptr && catalogue.find_queue(queue->def.vhost, queue->def.name) == nullptr)
       if (auto allowed = check_new_queue(*this, queue->def); !allowed) return allowed;

@@ -1,6 +1,6 @@
 #pragma once
 // Operations that the settings deny every user: deprecated features, queue types, and runtime
-// parameters beyond a limit. Also the limits that new virtual hosts get. Pure.
+// parameters beyond a limit. Also the defaults of new virtual hosts. Pure.
 
 #include <array>
 #include <cstdint>
@@ -35,12 +35,23 @@ inline constexpr std::array<DeprecatedFeature, 6> kDeprecatedFeatures{{
 /// Whether the catalogue holds an object that uses the feature.
 bool is_feature_used(std::string_view feature, const metadata::Catalogue& catalogue);
 
+/// A user who gets `permission` in each new virtual host whose name matches the pattern.
+struct DefaultUser {
+  std::string vhost_pattern, password;
+  metadata::UserDef user;  ///< without a password hash
+  metadata::PermissionDef permission;
+};
+
 /// A value. The node that is asked for a change checks it; applying a command never does.
 struct Restrictions {
   std::set<std::string> denied_features, disabled_queue_types;
   std::map<std::string, std::int64_t> parameter_limits;  ///< by component
   /// A pattern of names, and the limits of a new virtual host that matches it.
   std::vector<std::pair<std::string, std::map<std::string, std::int64_t>>> default_vhost_limits;
+  std::set<std::string> disabled_exchange_types{};
+  std::vector<DefaultUser> default_users{};
+  /// A pattern of names, and an operator policy of a new virtual host that matches it.
+  std::vector<std::pair<std::string, metadata::PolicyDef>> default_policies{};
 
   /// Errors: invalid_argument, with RabbitMQ's text, if the feature is denied.
   Result<void> permit(std::string_view feature) const;

@@ -69,7 +69,16 @@ broker::BrokerOptions broker_options(const config::Settings& settings,
   options.access.anonymous_password = identity.protection.anonymous_password;
   const auto& restrictions = identity.protection.restrictions;
   options.access.restrictions = {restrictions.denied_features, restrictions.disabled_queue_types,
-                                 restrictions.parameter_limits, restrictions.default_vhost_limits};
+                                 restrictions.parameter_limits, restrictions.default_vhost_limits,
+                                 restrictions.disabled_exchange_types};
+  for (const config::DefaultUserSettings& user : restrictions.default_users)
+    options.access.restrictions.default_users.push_back(
+        {user.vhost_pattern, user.password, {user.name, "", settings.access.password_hashing, user.tags, {}},
+         {user.name, "", user.configure, user.write, user.read}});
+  for (const config::DefaultPolicySettings& policy : restrictions.default_policies)
+    options.access.restrictions.default_policies.emplace_back(
+        policy.vhost_pattern,
+        metadata::PolicyDef{"", policy.name, policy.queue_pattern, policy.apply_to, policy.definition, 0, true});
   options.access.backends.clear();
   for (const auto& name : settings.access.backends)
     options.access.backends.push_back(name == "oauth2" ? access::Backend::oauth2

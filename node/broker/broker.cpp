@@ -6,6 +6,7 @@
 #include "node/broker/dead_letter_route.h"
 #include "node/message/properties.h"
 #include "node/broker/attribution.h"
+#include "node/broker/vhost_defaults.h"
 #include "node/broker/definitions/admission.h"
 
 #include <algorithm>
@@ -99,7 +100,7 @@ void Broker::apply(const metadata::Command& command, std::function<void(Result<v
     end_own(gone->uids);
     if (gone->uids.empty()) return done({});
   }
-  options_.access.restrictions.add_default_limits(all, catalogue_, access_.patterns());
+  if (auto added = add_vhost_defaults(*this, all); !added) return done(std::move(added));
   holding_.add_queues(all);
   env_.propose(std::move(all), [done = std::move(done)](std::vector<Result<void>> results) {
     for (auto& result : results)
@@ -111,7 +112,7 @@ void Broker::apply(const metadata::Command& command, std::function<void(Result<v
 void Broker::apply_all(std::vector<metadata::Command> commands, std::function<void(Result<void>)> done) {
   if (commands.empty()) return done({});
   if (auto room = check_limits(commands); !room) return done(std::move(room));
-  options_.access.restrictions.add_default_limits(commands, catalogue_, access_.patterns());
+  if (auto added = add_vhost_defaults(*this, commands); !added) return done(std::move(added));
   holding_.add_queues(commands);
   apply_rest(std::make_shared<std::vector<metadata::Command>>(std::move(commands)), 0, std::move(done));
 }
@@ -121,7 +122,7 @@ void Broker::apply_all(std::vector<metadata::Command> commands,
                        std::function<void(Result<void>)> done, const Actor& actor) {
   if (commands.empty()) return done({});
   if (auto room = check_limits(commands); !room) return done(std::move(room));
-  options_.access.restrictions.add_default_limits(commands, catalogue_, access_.patterns());
+  if (auto added = add_vhost_defaults(*this, commands); !added) return done(std::move(added));
   holding_.add_queues(commands);
   struct Batches : std::enable_shared_from_this<Batches> {
     Broker* broker{nullptr};

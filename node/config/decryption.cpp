@@ -7,6 +7,8 @@
 #include <utility>
 
 #include "node/config/formats/encrypted.h"
+#include "node/config/formats/environment.h"
+#include "node/config/options/option_table.h"
 
 namespace warren::config {
 
@@ -98,6 +100,28 @@ class Decryption {
 
 Result<void> decrypt_settings(Term& all, const std::string& file, const ReadFile& read) {
   return Decryption(file, read).run(all);
+}
+
+Result<std::string> plain_conf_value(const OptionSpec* spec, const std::string& value,
+                                     const std::string& advanced_file, const FileSystem& files) {
+  constexpr std::string_view kTag = "encrypted:";
+  if (spec == nullptr || !spec->secret || !value.starts_with(kTag)) return value;
+  const std::string path = files.exists(advanced_file) ? advanced_file : advanced_file + ".config";
+  const auto text = files.read(path);
+  if (!text)
+    return make_error(Errc::invalid_argument,
+                      "an encrypted value needs the passphrase of config_entry_decoder in "
+                      "advanced.config");
+  auto all = parse_term(*text, path);
+  if (!all) return all.error();
+  all->items.push_back(
+      {Term::Kind::tuple,
+       {},
+       {{Term::Kind::atom, "encrypted", {}}, {Term::Kind::binary, value.substr(kTag.size()), {}}}});
+  const ReadFile read = [&files](const std::string& name) { return files.read(name); };
+  if (auto done = decrypt_settings(*all, path, read); !done) return done.error();
+  if (auto plain = text_of_term(all->items.back())) return std::move(*plain);
+  return make_error(Errc::invalid_argument, "the encrypted value is not a text");
 }
 
 }  // namespace warren::config

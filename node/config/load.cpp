@@ -7,6 +7,7 @@
 
 #include "node/config/advanced.h"
 #include "node/config/config.h"
+#include "node/config/decryption.h"
 #include "node/config/discovery.h"
 #include "node/config/erl_args.h"
 #include "node/config/formats/conf_file.h"
@@ -89,9 +90,7 @@ Result<void> Loader::apply(const std::string& key, const std::string& value, con
   const bool unlimited = key == "frame_max" && value == "0";
   auto done = out_.set(key, unlimited ? "128MiB" : value, origin);
   if (!done) return make_error(done.error().code, origin.text() + ": " + done.error().text);
-  if (spec->state == OptionState::accepted) {
-    no_effect(fmt::format("{}: {}. {}", origin.text(), spec->key, spec->doc));
-  }
+  if (spec->state == OptionState::accepted) no_effect(fmt::format("{}: {}. {}", origin.text(), spec->key, spec->doc));
   if (key == "warren.confirm_after" && (value == "leader" || value == "majority-memory"))
     no_effect(fmt::format("{}: {} = {} means majority-disc: a message is confirmed when a majority of the "
                           "copies has it on disc", origin.text(), key, value));
@@ -106,9 +105,9 @@ Result<void> Loader::read_conf(const std::string& path) {
   out_.add_file(path);
   for (const auto& note : parsed.value().notes) out_.warn(note);
   for (const auto& line : parsed.value().lines) {
-    if (auto done = apply(line.key, line.value, Origin{OriginKind::file, line.where()}); !done) {
-      return done.error();
-    }
+    const auto value = plain_conf_value(find_option(line.key), line.value, out_.env().advanced_config_file, files_);
+    if (!value) return make_error(value.error().code, line.where() + ": " + value.error().text);
+    if (auto done = apply(line.key, *value, Origin{OriginKind::file, line.where()}); !done) return done;
   }
   return {};
 }

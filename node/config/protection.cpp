@@ -8,6 +8,7 @@
 #include "node/config/formats/values.h"
 #include "node/config/protection_settings.h"
 #include "node/config/protocol_settings.h"
+#include "node/config/vhost_defaults.h"
 
 namespace warren::config {
 
@@ -150,10 +151,24 @@ std::string fault_of_denial(const Config& config, const Entry& entry) {
       return "a default limit has pattern, max_connections and max_queues";
     if (const auto number = parse_integer(entry.text); !number) return number.error().text;
   }
-  if (row == "prevent_startup_if_node_was_reset" && !denies)
-    return "this server does not have the check. A node that lost its data must be removed with "
-           "`rabbitmqctl forget_cluster_node` before it can join again; remove the setting";
-  return {};
+  return fault_of_vhost_default(entry);
+}
+
+/// The HTTP API must not let in a user whom its own list of backends would refuse.
+std::string fault_of_http_backends(const Config& config) {
+  const auto backends_under = [&config](const std::string& prefix) {
+    std::vector<std::string> names;
+    for (const char* row : {"auth_backends.$num", "auth_backends.$num.$name"})
+      for (const auto& [place, entry] : config.get_all(prefix + row))
+        names.push_back(place.substr(std::min(place.find('.'), place.size())) +
+                        std::string(known_auth_backend(entry.text).empty()
+                                        ? std::string_view(entry.text)
+                                        : known_auth_backend(entry.text)));
+    return names.empty() ? std::vector<std::string>{"internal"} : names;
+  };
+  if (backends_under("http_dispatch.") == backends_under("")) return {};
+  return "the HTTP API has no backends of its own. Give it those of auth_backends, and limit it "
+         "with the tags of users or with management.disable_basic_auth";
 }
 
 /// Empty if the setting works as it is meant.
@@ -161,6 +176,7 @@ std::string fault_of_entry(const Config& config, const Entry& entry,
                            const std::set<std::string>& plugins) {
   const std::string& key = entry.key;
   if (key.starts_with("auth_backends.")) return fault_of_backend(config, entry);
+  if (key.starts_with("http_dispatch.auth_backends.")) return fault_of_http_backends(config);
   if (key == "definitions.import_backend" && entry.text.find("http") != std::string::npos)
     return "definitions are not fetched over HTTPS, and the default user would be created in their "
            "place. Download the file and name it in definitions.local.path";

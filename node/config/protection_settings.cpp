@@ -106,6 +106,10 @@ RestrictionSettings restriction_settings(const Config& c) {
   out.disabled_queue_types = names_set_to_false(c, "queue_types.$name.enabled");
   for (const auto& [key, entry] : c.get_all("runtime_parameters.limits.$name"))
     out.parameter_limits[key] = std::get<std::int64_t>(entry.value);
+  if (!c.get_bool("exchange_types.local_random.enabled"))
+    out.disabled_exchange_types.insert("x-local-random");
+  out.default_users = default_users_of(c);
+  out.default_policies = default_policies_of(c);
   std::string last;
   for (NamedEntry& entry : named_entries(c, "default_limits.vhosts.$name.$name")) {
     if (std::exchange(last, entry.name) != entry.name)

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "node/config/settings.h"
+#include "node/config/vhost_defaults.h"
 
 namespace warren::config {
 
@@ -43,6 +44,9 @@ struct RestrictionSettings {
   std::map<std::string, std::int64_t> parameter_limits;  ///< by component
   /// A pattern of names, and the limits of a new virtual host that matches it.
   std::vector<std::pair<std::string, std::map<std::string, std::int64_t>>> default_vhost_limits;
+  std::set<std::string> disabled_exchange_types;
+  std::vector<DefaultUserSettings> default_users;
+  std::vector<DefaultPolicySettings> default_policies;
 };
 
 struct ShovelSettings {

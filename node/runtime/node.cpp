@@ -9,6 +9,7 @@
 #include "node/runtime/foreign_data.h"
 #include "node/runtime/partition_watch.h"
 #include "node/runtime/peer_status.h"
+#include "node/runtime/reset_guard.h"
 #include "node/runtime/service_notice.h"
 #include "node/runtime/stop_limit.h"
 #include "node/runtime/version.h"
@@ -306,6 +307,7 @@ Error Node::only_copy_damaged(const Error& damage) const {
 }
 
 void Node::launch(StartMode mode) {
+  if (auto kept = check_not_reset(config_, state_.alone()); !kept) return app_started(kept);
   if (started_before_) {
     // What the last app proposed must not be taken for the first proposals of this one.
     membership::LocalState next = state_;
@@ -380,6 +382,7 @@ void Node::launch(StartMode mode) {
 
 void Node::app_started(const Result<void>& result) {
   if (app_running_) {
+    note_initialized(config_, *log_);
     if (auto plugins = plugins_changed(); !plugins)
       log_->error(LogArea::general, "plugins: {}", plugins.error().text);
     // Lines are logged on any thread; the exchange belongs to the loop.

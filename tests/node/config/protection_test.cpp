@@ -38,7 +38,6 @@ TEST_F(ProtectionTest, KeysThatCannotWorkNameTheirReplacement) {
        "contradicts"},
       {"queue_types.streams.enabled = false", "classic, quorum and stream"},
       {"default_limits.vhosts.1.max_queues = few", "whole number"},
-      {"prevent_startup_if_node_was_reset = true", "forget_cluster_node"},
       {"management.tcp.max_connections = 10", "proxy"},
       {"auth_backends.1 = ldap\nauth_backends.2 = internal\nauth_mechanisms.1 = EXTERNAL",
        "internal or oauth2"},
