@@ -118,7 +118,7 @@ void add_thread_methods(AdminTable& table);
 void add_message_methods(AdminTable& table);
 void add_contents_methods(AdminTable& table);
 void add_shovel_methods(AdminTable& table);
-void add_deprecated_feature_methods(AdminTable& table);
+void add_check_methods(AdminTable& table);
 
 /// Calls `then` on the loop after `ms`, unless nobody waits for the call any more.
 void later(Node& node, const std::shared_ptr<transport::CallSink>& sink, Millis ms,

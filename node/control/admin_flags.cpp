@@ -11,6 +11,15 @@ namespace json = boost::json;
 
 namespace {
 
+/// The flags of RabbitMQ 3.11 to 4.2. They guard RabbitMQ's own formats, so here they count as enabled.
+constexpr std::string_view kLaterRabbitFlags[] = {
+    "classic_queue_type_delivery_support", "delete_ra_cluster_mqtt_node", "detailed_queues_endpoint",
+    "direct_exchange_routing_v2", "feature_flags_v2", "khepri_db", "listener_records_in_ets", "message_containers",
+    "message_containers_deaths_v2", "mqtt_v5", "quorum_queue_non_voters", "rabbit_exchange_type_local_random",
+    "rabbit_mqtt_qos0_queue", "rabbitmq_4.0.0", "rabbitmq_4.1.0", "rabbitmq_4.2.0", "restart_streams", "stream_filtering",
+    "stream_sac_coordinator_unblock_group", "stream_single_active_consumer", "stream_update_config_command",
+    "tracking_records_in_ets"};
+
 using Told = std::function<void(std::vector<membership::FlagView> others, std::vector<std::string> silent)>;
 
 /// What every other member knows; `silent`: who did not say.
@@ -52,6 +61,7 @@ bool awaits_restart(const Node& node) {
 }
 
 void enable_feature_flag(AdminCall& call) {
+  if (std::ranges::count(kLaterRabbitFlags, call.text("name")) != 0) return done(call);
   const bool opt_in = call.flag("opt_in") || call.flag("experimental");
   ask_others(call, [&node = call.node, sink = call.sink, name = call.text("name"), opt_in](const auto& others,
                                                                                           const auto& silent) {

@@ -86,6 +86,9 @@ void show_connection(const AdminCall& call, const broker::Client& session, bool 
                    {"user_provided_name", session.user_provided_name()},
                    {"opened", !session.vhost_name().empty()},
                    {"node", call.node.settings().node_name}};
+  if (const FieldTable details = session.details();
+      const FieldValue* id = details.find("container_id"))
+    row["container_id"] = id->as_string().value_or("");
   if (detailed) {
     row["conn_name"] = session.name();
     row["connection_state"] = session.state_name();

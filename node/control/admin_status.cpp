@@ -351,7 +351,7 @@ void add_status_methods(AdminTable& table) {
   table["version_info"] = reading(Needs::nothing, version_info);
   table["listeners"] = reading(Needs::nothing, listeners);
   table["alarms"] = reading(Needs::nothing, alarms);
-  add_deprecated_feature_methods(table);
+  add_check_methods(table);
   table["check_virtual_hosts"] = reading(Needs::app, done);
   table["check_certificate_expiration"] = reading(Needs::nothing, certificate_expiration);
   table["check_if_metadata_store_initialized"] = reading(Needs::nothing, metadata_initialized);

@@ -86,7 +86,7 @@ const Command kTable[] = {
          "frame_max=number channel_max=number client_properties=table recv_oct=number "
          "recv_cnt=number "
          "send_oct=number send_cnt=number send_pend=number connected_at=number user_provided_name "
-         "node=atom",
+         "container_id node=atom",
      .default_columns = "user peer_host peer_port state"},
     {.name = "list_mqtt_connections",
      .scopes = kBoth,

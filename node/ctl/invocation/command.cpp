@@ -35,7 +35,8 @@ const std::vector<const Command*>& all_commands() {
     std::vector<const Command*> list;
     for (const auto part :
          {user_commands(), object_commands(), policy_commands(), node_commands(),
-          cluster_commands(), stream_commands(), diagnostic_commands(), plugin_commands(), local_commands()}) {
+          cluster_commands(), stream_commands(), diagnostic_commands(), check_commands(),
+          plugin_commands(), local_commands()}) {
       for (const Command& command : part) list.push_back(&command);
     }
     std::sort(list.begin(), list.end(),

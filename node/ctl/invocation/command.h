@@ -97,6 +97,7 @@ std::span<const Command> node_commands();
 std::span<const Command> cluster_commands();
 std::span<const Command> stream_commands();
 std::span<const Command> diagnostic_commands();
+std::span<const Command> check_commands();
 std::span<const Command> plugin_commands();
 std::span<const Command> local_commands();
 

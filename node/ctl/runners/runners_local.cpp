@@ -113,7 +113,9 @@ int run_static_list(Context& context, const Invocation& invocation) {
 
 /// Values are Erlang terms, as 3.10.8 takes and shows them.
 int run_encryption(Context& context, const Invocation& invocation) {
-  const bool encodes = invocation.command->name == "encode";
+  const bool encodes = invocation.command->name.starts_with("en");
+  const bool for_conf = invocation.command->name.ends_with("_conf_value");
+  constexpr std::string_view kConfTag = "encrypted:";
   config::Encryption how;
   how.passphrase = invocation.text("passphrase");
   if (const std::string cipher = invocation.text("cipher"); !cipher.empty()) how.cipher = cipher;
@@ -121,6 +123,10 @@ int run_encryption(Context& context, const Invocation& invocation) {
   if (const json::value* iterations = invocation.args.if_contains("iterations"))
     how.iterations = static_cast<int>(std::clamp<std::int64_t>(iterations->as_int64(), 0, INT32_MAX));
   auto value = config::parse_term(invocation.text("value") + ".", "value");
+  // A value for rabbitmq.conf is a text, which may be written without Erlang's quotes.
+  if (const std::string text = invocation.text("value"); for_conf && !text.starts_with('"') && !text.starts_with("<<") &&
+                                                         (encodes || !text.starts_with('{')))
+    value = config::Term{config::Term::Kind::binary, text.substr(!encodes && text.starts_with(kConfTag) ? kConfTag.size() : 0), {}};
   if (!value) return usage_error(context, invocation, "Error (argument validation): the value is not an Erlang term");
   print_banner(context, invocation, encodes ? "Encrypting value ..." : "Decrypting value...");
   const auto failed = [&](const Error& error) -> int {
@@ -131,13 +137,14 @@ int run_encryption(Context& context, const Invocation& invocation) {
   if (encodes) {
     const auto sealed = config::encrypt_term(*value, how);
     if (!sealed) return failed(sealed.error());
-    context.world.out << "{encrypted,<<\"" << *sealed << "\">>}\n";
+    if (for_conf) context.world.out << kConfTag << *sealed << "\n";
+    else context.world.out << "{encrypted,<<\"" << *sealed << "\">>}\n";
     return kExitOk;
   }
   const config::Term& inner = value->is_tuple(2) && value->items[0].text == "encrypted" ? value->items[1] : *value;
   const auto plain = config::decrypt_term(inner.text, how);
   if (!plain) return failed(plain.error());
-  context.world.out << config::show_term(*plain) << "\n";
+  context.world.out << (for_conf && plain->is_scalar() ? plain->text : config::show_term(*plain)) << "\n";
   return kExitOk;
 }
 
