@@ -15,6 +15,7 @@ struct MessageCounts {
 /// The messages published to an exchange, and the number of queues that they were routed to.
 struct ExchangeCounts {
   std::uint64_t publish_in{0}, publish_out{0};
+  std::uint64_t returned{0}, dropped{0};  ///< unroutable messages
   void add(std::size_t queues) { ++publish_in, publish_out += queues; }
 };
 

@@ -206,9 +206,11 @@ MessageWriter::Outcome MessageWriter::hand_to_nobody(const Route& route) {
   }
   if (unroutable_ != IfUnroutable::drop) {
     caller_.count(&MessageCounts::return_unroutable);
+    if (route.counts) ++route.counts->returned;
     return Outcome::returned;
   }
   caller_.count(&MessageCounts::drop_unroutable);
+  if (route.counts) ++route.counts->dropped;
   // The message is nacked if the cluster may have a queue for it that this node does not know.
   // Routes that depend on headers are not looked up again.
   if (route.unsure || (route.reply_token.empty() && broker.env().lacks_majority()))

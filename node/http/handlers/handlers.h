@@ -29,6 +29,16 @@ void enable_feature_flag(const CallRef&);
 void list_deprecated_features(const CallRef&);
 void list_used_deprecated_features(const CallRef&);
 
+// server_facts.cpp
+void get_version(const CallRef&);
+void get_effective_settings(const CallRef&);
+void get_password_hash(const CallRef&);
+
+// quorum_replicas.cpp
+void quorum_queue_status(const CallRef&);
+void grow_replicas(const CallRef&);
+void shrink_replicas(const CallRef&);
+
 // auth.cpp
 void log_in(const CallRef&);
 void log_out(const CallRef&);

@@ -11,6 +11,9 @@ const std::vector<Route>& all_routes() {
                 kAdmin = Tag::administrator, kOpen = Tag::anybody;
   static const std::vector<Route> table{
       {"GET", "/overview", kAny, overview},
+      {"GET", "/version", kAny, get_version},
+      {"GET", "/config/effective", kAdmin, get_effective_settings},
+      {"GET", "/auth/hash_password/:password", kAdmin, get_password_hash},
       {"GET", "/whoami", kAny, whoami},
       {"POST", "/login", kOpen, log_in},
       {"DELETE", "/login", kOpen, log_out},
@@ -71,6 +74,8 @@ const std::vector<Route>& all_routes() {
 
       {"GET", "/definitions", kAdmin, get_definitions},
       {"POST", "/definitions", kAdmin, post_definitions},
+      {"GET", "/all-configuration", kAdmin, get_definitions},
+      {"POST", "/all-configuration", kAdmin, post_definitions},
       {"GET", "/definitions/:vhost", kAdmin, get_definitions},
       {"POST", "/definitions/:vhost", kAdmin, post_definitions},
 
@@ -113,6 +118,9 @@ const std::vector<Route>& all_routes() {
       {"POST", "/rebalance/queues", kAdmin, rebalance_queues},
       {"POST", "/queues/quorum/:vhost/:name/replicas/add", kAdmin, add_copy},
       {"DELETE", "/queues/quorum/:vhost/:name/replicas/delete", kAdmin, delete_copy},
+      {"GET", "/queues/quorum/:vhost/:name/status", kAny, quorum_queue_status},
+      {"POST", "/queues/quorum/replicas/on/:node/grow", kAdmin, grow_replicas},
+      {"DELETE", "/queues/quorum/replicas/on/:node/shrink", kAdmin, shrink_replicas},
       {"POST", "/queues/:vhost/:name/leader", kAdmin, move_leader},
 
       {"GET", "/bindings", kAny, list_bindings},

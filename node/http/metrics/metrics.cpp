@@ -7,6 +7,7 @@
 #include "node/http/lists/rows.h"
 #include "node/http/metrics/metrics_node.h"
 #include "node/http/metrics/metrics_objects.h"
+#include "node/http/metrics/metrics_sums.h"
 #include "node/http/metrics/metrics_topology.h"
 #include "node/http/server/call.h"
 
@@ -65,6 +66,12 @@ void put_shovel_states(MetricsText& text, server::Node& node) {
         rows, [state](const auto& row) { return text_at(row.get_object(), "state") == state; });
     text.series(labels({{"state", state}}), static_cast<double>(count));
   }
+  for (const std::string type : {"dynamic", "static"}) {
+    const auto count = std::ranges::count_if(
+        rows, [&type](const auto& row) { return text_at(row.get_object(), "type") == type; });
+    text.one("rabbitmq_shovel_" + type, Metric::gauge, "Shovels of this type on this node",
+             static_cast<double>(count));
+  }
 }
 
 void memory_breakdown(server::Node& node, const std::function<void(Response)>& answer) {
@@ -107,6 +114,7 @@ void handle_metrics(server::Node& node, const Request& request,
   if (which.empty()) {
     put_identity(text, node, "aggregated");
     put_all_sums(text, node);
+    put_object_sums(text, node);
     put_shovel_states(text, node);
   } else if (which == "per-object") {
     put_identity(text, node, "per-object");

@@ -1,9 +1,10 @@
 #include "node/http/metrics/metrics_objects.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <cmath>
 #include <deque>
-#include <limits>
 #include <optional>
 
 #include "cluster/metadata/walk.h"
@@ -11,308 +12,15 @@
 #include "node/broker/client.h"
 #include "node/control/admin_values.h"
 #include "node/http/metrics/metrics_text.h"
+#include "node/http/metrics/object_columns.h"
+#include "node/queues/stream/stream_index.h"
 #include "node/stats/queue_samples.h"
 
 namespace warren::http {
 
 namespace {
 
-using enum Metric;
-
-constexpr double kNone = std::numeric_limits<double>::quiet_NaN();  // no series
-
-double figure(std::uint64_t value) { return static_cast<double>(value); }
-
-struct QueueRow {
-  std::string labels;
-  broker::QueueStats stats;
-  double term{kNone}, commit{kNone}, applied{kNone}, written{kNone}, snapshot{kNone};
-  double lag{kNone};  ///< entries that the slowest replica lacks
-};
-struct ClientRow {
-  std::string labels;
-  broker::SessionTraffic traffic;
-  std::size_t channels{0}, pending{0};
-  broker::MessageCounts counts;
-  broker::ChannelInfo info{};
-  double unacked_s{kNone};
-};
-struct ExchangeRow {
-  std::string labels;
-  broker::ExchangeCounts counts;
-};
-
-/// A metric family: its name, the request families that include it, and its value.
-template <class Row>
-struct Column {
-  const char* name;
-  Metric type;
-  const char* help;
-  std::array<std::string_view, 2> of;
-  double (*value)(const Row&);
-};
-
-using Q = const QueueRow&;
-constexpr std::string_view kCoarse = "queue_coarse_metrics", kQueue = "queue_metrics",
-                           kConsumers = "queue_consumer_count", kRaft = "ra_metrics",
-                           kConnections = "connection_coarse_metrics",
-                           kConnection = "connection_metrics", kChannel = "channel_metrics",
-                           kChannelExchange = "channel_exchange_metrics", kOwn = "warren_queue",
-                           kOwnChannel = "warren_channel";
-
-const Column<QueueRow> kQueueColumns[] = {
-    {"queue_messages_ready",
-     gauge,
-     "Messages ready for consumers",
-     {kCoarse},
-     [](Q q) { return figure(q.stats.ready); }},
-    {"queue_messages_unacked",
-     gauge,
-     "Messages delivered and not acknowledged",
-     {kCoarse},
-     [](Q q) { return figure(q.stats.unacked); }},
-    {"queue_messages",
-     gauge,
-     "Messages, ready and unacknowledged",
-     {kCoarse},
-     [](Q q) { return figure(q.stats.ready + q.stats.unacked); }},
-    {"queue_consumers",
-     gauge,
-     "Consumers of the queue",
-     {kQueue, kConsumers},
-     [](Q q) { return figure(q.stats.consumers); }},
-    {"queue_consumer_capacity",
-     gauge,
-     "Share of time in which consumers could take more messages",
-     {kQueue},
-     [](Q q) { return q.stats.consumers > 0 && q.stats.ready == 0 ? 1.0 : 0.0; }},
-    {"queue_consumer_utilisation",
-     gauge,
-     "The same",
-     {kQueue},
-     [](Q q) { return q.stats.consumers > 0 && q.stats.ready == 0 ? 1.0 : 0.0; }},
-    {"queue_head_message_timestamp",
-     gauge,
-     "Time at which the oldest message was published",
-     {kQueue},
-     [](Q q) {
-       return q.stats.head_arrived_ms == 0 ? kNone : figure(q.stats.head_arrived_ms) / 1000;
-     }},
-    {"queue_messages_bytes",
-     gauge,
-     "Bytes of all messages",
-     {kQueue},
-     [](Q q) { return figure(q.stats.ready_bytes + q.stats.unacked_bytes); }},
-    {"queue_messages_ready_bytes",
-     gauge,
-     "Bytes of ready messages",
-     {kQueue},
-     [](Q q) { return figure(q.stats.ready_bytes); }},
-    {"queue_messages_unacked_bytes",
-     gauge,
-     "Bytes of unacknowledged messages",
-     {kQueue},
-     [](Q q) { return figure(q.stats.unacked_bytes); }},
-    {"queue_messages_persistent",
-     gauge,
-     "Persistent messages",
-     {kQueue},
-     [](Q q) { return figure(q.stats.persistent); }},
-    {"queue_messages_persistent_bytes",
-     gauge,
-     "Bytes of persistent messages",
-     {kQueue},
-     [](Q q) { return figure(q.stats.persistent_bytes); }},
-    {"queue_messages_ram",
-     gauge,
-     "Messages in memory",
-     {kQueue},
-     [](Q q) { return figure(q.stats.ready_ram + q.stats.unacked_ram); }},
-    {"queue_messages_ram_bytes",
-     gauge,
-     "Bytes of messages in memory",
-     {kQueue},
-     [](Q q) { return figure(q.stats.bytes_ram); }},
-    {"queue_process_memory_bytes",
-     gauge,
-     "Memory that the queue uses",
-     {kQueue},
-     [](Q q) { return figure(q.stats.memory_bytes); }},
-    {"queue_messages_published_total",
-     counter,
-     "Messages that came into the queue",
-     {kQueue},
-     [](Q q) { return figure(q.stats.counters.publish); }},
-    {"raft_term_total",
-     counter,
-     "Elections of the queue's group",
-     {kRaft},
-     [](Q q) { return q.term; }},
-    {"raft_term", gauge, "Term of the queue's group", {kRaft}, [](Q q) { return q.term; }},
-    {"raft_log_commit_index",
-     gauge,
-     "Index up to which a majority has the queue's log",
-     {kRaft},
-     [](Q q) { return q.commit; }},
-    {"raft_log_last_applied_index",
-     gauge,
-     "Index up to which this node has applied the log",
-     {kRaft},
-     [](Q q) { return q.applied; }},
-    {"raft_log_last_written_index",
-     gauge,
-     "Index up to which the log is on this node's disc",
-     {kRaft},
-     [](Q q) { return q.written; }},
-    {"raft_log_snapshot_index",
-     gauge,
-     "Index up to which a snapshot replaces the log",
-     {kRaft},
-     [](Q q) { return q.snapshot; }},
-    {"warren_queue_pinned_bytes",
-     gauge,
-     "Bytes on disc only because clients have not acknowledged them",
-     {kOwn},
-     [](Q q) { return figure(q.stats.pinned_bytes); }},
-    {"warren_queue_replica_lag_entries",
-     gauge,
-     "Entries that the queue's slowest copy lacks",
-     {kOwn},
-     [](Q q) { return q.lag; }}};
-
-using C = const ClientRow&;
-const Column<ClientRow> kConnectionColumns[] = {
-    {"connection_incoming_bytes_total",
-     counter,
-     "Bytes from the client",
-     {kConnections},
-     [](C c) { return figure(c.traffic.recv_oct); }},
-    {"connection_outgoing_bytes_total",
-     counter,
-     "Bytes to the client",
-     {kConnections},
-     [](C c) { return figure(c.traffic.send_oct); }},
-    {"connection_incoming_packets_total",
-     counter,
-     "Reads from the client",
-     {kConnection},
-     [](C c) { return figure(c.traffic.recv_cnt); }},
-    {"connection_outgoing_packets_total",
-     counter,
-     "Writes to the client",
-     {kConnection},
-     [](C c) { return figure(c.traffic.send_cnt); }},
-    {"connection_pending_packets",
-     gauge,
-     "Bytes that wait to be sent to the client",
-     {kConnection},
-     [](C c) { return figure(c.pending); }},
-    {"connection_channels", gauge, "Channels of the connection", {kConnection}, [](C c) {
-       return figure(c.channels);
-     }}};
-const Column<ClientRow> kChannelColumns[] = {
-    {"channel_consumers",
-     gauge,
-     "Consumers on the channel",
-     {kChannel},
-     [](C c) { return figure(c.info.consumers); }},
-    {"channel_messages_unacked",
-     gauge,
-     "Messages delivered and not acknowledged",
-     {kChannel},
-     [](C c) { return figure(c.info.unacked); }},
-    {"channel_messages_unconfirmed",
-     gauge,
-     "Messages published and not confirmed yet",
-     {kChannel},
-     [](C c) { return figure(c.info.unconfirmed); }},
-    {"channel_messages_uncommitted",
-     gauge,
-     "Messages in a transaction",
-     {kChannel},
-     [](C c) { return figure(c.info.uncommitted); }},
-    {"channel_acks_uncommitted",
-     gauge,
-     "Acknowledgements in a transaction",
-     {kChannel},
-     [](C c) { return figure(c.info.acks_uncommitted); }},
-    {"channel_prefetch",
-     gauge,
-     "Prefetch count of the channel",
-     {kChannel},
-     [](C c) { return figure(c.info.prefetch); }},
-    {"channel_messages_published_total",
-     counter,
-     "Messages published",
-     {kChannelExchange},
-     [](C c) { return figure(c.counts.publish); }},
-    {"channel_messages_confirmed_total",
-     counter,
-     "Messages confirmed",
-     {kChannelExchange},
-     [](C c) { return figure(c.counts.confirm); }},
-    {"channel_messages_unroutable_returned_total",
-     counter,
-     "Messages returned as unroutable",
-     {kChannelExchange},
-     [](C c) { return figure(c.counts.return_unroutable); }},
-    {"channel_messages_unroutable_dropped_total",
-     counter,
-     "Messages dropped as unroutable",
-     {kChannelExchange},
-     [](C c) { return figure(c.counts.drop_unroutable); }},
-    {"channel_messages_delivered_total",
-     counter,
-     "Messages delivered without acknowledgement",
-     {"channel_queue_metrics"},
-     [](C c) { return figure(c.counts.deliver_no_ack); }},
-    {"channel_messages_delivered_ack_total",
-     counter,
-     "Messages delivered to be acknowledged",
-     {"channel_queue_metrics"},
-     [](C c) { return figure(c.counts.deliver); }},
-    {"channel_messages_redelivered_total",
-     counter,
-     "Messages delivered again",
-     {"channel_queue_metrics"},
-     [](C c) { return figure(c.counts.redeliver); }},
-    {"channel_messages_acked_total",
-     counter,
-     "Messages acknowledged",
-     {"channel_queue_metrics"},
-     [](C c) { return figure(c.counts.ack); }},
-    {"channel_get_total",
-     counter,
-     "Messages got without acknowledgement",
-     {"channel_queue_metrics"},
-     [](C c) { return figure(c.counts.get_no_ack); }},
-    {"channel_get_ack_total",
-     counter,
-     "Messages got to be acknowledged",
-     {"channel_queue_metrics"},
-     [](C c) { return figure(c.counts.get); }},
-    {"channel_get_empty_total",
-     counter,
-     "Gets from empty queues",
-     {"channel_queue_metrics"},
-     [](C c) { return figure(c.counts.get_empty); }},
-    {"warren_channel_oldest_unacked_seconds",
-     gauge,
-     "Age of the oldest delivery that waits for its acknowledgement",
-     {kOwnChannel},
-     [](C c) { return c.unacked_s; }}};
-
-using E = const ExchangeRow&;
-const Column<ExchangeRow> kExchangeColumns[] = {{"exchange_messages_in_total",
-                                                 counter,
-                                                 "Messages published to the exchange",
-                                                 {"exchange_metrics"},
-                                                 [](E e) { return figure(e.counts.publish_in); }},
-                                                {"exchange_messages_out_total",
-                                                 counter,
-                                                 "Copies that it put into queues",
-                                                 {"exchange_metrics"},
-                                                 [](E e) { return figure(e.counts.publish_out); }}};
+using namespace object_columns;
 
 template <class Row, std::size_t N>
 bool any_wanted(const ObjectQuery& query, const Column<Row> (&columns)[N]) {
@@ -366,6 +74,10 @@ struct ObjectMetrics::Parts {
             row.snapshot = figure(core->log().base_index());
             row.lag = figure(server::worst_lag(*core, def));
           }
+          if (const auto stream = node.app()->queue_groups().stream(def.uid))
+            row.segments = figure(stream->segments().size());
+          row.info_labels = fmt::format(R"({},queue_type="rabbit_{}_queue",membership="leader")",
+                                        row.labels, metadata::queue_type_name(def.type));
           queues.push_back(std::move(row));
         });
   }
@@ -423,7 +135,7 @@ struct ObjectMetrics::Parts {
     if (wanted && row == 0) MetricsText(out).family(name, what.type, what.help);
     for (std::size_t n = 0; wanted && n < kLines && row < rows.size(); ++n, ++row)
       if (const double value = what.value(rows[row]); !std::isnan(value))
-        MetricsText::line(out, name, rows[row].labels, value);
+        MetricsText::line(out, name, rows[row].*what.labels, value);
     if (!wanted || row == rows.size()) ++column, row = 0;
     return true;
   }
