@@ -31,6 +31,14 @@ std::optional<raft::Term> own_term(const DamagedCopy& copy, const Group* group, 
   return hole->second.least;
 }
 
+/// Whether the first readable entry behind the hole at `index` is of this term.
+bool is_followed_by(const LogSurvey& survey, Index index, raft::Term term) {
+  const auto hole = survey.holes.find(index);
+  if (hole == survey.holes.end() || hole->second.most != term) return false;
+  while (survey.holes.contains(index)) ++index;
+  return index <= survey.end.index;
+}
+
 }  // namespace
 
 void CopyRepair::send(raft::NodeId to, GroupUid uid, decltype(RepairFrame::payload) payload) {
@@ -105,7 +113,8 @@ std::vector<ReadableLog> CopyRepair::readable_logs(GroupUid uid) const {
 
 // ---- single entries -----------------------------------------------------------------------------
 
-/// Two entries of one index are the same when both are committed, or when their terms are equal.
+/// Two entries of one index are the same when both are committed, or when their terms are equal. A
+/// leader never replaces its own entries, so the term of a later entry of this log proves it too.
 void CopyRepair::on_entries(raft::NodeId peer, GroupUid uid, const EntryAnswer& answer) {
   const auto found = copies_.find(uid);
   const Group* group = node_.find(uid);
@@ -115,6 +124,18 @@ void CopyRepair::on_entries(raft::NodeId peer, GroupUid uid, const EntryAnswer& 
   if (std::ranges::count(copy.others, peer) == 0) return;
   const Index committed =
       copy.closed ? committed_in(copy.closed->record) : group->core().commit_index();
+  // Behind the log's base only live entries remain. The other member may be too far behind to know
+  // that its entry is committed, and the unreadable entry holds up the snapshot that would tell it.
+  const auto has_later_entry_of = [&](raft::Term term, Index index) {
+    if (copy.closed) return is_followed_by(copy.closed->survey, index, term);
+    if (index > group->core().log().base_index()) return false;
+    const raft::LogIndex& log = group->core().log();
+    if (log.term(log.base_index()) == term) return true;
+    const Index next = group->durable_live_ ? group->durable_live_->next(index + 1) : 0;
+    if (next <= group->record().bare_to) return false;
+    const auto later = read_entry(node_.store_, copy.log_uid, next, group->record().bare_to);
+    return later && later->term == term;
+  };
   std::vector<raft::Entry> good;
   for (const EntryCopy& theirs : answer.copies) {
     const auto ours = copy.entries.find(theirs.index);
@@ -122,7 +143,8 @@ void CopyRepair::on_entries(raft::NodeId peer, GroupUid uid, const EntryAnswer& 
     const auto term = own_term(copy, group, theirs.index);
     if (!theirs.entry) {
       if (!ours->second.lacked_by(peer)) ours->second.lacking.push_back(peer);
-    } else if ((theirs.committed && theirs.index <= committed) || term == theirs.entry->term) {
+    } else if ((theirs.committed && theirs.index <= committed) || term == theirs.entry->term ||
+               (!term && has_later_entry_of(theirs.entry->term, theirs.index))) {
       good.push_back(*theirs.entry);
       good.back().term = term.value_or(theirs.entry->term);
     }
