@@ -75,10 +75,15 @@ bool Queues::Flips::flip(Host& victim, QueueUid uid) {
 }
 
 /// The other copy may drop an entry after the flip, because its checkpoint covers it. If that copy
-/// is also behind the damaged one, it can neither supply the entry nor lead a rebuild.
+/// is also behind the damaged one, it can neither supply the entry nor lead a rebuild. Its entry is
+/// of no use either if the damaged copy knows neither the term of its own nor that it is committed.
 bool Queues::Flips::is_beyond_repair(const Host& victim, const Original& entry) const {
   const replica::ClosedCopy* closed = victim.up() ? victim.repair->closed(entry.uid) : nullptr;
   if (closed == nullptr || !victim.repair->is_lost(entry.uid, entry.index)) return false;
+  const auto hole = closed->survey.holes.find(entry.index);
+  const bool unprovable = hole != closed->survey.holes.end() &&
+                          hole->second.least != hole->second.most &&
+                          entry.index > closed->record.hard.commit;
   return std::ranges::none_of(all_.hosts_, [&](const auto& other) {
     if (other.get() == &victim || other->gone) return false;
     if (!other->up() || other->repair->closed_entry(entry.uid, entry.index)) return true;
@@ -86,7 +91,8 @@ bool Queues::Flips::is_beyond_repair(const Host& victim, const Original& entry) 
     if (core == nullptr) return false;
     const bool can_lead =
         core->config().is_voter(other->id) && core->log().end() >= closed->survey.end;
-    return can_lead || std::ranges::count(readable(*other, entry.uid), entry.index) != 0;
+    if (can_lead || unprovable) return can_lead;
+    return std::ranges::count(readable(*other, entry.uid), entry.index) != 0;
   });
 }
 

@@ -47,7 +47,12 @@ std::string Queues::Witness::pending() const {
 void Queues::Witness::check_votes(const Host& decider) const {
   const auto is_alone = [](const Host& at, QueueUid uid) {
     const raft::Core* core = at.up() ? at.replica->core(uid) : nullptr;
-    return core != nullptr && core->config().voters.size() == 1 && core->config().is_voter(at.id);
+    // A copy that is being refilled passes through old memberships, and cannot be elected
+    // meanwhile.
+    const bool is_refilled = core != nullptr && core->promised() > core->log().end() &&
+                             core->role() == raft::Role::follower;
+    return core != nullptr && !is_refilled && core->config().voters.size() == 1 &&
+           core->config().is_voter(at.id);
   };
   for (const QueueUid uid : decider.replica->groups()) {
     const Host* other = is_alone(decider, uid) ? partner(decider, uid) : nullptr;

@@ -194,10 +194,11 @@ TEST(SimulationTest, WIT_2_to_6_EitherOfTwoDataNodesGoesOnWithAWitnessAndNeverBo
 }
 
 /// Seed 39 rebuilds the copy of a node that returns, and seed 159 that of the node that went on
-/// alone. In seed 155 the only complete copy is beyond repair, and its partner must stay out.
+/// alone. In seed 155 the only complete copy is beyond repair, and its partner must stay out. In
+/// seeds 375 and 467 the partner has the damaged entry, but does not know that it is committed.
 TEST(SimulationTest, WIT_5_REP_2_ADamagedCopyKeepsTheRecordOfTheWitnessTrue) {
   RunResult sum;
-  for (const std::uint64_t seed : {39U, 155U, 159U})
+  for (const std::uint64_t seed : {39U, 119U, 155U, 159U, 263U, 375U, 467U})
     run_round({.scene = Scene::witness}, seed, 1, "--witness", sum);
   EXPECT_FALSE(sum.failed);
   EXPECT_GT(sum.acks, 0U);

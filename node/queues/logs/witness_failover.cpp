@@ -37,9 +37,10 @@ bool only_these_vote(const raft::Config& config, raft::NodeId one, raft::NodeId 
          config.is_voter(other);
 }
 
-/// Whether a voter lacks committed entries, because its copy is being rebuilt. Only a leader knows.
+/// Whether a voter may lack committed entries, because its copy is being rebuilt. A leader knows
+/// that. Of two voters, the one that leads has every entry.
 bool is_being_refilled(const raft::Core& core, raft::NodeId voter) {
-  if (core.role() != raft::Role::leader) return false;
+  if (core.role() != raft::Role::leader) return core.leader() != voter;
   const raft::Progress* progress = core.progress(voter);
   return progress == nullptr || progress->match() < core.commit_index();
 }
