@@ -128,7 +128,7 @@ def killed_during_a_start(bed, flags, step):
         bed.ctl("n1", "enable_feature_flag", "all")
         host.kill()
     data_of(host).rename(copy)
-    env, count, before_it_was_up = slow_syncs(bed, host), 0, True
+    env, count, before_it_was_up, slowed = slow_syncs(bed, host), 0, True, False
     while before_it_was_up:
         shutil.copytree(copy, data_of(host))
         before_it_was_up = kill_at_change(host, count, env)
@@ -137,6 +137,10 @@ def killed_during_a_start(bed, flags, step):
         host.kill()
         shutil.rmtree(data_of(host))
         count += step
+        if not before_it_was_up and count <= 3 * step and not slowed:
+            # On a busy machine several changes pass between two looks at the disc.
+            (host.folder / "run" / "slow-sync").write_text("150")
+            count, before_it_was_up, slowed = step, True, True
     check(count > 3 * step, "so few moments:", count)
 
 
