@@ -52,7 +52,9 @@ void append_plain(std::string& to, const Plain& value) {
 }
 
 /// Returns the header of the message's record. The reader fails if the message is not valid.
-broker::RecordHeader decode_saved_message(ByteReader& in, std::string* records) {
+/// `positions` is set as MessageView::positions() gives it.
+broker::RecordHeader decode_saved_message(ByteReader& in, std::string* records,
+                                          std::uint32_t& positions) {
   broker::RecordHeader header{};
   header.timestamp_ms = in.u64();
   header.expiration_ms = in.u64();
@@ -74,6 +76,10 @@ broker::RecordHeader decode_saved_message(ByteReader& in, std::string* records) 
     native.bytes = in.str32();
     size += broker::native_bytes(native);
   }
+  positions = 1;
+  if (native.format == broker::NativeFormat::stream_entries &&
+      native.bytes.size() >= sizeof positions)
+    std::memcpy(&positions, native.bytes.data(), sizeof positions);
   broker::MessageSource source{};
   const bool has_source = (header.flags & broker::kHasSource) != 0;
   if (has_source) {
@@ -111,8 +117,9 @@ void decode_saved_runs(ByteReader& in, MessageSection& section, std::string* rec
     run.begins_segment = decode_saved_flag(in);
     if (run.first < slice.next || run.first + run.count <= run.first) in.fail();
     slice.next = run.first + run.count;
-    for (std::uint32_t i = 0; i < run.count && in.ok(); ++i) {
-      const broker::RecordHeader header = decode_saved_message(in, records);
+    for (std::uint32_t i = 0, positions = 1; i < run.count && in.ok(); i += positions) {
+      const broker::RecordHeader header = decode_saved_message(in, records, positions);
+      if (positions == 0 || positions > run.count - i) in.fail();
       run.bytes += header.record_size;
       section.body_bytes += header.body_size;
     }
@@ -153,8 +160,9 @@ std::uint64_t encode_messages(std::uint32_t queue, const ContentsSlice& slice, s
     out.u32(run.count);
     out.i64(run.wall_ms);
     out.u8(run.begins_segment ? 1 : 0);
-    for (std::uint32_t i = 0; i < run.count; ++i) {
+    for (std::uint32_t i = 0; i < run.count;) {
       const broker::MessageView message(record);
+      i += message.positions();
       encode_saved_message(message, out);
       body_bytes += message.body_size();
       record += message.record_size();

@@ -88,9 +88,15 @@ bool has_whole_records(const ContentsSlice& slice) {
     if (stretch.bytes > rest.size()) return false;
     std::string_view own = rest.substr(0, stretch.bytes);
     rest.remove_prefix(own.size());
-    for (std::uint32_t n = stretch.count; n > 0; --n) {
+    for (std::uint32_t n = stretch.count; n > 0;) {
       if (!MessageView::valid(own)) return false;
-      own.remove_prefix(MessageView(own.data()).record_size());
+      const MessageView record(own.data());
+      // A pack of the stream protocol is a whole chunk.
+      if (record.has_native() && record.native().format == NativeFormat::stream_entries &&
+          (!slice.stream || record.positions() != stretch.count || n != stretch.count))
+        return false;
+      n -= record.positions();
+      own.remove_prefix(record.record_size());
     }
     if (!own.empty()) return false;
   }

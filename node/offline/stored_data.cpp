@@ -14,6 +14,7 @@
 #include "node/queues/logs/copy_machine.h"
 #include "node/queues/logs/journal.h"
 #include "node/queues/logs/lost_messages.h"
+#include "node/queues/stream/pack_messages.h"
 
 namespace warren::server {
 
@@ -152,6 +153,20 @@ Result<void> each_stored_slice(const storage::Store& store, const metadata::Queu
   return visited ? outcome : visited;
 }
 
+namespace {
+
+/// A pack of the stream protocol has several messages.
+void visit_messages_of(const broker::MessageView& record, std::string_view queue,
+                       const StoredMessage& visit) {
+  const auto pack = broker::read_pack(record);
+  if (!pack) return visit(record);
+  broker::PackMessages messages(*pack, 0, queue, static_cast<Millis>(record.timestamp_ms()));
+  while (const BlockRef message = messages.take().record)
+    visit(broker::MessageView(message->data()));
+}
+
+}  // namespace
+
 Result<void> each_stored_message(const storage::Store& store, const metadata::QueueDef& queue,
                                  const StoredMessage& visit) {
   constexpr std::size_t kSliceBytes = 1 << 20;
@@ -160,7 +175,7 @@ Result<void> each_stored_message(const storage::Store& store, const metadata::Qu
                              const auto slice = broker::decode_slice(bytes);
                              if (!slice) return slice.error();
                              for (broker::SliceWalk walk(*slice); !walk.at_end(); walk.advance())
-                               visit(walk.message());
+                               visit_messages_of(walk.message(), queue.name, visit);
                              return {};
                            });
 }

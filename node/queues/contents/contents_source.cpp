@@ -5,11 +5,12 @@
 namespace warren::broker {
 
 Result<MessageView> RunWalk::advance_to(Position p) {
-  for (;; ++at_) {
+  for (;;) {
     if (!MessageView::valid(rest_))
       return make_error(Errc::corruption, "a message in a log entry is not whole");
     const MessageView message(rest_.data());
-    if (at_ == p) return message;
+    if (p < at_ + message.positions()) return message;
+    at_ += message.positions();
     rest_.remove_prefix(message.record_size());
   }
 }

@@ -32,8 +32,9 @@ SliceWalk::SliceWalk(const ContentsSlice& slice) : slice_(slice) {
 }
 
 void SliceWalk::advance() {
+  position_ += message().positions();
   offset_ += message().record_size();
-  if (++position_ != stretch().first + stretch().count) return;
+  if (position_ != stretch().first + stretch().count) return;
   ++stretch_;
   if (!at_end()) position_ = stretch().first;
 }

@@ -122,7 +122,7 @@ Result<bool> SliceReader::copy_run(ContentsSource& source, StoredRun run) {
     const char* first = nullptr;
     std::size_t bytes = 0;
     Position p = live.first;
-    for (; p < wanted_end; ++p) {
+    while (p < wanted_end) {
       const auto message = walk.advance_to(p);
       if (!message) return message.error();
       if (!slice_.stream && (bytes != 0 || !records_.empty()) &&
@@ -130,6 +130,7 @@ Result<bool> SliceReader::copy_run(ContentsSource& source, StoredRun run) {
         break;
       if (first == nullptr) first = message->raw();
       bytes += message->record_size();
+      p += message->positions();
     }
     if (p == live.first) return false;
     if (slice_.stream || slice_.stretches.empty() || slice_.next != live.first)

@@ -49,8 +49,10 @@ Result<std::size_t> StreamLoader::add_record(SliceWalk& walk) {
   chunk.origin = Producers::of_load(request_.source, source_next);
   chunk.held_back = chunk.count == 1 && (first.flags() & kHasSource) != 0;
   std::size_t bytes = 0;
-  for (std::uint32_t n = 0; n < chunk.count; ++n, walk.advance())
+  for (std::uint32_t n = 0; n < chunk.count; walk.advance()) {
+    n += walk.message().positions();
     bytes += walk.message().record_size();
+  }
   std::string head = encode_chunk(chunk);
   if (head.size() + bytes > raft::kMaxBodyBytes)
     return make_error(Errc::unsupported, "a chunk is too large for a stream");

@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/result.h"
 #include "node/queues/queue/queue_api.h"
+#include "node/queues/stream/stream_requests.h"
 
 namespace warren::broker {
 
@@ -37,7 +38,12 @@ std::string encode_cut(Position first);
 /// Errors: corruption.
 Result<Position> decode_cut(std::string_view record);
 
-enum class StreamRecord : std::uint8_t { none, chunk, cut };
+/// Encodes an offset that a consumer of the stream protocol has stored.
+std::string encode_tracking(const StoredOffset& stored);
+/// The reference points into `record`. Errors: corruption.
+Result<StoredOffset> decode_tracking(std::string_view record);
+
+enum class StreamRecord : std::uint8_t { none, chunk, cut, tracking };
 /// Classifies a log record. `none` means that it is not a stream record.
 StreamRecord stream_record(std::string_view record);
 

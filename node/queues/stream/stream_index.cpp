@@ -105,7 +105,7 @@ std::size_t StreamIndex::mean_entry_bytes(LogIndex entry) const {
 
 std::size_t StreamIndex::memory_bytes() const {
   return sizeof *this + blocks_.size() * sizeof(Block) + segments_.size() * sizeof(Segment) +
-         transfers_.memory_bytes();
+         transfers_.memory_bytes() + offsets_.memory_bytes() + sequences_.memory_bytes();
 }
 
 // ---- checkpoints --------------------------------------------------------------------------------
@@ -138,6 +138,8 @@ StreamIndex::Rows StreamIndex::changed_rows() {
   rows.emplace_back(std::string(1, kHead), std::move(head));
   if (!producers_.empty()) rows.emplace_back(std::string(1, kProducers), producers_.encode());
   if (transfers_.take_changed()) rows.emplace_back(std::string(1, kTransfers), transfers_.encode());
+  offsets_.add_changed_rows(rows);
+  sequences_.add_changed_rows(rows);
   for (const std::uint64_t row : std::exchange(dirty_, {})) {
     std::string key(1, kBlocks);
     ByteWriter(key).u64(row);
@@ -150,6 +152,8 @@ StreamIndex::Rows StreamIndex::changed_rows() {
 Result<void> StreamIndex::restore(std::string_view key, std::string_view value) {
   if (key.size() == 1 && key.front() == kProducers) return producers_.restore(value);
   if (key.size() == 1 && key.front() == kTransfers) return transfers_.restore(value);
+  if (offsets_.owns(key)) return offsets_.restore(key, value);
+  if (sequences_.owns(key)) return sequences_.restore(key, value);
   ByteReader in(value);
   if (in.u8() != kVersion)
     return make_error(Errc::unsupported, "stream checkpoint: a row of an unknown version");

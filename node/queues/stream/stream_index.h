@@ -15,6 +15,7 @@
 #include "node/queues/queue/producers.h"
 #include "node/queues/queue/transfers.h"
 #include "node/queues/stream/stream_codec.h"
+#include "node/queues/stream/tracked_numbers.h"
 
 namespace warren::broker {
 
@@ -62,6 +63,11 @@ class StreamIndex {
   const std::deque<Segment>& segments() const { return segments_; }
   const Producers& producers() const { return producers_; }
   const Transfers& transfers() const { return transfers_; }
+  /// The stored offsets and the highest publishing ids of the stream protocol.
+  const TrackedNumbers& offsets() const { return offsets_; }
+  const TrackedNumbers& sequences() const { return sequences_; }
+  TrackedNumbers& offsets() { return offsets_; }
+  TrackedNumbers& sequences() { return sequences_; }
 
   /// Returns the checkpoint rows that have changed since the previous call.
   Rows changed_rows();
@@ -100,6 +106,7 @@ class StreamIndex {
   std::uint64_t bytes_{0};
   Producers producers_;
   Transfers transfers_;
+  TrackedNumbers offsets_{'o'}, sequences_{'w'};
   std::set<std::uint64_t> dirty_;  ///< rows of blocks
 };
 

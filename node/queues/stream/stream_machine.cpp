@@ -1,5 +1,7 @@
 #include "node/queues/stream/stream_machine.h"
 
+#include "node/queues/stream/entry_pack.h"
+
 namespace warren::broker {
 
 void StreamMachine::apply(const replica::Command& command) {
@@ -13,11 +15,19 @@ void StreamMachine::apply(const replica::Command& command) {
     const auto first = decode_cut(record);
     return first ? index_->cut(*first) : unreadable_(first.error());
   }
+  if (stream_record(record) == StreamRecord::tracking) {
+    const auto stored = decode_tracking(record);
+    if (!stored) return unreadable_(stored.error());
+    return index_->offsets().set(stored->reference, stored->offset, command.index);
+  }
   const auto chunk = decode_chunk(record);
   if (!chunk) return unreadable_(chunk.error());
   const std::string_view messages =
       body.tail.empty() ? record.substr(chunk->head_bytes) : body.tail;
   index_->add(command.index, *chunk, messages.size());
+  if (MessageView::valid(messages))
+    if (const auto pack = read_pack(MessageView(messages.data())); pack && !pack->reference.empty())
+      index_->sequences().set(pack->reference, pack->id(pack->entries - 1U), command.index);
   if (!chunk->held_back) return;
   if (!MessageView::valid(messages))
     return unreadable_(make_error(Errc::corruption, "stream log: a message is not whole"));

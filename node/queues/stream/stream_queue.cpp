@@ -68,10 +68,23 @@ bool StreamQueue::came_again(const PublishBatch& batch, std::span<const RecordRe
 }
 
 void StreamQueue::append(PublishBatch& batch, std::span<const RecordRef> records) {
-  const Scan scan = scan_records(*batch.block, records);
-  CachedChunk kept{next_, static_cast<std::uint32_t>(records.size()), 0, batch.block,
-                   records.front().offset};
-  if (!scan.contiguous || scan.record_bytes < batch.block->capacity() / 4) {
+  auto own =
+      taken_.packs.admit(MessageView(batch.block->data() + records.front().offset), *index_, next_);
+  if (own && own->refused) {
+    if (batch.origin.sequence != 0) taken_.producers.refused(batch.origin);
+    batch.reject(records.front().number);
+    return batch.answered();
+  }
+  if (own && !own->log_record.empty()) last_ = log_.append(std::move(own->log_record), {}, nullptr);
+  if (own && own->positions == 0) return answer_at(last_, batch, records);
+  Scan scan = scan_records(*batch.block, records);
+  CachedChunk kept{next_, own ? own->positions : static_cast<std::uint32_t>(records.size()), 0,
+                   batch.block, records.front().offset};
+  if (own && own->rest) {
+    kept.block = std::move(own->rest);
+    kept.from = 0;
+    scan.record_bytes = static_cast<std::uint32_t>(kept.block->size());
+  } else if (!scan.contiguous || scan.record_bytes < batch.block->capacity() / 4) {
     kept.block = copy_records(*batch.block, records, scan.record_bytes);
     kept.from = 0;
   }
@@ -110,7 +123,7 @@ void StreamQueue::on_durable(LogIndex up_to) {
     waiting_.pop_front();
     batch->answered();
   }
-  if (!readers_.empty()) want_pump();
+  if (!readers_.empty() || requests_.wait()) want_pump();
   drop_old();
   want_timer();  // this may have been the last publish
 }
@@ -150,7 +163,18 @@ void StreamQueue::apply_settings(QueueSettings settings) {
 
 QueueError StreamQueue::subscribe(ConsumerSpec spec, ConsumerSink& sink) {
   if (over() || closed_) return over() ? over_ : QueueError::gone;
-  const auto start = parse_stream_start(spec.arguments);
+  if (spec.stream_protocol && spec.arguments.find(kQueryArgument) != nullptr) {
+    requests_.queries.add(spec, sink, last_);
+    want_pump();
+    return QueueError::none;
+  }
+  if (spec.stream_protocol && spec.arguments.find(kGroupArgument) != nullptr) {
+    requests_.groups.join(spec, sink);
+    want_pump();
+    return QueueError::none;
+  }
+  const auto start = spec.stream_protocol ? parse_chunk_start(spec.arguments, next_ - 1)
+                                          : parse_stream_start(spec.arguments);
   const auto filter = parse_stream_filter(spec.arguments);
   // The channel has already validated the arguments.
   if (!start || !filter) return QueueError::unsupported;
@@ -203,25 +227,34 @@ void StreamQueue::place(Reader& reader, const StreamStart& start) {
 }
 
 void StreamQueue::resume(HolderId holder) {
-  if (readers_.contains(holder)) want_pump();
+  if (readers_.contains(holder) || requests_.wait()) want_pump();
 }
 
 void StreamQueue::settle(HolderId holder, std::span<const Position> positions, Settle) {
   const auto found = readers_.find(holder);
-  if (found == readers_.end()) return;
-  for (const Position position : positions)
-    if (found->second.held.take(position)) ++counters_.ack;
+  if (found == readers_.end())
+    requests_.groups.settle(holder, positions);
+  else
+    for (const Position position : positions)
+      if (found->second.held.take(position)) ++counters_.ack;
   want_pump();
 }
 
 void StreamQueue::release_range(HolderId first, HolderId end) {
   readers_.erase(readers_.lower_bound(first), readers_.lower_bound(end));
   if (readers_.empty()) cache_.clear();
+  requests_.queries.release_range(first, end);
+  requests_.groups.release_range(first, end);
+  if (requests_.wait()) want_pump();
 }
 
 bool StreamQueue::take_over(std::vector<Holding> holdings, Subscribers) {
   for (const Holding& holding : holdings) {
     if (holding.holder == 0) continue;
+    if (holding.position >= kNoticePositions) {
+      requests_.groups.inherit(holding.holder, holding.position, host_.steady_ms());
+      continue;
+    }
     Held held{};
     held.position = holding.position;
     readers_[holding.holder].held.add(held);
@@ -254,21 +287,11 @@ bool StreamQueue::open_next(Reader& reader) {
     reader.through = entry;
     if (chunk->end() <= reader.wanted || chunk->ms < reader.since) continue;
     reader.since = 0;
-    reader.chunk = *chunk;
-    if (chunk->first < reader.wanted) {
-      reader.chunk.first = reader.wanted;
-      reader.chunk.count = static_cast<std::uint32_t>(chunk->end() - reader.wanted);
-    }
-    reader.at = record_of(*chunk, reader.chunk.first);
+    const bool whole = reader.spec.stream_protocol && !reader.spec.again;
+    reader.walk = ChunkWalk(*chunk, whole ? chunk->first : std::max(chunk->first, reader.wanted));
+    reader.spec.again |= reader.spec.stream_protocol;  // it now continues at `wanted`
     return true;
   }
-}
-
-/// Requires: the chunk contains `position`.
-const char* StreamQueue::record_of(const CachedChunk& chunk, Position position) {
-  const char* at = chunk.block->data() + chunk.from;
-  for (Position p = chunk.first; p < position; ++p) at += MessageView(at).record_size();
-  return at;
 }
 
 /// Requests the entry from the log, and reads ahead.
@@ -292,34 +315,36 @@ void StreamQueue::on_read(LogIndex entry, BlockRef block, Result<void> result) {
   want_pump();
 }
 
-/// Requires: the reader's chunk has messages left.
-void StreamQueue::give_next(Reader& reader) {
+/// Returns the size of the record. Requires: the reader's chunk has messages left.
+std::size_t StreamQueue::give_next(Reader& reader) {
   Delivery delivery;
   delivery.holder = reader.spec.holder;
-  delivery.position = reader.chunk.first;
-  delivery.message = MessageView(reader.at);
-  delivery.block = &reader.chunk.block;
-  ++reader.chunk.first;
-  --reader.chunk.count;
-  reader.at += delivery.message.record_size();
-  reader.wanted = reader.chunk.first;
-  if (!reader.filter.passes(delivery.message.props())) return;
+  const Position from = reader.walk.next();
+  const bool chunks = reader.spec.stream_protocol;
+  const bool selected = chunks ? reader.walk.take_chunk(reader.filter, delivery)
+                               : reader.walk.take_message(reader.filter, def_.name, delivery);
+  reader.wanted = reader.walk.next();
+  if (!selected) return delivery.message.record_size();
+  // A reader of chunks learns how far the newest committed chunk is beyond this one's end.
+  if (chunks && index_->last_first() > delivery.position)
+    delivery.delivery_count = static_cast<std::uint32_t>(
+        std::min<Position>(index_->last_first() - delivery.position, UINT32_MAX));
   Held held{};
   held.position = delivery.position;
   if (!reader.spec.no_ack) reader.held.add(held);
-  ++(reader.spec.no_ack ? counters_.deliver_no_ack : counters_.deliver);
+  (reader.spec.no_ack ? counters_.deliver_no_ack : counters_.deliver) += reader.wanted - from;
   reader.sink->deliver(delivery);
+  return delivery.message.record_size();
 }
 
 /// Delivers while the reader has room, its next message is cached, and its share lasts.
 StreamQueue::Step StreamQueue::serve(Reader& reader) {
   std::size_t share = kShareBytes;
   while (wants(reader)) {
-    if (reader.chunk.count == 0 && (failed_ || !open_next(reader))) return Step::waits;
+    if (reader.walk.at_end() && (failed_ || !open_next(reader))) return Step::waits;
     if (reader.old && !budget_.has_old()) return Step::waits;
-    const std::size_t cost = MessageView(reader.at).record_size() + kMessageCost;
-    give_next(reader);
-    if (reader.chunk.count == 0) reader.chunk.block.reset();
+    const std::size_t cost = give_next(reader) + kMessageCost;
+    if (reader.walk.at_end()) reader.walk = {};
     budget_.spend(cost, reader.old);
     share -= std::min(share, cost);
     if (budget_.turn_used()) return Step::turn_used;
@@ -328,13 +353,29 @@ StreamQueue::Step StreamQueue::serve(Reader& reader) {
   return Step::waits;
 }
 
+void StreamQueue::serve_requests() {
+  requests_.groups.pump(host_.steady_ms(), host_.wall_ms());
+  if (requests_.groups.has_work()) want_timer();
+  if (requests_.queries.empty()) return;
+  Position last_chunk = index_->last_first();
+  if (last_chunk == 0 && index_->last_entry() != 0 && !failed_) {  // No chunk came since the start.
+    const CachedChunk* chunk = cache_.find(index_->last_entry());
+    if (chunk == nullptr) return ask_log(index_->last_entry());
+    last_chunk = chunk->first;
+  }
+  requests_.queries.answer(*index_, durable_, last_chunk);
+}
+
 void StreamQueue::pump() {
-  pump_wanted_ = false;
-  if (over() || paused_ || readers_.empty()) return;
+  pump_.wanted = false;
+  const bool delivers = !paused_ && !readers_.empty();
+  if (over() || (!delivers && !requests_.wait())) return;
   if (!log_.surely_leads()) return;  // on_durable follows when leadership is certain
+  if (requests_.wait()) serve_requests();
+  if (!delivers) return;
   idle_since_ = host_.wall_ms();
   budget_.begin_turn();
-  auto at = readers_.lower_bound(next_reader_);
+  auto at = readers_.lower_bound(pump_.first);
   bool more = false;
   for (std::size_t left = readers_.size(); left > 0; --left, ++at) {
     if (at == readers_.end()) at = readers_.begin();
@@ -342,7 +383,7 @@ void StreamQueue::pump() {
     more |= step != Step::waits;
     if (step == Step::turn_used) break;
   }
-  next_reader_ = at == readers_.end() ? 0 : at->first + 1;
+  pump_.first = at == readers_.end() ? 0 : at->first + 1;
   LogIndex passed = durable_;
   for (const auto& [holder, reader] : readers_)
     passed = std::min(passed, reader.entry != 0 ? reader.entry - 1 : reader.through);
@@ -353,7 +394,7 @@ void StreamQueue::pump() {
 }
 
 void StreamQueue::want_pump() {
-  if (std::exchange(pump_wanted_, true)) return;
+  if (std::exchange(pump_.wanted, true)) return;
   host_.want_pump(*this);
 }
 
@@ -362,6 +403,8 @@ void StreamQueue::want_pump() {
 void StreamQueue::want_timer() {
   const Millis now = host_.steady_ms();
   if (budget_.awaited()) return host_.want_timer(*this, now + 1);
+  if (requests_.groups.has_work() && requests_.groups.waits_until() > now)
+    return host_.want_timer(*this, requests_.groups.waits_until());
   if (retention_.max_age_ms < 0 || index_->segments().size() < 2) return;
   const Millis due = ms_until_too_old(index_->segments().front());
   constexpr Millis kSoon = 100, kLate = 60'000;
@@ -370,7 +413,7 @@ void StreamQueue::want_timer() {
 
 void StreamQueue::on_timer() {
   if (over()) return;
-  if (budget_.refill()) want_pump();
+  if (budget_.refill() || requests_.wait()) want_pump();
   drop_old();
   want_timer();
 }
@@ -386,81 +429,16 @@ void StreamQueue::shrink_if_idle() {
   waiting_.shrink();
   for (auto& [holder, reader] : readers_) {
     reader.held.shrink();
-    if (reader.chunk.count == 0) continue;
-    reader.wanted = reader.chunk.first;
+    if (reader.walk.at_end()) continue;
+    reader.wanted = reader.walk.next();
     reader.entry = reader.through;
-    reader.chunk = {};
+    reader.walk = {};
   }
 }
 
 void StreamQueue::set_paused(bool paused) {
   paused_ = paused;
   want_pump();
-}
-
-// ---- unsupported operations ---------------------------------------------------------------------
-
-void StreamQueue::get(HolderId, bool, std::function<void(const GetResult&)> done) {
-  GetResult nothing;
-  nothing.error = QueueError::unsupported;
-  done(nothing);
-}
-
-void StreamQueue::purge(std::function<void(Asked<std::uint64_t>)> done) {
-  done({0, QueueError::unsupported});
-}
-
-// ---- inspection ---------------------------------------------------------------------------------
-
-QueueDepth StreamQueue::depth() const {
-  if (over()) return {};
-  const auto active = std::count_if(readers_.begin(), readers_.end(),
-                                    [](const auto& one) { return one.second.sink != nullptr; });
-  return {index_->messages(), static_cast<std::uint64_t>(active)};
-}
-
-QueueStats StreamQueue::stats() const {
-  QueueStats stats;
-  stats.counters = counters_;
-  if (over()) return stats;
-  const QueueDepth now = depth();
-  stats.ready = stats.persistent = now.ready;
-  stats.ready_bytes = stats.persistent_bytes = index_->bytes();
-  stats.consumers = now.consumers;
-  stats.memory_bytes = sizeof *this + index_->memory_bytes() + cache_.memory_bytes();
-  stats.idle_since = idle_since_;
-  if (paused_) stats.state = "paused";
-  if (failed_) stats.state = "crashed";
-  return stats;
-}
-
-Peeked StreamQueue::look(Position from, const std::function<void(const Delivery&)>& show) {
-  if (over() || failed_) return Peeked::none;
-  from = std::max(from, index_->first());
-  for (LogIndex entry = index_->entry_for(from); entry != 0 && entry <= durable_;
-       entry = index_->following(entry)) {
-    const CachedChunk* chunk = cache_.find(entry);
-    if (chunk == nullptr) {
-      ask_log(entry);
-      return Peeked::reading;
-    }
-    if (chunk->end() <= from) continue;
-    Delivery delivery;
-    delivery.position = from;
-    delivery.message = MessageView(record_of(*chunk, from));
-    delivery.block = &chunk->block;
-    show(delivery);
-    return Peeked::shown;
-  }
-  return Peeked::none;
-}
-
-std::vector<ConsumerInfo> StreamQueue::consumers() const {
-  std::vector<ConsumerInfo> out;
-  for (const auto& [holder, reader] : readers_)
-    if (reader.sink != nullptr)
-      out.push_back({reader.spec, true, "up", static_cast<std::uint32_t>(reader.held.size())});
-  return out;
 }
 
 // ---- the end ------------------------------------------------------------------------------------
@@ -476,6 +454,8 @@ void StreamQueue::end(QueueError why) {
   }
   for (const auto& [holder, reader] : std::exchange(readers_, {}))
     if (reader.sink != nullptr) reader.sink->cancelled();
+  requests_.queries.cancel_all();
+  requests_.groups.cancel_all();
 }
 
 void StreamQueue::on_deleted() {

@@ -14,8 +14,12 @@
 #include "node/queues/queue/queue_settings.h"
 #include "node/queues/queue/served_queue.h"
 #include "node/queues/stream/chunk_cache.h"
+#include "node/queues/stream/chunk_walk.h"
+#include "node/queues/stream/consumer_groups.h"
+#include "node/queues/stream/pack_intake.h"
 #include "node/queues/stream/read_budget.h"
 #include "node/queues/stream/stream_index.h"
+#include "node/queues/stream/stream_queries.h"
 #include "node/queues/stream/stream_start.h"
 
 namespace warren::broker {
@@ -79,14 +83,24 @@ class StreamQueue final : public ServedQueue {
     Millis since{0};      ///< earlier messages are skipped
     LogIndex entry{0};    ///< to be read next; 0 = the one after `through`
     LogIndex through{0};  ///< the last entry that the reader opened
-    CachedChunk chunk;    ///< that entry's chunk, while it has messages left
-    const char* at{nullptr};
-    bool old{false};  ///< the chunk was read from disc
+    ChunkWalk walk;       ///< over that entry's chunk, while it has messages left
+    bool old{false};      ///< the chunk was read from disc
   };
   /// The state that detects duplicate publishes.
   struct Taken {
     Producers producers;
     Transfers transfers;
+    PackIntake packs{};
+  };
+  /// The subscriptions of the stream protocol that read no messages.
+  struct Requests {
+    StreamQueries queries;
+    ConsumerGroups groups;
+    bool wait() const { return !queries.empty() || groups.has_work(); }
+  };
+  struct Pump {
+    bool wanted{false};
+    HolderId first{0};  ///< the reader that is served first
   };
   struct Waiting {
     LogIndex entry{0};
@@ -101,9 +115,9 @@ class StreamQueue final : public ServedQueue {
   void place(Reader& reader, const StreamStart& start);
   bool open_next(Reader& reader);
   void ask_log(LogIndex entry);
-  static const char* record_of(const CachedChunk& chunk, Position position);
+  void serve_requests();
   Step serve(Reader& reader);
-  void give_next(Reader& reader);
+  std::size_t give_next(Reader& reader);
   bool wants(const Reader& reader) const;
   void want_pump();
   void want_timer();
@@ -124,7 +138,8 @@ class StreamQueue final : public ServedQueue {
   Taken taken_;
   ChunkCache cache_;
   std::map<HolderId, Reader> readers_;
-  HolderId next_reader_{0};  ///< is served first in the next pump
+  Requests requests_;
+  Pump pump_;
 
   Position next_;                   ///< the position of the next published message
   Millis last_ms_{0};               ///< of the newest chunk
@@ -135,7 +150,7 @@ class StreamQueue final : public ServedQueue {
   std::set<LogIndex> asked_;  ///< outstanding reads from the log
 
   ReadBudget budget_;
-  bool pump_wanted_{false}, paused_{false}, closed_{false};
+  bool paused_{false}, closed_{false};
   QueueError over_{QueueError::none};  ///< gone: it is deleted; home_down: another member leads
   bool failed_{false};                 ///< the log could not be read
   QueueCounters counters_;

@@ -7,6 +7,7 @@
 #include <functional>
 
 #include "node/message/properties.h"
+#include "node/queues/stream/stream_requests.h"
 
 namespace warren::broker {
 
@@ -68,6 +69,18 @@ Result<StreamStart> parse_stream_start(const FieldTable& arguments, std::string_
   if (*text == "next") return StreamStart{At::next};
   if (const auto ago = parse_max_age_ms(*text)) return StreamStart{At::ago, *ago};
   return unreadable(*value, stream);
+}
+
+Result<StreamStart> parse_chunk_start(const FieldTable& arguments, std::uint64_t next_offset) {
+  using At = StreamStart::At;
+  // After a change of leader, the reader's node adds the offset at which it continues.
+  const FieldValue* since = arguments.find(kSinceMsArgument);
+  if (since != nullptr && arguments.find(kOffset) == nullptr)
+    return StreamStart{At::time, since->as_int().value_or(0)};
+  auto start = parse_stream_start(arguments);
+  if (start && start->at == At::offset && start->value > static_cast<std::int64_t>(next_offset))
+    return StreamStart{At::next};
+  return start;
 }
 
 Result<StreamFilter> parse_stream_filter(const FieldTable& arguments, std::string_view stream) {

@@ -42,6 +42,10 @@ struct StreamStart {
 Result<StreamStart> parse_stream_start(const FieldTable& arguments,
                                        std::string_view stream = "a stream");
 
+/// The same for a reader of the stream protocol. Its times are in milliseconds, and an offset
+/// beyond `next_offset` means the next message.
+Result<StreamStart> parse_chunk_start(const FieldTable& arguments, std::uint64_t next_offset);
+
 /// Selects the messages whose x-stream-filter-value header is one of `values`. An empty list
 /// selects all messages.
 struct StreamFilter {

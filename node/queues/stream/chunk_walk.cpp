@@ -1,0 +1,72 @@
+#include "node/queues/stream/chunk_walk.h"
+
+#include <algorithm>
+
+#include "node/queues/stream/stream_requests.h"
+
+namespace warren::broker {
+
+ChunkWalk::ChunkWalk(const CachedChunk& chunk, Position from)
+    : chunk_(chunk),
+      next_(from),
+      at_(chunk.block->data() + chunk.from),
+      packed_(is_pack(MessageView(at_))) {
+  for (Position p = chunk.first; p < from && !packed_; ++p) at_ += MessageView(at_).record_size();
+}
+
+bool ChunkWalk::take_message(const StreamFilter& filter, std::string_view stream,
+                             Delivery& delivery) {
+  delivery.position = next_;
+  delivery.message = MessageView(at_);
+  delivery.block = &chunk_.block;
+  if (packed_) [[unlikely]]
+    return take_packed_message(filter, stream, delivery);
+  ++next_;
+  at_ += delivery.message.record_size();
+  return filter.passes(delivery.message.props());
+}
+
+/// A pack has its filter values as a set, so the filter selects all of its messages or none.
+bool ChunkWalk::take_packed_message(const StreamFilter& filter, std::string_view stream,
+                                    Delivery& delivery) {
+  if (!unpacking_)
+    if (const auto pack = read_pack(delivery.message);
+        pack && pack->passes(filter.values, filter.match_unfiltered))
+      unpacking_ = std::make_unique<PackMessages>(
+          *pack, static_cast<std::uint32_t>(next_ - chunk_.first), stream, chunk_.ms);
+  auto message = unpacking_ ? unpacking_->take() : PackMessages::Message{};
+  if (!message.record) {
+    next_ = chunk_.end();
+    return false;
+  }
+  next_ = std::min(next_ + message.positions, chunk_.end());
+  made_ = std::move(message.record);
+  delivery.message = MessageView(made_->data());
+  delivery.block = &made_;
+  return true;
+}
+
+bool ChunkWalk::take_chunk(const StreamFilter& filter, Delivery& delivery) {
+  delivery.message = MessageView(at_);
+  delivery.block = &chunk_.block;
+  if (packed_) {
+    next_ = chunk_.end();
+    delivery.position = next_ - 1;
+    const auto pack = read_pack(delivery.message);
+    return pack && pack->passes(filter.values, filter.match_unfiltered);
+  }
+  const char* const first = at_;
+  bool selected = false;
+  for (const Position end = std::min(chunk_.end(), next_ + kPackEntriesMax); next_ < end; ++next_) {
+    const MessageView message(at_);
+    selected = selected || filter.passes(message.props());
+    at_ += message.record_size();
+  }
+  made_ = make_carrier(kWrappedChunk, {}, {first, at_}, chunk_.ms);
+  delivery.position = next_ - 1;
+  delivery.message = MessageView(made_->data());
+  delivery.block = &made_;
+  return selected;
+}
+
+}  // namespace warren::broker

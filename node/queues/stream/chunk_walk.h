@@ -1,0 +1,40 @@
+#pragma once
+// A reader's place in one chunk of a stream. It gives single messages or the whole chunk, whichever
+// protocol published them.
+
+#include <memory>
+#include <string_view>
+
+#include "node/queues/stream/chunk_cache.h"
+#include "node/queues/stream/pack_messages.h"
+#include "node/queues/stream/stream_start.h"
+
+namespace warren::broker {
+
+class ChunkWalk {
+ public:
+  ChunkWalk() = default;
+  /// Requires: the chunk contains `from`.
+  ChunkWalk(const CachedChunk& chunk, Position from);
+
+  bool at_end() const { return next_ == chunk_.end(); }
+  Position next() const { return next_; }
+
+  /// These two fill in the message, block and position of `delivery`, which stay valid until the
+  /// walk is changed again. They return whether the filter selects it. Requires: !at_end().
+  bool take_message(const StreamFilter& filter, std::string_view stream, Delivery& delivery);
+  /// The message is a pack or a kWrappedChunk. The position is the last one that it covers.
+  bool take_chunk(const StreamFilter& filter, Delivery& delivery);
+
+ private:
+  bool take_packed_message(const StreamFilter& filter, std::string_view stream, Delivery& delivery);
+
+  CachedChunk chunk_;
+  Position next_{0};
+  const char* at_{nullptr};  ///< the record that has `next_`
+  bool packed_{false};
+  std::unique_ptr<PackMessages> unpacking_;
+  BlockRef made_;  ///< the newest record that is not in the chunk
+};
+
+}  // namespace warren::broker

@@ -1,0 +1,174 @@
+#include "node/queues/stream/entry_pack.h"
+
+#include <zlib.h>
+
+#include <algorithm>
+#include <cstring>
+#include <functional>
+
+#include "base/bytes.h"
+
+namespace warren::broker {
+
+namespace {
+
+constexpr std::string_view kPackProperties("\0\0", 2);
+/// A pack with longer or more filter values than this passes every filter.
+constexpr std::size_t kPackValuesBytes = 2048, kPackValuesMax = 128;
+enum PackFlags : std::uint8_t { kPackUnfiltered = 1, kPackAnyValue = 2 };
+
+std::uint32_t crc_of_entries(std::string_view data) {
+  return static_cast<std::uint32_t>(
+      crc32_z(0, reinterpret_cast<const Bytef*>(data.data()), data.size()));
+}
+
+std::string section_of(const EntryPack& pack) {
+  std::string section(sizeof pack.records, '\0');
+  std::memcpy(section.data(), &pack.records, sizeof pack.records);  // for MessageView::positions
+  ByteWriter out(section);
+  out.u16(pack.entries);
+  out.u32(pack.crc);
+  out.u8(static_cast<std::uint8_t>((pack.unfiltered ? kPackUnfiltered : 0) |
+                                   (pack.any_value ? kPackAnyValue : 0)));
+  out.str8(pack.reference);
+  out.bytes(pack.ids);
+  out.bytes(pack.values);
+  return section;
+}
+
+/// Returns a block with the front of a record, and the place of its body.
+std::pair<BlockRef, char*> begin_carrier(std::size_t section, std::size_t body, Millis ms) {
+  BlockRef block = Block::make(
+      record_bytes(0, 0, kPackProperties.size(), body) + NativeSection::kFront + section,
+      kEntryFront);
+  RecordHeader header{};
+  header.body_size = static_cast<std::uint32_t>(body);
+  header.flags = kPersistent;
+  header.timestamp_ms = static_cast<std::uint64_t>(ms);
+  header.expiration_ms = kNoExpiration;
+  char* const place = append_record(*block, header, "", "", kPackProperties);
+  return {std::move(block), place};
+}
+
+/// Returns the distinct filter values, and sets the pack's flags.
+std::string distinct_values(std::span<const PublishedEntry> entries, EntryPack& pack) {
+  std::vector<std::string_view> seen;
+  std::string values;
+  for (const PublishedEntry& entry : entries) {
+    pack.unfiltered |= !entry.filter_value;
+    if (!entry.filter_value || pack.any_value) continue;
+    const std::string_view value = *entry.filter_value;
+    if (std::ranges::find(seen, value) != seen.end()) continue;
+    pack.any_value =
+        seen.size() == kPackValuesMax || values.size() + value.size() > kPackValuesBytes;
+    if (pack.any_value) continue;
+    seen.push_back(value);
+    ByteWriter(values).u16(static_cast<std::uint16_t>(value.size()));
+    values.append(value);
+  }
+  if (pack.any_value) values.clear();
+  return values;
+}
+
+}  // namespace
+
+std::uint64_t EntryPack::id(std::size_t entry) const {
+  return load_be<std::uint64_t>(ids.data() + entry * sizeof(std::uint64_t));
+}
+
+bool EntryPack::passes(const std::vector<std::string>& wanted, bool match_unfiltered) const {
+  if (wanted.empty() || any_value || (unfiltered && match_unfiltered)) return true;
+  for (ByteReader in(values); in.ok() && !in.at_end();) {
+    const std::string_view value = in.bytes(in.u16());
+    if (in.ok() && std::binary_search(wanted.begin(), wanted.end(), value, std::less<>()))
+      return true;
+  }
+  return false;
+}
+
+bool is_pack(const MessageView& record) {
+  return record.has_native() && record.native().format == NativeFormat::stream_entries;
+}
+
+std::optional<EntryPack> read_pack(const MessageView& record) {
+  if (!is_pack(record)) return std::nullopt;
+  ByteReader in(record.native().bytes);
+  EntryPack pack;
+  (void)in.u32();
+  pack.records = record.positions();
+  pack.entries = in.u16();
+  pack.crc = in.u32();
+  const std::uint8_t flags = in.u8();
+  pack.unfiltered = (flags & kPackUnfiltered) != 0;
+  pack.any_value = (flags & kPackAnyValue) != 0;
+  pack.reference = in.str8();
+  if (!pack.reference.empty()) pack.ids = in.bytes(pack.entries * sizeof(std::uint64_t));
+  pack.values = in.bytes(in.remaining());
+  pack.data = record.body();
+  if (!in.ok() || pack.entries == 0) return std::nullopt;
+  return pack;
+}
+
+BlockRef make_pack(std::string_view reference, std::span<const PublishedEntry> entries, Millis ms) {
+  EntryPack pack;
+  pack.entries = static_cast<std::uint16_t>(entries.size());
+  pack.reference = reference;
+  std::string ids(reference.empty() ? 0 : entries.size() * sizeof(std::uint64_t), '\0');
+  std::size_t bytes = 0;
+  for (std::size_t n = 0; n < entries.size(); ++n) {
+    pack.records += entries[n].records;
+    bytes += entries[n].bytes.size();
+    if (!ids.empty()) store_be(ids.data() + n * sizeof(std::uint64_t), entries[n].id);
+  }
+  const std::string values = distinct_values(entries, pack);
+  pack.ids = ids;
+  pack.values = values;
+  constexpr std::size_t kFixedBytes = 12;
+  auto [block, body] =
+      begin_carrier(kFixedBytes + reference.size() + ids.size() + values.size(), bytes, ms);
+  char* at = body;
+  for (const PublishedEntry& entry : entries) at += entry.bytes.copy(at, entry.bytes.size());
+  pack.crc = crc_of_entries({body, bytes});
+  append_native(*block, block->data(), {NativeFormat::stream_entries, section_of(pack)});
+  return std::move(block);
+}
+
+BlockRef pack_above(const EntryPack& pack, std::uint64_t stored, Millis ms) {
+  EntryPack rest = pack;
+  while (rest.entries != 0 && rest.id(0) <= stored) {
+    const auto entry = take_entry(rest.data);
+    if (!entry || entry->records >= rest.records) return nullptr;
+    rest.records -= entry->records;
+    rest.ids.remove_prefix(sizeof(std::uint64_t));
+    --rest.entries;
+  }
+  if (rest.entries == 0) return nullptr;
+  rest.crc = crc_of_entries(rest.data);
+  return make_carrier(NativeFormat::stream_entries, section_of(rest), rest.data, ms);
+}
+
+std::optional<PackedEntry> take_entry(std::string_view& data) {
+  if (data.empty()) return std::nullopt;
+  ByteReader in(data);
+  PackedEntry entry;
+  entry.batch = (static_cast<std::uint8_t>(data.front()) & 0x80) != 0;
+  if (entry.batch) {
+    entry.compression = static_cast<std::uint8_t>((in.u8() >> 4) & 7);
+    entry.records = in.u16();
+    entry.plain_size = in.u32();
+  }
+  entry.content = in.str32();
+  if (!in.ok() || entry.records == 0) return std::nullopt;
+  data.remove_prefix(data.size() - in.remaining());
+  return entry;
+}
+
+BlockRef make_carrier(NativeFormat format, std::string_view section, std::string_view body,
+                      Millis ms) {
+  auto [block, place] = begin_carrier(section.size(), body.size(), ms);
+  body.copy(place, body.size());
+  append_native(*block, block->data(), {format, section});
+  return std::move(block);
+}
+
+}  // namespace warren::broker

@@ -1,0 +1,37 @@
+#include "node/queues/stream/pack_intake.h"
+
+#include "node/queues/stream/entry_pack.h"
+#include "node/queues/stream/stream_requests.h"
+
+namespace warren::broker {
+
+std::optional<PackIntake::Decision> PackIntake::admit(const MessageView& record,
+                                                      const StreamIndex& index, Position next) {
+  if (!record.has_native()) return std::nullopt;
+  if (record.native().format == kOffsetRequest) {
+    const auto stored = decode_offset(record.native().bytes);
+    if (!stored) return Decision{.refused = true};
+    return Decision{.log_record = encode_tracking(*stored)};
+  }
+  if (!is_pack(record)) return std::nullopt;
+  const auto pack = read_pack(record);
+  // A sub-entry can claim many records in a few bytes. Half of the positions stay for messages.
+  if (!pack || next + pack->records >= kNoticePositions / 2) return Decision{.refused = true};
+  Decision decision{.positions = pack->records};
+  if (pack->reference.empty()) return decision;
+
+  std::erase_if(appended_, [&](const auto& each) { return each.second.end <= index.next(); });
+  const auto appended = appended_.find(pack->reference);
+  const auto highest = appended != appended_.end() ? std::optional(appended->second.id)
+                                                   : index.sequences().find(pack->reference);
+  if (highest && pack->id(0) <= *highest) {
+    decision.rest = pack_above(*pack, *highest, static_cast<Millis>(record.timestamp_ms()));
+    if (!decision.rest) return Decision{};
+    decision.positions = MessageView(decision.rest->data()).positions();
+  }
+  appended_.insert_or_assign(std::string(pack->reference),
+                             Appended{pack->id(pack->entries - 1U), next + decision.positions});
+  return decision;
+}
+
+}  // namespace warren::broker

@@ -1,0 +1,35 @@
+#pragma once
+// Decides what a stream's leader does with a record of the stream protocol. Owner: a StreamQueue.
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "node/queues/stream/stream_index.h"
+
+namespace warren::broker {
+
+class PackIntake {
+ public:
+  struct Decision {
+    bool refused{false};
+    std::uint32_t positions{0};  ///< of the pack to append; 0 if there is nothing new
+    BlockRef rest{};             ///< the pack to append instead, without its duplicate entries
+    std::string log_record{};    ///< a stored offset, which is appended to the log as it is
+  };
+
+  /// Returns nothing for an ordinary message. `next` is the position that a pack would get. The
+  /// caller must carry the decision out.
+  std::optional<Decision> admit(const MessageView& record, const StreamIndex& index, Position next);
+
+ private:
+  /// The highest publishing id in a pack that may not be committed yet.
+  struct Appended {
+    std::uint64_t id{0};
+    Position end{0};
+  };
+  std::map<std::string, Appended, std::less<>> appended_;
+};
+
+}  // namespace warren::broker

@@ -1,0 +1,68 @@
+// StreamQueue: the figures and messages that operators ask for, and the operations that it refuses.
+#include <algorithm>
+
+#include "node/queues/stream/stream_queue.h"
+
+namespace warren::broker {
+
+void StreamQueue::get(HolderId, bool, std::function<void(const GetResult&)> done) {
+  GetResult nothing;
+  nothing.error = QueueError::unsupported;
+  done(nothing);
+}
+
+void StreamQueue::purge(std::function<void(Asked<std::uint64_t>)> done) {
+  done({0, QueueError::unsupported});
+}
+
+QueueDepth StreamQueue::depth() const {
+  if (over()) return {};
+  const auto active = std::count_if(readers_.begin(), readers_.end(),
+                                    [](const auto& one) { return one.second.sink != nullptr; });
+  return {index_->messages(), static_cast<std::uint64_t>(active)};
+}
+
+QueueStats StreamQueue::stats() const {
+  QueueStats stats;
+  stats.counters = counters_;
+  if (over()) return stats;
+  const QueueDepth now = depth();
+  stats.ready = stats.persistent = now.ready;
+  stats.ready_bytes = stats.persistent_bytes = index_->bytes();
+  stats.consumers = now.consumers;
+  stats.memory_bytes = sizeof *this + index_->memory_bytes() + cache_.memory_bytes();
+  stats.idle_since = idle_since_;
+  if (paused_) stats.state = "paused";
+  if (failed_) stats.state = "crashed";
+  return stats;
+}
+
+Peeked StreamQueue::look(Position from, const std::function<void(const Delivery&)>& show) {
+  if (over() || failed_) return Peeked::none;
+  from = std::max(from, index_->first());
+  for (LogIndex entry = index_->entry_for(from); entry != 0 && entry <= durable_;
+       entry = index_->following(entry)) {
+    const CachedChunk* chunk = cache_.find(entry);
+    if (chunk == nullptr) {
+      ask_log(entry);
+      return Peeked::reading;
+    }
+    if (chunk->end() <= from) continue;
+    Delivery delivery;
+    ChunkWalk walk(*chunk, std::max(from, chunk->first));
+    if (!walk.take_message({}, def_.name, delivery)) continue;
+    show(delivery);
+    return Peeked::shown;
+  }
+  return Peeked::none;
+}
+
+std::vector<ConsumerInfo> StreamQueue::consumers() const {
+  std::vector<ConsumerInfo> out;
+  for (const auto& [holder, reader] : readers_)
+    if (reader.sink != nullptr)
+      out.push_back({reader.spec, true, "up", static_cast<std::uint32_t>(reader.held.size())});
+  return out;
+}
+
+}  // namespace warren::broker

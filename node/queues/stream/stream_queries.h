@@ -1,0 +1,32 @@
+#pragma once
+// The queries of the stream protocol that wait at a stream's leader. Owner: a StreamQueue.
+
+#include <map>
+#include <optional>
+#include <string>
+
+#include "node/queues/stream/stream_index.h"
+
+namespace warren::broker {
+
+/// A query is a subscription that gets one delivery, a kLeaderAnswer.
+class StreamQueries {
+ public:
+  /// The answer waits until `appended`, the leader's newest log entry, is committed.
+  void add(const ConsumerSpec& spec, ConsumerSink& sink, LogIndex appended);
+  void release_range(HolderId first, HolderId end);
+  bool empty() const { return waiting_.empty(); }
+  /// `last_chunk` is the first position of the newest committed chunk.
+  void answer(const StreamIndex& index, LogIndex committed, Position last_chunk);
+  void cancel_all();
+
+ private:
+  struct Query {
+    ConsumerSink* sink{nullptr};
+    LogIndex after{0};
+    std::optional<std::string> reference;  ///< "" stands for all
+  };
+  std::map<HolderId, Query> waiting_;
+};
+
+}  // namespace warren::broker

@@ -1,0 +1,54 @@
+#include "node/queues/stream/stream_requests.h"
+
+#include "base/bytes.h"
+
+namespace warren::broker {
+
+std::string encode_offset(const StoredOffset& stored) {
+  std::string bytes;
+  ByteWriter out(bytes);
+  out.str8(stored.reference);
+  if (stored.offset) out.u64(*stored.offset);
+  return bytes;
+}
+
+std::optional<StoredOffset> decode_offset(std::string_view bytes) {
+  ByteReader in(bytes);
+  StoredOffset stored{in.str8(), std::nullopt};
+  if (in.ok() && !in.at_end()) stored.offset = in.u64();
+  if (!in.ok() || !in.at_end()) return std::nullopt;
+  return stored;
+}
+
+std::string encode_facts(const StreamFacts& facts) {
+  std::string bytes;
+  ByteWriter out(bytes);
+  out.i64(facts.first_chunk_id);
+  out.i64(facts.last_chunk_id);
+  out.u64(facts.next_offset);
+  for (const auto* table : {&facts.offsets, &facts.sequences}) {
+    out.u32(static_cast<std::uint32_t>(table->size()));
+    for (const auto& [reference, number] : *table) {
+      out.str8(reference);
+      out.u64(number);
+    }
+  }
+  return bytes;
+}
+
+std::optional<StreamFacts> decode_facts(std::string_view bytes) {
+  ByteReader in(bytes);
+  StreamFacts facts;
+  facts.first_chunk_id = static_cast<std::int64_t>(in.u64());
+  facts.last_chunk_id = static_cast<std::int64_t>(in.u64());
+  facts.next_offset = in.u64();
+  for (auto* table : {&facts.offsets, &facts.sequences})
+    for (std::uint32_t n = in.u32(); n > 0 && in.ok(); --n) {
+      const std::string_view reference = in.str8();
+      table->emplace(reference, in.u64());
+    }
+  if (!in.ok()) return std::nullopt;
+  return facts;
+}
+
+}  // namespace warren::broker

@@ -1,0 +1,48 @@
+#pragma once
+// The requests that the stream protocol makes of a stream's leader, and the answers. They travel as
+// records and subscriptions, so pipes and changes of leader treat them like all others.
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "node/message/message.h"
+
+namespace warren::broker {
+
+// The formats of records that are never stored in a stream, and never reach a client.
+inline constexpr NativeFormat kOffsetRequest{4};  ///< section: StoredOffset
+inline constexpr NativeFormat kWrappedChunk{5};   ///< body: the ordinary records of a chunk
+inline constexpr NativeFormat kLeaderAnswer{6};   ///< body: StreamFacts, or "1" or "0" for a role
+
+// The arguments of a subscription with ConsumerSpec::stream_protocol.
+inline constexpr std::string_view kSinceMsArgument = "x-stream-since-ms";
+/// A reference, "" for all references, or false for none.
+inline constexpr std::string_view kQueryArgument = "x-stream-query";
+inline constexpr std::string_view kGroupArgument = "x-stream-group";
+inline constexpr std::string_view kPartitionArgument = "x-stream-partition";
+inline constexpr std::string_view kJoinedArgument = "x-stream-joined-ms";
+
+/// Answers and notices have positions from here on. No message reaches them.
+inline constexpr std::uint64_t kNoticePositions = std::uint64_t{1} << 46;
+
+struct StoredOffset {
+  std::string_view reference;
+  std::optional<std::uint64_t> offset;  ///< nothing erases it
+};
+std::string encode_offset(const StoredOffset& stored);
+std::optional<StoredOffset> decode_offset(std::string_view bytes);
+
+struct StreamFacts {
+  /// The offsets at which the oldest and the newest committed chunk begin; -1 in an empty stream.
+  std::int64_t first_chunk_id{-1}, last_chunk_id{-1};
+  std::uint64_t next_offset{0};
+  std::map<std::string, std::uint64_t, std::less<>> offsets;    ///< by consumer reference
+  std::map<std::string, std::uint64_t, std::less<>> sequences;  ///< by publisher reference
+};
+std::string encode_facts(const StreamFacts& facts);
+std::optional<StreamFacts> decode_facts(std::string_view bytes);
+
+}  // namespace warren::broker

@@ -1,0 +1,68 @@
+#include "node/queues/stream/tracked_numbers.h"
+
+#include <algorithm>
+
+#include "base/bytes.h"
+
+namespace warren::broker {
+
+namespace {
+constexpr std::uint8_t kTrackedRowVersion = 1;
+}
+
+void TrackedNumbers::set(std::string_view reference, std::optional<std::uint64_t> value,
+                         std::uint64_t entry) {
+  if (!changed_.contains(reference)) changed_.emplace(reference);
+  if (const auto found = all_.find(reference); found != all_.end()) {
+    if (value)
+      found->second = {*value, entry};
+    else
+      all_.erase(found);
+    return;
+  }
+  if (!value) return;
+  if (all_.size() >= kMost) {
+    const auto oldest =
+        std::ranges::min_element(all_, {}, [](const auto& each) { return each.second.entry; });
+    changed_.insert(oldest->first);
+    all_.erase(oldest);
+  }
+  all_.emplace(reference, Number{*value, entry});
+}
+
+std::optional<std::uint64_t> TrackedNumbers::find(std::string_view reference) const {
+  const auto found = all_.find(reference);
+  return found == all_.end() ? std::nullopt : std::optional(found->second.value);
+}
+
+std::size_t TrackedNumbers::memory_bytes() const {
+  constexpr std::size_t kEach = 128;  // a node of the map, and a typical reference
+  return (all_.size() + changed_.size()) * kEach;
+}
+
+void TrackedNumbers::add_changed_rows(Rows& rows) {
+  for (const std::string& reference : std::exchange(changed_, {})) {
+    std::optional<std::string> row;
+    if (const auto found = all_.find(reference); found != all_.end()) {
+      ByteWriter out(row.emplace());
+      out.u8(kTrackedRowVersion);
+      out.u64(found->second.value);
+      out.u64(found->second.entry);
+    }
+    rows.emplace_back(prefix_ + reference, std::move(row));
+  }
+}
+
+Result<void> TrackedNumbers::restore(std::string_view key, std::string_view value) {
+  ByteReader in(value);
+  if (in.u8() != kTrackedRowVersion)
+    return make_error(Errc::unsupported, "stream checkpoint: a row of an unknown version");
+  const Number number{in.u64(), in.u64()};
+  constexpr std::size_t kKeyMax = 256;
+  if (!in.ok() || !in.at_end() || key.size() > kKeyMax)
+    return make_error(Errc::corruption, "stream checkpoint: damaged row");
+  all_.insert_or_assign(std::string(key.substr(1)), number);
+  return {};
+}
+
+}  // namespace warren::broker

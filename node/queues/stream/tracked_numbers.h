@@ -1,0 +1,50 @@
+#pragma once
+// One number for each reference of the stream protocol: the offsets that consumers have stored, or
+// the highest publishing ids of publishers. Owner: a StreamIndex.
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/result.h"
+
+namespace warren::broker {
+
+/// Retention removes nothing here. Beyond kMost references, the one written longest ago is dropped.
+class TrackedNumbers {
+ public:
+  static constexpr std::size_t kMost = 10'000;
+  using Rows = std::vector<std::pair<std::string, std::optional<std::string>>>;
+  struct Number {
+    std::uint64_t value{0};
+    std::uint64_t entry{0};  ///< the log entry that wrote it
+  };
+  using All = std::map<std::string, Number, std::less<>>;
+
+  /// The keys of the checkpoint rows begin with `prefix`.
+  explicit TrackedNumbers(char prefix) : prefix_(prefix) {}
+
+  /// Sets the number of a reference, or erases it.
+  void set(std::string_view reference, std::optional<std::uint64_t> value, std::uint64_t entry);
+  std::optional<std::uint64_t> find(std::string_view reference) const;
+  const All& all() const { return all_; }
+  std::size_t memory_bytes() const;
+
+  /// Adds the rows that have changed since the previous call.
+  void add_changed_rows(Rows& rows);
+  bool owns(std::string_view key) const { return key.starts_with(prefix_); }
+  /// Requires: owns(key). Errors: corruption, unsupported.
+  Result<void> restore(std::string_view key, std::string_view value);
+
+ private:
+  char prefix_;
+  All all_;
+  std::set<std::string, std::less<>> changed_;
+};
+
+}  // namespace warren::broker
