@@ -1,0 +1,62 @@
+#include "node/protocols/stream/access/entry_conversion.h"
+
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+#include "node/message/properties.h"
+#include "node/queues/stream/pack_messages.h"
+#include "node/wire/amqp10/message/incoming.h"
+#include "node/wire/amqp10/message/outgoing.h"
+
+namespace warren::stream_protocol {
+
+namespace {
+
+BlockRef record_of_entry(std::string_view entry, std::string_view stream, Millis ms) {
+  thread_local amqp10::IncomingMessage message;
+  amqp::PropertiesScan scan;
+  if (!message.parse(entry) || !amqp::scan_properties(message.props(), scan)) return nullptr;
+  const broker::NativeSection* const native = message.native();
+  broker::RecordHeader header{};
+  header.body_size = static_cast<std::uint32_t>(message.body_size());
+  header.flags = static_cast<std::uint8_t>(broker::kPersistent |
+                                           (scan.headers.empty() ? 0 : broker::kHasHeaders));
+  header.timestamp_ms = static_cast<std::uint64_t>(ms);
+  header.expiration_ms = broker::kNoExpiration;
+  BlockRef block =
+      Block::make(broker::record_bytes(0, stream.size(), message.props().size(), header.body_size) +
+                  (native != nullptr ? broker::native_bytes(*native) : 0));
+  char* at = broker::append_record(*block, header, "", stream, message.props());
+  for (const std::string_view piece : message.body()) at += piece.copy(at, piece.size());
+  if (native != nullptr) broker::append_native(*block, block->data(), *native);
+  return block;
+}
+
+}  // namespace
+
+void install_entry_decoder() { broker::set_entry_decoder(record_of_entry); }
+
+BlockRef pack_of_records(std::string_view records) {
+  constexpr std::size_t kSizeBytes = sizeof(std::uint32_t);
+  std::string data;
+  data.reserve(records.size() * 2);
+  std::vector<std::size_t> ends;
+  while (!records.empty()) {
+    if (!broker::MessageView::valid(records)) return nullptr;
+    const broker::MessageView record(records.data());
+    const std::size_t start = data.size();
+    data.append(kSizeBytes, '\0');
+    amqp10::append_stream_entry(record, data);
+    store_be(data.data() + start, static_cast<std::uint32_t>(data.size() - start - kSizeBytes));
+    ends.push_back(data.size());
+    records.remove_prefix(record.record_size());
+  }
+  if (ends.empty() || ends.size() > broker::kPackEntriesMax) return nullptr;
+  std::vector<broker::PublishedEntry> entries(ends.size());
+  for (std::size_t n = 0, start = 0; n < ends.size(); start = ends[n++])
+    entries[n].bytes = std::string_view(data).substr(start, ends[n] - start);
+  return broker::make_pack({}, entries, 0);
+}
+
+}  // namespace warren::stream_protocol

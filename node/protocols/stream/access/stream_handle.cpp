@@ -1,0 +1,177 @@
+#include "node/protocols/stream/access/stream_handle.h"
+
+#include <algorithm>
+#include <deque>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace warren::stream_protocol {
+
+namespace {
+
+using QueryDone = std::function<void(Result<StreamFacts>)>;
+
+Error query_failure(broker::QueueError error) {
+  if (error == broker::QueueError::gone)
+    return make_error(Errc::not_found, "the stream is deleted");
+  return make_error(Errc::unavailable, "the stream has no leader");
+}
+
+bool ids_ascend(std::span<const PublishedEntry> entries) {
+  return std::ranges::adjacent_find(entries, std::greater_equal<>(), &PublishedEntry::id) ==
+         entries.end();
+}
+
+}  // namespace
+
+class StreamHandle::State final : public broker::Publisher,
+                                  public std::enable_shared_from_this<State> {
+ public:
+  explicit State(StreamLink to) : link(std::move(to)) {}
+
+  /// `done` belongs to the last record of a call, and covers the earlier ones too.
+  void send(BlockRef record, bool last, std::function<void(bool)> done) {
+    const broker::PublishBatchRef batch(new broker::PublishBatch(static_cast<Publisher*>(this)));
+    batch->block = std::move(record);
+    batch->count = 1;
+    batch->first_seq = 1;
+    steps_.push_back({batch, last, std::move(done)});
+    const broker::RecordRef only{0, 0};
+    batch->expect();
+    link.queue->publish(*batch, {&only, 1});
+    batch->answered();
+  }
+
+  /// Calls `then` when all that was sent before has been answered.
+  void after_writes(std::function<void(bool)> then) {
+    steps_.push_back({nullptr, true, std::move(then)});
+    wake();
+  }
+
+  void ask(FieldValue reference, QueryDone done) {
+    const broker::HolderId holder = link.next_holder();
+    Query& query = queries_.try_emplace(holder, *this, std::move(done)).first->second;
+    broker::ConsumerSpec spec;
+    spec.holder = holder;
+    spec.no_ack = spec.stream_protocol = true;
+    spec.arguments.set(std::string(broker::kQueryArgument), std::move(reference));
+    link.queue->subscribe(
+        std::move(spec), query, [weak = weak_from_this(), holder](broker::QueueError error) {
+          const auto self = weak.lock();
+          if (!self || error == broker::QueueError::none) return;
+          if (const auto at = self->queries_.find(holder); at != self->queries_.end())
+            at->second.finish(query_failure(error));
+        });
+  }
+
+  void close() {
+    closed_ = true;
+    for (const Step& step : steps_)
+      if (step.batch) step.batch->abandon();
+    for (const auto& [holder, query] : queries_) link.queue->release(holder);
+  }
+
+  void on_settled(broker::PublishBatch&) override { wake(); }
+
+  const StreamLink link;
+
+ private:
+  struct Step {
+    broker::PublishBatchRef batch;  ///< null for a step that only waits for the earlier ones
+    bool last{true};
+    std::function<void(bool)> done;
+  };
+  struct Query final : broker::ConsumerSink {
+    Query(State& of, QueryDone then) : state(of), done(std::move(then)) {}
+    bool can_take() const override { return true; }
+    void deliver(const broker::Delivery& delivery) override {
+      if (auto facts = broker::decode_facts(delivery.message.body())) return finish(*facts);
+      finish(make_error(Errc::unavailable, "the answer of the stream's leader is damaged"));
+    }
+    void cancelled() override { finish(query_failure(broker::QueueError::gone)); }
+    void finish(Result<StreamFacts> result) {
+      if (!answer) answer.emplace(std::move(result));
+      state.wake();
+    }
+    State& state;
+    QueryDone done;
+    std::optional<Result<StreamFacts>> answer;
+  };
+
+  void wake() {
+    if (closed_ || std::exchange(awake_, true)) return;
+    link.later([weak = weak_from_this()] {
+      if (const auto self = weak.lock()) self->report();
+    });
+  }
+
+  void report() {
+    awake_ = false;
+    while (!closed_ && !steps_.empty() &&
+           (!steps_.front().batch || steps_.front().batch->settled())) {
+      const Step step = std::move(steps_.front());
+      steps_.pop_front();
+      refused_ = refused_ || (step.batch && (step.batch->lost || !step.batch->rejected.empty()));
+      if (!step.last) continue;
+      const bool stored = !std::exchange(refused_, false);
+      if (step.done) step.done(stored);
+    }
+    for (auto at = queries_.begin(); !closed_ && at != queries_.end();) {
+      const auto query = at++;
+      if (!query->second.answer) continue;
+      link.queue->release(query->first);
+      auto finished = queries_.extract(query);
+      if (auto& answer = finished.mapped().answer) finished.mapped().done(std::move(*answer));
+    }
+  }
+
+  std::deque<Step> steps_;
+  std::map<broker::HolderId, Query> queries_;
+  bool refused_{false};  ///< an earlier record of the current call
+  bool awake_{false}, closed_{false};
+};
+
+StreamHandle::StreamHandle(StreamLink link) : state_(std::make_shared<State>(std::move(link))) {}
+
+StreamHandle::~StreamHandle() { state_->close(); }
+
+const StreamLink& StreamHandle::link() const { return state_->link; }
+
+void StreamHandle::publish(std::string_view reference, std::span<const PublishedEntry> entries,
+                           std::function<void(bool)> done) {
+  if (entries.empty()) return state_->after_writes(std::move(done));
+  std::vector<PublishedEntry> ascending;
+  if (!reference.empty() && !ids_ascend(entries)) {
+    for (const PublishedEntry& entry : entries)
+      if (ascending.empty() || entry.id > ascending.back().id) ascending.push_back(entry);
+    entries = ascending;
+  }
+  const Millis now = state_->link.clock->wall_ms();
+  for (; entries.size() > broker::kPackEntriesMax;
+       entries = entries.subspan(broker::kPackEntriesMax))
+    state_->send(broker::make_pack(reference, entries.first(broker::kPackEntriesMax), now), false,
+                 {});
+  state_->send(broker::make_pack(reference, entries, now), true, std::move(done));
+}
+
+void StreamHandle::store_offset(std::string_view reference, std::optional<std::uint64_t> offset,
+                                std::function<void(bool)> done) {
+  state_->send(broker::make_carrier(broker::kOffsetRequest,
+                                    broker::encode_offset({reference, offset}), {}, 0),
+               true, std::move(done));
+}
+
+void StreamHandle::query(std::string_view reference, QueryDone done) {
+  state_->after_writes([state = state_.get(), name = std::string(reference),
+                        done = std::move(done)](bool) { state->ask(FieldValue(name), done); });
+}
+
+void StreamHandle::stats(QueryDone done) {
+  state_->after_writes([state = state_.get(), done = std::move(done)](bool) {
+    state->ask(FieldValue(false), done);
+  });
+}
+
+}  // namespace warren::stream_protocol

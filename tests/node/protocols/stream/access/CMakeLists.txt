@@ -1,0 +1,1 @@
+warren_test(stream_access_test DEPS warren_stream_access warren_contents warren_backup ZLIB::ZLIB)

@@ -1,0 +1,357 @@
+// The stream protocol's access to a stream: publishing, chunks, tracking and consumer groups.
+
+#include <zlib.h>
+
+#include <deque>
+#include <map>
+
+#include "base/bytes.h"
+#include "node/backup/message_section.h"
+#include "node/message/contents_slice.h"
+#include "node/protocols/stream/access/chunk_reader.h"
+#include "node/protocols/stream/access/group_member.h"
+#include "node/protocols/stream/access/stream_handle.h"
+#include "node/queues/contents/slice_loader.h"
+#include "tests/node/queues/stream/stream_fixture.h"
+
+namespace warren::broker::test {
+namespace {
+
+using namespace stream_protocol;
+using Texts = std::vector<std::string>;
+using At = ReadFrom::At;
+
+std::string simple_entry(std::string_view message) {
+  std::string entry;
+  ByteWriter(entry).str32(message);
+  return entry;
+}
+
+std::string gzipped(const std::string& plain) {
+  z_stream stream{};
+  EXPECT_EQ(deflateInit2(&stream, 6, Z_DEFLATED, 15 + 16, 8, Z_DEFAULT_STRATEGY), Z_OK);
+  std::string packed(plain.size() + 100, '\0');
+  stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(plain.data()));
+  stream.avail_in = static_cast<uInt>(plain.size());
+  stream.next_out = reinterpret_cast<Bytef*>(packed.data());
+  stream.avail_out = static_cast<uInt>(packed.size());
+  EXPECT_EQ(deflate(&stream, Z_FINISH), Z_STREAM_END);
+  packed.resize(stream.total_out);
+  deflateEnd(&stream);
+  return packed;
+}
+
+std::string sub_entry(const Texts& messages, int compression) {
+  std::string plain, entry;
+  for (const std::string& message : messages) plain += simple_entry(message);
+  ByteWriter out(entry);
+  out.u8(static_cast<std::uint8_t>(0x80 + 16 * compression));
+  out.u16(static_cast<std::uint16_t>(messages.size()));
+  out.u32(static_cast<std::uint32_t>(plain.size()));
+  out.str32(compression == 1 ? gzipped(plain) : plain);
+  return entry;
+}
+
+class StreamAccess : public StreamTest {
+ protected:
+  struct Subscriber {
+    std::vector<ReadChunk> chunks;
+    std::unique_ptr<ChunkReader> reader;
+    bool ended{false};
+    std::vector<std::uint64_t> offsets() const {
+      std::vector<std::uint64_t> firsts;
+      firsts.reserve(chunks.size());
+      for (const ReadChunk& chunk : chunks) firsts.push_back(chunk.first_offset);
+      return firsts;
+    }
+  };
+  struct Member {
+    std::vector<bool> roles;
+    std::unique_ptr<GroupMember> member;
+  };
+
+  StreamLink link() {
+    return {std::shared_ptr<QueueEndpoint>(std::shared_ptr<void>(), queue_.get()), &host_.clock,
+            [this] { return ++holder_; },
+            [this](std::function<void()> work) { later_.push_back(std::move(work)); }};
+  }
+  void settle_all() {
+    for (run(); !later_.empty(); run())
+      for (const auto& work : std::exchange(later_, {})) work();
+  }
+  /// One frame, whose messages are the publishing ids as text.
+  void send(StreamHandle& handle, std::string_view reference, const std::vector<std::uint64_t>& ids,
+            std::optional<std::string_view> filter = std::nullopt) {
+    std::deque<std::string> bytes;
+    std::vector<PublishedEntry> entries;
+    entries.reserve(ids.size());
+    for (const std::uint64_t id : ids)
+      entries.push_back({id, filter, bytes.emplace_back(simple_entry(std::to_string(id))), 1});
+    handle.publish(reference, entries, [this](bool stored) { confirms_ += stored ? 1 : 0; });
+  }
+  void send(std::string_view reference, const std::vector<std::uint64_t>& ids,
+            std::optional<std::string_view> filter = std::nullopt) {
+    StreamHandle handle(link());
+    send(handle, reference, ids, filter);
+    settle_all();
+  }
+  Subscriber& subscribe(const ReadOptions& options, std::uint32_t credit = 100) {
+    Subscriber& one = subscribers_.emplace_back();
+    one.reader = std::make_unique<ChunkReader>(
+        link(), options, credit,
+        ChunkReader::Events{[](QueueError error) { EXPECT_EQ(error, QueueError::none); },
+                            [&one](const ReadChunk& chunk) { one.chunks.push_back(chunk); },
+                            [&one] { one.ended = true; }});
+    settle_all();
+    return one;
+  }
+  Subscriber& subscribe(At at, std::uint64_t value = 0) {
+    ReadOptions options;
+    options.from = {at, value};
+    return subscribe(options);
+  }
+  Member& join(std::int32_t partition = -1) {
+    host_.clock.advance(1);
+    Member& one = members_.emplace_back();
+    one.member = std::make_unique<GroupMember>(
+        link(), "g", partition,
+        GroupMember::Events{[](QueueError) {}, [&one](bool active) { one.roles.push_back(active); },
+                            [] {}});
+    settle_all();
+    return one;
+  }
+  StreamFacts facts(std::string_view reference) {
+    StreamHandle handle(link());
+    StreamFacts found;
+    found.next_offset = UINT64_MAX;
+    handle.query(reference, [&](const Result<StreamFacts>& answer) { found = *answer; });
+    settle_all();
+    EXPECT_NE(found.next_offset, UINT64_MAX) << "no answer came";
+    return found;
+  }
+
+  std::vector<std::function<void()>> later_;
+  std::deque<Subscriber> subscribers_;
+  std::deque<Member> members_;
+  int confirms_{0};
+};
+
+using Offsets = std::vector<std::uint64_t>;
+using Roles = std::vector<bool>;
+
+TEST_F(StreamAccess, SPR_5_AFrameIsConfirmedOnlyAfterItsCommit) {
+  StreamHandle handle(link());
+  send(handle, "", {1, 1});
+  for (const auto& work : std::exchange(later_, {})) work();
+  EXPECT_EQ(confirms_, 0);
+  settle_all();
+  EXPECT_EQ(confirms_, 1);
+  EXPECT_EQ(read("first"), (Texts{"1", "1"}));
+}
+
+TEST_F(StreamAccess, SPR_6_IdsThatAreNotAboveTheHighestAreConfirmedAndDropped) {
+  {
+    StreamHandle handle(link());
+    send(handle, "p", {0, 1, 1, 2});
+    send(handle, "p", {1, 2, 3});  // The first frame is not committed yet.
+    send(handle, "p", {3});
+    send(handle, "q", {0});
+    settle_all();
+  }
+  lead();
+  send("p", {2, 3, 7, 5});
+  EXPECT_EQ(confirms_, 5);
+  EXPECT_EQ(read("first"), (Texts{"0", "1", "2", "3", "0", "7"}));
+  EXPECT_EQ(facts("p").sequences.at("p"), 7U);
+  EXPECT_TRUE(facts("other").sequences.empty());
+}
+
+TEST_F(StreamAccess, SPR_6_AnIdThatALostLeaderDidNotCommitCanBeStoredAgain) {
+  {
+    StreamHandle handle(link());
+    send(handle, "p", {1});
+  }
+  lead();
+  send("p", {1});
+  EXPECT_EQ(read("first"), Texts{"1"});
+}
+
+TEST_F(StreamAccess, SPR_6_SPR_9_TrackingOutlivesRetentionAndACheckpoint) {
+  settings({-1, 0, 1});
+  StreamHandle handle(link());
+  send("p", {41});
+  handle.store_offset("c", 9);
+  handle.store_offset("c", 4);
+  handle.store_offset("gone", 1);
+  handle.store_offset("gone", std::nullopt);
+  for (int n = 0; n < 3; ++n) send("", {1});
+  EXPECT_EQ(machine_.index()->messages(), 1U);
+  const StreamFacts all = facts("");
+  EXPECT_EQ(all.offsets, (decltype(all.offsets){{"c", 4}}));
+  EXPECT_EQ(all.sequences, (decltype(all.sequences){{"p", 41}}));
+  StreamIndex restored;
+  for (const auto& [key, value] : machine_.index()->changed_rows())
+    if (value) {
+      ASSERT_TRUE(restored.restore(key, *value)) << key;
+    }
+  EXPECT_EQ(restored.offsets().find("c"), 4U);
+  EXPECT_EQ(restored.offsets().find("gone"), std::nullopt);
+  EXPECT_EQ(restored.sequences().find("p"), 41U);
+}
+
+TEST(TrackedNumbersBound, SPR_9_TheReferenceWrittenLongestAgoIsDropped) {
+  TrackedNumbers numbers('o');
+  for (std::uint64_t n = 0; n < TrackedNumbers::kMost; ++n) numbers.set(std::to_string(n), n, n);
+  numbers.set("0", 5, TrackedNumbers::kMost);
+  numbers.set("new", 6, TrackedNumbers::kMost + 1);
+  EXPECT_EQ(numbers.all().size(), TrackedNumbers::kMost);
+  EXPECT_EQ(numbers.find("0"), 5U);
+  EXPECT_EQ(numbers.find("1"), std::nullopt);
+}
+
+TEST_F(StreamAccess, SPR_7_AChunkIsTheFrameAsItCame) {
+  send("p", {1, 2});
+  send("p", {2, 3, 4});
+  const auto& chunks = subscribe(At::first).chunks;
+  ASSERT_EQ(chunks.size(), 2U);
+  EXPECT_EQ(chunks[0].data, simple_entry("1") + simple_entry("2"));
+  EXPECT_EQ(chunks[1].data, simple_entry("3") + simple_entry("4"));
+  for (const ReadChunk& chunk : chunks) {
+    EXPECT_EQ(chunk.entries, 2);
+    EXPECT_EQ(chunk.records, 2U);
+    EXPECT_EQ(chunk.committed_chunk_id, 2U);
+    EXPECT_EQ(chunk.crc,
+              crc32_z(0, reinterpret_cast<const Bytef*>(chunk.data.data()), chunk.data.size()));
+  }
+}
+
+TEST_F(StreamAccess, SPR_8_SPR_9_ReadersBeginWithAWholeChunk) {
+  EXPECT_EQ(facts("x").first_chunk_id, -1);
+  send("", {1, 2, 3});
+  host_.clock.advance(500);
+  const auto between = static_cast<std::uint64_t>(host_.clock.wall_ms());
+  publish({"d", "e"});
+  run();
+  EXPECT_EQ(facts("x").first_chunk_id, 0);
+  EXPECT_EQ(facts("x").last_chunk_id, 3);
+  EXPECT_EQ(subscribe(At::offset, 1).offsets(), (Offsets{0, 3}));
+  EXPECT_EQ(subscribe(At::offset, 4).offsets(), Offsets{3});
+  EXPECT_EQ(subscribe(At::last).offsets(), Offsets{3});
+  EXPECT_EQ(subscribe(At::time, between).offsets(), Offsets{3});
+  const std::array later{&subscribe(At::next), &subscribe(At::offset, UINT64_MAX),
+                         &subscribe(At::time, UINT64_MAX)};
+  send("", {6});
+  for (const Subscriber* each : later) EXPECT_EQ(each->offsets(), Offsets{5});
+}
+
+TEST_F(StreamAccess, SPR_8_SPR_14_CreditCountsChunksAndADeletionEndsTheReader) {
+  for (int n = 0; n < 3; ++n) send("", {1, 2});
+  ReadOptions options;
+  options.from.at = At::first;
+  Subscriber& one = subscribe(options, 1);
+  EXPECT_EQ(one.offsets(), Offsets{0});
+  one.reader->add_credit(1);
+  settle_all();
+  EXPECT_EQ(one.offsets(), (Offsets{0, 2}));
+  queue_->on_deleted();
+  settle_all();
+  EXPECT_TRUE(one.ended);
+}
+
+TEST_F(StreamAccess, SPR_10_OtherProtocolsGetSubEntriesUnpackedOrAreTold) {
+  const Texts entries{sub_entry({"a", "b"}, 0), sub_entry({"c", "d"}, 1), sub_entry({"e", "f"}, 4),
+                      simple_entry("g")};
+  StreamHandle handle(link());
+  const std::vector<PublishedEntry> frame{{1, {}, entries[0], 2},
+                                          {2, {}, entries[1], 2},
+                                          {3, {}, entries[2], 2},
+                                          {4, {}, entries[3], 1}};
+  handle.publish("", frame, {});
+  const auto& chunks = subscribe(At::first).chunks;
+  ASSERT_EQ(chunks.size(), 1U);
+  EXPECT_EQ(chunks[0].entries, 4);
+  EXPECT_EQ(chunks[0].records, 7U);
+  const std::string packed = simple_entry("e") + simple_entry("f");
+  EXPECT_EQ(read("first"), (Texts{"a", "b", "c", "d", packed, "g"}));
+  FakeSink sink;
+  ASSERT_EQ(queue_->subscribe(spec(1, std::int64_t{3}), sink), QueueError::none);
+  run();
+  queue_->unsubscribe(1);
+  EXPECT_EQ(sink.bodies(), (Texts{"d", packed, "g"}));
+  EXPECT_EQ(sink.positions(), (std::vector<Position>{4, 5, 7}));
+}
+
+TEST_F(StreamAccess, SPR_11_FiltersSelectWholeChunks) {
+  send("", {1}, "red");
+  send("", {2}, "blue");
+  send("", {3});
+  publish({"plain"});
+  ReadOptions options;
+  options.from.at = At::first;
+  options.filters = {"green", "blue"};
+  EXPECT_EQ(subscribe(options).offsets(), Offsets{1});
+  options.match_unfiltered = true;
+  EXPECT_EQ(subscribe(options).offsets(), (Offsets{1, 2, 3}));
+}
+
+TEST_F(StreamAccess, SPR_12_TheNextMemberIsActiveOnlyAfterTheFirstHasLeft) {
+  Member &first = join(), &second = join();
+  EXPECT_EQ(first.roles, Roles{true});
+  EXPECT_EQ(second.roles, Roles{});
+  first.member.reset();
+  settle_all();
+  EXPECT_EQ(second.roles, Roles{true});
+}
+
+TEST_F(StreamAccess, SPR_13_APartitionMovesOnlyAfterItsMemberHasSteppedDown) {
+  Member &first = join(1), &second = join(1);
+  EXPECT_EQ(first.roles, (Roles{true, false}));
+  EXPECT_EQ(second.roles, Roles{});
+  first.member->stepped_down();
+  settle_all();
+  EXPECT_EQ(second.roles, Roles{true});
+  second.member.reset();
+  settle_all();
+  EXPECT_EQ(first.roles, (Roles{true, false, true}));
+}
+
+TEST_F(StreamAccess, SPR_12_ANewLeaderWaitsForTheActiveMember) {
+  constexpr HolderId kActive = 7;
+  ASSERT_TRUE(queue_->take_over({{kActive, kNoticePositions + 1, 0}}, {}));
+  const Member& other = join();
+  host_.clock.advance(60'000);
+  settle_all();
+  EXPECT_EQ(other.roles, Roles{});
+  queue_->release(kActive);
+  settle_all();
+  EXPECT_EQ(other.roles, Roles{true});
+}
+
+TEST_F(StreamAccess, SPR_6_APackPassesThroughABackupWithItsPositionsAndIds) {
+  const std::string entry = sub_entry({"a", "b", "c"}, 0);
+  const PublishedEntry published{8, {}, entry, 3};
+  const BlockRef pack = make_pack("p", {&published, 1}, 1);
+  ContentsSlice slice;
+  slice.stream = true;
+  slice.next = slice.source_end = 4;
+  slice.stretches = {{1, 3, pack->size(), 1, false}};
+  slice.records = pack->bytes();
+  std::string saved, records;
+  (void)backup::encode_messages(0, slice, saved);
+  const auto section = backup::decode_messages(saved, &records);
+  ASSERT_TRUE(section);
+  const std::string bytes = encode_slice(section->slice);
+  LoadRequest request;
+  request.source = 1;
+  request.slice = *decode_slice(bytes);
+  EXPECT_EQ(request.slice, slice);
+  const auto loader = SliceLoader::make(*queue_, std::move(request));
+  for (int n = 0; n < 10 && *(*loader)->step(nullptr, true) != ContentsStep::done; ++n) run();
+  send("p", {8, 9});
+  EXPECT_EQ(read("first"), (Texts{"a", "b", "c", "9"}));
+  slice.stream = false;
+  EXPECT_FALSE(decode_slice(encode_slice(slice))) << "a queue cannot hold a pack";
+}
+
+}  // namespace
+}  // namespace warren::broker::test
