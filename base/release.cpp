@@ -12,6 +12,7 @@ using enum Stability;
 constexpr FeatureFlag kFlags[] = {
     {"classic_mirrored_queue_version", required, "mirrored queues may use either storage version"},
     {"compared_replicas", stable, "a queue that exists is declared again with the same x-replicas"},
+    {"compat_level", stable, "the cluster and its queues may follow the defaults of RabbitMQ 4.2"},
     {"connection_queues", stable, "queues named by the server that end with their connection need no majority"},
     {"copy_digests", stable, "the copies of a queue compare their state, and one that differs is rebuilt"},
     {"copy_repair", stable, "a damaged copy of a queue is repaired from the other copies"},

@@ -66,17 +66,20 @@ Result<ClusterDef> merged(const ClusterDef& known, ClusterDef wanted) {
   if (wanted.id.empty() && wanted.name.empty() && wanted.flags.empty() && wanted.site.revision != 0) {
     auto site = site_after(known.site, std::move(wanted.site));
     if (!site) return site.error();
-    return ClusterDef{known.id, known.name, known.flags, std::move(*site)};
+    return ClusterDef{known.id, known.name, known.flags, std::move(*site), known.level, known.level_chosen};
   }
   wanted.site = known.site;
   if (wanted.id.empty()) wanted.id = known.id;
   if (!known.id.empty() && wanted.id != known.id)
     return make_error(Errc::conflict, "the cluster has another id already");
-  if (wanted.name.empty() && !wanted.flags.empty()) wanted.name = known.name;
+  if (wanted.name.empty() && (!wanted.flags.empty() || wanted.level_chosen)) wanted.name = known.name;
   if (wanted.name.empty()) return make_error(Errc::invalid_argument, "a cluster needs a name");
   std::set<std::string> flags(known.flags.begin(), known.flags.end());
   flags.insert(wanted.flags.begin(), wanted.flags.end());
   wanted.flags.assign(flags.begin(), flags.end());
+  if (wanted.level_chosen && !flags.contains(std::string(kCompatLevelFlag)))
+    return make_error(Errc::conflict, "the level can only be set when the feature flag compat_level is enabled");
+  if (!wanted.level_chosen && known.level_chosen) wanted.choose_level(known.level);
   return wanted;
 }
 

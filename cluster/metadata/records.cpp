@@ -133,6 +133,7 @@ void write(const QueueDef& from, pb::Queue& to) {
   to.mutable_leaving()->Assign(from.leaving.begin(), from.leaving.end());
   to.set_kept_ms(from.kept_ms);
   to.set_paused(from.paused);
+  to.set_level(static_cast<std::uint32_t>(from.level));
   to.set_source(from.source);
   to.set_user(from.user);
   to.set_delays(from.delays);
@@ -157,6 +158,8 @@ bool read(const pb::Queue& from, QueueDef& to) {
   to.delays = from.delays();
   to.kept_ms = from.kept_ms();
   to.paused = from.paused();
+  if (from.level() > static_cast<std::uint32_t>(CompatLevel::v4_2)) return false;
+  to.level = static_cast<CompatLevel>(from.level());
   to.source = from.source();
   to.user = from.user();
   return read_table(from.arguments(), to.arguments);
@@ -212,6 +215,7 @@ void write(const ClusterDef& from, pb::Cluster& to) {
   to.set_id(from.id);
   to.set_name(from.name);
   for (const auto& flag : from.flags) to.add_flags(flag);
+  if (from.level_chosen) to.set_level(static_cast<std::uint32_t>(from.level) + 1);
   if (from.site == SiteDef{}) return;
   pb::Site& site = *to.mutable_site();
   site.set_revision(from.site.revision);
@@ -228,6 +232,8 @@ void write(const ClusterDef& from, pb::Cluster& to) {
 
 bool read(const pb::Cluster& from, ClusterDef& to) {
   to = {from.id(), from.name(), {from.flags().begin(), from.flags().end()}};
+  if (from.level() > static_cast<std::uint32_t>(CompatLevel::v4_2) + 1) return false;
+  if (from.level() != 0) to.choose_level(static_cast<CompatLevel>(from.level() - 1));
   const pb::Site& site = from.site();
   if (site.role() > static_cast<std::uint32_t>(SiteRole::fenced)) return false;
   to.site = {site.revision(), static_cast<SiteRole>(site.role()), site.epoch(), site.key(), site.peer_id(), site.peer_name(),

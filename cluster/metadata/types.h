@@ -4,6 +4,7 @@
 
 #include "base/field_table.h"
 #include "base/lazy_container.h"
+#include "cluster/metadata/compat_level.h"
 #include "cluster/metadata/site.h"
 
 #include <algorithm>
@@ -89,6 +90,7 @@ struct QueueDef {
   bool delays{false};  ///< holds back the messages of the delayed exchange of this name; no client sees it
   bool own{false};     ///< its home alone decides about it, and tells the others; no row, no log (NodeLocalQueues)
   bool paused{false};  ///< delivers nothing to its consumers, whoever leads it
+  CompatLevel level{CompatLevel::v3_10};  ///< fixed when the queue is declared
   std::int64_t kept_ms{0};  ///< of a stream: how long messages are kept; 0 = as its arguments say
   std::uint64_t source{0};  ///< names the queue of a primary that this one was made as a copy of; 0 = none
   bool moves() const { return !replicas.empty(); }
@@ -143,8 +145,20 @@ struct ClusterDef {
   std::string name;  ///< shown; may be changed
   std::vector<std::string> flags;  ///< feature flags that are on, sorted; never switched off again
   SiteDef site{};
+  CompatLevel level{CompatLevel::v3_10};
+  bool level_chosen{false};  ///< false in a command that leaves the level as it is
+  void choose_level(CompatLevel chosen) {
+    level = chosen;
+    level_chosen = true;
+  }
   bool operator==(const ClusterDef&) const = default;
 };
+
+/// A new queue has the level that its declaration asks for, or the cluster's if that is higher.
+inline CompatLevel level_of_new_queue(CompatLevel asked, const ClusterDef& cluster) {
+  const bool enabled = std::find(cluster.flags.begin(), cluster.flags.end(), kCompatLevelFlag) != cluster.flags.end();
+  return enabled ? std::max(asked, cluster.level) : CompatLevel::v3_10;
+}
 
 /// Runtime parameter; global when vhost and component are "".
 struct ParameterDef {

@@ -76,7 +76,6 @@ struct BrokerOptions {
   std::string node_name{"rabbit@localhost"};
   std::string cluster_name{"rabbit@localhost"};
   std::string product{"RabbitMQ"};   ///< what clients that look for a product name expect
-  std::string version{"3.10.8"};     ///< the RabbitMQ version whose behaviour is the default
   std::vector<std::string> mechanisms;  ///< of SASL, only these; empty = all that this server can
   std::string anonymous_user;        ///< "" = no ANONYMOUS
   std::uint64_t max_message_size{134'217'728};

@@ -97,6 +97,8 @@ struct CommandLineOf {
     return named("clear_parameter", c.vhost, c.name).add("component", c.component);
   }
   Line operator()(const metadata::PutCluster& c) const {
+    if (c.def.name.empty() && c.def.level_chosen)
+      return AuditLine("set_compat_level").add("level", compat_level_name(c.def.level));
     if (c.def.name.empty()) return std::nullopt;
     return AuditLine("set_cluster_name").add("name", c.def.name);
   }

@@ -132,7 +132,8 @@ Result<DeadLetter> make_dead_letter(const DyingMessage& dying) {
   if (auto ok = append_keys(before, "BCC", keys); !ok) return ok.error();
 
   // An account that a client sent along is continued, as retry loops of 3.x applications expect.
-  const FieldValue* known = headers.find(kDeaths);
+  const bool continued = dying.continues_foreign_deaths || (dying.message.flags() & kDeadLettered) != 0;
+  const FieldValue* known = continued ? headers.find(kDeaths) : nullptr;
   FieldArray deaths;
   if (known != nullptr && known->as_array() != nullptr) deaths = with_counts(*known->as_array());
   const bool first = deaths.empty();

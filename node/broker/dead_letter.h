@@ -25,6 +25,7 @@ struct DyingMessage {
   std::uint64_t now_seconds{};    ///< wall time since 1970
   std::string_view exchange;      ///< the queue's dead-letter exchange; "" = the default one
   std::optional<std::string_view> routing_key;  ///< its dead-letter routing key
+  bool continues_foreign_deaths{true};  ///< whether an x-death that a client has published is counted on
 };
 
 /// What to publish next. The body, the priority and the delivery mode stay as they were; the new
@@ -37,7 +38,7 @@ struct DeadLetter {
 };
 
 /// Works out the next life of a dead message (DLX-02 to DLX-05).
-/// An x-death written by a client is counted on like our own (PUB-15, 3.10).
+/// An x-death written by a client is counted on like our own (PUB-15), or replaced (R4-7).
 /// Errors: invalid_argument when the properties are malformed; the message is then lost.
 Result<DeadLetter> make_dead_letter(const DyingMessage& dying);
 

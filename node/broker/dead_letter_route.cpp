@@ -22,6 +22,7 @@ Departure route_dead_letter(Broker& broker, const metadata::QueueDef& def, Messa
   dying.message = message;
   dying.queue = def.name;
   dying.reason = reason;
+  dying.continues_foreign_deaths = def.level == metadata::CompatLevel::v3_10;
   dying.now_seconds = static_cast<std::uint64_t>(broker.wall_ms()) / 1000;
   dying.exchange = *settings.dead_letter_exchange;
   if (settings.dead_letter_routing_key) dying.routing_key = *settings.dead_letter_routing_key;

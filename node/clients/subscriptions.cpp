@@ -266,7 +266,7 @@ Result<void> Subscriptions::get(std::string_view queue_name, bool no_ack,
         }
         caller_.count_delivery(def.type, no_ack ? &MessageCounts::get_no_ack : &MessageCounts::get);
         const std::uint64_t tag = note(*queue, get_holder_, *got.delivery, no_ack, false);
-        done(Got{&*got.delivery, tag, got.remaining, def.type});
+        done(Got{&*got.delivery, tag, got.remaining, def.type, def.level});
       });
   return {};
 }

@@ -105,6 +105,7 @@ class Subscriptions final {
     std::uint64_t tag{0};
     std::uint32_t remaining{0};
     metadata::QueueType type{};
+    metadata::CompatLevel level{};
   };
   /// Takes one message. `done` is called only when this call succeeds.
   /// Errors: those of Caller::readable_queue; unsupported: a stream.

@@ -9,6 +9,17 @@
 #include "node/clients/subscriptions.h"
 
 namespace warren::broker {
+namespace {
+
+/// Only quorum queues tell failed deliveries from other returns, and earlier releases do not.
+Settle taken_by(const QueueEndpoint& queue, Settle how, const Broker& broker) {
+  if (how != Settle::failed) return how;
+  const bool counts = queue.def().type == metadata::QueueType::quorum &&
+                      broker.catalogue().has_flag(metadata::kCompatLevelFlag);
+  return counts ? how : Settle::requeue;
+}
+
+}  // namespace
 
 bool Subscriptions::settle(std::uint64_t tag, bool multiple, Settle how) {
   std::size_t from = 0, to = unacked_.size();
@@ -110,7 +121,8 @@ void Subscriptions::settle_range(std::size_t from, std::size_t to, Settle how, s
   const auto flush = [&] {
     if (queue != nullptr && how == Settle::ack)
       caller_.count_delivery(queue->def().type, &MessageCounts::ack, run.size());
-    if (queue != nullptr) queue->settle(holder, {run.data(), run.size()}, how);
+    if (queue != nullptr)
+      queue->settle(holder, {run.data(), run.size()}, taken_by(*queue, how, caller_.broker()));
     run.clear();
   };
   for (std::size_t i = from; i < to; ++i) {

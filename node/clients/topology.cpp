@@ -129,6 +129,7 @@ void Topology::declare_queue(const QueueDeclaration& queue, const Done<bool>& do
                              Attempt attempt) {
   if (wait_for_end(queue, done, attempt)) return;
   metadata::QueueDef def = queue.def;
+  def.level = level_of_new_queue(def.level, caller_.broker().catalogue().cluster());
   const auto existing = may_declare_queue(caller_.broker(), caller_.asker(), def, queue.generated);
   if (!existing)
     return fail_or_retry(existing.error(), attempt, done,

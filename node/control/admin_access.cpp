@@ -234,10 +234,14 @@ void list_vhosts(AdminCall& call) {
     const auto& def = vhost.def;
     const std::string& node = call.node.settings().node_name;
     json::object facts{{"description", def.description}, {"tags", strings_json(def.tags)}};
-    if (!def.default_queue_type.empty()) facts["default_queue_type"] = def.default_queue_type;
+    std::string queue_type = def.default_queue_type;
+    if (queue_type.empty() && call.broker().catalogue().cluster().level == metadata::CompatLevel::v4_2)
+      queue_type = metadata::queue_type_name(
+          metadata::parse_queue_type(call.broker().options().default_queue_type).value_or(metadata::QueueType::classic));
+    if (!queue_type.empty()) facts["default_queue_type"] = queue_type;
     if (def.protected_from_deletion) facts["protected_from_deletion"] = true;
     call.sink->row({{"name", name}, {"description", def.description}, {"tags", strings_json(def.tags)},
-                    {"default_queue_type", def.default_queue_type.empty() ? "undefined" : def.default_queue_type},
+                    {"default_queue_type", queue_type.empty() ? "undefined" : queue_type},
                     {"protected_from_deletion", def.protected_from_deletion}, {"tracing", def.tracing},
                     {"cluster_state", json::object{{node, "running"}}},
                     {"metadata", std::move(facts)}});

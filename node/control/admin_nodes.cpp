@@ -94,9 +94,10 @@ json::array cluster_links(Node& node) {
   return out;
 }
 
-json::array applications() {
+json::array applications(const Node& node) {
   return {
-      json::object{{"name", "rabbit"}, {"description", "RabbitMQ"}, {"version", kCompatible}},
+      json::object{
+          {"name", "rabbit"}, {"description", "RabbitMQ"}, {"version", compatible_version(node)}},
       json::object{{"name", "warren"}, {"description", "Warren"}, {"version", release().version}}};
 }
 
@@ -155,7 +156,7 @@ json::object node_row(const AdminCall& call, const Sums& sums) {
                    {"partitions", std::move(cut)},
                    {"net_ticktime", settings.cluster.net_ticktime_ms / 1000},
                    {"enabled_plugins", strings_json(node.running_plugins())},
-                   {"applications", applications()},
+                   {"applications", applications(node)},
                    {"exchange_types", exchange_types(call.broker())},
                    {"auth_mechanisms", mechanisms(call.broker())},
                    {"log_files", strings_json(node.log().places())},

@@ -15,6 +15,7 @@
 #include "node/control/rates.h"
 #include "node/control/row_mergers.h"
 #include "node/queues/logs/confirm_discs.h"
+#include "node/runtime/compat_level.h"
 #include "node/stats/name_filter.h"
 #include "node/stats/queue_columns.h"
 #include "node/stats/sampler.h"
@@ -50,17 +51,27 @@ std::size_t confirm_discs(const AdminCall& call, const metadata::QueueDef& def) 
 /// What every member knows of a queue.
 json::object definition_row(const Node& node, const metadata::QueueDef& def) {
   const auto policies = node.app()->broker().policies_for(def);
-  return {
+  const bool has_level_4 = std::max(def.level, compat_level(node)) == metadata::CompatLevel::v4_2;
+  FieldTable arguments = def.arguments;
+  if (has_level_4 && arguments.find("x-queue-type") == nullptr)
+    arguments.set("x-queue-type", FieldValue(metadata::queue_type_name(def.type)));
+  json::object row{
       {"name", def.name},
       {"vhost", def.vhost},
       {"durable", def.durable},
       {"auto_delete", def.auto_delete},
       {"exclusive", def.exclusive},
-      {"arguments", table_json(def.arguments)},
+      {"arguments", table_json(arguments)},
       {"policy", name_of(policies.policy)},
       {"operator_policy", name_of(policies.operator_policy)},
       {"confirm_after", confirm_after(node, def, policies)},
       {"effective_policy_definition", parsed_json(broker::effective_policy_definition(policies))}};
+  if (!has_level_4) return row;
+  row["compat_level"] = compat_level_name(def.level);
+  if (def.type != metadata::QueueType::quorum) return row;
+  const auto limit = broker::effective_settings(def, policies).delivery_limit;
+  row["delivery_limit"] = limit ? json::value(*limit) : json::value("unlimited");
+  return row;
 }
 
 }  // namespace

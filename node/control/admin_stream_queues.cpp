@@ -177,6 +177,7 @@ void add_super_stream(AdminCall& call) {
     binding.destination = stream.name;
     binding.routing_key = (*keys)[i];
     binding.arguments.set("x-stream-partition-order", FieldValue(static_cast<std::int64_t>(i)));
+    stream.level = call.broker().catalogue().cluster().level;
     commands.emplace_back(metadata::DeclareQueue{std::move(stream)});
     commands.emplace_back(metadata::Bind{std::move(binding)});
   }

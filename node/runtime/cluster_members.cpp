@@ -7,6 +7,7 @@
 #include "node/app/app.h"
 #include "node/runtime/cluster_service.h"
 #include "node/runtime/last_resort.h"
+#include "node/runtime/compat_level.h"
 #include "node/runtime/node.h"
 #include "node/runtime/quorum_checks.h"
 
@@ -65,9 +66,10 @@ void ClusterService::introduce() {
     if (!result)
       node_.log().error(LogArea::cluster, "cannot enter this node: {}", result.error().text);
   };
-  for (auto& command : membership::introduction(state(), self_name(), node_.settings().cluster.name,
-                                                membership::founding_flags(release()),
-                                                broker.catalogue(), counted_members(node_)))
+  auto introduction = membership::introduction(state(), self_name(), node_.settings().cluster.name,
+                                               membership::founding_flags(release()),
+                                               broker.catalogue(), counted_members(node_));
+  for (auto& command : with_configured_level(node_, std::move(introduction)))
     broker.apply(std::move(command), report);
 }
 

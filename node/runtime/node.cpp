@@ -221,7 +221,7 @@ void Node::write_pid_file() {
 }
 
 void Node::print_banner() {
-  std::printf("\n  Warren %s (RabbitMQ %s compatible)\n\n", kVersion.data(), kCompatible);
+  std::printf("\n  Warren %s (RabbitMQ %s compatible)\n\n", kVersion.data(), compatible_version(*this));
   std::printf("  Node:        %s\n", settings_.node_name.c_str());
   std::printf("  Data:        %s\n", settings_.data_dir.c_str());
   std::printf("  Logs:       ");
@@ -326,8 +326,8 @@ void Node::launch(StartMode mode) {
   identity.ram = state_.ram;
   identity.witness = state_.witness;
   identity.serves = mode == StartMode::serve && !state_.witness;
-  identity.introduction = membership::introduction(state_, settings_.node_name, settings_.cluster.name,
-                                                   membership::founding_flags(release()), {}, {});
+  identity.introduction = with_configured_level(*this, membership::introduction(
+      state_, settings_.node_name, settings_.cluster.name, membership::founding_flags(release()), {}, {}));
   identity.consensus = &cluster_->net().lane(transport::Lane::consensus);
   identity.in_maintenance = [this](std::uint64_t member) { return cluster_->peer_status().in_maintenance(member); };
   identity.disc_stalls = [this](std::uint64_t member) { return cluster_->peer_status().says(member, "disc_stalls"); };

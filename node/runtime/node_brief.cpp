@@ -83,7 +83,7 @@ json::object node_brief_of(Node& node) {
       {"node_id", membership::to_hex(node.local_state().node_id)},
       {"running", running},
       {"version", json::object{{"rabbitmq_name", "RabbitMQ"},
-                               {"rabbitmq_version", kCompatible},
+                               {"rabbitmq_version", compatible_version(node)},
                                {"erlang_version", kRuntime},
                                {"warren_version", kVersion}}},
       {"cpu_cores", static_cast<std::uint64_t>(sysconf(_SC_NPROCESSORS_ONLN))},

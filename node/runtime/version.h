@@ -2,6 +2,7 @@
 // What this server calls itself.
 
 #include "base/release.h"
+#include "node/runtime/compat_level.h"
 
 #include <string_view>
 

@@ -59,7 +59,8 @@ def test_CLU_25_flags_of_one_release(bed):
     check({"quorum_queue", "implicit_default_bindings", "user_limits"} <= {row["name"] for row in rows}, rows)
     eq({row["state"] for row in rows}, {"enabled"})
     eq([row["name"] for row in rows if row["stability"] != "required"],
-       ["compared_replicas", "connection_queues", "copy_digests", "copy_repair", "delayed_messages",
+       ["compared_replicas", "compat_level",
+        "connection_queues", "copy_digests", "copy_repair", "delayed_messages",
         "extended_arguments",
         "message_deduplication", "message_restore", "min_confirm_discs", "mqtt",
         "native_messages", "node_zones",

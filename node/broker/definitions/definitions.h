@@ -24,7 +24,6 @@
 namespace warren::broker {
 
 struct ProductInfo {
-  std::string compatible_version{"3.10.8"};  ///< what tools that know RabbitMQ are to think of
   std::string name{"Warren"};
   std::string version{release().version};
 };

@@ -114,9 +114,9 @@ std::vector<metadata::ParameterDef> listed_parameters(const metadata::Catalogue&
 DefinitionsExport::DefinitionsExport(const metadata::Catalogue& catalogue,
                                      const ProductInfo& product, std::optional<std::string> vhost)
     : catalogue_(catalogue), until_(catalogue.next_uid()), one_vhost_(std::move(vhost)) {
-  json::object head{{"rabbit_version", product.compatible_version}};
+  json::object head{{"rabbit_version", rabbitmq_version(catalogue.cluster().level)}};
   if (!one_vhost_) {
-    head["rabbitmq_version"] = product.compatible_version;
+    head["rabbitmq_version"] = rabbitmq_version(catalogue.cluster().level);
     head["product_name"] = product.name;
     head["product_version"] = product.version;
     for (const auto& [name, vhost] : catalogue.vhosts()) vhosts_.push_back(name);
@@ -255,7 +255,11 @@ std::optional<json::object> DefinitionsExport::queue(const metadata::QueueDef& d
   constexpr auto kClassic = metadata::QueueType::classic;
   const auto* vhost = catalogue_.find_vhost(def.vhost);
   const auto usual = metadata::parse_queue_type(vhost->def.default_queue_type).value_or(kClassic);
-  if ((def.type != kClassic || usual != kClassic) && !arguments.contains("x-queue-type"))
+  const bool has_level_4 =
+      std::max(def.level, catalogue_.cluster().level) == metadata::CompatLevel::v4_2;
+  if (has_level_4) out["compat_level"] = compat_level_name(def.level);
+  if ((has_level_4 || def.type != kClassic || usual != kClassic) &&
+      !arguments.contains("x-queue-type"))
     arguments["x-queue-type"] = metadata::queue_type_name(def.type);
   out["arguments"] = std::move(arguments);
   return out;

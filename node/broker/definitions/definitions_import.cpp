@@ -310,6 +310,12 @@ class Importer {
     if (!type.empty() && def.arguments.find("x-queue-type") == nullptr)
       def.arguments.set("x-queue-type", FieldValue(type));
     def.user = options_.user;
+    std::string level;
+    WARREN_TAKE(level, fields.text("compat_level", compat_level_name(work_.cluster().level)));
+    def.level = metadata::parse_compat_level(level).value_or(metadata::CompatLevel::v3_10);
+    if (level != compat_level_name(def.level) || level_of_new_queue(def.level, work_.cluster()) < def.level)
+      return named(fields, make_error(Errc::invalid_argument, "compat_level must be 3.10, or 4.2 when the "
+                                                              "feature flag compat_level is enabled"));
     const auto* vhost = work_.find_vhost(def.vhost);
     WARREN_TAKE(def.type, queue_type_of(def, vhost ? vhost->def.default_queue_type : "",
                                         options_.default_queue_type));

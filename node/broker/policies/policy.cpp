@@ -173,7 +173,12 @@ QueueSettings effective_settings(const QueueDef& queue, const PolicyDef* policy,
       out.max_priority = static_cast<int>(std::clamp<std::int64_t>(*priority, 0, 255));
     return out;
   }
-  out.delivery_limit = merged.integer(queue_argument("x-delivery-limit"));
+  const QueueArgument& limit_row = queue_argument("x-delivery-limit");
+  out.delivery_limit = merged.integer(limit_row);
+  constexpr std::int64_t kDeliveryLimitOfLevel4 = 20;
+  if (queue.level == metadata::CompatLevel::v4_2 &&
+      !integer_argument(queue.arguments, limit_row.name) && !merged.policy_integer(limit_row))
+    out.delivery_limit = kDeliveryLimitOfLevel4;
   return out;
 }
 

@@ -70,13 +70,13 @@ json::object overview_json(const CallRef& call, const NodeSums& sums, const Vhos
     queues += vhost.queues.size();
   }
   const bool monitors = call->has_tag(Tag::monitoring);
-  return {{"management_version", broker.options().version},
+  return {{"management_version", rabbitmq_version(broker.catalogue().cluster().level)},
           {"rates_mode", settings.http.rates_mode},
           {"sample_retention_policies", retention(settings.http.rates_mode)},
           {"exchange_types", std::move(types)},
           {"product_name", "Warren"},
           {"product_version", release().version},
-          {"rabbitmq_version", broker.options().version},
+          {"rabbitmq_version", rabbitmq_version(broker.catalogue().cluster().level)},
           {"cluster_name", broker.options().cluster_name},
           {"cluster_tags", tags_json(settings.cluster.cluster_tags)},
           {"node_tags", tags_json(settings.cluster.node_tags)},

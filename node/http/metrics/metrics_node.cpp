@@ -266,8 +266,8 @@ void put_links(MetricsText& text, server::Node& node) {
 void put_identity(MetricsText& text, server::Node& node, std::string_view endpoint) {
   const std::string version(release().version);
   text.one("rabbitmq_build_info", untyped, "Versions of the broker and its runtime", 1,
-           labels({{"rabbitmq_version", server::kCompatible},
-                   {"prometheus_plugin_version", server::kCompatible},
+           labels({{"rabbitmq_version", server::compatible_version(node)},
+                   {"prometheus_plugin_version", server::compatible_version(node)},
                    {"prometheus_client_version", "4.9.1"},
                    {"erlang_version", server::kRuntime},
                    {"product_name", "Warren"},

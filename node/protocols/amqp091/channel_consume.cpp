@@ -192,9 +192,10 @@ void ChannelDeliveries::write_got(const Subscriptions::Got& got) {
   ok.routing_key = d.message.routing_key();
   ok.message_count = got.remaining;
   channel_.reply(ok);
-  // For a quorum queue, basic.get includes the delivery count even when it is 0. A consumer gets no
-  // count in that case.
-  const bool counted = d.delivery_count > 0 || got.type == metadata::QueueType::quorum;
+  // For a quorum queue of level 3.10, basic.get includes the delivery count even when it is 0. A
+  // consumer gets no count in that case.
+  const bool counted = d.delivery_count > 0 || (got.type == metadata::QueueType::quorum &&
+                                                got.level == metadata::CompatLevel::v3_10);
   std::string props = basic_properties(d.message);
   if (counted) props = with_delivery_count(props, d.delivery_count);
   auto& connection = channel_.session().connection();

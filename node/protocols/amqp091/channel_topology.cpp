@@ -28,6 +28,13 @@ bool is_out_of_reach(Broker& broker, const QueueEndpoint& queue) {
          (node != broker.options().self && broker.env().suspects(node));
 }
 
+/// An unknown exchange type closes the connection in RabbitMQ 3.10, and the channel in 4.2.
+ReplyCode unknown_type_code(const Broker& broker) {
+  return broker.catalogue().cluster().level == metadata::CompatLevel::v4_2
+             ? ReplyCode::precondition_failed
+             : ReplyCode::command_invalid;
+}
+
 }  // namespace
 
 // ---- names and locks ----------------------------------------------------------------------------
@@ -46,10 +53,8 @@ template <class T, class Then>
 Topology::Done<T> ChannelTopology::answer(MethodId id, Then then) {
   return [this, id, then = std::move(then), resume = channel_.suspend()](const Result<T>& result) {
     if (result) then(result);
-    // Closes the connection, as RabbitMQ 3.10 does (4.x closes the channel with 406). Pika's test
-    // suite expects that.
     else if (id == amqp::ExchangeDeclare::kId && result.error().code == Errc::unsupported)
-      channel_.error(ReplyCode::command_invalid, result.error().text, id);
+      channel_.error(unknown_type_code(channel_.session().broker()), result.error().text, id);
     else
       channel_.error(result.error(), id);
     resume();

@@ -88,7 +88,7 @@ FieldTable Session::server_properties() {
   table.set("information", FieldValue(std::string("A clustered AMQP 0-9-1 message broker")));
   table.set("platform", FieldValue(std::string("C++20")));
   table.set("product", FieldValue(broker().options().product));
-  table.set("version", FieldValue(broker().options().version));
+  table.set("version", FieldValue(rabbitmq_version(broker().catalogue().cluster().level)));
   return table;
 }
 

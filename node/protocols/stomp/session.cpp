@@ -259,9 +259,10 @@ void Session::open(const ConnectRequest& request, bool implicit) {
   channel_ = std::make_unique<Channel>(*this, static_cast<Connection&>(*this));
   broker().clients().channel_opened(*this, Channel::kNumber);
   if (implicit) return dispatch(false);
-  const auto& node = broker().options();
-  to_client().append(connected_frame(
-      request, session_id_, options_.hide_server_info ? "" : node.product + "/" + node.version));
+  const std::string server =
+      broker().options().product + "/" + rabbitmq_version(broker().catalogue().cluster().level);
+  to_client().append(
+      connected_frame(request, session_id_, options_.hide_server_info ? "" : server));
   end_frame();
 }
 

@@ -166,8 +166,8 @@ std::vector<std::uint8_t> QueueLoader::make_ready(const Batch& loaded, Position 
   }
   for (const RecordRef& record : loaded.records) {
     const MessageView m(loaded.batch->block->data() + record.offset);
-    levels.push_back(std::min(m.priority(), state_.top_level));
-    add(levels.back(), {first + record.number, first + record.number + 1});
+    levels.push_back(state_.kept_priority(m.priority()));
+    add(state_.level_of(m.priority()), {first + record.number, first + record.number + 1});
   }
   return levels;
 }

@@ -371,7 +371,8 @@ void GroupQueue::settle(HolderId holder, std::span<const Position> positions, Se
     if (held && how == Settle::reject) remember_settled(position, held->body_bytes, kRejected);
     if (held && attached_ && !serving_) endings_.push_back({holder, position, how});
     // The next leader is to count the return, and to let the message wait if its policy says so.
-    if (held && !attached_ && how == Settle::requeue && !is_stream()) endings_.push_back({kRejected, position, how, held->body_bytes});
+    if (held && !attached_ && (how == Settle::requeue || how == Settle::failed) && !is_stream())
+      endings_.push_back({kRejected, position, how, held->body_bytes});
   }
   if (serving_) way_.queue->settle(holder, positions, how);
   drop_if_idle(holder);

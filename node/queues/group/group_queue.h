@@ -124,6 +124,7 @@ class GroupQueue final : public QueueEndpoint, private Publisher {
     void deliver(const Delivery& delivery) override;
     void cancelled() override { queue_.lose_leader(); }
     void activated() override { active = told_active = true; }
+    void deactivated() override { active = told_active = false; }
     void starts_at(Position position) override { next = position; }
 
     std::optional<ConsumerSpec> spec;  ///< nothing: only holds deliveries

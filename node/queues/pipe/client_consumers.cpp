@@ -164,6 +164,7 @@ Delivery ClientSide::delivery_of(const Buffered& b, HolderId holder) {
   d.block = &b.block;
   d.redelivered = b.redelivered;
   d.delivery_count = b.delivery_count;
+  d.failed_count = b.failed_count;
   return d;
 }
 
@@ -209,7 +210,7 @@ bool ClientSide::on_deliver(In& in, const BlockRef& block) {
   if (found == consumers_.end()) return true;  // released; the home node takes it back
   Consumer& consumer = found->second;
   ++consumer.came;
-  Buffered b{d.position, d.delivery_count, d.redelivered, block, d.message.raw()};
+  Buffered b{d.position, d.delivery_count, d.failed_count, d.redelivered, block, d.message.raw()};
   // Also while it leaves: what came before the cancel is its own, as in a queue of this node.
   if (consumer.buffered.empty() && takes(consumer))
     take(consumer, holder, b);

@@ -384,10 +384,12 @@ bool ClientSide::on_op(Op op, In& in, const BlockRef& block) {
       done(error, inside, block);
       return true;
     }
-    case Op::active: {
+    case Op::active:
+    case Op::inactive: {
       const HolderId holder = in.num();
       const auto found = consumers_.find(holder);
-      if (in.ok() && found != consumers_.end()) found->second.sink->activated();
+      if (in.ok() && found != consumers_.end())
+        op == Op::active ? found->second.sink->activated() : found->second.sink->deactivated();
       return in.ok();
     }
     case Op::cancelled: {

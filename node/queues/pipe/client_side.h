@@ -82,7 +82,7 @@ class ClientSide {
   };
   struct Buffered {
     Position position;
-    std::uint32_t delivery_count;
+    std::uint32_t delivery_count, failed_count;
     bool redelivered;
     BlockRef block;
     const char* record;

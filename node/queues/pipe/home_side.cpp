@@ -34,7 +34,9 @@ void HomeConsumer::deliver(const Delivery& delivery) {
 
 void HomeConsumer::cancelled() { side_.write_cancelled(holder_); }  // the end of this object
 
-void HomeConsumer::activated() { side_.write_active(holder_); }
+void HomeConsumer::activated() { side_.write_active(holder_, true); }
+
+void HomeConsumer::deactivated() { side_.write_active(holder_, false); }
 
 HomeBatch::HomeBatch(HomeSide& side, std::uint64_t id, BlockRef block)
     : side_(side), id_(id), batch_(new PublishBatch(this)) {
@@ -228,8 +230,8 @@ void HomeSide::write_cancelled(HolderId holder) {
   consumers_.erase(holder);
 }
 
-void HomeSide::write_active(HolderId holder) {
-  if (link_.second()) op(Op::active).num(holder);
+void HomeSide::write_active(HolderId holder, bool active) {
+  if (link_.second()) op(active ? Op::active : Op::inactive).num(holder);
 }
 
 bool HomeSide::on_subscribe(In& in) {
@@ -284,7 +286,7 @@ bool HomeSide::on_settle(In& in) {
   const metadata::QueueUid uid = in.num();
   HolderId holder = 0;
   if (!take_holder(in, holder)) return false;
-  const auto how = static_cast<Settle>(in.num(static_cast<std::uint64_t>(Settle::unseen)));
+  const auto how = static_cast<Settle>(in.num(static_cast<std::uint64_t>(Settle::failed)));
   auto positions = take_positions(in);
   if (!in.ok()) return false;
   // Nothing is held in a queue that is not known, and nothing of it was delivered.

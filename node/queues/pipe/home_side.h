@@ -27,6 +27,7 @@ class HomeConsumer final : public ConsumerSink {
   void deliver(const Delivery& delivery) override;
   void cancelled() override;
   void activated() override;
+  void deactivated() override;
   void starts_at(Position position) override { begin_ = position; }
   Position begin() const { return begin_; }  ///< of a stream's consumer; 0 = it is not told
   metadata::QueueUid uid() const { return uid_; }
@@ -96,7 +97,7 @@ class HomeSide {
   bool link_has_room(HolderId holder);
   void write_delivery(HolderId holder, const Delivery& delivery);
   void write_cancelled(HolderId holder);
-  void write_active(HolderId holder);
+  void write_active(HolderId holder, bool active);
   void settled(std::uint64_t id, PublishBatch& batch);
 
  private:

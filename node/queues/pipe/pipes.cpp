@@ -112,6 +112,7 @@ struct Pipes::Peer final : LinkUser {
       case Op::leads:
       case Op::serves:
       case Op::active:
+      case Op::inactive:
       case Op::cancelled: return client.on_op(op, in, block);
       case Op::reply: {
         const std::string_view token = in.text();

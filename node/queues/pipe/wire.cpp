@@ -150,8 +150,10 @@ ConsumerSpec take_consumer(In& in) {
 
 void put_delivery(Out& out, const Delivery& delivery) {
   out.num(delivery.position);
-  out.u8(static_cast<std::uint8_t>((delivery.redelivered ? 1 : 0) | (delivery.delivery_count > 0 ? 2 : 0)));
+  out.u8(static_cast<std::uint8_t>((delivery.redelivered ? 1 : 0) | (delivery.delivery_count > 0 ? 2 : 0) |
+                                   (delivery.failed_count > 0 ? 4 : 0)));
   if (delivery.delivery_count > 0) out.num(delivery.delivery_count);
+  if (delivery.failed_count > 0) out.num(delivery.failed_count);
   out.raw(delivery.message.record());
 }
 
@@ -161,6 +163,7 @@ Delivery take_delivery(In& in, const BlockRef& block) {
   const std::uint8_t flags = in.u8();
   d.redelivered = (flags & 1) != 0;
   if ((flags & 2) != 0) d.delivery_count = static_cast<std::uint32_t>(in.num(UINT32_MAX));
+  if ((flags & 4) != 0) d.failed_count = static_cast<std::uint32_t>(in.num(UINT32_MAX));
   if (!in.ok()) return d;
   const auto message = record_at(*block, in.offset());
   if (!message) {

@@ -134,6 +134,7 @@ enum class Op : std::uint8_t {
   leads = 35,       ///< uid, term: the sender is the new leader, and wants to know who holds what
   serves = 36,      ///< uid, term: it has heard everybody
   active = 37,      ///< version 2: holder: it is the queue's single active consumer
+  inactive = 38,    ///< holder: it is no longer that consumer; only for queues of level 4.2
 };
 
 enum class Question : std::uint8_t {

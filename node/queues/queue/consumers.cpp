@@ -24,6 +24,7 @@ Consumer& Consumers::add(ConsumerSpec spec, ConsumerSink& sink, Holder& holder) 
     expected_ = 0;
     sink.activated();
   }
+  if (preempts_) compare_with_waiting();
   return c;
 }
 
@@ -37,6 +38,7 @@ std::unique_ptr<Consumer> Consumers::remove(HolderId id) {
   drop_empty_rounds();
   c->holder->consumer = nullptr;
   if (single_active_ && !c->waiting) activate_next();
+  if (preempts_) compare_with_waiting();
   return c;
 }
 
@@ -73,7 +75,29 @@ void Consumers::activate_next() {
   best->sink->activated();
 }
 
+void Consumers::compare_with_waiting() {
+  const auto active = std::find_if(order_.begin(), order_.end(), [](const auto& c) { return !c->waiting; });
+  if (active == order_.end()) return;
+  Consumer& c = **active;
+  c.outranked = std::any_of(order_.begin(), order_.end(),
+                            [&](const auto& other) { return other->spec.priority > c.spec.priority; });
+  renew(c);
+}
+
+/// Returns true when another consumer has become active.
+bool Consumers::make_way(Consumer& c) {
+  unlist(c);
+  if (!c.holder->held.empty()) return false;
+  c.outranked = false;
+  c.waiting = true;
+  c.sink->deactivated();
+  activate_next();
+  return true;
+}
+
 bool Consumers::renew(Consumer& c) {
+  if (c.outranked) [[unlikely]]
+    return make_way(c);
   if (c.listed) return true;
   if (c.waiting || !c.has_credit() || !c.sink->can_take()) return false;
   list(c);

@@ -27,6 +27,7 @@ struct Consumer {
   Holder* holder{nullptr};
   bool listed{false};        ///< in the round: can be served, as far as we know
   bool waiting{false};       ///< another one is the single active consumer
+  bool outranked{false};     ///< it is active, and has to make way for a waiting one
   Consumer* next{nullptr};   ///< in the round of its priority
   Consumer* prev{nullptr};
 
@@ -40,8 +41,10 @@ struct Consumer {
 /// of them than consumers.
 class Consumers {
  public:
-  Consumers(bool single_active, bool by_priority)
-      : single_active_(single_active), by_priority_(by_priority) {}
+  /// With `preempts`, the single active consumer makes way for one of a higher priority as soon as
+  /// it has settled its deliveries, and gets no new ones meanwhile.
+  Consumers(bool single_active, bool by_priority, bool preempts)
+      : single_active_(single_active), by_priority_(by_priority), preempts_(single_active && preempts) {}
 
   bool empty() const { return order_.empty(); }
   std::size_t size() const { return order_.size(); }
@@ -96,9 +99,12 @@ class Consumers {
   void drop_empty_rounds();
   void find_first();
   void activate_next();
+  void compare_with_waiting();
+  bool make_way(Consumer& c);
 
   bool single_active_;
   bool by_priority_;
+  bool preempts_;
   HolderId expected_{0};
   std::vector<std::unique_ptr<Consumer>> order_;  ///< by subscription
   std::vector<Round> rounds_;

@@ -50,7 +50,7 @@ void DeadLetterSender::send_once(Dying dying, const Run& run) {
   const Position p = dying.held.position;
   const BlockRef block = run.block;
   const Delivery d{0,      p,    MessageView(block->data() + run.base + state_.side.offset),
-                   &block, true, state_.ledger.failures(p)};
+                   &block, true, ReturnCounts::decode(state_.ledger.failures(p)).returns};
   if (!std::exchange(dying.sent_once, true)) count_death(dying.reason);
   if (dying.held.logged && state_.settings->dead_letter_exchange)
     dying.asked = state_.host.dead_letter_awaited(state_.queue, d, dying.reason);
@@ -136,7 +136,7 @@ void DeadLetterSender::send_window() {
     at = letters_->unsent.erase(at);
     const BlockRef block = run->block;
     const MessageView m(block->data() + run->base + state_.side.offset);
-    send_kept({0, p, m, &block, true, state_.ledger.failures(p)});
+    send_kept(state_.with_returns({0, p, m, &block, true}));
   }
 }
 

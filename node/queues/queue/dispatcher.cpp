@@ -11,7 +11,7 @@ Dispatcher::Dispatcher(const metadata::QueueDef& def, const KeptSettings& settin
       dead_letters_(state_),
       departures_(state_, dead_letters_),
       enqueuer_(state_, departures_, dead_letters_),
-      consumers_(settings->single_active, state_.quorum),
+      consumers_(settings->single_active, state_.quorum, state_.weighted),
       last_used_(host.steady_ms()) {}
 
 bool Dispatcher::counts_failures() const {
@@ -134,7 +134,7 @@ bool Dispatcher::deliver_stretch() {
     d.holder = c->spec.holder;
     d.position = p;
     d.message = m;
-    if (counts) d.delivery_count = state_.ledger.failures(p);
+    if (counts) d = state_.with_returns(d);
     c->sink->deliver(d);
     bytes += body;
     if (c->spec.no_ack) {
@@ -284,7 +284,7 @@ bool Dispatcher::try_get(PendingGet& get) {
   const MessageView m(block->data() + run->base + cursor.offset);
   const Held held = state_.held_of(m, head.first, head.level, run->logged());
   Delivery d{get.holder, head.first, m, &block, head.returned, 0};
-  if (head.returned && counts_failures()) d.delivery_count = state_.ledger.failures(head.first);
+  if (head.returned && counts_failures()) d = state_.with_returns(d);
   state_.ready.consume(head, 1);
   state_.ready_bytes -= held.body_bytes;
   if (head.returned) ++state_.counters().redeliver;
@@ -330,7 +330,7 @@ Peeked Dispatcher::take(HolderId id, Position p,
   ++state_.counters().get;
   hold(id, held);
   state_.wants_pump = true;
-  taken({id, p, m, &block, at->returned, counts_failures() ? state_.ledger.failures(p) : 0});
+  taken(state_.with_returns({id, p, m, &block, at->returned}));
   return Peeked::shown;
 }
 
@@ -365,8 +365,8 @@ void Dispatcher::settle(HolderId id, std::span<const Position> positions, Settle
       }
       acked.end = p + 1;
       acked_bytes += held->body_bytes;
-    } else if (how == Settle::requeue || how == Settle::unseen) {
-      give_back(back, *held, how == Settle::requeue);
+    } else if (how != Settle::reject) {
+      give_back(back, *held, how);
     } else {
       dead_letters_.bury(*held, DeathReason::rejected);
     }
@@ -382,17 +382,17 @@ void Dispatcher::settle(HolderId id, std::span<const Position> positions, Settle
     state_.wants_pump = true;
 }
 
-void Dispatcher::give_back(Returning& together, const Held& held, bool count_failure) {
+void Dispatcher::give_back(Returning& together, const Held& held, Settle how) {
   const Position p = held.position;
   Millis until = 0;
-  if (count_failure && counts_failures()) {
-    const std::uint32_t count = state_.ledger.failures(p) + 1;
-    if (state_.settings->delivery_limit && *state_.settings->delivery_limit >= 0 &&
-        count > static_cast<std::uint64_t>(*state_.settings->delivery_limit))
+  if (how != Settle::unseen && counts_failures()) {
+    const auto before = ReturnCounts::decode(state_.ledger.failures(p));
+    const ReturnCounts now{before.returns + 1, before.failed + (how == Settle::failed ? 1U : 0U)};
+    if (const auto limit = state_.settings->delivery_limit.value_or(-1); limit >= 0 && now.returns > limit)
       return dead_letters_.bury(held, DeathReason::delivery_limit);
     if (state_.settings->retry)
-      until = state_.host.wall_ms() + state_.settings->retry->after(count);
-    state_.ledger.set_failures(p, {count, until});
+      until = state_.host.wall_ms() + state_.settings->retry->after(now.returns);
+    state_.ledger.set_failures(p, {now.encode(), until});
   }
   state_.ready_bytes += held.body_bytes;
   state_.wants_pump = true;
@@ -410,7 +410,7 @@ void Dispatcher::release(HolderId id) {
   Returning back = departures_.returning(consumers_);
   it->second.held.each([&](const Held& held) {
     let_go(held);
-    give_back(back, held, true);
+    give_back(back, held, Settle::requeue);
   });
   departures_.drop_beyond_length(back);
   holders_.erase(it);
@@ -457,7 +457,7 @@ std::uint64_t Dispatcher::purge() {
   }
   state_.ledger.purge(stay, logged);
   if (!purged_) purged_ = std::make_unique<std::list<ReadyIndex>>();
-  purged_->push_back(std::exchange(state_.ready, ReadyIndex(state_.top_level + 1U, state_.quorum)));
+  purged_->push_back(std::exchange(state_.ready, state_.empty_index()));
   state_.ready_bytes = 0;
   if (state_.ledger.log() != nullptr && !state_.ledger.is_copy()) let_go_of_purged(SIZE_MAX);
   return removed;

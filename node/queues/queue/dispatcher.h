@@ -128,7 +128,7 @@ class Dispatcher final : public LiveSource {
   void drop_holder_if_idle(HolderId id);
   void let_go(const Held& held);
   void release(HolderId holder);
-  void give_back(Returning& together, const Held& held, bool count_failure);
+  void give_back(Returning& together, const Held& held, Settle how);
   void consumer_left(const Consumer& consumer, bool cancelled);
   void expect_subscribers(const Subscribers& subscribers);
   bool expects_exclusive() const {

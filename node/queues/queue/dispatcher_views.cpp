@@ -101,8 +101,8 @@ Peeked Dispatcher::show(Position p, bool returned,
   const Run* run = state_.ledger.open(state_.side, p);
   if (run == nullptr) return Peeked::reading;
   const BlockRef block = run->block;
-  show(Delivery{0, p, MessageView(block->data() + run->base + state_.side.offset), &block, returned,
-                counts_failures() ? state_.ledger.failures(p) : 0});
+  const MessageView message(block->data() + run->base + state_.side.offset);
+  show(state_.with_returns({0, p, message, &block, returned}));
   state_.ledger.pager().looked_at(state_.side.run_id);
   return Peeked::shown;
 }

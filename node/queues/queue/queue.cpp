@@ -341,7 +341,9 @@ Result<void> Queue::restore(const std::vector<std::pair<std::string, std::string
 }
 
 Result<void> Queue::replay(LogIndex index, std::string_view record, const BlockRef& /*block*/) {
-  const int levels = std::clamp(settings_->max_priority.value_or(0), 0, 255) + 1;
+  // The ledger of a weighted queue keeps priorities as they are.
+  const bool weighted = def().type == metadata::QueueType::quorum && def().level == metadata::CompatLevel::v4_2;
+  const int levels = std::clamp(settings_->max_priority.value_or(weighted ? 255 : 0), 0, 255) + 1;
   return ledger_.replay(index, record, static_cast<unsigned>(levels));
 }
 

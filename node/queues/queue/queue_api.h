@@ -116,6 +116,7 @@ struct Delivery {
   const BlockRef* block{};         ///< keeps `message` alive; copy it to keep the bytes
   bool redelivered{false};
   std::uint32_t delivery_count{0};  ///< failed deliveries before this one (x-delivery-count)
+  std::uint32_t failed_count{0};    ///< those of them that were settled with Settle::failed
 };
 
 /// A channel's side of a consumer.
@@ -135,6 +136,8 @@ class ConsumerSink {
   virtual void cancelled() = 0;
   /// The single active consumer of the queue is this one from now on. Must not call back into the queue.
   virtual void activated() {}
+  /// The single active consumer has made way for one of a higher priority. Must not call back into the queue.
+  virtual void deactivated() {}
   /// The consumer of a stream begins there, or with what comes behind. Within subscribe().
   virtual void starts_at(Position) {}
 };
@@ -160,6 +163,7 @@ enum class Settle : std::uint8_t {
   requeue,  ///< back to its place, counts as returned
   reject,   ///< dropped or dead-lettered (reason rejected)
   unseen,   ///< back to its place: the client never got it, so no failed delivery
+  failed,   ///< as requeue, and adds to Delivery::failed_count; needs the feature flag compat_level
 };
 
 /// Why an operation was refused; the channel turns it into a reply code.

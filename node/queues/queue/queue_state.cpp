@@ -12,11 +12,13 @@ QueueState::QueueState(const metadata::QueueDef& def, const KeptSettings& kept_s
       ledger(queue_ledger),
       queue(endpoint),
       quorum(def.type == metadata::QueueType::quorum),
+      weighted(quorum && def.level == metadata::CompatLevel::v4_2),
       auto_delete(def.auto_delete),
       all_kept(quorum || ledger.is_copy()),
       paused(settings->paused),
-      top_level(static_cast<std::uint8_t>(std::clamp(settings->max_priority.value_or(0), 0, 255))),
-      ready(top_level + 1, quorum),
+      top_level(static_cast<std::uint8_t>(
+          weighted ? 1 : std::clamp(settings->max_priority.value_or(0), 0, 255))),
+      ready(empty_index()),
       cursors(top_level + 1) {}
 
 LogIndex QueueState::add_run(PublishBatch& batch, std::span<const RecordRef> records,
@@ -31,10 +33,9 @@ LogIndex QueueState::add_run(PublishBatch& batch, std::span<const RecordRef> rec
     levels.reserve(records.size());
     for (std::size_t i = 0; i < records.size(); ++i) {
       const MessageView m(batch.block->data() + records[i].offset);
-      const unsigned level = std::min<unsigned>(m.priority(), top_level);
-      levels.push_back(static_cast<std::uint8_t>(level));
-      mixed |= level != levels.front();
-      ready.push(level, first + i, first + i + 1);
+      levels.push_back(kept_priority(m.priority()));
+      mixed |= levels.back() != levels.front();
+      ready.push(level_of(m.priority()), first + i, first + i + 1);
     }
     if (!mixed) levels.resize(levels.front() == 0 ? 0 : 1);
   }

@@ -7,6 +7,7 @@
 #include <span>
 #include <vector>
 
+#include "node/message/return_counts.h"
 #include "node/queues/queue/held.h"
 #include "node/queues/queue/ledger.h"
 #include "node/queues/queue/queue_api.h"
@@ -43,6 +44,24 @@ struct QueueState {
     held.persistent = logged && (m.persistent() || all_kept);
     return held;
   }
+  /// The level at which a message of this priority waits.
+  unsigned level_of(unsigned priority) const {
+    constexpr unsigned kHighestNormal = 4;
+    if (weighted) return priority > kHighestNormal ? 1 : 0;
+    return priority < top_level ? priority : top_level;
+  }
+  /// What the ledger keeps of a priority; level_of() gives the same level for both.
+  std::uint8_t kept_priority(std::uint8_t priority) const {
+    return weighted ? priority : static_cast<std::uint8_t>(level_of(priority));
+  }
+  ReadyIndex empty_index() const { return {top_level + 1U, quorum, weighted}; }
+  /// Returns the delivery with the counts of its message's returns.
+  Delivery with_returns(Delivery delivery) const {
+    const auto counts = ReturnCounts::decode(ledger.failures(delivery.position));
+    delivery.delivery_count = counts.returns;
+    delivery.failed_count = counts.failed;
+    return delivery;
+  }
   QueueCounters& counters() {
     if (!counted) counted = std::make_unique<QueueCounters>();
     return *counted;
@@ -53,6 +72,7 @@ struct QueueState {
   Ledger& ledger;
   QueueEndpoint& queue;
   bool quorum : 1;
+  bool weighted : 1;  ///< a quorum queue of level 4.2, which has a normal and a high priority
   bool auto_delete : 1;
   bool all_kept : 1;  ///< a logged message survives, also when it was published as transient
   bool paused : 1;

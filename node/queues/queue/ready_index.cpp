@@ -1,6 +1,25 @@
 #include "node/queues/queue/ready_index.h"
 
 namespace warren::broker {
+namespace {
+
+constexpr unsigned kHighTurnsPerRound = 2;
+
+}  // namespace
+
+/// Returned messages go first. A normal message has its turn only if it is older than the high one.
+ReadyIndex::Head ReadyIndex::weighted_head() const {
+  Head high = head_of(1), normal = head_of(0);
+  if (high.returned) return high;
+  if (normal.returned) return normal;
+  if (turn_ < kHighTurnsPerRound) {
+    high.end = std::min(high.end, high.first + kHighTurnsPerRound - turn_);
+    return high;
+  }
+  Head older = high.first < normal.first ? high : normal;
+  older.end = older.first + 1;
+  return older;
+}
 
 void ReadyIndex::put_back(unsigned level, Position p) { put_back(level, Range{p, p + 1}); }
 
@@ -80,6 +99,7 @@ ReadyIndex::Head ReadyIndex::nth(std::uint64_t n) const {
 void ReadyIndex::consume(const Head& head, std::uint64_t n) {
   Level& l = levels_[head.level];
   if (!head.returned) {
+    if (weighted_) turn_ = static_cast<std::uint8_t>((turn_ + n) % (kHighTurnsPerRound + 1));
     Range& f = l.fresh.front();
     f.first += n;
     if (f.first == f.end) l.fresh.pop_front();

@@ -15,7 +15,7 @@ namespace warren::broker {
 /// Ready positions by priority level: the highest level first, inside a level by position.
 /// Fresh positions arrive in ascending order and are kept as ranges; returned ones (delivered
 /// before) go back to their place, or, with `returns_first`, ahead of all others in the order of
-/// their return.
+/// their return. A `weighted` index has two levels, and the lower one gets every third turn.
 /// Invariants: 1. no position is in twice; 2. fresh ranges of a level ascend and never touch;
 /// 3. count() is the number of positions; 4. bit l of the mask is set when level l holds any;
 /// 5. what was taken out of the middle of a fresh range is a hole, and no level begins with one.
@@ -29,7 +29,8 @@ class ReadyIndex {
     bool returned{false};
   };
 
-  ReadyIndex(unsigned levels, bool returns_first) : levels_(levels), returns_first_(returns_first) {}
+  ReadyIndex(unsigned levels, bool returns_first, bool weighted = false)
+      : levels_(levels), returns_first_(returns_first), weighted_(weighted) {}
 
   bool empty() const { return count_ == 0; }
   std::uint64_t count() const { return count_; }
@@ -57,10 +58,12 @@ class ReadyIndex {
   }
 
   /// The head of the queue. Requires: !empty().
-  Head head() const { return head_of(top_level()); }
+  Head head() const {
+    return weighted_ && !level_empty(0) && !level_empty(1) ? weighted_head() : head_of(top_level());
+  }
   /// The head of one level. Requires: !level_empty(level).
   Head head_of(unsigned level) const;
-  /// The n-th position (from 1) in the order in which they go, as a head that begins there. Takes at most n steps.
+  /// The n-th position (from 1) level by level from the highest, as a head that begins there. Takes at most n steps.
   /// Requires: n <= count().
   Head nth(std::uint64_t n) const;
   /// Takes the first `n` positions of a head just given. Requires: n <= head.end - head.first.
@@ -100,6 +103,7 @@ class ReadyIndex {
   void each_present(Range r, F&& f) const {
     for (Range piece = present(r); piece.end != 0; piece = present({piece.end, r.end})) f(piece);
   }
+  Head weighted_head() const;
   void skip_holes(unsigned level);
   void removed(unsigned level, std::uint64_t n);
 
@@ -130,6 +134,8 @@ class ReadyIndex {
   std::uint64_t count_{0};
   std::unique_ptr<IntervalSet> holes_;  ///< in fresh ranges; null: none
   bool returns_first_;
+  bool weighted_;
+  std::uint8_t turn_{0};  ///< fresh positions that have been consumed, modulo the turns of a round
 };
 
 template <class F>

@@ -9,8 +9,7 @@ namespace {
 unsigned logged_level_of(const QueueState& state, Position p) {
   const RunTable& runs = state.ledger.runs();
   const Run& run = runs.at(runs.find(p, runs.end_id()));
-  return std::min<unsigned>(run.level_of(static_cast<std::uint32_t>(p - run.first)),
-                            state.top_level);
+  return state.level_of(run.level_of(static_cast<std::uint32_t>(p - run.first)));
 }
 
 void restore_sums(QueueState& state) {
@@ -31,9 +30,7 @@ void make_ready(QueueState& state, Range range) {
     const Run& run = runs.at(runs.find(p, runs.end_id()));
     const Position end = std::min(range.end, run.end());
     for (; p < end; ++p)
-      add(std::min<unsigned>(run.level_of(static_cast<std::uint32_t>(p - run.first)),
-                             state.top_level),
-          p, p + 1);
+      add(state.level_of(run.level_of(static_cast<std::uint32_t>(p - run.first))), p, p + 1);
   }
 }
 

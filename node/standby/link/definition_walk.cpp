@@ -126,6 +126,7 @@ metadata::QueueDef portable_queue(const metadata::QueueDef& def) {
   portable.user = def.user;
   portable.delays = def.delays;
   portable.paused = def.paused;
+  portable.level = def.level;
   portable.kept_ms = def.kept_ms;
   return portable;
 }

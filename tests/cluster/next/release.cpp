@@ -13,6 +13,7 @@ constexpr FeatureFlag kFlags[] = {
     {"classic_mirrored_queue_version", required, ""},
 #if !WARREN_TEST_EARLIER
     {"compared_replicas", stable, ""},
+    {"compat_level", stable, ""},
     {"connection_queues", stable, ""},
     {"copy_digests", stable, ""},
     {"copy_repair", stable, ""},

@@ -107,8 +107,8 @@ TEST(OptionUseTest, EveryFieldOfSettingsHasAReader) {
       field_names(source_text(WARREN_SOURCE_DIR "/node/config/settings.h") +
                   source_text(WARREN_SOURCE_DIR "/node/config/protection_settings.h"));
   EXPECT_GT(names.size(), 150U);
-  // Four belong to options without effect. RestrictionSettings has the denied features.
-  const std::set<std::string> unused{"compat_level", "motd_file", "relaxed_redeclaration", "shards",
+  // Three belong to options without effect. RestrictionSettings has the denied features.
+  const std::set<std::string> unused{"motd_file", "relaxed_redeclaration", "shards",
                                      "deprecated_features"};
   for (const std::string& name : names)
     EXPECT_TRUE(unused.contains(name) || is_field_read(name)) << name << " has no reader";
