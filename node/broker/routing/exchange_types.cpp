@@ -2,6 +2,7 @@
 
 #include "node/broker/routing/direct.h"
 #include "node/broker/routing/fanout.h"
+#include "node/broker/routing/federation_upstream.h"
 #include "node/broker/routing/hashing.h"
 #include "node/broker/routing/headers.h"
 #include "node/broker/routing/holding.h"
@@ -83,6 +84,7 @@ std::span<const ExchangeType> exchange_types() { return kTypes; }
 
 std::string_view flag_of_type(std::string_view type) {
   if (type == kDelayedType) return "delayed_messages";
+  if (type == kFederationUpstreamType) return metadata::kCompatLevelFlag;
   return type == kDeduplicatingType ? "message_deduplication" : "";
 }
 
@@ -98,13 +100,17 @@ Result<void> validate_exchange(const metadata::ExchangeDef& def) {
   const auto type = routing_type(def);
   if (def.type == kDelayedType && !routes(type))
     return refused("Invalid argument, 'x-delayed-type' must be an existing exchange type");
+  if (const FieldValue* hops = def.arguments.find("x-max-hops");
+      type == kFederationUpstreamType && (hops == nullptr || !hops->as_int()))
+    return refused("Argument x-max-hops must be an integer");
   if (auto valid = validate_holding(def); !valid) return valid;
   return type == "x-consistent-hash" ? validate_hash(def) : Result<void>{};
 }
 
 bool same_routing(const metadata::ExchangeDef& a, const metadata::ExchangeDef& b) {
   if (a.type != b.type) return false;
-  for (const char* name : {"x-delayed-type", "hash-header", "hash-property"}) {
+  for (const char* name : {"x-delayed-type", "hash-header", "hash-property", "x-max-hops",
+                           "x-downstream-name", "x-downstream-vhost"}) {
     const FieldValue* x = a.arguments.find(name);
     const FieldValue* y = b.arguments.find(name);
     if ((x == nullptr) != (y == nullptr) || (x != nullptr && *x != *y)) return false;
@@ -139,6 +145,7 @@ std::unique_ptr<Matcher> make_matcher(const metadata::ExchangeDef& def) {
   if (type == "x-modulus-hash") return std::make_unique<ModulusHashMatcher>();
   if (type == "x-random") return std::make_unique<RandomMatcher>(false);
   if (type == "x-local-random") return std::make_unique<RandomMatcher>(true);
+  if (type == kFederationUpstreamType) return std::make_unique<FederationUpstreamMatcher>(def);
   return std::make_unique<NowhereMatcher>();
 }
 
