@@ -78,10 +78,26 @@ void enable_feature_flag(AdminCall& call) {
   });
 }
 
+void set_compat_level(AdminCall& call) {
+  const auto level = metadata::parse_compat_level(call.text("level"));
+  if (!level) return call.sink->fail(Errc::invalid_argument, "the level must be 3.10 or 4.2");
+  // A member of an earlier release must never see the command.
+  if (!call.broker().catalogue().has_flag(metadata::kCompatLevelFlag))
+    return call.sink->fail(Errc::conflict, "the feature flag compat_level is not enabled");
+  metadata::PutCluster put;
+  put.def.choose_level(*level);
+  const auto answer = [sink = call.sink](const Result<void>& result) {
+    if (!result) return sink->fail(result.error().code, result.error().text);
+    sink->done(json::object{});
+  };
+  call.broker().apply_all({std::move(put)}, answer, call.sink->caller().for_events());
+}
+
 }  // namespace
 
 void add_flag_methods(AdminTable& table) {
   table["list_feature_flags"] = reading(Needs::app, list_feature_flags);
+  table["set_compat_level"] = {Needs::app, set_compat_level};
   table["enable_feature_flag"] = {Needs::app, enable_feature_flag};
 }
 

@@ -56,8 +56,8 @@ void status(AdminCall& call) {
   json::object out{
       {"node", settings.node_name}, {"app_running", call.app != nullptr}, {"os", os.sysname},
       {"pid", getpid()}, {"product_name", "Warren"}, {"product_version", kVersion},
-      {"rabbitmq_version", kCompatible}, {"erlang_version", kRuntime}, {"crypto_lib_version", "OpenSSL 3"},
-      {"uptime", call.node.uptime_ms() / 1000},
+      {"rabbitmq_version", compatible_version(call.node)}, {"erlang_version", kRuntime}, {"crypto_lib_version", "OpenSSL 3"},
+      {"uptime", call.node.uptime_ms() / 1000}, {"compat_level", compat_level_name(compat_level(call.node))},
       {"is_under_maintenance", call.app != nullptr && call.app->maintenance().draining()}, {"run_queue", 0},
       {"processes", json::object{{"used", 1}, {"limit", 1}}},
       {"net_ticktime", settings.cluster.net_ticktime_ms / 1000}, {"tags", tags}, {"alarms", alarms_json(call.node)},
@@ -107,7 +107,7 @@ void set_env(AdminCall& call) {
 
 void version_info(AdminCall& call) {
   call.sink->done(json::object{{"product_name", "Warren"}, {"product_version", kVersion},
-                               {"rabbitmq_version", kCompatible}, {"runtime", kRuntime}});
+                               {"rabbitmq_version", compatible_version(call.node)}, {"runtime", kRuntime}});
 }
 
 void listeners(AdminCall& call) { call.sink->done(json::object{{"listeners", listeners_json(call.node)}}); }
@@ -332,7 +332,7 @@ void plugins_changed(AdminCall& call) {
 
 void list_plugins(AdminCall& call) {
   for (const auto& name : call.node.running_plugins())
-    call.sink->row({{"name", name}, {"version", kCompatible}, {"running", true}});
+    call.sink->row({{"name", name}, {"version", compatible_version(call.node)}, {"running", true}});
   if (!call.node.settings().enabled_plugins) return done(call);
   call.sink->done(json::object{{"enabled_by_variable", strings_json(call.node.enabled_plugins())}});
 }

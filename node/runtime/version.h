@@ -9,7 +9,6 @@
 namespace warren::server {
 
 inline const std::string_view kVersion = release().version;
-inline constexpr const char* kCompatible = "3.10.8";  ///< the RabbitMQ version whose behaviour is the default
 inline constexpr const char* kRuntime = "C++20";
 
 }  // namespace warren::server
