@@ -175,6 +175,7 @@ std::uint64_t encode_messages(std::uint32_t queue, const ContentsSlice& slice, s
     out.i64(returned.retry_at_ms);
     out.u8(static_cast<std::uint8_t>(returned.state));
   }
+  if (!slice.tracking.empty()) out.str32(slice.tracking);
   return body_bytes;
 }
 
@@ -191,6 +192,10 @@ Result<MessageSection> decode_messages(std::string_view content, std::string* re
   slice.delivered_below = in.u64();
   decode_saved_runs(in, section, records);
   decode_saved_returns(in, slice);
+  if (slice.stream && in.ok() && !in.at_end()) {
+    slice.tracking = in.str32();
+    if (slice.tracking.empty()) in.fail();
+  }
   if (!in.ok() || !in.at_end() || slice.from == 0)
     return make_error(Errc::corruption, "the messages of the section are not valid");
   if (records != nullptr) slice.records = *records;

@@ -9,7 +9,8 @@ namespace warren::broker {
 
 namespace {
 
-constexpr std::uint8_t kSliceVersion = 1;
+/// Only a slice with `tracking` has version 2.
+constexpr std::uint8_t kSliceVersion = 2;
 /// A queue's positions stay far below 2^48, the limit of its log records.
 constexpr std::uint64_t kSlicePositionLimit = std::uint64_t{1} << 47;
 /// A queue's log keeps a retry time in 43 bits.
@@ -112,7 +113,8 @@ std::uint64_t ContentsSlice::messages() const {
 }
 
 std::string encode_slice(const ContentsSlice& slice) {
-  std::string out{static_cast<char>(kSliceVersion), static_cast<char>(slice.stream)};
+  std::string out{static_cast<char>(slice.tracking.empty() ? 1 : kSliceVersion),
+                  static_cast<char>(slice.stream)};
   put_slice_numbers(out, {slice.from, slice.source_first, slice.source_end, slice.delivered_below,
                           slice.stretches.size()});
   std::uint64_t end = slice.from;
@@ -139,6 +141,7 @@ std::string encode_slice(const ContentsSlice& slice) {
   }
   put_slice_numbers(out, {slice.anchor});
   ByteWriter(out).u64(slice.anchor_fingerprint);
+  if (!slice.tracking.empty()) ByteWriter(out).str32(slice.tracking);
   out.reserve(out.size() + slice.records.size());
   out.append(slice.records);
   return out;
@@ -146,7 +149,8 @@ std::string encode_slice(const ContentsSlice& slice) {
 
 Result<ContentsSlice> decode_slice(std::string_view bytes) {
   ByteReader in(bytes);
-  if (const std::uint8_t version = in.u8(); in.ok() && version > kSliceVersion)
+  const std::uint8_t version = in.u8();
+  if (in.ok() && version > kSliceVersion)
     return make_error(Errc::unsupported, "the messages are in the format of a later release");
   if (bytes.empty() || bytes.front() == 0) in.fail();
   ContentsSlice slice;
@@ -158,6 +162,8 @@ Result<ContentsSlice> decode_slice(std::string_view bytes) {
   take_stretches(in, slice);
   take_returned(in, slice);
   take_mirror_part(in, slice);
+  if (version == kSliceVersion) slice.tracking = in.str32();
+  if (version == kSliceVersion && (slice.tracking.empty() || !slice.stream)) in.fail();
   slice.records = in.bytes(in.remaining());
   if (!in.ok() || slice.from == 0 || slice.source_first == 0 || !has_whole_records(slice))
     return make_error(Errc::corruption, "a slice of a queue's messages is damaged");

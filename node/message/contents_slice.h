@@ -53,6 +53,9 @@ struct ContentsSlice {
   std::vector<Stretch> stretches;    ///< ascending
   std::vector<Returned> returned;    ///< ascending; of the stretches and of `window`
   std::string_view records;          ///< those of all stretches, as in message.h, without gaps
+  /// The stream protocol's stored offsets and publishing ids, if the stream has any. Only the slice
+  /// that ends a read has them (node/queues/stream/stream_requests.h).
+  std::string tracking;
 
   // ---- only for a mirror, which also follows what happens to the messages below `from`
   Positions window;             ///< `live` has every live position in here

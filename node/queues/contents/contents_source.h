@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <string>
 #include <string_view>
 #include <utility>
 
@@ -53,6 +54,8 @@ class ContentsSource {
   virtual Result<StoredRun> run_of(Position p, LogIndex previous) = 0;
   /// The live messages that have come back from consumers.
   virtual const Returned& returned() = 0;
+  /// ContentsSlice::tracking for a copy that has the messages below `end`.
+  virtual std::string tracking(Position /*end*/) { return {}; }
 };
 
 /// Walks over the messages of a run.

@@ -67,6 +67,18 @@ class StreamContents final : public ContentsSource {
     return last >= index_->first() ? last : 0;
   }
   const Returned& returned() override { return none_; }
+  /// Neither number may be ahead of the copy, or its clients would skip or drop later messages.
+  std::string tracking(Position end) override {
+    StreamFacts facts;
+    if (end < 2) return {};
+    for (const auto& [reference, offset] : index_->offsets().all())
+      facts.offsets[reference] =
+          end < index_->next() ? std::min(offset.value, end - 2) : offset.value;
+    if (end == index_->next())
+      for (const auto& [reference, id] : index_->sequences().all())
+        facts.sequences[reference] = id.value;
+    return facts.offsets.empty() && facts.sequences.empty() ? std::string() : encode_facts(facts);
+  }
 
   Result<StoredRun> run_of(Position p, LogIndex previous) override {
     auto entry = previous != 0 ? Result<LogIndex>(index_->following(previous)) : search(p);

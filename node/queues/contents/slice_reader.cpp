@@ -88,6 +88,7 @@ Result<ContentsStep> SliceReader::step(ContentsSource& source) {
   for (int runs = 0; runs < kRunsReadPerStep && bytes < kBytesReadPerStep; ++runs) {
     const Range live = source.live_from(at_);
     outcome_.more = live.end != 0 && live.first < limit_;
+    if (!outcome_.more) slice_.tracking = source.tracking(slice_.next);
     if (!outcome_.more || records_.size() >= request_.max_bytes) return ContentsStep::done;
     at_ = live.first;
     auto run = source.run_of(at_, previous_);

@@ -35,6 +35,24 @@ void StreamLoader::follow_retention() {
   stream_.last_ = stream_.log_.append(encode_cut(first), {}, nullptr);
 }
 
+/// Stored offsets have a meaning only in a stream whose messages have the source's offsets.
+void StreamLoader::load_tracking() {
+  if (slice().next != loaded() || stream_.next_ != loaded()) return;
+  const auto facts = decode_facts(slice().tracking);
+  if (!facts) return;
+  const StreamIndex& index = *stream_.index_;
+  const auto write = [this](const StoredOffset& number, Tracked what) {
+    stream_.last_ = stream_.log_.append(encode_tracking(number, what), {}, nullptr);
+  };
+  for (const auto& [reference, offset] : facts->offsets)
+    if (index.offsets().find(reference) != offset) write({reference, offset}, Tracked::offset);
+  for (const auto& [reference, offset] : index.offsets().all())
+    if (request_.mirror && !facts->offsets.contains(reference))
+      write({reference, std::nullopt}, Tracked::offset);
+  for (const auto& [reference, id] : facts->sequences)
+    if (index.sequences().find(reference) < id) write({reference, id}, Tracked::sequence);
+}
+
 Result<std::size_t> StreamLoader::add_record(SliceWalk& walk) {
   const ContentsSlice::Stretch stretch = walk.stretch();
   const Position source_next = stretch.first + stretch.count;
@@ -71,6 +89,7 @@ Result<std::size_t> StreamLoader::add_record(SliceWalk& walk) {
 std::uint64_t StreamLoader::confirm(PublishBatch& batch, std::span<const RecordRef> records) {
   const bool follows = request_.mirror && request_.slice && !outcome_.gap;
   if (follows) follow_retention();
+  if (request_.slice && !outcome_.gap) load_tracking();
   stream_.answer_at(stream_.last_, batch, records);
   // The index does not have the chunks and the cut of this load yet.
   const Position first = std::max(stream_.index_->first(), follows ? slice().source_first : 1);

@@ -25,6 +25,7 @@ class StreamLoader final : public SliceLoader {
   std::uint64_t confirm(PublishBatch& batch, std::span<const RecordRef> records) override;
 
   void follow_retention();
+  void load_tracking();
 
   StreamQueue& stream_;
 };

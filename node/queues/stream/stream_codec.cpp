@@ -14,8 +14,6 @@ constexpr Position kPositionLimit = Position{1} << 48;
 enum ChunkFlags : std::uint8_t { kSegment = 1, kHeldBack = 2 };
 /// The format of the messages after the header.
 constexpr std::uint8_t kRecords = 0;
-/// The kind of a stored offset. It must differ from every codec::Kind.
-constexpr char kTrackingKind = 64;
 
 std::string head_of(codec::Kind kind) {
   return {static_cast<char>(codec::kVersion), static_cast<char>(kind)};
@@ -31,7 +29,8 @@ StreamRecord stream_record(std::string_view record) {
   if (record.size() < kHead || record[0] != static_cast<char>(codec::kVersion))
     return StreamRecord::none;
   if (record[1] == static_cast<char>(codec::Kind::chunk)) return StreamRecord::chunk;
-  if (record[1] == kTrackingKind) return StreamRecord::tracking;
+  if (record[1] == static_cast<char>(Tracked::offset)) return StreamRecord::offset;
+  if (record[1] == static_cast<char>(Tracked::sequence)) return StreamRecord::sequence;
   return record[1] == static_cast<char>(codec::Kind::cut) ? StreamRecord::cut : StreamRecord::none;
 }
 
@@ -90,12 +89,13 @@ Result<Position> decode_cut(std::string_view record) {
   return first;
 }
 
-std::string encode_tracking(const StoredOffset& stored) {
-  return std::string{static_cast<char>(codec::kVersion), kTrackingKind} + encode_offset(stored);
+std::string encode_tracking(const StoredOffset& stored, Tracked what) {
+  return std::string{static_cast<char>(codec::kVersion), static_cast<char>(what)} + encode_offset(stored);
 }
 
 Result<StoredOffset> decode_tracking(std::string_view record) {
-  if (stream_record(record) != StreamRecord::tracking) return damaged("offset");
+  const StreamRecord kind = stream_record(record);
+  if (kind != StreamRecord::offset && kind != StreamRecord::sequence) return damaged("offset");
   const auto stored = decode_offset(record.substr(kHead));
   if (!stored) return damaged("offset");
   return *stored;

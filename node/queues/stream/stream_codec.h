@@ -38,12 +38,14 @@ std::string encode_cut(Position first);
 /// Errors: corruption.
 Result<Position> decode_cut(std::string_view record);
 
-/// Encodes an offset that a consumer of the stream protocol has stored.
-std::string encode_tracking(const StoredOffset& stored);
+/// The values are the kinds of the log records. They must differ from every codec::Kind.
+enum class Tracked : std::uint8_t { offset = 64, sequence = 65 };
+/// Encodes a stored offset of the stream protocol, or a publishing id that a load has brought.
+std::string encode_tracking(const StoredOffset& stored, Tracked what = Tracked::offset);
 /// The reference points into `record`. Errors: corruption.
 Result<StoredOffset> decode_tracking(std::string_view record);
 
-enum class StreamRecord : std::uint8_t { none, chunk, cut, tracking };
+enum class StreamRecord : std::uint8_t { none, chunk, cut, offset, sequence };
 /// Classifies a log record. `none` means that it is not a stream record.
 StreamRecord stream_record(std::string_view record);
 

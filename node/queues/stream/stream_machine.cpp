@@ -11,14 +11,16 @@ void StreamMachine::apply(const replica::Command& command) {
     if (!head || head->head_bytes != body.bytes.size()) body = body.joined();
   }
   const std::string_view record = body.bytes;
-  if (stream_record(record) == StreamRecord::cut) {
+  const StreamRecord kind = stream_record(record);
+  if (kind == StreamRecord::cut) {
     const auto first = decode_cut(record);
     return first ? index_->cut(*first) : unreadable_(first.error());
   }
-  if (stream_record(record) == StreamRecord::tracking) {
+  if (kind == StreamRecord::offset || kind == StreamRecord::sequence) {
     const auto stored = decode_tracking(record);
     if (!stored) return unreadable_(stored.error());
-    return index_->offsets().set(stored->reference, stored->offset, command.index);
+    TrackedNumbers& numbers = kind == StreamRecord::offset ? index_->offsets() : index_->sequences();
+    return numbers.set(stored->reference, stored->offset, command.index);
   }
   const auto chunk = decode_chunk(record);
   if (!chunk) return unreadable_(chunk.error());

@@ -336,6 +336,10 @@ TEST_F(StreamAccess, SPR_6_APackPassesThroughABackupWithItsPositionsAndIds) {
   slice.next = slice.source_end = 4;
   slice.stretches = {{1, 3, pack->size(), 1, false}};
   slice.records = pack->bytes();
+  StreamFacts tracking;
+  tracking.offsets = {{"c", 1}};
+  tracking.sequences = {{"p", 8}, {"retained no more", 3}};
+  slice.tracking = encode_facts(tracking);
   std::string saved, records;
   (void)backup::encode_messages(0, slice, saved);
   const auto section = backup::decode_messages(saved, &records);
@@ -347,9 +351,12 @@ TEST_F(StreamAccess, SPR_6_APackPassesThroughABackupWithItsPositionsAndIds) {
   EXPECT_EQ(request.slice, slice);
   const auto loader = SliceLoader::make(*queue_, std::move(request));
   for (int n = 0; n < 10 && *(*loader)->step(nullptr, true) != ContentsStep::done; ++n) run();
+  EXPECT_EQ(facts("").offsets, tracking.offsets);
+  EXPECT_EQ(facts("").sequences, tracking.sequences);
   send("p", {8, 9});
   EXPECT_EQ(read("first"), (Texts{"a", "b", "c", "9"}));
   slice.stream = false;
+  slice.tracking.clear();
   EXPECT_FALSE(decode_slice(encode_slice(slice))) << "a queue cannot hold a pack";
 }
 
