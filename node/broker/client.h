@@ -125,6 +125,8 @@ class Client {
   virtual const FieldTable& properties() const = 0;
   /// Returns the columns that only this protocol has in listings.
   virtual FieldTable details() const { return {}; }
+  /// Returns a table for each session, with its links, in a protocol that has them.
+  virtual FieldArray sessions() const { return {}; }
   virtual void each_channel(const std::function<void(const ChannelInfo&)>& visit) const = 0;
   virtual std::optional<ChannelInfo> channel(std::uint16_t number) const = 0;
 

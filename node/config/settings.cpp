@@ -99,6 +99,10 @@ ConnectionSettings connections(const Config& c) {
   out.connection_max = c.get_int("connection_max");
   out.consumer_max_per_channel = c.get_int("consumer_max_per_channel");
   constexpr std::int64_t kDayMs = 86'400'000;  // what infinity means: a socket that says nothing goes one day
+  out.session_max = static_cast<std::uint32_t>(c.get_int("session_max_per_connection"));
+  out.link_max = static_cast<std::uint32_t>(c.get_int("link_max_per_session"));
+  out.message_size_given = c.is_given("max_message_size");
+  out.anonymous_user_given = c.is_given("anonymous_login_user");
   out.handshake_timeout_ms = std::min(c.get_int("handshake_timeout"), kDayMs);
   out.tls_handshake_timeout_ms = std::min(c.get_int("ssl_handshake_timeout"), kDayMs);
   out.login_delay_ms = c.get_int("warren.login_delay");

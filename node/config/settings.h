@@ -50,6 +50,9 @@ struct ConnectionSettings {
   bool proxy_protocol{false};
   std::int64_t read_buffer{256 << 10}, output_buffer{512 << 10}, publish_window{1 << 20};
   std::int64_t unauthenticated_connections{4096};
+  std::uint32_t session_max{64}, link_max{256};  ///< of AMQP 1.0, as the next two
+  bool message_size_given{false};                ///< otherwise RabbitMQ 4's default applies
+  bool anonymous_user_given{false};              ///< likewise
 };
 
 /// auth_oauth2.*; the keys are still in their files.

@@ -1,0 +1,374 @@
+#include "node/protocols/amqp10/connection.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "node/protocols/amqp10/faults.h"
+#include "node/protocols/amqp10/handshake.h"
+#include "node/protocols/amqp10/session.h"
+
+namespace warren::amqp10 {
+namespace {
+
+using broker::PublishGate;
+
+constexpr broker::ProtocolNames kPlainNames{"{1,0}", "AMQP 1.0", "amqp10", "amqp"};
+constexpr broker::ProtocolNames kWebNames{"Web AMQP 1-0", "Web AMQP 1.0", "amqp10", "amqp"};
+constexpr std::size_t kOutputBeforeLoginMax = 16 << 10;
+/// The interval of Protocol::tick. A shorter idle time-out than two of them cannot be served.
+constexpr Millis kConnectionTickMs = 500;
+constexpr Millis kCloseWaitMs = 1000;
+/// An attach or a begin counts as this many bytes in the budget of a turn.
+constexpr std::size_t kSetupCostBytes = 32 << 10;
+
+}  // namespace
+
+Connection::Connection(broker::Broker& broker, broker::SessionDriver& driver, broker::PeerInfo peer,
+                       broker::Amqp10Options options)
+    : ClientSession(broker, std::move(peer), options.web ? kWebNames : kPlainNames),
+      driver_(driver),
+      options_(std::move(options)),
+      since_ms_(broker.steady_ms()),
+      received_ms_(since_ms_),
+      sent_ms_(since_ms_) {
+  set_output(output_);
+  note_first_byte();
+}
+
+Connection::~Connection() { disconnected("the node closed the connection"); }
+
+// ---- input --------------------------------------------------------------------------------------
+
+bool Connection::paused() const {
+  if (state_ > State::running) return state_ == State::ending;
+  return holds_ != 0 || gate_ != PublishGate::open;
+}
+
+void Connection::go_on() {
+  --holds_;
+  touch();
+}
+
+std::size_t Connection::on_bytes(std::string_view bytes, Millis now) {
+  received_ms_ = now;
+  std::size_t done = 0;
+  while (done < bytes.size() && !paused() && !finished() && output_.size() <= output_max()) {
+    const std::string_view rest = bytes.substr(done);
+    const bool header = state_ == State::sasl_header || state_ == State::amqp_header;
+    const std::size_t taken = header                     ? take_header(rest)
+                              : state_ == State::closing ? skip_to_close(rest)
+                                                         : take_frame(rest);
+    if (taken == 0) break;
+    done += taken;
+  }
+  for (const auto& [channel, session] : sessions_) session->hand_over();
+  touch();
+  return done;
+}
+
+std::size_t Connection::take_header(std::string_view bytes) {
+  const bool sasl = state_ == State::sasl_header;
+  const std::string_view wanted = sasl ? kSaslHeader : kAmqpHeader;
+  if (bytes.size() < wanted.size()) return 0;
+  if (bytes.starts_with(wanted)) {
+    output_.append(sasl ? sasl_greeting(*this, options_) : std::string(wanted));
+    state_ = sasl ? State::sasl : State::opening;
+  } else {
+    output_.append(wanted);
+    drop(LogLevel::warning,
+         sasl ? "the client did not begin with SASL" : "wrong protocol header after SASL");
+  }
+  return wanted.size();
+}
+
+std::size_t Connection::take_frame(std::string_view bytes) {
+  const auto frame =
+      read_frame(bytes, state_ == State::running ? options_.frame_max : options_.initial_frame_max);
+  if (!frame) {
+    framing_lost_ = true;
+    fail(make_fault(condition::kFramingError, frame.error().text));
+    return bytes.size();
+  }
+  if (frame->body.empty()) return frame->size;
+  if ((frame->type == FrameType::sasl) != (state_ == State::sasl)) {
+    fail({condition::kFramingError, "unexpected frame type"});
+  } else if (state_ == State::sasl) {
+    on_sasl(frame->body);
+  } else if (const auto performative = read_performative(frame->body); !performative) {
+    const Error& error = performative.error();
+    fail({error.code == Errc::corruption ? condition::kDecodeError : condition::kInvalidField,
+          error.text});
+  } else if (!dispatch(frame->channel, *performative, frame->body)) {
+    return 0;
+  }
+  return frame->size;
+}
+
+std::size_t Connection::skip_to_close(std::string_view bytes) {
+  if (framing_lost_) return bytes.size();
+  const auto frame = read_frame(bytes, options_.frame_max);
+  framing_lost_ = !frame;
+  if (!frame) return bytes.size();
+  if (const auto performative = read_performative(frame->body);
+      performative && std::holds_alternative<Close>(*performative))
+    state_ = State::closed;
+  return frame->size;
+}
+
+bool Connection::dispatch(std::uint16_t channel, const Performative& performative,
+                          std::string_view body) {
+  const auto found = sessions_.find(channel);
+  const auto* open = std::get_if<Open>(&performative);
+  if (const auto* close = std::get_if<Close>(&performative)) {
+    client_closed_ = true;
+    const bool plain = close->error.condition.empty();
+    shut({}, plain ? LogLevel::info : LogLevel::warning,
+         plain ? "closed by the client" : "closed by the client with " + log_text(close->error));
+  } else if ((open != nullptr) != (state_ == State::opening)) {
+    fail({condition::kIllegalState, "open must be the first frame, and be sent only once"});
+  } else if (open != nullptr) {
+    on_open(*open);
+  } else if (const auto* begin = std::get_if<Begin>(&performative)) {
+    on_begin(channel, *begin);
+  } else if (found == sessions_.end()) {
+    fail({channel > channel_max_ ? condition::kFramingError : condition::kIllegalState,
+          fmt::format("channel {} has no session", channel)});
+  } else if (std::holds_alternative<End>(performative)) {
+    found->second->on_end();
+    sessions_.erase(found);
+  } else if (const auto* transfer = std::get_if<Transfer>(&performative)) {
+    if (!admits_transfer(*found->second)) return false;
+    found->second->on_transfer(*transfer);
+  } else if (std::holds_alternative<Attach>(performative)) {
+    if (!broker().flow().admits_part(*this)) gate_ = PublishGate::flow;
+    if (gate_ != PublishGate::open) return false;
+    broker().flow().count_bytes(kSetupCostBytes);
+    found->second->on_attach(body);
+  } else {
+    found->second->on_frame(performative);
+  }
+  return true;
+}
+
+/// During an alarm the sessions close their windows, and the transfers that were allowed before are
+/// still taken. The connection is therefore still read, and its receivers can empty the queues.
+bool Connection::admits_transfer(const Session& session) {
+  gate_ = gate();
+  if (gate_ == PublishGate::alarm && session.expects_transfers())
+    gate_ = broker().flow().admits_part(*this) ? PublishGate::open : PublishGate::flow;
+  return gate_ == PublishGate::open;
+}
+
+// ---- the handshake ------------------------------------------------------------------------------
+
+void Connection::on_sasl(std::string_view body) {
+  const auto said = read_sasl_response(body);
+  if (!said) return drop(LogLevel::warning, said.error().text);
+  const bool first = challenged_.empty();
+  const std::string mechanism = first ? std::string(said->mechanism) : challenged_;
+  if (first && !said->response && (mechanism == "PLAIN" || mechanism == "AMQPLAIN")) {
+    challenged_ = mechanism;
+    scratch_.clear();
+    append_empty_sasl_challenge(scratch_);
+    return output_.append(scratch_);
+  }
+  const auto claim = sasl_claim(*this, options_, mechanism, said->response.value_or(""));
+  if (!claim) {
+    refuse_login(make_fault({}, mechanism).description, fault_of(claim.error()).description);
+    return refuse_sasl();
+  }
+  hold();
+  log_in(mechanism, *claim, [this](const Result<void>& known) {
+    go_on();
+    if (!known) return refuse_sasl();
+    scratch_.clear();
+    append_sasl_outcome(scratch_, true);
+    output_.append(scratch_);
+    state_ = State::amqp_header;
+  });
+}
+
+void Connection::refuse_sasl() {
+  scratch_.clear();
+  append_sasl_outcome(scratch_, false);
+  output_.append(scratch_);
+  drop(LogLevel::warning, "the login was refused");
+}
+
+void Connection::on_open(const Open& open) {
+  if (open.max_frame_size < kFrameSizeLeast)
+    return fail({condition::kFrameSizeTooSmall,
+                 fmt::format("max_frame_size ({} bytes) < minimum frame size ({} bytes)",
+                             open.max_frame_size, kFrameSizeLeast)});
+  if (open.idle_time_out_ms != 0 && open.idle_time_out_ms < 2 * kConnectionTickMs)
+    return fail({condition::kNotAllowed,
+                 fmt::format("idle-time-out ({} ms) < minimum idle-time-out ({} ms)",
+                             open.idle_time_out_ms, 2 * kConnectionTickMs)});
+  container_id_ = open.container_id;
+  properties_ = client_properties_of(open);
+  frame_max_ = open.max_frame_size;
+  channel_max_ = static_cast<std::uint16_t>(
+      std::min<std::uint32_t>(open.channel_max, options_.sessions_max - 1));
+  client_idle_ms_ = open.idle_time_out_ms;
+  hold();
+  enter_vhost(vhost_of(open, options_), [this](const Result<void>& entered) {
+    go_on();
+    if (!entered) return fail(fault_of(entered.error()));
+    output_.append(open_frame(broker(), options_, channel_max_));
+    state_ = State::running;
+  });
+}
+
+void Connection::on_begin(std::uint16_t channel, const Begin& begin) {
+  if (channel > channel_max_)
+    return fail({condition::kFramingError,
+                 fmt::format("channel number ({}) exceeds maximum channel number ({})", channel,
+                             channel_max_)});
+  if (sessions_.contains(channel) || begin.remote_channel)
+    return fail({condition::kIllegalState, fmt::format("unexpected begin on channel {}", channel)});
+  if (const auto room = broker().clients().admit_channel(user()); !room)
+    return fail(fault_of(room.error()));
+  sessions_.emplace(channel, std::make_unique<Session>(*this, channel, begin));
+}
+
+// ---- output -------------------------------------------------------------------------------------
+
+/// A client that is behind with its deliveries must still be able to settle them.
+std::size_t Connection::output_max() const {
+  return trusted() ? std::max<std::size_t>(4 << 20, 2 * broker().options().output_bytes)
+                   : kOutputBeforeLoginMax;
+}
+
+void Connection::on_sent(Millis now) {
+  sent_ms_ = now;
+  if (!starvation_ended()) return;
+  for (const auto& [channel, session] : sessions_) session->output_drained();
+}
+
+void Connection::flush() {
+  for (const auto& [channel, session] : sessions_) session->flush();
+  if (!paused() && !finished()) driver_.want_read();
+  if (!output_.empty() || finished()) driver_.want_write();
+}
+
+void Connection::gate_changed() {
+  gate_ = PublishGate::open;  // the next transfer finds out
+  touch();
+}
+
+void Connection::alarm_changed() {
+  for (const auto& [channel, session] : sessions_) session->alarm_changed();
+  gate_changed();
+}
+
+// ---- the end ------------------------------------------------------------------------------------
+
+void Connection::fail(Fault fault) {
+  const std::string why = log_text(fault);
+  shut(std::move(fault), LogLevel::error, why);
+}
+
+void Connection::close(broker::CloseReason reason, std::string text) {
+  const bool expired = reason == broker::CloseReason::credentials_expired;
+  shut(make_fault(expired ? condition::kUnauthorized : condition::kForced, text), LogLevel::warning,
+       text);
+}
+
+void Connection::shut(Fault fault, LogLevel level, const std::string& why) {
+  if (state_ < State::opening) return drop(level, why);
+  if (state_ > State::running) return;
+  if (state_ == State::opening) output_.append(open_frame(broker(), options_, channel_max_));
+  state_ = State::ending;
+  for (const auto& [channel, session] : sessions_) session->stop();
+  const auto finish = [this, last = Close{std::move(fault)}] {
+    if (state_ != State::ending) return;
+    send(0, last);
+    state_ = client_closed_ ? State::closed : State::closing;
+    since_ms_ = broker().steady_ms();
+  };
+  if (end(level, why, finish)) finish();
+}
+
+void Connection::drop(LogLevel level, const std::string& why) {
+  if (std::exchange(state_, State::closed) == State::closed) return;
+  for (const auto& [channel, session] : sessions_) session->stop();
+  end(level, why, [] {});
+  touch();
+}
+
+void Connection::disconnected(const std::string& why) { drop(LogLevel::warning, why); }
+
+void Connection::tick() {
+  const Millis now = broker().steady_ms();
+  if (state_ < State::running && now - since_ms_ > options_.handshake_ms)
+    return drop(LogLevel::warning, "the connection was not opened in time");
+  if (state_ == State::closing && now - since_ms_ > kCloseWaitMs) return drop(LogLevel::info, {});
+  if (state_ != State::running) return;
+  if (paused() || output_.size() > output_max() / 2) received_ms_ = now;  // the socket is not read
+  if (options_.silence_max_ms != 0 && now - received_ms_ > options_.silence_max_ms)
+    return fail({condition::kResourceLimit,
+                 fmt::format("no frame received from the client for {} ms", now - received_ms_)});
+  if (client_idle_ms_ != 0 && output_.empty() &&
+      now - sent_ms_ + kConnectionTickMs > client_idle_ms_ / 2) {
+    output_.append(kEmptyFrame);
+    touch();
+  }
+  for (const auto& [channel, session] : sessions_) session->tick(now);
+  close_if_expired();
+}
+
+// ---- what the broker asks for -------------------------------------------------------------------
+
+void Connection::recheck() {
+  for (const auto& [channel, session] : sessions_)
+    if (session->active()) session->subscriptions().recheck_permissions();
+}
+
+broker::ClientInfo Connection::info() const {
+  using broker::ClientState;
+  broker::ClientInfo info;
+  info.state = state_ < State::opening    ? ClientState::starting
+               : state_ == State::opening ? ClientState::opening
+               : state_ == State::running ? ClientState::running
+               : state_ == State::closed  ? ClientState::closed
+                                          : ClientState::closing;
+  info.gate = gate_;
+  for (const auto& [channel, session] : sessions_) {
+    info.channels += session->active() ? 1 : 0;
+    if (session->blocked()) info.gate = PublishGate::alarm;
+  }
+  info.output_bytes = output_.size();
+  info.heartbeat_s = static_cast<std::uint16_t>(options_.silence_max_ms / 1000);
+  info.channel_max = channel_max_;
+  info.frame_max = std::min(frame_max_, options_.frame_max);
+  return info;
+}
+
+FieldTable Connection::details() const {
+  FieldTable table;
+  table.set("container_id", FieldValue(container_id_));
+  return table;
+}
+
+FieldArray Connection::sessions() const {
+  FieldArray all;
+  for (const auto& [channel, session] : sessions_)
+    if (session->active()) all.emplace_back(session->describe());
+  return all;
+}
+
+void Connection::each_channel(const std::function<void(const broker::ChannelInfo&)>& visit) const {
+  for (const auto& [channel, session] : sessions_)
+    if (session->active()) visit(session->info());
+}
+
+std::optional<broker::ChannelInfo> Connection::channel(std::uint16_t number) const {
+  const auto found = sessions_.find(static_cast<std::uint16_t>(number - 1));
+  if (found == sessions_.end() || !found->second->active()) return std::nullopt;
+  return found->second->info();
+}
+
+}  // namespace warren::amqp10

@@ -1,0 +1,121 @@
+#pragma once
+// An AMQP 1.0 connection: reads frames, logs the client in, gives each frame to its session, and
+// closes. Pure; the socket is behind SessionDriver.
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "node/clients/client_session.h"
+#include "node/protocols/amqp10/amqp10.h"
+#include "node/wire/amqp10/frames.h"
+#include "node/wire/amqp10/performatives.h"
+
+namespace warren::amqp10 {
+
+class Session;
+
+/// Owner: its driver. Frames are handled one at a time: while a session waits for the cluster to
+/// complete one, no further frame is read.
+class Connection final : public broker::ClientSession {
+ public:
+  Connection(broker::Broker& broker, broker::SessionDriver& driver, broker::PeerInfo peer,
+             broker::Amqp10Options options);
+  ~Connection() override;
+
+  // ---- for sessions and links ----
+  const broker::Amqp10Options& options() const { return options_; }
+  const std::string& container_id() const { return container_id_; }
+  /// The largest frame that the client accepts.
+  std::uint32_t frame_max() const { return frame_max_; }
+  template <class Body>
+  void send(std::uint16_t channel, const Body& body) {
+    scratch_.clear();
+    append_frame(scratch_, channel, body);
+    output_.append(scratch_);
+    touch();
+  }
+  /// Stops reading frames until the matching go_on().
+  void hold() { ++holds_; }
+  void go_on();
+  /// Closes the connection with this error.
+  void fail(Fault fault);
+  using ClientSession::renew_secret;
+  /// The memory of the messages whose last transfer has not arrived.
+  std::uint64_t partial_bytes{0};
+
+  // ---- Client ----
+  void flush() override;
+  void gate_changed() override;
+  void alarm_changed() override;
+  void recheck() override;
+  void close(broker::CloseReason reason, std::string text) override;
+  broker::ClientInfo info() const override;
+  const FieldTable& properties() const override { return properties_; }
+  FieldTable details() const override;
+  FieldArray sessions() const override;
+  void each_channel(const std::function<void(const broker::ChannelInfo&)>& visit) const override;
+  std::optional<broker::ChannelInfo> channel(std::uint16_t number) const override;
+
+  // ---- Protocol ----
+  std::size_t on_bytes(std::string_view bytes, Millis now) override;
+  OutputBuffer& output() override { return output_; }
+  std::size_t output_max() const override;
+  void on_sent(Millis now) override;
+  bool paused() const override;
+  bool finished() const override { return state_ == State::closed; }
+  bool trusted() const override { return !vhost_name().empty(); }
+  void tick() override;
+  void disconnected(const std::string& why) override;
+
+ private:
+  enum class State : std::uint8_t {
+    sasl_header,
+    sasl,
+    amqp_header,
+    opening,  ///< the client's open has not been accepted
+    running,
+    ending,   ///< waits for the deletion of its exclusive queues
+    closing,  ///< has sent close, and waits for the client's
+    closed
+  };
+
+  std::size_t take_header(std::string_view bytes);
+  std::size_t take_frame(std::string_view bytes);
+  std::size_t skip_to_close(std::string_view bytes);
+  void on_sasl(std::string_view body);
+  void refuse_sasl();
+  void on_open(const Open& open);
+  /// Returns false if the frame has to be offered again.
+  bool dispatch(std::uint16_t channel, const Performative& performative, std::string_view body);
+  bool admits_transfer(const Session& session);
+  void on_begin(std::uint16_t channel, const Begin& begin);
+  /// Ends the sessions, and sends close when the exclusive queues are gone.
+  void shut(Fault fault, LogLevel level, const std::string& why);
+  /// Ends the connection without a close frame.
+  void drop(LogLevel level, const std::string& why);
+
+  broker::SessionDriver& driver_;
+  const broker::Amqp10Options options_;
+  OutputBuffer output_;
+  std::string scratch_;
+  State state_{State::sasl_header};
+  broker::PublishGate gate_{broker::PublishGate::open};
+  int holds_{0};
+  bool client_closed_{false};
+  bool framing_lost_{false};  // no further frame can be found in the input
+  std::string challenged_;    // the mechanism whose response is awaited
+  std::string container_id_;
+  FieldTable properties_;
+  std::uint32_t frame_max_{kFrameSizeLeast};
+  std::uint16_t channel_max_{0};
+  Millis client_idle_ms_{0};
+  Millis since_ms_;  // the start of the handshake, or of the wait for the client's close
+  Millis received_ms_, sent_ms_;
+  std::map<std::uint16_t, std::unique_ptr<Session>> sessions_;
+};
+
+}  // namespace warren::amqp10

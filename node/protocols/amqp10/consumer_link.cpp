@@ -1,0 +1,225 @@
+#include "node/protocols/amqp10/consumer_link.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "node/protocols/amqp10/faults.h"
+
+namespace warren::amqp10 {
+namespace {
+
+/// A stream hands over this many messages before the session has acknowledged them. The limit for
+/// a filter bounds the work of a turn in which nothing matches.
+constexpr std::uint32_t kStreamPrefetch = 4096, kFilteredPrefetch = 256;
+/// A drain ends when a queue that is not empty has delivered nothing for this long. That is the
+/// case at the end of a stream, in a paused queue, and for a consumer that is not the active one.
+constexpr Millis kDrainIdleMs = 400;
+
+}  // namespace
+
+/// A sink outlives its link while the client holds deliveries or the queue has not let it go.
+class ConsumerLink::Sink final : public broker::Subscription {
+ public:
+  explicit Sink(ConsumerLink& owner) : link_(&owner) {
+    credit = 0;
+    owner.sink_ = this;
+  }
+  ~Sink() override { separate(); }
+
+  void separate() {
+    credit = 0;
+    if (link_ != nullptr) std::exchange(link_, nullptr)->sink_ = nullptr;
+  }
+  void deliver(const broker::Delivery& delivery) override {
+    if (link_ != nullptr) link_->deliver(delivery);
+  }
+
+ private:
+  void on_cancelled() override {
+    if (link_ != nullptr) link_->on_cancelled();
+  }
+
+  ConsumerLink* link_;
+};
+
+ConsumerLink::~ConsumerLink() {
+  if (sink_ != nullptr) sink_->separate();
+}
+
+// ---- the source ---------------------------------------------------------------------------------
+
+void ConsumerLink::open() {
+  if (terminus().dynamic)
+    return declare_own_queue([this] {
+      queue_ = own_queue();
+      subscribe();
+    });
+  const auto source = parse_address(terminus().address.value_or(""));
+  if (!source) return fail(make_fault(condition::kInvalidField, source.error().text));
+  if (!source->is_queue && (!source->version_1 || source->exchange.empty()))
+    return fail(Fault{condition::kInvalidField, "the address of a source must be /queues/QUEUE"});
+  if (!source->is_queue) return declare_own_queue([this, from = *source] { bind_own_queue(from); });
+  queue_ = source->key;
+  source->declares ? ensure_queue(queue_, [this] { subscribe(); }) : subscribe();
+}
+
+void ConsumerLink::bind_own_queue(const Address& source) {
+  metadata::BindingDef def;
+  def.vhost = caller().vhost_name();
+  def.source = source.exchange;
+  def.destination = queue_ = own_queue();
+  def.routing_key = source.key;
+  session().topology().bind(
+      def, [this](const Result<void>& bound) { bound ? subscribe() : fail(bound.error()); });
+}
+
+broker::ConsumerSpec ConsumerLink::consumer_spec(const metadata::QueueDef& def) {
+  constexpr std::size_t kTagMax = 200;
+  broker::ConsumerSpec spec;
+  tag_ = request().name.size() <= kTagMax ? request().name : "link";
+  while (tag_.empty() || session().subscriptions().has(tag_))
+    tag_ += fmt::format("-{}", handle());
+  spec.tag = tag_;
+  const bool stream = def.type == metadata::QueueType::stream;
+  if (stream) spec.arguments = filter_.emplace(terminus().filter).consumer_arguments();
+  if (const auto priority = request().properties.find("rabbitmq:priority").as_integer();
+      priority && !stream)
+    spec.arguments.set("x-priority", FieldValue(*priority));
+  session().subscriptions().set_prefetch(!stream              ? 0
+                                         : filter_->selects() ? kFilteredPrefetch
+                                                              : kStreamPrefetch);
+  return spec;
+}
+
+void ConsumerLink::subscribe(broker::Attempt attempt) {
+  const auto again = [this](broker::Attempt next) { subscribe(next); };
+  const auto queue = caller().readable_queue(queue_);
+  if (!queue) return retry_or_fail(queue.error(), attempt, again);
+  const auto done = [this](const Result<void>& subscribed) {
+    // Here a denial means that the queue has an exclusive consumer.
+    if (!subscribed && subscribed.error().code == Errc::permission_denied)
+      return fail(make_fault(condition::kResourceLocked, subscribed.error().text));
+    if (!subscribed) return fail(subscribed.error());
+    terminus().filter = filter_ ? value_of(filter_->in_effect()) : Value();
+    terminus().distribution_mode = filter_ ? "copy" : "move";
+    accept({});
+    if (cancellation_) fail(*cancellation_);
+  };
+  broker::ConsumerSpec spec = consumer_spec((*queue)->def());
+  const auto asked = session().subscriptions().subscribe(queue_, std::move(spec),
+                                                         std::make_unique<Sink>(*this), done);
+  if (!asked) retry_or_fail(asked.error(), attempt, again);
+}
+
+void ConsumerLink::leave(const Then& then) {
+  if (sink_ == nullptr) return then();
+  // The client need not wait for the queue, unless the end of this consumer may delete it.
+  const bool waits = sink_->queue().def().auto_delete;
+  sink_->separate();
+  if (!session().active() || cancellation_) return then();
+  session().deliveries().acknowledge_sent();
+  session().subscriptions().drop(tag_, waits ? then : Then());
+  if (!waits) then();
+}
+
+void ConsumerLink::on_cancelled() {
+  if (const auto allowed = caller().may_read(queue_);
+      !allowed && !access::is_pending(allowed.error()))
+    session().fail_later(fault_of(allowed.error()));
+  const std::string queue = caller().where("queue", queue_);
+  cancellation_ = sink_->queue().reachable()
+                      ? make_fault(condition::kResourceDeleted, queue + " has been deleted")
+                      : make_fault(condition::kDetachForced, "the node of " + queue + " is down");
+  sink_->separate();
+  if (attached()) want_flush();
+}
+
+// ---- deliveries ---------------------------------------------------------------------------------
+
+void ConsumerLink::deliver(const broker::Delivery& delivery) {
+  if (draining()) {
+    ++events_;
+    busy_ms_ = caller().broker().steady_ms();
+    want_flush();
+  }
+  if (filter_ && filter_->selects() &&
+      !filter_->matches(delivery.message, caller().broker().wall_ms())) {
+    holder_ = delivery.holder;
+    skipped_.push_back(delivery.position);
+    return want_flush();
+  }
+  DeliveryFacts facts;
+  facts.first_acquirer = !delivery.redelivered && !filter_;
+  facts.delivery_count = delivery.failed_count;
+  if (delivery.delivery_count != 0) facts.returns = delivery.delivery_count;
+  if (filter_) facts.stream_offset = delivery.position - 1;
+  OutgoingMessage& message = session().outgoing();
+  message.build(delivery.message, facts);
+  const bool fits = use_credit(message.size());
+  sink_->credit = credit();
+  if (!fits) return;  // the end of the session returns the message
+  const bool settled = request().snd_settle_mode == SenderSettles::settled;
+  session().deliveries().send_held(
+      handle(), session().subscriptions().hold(*sink_, delivery), settled, settled || filter_,
+      {message.front(), message.body(), message.back(), delivery.block});
+}
+
+// ---- credit -------------------------------------------------------------------------------------
+
+void ConsumerLink::on_credit() {
+  if (sink_ == nullptr) return;
+  ++events_;
+  busy_ms_ = caller().broker().steady_ms();
+  sink_->credit = credit();
+  session().subscriptions().resume(*sink_);
+  if (owes_flow()) want_flush();
+}
+
+void ConsumerLink::want_flush() {
+  if (!std::exchange(flush_due_, true)) session().want_flush(handle());
+}
+
+void ConsumerLink::flush() {
+  flush_due_ = false;
+  if (cancellation_) return fail(*cancellation_);
+  if (!skipped_.empty()) sink_->queue().settle(holder_, skipped_, broker::Settle::ack);
+  skipped_.clear();
+  if (owes_flow() && !asking_) ask_depth();
+}
+
+/// The answer follows the deliveries that the queue has sent before, also from another node.
+void ConsumerLink::ask_depth() {
+  asking_ = true;
+  sink_->queue().ask_depth([this, alive = std::weak_ptr(alive_),
+                            asked_at = events_](const broker::Asked<broker::QueueDepth>& depth) {
+    if (alive.expired() || sink_ == nullptr) return;
+    asking_ = false;
+    available_ = filter_ ? 0 : depth.value.ready;
+    const bool current = asked_at == events_;
+    answer(current && depth.value.ready == 0);
+    if (!current) want_flush();
+  });
+}
+
+void ConsumerLink::answer(bool exhausted) {
+  const Deliveries& deliveries = session().deliveries();
+  // Messages may be waiting for room on their way from the queue to the client.
+  const bool held_up = deliveries.window() == 0 || !session().connection().output_open();
+  answer_flow(deliveries.backlog() == 0 && (credit() == 0 || (exhausted && !held_up)), available_);
+  sink_->credit = credit();
+}
+
+void ConsumerLink::tick(Millis now) {
+  if (!draining() || sink_ == nullptr || asking_) return;
+  if (session().deliveries().blocked() || !session().connection().output_open()) busy_ms_ = now;
+  answer(now - busy_ms_ >= kDrainIdleMs);
+}
+
+FieldTable ConsumerLink::describe() const {
+  FieldTable row = OutgoingLink::describe();
+  row.set("queue_name", FieldValue(queue_));
+  return row;
+}
+
+}  // namespace warren::amqp10

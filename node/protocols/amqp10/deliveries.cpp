@@ -1,0 +1,140 @@
+#include "node/protocols/amqp10/deliveries.h"
+
+#include "node/protocols/amqp10/connection.h"
+
+namespace warren::amqp10 {
+namespace {
+
+/// Larger frames would hold the frames of other sessions back for longer.
+constexpr std::uint32_t kOutgoingFrameMax = 1 << 20;
+
+std::size_t payload_max_of(const Connection& connection) {
+  return std::min(connection.frame_max(), kOutgoingFrameMax) - kTransferFrontBytes;
+}
+
+broker::Settle settlement_of(const Disposition& disposition) {
+  using broker::Settle;
+  if (disposition.outcome == Outcome::accepted) return Settle::ack;
+  if (disposition.outcome == Outcome::rejected || disposition.undeliverable_here)
+    return Settle::reject;
+  return disposition.delivery_failed ? Settle::failed : Settle::requeue;
+}
+
+}  // namespace
+
+void Deliveries::send_held(std::uint32_t handle, std::uint64_t tag, bool settled, bool acknowledge,
+                           const Payload& payload) {
+  last_tag_ = tag;
+  if (acknowledge) {
+    if (to_acknowledge_.empty() || to_acknowledge_.back().second + 1 != tag)
+      to_acknowledge_.emplace_back(tag, tag);
+    to_acknowledge_.back().second = tag;
+  }
+  send(handle, tag, settled, payload);
+}
+
+void Deliveries::send_unheld(std::uint32_t handle, const Payload& payload) {
+  send(handle, 0, true, payload);
+}
+
+void Deliveries::send(std::uint32_t handle, std::uint64_t tag, bool settled,
+                      const Payload& payload) {
+  const std::size_t size = payload.front.size() + payload.body.size() + payload.back.size();
+  if (tag != 0 && !blocked() && size <= payload_max_of(connection_)) [[likely]] {
+    write_frame(handle, tag, settled, false, {payload.front, payload.body, payload.back},
+                payload.block);
+  } else {
+    backlog_.push_back({handle, tag, settled, std::string(payload.front), payload.body,
+                        std::string(payload.back),
+                        payload.block == nullptr ? BlockRef() : *payload.block});
+    write_backlog();
+  }
+  if (blocked()) subscriptions_.hold_back(true);
+  connection_.touch();
+}
+
+void Deliveries::write_frame(std::uint32_t handle, std::uint64_t tag, bool settled, bool more,
+                             const Pieces& pieces, const BlockRef* block) {
+  const auto& [front, body, back] = pieces;
+  const std::size_t size = front.size() + body.size() + back.size();
+  const TransferFront fields{channel_, handle, static_cast<std::uint32_t>(tag - 1), settled, more};
+  OutputBuffer& out = connection_.output();
+  const bool shares = body.size() >= OutputBuffer::kShareFrom;
+  char* at = out.reserve(kTransferFrontBytes + (shares ? front.size() : size));
+  write_transfer_front(at, fields, size);
+  at = std::ranges::copy(front, at + kTransferFrontBytes).out;
+  if (shares) {
+    out.append_shared(*block, body);
+    if (!back.empty()) out.append(back);
+  } else {
+    std::ranges::copy(back, std::ranges::copy(body, at).out);
+  }
+  --window_;
+  ++next_outgoing_id_;
+}
+
+void Deliveries::write_backlog() {
+  while (window_ != 0 && !backlog_.empty()) {
+    Unsent& next = backlog_.front();
+    // A held message begins at once, because its id is taken and no later one may overtake it.
+    if ((next.tag == 0 || next.sent != 0) && !connection_.output_open())
+      return connection_.starve();
+    if (next.tag == 0) last_tag_ = next.tag = subscriptions_.take_tag();
+    Pieces pieces{next.front, next.body, next.back};
+    std::size_t skip = next.sent, room = payload_max_of(connection_);
+    for (std::string_view& piece : pieces) {
+      const std::size_t skipped = std::min(skip, piece.size());
+      piece = piece.substr(skipped, room);
+      skip -= skipped;
+      room -= piece.size();
+      next.sent += piece.size();
+    }
+    const bool more = next.sent < next.front.size() + next.body.size() + next.back.size();
+    write_frame(next.handle, next.tag, next.settled, more, pieces, &next.block);
+    if (!more) backlog_.pop_front();
+  }
+}
+
+void Deliveries::forget(std::uint32_t handle) {
+  std::erase_if(backlog_, [handle](const Unsent& unsent) { return unsent.handle == handle; });
+}
+
+void Deliveries::set_window(std::uint32_t next_incoming_id, std::uint32_t incoming_window) {
+  window_ = remaining_of(incoming_window, next_incoming_id, next_outgoing_id_);
+  write_backlog();
+  subscriptions_.hold_back(blocked());
+}
+
+void Deliveries::on_disposition(const Disposition& disposition) {
+  if (!disposition.receiver || (!disposition.settled && disposition.outcome == Outcome::none))
+    return;
+  const auto tag_of = [this](std::uint32_t id) {
+    const auto age = static_cast<std::int32_t>(next_delivery_id() - id);
+    return static_cast<std::int64_t>(last_tag_) + 1 - age;
+  };
+  const std::int64_t first = std::max<std::int64_t>(tag_of(disposition.first), 1);
+  const std::int64_t last = tag_of(disposition.last);
+  acknowledge_sent();  // the range may include settled deliveries
+  if (first <= last)
+    subscriptions_.settle_between(static_cast<std::uint64_t>(first),
+                                  static_cast<std::uint64_t>(last), settlement_of(disposition));
+  if (disposition.settled) return;
+  Disposition answer = disposition;
+  answer.receiver = false;
+  answer.settled = true;
+  connection_.send(channel_, answer);
+}
+
+void Deliveries::acknowledge_sent() {
+  for (const auto& [first, last] : to_acknowledge_)
+    subscriptions_.settle_between(first, last, broker::Settle::ack);
+  to_acknowledge_.clear();
+}
+
+void Deliveries::flush() {
+  acknowledge_sent();
+  write_backlog();
+  subscriptions_.hold_back(blocked());
+}
+
+}  // namespace warren::amqp10

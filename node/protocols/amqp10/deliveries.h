@@ -1,0 +1,94 @@
+#pragma once
+// The messages that one session sends to its client: their delivery ids, the client's window and
+// frame size, and the client's dispositions.
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "node/clients/subscriptions.h"
+#include "node/wire/amqp10/performatives.h"
+
+namespace warren::amqp10 {
+
+class Connection;
+
+/// Owner: its session. A delivery's id is its tag in Subscriptions less one, modulo 2^32.
+/// Invariant: while blocked() holds, no consumer takes a message, so the ids leave in order.
+class Deliveries final {
+ public:
+  /// An encoded message in three pieces.
+  struct Payload {
+    std::string_view front, body{}, back{};
+    const BlockRef* block{nullptr};  ///< owns `body`; may be null only if that is empty
+  };
+
+  Deliveries(Connection& connection, std::uint16_t channel, broker::Subscriptions& subscriptions)
+      : connection_(connection), channel_(channel), subscriptions_(subscriptions) {}
+
+  /// Sends a message of a queue. `tag` is the result of Subscriptions::hold. With `acknowledge`,
+  /// the queue is told at the end of the turn that the message is done with.
+  void send_held(std::uint32_t handle, std::uint64_t tag, bool settled, bool acknowledge,
+                 const Payload& payload);
+  /// Sends a settled message that no queue holds.
+  void send_unheld(std::uint32_t handle, const Payload& payload);
+  /// Drops what has not been sent for a link that is detached.
+  void forget(std::uint32_t handle);
+
+  /// Takes the fields of the client's begin or flow.
+  void set_window(std::uint32_t next_incoming_id, std::uint32_t incoming_window);
+  void on_disposition(const Disposition& disposition);
+  void acknowledge_sent();
+  /// Sends what the window and the output buffer allow, and stops or resumes the consumers.
+  void flush();
+
+  bool blocked() const { return window_ == 0 || !backlog_.empty(); }
+  /// The number of messages that wait for the window or the output buffer.
+  std::size_t backlog() const { return backlog_.size(); }
+  std::uint32_t window() const { return window_; }
+  std::uint32_t next_outgoing_id() const { return next_outgoing_id_; }
+  std::uint32_t next_delivery_id() const { return static_cast<std::uint32_t>(last_tag_); }
+
+ private:
+  using Pieces = std::array<std::string_view, 3>;
+  struct Unsent {
+    std::uint32_t handle;
+    std::uint64_t tag;  // 0 until the first frame of a message that no queue holds
+    bool settled;
+    std::string front;
+    std::string_view body;
+    std::string back;
+    BlockRef block;
+    std::size_t sent{0};
+  };
+
+  void send(std::uint32_t handle, std::uint64_t tag, bool settled, const Payload& payload);
+  void write_frame(std::uint32_t handle, std::uint64_t tag, bool settled, bool more,
+                   const Pieces& pieces, const BlockRef* block);
+  void write_backlog();
+
+  Connection& connection_;
+  const std::uint16_t channel_;
+  broker::Subscriptions& subscriptions_;
+  std::uint32_t window_{0};  // the transfer frames that the client still takes
+  std::uint32_t next_outgoing_id_{0};
+  std::uint64_t last_tag_{0};
+  std::deque<Unsent> backlog_;
+  std::vector<std::pair<std::uint64_t, std::uint64_t>> to_acknowledge_;  // ranges of tags
+};
+
+/// Returns what is left of a window or of credit that the peer granted when its count was
+/// `counted_there`. The counts are serial numbers, which wrap around.
+inline std::uint32_t remaining_of(std::uint32_t granted, std::uint32_t counted_there,
+                                  std::uint32_t counted_here) {
+  const auto left = std::int64_t{granted} - static_cast<std::int32_t>(counted_here - counted_there);
+  return static_cast<std::uint32_t>(std::clamp<std::int64_t>(left, 0, UINT32_MAX));
+}
+
+}  // namespace warren::amqp10

@@ -1,0 +1,46 @@
+#pragma once
+// A link on which the client sends messages to an exchange, to a queue, or to the address that
+// each message names.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "node/protocols/amqp10/incoming_link.h"
+#include "node/wire/amqp10/address.h"
+
+namespace warren::amqp10 {
+
+class PublisherLink final : public IncomingLink {
+ public:
+  using IncomingLink::IncomingLink;
+
+  void tick(Millis) override { detach_if_queue_deleted(); }
+
+ private:
+  using DeliveryId = std::optional<std::uint32_t>;
+
+  void open() override;
+  void check_target(broker::Attempt attempt = {});
+  Result<void> find_target();
+  void accept_link();
+  void detach_if_queue_deleted();
+
+  void on_message(std::string_view payload, DeliveryId id) override { publish(payload, id, {}); }
+  void publish(std::string_view payload, DeliveryId id, broker::Attempt attempt);
+  /// Holds the session, and returns the function that publishes a copy of the message.
+  broker::Caller::Retry publish_later(std::string_view payload, DeliveryId id);
+  bool take_address(const Value& to, DeliveryId id);
+  void finish(DeliveryId id, std::string_view key);
+  void refuse_route(const Error& error, DeliveryId id);
+  void refuse_message(const Error& error);
+  void reject_or_fail(DeliveryId id, Fault fault);
+
+  bool relays_{false};  // the link has no address of its own
+  Address target_;
+  std::string last_to_;          // of a relay: the text of target_
+  metadata::QueueUid queue_{0};  // of a link to a queue
+};
+
+}  // namespace warren::amqp10
