@@ -3,7 +3,9 @@
 
 #include <cstdint>
 #include <functional>
+#include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "cluster/metadata/catalogue.h"
@@ -47,6 +49,10 @@ struct AppIdentity {
   config::ProtectionSettings protection;                  ///< trusted peers and refused operations
   /// Returns how much of a cluster-wide limit the other nodes use (connection_counts.h).
   std::function<std::uint64_t(std::string_view kind, std::string_view name)> used_elsewhere;
+  /// Returns the host and the port that a member advertises for a listener; the port 0 for none.
+  std::function<std::pair<std::string, std::uint16_t>(std::uint64_t member,
+                                                      std::string_view listener)>
+      advertised_by;
 };
 
 }  // namespace warren::server

@@ -111,9 +111,8 @@ void App::start(std::function<void(Result<void>)> done) {
       if (!life.expired()) done(caught_up);
     });
   });
-  ports_ = std::make_unique<ClientPorts>(
-      settings_, *sockets_, log_,
-      client_protocols(*broker_, settings_, identity_.protection.protocols.get()));
+  ports_ = std::make_unique<ClientPorts>(settings_, *sockets_, log_,
+                                         client_protocols(*broker_, settings_, identity_));
   const auto lead = [this](Millis now) {
     const raft::Core* core = group_->replica().core(kMetadataGroup);
     if (core == nullptr || !core->effective() || maintenance_->draining())

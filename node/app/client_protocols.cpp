@@ -10,10 +10,12 @@
 #include <utility>
 
 #include "base/encoding.h"
+#include "node/app/stream_protocol_row.h"
 #include "node/protocols/amqp091/session.h"
 #include "node/protocols/mqtt/mqtt.h"
 #include "node/protocols/mqtt/state/sessions.h"
 #include "node/protocols/stomp/stomp.h"
+#include "node/protocols/stream/access/entry_conversion.h"
 #include "node/protocols/websocket/websocket.h"
 #include "node/wire/stomp/frame.h"
 
@@ -216,13 +218,16 @@ broker::MakeProtocol amqp091_protocol(broker::Broker& broker, const config::Sett
 
 std::vector<ClientProtocol> client_protocols(broker::Broker& broker,
                                              const config::Settings& settings,
-                                             const config::ProtocolSettings* plugins) {
+                                             const AppIdentity& identity) {
+  const config::ProtocolSettings* plugins = identity.protection.protocols.get();
   broker::install_mqtt_converter();
+  stream_protocol::install_entry_decoder();
   std::vector<ClientProtocol> rows{
       {"amqp", "AMQP 0-9-1", "", settings.listeners, amqp091_protocol(broker, settings)}};
   if (plugins == nullptr) return rows;
   add_mqtt_rows(rows, broker, *plugins);
   add_stomp_rows(rows, broker, *plugins);
+  rows.push_back(stream_protocol_row(broker, settings, identity));
   if (plugins->management_websocket) rows.push_back(web_amqp091_row(broker, settings));
   return rows;
 }

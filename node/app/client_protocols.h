@@ -4,16 +4,17 @@
 #include <functional>
 #include <vector>
 
+#include "node/app/app_identity.h"
 #include "node/config/protocol_settings.h"
 #include "node/net/client_protocol.h"
 
 namespace warren::server {
 
-/// Without `plugins`, only AMQP over TCP is served. Requires: the arguments outlive the result. An
-/// AMQP connection uses the settings that are in force when it opens.
+/// Without the settings of the plugins, only AMQP over TCP is served. Requires: the arguments
+/// outlive the result. An AMQP connection uses the settings that are in force when it opens.
 std::vector<ClientProtocol> client_protocols(broker::Broker& broker,
                                              const config::Settings& settings,
-                                             const config::ProtocolSettings* plugins = nullptr);
+                                             const AppIdentity& identity);
 broker::MakeProtocol amqp091_protocol(broker::Broker& broker, const config::Settings& settings);
 /// Gives the broker its MQTT sessions, with the budgets of `plugins` if there are any. `leads` says
 /// whether this node leads the metadata.

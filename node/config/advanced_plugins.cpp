@@ -32,7 +32,8 @@ constexpr std::array<NamePair, 5> kNestedNames{{
 }};
 
 /// Applications whose settings are checked one by one.
-constexpr std::array<std::string_view, 11> kReviewedApplications{"rabbitmq_mqtt",
+constexpr std::array<std::string_view, 12> kReviewedApplications{"rabbitmq_mqtt",
+                                                                 "rabbitmq_stream",
                                                                  "rabbitmq_web_mqtt",
                                                                  "rabbitmq_stomp",
                                                                  "rabbitmq_web_stomp",
@@ -206,7 +207,7 @@ Result<void> PluginTranslator::client_protocol(const std::string& prefix, const 
 Result<void> PluginTranslator::setting(const std::string& app, const std::string& key,
                                        const Term& value) {
   if (app == "rabbitmq_auth_backend_oauth2") return oauth2("auth_oauth2", key, value);
-  if (app.ends_with("_mqtt") || app.ends_with("_stomp"))
+  if (app.ends_with("_mqtt") || app.ends_with("_stomp") || app == "rabbitmq_stream")
     return client_protocol(app.substr(app.find('_') + 1) + ".", key, value);
   if (app == "rabbitmq_web_dispatch" && key == "auth_backends")
     return refusal(value,

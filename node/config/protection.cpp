@@ -209,7 +209,9 @@ std::string fault_of_entry(const Config& config, const Entry& entry,
   if (std::string_view(entry.spec->key).ends_with("scope_aliases.$num.$name") &&
       !matches_any("*.alias|*.scope", key))
     return "a numbered alias has the parts alias and scope";
-  if (matches_any("listeners.ssl.*|mqtt.listeners.ssl.*|stomp.listeners.ssl.*", key) &&
+  if (matches_any("listeners.ssl.*|mqtt.listeners.ssl.*|stomp.listeners.ssl.*|"
+                  "stream.listeners.ssl.*",
+                  key) &&
       entry.text != "none" && plugins.contains("rabbitmq_trust_store"))
     return "the plugin rabbitmq_trust_store is enabled, and there is no trust store. Put the "
            "certificates to trust into ssl_options.cacertfile, set ssl_options.verify = "

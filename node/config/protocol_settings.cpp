@@ -149,6 +149,19 @@ StompSettings stomp_settings(const Config& c, const Settings& node) {
   return out;
 }
 
+StreamSettings stream_settings(const Config& c, const Settings& node) {
+  const auto port = [&c](const char* key) {
+    return static_cast<std::uint16_t>(c.has_value(key) ? c.get_int(key) : 0);
+  };
+  const std::string host = c.get_string("stream.advertised_host");
+  const std::string tls_host = c.get_string("stream.advertised_tls_host");
+  return {plain_ports(c, node, "stream", 5552),
+          c.get_int("stream.frame_max"),
+          c.get_int("stream.heartbeat"),
+          {host, port("stream.advertised_port"), false},
+          {tls_host.empty() ? host : tls_host, port("stream.advertised_tls_port"), true}};
+}
+
 }  // namespace
 
 ProtocolSettings make_protocol_settings(const Config& config) {
@@ -159,7 +172,8 @@ ProtocolSettings make_protocol_settings(const Config& config) {
           web_settings(config, node, "web_stomp", 15673),
           config.get_string("web_stomp.ws_frame") == "binary",
           config.get_bool("web_stomp.use_http_auth"),
-          config.get_bool("management.websocket")};
+          config.get_bool("management.websocket"),
+          stream_settings(config, node)};
 }
 
 }  // namespace warren::config

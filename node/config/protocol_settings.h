@@ -1,5 +1,6 @@
 #pragma once
-// The settings of MQTT, STOMP and their WebSocket forms. Values, read at the start only.
+// The settings of MQTT, STOMP, their WebSocket forms and the stream protocol. Values, read at the
+// start only.
 
 #include <cstdint>
 #include <optional>
@@ -42,6 +43,12 @@ struct StompSettings {
   std::int64_t login_timeout_ms{0}, max_frame_size{0};
 };
 
+struct StreamSettings {
+  PortSettings ports;
+  std::int64_t frame_max{0}, heartbeat_s{0};
+  Listener advertised, advertised_tls;  ///< a part that is not set is empty or 0
+};
+
 struct WebSocketSettings {
   PortSettings ports;
   std::string path;
@@ -54,6 +61,7 @@ struct ProtocolSettings {
   WebSocketSettings web_mqtt, web_stomp;
   bool web_stomp_binary{false}, web_stomp_http_auth{false};
   bool management_websocket{true};
+  StreamSettings stream;
 };
 
 /// Cannot fail, because load_config has checked every value.

@@ -7,6 +7,7 @@
 #include "cluster/transport/calls/call_args.h"
 #include "node/control/admin_damage.h"
 #include "node/control/admin_mqtt_state.h"
+#include "node/control/admin_stream_clients.h"
 #include "node/control/admin_values.h"
 #include "node/control/audited_call.h"
 #include "node/control/await_leaders.h"
@@ -91,6 +92,7 @@ const AdminTable& admin_methods() {
     add_shovel_methods(all);
     add_backup_methods(all);
     add_mqtt_state_methods(all);
+    add_stream_client_methods(all);
     add_standby_methods(all);
     return all;
   }();

@@ -370,6 +370,8 @@ void add_list_methods(AdminTable& table) {
       Needs::app, [](AdminCall& call) { list_connections_of(call, "Web MQTT"); }, concatenate_rows);
   table["list_stomp_connections"] = cluster_list(
       Needs::app, [](AdminCall& call) { list_connections_of(call, "STOMP"); }, concatenate_rows);
+  table["list_stream_connections"] = cluster_list(
+      Needs::app, [](AdminCall& call) { list_connections_of(call, "stream"); }, concatenate_rows);
   table["list_web_stomp_connections"] = cluster_list(
       Needs::app, [](AdminCall& call) { list_connections_of(call, "Web STOMP"); },
       concatenate_rows);

@@ -27,6 +27,9 @@ struct ClientProtocol {
   /// The paths of the management port at which an upgrade to WebSocket gets this protocol; `*` is
   /// any path.
   std::vector<std::string> upgrade_paths{};
+  /// The addresses that other nodes name to this protocol's clients, with and without TLS. An empty
+  /// address stands for the host of the node's name, and the port 0 for that of the listener.
+  std::vector<config::Listener> advertised{};
 };
 
 }  // namespace warren::server

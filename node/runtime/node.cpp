@@ -3,6 +3,7 @@
 #include "cluster/transport/sockets/tls_files.h"
 #include "node/config/advanced.h"
 #include "node/config/plugins.h"
+#include "node/runtime/advertised_addresses.h"
 #include "node/runtime/connection_counts.h"
 #include "node/runtime/copy_comparison.h"
 #include "node/runtime/data_owner.h"
@@ -338,6 +339,7 @@ void Node::launch(StartMode mode) {
     for (const std::string& other : cluster_->other_names()) sum += used_in(cluster_->peer_status().recent_brief(other), kind, name);
     return sum;
   };
+  identity.advertised_by = advertised_by_members(cluster_->peer_status());
   identity.queues = &cluster_->net().lane(transport::Lane::queues);
   identity.metadata = &cluster_->net().lane(transport::Lane::metadata);
   app_ = std::make_unique<App>(loop_, settings_, identity, *log_, [this](const Error& error) {

@@ -14,6 +14,7 @@
 #include "node/app/maintenance.h"
 #include "node/net/client_ports.h"
 #include "node/queues/logs/group_members.h"
+#include "node/runtime/advertised_addresses.h"
 #include "node/runtime/lost_members.h"
 #include "node/runtime/node.h"
 #include "node/runtime/partition_watch.h"
@@ -102,6 +103,7 @@ json::object node_brief_of(Node& node) {
       {"started_ms", node.started_wall_ms()},
       {"synced_batches", group != nullptr ? app->store().synced_batches() : 0},
       {"listeners", listeners_json(node)},
+      {"advertised", advertised_addresses(node)},
       {"flags", membership::to_json(node.cluster().flags())},
       {"unreachable", running ? unreachable : json::array()}};
 }

@@ -72,6 +72,7 @@ const std::vector<OptionGroup>& option_groups() {
       {"Shovels", &shovel_options()},
       {"MQTT", &mqtt_options()},
       {"STOMP", &stomp_options()},
+      {"The stream protocol", &stream_options()},
       {"WebSocket", &websocket_options()},
       {"Warren's own", &warren_options()},
   };

@@ -15,6 +15,7 @@ const std::vector<OptionSpec>& plugin_options();
 const std::vector<OptionSpec>& shovel_options();
 const std::vector<OptionSpec>& mqtt_options();
 const std::vector<OptionSpec>& stomp_options();
+const std::vector<OptionSpec>& stream_options();
 const std::vector<OptionSpec>& websocket_options();
 const std::vector<OptionSpec>& warren_options();
 

@@ -235,7 +235,7 @@ const std::vector<ForeignPrefix>& foreign_prefixes() {
       {"web_mqtt.", "parts of MQTT over WebSocket"},
       {"stomp.", "parts of STOMP"},
       {"web_stomp.", "parts of STOMP over WebSocket"},
-      {"stream.", "the stream protocol"},
+      {"stream.", "parts of the stream protocol"},
       {"auth_ldap.", "LDAP authentication"},
       {"auth_cache.", "a cache in front of authentication"},
       {"auth_http.", "HTTP authentication"},

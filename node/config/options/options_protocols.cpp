@@ -1,4 +1,4 @@
-// Options: MQTT, STOMP and their WebSocket forms.
+// Options: MQTT, STOMP, their WebSocket forms and the stream protocol.
 
 #include <deque>
 #include <string>
@@ -23,7 +23,7 @@ OptionRows rows_of_plugin(const std::string& plugin, OptionRows rows, const Opti
 constexpr const char* kAsForAmqp = "As for AMQP, whose value applies unless this key is given.";
 constexpr const char* kAsSslOptions = "As in `ssl_options`.";
 
-OptionRows plain_port_rows(const char* listeners_doc) {
+OptionRows listener_rows(const char* listeners_doc) {
   using enum OptionType;
   return {
       {.key = "listeners.tcp",
@@ -64,6 +64,14 @@ OptionRows plain_port_rows(const char* listeners_doc) {
        .type = boolean,
        .default_text = "false",
        .doc = "Every connection begins with a PROXY header."},
+  };
+}
+
+/// The rows that MQTT and STOMP have in common.
+OptionRows plain_port_rows(const char* listeners_doc) {
+  using enum OptionType;
+  OptionRows rows = listener_rows(listeners_doc);
+  const OptionRows login{
       {.key = "login_timeout",
        .type = duration,
        .default_text = "10000",
@@ -84,6 +92,8 @@ OptionRows plain_port_rows(const char* listeners_doc) {
        .secret = true,
        .doc = "The password of that user."},
   };
+  rows.insert(rows.end(), login.begin(), login.end());
+  return rows;
 }
 
 OptionRows websocket_rows(const char* port, const char* tls_port_doc) {
@@ -309,6 +319,54 @@ const std::vector<OptionSpec>& stomp_options() {
            .max = 536'870'912,
            .unit = "bytes",
            .doc = "The largest frame that a client may send."},
+      });
+  return table;
+}
+
+const std::vector<OptionSpec>& stream_options() {
+  using enum OptionType;
+  constexpr const char* kOwnFlowControl = "The node's own flow control pauses publishers.";
+  static const OptionRows table = rows_of_plugin(
+      "stream",
+      listener_rows("A listener of the stream protocol: a port, `address:port`, or `none`. The "
+                    "default is port 5552 on all interfaces."),
+      {
+          {.key = "frame_max",
+           .type = size,
+           .default_text = "1048576",
+           .max = 2147483647,
+           .unit = "bytes",
+           .doc = "The largest frame that the node proposes to a client; 0 = no limit."},
+          {.key = "heartbeat",
+           .type = integer,
+           .default_text = "60",
+           .max = 65535,
+           .doc = "The heartbeat interval in seconds that the node proposes; 0 = none."},
+          {.key = "advertised_host",
+           .doc = "The host at which clients are told to find this node."},
+          {.key = "advertised_port",
+           .type = integer,
+           .min = 1,
+           .max = 65535,
+           .doc = "The port at which clients are told to find this node."},
+          {.key = "advertised_tls_host", .doc = "Replaces `advertised_host` for TLS clients."},
+          {.key = "advertised_tls_port",
+           .type = integer,
+           .min = 1,
+           .max = 65535,
+           .doc = "The port at which TLS clients are told to find this node."},
+          {.key = "initial_credits",
+           .type = integer,
+           .state = OptionState::accepted,
+           .doc = kOwnFlowControl},
+          {.key = "credits_required_for_unblocking",
+           .type = integer,
+           .state = OptionState::accepted,
+           .doc = kOwnFlowControl},
+          {.key = "ssl_cert_login",
+           .type = boolean,
+           .state = OptionState::accepted,
+           .doc = "A client logs in with its certificate through the mechanism `EXTERNAL`."},
       });
   return table;
 }

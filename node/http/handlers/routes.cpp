@@ -3,6 +3,7 @@
 #include "node/http/server/routes.h"
 
 #include "node/http/handlers/handlers.h"
+#include "node/http/handlers/stream_clients.h"
 
 namespace warren::http {
 
@@ -181,6 +182,20 @@ const std::vector<Route>& all_routes() {
       {"GET", "/operator-policies/:vhost/:name", kAny, get_operator_policy},
       {"PUT", "/operator-policies/:vhost/:name", kAdmin, put_operator_policy},
       {"DELETE", "/operator-policies/:vhost/:name", kAdmin, delete_operator_policy},
+      {"GET", "/stream/connections", kAny, list_stream_connections},
+      {"GET", "/stream/connections/:vhost", kAny, list_stream_connections},
+      {"GET", "/stream/connections/:vhost/:name", kAny, get_connection},
+      {"DELETE", "/stream/connections/:vhost/:name", kAny, delete_connection},
+      {"GET", "/stream/connections/:vhost/:name/publishers", kAny, list_stream_publishers},
+      {"GET", "/stream/connections/:vhost/:name/consumers", kAny, list_stream_consumers},
+      {"GET", "/stream/publishers", kAny, list_stream_publishers},
+      {"GET", "/stream/publishers/:vhost", kAny, list_stream_publishers},
+      {"GET", "/stream/publishers/:vhost/:queue", kAny, list_stream_publishers},
+      {"GET", "/stream/consumers", kAny, list_stream_consumers},
+      {"GET", "/stream/consumers/:vhost", kAny, list_stream_consumers},
+      {"PUT", "/stream/super-streams/:vhost/:name", kAny, put_super_stream},
+      {"GET", "/stream/:vhost/:queue/tracking", kAny, get_stream_tracking},
+
       {"GET", "/shovels", kMonitors, list_shovels},
       {"GET", "/shovels/:vhost", kMonitors, list_shovels},
       {"GET", "/shovels/vhost/:vhost/:name", kMonitors, get_shovel},

@@ -1,0 +1,86 @@
+#pragma once
+// The state that the parts of a stream connection share, once it has opened a virtual host.
+
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "node/clients/caller.h"
+#include "node/protocols/stream/access/stream_handle.h"
+#include "node/protocols/stream/broker_link.h"
+#include "node/protocols/stream/stream_protocol.h"
+#include "node/wire/stream/frame_writer.h"
+
+namespace warren::stream_protocol {
+
+using stream_wire::Code;
+using stream_wire::Command;
+using stream_wire::FrameWriter;
+using stream_wire::Key;
+using Stream = std::shared_ptr<broker::QueueEndpoint>;
+using StreamNames = std::set<std::string, std::less<>>;
+
+/// The longest name of a publisher or a consumer.
+inline constexpr std::size_t kReferenceBytesMax = 255;
+
+Code code_of(const Error& error);
+/// The address that this node gives for itself on the connection of `peer`.
+broker::StreamAddress own_address(const broker::StreamProtocolOptions& options,
+                                  const broker::PeerInfo& peer);
+
+/// The command that is being handled. No further frame is read until it has ended.
+struct CurrentCommand {
+  std::string frame;  ///< the views of `command` point into it
+  Command command;
+  bool busy{false};
+};
+
+/// Owner: the session.
+class Context {
+ public:
+  Context(broker::ClientSession& owner, const broker::StreamProtocolOptions& settings,
+          CurrentCommand& current)
+      : session(owner), options(settings), caller(owner, 0), current_(current) {}
+
+  broker::Broker& broker() const { return caller.broker(); }
+  const Command& command() const { return current_.command; }
+  void send(FrameWriter& frame);
+  /// Ends the current command without a response.
+  void end_command();
+  FrameWriter response(Code code) const {
+    return FrameWriter::response(command().key, command().correlation, code);
+  }
+  /// These two send the response and end the current command.
+  void respond(FrameWriter& frame);
+  void respond(Code code);
+  /// Also logs the reason, which the protocol cannot carry.
+  void refuse(const Error& error);
+
+  /// Checks the permission and finds the stream that the current command names. `found` gets a null
+  /// stream with any code but `ok`.
+  void find_stream(access::Permission permission, const std::function<void(Code, Stream)>& found,
+                   broker::Attempt attempt = {});
+  /// False once the stream has been deleted, also if a new one has its name.
+  bool exists(const broker::QueueEndpoint& stream) const;
+  /// False only if the permission has been refused, and not while a backend is being asked.
+  bool still_permits(access::Permission permission, const broker::QueueEndpoint& stream) const;
+
+  /// The connection has one handle for each stream, so a query covers all its earlier commands.
+  StreamHandle& handle_of(const Stream& stream);
+  /// Requires: no publisher uses a deleted stream, and no answer of one is awaited.
+  void forget_deleted_streams();
+
+  broker::ClientSession& session;
+  const broker::StreamProtocolOptions& options;
+  broker::Caller caller;
+
+ private:
+  CurrentCommand& current_;
+  std::map<metadata::QueueUid, std::unique_ptr<StreamHandle>> handles_;
+};
+
+}  // namespace warren::stream_protocol

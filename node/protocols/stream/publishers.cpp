@@ -1,0 +1,200 @@
+#include "node/protocols/stream/publishers.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "node/broker/definitions/admission.h"
+
+namespace warren::stream_protocol {
+namespace {
+
+/// An answer with this many ids fits into the smallest frames that clients ask for in practice.
+constexpr std::size_t kIdsPerAnswer = 4096;
+
+}  // namespace
+
+Publishers::~Publishers() { context_.caller.protocol_counts().publishers -= publishers_.size(); }
+
+void Publishers::declare() {
+  context_.find_stream(access::Permission::write, [this](Code code, const Stream& stream) {
+    stream ? add(stream) : context_.respond(code);
+  });
+}
+
+void Publishers::add(const Stream& stream) {
+  const Command& command = context_.command();
+  if (const auto serves = broker::check_primary(context_.broker().catalogue()); !serves)
+    return context_.refuse(serves.error());
+  StreamHandle& handle = context_.handle_of(stream);
+  const auto clashes = [&](const auto& other) {
+    return other.first == command.id || (!command.text.empty() && other.second.handle == &handle &&
+                                         other.second.reference == command.text);
+  };
+  if (command.text.size() > kReferenceBytesMax || std::ranges::any_of(publishers_, clashes))
+    return context_.respond(Code::precondition_failed);
+  publishers_.emplace(command.id,
+                      Publisher{++declared_ << 8 | command.id, &handle, std::string(command.text)});
+  ++context_.caller.protocol_counts().publishers;
+  context_.respond(Code::ok);
+}
+
+void Publishers::remove() {
+  const auto found = publishers_.find(context_.command().id);
+  if (found == publishers_.end()) return context_.respond(Code::publisher_does_not_exist);
+  write_answers(found->second);
+  forget(found->second);
+  publishers_.erase(found);
+  context_.respond(Code::ok);
+}
+
+void Publishers::forget(const Publisher& publisher) {
+  unanswered_ -= publisher.ids.size();
+  --context_.caller.protocol_counts().publishers;
+}
+
+// ---- messages -----------------------------------------------------------------------------------
+
+Result<void> Publishers::publish(std::string_view frame) {
+  if (auto decoded = stream_wire::decode_publish(frame, frame_); !decoded) return decoded;
+  const auto found = publishers_.find(frame_.publisher);
+  const bool known = found != publishers_.end();
+  const bool open = known && context_.exists(*found->second.handle->link().queue);
+  lost_some_ = lost_some_ || (known && !open);
+  const std::uint64_t size_max = context_.broker().options().max_message_size;
+  broker::SizeCounts& sizes = context_.caller.protocol_counts().sizes;
+  std::vector<std::uint64_t> refused;
+  entries_.clear();
+  for (const stream_wire::Entry& entry : frame_.entries) {
+    const std::size_t size = entry.bytes.size() - sizeof(std::uint32_t);
+    if (!open || size > size_max) {
+      refused.push_back(entry.publishing_id);
+      continue;
+    }
+    sizes.add(size);
+    entries_.push_back({entry.publishing_id, std::nullopt, entry.bytes, entry.records});
+    if (!entry.filter_value.empty()) entries_.back().filter_value = entry.filter_value;
+  }
+  if (!entries_.empty()) store(found->second);
+  if (open) found->second.errored += static_cast<std::int64_t>(refused.size());
+  refuse(frame_.publisher, open ? Code::precondition_failed : Code::publisher_does_not_exist,
+         refused);
+  if (frame_.entries.capacity() > kIdsPerAnswer) {
+    frame_ = {};
+    std::vector<PublishedEntry>().swap(entries_);
+  }
+  return {};
+}
+
+void Publishers::store(Publisher& publisher) {
+  const auto count = static_cast<std::uint32_t>(entries_.size());
+  const auto number = publisher.first_frame + static_cast<std::uint32_t>(publisher.frames.size());
+  publisher.frames.push_back({count, SentFrame::State::waiting, context_.broker().steady_ms()});
+  for (const PublishedEntry& entry : entries_) publisher.ids.push_back(entry.id);
+  publisher.published += count;
+  unanswered_ += count;
+  publisher.handle->publish(
+      publisher.reference, entries_,
+      [this, serial = publisher.serial, number](bool stored) { answered(serial, number, stored); });
+  context_.caller.count(&broker::MessageCounts::publish, count);
+  context_.caller.protocol_counts().published_with_confirms += count;
+  broker::FlowControl& flow = context_.broker().flow();
+  flow.count_copies(context_.session.flow, 1);
+  flow.published_to(context_.session, *publisher.handle->link().queue);
+}
+
+void Publishers::answered(std::uint32_t serial, std::uint32_t frame, bool stored) {
+  const auto found = publishers_.find(static_cast<std::uint8_t>(serial));
+  if (found == publishers_.end() || found->second.serial != serial) return;
+  Publisher& publisher = found->second;
+  publisher.frames[frame - publisher.first_frame].state =
+      stored ? SentFrame::State::stored : SentFrame::State::refused;
+  any_ready_ = true;
+  context_.session.touch();
+}
+
+void Publishers::write_answers() {
+  if (!std::exchange(any_ready_, false)) return;
+  for (auto& [id, publisher] : publishers_) write_answers(publisher);
+}
+
+void Publishers::write_answers(Publisher& publisher) {
+  const auto id = static_cast<std::uint8_t>(publisher.serial);
+  auto& times =
+      context_.broker().totals.confirm_times[static_cast<std::size_t>(metadata::QueueType::stream)];
+  auto& frames = publisher.frames;
+  while (!frames.empty() && frames.front().state != SentFrame::State::waiting) {
+    const SentFrame::State state = frames.front().state;
+    std::size_t count = 0;
+    for (; !frames.empty() && frames.front().state == state; frames.pop_front()) {
+      count += frames.front().messages;
+      ++publisher.first_frame;
+      if (state == SentFrame::State::stored)
+        times.add_us((context_.broker().steady_ms() - frames.front().begun_ms) * 1000);
+    }
+    auto next = publisher.ids.begin();
+    const auto end = next + static_cast<std::ptrdiff_t>(count);
+    if (state == SentFrame::State::refused) {
+      refuse(id, Code::stream_not_available, std::vector<std::uint64_t>(next, end));
+      publisher.errored += static_cast<std::int64_t>(count);
+    } else {
+      for (std::size_t left = count, now = 0; left > 0; left -= now) {
+        now = std::min(left, kIdsPerAnswer);
+        char* to = context_.session.output().reserve(stream_wire::confirm_size(now));
+        to = stream_wire::write_confirm_head(to, id, now);
+        for (std::size_t at = 0; at < now; ++at) store_be(to + at * sizeof *next, *next), ++next;
+      }
+      context_.caller.count(&broker::MessageCounts::confirm, count);
+      publisher.confirmed += static_cast<std::int64_t>(count);
+    }
+    publisher.ids.erase(publisher.ids.begin(), end);
+    unanswered_ -= count;
+  }
+}
+
+void Publishers::refuse(std::uint8_t publisher, Code code, const std::vector<std::uint64_t>& ids) {
+  for (std::size_t first = 0; first < ids.size(); first += kIdsPerAnswer) {
+    const std::size_t count = std::min(kIdsPerAnswer, ids.size() - first);
+    FrameWriter frame = FrameWriter::command(Key::publish_error);
+    frame.u8(publisher).u32(count);
+    for (std::size_t at = first; at < first + count; ++at) frame.u64(ids[at]).code(code);
+    context_.send(frame);
+  }
+}
+
+// ---- streams that are lost ----------------------------------------------------------------------
+
+void Publishers::find_lost(bool check_permissions, StreamNames& lost) const {
+  for (const auto& [id, publisher] : publishers_) {
+    const broker::QueueEndpoint& stream = *publisher.handle->link().queue;
+    if (!context_.exists(stream) ||
+        (check_permissions && !context_.still_permits(access::Permission::write, stream)))
+      lost.insert(stream.def().name);
+  }
+}
+
+void Publishers::drop(const StreamNames& lost) {
+  lost_some_ = false;
+  write_answers();
+  std::erase_if(publishers_, [&](const auto& entry) {
+    const bool gone = lost.contains(entry.second.handle->link().queue->def().name);
+    if (gone) forget(entry.second);
+    return gone;
+  });
+}
+
+FieldArray Publishers::describe() const {
+  FieldArray rows;
+  for (const auto& [id, publisher] : publishers_) {
+    FieldTable row;
+    row.set("publisher_id", FieldValue(std::int64_t{id}));
+    row.set("stream", FieldValue(publisher.handle->link().queue->def().name));
+    row.set("reference", FieldValue(publisher.reference));
+    row.set("messages_published", FieldValue(publisher.published));
+    row.set("messages_confirmed", FieldValue(publisher.confirmed));
+    row.set("messages_errored", FieldValue(publisher.errored));
+    rows.emplace_back(std::move(row));
+  }
+  return rows;
+}
+
+}  // namespace warren::stream_protocol

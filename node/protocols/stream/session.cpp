@@ -1,0 +1,402 @@
+#include "node/protocols/stream/session.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/text.h"
+#include "node/protocols/stream/consumers.h"
+#include "node/protocols/stream/login.h"
+#include "node/protocols/stream/publishers.h"
+#include "node/protocols/stream/queries.h"
+#include "node/protocols/stream/stream_admin.h"
+
+namespace warren::stream_protocol {
+namespace {
+
+using broker::PublishGate;
+
+constexpr broker::ProtocolNames kStreamNames{"stream", "stream", "stream", "stream"};
+constexpr std::size_t kSizeBytes = 4, kHeadBytes = 8;  // the head is the size, key and version
+constexpr std::size_t kFrameBeforeOpenMax = 64 << 10;
+/// The limit of a frame that is not Publish, and the room for the fields around a largest message.
+constexpr std::size_t kCommandBytesMax = 1 << 20;
+constexpr std::size_t kOutputBeforeOpenMax = 16 << 10;
+/// A command counts as this many bytes in the budget of a turn.
+constexpr std::size_t kCommandCostBytes = 4096;
+constexpr Millis kCloseAnswerMs = 2'000, kStreamTickMs = 500;
+
+}  // namespace
+
+struct Session::Parts {
+  Parts(Session& session, CurrentCommand& current)
+      : context(session, session.options_, current),
+        admin(context),
+        publishers(context),
+        consumers(context),
+        queries(context) {}
+
+  /// Ends the publishers and subscriptions of streams that are deleted or no longer permitted, and
+  /// tells the client once for each stream.
+  void drop_lost(bool check_permissions) {
+    StreamNames lost;
+    publishers.find_lost(check_permissions, lost);
+    consumers.find_lost(check_permissions, lost);
+    publishers.drop(lost);
+    consumers.drop(lost);
+    for (const std::string& name : lost)
+      context.send(
+          FrameWriter::command(Key::metadata_update).code(Code::stream_not_available).text(name));
+  }
+
+  Context context;
+  StreamAdmin admin;
+  Publishers publishers;
+  Consumers consumers;
+  Queries queries;
+};
+
+Session::Session(broker::Broker& broker, broker::SessionDriver& driver, broker::PeerInfo peer,
+                 const broker::StreamProtocolOptions& options)
+    : ClientSession(broker, std::move(peer), kStreamNames),
+      driver_(driver),
+      options_(options),
+      since_ms_(broker.steady_ms()),
+      received_ms_(since_ms_),
+      sent_ms_(since_ms_) {
+  set_output(output_);
+}
+
+Session::~Session() { shut(LogLevel::warning, "the node closed the connection"); }
+
+// ---- input --------------------------------------------------------------------------------------
+
+bool Session::paused() const {
+  if (state_ >= State::closing) return false;
+  return current_.busy || gate_ != PublishGate::open ||
+         (parts_ && (parts_->publishers.full() || parts_->queries.full()));
+}
+
+std::size_t Session::on_bytes(std::string_view bytes, Millis now) {
+  const std::size_t offered = bytes.size();
+  received_ms_ = now;
+  if (state_ == State::connected) {
+    note_first_byte();
+    state_ = State::starting;
+  }
+  while (!paused() && !finished() && output_.size() <= output_max() && read_frame(bytes)) continue;
+  return offered - bytes.size();
+}
+
+/// Returns false if more bytes are needed, or the frame may not be read yet.
+bool Session::read_frame(std::string_view& bytes) {
+  if (partial_.empty() && (bytes.size() < kSizeBytes || !admits(bytes))) return false;
+  const std::size_t size =
+      kSizeBytes + load_be<std::uint32_t>(partial_.empty() ? bytes.data() : partial_.data());
+  if (partial_.empty() && bytes.size() >= size) {
+    on_frame(bytes.substr(kSizeBytes, size - kSizeBytes));
+    bytes.remove_prefix(size);
+    return true;
+  }
+  const std::size_t missing = size - partial_.size();
+  large_ = large_ || missing > broker::LargeBodyAdmission::kLargeBytes;
+  if (large_ && !broker().flow().admits_body(*this, missing, traffic().recv_oct)) {
+    gate_ = PublishGate::flow;
+    return false;
+  }
+  const std::size_t taken = std::min(missing, bytes.size());
+  partial_.append(bytes.substr(0, taken));
+  bytes.remove_prefix(taken);
+  if (taken < missing) return false;
+  if (std::exchange(large_, false)) broker().flow().end_body(id());
+  const std::string frame = std::exchange(partial_, {});
+  on_frame(std::string_view(frame).substr(kSizeBytes));
+  return true;
+}
+
+/// Checks the size of the frame with which `head` begins, and asks the gate if it is a Publish.
+bool Session::admits(std::string_view head) {
+  const std::size_t size = load_be<std::uint32_t>(head.data());
+  std::size_t most = broker().options().max_message_size + kCommandBytesMax;
+  if (frame_max_ != 0) most = std::min<std::size_t>(most, frame_max_);
+  if (state_ < State::running) most = kFrameBeforeOpenMax;
+  if (size <= most && size >= kHeadBytes - kSizeBytes && head.size() < kHeadBytes) return false;
+  const bool publish = stream_wire::is_publish(head.substr(kSizeBytes, size));
+  if (!publish) most = std::min(most, kCommandBytesMax);
+  if (size > most) {
+    const auto why = fmt::format("a frame of {} bytes is larger than the limit of {}", size, most);
+    send_close(Code::frame_too_large, why);
+    shut(LogLevel::error, why);
+    return false;
+  }
+  if (publish && state_ == State::running)
+    gate_ = gate();
+  else if (!broker().flow().admits_part(*this))
+    gate_ = PublishGate::flow;
+  return gate_ == PublishGate::open;
+}
+
+void Session::on_frame(std::string_view frame) {
+  if (state_ == State::running && stream_wire::is_publish(frame)) {
+    broker().flow().count_bytes(frame.size());
+    if (const auto taken = parts_->publishers.publish(frame); !taken)
+      send_close(Code::unknown_frame, taken.error().text);
+    return;
+  }
+  broker().flow().count_bytes(kCommandCostBytes + frame.size());
+  current_.frame = std::string(frame);
+  auto command = stream_wire::decode_command(current_.frame);
+  if (state_ == State::closing) {
+    if (command && command->key == Key::close) shut(LogLevel::error, close_reason_);
+    return;
+  }
+  if (!command) return send_close(Code::unknown_frame, command.error().text);
+  current_.command = std::move(*command);
+  if (current_.command.key == Key::heartbeat) return;
+  current_.busy = true;
+  if (current_.command.key == Key::close && !current_.command.response)
+    return respond_and_shut(Code::ok, LogLevel::info, "closed by the client");
+  state_ == State::running ? dispatch() : dispatch_before_open();
+}
+
+void Session::dispatch() {
+  Parts& parts = *parts_;
+  const Command& command = current_.command;
+  if (command.key == Key::credit) return parts.consumers.credit();
+  if (command.key != Key::store_offset) parts.drop_lost(false);
+  switch (command.key) {
+    case Key::declare_publisher: return parts.publishers.declare();
+    case Key::delete_publisher: return parts.publishers.remove();
+    case Key::subscribe: return parts.consumers.subscribe();
+    case Key::unsubscribe: return parts.consumers.unsubscribe();
+    case Key::consumer_update: return parts.consumers.on_update_answer();
+    case Key::store_offset: return parts.queries.store_offset();
+    case Key::query_offset:
+    case Key::query_publisher_sequence:
+    case Key::stream_stats: return parts.queries.ask();
+    case Key::create_stream: return parts.admin.create();
+    case Key::delete_stream: return parts.admin.remove();
+    case Key::create_super_stream: return parts.admin.create_super_stream();
+    case Key::delete_super_stream: return parts.admin.delete_super_stream();
+    case Key::route:
+    case Key::partitions: return parts.admin.list_partitions();
+    case Key::metadata: return parts.admin.locate();
+    case Key::sasl_handshake: return respond(sasl_mechanisms(*this, command.correlation));
+    case Key::sasl_authenticate: return authenticate();
+    case Key::exchange_command_versions:
+      parts.consumers.set_deliver_version(command.deliver_version);
+      return respond(command_versions(command.correlation));
+    default: return send_close(Code::unknown_frame, "the connection is open already");
+  }
+}
+
+// ---- login --------------------------------------------------------------------------------------
+
+void Session::dispatch_before_open() {
+  const Command& command = current_.command;
+  if (state_ == State::starting && command.key == Key::peer_properties) {
+    properties_ = {};
+    for (const auto& [name, value] : command.properties)
+      if (name.size() <= broker::kMaxNameBytes && properties_.size() < 100)
+        properties_.set(std::string(name), FieldValue(std::string(value)));
+    return respond(server_properties(broker(), command.correlation));
+  }
+  if (state_ == State::starting && command.key == Key::sasl_handshake)
+    return respond(sasl_mechanisms(*this, command.correlation));
+  if (state_ == State::starting && command.key == Key::sasl_authenticate) return authenticate();
+  if (state_ == State::tuning && command.key == Key::tune) return tune();
+  if (state_ == State::opening && command.key == Key::open) return open();
+  send_close(Code::unknown_frame, "a command came before the connection was open");
+}
+
+void Session::authenticate() {
+  const Command& command = current_.command;
+  if (state_ == State::running && command.name != mechanism())
+    return respond_and_shut(Code::sasl_cannot_change_mechanism, LogLevel::warning,
+                            "the client tried to change its mechanism");
+  const auto claim = access::parse_sasl(command.name, command.text, sasl_context_of(*this));
+  if (claim)
+    return log_in(command.name, *claim, [this, before = who_](const Result<void>& known) {
+      authenticated(before, known);
+    });
+  const Errc code = claim.error().code;
+  refuse_login(printable(command.name.substr(0, 64)), printable(claim.error().text.substr(0, 200)));
+  respond_and_shut(code == Errc::unsupported        ? Code::sasl_mechanism_not_supported
+                   : code == Errc::invalid_argument ? Code::sasl_error
+                                                    : Code::authentication_failure,
+                   LogLevel::info, "the login was refused");
+}
+
+void Session::authenticated(const access::Identity& before, const Result<void>& known) {
+  if (!known)
+    return respond_and_shut(known.error().code == Errc::permission_denied
+                                ? Code::authentication_failure_loopback
+                                : Code::authentication_failure,
+                            LogLevel::info, "the login was refused");
+  if (state_ == State::running && who_.name != before.name) {
+    who_ = before;
+    return respond_and_shut(Code::sasl_cannot_change_username, LogLevel::warning,
+                            "the client tried to change its user");
+  }
+  respond(FrameWriter::response(Key::sasl_authenticate, current_.command.correlation, Code::ok));
+  if (state_ == State::running) return recheck();
+  state_ = State::tuning;
+  output_.append(
+      FrameWriter::command(Key::tune).u32(options_.frame_max).u32(options_.heartbeat_s).bytes());
+}
+
+/// As in RabbitMQ, the client's values apply.
+void Session::tune() {
+  frame_max_ = current_.command.frame_max;
+  heartbeat_s_ = current_.command.heartbeat_s;
+  state_ = State::opening;
+  current_.busy = false;
+}
+
+void Session::open() {
+  enter_vhost(std::string(current_.command.name), [this](const Result<void>& entered) {
+    if (!entered)
+      return respond_and_shut(Code::virtual_host_access_failure, LogLevel::error,
+                              printable(entered.error().text.substr(0, 600)));
+    state_ = State::running;
+    parts_ = std::make_unique<Parts>(*this, current_);
+    respond(opened(own_address(options_, peer()), current_.command.correlation));
+  });
+}
+
+// ---- output -------------------------------------------------------------------------------------
+
+void Session::respond(FrameWriter frame) {
+  output_.append(frame.bytes());
+  current_.busy = false;
+  touch();
+}
+
+/// A client that is behind with its chunks must still be able to send commands.
+std::size_t Session::output_max() const {
+  return parts_ ? std::max<std::size_t>(4 << 20, 2 * broker().options().output_bytes)
+                : kOutputBeforeOpenMax;
+}
+
+void Session::on_sent(Millis now) {
+  sent_ms_ = now;
+  if (starvation_ended() && state_ == State::running) parts_->consumers.resume();
+}
+
+void Session::flush() {
+  if (state_ == State::running) {
+    parts_->publishers.write_answers();
+    if (parts_->publishers.lost_some() || parts_->consumers.lost_some()) parts_->drop_lost(false);
+  } else if (state_ >= State::closing) {
+    parts_.reset();  // Not earlier, since one of the parts may have been running.
+  }
+  if (!paused() && !finished()) driver_.want_read();
+  if (!output_.empty() || finished()) driver_.want_write();
+}
+
+void Session::gate_changed() {
+  gate_ = PublishGate::open;  // the next attempt to read finds out
+  touch();
+}
+
+// ---- the end ------------------------------------------------------------------------------------
+
+void Session::respond_and_shut(Code code, LogLevel level, const std::string& why) {
+  if (state_ == State::running) parts_->publishers.write_answers();
+  FrameWriter frame =
+      FrameWriter::response(current_.command.key, current_.command.correlation, code);
+  if (current_.command.key == Key::open) frame.properties({});
+  respond(std::move(frame));
+  shut(level, why);
+}
+
+/// The connection ends when the client has answered. `why` is logged.
+void Session::send_close(Code code, const std::string& why) {
+  if (state_ >= State::closing) return;
+  const char* reason = code == Code::frame_too_large ? "frame too large" : "unknown frame";
+  respond(std::move(FrameWriter::command(Key::close).u32(1).code(code).text(reason)));
+  if (state_ != State::running) return shut(LogLevel::error, why);
+  parts_->context.caller.close();
+  parts_->consumers.stop();
+  state_ = State::closing;
+  close_reason_ = why;
+  since_ms_ = broker().steady_ms();
+}
+
+void Session::shut(LogLevel level, const std::string& why) {
+  const State before = std::exchange(state_, State::closed);
+  if (before == State::closed) return;
+  if (before == State::running) {
+    parts_->context.caller.close();
+    parts_->consumers.stop();
+  }
+  if (std::exchange(large_, false)) broker().flow().end_body(id());
+  end(level, why, [] {});
+  touch();
+}
+
+/// No Close frame is sent, because client libraries do not reconnect after one.
+void Session::close(broker::CloseReason, std::string text) { shut(LogLevel::warning, text); }
+
+void Session::tick() {
+  const Millis now = broker().steady_ms();
+  if (state_ < State::running && now - since_ms_ > options_.login_timeout_ms)
+    return shut(LogLevel::warning, "the client did not open a virtual host in time");
+  if (state_ == State::closing && now - since_ms_ > kCloseAnswerMs)
+    return shut(LogLevel::error, close_reason_);
+  if (state_ >= State::closing) return;
+  if (paused() || output_.size() > output_max()) received_ms_ = now;  // the socket is not read
+  if (const Millis interval = Millis{heartbeat_s_} * 1000; interval != 0) {
+    if (now - received_ms_ > interval * 5 / 2)
+      return shut(LogLevel::error,
+                  fmt::format("missed heartbeats from the client, timeout: {}s", heartbeat_s_));
+    if (output_.empty() && now - sent_ms_ + kStreamTickMs > interval / 2) {
+      output_.append(FrameWriter::command(Key::heartbeat).bytes());
+      touch();
+    }
+  }
+  if (state_ != State::running) return;
+  parts_->drop_lost(false);
+  if (parts_->queries.idle()) parts_->context.forget_deleted_streams();
+  parts_->consumers.tick(now);
+  close_if_expired();
+}
+
+// ---- what the broker asks for -------------------------------------------------------------------
+
+void Session::recheck() {
+  if (state_ == State::running) parts_->drop_lost(true);
+}
+
+broker::ClientInfo Session::info() const {
+  broker::ClientInfo info;
+  info.state = state_;
+  info.gate = gate_;
+  info.output_bytes = output_.size();
+  info.heartbeat_s = static_cast<std::uint16_t>(std::min<std::uint32_t>(heartbeat_s_, UINT16_MAX));
+  info.frame_max = frame_max_;
+  return info;
+}
+
+FieldTable Session::details() const {
+  const bool open = state_ == State::running;
+  FieldArray consumers = open ? parts_->consumers.describe() : FieldArray();
+  FieldTable table;
+  table.set("heartbeat", FieldValue(std::int64_t{heartbeat_s_}));
+  table.set("subscriptions", FieldValue(static_cast<std::int64_t>(consumers.size())));
+  table.set("stream_consumers", FieldValue(std::move(consumers)));
+  table.set("stream_publishers", FieldValue(open ? parts_->publishers.describe() : FieldArray()));
+  return table;
+}
+
+}  // namespace warren::stream_protocol
+
+namespace warren::broker {
+
+std::unique_ptr<Protocol> make_stream_session(Broker& broker, SessionDriver& driver, PeerInfo peer,
+                                              const StreamProtocolOptions& options) {
+  return std::make_unique<stream_protocol::Session>(broker, driver, std::move(peer), options);
+}
+
+}  // namespace warren::broker

@@ -1,0 +1,77 @@
+#pragma once
+// A connection of the stream protocol: cuts the input into frames, logs the client in, gives each
+// command to the part that handles it, and ends the connection. Pure.
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "node/clients/client_session.h"
+#include "node/protocols/stream/context.h"
+
+namespace warren::stream_protocol {
+
+/// Owner: its driver.
+class Session final : public broker::ClientSession {
+ public:
+  Session(broker::Broker& broker, broker::SessionDriver& driver, broker::PeerInfo peer,
+          const broker::StreamProtocolOptions& options);
+  ~Session() override;
+
+  // ---- Client ----
+  void flush() override;
+  void gate_changed() override;
+  void alarm_changed() override { gate_changed(); }
+  void recheck() override;
+  void close(broker::CloseReason reason, std::string text) override;
+  broker::ClientInfo info() const override;
+  const FieldTable& properties() const override { return properties_; }
+  FieldTable details() const override;
+  void each_channel(const std::function<void(const broker::ChannelInfo&)>&) const override {}
+  std::optional<broker::ChannelInfo> channel(std::uint16_t) const override { return std::nullopt; }
+
+  // ---- Protocol ----
+  std::size_t on_bytes(std::string_view bytes, Millis now) override;
+  OutputBuffer& output() override { return output_; }
+  std::size_t output_max() const override;
+  void on_sent(Millis now) override;
+  bool paused() const override;
+  bool finished() const override { return state_ == State::closed; }
+  bool trusted() const override { return state_ == State::running; }
+  void tick() override;
+  void disconnected(const std::string& why) override { shut(LogLevel::warning, why); }
+
+ private:
+  using State = broker::ClientState;
+  struct Parts;
+
+  bool read_frame(std::string_view& bytes);
+  bool admits(std::string_view head);
+  void on_frame(std::string_view frame);
+  void dispatch_before_open();
+  void dispatch();
+  void authenticate();
+  void authenticated(const access::Identity& before, const Result<void>& known);
+  void tune();
+  void open();
+  void respond(FrameWriter frame);
+  void respond_and_shut(Code code, LogLevel level, const std::string& why);
+  void send_close(Code code, const std::string& why);
+  void shut(LogLevel level, const std::string& why);
+
+  broker::SessionDriver& driver_;
+  const broker::StreamProtocolOptions& options_;
+  OutputBuffer output_;
+  State state_{State::connected};
+  broker::PublishGate gate_{broker::PublishGate::open};
+  std::string partial_;  // the beginning of a frame that has passed the gate, with its size
+  bool large_{false};    // that frame has asked for memory
+  CurrentCommand current_;
+  std::uint32_t frame_max_{0}, heartbeat_s_{0};
+  Millis since_ms_, received_ms_, sent_ms_;  // since the connection began, or since Close was sent
+  std::string close_reason_;
+  FieldTable properties_;
+  std::unique_ptr<Parts> parts_;
+};
+
+}  // namespace warren::stream_protocol

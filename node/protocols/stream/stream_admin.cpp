@@ -1,0 +1,303 @@
+#include "node/protocols/stream/stream_admin.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "node/broker/definitions/admission.h"
+
+namespace warren::stream_protocol {
+namespace {
+
+using access::Permission;
+using access::ResourceKind;
+
+constexpr std::size_t kPartitionsMax = 1000;
+constexpr std::uint16_t kNoBroker = 0xFFFF;
+constexpr std::string_view kPartitionOrder = "x-stream-partition-order";
+
+Result<void> check_stream_name(std::string_view name) {
+  if (name.empty() || name.size() > broker::kMaxNameBytes || name.starts_with("amq.") ||
+      name.find_first_of("\r\n") != std::string_view::npos)
+    return make_error(Errc::invalid_argument,
+                      fmt::format("'{}' is not a valid name for a stream", name.substr(0, 300)));
+  return {};
+}
+
+/// As in RabbitMQ, arguments with other names are dropped.
+Result<FieldTable> stream_arguments_of(const stream_wire::Properties& given) {
+  constexpr std::array<std::string_view, 2> kTexts{"max-age", "queue-leader-locator"};
+  constexpr std::array<std::string_view, 4> kNumbers{
+      "max-length-bytes", "stream-max-segment-size-bytes", "initial-cluster-size",
+      "stream-filter-size-bytes"};
+  FieldTable arguments;
+  arguments.set("x-queue-type", FieldValue("stream"));
+  for (const std::string_view name : kTexts)
+    if (const auto* value = stream_wire::find_property(given, name))
+      arguments.set(fmt::format("x-{}", name), FieldValue(std::string(*value)));
+  for (const std::string_view name : kNumbers) {
+    const auto* value = stream_wire::find_property(given, name);
+    if (value == nullptr) continue;
+    std::int64_t number = 0;
+    const char* end = value->data() + value->size();
+    if (const auto read = std::from_chars(value->data(), end, number);
+        read.ec != std::errc() || read.ptr != end)
+      return make_error(Errc::invalid_argument, fmt::format("{} is not a number", name));
+    arguments.set(fmt::format("x-{}", name), FieldValue(number));
+  }
+  return arguments;
+}
+
+/// Gives each node of a Metadata response its reference. Nodes with one address share it.
+class BrokerList {
+ public:
+  explicit BrokerList(const Context& context) : context_(context) {}
+
+  /// Returns kNoBroker if the member is down or does not serve this protocol.
+  std::uint16_t reference_of(std::uint64_t member) {
+    const auto [known, is_new] = by_member_.emplace(member, kNoBroker);
+    const auto address = is_new ? address_of(member) : std::nullopt;
+    if (!address) return known->second;
+    known->second =
+        static_cast<std::uint16_t>(std::ranges::find(addresses_, *address) - addresses_.begin());
+    if (known->second == addresses_.size()) addresses_.push_back(*address);
+    return known->second;
+  }
+
+  void write(FrameWriter& frame) const {
+    frame.u32(addresses_.size());
+    std::uint16_t reference = 0;
+    for (const auto& address : addresses_)
+      frame.u16(reference++).text(address.host).u32(address.port);
+  }
+
+ private:
+  std::optional<broker::StreamAddress> address_of(std::uint64_t member) const {
+    const broker::PeerInfo& peer = context_.session.peer();
+    if (member == context_.broker().options().self) return own_address(context_.options, peer);
+    if (member == 0 || context_.broker().env().suspects(member) || !context_.options.address_of)
+      return std::nullopt;
+    return context_.options.address_of(member, peer.tls);
+  }
+
+  const Context& context_;
+  std::map<std::uint64_t, std::uint16_t> by_member_;
+  std::vector<broker::StreamAddress> addresses_;
+};
+
+}  // namespace
+
+std::vector<metadata::BindingDef> partitions_of(const Context& context, std::string_view name) {
+  const auto order = [](const metadata::BindingDef& binding) {
+    const FieldValue* value = binding.arguments.find(kPartitionOrder);
+    return value == nullptr ? INT64_MAX : value->as_int().value_or(INT64_MAX);
+  };
+  auto bindings = context.broker().catalogue().bindings_from(context.caller.vhost_name(), name);
+  std::erase_if(bindings, [](const auto& binding) { return !binding.to_queue; });
+  std::ranges::stable_sort(bindings, {}, order);
+  return bindings;
+}
+
+Result<metadata::QueueDef> StreamAdmin::definition(std::string_view name) const {
+  if (auto valid = check_stream_name(name); !valid) return valid.error();
+  auto arguments = stream_arguments_of(context_.command().properties);
+  if (!arguments) return arguments.error();
+  metadata::QueueDef def;
+  def.vhost = context_.caller.vhost_name();
+  def.name = name;
+  def.user = context_.caller.who().name;
+  def.home = context_.broker().options().self;
+  def.arguments = std::move(*arguments);
+  return def;
+}
+
+Result<void> StreamAdmin::require(Permission permission, ResourceKind kind,
+                                  std::string_view name) const {
+  return context_.broker().access().require(context_.caller.who(), context_.caller.vhost_name(),
+                                            permission, kind, name);
+}
+
+void StreamAdmin::create() {
+  auto def = definition(context_.command().name);
+  if (!def) return context_.refuse(def.error());
+  topology_.declare_queue({std::move(*def)}, [this](const Result<bool>& made) {
+    if (!made) return context_.refuse(made.error());
+    context_.respond(*made ? Code::ok : Code::stream_already_exists);
+  });
+}
+
+void StreamAdmin::remove() {
+  context_.find_stream(Permission::configure, [this](Code code, const Stream& stream) {
+    if (!stream) return context_.respond(code);
+    topology_.delete_queue(stream->def().name, {}, [this](const Result<std::uint64_t>& removed) {
+      removed ? context_.respond(Code::ok) : context_.refuse(removed.error());
+    });
+  });
+}
+
+// ---- super streams ------------------------------------------------------------------------------
+
+/// Errors: already_exists, if the exchange or one of the streams does.
+Result<StreamAdmin::Commands> StreamAdmin::super_stream_creation() const {
+  const Command& command = context_.command();
+  broker::Broker& broker = context_.broker();
+  if (auto valid = check_stream_name(command.name); !valid) return valid.error();
+  const std::set<std::string_view> distinct(command.streams.begin(), command.streams.end());
+  if (command.streams.size() != command.binding_keys.size() || distinct.empty() ||
+      distinct.size() != command.streams.size() || distinct.size() > kPartitionsMax)
+    return make_error(Errc::invalid_argument,
+                      fmt::format("a super stream needs 1 to {} different partitions, and a "
+                                  "binding key for each",
+                                  kPartitionsMax));
+  for (const Permission permission : {Permission::configure, Permission::read})
+    if (auto allowed = require(permission, ResourceKind::exchange, command.name); !allowed)
+      return allowed.error();
+  metadata::ExchangeDef exchange;
+  exchange.vhost = context_.caller.vhost_name();
+  exchange.name = command.name;
+  exchange.type = "direct";
+  exchange.user = context_.caller.who().name;
+  exchange.arguments.set("x-super-stream", FieldValue(true));
+  if (broker.catalogue().find_exchange(exchange.vhost, exchange.name) != nullptr)
+    return make_error(Errc::already_exists, "the exchange exists");
+  Commands commands{metadata::DeclareExchange{exchange}};
+  for (std::size_t at = 0; at < command.streams.size(); ++at) {
+    auto def = definition(command.streams[at]);
+    if (!def) return def.error();
+    if (command.binding_keys[at].size() > broker::kMaxNameBytes)
+      return make_error(Errc::invalid_argument, "a binding key is longer than 255 bytes");
+    if (auto allowed = require(Permission::write, ResourceKind::queue, def->name); !allowed)
+      return allowed.error();
+    const auto existing = broker::may_declare_queue(broker, context_.caller.asker(), *def);
+    if (!existing) return existing.error();
+    if (*existing) return make_error(Errc::already_exists, "a partition exists");
+    metadata::BindingDef binding;
+    binding.vhost = exchange.vhost;
+    binding.source = exchange.name;
+    binding.destination = def->name;
+    binding.routing_key = command.binding_keys[at];
+    binding.arguments.set(std::string(kPartitionOrder), FieldValue(static_cast<std::int64_t>(at)));
+    commands.emplace_back(metadata::DeclareQueue{std::move(*def)});
+    commands.emplace_back(metadata::Bind{std::move(binding)});
+  }
+  return commands;
+}
+
+Result<StreamAdmin::Commands> StreamAdmin::super_stream_deletion() const {
+  const std::string& vhost = context_.caller.vhost_name();
+  const std::string name(context_.command().name);
+  const metadata::Catalogue& catalogue = context_.broker().catalogue();
+  if (auto serves = broker::check_primary(catalogue); !serves) return serves.error();
+  if (auto allowed = require(Permission::configure, ResourceKind::exchange, name); !allowed)
+    return allowed.error();
+  const auto* exchange = catalogue.find_exchange(vhost, name);
+  if (exchange == nullptr || exchange->arguments.find("x-super-stream") == nullptr)
+    return make_error(Errc::not_found, "no " + context_.caller.where("super stream", name));
+  Commands commands;
+  std::set<metadata::QueueUid> taken;
+  for (const auto& binding : partitions_of(context_, name)) {
+    const auto* queue = catalogue.find_queue(vhost, binding.destination);
+    if (queue == nullptr || queue->type != metadata::QueueType::stream) continue;
+    if (auto allowed = require(Permission::configure, ResourceKind::queue, queue->name); !allowed)
+      return allowed.error();
+    if (taken.insert(queue->uid).second)
+      commands.emplace_back(metadata::DeleteQueue{vhost, queue->name, queue->uid});
+  }
+  commands.emplace_back(metadata::DeleteExchange{vhost, name, false});
+  return commands;
+}
+
+void StreamAdmin::apply(Commands commands) {
+  context_.broker().apply_all(
+      std::move(commands),
+      [this, alive = context_.caller.alive()](const Result<void>& applied) {
+        if (alive.expired()) return;
+        applied ? context_.respond(Code::ok) : context_.refuse(applied.error());
+      },
+      context_.caller.actor());
+}
+
+void StreamAdmin::create_super_stream(broker::Attempt attempt) {
+  const auto again = [this](broker::Attempt next) { create_super_stream(next); };
+  if (context_.caller.may_catch_up(attempt)) return context_.caller.catch_up(attempt, again);
+  auto commands = super_stream_creation();
+  if (commands) return apply(std::move(*commands));
+  const Error& error = commands.error();
+  if (context_.caller.may_retry(error, attempt))
+    return context_.caller.retry(error, attempt, again);
+  if (error.code == Errc::already_exists) return context_.respond(Code::stream_already_exists);
+  context_.refuse(error);
+}
+
+void StreamAdmin::delete_super_stream(broker::Attempt attempt) {
+  auto commands = super_stream_deletion();
+  if (commands) return apply(std::move(*commands));
+  if (!context_.caller.may_retry(commands.error(), attempt))
+    return context_.refuse(commands.error());
+  context_.caller.retry(commands.error(), attempt,
+                        [this](broker::Attempt next) { delete_super_stream(next); });
+}
+
+// ---- locating streams ---------------------------------------------------------------------------
+
+void StreamAdmin::list_partitions(broker::Attempt attempt) {
+  // The node may know the exchange and only some of its bindings.
+  if (context_.caller.may_catch_up(attempt))
+    return context_.caller.catch_up(attempt,
+                                    [this](broker::Attempt next) { list_partitions(next); });
+  const Command& command = context_.command();
+  const bool known = context_.broker().catalogue().find_exchange(context_.caller.vhost_name(),
+                                                                 command.name) != nullptr;
+  auto bindings = partitions_of(context_, command.name);
+  if (command.key == Key::route)
+    std::erase_if(bindings, [&](const auto& each) { return each.routing_key != command.text; });
+  FrameWriter frame = context_.response(known ? Code::ok : Code::stream_does_not_exist);
+  frame.u32(bindings.size());
+  for (const auto& binding : bindings) frame.text(binding.destination);
+  context_.respond(frame);
+}
+
+void StreamAdmin::locate(broker::Attempt attempt) {
+  const Command& command = context_.command();
+  broker::Broker& broker = context_.broker();
+  struct Place {
+    std::uint16_t leader{kNoBroker};
+    std::vector<std::uint16_t> replicas;
+  };
+  BrokerList brokers(context_);
+  std::vector<Place> places;
+  for (const std::string_view name : command.streams) {
+    const auto* def = broker.catalogue().find_queue(context_.caller.vhost_name(), name);
+    if (def == nullptr && context_.caller.may_catch_up(attempt))
+      return context_.caller.catch_up(attempt, [this](broker::Attempt next) { locate(next); });
+    Place& place = places.emplace_back();
+    if (def == nullptr || !is_readable_stream(*def)) continue;
+    // Every node serves every stream, so this node stands in for a leader that cannot be named.
+    place.leader = brokers.reference_of(broker.queues().leader_of(def->uid));
+    if (place.leader == kNoBroker) place.leader = brokers.reference_of(broker.options().self);
+    for (const std::uint64_t member : def->replicas)
+      if (const std::uint16_t reference = brokers.reference_of(member);
+          reference != kNoBroker && reference != place.leader &&
+          std::ranges::count(place.replicas, reference) == 0)
+        place.replicas.push_back(reference);
+  }
+  FrameWriter frame = FrameWriter::bare_response(Key::metadata);
+  brokers.write(frame.u32(command.correlation));
+  frame.u32(places.size());
+  const Code unknown = attempt.in_vain ? Code::stream_not_available : Code::stream_does_not_exist;
+  for (std::size_t at = 0; at < places.size(); ++at) {
+    const Place& place = places[at];
+    frame.text(command.streams[at]).code(place.leader == kNoBroker ? unknown : Code::ok);
+    frame.u16(place.leader).u32(place.replicas.size());
+    for (const std::uint16_t replica : place.replicas) frame.u16(replica);
+  }
+  context_.respond(frame);
+}
+
+}  // namespace warren::stream_protocol

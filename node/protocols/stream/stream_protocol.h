@@ -1,0 +1,36 @@
+#pragma once
+// The interface through which a node serves RabbitMQ's stream protocol.
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "base/clock.h"
+#include "node/clients/protocol.h"
+
+namespace warren::broker {
+
+struct StreamAddress {
+  std::string host;
+  std::uint16_t port{0};
+  bool operator==(const StreamAddress&) const = default;
+};
+
+/// The fields are named after the settings `stream.*`.
+struct StreamProtocolOptions {
+  std::uint32_t frame_max{1 << 20};  ///< 0 = only max_message_size limits a frame
+  std::uint32_t heartbeat_s{60};
+  Millis login_timeout_ms{10'000};
+  /// Where a part is empty or 0, this node names that of the client's connection.
+  StreamAddress advertised, advertised_tls;
+  /// The address at which another member takes clients of this protocol, if it is known to.
+  std::function<std::optional<StreamAddress>(std::uint64_t member, bool tls)> address_of;
+};
+
+/// Requires: `options` outlive the session.
+std::unique_ptr<Protocol> make_stream_session(Broker& broker, SessionDriver& driver, PeerInfo peer,
+                                              const StreamProtocolOptions& options);
+
+}  // namespace warren::broker
