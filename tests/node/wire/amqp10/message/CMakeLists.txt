@@ -1,0 +1,1 @@
+warren_test(amqp10_message_test DEPS warren_wire_amqp10_filter TOGETHER)
