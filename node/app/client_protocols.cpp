@@ -12,11 +12,13 @@
 #include "base/encoding.h"
 #include "node/app/stream_protocol_row.h"
 #include "node/protocols/amqp091/session.h"
+#include "node/protocols/amqp10/amqp10.h"
 #include "node/protocols/mqtt/mqtt.h"
 #include "node/protocols/mqtt/state/sessions.h"
 #include "node/protocols/stomp/stomp.h"
 #include "node/protocols/stream/access/entry_conversion.h"
 #include "node/protocols/websocket/websocket.h"
+#include "node/wire/amqp10/message/conversion.h"
 #include "node/wire/stomp/frame.h"
 
 namespace warren::server {
@@ -38,6 +40,31 @@ amqp::ConnectionLimits amqp091_limits(const config::Settings& settings) {
   limits.output_bytes =
       std::max(limits.output_bytes, 2 * static_cast<std::size_t>(from.output_buffer));
   return limits;
+}
+
+broker::Amqp10Options amqp10_options(const broker::Broker& broker, const config::Settings& settings,
+                                     bool web) {
+  const auto& from = settings.connections;
+  broker::Amqp10Options options;
+  options.default_vhost = settings.access.default_vhost;
+  options.anonymous_is_guest = !from.anonymous_user_given;
+  options.sessions_max = from.session_max;
+  options.links_max = from.link_max;
+  if (from.frame_max != 0) options.frame_max = from.frame_max;
+  options.initial_frame_max = std::max(options.initial_frame_max, from.initial_frame_max);
+  if (from.message_size_given) options.message_max = broker.options().max_message_size;
+  options.silence_max_ms = Millis{from.heartbeat_s} * 1000;
+  options.handshake_ms = from.handshake_timeout_ms;
+  options.web = web;
+  return options;
+}
+
+/// Both versions of AMQP share their ports.
+broker::MakeProtocol amqp_protocols(broker::Broker& broker, const config::Settings& settings,
+                                    bool web) {
+  return amqp10_or(
+      broker, [&broker, &settings, web] { return amqp10_options(broker, settings, web); },
+      amqp091_protocol(broker, settings));
 }
 
 ClientProtocol plugin_row(const char* name, const char* purpose, const char* plugin,
@@ -191,11 +218,11 @@ void add_mqtt_rows(std::vector<ClientProtocol>& rows, broker::Broker& broker,
        .upgrade_paths = {"/mqtt", "/ws/mqtt"}});
 }
 
-/// AMQP 0-9-1 at every path of the management port that no earlier row has taken.
+/// AMQP at every path of the management port that no earlier row has taken.
 ClientProtocol web_amqp091_row(broker::Broker& broker, const config::Settings& settings) {
   broker::WebSocketEndpoint endpoint;
   endpoint.subprotocols = {"amqp"};
-  endpoint.make = [make = amqp091_protocol(broker, settings)](
+  endpoint.make = [make = amqp_protocols(broker, settings, true)](
                       broker::SessionDriver& driver, broker::PeerInfo peer, std::string_view) {
     return make(driver, std::move(peer));
   };
@@ -221,9 +248,10 @@ std::vector<ClientProtocol> client_protocols(broker::Broker& broker,
                                              const AppIdentity& identity) {
   const config::ProtocolSettings* plugins = identity.protection.protocols.get();
   broker::install_mqtt_converter();
+  amqp10::install_message_converter();
   stream_protocol::install_entry_decoder();
   std::vector<ClientProtocol> rows{
-      {"amqp", "AMQP 0-9-1", "", settings.listeners, amqp091_protocol(broker, settings)}};
+      {"amqp", "AMQP 0-9-1", "", settings.listeners, amqp_protocols(broker, settings, false)}};
   if (plugins == nullptr) return rows;
   add_mqtt_rows(rows, broker, *plugins);
   add_stomp_rows(rows, broker, *plugins);
