@@ -17,19 +17,19 @@ x-environment: &environment
   RABBITMQ_DEFAULT_USER: ${RABBITMQ_DEFAULT_USER:-guest}
   RABBITMQ_DEFAULT_PASS: ${RABBITMQ_DEFAULT_PASS:-guest}
 
-# The ports of each broker: AMQP and management; then, with their plugins, MQTT, STOMP, and both over WebSocket.
+# The ports of each broker: AMQP and management; then, with their plugins, MQTT, STOMP, both over WebSocket, and streams.
 services:
   broker1:
     <<: *broker
     hostname: broker1
     environment: *environment
-    ports: ["5672:5672", "15672:15672", "1883:1883", "61613:61613", "15675:15675", "15684:15674"]
+    ports: ["5672:5672", "15672:15672", "1883:1883", "61613:61613", "15675:15675", "15684:15674", "5552:5552"]
     volumes: ["data1:/var/lib/rabbitmq", "./container/20-witness-cluster.conf:/etc/rabbitmq/conf.d/20-cluster.conf:ro"]
   broker2:
     <<: *broker
     hostname: broker2
     environment: *environment
-    ports: ["5673:5672", "15673:15672", "1884:1883", "61614:61613", "15676:15675", "15685:15674"]
+    ports: ["5673:5672", "15673:15672", "1884:1883", "61614:61613", "15676:15675", "15685:15674", "5553:5552"]
     volumes: ["data2:/var/lib/rabbitmq", "./container/20-witness-cluster.conf:/etc/rabbitmq/conf.d/20-cluster.conf:ro"]
   # The witness stores no messages and takes no clients.
   witness:

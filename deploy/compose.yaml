@@ -9,11 +9,12 @@ services:
     ports:
       - "5672:5672"
       - "15672:15672"
-      # MQTT, STOMP and their WebSocket forms answer once their plugins are enabled.
+      # MQTT, STOMP, their WebSocket forms and the stream protocol answer once their plugins are enabled.
       - "1883:1883"
       - "61613:61613"
       - "15675:15675"
       - "15674:15674"
+      - "5552:5552"
     environment:
       RABBITMQ_DEFAULT_USER: ${RABBITMQ_DEFAULT_USER:-guest}
       RABBITMQ_DEFAULT_PASS: ${RABBITMQ_DEFAULT_PASS:-guest}

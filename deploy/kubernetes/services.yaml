@@ -36,3 +36,5 @@ spec:
       port: 15675
     - name: web-stomp
       port: 15674
+    - name: stream
+      port: 5552

@@ -94,6 +94,8 @@ spec:
               containerPort: 15675
             - name: web-stomp
               containerPort: 15674
+            - name: stream
+              containerPort: 5552
             - name: nodes
               containerPort: 25672
             - name: standby

@@ -34,6 +34,9 @@ GROUPS = {
     "stomp": dict(config=lambda folder: transports.listeners(folder / "stomp-certificates", "stomp")
                   + "stomp.max_frame_size = 300000\n",
                   plugins=("rabbitmq_management", "rabbitmq_stomp", "rabbitmq_web_stomp")),
+    "stream": dict(config=lambda folder: transports.listeners(folder / "stream-certificates", "stream", web=False)
+                   + f"prometheus.tcp.port = {node_mod.free_port()}\nmax_message_size = 900000\n",
+                   plugins=("rabbitmq_stream_management", "rabbitmq_prometheus")),
     "websocket": dict(config=lambda _: "".join(f"{key} = {node_mod.free_port()}\n" for key in (
         "mqtt.listeners.tcp.1", "stomp.listeners.tcp.1", "web_mqtt.tcp.port", "web_stomp.tcp.port",
         "prometheus.tcp.port")) + "web_stomp.use_http_auth = true\nweb_stomp.ws_opts.max_frame_size = 2000000\n",

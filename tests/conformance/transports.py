@@ -23,14 +23,15 @@ def certify(folder, name, subject, alternative_names="DNS:localhost"):
                    cwd=folder, check=True, capture_output=True)
 
 
-def listeners(folder, *protocols):
+def listeners(folder, *protocols, web=True):
     """Writes certificates into `folder`, and returns the settings for all listeners of the protocols."""
     folder.mkdir(exist_ok=True)
     if not (folder / "server.pem").exists():  # A kept node goes on with its certificate.
         certify(folder, "ca", "/CN=Conformance CA")
         certify(folder, "server", "/CN=localhost")
     files = {"cacertfile": "ca.pem", "certfile": "server.pem", "keyfile": "server.key"}
-    return "".join([f"{key.format(name)} = {free_port()}\n" for name in protocols for key in KEYS.values()]
+    return "".join([f"{key.format(name)} = {free_port()}\n" for name in protocols
+                    for way, key in KEYS.items() if web or way not in WEB]
                    + [f"ssl_options.{key} = {folder / name}\n" for key, name in files.items()])
 
 

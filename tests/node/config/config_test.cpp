@@ -212,9 +212,9 @@ TEST_F(ConfigTest, ContradictionsAreRefused) {
 
 TEST_F(ConfigTest, KeysOfAbsentFeaturesAreSaidOnce) {
   const auto config =
-      with("stream.listeners.tcp.1 = 5552\nstream.heartbeat = 5\nfederation.x = 1\n");
+      with("sysmon_handler.x = 5\nsysmon_handler.y = 5\nfederation.x = 1\n");
   ASSERT_EQ(config.warnings().size(), 3u);
-  expect_contains(config.warnings()[1], "the stream protocol");
+  expect_contains(config.warnings()[1], "monitoring of the Erlang runtime");
   expect_contains(config.warnings()[2], "federation");
 }
 

@@ -122,15 +122,15 @@ TEST_F(HonestStartTest, ABrokenListOfPluginsStopsTheStart) {
 }
 
 TEST_F(HonestStartTest, SettingsWithoutEffectAreInOnePlace) {
-  files.add("/etc/rabbitmq/enabled_plugins", "[rabbitmq_management,rabbitmq_stream,my_plugin].");
+  files.add("/etc/rabbitmq/enabled_plugins", "[rabbitmq_management,rabbitmq_top,my_plugin].");
   files.add("/etc/rabbitmq/advanced.config", "[{kernel, [{dist_nodelay, true}]}].");
   env["RABBITMQ_IO_THREAD_POOL_SIZE"] = "64";
-  const auto config = with("num_acceptors.tcp = 20\nstream.heartbeat = 5\nstream.x = 1\n");
+  const auto config = with("num_acceptors.tcp = 20\ntracing.y = 5\ntracing.x = 1\n");
   const auto& lines = config.warnings();
   ASSERT_EQ(lines.size(), 7u);
   EXPECT_TRUE(contains(lines[0], "6 of the settings have no effect here:"));
-  for (const char* part : {"IO_THREAD_POOL_SIZE: ", "num_acceptors.tcp", "stream.*", "kernel",
-                           "plugin my_plugin", "plugin rabbitmq_stream"}) {
+  for (const char* part : {"IO_THREAD_POOL_SIZE: ", "num_acceptors.tcp", "tracing.*", "kernel",
+                           "plugin my_plugin", "plugin rabbitmq_top"}) {
     EXPECT_TRUE(std::any_of(lines.begin(), lines.end(), [&](const auto& line) {
       return contains(line, part);
     })) << part;
@@ -193,10 +193,10 @@ TEST_F(HonestStartTest, FilesOfOtherSystemsAreRead) {
 
 TEST(PluginsTest, EachPluginSaysWhatIsMissing) {
   EXPECT_TRUE(plugins_without_effect({"rabbitmq_management", "rabbitmq_event_exchange"}).empty());
-  const auto lines = plugins_without_effect({"rabbitmq_stream", "rabbitmq_managment"});
+  const auto lines = plugins_without_effect({"rabbitmq_top", "rabbitmq_managment"});
   ASSERT_EQ(lines.size(), 2u);
   EXPECT_TRUE(contains(lines[0], "rabbitmq_managment: this server does not know"));
-  EXPECT_TRUE(contains(lines[1], "rabbitmq_stream: the stream protocol is not served"));
+  EXPECT_TRUE(contains(lines[1], "rabbitmq_top: there are no Erlang processes"));
 }
 
 }  // namespace

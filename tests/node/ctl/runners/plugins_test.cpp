@@ -92,8 +92,8 @@ TEST_F(PluginsTest, ListMarksEnabledAndRunning) {
 }
 
 TEST_F(PluginsTest, TRU_4_EnableAndListNameWhatHasNoEffect) {
-  constexpr std::string_view kWarning = "Warning: enabled without effect: rabbitmq_stream: ";
-  const Printed enabled = plugins({"enable", "--offline", "rabbitmq_stream"});
+  constexpr std::string_view kWarning = "Warning: enabled without effect: rabbitmq_tracing: ";
+  const Printed enabled = plugins({"enable", "--offline", "rabbitmq_tracing"});
   EXPECT_EQ(enabled.exit, 0);
   EXPECT_NE(enabled.err.find(kWarning), std::string::npos) << enabled.err;
   EXPECT_NE(plugins({"list"}).err.find(kWarning), std::string::npos);
