@@ -164,7 +164,13 @@ def fill(bed):
     return client
 
 
+def listens(bed, host):
+    with bed[host].network(), socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", 5552)) == 0
+
+
 def has_all(bed, host, offset):
+    until(lambda: listens(bed, host), "the port of the stream protocol", 60)
     client = Client(bed, host).declare_publisher()
     eq(client.tracking(), (9, offset))
     client.publish(range(8, 12))
