@@ -118,7 +118,9 @@ void LargeRecords::Unfinished::add(std::string_view bytes, const raft::Slice& en
 
 Result<std::optional<raft::Slice>> LargeRecords::take(raft::Index index, const raft::Slice& entry) {
   if (is(entry, codec::Kind::piece)) {
-    if (!open_) open_ = std::make_shared<Unfinished>();
+    // A gap is the first entry of a new leader, which the state machine does not see. The pieces
+    // before it belong to a record that was never finished.
+    if (!open_ || open_->indexes.back() + 1 != index) open_ = std::make_shared<Unfinished>();
     open_->indexes.push_back(index);
     open_->add(entry.bytes.substr(kHead), entry);
     return std::optional<raft::Slice>();

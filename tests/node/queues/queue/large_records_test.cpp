@@ -107,6 +107,18 @@ TEST_F(LargeRecordsTest, PiecesOfALeaderThatFellAreForgotten) {
   EXPECT_TRUE(records.empty());
 }
 
+TEST_F(LargeRecordsTest, ANewLeaderMayBeginWithTheRecordThatTheFormerDidNotFinish) {
+  append(large);
+  LargeRecords records;
+  for (raft::Index index = 1; index <= 3; ++index) ASSERT_TRUE(records.take(index, log[index - 1]));
+  // Entry 4 is the new leader's first, and has no command.
+  for (raft::Index index = 5; index < 11; ++index) ASSERT_TRUE(records.take(index, log[index - 5]));
+  const auto whole = records.take(11, log[6]);
+  ASSERT_TRUE(whole && *whole);
+  EXPECT_TRUE((*whole)->bytes == large);
+  EXPECT_EQ(records.with_pieces({11}), (std::vector<raft::Index>{5, 6, 7, 8, 9, 10, 11}));
+}
+
 TEST_F(LargeRecordsTest, DamageIsSaid) {
   append(large);
   LargeRecords records;
