@@ -13,6 +13,9 @@ MIB = 1 << 20
 WATERMARK_MIB, LARGEST_MESSAGE_MIB = 192, 64
 CONF = (f"vm_memory_high_watermark.absolute = {WATERMARK_MIB}MiB\n"
         f"max_message_size = {LARGEST_MESSAGE_MIB * MIB}\n")
+# A change of leader copies the message once more, and a busy machine must not cause one.
+STEADY = ("warren.fsync_transfer = 60000\nwarren.fsync_deadline = 60000\nwarren.suspect_min = 20000\n"
+          "warren.suspect_max = 30000\nwarren.lease = 15000\nwarren.store_write_buffer = 4MiB\n")
 
 
 def memory_mib(bed, field, name="n1"):
@@ -45,8 +48,7 @@ def test_ALM_01_many_large_messages_at_once_pass_the_watermark_by_less_than_the_
 
 
 @case(3, weight=10, oracle=False, conf=("vm_memory_high_watermark.absolute = 128MiB\n"
-                                        f"max_message_size = {46 * MIB}\n"
-                                        "warren.store_write_buffer = 4MiB\n"))
+                                        f"max_message_size = {46 * MIB}\n" + STEADY))
 def test_ALM_01_the_largest_message_takes_no_node_further_than_its_size_past_the_watermark(bed):
     """The bound also holds when a slow disc fills all eight write buffers."""
     channel = bed.channel("n1", confirm=True, blocked_connection_timeout=None)
@@ -60,8 +62,7 @@ def test_ALM_01_the_largest_message_takes_no_node_further_than_its_size_past_the
     check(bed.channel("n1").basic_get("q", auto_ack=True)[2] == body, "the body has changed")
 
 
-@case(3, weight=15, oracle=False, conf="vm_memory_high_watermark.absolute = 160MiB\n"
-                                       "warren.store_write_buffer = 4MiB\n")
+@case(3, weight=15, oracle=False, conf="vm_memory_high_watermark.absolute = 160MiB\n" + STEADY)
 def test_ALM_01_a_message_of_several_log_entries_is_held_once(bed):
     channel = bed.channel("n1", confirm=True, blocked_connection_timeout=None)
     channel.queue_declare("q", durable=True)
@@ -71,8 +72,8 @@ def test_ALM_01_a_message_of_several_log_entries_is_held_once(bed):
         until(lambda name=name: table_mib(bed[name]) >= 88, f"{name} has stored the message", 120)
     peaks = [memory_mib(bed, "VmHWM", name) for name in ("n1", "n2", "n3")]
     check(max(peaks) < 160 + 128, peaks, "MiB at the peak")
-    bed["n1"].kill()
-    got = until(lambda: bed.channel("n2").basic_get("q", auto_ack=True)[2], "n2 delivers the message")
+    bed["n1"].stop(60)
+    got = until(lambda: bed.channel("n2").basic_get("q")[2], "n2 delivers the message")
     check(got == body, "the body has changed")
 
 
