@@ -69,6 +69,26 @@ bool is_annotation_of_broker(std::string_view name) {
          name == "x-opt-deaths" || name == "x-delivery-count" || name.starts_with("x-basic-");
 }
 
+/// AMQP 0-9-1 sends all properties in one frame, and a client closes its connection if that frame
+/// is too large. The headers that do not fit are left out, and a header tells their number.
+void fit_into_one_frame(FieldTable& headers) {
+  std::size_t room = 120 << 10;  // of the usual frame_max of 128 KiB
+  std::int32_t omitted = 0;
+  FieldTable kept, one;
+  for (auto& header : headers.entries()) {
+    one.entries().clear();
+    one.entries().push_back(std::move(header));
+    if (const std::size_t size = one.encode().size(); size <= room) {
+      room -= size;
+      kept.entries().push_back(std::move(one.entries().front()));
+    } else {
+      ++omitted;
+    }
+  }
+  if (omitted != 0) kept.set("x-omitted-headers", FieldValue(omitted));
+  headers = std::move(kept);
+}
+
 std::string stored_sections_from_basic(const amqp::BasicProperties& basic) {
   const std::string encoded = amqp::encode_properties(basic);
   amqp::PropertiesScan scan;
@@ -155,6 +175,8 @@ amqp::BasicProperties stored_sections_to_basic(std::string_view native) {
   basic.content_encoding = short_text(fields.next());
   fields.skip(2);  // absolute-expiry-time; creation-time, which the record's properties hold
   basic.app_id = short_text(fields.next());
+  // No value grows more than ninefold, so the headers of a small section always fit.
+  if (native.size() > (8 << 10)) fit_into_one_frame(headers);
   if (!headers.empty()) basic.headers = std::move(headers);
   return basic;
 }
