@@ -87,9 +87,8 @@ class Subscriptions final {
   /// `done` may be empty. It is called when deliveries have stopped and, if this was the last
   /// consumer of an auto-delete queue, the queue is gone. Requires: has(tag).
   void cancel(const std::string& tag, std::function<void()> done);
-  /// Cancels the consumer and returns its unacknowledged deliveries to the queue.
-  /// Requires: has(tag).
-  void drop(const std::string& tag, std::function<void()> done);
+  /// Returns the unacknowledged deliveries of a consumer that has been cancelled to their queue.
+  void requeue_of(HolderId holder);
   /// Counts and traces a delivery, and keeps it until it is settled. Returns its delivery tag.
   std::uint64_t hold(const Subscription& consumer, const Delivery& delivery) {
     caller_.count_delivery(consumer.type_, consumer.no_ack_ ? &MessageCounts::deliver_no_ack

@@ -45,9 +45,7 @@ void Subscriptions::settle_between(std::uint64_t first, std::uint64_t last, Sett
   trim_unacked();
 }
 
-void Subscriptions::drop(const std::string& tag, std::function<void()> done) {
-  const HolderId holder = consumers_.find(tag)->second->holder_;
-  cancel(tag, std::move(done));
+void Subscriptions::requeue_of(HolderId holder) {
   for (std::size_t from = 0; from < unacked_.size(); ++from) {
     std::size_t to = from;
     while (to < unacked_.size() && unacked_[to].holder == holder) ++to;

@@ -23,7 +23,7 @@ bool name_character(char c) {
 
 const std::vector<PluginInfo>& known_plugins() {
   static const std::vector<PluginInfo> all{
-      {"rabbitmq_amqp1_0", "", "AMQP 1.0 support", "AMQP 1.0 is not served"},
+      {"rabbitmq_amqp1_0", "", "AMQP 1.0, which is served without this plugin too", ""},
       {"rabbitmq_auth_backend_cache", "", "Caches what other authentication backends answer",
        "there is no such backend"},
       {"rabbitmq_auth_backend_http", "", "Authentication over HTTP", "there is no such backend"},

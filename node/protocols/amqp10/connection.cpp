@@ -64,7 +64,7 @@ std::size_t Connection::on_bytes(std::string_view bytes, Millis now) {
     if (taken == 0) break;
     done += taken;
   }
-  for (const auto& [channel, session] : sessions_) session->hand_over();
+  for (const auto& [channel, session] : sessions_) session->writer().flush();
   touch();
   return done;
 }

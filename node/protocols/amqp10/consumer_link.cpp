@@ -78,8 +78,7 @@ broker::ConsumerSpec ConsumerLink::consumer_spec(const metadata::QueueDef& def) 
   constexpr std::size_t kTagMax = 200;
   broker::ConsumerSpec spec;
   tag_ = request().name.size() <= kTagMax ? request().name : "link";
-  while (tag_.empty() || session().subscriptions().has(tag_))
-    tag_ += fmt::format("-{}", handle());
+  while (tag_.empty() || session().subscriptions().has(tag_)) tag_ += fmt::format("-{}", handle());
   spec.tag = tag_;
   const bool stream = def.type == metadata::QueueType::stream;
   if (stream) spec.arguments = filter_.emplace(terminus().filter).consumer_arguments();
@@ -113,13 +112,15 @@ void ConsumerLink::subscribe(broker::Attempt attempt) {
 }
 
 void ConsumerLink::leave(const Then& then) {
-  if (sink_ == nullptr) return then();
+  const bool cancels = sink_ != nullptr && session().active();
   // The client need not wait for the queue, unless the end of this consumer may delete it.
-  const bool waits = sink_->queue().def().auto_delete;
-  sink_->separate();
-  if (!session().active() || cancellation_) return then();
-  session().deliveries().acknowledge_sent();
-  session().subscriptions().drop(tag_, waits ? then : Then());
+  const bool waits = cancels && sink_->queue().def().auto_delete;
+  if (sink_ != nullptr) sink_->separate();
+  if (cancels) session().subscriptions().cancel(tag_, waits ? then : Then());
+  if (session().active() && holder_ != 0) {
+    session().deliveries().acknowledge_sent();
+    session().subscriptions().requeue_of(holder_);
+  }
   if (!waits) then();
 }
 
@@ -138,6 +139,7 @@ void ConsumerLink::on_cancelled() {
 // ---- deliveries ---------------------------------------------------------------------------------
 
 void ConsumerLink::deliver(const broker::Delivery& delivery) {
+  holder_ = delivery.holder;
   if (draining()) {
     ++events_;
     busy_ms_ = caller().broker().steady_ms();
@@ -145,12 +147,11 @@ void ConsumerLink::deliver(const broker::Delivery& delivery) {
   }
   if (filter_ && filter_->selects() &&
       !filter_->matches(delivery.message, caller().broker().wall_ms())) {
-    holder_ = delivery.holder;
     skipped_.push_back(delivery.position);
     return want_flush();
   }
   DeliveryFacts facts;
-  facts.first_acquirer = !delivery.redelivered && !filter_;
+  facts.first_acquirer = !delivery.redelivered;
   facts.delivery_count = delivery.failed_count;
   if (delivery.delivery_count != 0) facts.returns = delivery.delivery_count;
   if (filter_) facts.stream_offset = delivery.position - 1;

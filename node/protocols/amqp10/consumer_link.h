@@ -43,7 +43,7 @@ class ConsumerLink final : public OutgoingLink {
   Sink* sink_{nullptr};  // owned by Subscriptions; it clears this pointer when it is destroyed
   std::optional<StreamFilter> filter_;
   std::vector<broker::Position> skipped_;  // by the filter, and not acknowledged yet
-  broker::HolderId holder_{0};
+  broker::HolderId holder_{0};             // known from the first delivery on
   std::optional<Fault> cancellation_;
   bool flush_due_{false}, asking_{false};
   std::uint64_t events_{0};  // counts flows and deliveries, which outdate the queue's answer

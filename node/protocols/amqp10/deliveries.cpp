@@ -114,6 +114,12 @@ void Deliveries::on_disposition(const Disposition& disposition) {
   };
   const std::int64_t first = std::max<std::int64_t>(tag_of(disposition.first), 1);
   const std::int64_t last = tag_of(disposition.last);
+  if (!disposition.annotations.items().at_end() && !std::exchange(warned_, true))
+    connection_.broker().log().warning(
+        LogArea::connection,
+        "AMQP 1.0 connection {}: the annotations of a modified outcome are not supported; the "
+        "message is settled without them",
+        connection_.name());
   acknowledge_sent();  // the range may include settled deliveries
   if (first <= last)
     subscriptions_.settle_between(static_cast<std::uint64_t>(first),

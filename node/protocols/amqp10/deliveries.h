@@ -79,6 +79,7 @@ class Deliveries final {
   std::uint32_t window_{0};  // the transfer frames that the client still takes
   std::uint32_t next_outgoing_id_{0};
   std::uint64_t last_tag_{0};
+  bool warned_{false};  // about the annotations of a modified outcome
   std::deque<Unsent> backlog_;
   std::vector<std::pair<std::uint64_t, std::uint64_t>> to_acknowledge_;  // ranges of tags
 };

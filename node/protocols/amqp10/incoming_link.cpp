@@ -41,10 +41,9 @@ void IncomingLink::on_transfer(const Transfer& transfer) {
                       fmt::format("delivery {} began before delivery {} was complete",
                                   *transfer.delivery_id, delivery_id_)});
   if (const std::size_t size = parts_.size() + transfer.payload.size(); size > message_max_)
-    return session().fail(
-        {condition::kMessageSize,
-         fmt::format("message size ({} bytes) > maximum message size ({} bytes)", size,
-                     message_max_)});
+    return session().fail({condition::kMessageSize,
+                           fmt::format("message size ({} bytes) > maximum message size ({} bytes)",
+                                       size, message_max_)});
   settled_ = settled_ || transfer.settled;
   in_delivery_ = transfer.more && !transfer.aborted;
   if ((in_delivery_ || !parts_.empty()) && !add_part(transfer.payload)) return;
@@ -71,16 +70,18 @@ bool IncomingLink::begin_delivery(const Transfer& transfer) {
     return false;
   }
   delivery_id_ = *transfer.delivery_id;
-  settled_ = request().snd_settle_mode == SenderSettles::settled;
+  settled_ = false;
   return true;
 }
 
 bool IncomingLink::add_part(std::string_view part) {
   Connection& connection = session().connection();
-  const std::uint64_t most = std::max<std::uint64_t>(64 << 20, 2 * connection.options().message_max);
+  const std::uint64_t most =
+      std::max<std::uint64_t>(64 << 20, 2 * connection.options().message_max);
   if (connection.partial_bytes + part.size() > most) {
-    connection.fail({condition::kResourceLimit,
-                     fmt::format("the incomplete messages of this connection exceed {} bytes", most)});
+    connection.fail(
+        {condition::kResourceLimit,
+         fmt::format("the incomplete messages of this connection exceed {} bytes", most)});
     return false;
   }
   connection.partial_bytes += part.size();

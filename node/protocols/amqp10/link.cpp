@@ -156,11 +156,10 @@ void Link::ensure_queue(const std::string& name, const Then& then, broker::Attem
 }
 
 void Link::declare_own_queue(const Then& then) {
-  const std::string prefix = terminus_.dynamic
-                                 ? "amq.dyn-" +
-                                       queue_name_part(session_.connection().container_id()) + "-" +
-                                       queue_name_part(request_.name) + "-"
-                                 : "amq.gen-";
+  const std::string prefix =
+      terminus_.dynamic ? "amq.dyn-" + queue_name_part(session_.connection().container_id()) + "-" +
+                              queue_name_part(request_.name) + "-"
+                        : "amq.gen-";
   const std::string name = caller().broker().random_name(prefix);
   metadata::QueueDef def = queue_definition(name);
   def.durable = false;

@@ -36,7 +36,7 @@ void ManagementRequestLink::on_message(std::string_view payload,
     return session().fail({condition::kPreconditionFailed,
                            "a management request needs a receiving link of the same name"});
   if (delivery_id) session().outcomes().tell(*delivery_id, 1, Outcome::accepted);
-  session().hand_over();
+  session().writer().flush();
   session().hold();
   management_.request(payload,
                       [this](Result<std::string> response) { on_response(std::move(response)); });

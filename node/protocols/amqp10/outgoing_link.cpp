@@ -18,10 +18,9 @@ void OutgoingLink::on_flow(const Flow& flow) {
 bool OutgoingLink::use_credit(std::size_t message_size) {
   if (const std::uint64_t most = request().max_message_size; most != 0 && message_size > most) {
     credit_ = 0;
-    session().fail_later(
-        {condition::kMessageSize,
-         fmt::format("message size ({} bytes) > maximum message size ({} bytes)", message_size,
-                     most)});
+    session().fail_later({condition::kMessageSize,
+                          fmt::format("message size ({} bytes) > maximum message size ({} bytes)",
+                                      message_size, most)});
     return false;
   }
   --credit_;

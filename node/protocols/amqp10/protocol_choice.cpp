@@ -48,10 +48,13 @@ class ProtocolChoice final : public Protocol {
     if (fits && header.size() < amqp10::kSaslHeader.size()) return false;
     chosen_ = true;
     if (!fits || inner_->finished()) return true;
-    auto connection = std::make_unique<amqp10::Connection>(port_->broker, driver_,
-                                                           inner_->client().peer(), port_->options());
+    auto connection = std::make_unique<amqp10::Connection>(
+        port_->broker, driver_, inner_->client().peer(), port_->options());
     connection->traffic() = inner_->client().traffic();
     inner_ = std::move(connection);
+    // The client that has been replaced was the same connection.
+    --port_->broker.totals.connections_created;
+    --port_->broker.totals.connections_closed;
     return true;
   }
 

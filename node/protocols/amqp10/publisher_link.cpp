@@ -40,8 +40,9 @@ void PublisherLink::check_target(broker::Attempt attempt) {
   const auto* exchange =
       caller().broker().catalogue().find_exchange(caller().vhost_name(), target_.exchange);
   if (exchange != nullptr && exchange->internal)
-    return fail(make_fault(condition::kUnauthorized, "forbidden to publish to internal " +
-                                                         caller().where("exchange", exchange->name)));
+    return fail(make_fault(
+        condition::kUnauthorized,
+        "forbidden to publish to internal " + caller().where("exchange", exchange->name)));
   accept_link();
 }
 
@@ -89,9 +90,9 @@ void PublisherLink::detach_if_queue_deleted() {
 void PublisherLink::publish(std::string_view payload, DeliveryId id, broker::Attempt attempt) {
   IncomingMessage& message = session().incoming();
   if (const auto parsed = message.parse(payload); !parsed)
-    return fail(make_fault(
-        parsed.error().code == Errc::corruption ? condition::kDecodeError : condition::kInvalidField,
-        parsed.error().text));
+    return fail(make_fault(parsed.error().code == Errc::corruption ? condition::kDecodeError
+                                                                   : condition::kInvalidField,
+                           parsed.error().text));
   if (relays_ && !take_address(message.to(), id)) return;
   const std::string_view key =
       target_.key_is_subject ? message.subject().as_text().value_or("") : target_.key;
@@ -125,9 +126,10 @@ bool PublisherLink::take_address(const Value& to, DeliveryId id) {
   if (!text.empty() && text == last_to_) return true;
   auto address = parse_address(text);
   if (!address || address->version_1) {
-    reject_or_fail(id, make_fault(condition::kPreconditionFailed,
-                                  text.empty() ? "anonymous terminus requires 'to' address to be set"
-                                               : "bad 'to' address string: " + std::string(text)));
+    reject_or_fail(id,
+                   make_fault(condition::kPreconditionFailed,
+                              text.empty() ? "anonymous terminus requires 'to' address to be set"
+                                           : "bad 'to' address string: " + std::string(text)));
     return false;
   }
   target_ = std::move(*address);

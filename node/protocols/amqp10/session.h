@@ -37,8 +37,6 @@ class Session final {
   void on_end();
   /// Ends the session without a frame. Repeat: does nothing.
   void stop();
-  /// Hands the messages that have been read to their queues.
-  void hand_over() { writer_.flush(); }
   void flush();
   void output_drained();
   void alarm_changed();

@@ -60,7 +60,8 @@ class FieldReader {
 
   bool ok() const { return refused_ == 0 && !items_.failed(); }
   Error error(std::string_view composite) const {
-    if (items_.failed()) return make_error(Errc::corruption, fmt::format("malformed {}", composite));
+    if (items_.failed())
+      return make_error(Errc::corruption, fmt::format("malformed {}", composite));
     return make_error(Errc::invalid_argument,
                       fmt::format("field {} of {} is missing or not valid", refused_, composite));
   }

@@ -11,8 +11,7 @@ namespace {
 /// Writes the fields of one frame's performative.
 class FrameWriter : public Writer {
  public:
-  FrameWriter(std::string& out, std::uint64_t code)
-      : Writer(out), frame_(out), start_(out.size()) {
+  FrameWriter(std::string& out, std::uint64_t code) : Writer(out), frame_(out), start_(out.size()) {
     out.append(kFrameHeaderBytes, '\0');
     fields_ = described(code).begin_list();
   }
