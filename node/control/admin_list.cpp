@@ -89,6 +89,11 @@ void show_connection(const AdminCall& call, const broker::Client& session, bool 
   if (const FieldTable details = session.details();
       const FieldValue* id = details.find("container_id"))
     row["container_id"] = id->as_string().value_or("");
+  if (call.args.contains("sessions_of") && call.text("sessions_of") == session.name()) {
+    json::array& sessions = row["sessions"].emplace_array();
+    for (const FieldValue& each : session.sessions())
+      sessions.emplace_back(broker::table_to_json(*each.as_table()));
+  }
   if (detailed) {
     row["conn_name"] = session.name();
     row["connection_state"] = session.state_name();

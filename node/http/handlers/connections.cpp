@@ -30,10 +30,11 @@ Call::Shape seen(const CallRef& call, Make make) {
 
 /// Calls `then` with the open connection that the path names. Answers 404 if the user can see no
 /// such connection.
-void find_connection(const CallRef& call, std::function<void(const json::object&)> then) {
+void find_connection(const CallRef& call, std::function<void(const json::object&)> then,
+                     json::object arguments = {}) {
   auto found = std::make_shared<std::optional<json::object>>();
   call->each(
-      {"list_connections", call->with_rates({})},
+      {"list_connections", call->with_rates(std::move(arguments))},
       [call, found](const json::object& row) {
         if (!*found && text_at(row, "name") == call->at("name") && connection_shown(call, row))
           *found = row;
@@ -62,6 +63,16 @@ void list_connections(const CallRef& call) {
 
 void get_connection(const CallRef& call) {
   find_connection(call, [call](const json::object& row) { call->ok(connection_json(row)); });
+}
+
+void connection_sessions(const CallRef& call) {
+  find_connection(call,
+                  [call](const json::object& row) {
+                    const json::value* sessions = row.if_contains("sessions");
+                    const json::array* all = sessions == nullptr ? nullptr : sessions->if_array();
+                    call->list(all == nullptr ? json::array() : *all);
+                  },
+                  {{"sessions_of", call->at("name")}});
 }
 
 void delete_connection(const CallRef& call) {

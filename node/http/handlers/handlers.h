@@ -136,6 +136,7 @@ void get_connection(const CallRef&);
 void delete_connection(const CallRef&);
 void delete_user_connections(const CallRef&);
 void connection_channels(const CallRef&);
+void connection_sessions(const CallRef&);
 void list_channels(const CallRef&);
 void get_channel(const CallRef&);
 void list_consumers(const CallRef&);

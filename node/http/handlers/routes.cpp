@@ -86,6 +86,7 @@ const std::vector<Route>& all_routes() {
       {"GET", "/connections/:name", kAny, get_connection},
       {"DELETE", "/connections/:name", kAny, delete_connection},
       {"GET", "/connections/:name/channels", kAny, connection_channels},
+      {"GET", "/connections/:name/sessions", kAny, connection_sessions},
       {"GET", "/vhosts/:vhost/connections", kAny, list_connections},
       {"GET", "/vhosts/:vhost/channels", kAny, list_channels},
       {"GET", "/channels", kAny, list_channels},

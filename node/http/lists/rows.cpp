@@ -137,6 +137,7 @@ json::object queue_json(json::object row) {
 json::object connection_json(json::object row) {
   open_table(row, "client_properties");
   if (text_at(row, "protocol") == "{0,9,1}") row["protocol"] = "AMQP 0-9-1";
+  if (text_at(row, "protocol") == "{1,0}") row["protocol"] = "AMQP 1-0";
   row["type"] = "network";
   json::value user = column_or_null(row, "user");
   row["user_who_performed_action"] = std::move(user);
