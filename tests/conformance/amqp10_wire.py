@@ -34,8 +34,8 @@ COMPOSITES = {
                      "desired_capabilities properties:M"),
     "flow": (0x13, "next_incoming_id:I incoming_window:I next_outgoing_id:I outgoing_window:I handle:I "
                    "delivery_count:I link_credit:I available:I drain echo properties:M"),
-    "transfer": (0x14, "handle:I delivery_id:I delivery_tag message_format:I settled more rcv_settle_mode:B state "
-                       "resume aborted batchable"),
+    "transfer": (0x14, "handle:I delivery_id:I delivery_tag message_format:I settled more "
+                       "rcv_settle_mode:B state resume aborted batchable"),
     "disposition": (0x15, "role first:I last:I settled state batchable"),
     "detach": (0x16, "handle:I closed error"), "end": (0x17, "error"), "close": (0x18, "error"),
     "error": (0x1d, "condition:S description info:M"),
@@ -43,18 +43,20 @@ COMPOSITES = {
     "modified": (0x27, "delivery_failed undeliverable_here message_annotations:M"),
     "source": (0x28, "address durable:I expiry_policy:S timeout:I dynamic dynamic_node_properties:M "
                      "distribution_mode:S filter:M default_outcome outcomes capabilities"),
-    "target": (0x29, "address durable:I expiry_policy:S timeout:I dynamic dynamic_node_properties:M capabilities"),
+    "target": (0x29, "address durable:I expiry_policy:S timeout:I dynamic dynamic_node_properties:M "
+                     "capabilities"),
     "coordinator": (0x30, "capabilities"),
     "sasl_mechanisms": (0x40, "mechanisms"), "sasl_init": (0x41, "mechanism:S initial_response hostname"),
     "sasl_challenge": (0x42, "challenge"), "sasl_response": (0x43, "response"),
     "sasl_outcome": (0x44, "code:B additional_data"),
     "header": (0x70, "durable priority:B ttl:I first_acquirer delivery_count:I"),
-    "properties": (0x73, "message_id user_id to subject reply_to correlation_id content_type:S content_encoding:S "
-                         "absolute_expiry_time:T creation_time:T group_id group_sequence:I reply_to_group_id"),
+    "properties": (0x73, "message_id user_id to subject reply_to correlation_id content_type:S "
+                         "content_encoding:S absolute_expiry_time:T creation_time:T group_id "
+                         "group_sequence:I reply_to_group_id"),
 }
 KINDS = {code: kind for kind, (code, _) in COMPOSITES.items()}
-SECTIONS = {0x71: "delivery_annotations", 0x72: "annotations", 0x74: "application", 0x75: "data", 0x76: "sequence",
-            0x77: "value", 0x78: "footer"}
+SECTIONS = {0x71: "delivery_annotations", 0x72: "annotations", 0x74: "application", 0x75: "data",
+            0x76: "sequence", 0x77: "value", 0x78: "footer"}
 
 
 def symbol_keys(entries):
@@ -130,7 +132,8 @@ def decode(data, at=0, code=None):
     width = 4 if code & 0x10 else 1
     at, end = at + width, at + width + int.from_bytes(data[at:at + width], "big")
     if code < 0xc0:
-        return data[at:end] if code & 15 == 0 else (str if code & 15 == 1 else Sym)(data[at:end].decode()), end
+        kind = {0: bytes, 1: str, 3: Sym}[code & 15]
+        return data[at:end] if kind is bytes else kind(data[at:end].decode()), end
     count, at, element, items = int.from_bytes(data[at:at + width], "big"), at + width, None, []
     if code >= 0xe0:
         element, at = data[at], at + 1
@@ -141,8 +144,8 @@ def decode(data, at=0, code=None):
     return Array(items) if code >= 0xe0 else dict(zip(items[::2], items[1::2])) if code & 1 else items, end
 
 
-def message(data=None, header=None, delivery_annotations=None, annotations=None, properties=None, application=None,
-            footer=None, **body):
+def message(data=None, header=None, delivery_annotations=None, annotations=None, properties=None,
+            application=None, footer=None, **body):
     """Encodes a message. Its body is `data` (bytes, or a list of them), `value` or `sequence`."""
     parts = [header is not None and Composite("header", **header),
              delivery_annotations and Described(0x71, symbol_keys(delivery_annotations)),
@@ -156,7 +159,7 @@ def message(data=None, header=None, delivery_annotations=None, annotations=None,
 
 
 class Message:
-    """The sections of a message as attributes. `data` joins the data sections; `raw` has each section's bytes."""
+    """The sections of a message as attributes. `data` joins the data sections; `raw` has their bytes."""
 
     def __init__(self, payload, transfer=None):
         self.payload, self.transfer, self.raw = payload, transfer, {}
@@ -178,11 +181,12 @@ def frame(performative, channel=0, payload=b"", kind=0):
 
 
 class Client:
-    """One connection on the connected socket `sock`. start() logs in, opens it and begins a session on channel 0."""
+    """One connection on a connected socket. start() logs in, opens it and begins a session on channel 0."""
 
     def __init__(self, sock):
         self.sock, self.file, self.beats, self.early = sock, sock.makefile("rb"), 0, []
-        self.handles, self.ids, self.sent, self.received, self.window = itertools.count(), itertools.count(), 0, 0, 0
+        self.handles, self.ids = itertools.count(), itertools.count()
+        self.sent = self.received = self.window = 0
         self.counts = collections.Counter()  # deliveries received, by handle
         sock.settimeout(30)
         sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -246,7 +250,8 @@ class Client:
 
     def begin(self, window=100_000, channel=0, **fields):
         self.window, self.sent, self.received = window, 0, 0
-        self.send("begin", channel, next_outgoing_id=0, incoming_window=window, outgoing_window=2**32 - 1, **fields)
+        self.send("begin", channel, next_outgoing_id=0, incoming_window=window, outgoing_window=2**32 - 1,
+                  **fields)
         self.begun = self.expect("begin")
         self.first_id = self.begun.next_outgoing_id
         return self.begun
@@ -302,7 +307,8 @@ class Client:
         number = next(self.ids)
         for at in range(0, max(len(payload), 1), piece):
             self.send("transfer", payload=payload[at:at + piece], handle=handle, delivery_id=number,
-                      delivery_tag=b"%d" % number, message_format=0, settled=settled, more=at + piece < len(payload))
+                      delivery_tag=b"%d" % number, message_format=0, settled=settled,
+                      more=at + piece < len(payload))
         return number
 
     def publish(self, handle, payload):

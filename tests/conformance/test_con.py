@@ -15,7 +15,7 @@ from harness import case, closes_connection, eq, has, until
 # -- CON-01, 02: the first eight bytes -----------------------------------------------------------
 
 @case(table={"minor-0": b"AMQP\x00\x00\x09\x00", "0-10": b"AMQP\x01\x01\x00\x0a",
-             "sasl": b"AMQP\x03\x01\x00\x00", "tls": b"AMQP\x02\x01\x00\x00",
+             "sasl-1-1": b"AMQP\x03\x01\x01\x00", "tls": b"AMQP\x02\x01\x00\x00",
              "noise": b"HELLOWOR"})
 def test_CON_01_wrong_header_answered_then_eof(env, header):
     """asked RabbitMQ 3.10.8: it still takes the 0-8 header, which is therefore not in the table."""

@@ -1,0 +1,69 @@
+// The npm package rhea, over TCP and over WebSocket.
+import { once } from "node:events";
+import rhea from "rhea";
+import WebSocket from "ws";
+import { Box, deepEqual, end, equal, test } from "../node/report.mjs";
+
+const tcp = { host: "127.0.0.1", port: Number(process.env.AMQP_PORT) };
+const web = {
+  connection_details: rhea.websocket_connect(WebSocket)(`ws://127.0.0.1:${process.env.HTTP_PORT}/ws`, ["amqp"]),
+};
+
+async function connect(way) {
+  const connection = rhea.connect({ username: "guest", password: "guest", reconnect: false, ...way });
+  await once(connection, "connection_open");
+  return connection;
+}
+
+async function close(connection) {
+  connection.close();
+  await once(connection, "connection_close");
+}
+
+async function send(connection, address, bodies) {
+  const sender = connection.open_sender({ target: { address, durable: 1 } });
+  const accepted = new Box();
+  sender.on("accepted", (context) => accepted.put(context));
+  await once(sender, "sendable");
+  for (const body of bodies) sender.send({ body, durable: true });
+  for (const _ of bodies) await accepted.next("outcome");
+}
+
+function receive(connection, options) {
+  const receiver = connection.open_receiver(options);
+  const box = new Box();
+  receiver.on("message", (context) => box.put(context.message));
+  return [receiver, box];
+}
+
+for (const [name, way] of Object.entries({ tcp, web })) {
+  await test(`messages over ${name}`, async () => {
+    const connection = await connect(way);
+    const bodies = [...Array(500).keys(), "x".repeat(300000)];
+    await send(connection, `rhea-${name}`, bodies);
+    const [, box] = receive(connection, `/queues/rhea-${name}`);
+    for (const body of bodies) equal((await box.next()).body, body);
+    await close(connection);
+  });
+}
+
+await test("drain", async () => {
+  const connection = await connect(tcp);
+  await send(connection, "rhea-drain", ["a", "b"]);
+  const [receiver, box] = receive(connection, { source: "/queues/rhea-drain", credit_window: 0 });
+  await once(receiver, "receiver_open");
+  receiver.add_credit(5);
+  receiver.drain_credit();
+  await once(receiver, "receiver_drained");
+  deepEqual([(await box.next()).body, (await box.next()).body], ["a", "b"]);
+  await close(connection);
+});
+
+await test("a refused link", async () => {
+  const connection = await connect(tcp);
+  const [context] = await once(connection.open_sender("/queues/rhea-none"), "sender_error");
+  equal(context.sender.error.condition, "amqp:not-found");
+  await close(connection);
+});
+
+end();

@@ -1,0 +1,47 @@
+"""AMQP 1.0 links in a cluster whose nodes are killed."""
+
+import pathlib
+import socket
+import sys
+
+from harness import case, eq, until
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "conformance"))
+from amqp10_wire import Client, message  # noqa: E402
+
+
+def amqp10(bed, name):
+    with bed[name].network():
+        client = Client(socket.create_connection(("127.0.0.1", 5672)))
+    client.sock.settimeout(60)
+    bed.on_end(client.shut)
+    return client.start()
+
+
+def durable(body):
+    return message(body, header={"durable": True}, application={"sent": body})
+
+
+@case(oracle=False, weight=6)
+def test_A10_14_links_on_surviving_nodes_go_on_through_a_failover(bed):
+    """n1 leads the queue. The sender is at n2 and the receiver at n3, and neither link is detached."""
+    amqp10(bed, "n1").sender("/queue/work", {"durable": 1})
+    until(lambda: [len(row["online"]) for row in bed.rows("n2", "list_queues", "online")] == [3],
+          "all copies")
+    sending, receiving = amqp10(bed, "n2"), amqp10(bed, "n3")
+    target = sending.sender("/queues/work")
+    for body in (b"held", b"ready"):
+        eq(sending.publish(target, durable(body)).kind, "accepted")
+    source = receiving.receiver("/queues/work", 1)
+    held = receiving.receive(source)
+    receiving.credit(source, 0, echo=True)
+    eq(receiving.expect("flow", handle=source).available, 1, "what is left beyond the credit")
+    bed.power_off("n1")
+
+    eq(sending.publish(target, durable(b"later")).kind, "accepted")
+    receiving.settle(held)
+    receiving.credit(source, 10)
+    eq([receiving.receive(source).application["sent"] for _ in range(2)], [b"ready", b"later"])
+    receiving.credit(source, 8, drain=True)
+    eq(receiving.expect("flow", handle=source).delivery_count, 11)
+    eq([got for got in sending.early + receiving.early if got.kind != "flow"], [], "further frames")
