@@ -1,5 +1,6 @@
 #include "node/perf/options.h"
 
+#include <algorithm>
 #include <charconv>
 #include <cstdlib>
 #include <functional>
@@ -34,21 +35,32 @@ const char* const kUsage =
     "      --mqtt-qos N         0, 1 or 2 (0)                       --durable       persistent sessions\n"
     "      --queues N           topics; each subscriber gets every message of its topic\n"
     "  -c, --confirm N          window of unacknowledged or undelivered messages (100)\n"
-    "  -h, -x, -y, -u, -s, -r, -z, -C, --cacert, --keep, --json, --wait and --quiet apply as above.\n";
+    "  -h, -x, -y, -u, -s, -r, -z, -C, --cacert, --keep, --json, --wait and --quiet apply as above.\n"
+    "With amqp10:// or amqps10://, they speak AMQP 1.0, and with rabbitmq-stream:// or rabbitmq-stream+tls:// the\n"
+    "stream protocol. Both use one queue, and each reader of a stream gets every message:\n"
+    "  -c, --confirm N          window of unconfirmed messages (1000)\n"
+    "  -q, --qos N              credit of a consumer: messages (1000), or chunks of a stream (50)\n"
+    "      --batch N            messages in each Publish frame of the stream protocol (100)\n"
+    "  -x 0 -C N                reads the N messages that a run with -y 0 --keep has left\n"
+    "  -h, -x, -y, -u, -s, -r, -z, -C, --cacert, --keep, --json, --wait and --quiet apply as above,\n"
+    "  and with AMQP 1.0 also --durable, -f, -a and --queue-type classic or quorum.\n";
 
 namespace {
 
 Result<void> set_uri(Options& o, const std::string& text) {
-  const Error wrong = make_error(Errc::invalid_argument, "'" + text + "' is no amqp:// URI, nor one with amqps://, mqtt:// or mqtts://");
+  const Error wrong = make_error(Errc::invalid_argument, "'" + text + "' is no amqp:// URI, nor one with amqps://, mqtt:// or mqtts://, "
+                                                         "amqp10://, amqps10://, rabbitmq-stream:// or rabbitmq-stream+tls://");
   const auto uri = split_uri(text);
   if (!uri || uri->unclosed_bracket) return wrong;
   o.mqtt = uri->scheme == "mqtt" || uri->scheme == "mqtts";
-  if (!o.mqtt && uri->scheme != "amqp" && uri->scheme != "amqps") return wrong;
+  o.amqp10 = uri->scheme == "amqp10" || uri->scheme == "amqps10";
+  o.stream = uri->scheme == "rabbitmq-stream" || uri->scheme == "rabbitmq-stream+tls";
+  if (!o.mqtt && !o.amqp10 && !o.stream && uri->scheme != "amqp" && uri->scheme != "amqps") return wrong;
   const auto host = percent_decode(uri->host), vhost = percent_decode(uri->path.value_or(""));
   const auto user = percent_decode(uri->user.value_or("")), password = percent_decode(uri->password.value_or(""));
   if (!host || !vhost || !user || !password) return wrong;
-  o.tls = uri->scheme == "amqps" || uri->scheme == "mqtts";
-  o.port = o.mqtt ? (o.tls ? 8883 : 1883) : (o.tls ? 5671 : 5672);
+  o.tls = uri->scheme.starts_with("amqps") || uri->scheme == "mqtts" || uri->scheme.ends_with("+tls");
+  o.port = o.mqtt ? (o.tls ? 8883 : 1883) : o.stream ? (o.tls ? 5551 : 5552) : (o.tls ? 5671 : 5672);
   if (!uri->port.empty()) {
     const char* end = uri->port.data() + uri->port.size();
     const auto read = std::from_chars(uri->port.data(), end, o.port);
@@ -88,6 +100,28 @@ Result<void> fit_protocol(Options& o) {
   return {};
 }
 
+/// The same for AMQP 1.0 and the stream protocol.
+Result<void> fit_links(Options& o) {
+  const auto refused = [](const char* why) { return make_error(Errc::invalid_argument, why); };
+  if (o.batch != 0 && !o.stream) return refused("--batch needs a rabbitmq-stream:// URI");
+  if (!o.amqp10 && !o.stream) return {};
+  if (!o.exchange.empty() || o.exchange_type != "direct" || !o.routing_key.empty() || o.fanout > 0 ||
+      o.topic_bindings > 0 || !o.stream_offset.empty() || o.random_percent > 0 || o.ack_every != 1 || o.drain ||
+      o.queues != 1 || o.queue_type == "stream" ||
+      (o.stream && (o.durable || o.persistent || o.auto_ack || !o.queue_type.empty())))
+    return refused("one of the options cannot be used with the protocol of this URI");
+  if (o.size_bytes < 16 || o.size_bytes > 250'000'000) return refused("with this protocol, -s is from 16 to 250000000");
+  if (o.queue.size() > 255) return refused("the name of a queue has at most 255 bytes");
+  if (o.producers == 0 && o.messages == 0) return refused("without producers, -C says how many messages to read");
+  if (o.confirm_window > 10'000'000 || o.prefetch > 32'767) return refused("-c is at most 10000000, and -q 32767");
+  if (o.batch == 0) o.batch = o.stream ? 100 : 1;
+  if (o.confirm_window == 0) o.confirm_window = std::max(1000, o.batch);
+  if (o.prefetch == 0) o.prefetch = o.stream ? 50 : 1000;
+  if (o.batch > o.confirm_window) return refused("-c is at least as large as --batch, which is 100 by default");
+  if (static_cast<std::size_t>(o.batch) * o.size_bytes > 250'000'000) return refused("a batch has at most 250 MB");
+  return {};
+}
+
 }  // namespace
 
 Result<Options> parse_options(const std::vector<std::string>& args) {
@@ -111,7 +145,7 @@ Result<Options> parse_options(const std::vector<std::string>& args) {
       {"--topic", number(o.topic_bindings)}, {"-A", number(o.ack_every)}, {"-q", number(o.prefetch)},
       {"-c", number(o.confirm_window)}, {"-r", number(o.rate)}, {"-z", number(o.seconds)},
       {"-C", number(o.messages)}, {"--json", text(o.json)}, {"--cacert", text(o.ca_file)},
-      {"--wait", number(o.drain_wait)}, {"--mqtt-qos", number(o.mqtt_qos)}};
+      {"--wait", number(o.drain_wait)}, {"--mqtt-qos", number(o.mqtt_qos)}, {"--batch", number(o.batch)}};
   const std::map<std::string, std::string> longs{
       {"--uri", "-h"}, {"--producers", "-x"}, {"--consumers", "-y"}, {"--queue", "-u"},
       {"--size", "-s"}, {"--exchange", "-e"}, {"--type", "-t"}, {"--routing-key", "-k"},
@@ -140,6 +174,7 @@ Result<Options> parse_options(const std::vector<std::string>& args) {
   if (!o.ca_file.empty() && !o.tls) return make_error(Errc::invalid_argument, "--cacert needs an amqps:// URI");
   if (o.random_percent > 100) return make_error(Errc::invalid_argument, "--random is at most 100");
   if (auto fits = fit_protocol(o); !fits) return fits.error();
+  if (auto fits = fit_links(o); !fits) return fits.error();
   if (o.fanout > 0 && o.exchange.empty()) o.exchange = "perf.fanout", o.exchange_type = "fanout";
   if (o.topic_bindings > 0 && o.exchange.empty()) o.exchange = "perf.topic", o.exchange_type = "topic";
   if (o.fanout > 0) o.queues = o.fanout, o.consumers = o.consumers == 1 ? o.fanout : o.consumers;

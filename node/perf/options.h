@@ -15,6 +15,8 @@ struct Options {
   bool tls{false};
   bool mqtt{false};                   ///< the URI names MQTT; `queues` is then the number of topics
   int mqtt_qos{0};
+  bool amqp10{false}, stream{false};  ///< the URI names AMQP 1.0, or the stream protocol
+  int batch{0};                       ///< messages in a frame of the stream protocol
   std::string ca_file;                ///< "" = the CAs of the system
   std::string user{"guest"}, password{"guest"}, vhost{"/"};
   int producers{1}, consumers{1};

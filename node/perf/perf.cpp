@@ -1,5 +1,6 @@
 #include "node/perf/perf.h"
 
+#include "node/perf/link_load.h"
 #include "node/perf/load.h"
 #include "node/perf/mqtt_load.h"
 #include "node/perf/options.h"
@@ -78,7 +79,8 @@ int perf_main(int argc, char** argv) {
     published = t.published;
     received = t.received;
   };
-  const Totals t = options->mqtt ? run_mqtt_load(*options, progress) : run_load(*options, progress);
+  const auto run = options->mqtt ? run_mqtt_load : options->amqp10 || options->stream ? run_link_load : run_load;
+  const Totals t = run(*options, progress);
   if (options->json != "-") {
     std::printf("published %llu in %.2f s (%.0f msg/s), received %llu in %.2f s (%.0f msg/s)\n",
                 static_cast<unsigned long long>(t.published), t.publish_seconds,

@@ -1,0 +1,46 @@
+"""`warren perf` with AMQP 1.0 and the stream protocol."""
+
+import json
+import subprocess
+
+from harness import case, eq, has, until
+from node import free_port
+
+OURS = {"oracle": False, "reason": "RabbitMQ has no such program"}
+
+
+def perf(node, uri, words):
+    return subprocess.run([node.bin / "warren", "perf", "-h", uri, "--quiet", "--json", "-", "--wait", "100",
+                           *words.split()], capture_output=True, text=True, timeout=120)
+
+
+def counts(done):
+    eq((done.returncode, done.stderr), (0, ""))
+    result = json.loads(done.stdout)
+    return result["confirmed"], result["received"]
+
+
+@case(**OURS)
+def test_A10_08_perf_speaks_amqp_1_0(env):
+    uri = f"amqp10://guest:guest@127.0.0.1:{env.node.port}/{env.vhost()}"
+    eq(counts(perf(env.node, uri, "-x 2 -y 2 -C 700 -q 50 --durable -f")), (1400, 1400))
+    eq(counts(perf(env.node, uri, "-C 5 -s 300000 -a -u a/b")), (5, 5))
+    eq(counts(perf(env.node, uri, "-y 0 -C 300 --keep --queue-type quorum")), (300, 0))
+    eq(counts(perf(env.node, uri, "-x 0 -C 300 --keep --queue-type quorum")), (0, 300))
+    empty = perf(env.node, uri, "-x 0 -C 300 --queue-type quorum --wait 0.2")
+    eq((empty.returncode, json.loads(empty.stdout)["lost"]), (70, 300))
+    has(perf(env.node, uri, "--fanout 2").stderr, "cannot be used with")
+
+
+@case(node="own", **OURS)
+def test_SPR_05_perf_speaks_the_stream_protocol(env):
+    port = free_port()
+    node = env.suite.nodes.make(env.name("perfstream"), config=f"stream.listeners.tcp.1 = 127.0.0.1:{port}\n",
+                                plugins=("rabbitmq_stream",)).start()
+    env.undo(node.stop)
+    until(lambda: f"{port}" in node.ctl("listeners", tool="rabbitmq-diagnostics").out, "the stream listener")
+    uri = f"rabbitmq-stream://guest:guest@127.0.0.1:{port}"
+    eq(counts(perf(node, uri, "-x 2 -y 2 -C 550 -q 2")), (1100, 2200))
+    eq(counts(perf(node, uri, "-y 0 -C 250 -s 20000 --keep")), (250, 0))
+    eq(counts(perf(node, uri, "-x 0 -C 250 -s 20000")), (0, 250))
+    has(perf(node, uri.replace(":guest@", ":wrong@"), "").stderr, "refused the login with code 8")
