@@ -56,12 +56,14 @@ std::string tls_warning(const shovel::Definition& definition) {
 }
 
 std::string place(const shovel::Source& from) {
+  if (from.address) return fmt::format("address '{}'", *from.address);
   if (from.queue.empty() && !from.declarations.empty()) return "the queue that it declares";
   return from.queue.empty() ? fmt::format("exchange '{}'", from.exchange)
                             : fmt::format("queue '{}'", from.queue);
 }
 
 std::string place(const shovel::Destination& to) {
+  if (to.address) return fmt::format("address '{}'", *to.address);
   if (to.queue) return fmt::format("queue '{}'", *to.queue);
   return to.exchange ? fmt::format("exchange '{}'", *to.exchange) : "the exchanges of the messages";
 }
@@ -211,14 +213,18 @@ json::object ShovelRun::row() const {
   row["last_changed"] = local_time(changed_s_);
   row["source"] = shovel_->uri(End::source)->shown;
   row["destination"] = shovel_->uri(End::destination)->shown;
-  row["source_protocol"] = row["destination_protocol"] = "amqp091";
-  if (definition.source.queue.empty()) {
+  row["source_protocol"] = definition.source.address ? "amqp10" : "amqp091";
+  row["destination_protocol"] = definition.destination.address ? "amqp10" : "amqp091";
+  if (definition.source.address) {
+    row["source_address"] = *definition.source.address;
+  } else if (definition.source.queue.empty()) {
     row["source_exchange"] = definition.source.exchange;
     row["source_exchange_key"] = definition.source.exchange_key;
   } else {
     row["source_queue"] = definition.source.queue;
   }
   const auto& to = definition.destination;
+  if (to.address) row["destination_address"] = *to.address;
   if (to.queue) row["destination_queue"] = *to.queue;
   if (to.exchange) row["destination_exchange"] = *to.exchange;
   if (to.exchange_key) row["destination_exchange_key"] = *to.exchange_key;

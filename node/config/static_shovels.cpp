@@ -133,6 +133,8 @@ class StaticShovelReader {
       return wrong(value, "a static shovel cannot delete itself; remove delete_after");
     if (key == "uris" || key == "brokers" || key == "broker")
       out_[side + "-uri"] = json_of_term(value, true);
+    else if (key == "source_address" || key == "target_address")
+      out_[side + "-address"] = json_of_term(value);
     else
       out_[side + "-" + with_dashes(key)] = json_of_term(value);
     return {};

@@ -1,1 +1,2 @@
-warren_room(warren_shovel DEPS warren_base warren_amqp Boost::json fmt::fmt TOGETHER)
+warren_room(warren_shovel DEPS warren_base warren_amqp warren_wire_amqp10_client warren_wire_amqp10_message
+            Boost::json fmt::fmt TOGETHER)

@@ -4,14 +4,18 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "base/clock.h"
 #include "base/field_table.h"
+#include "node/shovel/endpoint.h"
 #include "node/wire/amqp091/output.h"
 
 namespace warren::shovel {
+
+inline constexpr std::string_view kConsumerTag = "shovel";
 
 struct ClientOptions {
   std::string user{"guest"}, password{"guest"};
@@ -29,6 +33,8 @@ struct Incoming {
   std::uint64_t tag{0};
   std::string_view exchange, routing_key, properties, body;
   BlockRef keep;
+  /// The whole message from a source in AMQP 1.0. Only `tag` is set beside it.
+  std::optional<std::string_view> sections{};
 };
 
 class ClientHandler {
@@ -51,14 +57,12 @@ class ClientHandler {
 
 /// Owner: the shovel. Invariants: 1. at most one call is in progress; 2. nothing is sent after
 /// connection.close; 3. the handler's callbacks do not depend on how the input was split.
-class Client {
+class Client final : public Endpoint {
  public:
   Client(ClientHandler& handler, ClientOptions options, Millis now);
 
-  void on_bytes(std::string_view bytes, Millis now);
-  /// Handles heartbeats and time-outs; call it about twice a second. `reading` says whether the
-  /// host is reading from the server.
-  void on_tick(Millis now, bool reading);
+  void on_bytes(std::string_view bytes, Millis now) override;
+  void on_tick(Millis now, bool reading) override;
 
   /// Sends a method and waits for its reply. If the server closes the channel instead, a new
   /// channel is opened and `refused` is called. Without `refused`, the connection ends.
@@ -86,14 +90,15 @@ class Client {
   }
   void publish(const amqp::BasicPublish& to, std::string_view properties, std::string_view body,
                const BlockRef& keep);
-  /// Closes the connection. The server has processed everything sent before when on_end("") is
-  /// called.
-  void close();
-  /// Stops all further callbacks to the handler.
-  void abandon() { state_ = State::over; }
+  void acknowledge(std::uint64_t tag) override { send(amqp::BasicAck{tag, true}); }
+  void requeue(std::uint64_t tag) override { send(amqp::BasicNack{tag, false, true}); }
+  void stop_consuming() override { send(amqp::BasicCancel{kConsumerTag, true}); }
+  void close() override;
+  void abandon() override { state_ = State::over; }
 
-  amqp::Output& output() { return output_; }
-  bool running() const { return state_ == State::running; }
+  amqp::Output& output() override { return output_; }
+  std::size_t unsent() const override { return output_.size(); }
+  bool running() const override { return state_ == State::running; }
   bool over() const { return state_ == State::over; }
 
  private:

@@ -83,6 +83,7 @@ amqp::BasicProperties properties(const json::value* value) {
 
 Result<void> read_source(const json::object& all, Source& out) {
   out.uris = uris(all.at("src-uri"));
+  out.address = maybe_text(all.if_contains("src-address"));
   out.queue = text(all.if_contains("src-queue"));
   out.exchange = text(all.if_contains("src-exchange"));
   out.exchange_key = text(all.if_contains("src-exchange-key"));
@@ -96,6 +97,10 @@ Result<void> read_source(const json::object& all, Source& out) {
 
 Result<void> read_destination(const json::object& all, Destination& out) {
   out.uris = uris(all.at("dest-uri"));
+  out.address = maybe_text(all.if_contains("dest-address"));
+  auto sections = read_section_changes(all);
+  if (!sections) return sections.error();
+  out.sections = std::move(*sections);
   out.queue = maybe_text(all.if_contains("dest-queue"));
   out.exchange = maybe_text(all.if_contains("dest-exchange"));
   out.exchange_key = maybe_text(all.if_contains("dest-exchange-key"));
@@ -157,6 +162,9 @@ Result<Definition> read_static_definition(std::string_view name, json::value val
   if (!out) return out;
   if (out->source.delete_after.kind != DeleteAfter::Kind::never)
     return make_error(Errc::invalid_argument, "a static shovel cannot delete itself");
+  if ((out->source.address && !at_source->empty()) ||
+      (out->destination.address && !at_destination->empty()))
+    return make_error(Errc::invalid_argument, "an end that speaks AMQP 1.0 has no declarations");
   out->is_static = true;
   out->source.declarations = std::move(*at_source);
   out->destination.declarations = std::move(*at_destination);

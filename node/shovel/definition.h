@@ -12,6 +12,7 @@
 
 #include "base/field_table.h"
 #include "node/message/properties.h"
+#include "node/shovel/amqp10_settings.h"
 #include "node/shovel/declaration.h"
 #include "node/shovel/uri.h"
 
@@ -33,7 +34,9 @@ struct DeleteAfter {
 
 struct Source {
   std::vector<Uri> uris;  ///< tried in this order
-  std::string queue;      ///< "" = the shovel declares its own queue, bound to `exchange`
+  /// Set if this end speaks AMQP 1.0. It then has no queue and no exchange.
+  std::optional<std::string> address;
+  std::string queue;  ///< "" = the shovel declares its own queue, bound to `exchange`
   std::string exchange, exchange_key;
   FieldTable queue_arguments, consumer_arguments;
   bool predeclared{false};  ///< the queue must already exist
@@ -44,6 +47,9 @@ struct Source {
 
 struct Destination {
   std::vector<Uri> uris;
+  /// Set if this end speaks AMQP 1.0. It then has no queue and no exchange.
+  std::optional<std::string> address;
+  SectionChanges sections;
   std::optional<std::string> queue;                   ///< takes precedence over exchange and key
   std::optional<std::string> exchange, exchange_key;  ///< if unset, the message keeps its own
   FieldTable queue_arguments;

@@ -98,13 +98,10 @@ std::string ack_mode(std::string_view key, const json::value& value) {
 }
 
 std::string protocol(std::string_view key, const json::value& value) {
-  if (value.is_string() && value.get_string() == "amqp10")
-    return fmt::format("{}: shovels do not speak AMQP 1.0 in this release; amqp091 and local work",
-                       key);
-  if (value.is_string() && (value.get_string() == "amqp091" || value.get_string() == "local"))
-    return {};
-  return fmt::format(R"({} should be one of [<<"amqp091">>,<<"local">>], actually was {})", key,
-                     shown(value));
+  if (value == "amqp091" || value == "amqp10" || value == "local") return {};
+  return fmt::format(
+      R"({} should be one of [<<"amqp091">>,<<"amqp10">>,<<"local">>], actually was {})", key,
+      shown(value));
 }
 
 std::string one_uri(std::string_view key, const json::value& value) {
@@ -192,7 +189,12 @@ constexpr std::array kTerms{Term{"reconnect-delay", delay},
                             Term{"dest-add-timestamp-header", boolean},
                             Term{"publish-properties", object},
                             Term{"dest-publish-properties", object},
-                            Term{"dest-predeclared", boolean}};
+                            Term{"dest-predeclared", boolean},
+                            Term{"src-address", text},
+                            Term{"dest-address", text},
+                            Term{"dest-properties", object},
+                            Term{"dest-application-properties", object},
+                            Term{"dest-message-annotations", object}};
 
 constexpr std::array kProperties{
     Term{"content_type", name}, Term{"content_encoding", name}, Term{"delivery_mode", number},
@@ -201,9 +203,49 @@ constexpr std::array kProperties{
     Term{"type", name},         Term{"user_id", name},          Term{"app_id", name},
     Term{"cluster_id", name}};
 
+bool speaks_amqp10(const json::object& all, std::string_view end) {
+  const auto* protocol = all.if_contains(fmt::format("{}-protocol", end));
+  return protocol != nullptr && *protocol == "amqp10";
+}
+
+/// Refuses the keys that the protocol of their end does not have.
+void check_protocols(const json::object& all, std::vector<std::string>& faults) {
+  constexpr std::array kOnlyAmqp10{"src-address", "dest-address", "dest-properties",
+                                   "dest-application-properties", "dest-message-annotations"};
+  constexpr std::array kNotAmqp10{"src-exchange",
+                                  "src-exchange-key",
+                                  "src-queue",
+                                  "src-queue-args",
+                                  "src-consumer-args",
+                                  "dest-exchange",
+                                  "dest-exchange-key",
+                                  "dest-queue",
+                                  "dest-queue-args",
+                                  "publish-properties",
+                                  "dest-publish-properties"};
+  const auto end_of = [](std::string_view key) { return key.starts_with("src") ? "src" : "dest"; };
+  for (const std::string_view key : kOnlyAmqp10)
+    if (all.contains(key) && !speaks_amqp10(all, end_of(key)))
+      faults.push_back(fmt::format("{} needs {}-protocol amqp10", key, end_of(key)));
+  for (const std::string_view key : kNotAmqp10)
+    if (all.contains(key) && speaks_amqp10(all, end_of(key)))
+      faults.push_back(fmt::format("{} cannot be used with AMQP 1.0", key));
+  for (const std::string_view end : {"src", "dest"})
+    if (speaks_amqp10(all, end) && !all.contains(fmt::format("{}-address", end)))
+      faults.push_back(fmt::format("Must specify '{}-address' for AMQP 1.0", end));
+  if (const auto changes = read_section_changes(all); !changes)
+    faults.push_back(changes.error().text);
+  if (!speaks_amqp10(all, "src")) return;
+  for (const char* key : {"src-delete-after", "delete-after"})
+    if (const auto* after = all.if_contains(key); after != nullptr && *after == "queue-length")
+      faults.push_back(fmt::format("{} cannot be queue-length with AMQP 1.0", key));
+  if (!speaks_amqp10(all, "dest") && !all.contains("dest-queue") && !all.contains("dest-exchange"))
+    faults.emplace_back("Must specify 'dest-exchange' or 'dest-queue' for a source in AMQP 1.0");
+}
+
 void check_together(const json::object& all, std::vector<std::string>& faults) {
   const auto has = [&](std::string_view key) { return all.contains(key); };
-  if (!has("src-exchange") && !has("src-queue"))
+  if (!has("src-exchange") && !has("src-queue") && !speaks_amqp10(all, "src"))
     faults.emplace_back("Must specify 'src-exchange' or 'src-queue'");
   if (has("src-exchange") && has("src-queue"))
     faults.emplace_back("Cannot specify 'src-exchange' and 'src-queue'");
@@ -216,18 +258,28 @@ void check_together(const json::object& all, std::vector<std::string>& faults) {
     faults.emplace_back("Cannot specify 'dest-exchange' and 'dest-queue'");
 }
 
-/// `local` and a host contradict each other.
+/// `local` allows no host, and `amqp10` needs one.
 void check_local(const json::object& all, std::vector<std::string>& faults) {
   for (const std::string_view end : {"src", "dest"}) {
     const auto* protocol = all.if_contains(fmt::format("{}-protocol", end));
-    if (protocol == nullptr || *protocol != "local") continue;
+    if (protocol == nullptr || *protocol == "amqp091") continue;
     const std::string key = fmt::format("{}-uri", end);
     const auto& value = all.at(key);
     const json::array one{value};
-    for (const auto& item : value.is_array() ? value.get_array() : one)
-      if (const auto uri = parse_uri(view(item.get_string())); uri && !uri->is_here())
+    for (const auto& item : value.is_array() ? value.get_array() : one) {
+      const auto uri = parse_uri(view(item.get_string()));
+      if (!uri) continue;
+      if (*protocol == "local" && !uri->is_here())
         faults.push_back(
             fmt::format("{} has a host, and {}-protocol local means this cluster", key, end));
+      if (*protocol != "amqp10") continue;
+      if (uri->is_here())
+        faults.push_back(fmt::format("{} needs a host for AMQP 1.0, such as localhost", key));
+      if (const std::string sasl = uri->option("sasl"); !sasl.empty() && sasl != "plain" &&
+                                                        sasl != "anon" && sasl != "external" &&
+                                                        sasl != "none")
+        faults.push_back(fmt::format("{}: option sasl is plain, anon, external or none", key));
+    }
   }
 }
 
@@ -238,6 +290,7 @@ std::vector<std::string> faults_of(std::string_view name, const json::value& val
   const auto* all = value.if_object();
   if (all == nullptr) return {"the value of a shovel is a JSON object"};
   check_together(*all, faults);
+  check_protocols(*all, faults);
   check_terms(name, kTerms, *all, faults);
   for (const char* key : {"publish-properties", "dest-publish-properties"})
     if (const auto* given = all->if_contains(key); given != nullptr && given->is_object())

@@ -63,13 +63,23 @@ void Shovel::connected(End end, Millis now) {
   Side& at = side(end);
   if (!at.reached) return;
   at.forget_former();
-  at.client = std::make_unique<Client>(at, client_options(at.uris[at.at]), now);
+  const bool sends = end == End::destination;
+  if (sends ? definition_.destination.address : definition_.source.address) {
+    auto link = std::make_unique<Amqp10Endpoint>(at, definition_, sends, at.uris[at.at], now);
+    at.link = link.get();
+    at.endpoint = std::move(link);
+  } else {
+    auto client = std::make_unique<Client>(at, client_options(at.uris[at.at]), now);
+    at.client = client.get();
+    at.endpoint = std::move(client);
+  }
 }
 
 void Shovel::on_open(End end) {
   if (end == End::source) return connect(End::destination);
   phase_ = Phase::preparing;
   stamp_.emplace(definition_, cluster_, *uri(End::source), *uri(End::destination));
+  translator_.emplace(definition_, cluster_);
   queue_.clear();
   declare(End::source, 0);
 }
@@ -127,8 +137,8 @@ void Shovel::enter(Status::State state, std::string reason) {
 
 void Shovel::on_bytes(End end, std::string_view bytes, Millis now) {
   now_ = now;
-  if (!side(end).client) return;
-  side(end).client->on_bytes(bytes, now);
+  if (!side(end).endpoint) return;
+  side(end).endpoint->on_bytes(bytes, now);
   settle();
 }
 
@@ -136,7 +146,7 @@ void Shovel::on_tick(Millis now) {
   now_ = now;
   for (const End end : {End::source, End::destination}) {
     side(end).forget_former();
-    if (side(end).client) side(end).client->on_tick(now, reads(end));
+    if (side(end).endpoint) side(end).endpoint->on_tick(now, reads(end));
   }
   if (phase_ == Phase::running) {
     return_refused();
@@ -147,13 +157,13 @@ void Shovel::on_tick(Millis now) {
 }
 
 amqp::Output* Shovel::output(End end) {
-  return side(end).client ? &side(end).client->output() : nullptr;
+  return side(end).endpoint ? &side(end).endpoint->output() : nullptr;
 }
 
 bool Shovel::reads(End end) const {
   if (end == End::destination || phase_ != Phase::running) return true;
-  const auto& to = side(End::destination).client;
-  return !status_.blocked && (!to || to->output().size() < kOutputHigh);
+  const auto& to = side(End::destination).endpoint;
+  return !status_.blocked && (!to || to->unsent() < kOutputHigh);
 }
 
 Status Shovel::status() const {

@@ -13,6 +13,7 @@
 #include "node/shovel/client.h"
 #include "node/shovel/definition.h"
 #include "node/shovel/stamp.h"
+#include "node/shovel/translator.h"
 #include "node/shovel/unsettled.h"
 
 namespace warren::shovel {
@@ -107,6 +108,7 @@ class Shovel {
 
   // messages
   void on_delivery(const Incoming& message);
+  Result<void> publish(const Incoming& message);
   void on_confirm(std::uint64_t number, bool multiple, bool accepted);
   void acknowledge(std::size_t most);
   void settle();
@@ -128,6 +130,7 @@ class Shovel {
   Millis again_at_{0};  ///< while waiting; 0 = never
   std::string queue_;   ///< the source queue
   std::optional<Stamp> stamp_;
+  std::optional<Translator> translator_;
   Unsettled unsettled_;
   std::uint64_t published_{0};  ///< on this connection
   std::uint16_t prefetch_{0};

@@ -13,27 +13,44 @@ constexpr Millis kIdle = 1'000;          // the idle time before the queue is ch
 
 }  // namespace
 
+Result<void> Shovel::publish(const Incoming& message) {
+  const Side& to = side(End::destination);
+  if (to.link != nullptr) {
+    const auto sections = translator_->to_sections(message, host_.wall_s());
+    if (!sections) return sections.error();
+    to.link->publish(*sections);
+    return {};
+  }
+  if (message.sections) {
+    const auto converted = translator_->to_basic(message);
+    if (!converted) return converted.error();
+    return publish(*converted);
+  }
+  const auto properties = stamp_->apply(message.properties, host_.wall_s());
+  if (!properties) return properties.error();
+  const Destination& out = definition_.destination;
+  amqp::BasicPublish method;
+  method.exchange = message.exchange;
+  method.routing_key = message.routing_key;
+  if (out.exchange) method.exchange = *out.exchange;
+  if (out.exchange_key) method.routing_key = *out.exchange_key;
+  if (out.queue) {
+    method.exchange = {};
+    method.routing_key = *out.queue;
+    method.mandatory = true;  // else a message for a deleted queue is confirmed and lost
+  }
+  to.client->publish(method, *properties, message.body, message.keep);
+  return {};
+}
+
 void Shovel::on_delivery(const Incoming& message) {
   // An ignored delivery would be acknowledged together with later ones, and so be lost.
   if (phase_ != Phase::running && phase_ != Phase::ending)
     return fail_at(End::source, "it delivered a message that was not asked for");
-  Client* to = side(End::destination).client.get();
+  const Endpoint* to = side(End::destination).endpoint.get();
   if (to == nullptr || !to->running()) return;  // both ends are being closed
   delivered_at_ = now_;
-  const auto properties = stamp_->apply(message.properties, host_.wall_s());
-  if (!properties) return fail_at(End::source, properties.error().text);
-  const Destination& out = definition_.destination;
-  amqp::BasicPublish publish;
-  publish.exchange = message.exchange;
-  publish.routing_key = message.routing_key;
-  if (out.exchange) publish.exchange = *out.exchange;
-  if (out.exchange_key) publish.routing_key = *out.exchange_key;
-  if (out.queue) {
-    publish.exchange = {};
-    publish.routing_key = *out.queue;
-    publish.mandatory = true;  // else a message for a deleted queue is confirmed and lost
-  }
-  to->publish(publish, *properties, message.body, message.keep);
+  if (const auto sent = publish(message); !sent) return fail_at(End::source, sent.error().text);
   ++published_;
   ++status_.forwarded;
   if (definition_.ack_mode == AckMode::no_ack) {
@@ -54,7 +71,7 @@ void Shovel::acknowledge(std::size_t most) {
   const auto tag = unsettled_.take_accepted(most);
   if (!tag) return;
   if (left_) *left_ -= before - unsettled_.accepted();
-  side(End::source).client->send(amqp::BasicAck{*tag, true});
+  side(End::source).endpoint->acknowledge(*tag);
 }
 
 /// The source sends another message for each acknowledgement. The final messages are therefore
@@ -73,7 +90,7 @@ void Shovel::return_refused() {
   if (unsettled_.refused() == 0 || now_ - returned_at_ < kRefusedPause) return;
   returned_at_ = now_;
   for (const std::uint64_t tag : unsettled_.take_refused()) {
-    side(End::source).client->send(amqp::BasicNack{tag, false, true});
+    side(End::source).endpoint->requeue(tag);
     ++status_.refused;
   }
 }
@@ -82,8 +99,9 @@ void Shovel::return_refused() {
 /// queue also ends the shovel.
 void Shovel::look_for_end() {
   if (phase_ != Phase::running || now_ - delivered_at_ < kIdle || unsettled_.sent() > 0 ||
-      unsettled_.refused() > 0 || side(End::source).client->calling() ||
-      definition_.source.delete_after.kind != DeleteAfter::Kind::queue_length)
+      unsettled_.refused() > 0 ||
+      definition_.source.delete_after.kind != DeleteAfter::Kind::queue_length ||
+      side(End::source).client->calling())
     return;
   amqp::QueueDeclare look;
   look.queue = queue_;
@@ -96,23 +114,23 @@ void Shovel::look_for_end() {
 }
 
 void Shovel::finish() {
-  Client& source = *side(End::source).client;
   if (definition_.ack_mode == AckMode::no_ack) {
-    if (source.calling()) return;  // the next tick retries
+    Client& source = *side(End::source).client;  // Only queue-length ends this mode.
+    if (source.calling()) return;                // the next tick retries
     phase_ = Phase::ending;
     // Deliveries in flight have already left the queue, so they are forwarded too.
     return source.call<amqp::BasicCancelOk>(amqp::BasicCancel{kConsumerTag, false},
                                             [this](const amqp::BasicCancelOk&) { close_ends(); });
   }
-  source.send(amqp::BasicCancel{kConsumerTag, true});
+  side(End::source).endpoint->stop_consuming();
   acknowledge(std::numeric_limits<std::size_t>::max());
   close_ends();
 }
 
 void Shovel::close_ends() {
   phase_ = Phase::ending;
-  side(End::source).client->close();
-  side(End::destination).client->close();
+  side(End::source).endpoint->close();
+  side(End::destination).endpoint->close();
 }
 
 }  // namespace warren::shovel

@@ -41,6 +41,7 @@ void Shovel::declare(End end, std::size_t next) {
 
 void Shovel::prepare_destination() {
   const Destination& to = definition_.destination;
+  if (to.address) return side(End::destination).link->attach(0, [this] { prepare_source(); });
   const auto confirm = [this](std::uint32_t) {
     if (definition_.ack_mode != AckMode::on_confirm) return prepare_source();
     side(End::destination)
@@ -53,6 +54,7 @@ void Shovel::prepare_destination() {
 
 void Shovel::prepare_source() {
   const Source& from = definition_.source;
+  if (from.address) return consume({}, 0);
   if (from.queue.empty() && !queue_.empty()) return consume(queue_, 0);
   if (from.queue.empty()) return declare_own_queue();
   ensure_queue(End::source, {from.queue, from.queue_arguments, from.predeclared},
@@ -84,17 +86,21 @@ void Shovel::consume(std::string queue, std::uint32_t messages) {
   constexpr std::uint16_t kMost = std::numeric_limits<std::uint16_t>::max();
   prefetch_ = definition_.source.prefetch == 0 ? kMost : definition_.source.prefetch;
   if (left_ && *left_ < prefetch_) prefetch_ = static_cast<std::uint16_t>(*left_);
-  const auto begin = [this](const amqp::BasicQosOk&) {
+  const auto run = [this] {
+    phase_ = Phase::running;
+    delivered_at_ = now_;
+    enter(Status::State::running, {});
+  };
+  if (definition_.source.address) return side(End::source).link->attach(prefetch_, run);
+  const auto begin = [this, run](const amqp::BasicQosOk&) {
     const std::string arguments = definition_.source.consumer_arguments.encode();
     amqp::BasicConsume from;
     from.queue = queue_;
     from.consumer_tag = kConsumerTag;
     from.no_ack = definition_.ack_mode == AckMode::no_ack;
     from.arguments.pairs = arguments;
-    side(End::source).client->call<amqp::BasicConsumeOk>(from, [this](const amqp::BasicConsumeOk&) {
-      phase_ = Phase::running;
-      delivered_at_ = now_;
-      enter(Status::State::running, {});
+    side(End::source).client->call<amqp::BasicConsumeOk>(from, [run](const amqp::BasicConsumeOk&) {
+      run();
     });
   };
   amqp::BasicQos qos;

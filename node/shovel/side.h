@@ -5,11 +5,10 @@
 #include <utility>
 #include <vector>
 
+#include "node/shovel/amqp10_endpoint.h"
 #include "node/shovel/shovel.h"
 
 namespace warren::shovel {
-
-inline constexpr std::string_view kConsumerTag = "shovel";
 
 /// Owner: the shovel.
 class Shovel::Side final : public ClientHandler {
@@ -20,9 +19,11 @@ class Shovel::Side final : public ClientHandler {
   /// The client may still be on the call stack, so it is destroyed later, with the next client or
   /// tick.
   void drop_client() {
-    if (!client) return;
-    client->abandon();
-    former_.push_back(std::move(client));
+    if (!endpoint) return;
+    endpoint->abandon();
+    former_.push_back(std::move(endpoint));
+    client = nullptr;
+    link = nullptr;
   }
   void forget_former() { former_.clear(); }
 
@@ -42,12 +43,14 @@ class Shovel::Side final : public ClientHandler {
   const std::vector<Uri>& uris;
   std::size_t at{0};    ///< the URI in use
   bool reached{false};  ///< the host is connected or connecting for this end
-  std::unique_ptr<Client> client;
+  std::unique_ptr<Endpoint> endpoint;
+  Client* client{nullptr};        ///< the endpoint, if it speaks AMQP 0-9-1
+  Amqp10Endpoint* link{nullptr};  ///< the endpoint, if it speaks AMQP 1.0
 
  private:
   Shovel& shovel_;
   const End end_;
-  std::vector<std::unique_ptr<Client>> former_;
+  std::vector<std::unique_ptr<Endpoint>> former_;
 };
 
 }  // namespace warren::shovel

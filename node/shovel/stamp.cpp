@@ -33,7 +33,9 @@ Stamp::Stamp(const Definition& definition, std::string_view cluster, const Uri& 
   if (!definition.is_static) put(forward_, "shovel-vhost", definition.vhost);
   put(forward_, "src-uri", source.shown);
   put(forward_, "dest-uri", destination.shown);
-  if (!from.queue.empty()) {
+  if (from.address) {
+    put(forward_, "src-address", *from.address);
+  } else if (!from.queue.empty()) {
     put(forward_, "src-queue", from.queue);
   } else {
     put(forward_, "src-exchange", from.exchange);

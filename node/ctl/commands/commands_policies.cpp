@@ -13,7 +13,7 @@ constexpr std::string_view kShovelColumns =
     "name vhost type=atom state=atom termination_reason source source_protocol source_queue "
     "source_exchange source_exchange_key destination destination_protocol destination_queue "
     "destination_exchange destination_exchange_key remaining=number pending=number "
-    "forwarded=number last_changed node=atom warning";
+    "forwarded=number last_changed node=atom warning source_address destination_address";
 
 const Command kTable[] = {
     {.name = "add_vhost",

@@ -13,16 +13,18 @@ namespace json = boost::json;
 namespace {
 
 /// Pairs of a field's name in the tools and its name in the API.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 13> kNames{{
+constexpr std::array<std::pair<std::string_view, std::string_view>, 14> kNames{{
     {"last_changed", "timestamp"},
     {"termination_reason", "reason"},
     {"source", "src_uri"},
     {"source_protocol", "src_protocol"},
+    {"source_address", "src_address"},
     {"source_queue", "src_queue"},
     {"source_exchange", "src_exchange"},
     {"source_exchange_key", "src_exchange_key"},
     {"destination", "dest_uri"},
     {"destination_protocol", "dest_protocol"},
+    {"destination_address", "dest_address"},
     {"destination_queue", "dest_queue"},
     {"destination_exchange", "dest_exchange"},
     {"destination_exchange_key", "dest_exchange_key"},

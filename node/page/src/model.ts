@@ -212,9 +212,11 @@ export interface Shovel {
   src_uri?: string;
   src_queue?: string;
   src_exchange?: string;
+  src_address?: string;
   dest_uri?: string;
   dest_queue?: string;
   dest_exchange?: string;
+  dest_address?: string;
   forwarded?: number;
   /** Messages until it deletes itself. */
   remaining?: number;

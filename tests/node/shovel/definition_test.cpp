@@ -58,7 +58,8 @@ TEST(Definition, BRG_01_what_3_10_takes_and_cannot_do_is_refused) {
               ElementsAre(HasSubstr("from 0 to 65535")));
   EXPECT_THAT(faults(with(R"("reconnect-delay":1.5)")), ElementsAre(HasSubstr("from 0 to 86400")));
   EXPECT_THAT(faults(with(R"("dest-queue-args":5)")), ElementsAre(HasSubstr("an object")));
-  EXPECT_THAT(faults(with(R"("src-protocol":"amqp10")")), ElementsAre(HasSubstr("AMQP 1.0")));
+  EXPECT_THAT(faults(with(R"("src-protocol":"amqp10")")),
+              ElementsAre(HasSubstr("src-queue cannot be used"), HasSubstr("'src-address'")));
   EXPECT_THAT(
       faults(R"({"src-uri":"amqp://h","dest-uri":[],"src-queue":"a","src-protocol":"local"})"),
       ElementsAre("dest-uri names no URI"));

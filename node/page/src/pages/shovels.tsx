@@ -20,8 +20,14 @@ const TONES: Record<Shovel["state"], Tone> = {
   terminated: "bad",
 };
 
-function End(props: { uri: string | undefined; queue?: string | undefined; exchange?: string | undefined }) {
-  const place = props.queue ? `queue ${props.queue}` : props.exchange ? `exchange ${props.exchange}` : NONE;
+function End(props: {
+  uri: string | undefined;
+  queue?: string | undefined;
+  exchange?: string | undefined;
+  address?: string | undefined;
+}) {
+  const other = props.address ? `address ${props.address}` : NONE;
+  const place = props.queue ? `queue ${props.queue}` : props.exchange ? `exchange ${props.exchange}` : other;
   return (
     <>
       {place} <small class="faint">{props.uri}</small>
@@ -66,13 +72,17 @@ export function Shovels() {
           {
             id: "from",
             title: "From",
-            cell: (one) => <End uri={one.src_uri} queue={one.src_queue} exchange={one.src_exchange} />,
+            cell: (one) => (
+              <End uri={one.src_uri} queue={one.src_queue} exchange={one.src_exchange} address={one.src_address} />
+            ),
             wide: true,
           },
           {
             id: "to",
             title: "To",
-            cell: (one) => <End uri={one.dest_uri} queue={one.dest_queue} exchange={one.dest_exchange} />,
+            cell: (one) => (
+              <End uri={one.dest_uri} queue={one.dest_queue} exchange={one.dest_exchange} address={one.dest_address} />
+            ),
             wide: true,
           },
           {
