@@ -59,12 +59,17 @@ broker::Amqp10Options amqp10_options(const broker::Broker& broker, const config:
   return options;
 }
 
+using SharedAnnotations = std::shared_ptr<amqp10::AddedAnnotations>;
+
 /// Both versions of AMQP share their ports.
 broker::MakeProtocol amqp_protocols(broker::Broker& broker, const config::Settings& settings,
-                                    bool web) {
-  return amqp10_or(
-      broker, [&broker, &settings, web] { return amqp10_options(broker, settings, web); },
-      amqp091_protocol(broker, settings));
+                                    const SharedAnnotations& annotations, bool web) {
+  const auto options = [&broker, &settings, annotations, web] {
+    broker::Amqp10Options made = amqp10_options(broker, settings, web);
+    made.annotations = annotations;
+    return made;
+  };
+  return amqp10_or(broker, options, amqp091_protocol(broker, settings));
 }
 
 ClientProtocol plugin_row(const char* name, const char* purpose, const char* plugin,
@@ -219,10 +224,11 @@ void add_mqtt_rows(std::vector<ClientProtocol>& rows, broker::Broker& broker,
 }
 
 /// AMQP at every path of the management port that no earlier row has taken.
-ClientProtocol web_amqp091_row(broker::Broker& broker, const config::Settings& settings) {
+ClientProtocol web_amqp091_row(broker::Broker& broker, const config::Settings& settings,
+                               const SharedAnnotations& annotations) {
   broker::WebSocketEndpoint endpoint;
   endpoint.subprotocols = {"amqp"};
-  endpoint.make = [make = amqp_protocols(broker, settings, true)](
+  endpoint.make = [make = amqp_protocols(broker, settings, annotations, true)](
                       broker::SessionDriver& driver, broker::PeerInfo peer, std::string_view) {
     return make(driver, std::move(peer));
   };
@@ -249,14 +255,15 @@ std::vector<ClientProtocol> client_protocols(broker::Broker& broker,
   const config::ProtocolSettings* plugins = identity.protection.protocols.get();
   broker::install_mqtt_converter();
   amqp10::install_message_converter();
+  const auto annotations = std::make_shared<amqp10::AddedAnnotations>();
   stream_protocol::install_entry_decoder();
-  std::vector<ClientProtocol> rows{
-      {"amqp", "AMQP 0-9-1", "", settings.listeners, amqp_protocols(broker, settings, false)}};
+  std::vector<ClientProtocol> rows{{"amqp", "AMQP 0-9-1", "", settings.listeners,
+                                    amqp_protocols(broker, settings, annotations, false)}};
   if (plugins == nullptr) return rows;
   add_mqtt_rows(rows, broker, *plugins);
   add_stomp_rows(rows, broker, *plugins);
   rows.push_back(stream_protocol_row(broker, settings, identity));
-  if (plugins->management_websocket) rows.push_back(web_amqp091_row(broker, settings));
+  if (plugins->management_websocket) rows.push_back(web_amqp091_row(broker, settings, annotations));
   return rows;
 }
 

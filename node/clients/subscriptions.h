@@ -117,6 +117,9 @@ class Subscriptions final {
   /// Settles the deliveries with tags in [first, last] that are still unacknowledged.
   /// Requires: no transactions.
   void settle_between(std::uint64_t first, std::uint64_t last, Settle how);
+  /// Calls `each` for the deliveries that settle_between() would settle.
+  void each_between(std::uint64_t first, std::uint64_t last,
+                    const std::function<void(const QueueEndpoint&, Position)>& each) const;
   /// Requeues all deliveries at once, except those that a transaction has settled.
   void requeue_all();
   /// Call when the client is gone. Cancels the consumers and returns all deliveries to their

@@ -45,6 +45,13 @@ void Subscriptions::settle_between(std::uint64_t first, std::uint64_t last, Sett
   trim_unacked();
 }
 
+void Subscriptions::each_between(
+    std::uint64_t first, std::uint64_t last,
+    const std::function<void(const QueueEndpoint&, Position)>& each) const {
+  for (std::size_t i = unacked_from(first); i < unacked_.size() && unacked_[i].tag <= last; ++i)
+    if (unacked_[i].queue != nullptr) each(*unacked_[i].queue, unacked_[i].position);
+}
+
 void Subscriptions::requeue_of(HolderId holder) {
   for (std::size_t from = 0; from < unacked_.size(); ++from) {
     std::size_t to = from;

@@ -1,10 +1,13 @@
 """AMQP 1.0 with raw frames: connections, sessions, links, addresses, flow control and outcomes."""
 
 import itertools
+import re
 import struct
 import urllib.parse
+import urllib.request
 
 import amqp_wire
+import transports
 from amqp10_wire import (AMQP_HEADER, SASL_HEADER, Array, Composite, Int, Raw, Sym, connect,
                          encode, frame, message)
 from harness import case, count, eq, has, match, until, until_count
@@ -457,6 +460,21 @@ def test_A10_15_outcomes_of_the_receiver(env, kind):
     until_count(ch, dead, 2)
 
 
+@rule(table=KINDS)
+def test_A10_15_a_quorum_queue_merges_the_annotations_of_modified(env, kind):
+    _, _, address = filled(env, kind=kind)
+    c = client(env)
+    c.publish(c.sender(address), message(b"m", annotations={"x-a": "sent", "x-b": "sent"}))
+    for added in ({"x-b": "first", "x-c": "first"}, {"x-c": "second"}, {"x-c": "too long" * 1000}, {}):
+        c = client(env)
+        link = c.receiver(address, 1)
+        got = c.receive(link)
+        c.settle(got, "modified", message_annotations=added)
+        c.detach(link)
+    eq([got.annotations.get(key) for key in ("x-a", "x-b", "x-c")],
+       ["sent", "first", "second"] if kind == "quorum" else ["sent", "sent", None])
+
+
 @rule()
 def test_A10_17_priority_and_single_active_consumer(env):
     for arguments, properties in (({}, {"rabbitmq:priority": Int(5)}),
@@ -512,3 +530,13 @@ def test_A10_26_the_channel_limit_of_a_user_counts_sessions(env):
     c = client(env, user=user, password="pw")
     c.send("begin", 1, next_outgoing_id=0, incoming_window=1, outgoing_window=1)
     eq(condition(c.expect("close")), "resource-limit-exceeded")
+
+
+@rule(node="websocket")
+def test_A10_26_metrics_name_the_protocol(env):
+    _, _, address = filled(env)
+    c = client(env)
+    c.publish(c.sender(address), message(b"m"))
+    url = f"http://127.0.0.1:{transports.setting(env.node, 'prometheus.tcp.port')}/metrics"
+    wanted = r'(?m)^rabbitmq_global_messages_confirmed_total\{protocol="amqp10"\} [1-9]'
+    until(lambda: re.search(wanted, urllib.request.urlopen(url, timeout=60).read().decode()), "the metric")

@@ -114,21 +114,36 @@ void Deliveries::on_disposition(const Disposition& disposition) {
   };
   const std::int64_t first = std::max<std::int64_t>(tag_of(disposition.first), 1);
   const std::int64_t last = tag_of(disposition.last);
-  if (!disposition.annotations.items().at_end() && !std::exchange(warned_, true))
-    connection_.broker().log().warning(
-        LogArea::connection,
-        "AMQP 1.0 connection {}: the annotations of a modified outcome are not supported; the "
-        "message is settled without them",
-        connection_.name());
   acknowledge_sent();  // the range may include settled deliveries
-  if (first <= last)
-    subscriptions_.settle_between(static_cast<std::uint64_t>(first),
-                                  static_cast<std::uint64_t>(last), settlement_of(disposition));
+  if (first <= last) {
+    const auto from = static_cast<std::uint64_t>(first), to = static_cast<std::uint64_t>(last);
+    if (disposition.annotations.type() == Type::map && !disposition.annotations.items().at_end())
+      annotate(from, to, disposition);
+    subscriptions_.settle_between(from, to, settlement_of(disposition));
+  }
   if (disposition.settled) return;
   Disposition answer = disposition;
   answer.receiver = false;
   answer.settled = true;
   connection_.send(channel_, answer);
+}
+
+/// As in RabbitMQ, only quorum queues take annotations.
+void Deliveries::annotate(std::uint64_t first, std::uint64_t last, const Disposition& disposition) {
+  AddedAnnotations& added = *connection_.options().annotations;
+  bool kept = true;
+  subscriptions_.each_between(
+      first, last, [&](const broker::QueueEndpoint& queue, broker::Position position) {
+        if (queue.def().type != metadata::QueueType::quorum) return;
+        kept = kept && !disposition.undeliverable_here &&
+               added.merge({queue.def().uid, position}, disposition.annotations);
+      });
+  if (kept || std::exchange(warned_, true)) return;
+  connection_.broker().log().warning(
+      LogArea::connection,
+      "AMQP 1.0 connection {}: the annotations of a modified outcome were dropped, because the "
+      "message is dead-lettered or they exceed {} bytes",
+      connection_.name(), AddedAnnotations::kMessageBytesMax);
 }
 
 void Deliveries::acknowledge_sent() {
