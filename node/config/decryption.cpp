@@ -105,7 +105,10 @@ Result<void> decrypt_settings(Term& all, const std::string& file, const ReadFile
 Result<std::string> plain_conf_value(const OptionSpec* spec, const std::string& value,
                                      const std::string& advanced_file, const FileSystem& files) {
   constexpr std::string_view kTag = "encrypted:";
-  if (spec == nullptr || !spec->secret || !value.starts_with(kTag)) return value;
+  if (!value.starts_with(kTag)) return value;
+  if (spec == nullptr || !spec->secret)
+    return make_error(Errc::invalid_argument,
+                      "only a password or another secret setting may be encrypted");
   const std::string path = files.exists(advanced_file) ? advanced_file : advanced_file + ".config";
   const auto text = files.read(path);
   if (!text)

@@ -2,6 +2,7 @@
 
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
+#include "node/runtime/compat_level.h"
 
 #include "cluster/membership/node_view.h"
 
@@ -43,6 +44,10 @@ void ask_others(AdminCall& call, Told told) {
 void list_feature_flags(AdminCall& call) {
   ask_others(call, [&node = call.node, sink = call.sink](const auto& others, const auto&) {
     for (const auto& flag : feature_flags(node, others)) sink->row(flag.as_object());
+    if (compat_level(node) == metadata::CompatLevel::v4_2)
+      for (const std::string_view name : kLaterRabbitFlags)
+        sink->row({{"name", name}, {"state", "enabled"}, {"desc", "a flag of RabbitMQ, which changes nothing here"},
+                   {"doc_url", ""}, {"stability", "required"}, {"provided_by", "rabbit"}});
     sink->done(json::object{});
   });
 }

@@ -66,6 +66,7 @@ def test_R4_4_5_plugins_and_keys_are_known(env):
     "backends": ("http_dispatch.auth_backends.1 = ldap", "no backends of its own"),
     "user": ("default_users.a.passwort = x", "a default user has"),
     "policy": ("default_policies.operator.a.max_length = many", "max_length"),
+    "no_secret": ("default_user = encrypted:AAAA", "may be encrypted"),
     "encrypted": ("default_pass = encrypted:AAAA", "config_entry_decoder")})
 def test_R4_5_a_setting_that_cannot_work_stops_the_start(env, chosen):
     node = make(env, chosen[0] + "\n").start(wait=False)
@@ -161,6 +162,11 @@ def test_R4_6_9_11_commands_and_routes(env):
         ("POST", f"{node.name}/grow", grow), ("POST", "rabbit@absent/grow", grow),
         ("POST", f"{node.name}/grow", {}), ("DELETE", f"{node.name}/shrink", None))], [204, 404, 400, 400])
 
+    assert "khepri_db" not in node.ctl("list_feature_flags").out
+    node.ctl("set_compat_level", "4.2")
+    has(node.ctl("list_feature_flags").out, "khepri_db\tenabled")
+    eq(get(node, "version"), "4.2.5")
+
 
 @case("own", oracle=False, reason=WHY)
 def test_R4_10_metrics(env):
@@ -192,3 +198,5 @@ def test_R4_10_metrics(env):
         detailed['queue_info{vhost="/",queue="q",queue_type="rabbit_quorum_queue",membership="leader"}'],
         detailed['stream_segments{vhost="/",queue="s"}'],
         detailed['raft_last_written_index{vhost="/",queue="q"}'] > 0], [1, 1, 1, True])
+    node.ctl("set_compat_level", "4.2")
+    has(" ".join(scrape("/detailed?family=queue_coarse_metrics")), "detailed_queue_info{")

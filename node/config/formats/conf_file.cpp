@@ -105,12 +105,6 @@ Result<ConfText> parse_conf(std::string_view text, const std::string& file, cons
     if (value.value().empty() && !empty_prefix) {
       return make_error(Errc::invalid_argument, fmt::format("{}: {} has no value", where, key));
     }
-    if (value.value().starts_with("encrypted:")) {
-      return make_error(Errc::invalid_argument,
-                        fmt::format("{}: {} is encrypted, which this server cannot read; use "
-                                    "$(VARIABLE) to keep it out of the file",
-                                    where, key));
-    }
     auto final_value = substitute(value.value(), where, env);
     if (!final_value) return final_value.error();
     out.lines.push_back({std::string{key}, std::move(final_value.value()), file, number});

@@ -29,8 +29,7 @@ struct ConfText {
 /// Shape:  `#` begins a comment, except inside a value in single quotes; `$(NAME)` in a value is
 /// replaced
 ///         by that environment variable.
-/// Errors: invalid_argument naming file and line: no `=`, empty key or value, unset variable,
-///         encrypted value.
+/// Errors: invalid_argument naming file and line: no `=`, empty key or value, unset variable.
 Result<ConfText> parse_conf(std::string_view text, const std::string& file, const EnvView& env);
 
 }  // namespace warren::config

@@ -10,6 +10,7 @@
 #include "node/http/metrics/metrics_sums.h"
 #include "node/http/metrics/metrics_topology.h"
 #include "node/http/server/call.h"
+#include "node/runtime/compat_level.h"
 
 namespace warren::http {
 
@@ -37,6 +38,10 @@ void detailed(Response& response, server::Node& node, const Request& request) {
   query.vhosts = request.all("vhost");
   query.queue = request.parameter("queue");
   if (query.families.empty()) return;
+  // RabbitMQ 4 adds this series to each family of queues.
+  if (server::compat_level(node) == metadata::CompatLevel::v4_2 &&
+      (query.wants("queue_coarse_metrics") || query.wants("queue_consumer_count")))
+    query.families.emplace_back("queue_info");
   if (query.wants("node_coarse_metrics") || query.wants("node_metrics"))
     put_node(text, node, query.prefix);
   if (query.wants("connection_churn_metrics")) put_churn(text, node, query.prefix);

@@ -186,7 +186,7 @@ inline const Column<QueueRow> kQueueColumns[] = {
     {"queue_info",
      gauge,
      "The type of a queue that this node leads",
-     {kCoarse, kQueue},
+     {kQueue, "queue_info"},
      [](Q) { return 1.0; },
      &QueueRow::info_labels},
     {"raft_commit_index",
