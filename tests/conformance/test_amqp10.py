@@ -188,6 +188,14 @@ def test_A10_04_a_message_in_several_transfers(env):
     eq(c.receive(c.receiver(address)).data == body, True)
 
 
+@rule()
+def test_A10_04_the_attach_frames_of_a_connection_are_bounded(env):
+    c = client(env)
+    for _ in range(70):
+        c.attach(False, None, properties={"padding": bytes(125_000)}, wait=False)
+    eq(condition(c.expect("close")), "resource-limit-exceeded")
+
+
 # -- addresses -----------------------------------------------------------------------------------
 
 @rule()
@@ -383,6 +391,19 @@ def test_A10_08_an_alarm_closes_the_window_and_receivers_go_on(env):
     eq(c.publish(link, message(b"after")).kind, "accepted")
 
 
+@rule(node="alarm", long=True)
+def test_A10_08_an_incomplete_message_cannot_sustain_a_memory_alarm(env):
+    c = client(env)
+    link = c.sender(None)
+    for _ in range(3):
+        c.send("transfer", payload=bytes(100_000), handle=link, delivery_id=0, delivery_tag=b"t", more=True)
+    c.sync()
+    c.sock.settimeout(120)
+    with Alarm(env, "memory"):
+        closed = c.expect("close")
+    has(closed.error.description, "incomplete message")
+
+
 # -- receiving -----------------------------------------------------------------------------------
 
 KINDS = {"classic": "classic", "quorum": "quorum"}
@@ -403,6 +424,16 @@ def test_A10_13_settlement(env, kind):
     c.expect("close")
     ch.publish_confirmed("", queue, b"5")
     eq(ch.get(queue).body, b"5")
+
+
+@rule()
+def test_A10_13_a_settled_message_that_was_cut_off_returns_to_its_queue(env):
+    ch, queue, address = filled(env, b"m" * 2000)
+    c = client(env, window=1, max_frame_size=512)
+    link = c.receiver(address, snd_settle_mode=SETTLED)
+    c.expect("transfer", more=True)
+    c.detach(link)
+    until_count(ch, queue, 1)
 
 
 @rule(table=KINDS)

@@ -21,6 +21,9 @@ constexpr std::size_t kOutputBeforeLoginMax = 16 << 10;
 /// The interval of Protocol::tick. A shorter idle time-out than two of them cannot be served.
 constexpr Millis kConnectionTickMs = 500;
 constexpr Millis kCloseWaitMs = 1000;
+/// An incomplete message cannot leave the memory, so it could sustain the alarm that holds it.
+constexpr Millis kPartialInAlarmMs = 30'000;
+constexpr std::uint64_t kAttachBytesMax = 8 << 20;
 /// An attach or a begin counts as this many bytes in the budget of a turn.
 constexpr std::size_t kSetupCostBytes = 32 << 10;
 
@@ -147,6 +150,9 @@ bool Connection::dispatch(std::uint16_t channel, const Performative& performativ
     if (gate_ != PublishGate::open) return false;
     broker().flow().count_bytes(kSetupCostBytes);
     found->second->on_attach(body);
+    if (attach_bytes > kAttachBytesMax)
+      fail({condition::kResourceLimit,
+            fmt::format("the attach frames of this connection exceed {} bytes", kAttachBytesMax)});
   } else {
     found->second->on_frame(performative);
   }
@@ -311,6 +317,12 @@ void Connection::tick() {
   if (options_.silence_max_ms != 0 && now - received_ms_ > options_.silence_max_ms)
     return fail({condition::kResourceLimit,
                  fmt::format("no frame received from the client for {} ms", now - received_ms_)});
+  if (partial_bytes <= options_.frame_max || unstuck_ms_ == 0 ||
+      !broker().alarms().is_set(broker().options().node_name, "memory"))
+    unstuck_ms_ = now;
+  if (now - unstuck_ms_ > kPartialInAlarmMs)
+    return fail({condition::kResourceLimit,
+                 "a memory alarm has held an incomplete message of this connection for too long"});
   if (client_idle_ms_ != 0 && output_.empty() &&
       now - sent_ms_ + kConnectionTickMs > client_idle_ms_ / 2) {
     output_.append(kEmptyFrame);

@@ -46,6 +46,8 @@ class Connection final : public broker::ClientSession {
   using ClientSession::renew_secret;
   /// The memory of the messages whose last transfer has not arrived.
   std::uint64_t partial_bytes{0};
+  /// The memory of the attach frames that links keep, beyond the usual size of one.
+  std::uint64_t attach_bytes{0};
 
   // ---- Client ----
   void flush() override;
@@ -115,6 +117,7 @@ class Connection final : public broker::ClientSession {
   Millis client_idle_ms_{0};
   Millis since_ms_;  // the start of the handshake, or of the wait for the client's close
   Millis received_ms_, sent_ms_;
+  Millis unstuck_ms_{0};  // the last tick at which no memory alarm held an incomplete message
   std::map<std::uint16_t, std::unique_ptr<Session>> sessions_;
 };
 

@@ -25,26 +25,28 @@ broker::Settle settlement_of(const Disposition& disposition) {
 void Deliveries::send_held(std::uint32_t handle, std::uint64_t tag, bool settled, bool acknowledge,
                            const Payload& payload) {
   last_tag_ = tag;
-  if (acknowledge) {
-    if (to_acknowledge_.empty() || to_acknowledge_.back().second + 1 != tag)
-      to_acknowledge_.emplace_back(tag, tag);
-    to_acknowledge_.back().second = tag;
-  }
-  send(handle, tag, settled, payload);
+  send(handle, tag, settled, acknowledge, payload);
+}
+
+void Deliveries::note_sent(std::uint64_t tag) {
+  if (to_acknowledge_.empty() || to_acknowledge_.back().second + 1 != tag)
+    to_acknowledge_.emplace_back(tag, tag);
+  to_acknowledge_.back().second = tag;
 }
 
 void Deliveries::send_unheld(std::uint32_t handle, const Payload& payload) {
-  send(handle, 0, true, payload);
+  send(handle, 0, true, false, payload);
 }
 
-void Deliveries::send(std::uint32_t handle, std::uint64_t tag, bool settled,
+void Deliveries::send(std::uint32_t handle, std::uint64_t tag, bool settled, bool acknowledge,
                       const Payload& payload) {
   const std::size_t size = payload.front.size() + payload.body.size() + payload.back.size();
   if (tag != 0 && !blocked() && size <= payload_max_of(connection_)) [[likely]] {
     write_frame(handle, tag, settled, false, {payload.front, payload.body, payload.back},
                 payload.block);
+    if (acknowledge) note_sent(tag);
   } else {
-    backlog_.push_back({handle, tag, settled, std::string(payload.front), payload.body,
+    backlog_.push_back({handle, tag, settled, acknowledge, std::string(payload.front), payload.body,
                         std::string(payload.back),
                         payload.block == nullptr ? BlockRef() : *payload.block});
     write_backlog();
@@ -91,7 +93,9 @@ void Deliveries::write_backlog() {
     }
     const bool more = next.sent < next.front.size() + next.body.size() + next.back.size();
     write_frame(next.handle, next.tag, next.settled, more, pieces, &next.block);
-    if (!more) backlog_.pop_front();
+    if (more) continue;
+    if (next.acknowledge) note_sent(next.tag);
+    backlog_.pop_front();
   }
 }
 
@@ -153,8 +157,8 @@ void Deliveries::acknowledge_sent() {
 }
 
 void Deliveries::flush() {
-  acknowledge_sent();
   write_backlog();
+  acknowledge_sent();
   subscriptions_.hold_back(blocked());
 }
 

@@ -33,7 +33,7 @@ class Deliveries final {
       : connection_(connection), channel_(channel), subscriptions_(subscriptions) {}
 
   /// Sends a message of a queue. `tag` is the result of Subscriptions::hold. With `acknowledge`,
-  /// the queue is told at the end of the turn that the message is done with.
+  /// the message is acknowledged at the end of the turn in which its last frame is written.
   void send_held(std::uint32_t handle, std::uint64_t tag, bool settled, bool acknowledge,
                  const Payload& payload);
   /// Sends a settled message that no queue holds.
@@ -60,7 +60,7 @@ class Deliveries final {
   struct Unsent {
     std::uint32_t handle;
     std::uint64_t tag;  // 0 until the first frame of a message that no queue holds
-    bool settled;
+    bool settled, acknowledge;
     std::string front;
     std::string_view body;
     std::string back;
@@ -68,7 +68,9 @@ class Deliveries final {
     std::size_t sent{0};
   };
 
-  void send(std::uint32_t handle, std::uint64_t tag, bool settled, const Payload& payload);
+  void send(std::uint32_t handle, std::uint64_t tag, bool settled, bool acknowledge,
+            const Payload& payload);
+  void note_sent(std::uint64_t tag);
   void write_frame(std::uint32_t handle, std::uint64_t tag, bool settled, bool more,
                    const Pieces& pieces, const BlockRef* block);
   void write_backlog();

@@ -89,6 +89,11 @@ bool IncomingLink::add_part(std::string_view part) {
   return true;
 }
 
+void IncomingLink::leave(const Then& then) {
+  drop_parts();
+  then();
+}
+
 std::string IncomingLink::drop_parts() {
   session().connection().partial_bytes -= parts_.size();
   return std::exchange(parts_, {});

@@ -28,6 +28,7 @@ class IncomingLink : public Link {
   void accept_messages(std::uint32_t credit, std::uint64_t message_max, const Value& properties);
 
  private:
+  void leave(const Then& then) final;
   bool begin_delivery(const Transfer& transfer);
   bool add_part(std::string_view part);
   std::string drop_parts();

@@ -20,6 +20,11 @@ std::string queue_name_part(std::string_view text) {
   return part;
 }
 
+std::size_t unusual_bytes_of(std::string_view attach_body) {
+  constexpr std::size_t kUsual = 1024;
+  return std::max(attach_body.size(), kUsual) - kUsual;
+}
+
 const char* unsupported_part(const Attach& attach, const Terminus& terminus) {
   if (terminus.coordinator) return "Transactions not supported";
   if (attach.resumes) return "Link recovery not supported";
@@ -33,7 +38,11 @@ const char* unsupported_part(const Attach& attach, const Terminus& terminus) {
 Link::Link(Session& session, std::string_view attach_body)
     : session_(session),
       attach_body_(attach_body),
-      request_(std::get<Attach>(*read_performative(attach_body_))) {}
+      request_(std::get<Attach>(*read_performative(attach_body_))) {
+  session_.connection().attach_bytes += unusual_bytes_of(attach_body_);
+}
+
+Link::~Link() { session_.connection().attach_bytes -= unusual_bytes_of(attach_body_); }
 
 void Link::attach() {
   session_.hold();

@@ -20,7 +20,7 @@ class Link {
 
   /// `attach_body` is a well-formed attach, which the link copies.
   Link(Session& session, std::string_view attach_body);
-  virtual ~Link() = default;
+  virtual ~Link();
   Link(const Link&) = delete;
   Link& operator=(const Link&) = delete;
 
