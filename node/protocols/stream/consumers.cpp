@@ -58,6 +58,7 @@ void Consumers::add(const Stream& stream) {
   Subscription& subscription = subscriptions_[command.id];
   subscription.id = command.id;
   subscription.stream = stream;
+  subscription.request = command.correlation;
   subscription.kept_credit = command.credit;
   ReadOptions& options = subscription.options;
   options.from = start_of(command.offset);
@@ -76,6 +77,7 @@ void Consumers::add(const Stream& stream) {
   context_.caller.note_consumers(subscriptions_.size());
   subscription.active = !in_group;
   in_group ? join_group(subscription, *name) : start_reading(subscription);
+  context_.end_command();  // A stream without a leader must not hold up the other streams.
 }
 
 void Consumers::start_reading(Subscription& subscription) {
@@ -93,14 +95,22 @@ void Consumers::start_reading(Subscription& subscription) {
 /// Answers Subscribe. After that answer, an error counts as the loss of the stream.
 void Consumers::started(Subscription& subscription, broker::QueueError error) {
   const bool failed = error != broker::QueueError::none;
-  if (std::exchange(subscription.answered, true)) {
+  if (!subscription.request) {
     if (failed) subscription.ended = lost_some_ = true;
     return context_.session.touch();
   }
-  if (!failed) return context_.respond(Code::ok);
+  if (!failed) return answer(subscription, Code::ok);
+  answer(subscription, error == broker::QueueError::gone ? Code::stream_does_not_exist
+                                                         : Code::stream_not_available);
   erase(subscription.id);
-  context_.respond(error == broker::QueueError::gone ? Code::stream_does_not_exist
-                                                     : Code::stream_not_available);
+}
+
+/// Does nothing if Subscribe has been answered.
+void Consumers::answer(Subscription& subscription, Code code) {
+  const auto correlation = std::exchange(subscription.request, std::nullopt);
+  if (!correlation) return;
+  FrameWriter frame = FrameWriter::response(Key::subscribe, *correlation, code);
+  context_.send(frame);
 }
 
 void Consumers::erase(std::uint8_t id) {
@@ -109,9 +119,11 @@ void Consumers::erase(std::uint8_t id) {
 }
 
 void Consumers::unsubscribe() {
-  const bool known = subscriptions_.contains(context_.command().id);
-  erase(context_.command().id);
-  context_.respond(known ? Code::ok : Code::subscription_id_does_not_exist);
+  const auto found = subscriptions_.find(context_.command().id);
+  if (found == subscriptions_.end()) return context_.respond(Code::subscription_id_does_not_exist);
+  answer(found->second, Code::stream_not_available);
+  erase(found->first);
+  context_.respond(Code::ok);
 }
 
 void Consumers::stop() {
@@ -257,11 +269,12 @@ void Consumers::find_lost(bool check_permissions, StreamNames& lost) const {
 
 void Consumers::drop(const StreamNames& lost) {
   lost_some_ = false;
-  std::erase_if(subscriptions_, [&](const auto& entry) {
-    const bool gone = lost.contains(entry.second.stream->def().name);
-    if (gone && !entry.second.answered) context_.respond(Code::stream_not_available);
-    return gone;
-  });
+  const auto is_lost = [&](const auto& entry) {
+    return lost.contains(entry.second.stream->def().name);
+  };
+  for (auto& entry : subscriptions_)
+    if (is_lost(entry)) answer(entry.second, Code::stream_not_available);
+  std::erase_if(subscriptions_, is_lost);
   context_.caller.note_consumers(subscriptions_.size());
 }
 

@@ -55,7 +55,7 @@ class Consumers {
     std::unique_ptr<ChunkReader> reader;  ///< null while the subscription is not active
     std::uint32_t kept_credit{0};         ///< counts only while there is no reader
     std::optional<Update> update;
-    bool answered{false};  ///< Subscribe has its response
+    std::optional<std::uint32_t> request;  ///< the correlation id, until Subscribe is answered
     bool active{false}, ended{false};
     std::int64_t consumed{0};
     std::uint64_t next_offset{0}, newest_offset{0};
@@ -65,6 +65,7 @@ class Consumers {
   void join_group(Subscription& subscription, std::string_view name);
   void start_reading(Subscription& subscription);
   void started(Subscription& subscription, broker::QueueError error);
+  void answer(Subscription& subscription, Code code);
   void change_turn(Subscription& subscription, bool active);
   void deliver(Subscription& subscription, const ReadChunk& chunk);
   void ask_for_lag(const Subscription& subscription);

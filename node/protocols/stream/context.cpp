@@ -24,9 +24,12 @@ Code code_of(const Error& error) {
 }
 
 broker::StreamAddress own_address(const broker::StreamProtocolOptions& options,
-                                  const broker::PeerInfo& peer) {
+                                  const broker::Client& client) {
+  const broker::PeerInfo& peer = client.peer();
+  const std::string& node = client.broker().options().node_name;
+  const bool alone = client.broker().catalogue().members().size() < 2;
   broker::StreamAddress address = peer.tls ? options.advertised_tls : options.advertised;
-  if (address.host.empty()) address.host = peer.host;
+  if (address.host.empty()) address.host = alone ? peer.host : node.substr(node.find('@') + 1);
   if (address.port == 0) address.port = peer.port;
   return address;
 }

@@ -28,9 +28,10 @@ using StreamNames = std::set<std::string, std::less<>>;
 inline constexpr std::size_t kReferenceBytesMax = 255;
 
 Code code_of(const Error& error);
-/// The address that this node gives for itself on the connection of `peer`.
+/// The address that this node gives for itself to `client`. In a cluster, libraries reconnect until
+/// it equals the address that another node has given for this one.
 broker::StreamAddress own_address(const broker::StreamProtocolOptions& options,
-                                  const broker::PeerInfo& peer);
+                                  const broker::Client& client);
 
 /// The command that is being handled. No further frame is read until it has ended.
 struct CurrentCommand {

@@ -58,7 +58,8 @@ Result<void> Publishers::publish(std::string_view frame) {
   if (auto decoded = stream_wire::decode_publish(frame, frame_); !decoded) return decoded;
   const auto found = publishers_.find(frame_.publisher);
   const bool known = found != publishers_.end();
-  const bool open = known && context_.exists(*found->second.handle->link().queue);
+  const bool open =
+      known && !found->second.has_gap && context_.exists(*found->second.handle->link().queue);
   lost_some_ = lost_some_ || (known && !open);
   const std::uint64_t size_max = context_.broker().options().max_message_size;
   broker::SizeCounts& sizes = context_.caller.protocol_counts().sizes;
@@ -108,6 +109,7 @@ void Publishers::answered(std::uint32_t serial, std::uint32_t frame, bool stored
   Publisher& publisher = found->second;
   publisher.frames[frame - publisher.first_frame].state =
       stored ? SentFrame::State::stored : SentFrame::State::refused;
+  if (!stored && !publisher.reference.empty()) publisher.has_gap = lost_some_ = true;
   any_ready_ = true;
   context_.session.touch();
 }
@@ -166,7 +168,7 @@ void Publishers::refuse(std::uint8_t publisher, Code code, const std::vector<std
 void Publishers::find_lost(bool check_permissions, StreamNames& lost) const {
   for (const auto& [id, publisher] : publishers_) {
     const broker::QueueEndpoint& stream = *publisher.handle->link().queue;
-    if (!context_.exists(stream) ||
+    if (publisher.has_gap || !context_.exists(stream) ||
         (check_permissions && !context_.still_permits(access::Permission::write, stream)))
       lost.insert(stream.def().name);
   }

@@ -30,7 +30,7 @@ class Publishers {
   /// Whether so many messages are unanswered that the connection must not be read.
   bool full() const { return unanswered_ >= kUnansweredMax; }
 
-  /// Whether a Publish has found its stream deleted since the last call of drop().
+  /// Whether a publisher has turned out to be unusable since the last call of drop().
   bool lost_some() const { return lost_some_; }
   void find_lost(bool check_permissions, StreamNames& lost) const;
   void drop(const StreamNames& lost);
@@ -53,6 +53,9 @@ class Publishers {
     std::deque<std::uint64_t> ids{};  ///< of the messages of `frames`
     std::uint32_t first_frame{0};     ///< the number of the oldest of `frames`
     std::int64_t published{0}, confirmed{0}, errored{0};
+    /// The stream has refused a message of this named publisher. Storing a later one would make the
+    /// stream drop the repetition of the refused one.
+    bool has_gap{false};
   };
 
   void add(const Stream& stream);

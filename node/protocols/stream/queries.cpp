@@ -40,7 +40,7 @@ bool is_reference(std::string_view text) {
 }  // namespace
 
 void Queries::store_offset() {
-  context_.find_stream(access::Permission::write, [this](Code code, const Stream& stream) {
+  context_.find_stream(access::Permission::read, [this](Code code, const Stream& stream) {
     const Command& command = context_.command();
     if (stream && is_reference(command.text)) {
       ++open_;
@@ -53,7 +53,7 @@ void Queries::store_offset() {
           LogArea::connection, "stream connection {}: no offset was stored for stream '{}': {}",
           context_.session.name(), printable(command.name.substr(0, broker::kMaxNameBytes)),
           stream                         ? "the reference must have 1 to 255 bytes"
-          : code == Code::access_refused ? "the user has no write permission"
+          : code == Code::access_refused ? "the user has no read permission"
                                          : "the stream was not found");
     }
     context_.end_command();

@@ -20,8 +20,9 @@ using broker::PublishGate;
 constexpr broker::ProtocolNames kStreamNames{"stream", "stream", "stream", "stream"};
 constexpr std::size_t kSizeBytes = 4, kHeadBytes = 8;  // the head is the size, key and version
 constexpr std::size_t kFrameBeforeOpenMax = 64 << 10;
-/// The limit of a frame that is not Publish, and the room for the fields around a largest message.
 constexpr std::size_t kCommandBytesMax = 1 << 20;
+/// The messages of a Publish frame become one record, which must fit into an entry of the log.
+constexpr std::size_t kPublishBytesMax = 40 << 20;
 constexpr std::size_t kOutputBeforeOpenMax = 16 << 10;
 /// A command counts as this many bytes in the budget of a turn.
 constexpr std::size_t kCommandCostBytes = 4096;
@@ -106,6 +107,7 @@ bool Session::read_frame(std::string_view& bytes) {
     return false;
   }
   const std::size_t taken = std::min(missing, bytes.size());
+  if (!large_ && state_ == State::running) partial_.reserve(size);
   partial_.append(bytes.substr(0, taken));
   bytes.remove_prefix(taken);
   if (taken < missing) return false;
@@ -118,7 +120,7 @@ bool Session::read_frame(std::string_view& bytes) {
 /// Checks the size of the frame with which `head` begins, and asks the gate if it is a Publish.
 bool Session::admits(std::string_view head) {
   const std::size_t size = load_be<std::uint32_t>(head.data());
-  std::size_t most = broker().options().max_message_size + kCommandBytesMax;
+  std::size_t most = kPublishBytesMax;
   if (frame_max_ != 0) most = std::min<std::size_t>(most, frame_max_);
   if (state_ < State::running) most = kFrameBeforeOpenMax;
   if (size <= most && size >= kHeadBytes - kSizeBytes && head.size() < kHeadBytes) return false;
@@ -261,7 +263,7 @@ void Session::open() {
                               printable(entered.error().text.substr(0, 600)));
     state_ = State::running;
     parts_ = std::make_unique<Parts>(*this, current_);
-    respond(opened(own_address(options_, peer()), current_.command.correlation));
+    respond(opened(own_address(options_, *this), current_.command.correlation));
   });
 }
 

@@ -49,6 +49,8 @@ Result<FieldTable> stream_arguments_of(const stream_wire::Properties& given) {
     if (const auto read = std::from_chars(value->data(), end, number);
         read.ec != std::errc() || read.ptr != end)
       return make_error(Errc::invalid_argument, fmt::format("{} is not a number", name));
+    if (name == "stream-filter-size-bytes" && (number < 16 || number > 255))
+      return make_error(Errc::invalid_argument, "stream-filter-size-bytes must be 16 to 255");
     arguments.set(fmt::format("x-{}", name), FieldValue(number));
   }
   return arguments;
@@ -80,7 +82,8 @@ class BrokerList {
  private:
   std::optional<broker::StreamAddress> address_of(std::uint64_t member) const {
     const broker::PeerInfo& peer = context_.session.peer();
-    if (member == context_.broker().options().self) return own_address(context_.options, peer);
+    if (member == context_.broker().options().self)
+      return own_address(context_.options, context_.session);
     if (member == 0 || context_.broker().env().suspects(member) || !context_.options.address_of)
       return std::nullopt;
     return context_.options.address_of(member, peer.tls);
@@ -177,6 +180,7 @@ Result<StreamAdmin::Commands> StreamAdmin::super_stream_creation() const {
     const auto existing = broker::may_declare_queue(broker, context_.caller.asker(), *def);
     if (!existing) return existing.error();
     if (*existing) return make_error(Errc::already_exists, "a partition exists");
+    def->level = broker.catalogue().cluster().level;
     metadata::BindingDef binding;
     binding.vhost = exchange.vhost;
     binding.source = exchange.name;

@@ -20,10 +20,10 @@ struct StreamAddress {
 
 /// The fields are named after the settings `stream.*`.
 struct StreamProtocolOptions {
-  std::uint32_t frame_max{1 << 20};  ///< 0 = only max_message_size limits a frame
+  std::uint32_t frame_max{1 << 20};  ///< 0 = the largest that the node can store
   std::uint32_t heartbeat_s{60};
   Millis login_timeout_ms{10'000};
-  /// Where a part is empty or 0, this node names that of the client's connection.
+  /// Where a part is empty or 0, the node chooses it.
   StreamAddress advertised, advertised_tls;
   /// The address at which another member takes clients of this protocol, if it is known to.
   std::function<std::optional<StreamAddress>(std::uint64_t member, bool tls)> address_of;

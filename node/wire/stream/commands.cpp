@@ -155,7 +155,11 @@ Result<void> decode_publish(std::string_view frame, Publish& into) {
   ByteReader in(frame.substr(4));
   into.publisher = in.u8();
   into.entries.clear();
-  for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
+  const std::uint32_t count = in.u32();
+  if (count > kPublishEntriesMax)
+    return make_error(Errc::invalid_argument,
+                      fmt::format("a Publish frame has more than {} messages", kPublishEntriesMax));
+  for (std::uint32_t left = count; left > 0 && in.ok(); --left) {
     Entry& entry = into.entries.emplace_back();
     entry.publishing_id = in.u64();
     if (with_filters) entry.filter_value = read_text(in);

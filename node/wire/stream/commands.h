@@ -83,6 +83,9 @@ const std::string_view* find_property(const Properties& properties, std::string_
 /// The most items that a list in a frame may have, apart from the messages of Publish.
 inline constexpr std::size_t kListItemsMax = 4096;
 
+/// More than a Publish frame of 1 MiB can hold.
+inline constexpr std::size_t kPublishEntriesMax = 100'000;
+
 /// Any frame but Publish. Each key uses only some of the fields. The views point into the frame.
 struct Command {
   Key key{};
