@@ -7,6 +7,7 @@ import subprocess
 
 import flows
 import node
+from harness import until
 
 HERE = pathlib.Path(__file__).resolve().parent
 Program = collections.namedtuple("Program", "name function")
@@ -197,6 +198,30 @@ def stomp(suite):
         ("stomp_py", "/usr/bin/python3", "stomp_py.py"), ("net_stomp", "perl", "net_stomp.pl"),
         ("php_stomp", "php", "client.php"), ("stomp_npm", "node", "clients.mjs"))]
     return sum(passed for passed, _ in results), [failure for _, failures in results for failure in failures]
+
+
+@program
+def stream(suite):
+    """RabbitMQ's stream client for Node.js, on a cluster that advertises only its second node."""
+    folder, ports = HERE / "stream", [node.free_port() for _ in range(3)]
+    if not (folder / "node_modules" / ".package-lock.json").exists():
+        build(["npm", "ci", "--no-audit", "--no-fund", "--ignore-scripts"], cwd=folder)
+    advertised = f"stream.advertised_host = 127.0.0.1\nstream.advertised_port = {ports[1]}\n"
+    members = [suite.node(f"stream{number}", plugins=("rabbitmq_stream",),
+                          config=f"stream.listeners.tcp.1 = {port}\n{advertised}")
+               for number, port in enumerate(ports)]
+    for member in members:
+        member.env["WARREN_RUN_DIR"] = members[0].env["WARREN_RUN_DIR"]  # where nodes find each other
+        member.start()
+    for member in members[1:]:
+        for words in (("stop_app",), ("join_cluster", members[0].name), ("start_app",)):
+            member.ctl(*words)
+    for member in members:  # The port opens when a node has learned that the feature flag is enabled.
+        until(lambda: member.ctl("check_protocol_listener", "stream", tool="rabbitmq-diagnostics",
+                                 check=False).rc == 0, "the port of the stream protocol", 60)
+    members[0].ctl("await_online_quorum_plus_one", tool="rabbitmq-upgrade")
+    return suite.run_command("stream", ["node", folder / "client.mjs"], environment(
+        suite, STREAM_PORT=str(ports[1]), DOOMED_PORT=str(ports[0]), DOOMED_PID=str(members[0].process.pid)))
 
 
 @program
