@@ -2,6 +2,7 @@
 
 from harness import bodies, case, count, drain, eq, has, until
 from test_brg import PERSISTENT, Shovels
+from test_settings import started, web
 
 OURS = {"oracle": False, "reason": "3.10 needs a plugin for AMQP 1.0, and has other addresses"}
 
@@ -27,7 +28,8 @@ def left_in_source(shovels):
 
 @case(**OURS, table={"from": ("amqp10", "amqp091", "on-confirm"), "to": ("amqp091", "amqp10", "on-confirm"),
                      "both": ("amqp10", "amqp10", "on-confirm"),
-                     "on-publish": ("amqp10", "amqp10", "on-publish"), "no-ack": ("amqp10", "amqp10", "no-ack")})
+                     "on-publish": ("amqp10", "amqp10", "on-publish"),
+                     "no-ack": ("amqp10", "amqp10", "no-ack")})
 def test_R4_12_a_shovel_moves_messages_with_their_properties(env, how):
     source, destination, mode = how
     shovels = Shovels(env)
@@ -79,7 +81,8 @@ def test_R4_12_messages_that_the_destination_rejects_stay_in_the_source(env):
 def test_R4_12_a_shovel_says_why_it_does_not_run_and_starts_later(env):
     shovels = Shovels(env)
     shovels.start("login", **ends(shovels, "amqp10", "amqp091", login="guest:wrong"))
-    shovels.start("s", reconnect_delay=1, **{**ends(shovels, "amqp091", "amqp10"), "dest_address": "/queues/late"})
+    shovels.start("s", reconnect_delay=1,
+                  **{**ends(shovels, "amqp091", "amqp10"), "dest_address": "/queues/late"})
     for name, reason in (("login", "ACCESS_REFUSED"), ("s", "amqp:not-found")):
         until(lambda: reason in (shovels.row(name) or {}).get("reason", ""), f"{name} says {reason}")
     shovels.ch.publish("", "a", b"waits", PERSISTENT)
@@ -102,3 +105,19 @@ def test_R4_12_keys_that_do_not_fit_the_protocol_are_refused(env):
         status, answer = shovels.put("s", **{**good, **change})
         eq(status, 400, text)
         has(answer["reason"], text)
+
+
+STATIC = """[{rabbitmq_shovel, [{shovels, [{bridge, [
+  {source, [{protocol, amqp10}, {uris, ["URI"]}, {source_address, <<"/queues/a">>}]},
+  {destination, [{protocol, amqp10}, {uris, ["URI"]}, {target_address, <<"/queues/b">>},
+                 {application_properties, [{<<"via">>, <<"bridge">>}]}]}]}]}]}]."""
+
+
+@case(**OURS)
+def test_R4_12_a_static_shovel_of_another_node_speaks_amqp_1_0(env):
+    shovels = Shovels(env)
+    uri = ends(shovels, "amqp10", "amqp10")["src_uri"]
+    shovels.fill("a", ["parcel"])
+    started(env, web, ("rabbitmq_shovel_management",), STATIC.replace("URI", uri))
+    shovels.arrived("b", 1)
+    eq(drain(shovels.ch, "b")[0].headers["via"], "bridge")
