@@ -8,7 +8,8 @@ namespace warren::broker {
 
 namespace {
 constexpr std::uint8_t kTrackedRowVersion = 1;
-}
+constexpr std::ptrdiff_t kDroppedAtOnce = 100;
+}  // namespace
 
 void TrackedNumbers::set(std::string_view reference, std::optional<std::uint64_t> value,
                          std::uint64_t entry) {
@@ -22,10 +23,14 @@ void TrackedNumbers::set(std::string_view reference, std::optional<std::uint64_t
   }
   if (!value) return;
   if (all_.size() >= kMost) {
-    const auto oldest =
-        std::ranges::min_element(all_, {}, [](const auto& each) { return each.second.entry; });
-    changed_.insert(oldest->first);
-    all_.erase(oldest);
+    // Many go at once, so that the search is rare.
+    std::vector<All::iterator> by_age;
+    by_age.reserve(all_.size());
+    for (auto at = all_.begin(); at != all_.end(); ++at) by_age.push_back(at);
+    std::ranges::nth_element(by_age, by_age.begin() + kDroppedAtOnce, {},
+                             [](const auto& at) { return at->second.entry; });
+    by_age.resize(kDroppedAtOnce);
+    for (const auto at : by_age) changed_.insert(std::move(all_.extract(at).key()));
   }
   all_.emplace(reference, Number{*value, entry});
 }

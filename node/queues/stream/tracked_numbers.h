@@ -15,7 +15,7 @@
 
 namespace warren::broker {
 
-/// Retention removes nothing here. Beyond kMost references, the one written longest ago is dropped.
+/// Retention removes nothing here. Beyond kMost references, those written longest ago are dropped.
 class TrackedNumbers {
  public:
   static constexpr std::size_t kMost = 10'000;

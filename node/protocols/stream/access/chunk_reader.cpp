@@ -99,7 +99,10 @@ class ChunkReader::State final : public broker::ConsumerSink,
   bool can_take() const override { return has_room() && early_.empty(); }
   void deliver(const broker::Delivery& delivery) override {
     auto chunk = chunk_of(delivery);
-    if (!chunk) return;
+    if (!chunk) {  // The reader must not go on with a gap.
+      damaged_ = true;
+      return cancelled();
+    }
     if (can_take())
       give(*chunk);
     else
@@ -113,7 +116,7 @@ class ChunkReader::State final : public broker::ConsumerSink,
   bool paused{false};
 
  private:
-  bool has_room() const { return subscribed_ && !closed_ && !paused && credit != 0; }
+  bool has_room() const { return subscribed_ && !closed_ && !damaged_ && !paused && credit != 0; }
   void give(const ReadChunk& chunk) {
     --credit;
     events_.chunk(chunk);
@@ -134,7 +137,7 @@ class ChunkReader::State final : public broker::ConsumerSink,
   const Events events_;
   /// A pipe that ends hands over its whole window, whatever the credit is.
   std::deque<ReadChunk> early_;
-  bool subscribed_{false}, closed_{false};
+  bool subscribed_{false}, closed_{false}, damaged_{false};
 };
 
 ChunkReader::ChunkReader(StreamLink link, const ReadOptions& options, std::uint32_t credit,

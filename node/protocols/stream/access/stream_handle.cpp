@@ -24,6 +24,16 @@ bool ids_ascend(std::span<const PublishedEntry> entries) {
          entries.end();
 }
 
+/// Returns how many entries go into the next pack: at least one, and all of a frame of usual size.
+std::size_t first_pack(std::span<const PublishedEntry> entries) {
+  constexpr std::size_t kPackBytes = 4 << 20;
+  const std::size_t most = std::min(entries.size(), broker::kPackEntriesMax);
+  std::size_t n = 1, bytes = entries.front().bytes.size();
+  for (; n < most && bytes + entries[n].bytes.size() <= kPackBytes; ++n)
+    bytes += entries[n].bytes.size();
+  return n;
+}
+
 }  // namespace
 
 class StreamHandle::State final : public broker::Publisher,
@@ -149,10 +159,10 @@ void StreamHandle::publish(std::string_view reference, std::span<const Published
     entries = ascending;
   }
   const Millis now = state_->link.clock->wall_ms();
-  for (; entries.size() > broker::kPackEntriesMax;
-       entries = entries.subspan(broker::kPackEntriesMax))
-    state_->send(broker::make_pack(reference, entries.first(broker::kPackEntriesMax), now), false,
-                 {});
+  for (std::size_t n = first_pack(entries); n < entries.size(); n = first_pack(entries)) {
+    state_->send(broker::make_pack(reference, entries.first(n), now), false, {});
+    entries = entries.subspan(n);
+  }
   state_->send(broker::make_pack(reference, entries, now), true, std::move(done));
 }
 

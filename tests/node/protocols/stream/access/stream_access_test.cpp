@@ -4,6 +4,7 @@
 
 #include <deque>
 #include <map>
+#include <numeric>
 
 #include "base/bytes.h"
 #include "node/backup/message_section.h"
@@ -176,6 +177,35 @@ TEST_F(StreamAccess, SPR_6_AnIdThatALostLeaderDidNotCommitCanBeStoredAgain) {
   EXPECT_EQ(read("first"), Texts{"1"});
 }
 
+TEST_F(StreamAccess, SPR_6_NoFrameOvertakesARefusedOneOfItsPublisher) {
+  const std::string entry = simple_entry("x");
+  const auto pack = [&](std::uint64_t id) {
+    const PublishedEntry one{id, {}, entry, 1};
+    return make_pack("p", {&one, 1}, 0);
+  };
+  PackIntake intake;
+  const auto stores = [&](std::uint64_t id, Millis now) {
+    const auto decision = intake.admit(MessageView(pack(id)->data()), *machine_.index(), 1, now);
+    return decision && decision->positions == 1;
+  };
+  intake.refused(MessageView(pack(1)->data()), *machine_.index(), 0);
+  EXPECT_FALSE(stores(2, 1));
+  EXPECT_TRUE(stores(1, 2));
+  EXPECT_TRUE(stores(2, 3));
+  intake.refused(MessageView(pack(3)->data()), *machine_.index(), 0);
+  EXPECT_TRUE(stores(4, 60'000)) << "a publisher may give a refused message up";
+}
+
+TEST_F(StreamAccess, SPR_5_AHugeFrameBecomesSeveralChunksWithOneConfirm) {
+  send("p", [] {
+    std::vector<std::uint64_t> ids(kPackEntriesMax + 2);
+    std::iota(ids.begin(), ids.end(), 0);
+    return ids;
+  }());
+  EXPECT_EQ(confirms_, 1);
+  EXPECT_EQ(subscribe(At::first).offsets(), (Offsets{0, kPackEntriesMax}));
+}
+
 TEST_F(StreamAccess, SPR_6_SPR_9_TrackingOutlivesRetentionAndACheckpoint) {
   settings({-1, 0, 1});
   StreamHandle handle(link());
@@ -199,12 +229,13 @@ TEST_F(StreamAccess, SPR_6_SPR_9_TrackingOutlivesRetentionAndACheckpoint) {
   EXPECT_EQ(restored.sequences().find("p"), 41U);
 }
 
-TEST(TrackedNumbersBound, SPR_9_TheReferenceWrittenLongestAgoIsDropped) {
+TEST(TrackedNumbersBound, SPR_9_TheReferencesWrittenLongestAgoAreDropped) {
   TrackedNumbers numbers('o');
   for (std::uint64_t n = 0; n < TrackedNumbers::kMost; ++n) numbers.set(std::to_string(n), n, n);
   numbers.set("0", 5, TrackedNumbers::kMost);
   numbers.set("new", 6, TrackedNumbers::kMost + 1);
-  EXPECT_EQ(numbers.all().size(), TrackedNumbers::kMost);
+  EXPECT_EQ(numbers.all().size(), TrackedNumbers::kMost - 99);
+  EXPECT_EQ(numbers.find("101"), 101U);
   EXPECT_EQ(numbers.find("0"), 5U);
   EXPECT_EQ(numbers.find("1"), std::nullopt);
 }
