@@ -176,6 +176,12 @@ def tutorials(suite):
 
 
 @program
+def proton_messages(suite):
+    return suite.run_command("proton_messages", ["/usr/bin/python3", HERE / "amqp10" / "proton_messages.py"],
+                             environment(suite))
+
+
+@program
 def mqtt(suite):
     """The MQTT clients, on a node of their own."""
     port, web_port = node.free_port(), node.free_port()
