@@ -8,6 +8,8 @@
 #include "node/control/admin_values.h"
 #include "node/net/client_ports.h"
 #include "node/net/tls.h"
+#include "node/runtime/cluster_service.h"
+#include "node/runtime/peer_status.h"
 #include "node/runtime/version.h"
 
 #include <sys/resource.h>
@@ -320,6 +322,9 @@ void plugins_changed(AdminCall& call) {
   if (auto applied = call.node.plugins_changed(); !applied)
     return call.sink->fail(applied.error().code, applied.error().text);
   const std::vector<std::string>& after = call.node.running_plugins();
+  // Other nodes name this node's listeners to their clients.
+  if (call.node.app() != nullptr && after != before)
+    call.node.cluster().peer_status().tell_members(1'000, [] {});
   // A closed port fails the command that enables its plugin, and a repetition of that command.
   if (const App* app = call.node.app())
     for (const std::string& plugin : after) {
