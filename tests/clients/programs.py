@@ -192,6 +192,19 @@ def mqtt(suite):
 
 
 @program
+def amqp10(suite):
+    """The AMQP 1.0 clients, on a node of their own."""
+    folder = HERE / "amqp10"
+    if not (folder / "node_modules" / ".package-lock.json").exists():
+        build(["npm", "ci", "--no-audit", "--no-fund", "--ignore-scripts"], cwd=folder)
+    one = suite.node("amqp10", plugins=("rabbitmq_management",)).start()
+    env = environment(suite, AMQP_PORT=str(one.port), HTTP_PORT=str(one.http_port))
+    results = [suite.run_command("proton", ["/usr/bin/python3", folder / "qpid_proton.py"], env),
+               suite.run_command("rhea", ["node", folder / "rhea.mjs"], env)]
+    return sum(passed for passed, _ in results), [failure for _, failures in results for failure in failures]
+
+
+@program
 def stomp(suite):
     """The STOMP clients, on a node of their own."""
     folder, port, web_port = HERE / "stomp", node.free_port(), node.free_port()
