@@ -4,6 +4,10 @@ import pathlib
 import socket
 import sys
 
+from proton import Described, Message, symbol
+from proton.reactor import Filter
+from proton.utils import BlockingConnection
+
 from harness import case, eq, until
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "conformance"))
@@ -45,3 +49,35 @@ def test_A10_14_links_on_surviving_nodes_go_on_through_a_failover(bed):
     receiving.credit(source, 8, drain=True)
     eq(receiving.expect("flow", handle=source).delivery_count, 11)
     eq([got for got in sending.early + receiving.early if got.kind != "flow"], [], "further frames")
+
+
+def proton(bed, name):
+    with bed[name].network():
+        return BlockingConnection("amqp://guest:guest@127.0.0.1:5672", timeout=60, reconnect=False)
+
+
+@case(oracle=False, weight=6)
+def test_A10_24_proton_writes_and_filters_a_stream_through_a_failover(bed):
+    """More messages are skipped than the stream hands over at once, before and after its leader dies."""
+    bed.channel("n1").queue_declare("log", durable=True, arguments={"x-queue-type": "stream"})
+    until(lambda: [len(row["online"]) for row in bed.rows("n2", "list_queues", "online")] == [3],
+          "all copies")
+    writing, reading = proton(bed, "n2"), proton(bed, "n3")
+    sender = writing.create_sender("/queues/log")
+    receiver = reading.create_receiver("/queues/log", credit=1, options=Filter({
+        symbol("rabbitmq:stream-offset-spec"): Described(symbol("rabbitmq:stream-offset-spec"), "first"),
+        symbol("sql-filter"): Described(symbol("amqp:sql-filter"), "wanted = TRUE")}))
+
+    def next_offset():
+        for _ in range(299):
+            sender.link.send(Message(body="skipped", durable=True))
+        sender.send(Message(body="wanted", durable=True, properties={"wanted": True}))
+        got = receiver.receive(timeout=60)
+        receiver.accept()
+        return got.annotations["x-stream-offset"]
+
+    eq(next_offset(), 299)
+    bed.power_off("n1")
+    eq(next_offset(), 599)
+    for connection in (writing, reading):
+        connection.close()
