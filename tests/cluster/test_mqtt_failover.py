@@ -177,6 +177,48 @@ def test_MQT_19_retained_messages_survive_a_node_and_a_restart_of_all(bed):
     eq((retained(bed, "n2"), retained(bed, "n2", "#")), (["$x/y", "r/d/e"], ["r/d/e"]))
 
 
+@case(oracle=False, weight=12, env=PLUGIN)
+def test_MQT_18_19_deliveries_in_flight_survive_a_node_and_a_restart_of_all(bed):
+    sender, topics = Device(bed, "n2", "sender", clean=True), [f"r/{number:02}" for number in range(12)]
+
+    def publish(topic, body, retain=False):
+        sender.begin_publish(topic, body, qos=2, retain=retain)
+        sender.expect(PUBREC)
+        sender.answer(PUBREL, 1)
+        sender.expect(PUBCOMP)
+
+    for topic in topics:
+        publish(topic, topic, retain=True)
+    device = Device(bed, "n1", "device").subscribe("$share/g/work", 2)
+    await_all_copies(bed)
+    publish("work", "job")
+    held = [device.message()]
+    device.subscribe("r/+", 2)
+    held += [device.message() for _ in range(9)]
+    eq([body for _, body in held], ["job", *topics[:9]])
+    Device(bed, "n2", "other").subscribe("$share/g/work", 2).close()
+
+    def resume(host):
+        back = Device(bed, host, "device")
+        eq([(back.message(), back.flags) for _ in held], list(zip(held, [0b1100] + [0b1101] * 9)),
+           "the deliveries, with DUP, QoS 2 and the retain flag")
+        return back
+
+    bed["n1"].kill()
+    resume("n2")
+    bed.power_off("n2", "n3")
+    bed.start("n1", "n2", "n3")
+    other = Device(bed, "n3", "other")
+    Device(bed, "n3", "last", clean=True).publish("work", "next")
+    eq(other.take(), "next", "the job stays with its member")
+    device = resume("n1")
+    for (number, _), topic in zip(held, topics[9:]):
+        device.answer(PUBREC, number)
+        device.expect(PUBREL)
+        device.answer(PUBCOMP, number)
+        eq((device.message()[1], device.flags), (topic, 0b0101), "the remaining retained messages")
+
+
 def fill(bed):
     Device(bed, "n1", "sensor").subscribe("orders", 1).close()
     sender = Device(bed, "n1", "sender")
