@@ -3,7 +3,7 @@ and dead letters."""
 
 from harness import eq, until
 from mqtt_site import rule, topics_until
-from mqtt_wire import PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL
+from mqtt_wire import DISCONNECT, PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL, packet
 
 
 def seen(got):
@@ -50,6 +50,25 @@ def test_MQT_17_a_released_retained_message_is_not_sent_again(site):
     client.answer(PUBCOMP, id)
     publisher.publish("r", "live")
     eq(client.message().payload, b"live")
+
+
+@rule()
+def test_MQT_17_a_completed_message_that_its_queue_still_has_is_not_sent_again(site):
+    publisher, topics = site.client(), [f"r/{number:02}" for number in range(30)]
+    for topic in topics:
+        publisher.publish(topic, retain=True)
+    client = site.stored("c", filters={"t": 2})
+    publisher.publish("t", qos=2)
+    id = client.expect(PUBLISH).id
+    client.subscribe({"r/+": 1})  # The queue is held back until all retained messages are sent.
+    client.write(packet(PUBREC, id.to_bytes(2, "big")) + packet(DISCONNECT))
+    client.last_packets()
+    client = site.stored("c")
+    eq(client.expect(PUBREL).id, id)
+    client.answer(PUBCOMP, id)
+    client.disconnect()
+    publisher.publish("r/end")
+    eq(topics_until(site.stored("c"), "r/end"), topics)
 
 
 @rule()

@@ -25,10 +25,12 @@ std::string mqtt_consumer_tag(const MqttDeliveries::Source& source) {
   return source.acknowledged ? "mqtt" : "mqtt-qos0";
 }
 
-bool has_release(const std::vector<mqtt_state::Released>& all, metadata::QueueUid queue,
-                 Position position) {
-  return std::ranges::any_of(all, [&](const mqtt_state::Released& released) {
-    return released.queue == queue && released.position == position;
+bool has_release(const std::vector<mqtt_state::Released>& releases, metadata::QueueUid queue,
+                 Position position, bool redelivered) {
+  // An entry without a packet id may be old, and a forced recovery may have reused its position.
+  return std::ranges::any_of(releases, [&](const mqtt_state::Released& released) {
+    return released.queue == queue && released.position == position &&
+           (released.packet_id != 0 || redelivered);
   });
 }
 
@@ -142,7 +144,8 @@ void MqttDeliveries::deliver(const Consumer& consumer, const Delivery& delivery)
   context_.session.touch();
   const mqtt::Section& section = decoder_.decode(delivery.message);
   Grant grant;
-  const bool was_released = has_release(released_before_, origin.queue, origin.position);
+  const bool was_released =
+      has_release(released_before_, origin.queue, origin.position, origin.redelivered);
   if (was_released || !grant_for(source, section, grant)) return settle(origin);
   const bool needs_claim = !origin.of_session && section.qos == 2 &&
                            (origin.redelivered || (grant.qos == 2 && context_.handle.outlives()));
@@ -265,7 +268,8 @@ void MqttDeliveries::send_waiting() {
     const Waiting& next = waiting_.front();
     if (next.needs == Waiting::Needs::nothing_more) continue;
     if (next.needs == Waiting::Needs::commit) return;
-    if (has_release(released_before_, next.origin.queue, next.origin.position)) {
+    if (has_release(released_before_, next.origin.queue, next.origin.position,
+                    next.origin.redelivered)) {
       settle(next.origin);
       continue;
     }
@@ -385,8 +389,9 @@ void MqttDeliveries::send_some_retained() {
 // ---- acknowledgements ---------------------------------------------------------------------------
 
 void MqttDeliveries::resume() {
-  released_before_ = context_.handle.released();
-  for (const mqtt_state::Released& released : released_before_) {
+  released_before_ = kept_.latest_releases();
+  for (const mqtt_state::Released& released : context_.handle.released()) {
+    if (released.queue != 0) released_before_.push_back(released);
     in_flight_.push_back(
         {released.packet_id, InFlight::Awaits::pubcomp, {released.queue, released.position}});
     mqtt::write_acknowledgement(context_.session.output(), context_.version, PacketType::pubrel,
@@ -417,8 +422,14 @@ void MqttDeliveries::on_acknowledgement(PacketType type, mqtt::Acknowledgement a
   if (type == PacketType::pubrec &&
       (ack.reason < Reason::unspecified_error || found->awaits != Awaits::pubrec))
     return release(*found);
-  if (type == PacketType::pubcomp && context_.handle.outlives())
+  if (type == PacketType::pubcomp && context_.handle.outlives()) {
+    if (found->origin.queue != 0) {
+      mqtt_state::Change change;
+      kept_.keep_latest(change, released_before_);
+      context_.handle.commit(std::move(change), [](const Result<void>&) {});
+    }
     context_.handle.note_completed({ack.id, found->origin.queue, found->origin.position});
+  }
   settle(found->origin);
   in_flight_.erase(found);
 }

@@ -11,6 +11,7 @@ namespace warren::broker::mqtt_state {
 namespace {
 
 constexpr std::uint8_t kKeptVersion = 1;
+constexpr std::size_t kLatestReleases = 256;
 
 std::string kept_prefix(std::string_view client_id) { return packets_prefix(client_id) + 'k'; }
 
@@ -18,6 +19,10 @@ std::string kept_key(std::string_view client_id, std::uint16_t packet_id) {
   std::string key = kept_prefix(client_id);
   ByteWriter(key).u16(packet_id);
   return key;
+}
+
+std::string latest_releases_key(std::string_view client_id) {
+  return packets_prefix(client_id) + 'l';
 }
 
 std::string kept_walk_prefix(std::string_view client_id) { return packets_prefix(client_id) + 'w'; }
@@ -119,6 +124,42 @@ void KeptDeliveries::keep(Change& change, const KeptWalk& walk) const {
 
 void KeptDeliveries::forget(Change& change, const KeptWalk& walk) const {
   change.erase.push_back(kept_walk_key(client_id_, walk.sequence));
+}
+
+// ---- the latest releases ------------------------------------------------------------------------
+
+/// The value has runs of consecutive positions, so it is usually a few bytes long.
+void KeptDeliveries::keep_latest(Change& change, std::span<const Released> releases) const {
+  std::string value;
+  ByteWriter out(value);
+  out.u8(kKeptVersion);
+  for (auto rest = releases.last(std::min(releases.size(), kLatestReleases)); !rest.empty();) {
+    std::size_t count = 1;
+    while (count < rest.size() && rest[count].queue == rest[0].queue &&
+           rest[count].position == rest[0].position + count)
+      ++count;
+    out.u16(static_cast<std::uint16_t>(count));
+    out.u64(rest[0].queue);
+    out.u64(rest[0].position);
+    rest = rest.subspan(count);
+  }
+  out.u16(0);
+  change.put.push_back({.key = latest_releases_key(client_id_),
+                        .revision = new_revision(broker_),
+                        .value = std::move(value)});
+}
+
+std::vector<Released> KeptDeliveries::latest_releases() const {
+  std::vector<Released> all;
+  read_kept_entries(state_of(broker_.catalogue(), vhost_), latest_releases_key(client_id_),
+                    [&all](ByteReader& in) {
+                      for (std::uint16_t count = in.u16(); count != 0 && in.ok(); count = in.u16())
+                        for (Released next{0, in.u64(), in.u64()};
+                             count-- != 0 && in.ok() && all.size() < kLatestReleases;
+                             ++next.position)
+                          all.push_back(next);
+                    });
+  return all;
 }
 
 // ---- claims -------------------------------------------------------------------------------------

@@ -4,6 +4,7 @@
 // is sent until PUBACK or PUBREC. Pure. Owner: the broker's thread.
 
 #include <cstdint>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -54,6 +55,12 @@ class KeptDeliveries {
   void release(Change& change, std::uint16_t packet_id) const;
   void keep(Change& change, const KeptWalk& walk) const;
   void forget(Change& change, const KeptWalk& walk) const;
+
+  /// The session's own queue may deliver a message again after PUBCOMP, because a failover has lost
+  /// the acknowledgement or none was sent yet. So the session keeps the places of its latest
+  /// releases. They are read back without their packet ids.
+  void keep_latest(Change& change, std::span<const Released> releases) const;
+  std::vector<Released> latest_releases() const;
 
   /// Makes the change fail with `conflict` if a session has claimed the message.
   static void expect_unclaimed(Change& change, SharedMessage message);
