@@ -121,7 +121,6 @@ void put_queue(const Call& call, const std::string& name, const Value& body) {
   def.owner_connection = def.exclusive ? call.caller.asker().connection : 0;
   def.home = call.caller.broker().options().self;
   def.level = metadata::CompatLevel::v4_2;
-  // LEVEL
   call.topology.declare_queue({std::move(def)}, [call, name](const Result<bool>& made) {
     if (!made) {
       const Errc code = made.error().code;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/text.h"
 
 namespace warren::amqp10 {
 
@@ -29,6 +30,17 @@ void append_sized_front(std::string& out, std::uint8_t short_code, std::size_t s
   const bool is_short = size <= UINT8_MAX;
   out.push_back(static_cast<char>(is_short ? short_code : short_code | kLongForm));
   append_big_endian(out, size, is_short ? 1 : 4);
+}
+
+/// A strict decoder fails on a string or symbol that is not UTF-8, and AMQP 0-9-1 allows any bytes
+/// in a name or routing key. Each such byte becomes '?', which keeps the size of the text.
+void mend_last_text(std::string& out, std::size_t size) {
+  for (std::size_t at = out.size() - size; at < out.size();) {
+    const std::size_t length =
+        (out[at] & 0x80) == 0 ? 1 : utf8_length(std::string_view(out).substr(at));
+    if (length == 0) out[at] = '?';
+    at += std::max<std::size_t>(length, 1);
+  }
 }
 
 bool fits_one_byte(std::int64_t value) { return value >= INT8_MIN && value <= INT8_MAX; }
@@ -196,7 +208,9 @@ Writer& Writer::fixed(std::uint8_t code, std::uint64_t bits, int width) {
 
 Writer& Writer::variable(std::uint8_t short_code, std::string_view bytes) {
   append_sized_front(out_, short_code, bytes.size());
-  return encoded(bytes);
+  encoded(bytes);
+  if (short_code != 0xa0) mend_last_text(out_, bytes.size());
+  return *this;
 }
 
 Writer& Writer::text_array(std::uint8_t short_code, std::span<const std::string_view> texts) {
@@ -207,6 +221,7 @@ Writer& Writer::text_array(std::uint8_t short_code, std::span<const std::string_
   for (const std::string_view text : texts) {
     append_big_endian(out_, text.size(), is_short ? 1 : 4);
     encoded(text);
+    mend_last_text(out_, text.size());
   }
   return end(open, 0xe0);
 }
