@@ -4,8 +4,12 @@ file(GLOB simulation_sources CONFIGURE_DEPENDS *.cpp)
 list(FILTER simulation_sources EXCLUDE REGEX "_test.cpp$|_main.cpp$")
 together(together shipped ALONE members_host.cpp members_net.cpp
          SOURCES ${simulation_sources})
-add_library(warren_simulation STATIC ${together})
-target_link_libraries(warren_simulation PUBLIC warren_replica warren_membership warren_metadata warren_storage_disc warren_contents warren_broker warren_mqtt)
+file(GLOB protocol_sources CONFIGURE_DEPENDS protocols/*.cpp)
+list(FILTER protocol_sources EXCLUDE REGEX "_test.cpp$")
+together(protocol_units protocols SOURCES ${protocol_sources})
+add_library(warren_simulation STATIC ${together} ${protocol_units})
+target_link_libraries(warren_simulation PUBLIC warren_replica warren_membership warren_metadata warren_storage_disc warren_contents warren_broker
+                      warren_mqtt warren_stream_protocol warren_amqp10)
 
 file(GLOB mutant_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/cluster/raft/*.cpp
      ${CMAKE_SOURCE_DIR}/cluster/replica/*.cpp ${CMAKE_SOURCE_DIR}/cluster/metadata/*.cpp
@@ -21,7 +25,7 @@ add_executable(warren-simulate simulate_main.cpp)
 target_link_libraries(warren-simulate PRIVATE warren_simulation)
 add_executable(warren-simulate-mutants simulate_main.cpp)
 target_link_libraries(warren-simulate-mutants PRIVATE warren_simulation_mutants)
-warren_test(simulation_test DEPS warren_simulation warren_storage_memory)
+warren_test(simulation_test FOLDERS protocols DEPS warren_simulation warren_storage_memory)
 # A fifth of a run is allocation.
 if(TARGET PkgConfig::JEMALLOC AND NOT WARREN_SANITIZE)
   foreach(program warren-simulate warren-simulate-mutants simulation_test)

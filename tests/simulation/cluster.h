@@ -33,7 +33,9 @@ enum class Scene {
   witness,         ///< mixed queues on two data hosts with a witness (queue_witness.h)
   zones,           ///< mixed queues on five hosts in three zones (queue_zones.h)
   backups,  ///< the mixed queues, which are backed up, restored and mirrored (queue_backups.h)
-  mqtt,     ///< the queues, and MQTT devices on sockets (queue_mqtt.h)
+  mqtt,     ///< the queues, and MQTT devices on sockets (protocols/worlds.h)
+  streams,  ///< the same with clients of the stream protocol
+  amqp10,   ///< the same with clients of AMQP 1.0
 };
 
 struct RunOptions {

@@ -5,7 +5,7 @@
 #include "tests/simulation/queue_digests.h"
 #include "tests/simulation/queue_discs.h"
 #include "tests/simulation/queue_flips.h"
-#include "tests/simulation/queue_mqtt.h"
+#include "tests/simulation/protocols/worlds.h"
 #include "tests/simulation/queue_proposals.h"
 #include "tests/simulation/queue_sockets.h"
 #include "tests/simulation/queue_witness.h"
@@ -161,6 +161,8 @@ Queues::Queues(World& world, std::uint64_t seed, StoreKind store, Scene scene)
     proposals_ = std::make_unique<Proposals>(*this);
   }
   if (scene == Scene::mqtt) protocol_ = make_mqtt_clients(world_, *sockets_);
+  if (scene == Scene::streams) protocol_ = make_stream_clients(world_, *sockets_);
+  if (scene == Scene::amqp10) protocol_ = make_amqp10_clients(world_, *sockets_);
   for (auto& command : first.commands)
     if (auto* declare = std::get_if<metadata::DeclareQueue>(&command); declare != nullptr && witness_) Witness::place(declare->def);
   agreed(std::make_shared<const Change>(std::move(first)));

@@ -150,6 +150,7 @@ class Queues {
     Millis dead_for_ms(std::uint64_t member) const override;
     bool may_be_behind() const override { return all.proposals_ != nullptr; }
     void catch_up(std::function<void(bool)> done) override;
+    void in_slices(std::string_view cause, std::function<bool()> step) override;
     broker::QueueStores& stores() override { return *kept; }
     void want_turn() override { turn_due = true; }
     Logger& log() override { return logger; }

@@ -297,6 +297,18 @@ void Queues::Host::catch_up(std::function<void(bool)> done) {
   done(true);
 }
 
+/// Sessions rely on the steps coming between turns.
+void Queues::Host::in_slices(std::string_view cause, std::function<bool()> step) {
+  if (!all.protocol_) return BrokerEnv::in_slices(cause, std::move(step));
+  all.world_.after(5, [this, was = life, step = std::move(step)]() mutable {
+    if (was != life || !up()) return;
+    all.on(*this, [this, step = std::move(step)]() mutable {
+      if (step()) in_slices({}, std::move(step));
+      turn_due = true;
+    });
+  });
+}
+
 Millis Queues::Host::dead_for_ms(std::uint64_t member) const {
   if (all.proposals_) return all.proposals_->dead_for_ms(*this, NodeId(member));
   return replica->peers().suspected(NodeId(member)) || silence(NodeId(member)) > 1'000'000 ? 1 : 0;

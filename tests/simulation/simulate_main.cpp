@@ -1,7 +1,8 @@
 // warren-simulate: runs seeds, prints what broke, replays with a trace, shrinks.
 // Usage: warren-simulate [--seed N] [--count N] [--step N] [--seconds CPU] [--chaos MS] [--trace] [--shrink]
 //        [--store rows|disc] [--rough | --members | --queues | --damaged-queues | --planned-stops |
-//        --mixed-queues | --lone-survivor | --flipped-bits | --witness | --zones | --backups | --mqtt | --all] [--mutant N]
+//        --mixed-queues | --lone-survivor | --flipped-bits | --witness | --zones | --backups | --mqtt | --streams |
+//        --amqp10 | --all] [--mutant N]
 // With --step 6 all seeds have the same plot, with --all each seed is of the next kind.
 
 #include "cluster/raft/mutant.h"
@@ -23,7 +24,7 @@ using warren::simulation::RunResult;
 
 constexpr const char* kScenes[] = {"", " --rough", " --members", " --queues", " --damaged-queues", " --planned-stops",
                                    " --mixed-queues", " --lone-survivor", " --flipped-bits", " --witness", " --zones",
-                                   " --backups", " --mqtt"};
+                                   " --backups", " --mqtt", " --streams", " --amqp10"};
 
 double cpu_seconds() { return static_cast<double>(std::clock()) / CLOCKS_PER_SEC; }
 
@@ -55,6 +56,8 @@ int main(int argc, char** argv) {
     else if (!std::strcmp(argv[i], "--zones")) options.scene = warren::simulation::Scene::zones;
     else if (!std::strcmp(argv[i], "--backups")) options.scene = warren::simulation::Scene::backups;
     else if (!std::strcmp(argv[i], "--mqtt")) options.scene = warren::simulation::Scene::mqtt;
+    else if (!std::strcmp(argv[i], "--streams")) options.scene = warren::simulation::Scene::streams;
+    else if (!std::strcmp(argv[i], "--amqp10")) options.scene = warren::simulation::Scene::amqp10;
     else if (!std::strcmp(argv[i], "--all")) all = true;
     else if (!std::strcmp(argv[i], "--store")) {
       std::string kind = i + 1 < argc ? argv[++i] : "";

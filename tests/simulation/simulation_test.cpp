@@ -212,11 +212,27 @@ TEST(SimulationTest, BAK_2_BAK_4_SBY_3_RestoredAndMirroredQueuesHaveEveryMessage
   run_seeds({.scene = Scene::backups}, 8, "--backups", {&RunResult::restored, &RunResult::mirrored, &RunResult::failed_loads});
 }
 
+/// Runs the clients of a wire protocol, which must have seen each of the `events`.
+void run_protocol(Scene scene, std::uint64_t seeds, const char* argument, std::initializer_list<const char*> events) {
+  const RunResult sum = run_seeds({.scene = scene}, seeds, argument, {&RunResult::acks, &RunResult::rests});
+  for (const char* event : events) EXPECT_TRUE(sum.protocol_counts.contains(event)) << event;
+}
+
 TEST(SimulationTest, MQT_11_12_14_17_19_21_22_SessionsWillsAndRetainedMessagesOutliveFaults) {
-  const RunResult sum = run_seeds({.scene = Scene::mqtt}, 8, "--mqtt", {&RunResult::acks, &RunResult::rests});
-  for (const char* event : {"acknowledged publishes", "repeated publishes", "deliveries", "repeated deliveries", "resumed sessions",
-                            "due wills", "withdrawn wills", "retained messages"})
-    EXPECT_TRUE(sum.protocol_counts.contains(event)) << event;
+  run_protocol(Scene::mqtt, 8, "--mqtt",
+               {"acknowledged publishes", "repeated publishes", "deliveries", "repeated deliveries", "resumed sessions",
+                "due wills", "withdrawn wills", "retained messages"});
+}
+
+TEST(SimulationTest, SPR_6_to_12_SequencesOffsetsAndGroupsOfStreamsOutliveFaults) {
+  run_protocol(Scene::streams, 6, "--streams",
+               {"confirmed entries", "repeated entries", "sequences", "records", "stored offsets", "activations",
+                "filtered ranges", "trimmed ranges"});
+}
+
+TEST(SimulationTest, A10_8_A10_15_R4_2_R4_3_LinksAndQueuesOfLevel42OutliveFaults) {
+  run_protocol(Scene::amqp10, 6, "--amqp10",
+               {"accepted messages", "transfers", "dead letters", "annotated transfers", "kept counts", "ranked backlogs"});
 }
 
 /// The leader has just started, and takes the node that has gone for one that stays when it hears that the third one stops.

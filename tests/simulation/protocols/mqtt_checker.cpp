@@ -1,4 +1,4 @@
-#include "tests/simulation/queue_mqtt_checker.h"
+#include "tests/simulation/protocols/mqtt_checker.h"
 
 #include <algorithm>
 #include <utility>

@@ -11,7 +11,7 @@
 
 #include "node/wire/mqtt/packets.h"
 #include "tests/simulation/protocol_clients.h"
-#include "tests/simulation/queue_mqtt_checker.h"
+#include "tests/simulation/protocols/mqtt_checker.h"
 
 namespace warren::simulation {
 

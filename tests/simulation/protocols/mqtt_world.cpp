@@ -1,12 +1,11 @@
-#include "tests/simulation/queue_mqtt.h"
-
 #include <deque>
 #include <utility>
 
 #include "node/protocols/mqtt/mqtt.h"
 #include "node/protocols/mqtt/state/sessions.h"
 #include "tests/simulation/cluster.h"
-#include "tests/simulation/queue_mqtt_device.h"
+#include "tests/simulation/protocols/mqtt_device.h"
+#include "tests/simulation/protocols/worlds.h"
 
 namespace warren::simulation {
 namespace {

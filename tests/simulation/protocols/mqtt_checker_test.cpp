@@ -1,5 +1,5 @@
 // Breaks each check of the MQTT world once.
-#include "tests/simulation/queue_mqtt_checker.h"
+#include "tests/simulation/protocols/mqtt_checker.h"
 
 #include <gtest/gtest.h>
 

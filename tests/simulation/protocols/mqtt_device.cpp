@@ -1,4 +1,4 @@
-#include "tests/simulation/queue_mqtt_device.h"
+#include "tests/simulation/protocols/mqtt_device.h"
 
 #include <algorithm>
 #include <utility>

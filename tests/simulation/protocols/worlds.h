@@ -1,0 +1,17 @@
+#pragma once
+// The clients of each wire protocol, which use the shipped sessions.
+
+#include <memory>
+
+#include "tests/simulation/protocol_clients.h"
+
+namespace warren::simulation {
+
+/// Stored sessions, QoS 1 and 2, wills and retained messages.
+std::unique_ptr<ProtocolClients> make_mqtt_clients(World& world, ClientNetwork& network);
+/// Deduplication, stored offsets, a single active consumer, filters and retention.
+std::unique_ptr<ProtocolClients> make_stream_clients(World& world, ClientNetwork& network);
+/// Outcomes, links across failovers, and the quorum queues of level 4.2.
+std::unique_ptr<ProtocolClients> make_amqp10_clients(World& world, ClientNetwork& network);
+
+}  // namespace warren::simulation
