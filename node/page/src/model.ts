@@ -152,6 +152,46 @@ export interface Connection {
   timeout?: number;
   client_properties?: Record<string, unknown>;
   blocked_by?: string;
+  container_id?: string;
+}
+
+/** A link of an AMQP 1.0 session. A target without an address is an anonymous relay. */
+export interface SessionLink {
+  handle: number;
+  link_name: string;
+  source_address?: string | null;
+  target_address?: string | null;
+  queue_name?: string;
+  credit: number;
+  delivery_count: number;
+}
+
+export interface Session {
+  channel_number: number;
+  incoming_window: number;
+  remote_incoming_window: number;
+  outgoing_unsettled_deliveries: number;
+  incoming_links: SessionLink[];
+  outgoing_links: SessionLink[];
+}
+
+export interface StreamPublisher {
+  publisher_id: number;
+  queue: { name: string; vhost: string };
+  reference?: string;
+  published: number;
+  confirmed: number;
+  errored: number;
+}
+
+export interface StreamConsumer {
+  subscription_id: number;
+  queue: { name: string; vhost: string };
+  active: boolean;
+  consumed: number;
+  offset: number;
+  offset_lag: number;
+  credits: number;
 }
 
 export interface Channel {

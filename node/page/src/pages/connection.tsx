@@ -1,4 +1,4 @@
-/** One connection, with its channels. */
+/** One connection, with its channels, its sessions and links, or its stream publishers and consumers. */
 
 import { path, remove } from "../api";
 import { bytes, NONE, time, value, visible } from "../format";
@@ -11,6 +11,8 @@ import { go } from "../router";
 import { channelColumns } from "./channels";
 import { closeConnections, connectionTone } from "./connections";
 import type { PageProps } from "./props";
+import { Sessions } from "./sessions";
+import { StreamClients } from "./stream_clients";
 
 export function ConnectionPage({ names: [name = ""] }: PageProps) {
   const address = `/connections${path(name)}`;
@@ -75,17 +77,29 @@ export function ConnectionPage({ names: [name = ""] }: PageProps) {
           ]}
         />
       )}
-      <h2>Channels</h2>
-      <Table
-        caption="Channels"
-        columns={channelColumns}
-        rows={channels.data}
-        id={(channel) => channel.name}
-        empty="No channel is open."
-        standard="channel"
-      />
+      {one?.protocol?.endsWith("AMQP 1-0") && <Sessions address={address} vhost={one.vhost} />}
+      {one?.protocol === "stream" ? (
+        <StreamClients vhost={one.vhost ?? ""} name={name} />
+      ) : (
+        <>
+          <h2>Channels</h2>
+          <Table
+            caption="Channels"
+            columns={channelColumns}
+            rows={channels.data}
+            id={(channel) => channel.name}
+            empty="No channel is open."
+            standard="channel"
+          />
+        </>
+      )}
       <h2>What the client says of itself</h2>
-      <Facts of={Object.entries(one?.client_properties ?? {}).map(([key, said]) => [key, value(said)])} />
+      <Facts
+        of={Object.entries({
+          ...(one?.container_id ? { container_id: one.container_id } : {}),
+          ...one?.client_properties,
+        }).map(([key, said]) => [key, value(said)])}
+      />
     </>
   );
 }

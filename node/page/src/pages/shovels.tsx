@@ -73,7 +73,12 @@ export function Shovels() {
             id: "from",
             title: "From",
             cell: (one) => (
-              <End uri={one.src_uri} queue={one.src_queue} exchange={one.src_exchange} address={one.src_address} />
+              <End
+                uri={one.src_uri}
+                queue={one.src_queue}
+                exchange={one.src_exchange}
+                address={one.src_address}
+              />
             ),
             wide: true,
           },
@@ -81,7 +86,12 @@ export function Shovels() {
             id: "to",
             title: "To",
             cell: (one) => (
-              <End uri={one.dest_uri} queue={one.dest_queue} exchange={one.dest_exchange} address={one.dest_address} />
+              <End
+                uri={one.dest_uri}
+                queue={one.dest_queue}
+                exchange={one.dest_exchange}
+                address={one.dest_address}
+              />
             ),
             wide: true,
           },
