@@ -74,8 +74,11 @@ struct ObjectMetrics::Parts {
             row.snapshot = figure(core->log().base_index());
             row.lag = figure(server::worst_lag(*core, def));
           }
-          if (const auto stream = node.app()->queue_groups().stream(def.uid))
-            row.segments = figure(stream->segments().size());
+          // stream() would turn the copy of any other queue into a stream.
+          if (def.type == metadata::QueueType::stream) {
+            if (const auto stream = node.app()->queue_groups().stream(def.uid))
+              row.segments = figure(stream->segments().size());
+          }
           row.info_labels = fmt::format(R"({},queue_type="rabbit_{}_queue",membership="leader")",
                                         row.labels, metadata::queue_type_name(def.type));
           queues.push_back(std::move(row));
