@@ -59,16 +59,10 @@ broker::Amqp10Options amqp10_options(const broker::Broker& broker, const config:
   return options;
 }
 
-using SharedAnnotations = std::shared_ptr<amqp10::AddedAnnotations>;
-
 /// Both versions of AMQP share their ports.
 broker::MakeProtocol amqp_protocols(broker::Broker& broker, const config::Settings& settings,
-                                    const SharedAnnotations& annotations, bool web) {
-  const auto options = [&broker, &settings, annotations, web] {
-    broker::Amqp10Options made = amqp10_options(broker, settings, web);
-    made.annotations = annotations;
-    return made;
-  };
+                                    bool web) {
+  const auto options = [&broker, &settings, web] { return amqp10_options(broker, settings, web); };
   return amqp10_or(broker, options, amqp091_protocol(broker, settings));
 }
 
@@ -224,11 +218,10 @@ void add_mqtt_rows(std::vector<ClientProtocol>& rows, broker::Broker& broker,
 }
 
 /// AMQP at every path of the management port that no earlier row has taken.
-ClientProtocol web_amqp091_row(broker::Broker& broker, const config::Settings& settings,
-                               const SharedAnnotations& annotations) {
+ClientProtocol web_amqp091_row(broker::Broker& broker, const config::Settings& settings) {
   broker::WebSocketEndpoint endpoint;
   endpoint.subprotocols = {"amqp"};
-  endpoint.make = [make = amqp_protocols(broker, settings, annotations, true)](
+  endpoint.make = [make = amqp_protocols(broker, settings, true)](
                       broker::SessionDriver& driver, broker::PeerInfo peer, std::string_view) {
     return make(driver, std::move(peer));
   };
@@ -255,15 +248,14 @@ std::vector<ClientProtocol> client_protocols(broker::Broker& broker,
   const config::ProtocolSettings* plugins = identity.protection.protocols.get();
   broker::install_mqtt_converter();
   amqp10::install_message_converter();
-  const auto annotations = std::make_shared<amqp10::AddedAnnotations>();
   stream_protocol::install_entry_decoder();
-  std::vector<ClientProtocol> rows{{"amqp", "AMQP 0-9-1", "", settings.listeners,
-                                    amqp_protocols(broker, settings, annotations, false)}};
+  std::vector<ClientProtocol> rows{
+      {"amqp", "AMQP 0-9-1", "", settings.listeners, amqp_protocols(broker, settings, false)}};
   if (plugins == nullptr) return rows;
   add_mqtt_rows(rows, broker, *plugins);
   add_stomp_rows(rows, broker, *plugins);
   rows.push_back(stream_protocol_row(broker, settings, identity));
-  if (plugins->management_websocket) rows.push_back(web_amqp091_row(broker, settings, annotations));
+  if (plugins->management_websocket) rows.push_back(web_amqp091_row(broker, settings));
   return rows;
 }
 

@@ -116,10 +116,9 @@ class Subscriptions final {
   bool settle(std::uint64_t tag, bool multiple, Settle how);
   /// Settles the deliveries with tags in [first, last] that are still unacknowledged.
   /// Requires: no transactions.
-  void settle_between(std::uint64_t first, std::uint64_t last, Settle how);
-  /// Calls `each` for the deliveries that settle_between() would settle.
-  void each_between(std::uint64_t first, std::uint64_t last,
-                    const std::function<void(const QueueEndpoint&, Position)>& each) const;
+  /// Quorum queues add `headers` to the messages (QueueEndpoint::settle), and others ignore them.
+  void settle_between(std::uint64_t first, std::uint64_t last, Settle how,
+                      std::string_view headers = {});
   /// Requeues all deliveries at once, except those that a transaction has settled.
   void requeue_all();
   /// Call when the client is gone. Cancels the consumers and returns all deliveries to their
@@ -190,7 +189,8 @@ class Subscriptions final {
 
   // Defined in subscriptions_settle.cpp.
   std::size_t unacked_from(std::uint64_t tag) const;
-  void settle_range(std::size_t from, std::size_t to, Settle how, std::uint32_t kept = 0);
+  void settle_range(std::size_t from, std::size_t to, Settle how, std::uint32_t kept = 0,
+                    std::string_view headers = {});
   void keep_settle(std::size_t from, std::size_t to, Settle how);
   void trim_unacked();
   /// Keeps a cancelled consumer while it has unacknowledged deliveries, and destroys the retired

@@ -11,12 +11,14 @@
 namespace warren::broker {
 namespace {
 
-/// Only quorum queues tell failed deliveries from other returns, and earlier releases do not.
-Settle taken_by(const QueueEndpoint& queue, Settle how, const Broker& broker) {
-  if (how != Settle::failed) return how;
-  const bool counts = queue.def().type == metadata::QueueType::quorum &&
-                      broker.catalogue().has_flag(metadata::kCompatLevelFlag);
-  return counts ? how : Settle::requeue;
+/// Only quorum queues count failed deliveries and add headers, and earlier releases do neither.
+void settle_in(QueueEndpoint& queue, const Broker& broker, HolderId holder,
+               std::span<const Position> positions, Settle how, std::string_view headers) {
+  const bool failed = how == Settle::failed || how == Settle::failed_reject;
+  if ((!failed && headers.empty()) || (queue.def().type == metadata::QueueType::quorum &&
+                                       broker.catalogue().has_flag(metadata::kCompatLevelFlag)))
+    return queue.settle(holder, positions, how, headers);
+  queue.settle(holder, positions, is_rejection(how) ? Settle::reject : Settle::requeue);
 }
 
 }  // namespace
@@ -40,16 +42,10 @@ bool Subscriptions::settle(std::uint64_t tag, bool multiple, Settle how) {
   return true;
 }
 
-void Subscriptions::settle_between(std::uint64_t first, std::uint64_t last, Settle how) {
-  settle_range(unacked_from(first), unacked_from(last + 1), how);
+void Subscriptions::settle_between(std::uint64_t first, std::uint64_t last, Settle how,
+                                   std::string_view headers) {
+  settle_range(unacked_from(first), unacked_from(last + 1), how, 0, headers);
   trim_unacked();
-}
-
-void Subscriptions::each_between(
-    std::uint64_t first, std::uint64_t last,
-    const std::function<void(const QueueEndpoint&, Position)>& each) const {
-  for (std::size_t i = unacked_from(first); i < unacked_.size() && unacked_[i].tag <= last; ++i)
-    if (unacked_[i].queue != nullptr) each(*unacked_[i].queue, unacked_[i].position);
 }
 
 void Subscriptions::requeue_of(HolderId holder) {
@@ -115,7 +111,8 @@ std::size_t Subscriptions::unacked_from(std::uint64_t tag) const {
 
 /// Settles the entries [from, to) of unacked_ whose transaction mark equals `kept`, with one call
 /// for each run of the same queue and holder.
-void Subscriptions::settle_range(std::size_t from, std::size_t to, Settle how, std::uint32_t kept) {
+void Subscriptions::settle_range(std::size_t from, std::size_t to, Settle how, std::uint32_t kept,
+                                 std::string_view headers) {
   boost::container::small_vector<Position, 64> run;
   QueueEndpoint* queue = nullptr;
   HolderId holder = 0;
@@ -127,7 +124,7 @@ void Subscriptions::settle_range(std::size_t from, std::size_t to, Settle how, s
     if (queue != nullptr && how == Settle::ack)
       caller_.count_delivery(queue->def().type, &MessageCounts::ack, run.size());
     if (queue != nullptr)
-      queue->settle(holder, {run.data(), run.size()}, taken_by(*queue, how, caller_.broker()));
+      settle_in(*queue, caller_.broker(), holder, {run.data(), run.size()}, how, headers);
     run.clear();
   };
   for (std::size_t i = from; i < to; ++i) {

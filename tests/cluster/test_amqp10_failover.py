@@ -81,3 +81,35 @@ def test_A10_24_proton_writes_and_filters_a_stream_through_a_failover(bed):
     eq(next_offset(), 599)
     for connection in (writing, reading):
         connection.close()
+
+
+@case(oracle=False, weight=8)
+def test_A10_15_annotations_of_modified_survive_a_failover_a_checkpoint_and_a_restart(bed):
+    channel = bed.channel("n1", confirm=True)
+    channel.queue_declare("q", durable=True, arguments={"x-queue-type": "quorum"})
+    channel.basic_publish("", "q", "annotated")
+    bed.await_copies("n1")
+
+    def annotate(name, key):
+        """Returns what the message had before. The publish at the end makes the outcome durable."""
+        client = amqp10(bed, name)
+        link = client.receiver("/queues/q", 1)
+        got = client.receive(link)
+        client.settle(got, "modified", delivery_failed=True, message_annotations={key: name})
+        client.credit(link, 1)
+        again = client.receive(link)
+        eq((again.data, again.annotations[key]), (b"annotated", name))
+        client.detach(link)
+        eq(client.publish(client.sender("/queues/q"), durable(b"later")).kind, "accepted")
+        return got.header.delivery_count or 0, got.annotations.get("x-first"), got.annotations.get("x-second")
+
+    eq(annotate("n2", "x-first"), (0, None, None))
+    bed.power_off("n1")
+    eq(annotate("n3", "x-second"), (1, "n2", None))
+    for name in ("n2", "n3"):
+        bed.ctl(name, "scrub", tool="rabbitmq-diagnostics")  # writes checkpoints
+    bed.power_off("n2", "n3")
+    bed.start("n1", "n2", "n3")
+    eq(annotate("n1", "x-third"), (2, "n2", "n3"))
+    headers = bed.channel("n2").basic_get("q")[1].headers
+    eq([headers.get(key) for key in ("x-first", "x-second", "x-third")], ["n2", "n3", "n1"])

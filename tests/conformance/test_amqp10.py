@@ -506,6 +506,31 @@ def test_A10_15_a_quorum_queue_merges_the_annotations_of_modified(env, kind):
        ["sent", "first", "second"] if kind == "quorum" else ["sent", "sent", None])
 
 
+DEATHS = {"undeliverable": ("modified", {"undeliverable_here": True}, 1),
+          "undeliverable and failed": ("modified", {"undeliverable_here": True, "delivery_failed": True}, 2),
+          "rejected": ("rejected", {}, 2),
+          "delivery limit": ("modified", {"delivery_failed": True}, 2)}
+
+
+@rule(table=DEATHS)
+def test_A10_15_a_dead_letter_has_the_annotations_and_the_failed_deliveries(env, arg):
+    outcome, fields, failures = arg
+    ch, dead, dead_address = filled(env)
+    _, _, address = filled(env, b"m", kind="quorum", arguments={
+        "x-dead-letter-exchange": "", "x-dead-letter-routing-key": dead, "x-delivery-limit": 1})
+    c = client(env)
+    link = c.receiver(address)
+    c.settle(c.receive(link), "modified", delivery_failed=True, message_annotations={"x-a": "first"})
+    last = {"x-b": "last"} if outcome == "modified" else {}
+    c.settle(c.receive(link), outcome, **fields, **({"message_annotations": last} if last else {}))
+    seen = until(lambda: ch.get(dead), "the dead letter")
+    eq((seen.headers["x-a"], seen.headers.get("x-b")), ("first", last.get("x-b")))
+    ch.nack(seen.delivery_tag)
+    got = c.receive(c.receiver(dead_address))
+    eq((got.data, got.header.delivery_count, got.annotations["x-a"], got.annotations.get("x-b")),
+       (b"m", failures, "first", last.get("x-b")))
+
+
 @rule()
 def test_A10_17_priority_and_single_active_consumer(env):
     for arguments, properties in (({}, {"rabbitmq:priority": Int(5)}),

@@ -8,7 +8,6 @@
 
 #include "base/clock.h"
 #include "node/clients/protocol.h"
-#include "node/protocols/amqp10/added_annotations.h"
 
 namespace warren::broker {
 
@@ -22,9 +21,6 @@ struct Amqp10Options {
   Millis silence_max_ms{60'000};        ///< 0 means no limit
   Millis handshake_ms{10'000};
   bool web{false};  ///< the connection runs over WebSocket
-  /// All connections of a node should share this.
-  std::shared_ptr<amqp10::AddedAnnotations> annotations{
-      std::make_shared<amqp10::AddedAnnotations>()};
 };
 
 /// Makes connections that speak AMQP 1.0 if they begin with one of its protocol headers, and the

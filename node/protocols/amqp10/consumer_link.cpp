@@ -153,11 +153,7 @@ void ConsumerLink::deliver(const broker::Delivery& delivery) {
   DeliveryFacts facts;
   facts.first_acquirer = !delivery.redelivered;
   facts.delivery_count = delivery.failed_count;
-  if (delivery.delivery_count != 0) {
-    facts.returns = delivery.delivery_count;
-    facts.annotations = session().connection().options().annotations->find(
-        {sink_->queue().def().uid, delivery.position});
-  }
+  if (delivery.delivery_count != 0) facts.returns = delivery.delivery_count;
   if (filter_) facts.stream_offset = delivery.position - 1;
   OutgoingMessage& message = session().outgoing();
   message.build(delivery.message, facts);

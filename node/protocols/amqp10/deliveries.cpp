@@ -1,6 +1,8 @@
 #include "node/protocols/amqp10/deliveries.h"
 
+#include "node/message/added_headers.h"
 #include "node/protocols/amqp10/connection.h"
+#include "node/wire/amqp10/message/conversion.h"
 
 namespace warren::amqp10 {
 namespace {
@@ -15,8 +17,9 @@ std::size_t payload_max_of(const Connection& connection) {
 broker::Settle settlement_of(const Disposition& disposition) {
   using broker::Settle;
   if (disposition.outcome == Outcome::accepted) return Settle::ack;
-  if (disposition.outcome == Outcome::rejected || disposition.undeliverable_here)
-    return Settle::reject;
+  if (disposition.outcome == Outcome::rejected) return Settle::failed_reject;
+  if (disposition.undeliverable_here)
+    return disposition.delivery_failed ? Settle::failed_reject : Settle::reject;
   return disposition.delivery_failed ? Settle::failed : Settle::requeue;
 }
 
@@ -121,9 +124,7 @@ void Deliveries::on_disposition(const Disposition& disposition) {
   acknowledge_sent();  // the range may include settled deliveries
   if (first <= last) {
     const auto from = static_cast<std::uint64_t>(first), to = static_cast<std::uint64_t>(last);
-    if (disposition.annotations.type() == Type::map && !disposition.annotations.items().at_end())
-      annotate(from, to, disposition);
-    subscriptions_.settle_between(from, to, settlement_of(disposition));
+    subscriptions_.settle_between(from, to, settlement_of(disposition), added_headers(disposition));
   }
   if (disposition.settled) return;
   Disposition answer = disposition;
@@ -132,22 +133,18 @@ void Deliveries::on_disposition(const Disposition& disposition) {
   connection_.send(channel_, answer);
 }
 
-/// As in RabbitMQ, only quorum queues take annotations.
-void Deliveries::annotate(std::uint64_t first, std::uint64_t last, const Disposition& disposition) {
-  AddedAnnotations& added = *connection_.options().annotations;
-  bool kept = true;
-  subscriptions_.each_between(
-      first, last, [&](const broker::QueueEndpoint& queue, broker::Position position) {
-        if (queue.def().type != metadata::QueueType::quorum) return;
-        kept = kept && !disposition.undeliverable_here &&
-               added.merge({queue.def().uid, position}, disposition.annotations);
-      });
-  if (kept || std::exchange(warned_, true)) return;
-  connection_.broker().log().warning(
-      LogArea::connection,
-      "AMQP 1.0 connection {}: the annotations of a modified outcome were dropped, because the "
-      "message is dead-lettered or they exceed {} bytes",
-      connection_.name(), AddedAnnotations::kMessageBytesMax);
+/// Returns the annotations of a modified outcome as encoded headers.
+std::string Deliveries::added_headers(const Disposition& disposition) {
+  if (disposition.annotations.type() != Type::map) return {};
+  std::string headers = annotations_to_headers(disposition.annotations).encode();
+  if (headers.size() <= broker::kAddedHeadersBytesMax) return headers;
+  if (!std::exchange(warned_, true))
+    connection_.broker().log().warning(
+        LogArea::connection,
+        "AMQP 1.0 connection {}: the annotations of a modified outcome were dropped, because they "
+        "exceed {} bytes",
+        connection_.name(), broker::kAddedHeadersBytesMax);
+  return {};
 }
 
 void Deliveries::acknowledge_sent() {

@@ -74,7 +74,7 @@ class Deliveries final {
   void write_frame(std::uint32_t handle, std::uint64_t tag, bool settled, bool more,
                    const Pieces& pieces, const BlockRef* block);
   void write_backlog();
-  void annotate(std::uint64_t first, std::uint64_t last, const Disposition& disposition);
+  std::string added_headers(const Disposition& disposition);
 
   Connection& connection_;
   const std::uint16_t channel_;

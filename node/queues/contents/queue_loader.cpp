@@ -103,7 +103,7 @@ Result<void> QueueLoader::remove_some(ContentsSource& own) {
 void QueueLoader::follow_failures() {
   for (const ContentsSlice::Returned& returned : slice().returned) {
     const Position p = returned.position;
-    if (returned.failures <= state_.ledger.failures(p)) continue;
+    if (returned.failures <= state_.ledger.failures(p).count) continue;
     if (const auto ready = state_.ready.next_from(p); ready && ready->first == p)
       state_.ledger.set_failures(p, {returned.failures, 0});
   }

@@ -93,7 +93,7 @@ void GroupQueue::on_serves(std::uint64_t member, std::uint64_t term, const std::
   // goes behind.
   sending_again_ = true;
   for (const Ending& ending : std::exchange(endings_, {}))
-    ending.position == 0 ? way_.queue->release(ending.holder) : way_.queue->settle(ending.holder, {&ending.position, 1}, ending.how);
+    ending.position == 0 ? way_.queue->release(ending.holder) : way_.queue->settle(ending.holder, {&ending.position, 1}, ending.how, ending.headers);
   reject_again();
   // Before the publishes: a queue that refuses beyond a limit takes what a consumer waits for.
   std::vector<HolderId> consumers;
@@ -361,20 +361,22 @@ void GroupQueue::get(HolderId holder, bool no_ack, std::function<void(const GetR
   });
 }
 
-void GroupQueue::settle(HolderId holder, std::span<const Position> positions, Settle how) {
+void GroupQueue::settle(HolderId holder, std::span<const Position> positions, Settle how, std::string_view headers) {
   const auto found = relays_.find(holder);
   if (found == relays_.end() || deleted_) return;
   Relay& relay = *found->second;
+  // The next leader is to count a return, to let the message wait if its policy says so, and to get all that a
+  // plain rejection does not say.
+  const bool is_plain = how == Settle::ack || how == Settle::unseen || (how == Settle::reject && headers.empty());
+  const bool for_next_leader = !attached_ && !is_plain && !is_stream();
   for (const Position position : positions) {
     const std::optional<Held> held = relay.held.take(position);
     if (held && how == Settle::ack) remember_settled(position, held->body_bytes);
-    if (held && how == Settle::reject) remember_settled(position, held->body_bytes, kRejected);
-    if (held && attached_ && !serving_) endings_.push_back({holder, position, how});
-    // The next leader is to count the return, and to let the message wait if its policy says so.
-    if (held && !attached_ && (how == Settle::requeue || how == Settle::failed) && !is_stream())
-      endings_.push_back({kRejected, position, how, held->body_bytes});
+    if (held && is_rejection(how) && !for_next_leader) remember_settled(position, held->body_bytes, kRejected);
+    if (held && attached_ && !serving_) endings_.push_back({holder, position, how, 0, std::string(headers)});
+    if (held && for_next_leader) endings_.push_back({kRejected, position, how, held->body_bytes, std::string(headers)});
   }
-  if (serving_) way_.queue->settle(holder, positions, how);
+  if (serving_) way_.queue->settle(holder, positions, how, headers);
   drop_if_idle(holder);
 }
 

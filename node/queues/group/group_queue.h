@@ -96,7 +96,7 @@ class GroupQueue final : public QueueEndpoint, private Publisher {
   void unsubscribe(HolderId holder, std::function<void()> done) override;
   void resume(HolderId holder) override;
   void get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done) override;
-  void settle(HolderId holder, std::span<const Position> positions, Settle how) override;
+  void settle(HolderId holder, std::span<const Position> positions, Settle how, std::string_view headers = {}) override;
   void release(HolderId holder) override;
   void purge(std::function<void(Asked<std::uint64_t>)> done) override;
   void ask_settled(std::function<void(Asked<bool>)> done) override;
@@ -144,6 +144,7 @@ class GroupQueue final : public QueueEndpoint, private Publisher {
     Position position;
     Settle how;
     std::uint32_t body_bytes{0};
+    std::string headers{};
   };
   /// Waits for a leader, for a while.
   struct Waiting {

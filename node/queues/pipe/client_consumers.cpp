@@ -223,16 +223,17 @@ bool ClientSide::on_deliver(In& in, const BlockRef& block) {
 }
 
 void ClientSide::settle(metadata::QueueUid uid, HolderId holder, std::span<const Position> positions,
-                        Settle how) {
+                        Settle how, std::string_view headers) {
   if (!reachable_) return;
   while (!positions.empty()) {
     const auto part = positions.first(std::min(positions.size(), kPositionsTogether));
     positions = positions.subspan(part.size());
-    Out out = op(Op::settle);
+    Out out = op(headers.empty() ? Op::settle : Op::settle_with);
     out.num(uid);
     out.num(holder);
     out.u8(static_cast<std::uint8_t>(how));
     put_positions(out, part);
+    if (!headers.empty()) out.text(headers);
   }
 }
 

@@ -34,7 +34,8 @@ class ClientSide {
   void resume(HolderId holder);
   void get(metadata::QueueUid uid, HolderId holder, bool no_ack,
            std::function<void(const GetResult&)> done);
-  void settle(metadata::QueueUid uid, HolderId holder, std::span<const Position> positions, Settle how);
+  void settle(metadata::QueueUid uid, HolderId holder, std::span<const Position> positions, Settle how,
+              std::string_view headers = {});
   void release(metadata::QueueUid uid, HolderId holder);
   using Answer = std::function<void(QueueError, In&, const BlockRef&)>;
   void ask(metadata::QueueUid uid, Question question, Answer done);

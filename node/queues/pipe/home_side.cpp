@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/message/added_headers.h"
+
 namespace warren::broker::pipe {
 
 namespace {
@@ -282,15 +284,16 @@ bool HomeSide::on_get(In& in) {
   return true;
 }
 
-bool HomeSide::on_settle(In& in) {
+bool HomeSide::on_settle(In& in, bool with_headers) {
   const metadata::QueueUid uid = in.num();
   HolderId holder = 0;
   if (!take_holder(in, holder)) return false;
-  const auto how = static_cast<Settle>(in.num(static_cast<std::uint64_t>(Settle::failed)));
+  const auto how = static_cast<Settle>(in.num(static_cast<std::uint64_t>(Settle::failed_reject)));
   auto positions = take_positions(in);
-  if (!in.ok()) return false;
+  const std::string_view headers = with_headers ? in.text() : std::string_view();
+  if (!in.ok() || headers.size() > kAddedHeadersBytesMax) return false;
   // Nothing is held in a queue that is not known, and nothing of it was delivered.
-  if (auto queue = host_.local_queues().local_queue(uid)) queue->settle(mapped(holder), positions, how);
+  if (auto queue = host_.local_queues().local_queue(uid)) queue->settle(mapped(holder), positions, how, headers);
   return true;
 }
 
@@ -360,7 +363,8 @@ bool HomeSide::on_op(Op op, In& in) {
   switch (op) {
     case Op::subscribe: return on_subscribe(in);
     case Op::get: return on_get(in);
-    case Op::settle: return on_settle(in);
+    case Op::settle:
+    case Op::settle_with: return on_settle(in, op == Op::settle_with);
     case Op::ask: return on_ask(in);
     case Op::attach: return on_attach(in, false);
     case Op::attach_active: return on_attach(in, true);

@@ -125,7 +125,7 @@ class HomeSide {
   }
   bool on_subscribe(In& in);
   bool on_get(In& in);
-  bool on_settle(In& in);
+  bool on_settle(In& in, bool with_headers);
   bool on_ask(In& in);
   void answer_depth(std::uint64_t request, metadata::QueueUid uid);
   void end_queue(std::uint64_t request, metadata::QueueUid uid, Question question);

@@ -38,8 +38,8 @@ class RemoteQueue final : public QueueEndpoint {
   }
   void resume(HolderId holder) override { side_.resume(holder); }
   void get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done) override;
-  void settle(HolderId holder, std::span<const Position> positions, Settle how) override {
-    if (!deleted_) side_.settle(def_->uid, holder, positions, how);
+  void settle(HolderId holder, std::span<const Position> positions, Settle how, std::string_view headers = {}) override {
+    if (!deleted_) side_.settle(def_->uid, holder, positions, how, headers);
   }
   void release(HolderId holder) override {
     if (!deleted_) side_.release(def_->uid, holder);

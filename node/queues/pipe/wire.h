@@ -119,6 +119,7 @@ enum class Op : std::uint8_t {
   attach_active = 13,  ///< version 2: as attach, then Subscribers: active (0 = not here), count, again, ever
   allow = 14,       ///< version 2: holder, how many deliveries it may get in all since it subscribed
   same_block = 15,  ///< version 3: as block, without bytes: those of the last block in this message
+  settle_with = 16, ///< as settle, then the headers to add; needs the feature flag compat_level
   // both ways
   reply = 20,       ///< token, record: a direct reply
   reply_known = 21, ///< request, token

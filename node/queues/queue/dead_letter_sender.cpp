@@ -27,8 +27,8 @@ void DeadLetterSender::bury(const Held& held, DeathReason reason) {
   const bool by_client = reason == DeathReason::rejected || reason == DeathReason::delivery_limit;
   if (state_.leads && state_.settings->marks_dead && by_client && (at_least_once() || lists(p)))
     state_.ledger.set_failures(
-        p, codec::Returns::of_dead(state_.ledger.failures(p), reason == DeathReason::delivery_limit,
-                                   held.body_bytes));
+        p, codec::Returns::of_dead(state_.ledger.failures(p).count,
+                                   reason == DeathReason::delivery_limit, held.body_bytes));
 }
 
 /// The run of a message whose dead letter may be sent now, with the side cursor on it; else
@@ -49,8 +49,9 @@ const Run* DeadLetterSender::open_to_send(const Held& held) {
 void DeadLetterSender::send_once(Dying dying, const Run& run) {
   const Position p = dying.held.position;
   const BlockRef block = run.block;
-  const Delivery d{0,      p,    MessageView(block->data() + run.base + state_.side.offset),
-                   &block, true, ReturnCounts::decode(state_.ledger.failures(p)).returns};
+  const MessageView m(block->data() + run.base + state_.side.offset);
+  const CountedDelivery d({0, p, m, &block, true}, state_.ledger.failures(p),
+                          CountedDelivery::Use::dead_letter);
   if (!std::exchange(dying.sent_once, true)) count_death(dying.reason);
   if (dying.held.logged && state_.settings->dead_letter_exchange)
     dying.asked = state_.host.dead_letter_awaited(state_.queue, d, dying.reason);
@@ -136,7 +137,8 @@ void DeadLetterSender::send_window() {
     at = letters_->unsent.erase(at);
     const BlockRef block = run->block;
     const MessageView m(block->data() + run->base + state_.side.offset);
-    send_kept(state_.with_returns({0, p, m, &block, true}));
+    send_kept(CountedDelivery({0, p, m, &block, true}, state_.ledger.failures(p),
+                              CountedDelivery::Use::dead_letter));
   }
 }
 

@@ -134,8 +134,7 @@ bool Dispatcher::deliver_stretch() {
     d.holder = c->spec.holder;
     d.position = p;
     d.message = m;
-    if (counts) d = state_.with_returns(d);
-    c->sink->deliver(d);
+    counts ? c->sink->deliver(CountedDelivery(d, state_.ledger.failures(p))) : c->sink->deliver(d);
     bytes += body;
     if (c->spec.no_ack) {
       ++no_ack;
@@ -283,8 +282,7 @@ bool Dispatcher::try_get(PendingGet& get) {
   const BlockRef block = run->block;
   const MessageView m(block->data() + run->base + cursor.offset);
   const Held held = state_.held_of(m, head.first, head.level, run->logged());
-  Delivery d{get.holder, head.first, m, &block, head.returned, 0};
-  if (head.returned && counts_failures()) d = state_.with_returns(d);
+  const CountedDelivery d({get.holder, head.first, m, &block, head.returned}, state_.ledger.failures(head.first));
   state_.ready.consume(head, 1);
   state_.ready_bytes -= held.body_bytes;
   if (head.returned) ++state_.counters().redeliver;
@@ -330,7 +328,7 @@ Peeked Dispatcher::take(HolderId id, Position p,
   ++state_.counters().get;
   hold(id, held);
   state_.wants_pump = true;
-  taken(state_.with_returns({id, p, m, &block, at->returned}));
+  taken(CountedDelivery({id, p, m, &block, at->returned}, state_.ledger.failures(p)));
   return Peeked::shown;
 }
 
@@ -342,7 +340,7 @@ void Dispatcher::let_go(const Held& held) {
   if (held.persistent) persistent_unacked_.sub(1, held.body_bytes);
 }
 
-void Dispatcher::settle(HolderId id, std::span<const Position> positions, Settle how) {
+void Dispatcher::settle(HolderId id, std::span<const Position> positions, Settle how, std::string_view headers) {
   const auto it = holders_.find(id);
   if (it == holders_.end()) return;
   Holder& holder = it->second;
@@ -354,6 +352,7 @@ void Dispatcher::settle(HolderId id, std::span<const Position> positions, Settle
     const std::optional<Held> held = holder.held.take(p);
     if (!held) continue;
     let_go(*held);
+    if (how != Settle::ack) state_.note_settlement(p, how, headers);
     if (how == Settle::ack) {
       ++state_.counters().ack;
       if (held->persistent) state_.persistent.sub(1, held->body_bytes);
@@ -365,7 +364,7 @@ void Dispatcher::settle(HolderId id, std::span<const Position> positions, Settle
       }
       acked.end = p + 1;
       acked_bytes += held->body_bytes;
-    } else if (how != Settle::reject) {
+    } else if (!is_rejection(how)) {
       give_back(back, *held, how);
     } else {
       dead_letters_.bury(*held, DeathReason::rejected);
@@ -386,8 +385,8 @@ void Dispatcher::give_back(Returning& together, const Held& held, Settle how) {
   const Position p = held.position;
   Millis until = 0;
   if (how != Settle::unseen && counts_failures()) {
-    const auto before = ReturnCounts::decode(state_.ledger.failures(p));
-    const ReturnCounts now{before.returns + 1, before.failed + (how == Settle::failed ? 1U : 0U)};
+    const auto before = ReturnCounts::decode(state_.ledger.failures(p).count);
+    const ReturnCounts now{before.returns + 1, before.failed};
     if (const auto limit = state_.settings->delivery_limit.value_or(-1); limit >= 0 && now.returns > limit)
       return dead_letters_.bury(held, DeathReason::delivery_limit);
     if (state_.settings->retry)

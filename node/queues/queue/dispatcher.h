@@ -46,7 +46,7 @@ class Dispatcher final : public LiveSource {
   void unsubscribe(HolderId holder);
   void resume(HolderId holder);
   void get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done);
-  void settle(HolderId holder, std::span<const Position> positions, Settle how);
+  void settle(HolderId holder, std::span<const Position> positions, Settle how, std::string_view headers = {});
   void release_range(HolderId first, HolderId end);
   /// Removes the ready messages at once. Their memory is released in later turns.
   std::uint64_t purge();

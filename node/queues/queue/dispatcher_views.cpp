@@ -102,7 +102,7 @@ Peeked Dispatcher::show(Position p, bool returned,
   if (run == nullptr) return Peeked::reading;
   const BlockRef block = run->block;
   const MessageView message(block->data() + run->base + state_.side.offset);
-  show(state_.with_returns({0, p, message, &block, returned}));
+  show(CountedDelivery({0, p, message, &block, returned}, state_.ledger.failures(p)));
   state_.ledger.pager().looked_at(state_.side.run_id);
   return Peeked::shown;
 }

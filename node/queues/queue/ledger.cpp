@@ -304,16 +304,16 @@ bool Ledger::logged(Position p) const {
   return runs_.valid(id) && runs_.at(id).contains(p) && runs_.at(id).logged();
 }
 
-std::uint32_t Ledger::failures(Position p) const {
-  if (const auto it = failures_.find(p); it != failures_.end()) return it->second.count;
-  if (!copy_) return 0;
-  const auto it = recorded_->failures.find(p);
-  return it == recorded_->failures.end() ? 0 : it->second.count;
+const codec::Returns& Ledger::failures(Position p) const {
+  if (const auto it = failures_.find(p); it != failures_.end()) return it->second;
+  const auto it = returned().find(p);
+  return it == returned().end() ? codec::kNeverReturned : it->second;
 }
 
 void Ledger::set_failures(Position p, codec::Returns returns) {
-  failures_[p] = returns;
+  returns.keep_headers_of(failures(p), failures_.size() + (copy_ ? returned().size() : 0));
   if (log_ != nullptr && logged(p)) counted_.emplace_back(p, returns);
+  failures_[p] = std::move(returns);
 }
 
 // ---- end of turn --------------------------------------------------------------------------------

@@ -169,7 +169,9 @@ class Ledger {
   bool logged(Position p) const;
 
   // ---- failed deliveries (only of queues that count them)
-  std::uint32_t failures(Position p) const;
+  const codec::Returns& failures(Position p) const;
+  /// Without `returns.headers`, the message keeps those that it has. It gets its first ones only
+  /// while fewer than codec::kReturnedWithHeadersMax messages of the queue have come back.
   void set_failures(Position p, codec::Returns returns);
   /// The return counts of the live messages that have been requeued.
   const std::map<Position, codec::Returns>& returned() const {

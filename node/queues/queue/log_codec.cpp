@@ -1,5 +1,7 @@
 #include "node/queues/queue/log_codec.h"
 
+#include "node/message/added_headers.h"
+#include "node/message/return_counts.h"
 #include "node/queues/queue/producers.h"
 #include "node/queues/queue/varint.h"
 
@@ -60,11 +62,31 @@ Returns unpack(std::uint64_t packed) {
   return {static_cast<std::uint32_t>(packed & kCountMax), static_cast<Millis>(packed >> kCountBits)};
 }
 
+/// In the place of that number, which never has this value: the count, the time and the headers follow in full.
+constexpr std::uint64_t kReturnsInFull = ~std::uint64_t{0};
+
+void put_returns(std::string& out, const Returns& returns) {
+  if (returns.headers.empty() && ReturnCounts::decode(returns.count).failed == 0) return put(out, pack(returns));
+  put(out, kReturnsInFull);
+  put(out, returns.count);
+  put(out, static_cast<std::uint64_t>(std::max<Millis>(returns.until, 0)));
+  put(out, returns.headers.size());
+  out += returns.headers;
+}
+
+Returns take_returns(ByteReader& in) {
+  if (const std::uint64_t packed = take(in); packed != kReturnsInFull) return unpack(packed);
+  const std::uint64_t count = take(in), until = take(in), bytes = take(in);
+  if (count > UINT32_MAX || until >= 2 * static_cast<std::uint64_t>(Returns::kDead) || bytes > kAddedHeadersBytesMax) in.fail();
+  if (!in.ok()) return {};
+  return {static_cast<std::uint32_t>(count), static_cast<Millis>(until), std::string(in.bytes(bytes))};
+}
+
 void put_counts(std::string& out, const ReturnedMessages& counts, Position from) {
   put(out, counts.size());
   for (const auto& [position, count] : counts) {
     put(out, position - from);
-    put(out, pack(count));
+    put_returns(out, count);
     from = position;
   }
 }
@@ -74,11 +96,11 @@ ReturnedMessages take_counts(ByteReader& in, Position from) {
   const std::uint64_t n = take(in);
   if (n > in.remaining()) in.fail();
   for (std::uint64_t i = 0; i < n && in.ok(); ++i) {
-    const std::uint64_t gap = take(in), count = take(in);
+    const std::uint64_t gap = take(in);
     if (gap >= kPositionLimit) in.fail();
     from += gap;
     if (from >= kPositionLimit) in.fail();
-    out.emplace_back(from, unpack(count));
+    out.emplace_back(from, take_returns(in));
   }
   return out;
 }

@@ -41,11 +41,19 @@ struct Remove {
   std::uint64_t body_bytes{0};  ///< of all the messages named
   std::vector<Range> ranges;    ///< ascending
 };
+/// Bounds the memory of a queue's added headers.
+inline constexpr std::size_t kReturnedWithHeadersMax = 10'000;
 /// What is known of a message that came back.
 struct Returns {
   std::uint32_t count{0};  ///< failed deliveries so far
   Millis until{0};         ///< wall time before which it is not delivered again; 0 = it may be at once
+  std::string headers{};   ///< encoded pairs that consumers have added; needs the feature flag compat_level
   bool operator==(const Returns&) const = default;
+
+  /// Takes the earlier headers if there are no new ones, or if `returned` messages are too many for a further one with headers.
+  void keep_headers_of(const Returns& earlier, std::size_t returned) {
+    if (headers.empty() || (earlier.headers.empty() && returned >= kReturnedWithHeadersMax)) headers = earlier.headers;
+  }
 
   /// A message that is never delivered again: it is kept as a dead letter. In the place of the time stand a bit that no
   /// time has, whether it exceeded the delivery limit (else it was rejected), and the size of its body.
@@ -57,6 +65,7 @@ struct Returns {
   std::uint32_t dead_bytes() const { return static_cast<std::uint32_t>(until); }
   static constexpr Millis kDead = Millis{1} << 43, kBeyondLimit = Millis{1} << 32;
 };
+inline const Returns kNeverReturned{};
 using ReturnedMessages = std::vector<std::pair<Position, Returns>>;
 /// Messages [first, first + count); their records follow the head back to back.
 struct Enqueue {

@@ -130,9 +130,9 @@ void Queue::get(HolderId holder, bool no_ack, std::function<void(const GetResult
   after();
 }
 
-void Queue::settle(HolderId holder, std::span<const Position> positions, Settle how) {
+void Queue::settle(HolderId holder, std::span<const Position> positions, Settle how, std::string_view headers) {
   if (over()) return;
-  dispatcher_.settle(holder, positions, how);
+  dispatcher_.settle(holder, positions, how, headers);
   after();
 }
 

@@ -164,7 +164,9 @@ enum class Settle : std::uint8_t {
   reject,   ///< dropped or dead-lettered (reason rejected)
   unseen,   ///< back to its place: the client never got it, so no failed delivery
   failed,   ///< as requeue, and adds to Delivery::failed_count; needs the feature flag compat_level
+  failed_reject,  ///< as reject, and the dead letter counts one more failed delivery; needs that flag too
 };
+constexpr bool is_rejection(Settle how) { return how == Settle::reject || how == Settle::failed_reject; }
 
 /// Why an operation was refused; the channel turns it into a reply code.
 /// in_use -> 403 (exclusive consumer) or 406, not_empty -> 406, gone -> 404, home_down -> 404 (QUE-04).
@@ -318,7 +320,9 @@ class QueueEndpoint {
   /// One message for basic.get, to be settled under `holder`; `done` may be called at once.
   virtual void get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done) = 0;
   /// Ends deliveries held by `holder`; unknown positions are ignored (idempotent).
-  virtual void settle(HolderId holder, std::span<const Position> positions, Settle how) = 0;
+  /// `headers` are encoded pairs that the messages keep, also as dead letters (node/message/added_headers.h). Only
+  /// quorum queues take them, and only with the feature flag compat_level.
+  virtual void settle(HolderId holder, std::span<const Position> positions, Settle how, std::string_view headers = {}) = 0;
   /// The holder is gone (channel closed): unsubscribes it and requeues whatever it holds.
   virtual void release(HolderId holder) = 0;
 

@@ -3,7 +3,20 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/message/added_headers.h"
+
 namespace warren::broker {
+
+CountedDelivery::CountedDelivery(const Delivery& plain, const codec::Returns& returns, Use use)
+    : Delivery(plain) {
+  const auto counts = ReturnCounts::decode(returns.count);
+  delivery_count = counts.returns;
+  failed_count = counts.failed;
+  copy_ = with_added_headers(message, returns.headers, use == Use::dead_letter ? counts.failed : 0);
+  if (!copy_) return;
+  message = MessageView(copy_->data());
+  block = &copy_;
+}
 
 QueueState::QueueState(const metadata::QueueDef& def, const KeptSettings& kept_settings,
                        QueueHost& queue_host, Ledger& queue_ledger, QueueEndpoint& endpoint)
@@ -20,6 +33,16 @@ QueueState::QueueState(const metadata::QueueDef& def, const KeptSettings& kept_s
           weighted ? 1 : std::clamp(settings->max_priority.value_or(0), 0, 255))),
       ready(empty_index()),
       cursors(top_level + 1) {}
+
+void QueueState::note_settlement(Position p, Settle how, std::string_view headers) {
+  const bool failed = how == Settle::failed || how == Settle::failed_reject;
+  if (!quorum || (!failed && headers.empty())) return;
+  const codec::Returns& before = ledger.failures(p);
+  auto counts = ReturnCounts::decode(before.count);
+  counts.failed += failed ? 1 : 0;
+  ledger.set_failures(
+      p, {counts.encode(), 0, headers.empty() ? "" : merge_added_headers(before.headers, headers)});
+}
 
 LogIndex QueueState::add_run(PublishBatch& batch, std::span<const RecordRef> records,
                              bool has_consumers, bool last) {

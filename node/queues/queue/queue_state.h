@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <memory>
 #include <span>
+#include <string_view>
 #include <vector>
 
 #include "node/message/return_counts.h"
@@ -15,6 +16,19 @@
 #include "node/queues/queue/retry_delays.h"
 
 namespace warren::broker {
+
+/// The delivery of a message with the counts of its returns. If consumers have added headers, it
+/// owns a copy of the record that has them.
+class CountedDelivery : public Delivery {
+ public:
+  enum class Use : std::uint8_t { consumer, dead_letter };
+  CountedDelivery(const Delivery& plain, const codec::Returns& returns, Use use = Use::consumer);
+  CountedDelivery(const CountedDelivery&) = delete;
+  CountedDelivery& operator=(const CountedDelivery&) = delete;
+
+ private:
+  BlockRef copy_;
+};
 
 /// The time of an event that is not going to happen.
 inline constexpr Millis kNeverDue = INT64_MAX;
@@ -55,13 +69,9 @@ struct QueueState {
     return weighted ? priority : static_cast<std::uint8_t>(level_of(priority));
   }
   ReadyIndex empty_index() const { return {top_level + 1U, quorum, weighted}; }
-  /// Returns the delivery with the counts of its message's returns.
-  Delivery with_returns(Delivery delivery) const {
-    const auto counts = ReturnCounts::decode(ledger.failures(delivery.position));
-    delivery.delivery_count = counts.returns;
-    delivery.failed_count = counts.failed;
-    return delivery;
-  }
+  /// Records a failed delivery and the headers that a consumer has added, if the settlement has
+  /// any.
+  void note_settlement(Position p, Settle how, std::string_view headers);
   QueueCounters& counters() {
     if (!counted) counted = std::make_unique<QueueCounters>();
     return *counted;

@@ -233,7 +233,8 @@ void StreamQueue::resume(HolderId holder) {
   if (readers_.contains(holder) || requests_.wait()) want_pump();
 }
 
-void StreamQueue::settle(HolderId holder, std::span<const Position> positions, Settle) {
+void StreamQueue::settle(HolderId holder, std::span<const Position> positions, Settle,
+                         std::string_view) {
   const auto found = readers_.find(holder);
   if (found == readers_.end())
     requests_.groups.settle(holder, positions);

@@ -44,7 +44,8 @@ class StreamQueue final : public ServedQueue {
   void resume(HolderId holder) override;
   void get(HolderId holder, bool no_ack, std::function<void(const GetResult&)> done) override;
   /// Any kind of settlement only frees room in the reader's prefetch.
-  void settle(HolderId holder, std::span<const Position> positions, Settle how) override;
+  void settle(HolderId holder, std::span<const Position> positions, Settle how,
+              std::string_view headers = {}) override;
   void release_range(HolderId first, HolderId end) override;
   void purge(std::function<void(Asked<std::uint64_t>)> done) override;
   void ask_settled(std::function<void(Asked<bool>)> done) override { done({true, why_deposed()}); }

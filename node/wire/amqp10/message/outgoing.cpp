@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "node/message/added_headers.h"
 #include "node/message/conversion.h"
 #include "node/wire/amqp10/message/from_basic.h"
 #include "node/wire/amqp10/message/sections.h"
@@ -22,7 +23,9 @@ void append_header_section(const broker::MessageView& message, const amqp::Prope
   basic.has(amqp::kFlagExpiration) && ttl != broker::kNoExpiration
       ? w.uint(static_cast<std::uint32_t>(std::min<std::uint64_t>(ttl, UINT32_MAX)))
       : w.null();
-  w.boolean(facts.first_acquirer).uint(facts.delivery_count).end_fields(fields);
+  const std::uint32_t failed =
+      broker::former_failures(message, basic.headers) + facts.delivery_count;
+  w.boolean(facts.first_acquirer).uint(failed).end_fields(fields);
 }
 
 /// Whether an AMQP 0-9-1 client has published the encoded body of an AMQP 1.0 message again.
@@ -80,12 +83,12 @@ void OutgoingMessage::add_annotations(const broker::MessageView& message,
   const auto is_new = [&](std::string_view name) {
     return !std::binary_search(keys_.data(), keys_.data() + sorted, name);
   };
-  const auto copy_entries = [&](Reader entries, bool with_routes) {
+  const auto copy_entries = [&](Reader entries) {
     next_source();
     while (!entries.at_end()) {
       const Value name = entries.next(), value = entries.next();
       const std::string_view text = name.as_text().value_or("");
-      if (!is_new(text) || (!with_routes && text == "x-cc")) continue;
+      if (!is_new(text) || text == "x-cc") continue;
       if (!text.empty()) keys_.push_back(text);
       w.value(name).value(value);
     }
@@ -97,15 +100,15 @@ void OutgoingMessage::add_annotations(const broker::MessageView& message,
     key("x-stream-offset").long_(static_cast<std::int64_t>(*facts.stream_offset));
   if (facts.returns) key("x-delivery-count").long_(static_cast<std::int64_t>(*facts.returns));
   if (basic.has(amqp::kFlagType)) key("x-basic-type").string(basic.type);
-  if (!facts.annotations.empty()) copy_entries(Reader(facts.annotations), true);
   if (std::string_view headers = basic.headers; !headers.empty()) {
     next_source();
     for (amqp::RawPair header; amqp::take_pair(headers, header);)
-      if (const auto name = annotation_key(header); !name.empty() && is_new(name))
+      if (const auto name = annotation_key(header);
+          !name.empty() && name != broker::kFormerFailuresHeader && is_new(name))
         write_annotation_value(key(name), header);
   }
   // The header CC stands for x-cc, and dead-lettering may have removed it.
-  if (!published.empty()) copy_entries(Reader(published).next().items(), false);
+  if (!published.empty()) copy_entries(Reader(published).next().items());
   w.end_map(map);
 }
 

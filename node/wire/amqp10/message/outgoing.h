@@ -19,8 +19,6 @@ struct DeliveryFacts {
   std::uint32_t delivery_count{0};             ///< the header's field: failed deliveries
   std::optional<std::uint64_t> returns;        ///< the annotation x-delivery-count
   std::optional<std::uint64_t> stream_offset;  ///< the annotation x-stream-offset
-  /// Encoded keys and values in turn, which replace the message annotations of the same keys.
-  std::string_view annotations;
 };
 
 /// The encoded message is front(), body() and back() in this order. body() is a part of the record,
