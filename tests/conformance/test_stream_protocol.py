@@ -408,6 +408,22 @@ def test_SPR_15_routes_commands_and_metrics(site):
 
 
 @rule()
+def test_R4_10_the_offset_lag_is_that_of_the_slowest_consumer(site):
+    client = site.filled("ab", "cd", "e")
+    eq([client.subscribe(0, "s", credit=1), client.subscribe(1, "s", NEXT)], [1, 1])
+    client.chunk()
+    url = (f"http://127.0.0.1:{transports.setting(site.node, 'prometheus.tcp.port')}/metrics/detailed"
+           f"?family=stream_consumer_metrics&vhost={site.vhost}")
+    series = f'rabbitmq_detailed_stream_consumer_max_offset_lag{{vhost="{site.vhost}",queue="s"}}'
+
+    def agrees_with_the_api():
+        lag = max(row["offset_lag"] for row in site.get(f"stream/consumers/{site.vhost}"))
+        return lag > 0 and f"{series} {lag}\n" in urllib.request.urlopen(url, timeout=60).read().decode()
+
+    until(agrees_with_the_api, "the lag")
+
+
+@rule()
 def test_SPR_15_a_super_stream_through_the_api(site):
     site.put(f"stream/super-streams/{site.vhost}/x",
              {"binding-keys": "eu, us", "arguments": {"max-age": "1D"}})

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cmath>
 #include <deque>
+#include <map>
 #include <optional>
 
 #include "cluster/metadata/walk.h"
@@ -53,7 +54,9 @@ struct ObjectMetrics::Parts {
   std::deque<QueueRow> queues{};
   std::deque<ClientRow> connections{}, channels{};
   std::deque<ExchangeRow> exchanges{};
-  std::size_t column{0}, row{0};  ///< the writing position
+  std::deque<StreamLagRow> stream_lags{};
+  std::map<std::string, std::size_t> stream_lag_rows{};  ///< indexes in stream_lags, by the labels
+  std::size_t column{0}, row{0};                         ///< the writing position
 
   bool read_queues() {
     if (!any_wanted(query, kQueueColumns)) return false;
@@ -85,12 +88,30 @@ struct ObjectMetrics::Parts {
         });
   }
 
+  void read_stream_lags(const broker::Client& session) {
+    const FieldTable details = session.details();
+    const FieldValue* consumers = details.find("stream_consumers");
+    if (consumers == nullptr) return;
+    for (const FieldValue& entry : *consumers->as_array()) {
+      const FieldTable& consumer = *entry.as_table();
+      const std::string stream(consumer.find("stream")->as_string().value_or(""));
+      if (!query.queue.empty() && !patterns.matches(query.queue, stream)) continue;
+      const auto [at, is_new] = stream_lag_rows.try_emplace(
+          labels({{"vhost", session.vhost_name()}, {"queue", stream}}), stream_lags.size());
+      if (is_new) stream_lags.push_back({at->first});
+      std::int64_t& lag = stream_lags[at->second].lag;
+      lag = std::max(lag, consumer.find("offset_lag")->as_int().value_or(0));
+    }
+  }
+
   bool read_clients() {
     const bool of_channels = any_wanted(query, kChannelColumns);
-    if (!of_channels && !any_wanted(query, kConnectionColumns)) return false;
+    const bool of_streams = any_wanted(query, kStreamLagColumns);
+    if (!of_channels && !of_streams && !any_wanted(query, kConnectionColumns)) return false;
     return session_walk.some(
         node.app()->broker().sessions(), 1, [&](auto, const broker::Client* session) {
           if (session->vhost_name().empty() || !query.in_vhost(session->vhost_name())) return;
+          if (of_streams) read_stream_lags(*session);
           ClientRow row{labels({{"connection", server::connection_pid(node, *session)}}),
                         session->traffic()};
           const broker::ClientInfo info = session->info();
@@ -160,6 +181,7 @@ Next ObjectMetrics::next(std::string& out) {
     case 4: more = p.write(out, p.connections, kConnectionColumns); break;
     case 5: more = p.write(out, p.channels, kChannelColumns); break;
     case 6: more = p.write(out, p.exchanges, kExchangeColumns); break;
+    case 7: more = p.write(out, p.stream_lags, kStreamLagColumns); break;
     default: {  // rows are freed in steps too, since each owns strings
       constexpr std::size_t kFreed = 64;
       for (std::size_t n = 0; n < kFreed && !p.queues.empty(); ++n) p.queues.pop_back();

@@ -40,6 +40,11 @@ struct ExchangeRow {
   broker::ExchangeCounts counts;
 };
 
+struct StreamLagRow {
+  std::string labels;
+  std::int64_t lag{0};
+};
+
 /// A metric family: its name, the request families that include it, and its value.
 template <class Row>
 struct Column {
@@ -396,5 +401,12 @@ inline const Column<ExchangeRow> kExchangeColumns[] = {
      "Copies that it put into queues",
      {"exchange_metrics"},
      [](E e) { return figure(e.counts.publish_out); }}};
+
+inline const Column<StreamLagRow> kStreamLagColumns[] = {
+    {"stream_consumer_max_offset_lag",
+     gauge,
+     "Messages that the stream's slowest consumer on this node has yet to get",
+     {"stream_consumer_metrics"},
+     [](const StreamLagRow& row) { return static_cast<double>(row.lag); }}};
 
 }  // namespace warren::http::object_columns
