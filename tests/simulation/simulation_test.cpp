@@ -221,7 +221,7 @@ void run_protocol(Scene scene, std::uint64_t seeds, const char* argument, std::i
 TEST(SimulationTest, MQT_11_12_14_17_19_21_22_SessionsWillsAndRetainedMessagesOutliveFaults) {
   run_protocol(Scene::mqtt, 8, "--mqtt",
                {"acknowledged publishes", "repeated publishes", "deliveries", "repeated deliveries", "resumed sessions",
-                "due wills", "withdrawn wills", "retained messages"});
+                "due wills", "withdrawn wills", "retained messages", "retained deliveries", "shared deliveries"});
 }
 
 TEST(SimulationTest, SPR_6_to_12_SequencesOffsetsAndGroupsOfStreamsOutliveFaults) {

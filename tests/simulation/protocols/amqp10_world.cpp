@@ -122,6 +122,10 @@ class Amqp10Clients final : public ProtocolClients {
     if (!has_failed && marks_.contains(delivery.body))
       throw Violation{"count-is-kept", fmt::format("{} comes with the count {}", delivery.body,
                                                    delivery.delivery_count)};
+    if (has_failed && std::cmp_less(delivery.mark.value_or(0), kFailuresOfMarked))
+      throw Violation{
+          "annotations-are-kept",
+          fmt::format("{} comes with the mark {}", delivery.body, delivery.mark.value_or(0))};
     if (delivery.mark) ++shared_.counts["annotated transfers"];
     if (!has_failed) return Verdict::fail;
     const bool is_new = marks_.insert(delivery.body).second;

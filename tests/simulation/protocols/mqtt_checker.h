@@ -3,7 +3,10 @@
 // message and every will has a body of its own.
 
 #include <cstdint>
+#include <functional>
 #include <map>
+#include <optional>
+#include <set>
 #include <string>
 
 #include "tests/simulation/world.h"
@@ -38,6 +41,17 @@ class MqttChecker {
   void withdrawn(const std::string& body);
   /// `held` is the body for which the device has this packet id in use, or "".
   void received(const std::string& device, const Delivery& delivery, const std::string& held);
+  /// A stored session sends SUBSCRIBE. Once it has got one of the retained messages that are
+  /// promised now, it is owed all of them.
+  void subscribes(const std::string& device);
+  /// The same as received(), for a retained message.
+  void received_retained(const std::string& device, const Delivery& delivery,
+                         const std::string& held);
+  /// A member of the shared subscription has got its SUBACK.
+  void joined(Micros now) { group_since_ = group_since_.value_or(now); }
+  /// The same as received(), for a member. `undisturbed` tells later whether its node still is.
+  void received_shared(const std::string& device, const Delivery& delivery, const std::string& held,
+                       std::function<bool()> undisturbed);
   /// A new subscription has got this retained message after all publishing had ended.
   void found_retained(const std::string& topic, const std::string& body);
 
@@ -52,6 +66,12 @@ class MqttChecker {
     std::size_t order{0};
     bool promised{false}, interrupted{false}, withdrawn{false};
     std::map<std::string, std::uint16_t> receivers{};  ///< with the packet id of the first delivery
+    std::function<bool()> member_undisturbed{};        ///< set once a member has got the message
+  };
+  struct Walk {
+    int subscribes{0};
+    std::set<std::string> owed{};                ///< topics
+    std::map<std::string, std::uint16_t> ids{};  ///< of the first deliveries, by body
   };
   struct Retained {
     std::size_t newest{0};  ///< the order of the last promised message
@@ -63,6 +83,8 @@ class MqttChecker {
   std::map<std::string, Known> messages_;
   std::map<std::string, Micros> subscribers_;
   std::map<std::string, Retained> retained_;
+  std::map<std::string, Walk> walks_;  ///< by device
+  std::optional<Micros> group_since_;
 };
 
 }  // namespace warren::simulation

@@ -47,6 +47,32 @@ TEST_F(MqttCheckerTest, ARepetitionComesBeforePubrelWithItsIdAndDup) {
   EXPECT_EQ(receive({"second", 2, 1}, "first"), "packet-id-is-kept");
 }
 
+TEST_F(MqttCheckerTest, RetainedMessagesOfAStoredSessionComeOnceAndAll) {
+  checker_.sent("third", {"other", 2, true, 0});
+  checker_.promised("third");
+  checker_.subscribes("late");
+  const auto first = [&] { checker_.received_retained("late", {"first", 2, 1, true}, ""); };
+  EXPECT_EQ(broken_by(first), "");
+  EXPECT_EQ(checker_.missing(), "the retained message of other has not come to late");
+  EXPECT_EQ(broken_by(first), "exactly-once");
+}
+
+TEST_F(MqttCheckerTest, ASharedMessageComesToOneMemberUnlessItsNodeIsDisturbed) {
+  checker_.joined(10);
+  checker_.promised("first");
+  EXPECT_EQ(receive({"first", 2, 1}), "");
+  EXPECT_EQ(checker_.missing(), "first (QoS 2) has not come to the group");
+  bool undisturbed = true;
+  const auto deliver = [&] {
+    checker_.received_shared("member", {"first", 2, 1}, "", [&] { return undisturbed; });
+  };
+  EXPECT_EQ(broken_by(deliver), "");
+  EXPECT_EQ(checker_.missing(), "");
+  EXPECT_EQ(broken_by(deliver), "exactly-once");
+  undisturbed = false;
+  EXPECT_EQ(broken_by(deliver), "");
+}
+
 TEST_F(MqttCheckerTest, AWithdrawnWillNeverComes) {
   checker_.withdrawn("first");
   EXPECT_EQ(receive({"first", 2, 1}), "no-will-after-disconnect");

@@ -64,7 +64,7 @@ std::string MqttDevice::pending() const {
 
 void MqttDevice::dial() {
   if (world_.now() < away_until_ || (role_ == Role::visitor && connections_ > 0) ||
-      (role_ == Role::subscriber && shared_.subscribers_away))
+      (receives() && shared_.subscribers_away))
     return;
   socket_ = shared_.network.dial(shared_.make_session,
                                  {[this](std::string_view bytes) { on_bytes(bytes); },
@@ -147,7 +147,8 @@ void MqttDevice::subscribe() {
   std::string body;
   mqtt::put_number(body, 1, 2);
   put_properties(body);
-  mqtt::put_string(body, "#");
+  mqtt::put_string(body, role_ == Role::member ? "$share/group/#" : "#");
+  if (role_ == Role::subscriber) shared_.checker.subscribes(id_);
   mqtt::put_number(body, qos_, 1);
   send(PacketType::subscribe, 2, body);
 }
@@ -202,7 +203,8 @@ void MqttDevice::on_packet(PacketType type, std::uint8_t flags, mqtt::FieldReade
     if (v5_) in.take(in.varint());
     if (in.u8() != qos_) return end_connection(false, true);
     subscribed_ = true;
-    if (is_stored()) shared_.checker.subscribed(id_, world_.now());
+    if (role_ == Role::subscriber) shared_.checker.subscribed(id_, world_.now());
+    if (role_ == Role::member) shared_.checker.joined(world_.now());
   } else if (type == PacketType::pubrel) {
     world_.trace("{} gets PUBREL {}", id_, id);
     unreleased_.erase(id);
@@ -222,7 +224,7 @@ void MqttDevice::on_connack(bool present, std::uint8_t code) {
   accepted_ = true;
   has_session_ = is_stored();
   if (present) ++shared_.counts["resumed sessions"];
-  if ((role_ == Role::subscriber || role_ == Role::reader) && !subscribed_) subscribe();
+  if (receives() && !subscribed_) subscribe();
   for (const Outgoing& message : outgoing_) {
     ++shared_.counts["repeated publishes"];
     if (message.released)
@@ -240,13 +242,21 @@ void MqttDevice::on_publish(std::uint8_t flags, mqtt::FieldReader in) {
   const MqttChecker::Delivery delivery{std::string(in.rest()), qos, id, (flags & 8) != 0};
   world_.trace("{} gets {} id {} flags {}", id_, delivery.body, id, flags);
   const bool retained = (flags & 1) != 0;
+  const auto in_use = unreleased_.find(id);
+  const std::string held = in_use == unreleased_.end() ? "" : in_use->second;
   if (role_ == Role::reader && retained) {
     ++shared_.counts["retained messages"];
     shared_.checker.found_retained(topic, delivery.body);
   } else if (role_ == Role::subscriber && !retained) {
     ++shared_.counts[delivery.dup ? "repeated deliveries" : "deliveries"];
-    const auto held = unreleased_.find(id);
-    shared_.checker.received(id_, delivery, held == unreleased_.end() ? "" : held->second);
+    shared_.checker.received(id_, delivery, held);
+  } else if (role_ == Role::subscriber) {
+    ++shared_.counts[delivery.dup ? "repeated retained deliveries" : "retained deliveries"];
+    shared_.checker.received_retained(id_, delivery, held);
+  } else if (role_ == Role::member) {
+    ++shared_.counts[delivery.dup ? "repeated shared deliveries" : "shared deliveries"];
+    shared_.checker.received_shared(id_, delivery, held,
+                                    [socket = socket_] { return socket->undisturbed(); });
   }
   if (qos == 2) unreleased_.emplace(id, delivery.body);
   answers_ += device_acknowledgement(qos == 2 ? PacketType::pubrec : PacketType::puback, id);

@@ -20,6 +20,7 @@ class MqttDevice {
   enum class Role {
     publisher,   ///< has a stored session, and publishes with QoS 1 and 2
     subscriber,  ///< has a stored session, and receives all messages and wills
+    member,      ///< has a stored session, and shares a subscription to all of them
     visitor,     ///< connects once with a will, and never comes back
     reader,      ///< has a clean session, and asks for the retained messages
   };
@@ -55,7 +56,8 @@ class MqttDevice {
     bool released{false};  ///< PUBREC has come
   };
 
-  bool is_stored() const { return role_ == Role::publisher || role_ == Role::subscriber; }
+  bool is_stored() const { return role_ != Role::visitor && role_ != Role::reader; }
+  bool receives() const { return role_ != Role::publisher && role_ != Role::visitor; }
   std::string topic() const { return "data/" + id_; }
   void dial();
   void send_connect();

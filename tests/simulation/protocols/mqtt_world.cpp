@@ -22,7 +22,14 @@ class MqttClients final : public ProtocolClients {
               return broker::make_mqtt_session(broker, driver, std::move(peer), options_);
             }} {
     if (world_.prng.chance(1, 3)) options_.durable_queue_type = "quorum";
-    for (const int qos : {2, 2, 1}) add(Role::subscriber, "subscriber", qos);
+    for (const int qos : {2, 1}) {
+      add(Role::subscriber, "subscriber", qos);
+      add(Role::member, "member", 2);
+      // A late subscriber gets retained messages.
+      world_.after(world_.prng.between(2'000'000, 15'000'000), [this, qos] {
+        if (shared_.restless) add(Role::subscriber, "subscriber", qos);
+      });
+    }
     world_.after(400'000, [this] {
       for (int n = 0; n < 3; ++n) add(Role::publisher, "publisher");
       add_visitors();
@@ -55,6 +62,7 @@ class MqttClients final : public ProtocolClients {
     world_.run(world_.now() + world_.prng.between(0, 200'000));
     shared_.subscribers_away = true;
     hang_up(Role::subscriber);
+    hang_up(Role::member);
     for (int n = 0; n < 2; ++n) add(Role::visitor, "visitor");
     allow(3);
     world_.run(world_.now() + world_.prng.between(1'000'000, 15'000'000));
