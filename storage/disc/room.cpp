@@ -1,7 +1,9 @@
 #include "storage/disc/room.h"
 
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -56,10 +58,13 @@ void say_full(Logger& log, const std::string& directory, std::uint64_t reserve) 
 
 std::uint64_t default_reserve(const std::string& directory) {
   constexpr std::uint64_t kMost = 256 * kMiB;
+  constexpr std::uint64_t kMostInMemory = 64 * kMiB;  // a reserve on tmpfs takes memory
   constexpr std::uint64_t kShare = 20;
-  struct statvfs disc {};
-  if (::statvfs(directory.c_str(), &disc) != 0) return 0;
-  return std::min(kMost, std::uint64_t{disc.f_blocks} * disc.f_frsize / kShare);
+  struct statfs disc {};
+  if (::statfs(directory.c_str(), &disc) != 0) return 0;
+  return std::min(
+      disc.f_type == TMPFS_MAGIC ? kMostInMemory : kMost,
+      std::uint64_t{disc.f_blocks} * static_cast<std::uint64_t>(disc.f_frsize) / kShare);
 }
 
 void make_room_to_start(const std::string& directory) {
