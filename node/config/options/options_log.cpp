@@ -229,6 +229,7 @@ const std::vector<OptionSpec>& log_options() {
        .doc = "Let the host's syslog daemon forward the lines."},
       {.key = "log.summarize_process_state",
        .type = boolean,
+       .default_text = "false",
        .state = OptionState::accepted,
        .doc = "There are no Erlang processes."},
       {.key = "log.error_logger_format_depth", .state = OptionState::accepted, .doc = "No Erlang terms are logged."},

@@ -365,6 +365,7 @@ const std::vector<OptionSpec>& stream_options() {
            .doc = kOwnFlowControl},
           {.key = "ssl_cert_login",
            .type = boolean,
+           .default_text = "false",
            .state = OptionState::accepted,
            .doc = "A client logs in with its certificate through the mechanism `EXTERNAL`."},
       });
