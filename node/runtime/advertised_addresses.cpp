@@ -24,7 +24,7 @@ boost::json::value advertised_addresses(const Node& node) {
 }
 
 static std::pair<std::string, std::uint16_t> advertised_in(const boost::json::value* brief,
-                                                    std::string_view listener) {
+                                                           std::string_view listener) {
   const boost::json::value* address = said_in(said_in(brief, "advertised"), listener);
   const boost::json::value* host = said_in(address, "host");
   const boost::json::value* port = said_in(address, "port");

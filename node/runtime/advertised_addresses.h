@@ -18,7 +18,8 @@ class PeerStatus;
 boost::json::value advertised_addresses(const Node& node);
 /// Returns a function that looks up the host and the port which a member's last brief gives for a
 /// listener. The port is 0 if it gives none. Requires: `peers` outlive the function.
-std::function<std::pair<std::string, std::uint16_t>(std::uint64_t member, std::string_view listener)>
+std::function<std::pair<std::string, std::uint16_t>(std::uint64_t member,
+                                                    std::string_view listener)>
 advertised_by_members(const PeerStatus& peers);
 
 }  // namespace warren::server

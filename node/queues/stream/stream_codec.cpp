@@ -90,7 +90,8 @@ Result<Position> decode_cut(std::string_view record) {
 }
 
 std::string encode_tracking(const StoredOffset& stored, Tracked what) {
-  return std::string{static_cast<char>(codec::kVersion), static_cast<char>(what)} + encode_offset(stored);
+  return std::string{static_cast<char>(codec::kVersion), static_cast<char>(what)} +
+         encode_offset(stored);
 }
 
 Result<StoredOffset> decode_tracking(std::string_view record) {

@@ -19,7 +19,8 @@ void StreamMachine::apply(const replica::Command& command) {
   if (kind == StreamRecord::offset || kind == StreamRecord::sequence) {
     const auto stored = decode_tracking(record);
     if (!stored) return unreadable_(stored.error());
-    TrackedNumbers& numbers = kind == StreamRecord::offset ? index_->offsets() : index_->sequences();
+    TrackedNumbers& numbers =
+        kind == StreamRecord::offset ? index_->offsets() : index_->sequences();
     return numbers.set(stored->reference, stored->offset, command.index);
   }
   const auto chunk = decode_chunk(record);
