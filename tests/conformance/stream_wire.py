@@ -230,7 +230,8 @@ class Client:
         return self.ask(key, text(reference) + text(stream)).take("HQ")
 
     def stats(self, stream):
-        return self.answer(STATS, text(stream), lambda got: dict(got.each(lambda: (got.text(), got.take("q")))))
+        return self.answer(STATS, text(stream),
+                           lambda got: dict(got.each(lambda: (got.text(), got.take("q")))))
 
     def streams(self, key, *names):
         """The code and the streams of Route or Partitions."""

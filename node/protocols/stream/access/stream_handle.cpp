@@ -60,9 +60,9 @@ class StreamHandle::State final : public broker::Publisher,
     wake();
   }
 
-  void ask(FieldValue reference, QueryDone done) {
+  void ask(FieldValue reference, const QueryDone& done) {
     const broker::HolderId holder = link.next_holder();
-    Query& query = queries_.try_emplace(holder, *this, std::move(done)).first->second;
+    Query& query = queries_.try_emplace(holder, *this, done).first->second;
     broker::ConsumerSpec spec;
     spec.holder = holder;
     spec.no_ack = spec.stream_protocol = true;

@@ -13,7 +13,7 @@ bool has_type_of_section(std::uint64_t code, const Value& section) {
   switch (code) {
     case kValueSection: return true;
     case kDataSection: return section.type() == Type::binary;
-    case kSequenceSection: return section.type() == Type::list;
+    case kSequenceSection:
     case kHeaderSection:
     case kPropertiesSection: return section.type() == Type::list;
     default: return section.type() == Type::map || section.is_null();
