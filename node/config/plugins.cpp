@@ -39,7 +39,7 @@ const std::vector<PluginInfo>& known_plugins() {
       {"rabbitmq_exchange_federation", "rabbitmq_federation_common", "Federated exchanges",
        "nothing is federated"},
       {"rabbitmq_federation", "", "Federated exchanges and queues", "nothing is federated"},
-      {"rabbitmq_federation_common", "", "What the federation plugins share", ""},
+      {"rabbitmq_federation_common", "", "Common parts of the federation plugins", ""},
       {"rabbitmq_federation_management", "rabbitmq_federation rabbitmq_management",
        "Federation in the management page", "nothing is federated"},
       {"rabbitmq_federation_prometheus", "rabbitmq_federation rabbitmq_prometheus",

@@ -1,5 +1,5 @@
 #pragma once
-// What a shovel needs of the connection at either end, whichever protocol it speaks. Pure.
+// The interface of a shovel's connection at either end, whichever protocol it speaks. Pure.
 
 #include <cstddef>
 #include <cstdint>

@@ -1,6 +1,6 @@
 #pragma once
-// What all links have in common: the attach and detach handshakes, and the temporary queue that
-// a link may own.
+// The base class of all links. It handles the attach and detach handshakes, and the temporary queue
+// that a link may own.
 
 #include <cstdint>
 #include <functional>

@@ -64,7 +64,7 @@ struct QueueState {
     if (weighted) return priority > kHighestNormal ? 1 : 0;
     return priority < top_level ? priority : top_level;
   }
-  /// What the ledger keeps of a priority; level_of() gives the same level for both.
+  /// Returns the priority that the ledger stores. It has the same level_of() as the message's own.
   std::uint8_t kept_priority(std::uint8_t priority) const {
     return weighted ? priority : static_cast<std::uint8_t>(level_of(priority));
   }

@@ -15,7 +15,7 @@
 
 namespace warren::simulation {
 
-/// What the clients know about one queue. No body is sent twice.
+/// The clients' record of one queue. No body is sent twice.
 struct Amqp10Queue {
   std::string name;
   std::map<std::string, std::string> text_arguments;

@@ -35,7 +35,7 @@ Result<Request> read_request(std::string_view payload);
 std::string encode_response(std::string_view id, const Response& response);
 Response refusal(int status, std::string_view why);
 
-/// What the code of a resource needs to execute a request. A callback may keep a copy.
+/// The context in which a request for a resource is executed. A callback may keep a copy.
 struct Call {
   broker::Caller& caller;
   broker::Topology& topology;

@@ -13,7 +13,7 @@
 
 namespace warren::amqp10 {
 
-/// What the queue says about one delivery.
+/// The facts that the queue reports with one delivery.
 struct DeliveryFacts {
   bool first_acquirer{true};
   std::uint32_t delivery_count{0};             ///< the header's field: failed deliveries
