@@ -20,6 +20,7 @@
 #include "node/broker/policies/policy_index.h"
 #include "node/queues/queue/queue_stores.h"
 #include "node/queues/queues.h"
+#include "node/broker/queue_exchange_counts.h"
 #include "node/broker/reply_registry.h"
 #include "node/broker/routing/vhost_router.h"
 
@@ -230,6 +231,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
     /// From a publish to its confirm, as exact as the clock: 4 ms. By type; one that went to several counts for each.
     std::array<Durations, 3> confirm_times;
     std::map<std::string, ProtocolCounts> protocols;  ///< by ProtocolNames::label; an entry is never removed
+    QueueExchangeCounts queue_exchanges;
   };
   Totals totals;
 

@@ -90,7 +90,7 @@ void Broker::on(const metadata::ExchangeDeleted& effect) {
   VhostRuntime* vhost = this->vhost(effect.vhost);
   if (vhost == nullptr) return;
   vhost->router.drop_exchange(effect.name);
-  vhost->exchanges.erase(effect.name);
+  if (const auto counts = vhost->exchanges.extract(effect.name)) totals.queue_exchanges.forget_exchange(*counts.mapped());
 }
 
 void Broker::on(const metadata::QueuePut& effect) {
@@ -112,6 +112,7 @@ void Broker::on(const metadata::QueueDeleted& effect) {
   if (def.delays) holding_.queues_may_be_missing();
   if (!def.delays && (def.home == 0 || def.home == options_.self)) ++totals.queues_deleted;
   applied_.erase(def.uid);
+  totals.queue_exchanges.forget_queue(def.uid);
   queue_deleter_.gone(def.uid);
   if (def.exclusive) clients_.exclusive_queue_deleted(def);
   queues_.drop(def);
@@ -171,7 +172,10 @@ bool Broker::apply_policies(PolicyChange& change, std::size_t most) {
 
 std::shared_ptr<ExchangeCounts> VhostRuntime::exchange_counts(std::string_view exchange) {
   auto found = exchanges.find(exchange);
-  if (found == exchanges.end()) found = exchanges.emplace(exchange, std::make_shared<ExchangeCounts>()).first;
+  if (found == exchanges.end()) {
+    found = exchanges.emplace(exchange, std::make_shared<ExchangeCounts>()).first;
+    found->second->name = exchange;
+  }
   return found->second;
 }
 

@@ -4,6 +4,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <string>
 
 namespace warren::broker {
 
@@ -16,6 +17,9 @@ struct MessageCounts {
 struct ExchangeCounts {
   std::uint64_t publish_in{0}, publish_out{0};
   std::uint64_t returned{0}, dropped{0};  ///< unroutable messages
+  std::uint64_t confirmed{0};
+  std::string name{};
+  bool deleted{false};
   void add(std::size_t queues) { ++publish_in, publish_out += queues; }
 };
 

@@ -168,6 +168,9 @@ MessageWriter::Route MessageWriter::route_of(const KeptPublish& kept) {
   Route route;
   route.unreachable = kept.unreachable;
   route.reply_token = kept.reply_token;
+  if (kept.reply_token.empty() &&
+      caller_.broker().catalogue().find_exchange(caller_.vhost_name(), message.exchange()))
+    route.counts = caller_.vhost().exchange_counts(message.exchange());
   for (const auto uid : kept.queues) {
     if (!caller_.broker().queues().endpoint(uid)) continue;
     Target* t = target(uid);

@@ -7,6 +7,7 @@
 
 #include "node/broker/dead_letter.h"
 #include "node/broker/delivery_headers.h"
+#include "node/clients/batch_counts.h"
 
 namespace warren::broker {
 
@@ -173,6 +174,8 @@ MessageWriter::Outcome MessageWriter::hand_over(const Route& route) {
   if (ClientSession* client = caller_.connection())
     caller_.broker().flow().count_copies(client->flow, route.targets.size());
   if (route.counts) route.counts->add(route.targets.size());
+  if (ref.number == 0 || batch_->exchanges.back().counts != route.counts) [[unlikely]]
+    batch_->exchanges.push_back({ref.number, route.counts});
   for (Target* t : route.targets) {
     if (!t->listed) {
       t->listed = true;
@@ -340,6 +343,7 @@ std::uint64_t MessageWriter::hand_to_queues(PublishBatch& batch) {
     t->listed = false;
     batch.queue_types |= static_cast<std::uint8_t>(1U << static_cast<unsigned>(def.type));
     if (def.durable) logged += t->records.size();
+    count_published(caller_.broker(), batch, def, t->records, t->counted);
     t->queue->publish(batch, t->records);
     if (elsewhere && caller_.connection() != nullptr)
       caller_.broker().flow().published_to(*caller_.connection(), *t->queue);

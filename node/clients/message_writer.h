@@ -151,6 +151,7 @@ class MessageWriter final {
     std::shared_ptr<QueueEndpoint> queue;
     std::vector<RecordRef> records;
     bool listed{false};
+    QueueExchangeCounts::Hint counted;
   };
   struct Route {
     boost::container::small_vector<Target*, 4> targets;

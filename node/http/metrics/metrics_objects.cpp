@@ -50,10 +50,12 @@ struct ObjectMetrics::Parts {
   metadata::Walk<metadata::QueueUid> queue_walk{};
   metadata::Walk<std::uint64_t> session_walk{};
   metadata::Walk<std::string> vhost_walk{};
+  metadata::Walk<broker::QueueExchangeCounts::Key> pair_walk{};
   // Deques are used because a growing vector would move ten thousand rows at once.
   std::deque<QueueRow> queues{};
   std::deque<ClientRow> connections{}, channels{};
   std::deque<ExchangeRow> exchanges{};
+  std::deque<QueueExchangeRow> pairs{};
   std::deque<StreamLagRow> stream_lags{};
   std::map<std::string, std::size_t> stream_lag_rows{};  ///< indexes in stream_lags, by the labels
   std::size_t column{0}, row{0};                         ///< the writing position
@@ -143,6 +145,22 @@ struct ObjectMetrics::Parts {
         });
   }
 
+  bool read_pairs() {
+    if (!any_wanted(query, kQueueExchangeColumns)) return false;
+    const broker::Broker& broker = node.app()->broker();
+    return pair_walk.some(broker.totals.queue_exchanges.pairs(), 16,
+                          [&](const auto& key, const auto& pair) {
+                            const auto* def = broker.catalogue().find_queue(key.first);
+                            if (def == nullptr || !query.in_vhost(def->vhost) ||
+                                (!query.queue.empty() && !patterns.matches(query.queue, def->name)))
+                              return;
+                            pairs.push_back({labels({{"vhost", def->vhost},
+                                                     {"exchange", pair.exchange->name},
+                                                     {"queue", def->name}}),
+                                             pair.published});
+                          });
+  }
+
   /// A few lines of one kind of object. False when all are written.
   template <class Row, std::size_t N>
   bool write(std::string& out, const std::deque<Row>& rows, const Column<Row> (&columns)[N]) {
@@ -171,22 +189,25 @@ ObjectMetrics::~ObjectMetrics() = default;
 
 Next ObjectMetrics::next(std::string& out) {
   Parts& p = *parts_;
-  if (p.phase < 3 && (p.life.expired() || p.node.app() == nullptr)) return Next::end;
+  if (p.phase < 4 && (p.life.expired() || p.node.app() == nullptr)) return Next::end;
   bool more = false;
   switch (p.phase) {
     case 0: more = p.read_queues(); break;
     case 1: more = p.read_clients(); break;
     case 2: more = p.read_exchanges(); break;
-    case 3: more = p.write(out, p.queues, kQueueColumns); break;
-    case 4: more = p.write(out, p.connections, kConnectionColumns); break;
-    case 5: more = p.write(out, p.channels, kChannelColumns); break;
-    case 6: more = p.write(out, p.exchanges, kExchangeColumns); break;
-    case 7: more = p.write(out, p.stream_lags, kStreamLagColumns); break;
+    case 3: more = p.read_pairs(); break;
+    case 4: more = p.write(out, p.queues, kQueueColumns); break;
+    case 5: more = p.write(out, p.connections, kConnectionColumns); break;
+    case 6: more = p.write(out, p.channels, kChannelColumns); break;
+    case 7: more = p.write(out, p.exchanges, kExchangeColumns); break;
+    case 8: more = p.write(out, p.stream_lags, kStreamLagColumns); break;
+    case 9: more = p.write(out, p.pairs, kQueueExchangeColumns); break;
     default: {  // rows are freed in steps too, since each owns strings
       constexpr std::size_t kFreed = 64;
       for (std::size_t n = 0; n < kFreed && !p.queues.empty(); ++n) p.queues.pop_back();
       for (std::size_t n = 0; n < kFreed && !p.channels.empty(); ++n) p.channels.pop_back();
-      return p.queues.empty() && p.channels.empty() ? Next::end : Next::more;
+      for (std::size_t n = 0; n < kFreed && !p.pairs.empty(); ++n) p.pairs.pop_back();
+      return p.queues.empty() && p.channels.empty() && p.pairs.empty() ? Next::end : Next::more;
     }
   }
   if (!more) ++p.phase;

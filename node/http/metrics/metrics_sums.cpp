@@ -41,6 +41,11 @@ void put_object_sums(MetricsText& text, server::Node& node) {
   total("exchange_messages_unroutable_dropped_total", "Messages dropped as unroutable",
         messages.drop_unroutable);
 
+  text.one(
+      "warren_queue_exchange_messages_uncounted_total", Metric::counter,
+      "Messages whose pair of queue and exchange has no series, because there are too many pairs",
+      static_cast<double>(node.app()->broker().totals.queue_exchanges.uncounted()));
+
   std::uint64_t received = 0, sent = 0;
   for (const auto& [name, vhost] : node.app()->broker().catalogue().vhosts())
     if (const server::Track* track = server::Sampler::of(node).vhost(name)) {

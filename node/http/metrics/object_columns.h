@@ -40,6 +40,11 @@ struct ExchangeRow {
   broker::ExchangeCounts counts;
 };
 
+struct QueueExchangeRow {
+  std::string labels;
+  std::uint64_t published{0};
+};
+
 struct StreamLagRow {
   std::string labels;
   std::int64_t lag{0};
@@ -385,7 +390,11 @@ inline const Column<ExchangeRow> kExchangeColumns[] = {
      "Messages dropped as unroutable",
      {"exchange_metrics"},
      [](E e) { return figure(e.counts.dropped); }},
-
+    {"exchange_messages_confirmed_total",
+     counter,
+     "Messages published to the exchange and confirmed",
+     {"exchange_metrics"},
+     [](E e) { return figure(e.counts.confirmed); }},
     {"exchange_messages_published_total",
      counter,
      "Messages published to the exchange",
@@ -401,6 +410,13 @@ inline const Column<ExchangeRow> kExchangeColumns[] = {
      "Copies that it put into queues",
      {"exchange_metrics"},
      [](E e) { return figure(e.counts.publish_out); }}};
+
+inline const Column<QueueExchangeRow> kQueueExchangeColumns[] = {
+    {"queue_exchange_messages_published_total",
+     counter,
+     "Messages published to the queue through the exchange",
+     {"queue_exchange_metrics"},
+     [](const QueueExchangeRow& pair) { return figure(pair.published); }}};
 
 inline const Column<StreamLagRow> kStreamLagColumns[] = {
     {"stream_consumer_max_offset_lag",

@@ -4,11 +4,13 @@
 
 #include <algorithm>
 
+#include "node/clients/batch_counts.h"
+
 namespace warren::broker {
 
 void ChannelConfirms::count_confirmed(const PublishBatch& batch) {
   if (batch.count == 0) return;  // already confirmed out of order
-  channel_.count(&MessageCounts::confirm, batch.count);
+  channel_.count(&MessageCounts::confirm, count_confirms(batch, 0, batch.count));
   const Millis took = channel_.broker().steady_ms() - batch.begun_ms;
   for (std::size_t type = 0; type < channel_.broker().totals.confirm_times.size(); ++type)
     if ((batch.queue_types >> type & 1U) != 0)
@@ -46,8 +48,8 @@ void ChannelConfirms::flush() {
   };
   while (!outstanding_.empty() && outstanding_.front()->settled()) {
     PublishBatch& batch = *outstanding_.front();
+    sort_rejected(batch);
     count_confirmed(batch);
-    std::sort(batch.rejected.begin(), batch.rejected.end());
     auto refused = batch.rejected.begin();
     for (std::uint32_t i = 0; i < batch.count; ++i) {
       if (batch.rejected.empty()) {
@@ -82,8 +84,8 @@ void ChannelConfirms::tell_out_of_turn() {
             [](const auto& a, const auto& b) { return a->first_seq < b->first_seq; });
   for (const PublishBatchRef& entry : settled_) {
     PublishBatch& batch = *entry;
+    sort_rejected(batch);
     count_confirmed(batch);
-    std::sort(batch.rejected.begin(), batch.rejected.end());
     for (std::uint32_t i = 0; i < batch.count; ++i) {
       const std::uint64_t seq = batch.first_seq + i;
       if (std::binary_search(batch.rejected.begin(), batch.rejected.end(), i))

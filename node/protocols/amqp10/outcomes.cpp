@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/clients/batch_counts.h"
 #include "node/protocols/amqp10/connection.h"
 
 namespace warren::amqp10 {
@@ -41,10 +42,11 @@ void Outcomes::flush() {
 
 void Outcomes::confirm(const Waiting& settled) {
   broker::PublishBatch& batch = *settled.batch;
-  std::ranges::sort(batch.rejected);
+  broker::sort_rejected(batch);
   for (const Run& run : settled.runs) {
     unconfirmed_ -= run.count;
-    caller_.count(&broker::MessageCounts::confirm, run.count);
+    caller_.count(&broker::MessageCounts::confirm,
+                  broker::count_confirms(batch, run.record, run.count));
     if (batch.rejected.empty()) {
       tell(run.delivery_id, run.count, Outcome::accepted);
       continue;

@@ -268,6 +268,16 @@ bool MqttPublisher::take_batch_result(Answer& answer) {
 
 void MqttPublisher::flush() {
   write_staged();
+  const std::uint64_t before = context_.caller.counts().confirm;
+  write_answers();
+  // All messages of a connection go to one exchange.
+  const auto& exchanges = context_.caller.vhost().exchanges;
+  if (const std::uint64_t confirmed = context_.caller.counts().confirm - before; confirmed != 0)
+    if (const auto found = exchanges.find(context_.options.exchange); found != exchanges.end())
+      found->second->confirmed += confirmed;
+}
+
+void MqttPublisher::write_answers() {
   for (; !answers_.empty(); answers_.pop_front(), ++first_answer_) {
     Answer& next = answers_.front();
     if (next.state == Answer::State::pending) return;
@@ -279,7 +289,8 @@ void MqttPublisher::flush() {
     if (next.type == PacketType::puback) --open_pubacks_;
     if (next.type == PacketType::pubrec && next.ack.reason >= Reason::unspecified_error)
       unreleased_.erase(next.ack.id);
-    if (next.type != PacketType::pubcomp) context_.caller.count(&MessageCounts::confirm);
+    if (next.type != PacketType::pubcomp && next.ack.reason < Reason::unspecified_error)
+      context_.caller.count(&MessageCounts::confirm);
     mqtt::write_acknowledgement(context_.session.output(), context_.version, next.type, next.ack);
   }
 }

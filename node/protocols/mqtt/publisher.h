@@ -68,6 +68,7 @@ class MqttPublisher final : private BatchPublisher {
   void receive_once(const mqtt::Publish& publish, std::uint64_t answer_number);
   void stage(const mqtt::Publish& publish, std::uint64_t answer_number);
   void write_staged();
+  void write_answers();
   bool take_batch_result(Answer& answer);
 
   MqttContext& context_;

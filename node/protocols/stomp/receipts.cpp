@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "node/clients/batch_counts.h"
+
 namespace warren::stomp {
 
 std::string receipt_frame(Version version, const std::string& id) {
@@ -30,7 +32,8 @@ std::optional<Receipts::RefusedMessage> Receipts::flush() {
   while (!refused && !batches_.empty() && batches_.front()->settled()) {
     const broker::PublishBatch& batch = *batches_.front();
     refused = !batch.rejected.empty();
-    count_confirmed(batch, refused ? std::ranges::min(batch.rejected) : batch.count);
+    const std::uint32_t accepted = refused ? std::ranges::min(batch.rejected) : batch.count;
+    count_confirmed(batch, broker::count_confirms(batch, 0, accepted));
     batches_.pop_front();
   }
   for (; !waiting_.empty() && waiting_.front().after <= confirmed_; waiting_.pop_front()) {

@@ -27,6 +27,13 @@ namespace warren::broker {
 // ---- publishing -------------------------------------------------------------------------------
 
 class PublishBatch;
+struct ExchangeCounts;
+
+/// Consecutive records of a batch that were published to one exchange. The run ends where the next one begins.
+struct ExchangeRun {
+  std::uint32_t first{0};
+  std::shared_ptr<ExchangeCounts> counts;  ///< null for direct replies
+};
 
 /// Who hears how a batch ended; a channel. Called once per batch, never inside publish().
 class Publisher {
@@ -63,6 +70,7 @@ class PublishBatch {
   bool withdrawn{false};        ///< another node sends its messages instead: it is not sent to a new leader
   Origin origin;
   std::vector<std::uint32_t> rejected;  ///< record numbers [0, count) that some queue refused
+  std::vector<ExchangeRun> exchanges;   ///< only in the batches of a MessageWriter
 
   /// One more answer to wait for. The channel itself holds one until it has routed everything.
   void expect() { ++pending_; }

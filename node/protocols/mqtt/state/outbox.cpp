@@ -104,8 +104,16 @@ void Outbox::publish(const Id& id) {
   batch->count = 1;
   const RecordRef record{0, 0};
   batch->expect();
+  const std::string_view exchange = MessageView(batch->block->data()).exchange();
+  const auto counts = broker_.catalogue().find_exchange(id.first, exchange) != nullptr
+                          ? vhost->exchange_counts(exchange)
+                          : nullptr;
+  if (counts) counts->add(uids.size());
   for (const metadata::QueueUid uid : uids)
-    if (const auto target = broker_.queues().endpoint(uid)) target->publish(*batch, {&record, 1});
+    if (const auto target = broker_.queues().endpoint(uid)) {
+      if (counts && !target->def().delays) broker_.totals.queue_exchanges.add(uid, counts, 1);
+      target->publish(*batch, {&record, 1});
+    }
   batch->answered();
   broker_.env().want_turn();
 }
