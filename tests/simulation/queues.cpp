@@ -431,7 +431,8 @@ std::string Queues::unequal(QueueUid uid) {
   };
   const bool is_stream = catalogue_.find_queue(uid)->type == metadata::QueueType::stream;
   const auto extent = [uid](const Host& host) {
-    const auto stream = host.groups->stream(uid);
+    auto stream = host.groups->stream(uid);
+    if (!stream) stream = std::make_shared<broker::StreamIndex>();  // The copy is empty, and its type is not known yet.
     return std::tuple(stream->first(), stream->next(), stream->bytes());
   };
   for (const NodeId member : core.config().members()) {

@@ -30,7 +30,10 @@ class RowsWithoutQueueHead final : public replica::RowSource {
 void CopyMachine::become_stream() {
   if (stream_) return;
   stream_ = std::make_unique<broker::StreamMachine>(
-      [&owner = owner_](const Error& error) { owner.on_unreadable(error); });
+      [&owner = owner_](const Error& error) { owner.on_unreadable(error); },
+      [this](std::string_view numbers, std::size_t count) {
+        owner_.on_references_dropped(queue_.uid(), numbers, count);
+      });
 }
 
 void CopyMachine::declare(metadata::QueueType type) {

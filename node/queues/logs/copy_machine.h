@@ -46,7 +46,8 @@ class CopyMachine final : public replica::StateMachine {
   bool is_held_back() const { return held_back_; }
   /// Requires: the queue is not a stream.
   broker::QueueMachine& queue() { return queue_; }
-  /// Requires: the queue is a stream.
+  bool is_stream() const { return stream_ != nullptr; }
+  /// Requires: the queue is a stream. The call sets the type as declare() does.
   std::shared_ptr<const broker::StreamIndex> stream();
 
   std::uint64_t messages() const {

@@ -423,11 +423,6 @@ void QueueGroups::tick() {
   }
 }
 
-std::shared_ptr<const broker::StreamIndex> QueueGroups::stream(metadata::QueueUid uid) const {
-  const auto found = copies_.find(uid);
-  return found == copies_.end() ? nullptr : found->second.machine->stream();
-}
-
 std::vector<QueueGroups::OnlyCopy> QueueGroups::only_here() const {
   std::vector<OnlyCopy> out;
   if (replica_ == nullptr) return out;

@@ -72,7 +72,7 @@ class QueueGroups : private broker::CopyOwner {
   /// As broker::QueueStores.
   std::uint64_t bytes_for_all_copies(metadata::QueueUid uid) const;
 
-  /// What this node's copy of a stream knows; null = it has none.
+  /// What this node's copy of a stream knows; null = it has none, or the queue is not a stream.
   std::shared_ptr<const broker::StreamIndex> stream(metadata::QueueUid uid) const;
 
   struct OnlyCopy {
@@ -116,10 +116,13 @@ class QueueGroups : private broker::CopyOwner {
   void on_leadership(metadata::QueueUid uid, const replica::Leadership& now) override;
   void on_unreadable(const Error& error) override { links_.on_failure(error); }
   void on_overruled(metadata::QueueUid uid) override;
+  void on_references_dropped(metadata::QueueUid uid, std::string_view numbers,
+                             std::size_t count) override;
   struct Copy {
     CopyMachine* machine{nullptr};  ///< owned by its group
     replica::Leadership now;
     std::unique_ptr<Log> log;                ///< while this node leads and serves
+    Millis warn_from{0};                     ///< no warning about dropped references before this time
   };
 
   void follow_leadership(metadata::QueueUid uid);

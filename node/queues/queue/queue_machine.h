@@ -25,6 +25,8 @@ class CopyOwner {
   /// A record from another leader has arrived, so the queue that was served from the replica must
   /// be recreated.
   virtual void on_overruled(metadata::QueueUid uid) = 0;
+  /// A stream has dropped its oldest references to make room. See StreamMachine::Dropped.
+  virtual void on_references_dropped(metadata::QueueUid, std::string_view, std::size_t) {}
 };
 
 /// Invariants: as replica::StateMachine.
@@ -57,6 +59,7 @@ class QueueMachine final : public replica::StateMachine {
   /// are none.
   bool cool_down() { return ledger_ && ledger_->cool_down(); }
 
+  metadata::QueueUid uid() const { return uid_; }
   /// The whole applied state, as the rows of one checkpoint.
   std::vector<std::pair<std::string, std::string>> all_rows() { return awake().all_rows(); }
   std::uint64_t messages() const { return ledger_ ? ledger_->recorded().tally.count : 0; }

@@ -19,9 +19,7 @@ void StreamMachine::apply(const replica::Command& command) {
   if (kind == StreamRecord::offset || kind == StreamRecord::sequence) {
     const auto stored = decode_tracking(record);
     if (!stored) return unreadable_(stored.error());
-    TrackedNumbers& numbers =
-        kind == StreamRecord::offset ? index_->offsets() : index_->sequences();
-    return numbers.set(stored->reference, stored->offset, command.index);
+    return track(kind, stored->reference, stored->offset, command.index);
   }
   const auto chunk = decode_chunk(record);
   if (!chunk) return unreadable_(chunk.error());
@@ -30,11 +28,19 @@ void StreamMachine::apply(const replica::Command& command) {
   index_->add(command.index, *chunk, messages.size());
   if (MessageView::valid(messages))
     if (const auto pack = read_pack(MessageView(messages.data())); pack && !pack->reference.empty())
-      index_->sequences().set(pack->reference, pack->id(pack->entries - 1U), command.index);
+      track(StreamRecord::sequence, pack->reference, pack->id(pack->entries - 1U), command.index);
   if (!chunk->held_back) return;
   if (!MessageView::valid(messages))
     return unreadable_(make_error(Errc::corruption, "stream log: a message is not whole"));
   index_->came(MessageView(messages.data()));
+}
+
+void StreamMachine::track(StreamRecord kind, std::string_view reference,
+                          std::optional<std::uint64_t> value, LogIndex entry) {
+  const bool offset = kind == StreamRecord::offset;
+  TrackedNumbers& numbers = offset ? index_->offsets() : index_->sequences();
+  const std::size_t count = numbers.set(reference, value, entry);
+  if (count != 0 && dropped_) dropped_(offset ? "stored offsets" : "publishing ids", count);
 }
 
 void StreamMachine::checkpoint(replica::RowSink& rows) {

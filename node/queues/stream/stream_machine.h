@@ -4,6 +4,8 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
+#include <string_view>
 #include <vector>
 
 #include "cluster/replica/state_machine.h"
@@ -16,7 +18,10 @@ namespace warren::broker {
 class StreamMachine final : public replica::StateMachine {
  public:
   using Unreadable = std::function<void(const Error&)>;
-  explicit StreamMachine(Unreadable unreadable) : unreadable_(std::move(unreadable)) {}
+  /// Reports that `count` references were dropped to make room. `numbers` names their kind.
+  using Dropped = std::function<void(std::string_view numbers, std::size_t count)>;
+  explicit StreamMachine(Unreadable unreadable, Dropped dropped = {})
+      : unreadable_(std::move(unreadable)), dropped_(std::move(dropped)) {}
 
   bool followers_wait() const override { return false; }
   void apply(const replica::Command& command) override;
@@ -31,7 +36,11 @@ class StreamMachine final : public replica::StateMachine {
   const std::shared_ptr<StreamIndex>& index() const { return index_; }
 
  private:
+  void track(StreamRecord kind, std::string_view reference, std::optional<std::uint64_t> value,
+             LogIndex entry);
+
   const Unreadable unreadable_;
+  const Dropped dropped_;
   std::shared_ptr<StreamIndex> index_{std::make_shared<StreamIndex>()};
 };
 

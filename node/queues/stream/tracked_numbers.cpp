@@ -11,18 +11,19 @@ constexpr std::uint8_t kTrackedRowVersion = 1;
 constexpr std::ptrdiff_t kDroppedAtOnce = 100;
 }  // namespace
 
-void TrackedNumbers::set(std::string_view reference, std::optional<std::uint64_t> value,
-                         std::uint64_t entry) {
+std::size_t TrackedNumbers::set(std::string_view reference, std::optional<std::uint64_t> value,
+                                std::uint64_t entry) {
   if (!changed_.contains(reference)) changed_.emplace(reference);
   if (const auto found = all_.find(reference); found != all_.end()) {
     if (value)
       found->second = {*value, entry};
     else
       all_.erase(found);
-    return;
+    return 0;
   }
-  if (!value) return;
-  if (all_.size() >= kMost) {
+  if (!value) return 0;
+  const bool full = all_.size() >= kMost;
+  if (full) {
     // Many go at once, so that the search is rare.
     std::vector<All::iterator> by_age;
     by_age.reserve(all_.size());
@@ -33,6 +34,7 @@ void TrackedNumbers::set(std::string_view reference, std::optional<std::uint64_t
     for (const auto at : by_age) changed_.insert(std::move(all_.extract(at).key()));
   }
   all_.emplace(reference, Number{*value, entry});
+  return full ? static_cast<std::size_t>(kDroppedAtOnce) : 0;
 }
 
 std::optional<std::uint64_t> TrackedNumbers::find(std::string_view reference) const {

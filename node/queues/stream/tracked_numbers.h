@@ -29,8 +29,9 @@ class TrackedNumbers {
   /// The keys of the checkpoint rows begin with `prefix`.
   explicit TrackedNumbers(char prefix) : prefix_(prefix) {}
 
-  /// Sets the number of a reference, or erases it.
-  void set(std::string_view reference, std::optional<std::uint64_t> value, std::uint64_t entry);
+  /// Sets the number of a reference, or erases it. Returns how many others were dropped for it.
+  std::size_t set(std::string_view reference, std::optional<std::uint64_t> value,
+                  std::uint64_t entry);
   std::optional<std::uint64_t> find(std::string_view reference) const;
   const All& all() const { return all_; }
   std::size_t memory_bytes() const;
