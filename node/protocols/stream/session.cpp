@@ -28,6 +28,14 @@ constexpr std::size_t kOutputBeforeOpenMax = 16 << 10;
 constexpr std::size_t kCommandCostBytes = 4096;
 constexpr Millis kCloseAnswerMs = 2'000, kStreamTickMs = 500;
 
+/// A stored offset takes space on disc. It needs no memory, so a memory alarm lets it pass.
+bool waits_for_disc(std::string_view frame, const broker::Alarms& alarms) {
+  return alarms.any() && frame.size() >= sizeof(std::uint16_t) &&
+         static_cast<Key>(load_be<std::uint16_t>(frame.data())) == Key::store_offset &&
+         std::ranges::any_of(alarms.list(),
+                             [](const auto& alarm) { return alarm.second == "disk"; });
+}
+
 }  // namespace
 
 struct Session::Parts {
@@ -117,7 +125,7 @@ bool Session::read_frame(std::string_view& bytes) {
   return true;
 }
 
-/// Checks the size of the frame with which `head` begins, and asks the gate if it is a Publish.
+/// Checks the size of the frame with which `head` begins, and whether it may be read now.
 bool Session::admits(std::string_view head) {
   const std::size_t size = load_be<std::uint32_t>(head.data());
   std::size_t most = kPublishBytesMax;
@@ -134,6 +142,9 @@ bool Session::admits(std::string_view head) {
   }
   if (publish && state_ == State::running)
     gate_ = gate();
+  else if (state_ == State::running &&
+           waits_for_disc(head.substr(kSizeBytes, size), broker().alarms()))
+    gate_ = PublishGate::alarm;
   else if (!broker().flow().admits_part(*this))
     gate_ = PublishGate::flow;
   return gate_ == PublishGate::open;
