@@ -231,6 +231,45 @@ def test_SPR_6_deduplication(site):
 
 
 @rule()
+def test_SPR_6_no_message_overtakes_one_that_is_too_large(site):
+    client = site.filled()
+    eq(client.declare(1, "s", "r"), 1)
+    client.send_entries(1, {1: sized(message("a")), 2: sized(bytes(900_001)), 3: sized(message("c"))})
+    client.send_entries(1, {4: sized(message("d"))})
+    eq([client.errors() for _ in range(3)], [(1, [(2, 17)]), (1, [(3, 18)]), (1, [(4, 18)])])
+    eq(client.confirms(1), [1])
+    client.expect(wire.METADATA_UPDATE)
+    eq([client.declare(1, "s", "r"), client.query(wire.QUERY_SEQUENCE, "r", "s")], [1, (1, 1)])
+    client.publish(1, "bcd", 2)
+    client.subscribe(0, "s")
+    eq([client.chunk().bodies() for _ in range(2)], [["a"], ["b", "c", "d"]])
+
+
+@rule()
+def test_SPR_9_the_removal_of_references_is_logged_once(site):
+    client = site.filled()
+    for number in range(10_101):
+        client.store_offset(f"r{number}", "s", number)
+    eq([client.query(wire.QUERY_OFFSET, name, "s")[0] for name in ("r199", "r200")], [19, 1])
+    line = f"'{site.vhost}' has reached the limit of 10000 references, and has removed the 100 stored offsets"
+    until(lambda: line in site.node.log_text(), "the warning", 30)
+    eq(site.node.log_text().count(line), 1)
+
+
+@rule()
+def test_SPR_9_a_disc_alarm_holds_stored_offsets(site):
+    client, other, node = site.filled("a"), site.client(), site.node
+    site.env.undo(lambda: node.ctl("set_disk_free_limit", "50MB"))
+    node.ctl("set_disk_free_limit", "1000000GB")
+    until(lambda: "blocking" in node.ctl("list_connections", "state").out, "the alarm", 30)
+    client.store_offset("r", "s", 7)
+    until(lambda: "blocked" in node.ctl("list_connections", "state").out, "the client is blocked", 30)
+    eq(other.query(wire.QUERY_OFFSET, "r", "s")[0], 19)
+    node.ctl("set_disk_free_limit", "50MB")
+    eq(client.query(wire.QUERY_OFFSET, "r", "s"), (1, 7))
+
+
+@rule()
 def test_SPR_7_8_starts_and_credit(site):
     before = int(time.time() * 1000) - 1000
     client = site.filled("ab", "cde", "f")
@@ -447,6 +486,8 @@ def test_SPR_5_an_alarm_holds_publishers_but_not_readers(site):
     until(lambda: "blocked" in node.ctl("list_connections", "state").out, "the publisher is blocked", 30)
     reader.subscribe(0, "s")
     eq(reader.chunk().bodies(), ["a"])
+    reader.store_offset("r", "s", 0)
+    eq(reader.query(wire.QUERY_OFFSET, "r", "s"), (1, 0))
     has_nothing_more(reader)
     node.ctl("set_vm_memory_high_watermark", "0.4")
     eq([client.confirms(1), reader.chunk().bodies()], [[2], ["b"]])

@@ -58,17 +58,23 @@ Result<void> Publishers::publish(std::string_view frame) {
   if (auto decoded = stream_wire::decode_publish(frame, frame_); !decoded) return decoded;
   const auto found = publishers_.find(frame_.publisher);
   const bool known = found != publishers_.end();
-  const bool open =
+  bool open =
       known && !found->second.has_gap && context_.exists(*found->second.handle->link().queue);
   lost_some_ = lost_some_ || (known && !open);
   const std::uint64_t size_max = context_.broker().options().max_message_size;
   broker::SizeCounts& sizes = context_.caller.protocol_counts().sizes;
-  std::vector<std::uint64_t> refused;
+  std::vector<std::uint64_t> too_large, not_open;
   entries_.clear();
   for (const stream_wire::Entry& entry : frame_.entries) {
     const std::size_t size = entry.bytes.size() - sizeof(std::uint32_t);
-    if (!open || size > size_max) {
-      refused.push_back(entry.publishing_id);
+    if (!open) {
+      not_open.push_back(entry.publishing_id);
+      continue;
+    }
+    if (size > size_max) {
+      too_large.push_back(entry.publishing_id);
+      open = found->second.reference.empty();
+      if (!open) found->second.has_gap = lost_some_ = true;
       continue;
     }
     sizes.add(size);
@@ -76,9 +82,9 @@ Result<void> Publishers::publish(std::string_view frame) {
     if (!entry.filter_value.empty()) entries_.back().filter_value = entry.filter_value;
   }
   if (!entries_.empty()) store(found->second);
-  if (open) found->second.errored += static_cast<std::int64_t>(refused.size());
-  refuse(frame_.publisher, open ? Code::precondition_failed : Code::publisher_does_not_exist,
-         refused);
+  if (known) found->second.errored += static_cast<std::int64_t>(too_large.size() + not_open.size());
+  refuse(frame_.publisher, Code::precondition_failed, too_large);
+  refuse(frame_.publisher, Code::publisher_does_not_exist, not_open);
   if (frame_.entries.capacity() > kIdsPerAnswer) {
     frame_ = {};
     std::vector<PublishedEntry>().swap(entries_);
@@ -89,13 +95,19 @@ Result<void> Publishers::publish(std::string_view frame) {
 void Publishers::store(Publisher& publisher) {
   const auto count = static_cast<std::uint32_t>(entries_.size());
   const auto number = publisher.first_frame + static_cast<std::uint32_t>(publisher.frames.size());
+  if (publisher.frames.empty()) publisher.highest_id.reset();
+  const std::optional<std::uint64_t> predecessor = publisher.highest_id;
+  if (!publisher.reference.empty())
+    publisher.highest_id =
+        std::max(predecessor.value_or(0), std::ranges::max(entries_, {}, &PublishedEntry::id).id);
   publisher.frames.push_back({count, SentFrame::State::waiting, context_.broker().steady_ms()});
   for (const PublishedEntry& entry : entries_) publisher.ids.push_back(entry.id);
   publisher.published += count;
   unanswered_ += count;
   publisher.handle->publish(
       publisher.reference, entries_,
-      [this, serial = publisher.serial, number](bool stored) { answered(serial, number, stored); });
+      [this, serial = publisher.serial, number](bool stored) { answered(serial, number, stored); },
+      predecessor);
   context_.caller.count(&broker::MessageCounts::publish, count);
   context_.caller.protocol_counts().published_with_confirms += count;
   broker::FlowControl& flow = context_.broker().flow();
@@ -109,7 +121,8 @@ void Publishers::answered(std::uint32_t serial, std::uint32_t frame, bool stored
   Publisher& publisher = found->second;
   publisher.frames[frame - publisher.first_frame].state =
       stored ? SentFrame::State::stored : SentFrame::State::refused;
-  if (!stored && !publisher.reference.empty()) publisher.has_gap = lost_some_ = true;
+  if (!stored && !publisher.reference.empty()) publisher.has_gap = true;
+  lost_some_ = lost_some_ || publisher.must_end();
   any_ready_ = true;
   context_.session.touch();
 }
@@ -168,7 +181,7 @@ void Publishers::refuse(std::uint8_t publisher, Code code, const std::vector<std
 void Publishers::find_lost(bool check_permissions, StreamNames& lost) const {
   for (const auto& [id, publisher] : publishers_) {
     const broker::QueueEndpoint& stream = *publisher.handle->link().queue;
-    if (publisher.has_gap || !context_.exists(stream) ||
+    if (publisher.must_end() || !context_.exists(stream) ||
         (check_permissions && !context_.still_permits(access::Permission::write, stream)))
       lost.insert(stream.def().name);
   }

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -53,9 +54,17 @@ class Publishers {
     std::deque<std::uint64_t> ids{};  ///< of the messages of `frames`
     std::uint32_t first_frame{0};     ///< the number of the oldest of `frames`
     std::int64_t published{0}, confirmed{0}, errored{0};
-    /// The stream has refused a message of this named publisher. Storing a later one would make the
-    /// stream drop the repetition of the refused one.
+    /// With a reference: the highest id that was handed to the stream since `frames` was last
+    /// empty.
+    std::optional<std::uint64_t> highest_id{};
+    /// A message of this named publisher was refused. Storing a later one would make the stream
+    /// drop the repetition of the refused one.
     bool has_gap{false};
+
+    /// A publisher with a gap ends when the stream has answered all of its frames.
+    bool must_end() const {
+      return has_gap && (frames.empty() || frames.back().state != SentFrame::State::waiting);
+    }
   };
 
   void add(const Stream& stream);

@@ -15,7 +15,7 @@ namespace {
 constexpr std::string_view kPackProperties("\0\0", 2);
 /// A pack with longer or more filter values than this passes every filter.
 constexpr std::size_t kPackValuesBytes = 2048, kPackValuesMax = 128;
-enum PackFlags : std::uint8_t { kPackUnfiltered = 1, kPackAnyValue = 2 };
+enum PackFlags : std::uint8_t { kPackUnfiltered = 1, kPackAnyValue = 2, kPackPredecessor = 4 };
 
 std::uint32_t crc_of_entries(std::string_view data) {
   return static_cast<std::uint32_t>(
@@ -29,10 +29,12 @@ std::string section_of(const EntryPack& pack) {
   out.u16(pack.entries);
   out.u32(pack.crc);
   out.u8(static_cast<std::uint8_t>((pack.unfiltered ? kPackUnfiltered : 0) |
-                                   (pack.any_value ? kPackAnyValue : 0)));
+                                   (pack.any_value ? kPackAnyValue : 0) |
+                                   (pack.predecessor ? kPackPredecessor : 0)));
   out.str8(pack.reference);
   out.bytes(pack.ids);
   out.bytes(pack.values);
+  if (pack.predecessor) out.u64(*pack.predecessor);
   return section;
 }
 
@@ -103,14 +105,18 @@ std::optional<EntryPack> read_pack(const MessageView& record) {
   pack.any_value = (flags & kPackAnyValue) != 0;
   pack.reference = in.str8();
   if (!pack.reference.empty()) pack.ids = in.bytes(pack.entries * sizeof(std::uint64_t));
-  pack.values = in.bytes(in.remaining());
+  const std::size_t behind_values = (flags & kPackPredecessor) != 0 ? sizeof(std::uint64_t) : 0;
+  pack.values = in.bytes(in.remaining() - std::min(in.remaining(), behind_values));
+  if (behind_values != 0) pack.predecessor = in.u64();
   pack.data = record.body();
   if (!in.ok() || pack.entries == 0) return std::nullopt;
   return pack;
 }
 
-BlockRef make_pack(std::string_view reference, std::span<const PublishedEntry> entries, Millis ms) {
+BlockRef make_pack(std::string_view reference, std::span<const PublishedEntry> entries, Millis ms,
+                   std::optional<std::uint64_t> predecessor) {
   EntryPack pack;
+  if (!reference.empty()) pack.predecessor = predecessor;
   pack.entries = static_cast<std::uint16_t>(entries.size());
   pack.reference = reference;
   std::string ids(reference.empty() ? 0 : entries.size() * sizeof(std::uint64_t), '\0');
@@ -124,8 +130,9 @@ BlockRef make_pack(std::string_view reference, std::span<const PublishedEntry> e
   pack.ids = ids;
   pack.values = values;
   constexpr std::size_t kFixedBytes = 12;
+  const std::size_t id_bytes = ids.size() + (pack.predecessor ? sizeof(std::uint64_t) : 0);
   auto [block, body] =
-      begin_carrier(kFixedBytes + reference.size() + ids.size() + values.size(), bytes, ms);
+      begin_carrier(kFixedBytes + reference.size() + id_bytes + values.size(), bytes, ms);
   char* at = body;
   for (const PublishedEntry& entry : entries) at += entry.bytes.copy(at, entry.bytes.size());
   pack.crc = crc_of_entries({body, bytes});

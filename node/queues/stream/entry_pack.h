@@ -34,6 +34,8 @@ struct EntryPack {
   std::string_view ids;     ///< with a reference: the ascending ids, 8 bytes each
   std::string_view values;  ///< the distinct filter values, each behind its 16-bit size
   std::string_view data;    ///< the entries
+  /// The stream may store the pack only if it has this publishing id, or a higher one.
+  std::optional<std::uint64_t> predecessor;
 
   std::uint64_t id(std::size_t entry) const;
   /// Whether some entry may have one of the sorted values. An empty list selects every pack.
@@ -45,7 +47,8 @@ bool is_pack(const MessageView& record);
 std::optional<EntryPack> read_pack(const MessageView& record);
 /// Returns a block with one pack. Requires: 1 to kPackEntriesMax entries, whose ids ascend if there
 /// is a reference; the reference has at most kMaxNameBytes.
-BlockRef make_pack(std::string_view reference, std::span<const PublishedEntry> entries, Millis ms);
+BlockRef make_pack(std::string_view reference, std::span<const PublishedEntry> entries, Millis ms,
+                   std::optional<std::uint64_t> predecessor = std::nullopt);
 /// Returns a block with a pack of the entries whose ids are above `stored`; null if there are none.
 /// Requires: the pack has a reference.
 BlockRef pack_above(const EntryPack& pack, std::uint64_t stored, Millis ms);

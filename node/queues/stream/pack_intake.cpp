@@ -1,16 +1,9 @@
 #include "node/queues/stream/pack_intake.h"
 
-#include <algorithm>
-
 #include "node/queues/stream/entry_pack.h"
 #include "node/queues/stream/stream_requests.h"
 
 namespace warren::broker {
-
-namespace {
-/// The frames that a publisher has sent before it heard of a refusal arrive within this time.
-constexpr Millis kGapKeptMs = 5'000;
-}  // namespace
 
 std::optional<std::uint64_t> PackIntake::highest_id(std::string_view reference,
                                                     const StreamIndex& index) {
@@ -20,18 +13,8 @@ std::optional<std::uint64_t> PackIntake::highest_id(std::string_view reference,
   return index.sequences().find(reference);
 }
 
-void PackIntake::refused(const MessageView& record, const StreamIndex& index, Millis now) {
-  const auto pack = read_pack(record);
-  if (!pack || pack->reference.empty()) return;
-  if (highest_id(pack->reference, index) >= pack->id(pack->entries - 1U)) return;
-  std::erase_if(gaps_, [now](const auto& each) { return each.second.until <= now; });
-  Gap& gap = gaps_.try_emplace(std::string(pack->reference), Gap{pack->id(0), 0}).first->second;
-  gap = {std::min(gap.id, pack->id(0)), now + kGapKeptMs};
-}
-
 std::optional<PackIntake::Decision> PackIntake::admit(const MessageView& record,
-                                                      const StreamIndex& index, Position next,
-                                                      Millis now) {
+                                                      const StreamIndex& index, Position next) {
   if (!record.has_native()) return std::nullopt;
   if (record.native().format == kOffsetRequest) {
     const auto stored = decode_offset(record.native().bytes);
@@ -45,12 +28,9 @@ std::optional<PackIntake::Decision> PackIntake::admit(const MessageView& record,
   Decision decision{.positions = pack->records};
   if (pack->reference.empty()) return decision;
 
-  if (const auto gap = gaps_.find(pack->reference); gap != gaps_.end()) {
-    if (now < gap->second.until && pack->id(0) > gap->second.id) return Decision{.refused = true};
-    if (now >= gap->second.until || pack->id(pack->entries - 1U) >= gap->second.id)
-      gaps_.erase(gap);
-  }
   const auto highest = highest_id(pack->reference, index);
+  if (pack->predecessor && (!highest || *highest < *pack->predecessor))
+    return Decision{.refused = true};
   if (highest && pack->id(0) <= *highest) {
     decision.rest = pack_above(*pack, *highest, static_cast<Millis>(record.timestamp_ms()));
     if (!decision.rest) return Decision{};

@@ -21,12 +21,9 @@ class PackIntake {
   };
 
   /// Returns nothing for an ordinary message. `next` is the position that a pack would get. The
-  /// caller must carry the decision out.
-  std::optional<Decision> admit(const MessageView& record, const StreamIndex& index, Position next,
-                                Millis now);
-  /// The stream has refused this record. For a while, the later packs of its publisher are refused
-  /// too. If one were stored, a repetition of this record would be taken for a duplicate.
-  void refused(const MessageView& record, const StreamIndex& index, Millis now);
+  /// caller must carry the decision out. A pack is refused if its predecessor is not in the log,
+  /// since a repetition of the predecessor would otherwise be taken for a duplicate.
+  std::optional<Decision> admit(const MessageView& record, const StreamIndex& index, Position next);
 
  private:
   /// The highest publishing id in a pack that may not be committed yet.
@@ -34,14 +31,9 @@ class PackIntake {
     std::uint64_t id{0};
     Position end{0};
   };
-  struct Gap {
-    std::uint64_t id{0};  ///< the lowest that was refused
-    Millis until{0};
-  };
   std::optional<std::uint64_t> highest_id(std::string_view reference, const StreamIndex& index);
 
   std::map<std::string, Appended, std::less<>> appended_;
-  std::map<std::string, Gap, std::less<>> gaps_;
 };
 
 }  // namespace warren::broker

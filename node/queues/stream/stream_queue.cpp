@@ -54,9 +54,6 @@ void StreamQueue::publish(PublishBatch& batch, std::span<const RecordRef> record
     return answer_at(last_, batch, records);
   const bool fresh = !over() && !records.empty() && !closed_ && verdict == Verdict::fresh;
   if (fresh && log_.takes(batch, records)) return append(batch, records);
-  if (fresh || (verdict == Verdict::doubtful && !records.empty()))
-    taken_.packs.refused(MessageView(batch.block->data() + records.front().offset), *index_,
-                         host_.steady_ms());
   if (fresh && sequenced) taken_.producers.refused(batch.origin);
   if (fresh || verdict == Verdict::doubtful || (closed_ && !over()))
     for (const RecordRef& record : records) batch.reject(record.number);
@@ -71,8 +68,8 @@ bool StreamQueue::came_again(const PublishBatch& batch, std::span<const RecordRe
 }
 
 void StreamQueue::append(PublishBatch& batch, std::span<const RecordRef> records) {
-  auto own = taken_.packs.admit(MessageView(batch.block->data() + records.front().offset), *index_,
-                                next_, host_.steady_ms());
+  auto own =
+      taken_.packs.admit(MessageView(batch.block->data() + records.front().offset), *index_, next_);
   if (own && own->refused) {
     if (batch.origin.sequence != 0) taken_.producers.refused(batch.origin);
     batch.reject(records.front().number);

@@ -8,7 +8,8 @@ namespace warren::simulation {
 
 void StreamHistory::published(const std::string& publisher, const std::string& body,
                               bool wanted_by_filter) {
-  records_.try_emplace(body, Record{publisher, records_.size(), wanted_by_filter});
+  std::size_t& count = published_[publisher];
+  if (records_.try_emplace(body, Record{publisher, count, wanted_by_filter}).second) ++count;
 }
 
 void StreamHistory::read(std::uint64_t offset, const std::string& body) {
@@ -28,6 +29,16 @@ void StreamHistory::read(std::uint64_t offset, const std::string& body) {
   if ((at != own.begin() && std::prev(at)->second > offset) ||
       (std::next(at) != own.end() && std::next(at)->second < offset))
     throw broken("fifo", "out of its publisher's order");
+  check_for_gaps();
+}
+
+void StreamHistory::check_for_gaps() {
+  for (auto at = bodies_.find(known_); at != bodies_.end() && at->first == known_; ++at, ++known_) {
+    const Record& record = records_.at(at->second);
+    if (record.order != stored_[record.publisher]++)
+      throw Violation{"no-gap", fmt::format("{} has {} at {}, but lacks an earlier record of {}",
+                                            name, at->second, at->first, record.publisher)};
+  }
 }
 
 std::string StreamHistory::missing(const std::set<std::string>& bodies, bool filtered) const {

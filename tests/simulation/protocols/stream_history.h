@@ -28,15 +28,18 @@ class StreamHistory {
  private:
   struct Record {
     std::string publisher;
-    std::size_t order;
+    std::size_t order;  ///< among the records of its publisher, from 0
     bool wanted_by_filter;
     bool confirmed{false};
     std::optional<std::uint64_t> offset{};
   };
+  void check_for_gaps();
 
   std::map<std::string, Record> records_;
   std::map<std::uint64_t, std::string> bodies_;
   std::map<std::string, std::map<std::size_t, std::uint64_t>> offsets_;  ///< by publisher and order
+  std::map<std::string, std::size_t> published_, stored_;  ///< by publisher; stored below `known_`
+  std::uint64_t known_{0};                                 ///< every lower offset has been read
 };
 
 }  // namespace warren::simulation

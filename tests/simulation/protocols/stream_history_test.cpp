@@ -30,6 +30,20 @@ TEST(StreamHistoryTest, ARecordHasOneOffsetInItsPublishersOrder) {
   EXPECT_EQ(invariant_broken_by_reading(6, "x"), "delivered-was-published");
 }
 
+TEST(StreamHistoryTest, SPR_6_NoRecordIsStoredWithoutItsPublishersEarlierOnes) {
+  StreamHistory history("stream", false);
+  for (const char* each : {"a", "b", "c"}) history.published("writer", each, false);
+  history.published("other", "x", false);
+  history.read(0, "a");
+  history.read(2, "c");  // Offset 1 may still turn out to hold "b".
+  try {
+    history.read(1, "x");
+    ADD_FAILURE() << "the gap was not noticed";
+  } catch (const Violation& violation) {
+    EXPECT_EQ(std::string(violation.invariant), "no-gap");
+  }
+}
+
 TEST(StreamHistoryTest, AConfirmedRecordMustBeRead) {
   StreamHistory history("stream", false);
   history.published("writer", "blue", false);

@@ -150,7 +150,8 @@ StreamHandle::~StreamHandle() { state_->close(); }
 const StreamLink& StreamHandle::link() const { return state_->link; }
 
 void StreamHandle::publish(std::string_view reference, std::span<const PublishedEntry> entries,
-                           std::function<void(bool)> done) {
+                           std::function<void(bool)> done,
+                           std::optional<std::uint64_t> predecessor) {
   if (entries.empty()) return state_->after_writes(std::move(done));
   std::vector<PublishedEntry> ascending;
   if (!reference.empty() && !ids_ascend(entries)) {
@@ -160,10 +161,11 @@ void StreamHandle::publish(std::string_view reference, std::span<const Published
   }
   const Millis now = state_->link.clock->wall_ms();
   for (std::size_t n = first_pack(entries); n < entries.size(); n = first_pack(entries)) {
-    state_->send(broker::make_pack(reference, entries.first(n), now), false, {});
+    state_->send(broker::make_pack(reference, entries.first(n), now, predecessor), false, {});
+    predecessor = std::max(predecessor.value_or(0), entries[n - 1].id);
     entries = entries.subspan(n);
   }
-  state_->send(broker::make_pack(reference, entries, now), true, std::move(done));
+  state_->send(broker::make_pack(reference, entries, now, predecessor), true, std::move(done));
 }
 
 void StreamHandle::store_offset(std::string_view reference, std::optional<std::uint64_t> offset,

@@ -33,8 +33,11 @@ class StreamHandle {
   /// (at most 255 bytes), an entry whose id is not above the highest stored one is dropped and
   /// counts as stored. `done` gets false if the stream has refused an entry, or had no leader for
   /// ten seconds. Requires: every entry is whole and has at least one record.
+  /// `predecessor` is the highest id of the publisher's unanswered frames. The stream refuses the
+  /// entries unless it has stored that id or a higher one.
   void publish(std::string_view reference, std::span<const PublishedEntry> entries,
-               std::function<void(bool stored)> done);
+               std::function<void(bool stored)> done,
+               std::optional<std::uint64_t> predecessor = std::nullopt);
   /// Stores the offset of a reference of at most 255 bytes, or erases it. `done` may be empty.
   void store_offset(std::string_view reference, std::optional<std::uint64_t> offset,
                     std::function<void(bool stored)> done = {});

@@ -80,14 +80,20 @@ class StreamAccess : public StreamTest {
     for (run(); !later_.empty(); run())
       for (const auto& work : std::exchange(later_, {})) work();
   }
-  /// One frame, whose messages are the publishing ids as text.
-  void send(StreamHandle& handle, std::string_view reference, const std::vector<std::uint64_t>& ids,
-            std::optional<std::string_view> filter = std::nullopt) {
-    std::deque<std::string> bytes;
+  /// The messages are the publishing ids as text. They are kept in `bytes`.
+  static std::vector<PublishedEntry> entries_of(const std::vector<std::uint64_t>& ids,
+                                                std::optional<std::string_view> filter,
+                                                std::deque<std::string>& bytes) {
     std::vector<PublishedEntry> entries;
     entries.reserve(ids.size());
     for (const std::uint64_t id : ids)
       entries.push_back({id, filter, bytes.emplace_back(simple_entry(std::to_string(id))), 1});
+    return entries;
+  }
+  void send(StreamHandle& handle, std::string_view reference, const std::vector<std::uint64_t>& ids,
+            std::optional<std::string_view> filter = std::nullopt) {
+    std::deque<std::string> bytes;
+    const auto entries = entries_of(ids, filter, bytes);
     handle.publish(reference, entries, [this](bool stored) { confirms_ += stored ? 1 : 0; });
   }
   void send(std::string_view reference, const std::vector<std::uint64_t>& ids,
@@ -95,6 +101,18 @@ class StreamAccess : public StreamTest {
     StreamHandle handle(link());
     send(handle, reference, ids, filter);
     settle_all();
+  }
+  /// Sends a frame of the publisher "p", and returns whether it is confirmed.
+  bool stores_after(std::uint64_t predecessor, const std::vector<std::uint64_t>& ids) {
+    std::deque<std::string> bytes;
+    StreamHandle handle(link());
+    std::optional<bool> answer;
+    handle.publish(
+        "p", entries_of(ids, std::nullopt, bytes), [&](bool stored) { answer = stored; },
+        predecessor);
+    settle_all();
+    EXPECT_TRUE(answer.has_value());
+    return answer.value_or(false);
   }
   Subscriber& subscribe(const ReadOptions& options, std::uint32_t credit = 100) {
     Subscriber& one = subscribers_.emplace_back();
@@ -177,23 +195,50 @@ TEST_F(StreamAccess, SPR_6_AnIdThatALostLeaderDidNotCommitCanBeStoredAgain) {
   EXPECT_EQ(read("first"), Texts{"1"});
 }
 
-TEST_F(StreamAccess, SPR_6_NoFrameOvertakesARefusedOneOfItsPublisher) {
-  const std::string entry = simple_entry("x");
-  const auto pack = [&](std::uint64_t id) {
-    const PublishedEntry one{id, {}, entry, 1};
-    return make_pack("p", {&one, 1}, 0);
-  };
-  PackIntake intake;
-  const auto stores = [&](std::uint64_t id, Millis now) {
-    const auto decision = intake.admit(MessageView(pack(id)->data()), *machine_.index(), 1, now);
-    return decision && decision->positions == 1;
-  };
-  intake.refused(MessageView(pack(1)->data()), *machine_.index(), 0);
-  EXPECT_FALSE(stores(2, 1));
-  EXPECT_TRUE(stores(1, 2));
-  EXPECT_TRUE(stores(2, 3));
-  intake.refused(MessageView(pack(3)->data()), *machine_.index(), 0);
-  EXPECT_TRUE(stores(4, 60'000)) << "a publisher may give a refused message up";
+TEST_F(StreamAccess, SPR_6_NoFrameOvertakesOneThatNeverReachedTheLeader) {
+  EXPECT_FALSE(stores_after(0, {1})) << "0 is a publishing id like any other";
+  send("p", {0});
+  EXPECT_FALSE(stores_after(1, {2}));
+  host_.clock.advance(3'600'000);
+  lead();
+  EXPECT_FALSE(stores_after(1, {2})) << "neither time nor a new leader opens the way";
+  EXPECT_TRUE(stores_after(0, {1}));
+  EXPECT_TRUE(stores_after(1, {1, 2, 9}));
+  EXPECT_TRUE(stores_after(5, {10})) << "the predecessor was a duplicate";
+  EXPECT_EQ(read("first"), (Texts{"0", "1", "2", "9", "10"}));
+}
+
+TEST_F(StreamAccess, SPR_6_NoFrameOvertakesOneThatWasLostWithItsLeader) {
+  {
+    StreamHandle handle(link());
+    send(handle, "p", {1});
+  }
+  lead();
+  EXPECT_FALSE(stores_after(1, {2}));
+  StreamHandle handle(link());
+  send(handle, "p", {1});
+  EXPECT_TRUE(stores_after(1, {2})) << "the predecessor need not be committed yet";
+  EXPECT_EQ(read("first"), (Texts{"1", "2"}));
+}
+
+TEST_F(StreamAccess, SPR_6_NoPartOfAHugeFrameOvertakesARefusedPart) {
+  Offsets ids(kPackEntriesMax + 1);
+  std::iota(ids.begin(), ids.end(), 2);
+  EXPECT_FALSE(stores_after(1, ids));
+  EXPECT_EQ(facts("p").next_offset, 0U);
+}
+
+TEST(EntryPackFormat, SPR_6_ThePredecessorIsOptionalAndLeavesTheFilterValuesWhole) {
+  const std::string bytes = simple_entry("x");
+  const PublishedEntry one{8, "red", bytes, 1};
+  for (const auto predecessor : {std::optional<std::uint64_t>(), std::optional<std::uint64_t>(7)}) {
+    const BlockRef block = make_pack("p", {&one, 1}, 0, predecessor);
+    const MessageView record(block->data());
+    const EntryPack pack = read_pack(record).value_or(EntryPack{});
+    EXPECT_EQ(record.native().bytes.size(), predecessor ? 34U : 26U);
+    EXPECT_EQ(pack.predecessor, predecessor);
+    EXPECT_EQ(pack.values, std::string_view("\0\3red", 5));
+  }
 }
 
 TEST_F(StreamAccess, SPR_5_AHugeFrameBecomesSeveralChunksWithOneConfirm) {
@@ -232,8 +277,8 @@ TEST_F(StreamAccess, SPR_6_SPR_9_TrackingOutlivesRetentionAndACheckpoint) {
 TEST(TrackedNumbersBound, SPR_9_TheReferencesWrittenLongestAgoAreDropped) {
   TrackedNumbers numbers('o');
   for (std::uint64_t n = 0; n < TrackedNumbers::kMost; ++n) numbers.set(std::to_string(n), n, n);
-  numbers.set("0", 5, TrackedNumbers::kMost);
-  numbers.set("new", 6, TrackedNumbers::kMost + 1);
+  EXPECT_EQ(numbers.set("0", 5, TrackedNumbers::kMost), 0U);
+  EXPECT_EQ(numbers.set("new", 6, TrackedNumbers::kMost + 1), 100U);
   EXPECT_EQ(numbers.all().size(), TrackedNumbers::kMost - 99);
   EXPECT_EQ(numbers.find("101"), 101U);
   EXPECT_EQ(numbers.find("0"), 5U);
