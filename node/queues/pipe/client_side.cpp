@@ -74,10 +74,14 @@ bool ClientSide::follows_same_block(const Unanswered& entry) {
 void ClientSide::write_publish(const Unanswered& entry, const Part& part, bool with_block) {
   if (with_block) {
     const bool same = follows_same_block(entry);
+    if (!same) link_.prepare(entry.block->size());
     Out out = op(same ? Op::same_block : Op::block);
     out.num(entry.id);
     out.num(entry.id - unanswered_.front().id);
-    if (!same) out.text(entry.block->bytes());
+    if (!same) {
+      out.num(entry.block->size());
+      link_.append(entry.block->bytes(), &entry.block);
+    }
     last_written_ = entry.id;
     last_cut_ = link_.cuts();
   }

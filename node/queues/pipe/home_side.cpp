@@ -12,8 +12,7 @@ namespace {
 constexpr std::size_t kDeliveryCost = 64;  // as the client's node counts
 
 /// The queues here compare a message's time with this node's clock, so it is not left to another one.
-BlockRef arrived(std::string_view records, Millis wall_ms) {
-  BlockRef block = Block::copy_of(records, kEntryFront);
+BlockRef arrived(BlockRef block, Millis wall_ms) {
   std::size_t at = 0;
   while (const auto message = record_at(*block, at)) {
     set_arrival(block->data() + at, static_cast<std::uint64_t>(wall_ms));
@@ -56,11 +55,15 @@ Out HomeSide::op(Op op) {
   return out;
 }
 
-void HomeSide::answer(std::uint64_t request, QueueError error, std::string_view value) {
+void HomeSide::answer(std::uint64_t request, QueueError error, std::string_view value, const Delivery* with) {
+  const std::string_view record = with != nullptr ? with->message.record() : std::string_view();
+  link_.prepare(record.size());
   Out out = op(Op::answer);
   out.num(request);
   out.num(static_cast<std::uint64_t>(error));
-  out.text(value);
+  out.num(value.size() + record.size());
+  out.raw(value);
+  if (with != nullptr) link_.append(record, with->block);
 }
 
 // ---- queues that may not be known yet -----------------------------------------------------------------
@@ -115,6 +118,7 @@ bool HomeSide::on_block(In& in, bool same) {
   const std::uint64_t id = in.num();
   const std::uint64_t behind = in.num();
   if (!same) last_block_ = {in.text(), nullptr};
+  if (records_apart_) last_block_.block = arrived(std::exchange(records_apart_, nullptr), host_.pipe_wall_ms());
   if (!in.ok() || !last_block_.bytes || id == 0 || behind >= id) return false;
   // Everything below was heard of: the peer waits for it no longer.
   refusals_.erase(refusals_.begin(), refusals_.lower_bound(id - behind));
@@ -124,7 +128,7 @@ bool HomeSide::on_block(In& in, bool same) {
     return true;
   }
   last_id_ = id;
-  if (!last_block_.block) last_block_.block = arrived(*last_block_.bytes, host_.pipe_wall_ms());
+  if (!last_block_.block) last_block_.block = arrived(Block::copy_of(*last_block_.bytes, kEntryFront), host_.pipe_wall_ms());
   auto batch = std::make_unique<HomeBatch>(*this, id, last_block_.block);
   open_ = batch.get();
   pending_.emplace(id, std::move(batch));
@@ -221,9 +225,11 @@ bool HomeSide::link_has_room(HolderId holder) {
 }
 
 void HomeSide::write_delivery(HolderId holder, const Delivery& delivery) {
+  link_.prepare(delivery.message.record_size());
   Out out = op(Op::deliver);
   out.num(holder);
-  put_delivery(out, delivery);
+  put_delivery_head(out, delivery);
+  link_.append(delivery.message.record(), delivery.block);
 }
 
 void HomeSide::write_cancelled(HolderId holder) {
@@ -277,8 +283,8 @@ bool HomeSide::on_get(In& in) {
       Out out(value);
       out.num(got.remaining);
       out.u8(got.delivery ? 1 : 0);
-      if (got.delivery) put_delivery(out, *got.delivery);
-      answer(request, got.error, value);
+      if (got.delivery) put_delivery_head(out, *got.delivery);
+      answer(request, got.error, value, got.delivery ? &*got.delivery : nullptr);
     });
   });
   return true;

@@ -67,6 +67,8 @@ class HomeSide {
 
   /// False when it is no operation that a home node takes.
   bool on_op(Op op, In& in);
+  /// Before the first operation of a message; `records` as in LinkMessage.
+  void begin_message(BlockRef records) { records_apart_ = std::move(records); }
   /// Behind the last operation of a message.
   void end_message() {
     finish_batch();
@@ -129,7 +131,7 @@ class HomeSide {
   bool on_ask(In& in);
   void answer_depth(std::uint64_t request, metadata::QueueUid uid);
   void end_queue(std::uint64_t request, metadata::QueueUid uid, Question question);
-  void answer(std::uint64_t request, QueueError error, std::string_view value = {});
+  void answer(std::uint64_t request, QueueError error, std::string_view value = {}, const Delivery* with = nullptr);
   void forget_publisher();
 
   static constexpr unsigned kHolderBits = 40;
@@ -159,6 +161,7 @@ class HomeSide {
     std::optional<std::string_view> bytes;  ///< in the message that is being read
     BlockRef block;                         ///< their copy, once a batch has needed it
   } last_block_;
+  BlockRef records_apart_;  ///< of the block that begins the message, if the link has received them so
 
   std::map<metadata::QueueUid, std::deque<Parked>> parked_;
   std::size_t parked_bytes_{0};

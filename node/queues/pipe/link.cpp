@@ -12,23 +12,42 @@ constexpr unsigned kForgetAfter = 8;  // hellos without agreement
 constexpr std::size_t kCrowdedBytes = 64U << 10;
 constexpr std::size_t kSharedPayloadBytes = 4096;  // a smaller one is copied in less time
 
-std::uint8_t version_of(const Frame& hello) { return !hello.second ? 1 : !hello.third ? 2 : 3; }
+std::uint8_t version_of(const Frame& hello) { return !hello.second ? 1 : !hello.third ? 2 : !hello.fourth ? 3 : 4; }
 
 }  // namespace
+
+/// The last byte is copied, so that pending_ is empty only between two messages.
+void Link::append(std::string_view bytes, const BlockRef* block) {
+  if (block != nullptr && *block && bytes.size() >= MessageAssembly::kLargeBytes) {
+    const std::string_view shared = bytes.substr(0, bytes.size() - 1);
+    keep_pending(true);
+    keep(shared, std::make_shared<const BlockRef>(*block), true);
+    bytes.remove_prefix(shared.size());
+  }
+  pending_.append(bytes);
+}
 
 void Link::cut() {
   if (pending_.empty()) return;
   ++cuts_;
+  keep_pending(false);
+}
+
+void Link::keep_pending(bool more) {
   const auto message = std::make_shared<const std::string>(std::exchange(pending_, {}));
-  std::string_view rest = *message;
+  keep(*message, message, more);
+}
+
+/// Divides the bytes into frames. `more`: the message goes on behind them.
+void Link::keep(std::string_view bytes, const std::shared_ptr<const void>& owner, bool more) {
   std::size_t most = options_.frame_bytes + options_.frame_bytes / 4;
-  if (rest.size() > kCrowdedBytes && transport_ != nullptr && transport_->unsent_bytes(peer_) > kCrowdedBytes)
+  if (bytes.size() > kCrowdedBytes && transport_ != nullptr && transport_->unsent_bytes(peer_) > kCrowdedBytes)
     most = std::min(most, kCrowdedBytes);
-  while (!rest.empty()) {
-    const std::size_t n = std::min(rest.size(), most);
-    outbox_.push_back({message, rest.substr(0, n), rest.size() > n});
+  while (!bytes.empty()) {
+    const std::size_t n = std::min(bytes.size(), most);
+    outbox_.push_back({owner, bytes.substr(0, n), more || bytes.size() > n});
     retained_ += n;
-    rest.remove_prefix(n);
+    bytes.remove_prefix(n);
   }
 }
 
@@ -69,7 +88,7 @@ void Link::hello(bool ask, Millis now) {
   if (transport_ == nullptr) return;
   Frame frame = frame_of(FrameKind::hello);
   frame.ask = ask;
-  frame.second = frame.third = true;
+  frame.second = frame.third = frame.fourth = true;
   if (ask) asked_at_ = now;
   told_ = received_;
   transport_->send(peer_, encode_frame(frame));
@@ -167,15 +186,11 @@ void Link::on_data(const Frame& frame, Millis now) {
     user_.on_open();
   }
   const std::uint64_t session = me_.session;
-  if (!frame.more && assembly_.empty()) return user_.on_message(frame.payload);
-  if (assembly_.size() + frame.payload.size() > options_.message_bytes) {
-    return start_over(now);
-  }
-  assembly_ += frame.payload;
+  if (!frame.more && assembly_.empty()) return user_.on_message({frame.payload});
+  if (!assembly_.add(frame.payload, options_.message_bytes)) return start_over(now);
   if (frame.more) return;
-  const std::string whole = std::move(assembly_);
-  assembly_.clear();
-  if (session == me_.session) user_.on_message(whole);
+  MessageAssembly whole = std::exchange(assembly_, {});
+  if (session == me_.session) user_.on_message(whole.finish());
 }
 
 bool Link::confirmed(std::uint64_t received) {
@@ -195,7 +210,7 @@ void Link::lose(Loss loss) {
   pending_.clear();
   ++cuts_;
   outbox_.clear();
-  assembly_.clear();
+  assembly_ = {};
   first_seq_ = 1;
   next_ = retained_ = 0;
   sent_seq_ = 0;

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "cluster/replica/transport.h"
+#include "node/queues/pipe/message_assembly.h"
 #include "node/queues/pipe/wire.h"
 
 #include <deque>
@@ -24,7 +25,7 @@ class LinkUser {
  public:
   virtual ~LinkUser() = default;
   /// One whole message, as it was written between two cuts.
-  virtual void on_message(std::string_view bytes) = 0;
+  virtual void on_message(const LinkMessage& message) = 0;
   virtual void on_loss(Loss loss) = 0;
   /// The first time in a session that both sides know each other.
   virtual void on_open() = 0;
@@ -51,11 +52,17 @@ class Link {
 
   /// Where the next operation goes. Whole operations only between cuts.
   std::string& out() { return pending_; }
+  /// Call before an operation with this many bytes of records. A large one begins a message.
+  void prepare(std::size_t bytes) {
+    if (bytes >= MessageAssembly::kLargeBytes) cut();
+  }
+  /// Appends bytes to out(). Large ones are not copied if the block that holds them is given.
+  void append(std::string_view bytes, const BlockRef* block);
   /// Ends a message here.
   void cut();
   /// How often a message ended: operations that belong together compare it.
   std::uint64_t cuts() const { return cuts_; }
-  bool full() const { return pending_.size() >= options_.frame_bytes; }
+  bool full() const { return pending_.size() >= options_.frame_bytes || (!outbox_.empty() && outbox_.back().more); }
   /// End of a turn: sends what there is.
   void flush(Millis now);
 
@@ -78,16 +85,20 @@ class Link {
   bool second() const { return version_ >= 2; }
   /// The peer of this session is known to take operations of version 3.
   bool third() const { return opened_ && version_ >= 3; }
+  /// The same for version 4.
+  bool fourth() const { return opened_ && version_ >= 4; }
   std::uint64_t peer_incarnation() const { return known_.incarnation; }
   std::uint64_t session() const { return me_.session; }
 
  private:
   struct Kept {
-    std::shared_ptr<const std::string> message;  ///< its frames and the transport share it
+    std::shared_ptr<const void> message;  ///< its frames and the transport share it
     std::string_view payload;
     bool more;
   };
 
+  void keep(std::string_view bytes, const std::shared_ptr<const void>& owner, bool more);
+  void keep_pending(bool more);
   void hello(bool ask, Millis now);
   void on_hello(const Frame& frame, Millis now);
   void on_data(const Frame& frame, Millis now);
@@ -122,7 +133,7 @@ class Link {
   std::uint64_t told_{0};        ///< the peer heard that we have these
   std::size_t untold_bytes_{0};
   Millis told_at_{0};
-  std::string assembly_;
+  MessageAssembly assembly_;
 };
 
 }  // namespace warren::broker::pipe

@@ -1,6 +1,7 @@
 #include "node/queues/pipe/pipes.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 namespace warren::broker::pipe {
@@ -78,8 +79,10 @@ struct Pipes::Peer final : LinkUser {
         id(id),
         since(pipes.host_.pipe_now()) {}
 
-  void on_message(std::string_view bytes) override {
-    BlockRef block;  // a copy of `bytes`, for the operations whose messages are kept with it
+  void on_message(const LinkMessage& message) override {
+    const std::string_view bytes = message.bytes;
+    home.begin_message(message.records);
+    BlockRef block = message.whole;  // holds `bytes`, for the operations whose messages are kept with it
     const std::uint64_t session = link.session();
     In in(bytes);
     bool good = true;
@@ -141,6 +144,12 @@ struct Pipes::Peer final : LinkUser {
         (void)in.num(), (void)in.text();
         tell_own();
         return in.ok();
+      case Op::memory: {
+        (void)in.num();
+        In number(in.text());
+        memory_room = number.num(kPlentyOfRoom);
+        return number.ok();
+      }
       case Op::alarms: {
         const std::string node(in.text());
         const std::uint64_t n = in.num(in.remaining());
@@ -165,6 +174,7 @@ struct Pipes::Peer final : LinkUser {
     all.host_.own_lost(id);
     if (!alarms_of.empty()) all.host_.node_alarms(alarms_of, {});
     alarms_of.clear();
+    memory_room = told_room = kPlentyOfRoom;
     since = all.host_.pipe_now();
   }
 
@@ -173,6 +183,14 @@ struct Pipes::Peer final : LinkUser {
     client.set_reachable(true);
     client.tell_alarms(all.node_, all.alarms_);
     tell_own();
+  }
+
+  void tell_memory_room() {
+    if (told_room == all.memory_room_ || !link.fourth() || !client.reachable()) return;
+    told_room = all.memory_room_;
+    std::string number;
+    Out(number).num(told_room);
+    client.tell(Op::memory, number, {});
   }
 
   void tell_own() {
@@ -189,6 +207,8 @@ struct Pipes::Peer final : LinkUser {
   std::string alarms_of;
   bool lacks_own{false};  ///< of its own queues some could not be taken
   Millis own_asked{0};
+  std::uint64_t memory_room{kPlentyOfRoom};  ///< as the peer has told
+  std::uint64_t told_room{kPlentyOfRoom};    ///< as this node has told the peer
 };
 
 // ---- Pipes --------------------------------------------------------------------------------------------
@@ -249,6 +269,7 @@ void Pipes::tick() {
       p->own_asked = now;
       p->client.tell(Op::own_wanted, "", {});
     }
+    p->tell_memory_room();
     p->home.tick(now);
     p->client.pump();
     p->home.end_turn();
@@ -358,6 +379,18 @@ void Pipes::set_alarms(const std::string& node, std::vector<std::string> resourc
   if (resources == alarms_) return;
   alarms_ = std::move(resources);
   for (auto& [id, p] : peers_) p->client.tell_alarms(node_, alarms_);
+}
+
+/// The peers are told with the next tick.
+void Pipes::set_memory_room(std::uint64_t bytes) {
+  constexpr std::uint64_t kStep = 1 << 20, kEnough = std::uint64_t{2} << 30;
+  memory_room_ = bytes >= kEnough ? kPlentyOfRoom : std::bit_floor(bytes / kStep) * kStep;
+}
+
+std::uint64_t Pipes::least_memory_room() const {
+  std::uint64_t least = kPlentyOfRoom;
+  for (const auto& [id, p] : peers_) least = std::min(least, p->memory_room);
+  return least;
 }
 
 void Pipes::pump() {

@@ -129,6 +129,10 @@ class Pipes {
   void ask_own();
   /// The alarms of this node, all of them (ALM-04).
   void set_alarms(const std::string& node, std::vector<std::string> resources);
+  /// Tells the peers how many bytes this node has left below its memory watermark.
+  void set_memory_room(std::uint64_t bytes);
+  /// The least that a peer has told of itself. It is huge while all peers have plenty.
+  std::uint64_t least_memory_room() const;
   /// Hands buffered deliveries to sinks that can take again: early in a turn.
   void pump();
   /// Sends what there is to send: the end of a turn.
@@ -150,6 +154,8 @@ class Pipes {
   PendingAnnouncements own_told_;
   std::string node_;
   std::vector<std::string> alarms_;
+  static constexpr std::uint64_t kPlentyOfRoom = std::uint64_t{1} << 60;
+  std::uint64_t memory_room_{kPlentyOfRoom};  ///< rounded, so that it seldom changes
 };
 
 }  // namespace warren::broker::pipe

@@ -19,7 +19,7 @@ std::uint64_t In::num() {
 
 namespace {
 
-constexpr std::uint8_t kAsk = 1, kMore = 2, kSecond = 4, kThird = 8;  // others are ignored
+constexpr std::uint8_t kAsk = 1, kMore = 2, kSecond = 4, kThird = 8, kFourth = 16;  // others are ignored
 
 }  // namespace
 
@@ -30,7 +30,7 @@ std::string encode_frame(const Frame& frame) {
   out.u8(kVersion);
   out.u8(static_cast<std::uint8_t>(frame.kind));
   out.u8(static_cast<std::uint8_t>((frame.ask ? kAsk : 0) | (frame.more ? kMore : 0) | (frame.second ? kSecond : 0) |
-                                   (frame.third ? kThird : 0)));
+                                   (frame.third ? kThird : 0) | (frame.fourth ? kFourth : 0)));
   out.fixed(frame.from.incarnation);
   out.num(frame.from.session);
   out.fixed(frame.about.incarnation);
@@ -59,6 +59,7 @@ std::optional<Frame> decode_frame(std::string_view bytes) {
   frame.more = (flags & kMore) != 0;
   frame.second = (flags & kSecond) != 0;
   frame.third = (flags & kThird) != 0;
+  frame.fourth = (flags & kFourth) != 0;
   frame.payload = in.raw(in.remaining());
   if (frame.kind != FrameKind::data && !frame.payload.empty()) return std::nullopt;
   if (frame.kind == FrameKind::data && frame.seq == 0) return std::nullopt;
@@ -148,22 +149,26 @@ ConsumerSpec take_consumer(In& in) {
   return spec;
 }
 
-void put_delivery(Out& out, const Delivery& delivery) {
+void put_delivery_head(Out& out, const Delivery& delivery) {
   out.num(delivery.position);
   out.u8(static_cast<std::uint8_t>((delivery.redelivered ? 1 : 0) | (delivery.delivery_count > 0 ? 2 : 0) |
                                    (delivery.failed_count > 0 ? 4 : 0)));
   if (delivery.delivery_count > 0) out.num(delivery.delivery_count);
   if (delivery.failed_count > 0) out.num(delivery.failed_count);
-  out.raw(delivery.message.record());
 }
 
-Delivery take_delivery(In& in, const BlockRef& block) {
+Delivery take_delivery_head(In& in) {
   Delivery d;
   d.position = in.num();
   const std::uint8_t flags = in.u8();
   d.redelivered = (flags & 1) != 0;
   if ((flags & 2) != 0) d.delivery_count = static_cast<std::uint32_t>(in.num(UINT32_MAX));
   if ((flags & 4) != 0) d.failed_count = static_cast<std::uint32_t>(in.num(UINT32_MAX));
+  return d;
+}
+
+Delivery take_delivery(In& in, const BlockRef& block) {
+  Delivery d = take_delivery_head(in);
   if (!in.ok()) return d;
   const auto message = record_at(*block, in.offset());
   if (!message) {

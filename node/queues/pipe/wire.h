@@ -93,6 +93,7 @@ struct Frame {
   bool second{false};      ///< hello: the sender takes the operations of version 2, too
   std::string_view payload;
   bool third{false};       ///< hello: and those of version 3
+  bool fourth{false};      ///< hello: and those of version 4
 };
 
 std::string encode_frame(const Frame& frame);
@@ -126,6 +127,7 @@ enum class Op : std::uint8_t {
   alarms = 22,      ///< node name, resources
   own = 23,         ///< request or 0, command: about a queue of the sender's own (metadata::NodeLocalQueues)
   own_wanted = 24,  ///< 0, "": all of those again
+  memory = 25,      ///< version 4: 0, a number as text: the sender's bytes below its watermark
   // from the home node to the client's node
   answered = 30,    ///< n, n x (id, rejected numbers)
   answer = 31,      ///< request, error, value
@@ -155,8 +157,9 @@ std::vector<Holding> take_holdings(In& in);
 void put_consumer(Out& out, const ConsumerSpec& spec);
 ConsumerSpec take_consumer(In& in);
 
-/// Position, flags and the record as it stands.
-void put_delivery(Out& out, const Delivery& delivery);
+/// Position and flags. The record follows as it stands.
+void put_delivery_head(Out& out, const Delivery& delivery);
+Delivery take_delivery_head(In& in);
 /// `block` holds the bytes that `in` reads, from its first byte.
 Delivery take_delivery(In& in, const BlockRef& block);
 
