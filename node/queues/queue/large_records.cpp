@@ -1,9 +1,11 @@
 #include "node/queues/queue/large_records.h"
 
 #include <algorithm>
+#include <cstring>
 #include <utility>
 
 #include "base/bytes.h"
+#include "node/message/message.h"
 #include "node/queues/queue/log_codec.h"
 #include "node/queues/queue/varint.h"
 
@@ -13,6 +15,8 @@ namespace {
 
 constexpr std::size_t kHead = 2;  // version and kind
 constexpr std::uint8_t kRowVersion = 1;
+// The head of an enqueue record and the header of its first message lie within these bytes.
+constexpr std::size_t kRecordFrontBytes = 4096;
 // Room for the largest message. Pages that are reserved but never written take no memory.
 constexpr std::size_t kLargestRecordBytes = (std::size_t{512} << 20) + kPieceBytes;
 
@@ -102,42 +106,75 @@ bool is_piece(const raft::Slice& entry) {
   return is(entry, codec::Kind::piece) || is(entry, codec::Kind::last_piece);
 }
 
-/// On the leader the tails of the pieces are neighbours in the publisher's block, so they only
-/// extend a view. On a follower each piece is copied as it comes, and its entry can then be freed.
-void LargeRecords::Unfinished::add(std::string_view bytes, const raft::Slice& entry) {
-  if (bytes.empty() && !tail.empty() && tail.data() + tail.size() == entry.tail.data()) {
-    tail = {tail.data(), tail.size() + entry.tail.size()};
-    owners.push_back(entry.owner);
-    return;
+void LargeRecords::Unfinished::add(std::string_view bytes) {
+  const auto keep_up_to = [&](std::size_t size) {
+    const std::string_view part = bytes.substr(0, size - kept.size());
+    kept.append(part);
+    bytes.remove_prefix(part.size());
+  };
+  if (kept.size() < kRecordFrontBytes) {
+    keep_up_to(kRecordFrontBytes);
+    if (kept.size() == kRecordFrontBytes) find_body();
   }
-  if (!tail.empty() || entry.tail.empty()) joined.reserve(kLargestRecordBytes);
-  joined.append(tail).append(bytes);
-  tail = entry.tail;
-  owners = {entry.owner};
+  if (omitted < to_omit) {
+    keep_up_to(omit_at);
+    const std::size_t skipped = std::min(bytes.size(), to_omit - omitted);
+    omitted += skipped;
+    bytes.remove_prefix(skipped);
+  }
+  kept.append(bytes);
 }
 
-Result<std::optional<raft::Slice>> LargeRecords::take(raft::Index index, const raft::Slice& entry) {
+/// A large message has a record of its own. Any other record is kept whole.
+void LargeRecords::Unfinished::find_body() {
+  const auto kind = codec::kind_of(kept);
+  if (!kind || !codec::has_messages(*kind)) return;
+  const auto head = codec::decode_enqueue(kept);
+  if (!head || head->head_bytes + sizeof(RecordHeader) > kept.size()) return;
+  message_at = head->head_bytes;
+  const RecordHeader header = MessageView(kept.data() + message_at).header();
+  const std::size_t body_at =
+      message_at +
+      record_bytes(header.exchange_size, header.routing_key_size, header.props_size, 0);
+  const std::size_t body_end = body_at + header.body_size;
+  omit_at = std::max(body_at, kept.size());
+  to_omit = body_end - std::min(body_end, omit_at);
+}
+
+AbridgedRecord LargeRecords::Unfinished::finish() {
+  if (omitted != 0) {
+    RecordHeader header = MessageView(kept.data() + message_at).header();
+    header.record_size -= static_cast<std::uint32_t>(omitted);
+    header.body_size -= static_cast<std::uint32_t>(omitted);
+    std::memcpy(kept.data() + message_at, &header, sizeof header);
+  }
+  // A record that ends within its body stays too short for the size in its header.
+  return {raft::Slice::of(std::move(kept)), omitted};
+}
+
+Result<std::optional<AbridgedRecord>> LargeRecords::take(raft::Index index,
+                                                         const raft::Slice& entry) {
   if (is(entry, codec::Kind::piece)) {
     // A gap is the first entry of a new leader, which the state machine does not see. The pieces
     // before it belong to a record that was never finished.
     if (!open_ || open_->indexes.back() + 1 != index) open_ = std::make_shared<Unfinished>();
     open_->indexes.push_back(index);
-    open_->add(entry.bytes.substr(kHead), entry);
-    return std::optional<raft::Slice>();
+    open_->add(entry.bytes.substr(kHead));
+    open_->add(entry.tail);
+    return std::optional<AbridgedRecord>();
   }
   const auto open = std::exchange(open_, {});
   // A leader failed mid-record.
-  if (!is(entry, codec::Kind::last_piece)) return std::optional(entry);
+  if (!is(entry, codec::Kind::last_piece)) return std::optional(AbridgedRecord{entry, 0});
   ByteReader in(entry.bytes.substr(kHead));
   const std::uint64_t pieces = take_varint(in);
   if (!in.ok() || !open || pieces != open->indexes.size() ||
       open->indexes.front() != index - pieces)
     return damaged();
-  open->add(in.bytes(in.remaining()), entry);
+  open->add(in.bytes(in.remaining()));
+  open->add(entry.tail);
   pieces_[index] = pieces;
-  // The tail is kept apart only if it holds the messages, and the joined part their head.
-  if (open->joined.size() >= kPieceBytes) open->joined.append(std::exchange(open->tail, {}));
-  return std::optional(raft::Slice{open, open->joined, open->tail});
+  return std::optional(open->finish());
 }
 
 void LargeRecords::keep(const std::vector<raft::Index>& live) {

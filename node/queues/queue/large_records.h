@@ -38,13 +38,19 @@ using FetchEntry = std::function<Result<raft::Slice>(raft::Index)>;
 /// `fetch`.
 Result<raft::Slice> whole_record(raft::Index index, raft::Slice last, const FetchEntry& fetch);
 
+/// A record as a replica applies it. A replica keeps no bodies, so most of the body of a large
+/// message is left out, and the header of that message states the smaller size.
+struct AbridgedRecord : raft::Slice {
+  std::uint64_t omitted_bytes{0};
+};
+
 /// Tracks the records of a replica that span several entries. Owner: the replica's state machine.
 /// Invariant: the number of entries is known for each such record that may be live.
 class LargeRecords {
  public:
-  /// Takes the next log entry. Returns the whole record, or nothing while pieces are missing.
+  /// Takes the next log entry. Returns the record, or nothing while pieces are missing.
   /// Errors: corruption.
-  Result<std::optional<raft::Slice>> take(raft::Index index, const raft::Slice& entry);
+  Result<std::optional<AbridgedRecord>> take(raft::Index index, const raft::Slice& entry);
   /// Forgets the records that are not in `live` (ascending).
   void keep(const std::vector<raft::Index>& live);
   /// Returns `live` together with the indexes of its records' other pieces.
@@ -58,14 +64,17 @@ class LargeRecords {
   Result<void> restore(std::string_view row, const FetchEntry& fetch);
 
  private:
-  /// The pieces of an incomplete record. Its bytes so far are `joined`, followed by `tail`.
+  /// The pieces of an incomplete record, without the body of its first message.
   struct Unfinished {
-    void add(std::string_view bytes, const raft::Slice& entry);
+    void add(std::string_view bytes);
+    void find_body();
+    AbridgedRecord finish();
 
     std::vector<raft::Index> indexes;
-    std::string joined;
-    std::string_view tail;
-    std::vector<std::shared_ptr<const void>> owners;  ///< of `tail`
+    std::string kept;
+    std::size_t message_at{0};  ///< in `kept`
+    std::size_t omit_at{0};     ///< the size of `kept` at which bytes are left out
+    std::size_t to_omit{0}, omitted{0};
   };
 
   LazyContainer<std::map<raft::Index, std::uint64_t>>

@@ -213,8 +213,9 @@ class Ledger {
   Result<void> restore(const std::vector<std::pair<std::string, std::string>>& rows);
   /// `levels` = priority levels of the queue.
   /// With `messages`, `record` is only the head of the enqueue record that they belong to.
+  /// `omitted`: as in AbridgedRecord.
   Result<void> replay(LogIndex index, std::string_view record, unsigned levels,
-                      std::string_view messages = {});
+                      std::string_view messages = {}, std::uint64_t omitted = 0);
   /// Ends recovery and gives the live positions; those below watermark() may have been delivered.
   IntervalSet recovered();
 
@@ -313,7 +314,7 @@ class Ledger {
   Result<void> restore_chunk(std::string_view value);
   const Appended* appended_at(LogIndex index);
   Result<void> replay_enqueue(LogIndex index, std::string_view record, unsigned levels,
-                              std::string_view messages);
+                              std::string_view messages, std::uint64_t omitted);
   bool replay_remove(const codec::Remove& remove);
   std::uint64_t forget_recovered(Range piece, bool purged);
 

@@ -87,7 +87,7 @@ Result<void> Ledger::restore_chunk(std::string_view value) {
   return {};
 }
 
-Result<void> Ledger::replay(LogIndex index, std::string_view record, unsigned levels, std::string_view messages) {
+Result<void> Ledger::replay(LogIndex index, std::string_view record, unsigned levels, std::string_view messages, std::uint64_t omitted) {
   if (index <= covers_) return {};
   Recorded& r = recording();
   if (index <= r.index && r.index != covers_) return damaged("records out of order");
@@ -102,12 +102,12 @@ Result<void> Ledger::replay(LogIndex index, std::string_view record, unsigned le
   r.index = index;
   if (led_)
     while (!copy_->unrecorded.empty() && copy_->unrecorded.front().first <= index) copy_->unrecorded.pop_front();
-  log_bytes_ += record.size() + messages.size();
+  log_bytes_ += record.size() + messages.size() + omitted;
   switch (*kind) {
     case codec::Kind::enqueue:
     case codec::Kind::sequenced:
     case codec::Kind::loaded:
-      return replay_enqueue(index, record, levels, messages);
+      return replay_enqueue(index, record, levels, messages, omitted);
     case codec::Kind::returned: {
       auto returned = codec::decode_returned(record);
       if (!returned) return returned.error();
@@ -147,7 +147,7 @@ const Ledger::Appended* Ledger::appended_at(LogIndex index) {
   return !appended.empty() && appended.front().index == index ? &appended.front() : nullptr;
 }
 
-Result<void> Ledger::replay_enqueue(LogIndex index, std::string_view record, unsigned levels, std::string_view messages) {
+Result<void> Ledger::replay_enqueue(LogIndex index, std::string_view record, unsigned levels, std::string_view messages, std::uint64_t omitted) {
   auto head = codec::decode_enqueue(record);
   if (!head) return head.error();
   Recorded& r = recording();
@@ -158,10 +158,10 @@ Result<void> Ledger::replay_enqueue(LogIndex index, std::string_view record, uns
   run.count = head->count;
   run.live = head->count;
   run.index = index;
-  run.bytes = static_cast<std::uint32_t>(std::min<std::size_t>(rest.size(), Run::kMaxBytes));
+  run.bytes = static_cast<std::uint32_t>(std::min<std::size_t>(rest.size() + omitted, Run::kMaxBytes));
   RunExtra extra;
   bool leveled = false;
-  std::uint64_t body_bytes = 0;
+  std::uint64_t body_bytes = omitted;
   const Appended* known = appended_at(index);
   if (known != nullptr) {
     body_bytes = known->body_bytes;

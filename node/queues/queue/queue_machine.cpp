@@ -57,13 +57,13 @@ void QueueMachine::apply(const replica::Command& command) {
   auto record = large_.take(command.index, command.body);
   if (!record) return owner_.on_unreadable(record.error());
   if (!*record) return;
-  if (!(*record)->tail.empty() && !has_messages_as_tail(**record)) *record = (*record)->joined();
+  const AbridgedRecord& taken = **record;
   Ledger& ledger = awake();
   // A reassembled record cannot be fetched again.
-  const bool in_pieces = (*record)->bytes.data() != command.body.bytes.data();
+  const bool in_pieces = taken.bytes.data() != command.body.bytes.data();
   do {
-    if (auto done = ledger.replay(command.index, (*record)->bytes, kLevels, (*record)->tail); !done)
-      return owner_.on_unreadable(done.error());
+    auto done = ledger.replay(command.index, taken.bytes, kLevels, taken.tail, taken.omitted_bytes);
+    if (!done) return owner_.on_unreadable(done.error());
   } while (in_pieces && ledger.recorded().unfinished);
 }
 

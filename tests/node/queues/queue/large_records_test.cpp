@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "node/message/message.h"
+#include "node/queues/queue/log_codec.h"
 
 namespace warren::broker {
 namespace {
@@ -82,21 +83,42 @@ TEST_F(LargeRecordsTest, ThePiecesOfALargeMessageAreNotCopiedOnTheLeader) {
   log = entries_of("head ", block->bytes(), block);
   ASSERT_EQ(log.size(), 7U);
   EXPECT_TRUE(whole_record(7, log[6], fetch())->bytes == "head " + large);
-  LargeRecords leader, follower;
-  for (raft::Index index = 1; index < 7; ++index) {
-    EXPECT_FALSE(*leader.take(index, log[index - 1]));
-    const raft::Slice& sent = log[index - 1];
-    const auto copy = raft::Slice::of(std::string(sent.bytes).append(sent.tail));
-    const std::size_t head = sent.bytes.size();
-    EXPECT_FALSE(
-        *follower.take(index, {copy.owner, copy.bytes.substr(0, head), copy.bytes.substr(head)}));
+  const char* next = block->data();
+  for (const raft::Slice& entry : log) {
+    EXPECT_EQ(static_cast<const void*>(entry.tail.data()), next);
+    next += entry.tail.size();
   }
-  const auto led = leader.take(7, log[6]), followed = follower.take(7, log[6]);
-  ASSERT_TRUE(led && *led && followed && *followed);
-  EXPECT_EQ((*led)->bytes, "head ");
-  EXPECT_EQ(static_cast<const void*>((*led)->tail.data()), block->data());
-  EXPECT_EQ((*led)->tail.size(), block->bytes().size());
-  EXPECT_TRUE((*followed)->joined().bytes == (*led)->joined().bytes);
+}
+
+TEST_F(LargeRecordsTest, ALM_01_AReplicaKeepsNeitherTheBodyNorThePiecesOfALargeMessage) {
+  for (const std::size_t props_bytes : {2, 20'000}) {
+    const std::string props(props_bytes, '\0');
+    const NativeSection native{NativeFormat::mqtt, "behind the body"};
+    BlockRef block = Block::make(record_bytes(1, 3, props.size(), large.size() + 100));
+    RecordHeader header{};
+    header.body_size = static_cast<std::uint32_t>(large.size());
+    large.copy(append_record(*block, header, "x", "key", props, large.size()), large.size());
+    append_native(*block, block->data(), native);
+    const std::string head = codec::encode_enqueue(1, 1, 1);
+    log = entries_of(head, block->bytes(), block);
+    LargeRecords records;
+    for (raft::Index index = 1; index < log.size(); ++index)
+      EXPECT_FALSE(*records.take(index, log[index - 1]));
+    const raft::Index last_index = log.size();
+    const raft::Slice last = raft::Slice::of(std::string(log.back().bytes).append(log.back().tail));
+    log.clear();
+    EXPECT_FALSE(block->shared());
+    const auto taken = records.take(last_index, last);
+    ASSERT_TRUE(taken && *taken);
+    const AbridgedRecord& record = **taken;
+    EXPECT_LT(record.size(), props_bytes + 5'000);
+    EXPECT_EQ(record.size() + record.omitted_bytes, head.size() + block->size());
+    ASSERT_TRUE(MessageView::valid(record.bytes.substr(head.size())));
+    const MessageView message(record.bytes.data() + head.size());
+    EXPECT_EQ(message.body_size() + record.omitted_bytes, large.size());
+    EXPECT_EQ(message.props(), props);
+    EXPECT_EQ(message.native(), native);
+  }
 }
 
 TEST_F(LargeRecordsTest, PiecesOfALeaderThatFellAreForgotten) {
