@@ -14,11 +14,29 @@ void FlowControl::set_memory_room(std::uint64_t bytes) {
   memory_share_ = std::max(bytes / kGrowth, kLeast);
   turn_bytes_ = std::min(memory_share_, kBytesPerTurn);
   unmeasured_ = 0;
+  memory_room_ = bytes;
   large_bodies_.set_room(memory_share_);
+  broker_.pipes().set_memory_room(bytes);
 }
 
-bool FlowControl::admits_body(const Client& client, std::uint64_t missing, std::uint64_t received) {
-  return large_bodies_.may_send(client.id(), missing, received, broker_.steady_ms());
+/// A node may pass its watermark by one message of the maximum size. Another node receives the body
+/// without asking, behind the bytes that are already on their way from here.
+std::uint64_t FlowControl::large_body_limit() const {
+  if (broker_.alarms().any()) return 0;
+  const auto left = [](std::uint64_t room, std::uint64_t taken) {
+    return room - std::min(room, taken);
+  };
+  const std::uint64_t beyond = broker_.options().max_message_size;
+  const std::uint64_t here = left(memory_room_ + beyond, unmeasured_);
+  const std::uint64_t elsewhere =
+      left(broker_.pipes().least_memory_room() + beyond, broker_.queues().waiting_bytes());
+  return left(std::min(here, elsewhere), kBodyOverheadBytes);
+}
+
+bool FlowControl::admits_body(const Client& client, std::uint64_t missing, std::uint64_t received,
+                              InAlarm in_alarm) {
+  if (missing > LargeBodyAdmission::kLargeBytes) large_bodies_.set_limit(large_body_limit());
+  return large_bodies_.may_send(client.id(), missing, received, broker_.steady_ms(), in_alarm);
 }
 
 void FlowControl::end_body(std::uint64_t client) {
@@ -29,6 +47,7 @@ void FlowControl::end_body(std::uint64_t client) {
 void FlowControl::admit_large_bodies() {
   if (!large_bodies_.has_waiting()) return;
   if (closed_ || broker_.alarms().any()) return large_bodies_.excuse_delay(broker_.steady_ms());
+  large_bodies_.set_limit(large_body_limit());
   for (const std::uint64_t id : large_bodies_.admit(broker_.steady_ms()))
     if (Client* client = broker_.clients().find(id)) client->gate_changed();
 }

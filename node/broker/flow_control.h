@@ -23,6 +23,9 @@ class FlowControl {
   static constexpr std::size_t kCopiesPerTurn = 32'768;
   /// About a millisecond of copying and checksums.
   static constexpr std::uint64_t kBytesPerTurn = 4 << 20;
+  /// The memory that a large body needs beside its own bytes: the store's write buffer while memory
+  /// is short, the buffers of a flush, and the parts that are being copied.
+  static constexpr std::uint64_t kBodyOverheadBytes = 20 << 20;
 
   explicit FlowControl(Broker& broker) : broker_(broker) {}
 
@@ -39,7 +42,14 @@ class FlowControl {
   }
   /// Whether the node has memory for a body of which `missing` bytes are still to come. `received`
   /// is the total of bytes received from the client. If not, Client::gate_changed follows.
-  bool admits_body(const Client& client, std::uint64_t missing, std::uint64_t received);
+  bool admits_body(const Client& client, std::uint64_t missing, std::uint64_t received,
+                   InAlarm in_alarm = InAlarm::continues);
+  /// Whether the client is sending a large body that has been admitted.
+  bool has_admitted_body(const Client& client) const {
+    return large_bodies_.is_admitted(client.id());
+  }
+  /// Whether a large body waits for memory.
+  bool has_waiting_body() const { return large_bodies_.has_waiting(); }
   /// Call when a client has completed or abandoned a large body.
   void end_body(std::uint64_t client);
   /// Counts bytes that were read from a client, or that queues will have to copy or write.
@@ -81,11 +91,13 @@ class FlowControl {
   }
   bool still_waits(const FlowState& state) const;
   void defer(Client& client);
+  std::uint64_t large_body_limit() const;
   void admit_large_bodies();
 
   Broker& broker_;
   bool closed_{false};  // for all publishers
   std::uint64_t turn_{1};
+  std::uint64_t memory_room_{std::uint64_t{1} << 60};  // below the watermark, as last measured
   std::uint64_t memory_share_{~std::uint64_t{0}};  // bytes of the free memory that may be in flight
   std::uint64_t unmeasured_{0};                    // bytes counted since the memory was measured
   std::uint64_t turn_bytes_{kBytesPerTurn};

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <tuple>
 
+#include "node/broker/large_body_admission.h"
+
 namespace warren::broker {
 
 void PartialMessageGate::look(std::uint64_t excess, std::uint64_t most) {
@@ -17,8 +19,11 @@ void PartialMessageGate::look(std::uint64_t excess, std::uint64_t most) {
   if (turn_ != 0) return;
   std::uint64_t here = 0;
   auto next = clients_.end();
+  // A large body that has hardly begun may still wait for its admission, so it comes last.
   const auto rank = [](const Client& client) {
-    return std::tuple(client.passed_over, client.left);
+    constexpr std::uint64_t kLarge = LargeBodyAdmission::kLargeBytes;
+    return std::tuple(client.passed_over, client.here < kLarge && client.left > kLarge,
+                      client.left);
   };
   for (auto at = clients_.begin(); at != clients_.end(); ++at) {
     here += at->second.here;

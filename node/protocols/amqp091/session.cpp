@@ -173,7 +173,8 @@ amqp::PublishGate Session::body_gate() {
   if (!alarms.any()) {
     FlowControl& flow = broker().flow();
     const bool open =
-        flow.admits_body(*this, connection_.half_received().least_left, traffic().recv_oct) &&
+        flow.admits_body(*this, connection_.half_received().least_left, traffic().recv_oct,
+                         InAlarm::stops) &&
         flow.admits_part(*this);
     return open ? amqp::PublishGate::open : amqp::PublishGate::flow;
   }

@@ -63,5 +63,37 @@ TEST_F(LargeBodyAdmissionTest, ALM_01_OtherMessagesDoNotKeepAnAbandonedReservati
   EXPECT_EQ(admission.admit(0), Clients{2});
 }
 
+TEST_F(LargeBodyAdmissionTest, ALM_01_BodiesWaitWhileTheirSumExceedsTheLimit) {
+  admission.set_limit(20 << 20);
+  EXPECT_TRUE(ask(1, 16));
+  EXPECT_FALSE(ask(2, 8));
+  EXPECT_EQ(admission.admit(0), Clients{});
+  EXPECT_TRUE(ask(1, 12, 4));
+  EXPECT_EQ(admission.admit(0), Clients{2});
+}
+
+TEST_F(LargeBodyAdmissionTest, ALM_01_ABodyAboveTheLimitIsAdmittedAloneOnceTheNodeHasSettled) {
+  constexpr Millis kSettle = LargeBodyAdmission::kSettleMs;
+  admission.set_limit(0);
+  EXPECT_FALSE(ask(1, 16));
+  EXPECT_FALSE(ask(2, 16));
+  EXPECT_EQ(admission.admit(kSettle - 1), Clients{});
+  EXPECT_EQ(admission.admit(kSettle), Clients{1});
+  EXPECT_EQ(admission.admit(kSettle + 500), Clients{});
+  admission.forget(1);
+  EXPECT_EQ(admission.admit(2 * kSettle + 499), Clients{});
+  EXPECT_EQ(admission.admit(2 * kSettle + 500), Clients{2});
+}
+
+TEST_F(LargeBodyAdmissionTest, ALM_01_ASlowBodyThatNoAlarmStopsCountsUntilItsClientIsSilent) {
+  constexpr Millis kSilence = LargeBodyAdmission::kSilenceMs;
+  admission.set_limit(20 << 20);
+  EXPECT_TRUE(admission.may_send(1, 16 << 20, 0, 0, InAlarm::continues));
+  EXPECT_FALSE(ask(2, 16));
+  EXPECT_TRUE(admission.may_send(1, (16 << 20) - 1, 1, kSilence - 1, InAlarm::continues));
+  EXPECT_EQ(admission.admit(2 * kSilence - 2), Clients{});
+  EXPECT_EQ(admission.admit(2 * kSilence - 1), Clients{2});
+}
+
 }  // namespace
 }  // namespace warren::broker
