@@ -79,18 +79,20 @@ void move_leads(const AdminCall& call, std::vector<LeadMove> waiting,
         });
 }
 
-void await_lead(const AdminCall& call, const LeadMove& move, Millis since) {
+void await_lead(const AdminCall& call, const LeadMove& move, Millis since,
+                const json::object& answer) {
   if (!call.goes_on()) return;
   constexpr Millis kLongest = 5'000, kToAnswer = 300;
   const Millis until =
       since + call.within(kLongest + call.app->queue_groups().syncs_ms(10)) - kToAnswer;
-  if (call.broker().queues().leader_of(move.uid) == move.to) return call.sink->done(json::object{});
+  if (call.broker().queues().leader_of(move.uid) == move.to) return call.sink->done(answer);
   if (call.node.loop().steady_ms() >= until)
     return call.sink->fail(
         Errc::unavailable,
         fmt::format("node {} has not taken the lead: its copy is behind or out of reach",
                     call.app->member_name(move.to)));
-  later(call.node, call.sink, kLook, [call, move, since] { await_lead(call, move, since); });
+  later(call.node, call.sink, kLook,
+        [call, move, since, answer] { await_lead(call, move, since, answer); });
 }
 
 /// The row of one replica. This node knows its own replica fully, and the others only as far as a
@@ -298,7 +300,8 @@ void remove_copy(AdminCall& call, const metadata::QueueDef& def, const std::stri
               });
 }
 
-void hand_over_lead(AdminCall& call, const metadata::QueueDef& def, const std::string& node) {
+void hand_over_lead(AdminCall& call, const metadata::QueueDef& def, const std::string& node,
+                    const json::object& answer) {
   const std::uint64_t leader = call.broker().queues().leader_of(def.uid);
   const auto* from = member_of(call, leader);
   const auto* to = call.broker().catalogue().find_member(std::string_view(node));
@@ -307,7 +310,7 @@ void hand_over_lead(AdminCall& call, const metadata::QueueDef& def, const std::s
   if (to == nullptr ||
       std::find(def.replicas.begin(), def.replicas.end(), to->id) == def.replicas.end())
     return call.sink->fail(Errc::not_found, fmt::format("node {} has no copy of the queue", node));
-  if (leader == to->id) return call.sink->done(json::object{});
+  if (leader == to->id) return call.sink->done(answer);
   if (call.app->group()->suspected(raft::NodeId(to->id)) ||
       call.app->maintenance().rests(raft::NodeId(to->id)))
     return call.sink->fail(Errc::unavailable,
@@ -316,12 +319,12 @@ void hand_over_lead(AdminCall& call, const metadata::QueueDef& def, const std::s
     return call.sink->fail(Errc::conflict,
                            "the second of two copies has no vote; it leads when the first one's "
                            "node is drained or stopped");
-  const auto begun = [call, since = call.node.loop().steady_ms(),
+  const auto begun = [call, answer, since = call.node.loop().steady_ms(),
                       move = LeadMove{def.uid, leader, to->id}](const Result<void>& result) {
     if (!result) return call.sink->fail(result.error().code, result.error().text);
     // A calling node waits for the outcome itself.
     call.sink->peer().role == "node" ? call.sink->done(json::object{})
-                                     : await_lead(call, move, since);
+                                     : await_lead(call, move, since, answer);
   };
   if (raft::NodeId(leader) == call.app->group()->self()) {
     call.node.loop().want_turn();

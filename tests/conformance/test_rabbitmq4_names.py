@@ -147,8 +147,12 @@ def test_R4_6_9_11_commands_and_routes(env):
     eq(node.ctl("list_connections", "user", "container_id", "--silent").out.split(), ["guest"])
     eq(re.findall(r"101 B - 1 KB\W+(\d+)\W+([\d.]+)", node.ctl("message_size_stats").out), [("1", "100.00")])
     eq(node.ctl("force_checkpoint", "--silent").out.split(), ["/", "quorum", "ok"])
-    node.ctl("restart_stream", "stream")
-    node.ctl("restart_stream", "stream", "--preferred-leader-node", node.name)
+    outputs = [node.ctl("restart_stream", "stream", *words).out
+               for words in ([], ["--preferred-leader-node", node.name])]
+    terms = [int(re.search(rf"Node {node.name} leads it in term (\d+)", out)[1]) for out in outputs]
+    assert 1 < terms[0] < terms[1], terms
+    has(node.ctl("restart_stream", "stream", "--preferred-leader-node", "rabbit@absent", check=False).err,
+        "has no copy")
     eq(node.ctl("restart_stream", "quorum", check=False).rc, 69)
 
     eq(get(node, "version"), get(node, "overview")["rabbitmq_version"])

@@ -12,6 +12,7 @@
 #include "cluster/metadata/walk.h"
 #include "node/access/restrictions.h"
 #include "node/control/admin.h"
+#include "node/control/checks/restart_stream.h"
 
 namespace warren::server {
 
@@ -229,25 +230,6 @@ void force_checkpoint(AdminCall& call) {
                           if (call.goes_on()) show_checkpointed_queues(call, silent);
                         });
   });
-}
-
-// ---- streams ------------------------------------------------------------------------------------
-
-/// A stream has no process that could be restarted, so only its leader may change.
-void restart_stream(AdminCall& call) {
-  const auto* def = call.broker().catalogue().find_queue(call.vhost(), call.text("name"));
-  if (def == nullptr || def->type != metadata::QueueType::stream)
-    return call.sink->fail(Errc::not_found, fmt::format("no stream '{}' in vhost '{}'",
-                                                        call.text("name"), call.vhost()));
-  if (const std::string node = call.text("preferred_leader_node"); !node.empty()) {
-    call.args["node"] = node;
-    return find_admin_method("transfer_leadership")->run(call);
-  }
-  const auto stream = call.broker().queues().endpoint(def->uid);
-  if (!stream || !stream->reachable())
-    return call.sink->fail(Errc::unavailable,
-                           "the stream has no leader; `rabbitmqctl explain queue` tells why");
-  check_passed(call, "The stream is running, and needs no restart.");
 }
 
 }  // namespace

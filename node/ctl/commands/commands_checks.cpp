@@ -92,7 +92,7 @@ const Command kCheckTable[] = {
     {.name = "restart_stream",
      .scopes = kStreams,
      .group = Group::replication,
-     .summary = "Checks that a stream runs, or moves its leader to the preferred node",
+     .summary = "Elects a stream's leader again, or moves it to the preferred node",
      .arguments = "name",
      .options = "preferred-leader-node=str",
      .flags = kApp | kVhost | kCheck,
