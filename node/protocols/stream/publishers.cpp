@@ -109,6 +109,12 @@ void Publishers::store(Publisher& publisher) {
       [this, serial = publisher.serial, number](bool stored) { answered(serial, number, stored); },
       predecessor);
   context_.caller.count(&broker::MessageCounts::publish, count);
+  const auto exchange = context_.caller.vhost().exchange_counts("");
+  exchange->publish_in += count;
+  exchange->publish_out += count;
+  if (const auto uid = publisher.handle->link().queue->def().uid;
+      context_.broker().catalogue().find_queue(uid) != nullptr)
+    context_.broker().totals.queue_exchanges.add(uid, exchange, count);
   context_.caller.protocol_counts().published_with_confirms += count;
   broker::FlowControl& flow = context_.broker().flow();
   flow.count_copies(context_.session.flow, 1);
@@ -159,6 +165,7 @@ void Publishers::write_answers(Publisher& publisher) {
         for (std::size_t at = 0; at < now; ++at) store_be(to + at * sizeof *next, *next), ++next;
       }
       context_.caller.count(&broker::MessageCounts::confirm, count);
+      context_.caller.vhost().exchange_counts("")->confirmed += count;
       publisher.confirmed += static_cast<std::int64_t>(count);
     }
     publisher.ids.erase(publisher.ids.begin(), end);
