@@ -64,6 +64,30 @@ TEST(Amqp10Types, ElementsOfArraysAreReadAndCopied) {
   EXPECT_EQ(to_hex(copy), "a30161");
 }
 
+TEST(Amqp10Types, A10_23_BytesThatAreNotUtf8AreReplacedInTextsOnly) {
+  // A stray byte, a valid sequence, an overlong one, a surrogate, and one that is cut off.
+  const std::string_view text = "a\xff-\xc3\xa9-\xc0\x80-\xed\xa0\x80-\xe2\x82";
+  const std::string mended =
+      "a?-\xc3\xa9-" + std::string(2, '?') + "-" + std::string(3, '?') + "-" + std::string(2, '?');
+  const std::string_view texts[] = {text, text};
+  const std::string padding(300, 'x');
+  std::string out;
+  Writer w(out);
+  w.binary(text).string(text).symbol(text).string(padding + std::string(text));
+  w.string_array(texts).symbol_array(texts);
+  Reader r(out);
+  EXPECT_EQ(r.next().as_binary(), text);
+  EXPECT_EQ(r.next().as_text(), mended);
+  EXPECT_EQ(r.next().as_text(), mended);
+  EXPECT_EQ(r.next().as_text(), padding + mended);
+  for (int array = 0; array < 2; ++array) {
+    Reader elements = r.next().items();
+    EXPECT_EQ(elements.next().as_text(), mended);
+    EXPECT_EQ(elements.next().as_text(), mended);
+  }
+  EXPECT_TRUE(r.at_end() && !r.failed());
+}
+
 TEST(Amqp10Types, SymbolicDescriptorsHaveTheirNumbers) {
   std::string out;
   Writer(out).described("amqp:amqp-value:*").described(7).string("x");
