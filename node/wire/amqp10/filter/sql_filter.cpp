@@ -1,5 +1,6 @@
 #include "node/wire/amqp10/filter/sql_filter.h"
 
+#include <algorithm>
 #include <cmath>
 #include <compare>
 #include <utility>
@@ -8,7 +9,13 @@ namespace warren::amqp10 {
 
 namespace {
 
-Operand compared(SqlOperation operation, const Operand& left, const Operand& right) {
+/// Counts `budget` down by the bytes that may have to be read. The result is unknown if it runs
+/// out.
+Operand compared(SqlOperation operation, const Operand& left, const Operand& right,
+                 std::size_t& budget) {
+  const std::size_t bytes = std::min(left.bytes.size(), right.bytes.size());
+  if (bytes > budget) return {};
+  budget -= bytes;
   if (operation == SqlOperation::equal) return Operand::truth(left.equals(right));
   if (operation == SqlOperation::unequal) return Operand::truth(!left.equals(right));
   std::partial_ordering order = std::partial_ordering::unordered;
@@ -35,17 +42,20 @@ Number calculate(SqlOperation operation, Number left, Number right) {
   }
 }
 
-/// A division gives a real number. Only integers have a remainder.
+/// A division gives a real number, and so does an integer result beyond 64 bits, which would not be
+/// exact. Only integers have a remainder. A result beyond the range of a double is unknown.
 Operand calculated(SqlOperation operation, const Operand& left, const Operand& right) {
   const bool divides = operation == SqlOperation::divide || operation == SqlOperation::remainder;
   if (!left.is_number() || !right.is_number() || (divides && right.number == 0)) return {};
   if (left.kind == Operand::Kind::integer && right.kind == Operand::Kind::integer &&
-      operation != SqlOperation::divide)
-    return Operand::integer(calculate(operation, left.number, right.number));
+      operation != SqlOperation::divide) {
+    const long double exact = calculate(operation, left.number, right.number);
+    if (std::fabs(exact) <= static_cast<long double>(UINT64_MAX)) return Operand::integer(exact);
+  }
   if (operation == SqlOperation::remainder) return {};
-  return {Operand::Kind::real,
-          calculate(operation, static_cast<double>(left.number), static_cast<double>(right.number)),
-          {}};
+  const double real =
+      calculate(operation, static_cast<double>(left.number), static_cast<double>(right.number));
+  return std::isfinite(real) ? Operand{Operand::Kind::real, real, {}} : Operand();
 }
 
 }  // namespace
@@ -72,7 +82,7 @@ bool SqlFilter::matches(const FilteredMessage& message, std::int64_t now_ms) {
     if (const auto found = named_.find(key.payload()); key.as_text() && found != named_.end())
       found->second = Operand::of(value);
   }
-  Evaluation state{message, now_ms, kLikeStepsMax};
+  Evaluation state{message, now_ms, kLikeStepsMax, kComparedBytesMax};
   return evaluate(root_, state).is(true);
 }
 
@@ -112,15 +122,19 @@ Operand SqlFilter::evaluate_operator(const SqlNode& node, Evaluation& state) con
       return matched ? Operand::truth(*matched) : Operand();
     }
     case SqlOperation::in:
-      for (std::size_t i = 1; i < node.arguments.size(); ++i)
-        if (left.equals(evaluate(node.arguments[i], state))) return Operand::truth(true);
+      for (std::size_t i = 1; i < node.arguments.size(); ++i) {
+        const Operand element = evaluate(node.arguments[i], state);
+        const Operand equal = compared(SqlOperation::equal, left, element, state.compared_bytes);
+        if (!equal.is(false)) return equal;
+      }
       return Operand::truth(false);
     default: break;
   }
   const Operand right = evaluate(node.arguments[1], state);
   if (right.is_null()) return {};
-  return node.operation >= SqlOperation::add ? calculated(node.operation, left, right)
-                                             : compared(node.operation, left, right);
+  return node.operation >= SqlOperation::add
+             ? calculated(node.operation, left, right)
+             : compared(node.operation, left, right, state.compared_bytes);
 }
 
 }  // namespace warren::amqp10

@@ -21,6 +21,8 @@ class SqlFilter {
   /// All LIKE operators together compare at most so many bytes of one message. Beyond that their
   /// result is unknown.
   static constexpr std::size_t kLikeStepsMax = 256 << 10;
+  /// The same limit for the comparisons and IN tests of texts and binaries.
+  static constexpr std::size_t kComparedBytesMax = 4 << 20;
 
   /// Returns nothing if the expression is not valid.
   static std::optional<SqlFilter> parse(std::string_view expression);
@@ -31,7 +33,7 @@ class SqlFilter {
   struct Evaluation {
     const FilteredMessage& message;
     std::int64_t now_ms;
-    std::size_t like_steps;
+    std::size_t like_steps, compared_bytes;
   };
 
   void note_names(const SqlNode& node);

@@ -97,6 +97,21 @@ TEST(Amqp10Sql, A10_25_InvalidExpressions) {
   EXPECT_EQ(sql_result("b" + std::string(4096, ' ')), "invalid");
 }
 
+TEST(Amqp10Sql, A10_25_AnOverflowGivesNoWrongNumber) {
+  EXPECT_EQ(sql_result("(p.message_id - 1 + 1) % 10 = 5"), "true");
+  EXPECT_EQ(sql_result("p.message_id * p.message_id > p.message_id"), "true");
+  EXPECT_EQ(sql_result("(p.message_id + 2) % 2 = 0"), "unknown");
+  EXPECT_EQ(sql_result("1.0E308 * 10 - 1.0E308 * 10 <> 0"), "unknown");
+  EXPECT_EQ(sql_result("1 NOT IN (missing)"), "true");
+}
+
+TEST(Amqp10Sql, CostlyComparisonsEndAsUnknown) {
+  const std::string text(SqlFilter::kComparedBytesMax / 2, 'a');
+  EXPECT_EQ(sql_result("s = s AND s IN (s)", text), "true");
+  EXPECT_EQ(sql_result("s = s AND s = s AND s <= s", text), "unknown");
+  EXPECT_EQ(sql_result("s = s AND s = s AND s IN (s)", text), "unknown");
+}
+
 TEST(Amqp10Sql, ACostlyLikeEndsAsUnknown) {
   const std::string expression = "s LIKE '%" + std::string(1000, 'a') + "b'";
   EXPECT_EQ(sql_result(expression, std::string(1010, 'a') + "b"), "true");
