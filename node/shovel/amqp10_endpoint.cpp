@@ -1,5 +1,7 @@
 #include "node/shovel/amqp10_endpoint.h"
 
+#include <fmt/format.h>
+
 #include <utility>
 
 namespace warren::shovel {
@@ -50,7 +52,13 @@ void Amqp10Endpoint::on_attached() {
   std::exchange(attached_, nullptr)();
 }
 
-void Amqp10Endpoint::publish(std::string_view message) { link_.send(message); }
+void Amqp10Endpoint::publish(std::string_view message) {
+  if (link_.message_max() == 0 || message.size() <= link_.message_max()) return link_.send(message);
+  too_large_ = fmt::format(
+      "amqp:link:message-size-exceeded - the next message of the source has {} bytes, but the "
+      "destination takes at most {} bytes",
+      message.size(), link_.message_max());
+}
 
 void Amqp10Endpoint::on_message(std::uint64_t number, std::string_view message) {
   Incoming incoming;

@@ -22,7 +22,10 @@ class Amqp10Endpoint final : public Endpoint, private amqp10::LinkClient::Handle
 
   /// Attaches the link. A source then gets `prefetch` messages at a time.
   void attach(std::uint16_t prefetch, std::function<void()> attached);
+  /// Sends the message, unless it exceeds the limit that the broker has named.
   void publish(std::string_view message);
+  /// Describes the message that publish() did not send. Empty if there is none.
+  const std::string& too_large() const { return too_large_; }
 
   void on_bytes(std::string_view bytes, Millis now) override;
   void on_tick(Millis now, bool reading) override;
@@ -50,6 +53,7 @@ class Amqp10Endpoint final : public Endpoint, private amqp10::LinkClient::Handle
   amqp::Output output_;
   amqp10::LinkClient link_;
   std::function<void()> attached_;
+  std::string too_large_;
   std::uint16_t prefetch_{0};
   std::uint64_t transferred_{0};  ///< at the last tick
   bool blocked_{false}, abandoned_{false};

@@ -11,6 +11,11 @@ namespace {
 constexpr Millis kRefusedPause = 1'000;  // the delay before refused messages are requeued
 constexpr Millis kIdle = 1'000;          // the idle time before the queue is checked
 
+/// Whether the destination speaks AMQP 1.0 and was given a message that is too large for it.
+bool is_held_up(const Amqp10Endpoint* link) {
+  return link != nullptr && !link->too_large().empty();
+}
+
 }  // namespace
 
 Result<void> Shovel::publish(const Incoming& message) {
@@ -50,7 +55,15 @@ void Shovel::on_delivery(const Incoming& message) {
   const Endpoint* to = side(End::destination).endpoint.get();
   if (to == nullptr || !to->running()) return;  // both ends are being closed
   delivered_at_ = now_;
+  // A message that is too large and all later ones stay unacknowledged until settle() stops.
+  const Amqp10Endpoint* link = side(End::destination).link;
+  if (is_held_up(link)) return;
   if (const auto sent = publish(message); !sent) return fail_at(End::source, sent.error().text);
+  if (is_held_up(link)) {
+    // Without acknowledgements, every further delivery would be lost.
+    if (definition_.ack_mode == AckMode::no_ack) fail_at(End::destination, link->too_large());
+    return;
+  }
   ++published_;
   ++status_.forwarded;
   if (definition_.ack_mode == AckMode::no_ack) {
@@ -79,6 +92,14 @@ void Shovel::acknowledge(std::size_t most) {
 /// should stay in the source.
 void Shovel::settle() {
   if (phase_ != Phase::running) return;
+  // The shovel stops at a message that is too large only when the earlier ones have arrived.
+  // Otherwise each new attempt would send them again.
+  if (const Amqp10Endpoint* link = side(End::destination).link;
+      is_held_up(link) && unsettled_.sent() == 0 && unsettled_.refused() == 0 &&
+      link->unsent() == 0 && (!left_ || *left_ > unsettled_.accepted())) {
+    acknowledge(std::numeric_limits<std::size_t>::max());
+    return fail_at(End::destination, link->too_large());
+  }
   if (!left_) return acknowledge(std::numeric_limits<std::size_t>::max());
   if (*left_ <= unsettled_.accepted()) return finish();
   if (*left_ > prefetch_) acknowledge(*left_ - prefetch_);
@@ -99,7 +120,7 @@ void Shovel::return_refused() {
 /// queue also ends the shovel.
 void Shovel::look_for_end() {
   if (phase_ != Phase::running || now_ - delivered_at_ < kIdle || unsettled_.sent() > 0 ||
-      unsettled_.refused() > 0 ||
+      unsettled_.refused() > 0 || is_held_up(side(End::destination).link) ||
       definition_.source.delete_after.kind != DeleteAfter::Kind::queue_length ||
       side(End::source).client->calling())
     return;

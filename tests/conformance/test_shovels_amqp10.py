@@ -91,6 +91,24 @@ def test_R4_12_a_shovel_says_why_it_does_not_run_and_starts_later(env):
 
 
 @case(**OURS)
+def test_R4_12_a_message_that_is_too_large_stops_the_shovel_and_stays_in_the_source(env):
+    shovels = Shovels(env)
+    small = started(env, lambda node: web(node) + "max_message_size = 5000\n")
+    sent = ["before", "x" * 300_000, "behind"]
+    for mode in ("on-confirm", "on-publish"):
+        shovels.fill(mode, sent)
+        shovels.start(mode, ack_mode=mode, reconnect_delay=0, src_queue=mode, dest_protocol="amqp10",
+                      dest_uri=f"amqp://guest:guest@127.0.0.1:{small.port}", dest_address="/queue/b")
+    for mode in ("on-confirm", "on-publish"):
+        reason = until(lambda: (shovels.row(mode) or {}).get("reason"), "the shovel stops")
+        has(reason, "message-size-exceeded - the next message of the source has 300")
+        has(reason, "takes at most 5000 bytes")
+        eq(shovels.row(mode)["forwarded"], 1)
+        until(lambda: count(shovels.ch, mode) == 2, "two messages are back in the source")
+        eq(bodies(drain(shovels.ch, mode)) == sent[1:], True, "the bodies in the source")
+
+
+@case(**OURS)
 def test_R4_12_keys_that_do_not_fit_the_protocol_are_refused(env):
     shovels = Shovels(env)
     good = ends(shovels, "amqp10", "amqp10")

@@ -181,8 +181,10 @@ void LinkClient::on_attach(Reader fields) {
   const Value source = fields.next(), target = fields.next();
   if ((options_.sends ? target : source).is_null()) return;  // a detach with the reason follows
   fields.skip(2);
+  const Value count = fields.next();
   if (!options_.sends)
-    delivery_count_ = static_cast<std::uint32_t>(fields.next().as_unsigned().value_or(0));
+    delivery_count_ = static_cast<std::uint32_t>(count.as_unsigned().value_or(0));
+  broker_message_max_ = fields.next().as_unsigned().value_or(0);
   state_ = State::attached;
   timers_.asked = false;
   handler_.on_attached();
@@ -231,6 +233,13 @@ void LinkClient::on_ended(std::uint64_t code, Reader fields) {
   if (state_ != State::closing) frame(kCloseCode, [](Writer&) {});
   fail(described_error(error, code == kDetachCode ? "the broker detached the link"
                                                   : "the broker closed the connection"));
+}
+
+/// Some brokers reject a message that is too large, and keep the link. No retry can succeed, so the
+/// client ends with the reason.
+void LinkClient::on_rejected(const Value& error) {
+  if (error.items().next().as_text() == "amqp:link:message-size-exceeded")
+    fail(described_error(error, ""));
 }
 
 void LinkClient::fail(const std::string& why) {

@@ -66,6 +66,8 @@ class LinkClient {
   /// The bytes of the messages that wait.
   std::size_t backlog() const { return backlog_; }
   std::uint64_t transferred() const { return deliveries_; }
+  /// The size of the largest message that the broker takes on this link; 0 if it names no limit.
+  std::uint64_t message_max() const { return broker_message_max_; }
 
   // ---- receiving
   /// Lets the broker send until `window` messages are unsettled. 0 stops the renewal of credit.
@@ -100,7 +102,8 @@ class LinkClient {
     kCloseCode,
     kReceivedCode = 0x23,
     kAcceptedCode,
-    kReleasedCode = 0x26,
+    kRejectedCode,
+    kReleasedCode,
     kSourceCode = 0x28,
     kTargetCode,
     kMechanismsCode = 0x40,
@@ -136,6 +139,7 @@ class LinkClient {
   void on_begin(Reader fields);
   void on_attach(Reader fields);
   void on_ended(std::uint64_t code, Reader fields);
+  void on_rejected(const Value& error);
   void await(State state);
   void fail(const std::string& why);
 
@@ -161,7 +165,7 @@ class LinkClient {
   // These are serial numbers of the protocol, which wrap.
   std::uint32_t next_outgoing_{0}, next_incoming_{0}, delivery_count_{0}, first_delivery_id_{0};
   std::uint32_t broker_window_{0}, credit_{0};
-  std::uint64_t deliveries_{0};
+  std::uint64_t deliveries_{0}, broker_message_max_{0};
 
   std::deque<std::string> waiting_;
   std::size_t backlog_{0}, front_sent_{0};

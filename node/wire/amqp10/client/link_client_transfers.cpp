@@ -100,7 +100,8 @@ void LinkClient::on_disposition(Reader fields) {
   const bool from_receiver = fields.next().as_bool() == true;
   const std::uint32_t first = serial_or(fields.next(), 0), last = serial_or(fields.next(), first);
   const bool settled = fields.next().as_bool() == true;
-  const std::uint64_t state = fields.next().descriptor_code().value_or(kReceivedCode);
+  const Value outcome = fields.next();
+  const std::uint64_t state = outcome.descriptor_code().value_or(kReceivedCode);
   if (!from_receiver || (!settled && state == kReceivedCode)) return;
   if (!settled)
     frame(kDispositionCode,
@@ -118,6 +119,7 @@ void LinkClient::on_disposition(Reader fields) {
       handler_.on_outcome(oldest + at + 1, state == kAcceptedCode);
   }
   while (!unanswered_.empty() && !unanswered_.front()) unanswered_.pop_front();
+  if (state == kRejectedCode) on_rejected(outcome.items().next());
 }
 
 // ---- receiving ----------------------------------------------------------------------------------
