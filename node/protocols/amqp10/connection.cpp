@@ -9,6 +9,7 @@
 #include "node/protocols/amqp10/faults.h"
 #include "node/protocols/amqp10/handshake.h"
 #include "node/protocols/amqp10/session.h"
+#include "node/wire/amqp10/plain_transfer.h"
 
 namespace warren::amqp10 {
 namespace {
@@ -100,6 +101,8 @@ std::size_t Connection::take_frame(std::string_view bytes) {
     fail({condition::kFramingError, "unexpected frame type"});
   } else if (state_ == State::sasl) {
     on_sasl(frame->body);
+  } else if (const auto transfer = read_plain_transfer(frame->body)) {
+    if (!dispatch(frame->channel, *transfer, frame->body)) return 0;
   } else if (const auto performative = read_performative(frame->body); !performative) {
     const Error& error = performative.error();
     fail({error.code == Errc::corruption ? condition::kDecodeError : condition::kInvalidField,

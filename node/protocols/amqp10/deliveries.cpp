@@ -67,12 +67,14 @@ void Deliveries::write_frame(std::uint32_t handle, std::uint64_t tag, bool settl
   const bool shares = body.size() >= OutputBuffer::kShareFrom;
   char* at = out.reserve(kTransferFrontBytes + (shares ? front.size() : size));
   write_transfer_front(at, fields, size);
-  at = std::ranges::copy(front, at + kTransferFrontBytes).out;
+  at += kTransferFrontBytes;
+  at += front.copy(at, front.size());  // With g++ 12, std::ranges::copy copies byte by byte.
   if (shares) {
     out.append_shared(*block, body);
     if (!back.empty()) out.append(back);
   } else {
-    std::ranges::copy(back, std::ranges::copy(body, at).out);
+    at += body.copy(at, body.size());
+    back.copy(at, back.size());
   }
   --window_;
   ++next_outgoing_id_;

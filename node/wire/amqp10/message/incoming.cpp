@@ -8,6 +8,7 @@
 #include "base/field_table.h"
 #include "node/message/properties.h"
 #include "node/wire/amqp10/message/conversion.h"
+#include "node/wire/amqp10/message/plain_message.h"
 #include "node/wire/amqp10/message/stored_sections.h"
 
 namespace warren::amqp10 {
@@ -38,13 +39,33 @@ bool is_list_of_routing_keys(const Value& value) {
 }
 
 bool is_null_or_at_most(const Value& value, std::int64_t most) {
+  if (value.is_null()) return true;
   const std::int64_t number = value.as_integer().value_or(-1);
-  return value.is_null() || (number >= 0 && number <= most);
+  return number >= 0 && number <= most;
+}
+
+void store_plain_properties(const PlainMessage& plain, std::string& props) {
+  props.clear();
+  const auto flag = [](bool present, std::uint64_t bit) { return present ? bit : 0; };
+  append_basic_number(props,
+                      flag(plain.durable.has_value(), amqp::kFlagDeliveryMode) |
+                          flag(plain.priority.has_value(), amqp::kFlagPriority),
+                      2);
+  if (plain.durable) props.push_back(*plain.durable ? 2 : 1);
+  if (plain.priority) props.push_back(static_cast<char>(*plain.priority));
 }
 
 }  // namespace
 
 Result<void> IncomingMessage::parse(std::string_view payload) {
+  if (const auto plain = read_plain_message(payload)) {
+    sections_ = {Reader(plain->header).next(), {}, {}, {}, {}, plain->data, kDataSection};
+    store_plain_properties(*plain, props_);
+    body_.assign(1, plain->content);
+    body_size_ = plain->content.size();
+    native_.bytes = {};
+    return {};
+  }
   if (auto read = read_sections(payload, sections_); !read) return read;
   if (sections_.body_kind == 0) return make_error(Errc::corruption, "the message has no body");
   if (auto stored = store_annotations(); !stored) return stored;
@@ -55,6 +76,7 @@ Result<void> IncomingMessage::parse(std::string_view payload) {
 
 Result<void> IncomingMessage::store_annotations() {
   headers_.clear();
+  if (sections_.message_annotations.is_null()) return {};
   FieldTable headers;
   for (Reader entries = sections_.message_annotations.items(); !entries.at_end();) {
     const std::string_view name = entries.next().as_text().value_or("");
@@ -77,15 +99,19 @@ Result<void> IncomingMessage::store_properties() {
   if (!(durable.is_null() || durable.as_bool()) || !is_null_or_at_most(priority, UINT8_MAX) ||
       !is_null_or_at_most(ttl, UINT32_MAX))
     return make_error(Errc::corruption, "malformed message: a header field has the wrong type");
-  Reader fields = sections_.properties.items();
-  fields.skip(static_cast<int>(Property::user_id));
-  const Value user = fields.next();
+  Value user;
+  std::int64_t created_ms = 0;
+  if (!sections_.properties.is_null()) {
+    Reader fields = sections_.properties.items();
+    fields.skip(static_cast<int>(Property::user_id));
+    user = fields.next();
+    fields.skip(static_cast<int>(Property::creation_time) - static_cast<int>(Property::to));
+    created_ms = fields.next().as_timestamp().value_or(0);
+  }
   // Consumers rely on the broker's check of the user id, so no form of it may go unchecked.
   if (!user.is_null() &&
       (!(user.as_binary() || user.as_text()) || user.payload().size() > broker::kMaxNameBytes))
     return make_error(Errc::invalid_argument, "user-id must be a binary of at most 255 bytes");
-  fields.skip(static_cast<int>(Property::creation_time) - static_cast<int>(Property::to));
-  const std::int64_t created_ms = fields.next().as_timestamp().value_or(0);
 
   std::uint16_t flags = 0;
   const auto has = [&flags](amqp::PropertyFlag flag, bool present) {

@@ -5,6 +5,7 @@
 #include "node/message/added_headers.h"
 #include "node/message/conversion.h"
 #include "node/wire/amqp10/message/from_basic.h"
+#include "node/wire/amqp10/message/plain_front.h"
 #include "node/wire/amqp10/message/sections.h"
 #include "node/wire/amqp10/message/stored_sections.h"
 
@@ -51,8 +52,11 @@ void OutgoingMessage::build(const broker::MessageView& message, const DeliveryFa
   front_.clear();
   body_ = message.body();
   back_ = stored ? stored->footer : std::string_view();
-  append_header_section(message, basic, facts, front_);
-  add_annotations(message, basic, stored ? stored->message_annotations : "", facts);
+  const std::string_view published = stored ? stored->message_annotations : "";
+  if (!published.empty() || !append_plain_front(message, basic, facts, front_)) {
+    append_header_section(message, basic, facts, front_);
+    add_annotations(message, basic, published, facts);
+  }
   if (stored) {
     front_.append(stored->properties).append(stored->application_properties);
     if (!stored->encoded_body) add_data(stored->data_fronts);

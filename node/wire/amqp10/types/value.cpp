@@ -8,7 +8,7 @@ namespace warren::amqp10 {
 
 namespace {
 
-constexpr std::uint8_t kDescribedCode = 0x00;
+constexpr std::uint8_t kDescribedCode = 0x00, kSmallUlongCode = 0x53;
 
 /// Maps a format code to its type. Unassigned codes have Type::described.
 constexpr std::array<Type, 256> kTypeOfCode = [] {
@@ -101,7 +101,7 @@ std::size_t size_width(std::uint8_t code) { return (code & 0x10) != 0 ? 4 : 1; }
 Value Value::descriptor() const { return Reader(descriptor_).next(); }
 
 std::optional<std::uint64_t> Value::descriptor_code() const {
-  if (descriptor_.size() == 2 && descriptor_[0] == '\x53') [[likely]]
+  if (descriptor_.size() == 2 && descriptor_[0] == kSmallUlongCode) [[likely]]
     return static_cast<std::uint8_t>(descriptor_[1]);
   const Value name = descriptor();
   if (name.type() == Type::ulong) return name.as_unsigned();
@@ -197,32 +197,36 @@ bool Value::well_formed(int depth, std::size_t& values) const {
   return !inner.failed() && inner.rest().empty();
 }
 
+/// Every path returns the same variable, so the value is built in the caller's place.
 Value Reader::next() {
-  if (at_end()) return {};
   Value value;
+  if (at_end()) return value;
   const char* const begin = rest_.data();
+  bool valid = true;
   if (element_code_ != 0) {
     value.code_ = element_code_;
     value.descriptor_ = element_descriptor_;
     value.in_array_ = true;
-  } else if (!take_constructor(value)) {
-    return fail();
+  } else {
+    valid = take_constructor(value);
   }
   value.type_ = kTypeOfCode[value.code_];
-  if (value.code_ == kDescribedCode) [[unlikely]] {
+  if (valid && value.code_ == kDescribedCode) [[unlikely]] {
     const char* const inner = rest_.data() - 1;
-    if (!skip_values(2)) return fail();
+    valid = skip_values(2);
     value.payload_ = {inner, static_cast<std::size_t>(rest_.data() - inner)};
-  } else if (!take_payload(value)) {
-    return fail();
+  } else {
+    valid = valid && take_payload(value);
   }
   value.encoded_ = {begin, static_cast<std::size_t>(rest_.data() - begin)};
   if (left_ != kUncounted) --left_;
+  if (!valid) [[unlikely]]
+    value = fail();
   return value;
 }
 
 /// Leaves kDescribedCode in `value` if a second descriptor follows the first.
-bool Reader::take_constructor(Value& value) {
+inline bool Reader::take_constructor(Value& value) {
   if (!rest_.empty() && rest_[0] == kDescribedCode && !take_descriptor(value)) return false;
   if (rest_.empty()) return false;
   value.code_ = static_cast<std::uint8_t>(rest_[0]);
@@ -230,10 +234,13 @@ bool Reader::take_constructor(Value& value) {
   return value.code_ == kDescribedCode || kTypeOfCode[value.code_] != Type::described;
 }
 
-bool Reader::take_descriptor(Value& value) {
+inline bool Reader::take_descriptor(Value& value) {
   rest_.remove_prefix(1);
   const char* const begin = rest_.data();
-  if (!skip_values(1)) return false;
+  if (rest_.size() >= 2 && rest_[0] == kSmallUlongCode) [[likely]]
+    rest_.remove_prefix(2);
+  else if (!skip_values(1))
+    return false;
   value.descriptor_ = {begin, static_cast<std::size_t>(rest_.data() - begin)};
   return true;
 }
@@ -257,13 +264,13 @@ bool Reader::skip_values(std::size_t values) {
 }
 
 /// The upper half of a format code gives the width of the value, or that of its size.
-bool Reader::take_payload(Value& value) {
+inline bool Reader::take_payload(Value& value) {
   const int category = value.code_ >> 4;
   std::size_t size = 0;
   if (category >= 0xa) {
     const std::size_t width = size_width(value.code_);
     if (rest_.size() < width) return false;
-    size = big_endian_number({rest_.data(), width});
+    size = width == 1 ? static_cast<std::uint8_t>(rest_[0]) : big_endian_number({rest_.data(), 4});
     rest_.remove_prefix(width);
   } else if (category > 4) {
     size = std::size_t{1} << (category - 5);

@@ -9,18 +9,19 @@
 
 namespace warren::amqp10::test {
 
-/// A message that was published to the exchange "ex" with the key "key".
+/// A message that was published to the exchange "ex".
 class Record {
  public:
-  Record(std::string_view props, std::string_view body, const broker::NativeSection* native)
-      : block_(Block::make(64 + props.size() + body.size() +
+  Record(std::string_view props, std::string_view body, const broker::NativeSection* native,
+         std::string_view key = "key")
+      : block_(Block::make(64 + key.size() + props.size() + body.size() +
                            (native != nullptr ? broker::native_bytes(*native) : 0))) {
     broker::RecordHeader header{};
     header.body_size = static_cast<std::uint32_t>(body.size());
     header.expiration_ms = broker::kNoExpiration;
     if (amqp::PropertiesScan scan; amqp::scan_properties(props, scan))
       if (const auto ms = amqp::parse_expiration(scan.expiration)) header.expiration_ms = *ms;
-    body.copy(broker::append_record(*block_, header, "ex", "key", props), body.size());
+    body.copy(broker::append_record(*block_, header, "ex", key, props), body.size());
     if (native != nullptr) broker::append_native(*block_, block_->data(), *native);
   }
   explicit Record(const IncomingMessage& in) : Record(in.props(), joined(in), in.native()) {}
