@@ -75,6 +75,7 @@ void Consumers::add(const Stream& stream) {
       subscription.properties.set(std::string(key), FieldValue(std::string(value)));
   }
   context_.caller.note_consumers(subscriptions_.size());
+  emit_event(subscription, true);
   subscription.active = !in_group;
   in_group ? join_group(subscription, *name) : start_reading(subscription);
   context_.end_command();  // A stream without a leader must not hold up the other streams.
@@ -113,7 +114,13 @@ void Consumers::answer(Subscription& subscription, Code code) {
   context_.send(frame);
 }
 
+void Consumers::emit_event(const Subscription& subscription, bool created) const {
+  context_.broker().events().consumer(context_.session, 0, subscription.options.tag,
+                                      subscription.stream->def(), false, created);
+}
+
 void Consumers::erase(std::uint8_t id) {
+  emit_event(subscriptions_.at(id), false);
   subscriptions_.erase(id);
   context_.caller.note_consumers(subscriptions_.size());
 }
@@ -273,7 +280,10 @@ void Consumers::drop(const StreamNames& lost) {
     return lost.contains(entry.second.stream->def().name);
   };
   for (auto& entry : subscriptions_)
-    if (is_lost(entry)) answer(entry.second, Code::stream_not_available);
+    if (is_lost(entry)) {
+      answer(entry.second, Code::stream_not_available);
+      emit_event(entry.second, false);
+    }
   std::erase_if(subscriptions_, is_lost);
   context_.caller.note_consumers(subscriptions_.size());
 }

@@ -70,6 +70,8 @@ class Consumers {
   void deliver(Subscription& subscription, const ReadChunk& chunk);
   void ask_for_lag(const Subscription& subscription);
   void erase(std::uint8_t id);
+  /// Emits the event consumer.created or consumer.deleted.
+  void emit_event(const Subscription& subscription, bool created) const;
 
   Context& context_;
   std::map<std::uint8_t, Subscription> subscriptions_;

@@ -1,0 +1,24 @@
+"""`rabbitmq-streams restart_stream` in a cluster."""
+
+from harness import case, eq, has, until
+from test_stream_protocol_nodes import PLUGIN, connect
+
+
+@case(oracle=False, weight=6, env=PLUGIN)
+def test_R4_11_restart_stream_elects_a_leader_and_keeps_the_clients(bed):
+    client = connect(bed, "n1")
+    eq([client.create("s"), client.declare(0, "s"), client.subscribe(0, "s")], [1, 1, 1])
+
+    def restart(*words):
+        """A replica may still be starting, so the command is repeated until it succeeds."""
+        def attempt():
+            done = bed.ctl("n2", "restart_stream", "s", *words, code=None, tool="rabbitmq-streams")
+            return done.returncode == 0 and done.text
+        return until(attempt, "restart_stream", 60)
+
+    client.publish(0, "a")
+    has(restart("--preferred-leader-node", bed["n3"].node), bed["n3"].node)
+    client.publish(0, "b", 2)
+    has(restart(), "has held a new election")
+    client.publish(0, "c", 3)
+    eq([client.chunk().bodies() for _ in range(3)], [["a"], ["b"], ["c"]])
