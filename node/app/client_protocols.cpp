@@ -249,8 +249,8 @@ std::vector<ClientProtocol> client_protocols(broker::Broker& broker,
   broker::install_mqtt_converter();
   amqp10::install_message_converter();
   stream_protocol::install_entry_decoder();
-  std::vector<ClientProtocol> rows{
-      {"amqp", "AMQP 0-9-1", "", settings.listeners, amqp_protocols(broker, settings, false)}};
+  std::vector<ClientProtocol> rows{{"amqp", "AMQP 0-9-1 and AMQP 1.0", "", settings.listeners,
+                                    amqp_protocols(broker, settings, false)}};
   if (plugins == nullptr) return rows;
   add_mqtt_rows(rows, broker, *plugins);
   add_stomp_rows(rows, broker, *plugins);

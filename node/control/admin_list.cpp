@@ -118,13 +118,14 @@ void list_connections(AdminCall& call) {
       });
 }
 
-/// Lists the connections whose protocol's name begins with `family`, with that protocol's own
-/// columns.
+/// Lists the connections whose protocol's name begins with `family`, or whose label it is, with
+/// that protocol's own columns.
 void list_connections_of(AdminCall& call, std::string_view family) {
   call.in_slices("list_connections",
                  [family, walk = metadata::Walk<std::uint64_t>()](const AdminCall& call) mutable {
                    return walk.some(call.broker().sessions(), 1, [&](auto, const auto* session) {
-                     if (std::string_view(session->protocol().listed).starts_with(family))
+                     if (std::string_view(session->protocol().listed).starts_with(family) ||
+                         session->protocol().label == family)
                        show_connection(call, *session, true);
                    });
                  });
@@ -373,6 +374,8 @@ void add_list_methods(AdminTable& table) {
       Needs::app, [](AdminCall& call) { list_connections_of(call, "MQTT"); }, concatenate_rows);
   table["list_web_mqtt_connections"] = cluster_list(
       Needs::app, [](AdminCall& call) { list_connections_of(call, "Web MQTT"); }, concatenate_rows);
+  table["list_amqp10_connections"] = cluster_list(
+      Needs::app, [](AdminCall& call) { list_connections_of(call, "amqp10"); }, concatenate_rows);
   table["list_stomp_connections"] = cluster_list(
       Needs::app, [](AdminCall& call) { list_connections_of(call, "STOMP"); }, concatenate_rows);
   table["list_stream_connections"] = cluster_list(
