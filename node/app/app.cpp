@@ -218,7 +218,12 @@ void App::check_resources() {
                    settings_.node_name);
     return true;
   };
-  if (monitor_.memory_alarm()) loop_.background().run([] { return return_free_pages(), [] {}; });
+  // The write buffers take up to four times their size while large bodies are written.
+  const auto write_buffers = 4 * static_cast<std::uint64_t>(settings_.storage.write_buffer);
+  const bool is_short = used + write_buffers > limit;
+  storage_.set_memory_short(is_short);
+  if (monitor_.memory_alarm() || (is_short && broker_->flow().has_waiting_body()))
+    loop_.background().run([] { return return_free_pages(), [] {}; });
   const bool memory = report("memory", monitor_.memory_alarm());
   const bool disk = report("disk", monitor_.disk_alarm());
   if (memory || disk) broker_->alarms_changed();

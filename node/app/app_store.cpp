@@ -31,6 +31,7 @@ Result<void> AppStore::open(const config::Settings& settings, bool ram, Links li
     options.log_write_buffer_bytes = static_cast<std::size_t>(settings.storage.write_buffer);
     options.block_cache_bytes = static_cast<std::size_t>(settings.storage.block_cache);
     options.scrub_interval = std::chrono::milliseconds(settings.storage.scrub_interval_ms);
+    options.memory_short = memory_short_;
     options.vital_group = replica::kMetadataGroup;
     options.on_broken = std::move(links.on_broken);
     auto opened = storage::open_disc_store(std::move(options), links.log);

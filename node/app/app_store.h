@@ -2,6 +2,7 @@
 // Opens and closes the app's storage: the store on disc or in memory, the thread that commits to
 // it, the reserve of disc space, and the area for paged-out messages.
 
+#include <atomic>
 #include <functional>
 #include <memory>
 
@@ -49,6 +50,9 @@ class AppStore {
   void stop_writing();
   void close();
 
+  /// See storage::DiscOptions::memory_short.
+  void set_memory_short(bool is_short) { *memory_short_ = is_short; }
+
   storage::Store& store() const { return *store_; }
   storage::Committer& committer() const { return *committer_; }
   /// Null on a RAM node.
@@ -57,6 +61,8 @@ class AppStore {
   broker::QueuePages* pages() const;
 
  private:
+  const std::shared_ptr<std::atomic<bool>> memory_short_{
+      std::make_shared<std::atomic<bool>>(false)};
   std::shared_ptr<storage::Room> room_;
   std::unique_ptr<storage::Store> store_;
   std::unique_ptr<storage::Committer> committer_;

@@ -7,6 +7,7 @@
 #include "storage/api/store.h"
 #include "storage/disc/room.h"
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -44,6 +45,8 @@ struct DiscOptions {
   std::optional<GroupUid> vital_group;
   /// What to do on a full disc; null: a full disc breaks the store.
   std::shared_ptr<Room> room;
+  /// While this is set, large bodies take only a few MiB of the write buffers, at the price of small table files.
+  std::shared_ptr<const std::atomic<bool>> memory_short;
   /// Called once, from any thread, when the store breaks: the node must stop. Corruption when files are damaged; the
   /// next opening then finds it at once.
   std::function<void(const Error& why)> on_broken;

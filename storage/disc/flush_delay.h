@@ -8,6 +8,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <utility>
 
 namespace warren::storage {
@@ -17,13 +18,18 @@ namespace warren::storage {
 class FlushDelay final : public rocksdb::EventListener {
  public:
   /// `written` returns how many bytes have been written to the store so far.
-  FlushDelay(std::uint64_t buffer_bytes, std::function<std::uint64_t()> written)
-      : buffer_bytes_(buffer_bytes), written_(std::move(written)) {}
+  FlushDelay(std::uint64_t buffer_bytes, std::function<std::uint64_t()> written,
+             std::shared_ptr<const std::atomic<bool>> memory_short = nullptr)
+      : buffer_bytes_(buffer_bytes),
+        written_(std::move(written)),
+        memory_short_(std::move(memory_short)) {}
 
   /// Records how many bytes a flush of two full buffers has written to its table.
   void note_kept(std::uint64_t bytes);
   /// Whether the next flush of full buffers will be delayed.
-  bool delays() const { return delayed_flushes_ > 0; }
+  bool delays() const { return delayed_flushes_ > 0 && !memory_is_short(); }
+  /// As DiscOptions::memory_short.
+  bool memory_is_short() const { return memory_short_ && *memory_short_; }
   /// Lets a flush that is being delayed at this moment begin.
   void end_delay() { delaying_ = false; }
 
@@ -33,6 +39,7 @@ class FlushDelay final : public rocksdb::EventListener {
  private:
   const std::uint64_t buffer_bytes_;
   const std::function<std::uint64_t()> written_;
+  const std::shared_ptr<const std::atomic<bool>> memory_short_;
   std::atomic<bool> delaying_{false};
   std::atomic<int> delayed_flushes_{0};  // how many more flushes will be delayed
   std::atomic<unsigned> kept_whole_{0};  // flushes in a row that have kept nearly all rows

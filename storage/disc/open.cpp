@@ -95,7 +95,8 @@ Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions
   open->log_files = std::make_shared<LogFiles>(std::move(files), options.path, options.spare_logs_max, open->room);
   open->log_files->set_last_number(scan->last_number);
   open->log_files->add_bytes(scan->bytes);
-  open->flush_delay = std::make_shared<FlushDelay>(write_buffer, [files = open->log_files] { return files->bytes(); });
+  open->flush_delay = std::make_shared<FlushDelay>(write_buffer, [files = open->log_files] { return files->bytes(); },
+                                                   options.memory_short);
   database.listeners.push_back(open->flush_delay);
   open->env = rocksdb::NewCompositeEnv(open->log_files);
   database.env = open->env.get();

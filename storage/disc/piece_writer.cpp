@@ -15,7 +15,8 @@ PieceWriter::~PieceWriter() {
 
 Result<void> PieceWriter::write(BatchEncoder::Body& body) {
   // A smaller body adds no more to the write buffers than other traffic does.
-  constexpr std::size_t kPacedBytesMin = 7U << 20;
+  constexpr std::size_t kPacedBytesMin = 7U << 20, kFlushedEarlyBytesMin = 4U << 20;
+  constexpr std::uint64_t kBuffersPerFlush = 2;
   // Half of the time that the committer allows for a large write before the disc counts as stalled.
   constexpr std::chrono::milliseconds kPatiencePerPiece{25};
   // RocksDB numbers all rows that it ever stored, so no piece gets the number of another body.
@@ -24,9 +25,13 @@ Result<void> PieceWriter::write(BatchEncoder::Body& body) {
   if (!std::exchange(began_, true)) open_.body_users->begin_writing(body.number);
   const std::string prefix = body_prefix(body.users);
   Clock::duration patience{};
-  if (body.bytes.size() >= kPacedBytesMin) patience = kPatiencePerPiece * body.pieces;
+  const auto saves_memory = [&] {
+    return body.bytes.size() >= kFlushedEarlyBytesMin && open_.flush_delay->memory_is_short();
+  };
+  if (body.bytes.size() >= kPacedBytesMin || saves_memory())
+    patience = kPatiencePerPiece * body.pieces;
   for (std::size_t piece = 0; piece < body.pieces; ++piece) {
-    patience -= await_flush(patience);
+    patience -= saves_memory() ? flush_early(patience) : await_flush(patience, kBuffersPerFlush);
     auto written = write_row_(log_key(kBodyGroup, body.number + piece), prefix,
                               body.bytes.substr(piece * kPieceBytes, kPieceBytes));
     if (!written) return written;
@@ -34,14 +39,33 @@ Result<void> PieceWriter::write(BatchEncoder::Body& body) {
   return {};
 }
 
-PieceWriter::Clock::duration PieceWriter::await_flush(Clock::duration patience) {
-  constexpr std::uint64_t kBuffersPerFlush = 2;
+PieceWriter::Clock::duration PieceWriter::flush_early(Clock::duration patience) {
+  using Properties = rocksdb::DB::Properties;
+  constexpr std::uint64_t kBufferedBytesMax = 6U << 20;  // within one block of a write buffer
+  // A flush begins a new write-ahead file, which must not wait for space on this thread.
+  if (patience <= Clock::duration::zero() || (open_.room && open_.room->is_short())) return {};
+  const auto began = Clock::now();
+  auto* log = open_.families[static_cast<std::size_t>(Keyspace::log)];
+  std::uint64_t buffered = 0, full = 0;
+  open_.db->GetIntProperty(log, Properties::kCurSizeActiveMemTable, &buffered);
+  open_.db->GetIntProperty(log, Properties::kNumImmutableMemTable, &full);
+  if (buffered < kBufferedBytesMax && full == 0) return {};
+  rocksdb::FlushOptions how;
+  how.wait = false;
+  how.allow_write_stall = true;
+  // A failed flush breaks the store, which the next write reports.
+  if (open_.db->Flush(how, log).ok()) await_flush(patience, 1);
+  return Clock::now() - began;
+}
+
+PieceWriter::Clock::duration PieceWriter::await_flush(Clock::duration patience,
+                                                      std::uint64_t full_buffers) {
   constexpr std::chrono::milliseconds kPollInterval{2};
   auto* log = open_.families[static_cast<std::size_t>(Keyspace::log)];
   const auto flush_is_due = [&] {
     std::uint64_t full = 0;
     return open_.db->GetIntProperty(log, rocksdb::DB::Properties::kNumImmutableMemTable, &full) &&
-           full >= kBuffersPerFlush;
+           full >= full_buffers;
   };
   const auto began = Clock::now();
   while (Clock::now() - began < patience && !open_.health.broken() && flush_is_due()) {

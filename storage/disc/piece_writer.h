@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <string_view>
 #include <utility>
@@ -37,9 +38,11 @@ class PieceWriter {
  private:
   using Clock = std::chrono::steady_clock;
 
-  /// Waits for at most `patience` while full write buffers are being flushed. Returns the time
-  /// that it has waited.
-  Clock::duration await_flush(Clock::duration patience);
+  /// Waits for at most `patience` while at least `full_buffers` are being flushed. Returns the
+  /// time that it has waited.
+  Clock::duration await_flush(Clock::duration patience, std::uint64_t full_buffers);
+  /// Likewise, but first starts the flush of a write buffer that is far from full.
+  Clock::duration flush_early(Clock::duration patience);
 
   OpenDatabase& open_;
   const WriteRow write_row_;
