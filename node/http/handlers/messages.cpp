@@ -106,11 +106,12 @@ void publish(const CallRef& call) {
     if (!body.contains(key) || !body[key].is_string())
       return call->fail(400, "bad_request", std::string("key_missing: ") + key);
   const std::string key = text_of(body, "routing_key", "");
-  std::string payload = text_of(body, "payload", "");
+  std::string_view payload = body["payload"].as_string();
+  std::optional<std::string> decoded;
   if (const auto encoding = text_of(body, "payload_encoding", ""); encoding == "base64") {
-    auto decoded = from_base64(payload);
+    decoded = from_base64(payload);
     if (!decoded) return call->fail(400, "bad_request", "the payload is not base64");
-    payload = std::move(*decoded);
+    payload = *decoded;
   } else if (encoding != "string") {
     return call->fail(400, "bad_request", "unsupported payload_encoding '" + encoding + "'");
   }
