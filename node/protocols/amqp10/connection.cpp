@@ -168,6 +168,14 @@ bool Connection::admits_transfer(const Session& session) {
   gate_ = gate();
   if (gate_ == PublishGate::alarm && session.expects_transfers())
     gate_ = broker().flow().admits_part(*this) ? PublishGate::open : PublishGate::flow;
+  // The size of a message is not announced, so a large one counts as the largest that is allowed.
+  if (partial_bytes > broker::LargeBodyAdmission::kLargeBytes && gate_ == PublishGate::open)
+      [[unlikely]] {
+    const std::uint64_t most = std::min(options_.message_max, broker().options().max_message_size);
+    if (!broker().flow().admits_body(*this, most - std::min(most, partial_bytes),
+                                     traffic().recv_oct))
+      gate_ = PublishGate::flow;
+  }
   return gate_ == PublishGate::open;
 }
 

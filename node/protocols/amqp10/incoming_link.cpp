@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/clients/gathered_body.h"
+
 namespace warren::amqp10 {
 
 void IncomingLink::accept_messages(std::uint32_t credit, std::uint64_t message_max,
@@ -55,8 +57,10 @@ void IncomingLink::on_transfer(const Transfer& transfer) {
     drop_parts();
   else if (parts_.empty())
     on_message(transfer.payload, id);
-  else
+  else if (parts_.size() < broker::GatheredBody::kLargeBytes)
     on_message(drop_parts(), id);
+  else
+    on_large_message(std::make_shared<const std::string>(drop_parts()), id);
 }
 
 bool IncomingLink::begin_delivery(const Transfer& transfer) {
@@ -85,6 +89,7 @@ bool IncomingLink::add_part(std::string_view part) {
     return false;
   }
   connection.partial_bytes += part.size();
+  broker::reserve_gathered(parts_, part.size(), message_max_);
   parts_.append(part);
   return true;
 }
@@ -95,7 +100,12 @@ void IncomingLink::leave(const Then& then) {
 }
 
 std::string IncomingLink::drop_parts() {
-  session().connection().partial_bytes -= parts_.size();
+  Connection& connection = session().connection();
+  connection.partial_bytes -= parts_.size();
+  broker::FlowControl& flow = connection.broker().flow();
+  if (!parts_.empty() && connection.partial_bytes <= broker::LargeBodyAdmission::kLargeBytes &&
+      flow.has_admitted_body(connection))
+    flow.end_body(connection.id());
   return std::exchange(parts_, {});
 }
 

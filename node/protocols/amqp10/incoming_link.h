@@ -2,6 +2,7 @@
 // A link on which the client sends: grants credit, and joins the transfers of a delivery.
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -24,6 +25,11 @@ class IncomingLink : public Link {
  protected:
   /// `payload` is valid during the call. A settled delivery has no `delivery_id` here.
   virtual void on_message(std::string_view payload, std::optional<std::uint32_t> delivery_id) = 0;
+  /// As on_message(), for a large message that was joined from several transfers.
+  virtual void on_large_message(const std::shared_ptr<const std::string>& payload,
+                                std::optional<std::uint32_t> delivery_id) {
+    on_message(*payload, delivery_id);
+  }
   /// Accepts the link and grants the first credit.
   void accept_messages(std::uint32_t credit, std::uint64_t message_max, const Value& properties);
 

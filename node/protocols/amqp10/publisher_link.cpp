@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/clients/gathered_body.h"
 #include "node/protocols/amqp10/faults.h"
 
 namespace warren::amqp10 {
@@ -87,7 +88,8 @@ void PublisherLink::detach_if_queue_deleted() {
 
 // ---- messages -----------------------------------------------------------------------------------
 
-void PublisherLink::publish(std::string_view payload, DeliveryId id, broker::Attempt attempt) {
+void PublisherLink::publish(std::string_view payload, DeliveryId id, broker::Attempt attempt,
+                            const Owner& owner) {
   IncomingMessage& message = session().incoming();
   if (const auto parsed = message.parse(payload); !parsed)
     return fail(make_fault(parsed.error().code == Errc::corruption ? condition::kDecodeError
@@ -100,24 +102,42 @@ void PublisherLink::publish(std::string_view payload, DeliveryId id, broker::Att
   const Result<void> routed = writer.route(
       target_.exchange, key, id ? broker::IfUnroutable::report : broker::IfUnroutable::drop);
   if (routed && writer.needs_catch_up(attempt))
-    return caller().catch_up(attempt, publish_later(payload, id));
+    return caller().catch_up(attempt, publish_later(payload, id, owner));
   const Result<void> begun =
       routed ? writer.begin(message.props(), message.body_size(), message.native()) : routed;
   if (!begun) [[unlikely]] {
     if (caller().may_retry(begun.error(), attempt))
-      return caller().retry(begun.error(), attempt, publish_later(payload, id));
+      return caller().retry(begun.error(), attempt, publish_later(payload, id, owner));
     return routed ? refuse_message(begun.error()) : refuse_route(begun.error(), id);
   }
+  if (owner && message.body_size() >= broker::GatheredBody::kLargeBytes) [[unlikely]]
+    return move_body(owner, id, key);
   for (const std::string_view piece : message.body())
     if (!piece.empty()) writer.append(piece);
   finish(id, key);
 }
 
-broker::Caller::Retry PublisherLink::publish_later(std::string_view payload, DeliveryId id) {
+/// The session is held meanwhile, so the client cannot detach the link. The node can, but the
+/// session keeps such a link until the client has answered.
+void PublisherLink::move_body(const Owner& owner, DeliveryId id, std::string_view key) {
+  const auto pieces = session().incoming().body();
   session().hold();
-  return [this, id, copy = std::string(payload)](broker::Attempt next) {
+  broker::GatheredBody::move_to(session().writer(), caller(), {pieces.begin(), pieces.end()},
+                                [this, owner, id, key] {
+                                  session().go_on();
+                                  if (attached()) return finish(id, key);
+                                  session().writer().finish();
+                                  session().outcomes().count_message(std::nullopt);
+                                });
+}
+
+broker::Caller::Retry PublisherLink::publish_later(std::string_view payload, DeliveryId id,
+                                                   Owner owner) {
+  session().hold();
+  if (!owner) owner = std::make_shared<const std::string>(payload);
+  return [this, id, owner = std::move(owner)](broker::Attempt next) {
     session().go_on();
-    if (attached()) publish(copy, id, next);
+    if (attached()) publish(*owner, id, next, owner);
   };
 }
 

@@ -3,6 +3,7 @@
 // each message names.
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -20,6 +21,7 @@ class PublisherLink final : public IncomingLink {
 
  private:
   using DeliveryId = std::optional<std::uint32_t>;
+  using Owner = std::shared_ptr<const std::string>;
 
   void open() override;
   void check_target(broker::Attempt attempt = {});
@@ -27,10 +29,18 @@ class PublisherLink final : public IncomingLink {
   void accept_link();
   void detach_if_queue_deleted();
 
-  void on_message(std::string_view payload, DeliveryId id) override { publish(payload, id, {}); }
-  void publish(std::string_view payload, DeliveryId id, broker::Attempt attempt);
-  /// Holds the session, and returns the function that publishes a copy of the message.
-  broker::Caller::Retry publish_later(std::string_view payload, DeliveryId id);
+  void on_message(std::string_view payload, DeliveryId id) override {
+    publish(payload, id, {}, {});
+  }
+  void on_large_message(const Owner& payload, DeliveryId id) override {
+    publish(*payload, id, {}, payload);
+  }
+  /// `owner` holds the payload, or is null if the payload is valid only during the call.
+  void publish(std::string_view payload, DeliveryId id, broker::Attempt attempt,
+               const Owner& owner);
+  /// Holds the session, and returns the function that publishes the message.
+  broker::Caller::Retry publish_later(std::string_view payload, DeliveryId id, Owner owner);
+  void move_body(const Owner& owner, DeliveryId id, std::string_view key);
   bool take_address(const Value& to, DeliveryId id);
   void finish(DeliveryId id, std::string_view key);
   void refuse_route(const Error& error, DeliveryId id);

@@ -16,6 +16,13 @@ namespace {
 constexpr std::uint32_t kIncomingWindow = 400;
 constexpr std::uint32_t kOutgoingWindow = UINT32_MAX;
 
+/// A large message that has been admitted may be completed, because it cannot leave the memory
+/// before.
+bool alarm_closes_window(const Connection& connection) {
+  broker::Broker& broker = connection.broker();
+  return broker.alarms().any() && !broker.flow().has_admitted_body(connection);
+}
+
 }  // namespace
 
 Session::Session(Connection& connection, std::uint16_t channel, const Begin& begin)
@@ -101,7 +108,7 @@ void Session::on_detach(const Detach& detach) {
 }
 
 void Session::send_flow(Flow flow) {
-  window_closed_ = caller_.broker().alarms().any();
+  window_closed_ = alarm_closes_window(connection_);
   if (!window_closed_) incoming_window_ = kIncomingWindow;
   flow.next_incoming_id = next_incoming_id_;
   flow.incoming_window = window_closed_ ? 0 : incoming_window_;
@@ -111,7 +118,7 @@ void Session::send_flow(Flow flow) {
 }
 
 void Session::alarm_changed() {
-  if (window_closed_ != caller_.broker().alarms().any()) send_flow({});
+  if (window_closed_ != alarm_closes_window(connection_)) send_flow({});
 }
 
 // ---- the turn -----------------------------------------------------------------------------------

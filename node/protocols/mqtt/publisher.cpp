@@ -29,10 +29,11 @@ MqttPublisher::MqttPublisher(MqttContext& context)
 
 bool MqttPublisher::waits() const {
   constexpr std::size_t kAnswersMax = 16'384, kStoringBytesMax = 1 << 20;
-  return retries_ || answers_.size() >= kAnswersMax || storing_bytes_ >= kStoringBytesMax;
+  return retries_ || writer_.writing() || answers_.size() >= kAnswersMax ||
+         storing_bytes_ >= kStoringBytesMax;
 }
 
-bool MqttPublisher::on_publish(mqtt::Publish publish) {
+bool MqttPublisher::on_publish(mqtt::Publish publish, std::string* gathered) {
   if (!publish.properties.encoded.empty() && !resolve_alias(publish)) return true;
   encoder_.set_topic(publish.topic);
   const Result<void> routed = route();
@@ -56,6 +57,8 @@ bool MqttPublisher::on_publish(mqtt::Publish publish) {
     receive_once(publish, number);
   else if (publish.retain || !staged_.empty())
     stage(publish, number);
+  else if (gathered != nullptr && publish.payload.size() >= GatheredBody::kLargeBytes)
+    write_large(publish.payload, std::move(*gathered), number);
   else
     write(encoder_.props(), publish.payload, encoder_.native(), number);
   return true;
@@ -122,6 +125,22 @@ void MqttPublisher::write(std::string_view props, std::string_view body,
   if (const auto begun = writer_.begin(props, body.size(), native); !begun)
     return refuse(answer_number, begun.error());
   if (!body.empty()) writer_.append(body);
+  finish_message(answer_number);
+}
+
+/// `packet` holds the body.
+void MqttPublisher::write_large(std::string_view body, std::string packet,
+                                std::uint64_t answer_number) {
+  if (const auto begun = writer_.begin(encoder_.props(), body.size(), encoder_.native()); !begun)
+    return refuse(answer_number, begun.error());
+  const auto owner = std::make_shared<const std::string>(std::move(packet));
+  moving_ = GatheredBody::move_to(writer_, context_.caller, {body}, [this, owner, answer_number] {
+    finish_message(answer_number);
+    context_.session.touch();
+  });
+}
+
+void MqttPublisher::finish_message(std::uint64_t answer_number) {
   const bool routed = writer_.finish() == MessageWriter::Outcome::queued;
   ++sequence_;
   if (answer_number == kNoAnswer) return;
@@ -138,6 +157,7 @@ void MqttPublisher::end_read(bool drained) {
 }
 
 void MqttPublisher::close() {
+  if (const auto body = moving_.lock()) body->finish_now();
   for (Staged& staged : staged_) staged.ready = true;
   write_staged();
   writer_.flush();

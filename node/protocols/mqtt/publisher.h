@@ -6,9 +6,11 @@
 #include <deque>
 #include <list>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 
+#include "node/clients/gathered_body.h"
 #include "node/clients/message_writer.h"
 #include "node/protocols/mqtt/context.h"
 #include "node/protocols/mqtt/conversion.h"
@@ -24,7 +26,8 @@ class MqttPublisher final : private BatchPublisher {
   explicit MqttPublisher(MqttContext& context);
 
   /// Returns false if the packet must be offered again when waits() has become false.
-  bool on_publish(mqtt::Publish publish);
+  /// `gathered`, if given, holds the packet. The publisher takes it if the payload is large.
+  bool on_publish(mqtt::Publish publish, std::string* gathered = nullptr);
   void on_pubrel(std::uint16_t id);
   /// While this is true, no further packet may be offered.
   bool waits() const;
@@ -65,6 +68,8 @@ class MqttPublisher final : private BatchPublisher {
   void refuse(std::uint64_t answer_number, const Error& error);
   void write(std::string_view props, std::string_view body, const NativeSection* native,
              std::uint64_t answer_number);
+  void write_large(std::string_view body, std::string packet, std::uint64_t answer_number);
+  void finish_message(std::uint64_t answer_number);
   void receive_once(const mqtt::Publish& publish, std::uint64_t answer_number);
   void stage(const mqtt::Publish& publish, std::uint64_t answer_number);
   void write_staged();
@@ -76,6 +81,7 @@ class MqttPublisher final : private BatchPublisher {
   MqttEncoder encoder_;
   Attempt attempt_;
   bool retries_{false};  // a packet waits for a catch-up or a permission
+  std::weak_ptr<GatheredBody> moving_;
   std::map<std::uint16_t, std::string> aliases_;
   std::deque<Answer> answers_;
   std::uint64_t first_answer_{0};  // the number of answers_.front()

@@ -94,12 +94,12 @@ bool MqttSession::read_header(std::string_view bytes, mqtt::FixedHeader& header)
 std::size_t MqttSession::gather(std::string_view bytes) {
   const std::size_t missing = gathered_header_.body_size - gathered_.size();
   if (gathered_header_.type == PacketType::publish && missing > bytes.size() &&
-      !broker().alarms().any() &&
       !broker().flow().admits_body(*this, missing, traffic().recv_oct)) {
     gate_ = PublishGate::flow;
     return 0;
   }
   const std::string_view part = bytes.substr(0, missing);
+  reserve_gathered(gathered_, part.size(), gathered_header_.body_size);
   gathered_.append(part);
   take_gathered();
   return part.size();
@@ -118,7 +118,8 @@ bool MqttSession::take_packet(const mqtt::FixedHeader& header, std::string_view 
   if (header.type == PacketType::publish) [[likely]] {
     mqtt::Publish publish;
     verdict = mqtt::decode_publish(header.flags, body, version_, publish);
-    if (!verdict) return publisher().on_publish(publish);
+    const bool gathered = body.data() == gathered_.data();
+    if (!verdict) return publisher().on_publish(publish, gathered ? &gathered_ : nullptr);
   } else {
     verdict = take_control_packet(header.type, body);
   }

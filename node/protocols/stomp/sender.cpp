@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "node/clients/gathered_body.h"
 #include "node/protocols/stomp/headers.h"
 
 namespace warren::stomp {
@@ -51,10 +52,18 @@ void Sender::publish(broker::Attempt attempt) {
       return caller_.retry(begun.error(), attempt, again);
     return connection_.refuse(refusal_of(begun.error()));
   }
+  const auto finish = [this] {
+    writer_.finish();
+    receipts_.count_message();
+    connection_.complete();
+  };
+  if (body.size() >= broker::GatheredBody::kLargeBytes &&
+      connection_.frame().borrowed_body.empty()) {
+    broker::GatheredBody::move_to(writer_, caller_, {body}, finish);
+    return;
+  }
   if (!body.empty()) writer_.append(body);
-  writer_.finish();
-  receipts_.count_message();
-  connection_.complete();
+  finish();
 }
 
 }  // namespace warren::stomp

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "node/clients/gathered_body.h"
 
 namespace warren::stomp {
 namespace {
@@ -103,6 +104,9 @@ bool Session::read_frame(std::string_view& bytes) {
   Result<bool> read = reader_.in_body() ? Result<bool>(true) : reader_.read_head(bytes, frame_);
   if (read && *read) {
     if (channel_ && frame_.command == "SEND" && !admits_send()) return false;
+    if (large_)
+      broker::reserve_gathered(frame_.stored_body, bytes.size(),
+                               frame_.stored_body.size() + reader_.missing(frame_));
     read = reader_.read_body(bytes, frame_);
   }
   if (!read) {
