@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cluster/membership/votes.h"
+#include "node/queues/logs/bulk_reads.h"
 #include "node/queues/logs/confirm_discs.h"
 #include "node/queues/logs/group_members.h"
 #include "node/queues/logs/led_log.h"
@@ -120,7 +121,8 @@ std::optional<broker::QueueStores::LedLog> QueueGroups::lead_log(metadata::Queue
   found->second.log = std::make_unique<Log>(*this, uid, term, last);
   confirms_->lead(uid);
   const auto* def = owner_->catalogue().find_queue(uid);
-  if (def != nullptr && def->type == metadata::QueueType::stream)
+  found->second.log->of_stream = def != nullptr && def->type == metadata::QueueType::stream;
+  if (found->second.log->of_stream)
     return broker::QueueStores::LedLog{found->second.log.get(), nullptr,
                                        found->second.machine->stream()};
   broker::QueueStores::LedLog led{found->second.log.get(),
@@ -278,6 +280,8 @@ void QueueGroups::propose(metadata::QueueUid uid, Log& log) {
 
 void QueueGroups::read(metadata::QueueUid uid, Log& log) {
   log.bytes_read = log.turns_waited = 0;
+  if (log.of_stream)
+    log.bytes_read = read_in_bulk(*replica_, uid, log.reads, links_.turns, log.queue);
   for (const broker::LogIndex index : std::exchange(log.reads, {})) {
     const auto fetch = [this, uid](raft::Index at) { return replica_->entry(uid, at); };
     auto body = fetch(index);
