@@ -2,6 +2,7 @@
 // The log of a queue that this node leads, which connects the queue to its Raft group. Private to
 // queue_groups.cpp.
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -10,6 +11,7 @@
 
 #include "node/queues/logs/all_copies.h"
 #include "node/queues/logs/confirm_discs.h"
+#include "node/queues/logs/piecewise_read.h"
 #include "node/queues/logs/queue_groups.h"
 
 namespace warren::queue_logs {
@@ -90,6 +92,28 @@ class QueueGroups::Log final : public broker::QueueLog {
     shared_ = core == nullptr || !core->config().single() || all_.more_to_come(uid_);
   }
 
+  /// Returns the record at `index`. It is null if the record spans entries that are still to be
+  /// read.
+  Result<BlockRef> read_some(broker::LogIndex index) {
+    const auto fetch = [this](raft::Index at) {
+      auto entry = all_.replica_->entry(uid_, at);
+      if (entry) bytes_read += entry->size();
+      return entry;
+    };
+    auto large = large_reads_.find(index);
+    if (large == large_reads_.end()) {
+      auto entry = fetch(index);
+      if (!entry) return entry.error();
+      if (!broker::is_piece(*entry)) return Block::copy_of(entry->bytes);
+      large_reads_.try_emplace(index, index, std::move(*entry));
+      return BlockRef();
+    }
+    auto record = large->second.step(fetch);
+    if (record ? *record != nullptr : record.error().code != Errc::unavailable)
+      large_reads_.erase(large);
+    return record;
+  }
+
   std::vector<raft::Slice> pending;
   std::uint64_t pending_bytes{0};
   std::vector<broker::LogIndex> reads;
@@ -131,6 +155,7 @@ class QueueGroups::Log final : public broker::QueueLog {
   broker::LogIndex last_;
   std::uint64_t bytes_{0};
   bool shared_{true};
+  std::map<broker::LogIndex, PiecewiseRead> large_reads_;
 };
 
 }  // namespace warren::queue_logs

@@ -283,20 +283,18 @@ void QueueGroups::read(metadata::QueueUid uid, Log& log) {
   if (log.of_stream)
     log.bytes_read = read_in_bulk(*replica_, uid, log.reads, links_.turns, log.queue);
   for (const broker::LogIndex index : std::exchange(log.reads, {})) {
-    const auto fetch = [this, uid](raft::Index at) { return replica_->entry(uid, at); };
-    auto body = fetch(index);
-    if (body) body = broker::whole_record(index, std::move(*body), fetch);
-    if (!body && body.error().code == Errc::unavailable) {  // until another copy has sent it
+    auto record = log.read_some(index);
+    // An entry is unavailable until another copy has sent it.
+    if (record ? *record == nullptr : record.error().code == Errc::unavailable) {
       log.reads.push_back(index);
       busy_.insert(uid);
+      if (record) links_.turns.want();
       continue;
     }
-    if (body) log.bytes_read += body->size();
-    links_.turns.post([queue = log.queue, index, body = std::move(body)] {
-      const auto reader = queue.lock();
-      if (!reader) return;
-      reader->on_read(index, body ? Block::copy_of(body->bytes) : BlockRef{},
-                      body ? Result<void>{} : body.error());
+    links_.turns.post([queue = log.queue, index, record = std::move(record)] {
+      if (const auto reader = queue.lock())
+        reader->on_read(index, record ? *record : BlockRef{},
+                        record ? Result<void>{} : record.error());
     });
   }
 }
