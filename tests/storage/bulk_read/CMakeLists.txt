@@ -1,0 +1,1 @@
+warren_test(bulk_read_test DEPS warren_storage_disc)
