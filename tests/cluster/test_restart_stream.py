@@ -1,6 +1,6 @@
 """`rabbitmq-streams restart_stream` in a cluster."""
 
-from harness import case, eq, has, until
+from harness import case, eq, until
 from test_stream_protocol_nodes import PLUGIN, connect
 
 
@@ -17,8 +17,8 @@ def test_R4_11_restart_stream_elects_a_leader_and_keeps_the_clients(bed):
         return until(attempt, "restart_stream", 60)
 
     client.publish(0, "a")
-    has(restart("--preferred-leader-node", bed["n3"].node), bed["n3"].node)
+    assert bed["n3"].node in restart("--preferred-leader-node", bed["n3"].node)
     client.publish(0, "b", 2)
-    has(restart(), "has held a new election")
+    assert "has held a new election" in restart()
     client.publish(0, "c", 3)
     eq([client.chunk().bodies() for _ in range(3)], [["a"], ["b"], ["c"]])
