@@ -8,7 +8,7 @@ build_packages=(
   libboost1.81-dev libboost-url1.81-dev libboost-json1.81-dev
   libgrpc++-dev protobuf-compiler-grpc protobuf-compiler libprotobuf-dev
   librocksdb-dev libssl-dev zlib1g-dev libnghttp2-dev libpcre2-dev libspdlog-dev libfmt-dev libcli11-dev
-  libzstd-dev libwslay-dev libjemalloc-dev libgtest-dev libgmock-dev
+  libzstd-dev libwslay-dev libcurl4-openssl-dev libldap-dev libjemalloc-dev libgtest-dev libgmock-dev
 )
 
 # For systems without apt: a command or header that shows each dependency is present, and its Fedora package.
@@ -30,6 +30,8 @@ zlib.h zlib-devel
 zstd.h libzstd-devel
 nghttp2/nghttp2.h libnghttp2-devel
 wslay/wslay.h wslay-devel
+curl/curl.h libcurl-devel
+ldap.h openldap-devel
 pcre2.h pcre2-devel
 spdlog/spdlog.h spdlog-devel
 fmt/core.h fmt-devel
