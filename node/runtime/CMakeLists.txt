@@ -1,1 +1,1 @@
-warren_room(warren_runtime DEPS warren_app TOGETHER ALONE cluster_service.cpp kubernetes.cpp)
+warren_room(warren_runtime DEPS warren_app TOGETHER ALONE cluster_service.cpp)

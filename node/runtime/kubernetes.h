@@ -18,7 +18,7 @@ namespace warren::server {
 Result<std::vector<std::string>> hosts_of_endpoints(std::string_view json,
                                                     const config::KubernetesSettings& settings);
 
-/// Fetches the hosts from the API. Blocks for at most `deadline_ms` plus the time of a DNS look-up.
+/// Fetches the hosts from the API. Blocks for at most `deadline_ms`.
 /// Errors: unavailable, io, permission_denied, each with a hint for the operator.
 Result<std::vector<std::string>> ask_kubernetes(const config::KubernetesSettings& settings,
                                                 Millis deadline_ms);
