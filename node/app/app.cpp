@@ -9,6 +9,7 @@
 #include "base/free_pages.h"
 #include "node/app/app_options.h"
 #include "node/app/data_repair.h"
+#include "node/app/initial_definitions.h"
 #include "node/app/leader_balancer.h"
 #include "node/app/maintenance.h"
 #include "node/app/queue_placement.h"

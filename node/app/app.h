@@ -29,6 +29,7 @@ class StoredQueues;
 namespace warren::server {
 
 class ClientPorts;
+class InitialDefinitions;
 class LeaderBalancer;
 class QueuePlacement;
 class Shovels;
@@ -121,8 +122,6 @@ class App final : public broker::BrokerEnv {
   /// durable queues that only this node's journal has get groups, when the cluster knows such.
   void complete_catalogue(std::function<void(Result<void>)> done);
   Result<void> adopt_logs();
-  void seed();
-  void load_definitions(std::size_t next);
   /// The end of start().
   void started(Result<void> result);
   void store_failed(const Error& why);
@@ -156,13 +155,13 @@ class App final : public broker::BrokerEnv {
   std::unique_ptr<SocketShared> sockets_;
   std::unique_ptr<Shovels> shovels_;
   std::unique_ptr<ClientPorts> ports_;
+  std::unique_ptr<InitialDefinitions> definitions_;  // only while the app starts
   ResourceMonitor monitor_;
   boost::asio::steady_timer ticker_;
   boost::asio::steady_timer timer_;
   boost::asio::steady_timer lazy_timer_;
   Millis timer_at_{0};
   bool lazy_armed_{false};
-  bool fresh_{false};  // nothing was in the catalogue
   bool stopping_{false};
   bool down_{false};  // the committer has stopped: nothing may be written any more
   bool given_up_{false};  // the start has failed

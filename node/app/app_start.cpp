@@ -14,11 +14,10 @@
 #include "node/app/app.h"
 #include "node/app/app_options.h"
 #include "node/app/client_protocols.h"
-#include "node/app/definitions_path.h"
+#include "node/app/initial_definitions.h"
 #include "node/app/maintenance.h"
 #include "node/app/queue_placement.h"
 #include "node/bridges/shovels.h"
-#include "node/broker/definitions/without_effect.h"
 #include "node/broker/groups_owner.h"
 #include "node/net/client_ports.h"
 #include "node/queues/logs/adopt.h"
@@ -247,8 +246,11 @@ void App::await_greetings(Millis until) {
 void App::come_up() {
   if (auto up = bring_up(); !up) return started(up);
   if (!identity_.serves) return started({});
-  fresh_ = broker_->catalogue().users().empty() && broker_->catalogue().vhosts().empty();
-  load_definitions(0);
+  definitions_ = std::make_unique<InitialDefinitions>(
+      InitialDefinitions::Links{loop_, *broker_, *this, log_, settings_,
+                                identity_.protection.remote_definitions.get()},
+      [this](Result<void> result) { started(std::move(result)); });
+  definitions_->start();
 }
 
 /// Once the catalogue is complete, recovers each durable queue from its checkpoint and the later
@@ -296,55 +298,6 @@ Result<void> App::adopt_logs() {
   return {};
 }
 
-/// Loads the files and folders one after the other, because later ones may refer to earlier ones.
-void App::load_definitions(std::size_t next) {
-  if (!start_done_) return;
-  if (const auto& site = broker_->catalogue().cluster().site; site.passive()) {
-    if (next < settings_.definitions.size())
-      log_.info(LogArea::general, "definitions are not loaded: {}", metadata::site_refusal(site));
-    return started({});
-  }
-  if (next == settings_.definitions.size()) return seed();
-  const std::string& path = settings_.definitions[next];
-  broker::ImportOptions options;
-  options.random = [this](std::span<std::uint8_t> into) {
-    random({reinterpret_cast<char*>(into.data()), into.size()});
-  };
-  options.password_hashing = settings_.access.password_hashing;
-  options.default_queue_type = broker_->options().default_queue_type;
-  if (settings_.definitions_skip_if_unchanged) options.source = path;
-  options.left_out = std::make_shared<std::vector<std::string>>();
-  auto commands = read_definitions_path(path, broker_->catalogue(), options);
-  if (!commands) return started(commands.error());
-  for (const auto& line : broker::without_effect(*commands))
-    log_.warning(LogArea::general, "{}", line);
-  for (const auto& line : *options.left_out) log_.warning(LogArea::general, "{}", line);
-  broker_->apply_all(
-      std::move(*commands),
-      [this, next, &path](const Result<void>& result) {
-        loop_.post([this, next, &path, result] {
-          if (!result)
-            return started(make_error(result.error().code,
-                                      "definitions " + path + ": " + result.error().text));
-          log_.info(LogArea::general, "definitions of {} loaded", path);
-          load_definitions(next + 1);
-        });
-      },
-      {kInternalUser, "", "boot", path});
-}
-
-/// On the first start, creates the default virtual host and user, unless loaded definitions contain
-/// users.
-void App::seed() {
-  if (!fresh_ || !broker_->catalogue().users().empty()) return started({});
-  auto commands = default_objects(settings_, *this, broker_->catalogue());
-  if (!commands) return started(commands.error());
-  broker_->apply_all(
-      std::move(*commands),
-      [this](const Result<void>& result) { loop_.post([this, result] { started(result); }); },
-      {kInternalUser, "", "boot"});
-}
-
 /// Damage that is found while the app starts fails the start but does not end the process, so that
 /// the other members can repair it at once.
 void App::store_failed(const Error& why) {
@@ -358,6 +311,7 @@ void App::store_failed(const Error& why) {
 void App::started(Result<void> result) {
   auto done = std::exchange(start_done_, nullptr);
   if (!done) return;
+  definitions_.reset();
   if (result && identity_.serves) result = ports_->open();
   if (result) {
     if (identity_.serves) shovels_->open();

@@ -106,7 +106,8 @@ bool PluginTranslator::nested_setting(const std::string& key, const Term& value)
     for (const Term& item : value.items) {
       if (!is_named_pair(item)) continue;
       const std::string& name = item.items[0].text;
-      flatten("definitions." + (name == "local_path" ? "local.path" : name), item.items[1]);
+      const std::string key_here = name == "ssl_options" ? "tls" : name;
+      flatten("definitions." + (name == "local_path" ? "local.path" : key_here), item.items[1]);
     }
     return true;
   }

@@ -8,6 +8,7 @@
 #include "node/config/formats/values.h"
 #include "node/config/protection_settings.h"
 #include "node/config/protocol_settings.h"
+#include "node/config/remote_definitions_settings.h"
 #include "node/config/vhost_defaults.h"
 
 namespace warren::config {
@@ -101,9 +102,6 @@ std::string fault_of_unread(const Config& config, const UnreadSetting& setting,
     return "the restrictions of this server are management.restrictions.operator_policy_changes."
            "disabled and management.restrictions.quorum_queue_replica_operations.disabled";
   if (key.starts_with("prometheus.auth")) return "use prometheus.authentication.enabled = true";
-  if (key == "definitions.https.url" || key == "definitions.url")
-    return "definitions are not fetched over HTTPS, and the default user would be created in their "
-           "place. Download the file and name it in definitions.local.path";
   return {};
 }
 
@@ -177,9 +175,9 @@ std::string fault_of_entry(const Config& config, const Entry& entry,
   const std::string& key = entry.key;
   if (key.starts_with("auth_backends.")) return fault_of_backend(config, entry);
   if (key.starts_with("http_dispatch.auth_backends.")) return fault_of_http_backends(config);
-  if (key == "definitions.import_backend" && entry.text.find("http") != std::string::npos)
-    return "definitions are not fetched over HTTPS, and the default user would be created in their "
-           "place. Download the file and name it in definitions.local.path";
+  if (key == "definitions.import_backend" || key == "definitions.https.url")
+    if (const auto source = make_remote_definitions_settings(config); !source)
+      return source.error().text;
   const bool remote_syslog = (key == "log.syslog.transport" && entry.text == "tls") ||
                              (matches_any("log.syslog.host|log.syslog.ip", key) &&
                               !matches_any("localhost|127.*|::1", entry.text));

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "node/config/protocol_settings.h"
+#include "node/config/remote_definitions_settings.h"
 
 namespace warren::config {
 
@@ -187,12 +188,14 @@ HttpGuardSettings http_guard_settings(const Config& c) {
 }  // namespace
 
 ProtectionSettings make_protection_settings(const Config& config) {
+  const auto definitions = make_remote_definitions_settings(config);
   return {oauth_settings(config),
           config.get_string("anonymous_login_pass"),
           restriction_settings(config),
           shovel_settings(config),
           http_guard_settings(config),
-          std::make_shared<ProtocolSettings>(make_protocol_settings(config))};
+          std::make_shared<ProtocolSettings>(make_protocol_settings(config)),
+          definitions ? std::make_shared<RemoteDefinitionsSettings>(*definitions) : nullptr};
 }
 
 }  // namespace warren::config

@@ -65,6 +65,7 @@ struct HttpGuardSettings {
 };
 
 struct ProtocolSettings;
+struct RemoteDefinitionsSettings;
 
 struct ProtectionSettings {
   OAuthSettings oauth;
@@ -73,6 +74,7 @@ struct ProtectionSettings {
   ShovelSettings shovels;
   HttpGuardSettings http_guard;
   std::shared_ptr<const ProtocolSettings> protocols;  ///< null: only AMQP over TCP is served
+  std::shared_ptr<const RemoteDefinitionsSettings> remote_definitions;  ///< may be null
 };
 
 /// Cannot fail, because load_config has checked every value.
