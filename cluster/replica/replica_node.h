@@ -146,7 +146,6 @@ class ReplicaNode {
 
  private:
   friend class CopyRepair;
-  friend class EntryReader;
 
   Result<void> add(storage::GroupUid uid, const GroupRecord& record,
                    std::unique_ptr<StateMachine> machine, bool begins = false);

@@ -2,7 +2,6 @@
 // The store itself, behind open_disc_store; also what tests need to open it on a file system that
 // fails on purpose. Owner: the Store handed out.
 
-#include "storage/api/bulk_reader.h"
 #include "storage/disc/chain_check.h"
 #include "storage/disc/directory.h"
 #include "storage/disc/disc_store.h"
@@ -72,7 +71,7 @@ struct OpenDatabase {
 
 /// Thread safety and errors: as Store. A failed read breaks it, too, unless the damage can be
 /// confined to rows of groups (TableScrub).
-class DiscStore final : public Store, public BulkReader {
+class DiscStore final : public Store {
  public:
   DiscStore(std::shared_ptr<OpenDatabase> open, std::string path, Logger& log,
             std::uint64_t last_number, std::uint32_t last_check, const LogSecret& secret);
@@ -82,7 +81,6 @@ class DiscStore final : public Store, public BulkReader {
   Result<std::optional<std::string>> get(Keyspace space, std::string_view key) const override;
   Result<std::unique_ptr<Iterator>> scan(Keyspace space, std::string_view from,
                                          std::string_view to) const override;
-  void read_log_rows(GroupUid uid, std::span<const std::uint64_t> indexes, const Visit& visit) const override;
   void set_floor(GroupUid uid, Floor floor) override;
   void retire(GroupUid uid) override;
   void floors_loaded() override;

@@ -125,7 +125,6 @@ class QueueGroups::Log final : public broker::QueueLog {
   bool needs_all_copies{false};  ///< cached for `policy_epoch`
   std::uint64_t policy_epoch{0};
   bool out_of_step{false};
-  bool of_stream{false};
 
  private:
   broker::LogIndex add(std::string head, std::string_view tail = {}, const BlockRef& block = {}) {

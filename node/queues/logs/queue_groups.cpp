@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "cluster/membership/votes.h"
-#include "node/queues/logs/bulk_reads.h"
 #include "node/queues/logs/confirm_discs.h"
 #include "node/queues/logs/group_members.h"
 #include "node/queues/logs/led_log.h"
@@ -121,8 +120,7 @@ std::optional<broker::QueueStores::LedLog> QueueGroups::lead_log(metadata::Queue
   found->second.log = std::make_unique<Log>(*this, uid, term, last);
   confirms_->lead(uid);
   const auto* def = owner_->catalogue().find_queue(uid);
-  found->second.log->of_stream = def != nullptr && def->type == metadata::QueueType::stream;
-  if (found->second.log->of_stream)
+  if (def != nullptr && def->type == metadata::QueueType::stream)
     return broker::QueueStores::LedLog{found->second.log.get(), nullptr,
                                        found->second.machine->stream()};
   broker::QueueStores::LedLog led{found->second.log.get(),
@@ -280,8 +278,6 @@ void QueueGroups::propose(metadata::QueueUid uid, Log& log) {
 
 void QueueGroups::read(metadata::QueueUid uid, Log& log) {
   log.bytes_read = log.turns_waited = 0;
-  if (log.of_stream)
-    log.bytes_read = read_in_bulk(*replica_, uid, log.reads, links_.turns, log.queue);
   for (const broker::LogIndex index : std::exchange(log.reads, {})) {
     auto record = log.read_some(index);
     // An entry is unavailable until another copy has sent it.

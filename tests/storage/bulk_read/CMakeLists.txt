@@ -1,1 +1,0 @@
-warren_test(bulk_read_test DEPS warren_storage_disc)
