@@ -32,12 +32,13 @@ constexpr std::array<NamePair, 5> kNestedNames{{
 }};
 
 /// Applications whose settings are checked one by one.
-constexpr std::array<std::string_view, 12> kReviewedApplications{"rabbitmq_mqtt",
+constexpr std::array<std::string_view, 13> kReviewedApplications{"rabbitmq_mqtt",
                                                                  "rabbitmq_stream",
                                                                  "rabbitmq_web_mqtt",
                                                                  "rabbitmq_stomp",
                                                                  "rabbitmq_web_stomp",
                                                                  "rabbitmq_auth_backend_oauth2",
+                                                                 "rabbitmq_auth_backend_http",
                                                                  "rabbitmq_trust_store",
                                                                  "rabbitmq_web_dispatch",
                                                                  "rabbitmq_event_exchange",
@@ -226,6 +227,8 @@ Result<void> PluginTranslator::setting(const std::string& app, const std::string
                                       key));
   if (app == "rabbitmq_trust_store")
     flatten("trust_store." + key, value);
+  else if (app == "rabbitmq_auth_backend_http" && key != "ssl_hostname_verification")
+    flatten("auth_http." + key, value);
   else if (app == "amqp_client")
     flatten("amqp_client." + key, value);
   else if (app == "rabbitmq_event_exchange" && key == "vhost")

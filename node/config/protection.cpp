@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "node/config/formats/values.h"
+#include "node/config/http_auth_settings.h"
 #include "node/config/protection_settings.h"
 #include "node/config/protocol_settings.h"
 #include "node/config/remote_definitions_settings.h"
@@ -233,6 +234,8 @@ Result<void> check_protection(const Config& config, const std::vector<UnreadSett
     if (const std::string fault = fault_of_entry(config, entry, plugins); !fault.empty())
       return refusal(entry.origin, entry.key, fault);
   }
+  if (std::ranges::count(known_auth_backends(config), "http") > 0)
+    if (const auto backend = make_http_auth_settings(config); !backend) return backend.error();
   return {};
 }
 

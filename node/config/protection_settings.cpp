@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/config/http_auth_settings.h"
 #include "node/config/protocol_settings.h"
 #include "node/config/remote_definitions_settings.h"
 
@@ -189,13 +190,15 @@ HttpGuardSettings http_guard_settings(const Config& c) {
 
 ProtectionSettings make_protection_settings(const Config& config) {
   const auto definitions = make_remote_definitions_settings(config);
+  const auto http_auth = make_http_auth_settings(config);
   return {oauth_settings(config),
           config.get_string("anonymous_login_pass"),
           restriction_settings(config),
           shovel_settings(config),
           http_guard_settings(config),
           std::make_shared<ProtocolSettings>(make_protocol_settings(config)),
-          definitions ? std::make_shared<RemoteDefinitionsSettings>(*definitions) : nullptr};
+          definitions ? std::make_shared<RemoteDefinitionsSettings>(*definitions) : nullptr,
+          http_auth ? std::make_shared<HttpAuthSettings>(*http_auth) : nullptr};
 }
 
 }  // namespace warren::config

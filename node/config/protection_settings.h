@@ -64,6 +64,7 @@ struct HttpGuardSettings {
   TlsSettings api_tls, metrics_tls;  ///< those of HttpSettings, with their versions and ciphers
 };
 
+struct HttpAuthSettings;
 struct ProtocolSettings;
 struct RemoteDefinitionsSettings;
 
@@ -75,6 +76,7 @@ struct ProtectionSettings {
   HttpGuardSettings http_guard;
   std::shared_ptr<const ProtocolSettings> protocols;  ///< null: only AMQP over TCP is served
   std::shared_ptr<const RemoteDefinitionsSettings> remote_definitions;  ///< may be null
+  std::shared_ptr<const HttpAuthSettings> http_auth;  ///< null if invalid, and then not in use
 };
 
 /// Cannot fail, because load_config has checked every value.

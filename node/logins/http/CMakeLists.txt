@@ -1,0 +1,1 @@
+warren_room(warren_logins_http DEPS warren_access warren_outbound)

@@ -1,0 +1,87 @@
+"""AUT-2 and AUT-3: the requests to an HTTP authentication backend, and the meaning of its answers."""
+
+import threading
+
+from auth_server import WebService
+from harness import case, closes_channel, closes_connection, eq, until
+from transports import certify
+
+AWKWARD = "a b&c=d+%ü/?#"
+
+
+def _allow(request):
+    return "allow management Monitoring\n" if request.path == "/user" else "allow"
+
+
+def _start(env, name, settings="", secure=False):
+    """Makes a node with the HTTP backend the test's node, and returns the backend."""
+    node = env.node = env.suite.nodes.make(name)
+    if secure:
+        certify(node.folder, "ca", "/CN=ca")
+        certify(node.folder, "server", "/CN=server", "IP:127.0.0.1")
+        settings += f"auth_http.ssl_options.cacertfile = {node.folder}/ca.pem\n"
+    service = WebService(_allow, node.folder / "server" if secure else None)
+    env.undo(service.close)
+    env.undo(node.stop)
+    node.config_path.write_text("auth_backends.1 = http\n" + service.auth_settings() + settings)
+    node.plugins_path.write_text("[rabbitmq_auth_backend_http].\n")
+    node.start()
+    return service
+
+
+@case(node="own", table={"get": "GET", "post-with-tls": "POST"})
+def test_AUT_2_parameters_of_each_question(env, method):
+    settings = "auth_http.http_method = post\n" if method == "POST" else ""
+    service = _start(env, f"asks{method.lower()}", settings, secure=method == "POST")
+    ch = env.ch(user=AWKWARD, password=AWKWARD + "!")
+    ch.declare(AWKWARD)
+    ch.publish("amq.topic", AWKWARD)
+    ch.sync()
+    common = {"username": AWKWARD, "vhost": "/", "tags": "management monitoring"}
+    exchange = {**common, "name": "amq.topic", "permission": "write"}
+    eq({request.method for request in service.asked}, {method})
+    eq([(request.path, request.fields) for request in service.asked], [
+        ("/user", {"username": AWKWARD, "password": AWKWARD + "!"}),
+        ("/vhost", {**common, "ip": "127.0.0.1"}),
+        ("/resource", {**common, "resource": "queue", "name": AWKWARD, "permission": "configure"}),
+        ("/resource", {**exchange, "resource": "exchange"}),
+        ("/topic", {**exchange, "resource": "topic", "routing_key": AWKWARD,
+                    "variable_map.username": AWKWARD, "variable_map.vhost": "/"})])
+    ch.publish("amq.topic", AWKWARD)
+    ch.sync()
+    eq(len(service.asked), 5, "the answers are remembered")
+
+
+@case(node="own", oracle=False, reason="3.10.8 takes any text that begins with allow, and logs passwords")
+def test_AUT_3_only_allow_lets_a_client_in(env):
+    service = _start(env, "answers")
+    for answer in ("deny", "DENY for a reason", "", "allowed users only", "<html>hidden-pw</html>",
+                   (500, "allow"), (302, "allow", ("Location", "/vhost")), "allow " + "x" * 70000):
+        service.answer = lambda request, answer=answer: answer if request.path == "/user" else "allow"
+        with closes_connection(403, "ACCESS_REFUSED"):
+            env.conn(user="u", password="hidden-pw")
+    service.answer = lambda request: "deny" if request.path == "/vhost" else "allow"
+    with closes_connection(530, "NOT_ALLOWED"):
+        env.conn(user="u", password="hidden-pw")
+    service.answer = lambda request: (201, request.fields.get("name", "Allow"))
+    conn = env.conn(user="u", password="hidden-pw")
+    conn.channel().declare("allow")
+    for name in ("deny", "allow nobody"):
+        with closes_channel(403, "ACCESS_REFUSED"):
+            conn.channel().declare(name)
+
+    for cause in ("the status is 500", "larger than 65536 bytes", "neither allow nor deny"):
+        until(lambda: cause in env.node.tail(100000), cause)
+    assert "hidden-pw" not in env.node.tail(100000)
+
+
+@case(node="own")
+def test_AUT_3_a_service_that_hangs_refuses_the_login(env):
+    service = _start(env, "waits", "auth_http.request_timeout = 300\n")
+    released = threading.Event()
+    env.undo(released.set)
+    service.answer = lambda _: released.wait() and "allow"
+    with closes_connection(403, "ACCESS_REFUSED"):
+        env.conn(user="u", password="pw")
+    if not env.oracle:
+        until(lambda: "no answer in time" in env.node.tail(100000), "the cause in the log")
