@@ -4,7 +4,7 @@ foreach(room config message wire/amqp091 wire/mqtt shovel access backup broker/r
         wire/amqp10/types wire/amqp10/client wire/amqp10/message wire/amqp10/filter wire/amqp10 protocols/amqp10/management protocols/amqp10
         wire/stream protocols/stream/access protocols/stream
         wire/websocket protocols/websocket
-        outbound logins/http logins/ldap logins/oauth logins/cache federation
+        outbound logins/http logins/ldap logins/oauth federation
         queues/logs queues/contents net bridges app runtime stats standby/link standby/service control
         offline page http ctl perf main)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${room}/CMakeLists.txt)

@@ -1,7 +1,6 @@
 #include "node/access/access.h"
 
 #include "base/assert.h"
-#include "node/access/passwords.h"
 
 #include <fmt/format.h>
 
@@ -50,84 +49,7 @@ std::optional<std::uint64_t> limit_of(const std::map<std::string, std::int64_t>&
 }
 
 Access::Access(const metadata::Catalogue& catalogue, AccessOptions options)
-    : catalogue_(catalogue), options_(std::move(options)), patterns_(kPatternsMax, options_.match_limit) {}
-
-Result<Identity> Access::check_password(std::string_view user, std::string_view password) const {
-  if (password.empty())
-    return make_error(Errc::unauthenticated,
-                      fmt::format("user '{}' tried to log in with an empty password", user));
-  const metadata::UserDef* found = catalogue_.find_user(user);
-  // An unknown user costs as much time as a known one.
-  const bool right =
-      found != nullptr
-          ? verify_password(found->hashing_algorithm, found->password_hash, password)
-          : verify_password(kDefaultHashing, "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA",
-                            password);
-  if (found == nullptr || !right)
-    return make_error(Errc::unauthenticated, fmt::format("user '{}' - invalid credentials", user));
-  return Identity(user);
-}
-
-Result<Identity> Access::check_token(std::string_view token, std::int64_t now_s) const {
-  if (!options_.tokens) return make_error(Errc::unauthenticated, "no keys for tokens are set");
-  auto login = options_.tokens->verify(token, now_s);
-  if (!login) return login.error();
-  return Identity(std::move(*login));
-}
-
-Result<void> Access::check_place(std::string_view user, bool peer_is_loopback) const {
-  if (peer_is_loopback || !options_.loopback_users.contains(user)) return {};
-  return make_error(Errc::permission_denied, fmt::format("user '{}' can only connect via localhost", user));
-}
-
-Result<Identity> Access::authenticate(std::string_view user, std::string_view password, bool peer_is_loopback,
-                                      std::int64_t now_s) const {
-  std::string why;
-  for (const Backend backend : options_.backends) {
-    auto who = backend == Backend::internal ? check_password(user, password) : check_token(password, now_s);
-    if (who) {
-      if (auto allowed = check_place(who->name, peer_is_loopback); !allowed) return allowed.error();
-      return who;
-    }
-    why += (why.empty() ? "" : "; ") + who.error().text;
-  }
-  return make_error(Errc::unauthenticated, why.empty() ? "no usable authentication backend is set" : why);
-}
-
-Result<Identity> Access::authenticate(const SaslClaim& claim, bool peer_is_loopback, std::int64_t now_s) const {
-  if (claim.password) return authenticate(claim.user, *claim.password, peer_is_loopback, now_s);
-  if (claim.anonymous && !options_.anonymous_password.empty())
-    return authenticate(claim.user, options_.anonymous_password, peer_is_loopback, now_s);
-  const bool asked = std::find(options_.backends.begin(), options_.backends.end(), Backend::internal) !=
-                     options_.backends.end();
-  if (!asked || catalogue_.find_user(claim.user) == nullptr)
-    return make_error(Errc::unauthenticated,
-                      fmt::format("user '{}' - invalid credentials", claim.user));
-  if (auto allowed = check_place(claim.user, peer_is_loopback); !allowed) return allowed.error();
-  return Identity(claim.user);
-}
-
-void Access::log_in(const SaslClaim& claim, bool peer_is_loopback, std::int64_t now_s,
-                    std::function<void(Result<Identity>)> done) const {
-  auto local = authenticate(claim, peer_is_loopback, now_s);
-  if (local || !options_.remote || local.error().code != Errc::unauthenticated) return done(std::move(local));
-  if (auto allowed = check_place(claim.user, peer_is_loopback); !allowed) return done(allowed.error());
-  options_.remote->authenticate(claim, [backend = std::weak_ptr(options_.remote), user = claim.user, why = local.error().text,
-                                        done = std::move(done)](Result<std::vector<std::string>> tags) {
-    if (!tags) return done(make_error(Errc::unauthenticated, why + "; " + tags.error().text));
-    Identity who(user);
-    who.remote = std::make_shared<RemoteLogin>(backend, user, std::move(*tags));
-    done(std::move(who));
-  });
-}
-
-Result<Identity> Access::renew(const Identity& who, std::string_view secret, std::int64_t now_s) const {
-  if (!who.token) return who;  // a password does not run out: every new one is taken
-  auto next = check_token(secret, now_s);
-  if (next && next->name != who.name)
-    return make_error(Errc::permission_denied, fmt::format("the new token is of user '{}'", next->name));
-  return next;
-}
+    : catalogue_(catalogue), logins_(catalogue, std::move(options.logins)), patterns_(kPatternsMax, options.match_limit) {}
 
 bool Access::can_access_vhost(const Identity& who, std::string_view vhost) const {
   if (who.remote) return false;
@@ -196,7 +118,7 @@ Result<void> Access::require_topic(const Identity& who, std::string_view vhost,
                                    std::string_view exchange, std::string_view routing_key,
                                    Permission permission, const TopicContext& context) {
   const auto granted =
-      who.remote ? who.remote->allows_topic(vhost, permission, permission_name(exchange), routing_key, context.client_id)
+      who.remote ? who.remote->allows_topic(vhost, permission, permission_name(exchange), routing_key)
                  : can_use_topic(who, vhost, exchange, routing_key, permission, context);
   if (!granted) return pending_error();
   if (*granted) return {};
@@ -208,9 +130,14 @@ Result<void> Access::require_topic(const Identity& who, std::string_view vhost,
 
 std::vector<std::string> Access::tags(const Identity& who) const {
   if (who.remote) return who.remote->tags();
-  if (who.token) return who.token->tags;
-  const metadata::UserDef* def = catalogue_.find_user(who.name);
-  return def == nullptr ? std::vector<std::string>() : def->tags;
+  std::vector<std::string> all;
+  if (who.token)
+    all = who.token->tags;
+  else if (const metadata::UserDef* def = catalogue_.find_user(who.name))
+    all = def->tags;
+  for (const std::string& tag : who.added_tags)
+    if (std::find(all.begin(), all.end(), tag) == all.end()) all.push_back(tag);
+  return all;
 }
 
 bool Access::has_tag(const Identity& who, std::string_view tag) const {

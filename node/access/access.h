@@ -4,6 +4,8 @@
 
 #include "base/result.h"
 #include "cluster/metadata/catalogue.h"
+#include "node/access/identity.h"
+#include "node/access/login_chain.h"
 #include "node/access/patterns.h"
 #include "node/access/remote_login.h"
 #include "node/access/restrictions.h"
@@ -20,29 +22,10 @@
 
 namespace warren::access {
 
-enum class Backend : std::uint8_t { internal, oauth2 };
-
 struct AccessOptions {
-  std::set<std::string, std::less<>> loopback_users{"guest"};
-  std::vector<Backend> backends{Backend::internal};  ///< asked in order; the first that agrees counts
-  std::shared_ptr<const TokenVerifier> tokens;       ///< of oauth2; null: nobody has a token
-  std::uint32_t match_limit{kMatchLimit};            ///< steps of one pattern of a permission
-  std::string anonymous_password;                    ///< of the user of ANONYMOUS; "" = not checked
+  LoginOptions logins;
+  std::uint32_t match_limit{kMatchLimit};  ///< steps of one pattern of a permission
   Restrictions restrictions;
-  std::shared_ptr<RemoteBackend> remote;             ///< asked by log_in() when `backends` refuse; may be null
-};
-
-/// Who somebody is, and where their rights come from: the catalogue, or the token of their login.
-struct Identity {
-  std::string name;
-  std::shared_ptr<const TokenLogin> token;  ///< null: the catalogue
-  std::shared_ptr<RemoteLogin> remote;      ///< set: a remote backend decides instead
-
-  Identity() = default;
-  Identity(std::string user) : name(std::move(user)) {}  // NOLINT(google-explicit-constructor)
-  Identity(std::string_view user) : name(user) {}        // NOLINT(google-explicit-constructor)
-  Identity(const char* user) : name(user) {}             // NOLINT(google-explicit-constructor)
-  explicit Identity(std::shared_ptr<const TokenLogin> login) : name(login->user), token(std::move(login)) {}
 };
 
 /// What patterns of topic permissions may name in braces.
@@ -54,20 +37,7 @@ class Access {
  public:
   explicit Access(const metadata::Catalogue& catalogue, AccessOptions options = {});
 
-  /// Who it is, when name and password are right, or the password is a good token, and the peer's place is
-  /// allowed. `now_s` is Unix time.
-  /// Errors: unauthenticated, permission_denied (not from this place). The text is for the log, not
-  ///         for the client.
-  Result<Identity> authenticate(std::string_view user, std::string_view password, bool peer_is_loopback,
-                                std::int64_t now_s) const;
-  /// The same for a claim of any mechanism; without password it counts as proven, for the catalogue's users.
-  Result<Identity> authenticate(const SaslClaim& claim, bool peer_is_loopback, std::int64_t now_s) const;
-  /// The same, and it also asks the remote backend. `done` is called once, within this call or later.
-  void log_in(const SaslClaim& claim, bool peer_is_loopback, std::int64_t now_s,
-              std::function<void(Result<Identity>)> done) const;
-  /// The same person with a new password or token (connection.update-secret).
-  /// Errors: unauthenticated; permission_denied: the token is somebody else's.
-  Result<Identity> renew(const Identity& who, std::string_view secret, std::int64_t now_s) const;
+  LoginChain& logins() { return logins_; }
 
   /// Whether they may enter the vhost at all (have a permission there).
   bool can_access_vhost(const Identity& who, std::string_view vhost) const;
@@ -103,17 +73,11 @@ class Access {
   Result<void> check_user_connections(std::string_view user, std::uint64_t now) const;
   Result<void> check_user_channels(std::string_view user, std::uint64_t now) const;
 
-  void change_loopback_users(std::set<std::string, std::less<>> users) { options_.loopback_users = std::move(users); }
-
   Patterns& patterns() { return patterns_; }
 
  private:
-  Result<Identity> check_password(std::string_view user, std::string_view password) const;
-  Result<Identity> check_token(std::string_view token, std::int64_t now_s) const;
-  Result<void> check_place(std::string_view user, bool peer_is_loopback) const;
-
   const metadata::Catalogue& catalogue_;
-  AccessOptions options_;
+  LoginChain logins_;
   Patterns patterns_;
 };
 

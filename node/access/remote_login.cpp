@@ -16,29 +16,33 @@ bool is_pending(const Error& error) {
   return error.code == Errc::unavailable && error.text == kPendingText;
 }
 
-RemoteLogin::RemoteLogin(std::weak_ptr<RemoteBackend> backend, std::string user,
-                         std::vector<std::string> tags)
-    : backend_(std::move(backend)), user_(std::move(user)), tags_(std::move(tags)) {}
+RemoteLogin::RemoteLogin(std::weak_ptr<RemoteBackend> backend, RemoteUser user,
+                         const LoginOrigin& origin)
+    : backend_(std::move(backend)),
+      user_(std::move(user)),
+      host_(origin.host),
+      client_id_(origin.client_id) {}
 
 std::optional<bool> RemoteLogin::allows_vhost(std::string_view vhost) {
   PermissionQuestion question;
   question.vhost = vhost;
+  question.client_id = client_id_;
+  question.host = host_;
   return allows(question);
 }
 
 std::optional<bool> RemoteLogin::allows_resource(std::string_view vhost, Permission permission,
                                                  ResourceKind kind, std::string_view name) {
   return allows({PermissionQuestion::About::resource, std::string(vhost), permission, kind,
-                 std::string(name), "", ""});
+                 std::string(name), "", client_id_});
 }
 
 std::optional<bool> RemoteLogin::allows_topic(std::string_view vhost, Permission permission,
                                               std::string_view exchange,
-                                              std::string_view routing_key,
-                                              std::string_view client_id) {
+                                              std::string_view routing_key) {
   return allows({PermissionQuestion::About::topic, std::string(vhost), permission,
                  ResourceKind::exchange, std::string(exchange), std::string(routing_key),
-                 std::string(client_id)});
+                 client_id_});
 }
 
 std::optional<bool> RemoteLogin::allows(const PermissionQuestion& question) {
@@ -50,23 +54,39 @@ std::optional<bool> RemoteLogin::allows(const PermissionQuestion& question) {
   // If the backend answers synchronously, the waiting callers are not woken, because their calls
   // must not run inside this call.
   const auto inside = std::make_shared<bool>(true);
-  backend->authorize(user_, question, [weak = weak_from_this(), entry, inside](bool granted) {
-    const auto self = weak.lock();
-    if (!self) return;
-    self->keep_answer(entry, granted);
-    if (*inside) return;
-    for (const auto& then : std::exchange(self->waiting_, {})) then();
-  });
+  backend->authorize(user_, question,
+                     [weak = weak_from_this(), entry, inside](const Result<bool>& granted) {
+                       const auto self = weak.lock();
+                       if (!self) return;
+                       self->keep_answer(entry, granted && *granted);
+                       if (*inside) return;
+                       for (const auto& then : std::exchange(self->waiting_, {})) then();
+                     });
   *inside = false;
   return entry->second;
 }
 
 void RemoteLogin::keep_answer(Answers::iterator entry, bool granted) {
   entry->second = granted;
+  has_refusals_ = has_refusals_ || !granted;
   answered_.push_back(entry);
   if (answered_.size() <= kAnswersMax) return;
   answers_.erase(answered_.front());
   answered_.pop_front();
+}
+
+void RemoteLogin::forget_answers() {
+  if (answers_.size() != answered_.size()) return;
+  answered_.clear();
+  answers_.clear();
+  has_refusals_ = false;
+}
+
+void RemoteLogin::forget_refusals() {
+  if (!has_refusals_ || answers_.size() != answered_.size()) return;
+  std::erase_if(answered_, [](Answers::iterator entry) { return entry->second == false; });
+  std::erase_if(answers_, [](const auto& entry) { return entry.second == false; });
+  has_refusals_ = false;
 }
 
 }  // namespace warren::access

@@ -316,6 +316,7 @@ void App::finish_stop() {
   std::vector<std::shared_ptr<SocketSession>> all;
   for (auto& [key, session] : sockets_->sessions) all.push_back(session);
   for (auto& session : all) session->drop("shutdown");
+  broker_->access().logins().stop();
   broker_->end_turn();
   queue_groups_->flush();
   group_->turn(true);

@@ -63,10 +63,10 @@ broker::BrokerOptions broker_options(const config::Settings& settings,
     options.default_queue_type = settings.queues.default_type;
   options.mechanisms = settings.access.mechanisms;
   options.anonymous_user = settings.access.anonymous_user;
-  options.access.loopback_users = {settings.access.loopback_users.begin(),
+  options.access.logins.loopback_users = {settings.access.loopback_users.begin(),
                                    settings.access.loopback_users.end()};
   options.access.match_limit = static_cast<std::uint32_t>(settings.access.regex_match_limit);
-  options.access.anonymous_password = identity.protection.anonymous_password;
+  options.access.logins.anonymous_password = identity.protection.anonymous_password;
   const auto& restrictions = identity.protection.restrictions;
   options.access.restrictions = {restrictions.denied_features, restrictions.disabled_queue_types,
                                  restrictions.parameter_limits, restrictions.default_vhost_limits,
@@ -79,10 +79,6 @@ broker::BrokerOptions broker_options(const config::Settings& settings,
     options.access.restrictions.default_policies.emplace_back(
         policy.vhost_pattern,
         metadata::PolicyDef{"", policy.name, policy.queue_pattern, policy.apply_to, policy.definition, 0, true});
-  options.access.backends.clear();
-  for (const auto& name : settings.access.backends)
-    options.access.backends.push_back(name == "oauth2" ? access::Backend::oauth2
-                                                       : access::Backend::internal);
   options.queue.flow_bytes = static_cast<std::uint64_t>(settings.storage.journal_bytes);
   options.queue.holders_wait_ms = settings.queues.consumer_grace_ms;
   options.queue.share_bytes = static_cast<std::uint64_t>(settings.queues.uncommitted_bytes);
@@ -92,13 +88,9 @@ broker::BrokerOptions broker_options(const config::Settings& settings,
   return options;
 }
 
-/// Returns null unless the oauth2 backend is configured.
 Result<std::shared_ptr<const access::TokenVerifier>> token_verifier(
-    const config::Settings& settings, const AppIdentity& identity, Logger& log) {
-  const auto& names = settings.access.backends;
-  if (std::find(names.begin(), names.end(), "oauth2") == names.end())
-    return std::shared_ptr<const access::TokenVerifier>();
-  const auto& from = identity.protection.oauth;
+    const config::ProtectionSettings& settings, Logger& log) {
+  const auto& from = settings.oauth;
   access::TokenOptions options;
   static_cast<access::ResourceServer&>(options) = resource_server_of(from);
   for (const auto& server : from.resource_servers)

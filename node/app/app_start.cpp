@@ -15,6 +15,7 @@
 #include "node/app/app_options.h"
 #include "node/app/client_protocols.h"
 #include "node/app/initial_definitions.h"
+#include "node/app/login_backends.h"
 #include "node/app/maintenance.h"
 #include "node/app/queue_placement.h"
 #include "node/bridges/shovels.h"
@@ -62,8 +63,10 @@ Result<void> take_over_groups(storage::Store& store, raft::NodeId self, bool alo
 void App::start(std::function<void(Result<void>)> done) {
   start_done_ = std::move(done);
   loop_.refresh();
-  auto tokens = token_verifier(settings_, identity_, log_);
-  if (!tokens) return started(tokens.error());
+  broker::BrokerOptions options = broker_options(settings_, identity_);
+  if (auto made = add_login_backends(identity_.protection, loop_, log_, options.access.logins);
+      !made)
+    return started(made);
   AppStore::Links links{
       loop_, log_, [this](const Error& why) { loop_.post([this, why] { store_failed(why); }); },
       [this](metadata::QueueUid uid) { return broker_->queues().queue(uid); },
@@ -86,8 +89,6 @@ void App::start(std::function<void(Result<void>)> done) {
       settings_.queues.confirm_after == "all-disc", identity_.incarnation});
   stores_ = std::make_unique<queue_logs::StoredQueues>(store(), *journal_, queue_groups_.get(),
                                                        storage_.pages());
-  broker::BrokerOptions options = broker_options(settings_, identity_);
-  options.access.tokens = std::move(*tokens);
   broker_ = std::make_unique<broker::Broker>(*this, std::move(options));
   broker_->begin_boot();
   install_mqtt_sessions(*broker_, identity_.protection.protocols.get(), [this] {

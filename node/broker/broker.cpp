@@ -23,9 +23,8 @@ Broker::Broker(BrokerEnv& env, BrokerOptions options)
       queues_({*this, env, env.log(), env.stores(), pipes_, options_.queue, options_.self, options_.queues_memory}) {}
 
 void Broker::change_options(BrokerOptions now) {
-  now.access.tokens = options_.access.tokens;
   options_ = std::move(now);
-  access_.change_loopback_users(options_.access.loopback_users);
+  access_.logins().change_loopback_users(options_.access.logins.loopback_users);
 }
 
 Broker::~Broker() = default;

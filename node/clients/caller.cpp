@@ -14,7 +14,10 @@ Caller::Caller(ClientSession& session, std::uint16_t channel)
       who_(session.who()),
       protocol_(broker_.totals.protocols[session.protocol().label]),
       connection_(&session),
-      number_(channel) {}
+      number_(channel) {
+  // As in RabbitMQ, a new channel sees the permissions that the backend has now.
+  if (who_.remote) who_.remote->forget_answers();
+}
 
 Caller::Caller(Broker& broker, VhostRuntime& vhost, const access::Identity& who, const Actor& actor)
     : broker_(broker),

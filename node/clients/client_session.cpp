@@ -15,18 +15,31 @@ void ClientSession::note_first_byte() {
   broker().log().info(LogArea::connection, "accepting {} connection {}", protocol().logged, name());
 }
 
-void ClientSession::log_in(std::string_view mechanism, const access::SaslClaim& claim, Done done) {
+access::LoginOrigin ClientSession::origin(std::string_view vhost) const {
+  return {peer().loopback, peer().peer_host, std::string(vhost), client_id_};
+}
+
+void ClientSession::log_in(std::string_view mechanism, const access::SaslClaim& claim, Done done,
+                           std::string_view vhost) {
   mechanism_ = mechanism;
-  if (const auto& known = peer().known) {
+  const auto& known = peer().known;
+  if (known) {
     who_ = *known;
-    return done({});
+    if (known->token || broker().catalogue().find_user(known->name) != nullptr) return done({});
   }
-  broker().access().log_in(claim, peer().loopback, broker().wall_ms() / 1000,
-                           [this, alive = std::weak_ptr(alive_), claimed = claim.user,
-                            done = std::move(done)](Result<access::Identity> who) {
-                             if (!alive.expired() && !over_)
-                               done(take_login(claimed, std::move(who)));
-                           });
+  // A client inside this node needs no password, but a backend may have its permissions.
+  waits_for_backend_ = true;
+  broker().access().logins().log_in(known ? access::SaslClaim{known->name, std::nullopt} : claim,
+                                    origin(vhost), broker().wall_ms() / 1000,
+                                    [this, alive = std::weak_ptr(alive_), claimed = claim.user,
+                                     done = std::move(done)](Result<access::Identity> who) {
+                                      if (alive.expired() || over_) return;
+                                      waits_for_backend_ = false;
+                                      if (!peer().known)
+                                        return done(take_login(claimed, std::move(who)));
+                                      if (who) who_ = std::move(*who);
+                                      done({});
+                                    });
 }
 
 Result<void> ClientSession::take_login(const std::string& claimed, Result<access::Identity> who) {
@@ -64,8 +77,11 @@ void ClientSession::enter_vhost(const std::string& vhost, const Done& done) {
     return done(make_error(Errc::not_found, fmt::format("vhost {} not found", vhost)));
   if (auto allowed = broker().access().require_vhost(who_, vhost); !allowed) {
     if (!access::is_pending(allowed.error())) return done(std::move(allowed));
+    waits_for_backend_ = true;
     return who_.remote->when_answered([this, alive = std::weak_ptr(alive_), vhost, done] {
-      if (!alive.expired() && !over_) enter_vhost(vhost, done);
+      if (alive.expired() || over_) return;
+      waits_for_backend_ = false;
+      enter_vhost(vhost, done);
     });
   }
   if (auto room = broker().clients().admit_connection(*runtime, user()); !room)
@@ -80,8 +96,17 @@ void ClientSession::enter_vhost(const std::string& vhost, const Done& done) {
   done({});
 }
 
-Result<void> ClientSession::renew_secret(std::string_view secret) {
-  auto next = broker().access().renew(who_, secret, broker().wall_ms() / 1000);
+void ClientSession::renew_secret(std::string_view secret, Done done) {
+  broker().access().logins().renew(
+      who_, secret, origin({}), broker().wall_ms() / 1000,
+      [this, alive = std::weak_ptr(alive_), done = std::move(done)](Result<access::Identity> next) {
+        if (alive.expired() || over_) return;
+        Result<void> taken = take_secret(std::move(next));
+        if (!alive.expired()) done(std::move(taken));
+      });
+}
+
+Result<void> ClientSession::take_secret(Result<access::Identity> next) {
   if (!next) {
     broker().log().error(LogArea::connection,
                          "connection {}: secret update was refused for user '{}': {}", name(),
@@ -96,8 +121,9 @@ Result<void> ClientSession::renew_secret(std::string_view secret) {
 }
 
 void ClientSession::close_if_expired() {
-  if (!who_.token || over_) return;
-  if (const auto& end_s = who_.token->expires_s; end_s && *end_s <= broker().wall_ms() / 1000)
+  if (over_) return;
+  if (who_.remote) who_.remote->forget_refusals();
+  if (const auto end_s = who_.expires_s(); end_s && *end_s <= broker().wall_ms() / 1000)
     close(CloseReason::credentials_expired, "credential expired");
 }
 

@@ -41,14 +41,19 @@ class ClientSession : public Client, public Protocol {
 
   /// Counts and logs the login attempt. `done` is called synchronously or later.
   /// Errors: unauthenticated, permission_denied. Their texts must not be sent to the client.
-  void log_in(std::string_view mechanism, const access::SaslClaim& claim, Done done);
+  /// `vhost` is for protocols that name the virtual host together with the user.
+  void log_in(std::string_view mechanism, const access::SaslClaim& claim, Done done,
+              std::string_view vhost = {});
   /// Counts and logs an attempt that did not even name a user.
   void refuse_login(std::string_view mechanism, const std::string& why);
   /// `done` is called synchronously or later. Errors: not_found, permission_denied, exhausted.
   void enter_vhost(const std::string& vhost, const Done& done);
-  /// Replaces the token. Errors: as Access::renew.
-  Result<void> renew_secret(std::string_view secret);
-  /// To be called with each tick.
+  /// Whether log_in() or enter_vhost() waits for a backend. That time does not count against the
+  /// client's time limit for the handshake.
+  bool waits_for_backend() const { return waits_for_backend_; }
+  /// Replaces the token. `done` is called synchronously or later. Errors: as LoginChain::renew.
+  void renew_secret(std::string_view secret, Done done);
+  /// To be called with each tick. It also lets a remote backend be asked again after a refusal.
   void close_if_expired();
 
   /// Call before each message. If the gate is closed, Client::gate_changed or alarm_changed is
@@ -66,6 +71,8 @@ class ClientSession : public Client, public Protocol {
   bool end(LogLevel level, const std::string& why, std::function<void()> gone);
 
  private:
+  access::LoginOrigin origin(std::string_view vhost) const;
+  Result<void> take_secret(Result<access::Identity> next);
   Result<void> take_login(const std::string& claimed, Result<access::Identity> who);
 
   const OutputBuffer* output_{nullptr};
@@ -73,6 +80,7 @@ class ClientSession : public Client, public Protocol {
   bool heard_{false};
   bool entered_{false};  // has entered a virtual host
   bool starving_{false};
+  bool waits_for_backend_{false};
   std::shared_ptr<char> alive_{std::make_shared<char>()};
 };
 

@@ -207,12 +207,15 @@ Result<void> may_set_shovel(Broker& broker, const Asker& asker, const metadata::
   if (!value) return value.error();
   const auto definition = shovel::read_definition(def.vhost, def.name, *value);
   if (!definition) return definition.error();
-  for (const std::string& vhost : definition->vhosts_here())
-    if (broker.vhost(vhost) == nullptr || !broker.access().can_access_vhost(asker.who, vhost))
+  for (const std::string& vhost : definition->vhosts_here()) {
+    auto enters = broker.access().require_vhost(asker.who, vhost);
+    if (!enters && access::is_pending(enters.error())) return enters;
+    if (broker.vhost(vhost) == nullptr || !enters)
       return make_error(
           Errc::invalid_argument,
           fmt::format("Validation failed\n\nuser \"{}\" may not connect to vhost \"{}\"",
                       asker.who.name, vhost));
+  }
   return {};
 }
 

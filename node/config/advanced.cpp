@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/config/advanced_logins.h"
 #include "node/config/advanced_plugins.h"
 #include "node/config/decryption.h"
 #include "node/config/formats/erlang_terms.h"
@@ -337,16 +338,8 @@ class Translator {
   }
 
   Result<bool> backends(const Term& value) {
-    if (!value.is_list()) return wrong(value, "auth_backends must be a list");
-    for (const auto& item : value.items) {
-      if (!item.is_scalar()) {
-        return make_error(Errc::unsupported,
-                          fmt::format("{}:{}: different backends for the two halves of access are "
-                                      "not supported: {}",
-                                      file_, item.line, show_term(item)));
-      }
-    }
-    return numbered("auth_backends", "auth_backends.$num", value);
+    if (auto done = translate_login_chain("auth_backends", value, file_, out_); !done) return done.error();
+    return true;
   }
 
   Result<bool> permissions(const Term& value) {

@@ -6,6 +6,7 @@
 #include <array>
 #include <utility>
 
+#include "node/config/advanced_logins.h"
 #include "node/config/options/option_table.h"
 #include "node/config/static_shovels.h"
 
@@ -32,7 +33,8 @@ constexpr std::array<NamePair, 5> kNestedNames{{
 }};
 
 /// Applications whose settings are checked one by one.
-constexpr std::array<std::string_view, 13> kReviewedApplications{"rabbitmq_mqtt",
+constexpr std::array<std::string_view, 14> kReviewedApplications{"rabbitmq_auth_backend_cache",
+                                                                 "rabbitmq_mqtt",
                                                                  "rabbitmq_stream",
                                                                  "rabbitmq_web_mqtt",
                                                                  "rabbitmq_stomp",
@@ -212,9 +214,8 @@ Result<void> PluginTranslator::setting(const std::string& app, const std::string
   if (app.ends_with("_mqtt") || app.ends_with("_stomp") || app == "rabbitmq_stream")
     return client_protocol(app.substr(app.find('_') + 1) + ".", key, value);
   if (app == "rabbitmq_web_dispatch" && key == "auth_backends")
-    return refusal(value,
-                   "rabbitmq_web_dispatch's auth_backends: the HTTP API has no backends of its "
-                   "own. Use auth_backends, or management.disable_basic_auth");
+    return translate_login_chain("http_dispatch.auth_backends", value, file_, out_);
+  if (app == "rabbitmq_auth_backend_cache") return translate_login_cache(key, value, file_, out_);
   if (app == "crypto" && key == "fips_mode" && value.text == "true")
     return refusal(value,
                    "crypto's fips_mode has no effect here. Enable the FIPS provider in OpenSSL's "

@@ -16,6 +16,7 @@
 #include "node/config/formats/values.h"
 #include "node/config/image_variables.h"
 #include "node/config/legacy_listener.h"
+#include "node/config/login_settings.h"
 #include "node/config/plugins.h"
 #include "node/config/protection.h"
 #include "node/config/settings.h"
@@ -413,30 +414,8 @@ Result<void> Loader::check_plugins() {
 /// Who may let people in must be plain: a backend that is not here is left out, never stood in for.
 Result<void> Loader::check_backends() {
   const auto unsupported = [](std::string text) { return make_error(Errc::unsupported, std::move(text)); };
-  std::map<std::string, std::string> authn;
-  for (const auto& [number, entry] : out_.get_all("auth_backends.$num")) authn[number] = entry.text;
-  for (const auto& [name, entry] : out_.get_all("auth_backends.$num.$name")) {
-    const std::string number = name.substr(0, name.find('.'));
-    if (name.ends_with(".authn")) authn[number] = entry.text;
-    else if (!name.ends_with(".authz")) return unsupported(origin_of(entry.key) + ": the two halves are authn and authz");
-  }
-  for (const auto& [name, entry] : out_.get_all("auth_backends.$num.$name")) {
-    const std::string& other = authn[name.substr(0, name.find('.'))];
-    if (name.ends_with(".authz") && known_auth_backend(entry.text) != known_auth_backend(other))
-      return unsupported(fmt::format("{}: different backends for the two halves of access are not supported",
-                                     origin_of(entry.key)));
-  }
-  std::string unknown;
-  for (const char* pattern : {"auth_backends.$num", "auth_backends.$num.$name"})
-    for (const auto& [name, entry] : out_.get_all(pattern)) {
-      if (!known_auth_backend(entry.text).empty()) continue;
-      unknown = entry.text;
-      out_.warn(fmt::format("{}: {} = {} is ignored: this server has internal and oauth2", entry.origin.text(),
-                            entry.key, entry.text));
-    }
+  if (auto chain = check_login_settings(out_); !chain) return chain;
   const auto known = known_auth_backends(out_);
-  if (known.empty())
-    return unsupported(fmt::format("auth_backends: '{}' is not known here, and nobody could log in", unknown));
   if (std::find(known.begin(), known.end(), "oauth2") == known.end()) return {};
   for (const char* fetched : {"auth_oauth2.jwks_url", "auth_oauth2.jwks_uri", "auth_oauth2.issuer"})
     if (out_.has_value(fetched))

@@ -24,11 +24,9 @@ bool name_character(char c) {
 const std::vector<PluginInfo>& known_plugins() {
   static const std::vector<PluginInfo> all{
       {"rabbitmq_amqp1_0", "", "AMQP 1.0, which is served without this plugin too", ""},
-      {"rabbitmq_auth_backend_cache", "", "Caches what other authentication backends answer",
-       "there is no such backend"},
-      {"rabbitmq_auth_backend_http", "", "Authentication over HTTP", "there is no such backend"},
-      {"rabbitmq_auth_backend_internal_loopback", "", "Authentication of local clients only",
-       "there is no such backend; loopback_users limits users to the node's host"},
+      {"rabbitmq_auth_backend_cache", "", "Caches what other authentication backends answer", ""},
+      {"rabbitmq_auth_backend_http", "", "Authentication over HTTP", ""},
+      {"rabbitmq_auth_backend_internal_loopback", "", "Authentication of local clients only", ""},
       {"rabbitmq_auth_backend_ldap", "", "Authentication over LDAP", "there is no such backend"},
       {"rabbitmq_auth_backend_oauth2", "", "Authentication with OAuth 2.0 tokens", ""},
       {"rabbitmq_auth_mechanism_ssl", "", "Login with client certificates (EXTERNAL)", ""},

@@ -111,27 +111,6 @@ std::string_view variable_part(const Entry& entry) {
   return std::string_view(entry.key).substr(std::string_view(entry.spec->key).find('$'));
 }
 
-/// A login without a password gets its rights from the first backend that knows the user. If that
-/// backend is left out, the user would get the rights of the internal user of the same name.
-std::string fault_of_backend(const Config& config, const Entry& entry) {
-  if (!known_auth_backend(entry.text).empty()) return {};
-  bool without_password = config.get_string("anonymous_login_user") != "none";
-  for (const auto& mechanism : config.get_all("auth_mechanisms.$num"))
-    without_password = without_password || mechanism.second.text == "EXTERNAL";
-  if (!without_password) return {};
-  const auto place_of = [](std::string_view name) {
-    const auto number = parse_integer(name.substr(0, name.find('.')));
-    return number ? *number : std::int64_t{0};
-  };
-  for (const char* row : {"auth_backends.$num", "auth_backends.$num.$name"})
-    for (const auto& other : config.get_all(row))
-      if (known_auth_backend(other.second.text) == "internal" &&
-          place_of(other.first) > place_of(variable_part(entry)))
-        return "this backend does not exist here, so EXTERNAL and ANONYMOUS logins would get the "
-               "rights of internal users instead. Remove it, and use internal or oauth2";
-  return {};
-}
-
 std::string fault_of_denial(const Config& config, const Entry& entry) {
   const std::string_view row = entry.spec->key;
   const bool denies = entry.value == OptionValue{false};
@@ -153,29 +132,10 @@ std::string fault_of_denial(const Config& config, const Entry& entry) {
   return fault_of_vhost_default(entry);
 }
 
-/// The HTTP API must not let in a user whom its own list of backends would refuse.
-std::string fault_of_http_backends(const Config& config) {
-  const auto backends_under = [&config](const std::string& prefix) {
-    std::vector<std::string> names;
-    for (const char* row : {"auth_backends.$num", "auth_backends.$num.$name"})
-      for (const auto& [place, entry] : config.get_all(prefix + row))
-        names.push_back(place.substr(std::min(place.find('.'), place.size())) +
-                        std::string(known_auth_backend(entry.text).empty()
-                                        ? std::string_view(entry.text)
-                                        : known_auth_backend(entry.text)));
-    return names.empty() ? std::vector<std::string>{"internal"} : names;
-  };
-  if (backends_under("http_dispatch.") == backends_under("")) return {};
-  return "the HTTP API has no backends of its own. Give it those of auth_backends, and limit it "
-         "with the tags of users or with management.disable_basic_auth";
-}
-
 /// Empty if the setting works as it is meant.
 std::string fault_of_entry(const Config& config, const Entry& entry,
                            const std::set<std::string>& plugins) {
   const std::string& key = entry.key;
-  if (key.starts_with("auth_backends.")) return fault_of_backend(config, entry);
-  if (key.starts_with("http_dispatch.auth_backends.")) return fault_of_http_backends(config);
   if (key == "definitions.import_backend" || key == "definitions.https.url")
     if (const auto source = make_remote_definitions_settings(config); !source)
       return source.error().text;

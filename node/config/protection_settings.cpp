@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "node/config/http_auth_settings.h"
+#include "node/config/login_settings.h"
 #include "node/config/protocol_settings.h"
 #include "node/config/remote_definitions_settings.h"
 
@@ -196,6 +197,7 @@ ProtectionSettings make_protection_settings(const Config& config) {
           restriction_settings(config),
           shovel_settings(config),
           http_guard_settings(config),
+          std::make_shared<LoginSettings>(make_login_settings(config)),
           std::make_shared<ProtocolSettings>(make_protocol_settings(config)),
           definitions ? std::make_shared<RemoteDefinitionsSettings>(*definitions) : nullptr,
           http_auth ? std::make_shared<HttpAuthSettings>(*http_auth) : nullptr};

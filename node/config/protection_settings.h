@@ -65,6 +65,7 @@ struct HttpGuardSettings {
 };
 
 struct HttpAuthSettings;
+struct LoginSettings;
 struct ProtocolSettings;
 struct RemoteDefinitionsSettings;
 
@@ -74,6 +75,7 @@ struct ProtectionSettings {
   RestrictionSettings restrictions;
   ShovelSettings shovels;
   HttpGuardSettings http_guard;
+  std::shared_ptr<const LoginSettings> logins;        ///< null: only the internal backend is used
   std::shared_ptr<const ProtocolSettings> protocols;  ///< null: only AMQP over TCP is served
   std::shared_ptr<const RemoteDefinitionsSettings> remote_definitions;  ///< may be null
   std::shared_ptr<const HttpAuthSettings> http_auth;  ///< null if invalid, and then not in use

@@ -375,25 +375,6 @@ std::optional<LogLevel> parse_log_level(std::string_view name) {
   return std::nullopt;
 }
 
-std::string_view known_auth_backend(std::string_view name) {
-  if (name == "internal" || name == "rabbit_auth_backend_internal") return "internal";
-  if (name == "oauth2" || name == "oauth" || name == "rabbit_auth_backend_oauth2") return "oauth2";
-  return {};
-}
-
-std::vector<std::string> known_auth_backends(const Config& config) {
-  std::map<std::int64_t, std::string> given;
-  const auto number = [](const std::string& name) { return std::strtoll(name.c_str(), nullptr, 10); };
-  for (const auto& [name, entry] : config.get_all("auth_backends.$num")) given[number(name)] = entry.text;
-  for (const auto& [name, entry] : config.get_all("auth_backends.$num.$name"))
-    if (name.ends_with(".authn")) given[number(name)] = entry.text;
-  if (given.empty()) return {"internal"};
-  std::vector<std::string> out;
-  for (const auto& [place, name] : given)
-    if (const auto known = known_auth_backend(name); !known.empty()) out.emplace_back(known);
-  return out;
-}
-
 Settings make_settings(const Config& c) {
   Settings out;
   const NodeEnv& env = c.env();

@@ -211,10 +211,8 @@ struct Settings {
   HttpSettings http;
 };
 
-/// The backends of `auth_backends` that are known here, in order: internal, oauth2. Without any given: internal.
+/// The names of all login backends in use, each once (login_settings.h).
 std::vector<std::string> known_auth_backends(const Config& config);
-/// internal or oauth2, by any name of theirs; empty for another one.
-std::string_view known_auth_backend(std::string_view name);
 
 /// The first option below `prefix` that somebody gave; "" when nobody did.
 std::string first_given(const Config& config, std::string_view prefix);

@@ -137,10 +137,17 @@ void clear_password(AdminCall& call) {
 }
 
 void authenticate_user(AdminCall& call) {
-  call.broker().access().log_in({call.text("username"), call.text("password")}, true, call.broker().wall_ms() / 1000,
-                                [call](const Result<access::Identity>& user) mutable {
-                                  user ? done(call) : call.sink->fail(Errc::unauthenticated, user.error().text);
-                                });
+  call.broker().access().logins().log_in(
+      {call.text("username"), call.text("password")}, {true}, call.broker().wall_ms() / 1000,
+      [call](const Result<access::Identity>& user) mutable {
+        if (user) return done(call);
+        call.sink->fail(user.error().code, user.error().text);
+      });
+}
+
+void clear_auth_cache(AdminCall& call) {
+  call.broker().access().logins().clear_caches();
+  done(call);
 }
 
 void set_user_tags(AdminCall& call) {
@@ -455,6 +462,7 @@ void add_access_methods(AdminTable& table) {
   table["list_node_auth_attempt_stats"] = reading(Needs::app, list_auth_attempts);
   app("enable_auth_attempt_source_tracking", track_auth_sources<true>);
   app("disable_auth_attempt_source_tracking", track_auth_sources<false>);
+  app("clear_auth_backend_cache", clear_auth_cache);
   app("reset_node_auth_attempt_metrics", reset_auth_attempts);
 }
 

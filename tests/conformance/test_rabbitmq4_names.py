@@ -63,7 +63,7 @@ def test_R4_4_5_plugins_and_keys_are_known(env):
 
 
 @case("own", oracle=False, reason=WHY, table={
-    "backends": ("http_dispatch.auth_backends.1 = ldap", "no backends of its own"),
+    "backends": ("http_dispatch.auth_backends.1 = amqp", "nobody could log in"),
     "user": ("default_users.a.passwort = x", "a default user has"),
     "policy": ("default_policies.operator.a.max_length = many", "max_length"),
     "no_secret": ("default_user = encrypted:AAAA", "may be encrypted"),

@@ -39,9 +39,10 @@ bool read_login(const CallRef& call, std::string& name, std::string& password) {
   return false;
 }
 
-void begin_session(const CallRef& call, const std::string& name,
+void begin_session(const CallRef& call, const std::string& name, const std::string& password,
                    const Result<access::Identity>& who) {
-  if (!call->serving()) return call->fail(503, "unavailable", "the broker on this node is stopped");
+  if (!call->serving() || (!who && who.error().code == Errc::unavailable))
+    return call->fail(503, "unavailable", "the broker on this node is stopped");
   auto& broker = call->broker();
   const std::int64_t now_s = broker.wall_ms() / 1000;
   if (!who) {
@@ -58,15 +59,14 @@ void begin_session(const CallRef& call, const std::string& name,
                       "User '" + name +
                           "' has no tag that opens the management: management, "
                           "policymaker, monitoring or administrator");
-  if (who->token != nullptr)
+  if (who->credential != nullptr)
     return call->fail(400, "bad_request", "a token needs no login: send it as a Bearer token");
-  if (who->remote != nullptr)  // a cookie is bound to the password hash in the catalogue
-    return call->fail(400, "bad_request",
-                      "a user of an external backend gets no session: send Basic credentials");
   const std::int64_t lasts_s = call->node.settings().http.session_timeout_min * 60;
   const Sessions sessions(call->node.cookie().secret);
   const std::string value =
-      sessions.make(name, broker.catalogue().find_user(name)->password_hash, now_s + lasts_s);
+      who->external
+          ? sessions.seal(name, password, now_s + lasts_s)
+          : sessions.make(name, broker.catalogue().find_user(name)->password_hash, now_s + lasts_s);
   Response response;
   response.headers.emplace_back("set-cookie", cookie(call, value, lasts_s));
   append_json(response.body, json::object{{"name", name}, {"tags", server::strings_json(tags)}});
@@ -78,9 +78,10 @@ void begin_session(const CallRef& call, const std::string& name,
 void log_in(const CallRef& call) {
   std::string name, password;
   if (!read_login(call, name, password)) return;
-  check_login(
-      call->broker(), call->app().life(), call->request, {name, password},
-      [call, name](const Result<access::Identity>& who) { begin_session(call, name, who); });
+  check_login(call->broker(), call->app().life(), call->request, {name, password},
+              [call, name, password](const Result<access::Identity>& who) {
+                begin_session(call, name, password, who);
+              });
 }
 
 void log_out(const CallRef& call) {

@@ -65,11 +65,18 @@ void Live::look() {
   if (!call_->serving())
     return end(503, R"({"error":"unavailable","reason":"the broker on this node is stopping"})");
   const Millis now = call_->node.loop().steady_ms();
-  if (now >= trusted_until_) {
-    trusted_until_ = now + kTrusted;
-    if (!still_trusted(*call_)) return end(401, wrong_login().body);
-  }
   looking_ = true;
+  if (now >= trusted_until_)
+    return log_in_again(*call_, [weak = weak_from_this()](Result<access::Identity> user) {
+      const auto self = weak.lock();
+      if (!self) return;
+      self->looking_ = false;
+      if (!user && user.error().code != Errc::unavailable)
+        return self->end(401, wrong_login().body);
+      if (user) self->call_->user = std::move(*user);
+      self->trusted_until_ = self->call_->node.loop().steady_ms() + kTrusted;
+      self->look();
+    });
   handle_for(call_->node, view_, call_->user, [weak = weak_from_this()](Response response) {
     if (const auto self = weak.lock()) self->came(std::move(response));
   });

@@ -76,8 +76,8 @@ void put_vhost(const CallRef& call) {
               [call, existed] { call->created_or_updated(existed); });
   };
   call->run("add_vhost", body, [call, name, existed, trace] {
-    // Who makes a vhost over HTTP may use it, as with RabbitMQ; a token's owner has the token's rights.
-    if (existed || call->user.token != nullptr) return trace();
+    // Who makes a vhost over HTTP may use it, as with RabbitMQ; tokens and remote backends have their own rights.
+    if (existed || call->user.token != nullptr || call->user.remote != nullptr) return trace();
     json::object all{{"username", call->user.name}, {"vhost", name}};
     for (const char* what : {"configure", "write", "read"}) all[what] = ".*";
     call->run("set_permissions", all, trace);

@@ -13,6 +13,7 @@ namespace warren::http {
 namespace {
 
 constexpr std::size_t kValueMax = 2048;
+constexpr std::size_t kSealNonceBytes = 12;
 
 struct Parts {
   std::string user;
@@ -71,6 +72,31 @@ bool Sessions::valid(std::string_view value, std::string_view password_hash,
   const auto parts = take_apart(value);
   return parts && now_s < parts->until_s &&
          transport::equal_secret(value, make(parts->user, password_hash, parts->until_s));
+}
+
+std::string Sessions::sealing_key() const {
+  return transport::hkdf_sha256(key_, "warren", "http session password");
+}
+
+/// The encrypted text has the form of a plain cookie, with the password in place of the seal.
+std::string Sessions::seal(std::string_view user, std::string_view password,
+                           std::int64_t until_s) const {
+  const std::string nonce = transport::random_bytes(kSealNonceBytes);
+  const std::string text = fmt::format("{}.{}.{}", to_hex(user), until_s, password);
+  return to_hex(nonce + transport::encrypt(sealing_key(), nonce, text));
+}
+
+std::optional<std::pair<std::string, std::string>> Sessions::unseal(std::string_view value,
+                                                                    std::int64_t now_s) const {
+  if (value.size() > 2 * kValueMax) return std::nullopt;
+  const auto bytes = from_hex(value);
+  if (!bytes || bytes->size() <= kSealNonceBytes) return std::nullopt;
+  const auto text = transport::decrypt(sealing_key(), bytes->substr(0, kSealNonceBytes),
+                                       bytes->substr(kSealNonceBytes));
+  if (!text) return std::nullopt;
+  auto parts = take_apart(*text);
+  if (!parts || now_s >= parts->until_s) return std::nullopt;
+  return std::pair{std::move(parts->user), std::string(parts->seal)};
 }
 
 std::optional<std::string> form_field(std::string_view body, std::string_view name) {

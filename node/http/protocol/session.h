@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 namespace warren::http {
 
@@ -26,7 +27,16 @@ class Sessions {
   static std::optional<std::string> user_of(std::string_view value);
   bool valid(std::string_view value, std::string_view password_hash, std::int64_t now_s) const;
 
+  /// Returns the cookie's value for a user of an external backend. It holds the password in
+  /// encrypted form, because that backend is asked with each request.
+  std::string seal(std::string_view user, std::string_view password, std::int64_t until_s) const;
+  /// Returns the user and the password of a value from seal() that has not expired.
+  std::optional<std::pair<std::string, std::string>> unseal(std::string_view value,
+                                                            std::int64_t now_s) const;
+
  private:
+  std::string sealing_key() const;
+
   std::string key_, name_;
 };
 

@@ -7,7 +7,6 @@
 #include "node/broker/attribution.h"
 #include "node/control/admin.h"
 #include "node/control/audited_call.h"
-#include "node/http/protocol/session.h"
 #include "node/http/protocol/sites.h"
 #include "node/http/server/collector.h"
 #include "node/http/server/login.h"
@@ -327,25 +326,8 @@ Response error_response(int status, std::string_view error, std::string_view rea
 
 namespace {
 
-/// Returns the user of a session cookie, or nothing if there is no valid cookie.
-std::optional<access::Identity> session_user(server::Node& node, const Request& request) {
-  if (request.cookie.empty()) return std::nullopt;
-  broker::Broker& broker = node.app()->broker();
-  const Sessions sessions(node.cookie().secret);
-  const auto value = sessions.find(request.cookie);
-  const auto name = Sessions::user_of(value);
-  const auto* user = name ? broker.catalogue().find_user(*name) : nullptr;
-  const std::int64_t now_s = broker.wall_ms() / 1000;
-  if (user == nullptr || !sessions.valid(value, user->password_hash, now_s)) return std::nullopt;
-  auto who = broker.access().authenticate(access::SaslClaim{*name, std::nullopt}, request.loopback, now_s);
-  return who ? std::optional(std::move(*who)) : std::nullopt;
-}
-
-void authenticate(server::Node& node, const Request& request, const LoginDone& done) {
-  if (const auto claim = claim_of(request))
-    return check_login(node.app()->broker(), node.app()->life(), request, *claim, done);
-  if (auto who = session_user(node, request)) return done(std::move(*who));
-  done(make_error(Errc::unauthenticated, "no credentials"));
+void authenticate(server::Node& node, const Request& request, LoginDone done, bool repeated = false) {
+  identify(node.app()->broker(), node.app()->life(), node.cookie().secret, request, repeated, std::move(done));
 }
 
 Response login_failed(const Request& request) {
@@ -400,13 +382,14 @@ void dispatch(const CallRef& call) {
   std::vector<std::string> vhosts;
   if (call->parameters.contains("vhost"))
     vhosts.push_back(call->at("vhost"));
-  else
+  else if (!call->has_tag(Tag::administrator))
     for (const auto& [name, vhost] : call->broker().catalogue().vhosts()) vhosts.push_back(name);
   ask_about_vhosts(call->user.remote, std::move(vhosts), run);
 }
 
 void take_login(const CallRef& call, Result<access::Identity> user) {
-  if (!call->serving()) return call->fail(503, "unavailable", "the broker on this node is stopped");
+  if (!call->serving() || (!user && user.error().code == Errc::unavailable))
+    return call->fail(503, "unavailable", "the broker on this node is stopped");
   const Request& asked = call->request;
   if (!user) {
     if (!asked.authorization.empty())
@@ -436,13 +419,8 @@ void check_credentials(server::Node& node, const Request& request, const std::fu
   });
 }
 
-bool still_trusted(const Call& call) {
-  if (!call.serving()) return false;
-  if (call.user.remote) return true;  // a remote login lasts, as it does for a connection
-  const auto claim = claim_of(call.request);
-  if (!claim) return session_user(call.node, call.request).has_value();
-  broker::Broker& broker = call.node.app()->broker();
-  return broker.access().authenticate(*claim, call.request.loopback, broker.wall_ms() / 1000).has_value();
+void log_in_again(const Call& call, std::function<void(Result<access::Identity>)> done) {
+  authenticate(call.node, call.request, std::move(done), true);
 }
 
 void handle_for(server::Node& node, Request request, const access::Identity& user, std::function<void(Response)> answer) {

@@ -135,8 +135,8 @@ inline Actor actor_of(const Call& call) { return {call.user.name, call.request.p
 void handle(server::Node& node, Request request, std::function<void(Response)> answer);
 /// Answers a request of a user who has logged in, as far as they may at this moment.
 void handle_for(server::Node& node, Request request, const access::Identity& user, std::function<void(Response)> answer);
-/// Whether the credentials of a request that was let in are still right; counts as no login.
-bool still_trusted(const Call& call);
+/// Checks the credentials of a request that was let in once more, now or later; counts as no login. Requires: serving().
+void log_in_again(const Call& call, std::function<void(Result<access::Identity>)> done);
 /// Reports, now or later, whether the credentials are right. It is called before a large body is read.
 void check_credentials(server::Node& node, const Request& request, const std::function<void(bool)>& done);
 

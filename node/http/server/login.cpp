@@ -2,7 +2,35 @@
 
 #include <utility>
 
+#include "node/http/protocol/session.h"
+
 namespace warren::http {
+
+namespace {
+
+void ask_backends(broker::Broker& broker, const Request& request, const access::SaslClaim& claim,
+                  LoginDone done) {
+  broker.access().logins().log_in(claim, {request.loopback, request.peer_host},
+                                  broker.wall_ms() / 1000, std::move(done),
+                                  access::LoginPort::http);
+}
+
+void resume_session(broker::Broker& broker, std::string_view secret, const Request& request,
+                    LoginDone done) {
+  const Sessions sessions(secret);
+  const auto value = sessions.find(request.cookie);
+  const std::int64_t now_s = broker.wall_ms() / 1000;
+  if (const auto sealed = sessions.unseal(value, now_s))
+    return ask_backends(broker, request, {sealed->first, sealed->second}, std::move(done));
+  const auto name = Sessions::user_of(value);
+  const auto* user = name ? broker.catalogue().find_user(*name) : nullptr;
+  if (user != nullptr && sessions.valid(value, user->password_hash, now_s) &&
+      broker.access().logins().resumes_session(user->name, request.loopback))
+    return done(access::Identity(user->name));
+  done(make_error(Errc::unauthenticated, "no credentials"));
+}
+
+}  // namespace
 
 std::optional<access::SaslClaim> claim_of(const Request& request) {
   if (const auto token = parse_bearer(request.authorization))
@@ -14,15 +42,24 @@ std::optional<access::SaslClaim> claim_of(const Request& request) {
 
 void check_login(broker::Broker& broker, std::weak_ptr<const void> life, const Request& request,
                  const access::SaslClaim& claim, LoginDone done) {
-  broker.access().log_in(
-      claim, request.loopback, broker.wall_ms() / 1000,
-      [&broker, life = std::move(life), host = request.peer_host, claimed = claim.user,
-       done = std::move(done)](Result<access::Identity> who) {
-        if (life.expired())
-          return done(make_error(Errc::unavailable, "the broker on this node is stopped"));
-        broker.logins().add({host, who ? who->name : claimed, "http"}, who.has_value());
-        done(std::move(who));
-      });
+  ask_backends(broker, request, claim,
+               [&broker, life = std::move(life), host = request.peer_host, claimed = claim.user,
+                done = std::move(done)](Result<access::Identity> who) {
+                 if (life.expired())
+                   return done(make_error(Errc::unavailable, "the broker on this node is stopped"));
+                 broker.logins().add({host, who ? who->name : claimed, "http"}, who.has_value());
+                 done(std::move(who));
+               });
+}
+
+void identify(broker::Broker& broker, std::weak_ptr<const void> life, std::string_view secret,
+              const Request& request, bool repeated, LoginDone done) {
+  if (const auto claim = claim_of(request)) {
+    if (repeated) return ask_backends(broker, request, *claim, std::move(done));
+    return check_login(broker, std::move(life), request, *claim, std::move(done));
+  }
+  if (request.cookie.empty()) return done(make_error(Errc::unauthenticated, "no credentials"));
+  resume_session(broker, secret, request, std::move(done));
 }
 
 void ask_about_vhosts(const std::shared_ptr<access::RemoteLogin>& login,

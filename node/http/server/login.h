@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "node/broker/broker.h"
@@ -23,6 +24,12 @@ std::optional<access::SaslClaim> claim_of(const Request& request);
 /// Errors: unauthenticated, permission_denied; unavailable if the broker has stopped meanwhile.
 void check_login(broker::Broker& broker, std::weak_ptr<const void> life, const Request& request,
                  const access::SaslClaim& claim, LoginDone done);
+
+/// Checks the request's credentials, or else its session cookie. `secret` is the key of the
+/// cookies. A cookie and a repeated check are not counted as login attempts. Otherwise as
+/// check_login().
+void identify(broker::Broker& broker, std::weak_ptr<const void> life, std::string_view secret,
+              const Request& request, bool repeated, LoginDone done);
 
 /// Calls `then` once the remote backend has said which of these virtual hosts the user may enter.
 void ask_about_vhosts(const std::shared_ptr<access::RemoteLogin>& login,

@@ -147,7 +147,8 @@ std::optional<AmqpError> Session::open_vhost(std::string_view vhost) {
 }
 
 std::optional<AmqpError> Session::update_secret(std::string_view secret) {
-  if (renew_secret(secret)) return std::nullopt;
+  const auto answer = answer_of([&](Done done) { renew_secret(secret, std::move(done)); });
+  if (!answer || *answer) return std::nullopt;
   return AmqpError{ReplyCode::not_allowed, "New secret was refused by one of the backends"};
 }
 
@@ -160,6 +161,8 @@ std::optional<AmqpError> Session::open_channel(std::uint16_t number,
 }
 
 amqp::PublishGate Session::publish_gate() {
+  // The connection has paused at connection.update-secret, which an alarm does not hold up.
+  if (waits_ || answer_) return waits_ ? amqp::PublishGate::flow : amqp::PublishGate::open;
   const PublishGate now = gate();
   if (now == PublishGate::alarm) connection_.alarm_changed(true, broker().alarms().reason());
   return static_cast<amqp::PublishGate>(now);

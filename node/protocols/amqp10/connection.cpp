@@ -320,6 +320,7 @@ void Connection::disconnected(const std::string& why) { drop(LogLevel::warning, 
 
 void Connection::tick() {
   const Millis now = broker().steady_ms();
+  if (state_ < State::running && waits_for_backend()) since_ms_ = now;
   if (state_ < State::running && now - since_ms_ > options_.handshake_ms)
     return drop(LogLevel::warning, "the connection was not opened in time");
   if (state_ == State::closing && now - since_ms_ > kCloseWaitMs) return drop(LogLevel::info, {});

@@ -22,8 +22,9 @@ ManagementResponseLink* response_link_of(const Session& session, std::string_vie
 
 ManagementRequestLink::ManagementRequestLink(Session& session, std::string_view attach_body)
     : IncomingLink(session, attach_body),
-      management_(session.caller(), [&connection = session.connection()](std::string_view token) {
-        return connection.renew_secret(token);
+      management_(session.caller(), [&connection = session.connection()](
+                                        std::string_view token, broker::ClientSession::Done done) {
+        connection.renew_secret(token, std::move(done));
       }) {}
 
 void ManagementRequestLink::open() {

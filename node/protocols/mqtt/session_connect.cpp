@@ -63,7 +63,7 @@ void MqttSession::on_connect(std::string_view body) {
     refuse_login("PLAIN", login.error().text);
     return fail(Reason::bad_user_name_or_password, "the login was refused", LogLevel::info);
   }
-  log_in(login->mechanism, login->claim, [this, vhost = login->vhost](const Result<void>& known) {
+  Done enter = [this, vhost = login->vhost](const Result<void>& known) {
     if (!known)
       return fail(known.error().code == Errc::permission_denied ? Reason::not_authorized
                                                                 : Reason::bad_user_name_or_password,
@@ -76,7 +76,8 @@ void MqttSession::on_connect(std::string_view body) {
           error.code == Errc::not_found ? Reason::bad_user_name_or_password : mqtt_reason_of(error),
           error.text);
     });
-  });
+  };
+  log_in(login->mechanism, login->claim, std::move(enter), login->vhost);
 }
 
 mqtt::Verdict MqttSession::choose_client_id() {

@@ -362,6 +362,7 @@ void Session::disconnected(const std::string& why) {
 
 void Session::tick() {
   const Millis now = broker().steady_ms();
+  if (state_ < State::running && waits_for_backend()) opened_ms_ = now;
   if (state_ < State::running && now - opened_ms_ > options_.login_timeout_ms) {
     drain({}, LogLevel::warning, "no CONNECT frame was accepted in time");
   } else if (state_ == State::running) {

@@ -354,6 +354,7 @@ void Session::close(broker::CloseReason, std::string text) { shut(LogLevel::warn
 
 void Session::tick() {
   const Millis now = broker().steady_ms();
+  if (state_ < State::running && waits_for_backend()) since_ms_ = now;
   if (state_ < State::running && now - since_ms_ > options_.login_timeout_ms)
     return shut(LogLevel::warning, "the client did not open a virtual host in time");
   if (state_ == State::closing && now - since_ms_ > kCloseAnswerMs)

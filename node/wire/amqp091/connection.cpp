@@ -178,7 +178,7 @@ bool Connection::take_frame(std::uint8_t type, std::uint16_t channel, std::strin
   close_waits_ = id == ConnectionClose::kId && state_ == ConnectionState::running && inbox_bytes_ > 0;
   if (close_waits_) return false;
   connection_method(id, payload.substr(4));
-  if (state_ >= ConnectionState::running || !handler_.waits()) return true;
+  if (state_ > ConnectionState::running || !handler_.waits()) return true;
   gate_ = PublishGate::flow;
   return false;
 }
@@ -365,10 +365,10 @@ void Connection::on_tick(Millis now) {
   if (state_ == ConnectionState::closed) return;
   if (close_deadline_ != 0) {
     if (now < close_deadline_) return;
-    if (close_ok_due_) return closing_done();
-    return finish();
+    return close_ok_due_ ? closing_done() : finish();
   }
   if (state_ != ConnectionState::running) {
+    if (handler_.waits()) started_ = now;  // the delay is not the client's
     if (now - started_ >= limits_.handshake_ms) {
       handler_.on_refused(heard_ ? "the handshake took too long" : "");
       on_disconnected("handshake timeout");

@@ -80,8 +80,8 @@ class ConnectionHandler {
   virtual Login login(std::string_view mechanism, std::string_view response,
                       const FieldTable& client_properties) = 0;
   virtual std::optional<AmqpError> open_vhost(std::string_view vhost) = 0;
-  /// True: login() or open_vhost() has no answer yet, and what it returned does not count. The connection
-  /// pauses, and makes the call again after Connection::gate_changed().
+  /// True: login(), open_vhost() or update_secret() has no answer yet, and what it returned does not count. The
+  /// connection pauses, and makes the call again after Connection::gate_changed().
   virtual bool waits() const { return false; }
   virtual std::optional<AmqpError> update_secret(std::string_view secret) = 0;
   /// An error refuses the channel and closes the connection.

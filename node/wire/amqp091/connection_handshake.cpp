@@ -111,7 +111,7 @@ void Connection::on_update_secret(std::string_view arguments) {
     error->method = ConnectionUpdateSecret::kId;
     return close(*error);
   }
-  output_.method(0, ConnectionUpdateSecretOk{});
+  if (!handler_.waits()) output_.method(0, ConnectionUpdateSecretOk{});
 }
 
 }  // namespace warren::amqp

@@ -6,6 +6,8 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/node/access/login_now.h"
+
 namespace warren::access {
 namespace {
 
@@ -39,28 +41,30 @@ class AccessTest : public testing::Test {
 };
 
 TEST_F(AccessTest, CON07_login) {
-  const auto user = access.authenticate("u", "secret", false, 0);
+  const auto user = login_now(access, "u", "secret", false, 0);
   ASSERT_TRUE(user);
   EXPECT_EQ(user->name, "u");
   for (const auto& [name, password] : std::vector<std::pair<const char*, const char*>>{
            {"u", "wrong"}, {"u", ""}, {"nobody", "secret"}, {"nopass", ""}, {"nopass", "secret"},
            {"", ""}}) {
-    const auto refused = access.authenticate(name, password, true, 0);
+    const auto refused = login_now(access, name, password, true, 0);
     ASSERT_FALSE(refused) << name;
     EXPECT_EQ(refused.error().code, Errc::unauthenticated);
   }
-  EXPECT_EQ(access.authenticate("u", "wrong", true, 0).error().text, "user 'u' - invalid credentials");
+  EXPECT_EQ(login_now(access, "u", "wrong", true, 0).error().text, "user 'u' - invalid credentials");
 }
 
 TEST_F(AccessTest, CON08_loopback_users_stay_local) {
-  EXPECT_TRUE(access.authenticate("guest", "secret", true, 0));
-  EXPECT_EQ(access.authenticate("guest", "secret", false, 0).error().code, Errc::permission_denied);
-  EXPECT_EQ(access.authenticate("guest", "wrong", false, 0).error().code, Errc::unauthenticated);
-  EXPECT_EQ(access.authenticate(SaslClaim{"guest", {}}, false, 0).error().code,
+  EXPECT_TRUE(login_now(access, "guest", "secret", true, 0));
+  EXPECT_EQ(login_now(access, "guest", "secret", false, 0).error().code, Errc::permission_denied);
+  EXPECT_EQ(login_now(access, "guest", "wrong", false, 0).error().code, Errc::unauthenticated);
+  EXPECT_EQ(login_now(access, SaslClaim{"guest", {}}, false, 0).error().code,
             Errc::permission_denied);
-  EXPECT_TRUE(access.authenticate(SaslClaim{"u", {}}, false, 0));
-  Access open(catalogue, AccessOptions{{}});
-  EXPECT_TRUE(open.authenticate("guest", "secret", false, 0));
+  EXPECT_TRUE(login_now(access, SaslClaim{"u", {}}, false, 0));
+  AccessOptions options;
+  options.logins.loopback_users.clear();
+  Access open(catalogue, options);
+  EXPECT_TRUE(login_now(open, "guest", "secret", false, 0));
 }
 
 TEST_F(AccessTest, ACC04_patterns_are_searched_and_empty_allows_nothing) {

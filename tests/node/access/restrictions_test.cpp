@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "node/access/access.h"
+#include "tests/node/access/login_now.h"
 
 namespace warren::access {
 namespace {
@@ -96,9 +97,11 @@ TEST_F(RestrictionsTest, CON05_the_password_of_anonymous_logins_is_checked_if_it
   ASSERT_TRUE(catalogue.apply(put));
   const SaslClaim claim{"nobody", std::nullopt, true};
   AccessOptions options;
-  EXPECT_TRUE(Access(catalogue, options).authenticate(claim, true, 0));
-  options.anonymous_password = "wrong";
-  EXPECT_FALSE(Access(catalogue, options).authenticate(claim, true, 0));
+  Access unchecked(catalogue, options);
+  EXPECT_TRUE(login_now(unchecked, claim, true, 0));
+  options.logins.anonymous_password = "wrong";
+  Access checked(catalogue, options);
+  EXPECT_FALSE(login_now(checked, claim, true, 0));
 }
 
 }  // namespace

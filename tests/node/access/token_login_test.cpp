@@ -8,6 +8,8 @@
 #include <boost/json/parse.hpp>
 #include <gtest/gtest.h>
 
+#include "tests/node/access/login_now.h"
+
 namespace warren::access {
 namespace {
 
@@ -225,6 +227,20 @@ TEST(TokenVerifierTest, OptionsThatCannotBe) {
   EXPECT_NE(TokenVerifier::make(bad).error().text.find("'x'"), std::string::npos);
 }
 
+class FixedKeys final : public RemoteBackend {
+ public:
+  explicit FixedKeys(std::shared_ptr<const TokenVerifier> verifier) : verifier_(std::move(verifier)) {}
+  void authenticate(const LoginRequest& request, LoginDone done) override {
+    const auto login = verifier_->verify(request.password.value_or(""), request.now_s);
+    if (!login) return done(login.error());
+    done(RemoteUser{(*login)->user, (*login)->tags, nullptr, *login});
+  }
+  void authorize(const RemoteUser&, const PermissionQuestion&, AnswerDone done) override { done(false); }
+
+ private:
+  std::shared_ptr<const TokenVerifier> verifier_;
+};
+
 class TokenAccessTest : public ::testing::Test {
  protected:
   TokenAccessTest() {
@@ -240,8 +256,7 @@ class TokenAccessTest : public ::testing::Test {
   }
   AccessOptions both() const {
     AccessOptions out;
-    out.backends = {Backend::internal, Backend::oauth2};
-    out.tokens = *TokenVerifier::make(options());
+    out.logins.backends.push_back({{std::make_shared<FixedKeys>(*TokenVerifier::make(options()))}});
     return out;
   }
   static constexpr const char* kDefaultHashing_ = "rabbit_password_hashing_sha256";
@@ -251,7 +266,7 @@ class TokenAccessTest : public ::testing::Test {
 TEST_F(TokenAccessTest, ACC11_rights_come_from_the_token_alone) {
   Access access(catalogue, both());
   const std::string text = token(issuer(), R"({"aud":"mq","sub":"me","scope":"mq.read:%2F/q mq.tag:monitoring"})");
-  const auto who = access.authenticate("whoever", text, false, kNow);
+  const auto who = login_now(access, "whoever", text, false, kNow);
   ASSERT_TRUE(who) << who.error().text;
   EXPECT_EQ(who->name, "me");
   EXPECT_TRUE(access.can_access_vhost(*who, "/"));
@@ -268,31 +283,32 @@ TEST_F(TokenAccessTest, ACC11_rights_come_from_the_token_alone) {
 TEST_F(TokenAccessTest, CON08_loopback_users_also_by_token) {
   Access access(catalogue, both());
   const std::string text = token(issuer(), R"({"aud":"mq","sub":"guest"})");
-  EXPECT_TRUE(access.authenticate("", text, true, kNow));
-  EXPECT_EQ(access.authenticate("", text, false, kNow).error().code, Errc::permission_denied);
+  EXPECT_TRUE(login_now(access, "", text, true, kNow));
+  EXPECT_EQ(login_now(access, "", text, false, kNow).error().code, Errc::permission_denied);
 }
 
 TEST_F(TokenAccessTest, ACC11_backends_that_are_not_set_let_nobody_in) {
   const std::string text = token(issuer(), R"({"aud":"mq","sub":"me"})");
-  EXPECT_FALSE(Access(catalogue).authenticate("me", text, true, kNow));
+  Access internal(catalogue);
+  EXPECT_FALSE(login_now(internal, "me", text, true, kNow));
   AccessOptions only = both();
-  only.backends = {Backend::oauth2};
+  only.logins.backends.erase(only.logins.backends.begin());
   Access access(catalogue, only);
-  EXPECT_TRUE(access.authenticate("me", text, true, kNow));
-  EXPECT_FALSE(access.authenticate(SaslClaim{"me", {}}, true, kNow));
-  EXPECT_FALSE(access.authenticate("me", "", true, kNow));
+  EXPECT_TRUE(login_now(access, "me", text, true, kNow));
+  EXPECT_FALSE(login_now(access, SaslClaim{"me", {}}, true, kNow));
+  EXPECT_FALSE(login_now(access, "me", "", true, kNow));
 }
 
 TEST_F(TokenAccessTest, CON31_renewal) {
   Access access(catalogue, both());
-  const auto me = *access.authenticate("", token(issuer(), R"({"aud":"mq","sub":"me","exp":1700000010})"), true, kNow);
-  const auto next = access.renew(me, token(issuer(), R"({"aud":"mq","sub":"me","exp":1700000090})"), kNow + 5);
+  const auto me = *login_now(access, "", token(issuer(), R"({"aud":"mq","sub":"me","exp":1700000010})"), true, kNow);
+  const auto next = renew_now(access, me, token(issuer(), R"({"aud":"mq","sub":"me","exp":1700000090})"), kNow + 5);
   ASSERT_TRUE(next) << next.error().text;
   EXPECT_EQ(next->token->expires_s, kNow + 90);
-  EXPECT_FALSE(access.renew(me, token(issuer(), R"({"aud":"mq","sub":"me","exp":1700000004})"), kNow + 5));
-  EXPECT_EQ(access.renew(me, token(issuer(), R"({"aud":"mq","sub":"you"})"), kNow).error().code, Errc::permission_denied);
-  EXPECT_FALSE(access.renew(me, "password", kNow));
-  EXPECT_TRUE(access.renew(Identity("me"), "any password", kNow));  // asked RabbitMQ 3.10.8
+  EXPECT_FALSE(renew_now(access, me, token(issuer(), R"({"aud":"mq","sub":"me","exp":1700000004})"), kNow + 5));
+  EXPECT_EQ(renew_now(access, me, token(issuer(), R"({"aud":"mq","sub":"you"})"), kNow).error().code, Errc::permission_denied);
+  EXPECT_FALSE(renew_now(access, me, "password", kNow));
+  EXPECT_TRUE(renew_now(access, Identity("me"), "any password", kNow));  // asked RabbitMQ 3.10.8
 }
 
 }  // namespace

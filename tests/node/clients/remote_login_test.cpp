@@ -11,15 +11,14 @@ namespace {
 /// Knows the user "ann", and allows everything whose name or key is not "private".
 class SlowBackend final : public access::RemoteBackend {
  public:
-  void authenticate(const access::SaslClaim& claim,
-                    std::function<void(Result<std::vector<std::string>>)> done) override {
+  void authenticate(const access::LoginRequest& claim, LoginDone done) override {
     open.emplace_back([known = claim.user == "ann", done] {
       if (!known) return done(make_error(Errc::unauthenticated, "unknown"));
-      done(std::vector<std::string>{"management"});
+      done(access::RemoteUser{"ann", {"management"}});
     });
   }
-  void authorize(const std::string&, const access::PermissionQuestion& question,
-                 std::function<void(bool)> done) override {
+  void authorize(const access::RemoteUser&, const access::PermissionQuestion& question,
+                 AnswerDone done) override {
     ++questions;
     const bool granted = question.name != "private" && question.routing_key != "private";
     open.emplace_back([granted, done] { done(granted); });
@@ -33,7 +32,7 @@ class RemoteLoginTest : public BrokerTest {
  protected:
   RemoteLoginTest() {
     BrokerOptions options;
-    options.access.remote = backend_;
+    options.access.logins.backends.push_back({{backend_}});
     start(options);
   }
   TestClient& dial(std::string_view user) {

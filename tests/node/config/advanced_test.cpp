@@ -172,7 +172,7 @@ TEST(AdvancedTest, RefusalsNameFileAndLine) {
   EXPECT_NE(refusal("[{rabbit,[{hearbeat, 5}]}].").find("heartbeat"), std::string::npos);
   EXPECT_NE(refusal("[{rabbit,[{heartbeat,{a,b}}]}].").find("heartbeat"), std::string::npos);
   EXPECT_NE(refusal("{rabbit,[]}.").find("list of applications"), std::string::npos);
-  EXPECT_NE(refusal("[{rabbit,[{auth_backends,[{a,b}]}]}].").find("a.config:1"), std::string::npos);
+  EXPECT_NE(refusal("[{rabbit,[{auth_backends,[{a,[b,c]}]}]}].").find("a.config:1"), std::string::npos);
 }
 
 }  // namespace

@@ -296,12 +296,12 @@ TEST_F(ConfigTest, ACC11_AuthBackends) {
   EXPECT_EQ(backends(""), Names{"internal"});
   EXPECT_EQ(backends("auth_backends.1 = rabbit_auth_backend_internal\n"), Names{"internal"});
   EXPECT_EQ(backends(key + "auth_backends.2 = internal\nauth_backends.1 = oauth2\n"), (Names{"oauth2", "internal"}));
-  EXPECT_EQ(backends("auth_backends.1 = ldap\nauth_backends.2 = internal\n"), Names{"internal"});
+  EXPECT_EQ(backends("auth_backends.1 = amqp\nauth_backends.2 = internal\n"), Names{"internal"});
   EXPECT_EQ(backends(key + "auth_backends.1.authn = oauth2\nauth_backends.1.authz = rabbit_auth_backend_oauth2\n"),
             Names{"oauth2"});
-  expect_contains(refusal("auth_backends.1.authn = internal\nauth_backends.1.authz = oauth2\n"), "two halves");
-  expect_contains(refusal("auth_backends.1.authn = ldap\nauth_backends.1.authz = internal\n"), "two halves");
-  expect_contains(refusal("auth_backends.1 = ldap\n"), "nobody could log in");
+  expect_contains(refusal("auth_backends.1.authn = internal\nauth_backends.1.authz = amqp\n"), "two halves");
+  expect_contains(refusal("auth_backends.1.authn = amqp\nauth_backends.1.authz = internal\n"), "two halves");
+  expect_contains(refusal("auth_backends.1 = amqp\n"), "nobody could log in");
   expect_contains(refusal("auth_backends.1 = oauth2\n"), "signing_keys");
   expect_contains(refusal(key + "auth_backends.1 = oauth2\nauth_oauth2.jwks_url = https://h/k\n"), "HTTPS");
   expect_contains(refusal(key + "auth_backends.1 = oauth2\nauth_oauth2.issuer = https://h/k\n"), "HTTPS");

@@ -39,10 +39,10 @@ TEST_F(ProtectionTest, KeysThatCannotWorkNameTheirReplacement) {
       {"queue_types.streams.enabled = false", "classic, quorum and stream"},
       {"default_limits.vhosts.1.max_queues = few", "whole number"},
       {"management.tcp.max_connections = 10", "proxy"},
-      {"auth_backends.1 = ldap\nauth_backends.2 = internal\nauth_mechanisms.1 = EXTERNAL",
-       "internal or oauth2"},
+      {"auth_backends.1 = amqp\nauth_backends.2 = internal\nauth_mechanisms.1 = EXTERNAL",
+       "from a later backend"},
       {"shovel.operating_mode = library", "standard"},
-      {"auth_backends.1.authz = http\nauth_backends.1 = internal", "two halves"},
+      {"auth_backends.1.authz = amqp\nauth_backends.1 = internal", "two halves"},
       {"auth_oauth2.oauth_providers.a.algorithms.1 = RS256\n" + kWithTokens, "signing_keys"},
       {"auth_oauth2.resource_servers.a.oauth_provider_id = a\n" + kWithTokens, "signing_keys"},
       {"auth_oauth2.verify_aud = true\n" + kWithTokens, "resource_server_id"},
@@ -65,7 +65,7 @@ TEST_F(ProtectionTest, KeysThatTakeNoProtectionAwayAreOnlyLogged) {
 TEST_F(ProtectionTest, TermsThatCannotWorkNameTheirReplacement) {
   const Refusals all{
       {R"({rabbitmq_trust_store, [{directory, "/t"}]})", "ssl_options.cacertfile"},
-      {"{rabbitmq_web_dispatch, [{auth_backends, [a]}]}", "disable_basic_auth"},
+      {"{rabbitmq_web_dispatch, [{auth_backends, [a]}]}", "nobody could log in"},
       {"{ssl, [{protocol_version, ['tlsv1.3']}]}", "ssl_options.versions"},
       {"{rabbit, [{ssl_options, [{eccs, [secp384r1]}]}]}", "OPENSSL_CONF"},
       {"{crypto, [{fips_mode, true}]}", "OPENSSL_CONF"},

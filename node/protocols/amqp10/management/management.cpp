@@ -19,11 +19,13 @@ void renew_token(const Call& call, const Value& body, const Management::Renew& r
     return call.reply(refusal(400, "the token must be a binary"));
   if (!renew) return call.reply(refusal(400, "this connection cannot renew its token"));
   // A token with fewer permissions may end the connection, and this object with it.
-  const auto alive = call.caller.alive();
-  const auto renewed = Management::Renew(renew)(std::string(body.payload()));
-  if (alive.expired()) return;
-  if (renewed) return call.reply(management::Response{});
-  call.reply(make_error(Errc::unauthenticated, "the new token was refused"));
+  const Management::Renew own = renew;  // NOLINT(performance-unnecessary-copy-initialization)
+  own(std::string(body.payload()),
+      [alive = call.caller.alive(), reply = call.reply](const Result<void>& renewed) {
+        if (alive.expired()) return;
+        if (renewed) return reply(management::Response{});
+        reply(make_error(Errc::unauthenticated, "the new token was refused"));
+      });
 }
 
 void execute_request(const Call& call, const management::Request& request,

@@ -25,7 +25,7 @@ class Management final {
   /// corruption: the message is no request (amqp:decode-error); exhausted: too many requests wait.
   using Done = std::function<void(Result<std::string>)>;
   /// Replaces the connection's token (ClientSession::renew_secret).
-  using Renew = std::function<Result<void>(std::string_view token)>;
+  using Renew = std::function<void(std::string_view token, broker::ClientSession::Done done)>;
 
   /// The limits of one request, and of the requests that wait for an earlier one.
   static constexpr std::size_t kRequestBytesMax = 128 << 10, kWaitingMax = 64;

@@ -17,15 +17,14 @@ namespace {
 /// Knows the user "ann" with the password "right", who may enter only the virtual host "open".
 class LateBackend final : public access::RemoteBackend {
  public:
-  void authenticate(const access::SaslClaim& claim,
-                    std::function<void(Result<std::vector<std::string>>)> done) override {
+  void authenticate(const access::LoginRequest& claim, LoginDone done) override {
     open.emplace_back([known = claim.user == "ann" && claim.password == "right", done] {
       if (!known) return done(make_error(Errc::unauthenticated, "unknown"));
-      done(std::vector<std::string>{"management"});
+      done(access::RemoteUser{"ann", {"management"}});
     });
   }
-  void authorize(const std::string&, const access::PermissionQuestion& question,
-                 std::function<void(bool)> done) override {
+  void authorize(const access::RemoteUser&, const access::PermissionQuestion& question,
+                 AnswerDone done) override {
     open.emplace_back([granted = question.vhost == "open", done] { done(granted); });
   }
   void answer_all() {
@@ -43,7 +42,7 @@ class HttpLoginTest : public broker::test::BrokerTest {
  protected:
   HttpLoginTest() {
     broker::BrokerOptions options;
-    options.access.remote = backend_;
+    options.access.logins.backends.push_back({{backend_}});
     start(options);
   }
   void send(const std::string& basic) {

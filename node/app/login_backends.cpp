@@ -1,0 +1,125 @@
+#include "node/app/login_backends.h"
+
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/log.h"
+#include "node/access/bounded_backend.h"
+#include "node/access/caching_backend.h"
+#include "node/app/app_options.h"
+#include "node/config/http_auth_settings.h"
+#include "node/config/login_settings.h"
+#include "node/config/protection_settings.h"
+#include "node/logins/http/http_backend.h"
+#include "node/net/loop.h"
+#include "node/outbound/curl_client.h"
+
+namespace warren::server {
+
+namespace {
+
+using BackendRef = std::shared_ptr<access::RemoteBackend>;
+
+/// Checks tokens with the keys from files.
+class KeyFileBackend final : public access::RemoteBackend {
+ public:
+  explicit KeyFileBackend(std::shared_ptr<const access::TokenVerifier> verifier)
+      : verifier_(std::move(verifier)) {}
+  void authenticate(const access::LoginRequest& request, LoginDone done) override {
+    const auto login = verifier_->verify(request.password.value_or(""), request.now_s);
+    if (!login) return done(login.error());
+    done(access::RemoteUser{(*login)->user, (*login)->tags, nullptr, *login});
+  }
+  void authorize(const access::RemoteUser&, const access::PermissionQuestion&,
+                 AnswerDone done) override {
+    done(false);
+  }
+
+ private:
+  const std::shared_ptr<const access::TokenVerifier> verifier_;
+};
+
+class LoginBackendMaker {
+ public:
+  LoginBackendMaker(const config::ProtectionSettings& settings, Loop& loop, Logger& log)
+      : settings_(settings), loop_(loop), log_(log) {}
+
+  Result<std::vector<access::LoginStep>> chain(const std::vector<config::LoginStepSetting>& given) {
+    std::vector<access::LoginStep> steps;
+    for (const config::LoginStepSetting& step : given) {
+      auto authn = backend(step.authn);
+      if (!authn) return authn.error();
+      steps.push_back({std::move(*authn)});
+      if (step.authz == step.authn) continue;
+      auto authz = backend(step.authz);
+      if (!authz) return authz.error();
+      steps.back().authz = std::move(*authz);
+    }
+    return steps;
+  }
+
+ private:
+  Result<access::Backend> backend(const config::BackendSetting& wanted) {
+    if (wanted.name.starts_with("internal"))
+      return access::Backend{nullptr, wanted.name == "internal_loopback"};
+    const auto steady_ms = [&loop = loop_] { return loop.steady_ms(); };
+    BackendRef& plain = plain_[wanted.name];
+    if (!plain) {
+      access::BoundedBackend::Links links{
+          wanted.name, steady_ms,
+          [&log = log_](const std::string& text) { log.error(LogArea::general, "{}", text); }};
+      auto made = make(wanted.name, links.needs);
+      if (!made) return made.error();
+      plain = std::make_shared<access::BoundedBackend>(std::move(*made), std::move(links));
+    }
+    if (!wanted.cached) return access::Backend{plain};
+    BackendRef& cached = cached_[wanted.name];
+    if (!cached)
+      cached = std::make_shared<access::CachingBackend>(
+          plain,
+          access::CachingBackend::Options{settings_.logins->cache_ttl_ms,
+                                          settings_.logins->cache_refusals},
+          steady_ms);
+    return access::Backend{cached};
+  }
+
+  /// `needs` receives what must outlive the backend.
+  Result<BackendRef> make(const std::string& name, std::shared_ptr<void>& needs) {
+    if (name == "oauth2") return make_oauth(needs);
+    if (name == "http" && settings_.http_auth)
+      return logins::make_http_backend(*settings_.http_auth,
+                                       outbound::make_curl_client(loop_.turns().post));
+    return make_error(Errc::invalid_argument, "the login backend " + name + " has no settings");
+  }
+
+  Result<BackendRef> make_oauth(std::shared_ptr<void>&) {
+    auto verifier = token_verifier(settings_, log_);
+    if (!verifier) return verifier.error();
+    return BackendRef(std::make_shared<KeyFileBackend>(std::move(*verifier)));
+  }
+
+  const config::ProtectionSettings& settings_;
+  Loop& loop_;
+  Logger& log_;
+  std::map<std::string, BackendRef> plain_, cached_;
+};
+
+}  // namespace
+
+Result<void> add_login_backends(const config::ProtectionSettings& settings, Loop& loop, Logger& log,
+                                access::LoginOptions& options) {
+  if (!settings.logins) return {};
+  LoginBackendMaker maker(settings, loop, log);
+  auto messaging = maker.chain(settings.logins->steps);
+  if (!messaging) return messaging.error();
+  auto http = maker.chain(settings.logins->http_steps);
+  if (!http) return http.error();
+  options.backends = std::move(*messaging);
+  options.http_backends = std::move(*http);
+  return {};
+}
+
+}  // namespace warren::server
