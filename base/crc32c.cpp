@@ -85,6 +85,19 @@ std::uint64_t word_at(const char* at) {
   return word;
 }
 
+constexpr std::size_t kCacheLine = 64;
+
+/// The processor does not predict three lanes within one page, so bytes that are not in its cache
+/// would take twice as long. A prefetch never faults, so the address may lie beyond the input.
+__attribute__((always_inline)) inline void prefetch_next_round(const char* round, std::size_t offset) {
+  const std::uintptr_t first = reinterpret_cast<std::uintptr_t>(round) + 3 * kLane + offset;
+#pragma GCC unroll 3
+  for (std::size_t line = 0; line < 3; ++line) {
+    // NOLINTNEXTLINE(performance-no-int-to-ptr): a pointer beyond the input would be undefined.
+    __builtin_prefetch(reinterpret_cast<const void*>(first + line * kCacheLine), 0, 2);
+  }
+}
+
 __attribute__((target(WARREN_CRC_TARGET))) std::uint32_t by_instruction(std::uint32_t crc,
                                                                         std::string_view bytes) {
   static const ZeroLane kShift;
@@ -94,10 +107,14 @@ __attribute__((target(WARREN_CRC_TARGET))) std::uint32_t by_instruction(std::uin
   for (; left >= 3 * kLane; at += 3 * kLane, left -= 3 * kLane) {
     std::uint64_t second = 0;
     std::uint64_t third = 0;
-    for (std::size_t i = 0; i < kLane; i += 8) {
-      wide = add_word(wide, word_at(at + i));
-      second = add_word(second, word_at(at + kLane + i));
-      third = add_word(third, word_at(at + 2 * kLane + i));
+    for (std::size_t line = 0; line < kLane; line += kCacheLine) {
+      prefetch_next_round(at, 3 * line);
+#pragma GCC unroll 8
+      for (std::size_t word = 0; word < kCacheLine; word += 8) {
+        wide = add_word(wide, word_at(at + line + word));
+        second = add_word(second, word_at(at + kLane + line + word));
+        third = add_word(third, word_at(at + 2 * kLane + line + word));
+      }
     }
     wide = kShift(kShift(static_cast<std::uint32_t>(wide)) ^ static_cast<std::uint32_t>(second)) ^
            static_cast<std::uint32_t>(third);
