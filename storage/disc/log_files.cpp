@@ -127,6 +127,9 @@ rocksdb::IOStatus LogFiles::NewWritableFile(const std::string& name,
                                             rocksdb::IODebugContext* debug) {
   if (!is_log(name)) return target()->NewWritableFile(name, options, result, debug);
   std::lock_guard lock(mutex_);
+  // Otherwise a loss of power could keep unsynced batches of the new file and lose those before them,
+  // which the next opening would take for damage.
+  if (ahead_ && !ahead_->sync()) return rocksdb::IOStatus::IOError("cannot sync the log before", name);
   const std::string spare = take_spare();
   const bool reuse = !spare.empty() && mark_base(name);
   std::error_code failed;

@@ -56,6 +56,8 @@ bool WalPreallocator::write_zeros(std::uint64_t upto) {
   return ::fdatasync(fd_) == 0;
 }
 
+bool WalPreallocator::sync() const { return fd_ < 0 || ::fdatasync(fd_) == 0; }
+
 void WalPreallocator::end() {
   const std::lock_guard lock(mutex_);
   ended_ = true;

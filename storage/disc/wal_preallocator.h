@@ -31,6 +31,8 @@ class WalPreallocator {
   void prepare();
   /// Called before the file is truncated to the appended size.
   void end();
+  /// Syncs all that has been appended. Returns false if the disc reports a failure.
+  bool sync() const;
 
  private:
   bool write_zeros(std::uint64_t upto);
