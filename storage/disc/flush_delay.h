@@ -30,6 +30,13 @@ class FlushDelay final : public rocksdb::EventListener {
   bool delays() const { return delayed_flushes_ > 0 && !memory_is_short(); }
   /// As DiscOptions::memory_short.
   bool memory_is_short() const { return memory_short_ && *memory_short_; }
+  /// Whether `bytes` have been written since this last returned true. Only the writer calls it.
+  bool early_flush_is_due(std::uint64_t bytes) {
+    const std::uint64_t written = written_();
+    if (written - flushed_early_at_ < bytes) return false;
+    flushed_early_at_ = written;
+    return true;
+  }
   /// Lets a flush that is being delayed at this moment begin.
   void end_delay() { delaying_ = false; }
 
@@ -40,6 +47,7 @@ class FlushDelay final : public rocksdb::EventListener {
   const std::uint64_t buffer_bytes_;
   const std::function<std::uint64_t()> written_;
   const std::shared_ptr<const std::atomic<bool>> memory_short_;
+  std::uint64_t flushed_early_at_{0};
   std::atomic<bool> delaying_{false};
   std::atomic<int> delayed_flushes_{0};  // how many more flushes will be delayed
   std::atomic<unsigned> kept_whole_{0};  // flushes in a row that have kept nearly all rows

@@ -40,21 +40,18 @@ Result<void> PieceWriter::write(BatchEncoder::Body& body) {
 }
 
 PieceWriter::Clock::duration PieceWriter::flush_early(Clock::duration patience) {
-  using Properties = rocksdb::DB::Properties;
-  constexpr std::uint64_t kBufferedBytesMax = 6U << 20;  // within one block of a write buffer
+  // Within one block of a write buffer. RocksDB itself tells the size only in whole blocks.
+  constexpr std::uint64_t kBufferedBytesMax = 7U << 20;
   // A flush begins a new write-ahead file, which must not wait for space on this thread.
-  if (patience <= Clock::duration::zero() || (open_.room && open_.room->is_short())) return {};
+  if (open_.room && open_.room->is_short()) return {};
+  if (!open_.flush_delay->early_flush_is_due(kBufferedBytesMax)) return {};
   const auto began = Clock::now();
-  auto* log = open_.families[static_cast<std::size_t>(Keyspace::log)];
-  std::uint64_t buffered = 0, full = 0;
-  open_.db->GetIntProperty(log, Properties::kCurSizeActiveMemTable, &buffered);
-  open_.db->GetIntProperty(log, Properties::kNumImmutableMemTable, &full);
-  if (buffered < kBufferedBytesMax && full == 0) return {};
   rocksdb::FlushOptions how;
   how.wait = false;
   how.allow_write_stall = true;
   // A failed flush breaks the store, which the next write reports.
-  if (open_.db->Flush(how, log).ok()) await_flush(patience, 1);
+  if (open_.db->Flush(how, open_.families[static_cast<std::size_t>(Keyspace::log)]).ok())
+    await_flush(patience, 1);
   return Clock::now() - began;
 }
 
