@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/free_pages.h"
 #include "node/broker/dead_letter.h"
 #include "node/broker/delivery_headers.h"
 #include "node/clients/batch_counts.h"
@@ -121,14 +122,19 @@ Result<void> MessageWriter::open_record(std::string_view props) {
 
 /// Makes room for `more` bytes of the body. The block grows fourfold, in steps that are counted
 /// back from its final size. All earlier blocks together therefore have a third of that size.
+/// Beyond kCopiedBytesMax it gets its final size, so that no turn copies more than that.
 void MessageWriter::grow_record(std::size_t more) {
   Block& old = *batch_->block;
   const auto done = static_cast<std::size_t>(open_.at - old.data());
   const std::size_t whole = done + open_.body_left + open_.native_room;
   std::size_t capacity = whole;
   while (capacity / 4 >= done + more) capacity /= 4;
+  constexpr std::size_t kCopiedBytesMax = 8 << 20;
+  if (capacity != whole)
+    capacity = done + more > kCopiedBytesMax ? whole : std::min(capacity, kCopiedBytesMax);
   BlockRef grown = Block::make(capacity, kEntryFront);
   std::memcpy(grown->append(capacity), old.data(), done);
+  if (done > LargeBodyAdmission::kLargeBytes && !old.shared()) discard_pages(old.bytes());
   batch_->block = std::move(grown);
   open_.at = batch_->block->data() + done;
   open_.end = batch_->block->data() + capacity;
