@@ -30,7 +30,11 @@ std::uint64_t FlowControl::large_body_limit() const {
   const std::uint64_t here = left(memory_room_ + beyond, unmeasured_);
   const std::uint64_t elsewhere =
       left(broker_.pipes().least_memory_room() + beyond, broker_.queues().waiting_bytes());
-  return left(std::min(here, elsewhere), kBodyOverheadBytes);
+  // Beside its own bytes, a body needs the store's write buffers, the buffers of a flush and of a
+  // compaction, and on a follower the frames that carry it.
+  constexpr std::uint64_t kOverheadMax = 64 << 20, kCostPerByteMax = 4;
+  const std::uint64_t room = std::min(here, elsewhere);
+  return std::max(left(room, kOverheadMax), room / kCostPerByteMax);
 }
 
 bool FlowControl::admits_body(const Client& client, std::uint64_t missing, std::uint64_t received,

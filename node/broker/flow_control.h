@@ -23,9 +23,6 @@ class FlowControl {
   static constexpr std::size_t kCopiesPerTurn = 32'768;
   /// About a millisecond of copying and checksums.
   static constexpr std::uint64_t kBytesPerTurn = 4 << 20;
-  /// The memory that a large body needs beside its own bytes: the store's write buffer while memory
-  /// is short, the buffers of a flush, and the parts that are being copied.
-  static constexpr std::uint64_t kBodyOverheadBytes = 20 << 20;
 
   explicit FlowControl(Broker& broker) : broker_(broker) {}
 
