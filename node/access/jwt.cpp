@@ -4,9 +4,11 @@
 #include <fmt/format.h>
 #include <openssl/bio.h>
 #include <openssl/core_names.h>
+#include <openssl/crypto.h>
 #include <openssl/ecdsa.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
+#include <openssl/hmac.h>
 #include <openssl/pem.h>
 #include <openssl/rsa.h>
 #include <openssl/x509.h>
@@ -23,7 +25,7 @@ namespace {
 
 constexpr int kRsaBitsMin = 2048;  // RFC 7518, 3.3
 
-enum class Family : std::uint8_t { rsa, rsa_pss, ecdsa, eddsa };
+enum class Family : std::uint8_t { rsa, rsa_pss, ecdsa, eddsa, hmac };
 
 struct Algorithm {
   std::string_view name;
@@ -33,7 +35,7 @@ struct Algorithm {
   std::size_t number_bytes;    // of r and of s
 };
 
-constexpr std::array<Algorithm, 10> kAlgorithms{{
+constexpr std::array<Algorithm, 13> kAlgorithms{{
     {"RS256", Family::rsa, EVP_sha256, "", 0},
     {"RS384", Family::rsa, EVP_sha384, "", 0},
     {"RS512", Family::rsa, EVP_sha512, "", 0},
@@ -44,6 +46,9 @@ constexpr std::array<Algorithm, 10> kAlgorithms{{
     {"ES384", Family::ecdsa, EVP_sha384, "secp384r1", 48},
     {"ES512", Family::ecdsa, EVP_sha512, "secp521r1", 66},
     {"EdDSA", Family::eddsa, nullptr, "", 0},
+    {"HS256", Family::hmac, EVP_sha256, "", 0},
+    {"HS384", Family::hmac, EVP_sha384, "", 0},
+    {"HS512", Family::hmac, EVP_sha512, "", 0},
 }};
 
 const Algorithm* algorithm_of(std::string_view name) {
@@ -89,8 +94,18 @@ bool fits(EVP_PKEY* key, const Algorithm& algorithm) {
     case Family::rsa_pss: return EVP_PKEY_is_a(key, "RSA") == 1 || EVP_PKEY_is_a(key, "RSA-PSS") == 1;
     case Family::ecdsa: return EVP_PKEY_is_a(key, "EC") == 1 && curve_of(key) == algorithm.curve;
     case Family::eddsa: return EVP_PKEY_is_a(key, "ED25519") == 1 || EVP_PKEY_is_a(key, "ED448") == 1;
+    case Family::hmac: return false;
   }
   return false;
+}
+
+bool is_hmac_of(std::string_view secret, const Algorithm& algorithm, std::string_view text, std::string_view signature) {
+  std::array<unsigned char, EVP_MAX_MD_SIZE> expected{};
+  unsigned size = 0;
+  return algorithm.family == Family::hmac &&
+         HMAC(algorithm.digest(), secret.data(), static_cast<int>(secret.size()), bytes_of(text), text.size(),
+              expected.data(), &size) != nullptr &&
+         signature.size() == size && CRYPTO_memcmp(expected.data(), signature.data(), size) == 0;
 }
 
 Result<json::object> read_object(std::string_view encoded, const char* what) {
@@ -152,6 +167,17 @@ Result<SigningKey> SigningKey::from_pem(const std::string& pem) {
   }
   ERR_clear_error();
   if (!key) return make_error(Errc::invalid_argument, "it holds no public key and no certificate in PEM form");
+  return from_public_key(std::move(key));
+}
+
+Result<SigningKey> SigningKey::from_secret(std::string secret) {
+  if (secret.empty()) return make_error(Errc::invalid_argument, "its secret is missing or not valid");
+  SigningKey key(nullptr);
+  key.secret_ = std::move(secret);
+  return key;
+}
+
+Result<SigningKey> SigningKey::from_public_key(std::shared_ptr<EVP_PKEY> key) {
   bool useful = false;
   for (const auto& algorithm : kAlgorithms) useful = useful || fits(key.get(), algorithm);
   const bool rsa = EVP_PKEY_is_a(key.get(), "RSA") == 1 || EVP_PKEY_is_a(key.get(), "RSA-PSS") == 1;
@@ -164,6 +190,7 @@ Result<SigningKey> SigningKey::from_pem(const std::string& pem) {
 
 bool SigningKey::verifies(std::string_view name, std::string_view text, std::string_view signature) const {
   const Algorithm* algorithm = algorithm_of(name);
+  if (algorithm != nullptr && !key_) return is_hmac_of(secret_, *algorithm, text, signature);
   if (algorithm == nullptr || !fits(key_.get(), *algorithm)) return false;
   std::string der;
   if (algorithm->family == Family::ecdsa) {

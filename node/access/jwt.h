@@ -30,20 +30,25 @@ struct TokenParts {
 /// Errors: invalid_argument; unsupported: a header of `crit`, which demands what is not known here.
 Result<TokenParts> split_token(std::string_view token);
 
-/// A public key that tokens are signed for. Immutable.
+/// A public key or shared secret that tokens are signed for. Immutable.
 class SigningKey {
  public:
   /// The public key or certificate of a PEM text.
   /// Errors: invalid_argument: none in it, or one that no algorithm here takes (RSA below 2048 bits).
   static Result<SigningKey> from_pem(const std::string& pem);
+  /// Errors: invalid_argument for a key that no algorithm here takes.
+  static Result<SigningKey> from_public_key(std::shared_ptr<evp_pkey_st> key);
+  /// A secret for HS256, HS384 and HS512. Errors: invalid_argument if it is empty.
+  static Result<SigningKey> from_secret(std::string secret);
 
   /// Whether the signature is right by `algorithm`: RS256/384/512, PS256/384/512, ES256/384/512, EdDSA.
-  /// The key must be one of just that kind; `none` and the HS family are never right.
+  /// The key must be one of just that kind; `none` is never right, and the HS family needs a secret.
   bool verifies(std::string_view algorithm, std::string_view text, std::string_view signature) const;
 
  private:
   explicit SigningKey(std::shared_ptr<evp_pkey_st> key) : key_(std::move(key)) {}
-  std::shared_ptr<evp_pkey_st> key_;
+  std::shared_ptr<evp_pkey_st> key_;  ///< null for a secret
+  std::string secret_;
 };
 
 /// Whether some key can prove it.

@@ -6,6 +6,8 @@
 #include <cmath>
 
 #include "base/uri.h"
+#include "node/access/json_web_key.h"
+#include "node/access/rich_authorization.h"
 
 namespace warren::access {
 
@@ -90,6 +92,8 @@ std::vector<std::string> scopes_of(const json::object& claims, const ResourceSer
     const auto alias = server.scope_aliases.find(scopes[i]);
     if (alias != server.scope_aliases.end()) scopes.insert(scopes.end(), alias->second.begin(), alias->second.end());
   }
+  for (const auto& scope : scopes_of_details(claims, server.resource_server_type, server.resource_server_id))
+    scopes.push_back(*server.scope_prefix + scope);
   return scopes;
 }
 
@@ -153,15 +157,15 @@ bool TokenLogin::can_use_topic(std::string_view vhost, std::string_view exchange
 
 Result<std::shared_ptr<const TokenVerifier>> TokenVerifier::make(TokenOptions options) {
   const std::shared_ptr<TokenVerifier> made(new TokenVerifier);
-  for (const auto& [id, pem] : options.signing_keys) {
-    auto key = SigningKey::from_pem(pem);
+  for (const auto& [id, text] : options.signing_keys) {
+    auto key = read_signing_key(text);
     if (!key) return make_error(key.error().code, fmt::format("signing key '{}': {}", id, key.error().text));
     made->keys_.emplace(id, std::move(*key));
   }
   for (const auto& name : options.algorithms)
     if (!is_known_algorithm(name))
       return make_error(Errc::invalid_argument, fmt::format("unknown token algorithm '{}'", name));
-  if (!options.default_key.empty() && !made->keys_.contains(options.default_key))
+  if (!options.keys_are_fetched && !options.default_key.empty() && !made->keys_.contains(options.default_key))
     return make_error(Errc::invalid_argument,
                       fmt::format("the default signing key '{}' is not among the signing keys", options.default_key));
   made->servers_ = options.resource_servers;
@@ -176,19 +180,38 @@ Result<std::shared_ptr<const TokenVerifier>> TokenVerifier::make(TokenOptions op
 }
 
 Result<std::shared_ptr<const TokenLogin>> TokenVerifier::verify(std::string_view token, std::int64_t now_s) const {
-  const auto refused = [](std::string why) { return make_error(Errc::unauthenticated, std::move(why)); };
-  auto parts = split_token(token);
-  if (!parts) return refused(parts.error().text);
+  const auto parts = split_token(token);
+  if (!parts) return make_error(Errc::unauthenticated, parts.error().text);
+  return verify(*parts, nullptr, now_s);
+}
+
+const std::string& TokenVerifier::key_id_of(const TokenParts& token) const {
+  return token.key_id.empty() ? options_.default_key : token.key_id;
+}
+
+bool TokenVerifier::allows_algorithm(const std::string& name) const {
   const auto& wanted = options_.algorithms;
-  if (!wanted.empty() && std::find(wanted.begin(), wanted.end(), parts->algorithm) == wanted.end())
+  return wanted.empty() || std::find(wanted.begin(), wanted.end(), name) != wanted.end();
+}
+
+bool TokenVerifier::lacks_key_of(const TokenParts& token) const {
+  return is_known_algorithm(token.algorithm) && allows_algorithm(token.algorithm) && !keys_.contains(key_id_of(token));
+}
+
+Result<std::shared_ptr<const TokenLogin>> TokenVerifier::verify(const TokenParts& token, const SigningKey* fetched,
+                                                                std::int64_t now_s) const {
+  const auto refused = [](std::string why) { return make_error(Errc::unauthenticated, std::move(why)); };
+  if (!allows_algorithm(token.algorithm))
     return refused("the token is signed by an algorithm that is not among auth_oauth2.algorithms");
-  const auto key = keys_.find(parts->key_id.empty() ? options_.default_key : parts->key_id);
-  if (key == keys_.end())
-    return refused(parts->key_id.empty() ? "the token names no signing key, and there is no default key"
-                                         : "the token's signing key is not known");
-  if (!key->second.verifies(parts->algorithm, parts->signed_text, parts->signature))
+  if (!is_known_algorithm(token.algorithm)) return refused("the token's signature algorithm is not supported");
+  const auto configured = keys_.find(key_id_of(token));
+  const SigningKey* key = configured == keys_.end() ? fetched : &configured->second;
+  if (key == nullptr)
+    return refused(key_id_of(token).empty() ? "the token names no signing key, and there is no default key"
+                                            : "the token's signing key is not known");
+  if (!key->verifies(token.algorithm, token.signed_text, token.signature))
     return refused("the token's signature is invalid");
-  auto login = read_claims(parts->claims, now_s);
+  auto login = read_claims(token.claims, now_s);
   if (!login) return login.error();
   return std::shared_ptr<const TokenLogin>(std::make_shared<TokenLogin>(std::move(*login)));
 }
@@ -231,10 +254,11 @@ Result<TokenLogin> TokenVerifier::read_claims(const json::object& claims, std::i
   return login;
 }
 
-/// With several resource servers the audience also selects the rules, so it is needed even if it is not verified.
+/// With several resource servers the audience also selects the rules, so it is needed unless exactly one of
+/// them does not verify it.
 Result<const ResourceServer*> TokenVerifier::server_of(const json::object& claims) const {
   const ResourceServer* first = &servers_.front();
-  if (servers_.size() == 1 && (!options_.verify_audience || first->resource_server_id.empty())) return first;
+  if (servers_.size() == 1 && (!first->verify_audience || first->resource_server_id.empty())) return first;
   std::vector<std::string> audience;
   if (const auto* found = claims.if_contains("aud")) add_texts(*found, audience);
   const ResourceServer* named = nullptr;
@@ -245,6 +269,9 @@ Result<const ResourceServer*> TokenVerifier::server_of(const json::object& claim
     if (named != nullptr) return make_error(Errc::unauthenticated, "the token is for more than one resource server (claim aud)");
     named = &server;
   }
+  const auto lenient = [](const ResourceServer& server) { return !server.verify_audience; };
+  if (named == nullptr && std::count_if(servers_.begin(), servers_.end(), lenient) == 1)
+    return &*std::find_if(servers_.begin(), servers_.end(), lenient);
   if (named == nullptr) return make_error(Errc::unauthenticated, fmt::format("the token is not for {} (claim aud)", ids));
   return named;
 }

@@ -23,13 +23,16 @@ struct ResourceServer {
   std::string additional_scopes_key;        ///< claims with more scopes, separated by spaces
   std::vector<std::string> username_claims; ///< looked at before sub and client_id
   std::map<std::string, std::vector<std::string>> scope_aliases;
+  std::string resource_server_type;         ///< selects entries of `authorization_details`; "" = none
+  std::string provider_id;                  ///< names the issuer whose keys sign its tokens
+  bool verify_audience{true};
 };
 
 struct TokenOptions : ResourceServer {
-  bool verify_audience{true};
   bool require_expiry{false};
   std::vector<ResourceServer> resource_servers;  ///< further audiences; with any, an empty id is none
-  std::map<std::string, std::string> signing_keys;  ///< key id -> PEM text
+  std::map<std::string, std::string> signing_keys;  ///< key id -> PEM text or JSON web key
+  bool keys_are_fetched{false};             ///< the default key need not be among signing_keys
   std::string default_key;                  ///< id of the key for tokens that name none
   std::vector<std::string> algorithms;      ///< only these; empty: all that the keys can do
 };
@@ -56,13 +59,23 @@ class TokenVerifier {
 
   /// Errors: unauthenticated; the text is for the log and never holds the token.
   Result<std::shared_ptr<const TokenLogin>> verify(std::string_view token, std::int64_t now_s) const;
+  /// The same for a token that is taken apart. `fetched` may be null; a configured key comes before it.
+  Result<std::shared_ptr<const TokenLogin>> verify(const TokenParts& token, const SigningKey* fetched,
+                                                   std::int64_t now_s) const;
+
+  /// The id of the key that must have signed the token.
+  const std::string& key_id_of(const TokenParts& token) const;
+  /// Whether the token's algorithm is allowed and its key is not among the configured ones.
+  bool lacks_key_of(const TokenParts& token) const;
+  /// The resource server that the claim `aud` selects. Errors: unauthenticated.
+  Result<const ResourceServer*> server_of(const boost::json::object& claims) const;
 
   /// What the claims of a token mean whose signature is right.
   Result<TokenLogin> read_claims(const boost::json::object& claims, std::int64_t now_s) const;
 
  private:
   TokenVerifier() = default;
-  Result<const ResourceServer*> server_of(const boost::json::object& claims) const;
+  bool allows_algorithm(const std::string& name) const;
 
   TokenOptions options_;
   std::vector<ResourceServer> servers_;  ///< never empty; each has its scope_prefix

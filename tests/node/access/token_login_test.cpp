@@ -220,7 +220,7 @@ TEST(TokenVerifierTest, OptionsThatCannotBe) {
   bad.default_key = "none";
   EXPECT_FALSE(TokenVerifier::make(bad));
   bad = options();
-  bad.algorithms = {"HS256"};
+  bad.algorithms = {"none"};
   EXPECT_FALSE(TokenVerifier::make(bad));
   bad = options();
   bad.signing_keys["x"] = "text";
