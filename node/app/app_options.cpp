@@ -4,8 +4,6 @@
 #include "node/app/app_options.h"
 
 #include <algorithm>
-#include <fstream>
-#include <sstream>
 
 #include "node/access/passwords.h"
 #include "node/config/config.h"
@@ -18,17 +16,6 @@ namespace {
 
 std::uint64_t positive_or_none(std::int64_t value) {
   return value == config::kInfinity || value < 0 ? 0 : static_cast<std::uint64_t>(value);
-}
-
-access::ResourceServer resource_server_of(const config::ResourceServerSettings& from) {
-  access::ResourceServer out{from.resource_server_id,
-                             from.scope_prefix,
-                             from.additional_scopes_key,
-                             from.username_claims,
-                             {}};
-  for (const auto& [alias, scopes] : from.scope_aliases)
-    out.scope_aliases[alias] = config::split_list(scopes, ' ');
-  return out;
 }
 
 }  // namespace
@@ -86,38 +73,6 @@ broker::BrokerOptions broker_options(const config::Settings& settings,
   options.queues_memory = static_cast<std::size_t>(settings.queues.queues_memory);
   options.queue.checkpoint_bytes = static_cast<std::size_t>(settings.storage.write_buffer) * 3 / 4;
   return options;
-}
-
-Result<std::shared_ptr<const access::TokenVerifier>> token_verifier(
-    const config::ProtectionSettings& settings, Logger& log) {
-  const auto& from = settings.oauth;
-  access::TokenOptions options;
-  static_cast<access::ResourceServer&>(options) = resource_server_of(from);
-  for (const auto& server : from.resource_servers)
-    options.resource_servers.push_back(resource_server_of(server));
-  options.verify_audience = from.verify_audience;
-  options.require_expiry = from.require_expiry;
-  options.default_key = from.default_key;
-  options.algorithms = from.algorithms;
-  for (const auto& [id, path] : from.signing_keys) {
-    if (path.find("-----BEGIN") != std::string::npos) {  // {pem, Text} of advanced.config
-      options.signing_keys[id] = path;
-      continue;
-    }
-    std::ifstream in(path, std::ios::binary);
-    std::ostringstream text;
-    if (in) text << in.rdbuf();
-    if (!in || !text)
-      return make_error(Errc::io, "auth_oauth2.signing_keys." + id + ": cannot read " + path);
-    options.signing_keys[id] = text.str();
-  }
-  auto made = access::TokenVerifier::make(std::move(options));
-  if (!made) return make_error(made.error().code, "auth_oauth2: " + made.error().text);
-  if (from.resource_server_id.empty() && from.resource_servers.empty())
-    log.warning(LogArea::general,
-                "auth_oauth2.resource_server_id is not set: tokens issued for other services are "
-                "accepted too");
-  return made;
 }
 
 CertLogin cert_login(const config::Settings& settings) {

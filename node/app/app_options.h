@@ -13,9 +13,6 @@ namespace warren::server {
 struct CertLogin;
 
 broker::BrokerOptions broker_options(const config::Settings& settings, const AppIdentity& identity);
-/// Errors: a signing key cannot be read or used.
-Result<std::shared_ptr<const access::TokenVerifier>> token_verifier(
-    const config::ProtectionSettings& settings, Logger& log);
 CertLogin cert_login(const config::Settings& settings);
 /// The commands that make the default virtual host and user.
 Result<std::vector<metadata::Command>> default_objects(const config::Settings& settings,

@@ -1,5 +1,8 @@
 #include "node/app/login_backends.h"
 
+#include <boost/asio/steady_timer.hpp>
+#include <chrono>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -9,11 +12,11 @@
 #include "base/log.h"
 #include "node/access/bounded_backend.h"
 #include "node/access/caching_backend.h"
-#include "node/app/app_options.h"
 #include "node/config/http_auth_settings.h"
 #include "node/config/login_settings.h"
 #include "node/config/protection_settings.h"
 #include "node/logins/http/http_backend.h"
+#include "node/logins/oauth/oauth_backend.h"
 #include "node/net/loop.h"
 #include "node/outbound/curl_client.h"
 
@@ -22,25 +25,6 @@ namespace warren::server {
 namespace {
 
 using BackendRef = std::shared_ptr<access::RemoteBackend>;
-
-/// Checks tokens with the keys from files.
-class KeyFileBackend final : public access::RemoteBackend {
- public:
-  explicit KeyFileBackend(std::shared_ptr<const access::TokenVerifier> verifier)
-      : verifier_(std::move(verifier)) {}
-  void authenticate(const access::LoginRequest& request, LoginDone done) override {
-    const auto login = verifier_->verify(request.password.value_or(""), request.now_s);
-    if (!login) return done(login.error());
-    done(access::RemoteUser{(*login)->user, (*login)->tags, nullptr, *login});
-  }
-  void authorize(const access::RemoteUser&, const access::PermissionQuestion&,
-                 AnswerDone done) override {
-    done(false);
-  }
-
- private:
-  const std::shared_ptr<const access::TokenVerifier> verifier_;
-};
 
 class LoginBackendMaker {
  public:
@@ -88,17 +72,24 @@ class LoginBackendMaker {
 
   /// `needs` receives what must outlive the backend.
   Result<BackendRef> make(const std::string& name, std::shared_ptr<void>& needs) {
-    if (name == "oauth2") return make_oauth(needs);
+    if (name == "oauth2" && settings_.oauth) return make_oauth(needs);
     if (name == "http" && settings_.http_auth)
       return logins::make_http_backend(*settings_.http_auth,
                                        outbound::make_curl_client(loop_.turns().post));
     return make_error(Errc::invalid_argument, "the login backend " + name + " has no settings");
   }
 
-  Result<BackendRef> make_oauth(std::shared_ptr<void>&) {
-    auto verifier = token_verifier(settings_, log_);
-    if (!verifier) return verifier.error();
-    return BackendRef(std::make_shared<KeyFileBackend>(std::move(*verifier)));
+  Result<BackendRef> make_oauth(std::shared_ptr<void>& needs) {
+    const std::shared_ptr<outbound::HttpClient> http =
+        outbound::make_curl_client(loop_.turns().post);
+    needs = http;
+    const auto after = [&loop = loop_](Millis delay_ms, std::function<void()> work) {
+      const auto timer = std::make_shared<boost::asio::steady_timer>(
+          loop.io(), std::chrono::milliseconds(delay_ms));
+      timer->async_wait(
+          [timer, work = std::move(work)](const boost::system::error_code&) { work(); });
+    };
+    return logins::make_oauth_backend(*settings_.oauth, {*http, loop_, log_, after});
   }
 
   const config::ProtectionSettings& settings_;

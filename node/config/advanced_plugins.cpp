@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "node/config/advanced_logins.h"
+#include "node/config/advanced_oauth.h"
 #include "node/config/options/option_table.h"
 #include "node/config/static_shovels.h"
 
@@ -120,53 +121,6 @@ bool PluginTranslator::nested_setting(const std::string& key, const Term& value)
   return found != kNestedNames.end();
 }
 
-Result<void> PluginTranslator::signing_keys(const Term& keys) {
-  for (const Term& key : keys.items) {
-    const bool is_pem = is_named_pair(key) && is_named_pair(key.items[1]) &&
-                        key.items[1].items[0].text.starts_with("pem");
-    if (!is_pem)
-      return refusal(key,
-                     "signing_keys: this server reads {pem, Text} and {pem_file, Path} with a "
-                     "public key. See auth_oauth2.signing_keys");
-    line("auth_oauth2.signing_keys." + key_part(key.items[0].text), key.items[1].items[1].text,
-         key);
-  }
-  return {};
-}
-
-/// `prefix` is `auth_oauth2`, or that of one resource server.
-Result<void> PluginTranslator::oauth2(const std::string& prefix, const std::string& key,
-                                      const Term& value) {
-  const bool is_root = prefix == "auth_oauth2";
-  if (key == "signing_keys" && is_root) return signing_keys(value);
-  if (key == "extra_scopes_source") {
-    line(prefix + ".additional_scopes_key", joined_words(value), value);
-    return {};
-  }
-  if (key != "key_config" && key != "scope_aliases" && key != "resource_servers") {
-    flatten(prefix + "." + key, value);
-    return {};
-  }
-  if (!value.is_list() && !value.is_map()) return refusal(value, key + " must be a list or a map");
-  for (const Term& item : value.items) {
-    if (!is_named_pair(item)) return refusal(item, key + " must hold pairs of name and value");
-    const std::string& name = item.items[0].text;
-    if (key == "key_config") {
-      if (auto done = oauth2(prefix, name, item.items[1]); !done) return done;
-    } else if (key == "scope_aliases") {
-      line(prefix + ".scope_aliases." + key_part(name), joined_words(item.items[1]), item);
-    } else {
-      const std::string server = prefix + ".resource_servers." + key_part(name);
-      line(server + ".id", name, item);
-      for (const Term& part : item.items[1].items) {
-        if (!is_named_pair(part)) return refusal(part, "{key, value} is expected");
-        if (auto done = oauth2(server, part.items[0].text, part.items[1]); !done) return done;
-      }
-    }
-  }
-  return {};
-}
-
 Result<void> PluginTranslator::listeners(const std::string& key, const Term& list) {
   if (!list.is_list()) return refusal(list, key + " must be a list");
   out_.replaces.push_back(key + ".$name");
@@ -210,7 +164,10 @@ Result<void> PluginTranslator::client_protocol(const std::string& prefix, const 
 
 Result<void> PluginTranslator::setting(const std::string& app, const std::string& key,
                                        const Term& value) {
-  if (app == "rabbitmq_auth_backend_oauth2") return oauth2("auth_oauth2", key, value);
+  if (app == "rabbitmq_auth_backend_oauth2")
+    return translate_oauth_setting(
+        file_, key, value,
+        [this](const std::string& name, const Term& term) { flatten(name, term); });
   if (app.ends_with("_mqtt") || app.ends_with("_stomp") || app == "rabbitmq_stream")
     return client_protocol(app.substr(app.find('_') + 1) + ".", key, value);
   if (app == "rabbitmq_web_dispatch" && key == "auth_backends")

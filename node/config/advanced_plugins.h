@@ -35,8 +35,6 @@ class PluginTranslator {
                                const Term& value);
   Result<void> listeners(const std::string& key, const Term& list);
   Result<void> setting(const std::string& app, const std::string& key, const Term& value);
-  Result<void> oauth2(const std::string& prefix, const std::string& key, const Term& value);
-  Result<void> signing_keys(const Term& keys);
   void line(const std::string& key, const std::string& text, const Term& at);
   Error refusal(const Term& at, std::string_view what) const;
 

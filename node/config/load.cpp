@@ -17,6 +17,7 @@
 #include "node/config/image_variables.h"
 #include "node/config/legacy_listener.h"
 #include "node/config/login_settings.h"
+#include "node/config/oauth_settings.h"
 #include "node/config/plugins.h"
 #include "node/config/protection.h"
 #include "node/config/settings.h"
@@ -413,19 +414,10 @@ Result<void> Loader::check_plugins() {
 
 /// Who may let people in must be plain: a backend that is not here is left out, never stood in for.
 Result<void> Loader::check_backends() {
-  const auto unsupported = [](std::string text) { return make_error(Errc::unsupported, std::move(text)); };
   if (auto chain = check_login_settings(out_); !chain) return chain;
   const auto known = known_auth_backends(out_);
   if (std::find(known.begin(), known.end(), "oauth2") == known.end()) return {};
-  for (const char* fetched : {"auth_oauth2.jwks_url", "auth_oauth2.jwks_uri", "auth_oauth2.issuer"})
-    if (out_.has_value(fetched))
-      return unsupported(fmt::format("{}: signing keys are not fetched over HTTPS; give them as "
-                                     "auth_oauth2.signing_keys.<key id> = <PEM file>, and take this one out",
-                                     origin_of(fetched)));
-  if (out_.get_all("auth_oauth2.signing_keys.$name").empty())
-    return make_error(Errc::invalid_argument,
-                      "auth_backends names oauth2, which needs auth_oauth2.signing_keys.<key id> = <PEM file>");
-  return {};
+  return check_oauth_settings(out_);
 }
 
 Result<Config> Loader::run(const std::vector<Override>& overrides) {

@@ -23,11 +23,10 @@ constexpr std::string_view kTlsOptionsWithoutRisk =
     "cowboy_opts.*";
 constexpr std::string_view kClientTlsOptionsWithoutRisk =
     "fail_if_no_peer_cert|honor_cipher_order|customize_hostname_check*";
-/// These only concern the fetching of keys, the web page's redirects, or scopes that add rights.
+/// These settings of tokens take no check away when they are left out.
 constexpr std::string_view kTokenOptionsWithoutRisk =
-    "https.*|*_endpoint|discovery_endpoint_*|resource_server_type|*.resource_server_type|"
-    "resource_servers.*.index|cacertfile|peer_verification|depth|hostname_verification|"
-    "fail_if_no_peer_cert|crl_check";
+    "*https.customize_hostname_check.*|*_endpoint|discovery_endpoint_*|resource_servers.*.index|"
+    "cacertfile|peer_verification|depth|hostname_verification|fail_if_no_peer_cert|crl_check";
 constexpr std::string_view kKnownDeprecatedFeatures =
     "transient_nonexcl_queues|global_qos|queue_master_locator|classic_queue_mirroring|"
     "ram_node_type|management_metrics_collection|amqp_*";
@@ -88,9 +87,8 @@ std::string fault_of_unread(const Config& config, const UnreadSetting& setting,
     if (!has_token_backend(config) ||
         matches_any(kTokenOptionsWithoutRisk, key.substr(kTokens.size())))
       return {};
-    return "tokens would be checked without this setting. Give the keys as "
-           "auth_oauth2.signing_keys.<key id>, which hold for all resource servers, and the "
-           "audience as auth_oauth2.resource_server_id";
+    return "this server does not have this setting, and tokens would be checked without it. "
+           "docs/tokens.md lists the settings";
   }
   if (key.starts_with("trust_store."))
     return "there is no trust store. Put the certificates to trust into ssl_options.cacertfile, "
@@ -159,11 +157,6 @@ std::string fault_of_entry(const Config& config, const Entry& entry,
     if (!(plugin == "web_mqtt" ? all.web_mqtt : all.web_stomp).ports.tls.verify_peer &&
         plugins.contains("rabbitmq_" + plugin))
       return fmt::format("it needs {}.ssl.verify = verify_peer", plugin);
-  }
-  if (key == "auth_oauth2.verify_aud" && config.get_bool(key) && has_token_backend(config)) {
-    const OAuthSettings tokens = make_protection_settings(config).oauth;
-    if (tokens.resource_server_id.empty() && tokens.resource_servers.empty())
-      return "it needs auth_oauth2.resource_server_id";
   }
   if (std::string_view(entry.spec->key).ends_with("scope_aliases.$num.$name") &&
       !matches_any("*.alias|*.scope", key))

@@ -5,6 +5,7 @@
 
 #include "node/config/http_auth_settings.h"
 #include "node/config/login_settings.h"
+#include "node/config/oauth_settings.h"
 #include "node/config/protocol_settings.h"
 #include "node/config/remote_definitions_settings.h"
 
@@ -35,71 +36,10 @@ std::vector<NamedEntry> named_entries(const Config& config, const std::string& p
   return out;
 }
 
-/// Reads `<alias> = <scopes>`, and the pairs `<n>.alias = <alias>` and `<n>.scope = <scopes>`.
-void add_scope_aliases(const std::vector<NamedEntry>& entries,
-                       std::map<std::string, std::string>& out) {
-  std::map<std::string, std::string> aliases, scopes;
-  for (const NamedEntry& entry : entries)
-    (entry.rest.empty() ? out : entry.rest == "alias" ? aliases : scopes)[entry.name] = entry.text;
-  for (const auto& [number, alias] : aliases) out[alias] = scopes[number];
-}
-
-/// A resource server inherits each top-level setting that it does not set itself.
-std::vector<ResourceServerSettings> resource_servers_of(const Config& config,
-                                                        const ResourceServerSettings& root) {
-  std::map<std::string, std::vector<NamedEntry>> given;
-  for (const char* row :
-       {"id", "scope_prefix", "additional_scopes_key", "preferred_username_claims.$num",
-        "scope_aliases.$name", "scope_aliases.$num.$name"})
-    for (NamedEntry& entry :
-         named_entries(config, std::string("auth_oauth2.resource_servers.$name.") + row))
-      given[entry.name].push_back(named_entry(entry.rest, std::move(entry.text)));
-  std::vector<ResourceServerSettings> out;
-  for (const auto& [name, entries] : given) {
-    ResourceServerSettings server = root;
-    server.resource_server_id = name;
-    std::vector<std::string> claims;
-    std::vector<NamedEntry> aliases;
-    for (const NamedEntry& entry : entries) {
-      if (entry.name == "id" && !entry.text.empty()) server.resource_server_id = entry.text;
-      if (entry.name == "scope_prefix") server.scope_prefix = entry.text;
-      if (entry.name == "additional_scopes_key") server.additional_scopes_key = entry.text;
-      if (entry.name == "preferred_username_claims") claims.push_back(entry.text);
-      if (entry.name == "scope_aliases") aliases.push_back(named_entry(entry.rest, entry.text));
-    }
-    if (!claims.empty()) server.username_claims = std::move(claims);
-    if (!aliases.empty()) server.scope_aliases.clear();
-    add_scope_aliases(aliases, server.scope_aliases);
-    out.push_back(std::move(server));
-  }
-  return out;
-}
-
 std::set<std::string> names_set_to_false(const Config& config, std::string_view pattern) {
   std::set<std::string> out;
   for (const auto& [key, entry] : config.get_all(pattern))
     if (!std::get<bool>(entry.value)) out.insert(named_entry(key, {}).name);
-  return out;
-}
-
-OAuthSettings oauth_settings(const Config& c) {
-  OAuthSettings out;
-  out.resource_server_id = c.get_string("auth_oauth2.resource_server_id");
-  out.verify_audience = c.get_bool("auth_oauth2.verify_aud");
-  out.require_expiry = c.get_bool("auth_oauth2.require_exp");
-  if (c.is_given("auth_oauth2.scope_prefix"))
-    out.scope_prefix = c.get_string("auth_oauth2.scope_prefix");
-  out.additional_scopes_key = c.get_string("auth_oauth2.additional_scopes_key");
-  out.default_key = c.get_string("auth_oauth2.default_key");
-  for (const NamedEntry& entry : named_entries(c, "auth_oauth2.preferred_username_claims.$num"))
-    out.username_claims.push_back(entry.text);
-  for (const NamedEntry& entry : named_entries(c, "auth_oauth2.signing_keys.$name"))
-    out.signing_keys[entry.name] = entry.text;
-  for (const NamedEntry& entry : named_entries(c, "auth_oauth2.algorithms.$name"))
-    out.algorithms.push_back(entry.text);
-  add_scope_aliases(named_entries(c, "auth_oauth2.scope_aliases.$name"), out.scope_aliases);
-  add_scope_aliases(named_entries(c, "auth_oauth2.scope_aliases.$num.$name"), out.scope_aliases);
-  out.resource_servers = resource_servers_of(c, out);
   return out;
 }
 
@@ -192,7 +132,8 @@ HttpGuardSettings http_guard_settings(const Config& c) {
 ProtectionSettings make_protection_settings(const Config& config) {
   const auto definitions = make_remote_definitions_settings(config);
   const auto http_auth = make_http_auth_settings(config);
-  return {oauth_settings(config),
+  const auto oauth = make_oauth_settings(config);
+  return {oauth ? std::make_shared<OAuthSettings>(*oauth) : nullptr,
           config.get_string("anonymous_login_pass"),
           restriction_settings(config),
           shovel_settings(config),

@@ -16,28 +16,6 @@
 
 namespace warren::config {
 
-/// One audience of tokens, and how its claims are read.
-struct ResourceServerSettings {
-  std::string resource_server_id;
-  /// If set, replaces the default prefix (the id and a dot).
-  std::optional<std::string> scope_prefix;
-  std::string additional_scopes_key;
-  std::vector<std::string> username_claims;
-  std::map<std::string, std::string> scope_aliases;  ///< alias -> scopes with spaces between
-  bool operator==(const ResourceServerSettings&) const = default;
-};
-
-/// The auth_oauth2.* settings. Key files are not read yet.
-struct OAuthSettings : ResourceServerSettings {
-  bool verify_audience{true};
-  bool require_expiry{false};
-  std::vector<ResourceServerSettings> resource_servers;  ///< further audiences
-  std::map<std::string, std::string> signing_keys;       ///< key id -> file, or PEM text
-  std::string default_key;
-  std::vector<std::string> algorithms;
-  bool operator==(const OAuthSettings&) const = default;
-};
-
 /// Operations that the node denies every user.
 struct RestrictionSettings {
   std::set<std::string> denied_features, disabled_queue_types;
@@ -66,12 +44,13 @@ struct HttpGuardSettings {
 
 struct HttpAuthSettings;
 struct LoginSettings;
+struct OAuthSettings;
 struct ProtocolSettings;
 struct RemoteDefinitionsSettings;
 
 struct ProtectionSettings {
-  OAuthSettings oauth;
-  std::string anonymous_password;  ///< empty: not checked
+  std::shared_ptr<const OAuthSettings> oauth;  ///< null if invalid, and then not in use
+  std::string anonymous_password;              ///< empty: not checked
   RestrictionSettings restrictions;
   ShovelSettings shovels;
   HttpGuardSettings http_guard;

@@ -161,7 +161,7 @@ def test_CON_31_rights_of_the_new_token_count_at_once(env):
 
 @case(node="own", table={
     "no-keys": "auth_backends.1 = oauth2\n", "unknown-backend-alone": "auth_backends.1 = amqp\n",
-    "keys-from-a-server": "auth_backends.1 = oauth2\nauth_oauth2.jwks_url = https://localhost/k\n",
+    "keys-without-tls": "auth_backends.1 = oauth2\nauth_oauth2.jwks_url = http://localhost/k\n",
     "missing-file": "auth_backends.1 = oauth2\nauth_oauth2.signing_keys.k = /nowhere/k.pem\n"},
       oracle=False, reason="3.10 starts and lets nobody in")
 def test_ACC_11_settings_that_would_let_nobody_in_refuse_the_start(env, config):

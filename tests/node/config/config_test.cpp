@@ -303,8 +303,8 @@ TEST_F(ConfigTest, ACC11_AuthBackends) {
   expect_contains(refusal("auth_backends.1.authn = amqp\nauth_backends.1.authz = internal\n"), "two halves");
   expect_contains(refusal("auth_backends.1 = amqp\n"), "nobody could log in");
   expect_contains(refusal("auth_backends.1 = oauth2\n"), "signing_keys");
-  expect_contains(refusal(key + "auth_backends.1 = oauth2\nauth_oauth2.jwks_url = https://h/k\n"), "HTTPS");
-  expect_contains(refusal(key + "auth_backends.1 = oauth2\nauth_oauth2.issuer = https://h/k\n"), "HTTPS");
+  expect_contains(refusal(key + "auth_backends.1 = oauth2\nauth_oauth2.jwks_url = http://h/k\n"), "HTTPS");
+  expect_contains(refusal("auth_backends.1 = oauth2\nauth_oauth2.issuer = http://h/k\n"), "HTTPS");
 }
 
 TEST_F(ConfigTest, ACC12_TokenSettings) {

@@ -5,6 +5,7 @@
 #include <set>
 #include <tuple>
 
+#include "node/config/oauth_settings.h"
 #include "node/config/protection_settings.h"
 #include "tests/node/config/config_fixture.h"
 
@@ -43,8 +44,8 @@ TEST_F(ProtectionTest, KeysThatCannotWorkNameTheirReplacement) {
        "from a later backend"},
       {"shovel.operating_mode = library", "standard"},
       {"auth_backends.1.authz = amqp\nauth_backends.1 = internal", "two halves"},
-      {"auth_oauth2.oauth_providers.a.algorithms.1 = RS256\n" + kWithTokens, "signing_keys"},
-      {"auth_oauth2.resource_servers.a.oauth_provider_id = a\n" + kWithTokens, "signing_keys"},
+      {"auth_oauth2.resource_servers.a.oauth_provider_id = a\n" + kWithTokens,
+       "oauth_providers.a.issuer"},
       {"auth_oauth2.verify_aud = true\n" + kWithTokens, "resource_server_id"},
   };
   for (const auto& [lines, replacement] : all) {
@@ -58,7 +59,7 @@ TEST_F(ProtectionTest, KeysThatTakeNoProtectionAwayAreOnlyLogged) {
   for (const std::string lines :
        {"management.ssl.idle_timeout = 5", "management.oauth_client_id = x",
         "management.oauth_disable_basic_auth = false", "log.syslog.host = logs.example",
-        "auth_oauth2.oauth_providers.a.issuer = https://h", "stream.num_acceptors.ssl = 5"})
+        "auth_oauth2.introspection_endpoint = https://h", "stream.num_acceptors.ssl = 5"})
     EXPECT_EQ(with(lines + "\n").warnings().size(), 2U) << lines;
 }
 
@@ -157,7 +158,7 @@ TEST_F(ProtectionTest, ACC12_BothFilesDescribeTheSameResourceServers) {
       "auth_oauth2.resource_servers.1.id = dev\nauth_oauth2.resource_servers.prod.scope_prefix = "
       "p.\n"
       "auth_oauth2.resource_servers.prod.preferred_username_claims.1 = mail\n"));
-  const OAuthSettings& tokens = from_keys.oauth;
+  const OAuthSettings& tokens = *from_keys.oauth;
   ASSERT_EQ(tokens.resource_servers.size(), 2U);
   EXPECT_EQ(tokens.resource_servers[0],
             (ResourceServerSettings{"dev", "", "roles", {}, {{"api://a.b", "x y"}}}));
@@ -169,7 +170,7 @@ TEST_F(ProtectionTest, ACC12_BothFilesDescribeTheSameResourceServers) {
     {key_config, [{signing_keys, #{<<"k">> => {pem_file, "/k"}}}]},
     {resource_servers, #{<<"dev">> => [], <<"prod">> => [{scope_prefix, <<"p.">>},
                                               {preferred_username_claims, [<<"mail">>]}]}}]}].)");
-  EXPECT_EQ(make_protection_settings(with("auth_backends.1 = oauth2\n")).oauth, tokens);
+  EXPECT_EQ(*make_protection_settings(with("auth_backends.1 = oauth2\n")).oauth, tokens);
 }
 
 }  // namespace

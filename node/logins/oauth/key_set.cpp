@@ -1,0 +1,61 @@
+#include "node/logins/oauth/key_set.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <boost/json/parse.hpp>
+#include <utility>
+
+#include "node/access/json_web_key.h"
+
+namespace warren::logins {
+
+namespace {
+
+bool is_for_signatures(const boost::json::object& key) {
+  if (const auto* use = key.if_contains("use"); use != nullptr && *use == "enc") return false;
+  const auto* operations = key.if_contains("key_ops");
+  if (operations == nullptr || !operations->is_array() || operations->get_array().empty())
+    return true;
+  return std::any_of(
+      operations->get_array().begin(), operations->get_array().end(),
+      [](const boost::json::value& one) { return one == "verify" || one == "sign"; });
+}
+
+}  // namespace
+
+Result<KeySet> KeySet::parse(std::string_view text) {
+  boost::system::error_code error;
+  boost::json::value document = boost::json::parse(text, error);
+  auto* list = document.is_object() ? document.get_object().if_contains("keys") : nullptr;
+  if (list == nullptr || !list->is_array())
+    return make_error(Errc::corruption, "the answer is not a JSON web key set");
+  if (list->get_array().size() > kKeysMax)
+    return make_error(Errc::corruption, fmt::format("the answer has more than {} keys", kKeysMax));
+  KeySet out;
+  for (auto& item : list->get_array()) {
+    auto* members = item.if_object();
+    if (members == nullptr || !members->contains("kty"))
+      return make_error(Errc::corruption, "the answer has an entry that is not a JSON web key");
+    if (!is_for_signatures(*members)) continue;
+    const auto* given = members->if_contains("kid");
+    std::string id;
+    if (given != nullptr && given->is_string()) id = std::string(given->get_string());
+    out.keys_.emplace(std::move(id), Published{std::move(*members), std::nullopt});
+  }
+  return out;
+}
+
+const Result<access::SigningKey>& KeySet::key(const std::string& id) {
+  Published& published = keys_.at(id);
+  if (published.decoded) return *published.decoded;
+  return published.decoded.emplace(access::read_web_key(published.members));
+}
+
+bool KeySet::has_same_ids(const KeySet& other) const {
+  return std::equal(
+      keys_.begin(), keys_.end(), other.keys_.begin(), other.keys_.end(),
+      [](const auto& ours, const auto& theirs) { return ours.first == theirs.first; });
+}
+
+}  // namespace warren::logins

@@ -1,0 +1,1 @@
+warren_test(node_oauth_test DEPS warren_logins_oauth)
