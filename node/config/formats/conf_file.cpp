@@ -76,6 +76,20 @@ Result<std::string> value_of(std::string_view rest, const std::string& where,
   return std::string{rest};
 }
 
+/// The lines up to the one that ends with `'''`. They are taken from `text` and counted in `number`.
+Result<std::string> multi_line_value(std::string_view& text, int& number, const std::string& where) {
+  std::string value;
+  while (!text.empty()) {
+    ++number;
+    const std::size_t cut = text.find('\n');
+    const std::string_view line = trim(text.substr(0, cut));
+    text = cut == std::string_view::npos ? std::string_view{} : text.substr(cut + 1);
+    if (line.ends_with("'''")) return std::string{trim(value.append(line.substr(0, line.size() - 3)))};
+    value.append(line).push_back('\n');
+  }
+  return make_error(Errc::invalid_argument, where + ": the ''' of the value is never closed");
+}
+
 }  // namespace
 
 Result<ConfText> parse_conf(std::string_view text, const std::string& file, const EnvView& env) {
@@ -98,7 +112,9 @@ Result<ConfText> parse_conf(std::string_view text, const std::string& file, cons
     if (key.empty() || !std::all_of(key.begin(), key.end(), key_char)) {
       return make_error(Errc::invalid_argument, fmt::format("{}: '{}' is not a key", where, key));
     }
-    auto value = value_of(line.substr(equals + 1), where, out.notes);
+    const int first_line = number;
+    auto value = trim(line.substr(equals + 1)) == "'''" ? multi_line_value(text, number, where)
+                                                        : value_of(line.substr(equals + 1), where, out.notes);
     if (!value) return value.error();
     // The prefix of scopes is the one value that may be empty, written as ''.
     const bool empty_prefix = key.ends_with(".scope_prefix") && trim(line.substr(equals + 1)).starts_with("''");
@@ -107,7 +123,7 @@ Result<ConfText> parse_conf(std::string_view text, const std::string& file, cons
     }
     auto final_value = substitute(value.value(), where, env);
     if (!final_value) return final_value.error();
-    out.lines.push_back({std::string{key}, std::move(final_value.value()), file, number});
+    out.lines.push_back({std::string{key}, std::move(final_value.value()), file, first_line});
   }
   return out;
 }
