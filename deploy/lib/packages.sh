@@ -81,6 +81,10 @@ install_packages() {
   say "installing ${#missing[@]} Debian packages (a minute or two): ${missing[*]}"
   mkdir -p "$build_dir"
   local log=$build_dir/packages.log
+  # The tests start their own LDAP server. Without a configuration, the package starts no service.
+  if [[ " ${missing[*]} " == *" slapd "* ]]; then
+    echo 'slapd slapd/no_configuration boolean true' | "${as_root[@]}" debconf-set-selections
+  fi
   if ! { "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get update -q &&
     mapfile -t missing < <(with_boost "$(apt-cache pkgnames libboost1. | newest_boost)" "${missing[@]}") &&
     "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive \

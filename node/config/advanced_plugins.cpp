@@ -6,6 +6,7 @@
 #include <array>
 #include <utility>
 
+#include "node/config/advanced_ldap.h"
 #include "node/config/advanced_logins.h"
 #include "node/config/advanced_oauth.h"
 #include "node/config/options/option_table.h"
@@ -34,7 +35,8 @@ constexpr std::array<NamePair, 5> kNestedNames{{
 }};
 
 /// Applications whose settings are checked one by one.
-constexpr std::array<std::string_view, 14> kReviewedApplications{"rabbitmq_auth_backend_cache",
+constexpr std::array<std::string_view, 15> kReviewedApplications{"rabbitmq_auth_backend_ldap",
+                                                                 "rabbitmq_auth_backend_cache",
                                                                  "rabbitmq_mqtt",
                                                                  "rabbitmq_stream",
                                                                  "rabbitmq_web_mqtt",
@@ -168,6 +170,11 @@ Result<void> PluginTranslator::setting(const std::string& app, const std::string
     return translate_oauth_setting(
         file_, key, value,
         [this](const std::string& name, const Term& term) { flatten(name, term); });
+  if (app == "rabbitmq_auth_backend_ldap") {
+    if (key != "ssl_options") return add_ldap_lines(key, value, file_, out_);
+    if (!value.items.empty()) flatten("auth_ldap.ssl_options", value);
+    return {};
+  }
   if (app.ends_with("_mqtt") || app.ends_with("_stomp") || app == "rabbitmq_stream")
     return client_protocol(app.substr(app.find('_') + 1) + ".", key, value);
   if (app == "rabbitmq_web_dispatch" && key == "auth_backends")

@@ -7,6 +7,7 @@
 
 #include "node/config/formats/values.h"
 #include "node/config/http_auth_settings.h"
+#include "node/config/ldap_settings.h"
 #include "node/config/protection_settings.h"
 #include "node/config/protocol_settings.h"
 #include "node/config/remote_definitions_settings.h"
@@ -90,6 +91,8 @@ std::string fault_of_unread(const Config& config, const UnreadSetting& setting,
     return "this server does not have this setting, and tokens would be checked without it. "
            "docs/tokens.md lists the settings";
   }
+  if (key.starts_with("auth_ldap.") && std::ranges::count(known_auth_backends(config), "ldap") > 0)
+    return "the LDAP backend has no such setting, and would check logins without it";
   if (key.starts_with("trust_store."))
     return "there is no trust store. Put the certificates to trust into ssl_options.cacertfile, "
            "and set ssl_options.verify = verify_peer and ssl_options.fail_if_no_peer_cert = true";
@@ -187,6 +190,8 @@ Result<void> check_protection(const Config& config, const std::vector<UnreadSett
     if (const std::string fault = fault_of_entry(config, entry, plugins); !fault.empty())
       return refusal(entry.origin, entry.key, fault);
   }
+  if (std::ranges::count(known_auth_backends(config), "ldap") > 0)
+    if (const auto backend = make_ldap_settings(config); !backend) return backend.error();
   if (std::ranges::count(known_auth_backends(config), "http") > 0)
     if (const auto backend = make_http_auth_settings(config); !backend) return backend.error();
   return {};

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "node/config/http_auth_settings.h"
+#include "node/config/ldap_settings.h"
 #include "node/config/login_settings.h"
 #include "node/config/oauth_settings.h"
 #include "node/config/protocol_settings.h"
@@ -131,6 +132,7 @@ HttpGuardSettings http_guard_settings(const Config& c) {
 
 ProtectionSettings make_protection_settings(const Config& config) {
   const auto definitions = make_remote_definitions_settings(config);
+  const auto ldap = make_ldap_settings(config);
   const auto http_auth = make_http_auth_settings(config);
   const auto oauth = make_oauth_settings(config);
   return {oauth ? std::make_shared<OAuthSettings>(*oauth) : nullptr,
@@ -141,7 +143,8 @@ ProtectionSettings make_protection_settings(const Config& config) {
           std::make_shared<LoginSettings>(make_login_settings(config)),
           std::make_shared<ProtocolSettings>(make_protocol_settings(config)),
           definitions ? std::make_shared<RemoteDefinitionsSettings>(*definitions) : nullptr,
-          http_auth ? std::make_shared<HttpAuthSettings>(*http_auth) : nullptr};
+          http_auth ? std::make_shared<HttpAuthSettings>(*http_auth) : nullptr,
+          ldap ? std::make_shared<LdapSettings>(*ldap) : nullptr};
 }
 
 }  // namespace warren::config

@@ -43,6 +43,7 @@ struct HttpGuardSettings {
 };
 
 struct HttpAuthSettings;
+struct LdapSettings;
 struct LoginSettings;
 struct OAuthSettings;
 struct ProtocolSettings;
@@ -58,6 +59,7 @@ struct ProtectionSettings {
   std::shared_ptr<const ProtocolSettings> protocols;  ///< null: only AMQP over TCP is served
   std::shared_ptr<const RemoteDefinitionsSettings> remote_definitions;  ///< may be null
   std::shared_ptr<const HttpAuthSettings> http_auth;  ///< null if invalid, and then not in use
+  std::shared_ptr<const LdapSettings> ldap;           ///< null if invalid, and then not in use
 };
 
 /// Cannot fail, because load_config has checked every value.

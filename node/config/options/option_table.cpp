@@ -65,6 +65,7 @@ const std::vector<OptionGroup>& option_groups() {
       {"Network and connections", &network_options()},
       {"Users and authentication", &access_options()},
       {"Logins with OAuth 2.0 tokens", &oauth2_options()},
+      {"Logins through an LDAP directory", &ldap_options()},
       {"Logins through a web service", &http_auth_options()},
       {"Limits, memory, disc and queues", &limit_options()},
       {"Cluster", &cluster_options()},

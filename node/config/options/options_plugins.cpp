@@ -236,7 +236,7 @@ const std::vector<ForeignPrefix>& foreign_prefixes() {
       {"stomp.", "parts of STOMP"},
       {"web_stomp.", "parts of STOMP over WebSocket"},
       {"stream.", "parts of the stream protocol"},
-      {"auth_ldap.", "LDAP authentication"},
+      {"auth_ldap.", "parts of LDAP authentication"},
       {"auth_cache.", "a cache in front of authentication"},
       {"auth_http.", "HTTP authentication"},
       {"auth_oauth2.", "parts of OAuth 2 authentication"},

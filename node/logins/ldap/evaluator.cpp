@@ -1,0 +1,133 @@
+#include "node/logins/ldap/evaluator.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <deque>
+#include <set>
+#include <utility>
+
+namespace warren::logins::ldap {
+
+using config::LdapQuery;
+
+Result<bool> Evaluator::allows(const LdapQuery& query) {
+  const auto truth = evaluate(query);
+  if (!truth) return truth.error();
+  return *truth == Truth::yes;
+}
+
+Result<Evaluator::Truth> Evaluator::evaluate(const LdapQuery& query) {
+  using enum LdapQuery::Kind;
+  switch (query.kind) {
+    case constant: return query.value ? Truth::yes : Truth::no;
+    case exists: return finds({.base = fill_dn(query.text, variables_)});
+    case in_group:
+      return finds({.base = fill_dn(query.text, variables_),
+                    .attribute = query.name,
+                    .value = variables_.at("user_dn")});
+    case in_group_nested: return in_nested_group(query);
+    case selection: return select(query);
+    case all_of:
+    case any_of: return combine(query);
+    case equals:
+    case match: return compare(query);
+    case negation: {
+      auto inner = evaluate(query.operands.front());
+      if (!inner || *inner == Truth::undefined) return inner;
+      return *inner == Truth::yes ? Truth::no : Truth::yes;
+    }
+    case branch:
+    case string:
+    case attribute: break;
+  }
+  return Truth::undefined;
+}
+
+Result<Evaluator::Truth> Evaluator::select(const LdapQuery& query) {
+  for (const LdapQuery& branch : query.operands) {
+    const auto variable = variables_.find(branch.name);
+    if (variable == variables_.end()) break;
+    if (variable->second == branch.text) return evaluate(branch.operands.front());
+  }
+  return Truth::undefined;
+}
+
+/// As in RabbitMQ, an undefined operand counts as false unless it is the last one.
+Result<Evaluator::Truth> Evaluator::combine(const LdapQuery& query) {
+  const bool needs_all = query.kind == LdapQuery::Kind::all_of;
+  for (const LdapQuery& operand : query.operands) {
+    auto truth = evaluate(operand);
+    if (!truth || &operand == &query.operands.back()) return truth;
+    if ((*truth == Truth::yes) != needs_all) return needs_all ? Truth::no : Truth::yes;
+  }
+  return needs_all ? Truth::yes : Truth::no;
+}
+
+Result<Evaluator::Truth> Evaluator::compare(const LdapQuery& query) {
+  const bool is_match = query.kind == LdapQuery::Kind::match;
+  const auto left = values_of(query.operands[0], false);
+  if (!left) return left.error();
+  const auto right = values_of(query.operands[1], is_match);
+  if (!right) return right.error();
+  if (left->size() > 1 && right->size() > 1)
+    return !is_match && *left == *right ? Truth::yes : Truth::no;
+  for (const std::string& subject : *left) {
+    for (const std::string& other : *right) {
+      const Result<bool> same =
+          is_match ? patterns_.search(other, subject) : Result<bool>(subject == other);
+      if (same && *same) return Truth::yes;
+      // An attribute with several values may hold texts that are not meant as expressions.
+      if (same || (same.error().code == Errc::invalid_argument && right->size() > 1)) continue;
+      return make_error(same.error().code,
+                        fmt::format("the regular expression of a match query with \"{}\" is "
+                                    "invalid or takes too many steps",
+                                    query.operands[1].text));
+    }
+  }
+  return Truth::no;
+}
+
+Result<std::vector<std::string>> Evaluator::values_of(const LdapQuery& query, bool as_regex) {
+  using Values = std::vector<std::string>;
+  if (query.kind == LdapQuery::Kind::string)
+    return Values{(as_regex ? fill_regex : fill_text)(query.text, variables_)};
+  auto found =
+      directory_.search(account_, {.base = fill_dn(query.text, variables_), .wanted = query.name});
+  if (!found && found.error().code != Errc::not_found) return found.error();
+  if (!found || found->empty()) return Values{};
+  return std::move(found->front().values);
+}
+
+Result<Evaluator::Truth> Evaluator::finds(const Search& search) {
+  const auto found = directory_.search(account_, search);
+  if (found) return found->empty() ? Truth::no : Truth::yes;
+  if (found.error().code == Errc::not_found) return Truth::undefined;
+  return found.error();
+}
+
+Result<Evaluator::Truth> Evaluator::in_nested_group(const LdapQuery& query) {
+  if (group_base_.empty()) return Truth::undefined;
+  const std::string target = comparable_dn(fill_dn(query.text, variables_));
+  const auto scope = query.one_level ? Search::Scope::one_level : Search::Scope::subtree;
+  std::set<std::string> seen;
+  for (std::deque<std::string> members{variables_.at("user_dn")}; !members.empty();
+       members.pop_front()) {
+    auto groups = directory_.search(
+        account_,
+        {.base = group_base_, .scope = scope, .attribute = query.name, .value = members.front()});
+    if (!groups && groups.error().code == Errc::not_found) return Truth::undefined;
+    if (!groups) return groups.error();
+    for (Entry& group : *groups) {
+      std::string name = comparable_dn(group.dn);
+      if (name == target) return Truth::yes;
+      if (seen.insert(std::move(name)).second) members.push_back(std::move(group.dn));
+    }
+    if (seen.size() > kNestedGroupsMax)
+      return make_error(Errc::exhausted,
+                        fmt::format("a user is in more than {} nested groups", kNestedGroupsMax));
+  }
+  return Truth::no;
+}
+
+}  // namespace warren::logins::ldap

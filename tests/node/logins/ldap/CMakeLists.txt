@@ -1,0 +1,1 @@
+warren_test(ldap_test DEPS warren_logins_ldap)
