@@ -16,6 +16,7 @@
 #include "node/config/login_settings.h"
 #include "node/config/protection_settings.h"
 #include "node/logins/http/http_backend.h"
+#include "node/logins/ldap/ldap_backend.h"
 #include "node/logins/oauth/oauth_backend.h"
 #include "node/net/loop.h"
 #include "node/outbound/curl_client.h"
@@ -76,6 +77,11 @@ class LoginBackendMaker {
     if (name == "http" && settings_.http_auth)
       return logins::make_http_backend(*settings_.http_auth,
                                        outbound::make_curl_client(loop_.turns().post));
+    if (name == "ldap" && settings_.ldap) {
+      auto ldap = logins::make_ldap_backend(settings_.ldap, loop_.turns().post, log_);
+      if (!ldap) return ldap.error();
+      return BackendRef(std::move(*ldap));
+    }
     return make_error(Errc::invalid_argument, "the login backend " + name + " has no settings");
   }
 

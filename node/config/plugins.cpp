@@ -27,7 +27,7 @@ const std::vector<PluginInfo>& known_plugins() {
       {"rabbitmq_auth_backend_cache", "", "Caches what other authentication backends answer", ""},
       {"rabbitmq_auth_backend_http", "", "Authentication over HTTP", ""},
       {"rabbitmq_auth_backend_internal_loopback", "", "Authentication of local clients only", ""},
-      {"rabbitmq_auth_backend_ldap", "", "Authentication over LDAP", "there is no such backend"},
+      {"rabbitmq_auth_backend_ldap", "", "Authentication over LDAP", ""},
       {"rabbitmq_auth_backend_oauth2", "", "Authentication with OAuth 2.0 tokens", ""},
       {"rabbitmq_auth_mechanism_ssl", "", "Login with client certificates (EXTERNAL)", ""},
       {"rabbitmq_aws", "", "Client for the API of AWS", "nothing here calls AWS"},
