@@ -5,6 +5,7 @@ import pathlib
 import re
 from concurrent.futures import ThreadPoolExecutor
 
+import large_bodies
 from harness import case, check, eq, until
 from store_files import store_of
 from traffic import PERSISTENT
@@ -75,6 +76,43 @@ def test_ALM_01_a_message_of_several_log_entries_is_held_once(bed):
     bed["n1"].stop(60)
     got = until(lambda: bed.channel("n2").basic_get("q")[2], "n2 delivers the message")
     check(got == body, "the body has changed")
+
+
+@case(3, weight=20, oracle=False, conf=large_bodies.configuration(50) + STEADY)
+def test_ALM_01_the_largest_message_of_each_protocol_stays_within_the_bound_on_each_node(bed):
+    """n2 forwards, n1 leads and n3 follows. The margin is for the store and for the frames."""
+    large_bodies.prepare(bed)
+    body = os.urandom(50 * MIB - large_bodies.HEADERS_BYTES)
+    for number, (name, protocol) in enumerate(large_bodies.PROTOCOLS.items(), 1):
+        publish = protocol(bed, "n2")
+        marks = large_bodies.approach_watermarks(bed, 80)
+        publish("one", body)
+        for host in bed:
+            until(lambda host=host, stored=number * 50: table_mib(host) >= stored - 32,
+                  f"{host.name} has stored the message", 120)
+        beyond = large_bodies.beyond_watermarks(bed, marks)
+        check(max(beyond) < 50, name, beyond, "MiB beyond the watermarks")
+    for host in bed:
+        large_bodies.set_watermark(bed, host.name, 4096)
+    channel = bed.channel("n3")
+    eq(len(channel.basic_get("one", auto_ack=True)[2]), MIB + 1)
+    check(channel.basic_get("one", auto_ack=True)[2] == body, "a body has changed")
+    for _, (_, _, delivered) in zip(range(3), channel.consume("one", auto_ack=True)):
+        check(delivered == body, "a delivered body has changed")
+
+
+@case(1, weight=10, oracle=False, conf=large_bodies.configuration(80) + STEADY)
+def test_ALM_01_publishers_of_all_protocols_wait_for_memory(bed):
+    """The messages together are more than the node may add."""
+    large_bodies.prepare(bed)
+    body = os.urandom(12 * MIB)
+    publishers = [protocol(bed, "n1") for protocol in large_bodies.PROTOCOLS.values() for _ in range(3)]
+    marks = large_bodies.approach_watermarks(bed, 48)
+    with ThreadPoolExecutor(len(publishers)) as pool:
+        list(pool.map(lambda publish: publish("one", body), publishers))
+    beyond = large_bodies.beyond_watermarks(bed, marks)
+    check(beyond[0] < 80, beyond, "MiB beyond the watermark")
+    eq(bed.channel("n1").queue_declare("one", passive=True).method.message_count, 1 + len(publishers))
 
 
 @case(1, weight=5, oracle=False)

@@ -79,6 +79,26 @@ TEST_F(DiscLargeBodyTest, SurvivesFlushesBeforeItsEntryAndGoesWithIt) {
   EXPECT_LT(table_bytes(), PieceWriter::kPieceBytes);
 }
 
+/// The body fills a fraction of one write buffer, so nothing else would flush it.
+TEST_F(DiscLargeBodyTest, ALM_01_IsFlushedEarlyWhileMemoryIsShort) {
+  constexpr std::size_t kBytes = 9U << 20;
+  store_.reset();
+  DiscOptions options;
+  options.path = path_;
+  options.reclaim_interval = {};
+  options.memory_short = std::make_shared<std::atomic<bool>>(true);
+  auto opened = open_disc_store(options, log_);
+  ASSERT_TRUE(opened);
+  store_ = std::move(*opened);
+  share_bodies(*store_);
+  write({kBytes});
+  const auto flushed = [this] { return store_->stats().log_bytes_flushed; };
+  for (int look = 0; look < 6'000 && flushed() < kLarge; ++look)
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  EXPECT_GE(flushed(), kLarge);
+  EXPECT_TRUE(is_whole(1, kBytes));
+}
+
 TEST_F(DiscLargeBodyTest, PiecesWithoutAnEntryAreDroppedAfterACrash) {
   write({kLarge});
   const std::string crashed = crash_copy(path_);
