@@ -8,6 +8,7 @@
 #include "node/config/formats/values.h"
 #include "node/config/http_auth_settings.h"
 #include "node/config/ldap_settings.h"
+#include "node/config/page_login_settings.h"
 #include "node/config/protection_settings.h"
 #include "node/config/protocol_settings.h"
 #include "node/config/remote_definitions_settings.h"
@@ -97,9 +98,6 @@ std::string fault_of_unread(const Config& config, const UnreadSetting& setting,
     return "there is no trust store. Put the certificates to trust into ssl_options.cacertfile, "
            "and set ssl_options.verify = verify_peer and ssl_options.fail_if_no_peer_cert = true";
   if (setting.value == "false") return {};
-  if (key == "management.oauth_disable_basic_auth")
-    return "the web page has no login through an identity provider. Use "
-           "management.disable_basic_auth to refuse passwords";
   if (key.starts_with("management.restrictions."))
     return "the restrictions of this server are management.restrictions.operator_policy_changes."
            "disabled and management.restrictions.quorum_queue_replica_operations.disabled";
@@ -140,6 +138,11 @@ std::string fault_of_entry(const Config& config, const Entry& entry,
   if (key == "definitions.import_backend" || key == "definitions.https.url")
     if (const auto source = make_remote_definitions_settings(config); !source)
       return source.error().text;
+  if (key == "management.oauth_disable_basic_auth" && config.get_bool(key))
+    if (const auto login = make_page_login_settings(config); !login.passwords_refused)
+      return (login.warnings.empty() ? "it needs management.oauth_enabled and a resource server"
+                                     : login.warnings.front()) +
+             ". To refuse passwords everywhere, use management.disable_basic_auth";
   const bool remote_syslog = (key == "log.syslog.transport" && entry.text == "tls") ||
                              (matches_any("log.syslog.host|log.syslog.ip", key) &&
                               !matches_any("localhost|127.*|::1", entry.text));
@@ -207,6 +210,7 @@ Result<void> set_implied_options(Config& config) {
   if (has_token_backend(config) && !config.is_given("initial_frame_max"))
     imply("initial_frame_max",
           std::to_string(std::min(config.get_int("frame_max"), kFrameWithToken)), "auth_backends");
+  for (const std::string& line : make_page_login_settings(config).warnings) config.warn(line);
   const std::int64_t sockets = config.get_int("ranch_connection_max");
   const std::int64_t connections = config.get_int("connection_max");
   if (sockets > 0 && sockets != kInfinity && (connections == 0 || sockets < connections))

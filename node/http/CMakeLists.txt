@@ -4,6 +4,6 @@ file(READ server/rabbitmqadmin.py tool)
 file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/generated/node/http/server/rabbitmqadmin.inc @ONLY
      CONTENT "inline constexpr char kRabbitmqadmin[] = R\"~~(@tool@)~~\";\n")
 
-warren_room(warren_http DEPS warren_control warren_page ZLIB::ZLIB
-            FOLDERS handlers lists metrics protocol server
+warren_room(warren_http DEPS warren_control warren_outbound warren_page ZLIB::ZLIB
+            FOLDERS handlers lists metrics protocol server sso
             TOGETHER)

@@ -65,6 +65,7 @@ void ApiGuard::serve(Request request, std::function<void(Response)> answer) cons
     };
   if (auto refusal = refusal_by_settings(settings_, node_.settings().http.path_prefix, request))
     return answer(std::move(*refusal));
+  if (page_login_->serve(request, answer)) return;
   if (settings_.passwords_refused) {
     request.cookie.clear();  // a session of the web page, which began with a password
     if (!parse_bearer(request.authorization)) request.authorization.clear();

@@ -4,18 +4,25 @@
 // login. Owner: the loop's thread.
 
 #include <functional>
+#include <memory>
 
 #include "node/config/protection_settings.h"
 #include "node/http/protocol/message.h"
+#include "node/http/sso/page_login.h"
 #include "node/runtime/node.h"
 
 namespace warren::http {
 
-/// Immutable. Requires: the node outlives this object.
+/// Requires: the node outlives this object.
 class ApiGuard {
  public:
   explicit ApiGuard(server::Node& node)
-      : node_(node), settings_(config::make_protection_settings(node.config()).http_guard) {}
+      : node_(node),
+        settings_(config::make_protection_settings(node.config()).http_guard),
+        page_login_(std::make_unique<PageLogin>(node)) {}
+
+  /// Ends the work that must not outlive the node, since listeners may keep this object longer.
+  void close() const { page_login_->close(); }
 
   const config::HttpGuardSettings& settings() const { return settings_; }
   /// Answers a request to the management port, with the headers that the settings ask for.
@@ -28,6 +35,7 @@ class ApiGuard {
  private:
   server::Node& node_;
   const config::HttpGuardSettings settings_;
+  const std::unique_ptr<PageLogin> page_login_;
 };
 
 }  // namespace warren::http

@@ -11,6 +11,7 @@ namespace warren::http {
 Management::~Management() {
   close(api_);
   close(metrics_);
+  guard_->close();
 }
 
 void Management::close(Listeners& listeners) {

@@ -71,6 +71,7 @@ const std::vector<OptionGroup>& option_groups() {
       {"Cluster", &cluster_options()},
       {"Logs", &log_options()},
       {"Management and metrics", &plugin_options()},
+      {"Single sign-on for the management page", &page_login_options()},
       {"Shovels", &shovel_options()},
       {"MQTT", &mqtt_options()},
       {"STOMP", &stomp_options()},

@@ -9,6 +9,7 @@ const std::vector<OptionSpec>& network_options();
 const std::vector<OptionSpec>& limit_options();
 const std::vector<OptionSpec>& access_options();
 const std::vector<OptionSpec>& oauth2_options();
+const std::vector<OptionSpec>& page_login_options();
 const std::vector<OptionSpec>& http_auth_options();
 const std::vector<OptionSpec>& ldap_options();
 const std::vector<OptionSpec>& cluster_options();

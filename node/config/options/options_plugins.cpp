@@ -240,7 +240,6 @@ const std::vector<ForeignPrefix>& foreign_prefixes() {
       {"auth_cache.", "a cache in front of authentication"},
       {"auth_http.", "HTTP authentication"},
       {"auth_oauth2.", "parts of OAuth 2 authentication"},
-      {"management.oauth_", "OAuth 2 for the web page"},
       {"management.", "parts of the management plugin"},
       {"management_agent.", "parts of the management plugin"},
       {"prometheus.", "parts of the metrics plugin"},

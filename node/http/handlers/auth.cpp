@@ -91,9 +91,12 @@ void log_out(const CallRef& call) {
   call->respond(std::move(response));
 }
 
-/// Web pages request this before they show a login form. With OAuth they would redirect the user.
+/// Web pages request this before they show a login form. PageLogin answers it if OAuth is on.
 void auth_settings(const CallRef& call) {
-  call->ok({{"enable_uaa", false}, {"uaa_client_id", ""}, {"uaa_location", ""}});
+  call->ok({{"enable_uaa", false},
+            {"uaa_client_id", ""},
+            {"uaa_location", ""},
+            {"oauth_enabled", false}});
 }
 
 namespace {

@@ -96,7 +96,9 @@ bool strip_prefix(std::vector<std::string>& path, std::string_view prefix) {
     return false;
   const auto rest = path.begin() + static_cast<std::ptrdiff_t>(parts.path.size());
   if (!std::equal(parts.path.begin(), parts.path.end(), path.begin())) return false;
-  if (rest != path.end() && *rest != "api" && *rest != "assets" && *rest != "cli") return false;
+  if (rest != path.end() && *rest != "api" && *rest != "assets" && *rest != "cli" &&
+      *rest != "js" && *rest != "login")
+    return false;
   path.erase(path.begin(), rest);
   return true;
 }

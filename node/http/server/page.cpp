@@ -22,7 +22,7 @@ constexpr const char* kNoPage = R"html(<!doctype html>
 
 }  // namespace
 
-std::optional<Response> page_response(const Request& request) {
+std::optional<Response> page_response(const Request& request, const std::string& connect_sources) {
   if (request.method != "GET") return std::nullopt;
   std::string path;
   for (const auto& segment : request.path) path += "/" + segment;
@@ -40,7 +40,7 @@ std::optional<Response> page_response(const Request& request) {
     response.headers.emplace_back(
         "content-security-policy",
         "default-src 'none'; script-src 'self'; style-src 'self' 'unsafe-inline'; img-src data:; "
-        "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'");
+        "connect-src 'self'" + connect_sources + "; base-uri 'none'; form-action 'none'; frame-ancestors 'none'");
   response.lasting = path != "/";  // the other names hold a hash of the content
   if (file != files.end()) {
     response.content_type = file->type;

@@ -8,6 +8,7 @@
 namespace warren::http {
 
 /// The page or a file of it; nothing when the request is for something else.
-std::optional<Response> page_response(const Request& request);
+/// `connect_sources` lists what the page may connect to besides its node, each after a space.
+std::optional<Response> page_response(const Request& request, const std::string& connect_sources = {});
 
 }  // namespace warren::http

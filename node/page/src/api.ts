@@ -1,5 +1,7 @@
 /** Asks the node that served this page, through its management API. */
 
+import { currentToken, endLogin, tokenAfter, tokenLogin } from "./token";
+
 export class ApiError extends Error {
   constructor(
     /** 0: the node did not answer. */
@@ -17,6 +19,10 @@ const LONGEST_MS = 8000;
 
 const NO_ANSWER = "The node does not answer.";
 
+/** Whether the node refused the credentials themselves, and not only what was asked for. */
+export const isLoginRefusal = (error: unknown) =>
+  error instanceof ApiError && error.status === 401 && error.message === "Login failed";
+
 /** Returns the response once its headers arrive, and throws if the node refuses. `text` is sent unchanged. */
 export async function fetchApi(
   method: string,
@@ -24,7 +30,31 @@ export async function fetchApi(
   text?: string,
   signal?: AbortSignal,
 ): Promise<Response> {
+  let token = await currentToken();
+  for (let repeated = false; ; repeated = true) {
+    try {
+      return await fetchWith(token, method, path, text, signal);
+    } catch (error) {
+      if (!isLoginRefusal(error) || !tokenLogin()) throw error;
+      token = repeated ? undefined : await tokenAfter(token);
+      if (token) continue;
+      if (!repeated && tokenLogin()?.tokens?.refresh)
+        throw new ApiError(503, "The token has expired, and the issuer does not answer. Trying again.");
+      endLogin("The token has expired or is no longer accepted. Log in again.");
+      throw error;
+    }
+  }
+}
+
+async function fetchWith(
+  token: string | undefined,
+  method: string,
+  path: string,
+  text?: string,
+  signal?: AbortSignal,
+): Promise<Response> {
   const headers: Record<string, string> = { accept: "application/json, text/event-stream" };
+  if (token) headers.authorization = `Bearer ${token}`;
   if (text !== undefined) headers["content-type"] = "application/json";
   let answer: Response;
   try {

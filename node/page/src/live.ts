@@ -5,9 +5,10 @@
 
 import { signal } from "@preact/signals";
 import { useEffect, useState } from "preact/hooks";
-import { ApiError, fetchApi, get } from "./api";
+import { ApiError, fetchApi, get, isLoginRefusal } from "./api";
 import { takeEvents, viewOf } from "./events";
 import { session } from "./session";
+import { tokenLogin } from "./token";
 
 /** The time since which the node has not answered; 0 while it answers. */
 export const silentSince = signal(0);
@@ -145,7 +146,10 @@ async function follow<T>(
       good(await get<T>(path, stop));
     } catch (error) {
       if (stop.aborted || !(error instanceof ApiError)) return;
-      if (error.status === 401 && error.message === "Login failed") session.value = null;
+      if (isLoginRefusal(error)) {
+        if (tokenLogin()) continue; // A stream has outlived its token. The next one uses the renewed token.
+        session.value = null;
+      }
       if (error.status === 0 && silentSince.value === 0) silentSince.value = Date.now();
       wait = Math.min(wait * 2, Math.max(SLOWEST_MS, everyMs));
       failed(error);

@@ -2,6 +2,8 @@
 
 import { ApiError } from "./api";
 import { type Session, session } from "./session";
+import { logOutAtIssuer } from "./sso";
+import { endLogin, loginTrouble, tokenLogin } from "./token";
 
 interface WhoAmI {
   name?: string;
@@ -52,6 +54,7 @@ export async function logIn(user: string, password: string): Promise<void> {
   if (status !== 200) throw new ApiError(status, body.reason ?? `The node answered ${status}.`);
   await login("same-origin");
   localStorage.setItem(KEPT, "yes");
+  loginTrouble.value = "";
   session.value = sessionOf(body);
 }
 
@@ -66,5 +69,7 @@ export async function resume(): Promise<void> {
 export function logOut(): void {
   void ask("/login", { method: "DELETE" }).catch(() => undefined);
   localStorage.removeItem(KEPT);
-  session.value = null;
+  const byToken = tokenLogin();
+  endLogin("");
+  if (byToken) void logOutAtIssuer(byToken);
 }

@@ -57,9 +57,9 @@ TEST_F(ProtectionTest, KeysThatCannotWorkNameTheirReplacement) {
 
 TEST_F(ProtectionTest, KeysThatTakeNoProtectionAwayAreOnlyLogged) {
   for (const std::string lines :
-       {"management.ssl.idle_timeout = 5", "management.oauth_client_id = x",
-        "management.oauth_disable_basic_auth = false", "log.syslog.host = logs.example",
-        "auth_oauth2.introspection_endpoint = https://h", "stream.num_acceptors.ssl = 5"})
+       {"management.ssl.idle_timeout = 5", "management.enable_uaa = false",
+        "log.syslog.host = logs.example", "auth_oauth2.introspection_endpoint = https://h",
+        "stream.num_acceptors.ssl = 5"})
     EXPECT_EQ(with(lines + "\n").warnings().size(), 2U) << lines;
 }
 

@@ -10,6 +10,7 @@
 #include <sstream>
 
 #include "node/config/discovery.h"
+#include "node/config/page_login_settings.h"
 #include "node/config/protection_settings.h"
 
 namespace warren::config {
@@ -52,6 +53,7 @@ std::set<std::string> options_that_are_asked_for() {
   std::set<std::string> keys;
   config.record_reads(keys);
   make_protection_settings(config);
+  make_page_login_settings(config);
   make_settings(config);
   kubernetes_settings(config);
   return keys;
