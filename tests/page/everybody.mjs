@@ -23,6 +23,7 @@ const PAGES = {
   vhosts: "Virtual Hosts",
   "vhosts/%2F": "Virtual host /",
   policies: "Policies",
+  federation: "Federation",
   limits: "Limits",
   definitions: "Definitions",
 };
@@ -197,6 +198,7 @@ const MENUS = {
     "Failovers",
     "Policies",
     "Shovels",
+    "Federation",
   ],
 };
 

@@ -5,7 +5,7 @@ import { time, visible } from "./format";
 import { opened, useKeys } from "./keys";
 import { silentSince, streaming, useLive } from "./live";
 import { logOut } from "./login";
-import { type Entry, entries } from "./menu";
+import { allowedEntries, type Entry } from "./menu";
 import type { Overview as Totals } from "./model";
 import { loadRest, rest } from "./pages";
 import { useVhosts } from "./pages/choices";
@@ -13,7 +13,7 @@ import { Login } from "./pages/login";
 import { Overview } from "./pages/overview";
 import { ConfirmDialog } from "./parts/confirm";
 import { chooseVhost, href, lastView, refine, route, vhost } from "./router";
-import { may, session } from "./session";
+import { session } from "./session";
 import { switchTheme } from "./theme";
 
 /** Narrows every list to one virtual host. */
@@ -110,7 +110,7 @@ function Menu(props: { shown: Entry[] }) {
 }
 
 function Frame() {
-  const shown = entries.filter((entry) => may(entry.tag));
+  const shown = allowedEntries();
   useKeys(shown);
   const totals = useLive<Totals>("/overview?columns=cluster_name,node,product_name,product_version", 5000);
   const { parts, query } = route.value;

@@ -1,17 +1,19 @@
 /** The entries of the menu. */
 
-import type { may } from "./session";
+import { may } from "./session";
 
 export interface Entry {
   title: string;
   to: string[];
   key: string;
   tag: Parameters<typeof may>[0];
+  /** Another tag that opens a part of the page. */
+  or?: Entry["tag"];
   /** A list of things that live in a virtual host. */
   vhost?: true;
 }
 
-export const entries: Entry[] = [
+const entries: Entry[] = [
   { title: "Overview", to: [], key: "o", tag: "management", vhost: true },
   { title: "Connections", to: ["connections"], key: "c", tag: "management", vhost: true },
   { title: "Channels", to: ["channels"], key: "h", tag: "management", vhost: true },
@@ -23,6 +25,10 @@ export const entries: Entry[] = [
   { title: "Virtual Hosts", to: ["vhosts"], key: "v", tag: "administrator" },
   { title: "Policies", to: ["policies"], key: "p", tag: "management", vhost: true },
   { title: "Shovels", to: ["shovels"], key: "s", tag: "monitoring", vhost: true },
+  { title: "Federation", to: ["federation"], key: "r", tag: "monitoring", or: "policymaker", vhost: true },
   { title: "Limits", to: ["limits"], key: "l", tag: "administrator" },
   { title: "Definitions", to: ["definitions"], key: "d", tag: "administrator" },
 ];
+
+/** The entries that the user's tags allow. */
+export const allowedEntries = () => entries.filter((entry) => may(entry.tag) || may(entry.or ?? entry.tag));

@@ -8,6 +8,7 @@ import { Definitions } from "./definitions";
 import { ExchangePage } from "./exchange";
 import { Exchanges } from "./exchanges";
 import { Failovers } from "./failovers";
+import { Federation } from "./federation";
 import { MessagesPage } from "./messages";
 import { NodePage, Nodes } from "./nodes";
 import { Policies } from "./policies";
@@ -36,6 +37,8 @@ const pages: Record<string, Page[]> = {
   vhosts: [Vhosts, VhostPage],
   policies: [Policies],
   shovels: [Shovels],
+  federation: [Federation],
+  "federation-upstreams": [Federation],
   limits: [Limits],
   definitions: [Definitions],
 };

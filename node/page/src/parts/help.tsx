@@ -1,7 +1,6 @@
 /** Which keys do what. */
 
-import { entries } from "../menu";
-import { may } from "../session";
+import { allowedEntries } from "../menu";
 import { Dialog } from "./dialog";
 
 const KEYS: [keys: string, what: string][] = [
@@ -16,19 +15,16 @@ export function Help(props: { close: () => void }) {
   return (
     <Dialog title="Keys" close={props.close}>
       <dl class="keys">
-        {[
-          ...KEYS,
-          ...entries
-            .filter((entry) => may(entry.tag))
-            .map((entry): [string, string] => [`g ${entry.key}`, entry.title]),
-        ].map(([keys, what]) => (
-          <div key={keys}>
-            <dt>
-              <kbd>{keys}</kbd>
-            </dt>
-            <dd>{what}</dd>
-          </div>
-        ))}
+        {[...KEYS, ...allowedEntries().map((entry): [string, string] => [`g ${entry.key}`, entry.title])].map(
+          ([keys, what]) => (
+            <div key={keys}>
+              <dt>
+                <kbd>{keys}</kbd>
+              </dt>
+              <dd>{what}</dd>
+            </div>
+          ),
+        )}
       </dl>
     </Dialog>
   );

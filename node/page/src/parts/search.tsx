@@ -4,9 +4,8 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { get } from "../api";
 import { visible } from "../format";
 import { type Hit, pageOf } from "../found";
-import { entries } from "../menu";
+import { allowedEntries } from "../menu";
 import { href } from "../router";
-import { may } from "../session";
 import { Dialog } from "./dialog";
 
 async function find(text: string, signal: AbortSignal): Promise<Hit[]> {
@@ -36,8 +35,8 @@ export function Search(props: { close: () => void }) {
       clearTimeout(timer);
     };
   }, [text]);
-  const pages = entries.filter(
-    (one) => text !== "" && may(one.tag) && one.title.toLowerCase().includes(text.toLowerCase()),
+  const pages = allowedEntries().filter(
+    (one) => text !== "" && one.title.toLowerCase().includes(text.toLowerCase()),
   );
   /** Up and down between the field and what was found. */
   const step = (event: KeyboardEvent) => {
