@@ -47,7 +47,7 @@ def check_relay(node, issuer):
         return lambda request: issuer.answer(request) if request.path == DISCOVERY else answer
 
     for issuer.fault in (at_token_endpoint("[1"), at_token_endpoint("x" * 200_000),
-                         lambda _: issuer.as_json({"token_endpoint": "http://127.0.0.1:1/token"})):
+                         lambda _: issuer.as_json({"token_endpoint": issuer.url.replace("https", "http")})):
         eq([redeem()[0], redeem()[0]], [503, 503])
     echo = issuer.as_json({"error": "invalid_client", "error_description": SECRET}, 401)
     issuer.fault = at_token_endpoint(echo)
@@ -80,5 +80,5 @@ def test_AUT_9_the_node_serves_the_login_and_keeps_the_client_secret(env):
         for bad in ("", '"><b>', "guest", issuer.token(key="other"))], [400, 400, 401, 401])
 
     check_relay(node, issuer)
-    eq([SECRET in shown for shown in (text, node.log_text(), node.ctl("environment").stdout)], [False] * 3)
+    eq([SECRET in shown for shown in (text, node.log_text(), node.ctl("environment").out)], [False] * 3)
     eq(token in node.log_text(), False)

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { api, test } from "./browser.mjs";
 
-export async function federation({ page, url, open, unfold, button, agree, faults }, pictures) {
+export async function federation({ page, url, open, unfold, button, agree, faults }, port, pictures) {
   const ask = api(url);
   const row = (region, name) => page.getByRole("region", { name: region }).getByRole("row", { name });
 
@@ -17,12 +17,12 @@ export async function federation({ page, url, open, unfold, button, agree, fault
       await form.getByLabel("URI").fill(uri);
       await button("Add upstream").click();
     };
-    await add("wrong", "ftp://127.0.0.1");
+    await add("wrong", `ftp://127.0.0.1:${port}`);
     await form.locator("output.bad").getByText(/./).waitFor();
     await add("east", "amqp:///east");
     await form.getByText("east is set.").waitFor();
-    await add("closed", "amqp://kevin:hidden-word@127.0.0.1:1");
-    await row("Upstreams", /closed amqp:\/\/kevin@127.0.0.1:1/).waitFor();
+    await add("closed", `amqp://kevin:hidden-word@127.0.0.1:${port}`);
+    await row("Upstreams", /closed amqp:\/\/kevin@127.0.0.1/).waitFor();
 
     await ask("PUT", "/exchanges/%2F/news", { type: "topic", durable: true });
     await ask("PUT", "/policies/%2F/news", {
