@@ -10,7 +10,7 @@ import socket
 import sys
 import urllib.request
 
-from harness import check, eq, until
+from harness import eq, until
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "conformance"))
 import amqp10_wire  # noqa: E402
@@ -95,8 +95,9 @@ def http(bed, name):
         request = urllib.request.Request(
             "http://127.0.0.1:15672/api/exchanges/%2F/amq.topic/publish", text.encode(),
             {"Authorization": "Basic Z3Vlc3Q6Z3Vlc3Q=", "Content-Type": "application/json"})
-        with bed[name].network():
-            check(json.load(urllib.request.urlopen(request, timeout=PATIENCE_S))["routed"], "not routed")
+        with bed[name].network():  # An alarm is answered with 503.
+            until(lambda: json.load(urllib.request.urlopen(request, timeout=PATIENCE_S))["routed"],
+                  "the message is routed", pause=1)
     return publish
 
 
