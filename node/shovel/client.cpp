@@ -13,21 +13,36 @@ namespace {
 
 constexpr std::size_t kFrameFloor = 131'072;  // the frame limit before tuning
 constexpr std::uint64_t kBodyMax = 512ULL << 20;
+constexpr std::uint32_t kHeartbeatMax = 3'600;
 
-FieldTable client_properties(const std::string& name) {
+FieldTable client_properties(const ClientOptions& options) {
   FieldTable capabilities;
   for (const char* can : {"publisher_confirms", "basic.nack", "consumer_cancel_notify",
                           "connection.blocked", "authentication_failure_close"})
     capabilities.set(can, FieldValue(true));
   FieldTable out;
   out.set("product", FieldValue(std::string("Warren")));
-  out.set("information", FieldValue(std::string("A shovel")));
-  out.set("connection_name", FieldValue(name));
+  out.set("information", FieldValue(options.information));
+  out.set("connection_name", FieldValue(options.name));
   out.set("capabilities", FieldValue(std::move(capabilities)));
   return out;
 }
 
 }  // namespace
+
+ClientOptions client_options(const Uri& uri, std::string name) {
+  ClientOptions out;
+  if (uri.user) out.user = *uri.user;
+  if (uri.password) out.password = *uri.password;
+  if (uri.option("auth_mechanism") == "external") out.mechanism = "EXTERNAL";
+  out.vhost = uri.vhost;
+  out.name = std::move(name);
+  out.heartbeat_s =
+      uri.is_here()
+          ? 0
+          : static_cast<std::uint16_t>(uri.number("heartbeat", out.heartbeat_s, kHeartbeatMax));
+  return out;
+}
 
 Client::Client(ClientHandler& handler, ClientOptions options, Millis now)
     : handler_(handler),
@@ -115,11 +130,14 @@ void Client::on_start(std::string_view arguments) {
   amqp::ConnectionStart start;
   if (state_ != State::start || !decode(arguments, start))
     return fail_unexpected("connection.start");
+  if (const auto server = FieldTable::decode(start.server_properties.pairs))
+    if (const FieldValue* name = server->find("cluster_name"))
+      cluster_name_ = name->as_string().value_or("");
   const std::string offered = fmt::format(" {} ", start.mechanisms.text);
   if (offered.find(" " + options_.mechanism + " ") == std::string::npos)
     return fail(fmt::format("the broker takes no login by {}, only by {}", options_.mechanism,
                             start.mechanisms.text));
-  const std::string properties = client_properties(options_.name).encode();
+  const std::string properties = client_properties(options_).encode();
   std::string response;
   if (options_.mechanism == "PLAIN") {
     response.push_back('\0');
@@ -167,6 +185,7 @@ void Client::on_tick(Millis now, bool reading) {
   now_ = now;
   if (state_ == State::over) return;
   if (!reading) received_ = now;  // unread input is not the server's silence
+  if (!reading && asked_ != 0) asked_ = now;
   if (asked_ != 0 && now - asked_ > options_.answer_ms)
     return fail(fmt::format("the broker gave no answer within {} s", options_.answer_ms / 1000));
   if (heartbeat_s_ == 0) return;
@@ -267,6 +286,7 @@ bool Client::begin_content(amqp::MethodId id, std::string_view arguments) {
     amqp::BasicDeliver deliver;
     if (!decode(arguments, deliver)) return fail_unexpected("basic.deliver"), true;
     content_.tag = deliver.delivery_tag;
+    content_.redelivered = deliver.redelivered;
     content_.exchange = deliver.exchange;
     content_.routing_key = deliver.routing_key;
   } else if (id == amqp::BasicReturn::kId) {
@@ -318,7 +338,8 @@ void Client::end_content() {
   if (method == amqp::BasicReturn::kId) return handler_.on_return(content_.exchange);
   const BlockRef body = std::move(content_.body);
   handler_.on_delivery({content_.tag, content_.exchange, content_.routing_key, content_.properties,
-                        body ? body->bytes() : std::string_view(content_.text), body});
+                        body ? body->bytes() : std::string_view(content_.text), body, std::nullopt,
+                        content_.redelivered});
 }
 
 }  // namespace warren::shovel

@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/field_table.h"
 #include "node/shovel/endpoint.h"
+#include "node/shovel/uri.h"
 #include "node/wire/amqp091/output.h"
 
 namespace warren::shovel {
@@ -21,11 +22,15 @@ struct ClientOptions {
   std::string user{"guest"}, password{"guest"};
   std::string mechanism{"PLAIN"};  ///< or EXTERNAL, for a client certificate
   std::string vhost{"/"};
-  std::string name;               ///< the connection name shown to operators
+  std::string name;  ///< the connection name shown to operators
+  std::string information{"A shovel"};
   std::uint16_t heartbeat_s{10};  ///< 0 = none
   std::uint32_t frame_max{131'072};
   Millis answer_ms{70'000};  ///< the connection fails if a reply takes longer
 };
+
+/// Returns the options that a URI asks for, with the connection name `name`.
+ClientOptions client_options(const Uri& uri, std::string name);
 
 /// A message from the server. The views are valid only during the callback; `keep` owns the body of
 /// a large message.
@@ -35,6 +40,7 @@ struct Incoming {
   BlockRef keep;
   /// The whole message from a source in AMQP 1.0. Only `tag` is set beside it.
   std::optional<std::string_view> sections{};
+  bool redelivered{false};
 };
 
 class ClientHandler {
@@ -100,6 +106,8 @@ class Client final : public Endpoint {
   std::size_t unsent() const override { return output_.size(); }
   bool running() const override { return state_ == State::running; }
   bool over() const { return state_ == State::over; }
+  /// The name of the server's cluster; empty if the server has not given one.
+  const std::string& cluster_name() const { return cluster_name_; }
 
  private:
   enum class State : std::uint8_t { start, tune, open, channel, running, closing, over };
@@ -131,6 +139,7 @@ class Client final : public Endpoint {
   Millis received_, beat_;  ///< the last bytes; the last heartbeat sent
   Millis asked_;            ///< when the pending request was sent; 0 = none
   std::string kept_;        ///< an incomplete frame
+  std::string cluster_name_;
   // the call under way
   amqp::MethodId answer_{0};
   Answer done_;
@@ -139,7 +148,7 @@ class Client final : public Endpoint {
   // the content under way
   struct Content {
     amqp::MethodId method{0};  ///< 0 = none
-    bool has_header{false};
+    bool has_header{false}, redelivered{false};
     std::uint64_t tag{0}, size{0};
     std::string exchange, routing_key, properties, text;
     BlockRef body;

@@ -2,12 +2,11 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <array>
-#include <cctype>
 
 #include "base/json_text.h"
 #include "node/shovel/definition.h"
+#include "node/shovel/value_checks.h"
 
 namespace warren::shovel {
 
@@ -15,71 +14,9 @@ namespace json = boost::json;
 
 namespace {
 
-constexpr std::int64_t kPrefetchMax = 65'535;
-constexpr std::size_t kNameMax = 255;
-
-std::string_view view(const json::string& text) { return {text.data(), text.size()}; }
-
-/// Faults go to the log and to users who may not read the parameter.
-bool may_hold_password(std::string text) {
-  for (char& c : text) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  constexpr std::array kSigns{"://", "@", "pass", "pwd", "secret", "token", "uri", "url", "cred"};
-  return std::any_of(kSigns.begin(), kSigns.end(),
-                     [&](const char* sign) { return text.find(sign) != std::string::npos; });
-}
-
-/// A value as RabbitMQ's texts show it, unless it or its key suggests a password.
-std::string shown(const json::value& value, std::string_view key = {}) {
-  if (may_hold_password(std::string(key) + " " + json_text(value))) return "(hidden)";
-  if (const auto* text = value.if_string()) return fmt::format("<<\"{}\">>", view(*text));
-  if (const auto* list = value.if_array()) {
-    std::string out;
-    for (const auto& item : *list) out += (out.empty() ? "" : ",") + shown(item);
-    return "[" + out + "]";
-  }
-  return json_text(value);
-}
-
-/// "" when the value is right.
-using Check = std::string (*)(std::string_view key, const json::value& value);
-
-std::string number(std::string_view key, const json::value& value) {
-  if (value.is_number()) return {};
-  return fmt::format("{} should be a number, actually was {}", key, shown(value));
-}
-
-std::string prefetch(std::string_view key, const json::value& value) {
-  const auto* count = value.if_int64();
-  if (count != nullptr && *count >= 0 && *count <= kPrefetchMax) return {};
-  if (!value.is_number()) return number(key, value);
-  return fmt::format("{} should be a number from 0 to {}, actually was {}", key, kPrefetchMax,
-                     shown(value));
-}
-
-std::string delay(std::string_view key, const json::value& value) {
-  constexpr std::int64_t kMost = 86'400;
-  const auto* seconds = value.if_int64();
-  if (seconds != nullptr && *seconds >= 0 && *seconds <= kMost) return {};
-  if (!value.is_number()) return number(key, value);
-  return fmt::format("{} should be a number of seconds from 0 to {}, actually was {}", key, kMost,
-                     shown(value));
-}
-
-std::string text(std::string_view key, const json::value& value) {
-  if (value.is_string()) return {};
-  return fmt::format("{} should be binary, actually was {}", key, shown(value));
-}
-
-std::string name(std::string_view key, const json::value& value) {
-  if (!value.is_string() || value.get_string().size() <= kNameMax) return text(key, value);
-  return fmt::format("{} should be less than 255 bytes, actually was {}", key,
-                     value.get_string().size());
-}
-
-std::string boolean(std::string_view key, const json::value& value) {
-  if (value.is_bool()) return {};
-  return fmt::format("{} should be boolean, actually was {}", key, shown(value));
-}
+using checks::check_terms;
+using checks::shown;
+using checks::Term;
 
 /// Erlang and PHP write an empty object as an empty list.
 std::string object(std::string_view key, const json::value& value) {
@@ -87,37 +24,11 @@ std::string object(std::string_view key, const json::value& value) {
   return fmt::format("{} should be an object, actually was {}", key, shown(value));
 }
 
-std::string ack_mode(std::string_view key, const json::value& value) {
-  constexpr std::array<std::string_view, 3> kModes{"no-ack", "on-publish", "on-confirm"};
-  if (value.is_string() &&
-      std::find(kModes.begin(), kModes.end(), view(value.get_string())) != kModes.end())
-    return {};
-  return fmt::format(
-      R"({} should be one of [<<"no-ack">>,<<"on-publish">>,<<"on-confirm">>], actually was {})",
-      key, shown(value));
-}
-
 std::string protocol(std::string_view key, const json::value& value) {
   if (value == "amqp091" || value == "amqp10" || value == "local") return {};
   return fmt::format(
       R"({} should be one of [<<"amqp091">>,<<"amqp10">>,<<"local">>], actually was {})", key,
       shown(value));
-}
-
-std::string one_uri(std::string_view key, const json::value& value) {
-  if (!value.is_string()) return fmt::format("{} should be binary or a list of binaries", key);
-  const auto uri = parse_uri(view(value.get_string()));
-  if (uri) return {};
-  return fmt::format("{} is not a valid URI: {}", key, uri.error().text);
-}
-
-std::string uris(std::string_view key, const json::value& value) {
-  const auto* list = value.if_array();
-  if (list == nullptr) return one_uri(key, value);
-  if (list->empty()) return fmt::format("{} names no URI", key);
-  for (const auto& item : *list)
-    if (std::string fault = one_uri(key, item); !fault.empty()) return fault;
-  return {};
 }
 
 std::string delete_after(std::string_view key, const json::value& value) {
@@ -131,77 +42,47 @@ std::string delete_after(std::string_view key, const json::value& value) {
       key, shown(value));
 }
 
-struct Term {
-  std::string_view key;
-  Check check;
-  bool needed{false};
-};
-
-/// RabbitMQ reports unknown keys first, and then the faults of the known keys from last to first.
-template <std::size_t n>
-void check_terms(std::string_view where, const std::array<Term, n>& terms, const json::object& all,
-                 std::vector<std::string>& faults) {
-  std::string unknown;
-  for (const auto& [key, value] : all) {
-    const std::string_view wanted(key);
-    const bool is_known =
-        std::any_of(terms.begin(), terms.end(), [&](const Term& t) { return t.key == wanted; });
-    if (!is_known)
-      unknown += fmt::format("{}{{<<\"{}\">>,{}}}", unknown.empty() ? "" : ",", wanted,
-                             shown(value, wanted));
-  }
-  if (!unknown.empty())
-    faults.push_back(fmt::format("Unrecognised terms [{}] in {}", unknown, where));
-  for (auto term = terms.rbegin(); term != terms.rend(); ++term) {
-    const auto* value = all.if_contains(term->key);
-    std::string fault;
-    if (value != nullptr)
-      fault = term->check(term->key, *value);
-    else if (term->needed)
-      fault = fmt::format("Key \"{}\" not found in {}", term->key, where);
-    if (!fault.empty()) faults.push_back(std::move(fault));
-  }
-}
-
-constexpr std::array kTerms{Term{"reconnect-delay", delay},
-                            Term{"ack-mode", ack_mode},
+constexpr std::array kTerms{Term{"reconnect-delay", checks::delay},
+                            Term{"ack-mode", checks::ack_mode},
                             Term{"src-protocol", protocol},
                             Term{"dest-protocol", protocol},
-                            Term{"src-uri", uris, true},
-                            Term{"src-exchange", name},
-                            Term{"src-exchange-key", name},
-                            Term{"src-queue", name},
+                            Term{"src-uri", checks::uris, true},
+                            Term{"src-exchange", checks::name},
+                            Term{"src-exchange-key", checks::name},
+                            Term{"src-queue", checks::name},
                             Term{"src-queue-args", object},
                             Term{"src-consumer-args", object},
-                            Term{"prefetch-count", prefetch},
-                            Term{"src-prefetch-count", prefetch},
+                            Term{"prefetch-count", checks::prefetch},
+                            Term{"src-prefetch-count", checks::prefetch},
                             Term{"delete-after", delete_after},
                             Term{"src-delete-after", delete_after},
-                            Term{"src-predeclared", boolean},
-                            Term{"dest-uri", uris, true},
-                            Term{"dest-exchange", name},
-                            Term{"dest-exchange-key", name},
-                            Term{"dest-queue", name},
+                            Term{"src-predeclared", checks::boolean},
+                            Term{"dest-uri", checks::uris, true},
+                            Term{"dest-exchange", checks::name},
+                            Term{"dest-exchange-key", checks::name},
+                            Term{"dest-queue", checks::name},
                             Term{"dest-queue-args", object},
-                            Term{"add-forward-headers", boolean},
-                            Term{"add-timestamp-header", boolean},
-                            Term{"dest-add-forward-headers", boolean},
-                            Term{"dest-add-timestamp-header", boolean},
+                            Term{"add-forward-headers", checks::boolean},
+                            Term{"add-timestamp-header", checks::boolean},
+                            Term{"dest-add-forward-headers", checks::boolean},
+                            Term{"dest-add-timestamp-header", checks::boolean},
                             Term{"publish-properties", object},
                             Term{"dest-publish-properties", object},
-                            Term{"dest-predeclared", boolean},
-                            Term{"src-address", text},
-                            Term{"dest-address", text},
+                            Term{"dest-predeclared", checks::boolean},
+                            Term{"src-address", checks::text},
+                            Term{"dest-address", checks::text},
                             Term{"dest-properties", object},
                             Term{"dest-application-properties", object},
                             Term{"dest-message-annotations", object}};
 
 constexpr std::array kProperties{
-    Term{"content_type", name}, Term{"content_encoding", name}, Term{"delivery_mode", number},
-    Term{"priority", number},   Term{"correlation_id", name},   Term{"reply_to", name},
-    Term{"expiration", name},   Term{"message_id", name},       Term{"timestamp", number},
-    Term{"type", name},         Term{"user_id", name},          Term{"app_id", name},
-    Term{"cluster_id", name}};
+    Term{"content_type", checks::name},    Term{"content_encoding", checks::name},
+    Term{"delivery_mode", checks::number}, Term{"priority", checks::number},
+    Term{"correlation_id", checks::name},  Term{"reply_to", checks::name},
+    Term{"expiration", checks::name},      Term{"message_id", checks::name},
+    Term{"timestamp", checks::number},     Term{"type", checks::name},
+    Term{"user_id", checks::name},         Term{"app_id", checks::name},
+    Term{"cluster_id", checks::name}};
 
 bool speaks_amqp10(const json::object& all, std::string_view end) {
   const auto* protocol = all.if_contains(fmt::format("{}-protocol", end));
@@ -267,7 +148,7 @@ void check_local(const json::object& all, std::vector<std::string>& faults) {
     const auto& value = all.at(key);
     const json::array one{value};
     for (const auto& item : value.is_array() ? value.get_array() : one) {
-      const auto uri = parse_uri(view(item.get_string()));
+      const auto uri = parse_uri(item.get_string());
       if (!uri) continue;
       if (*protocol == "local" && !uri->is_here())
         faults.push_back(

@@ -14,7 +14,6 @@ namespace warren::shovel {
 namespace {
 
 constexpr std::size_t kOutputHigh = 1 << 20;  // unsent bytes of the destination
-constexpr std::uint32_t kHeartbeatMax = 3'600;
 
 }  // namespace
 
@@ -44,20 +43,6 @@ void Shovel::connect(End end) {
   host_.connect(end, side(end).uris[side(end).at]);
 }
 
-ClientOptions Shovel::client_options(const Uri& uri) const {
-  ClientOptions out;
-  if (uri.user) out.user = *uri.user;
-  if (uri.password) out.password = *uri.password;
-  if (uri.option("auth_mechanism") == "external") out.mechanism = "EXTERNAL";
-  out.vhost = uri.vhost;
-  out.name = "Shovel " + definition_.name;
-  out.heartbeat_s =
-      uri.is_here()
-          ? 0
-          : static_cast<std::uint16_t>(uri.number("heartbeat", out.heartbeat_s, kHeartbeatMax));
-  return out;
-}
-
 void Shovel::connected(End end, Millis now) {
   now_ = now;
   Side& at = side(end);
@@ -69,7 +54,8 @@ void Shovel::connected(End end, Millis now) {
     at.link = link.get();
     at.endpoint = std::move(link);
   } else {
-    auto client = std::make_unique<Client>(at, client_options(at.uris[at.at]), now);
+    auto client = std::make_unique<Client>(
+        at, client_options(at.uris[at.at], "Shovel " + definition_.name), now);
     at.client = client.get();
     at.endpoint = std::move(client);
   }

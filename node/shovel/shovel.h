@@ -88,7 +88,6 @@ class Shovel {
   void fail_at(End end, const std::string& why);
   void leave();
   void enter(Status::State state, std::string reason);
-  ClientOptions client_options(const Uri& uri) const;
 
   // the topology (shovel_topology.cpp)
   struct Wanted {

@@ -95,7 +95,7 @@ std::uint32_t Uri::number(std::string_view name, std::uint32_t otherwise,
   return read_number(option(name), out) ? std::min(out, most) : otherwise;
 }
 
-Result<Uri> parse_uri(std::string_view text) {
+Result<Uri> parse_uri(std::string_view text, std::string_view default_vhost) {
   const auto parts = split_uri(text);
   if (!parts) return wrong("it has no scheme, such as amqp://");
   std::string scheme(parts->scheme);
@@ -103,6 +103,7 @@ Result<Uri> parse_uri(std::string_view text) {
     if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
   if (scheme != "amqp" && scheme != "amqps") return wrong("the scheme is amqp or amqps");
   Uri uri;
+  uri.vhost = default_vhost;
   uri.tls = scheme == "amqps";
   if (auto ok = read_login(*parts, uri); !ok) return ok.error();
   if (auto ok = read_host(*parts, uri); !ok) return ok.error();

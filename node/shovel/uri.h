@@ -32,7 +32,7 @@ struct Uri {
 
 /// Errors: invalid_argument; the text holds no part of the URI, because a password with an
 /// unescaped character may be in any of them.
-Result<Uri> parse_uri(std::string_view text);
+Result<Uri> parse_uri(std::string_view text, std::string_view default_vhost = "/");
 
 /// Removes the credentials from a text that may be a URI.
 std::string without_login(std::string_view uri);
