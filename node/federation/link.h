@@ -1,0 +1,107 @@
+#pragma once
+// The interface between a federation link and the node that runs it. A link consumes from an
+// upstream broker and publishes to an exchange or queue of this cluster. Both ends are AMQP clients
+// without sockets, and the host carries their bytes. Pure.
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/field_table.h"
+#include "node/federation/upstream.h"
+#include "node/wire/amqp091/output.h"
+
+namespace warren::federation {
+
+enum class End : std::uint8_t { upstream, downstream };
+
+/// The federated exchange or queue. A link declares its counterpart upstream with the same
+/// properties if it is missing there.
+struct Downstream {
+  enum class Kind : std::uint8_t { exchange, queue } kind{Kind::exchange};
+  std::string cluster;  ///< the name of this cluster
+  std::string vhost, name;
+  std::string policy;         ///< appears in the names of the connections
+  std::string exchange_type;  ///< only for an exchange
+  bool durable{true}, auto_delete{false};
+  bool exclusive{false};  ///< only for a queue
+  FieldTable arguments;
+};
+
+/// A binding whose source is the federated exchange. Its destination does not matter upstream.
+struct Binding {
+  std::string key;
+  FieldTable arguments;
+};
+
+struct LinkStatus {
+  /// `starting` applies only to the first attempt. After an `error`, the reason remains until the
+  /// link runs again.
+  enum class State : std::uint8_t { starting, running, error } state{State::starting};
+  std::string reason;
+  std::string warning;         ///< about a setting that the running link could not apply
+  std::uint64_t forwarded{0};  ///< messages published since the link started on this node
+  std::uint64_t refused{0};    ///< messages that the downstream rejected and that were requeued
+  std::size_t pending{0};      ///< published messages that await a confirm
+  bool blocked{false};         ///< the downstream has blocked publishing
+};
+
+/// The services that a link needs from its node. No method calls back synchronously.
+class LinkHost {
+ public:
+  virtual ~LinkHost() = default;
+  /// Connects to the broker at `uri`. The host later calls Link::connected() or Link::failed().
+  virtual void connect(End end, const shovel::Uri& uri) = 0;
+  /// Closes the connection. No more input arrives from that end.
+  virtual void disconnect(End end) = 0;
+  /// The state or the reason has changed.
+  virtual void status_changed() = 0;
+  /// Link::finish() is complete. `problem` is empty, or says why the clean-up failed. The host must
+  /// not destroy the link within this call.
+  virtual void finished(const std::string& problem) = 0;
+};
+
+/// After every call, the host sends the output of both ends and looks at reads().
+/// Owner: the host's thread.
+class Link {
+ public:
+  virtual ~Link() = default;
+
+  virtual void start(Millis now) = 0;
+  /// Disconnects both ends at once. Unacknowledged messages stay upstream, and start() may follow.
+  virtual void stop() = 0;
+  /// Ends the link in order: it stops consuming and acknowledges the messages on their way. With
+  /// `clean_up`, an exchange link then deletes its queue and exchange upstream, and connects for
+  /// that if necessary. LinkHost::finished() follows from a later call, within 10 seconds.
+  virtual void finish(bool clean_up, Millis now) = 0;
+
+  /// An exchange link must know all bindings before start(). Equal bindings are counted.
+  virtual void add_binding(const Binding& binding) = 0;
+  virtual void remove_binding(const Binding& binding) = 0;
+  /// Replaces all bindings. Only the differences are sent upstream.
+  virtual void set_bindings(const std::vector<Binding>& bindings) = 0;
+  /// Tells a queue link whether its queue has a consumer with a priority of at least 0.
+  virtual void set_demand(bool has_consumer) = 0;
+
+  virtual void connected(End end, Millis now) = 0;
+  virtual void failed(End end, const std::string& why, Millis now) = 0;
+  virtual void on_bytes(End end, std::string_view bytes, Millis now) = 0;
+  /// The host calls this about twice a second.
+  virtual void on_tick(Millis now) = 0;
+  /// The bytes to send to that end; null while it is not connected.
+  virtual amqp::Output* output(End end) = 0;
+  /// Whether the host should read from this end. False while the other end cannot accept more.
+  virtual bool reads(End end) const = 0;
+
+  virtual LinkStatus status() const = 0;
+  /// The upstream's URI that is in use, or that was tried last.
+  virtual const shovel::Uri& uri() const = 0;
+};
+
+std::unique_ptr<Link> make_link(LinkHost& host, Upstream upstream, Downstream downstream);
+
+}  // namespace warren::federation
