@@ -13,7 +13,7 @@
 #include "node/app/leader_balancer.h"
 #include "node/app/maintenance.h"
 #include "node/app/queue_placement.h"
-#include "node/bridges/shovels.h"
+#include "node/bridges/bridges.h"
 #include "node/config/plugins.h"
 #include "node/message/properties.h"
 #include "node/net/client_ports.h"
@@ -77,7 +77,7 @@ void App::apply_plugins(const std::vector<std::string>& enabled) {
   follow_flags(*ports_, *broker_);
   if (auto open = ports_->follow_plugins(plugins); !open)
     log_.error(LogArea::general, "plugins: {}", open.error().text);
-  shovels_->configure(identity_.protection.shovels, plugins.contains("rabbitmq_shovel"));
+  bridges_->shovels().configure(identity_.protection.shovels, plugins.contains("rabbitmq_shovel"));
   if (broker_->vhost("/") == nullptr) return;
   const auto propose = [this](metadata::Command command) {
     broker_->apply(command, [this](const Result<void>& result) {
@@ -166,7 +166,7 @@ void App::tick() {
     std::vector<std::shared_ptr<SocketSession>> all;
     for (auto& [key, session] : sockets_->sessions) all.push_back(session);
     for (auto& session : all) session->tick();
-    shovels_->tick();
+    bridges_->tick();
     check_resources();
     ports_->follow_majority(group_->outvoted());
     follow_flags(*ports_, *broker_);
@@ -265,7 +265,7 @@ void App::on_node_down(raft::NodeId peer) {
 
 void App::tick_members() {
   if (!broker_ || down_) return;
-  shovels_->look();
+  bridges_->look();
   queue_groups_->tick();
   const bool in_cluster = broker_->catalogue().members().size() > 1;
   sockets_->after_pause.tick(loop_.steady_ms(), in_cluster);
@@ -287,7 +287,7 @@ void App::stop(std::function<void()> done) {
   broker_->queues().dead_letters().hold_back_all();
   if (group_) queue_groups_->hand_leaders_over();  // so that no peer waits for a timeout
   ports_->close();
-  if (shovels_) shovels_->close();
+  if (bridges_) bridges_->close();
   ports_->send_away("shutdown");
   loop_.want_turn();
 }

@@ -28,11 +28,11 @@ class StoredQueues;
 
 namespace warren::server {
 
+class Bridges;
 class ClientPorts;
 class InitialDefinitions;
 class LeaderBalancer;
 class QueuePlacement;
-class Shovels;
 struct SocketShared;
 
 /// Owner: the loop's thread.
@@ -81,7 +81,7 @@ class App final : public broker::BrokerEnv {
   /// Expires with this app: for work that goes on between turns.
   std::weak_ptr<const void> life() const { return life_; }
   ResourceMonitor& monitor() { return monitor_; }
-  Shovels& shovels() { return *shovels_; }
+  Bridges& bridges() { return *bridges_; }
   /// Reads what is due and raises or clears the alarms.
   void check_resources();
   storage::Store& store() { return storage_.store(); }
@@ -153,7 +153,7 @@ class App final : public broker::BrokerEnv {
   std::unique_ptr<MetadataGroup> group_;
   const std::unique_ptr<LeaderBalancer> leader_balancer_;
   std::unique_ptr<SocketShared> sockets_;
-  std::unique_ptr<Shovels> shovels_;
+  std::unique_ptr<Bridges> bridges_;
   std::unique_ptr<ClientPorts> ports_;
   std::unique_ptr<InitialDefinitions> definitions_;  // only while the app starts
   ResourceMonitor monitor_;

@@ -18,7 +18,7 @@
 #include "node/app/login_backends.h"
 #include "node/app/maintenance.h"
 #include "node/app/queue_placement.h"
-#include "node/bridges/shovels.h"
+#include "node/bridges/bridges.h"
 #include "node/broker/groups_owner.h"
 #include "node/net/client_ports.h"
 #include "node/queues/logs/adopt.h"
@@ -120,7 +120,10 @@ void App::start(std::function<void(Result<void>)> done) {
     return core->vouched_for(now) ? Shovels::Lead::confirmed : Shovels::Lead::unconfirmed;
   };
   const auto slices = [this](std::function<bool()> step) { in_slices("shovels", std::move(step)); };
-  shovels_ = std::make_unique<Shovels>(Shovels::Links{lead, slices}, *sockets_);
+  const FederationLinks::Host federation{
+      [this] { return maintenance_->draining(); },
+      [this](std::function<bool()> step) { in_slices("federation", std::move(step)); }};
+  bridges_ = std::make_unique<Bridges>(Shovels::Links{lead, slices}, federation, *sockets_);
   loop_.on_turn([this] { turn(); });
   if (auto opened = open_group(); !opened) return started(opened);
   group_->boot(
@@ -315,7 +318,7 @@ void App::started(Result<void> result) {
   definitions_.reset();
   if (result && identity_.serves) result = ports_->open();
   if (result) {
-    if (identity_.serves) shovels_->open();
+    if (identity_.serves) bridges_->open(identity_.protection.shovels.tls_options);
     tick();
     return done(std::move(result));
   }

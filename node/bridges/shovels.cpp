@@ -18,11 +18,10 @@ constexpr Millis kSettled = 1'000;
 
 }  // namespace
 
-Shovels::Shovels(Links links, SocketShared& sockets) : links_(std::move(links)), sockets_(sockets) {
-  sockets_.broker.on_parameters([this] { want_review(); });
-}
+Shovels::Shovels(Links links, SocketShared& sockets)
+    : links_(std::move(links)), sockets_(sockets) {}
 
-Shovels::~Shovels() { sockets_.broker.on_parameters({}); }
+Shovels::~Shovels() = default;
 
 void Shovels::configure(const config::ShovelSettings& settings, bool plugin_enabled) {
   static_enabled_ = plugin_enabled;

@@ -45,6 +45,11 @@ class Shovels {
   void look();
   /// Call twice a second.
   void tick();
+  /// Schedules a comparison of the running shovels with the parameters, after they change or this
+  /// member becomes leader.
+  void want_review();
+  /// Whether this member has led for long enough to run the dynamic shovels.
+  bool leads() const { return runs_; }
 
   /// A status row for each shovel that this member runs or is about to start.
   std::vector<boost::json::object> rows() const;
@@ -59,9 +64,6 @@ class Shovels {
   /// Starts one more static shovel, or stops them all. Returns whether others wait for their start.
   bool review_static();
   void end();
-  /// Schedules a comparison of the running shovels with the parameters, after they change or this
-  /// member becomes leader.
-  void want_review();
   void review();
   bool start_next();
   void finished(const Key& key);

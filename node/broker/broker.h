@@ -143,8 +143,8 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   QueueDeleter& queue_deleter() { return queue_deleter_; }
   /// Told when the cluster's nodes or its name changed.
   void on_members(std::function<void()> hook) { members_hook_ = std::move(hook); }
-  /// Told when runtime parameters were set or cleared.
-  void on_parameters(std::function<void()> hook) { parameters_hook_ = std::move(hook); }
+  /// The hook is called after each effect of a change of the catalogue, and must not change the catalogue itself.
+  void on_effect(std::function<void(const metadata::Effect&)> hook) { effect_hook_ = std::move(hook); }
   /// Start-up: until bring_up(), commands and catalogues are taken without effects.
   void begin_boot() { booting_ = true; }
   /// Makes everything that the catalogue holds; the env recovers the logs of queues.
@@ -312,7 +312,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   ClientTable clients_{*this};
   FlowControl flow_{*this};
   std::function<void()> members_hook_;
-  std::function<void()> parameters_hook_;
+  std::function<void(const metadata::Effect&)> effect_hook_;
   HolderId next_holder_{1};
   std::uint64_t epoch_{1};
   std::uint64_t policy_epoch_{1};

@@ -60,6 +60,7 @@ void Broker::bring_up() {
 void Broker::carry_out(const std::vector<metadata::Effect>& effects, bool tell) {
   for (const auto& effect : effects) {
     std::visit([this](const auto& e) { on(e); }, effect);
+    if (effect_hook_) effect_hook_(effect);
     if (tell) events_.of_effect(effect, true);
   }
 }
@@ -78,7 +79,6 @@ void Broker::on(const metadata::VhostPut& effect) {
 void Broker::on(const metadata::VhostDeleted& effect) {
   clients_.vhost_deleted(effect.name);
   vhosts_.erase(effect.name);
-  if (parameters_hook_) parameters_hook_();  // those of the vhost are gone
 }
 
 void Broker::on(const metadata::ExchangePut& effect) {
@@ -185,9 +185,7 @@ void Broker::on(const metadata::UserChanged& effect) {
   clients_.user_changed(effect.name);
 }
 
-void Broker::on(const metadata::ParametersChanged&) {
-  if (parameters_hook_) parameters_hook_();
-}
+void Broker::on(const metadata::ParametersChanged&) {}
 
 void Broker::on(const metadata::MembersChanged&) {
   if (!catalogue_.cluster().name.empty()) options_.cluster_name = catalogue_.cluster().name;

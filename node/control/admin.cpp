@@ -13,6 +13,7 @@
 #include "node/control/await_leaders.h"
 #include "node/control/backup/admin_backup.h"
 #include "node/control/cluster_listing.h"
+#include "node/control/federation/admin_federation.h"
 #include "node/control/standby/admin_standby.h"
 
 namespace warren::server {
@@ -90,6 +91,7 @@ const AdminTable& admin_methods() {
     add_message_methods(all);
     add_contents_methods(all);
     add_shovel_methods(all);
+    add_federation_methods(all);
     add_backup_methods(all);
     add_mqtt_state_methods(all);
     add_stream_client_methods(all);

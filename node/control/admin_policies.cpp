@@ -4,6 +4,7 @@
 #include "cluster/transport/calls/packed_text.h"
 #include "node/broker/attribution.h"
 #include "node/broker/definitions/definitions.h"
+#include "node/broker/definitions/federation_checks.h"
 #include "node/broker/policies/policy_definition.h"
 #include "node/broker/definitions/without_effect.h"
 #include "node/control/admin.h"
@@ -69,6 +70,8 @@ void set_policy(AdminCall& call) {
   policy.priority = call.number("priority", 0);
   policy.is_operator = is_operator;
   if (auto valid = broker::validate_policy(policy); !valid)
+    return call.sink->fail(valid.error().code, valid.error().text);
+  if (auto valid = broker::check_upstream_pattern(policy); !valid)
     return call.sink->fail(valid.error().code, valid.error().text);
   apply(call, metadata::PutPolicy{std::move(policy)});
 }

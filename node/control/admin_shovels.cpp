@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "node/bridges/shovels.h"
+#include "node/bridges/bridges.h"
 #include "node/broker/attribution.h"
 #include "node/control/admin.h"
 #include "node/control/row_mergers.h"
@@ -20,7 +20,7 @@ std::string not_found(const AdminCall& call) {
 }
 
 void list_shovels(AdminCall& call) {
-  for (json::object& row : call.app->shovels().rows()) {
+  for (json::object& row : call.app->bridges().shovels().rows()) {
     row["node"] = call.node.settings().node_name;
     if (!call.sink->row(row)) return;
   }
@@ -34,7 +34,7 @@ void list_shovels(AdminCall& call) {
 
 /// The metadata leader runs the dynamic shovels, so the call is passed to it.
 void restart_shovel(AdminCall& call) {
-  if (call.app->shovels().restart(call.vhost(), call.text("name")))
+  if (call.app->bridges().shovels().restart(call.vhost(), call.text("name")))
     return call.sink->done(json::object{});
   const auto leader = call.app->group()->leader();
   const std::string name = call.app->member_name(leader.value);

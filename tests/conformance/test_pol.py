@@ -484,16 +484,17 @@ def test_POL_10_unknown_component(env):
 
 @case(oracle=False, reason="3.10 without the plugins refuses these")
 def test_TRU_3_what_has_no_effect_is_said(env):
-    """Upstreams are refused; an import keeps them, and policies for later releases are kept, with a warning."""
-    v, kind = env.vhost(), "federation-upstream"
+    """The former component `federation` is refused; an import keeps it, and policies for later releases are kept, with a warning."""
+    v, kind = env.vhost(), "federation"
     refused = env.ctl("set_parameter", "-p", v, kind, "s", '{"uri": "amqp://"}', check=False)
     assert refused.rc != 0, refused
-    has(refused.err, "nothing is federated")
+    has(refused.err, "has no effect in this release")
     path = env.node.folder / f"{v}.json"
     path.write_text(json.dumps({"parameters": [{"vhost": v, "component": kind, "name": "s", "value": {}}]}))
     has(env.ctl("import_definitions", path).err, f"{kind} 's' is kept without effect")
     eq([r["name"] for r in env.rows("list_parameters", vhost=v)], ["s"])
-    has(env.ctl("set_policy", "-p", v, "p", ".*", '{"federation-upstream": "u"}').err, "federation-upstream has no effect")
+    has(env.ctl("set_policy", "-p", v, "p", ".*", '{"consumer-disconnected-timeout": 1}').err,
+        "consumer-disconnected-timeout has no effect")
     eq(env.ctl("set_policy", "-p", v, "p", ".*", '{"max-length": 5}').err, "")
 
 

@@ -2,11 +2,13 @@
 
 #include "node/access/access.h"
 #include "node/broker/definitions/definitions.h"
+#include "node/broker/definitions/federation_checks.h"
 #include "node/broker/definitions/without_effect.h"
 #include "node/shovel/definition.h"
 
 #include <boost/json/serialize.hpp>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 namespace warren::broker {
 
@@ -78,8 +80,14 @@ Result<metadata::Command> make_put_parameter(const metadata::Catalogue& catalogu
     if (!read) return read.error();
   }
   if (parameter.component == shovel::kComponent) return metadata::Command(metadata::PutParameter{parameter});
+  const bool federates = is_federation_component(parameter.component);
+  if (federates && unknown == UnknownComponents::refuse) {
+    const auto faults = federation_faults(parameter, *value);
+    if (faults.empty()) return metadata::Command(metadata::PutParameter{parameter});
+    return make_error(Errc::invalid_argument, fmt::format("Validation failed\n\n{}", fmt::join(faults, "\n")));
+  }
   const std::string_view missing = missing_for(parameter.component);
-  const bool is_known = !missing.empty();
+  const bool is_known = federates || !missing.empty();
   if (!is_known && unknown == UnknownComponents::refuse)
     return make_error(Errc::invalid_argument,
                       fmt::format("component {} not found", parameter.component));

@@ -5,6 +5,7 @@
 
 #include <utility>
 
+#include "node/broker/definitions/federation_checks.h"
 #include "node/broker/definitions/json_values.h"
 #include "node/broker/policies/policy_definition.h"
 #include "node/shovel/definition.h"
@@ -16,9 +17,7 @@ namespace {
 constexpr std::size_t kLinesMax = 20;
 
 constexpr std::pair<std::string_view, std::string_view> kComponents[] = {
-    {"federation-upstream", "nothing is federated"},
-    {"federation-upstream-set", "nothing is federated"},
-    {"federation", "nothing is federated"},
+    {"federation", "links identify themselves by the cluster's name"},
 };
 
 /// Other brokers' definitions may have shovels that cannot run here.
@@ -30,7 +29,17 @@ std::string line_about_shovel(const metadata::ParameterDef& parameter) {
   return fmt::format("shovel '{}' cannot run: {}", parameter.name, fmt::join(faults, "; "));
 }
 
+std::string line_about_upstream(const metadata::ParameterDef& parameter) {
+  const auto value = parse_json(parameter.value);
+  if (!value) return {};
+  const auto faults = federation_faults(parameter, *value);
+  if (faults.empty()) return {};
+  return fmt::format("{} '{}' cannot be used: {}", parameter.component, parameter.name,
+                     fmt::join(faults, "; "));
+}
+
 std::string line_about(const metadata::ParameterDef& parameter) {
+  if (is_federation_component(parameter.component)) return line_about_upstream(parameter);
   if (parameter.component == shovel::kComponent) return line_about_shovel(parameter);
   const std::string_view why = missing_for(parameter.component);
   if (why.empty()) return {};
@@ -70,7 +79,7 @@ std::string line_about(const metadata::PolicyDef& policy) {
   std::vector<std::string> lines;
   for (const auto& entry : *definition) {
     const std::string_view key(entry.key());
-    if (key.starts_with("federation-upstream") || key == "consumer-disconnected-timeout" ||
+    if (key == "consumer-disconnected-timeout" ||
         (key == "x-message-deduplication" && policy.apply_to == "exchanges"))
       keys.push_back(key);
     if (key == "confirm-after" && entry.value().is_string())
@@ -80,6 +89,8 @@ std::string line_about(const metadata::PolicyDef& policy) {
   if (!keys.empty())
     lines.push_back(fmt::format("{} {} no effect in this release", fmt::join(keys, ", "),
                                 keys.size() == 1 ? "has" : "have"));
+  if (const auto valid = check_upstream_pattern(policy); !valid)
+    lines.push_back(valid.error().text);
   if (std::string line = line_about_queue_types(policy, *definition); !line.empty())
     lines.push_back(std::move(line));
   if (lines.empty()) return {};

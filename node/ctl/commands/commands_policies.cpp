@@ -9,6 +9,9 @@ namespace {
 constexpr unsigned kBoth = kCtl | kDiagnostics;
 constexpr std::string_view kPolicyColumns =
     "vhost name pattern apply-to definition priority=number";
+constexpr std::string_view kFederationColumns =
+    "vhost type=atom exchange queue upstream upstream_exchange upstream_queue status=atom error "
+    "uri id forwarded=number pending=number last_changed node=atom warning";
 constexpr std::string_view kShovelColumns =
     "name vhost type=atom state=atom termination_reason source source_protocol source_queue "
     "source_exchange source_exchange_key destination destination_protocol destination_queue "
@@ -205,6 +208,22 @@ const Command kTable[] = {
      .arguments = "name",
      .flags = kApp | kVhost | kCheck,
      .banner = "Deleting shovel {name} in vhost {vhost}"},
+    {.name = "federation_status",
+     .scopes = kBoth,
+     .group = Group::parameters,
+     .summary = "Lists the cluster's federation links, with the reason if a link does not run",
+     .options = "only-down!",
+     .flags = kApp | kRows | kFixed,
+     .banner = "Listing federation links on node {node}...",
+     .columns = kFederationColumns,
+     .default_columns = kFederationColumns,
+     .method = "list_federation_links"},
+    {.name = "restart_federation_link",
+     .group = Group::parameters,
+     .summary = "Makes a federation link connect again",
+     .arguments = "link_id",
+     .flags = kApp | kCheck,
+     .banner = "Restarting federation link {link_id} on node {node}"},
     {.name = "list_retained_messages",
      .scopes = kBoth,
      .group = Group::observe,

@@ -6,6 +6,7 @@
 #include "node/control/admin.h"
 #include "node/control/admin_values.h"
 #include "node/control/audited_call.h"
+#include "node/http/handlers/federation.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/protocol/session.h"
 #include "node/http/server/call.h"
@@ -138,6 +139,7 @@ void put_parameter(const CallRef& call) {
                                           {call->at("vhost"), "shovel", call->at("name"), json::serialize(body["value"])});
         !may)
       return call->fail(may.error());
+  if (call->at("component") == "federation-upstream" && !may_set_upstream(call, body["value"])) return;
   const bool existed = has_parameter(call);
   call->run("set_parameter",
             {{"vhost", call->at("vhost")}, {"component", call->at("component")}, {"name", call->at("name")},

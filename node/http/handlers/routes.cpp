@@ -2,6 +2,7 @@
 
 #include "node/http/server/routes.h"
 
+#include "node/http/handlers/federation.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/handlers/stream_clients.h"
 
@@ -202,6 +203,13 @@ const std::vector<Route>& all_routes() {
       {"GET", "/shovels/vhost/:vhost/:name", kMonitors, get_shovel},
       {"DELETE", "/shovels/vhost/:vhost/:name", kPolicies, delete_shovel},
       {"DELETE", "/shovels/vhost/:vhost/:name/restart", kMonitors, restart_shovel},
+      {"GET", "/federation-links", kMonitors, list_federation_links},
+      {"GET", "/federation-links/state/down", kMonitors, list_failed_federation_links},
+      {"GET", "/federation-links/:vhost", kMonitors, list_federation_links},
+      {"GET", "/federation-links/:vhost/state/down", kMonitors, list_failed_federation_links},
+      {"GET", "/federation-links/vhost/:vhost/:id/:node", kMonitors, get_federation_link},
+      {"DELETE", "/federation-links/vhost/:vhost/:id/:node/restart", kPolicies,
+       restart_federation_link},
       {"GET", "/parameters", kPolicies, list_parameters},
       {"GET", "/parameters/:component", kPolicies, list_parameters},
       {"GET", "/parameters/:component/:vhost", kPolicies, list_parameters},

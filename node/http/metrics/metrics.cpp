@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/json.hpp>
 
+#include "node/bridges/bridges.h"
 #include "node/control/admin.h"
 #include "node/http/lists/rows.h"
 #include "node/http/metrics/metrics_node.h"
@@ -79,6 +80,15 @@ void put_shovel_states(MetricsText& text, server::Node& node) {
   }
 }
 
+void put_federation_links(MetricsText& text, server::Node& node) {
+  using State = server::FederationState;
+  const auto& counts = node.app()->bridges().federation().counts();
+  text.family("rabbitmq_federation_links", Metric::gauge, "Federation links on this node");
+  for (const State state : {State::starting, State::running, State::error})
+    text.series(labels({{"status", server::federation_state_name(state)}}),
+                static_cast<double>(counts[static_cast<std::size_t>(state)]));
+}
+
 void memory_breakdown(server::Node& node, const std::function<void(Response)>& answer) {
   auto call = std::make_shared<Call>(node, Request{}, answer);
   call->ask(node.settings().node_name, "memory_breakdown",
@@ -121,10 +131,12 @@ void handle_metrics(server::Node& node, const Request& request,
     put_all_sums(text, node);
     put_object_sums(text, node);
     put_shovel_states(text, node);
+    put_federation_links(text, node);
   } else if (which == "per-object") {
     put_identity(text, node, "per-object");
     put_common(text, node);
     put_shovel_states(text, node);
+    put_federation_links(text, node);
     with_objects(response, node, {});
   } else if (which == "detailed") {
     detailed(response, node, request);

@@ -6,7 +6,7 @@
 #include <chrono>
 
 #include "cluster/transport/calls/call_args.h"
-#include "node/bridges/shovels.h"
+#include "node/bridges/bridges.h"
 #include "node/net/client_ports.h"
 #include "node/runtime/node.h"
 #include "node/standby/service/link_socket.h"
@@ -202,7 +202,7 @@ json::object NodeSite::describe(bool count) {
     });
   };
   if (site().passive() && has_clients()) {
-    app_.shovels().tick();
+    app_.bridges().tick();
     app_.ports().send_away(metadata::site_refusal(site()));
   }
   json::array suspects;

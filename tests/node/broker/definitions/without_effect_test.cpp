@@ -25,10 +25,11 @@ TEST(WithoutEffect, NamesTheKeysOfAPolicyThatDoNothing) {
   const std::vector<metadata::Command> commands{
       policy(R"({"max-length":5})"),
       policy(R"({"max-length":5,"federation-upstream":"up"})"),
+      policy(R"({"max-length":5,"consumer-disconnected-timeout":1000})"),
       policy(R"({"max-length":5,"delayed-retry-min":1000})"),
   };
   EXPECT_EQ(without_effect(commands),
-            Lines{"policy 'p': federation-upstream has no effect in this release"});
+            Lines{"policy 'p': consumer-disconnected-timeout has no effect in this release"});
 }
 
 TEST(WithoutEffect, SaysWhatAWeakerConfirmMeans) {
@@ -46,8 +47,7 @@ TEST(WithoutEffect, NamesUpstreamsAndShovelsThatCannotRun) {
   EXPECT_EQ(without_effect(commands),
             (Lines{"shovel 'mine' cannot run: Must specify 'src-exchange' or 'src-queue'; Key "
                    "\"dest-uri\" not found in mine; Key \"src-uri\" not found in mine",
-                   "federation-upstream 'mine' is kept without effect: in this release nothing is "
-                   "federated"}));
+                   "federation-upstream 'mine' cannot be used: Key \"uri\" not found in mine"}));
 }
 
 TEST(WithoutEffect, OfManyItCountsTheRest) {

@@ -1,0 +1,44 @@
+#include "node/bridges/bridges.h"
+
+#include <utility>
+#include <variant>
+
+namespace warren::server {
+
+Bridges::Bridges(Shovels::Links shovel_host, FederationLinks::Host federation_host,
+                 SocketShared& sockets)
+    : broker_(sockets.broker),
+      shovels_(std::move(shovel_host), sockets),
+      federation_(std::move(federation_host), sockets) {
+  broker_.on_effect([this](const metadata::Effect& effect) {
+    if (std::holds_alternative<metadata::ParametersChanged>(effect) ||
+        std::holds_alternative<metadata::VhostDeleted>(effect))
+      shovels_.want_review();
+    federation_.note(effect);
+  });
+}
+
+Bridges::~Bridges() { broker_.on_effect({}); }
+
+void Bridges::open(const TlsDefaults& tls) {
+  shovels_.open();
+  federation_.open(tls);
+}
+
+void Bridges::close() {
+  federation_.close();
+  shovels_.close();
+}
+
+void Bridges::look() {
+  shovels_.look();
+  federation_.set_leader(shovels_.leads());
+}
+
+void Bridges::tick() {
+  shovels_.tick();
+  federation_.set_leader(shovels_.leads());
+  federation_.tick();
+}
+
+}  // namespace warren::server

@@ -1,0 +1,36 @@
+#pragma once
+// The shovels and federation links of this node, which start, stop and follow the catalogue
+// together.
+
+#include "node/bridges/federation_links.h"
+#include "node/bridges/shovels.h"
+
+namespace warren::server {
+
+/// Owner: the app, on the loop's thread.
+class Bridges {
+ public:
+  Bridges(Shovels::Links shovel_host, FederationLinks::Host federation_host, SocketShared& sockets);
+  ~Bridges();
+  Bridges(const Bridges&) = delete;
+  Bridges& operator=(const Bridges&) = delete;
+
+  /// Allows shovels and links to run from now until close(). `tls` has the default options of the
+  /// amqps URIs of upstreams.
+  void open(const TlsDefaults& tls);
+  void close();
+  /// Checks whether this member leads. Called about 20 times a second in a cluster.
+  void look();
+  /// Call twice a second.
+  void tick();
+
+  Shovels& shovels() { return shovels_; }
+  FederationLinks& federation() { return federation_; }
+
+ private:
+  broker::Broker& broker_;
+  Shovels shovels_;
+  FederationLinks federation_;
+};
+
+}  // namespace warren::server

@@ -1,0 +1,172 @@
+#include "node/bridges/object_links.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "node/net/socket_session.h"
+#include "node/queues/queue/served_queue.h"
+
+namespace warren::server {
+
+namespace {
+
+/// One consumer may have replaced another, so the priorities are examined again after this time.
+constexpr Millis kExamineConsumersAgain = 1'000;
+/// A queue with more consumers is assumed to have one that is not a federation link.
+constexpr std::uint64_t kExaminedConsumersMax = 256;
+
+/// Returns nothing if the object has been deleted.
+std::optional<federation::Downstream> describe_downstream(const broker::Broker& broker,
+                                                          const FederatedName& name) {
+  federation::Downstream out;
+  out.cluster = broker.options().cluster_name;
+  out.vhost = name.vhost;
+  out.name = name.name;
+  if (name.is_queue) {
+    const auto* queue = broker.catalogue().find_queue(name.vhost, name.name);
+    if (queue == nullptr) return std::nullopt;
+    out.kind = federation::Downstream::Kind::queue;
+    out.durable = queue->durable;
+    out.auto_delete = queue->auto_delete;
+    out.exclusive = queue->exclusive;
+    out.arguments = queue->arguments;
+    if (queue->type != metadata::QueueType::classic)
+      out.arguments.set("x-queue-type",
+                        FieldValue(std::string(metadata::queue_type_name(queue->type))));
+    return out;
+  }
+  const auto* exchange = broker.catalogue().find_exchange(name.vhost, name.name);
+  if (exchange == nullptr) return std::nullopt;
+  out.exchange_type = exchange->type;
+  out.durable = exchange->durable;
+  out.auto_delete = exchange->auto_delete;
+  out.arguments = exchange->arguments;
+  return out;
+}
+
+bool same_downstream(const federation::Downstream& a, const federation::Downstream& b) {
+  return std::tie(a.cluster, a.exchange_type, a.durable, a.auto_delete, a.exclusive, a.arguments) ==
+         std::tie(b.cluster, b.exchange_type, b.durable, b.auto_delete, b.exclusive, b.arguments);
+}
+
+/// Whether both upstreams lead to the same exchange or queue of the same broker.
+bool same_source(const FederatedName& object, const SelectedUpstream& one,
+                 const SelectedUpstream& other) {
+  const auto &a = one.settings(), &b = other.settings();
+  if (!a || !b || upstream_object_name(object, *a) != upstream_object_name(object, *b))
+    return false;
+  return std::ranges::find_first_of(a->uris, b->uris, [](const auto& x, const auto& y) {
+           return x.host == y.host && x.vhost == y.vhost && (x.port == y.port || x.tls != y.tls);
+         }) != a->uris.end();
+}
+
+}  // namespace
+
+ObjectLinks::ObjectLinks(SocketShared& shared, FederatedName name, FederationCounts& counts,
+                         std::function<void()> want_review)
+    : shared_(shared),
+      name_(std::move(name)),
+      counts_(counts),
+      want_review_(std::move(want_review)) {}
+
+bool ObjectLinks::review(const FederatedObject* planned, bool here) {
+  std::erase_if(ending_, [](const auto& run) { return run->over(); });
+  const auto described = describe_downstream(shared_.broker, name_);
+  if (!described) planned = nullptr;
+  federation::Downstream downstream = described.value_or(federation::Downstream());
+  active_ = planned != nullptr && here;
+
+  for (auto at = runs_.begin(); at != runs_.end(); ++at) {
+    const FederationRun::Definition& running = at->second->definition();
+    const SelectedUpstream* wanted = nullptr;
+    if (planned != nullptr)
+      if (const auto found = planned->selection->upstreams.find(at->first);
+          found != planned->selection->upstreams.end())
+        wanted = found->second.get();
+    if (active_ && wanted != nullptr && *wanted == *running.upstream &&
+        same_downstream(downstream, running.downstream))
+      continue;
+    FederationRun& run = *ending_.emplace_back(std::move(at->second));
+    runs_.erase(at);
+    if (wanted == nullptr) run.emit("federation.link.removed");
+    run.finish(needs_clean_up(run, planned, downstream));
+    return true;
+  }
+  if (planned == nullptr || !here) return false;
+
+  downstream.policy = planned->selection->policy;
+  for (const auto& [key, upstream] : planned->selection->upstreams) {
+    FederationRun* run = find(key);
+    if (run == nullptr && !is_ending(*upstream)) {
+      auto made = std::make_unique<FederationRun>(
+          shared_, FederationRun::Definition{name_, key, upstream, downstream}, counts_,
+          want_review_);
+      run = runs_.emplace(key, std::move(made)).first->second.get();
+      if (name_.is_queue) run->set_demand(demand_);
+    }
+    if (run == nullptr || !run->prepares()) continue;
+    run->prepare();
+    return true;
+  }
+  return false;
+}
+
+/// The upstream queue stays, with its messages, if a planned link can go on with it.
+bool ObjectLinks::needs_clean_up(const FederationRun& run, const FederatedObject* planned,
+                                 const federation::Downstream& downstream) const {
+  const FederationRun::Definition& old = run.definition();
+  if (planned == nullptr || downstream.cluster != old.downstream.cluster) return true;
+  return std::ranges::none_of(planned->selection->upstreams, [&](const auto& entry) {
+    const SelectedUpstream& next = *entry.second;
+    // Invalid settings, which only an import can bring, will probably be corrected.
+    if (!next.settings()) return entry.first == old.key;
+    return same_source(name_, next, *old.upstream);
+  });
+}
+
+bool ObjectLinks::is_ending(const SelectedUpstream& upstream) const {
+  return std::ranges::any_of(ending_, [&](const auto& run) {
+    return same_source(name_, upstream, *run->definition().upstream);
+  });
+}
+
+/// The consumers of other links have a negative priority and do not count. Otherwise two queues
+/// that federate each other would pass their messages back and forth.
+std::size_t ObjectLinks::follow_consumers(const broker::ServedQueue& queue) {
+  const std::uint64_t count = queue.depth().consumers;
+  const Millis now = shared_.loop.steady_ms();
+  if (count == consumers_ && now - examined_ms_ < kExamineConsumersAgain) return 0;
+  consumers_ = count;
+  examined_ms_ = now;
+  const bool examines = count > 0 && count <= kExaminedConsumersMax;
+  const bool demand =
+      !examines ? count > 0 : std::ranges::any_of(queue.consumers(), [](const auto& consumer) {
+        return consumer.active && consumer.spec.priority >= 0;
+      });
+  if (std::exchange(demand_, demand) != demand)
+    for (const auto& [key, run] : runs_) run->set_demand(demand);
+  return examines ? count : 0;
+}
+
+void ObjectLinks::binding_changed(const metadata::BindingDef& binding, bool added) {
+  for (const auto& [key, run] : runs_) run->binding_changed(binding, added);
+}
+
+void ObjectLinks::tick() {
+  for (const auto& [key, run] : runs_) run->tick();
+  for (const auto& run : ending_) run->tick();
+}
+
+FederationRun* ObjectLinks::find(const std::string& key) const {
+  const auto found = runs_.find(key);
+  return found == runs_.end() ? nullptr : found->second.get();
+}
+
+FederationRun* ObjectLinks::find_by_id(const std::string& id) const {
+  for (const auto& [key, run] : runs_)
+    if (run->id() == id) return run.get();
+  return nullptr;
+}
+
+}  // namespace warren::server

@@ -1,0 +1,68 @@
+#include "node/http/handlers/federation.h"
+
+#include <fmt/format.h>
+
+#include "node/federation/upstream.h"
+#include "node/http/lists/rows.h"
+#include "node/http/server/call.h"
+
+namespace warren::http {
+
+namespace json = boost::json;
+
+namespace {
+
+/// Returns nothing if the path or the user's permissions exclude the link.
+std::optional<json::object> shown_link(Call& call, const json::object& row) {
+  const std::string wanted = call.at("vhost"), vhost(text_at(row, "vhost"));
+  if ((!wanted.empty() && vhost != wanted) || !call.sees(vhost)) return std::nullopt;
+  json::object out;
+  for (const auto& [key, value] : row) out[key == "last_changed" ? "timestamp" : key] = value;
+  return out;
+}
+
+void list_links(const CallRef& call, bool only_down) {
+  json::object args;
+  args["only_down"] = only_down;
+  call->list({"list_federation_links", args},
+             [call](const json::object& row) { return shown_link(*call, row); });
+}
+
+}  // namespace
+
+void list_federation_links(const CallRef& call) { list_links(call, false); }
+
+void list_failed_federation_links(const CallRef& call) { list_links(call, true); }
+
+/// The node in the path is ignored here and in a restart, because the link may have moved.
+void get_federation_link(const CallRef& call) {
+  const auto found = std::make_shared<std::optional<json::object>>();
+  call->each(
+      {"list_federation_links", {}},
+      [call, found](const json::object& row) {
+        if (text_at(row, "id") == call->at("id")) *found = shown_link(*call, row);
+      },
+      [call, found] { *found ? call->ok(**found) : call->not_found(); });
+}
+
+void restart_federation_link(const CallRef& call) {
+  call->run("restart_federation_link",
+            {{"link_id", call->at("id")}, {"in_vhost", call->at("vhost")}},
+            [call] { call->no_content(); });
+}
+
+bool may_set_upstream(const CallRef& call, const json::value& value) {
+  const std::string vhost = call->at("vhost");
+  const auto upstream = federation::read_upstream(call->at("name"), value, {vhost});
+  if (!upstream) return true;  // set_parameter refuses it and names the faults
+  for (const shovel::Uri& uri : upstream->uris) {
+    if (!uri.is_here() || call->sees(uri.vhost)) continue;
+    call->fail(400, "bad_request",
+               fmt::format("Validation failed\n\nuser \"{}\" may not connect to vhost \"{}\"",
+                           call->user.name, uri.vhost));
+    return false;
+  }
+  return true;
+}
+
+}  // namespace warren::http
