@@ -46,6 +46,7 @@ class FakeServer {
       in_.erase(0, 8);
       amqp::ConnectionStart start;
       start.mechanisms.text = mechanisms;
+      start.server_properties.pairs = server_properties;
       say(0, start);
     }
     while (in_.size() >= amqp::kFrameOverhead) {
@@ -85,13 +86,16 @@ class FakeServer {
   std::vector<std::string> acks;  ///< "3", "3+" for all up to it, "-3" for one that goes back
   std::uint16_t prefetch{0};
   bool no_ack{false};
+  std::string server_properties;  ///< encoded
+  /// Sees each method first, and returns true if it has handled it.
+  std::function<bool(amqp::MethodId, std::string_view arguments)> intercept;
 
- private:
   template <class Method>
   void say(std::uint16_t channel, const Method& method) {
     out_ += amqp::encode_frame(channel, method);
   }
 
+ private:
   void on_frame(std::uint8_t type, std::string_view payload) {
     if (type == amqp::kFrameHeader) {
       left_ = load_be<std::uint64_t>(payload.data() + 4);
@@ -108,6 +112,7 @@ class FakeServer {
 
   void on_method(amqp::MethodId id, std::string_view arguments) {
     using namespace amqp;
+    if (intercept && intercept(id, arguments)) return;
     switch (id) {
       case ConnectionStartOk::kId: {
         ConnectionStartOk ok;

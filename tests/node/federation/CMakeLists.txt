@@ -1,0 +1,1 @@
+warren_test(federation_test DEPS warren_federation)
