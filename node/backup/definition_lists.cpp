@@ -31,7 +31,8 @@ void drop_unused_users(json::value& document) {
 
 json::array take_shovels(json::value& document) {
   return keep_in_list(document, "parameters", [](const json::value& parameter) {
-    return text_field(parameter, "component") != "shovel";
+    const std::string component = text_field(parameter, "component");
+    return component != "shovel" && component != "federation-upstream";
   });
 }
 

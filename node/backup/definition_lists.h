@@ -26,7 +26,8 @@ boost::json::array keep_in_list(boost::json::value& document, std::string_view l
 /// Removes the users that have no permissions in the document.
 void drop_unused_users(boost::json::value& document);
 
-/// Removes the parameters that define shovels, and returns them.
+/// Removes the parameters that start to move messages, and returns them. These are the shovels and
+/// the federation upstreams.
 boost::json::array take_shovels(boost::json::value& document);
 
 }  // namespace warren::backup

@@ -226,8 +226,8 @@ Result<> Restore::preview() {
   }
   if (total > listed.size()) out << fmt::format("  and {} more\n", total - listed.size());
   for (const json::value& shovel : plan_.shovels)
-    out << fmt::format("  start shovel '{}' in vhost '{}'\n", backup::text_field(shovel, "name"),
-                       backup::text_field(shovel, "vhost"));
+    out << fmt::format("  start {} '{}' in vhost '{}'\n", backup::text_field(shovel, "component"),
+                       backup::text_field(shovel, "name"), backup::text_field(shovel, "vhost"));
   if (!plan_.mqtt_state.empty())
     out << fmt::format("MQTT sessions and retained messages: {}\n", plan_.mqtt_state.size());
   out << "Dry run: nothing was done.\n" << std::flush;

@@ -54,6 +54,16 @@ TEST(RestorePlan, BAK_4_ACompleteRestoreHasEverythingAndShovelsLast) {
   EXPECT_THAT(planned({}, kLiveShop), testing::Not(testing::Contains("parameters shop/out")));
 }
 
+TEST(RestorePlan, BAK_4_FederationStartsAfterTheMessagesAreLoaded) {
+  BackupSummary backup = shop_backup();
+  const json::value upstream =
+      parse_object(R"({"vhost": "shop", "component": "federation-upstream", "name": "origin"})");
+  backup.definitions.at("parameters").as_array().emplace_back(upstream);
+  const RestorePlan plan = plan_restore(backup, {}, parse_object(kLiveShop)).value();
+  EXPECT_EQ(plan.shovels.back(), upstream);
+  EXPECT_TRUE(list_field(plan.definitions, "parameters").empty());
+}
+
 TEST(RestorePlan, BAK_4_OneQueueChangesNothingElseInALiveVhost) {
   EXPECT_THAT(planned({.queue = "orders"}, kLiveShop),
               ElementsAre("queues shop/orders", "exchanges shop/in", "bindings shop/"));
