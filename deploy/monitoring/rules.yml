@@ -50,6 +50,11 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations: {summary: "{{ $value }} shovels do not run: rabbitmqctl shovel_status says which and why"}
+      - alert: FederationLinkDown
+        expr: sum(rabbitmq_federation_links{status=~"error|starting"}) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $value }} federation links do not run: rabbitmqctl federation_status says which and why"}
       - alert: QueuesOnOneDisc
         expr: sum(warren_queues_on_one_disc) > 0
         for: 5m

@@ -96,7 +96,7 @@ of a running node and where it came from. The [settings without effect](#setting
    in a file, which overrides `RABBITMQ_NODE_PORT`.
 
 An unknown key, a value out of range, or two values that contradict each other stop the start; the message names the file, the line and
-the nearest key. Keys of plugins that are not part of this server (`stream.*`, `federation.*`, …) are accepted with a warning.
+the nearest key. Keys of plugins that are not part of this server (`tracing.*`, `trust_store.*`, …) are accepted with a warning.
 A setting that asks for encryption, an address, a login check or a denial either works or stops the start; see
 [protective settings](protective-settings.md). [Erlang terms and arguments](erlang-settings.md) describes `advanced.config` and the variables
 that hold arguments for Erlang.

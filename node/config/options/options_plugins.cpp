@@ -244,7 +244,7 @@ const std::vector<ForeignPrefix>& foreign_prefixes() {
       {"management_agent.", "parts of the management plugin"},
       {"prometheus.", "parts of the metrics plugin"},
       {"shovel.", "parts of the shovel plugin"},
-      {"federation.", "federation"},
+      {"federation.", "parts of the federation plugins"},
       {"trust_store.", "the trust store"},
       {"tracing.", "the tracing plugin"},
       {"consistent_hash_exchange.", "the consistent hash exchange"},
