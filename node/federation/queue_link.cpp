@@ -66,7 +66,7 @@ bool QueueLink::is_sample_due() const {
   if (!has_consumer_ || downstream_.exclusive) return false;
   const std::uint64_t unseen = forwarded() - sampled_forwarded_;
   if (!has_sample_ || unseen >= upstream_.prefetch) return true;
-  return (unseen > 0 || !has_room_) && now() - sampled_at_ >= kSamplePeriod;
+  return (unseen > 0 || sampled_ready_ > 0) && now() - sampled_at_ >= kSamplePeriod;
 }
 
 void QueueLink::sample_backlog() {
@@ -77,6 +77,7 @@ void QueueLink::sample_backlog() {
   look.queue = downstream_.name;
   look.passive = true;
   client(End::downstream).call<amqp::QueueDeclareOk>(look, [this](const amqp::QueueDeclareOk& ok) {
+    sampled_ready_ = ok.message_count;
     has_room_ = gauge_.wants_more(ok.message_count, sampled_forwarded_, now());
   });
 }

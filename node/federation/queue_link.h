@@ -50,7 +50,7 @@ class QueueLink final : public BasicLink {
   bool has_room_{false};    ///< according to the last sample
   bool has_sample_{false};  ///< since the connection was made and the first consumer came
   Millis sampled_at_{0};
-  std::uint64_t sampled_forwarded_{0};
+  std::uint64_t sampled_forwarded_{0}, sampled_ready_{0};
   BacklogGauge gauge_;
 };
 

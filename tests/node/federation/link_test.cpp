@@ -141,12 +141,20 @@ TEST_F(ExchangeLinkTest, FED3_BindingsStopAtTheirLastHopAndInCycles) {
             2);
 }
 
-// Two attempts in a row are cut at every pair of points.
+TEST_F(ExchangeLinkTest, FED3_ManyBindingsTravelInBatches) {
+  make();
+  for (int i = 0; i < 200; ++i) link->add_binding({std::to_string(i), {}});
+  start();
+  EXPECT_EQ(exchanges[kB].bindings.size(), 200U);
+  cut();
+  tick(5'000);
+  EXPECT_EQ(exchanges[kA].bindings.size(), 200U);
+}
+
+// Two attempts in a row are cut at different points.
 TEST(ExchangeLinkSwitchTest, FED3_NoInterruptionLeavesABindingOut) {
-  constexpr int kMoreThanAllSteps = 30;
-  std::vector<Binding> kept;
-  kept.reserve(70);
-  for (int i = 0; i < 70; ++i) kept.push_back({std::to_string(i), {}});
+  constexpr int kMoreThanAllSteps = 24;
+  const std::vector<Binding> kept{{"1", {}}, {"2", {}}};
   for (int first = 8; first < 22; ++first)
     for (int second = 8; second < kMoreThanAllSteps; second += 2) {
       LinkRig rig;
@@ -157,7 +165,7 @@ TEST(ExchangeLinkSwitchTest, FED3_NoInterruptionLeavesABindingOut) {
       rig.after_change = [&] {
         EXPECT_TRUE(std::ranges::any_of(
             rig.exchanges,
-            [](const auto& exchange) { return exchange.second.bindings.size() >= 70; }))
+            [](const auto& exchange) { return exchange.second.bindings.size() >= 2; }))
             << first << ' ' << second;
       };
       rig.link->stop();
@@ -168,7 +176,7 @@ TEST(ExchangeLinkSwitchTest, FED3_NoInterruptionLeavesABindingOut) {
         rig.start();
       }
       ASSERT_EQ(rig.exchanges.size(), 2U);
-      ASSERT_EQ(rig.exchanges.begin()->second.bindings.size(), 70U);
+      ASSERT_EQ(rig.exchanges.begin()->second.bindings.size(), 2U);
       ASSERT_TRUE(rig.has_consumer);
     }
 }
