@@ -1,5 +1,7 @@
 #include "storage/disc/flush_delay.h"
 
+#include <rocksdb/db.h>
+
 #include <bit>
 #include <chrono>
 #include <thread>
@@ -9,6 +11,16 @@ namespace {
 
 bool flushes_full_log_buffers(const rocksdb::FlushJobInfo& info) {
   return info.cf_name == "log" && info.flush_reason == rocksdb::FlushReason::kWriteBufferFull;
+}
+
+/// RocksDB slows writes down when seven buffers of the log are full, and two or three more fill
+/// while the flush waits for its floors.
+bool has_buffers_to_spare(rocksdb::DB* db) {
+  constexpr std::uint64_t kFullBuffersMax = 4;
+  std::uint64_t full = 0;
+  if (db != nullptr)
+    db->GetAggregatedIntProperty(rocksdb::DB::Properties::kNumImmutableMemTable, &full);
+  return full < kFullBuffersMax;
 }
 
 }  // namespace
@@ -30,15 +42,17 @@ void FlushDelay::note_kept(std::uint64_t bytes) {
 }
 
 /// At this point RocksDB has chosen the buffers to flush, but has not yet asked for the floors.
-void FlushDelay::OnFlushBegin(rocksdb::DB*, const rocksdb::FlushJobInfo& info) {
+void FlushDelay::OnFlushBegin(rocksdb::DB* db, const rocksdb::FlushJobInfo& info) {
   constexpr std::chrono::milliseconds kStep{5};
   constexpr int kStepsMax = 100;
   if (!flushes_full_log_buffers(info) || !delays()) return;
   --delayed_flushes_;
   const std::uint64_t until = written_() + buffer_bytes_ * 3 / 2;
   delaying_ = true;
-  for (int step = 0; step < kStepsMax && delaying_ && written_() < until; ++step)
+  for (int step = 0; step < kStepsMax && delaying_ && written_() < until; ++step) {
+    if (!has_buffers_to_spare(db)) return;
     std::this_thread::sleep_for(kStep);
+  }
 }
 
 void FlushDelay::OnFlushCompleted(rocksdb::DB*, const rocksdb::FlushJobInfo& info) {

@@ -3,9 +3,13 @@
 #include "storage/disc/flush_delay.h"
 
 #include <gtest/gtest.h>
+#include <rocksdb/db.h>
 
 #include <cstdint>
+#include <memory>
 #include <vector>
+
+#include "tests/storage/store_support.h"
 
 namespace warren::storage {
 namespace {
@@ -20,11 +24,12 @@ class FlushDelayTest : public testing::Test {
     info.flush_reason = reason;
     info.table_properties.raw_value_size = kept;
     written_ = 0;
-    delay_.OnFlushBegin(nullptr, info);
+    delay_.OnFlushBegin(db_.get(), info);
     delay_.OnFlushCompleted(nullptr, info);
     return written_;
   }
 
+  std::unique_ptr<rocksdb::DB> db_;
   std::uint64_t written_{0};
   FlushDelay delay_{200, [this] { return written_ += 100; }};
 };
@@ -57,6 +62,28 @@ TEST_F(FlushDelayTest, KeepsWaitingWhenATrialShowsThatTheMessagesWereInFlight) {
 
 TEST_F(FlushDelayTest, NeverWaitsWhileFlushesFallBehind) {
   for (int number = 0; number < 10; ++number) EXPECT_EQ(flush(800), 0U);
+}
+
+TEST_F(FlushDelayTest, StopsWaitingWhenFourBuffersAreFull) {
+  const TempDir dir;
+  rocksdb::Options options;
+  options.create_if_missing = true;
+  options.max_write_buffer_number = 8;
+  rocksdb::DB* db = nullptr;
+  ASSERT_TRUE(rocksdb::DB::Open(options, dir.path(), &db).ok());
+  db_.reset(db);
+  EXPECT_TRUE(db->PauseBackgroundWork().ok());
+  rocksdb::FlushOptions seal;
+  seal.wait = false;
+  seal.allow_write_stall = true;
+  flush(200);
+  for (int full = 1; full <= 4; ++full) {
+    EXPECT_TRUE(db->Put({}, "key", "value").ok());
+    EXPECT_TRUE(db->Flush(seal).ok());
+    EXPECT_EQ(flush(0), full < 4 ? 400U : 200U) << full;
+  }
+  EXPECT_TRUE(db->ContinueBackgroundWork().ok());
+  db_.reset();
 }
 
 TEST_F(FlushDelayTest, TriesWithoutWaitingNowAndThen) {
