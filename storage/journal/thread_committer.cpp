@@ -1,5 +1,7 @@
 #include "storage/journal/thread_committer.h"
 
+#include "storage/journal/group_write.h"
+
 #include <algorithm>
 #include <chrono>
 #include <utility>
@@ -133,10 +135,10 @@ void ThreadCommitter::commit(std::vector<Item>& items) {
 
 void ThreadCommitter::commit_group(std::vector<Item>& items, std::size_t begin, std::size_t end) {
   auto durability = Durability::buffered;
-  WriteBatch group = std::move(items[begin].batch);
+  GroupWrite group;
   for (std::size_t i = begin; i < end; ++i) {
     if (items[i].durability == Durability::synced) durability = Durability::synced;
-    if (i > begin) group.append(std::move(items[i].batch));
+    group.add(std::move(items[i].batch));
   }
   Result<void> outcome;
   if (failed_) {
@@ -147,7 +149,7 @@ void ThreadCommitter::commit_group(std::vector<Item>& items, std::size_t begin, 
     const auto allowed_us = static_cast<std::int64_t>(beyond / kSlowDiscBytesPerMs * 1000);
     const std::int64_t began_us = now_us();
     write_began_us_.store(began_us + allowed_us, std::memory_order_relaxed);
-    outcome = store_.write(group, durability);
+    outcome = group.write_to(store_, durability);
     if (durability == Durability::synced) sync_times_.add_us(now_us() - began_us);
     write_began_us_.store(0, std::memory_order_relaxed);
     writes_.fetch_add(1, std::memory_order_relaxed);
