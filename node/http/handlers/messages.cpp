@@ -64,7 +64,7 @@ class Settled final : public broker::BatchPublisher {
  public:
   explicit Settled(CallRef call) : call_(std::move(call)) {}
   ~Settled() override {
-    call_->fail(503, "unavailable", "the broker stopped before all queues had accepted the message");
+    if (sent) call_->fail(503, "unavailable", "the broker stopped before all queues had accepted the message");
   }
   void on_dispatched(const broker::PublishBatchRef&) override {}
   void on_settled(broker::PublishBatch& batch) override {
@@ -75,6 +75,7 @@ class Settled final : public broker::BatchPublisher {
   }
 
   bool routed{false};
+  bool sent{false};  ///< until then the handler answers, or runs again after a permission check
 
  private:
   CallRef call_;
@@ -129,6 +130,7 @@ void publish(const CallRef& call) {
   if (auto routed = writer.route(exchange, key, broker::IfUnroutable::report); !routed) return call->fail(routed.error());
   if (auto begun = writer.begin(amqp::encode_properties(properties), payload.size()); !begun)
     return call->fail(begun.error());
+  settled->sent = true;
   writer.append(payload);
   settled->routed = writer.finish() != broker::MessageWriter::Outcome::returned;
   writer.flush();
