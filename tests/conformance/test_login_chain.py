@@ -1,0 +1,287 @@
+"""AUT-1 and AUT-4: chains of login backends, the cache, and backends that answer later in every protocol."""
+
+import http.client
+import threading
+import time
+
+import amqp10_wire
+import mqtt_wire
+import stomp_wire
+import stream_wire
+import transports
+from auth_server import WebService
+from harness import case, closes_channel, closes_connection, eq, has, until, until_count
+from test_amqp10_management import Management
+from test_http import ask, get
+from test_http_login import log_in
+
+NEW = dict(node="own", oracle=False, reason="the rules are those of RabbitMQ 4.2, or our own")
+ANN = dict(user="ann", password="pw")
+
+
+class Site:
+    """A node and its HTTP backend. The backend accepts the password "pw", and refuses what is named in
+    `denied`. It holds back all answers while `released` is not set."""
+
+    def __init__(self, env, name, settings="auth_backends.1 = http\nauth_backends.2 = internal\n",
+                 protocols=False, advanced=None):
+        self.denied, self.tags, self.released = {"private"}, "management policymaker", threading.Event()
+        self.released.set()
+        plugins = ["rabbitmq_management", "rabbitmq_shovel"]
+        if protocols:
+            plugins += ["rabbitmq_web_mqtt", "rabbitmq_web_stomp", "rabbitmq_stream"]
+            folder = env.suite.nodes.folder / f"{name}-certificates"
+            settings += "".join(line for line in transports.listeners(folder, "mqtt", "stomp", "stream")
+                                .splitlines(True) if not line.startswith("web_stream"))
+        self.service = WebService(self._answer)
+        self.node = env.node = env.suite.nodes.make(name, config=settings + self.service.auth_settings(),
+                                                    plugins=plugins, advanced=advanced)
+        for undo in (self.service.close, self.node.stop, self.released.set):
+            env.undo(undo)
+        self.env = env
+        self.node.start()
+
+    def _answer(self, request):
+        self.released.wait()
+        if request.path == "/user":
+            return f"allow {self.tags}" if request.fields.get("password", "pw") == "pw" else "deny"
+        return "deny" if self.denied & set(request.fields.values()) else "allow"
+
+    def asked(self):
+        """The paths that were requested since the last call."""
+        asked, self.service.asked = self.service.asked, []
+        return [request.path for request in asked]
+
+    def client(self, wire, protocol, way="tcp", *more):
+        made = wire.Client(transports.connect(self.node, protocol, way), *more)
+        self.env.undo(made.shut)
+        return made
+
+
+def _amqp091(site):
+    conn = site.env.conn(**ANN)
+    ch = conn.channel()
+    ch.declare("q", durable=True)
+    ch.exchange("x", "topic")
+    ch.bind("q", "x", "#")
+    ch.xbind("x", "amq.fanout")
+    conn.send_method(0, "connection.update-secret", new_secret=b"any", reason="test")
+    conn.expect(0, "connection.update-secret-ok")
+    ch = conn.channel()
+    ch.call("tx.select")
+    ch.publish("x", "first", b"0")
+    conn.channel()
+    ch.call("tx.commit")
+    ch = conn.channel()
+    ch.confirm()
+    for number in range(1, 20):
+        ch.publish("x", f"key{number % 7}", b"%d" % number)
+    ch.wait_confirms()
+    ch.consume("q", no_ack=True)
+    eq([int(got.body) for got in ch.deliveries(20)], list(range(20)))
+    for refused in (lambda ch: ch.declare("private"), lambda ch: (ch.publish("x", "private"), ch.sync())):
+        with closes_channel(403, "ACCESS_REFUSED"):
+            refused(conn.channel())
+    eq([conn.channel().purge("q"), conn.channel().get("q")], [0, None])
+
+
+def _amqp10(site):
+    eq(amqp10_wire.connect(site.env).log_in("ann", "wrong"), 1)
+    link = Management(site.env, **ANN)
+    link.ask(201, "PUT", "/queues/ten", {"durable": True})
+    link.ask(204, "POST", "/bindings", {"source": "amq.topic", "destination_queue": "ten",
+                                        "binding_key": "ten.*", "arguments": {}})
+    c = amqp10_wire.connect(site.env).start(**ANN)
+    for address in ("/queues/ten", "/exchanges/amq.topic/ten.1"):
+        eq(c.publish(c.sender(address), amqp10_wire.message(b"m")).kind, "accepted")
+    addressed = amqp10_wire.message(b"m", properties={"to": "/exchanges/amq.topic/ten.2"})
+    eq(c.publish(c.sender(None), addressed).kind, "accepted")
+    handle = c.receiver("/queues/ten")
+    eq([c.receive(handle).data for _ in range(3)], [b"m"] * 3)
+    site.env.ch().declare("private")
+    c.attach(True, "/queues/private", wait=False)
+    eq(c.expect("end").error.condition, "amqp:unauthorized-access")
+
+
+def _mqtt(site, way):
+    def client(name, password="pw", reason=0, **more):
+        made = site.client(mqtt_wire, "mqtt", way, 5, way == "ws")
+        eq(made.connect(name + way, user="ann", password=password, **more).reason, reason)
+        return made
+    client("wrong", "wrong", 0x86)
+    client("bad-will", reason=0x87, will={"topic": "private", "payload": b"gone"})
+    site.asked()
+    writer = client("writer", will={"topic": f"{way}/will", "payload": b"gone"})
+    eq(site.service.asked[0].fields,
+       {"username": "ann", "password": "pw", "vhost": "/", "client_id": "writer" + way})
+    writer.publish(f"{way}/kept", retain=True)
+    reader = client("reader", clean=False, props={"session_expiry": 60})
+    eq(reader.subscribe({f"{way}/#": 1}), [1])
+    eq(reader.message().topic, f"{way}/kept")
+    for qos in (0, 1, 2):
+        writer.publish(f"{way}/{qos}", qos=qos)
+        eq(reader.message().topic, f"{way}/{qos}")
+    writer.shut()
+    eq(reader.message().topic, f"{way}/will")
+    reader = client("reader", clean=False, props={"session_expiry": 60})
+    client("writer").publish(f"{way}/resumed")
+    until(lambda: reader.message().topic == f"{way}/resumed", "a message for the resumed session")
+    reader.unsubscribe(f"{way}/#")
+    eq(reader.subscribe({"private": 0}), [0x87])
+
+
+def _stomp(site, way):
+    c = site.client(stomp_wire, "stomp", way, way == "ws")
+    c.connect(login="ann", passcode="pw")
+    for number, place in enumerate((f"/queue/stomp-{way}", f"/topic/stomp-{way}")):
+        c.call("SUBSCRIBE", {"id": number, "destination": place})
+        c.call("SEND", {"destination": place}, b"m")
+        eq(c.expect("MESSAGE").body, b"m")
+    c.call("BEGIN", {"transaction": "t"})
+    c.send("SEND", {"destination": "/topic/other", "transaction": "t"}, b"m")
+    c.call("COMMIT", {"transaction": "t"})
+    c.send("SEND", {"destination": "/topic/private"}, b"m")
+    has(c.expect("ERROR")["message"], "access_refused")
+
+
+def _stream(site):
+    until(lambda: site.node.http("GET", "/api/health/checks/protocol-listener/stream")[0] == 200, "the port")
+    c = site.client(stream_wire, "stream")
+    eq([c.open("/", "ann", "pw"), c.create("s"), c.declare(0, "s"), c.authenticate("ann", "pw")], [1] * 4)
+    c.publish(0, "ab")
+    c.store_offset("reader", "s", 1)
+    until(lambda: tuple(c.query(stream_wire.QUERY_OFFSET, "reader", "s")) == (1, 1), "the offset")
+    eq(c.subscribe(0, "s"), 1)
+    eq(len(c.chunk().bodies()), 2)
+    eq(c.create("private"), 16)
+
+
+@case(**NEW)
+def test_AUT_1_every_protocol_waits_for_the_backend(env):
+    site = Site(env, "later", protocols=True)
+    _amqp091(site)
+    _amqp10(site)
+    for way in ("tcp", "ws"):
+        _mqtt(site, way)
+        _stomp(site, way)
+    _stream(site)
+
+
+@case(**NEW)
+def test_AUT_1_the_http_api_and_shovels_wait_for_the_backend(env):
+    site = Site(env, "laterhttp")
+
+    def api(method, path, body=None):
+        return env.http(method, "/api/" + path, body, **ANN)
+    env.ctl("add_vhost", "private")
+    eq(api("GET", "whoami")[1]["tags"], ["management", "policymaker"])
+    eq([vhost["name"] for vhost in api("GET", "vhosts")[1]], ["/"])
+    eq([api("PUT", f"queues/{path}", {})[0] for path in ("%2f/from", "%2f/private", "private/q")],
+       [201, 401, 401])
+    eq(api("POST", "bindings/%2f/e/amq.topic/q/from", {"routing_key": "k"})[0], 201)
+    message = {"properties": {}, "routing_key": "k", "payload": "m", "payload_encoding": "string"}
+    eq(api("POST", "exchanges/%2f/amq.topic/publish", message), (200, {"routed": True}))
+
+    shovel = {"src-uri": "amqp://ann@", "src-queue": "from", "dest-uri": "amqp://ann:pw@", "dest-queue": "to"}
+    env.ch().declare("to", durable=True)
+    eq(api("PUT", "parameters/shovel/%2f/no", {"value": {**shovel, "dest-uri": "amqp:///private"}})[0], 400)
+    eq(api("PUT", "parameters/shovel/%2f/move", {"value": shovel})[0], 201)
+    until_count(env.ch(), "to", 1)
+    taking = {"count": 1, "ackmode": "ack_requeue_false", "encoding": "auto"}
+    eq([got["payload"] for got in api("POST", "queues/%2f/to/get", taking)[1]], ["m"])
+
+    site.tags = "administrator"
+    eq(api("PUT", "vhosts/new", {})[0], 201)
+    cookie = log_in(site.node, "ann", "pw")[2].split(";")[0]
+    eq(get(site.node, "/api/whoami", cookie=cookie, authorization="")["name"], "ann")
+    forged = cookie[:-1] + ("1" if cookie.endswith("0") else "0")
+    eq(ask(site.node, "GET", "/api/whoami", cookie=forged, authorization="")[0], 401)
+    site.service.answer = lambda _: "deny"
+    eq(ask(site.node, "GET", "/api/whoami", cookie=cookie, authorization="")[0], 401)
+
+
+@case(**NEW)
+def test_AUT_1_a_backend_that_hangs_delays_only_its_own_clients(env):
+    site = Site(env, "hangs", "auth_backends.1 = internal\nauth_backends.2 = http\n"
+                              "auth_http.request_timeout = 600000\nhandshake_timeout = 2000\n")
+    site.released.clear()
+    waiting = env.wire()
+    waiting.start()
+    waiting.start_ok(**ANN)
+    until(lambda: site.service.asked, "the request")
+    env.ch().declare("served")
+    time.sleep(2.6)  # longer than the handshake may take
+    site.released.set()
+    waiting.expect(0, "connection.tune")
+
+    site.released.clear()
+    site.asked()
+    asking = http.client.HTTPConnection("127.0.0.1", site.node.http_port)
+    env.undo(asking.close)
+    asking.request("GET", "/api/whoami", headers={"authorization": "Basic YW5uOnB3"})
+    waiting = env.wire()
+    waiting.start()
+    waiting.start_ok(**ANN)
+    until(lambda: len(site.service.asked) == 2, "both requests")
+    threading.Thread(target=waiting.wait_close, daemon=True).start()  # it answers connection.close
+    env.ctl("stop_app")
+    site.released.set()
+    env.ctl("start_app")
+    env.ch(**ANN).declare("served")
+
+
+@case(**NEW)
+def test_AUT_1_a_failure_goes_on_to_the_next_backend_and_is_logged_once(env):
+    site = Site(env, "fails")
+    conn = env.conn(**ANN)
+    working, site.service.answer = site.service.answer, lambda _: (500, "")
+    for _ in range(3):
+        env.conn()
+        with closes_connection(403, "ACCESS_REFUSED"):
+            env.conn(**ANN)
+    with closes_channel(403, "ACCESS_REFUSED"):
+        conn.channel().declare("q")
+    site.service.answer = working
+    conn.channel().declare("q")
+    until(lambda: "login refused" in site.node.log_text(), "the log")
+    causes = [line.split("has failed: ")[1] for line in site.node.log_text().splitlines()
+              if "the login backend http has failed: " in line]
+    assert causes and len(set(causes)) == len(causes), causes
+
+
+@case(**NEW, table={
+    "conf": ("auth_backends.1.authn = http\nauth_backends.1.authz = internal\n"
+             "auth_backends.2 = internal_loopback\nhttp_dispatch.auth_backends.1 = internal\n", None),
+    "advanced": ("", """[{rabbit, [{auth_backends, [rabbit_auth_backend_cache, rabbit_auth_backend_internal]}]},
+        {rabbitmq_web_dispatch, [{auth_backends, [rabbit_auth_backend_internal]}]},
+        {rabbitmq_auth_backend_cache,
+         [{cached_backend, {rabbit_auth_backend_http, rabbit_auth_backend_internal}}, {cache_ttl, 0}]}].""")})
+def test_AUT_1_halves_and_a_chain_for_the_http_api(env, chosen):
+    site = Site(env, "halves" + ("conf" if chosen[0] else "terms"), chosen[0], advanced=chosen[1])
+    with closes_connection(403, "ACCESS_REFUSED"):
+        env.conn(**ANN)
+    user = env.user("^own$", tags=("management",), password="internal")
+    site.asked()
+    conn = env.conn(user=user, password="pw")
+    conn.channel().declare("own")
+    with closes_channel(403, "ACCESS_REFUSED"):
+        conn.channel().declare("other")
+    eq([env.http("GET", "/api/whoami", user=user, password=word)[0] for word in ("pw", "internal")], [401, 200])
+    eq(site.asked(), ["/user"])
+
+
+@case(**NEW)
+def test_AUT_4_the_cache_answers_for_later_connections(env):
+    site = Site(env, "cached", "auth_backends.1 = internal\nauth_backends.2 = cache\n"
+                               "auth_cache.cached_backend = http\nauth_cache.cache_ttl = 3600000\n")
+    for expected in (["/user", "/vhost", "/resource"], []):
+        env.ch(**ANN).declare("q")
+        eq(site.asked(), expected)
+    for _ in range(2):
+        with closes_connection(403, "ACCESS_REFUSED"):
+            env.conn(user="ann", password="other")
+        eq(site.asked(), ["/user"])
+    site.denied.add("q")
+    env.ctl("clear_auth_backend_cache")
+    with closes_channel(403, "ACCESS_REFUSED"):
+        env.ch(**ANN).declare("q")
