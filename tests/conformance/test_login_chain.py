@@ -11,6 +11,7 @@ import stream_wire
 import transports
 from auth_server import WebService
 from harness import case, closes_channel, closes_connection, eq, has, until, until_count
+from issuer import HttpsIssuer
 from test_amqp10_management import Management
 from test_http import ask, get
 from test_http_login import log_in
@@ -31,8 +32,8 @@ class Site:
         if protocols:
             plugins += ["rabbitmq_web_mqtt", "rabbitmq_web_stomp", "rabbitmq_stream"]
             folder = env.suite.nodes.folder / f"{name}-certificates"
-            settings += "".join(line for line in transports.listeners(folder, "mqtt", "stomp", "stream")
-                                .splitlines(True) if not line.startswith("web_stream"))
+            settings += transports.listeners(folder, "mqtt", "stomp")
+            settings += transports.listeners(folder, "stream", web=False)
         self.service = WebService(self._answer)
         self.node = env.node = env.suite.nodes.make(name, config=settings + self.service.auth_settings(),
                                                     plugins=plugins, advanced=advanced)
@@ -209,10 +210,13 @@ def test_AUT_1_a_backend_that_hangs_delays_only_its_own_clients(env):
     waiting.start()
     waiting.start_ok(**ANN)
     until(lambda: site.service.asked, "the request")
-    env.ch().declare("served")
+    served = env.ch()
+    served.declare("served")
+    served.conn.close()
     time.sleep(2.6)  # longer than the handshake may take
     site.released.set()
     waiting.expect(0, "connection.tune")
+    waiting.shut()
 
     site.released.clear()
     site.asked()
@@ -252,7 +256,8 @@ def test_AUT_1_a_failure_goes_on_to_the_next_backend_and_is_logged_once(env):
 @case(**NEW, table={
     "conf": ("auth_backends.1.authn = http\nauth_backends.1.authz = internal\n"
              "auth_backends.2 = internal_loopback\nhttp_dispatch.auth_backends.1 = internal\n", None),
-    "advanced": ("", """[{rabbit, [{auth_backends, [rabbit_auth_backend_cache, rabbit_auth_backend_internal]}]},
+    "advanced": ("", """[
+        {rabbit, [{auth_backends, [rabbit_auth_backend_cache, rabbit_auth_backend_internal]}]},
         {rabbitmq_web_dispatch, [{auth_backends, [rabbit_auth_backend_internal]}]},
         {rabbitmq_auth_backend_cache,
          [{cached_backend, {rabbit_auth_backend_http, rabbit_auth_backend_internal}}, {cache_ttl, 0}]}].""")})
@@ -266,8 +271,40 @@ def test_AUT_1_halves_and_a_chain_for_the_http_api(env, chosen):
     conn.channel().declare("own")
     with closes_channel(403, "ACCESS_REFUSED"):
         conn.channel().declare("other")
-    eq([env.http("GET", "/api/whoami", user=user, password=word)[0] for word in ("pw", "internal")], [401, 200])
+    for password, status in (("pw", 401), ("internal", 200)):
+        eq(env.http("GET", "/api/whoami", user=user, password=password)[0], status)
     eq(site.asked(), ["/user"])
+
+
+@case(**NEW)
+def test_AUT_1_a_new_token_waits_for_its_key_in_each_protocol(env):
+    issuer, released = HttpsIssuer(env.suite.nodes.folder), threading.Event()
+    folder = env.suite.nodes.folder / "renews-certificates"
+    config = issuer.config() + transports.listeners(folder, "stream", web=False)
+    node = env.node = env.suite.nodes.make("renews", config=config,
+                                           plugins=("rabbitmq_management", "rabbitmq_stream")).start()
+    for undo in (issuer.close, node.stop, released.set):
+        env.undo(undo)
+    until(lambda: env.http("GET", "/api/health/checks/protocol-listener/stream")[0] == 200, "the port")
+    weak, strong = issuer.token("mq.read:*/*"), issuer.token(key="other", kid="new")
+    ch, link = env.ch(password=weak), Management(env, user="", password=weak)
+    stream = stream_wire.Client(transports.connect(node, "stream", "tcp"))
+    env.undo(stream.shut)
+    eq(stream.open("/", "", weak), 1)
+    env.ctl("set_vm_memory_high_watermark", "0")  # an alarm holds up publishers only
+
+    issuer.published["new"], fetched = "other", issuer.fetches()
+    issuer.fault = lambda request: released.wait() and issuer.answer(request)
+    ch.conn.send_method(0, "connection.update-secret", new_secret=strong.encode(), reason="test")
+    ch.send("queue.declare", queue="needs-the-new-token")
+    link.send("PUT", "/auth/tokens", strong.encode())
+    until(lambda: issuer.fetches() > fetched, "the request for the keys")
+    threading.Timer(0.2, released.set).start()
+    eq([stream.authenticate("", strong), stream.create("s")], [1, 1])
+    ch.conn.expect(0, "connection.update-secret-ok")
+    ch.wait("queue.declare-ok")
+    eq(link.client.receive(link.back).properties.subject, "204")
+    link.ask(204, "DELETE", "/exchanges/none")
 
 
 @case(**NEW)
