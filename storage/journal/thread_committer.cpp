@@ -4,13 +4,27 @@
 
 #include <algorithm>
 #include <chrono>
+#include <set>
 #include <utility>
 
 namespace warren::storage {
 
 namespace {
 constexpr std::size_t kSlowDiscBytesPerMs = 20'000;  // what is slower than 20 MB/s stands still, for our purposes
+
+/// The memory that the batch holds. A large body that many entries share counts once.
+std::size_t held_bytes(const WriteBatch& batch, std::size_t large_from) {
+  std::size_t bytes = batch.bytes();
+  if (bytes < large_from) return bytes;
+  constexpr std::size_t kLargeTailBytes = 64 << 10;
+  std::set<std::pair<const char*, std::size_t>> tails;
+  for (const WriteBatch::Op& op : batch.ops())
+    if (op.tail.size() >= kLargeTailBytes && !tails.emplace(op.tail.data(), op.tail.size()).second)
+      bytes -= op.tail.size();
+  return bytes;
 }
+
+}  // namespace
 
 ThreadCommitter::ThreadCommitter(Store& store, CommitterOptions options, Logger& log)
     : store_(store), options_(options), log_(log), thread_([this] { run(); }) {}
@@ -24,6 +38,7 @@ std::int64_t ThreadCommitter::now_us() {
 
 void ThreadCommitter::submit(WriteBatch batch, Durability durability, Done done) {
   const std::size_t bytes = batch.bytes();
+  const std::size_t held = held_bytes(batch, options_.max_write_bytes);
   bool wake = false;
   {
     std::unique_lock lock(mutex_);
@@ -37,7 +52,7 @@ void ThreadCommitter::submit(WriteBatch batch, Durability durability, Done done)
     }
     const bool sync = durability == Durability::synced;
     queue_.push_back(Item{std::move(batch), durability, std::move(done)});
-    queue_bytes_ += bytes;
+    queue_bytes_ += held;
     queue_has_sync_ = queue_has_sync_ || sync;
     queued_bytes_.fetch_add(bytes, std::memory_order_relaxed);
     ++submissions_;

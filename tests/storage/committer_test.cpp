@@ -208,6 +208,24 @@ TEST_F(ThreadCommitterTest, BlocksSubmittersBeyondItsBound) {
   EXPECT_EQ(read(store_, kMeta, "2"), "value");
 }
 
+/// The last submit() would wait for the closed gate if the body counted once for each entry.
+TEST_F(ThreadCommitterTest, ABodyThatEntriesShareCountsOnceAgainstTheLimit) {
+  hold_writes();
+  CommitterOptions options;
+  options.max_write_bytes = options.max_queued_bytes = 1 << 20;
+  ThreadCommitter committer(store_, options, log_);
+  committer.submit(put(0), Durability::synced, nullptr);
+  gate_.wait_for_arrivals(1);
+  const auto body = std::make_shared<const std::string>(200'000, 'x');
+  WriteBatch fan_out;
+  for (GroupUid uid = 1; uid <= 10; ++uid) fan_out.put_shared(Keyspace::log, log_key(uid, 1), "", *body, body);
+  committer.submit(std::move(fan_out), Durability::synced, nullptr);
+  committer.submit(put(2), Durability::synced, nullptr);
+  gate_.open();
+  committer.stop();
+  EXPECT_EQ(read(store_, kMeta, "2"), "value");
+}
+
 TEST_F(ThreadCommitterTest, FinishesWhatWasSubmittedBeforeItStops) {
   ThreadCommitter committer(store_, {}, log_);
   int done = 0;
