@@ -165,6 +165,8 @@ def test_AUT_6_queries_in_advanced_config(env):
     for user, tags in (("alice", ["administrator", "management"]), ("bob", ["management"])):
         status, me = env.http("GET", "/api/whoami", user=user, password=PASSWORD)
         eq((status, me["name"], sorted(me["tags"])), (200, user, tags))
+        eq(me["is_internal_user"], False)
+    eq(env.http("GET", "/api/whoami")[1]["is_internal_user"], True)
     with closes_connection(530):
         env.conn(user="bob", password=PASSWORD)
     alice = env.conn(user="alice", password=PASSWORD)

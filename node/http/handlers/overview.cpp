@@ -253,7 +253,7 @@ void put_cluster_name(const CallRef& call) {
 void whoami(const CallRef& call) {
   call->ok(json::object{{"name", call->user.name},
                         {"tags", server::strings_json(call->tags)},
-                        {"is_internal_user", true}});
+                        {"is_internal_user", !call->user.external}});
 }
 
 void no_extensions(const CallRef& call) { call->list(json::array{}); }
