@@ -115,20 +115,6 @@ ConnectionSettings connections(const Config& c) {
   return out;
 }
 
-TokenSettings tokens(const Config& c) {
-  TokenSettings out;
-  out.resource_server_id = c.get_string("auth_oauth2.resource_server_id");
-  out.verify_audience = c.get_bool("auth_oauth2.verify_aud");
-  if (c.is_given("auth_oauth2.scope_prefix")) out.scope_prefix = c.get_string("auth_oauth2.scope_prefix");
-  out.additional_scopes_key = c.get_string("auth_oauth2.additional_scopes_key");
-  out.username_claims = texts(c, "auth_oauth2.preferred_username_claims.$num");
-  out.scope_aliases = tags(c, "auth_oauth2.scope_aliases.$name");
-  out.signing_keys = tags(c, "auth_oauth2.signing_keys.$name");
-  out.default_key = c.get_string("auth_oauth2.default_key");
-  out.algorithms = texts(c, "auth_oauth2.algorithms.$name");
-  return out;
-}
-
 AccessSettings access(const Config& c) {
   AccessSettings out;
   out.default_user = c.get_string("default_user");
@@ -144,8 +130,6 @@ AccessSettings access(const Config& c) {
   if (!any_loopback) out.loopback_users = {"guest"};
   if (c.get_string("loopback_users") == "none") out.loopback_users.clear();
   out.mechanisms = texts(c, "auth_mechanisms.$num");
-  out.backends = known_auth_backends(c);
-  out.tokens = tokens(c);
   out.anonymous_user = c.get_string("anonymous_login_user");
   if (out.anonymous_user == "none") out.anonymous_user.clear();
   out.cert_login_from = c.get_string("ssl_cert_login_from");

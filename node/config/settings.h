@@ -55,27 +55,12 @@ struct ConnectionSettings {
   bool anonymous_user_given{false};              ///< likewise
 };
 
-/// auth_oauth2.*; the keys are still in their files.
-struct TokenSettings {
-  std::string resource_server_id;
-  bool verify_audience{true};
-  std::optional<std::string> scope_prefix;  ///< set: instead of the id and a dot
-  std::string additional_scopes_key;
-  std::vector<std::string> username_claims;
-  std::map<std::string, std::string> scope_aliases;  ///< alias -> scopes with spaces between
-  std::map<std::string, std::string> signing_keys;   ///< key id -> file
-  std::string default_key;
-  std::vector<std::string> algorithms;
-};
-
 struct AccessSettings {
   std::string default_user, default_pass, default_vhost;
   std::vector<std::string> default_user_tags;
   std::string default_configure, default_write, default_read;
   std::vector<std::string> loopback_users;
   std::vector<std::string> mechanisms;  ///< only these of PLAIN, AMQPLAIN, EXTERNAL, ANONYMOUS; empty: all but EXTERNAL
-  std::vector<std::string> backends;  ///< internal, oauth2, in order
-  TokenSettings tokens;
   std::string anonymous_user;  ///< empty: off
   std::string cert_login_from, cert_login_san_type;
   int cert_login_san_index{0};

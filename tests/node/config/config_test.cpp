@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "node/config/formats/values.h"
+#include "node/config/oauth_settings.h"
 #include "node/config/settings.h"
 
 namespace warren::config {
@@ -290,7 +291,7 @@ TEST_F(ConfigTest, SetAtRunTimeIsCheckedToo) {
 
 /// ACC-11: who lets people in is what the file says, and nothing stands in for what is not here.
 TEST_F(ConfigTest, ACC11_AuthBackends) {
-  const auto backends = [this](const std::string& text) { return make_settings(with(text)).access.backends; };
+  const auto backends = [this](const std::string& text) { return known_auth_backends(with(text)); };
   const std::string key = "auth_oauth2.signing_keys.k = /k.pem\n";
   using Names = std::vector<std::string>;
   EXPECT_EQ(backends(""), Names{"internal"});
@@ -308,22 +309,23 @@ TEST_F(ConfigTest, ACC11_AuthBackends) {
 }
 
 TEST_F(ConfigTest, ACC12_TokenSettings) {
-  const auto s = make_settings(with(
+  const auto s = make_oauth_settings(with(
       "auth_oauth2.resource_server_id = mq\nauth_oauth2.signing_keys.a = /a.pem\nauth_oauth2.signing_keys.b\\.c = /b.pem\n"
       "auth_oauth2.default_key = a\nauth_oauth2.algorithms.1 = RS256\nauth_oauth2.verify_aud = false\n"
       "auth_oauth2.scope_prefix = p:\nauth_oauth2.additional_scopes_key = roles\n"
       "auth_oauth2.preferred_username_claims.1 = user_name\nauth_oauth2.preferred_username_claims.2 = mail\n"
-      "auth_oauth2.scope_aliases.dev = mq.read:*/* mq.write:*/*\n")).access.tokens;
+      "auth_oauth2.scope_aliases.dev = mq.read:*/* mq.write:*/*\n")).value();
+  const auto& keys = s.providers.at("");
   EXPECT_EQ(s.resource_server_id, "mq");
-  EXPECT_EQ(s.signing_keys, (std::map<std::string, std::string>{{"a", "/a.pem"}, {"b.c", "/b.pem"}}));
-  EXPECT_EQ(s.default_key, "a");
-  EXPECT_EQ(s.algorithms, std::vector<std::string>{"RS256"});
+  EXPECT_EQ(keys.signing_keys, (std::map<std::string, std::string>{{"a", "/a.pem"}, {"b.c", "/b.pem"}}));
+  EXPECT_EQ(keys.default_key, "a");
+  EXPECT_EQ(keys.algorithms, std::vector<std::string>{"RS256"});
   EXPECT_FALSE(s.verify_audience);
   EXPECT_EQ(s.scope_prefix, "p:");
   EXPECT_EQ(s.additional_scopes_key, "roles");
   EXPECT_EQ(s.username_claims, (std::vector<std::string>{"user_name", "mail"}));
   EXPECT_EQ(s.scope_aliases.at("dev"), "mq.read:*/* mq.write:*/*");
-  EXPECT_FALSE(make_settings(with("")).access.tokens.scope_prefix);
+  EXPECT_FALSE(make_oauth_settings(with("")).value().scope_prefix);
 }
 
 }  // namespace
