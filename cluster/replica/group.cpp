@@ -21,6 +21,17 @@ void share_read_tail(raft::Entry& entry, GroupContext& context) {
     entry.body = context.read_tails.share(std::move(entry.body));
 }
 
+/// The end of the shortest log among the followers that run and get entries.
+Index slowest_match(const raft::Core& core, const PeerTable& peers) {
+  Index slowest = std::numeric_limits<Index>::max();
+  for (const raft::NodeId node : core.config().members()) {
+    const raft::Progress* progress = core.progress(node);
+    if (progress != nullptr && progress->state() != raft::Progress::State::snapshot && !peers.suspected(node))
+      slowest = std::min(slowest, progress->match());
+  }
+  return slowest;
+}
+
 }  // namespace
 
 Result<std::unique_ptr<Group>> Group::open(GroupContext& context, storage::GroupUid uid,
@@ -151,6 +162,8 @@ Result<bool> Group::drain(Turn& turn, Millis now) {
   if (auto dropped = drop_refused(turn); !dropped) return dropped.error();
   raft::Output out = core_->take();
   for (raft::Write& write : out.writes) {
+    if (core_->role() == raft::Role::leader)
+      for (const raft::Entry& entry : write.append) context_.held_body.note(uid_, entry.body.tail, now);
     if (auto done = submit(write, turn); !done) return done.error();
   }
   for (raft::Message& m : released_) turn.mail.push_back({uid_, std::move(m)});
@@ -178,7 +191,11 @@ Result<bool> Group::drain(Turn& turn, Millis now) {
   const bool wanted = cache_.bytes() > kTiny && !core_->config().single() &&
                       context_.cached_bytes <= context_.options.all_caches_bytes;
   const std::uint64_t keep = wanted ? context_.options.cache_bytes : 0;
-  cache_.evict(std::min(core_->applied_index(), core_->durable_index()), keep);
+  Index evictable = std::min(core_->applied_index(), core_->durable_index());
+  if (cache_.bytes() > context_.options.cache_bytes && core_->role() == raft::Role::leader)
+    evictable = context_.held_body.evictable(cache_, evictable,
+                                             std::min(evictable, slowest_match(*core_, context_.peers)), now);
+  cache_.evict(evictable, keep);
   bool more = !install_ && core_->applied_index() < core_->apply_limit();
   if (more && context_.repair != nullptr) more = !context_.repair->is_unreadable(uid_, core_->applied_index() + 1);
   return more || !released_.empty() || (reads_ && !reads_->fresh.empty());

@@ -6,6 +6,7 @@
 #include "base/lazy_container.h"
 #include "cluster/raft/core.h"
 #include "cluster/replica/frame.h"
+#include "cluster/replica/held_body.h"
 #include "cluster/replica/liveness.h"
 #include "cluster/replica/log_cache.h"
 #include "cluster/replica/pinned.h"
@@ -68,6 +69,7 @@ struct GroupContext {
   /// Bytes of entries in the log caches, all groups together.
   std::uint64_t cached_bytes{0};
   RecentTails read_tails{};  ///< of entries that were read from disc to be sent
+  HeldBody held_body{};
 };
 
 using ProposeDone = std::function<void(Result<raft::Index>)>;

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "cluster/replica/frame_filler.h"
+#include "cluster/replica/held_body.h"
 #include "cluster/replica/recent_tails.h"
 #include "tests/cluster/replica/bench_nodes.h"
 
@@ -105,6 +106,37 @@ TEST(SharedBodiesTest, EntriesReadFromDiscShareAnEqualEndWhileItIsInUse) {
   EXPECT_TRUE(read("head").joined().bytes == "head" + body);
   second = {};
   EXPECT_TRUE(row.expired());
+}
+
+TEST(SharedBodiesTest, NewestBodyOfAFanOutStaysCachedForTheSlowestFollower) {
+  constexpr std::size_t kPiece = HeldBody::kLeastBytes;
+  const Body body = body_of(3 * kPiece, 'a'), next = body_of(3 * kPiece, 'b');
+  HeldBody held;
+  std::uint64_t cached = 0;
+  LogCache cache(cached);
+  const auto piece = [&](std::size_t number) {
+    return std::string_view(*body).substr(number * kPiece, kPiece);
+  };
+  for (std::size_t number = 0; number < 3; ++number) {
+    held.note(1, piece(number), 0);
+    cache.append({.index = number + 1, .term = 1, .body = {body, "head", piece(number)}});
+  }
+  EXPECT_EQ(held.evictable(cache, 3, 1, 0), 3U) << "only one group has the body";
+  held.note(2, piece(0), 0);
+  EXPECT_EQ(held.evictable(cache, 3, 1, 0), 1U);
+  EXPECT_EQ(held.evictable(cache, 3, 3, 0), 3U);
+  EXPECT_EQ(held.evictable(cache, 3, 1, HeldBody::kHoldMs), 3U);
+
+  HeldBody later = held;
+  later.note(3, *next, 0);
+  EXPECT_EQ(later.evictable(cache, 3, 1, 0), 3U) << "a node holds one message";
+  cache.append({.index = 4, .term = 1, .body = {next, std::string_view(*next).substr(0, 1 << 20)}});
+  EXPECT_EQ(held.evictable(cache, 4, 1, 0), 1U);
+  HeldBody many = held;
+  for (storage::GroupUid group = 3; group <= 100; ++group) many.note(group, piece(0), 0);
+  EXPECT_EQ(many.evictable(cache, 4, 1, 0), 4U) << "the groups share one allowance";
+  cache.append({.index = 5, .term = 1, .body = {next, *next}});
+  EXPECT_EQ(held.evictable(cache, 5, 1, 0), 5U) << "too much waits behind the body";
 }
 
 TEST(SharedBodiesTest, AllMembersApplyAndStoreTheWholeEntryWithAndWithoutTheFlag) {
