@@ -50,6 +50,10 @@ Forwarding::Forwarding(const json::value& definitions, const json::array& shovel
     const json::value& value = field(parameter, "value");
     const std::string component = text_field(parameter, "component");
     if (component == "operator_policy") policies_[text_field(parameter, "vhost")].push_back(&value);
+    if (component == "federation-upstream")
+      for (const std::string& upstream : vhosts_of_uris(field(value, "uri")))
+        downstreams_.emplace(
+            upstream, Downstream{text_field(parameter, "vhost"), optional_text(value, "queue")});
     if (component != "shovel") continue;
     const AnyOr queue = optional_text(value, "dest-queue");
     add_shovel(field(value, "src-uri"), text_field(value, "src-queue"), field(value, "dest-uri"),
@@ -71,6 +75,24 @@ void Forwarding::add_shovel(const json::value& from, const std::string& queue,
   for (const std::string& source : vhosts_of_uris(from))
     for (const std::string& target : vhosts_of_uris(to))
       shovels_[{source, queue}].push_back({target, exchange, key});
+}
+
+/// The queue of an exchange link is called "federation: X -> CLUSTER:VHOST:EXCHANGE".
+std::vector<Forwarding::Destination> Forwarding::federated_from(const Name& source) {
+  const auto& [vhost, queue] = source;
+  std::vector<Destination> destinations;
+  for (auto [at, end] = downstreams_.equal_range(vhost); at != end; ++at) {
+    const Downstream& link = at->second;
+    const std::string vhost_part = ":" + link.vhost + ":";
+    const std::size_t found = queue.find(vhost_part);
+    if (queue.starts_with("federation: ") && found != std::string::npos)
+      destinations.push_back({link.vhost, queue.substr(found + vhost_part.size()), std::nullopt});
+    else if (link.upstream_queue == queue)
+      destinations.push_back({link.vhost, "", std::nullopt});
+    else if (queues_.contains({link.vhost, queue}))
+      destinations.push_back({link.vhost, "", queue});
+  }
+  return destinations;
 }
 
 std::vector<std::string> Forwarding::settings_of(const Name& name, const json::value& object,
@@ -100,7 +122,8 @@ std::set<QueueName> Forwarding::targets_of(const QueueName& source) {
   }
   if (const auto shovels = shovels_.find(name); shovels != shovels_.end())
     for (const Destination& destination : shovels->second) add(destination);
-  targets.erase(source);  // a shovel to a queue of the same name leads to another broker
+  for (const Destination& destination : federated_from(name)) add(destination);
+  targets.erase(source);  // a link to a queue of the same name leads to another broker
   const auto declared = queues_.find(source);
   if (declared == queues_.end()) return targets;
   const json::value& queue = *declared->second;

@@ -1,6 +1,7 @@
 #pragma once
 // Finds the queues that the broker itself may move a queue's messages to: by dead-lettering, by a
-// shovel, or at the end of a delay. The answer may name too many queues, but never too few. Pure.
+// shovel or a federation link, or at the end of a delay. The answer may name too many queues, but
+// never too few. Pure.
 
 #include <boost/json/value.hpp>
 #include <map>
@@ -38,6 +39,13 @@ class Forwarding {
     AnyOr exchange, key;
   };
 
+  /// A federation upstream, as a way out of the virtual host that its URI names.
+  struct Downstream {
+    std::string vhost;
+    AnyOr upstream_queue;  ///< nothing: each queue takes from the queue of its own name
+  };
+
+  std::vector<Destination> federated_from(const Name& source);
   void add_shovel(const boost::json::value& from, const std::string& queue,
                   const boost::json::value& to, const AnyOr& exchange, const AnyOr& key);
   /// The values that the object's argument `argument` and the policy key `key` have for it.
@@ -53,6 +61,7 @@ class Forwarding {
   std::map<Name, std::vector<const boost::json::value*>> bindings_;         ///< by their source
   std::map<std::string, std::vector<const boost::json::value*>> policies_;  ///< by vhost
   std::map<Name, std::vector<Destination>> shovels_;                        ///< by their source
+  std::multimap<std::string, Downstream> downstreams_;  ///< by the upstream's vhost
   std::map<std::tuple<std::string, AnyOr, AnyOr>, std::set<QueueName>> reached_;
 };
 

@@ -49,6 +49,24 @@ TEST(Forwarding, BAK_2_FollowsDeadLettersShovelsAndDelays) {
   EXPECT_THAT(forwarded_to({"/", "parked"}), ElementsAre());
 }
 
+TEST(Forwarding, BAK_2_FollowsFederationBetweenVirtualHosts) {
+  const auto definitions = boost::json::parse(R"({
+    "queues": [{"vhost": "up", "name": "jobs"}, {"vhost": "down", "name": "jobs"},
+               {"vhost": "down", "name": "news"}, {"vhost": "up", "name": "other"}],
+    "exchanges": [{"vhost": "down", "name": "x", "type": "fanout"}],
+    "bindings": [{"vhost": "down", "source": "x", "destination": "news",
+                  "destination_type": "queue", "routing_key": ""}],
+    "parameters": [{"vhost": "down", "component": "federation-upstream", "name": "u",
+                    "value": {"uri": "amqp:///up"}}]})");
+  Forwarding forwarding(definitions, {});
+  using Targets = std::set<QueueName>;
+  EXPECT_TRUE((forwarding.targets_of({"up", "jobs"}) == Targets{{"down", "jobs"}}));
+  EXPECT_TRUE(
+      (forwarding.targets_of({"up", "federation: x -> c:down:x"}) == Targets{{"down", "news"}}));
+  EXPECT_TRUE(forwarding.targets_of({"up", "other"}).empty());
+  EXPECT_TRUE(forwarding.targets_of({"down", "jobs"}).empty());
+}
+
 TEST(ReadOrder, BAK_2_AChainIsReadOnceFromItsSource) {
   ReadOrder order;
   order.update({{"/", "a"}, {"/", "b"}, {"/", "c"}}, [](const QueueName& queue) {
