@@ -76,6 +76,7 @@ class LoginBackendMaker {
     if (name == "oauth2" && settings_.oauth) return make_oauth(needs);
     if (name == "http" && settings_.http_auth)
       return logins::make_http_backend(*settings_.http_auth,
+                                       outbound::make_curl_client(loop_.turns().post),
                                        outbound::make_curl_client(loop_.turns().post));
     if (name == "ldap" && settings_.ldap) {
       auto ldap = logins::make_ldap_backend(settings_.ldap, loop_.turns().post, log_);

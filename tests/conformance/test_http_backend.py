@@ -85,3 +85,19 @@ def test_AUT_3_a_service_that_hangs_refuses_the_login(env):
         env.conn(user="u", password="pw")
     if not env.oracle:
         until(lambda: "no answer in time" in env.node.tail(100000), "the cause in the log")
+
+
+@case(node="own", oracle=False, reason="3.10.8 is not known to keep the two apart")
+def test_AUT_1_waiting_logins_do_not_delay_the_checks_of_a_connected_client(env):
+    service = _start(env, "crowded", "auth_http.request_timeout = 600000\n")
+    ch = env.ch(user="u", password="pw")
+    released = threading.Event()
+    env.undo(released.set)
+    service.answer = lambda request: "allow" if request.path != "/user" or released.wait() else "deny"
+    before = len(service.asked)
+    for _ in range(260):
+        waiting = env.wire()
+        waiting.start()
+        waiting.start_ok("u", "pw")
+    until(lambda: len(service.asked) >= before + 256, "all connections to the service are in use")
+    ch.declare("checked")

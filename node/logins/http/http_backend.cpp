@@ -53,16 +53,22 @@ std::string_view word_for(access::Permission permission) {
 
 class HttpBackend final : public access::RemoteBackend {
  public:
-  HttpBackend(config::HttpAuthSettings settings, std::unique_ptr<outbound::HttpClient> client)
-      : settings_(std::move(settings)), client_(std::move(client)) {}
+  HttpBackend(config::HttpAuthSettings settings, std::unique_ptr<outbound::HttpClient> for_logins,
+              std::unique_ptr<outbound::HttpClient> for_checks)
+      : settings_(std::move(settings)),
+        for_logins_(std::move(for_logins)),
+        for_checks_(std::move(for_checks)) {}
 
   void authenticate(const access::LoginRequest& request, LoginDone done) override {
+    // A Bearer token of the HTTP API has no name, and must not reach the service's access log.
+    if (request.user.empty())
+      return done(make_error(Errc::unauthenticated, "the HTTP backend needs a user name"));
     outbound::FormFields fields{{"username", request.user}};
     if (request.password) fields.emplace_back("password", *request.password);
     if (!request.origin.vhost.empty()) fields.emplace_back("vhost", request.origin.vhost);
     if (!request.origin.client_id.empty())
       fields.emplace_back("client_id", request.origin.client_id);
-    ask(settings_.user_url, fields,
+    ask(*for_logins_, settings_.user_url, fields,
         [user = request.user, done = std::move(done)](Result<Verdict> verdict) {
           if (!verdict) return done(verdict.error());
           if (!verdict->allowed)
@@ -74,7 +80,7 @@ class HttpBackend final : public access::RemoteBackend {
   void authorize(const access::RemoteUser& user, const PermissionQuestion& question,
                  AnswerDone done) override {
     const std::string tags = fmt::format("{}", fmt::join(user.tags, " "));
-    ask(url_for(question.about), fields_for(user.name, tags, question),
+    ask(*for_checks_, url_for(question.about), fields_for(user.name, tags, question),
         [done = std::move(done)](Result<Verdict> verdict) {
           if (!verdict) return done(verdict.error());
           if (verdict->allowed && !verdict->words.empty())
@@ -113,7 +119,7 @@ class HttpBackend final : public access::RemoteBackend {
     return fields;
   }
 
-  void ask(const std::string& url, const outbound::FormFields& fields,
+  void ask(outbound::HttpClient& client, const std::string& url, const outbound::FormFields& fields,
            std::function<void(Result<Verdict>)> done) {
     outbound::HttpRequest request;
     request.url = url;
@@ -129,24 +135,26 @@ class HttpBackend final : public access::RemoteBackend {
     request.response_max = kHttpAnswerMax;
     request.tls = settings_.tls;
     // `url` is a member, and the client drops this callback when the backend goes.
-    client_->send(std::move(request),
-                  [&url, done = std::move(done)](Result<outbound::HttpResponse> answer) {
-                    auto verdict = verdict_of(std::move(answer));
-                    if (verdict) return done(std::move(verdict));
-                    done(make_error(verdict.error().code,
-                                    outbound::shown_url(url) + ": " + verdict.error().text));
-                  });
+    client.send(std::move(request),
+                [&url, done = std::move(done)](Result<outbound::HttpResponse> answer) {
+                  auto verdict = verdict_of(std::move(answer));
+                  if (verdict) return done(std::move(verdict));
+                  done(make_error(verdict.error().code,
+                                  outbound::shown_url(url) + ": " + verdict.error().text));
+                });
   }
 
   const config::HttpAuthSettings settings_;
-  const std::unique_ptr<outbound::HttpClient> client_;
+  const std::unique_ptr<outbound::HttpClient> for_logins_, for_checks_;
 };
 
 }  // namespace
 
 std::shared_ptr<access::RemoteBackend> make_http_backend(
-    config::HttpAuthSettings settings, std::unique_ptr<outbound::HttpClient> client) {
-  return std::make_shared<HttpBackend>(std::move(settings), std::move(client));
+    config::HttpAuthSettings settings, std::unique_ptr<outbound::HttpClient> for_logins,
+    std::unique_ptr<outbound::HttpClient> for_checks) {
+  return std::make_shared<HttpBackend>(std::move(settings), std::move(for_logins),
+                                       std::move(for_checks));
 }
 
 }  // namespace warren::logins

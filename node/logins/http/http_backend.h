@@ -10,7 +10,10 @@
 
 namespace warren::logins {
 
+/// Logins and permission checks have separate clients, so that slow logins do not delay the checks
+/// of connected clients.
 std::shared_ptr<access::RemoteBackend> make_http_backend(
-    config::HttpAuthSettings settings, std::unique_ptr<outbound::HttpClient> client);
+    config::HttpAuthSettings settings, std::unique_ptr<outbound::HttpClient> for_logins,
+    std::unique_ptr<outbound::HttpClient> for_checks);
 
 }  // namespace warren::logins
