@@ -11,8 +11,8 @@ namespace warren::server {
 
 namespace {
 
-/// One consumer may have replaced another, so the priorities are examined again after this time.
-constexpr Millis kExamineConsumersAgain = 1'000;
+/// Consumers become busy and idle without notice, so they are examined again after this time.
+constexpr Millis kExamineConsumersAgain = 200;
 /// A queue with more consumers is assumed to have one that is not a federation link.
 constexpr std::uint64_t kExaminedConsumersMax = 256;
 
@@ -75,6 +75,7 @@ bool ObjectLinks::review(const FederatedObject* planned, bool here) {
   const auto described = describe_downstream(shared_.broker, name_);
   if (!described) planned = nullptr;
   federation::Downstream downstream = described.value_or(federation::Downstream());
+  auto_delete_ = downstream.auto_delete;
   active_ = planned != nullptr && here;
 
   for (auto at = runs_.begin(); at != runs_.end(); ++at) {
@@ -140,10 +141,21 @@ std::size_t ObjectLinks::follow_consumers(const broker::ServedQueue& queue) {
   consumers_ = count;
   examined_ms_ = now;
   const bool examines = count > 0 && count <= kExaminedConsumersMax;
-  const bool demand =
-      !examines ? count > 0 : std::ranges::any_of(queue.consumers(), [](const auto& consumer) {
-        return consumer.active && consumer.spec.priority >= 0;
-      });
+  const bool is_empty = queue.depth().ready == 0;
+  bool has_consumer = count > 0 && !examines, has_idle_consumer = has_consumer;
+  if (examines)
+    for (const auto& consumer : queue.consumers()) {
+      const auto& spec = consumer.spec;
+      feeds_a_link_ = feeds_a_link_ || spec.priority < 0;
+      if (!consumer.active || spec.priority < 0) continue;
+      has_consumer = true;
+      if (spec.no_ack || spec.prefetch == 0 || consumer.unacked < spec.prefetch)
+        has_idle_consumer = true;
+    }
+  // With a backlog, the link decides by how fast the queue shrinks. That rate is misleading if
+  // another link takes messages from the queue. A pause would delete an auto-delete queue upstream.
+  const bool link_decides = !feeds_a_link_ && (!is_empty || auto_delete_);
+  const bool demand = link_decides ? has_consumer : is_empty && has_idle_consumer;
   if (std::exchange(demand_, demand) != demand)
     for (const auto& [key, run] : runs_) run->set_demand(demand);
   return examines ? count : 0;

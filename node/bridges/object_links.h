@@ -50,6 +50,8 @@ class ObjectLinks {
   std::vector<std::unique_ptr<FederationRun>> ending_;
   bool active_{false};
   bool demand_{false};
+  bool auto_delete_{false};
+  bool feeds_a_link_{false};    ///< the queue has had a consumer with a negative priority
   std::uint64_t consumers_{0};  ///< when their priorities were last examined
   Millis examined_ms_{0};
 };

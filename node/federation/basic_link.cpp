@@ -132,6 +132,8 @@ void BasicLink::fail(End end, const std::string& why) {
   const bool at_upstream = end == End::upstream;
   std::string reason = at_upstream ? fmt::format("upstream {}: {}", uri().shown, why)
                                    : fmt::format("downstream: {}", why);
+  // Confirms that came together with the failure would otherwise lead to duplicates.
+  if (!at_upstream) acknowledge_confirmed();
   leave();
   const bool is_cleaning = phase_ == Phase::cleaning;
   const bool seeks_upstream = is_cleaning ? cleans_up_ : phase_ == Phase::connecting && at_upstream;
@@ -259,9 +261,13 @@ void BasicLink::on_delivery(const shovel::Incoming& message) {
   if (upstream_.ack_mode == AckMode::on_publish) unsettled_.settle(published_, false, true);
 }
 
-void BasicLink::settle() {
+void BasicLink::acknowledge_confirmed() {
   if (const auto tag = unsettled_.take_accepted(std::numeric_limits<std::size_t>::max()))
     client(End::upstream).acknowledge(*tag);
+}
+
+void BasicLink::settle() {
+  acknowledge_confirmed();
   go_on();
   if (phase_ == Phase::draining) drain();
   if (phase_ != Phase::finished) return;
@@ -292,8 +298,7 @@ void BasicLink::drain() {
   if (unsettled_.sent() > 0) return;
   // Confirmed messages behind a refused one can be acknowledged only after that one is requeued.
   for (const std::uint64_t tag : unsettled_.take_refused()) client(End::upstream).requeue(tag);
-  if (const auto tag = unsettled_.take_accepted(std::numeric_limits<std::size_t>::max()))
-    client(End::upstream).acknowledge(*tag);
+  acknowledge_confirmed();
   phase_ = Phase::closing;
   client(End::upstream).close();
   client(End::downstream).close();

@@ -93,6 +93,7 @@ class BasicLink : public Link {
   void on_open(End end);
   void on_end(End end, const std::string& why);
   void on_delivery(const shovel::Incoming& message);
+  void acknowledge_confirmed();
   void settle();
   void drain();
   void after_closing();

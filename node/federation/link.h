@@ -84,8 +84,8 @@ class Link {
   virtual void remove_binding(const Binding& binding) = 0;
   /// Replaces all bindings. Only the differences are sent upstream.
   virtual void set_bindings(const std::vector<Binding>& bindings) = 0;
-  /// Tells a queue link whether its queue has a consumer with a priority of at least 0.
-  virtual void set_demand(bool has_consumer) = 0;
+  /// Tells a queue link whether its queue has a consumer, other than a link, that needs messages.
+  virtual void set_demand(bool has_demand) = 0;
 
   virtual void connected(End end, Millis now) = 0;
   virtual void failed(End end, const std::string& why, Millis now) = 0;

@@ -54,16 +54,19 @@ void QueueLink::declare_upstream_queue() {
   });
 }
 
-void QueueLink::set_demand(bool has_consumer) {
-  if (has_consumer == has_consumer_) return;
-  has_consumer_ = has_consumer;
+void QueueLink::set_demand(bool has_demand) {
+  if (has_demand == has_demand_) return;
+  has_demand_ = has_demand;
   has_sample_ = has_room_ = false;
   go_on();
 }
 
+/// Only the connection that owns an exclusive queue may ask for its length. A pause would delete an
+/// auto-delete queue upstream, with its messages.
+bool QueueLink::ignores_backlog() const { return downstream_.exclusive || downstream_.auto_delete; }
+
 bool QueueLink::is_sample_due() const {
-  // Only the connection that owns an exclusive queue may ask for its length.
-  if (!has_consumer_ || downstream_.exclusive) return false;
+  if (!has_demand_ || ignores_backlog()) return false;
   const std::uint64_t unseen = forwarded() - sampled_forwarded_;
   if (!has_sample_ || unseen >= upstream_.prefetch) return true;
   return (unseen > 0 || sampled_ready_ > 0) && now() - sampled_at_ >= kSamplePeriod;
@@ -84,7 +87,7 @@ void QueueLink::sample_backlog() {
 
 void QueueLink::advance() {
   if (is_free(End::downstream) && is_sample_due()) sample_backlog();
-  const bool wanted = has_consumer_ && (has_room_ || downstream_.exclusive);
+  const bool wanted = has_demand_ && (has_room_ || ignores_backlog());
   if (wanted == consuming() || !is_free(End::upstream)) return;
   if (!wanted) return cancel();
   FieldTable arguments;

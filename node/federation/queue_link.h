@@ -34,7 +34,7 @@ class QueueLink final : public BasicLink {
   void add_binding(const Binding& /*binding*/) override {}
   void remove_binding(const Binding& /*binding*/) override {}
   void set_bindings(const std::vector<Binding>& /*bindings*/) override {}
-  void set_demand(bool has_consumer) override;
+  void set_demand(bool has_demand) override;
 
  private:
   void prepare() override;
@@ -42,13 +42,14 @@ class QueueLink final : public BasicLink {
   amqp::BasicPublish destination_of(const shovel::Incoming& message) const override;
 
   void declare_upstream_queue();
+  bool ignores_backlog() const;
   bool is_sample_due() const;
   void sample_backlog();
   const std::string& upstream_queue() const;
 
-  bool has_consumer_{false};
+  bool has_demand_{false};
   bool has_room_{false};    ///< according to the last sample
-  bool has_sample_{false};  ///< since the connection was made and the first consumer came
+  bool has_sample_{false};  ///< since the connection was made and the demand began
   Millis sampled_at_{0};
   std::uint64_t sampled_forwarded_{0}, sampled_ready_{0};
   BacklogGauge gauge_;

@@ -86,6 +86,8 @@ class LinkRig : public LinkHost {
   void connect(End end, const shovel::Uri& uri) override { wanted_[index(end)] = uri.host; }
   void disconnect(End end) override {
     wanted_[index(end)].reset();
+    if (amqp::Output* rest = link->output(end); rest != nullptr && steps_left != 0)
+      servers_[index(end)]->take(*rest);
     if (end == End::upstream) has_consumer = false;
   }
   void status_changed() override {}

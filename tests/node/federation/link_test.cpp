@@ -274,6 +274,17 @@ TEST_F(ExchangeLinkTest, AcknowledgesOnlyWhatIsConfirmed) {
   EXPECT_THAT(up().acks, ElementsAre("1+", "-2", "3+"));
 }
 
+TEST_F(ExchangeLinkTest, AcknowledgesConfirmsThatComeWithAFailure) {
+  start();
+  deliver(1);
+  deliver(2);
+  amqp::ChannelClose close;
+  close.reply_text = "PRECONDITION_FAILED - message size";
+  feed(End::downstream, FakeServer::confirm(1) + amqp::encode_frame(1, close));
+  EXPECT_EQ(link->status().reason, "downstream: PRECONDITION_FAILED - message size");
+  EXPECT_THAT(up().acks, ElementsAre("1+"));
+}
+
 TEST_F(ExchangeLinkTest, TheOtherAckModesNeedNoConfirm) {
   for (const AckMode mode : {AckMode::on_publish, AckMode::no_ack}) {
     settings.ack_mode = mode;
@@ -386,6 +397,17 @@ TEST_F(QueueLinkTest, FED5_PausesOnlyIfTheConsumersFallBehind) {
   tick();
   EXPECT_FALSE(has_consumer);
   down().queues["q"] = 0;
+  tick();
+  EXPECT_TRUE(has_consumer);
+}
+
+TEST_F(QueueLinkTest, FED5_DoesNotPauseForAnAutoDeleteQueue) {
+  federated.auto_delete = true;
+  start();
+  demand(true);
+  down().queues["q"] = 100;
+  deliver(1);
+  tick();
   tick();
   EXPECT_TRUE(has_consumer);
 }
