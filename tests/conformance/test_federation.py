@@ -349,6 +349,33 @@ def test_FED_5_queues_that_federate_each_other_do_not_feed_their_links(env):
 
 
 @case(**OURS)
+def test_FED_5_messages_come_to_rest_while_all_consumers_are_busy(env):
+    sites = Site(env), Site(env)
+    for site, peer in (sites, sites[::-1]):
+        site.ch.declare("fed", durable=True)
+        site.ch.qos(1)
+        site.ch.consume("fed")
+        site.upstream("u", peer.uri)
+        site.federate()
+    for site in sites:
+        site.wait_for("running", "u")
+    sites[0].publish("fed", *range(20), exchange="")
+    held = [site.ch.delivery() for site in sites]
+
+    def at_rest():
+        found = [site.ch.declare("fed", passive=True) for site in sites]
+        return [one.consumer_count for one in found] == [1, 1] \
+            and sum(one.message_count for one in found) == 18
+    until(at_rest, "both links have paused")
+    got = bodies(held)
+    while len(got) < 20:
+        sites[1].ch.ack(held[1].delivery_tag)
+        held[1] = sites[1].ch.delivery()
+        got += bodies(held[1:])
+    eq(sorted(map(int, got)), list(range(20)))
+
+
+@case(**OURS)
 def test_FED_6_status_restart_and_events(env):
     events = env.ch()
     queue = events.declare(exclusive=True).queue
