@@ -53,22 +53,26 @@ Result<Evaluator::Truth> Evaluator::select(const LdapQuery& query) {
   return Truth::undefined;
 }
 
-/// As in RabbitMQ, an undefined operand counts as false unless it is the last one.
+/// An undefined operand makes the result undefined, unless another operand decides it.
 Result<Evaluator::Truth> Evaluator::combine(const LdapQuery& query) {
   const bool needs_all = query.kind == LdapQuery::Kind::all_of;
+  const Truth decisive = needs_all ? Truth::no : Truth::yes;
+  Truth otherwise = needs_all ? Truth::yes : Truth::no;
   for (const LdapQuery& operand : query.operands) {
     auto truth = evaluate(operand);
-    if (!truth || &operand == &query.operands.back()) return truth;
-    if ((*truth == Truth::yes) != needs_all) return needs_all ? Truth::no : Truth::yes;
+    if (!truth || *truth == decisive) return truth;
+    if (*truth == Truth::undefined) otherwise = Truth::undefined;
   }
-  return needs_all ? Truth::yes : Truth::no;
+  return otherwise;
 }
 
 Result<Evaluator::Truth> Evaluator::compare(const LdapQuery& query) {
   const bool is_match = query.kind == LdapQuery::Kind::match;
   const auto left = values_of(query.operands[0], false);
+  if (!left && left.error().code == Errc::not_found) return Truth::undefined;
   if (!left) return left.error();
   const auto right = values_of(query.operands[1], is_match);
+  if (!right && right.error().code == Errc::not_found) return Truth::undefined;
   if (!right) return right.error();
   if (left->size() > 1 && right->size() > 1)
     return !is_match && *left == *right ? Truth::yes : Truth::no;
@@ -94,14 +98,15 @@ Result<std::vector<std::string>> Evaluator::values_of(const LdapQuery& query, bo
     return Values{(as_regex ? fill_regex : fill_text)(query.text, variables_)};
   auto found =
       directory_.search(account_, {.base = fill_dn(query.text, variables_), .wanted = query.name});
-  if (!found && found.error().code != Errc::not_found) return found.error();
-  if (!found || found->empty()) return Values{};
+  if (!found) return found.error();
+  if (found->empty()) return make_error(Errc::not_found, "the entry is hidden");
   return std::move(found->front().values);
 }
 
 Result<Evaluator::Truth> Evaluator::finds(const Search& search) {
   const auto found = directory_.search(account_, search);
-  if (found) return found->empty() ? Truth::no : Truth::yes;
+  if (found && !found->empty()) return Truth::yes;
+  if (found) return search.attribute.empty() ? Truth::undefined : Truth::no;
   if (found.error().code == Errc::not_found) return Truth::undefined;
   return found.error();
 }
@@ -127,6 +132,9 @@ Result<Evaluator::Truth> Evaluator::in_nested_group(const LdapQuery& query) {
       return make_error(Errc::exhausted,
                         fmt::format("a user is in more than {} nested groups", kNestedGroupsMax));
   }
+  // The searches above also miss a group that is hidden or has been renamed.
+  auto visible = finds({.base = fill_dn(query.text, variables_)});
+  if (!visible || *visible == Truth::undefined) return visible;
   return Truth::no;
 }
 

@@ -36,6 +36,7 @@ class Evaluator {
   Result<Truth> compare(const config::LdapQuery& query);
   Result<Truth> finds(const Search& search);
   Result<Truth> in_nested_group(const config::LdapQuery& query);
+  /// Errors: also not_found if the entry cannot be read.
   Result<std::vector<std::string>> values_of(const config::LdapQuery& query, bool as_regex);
 
   Directory& directory_;

@@ -26,6 +26,7 @@ class MemoryDirectory final : public Directory {
   Result<std::vector<Entry>> search(const Account& account, const Search& search) override {
     calls.push_back("search " + search.base + " " + search.value + " as " + account.dn);
     if (search.base == "cn=down") return make_error(Errc::timeout, "no answer");
+    if (search.base == "cn=hidden") return std::vector<Entry>{};
     if (!entries.contains(search.base)) return make_error(Errc::not_found, "no such object");
     std::vector<Entry> found;
     for (auto& [dn, attributes] : entries) {
@@ -101,6 +102,16 @@ TEST_F(LdapTest, AUT_6_EachKindOfQuery) {
       {R"({'not', {in_group, "cn=none"}})", "no"},
       {R"({'not', {'or', [{in_group, "cn=down"}, {constant, false}]}})", "failure"},
       {R"({'not', {equals, {attribute, "cn=down", "a"}, "b"}})", "failure"},
+      {R"({'not', {equals, {attribute, "cn=none", "a"}, "b"}})", "no"},
+      {R"({'not', {match, "b", {attribute, "cn=none", "a"}}})", "no"},
+      {R"({'not', {equals, {attribute, "cn=hidden", "a"}, "b"}})", "no"},
+      {R"({'not', {exists, "cn=hidden"}})", "no"},
+      {R"({'not', {equals, {attribute, "${user_dn}", "absent"}, "b"}})", "yes"},
+      {R"({'not', {'or', [{in_group, "cn=none"}, {constant, false}]}})", "no"},
+      {R"({'not', {'and', [{in_group, "cn=none"}, {constant, true}]}})", "no"},
+      {R"({'not', {'and', [{in_group, "cn=none"}, {constant, false}]}})", "yes"},
+      {R"({'not', {in_group_nested, "cn=none,o=g"}})", "no"},
+      {R"({'not', {in_group_nested, "cn=other,o=g"}})", "yes"},
       {"{'and', []}", "yes"},
       {"{'or', []}", "no"}};
   for (const auto& [query, expected] : all) EXPECT_EQ(verdict(query), expected) << query;
