@@ -129,6 +129,19 @@ def test_AUT_5_a_server_that_hangs_refuses_the_login(env):
 
 
 @case(**OURS)
+def test_AUT_5_a_login_survives_an_idle_connection_that_was_dropped_silently(env):
+    port = free_port()
+    first_bind_succeeds = bytes.fromhex("300c 020101 6107 0a0100 0400 0400")
+    server = BrokenServer("127.0.0.1", port, first_bind_succeeds)
+    env.undo(server.close)
+    _start(env, port, "auth_ldap.timeout = 3000\nauth_ldap.connection_pool_size = 1\n")
+    for _ in range(2):
+        env.conn(user="alice", password=PASSWORD)
+    eq(len(server.connections), 2)
+    assert b"alice" in server.connections[0].recv(4096), "the idle connection was tried first"
+
+
+@case(**OURS)
 def test_AUT_5_a_bad_server_holds_up_neither_other_clients_nor_the_stop(env):
     port = free_port()
     broken = BrokenServer("127.0.0.1", port, b"\x30\x84\x7f\xff\xff\xff" + bytes(64))

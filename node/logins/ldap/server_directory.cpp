@@ -58,6 +58,7 @@ void ServerDirectory::trace(std::string line) {
 
 std::vector<std::string> ServerDirectory::finish() {
   bound_.reset();
+  was_idle_ = true;
   return std::exchange(trace_, {});
 }
 
@@ -74,12 +75,18 @@ Result<void> ServerDirectory::run(const Operation& operation) {
     servers_.note_failure(server_);
     std::erase(candidates, server_);
   };
+  const bool was_idle = std::exchange(was_idle_, false);
   if (connection_) {
     auto outcome = operation();
     if (!breaks_connection(outcome)) return outcome;
-    // Servers close idle connections, so only a time-out counts against the server here.
-    if (outcome.error().code != Errc::unavailable) give_up_server(outcome.error());
     close();
+    if (outcome.error().code == Errc::cancelled) return outcome;
+    // Servers close idle connections, so only a time-out counts against the server here.
+    if (outcome.error().code == Errc::timeout) {
+      give_up_server(outcome.error());
+      // A firewall may have dropped the idle connection, so a new one is the last resort.
+      if (was_idle) candidates.push_back(server_);
+    }
   }
   while (!candidates.empty()) {
     server_ = candidates.front();

@@ -56,6 +56,7 @@ class ServerDirectory final : public Directory {
   const int cancel_fd_;
   std::unique_ptr<ServerConnection> connection_;
   std::size_t server_{0};
+  bool was_idle_{false};  ///< the current login or check has not used the connection yet
   std::optional<Account> bound_;
   std::vector<std::string> trace_;
 };

@@ -25,6 +25,16 @@ Error socket_error(int number) {
   return make_error(Errc::unavailable, std::generic_category().message(number));
 }
 
+/// The probes keep an idle connection open in firewalls, and end one that has been dropped.
+void set_tcp_options(int fd) {
+  const int on = 1, idle_seconds = 30, interval_seconds = 5, probes = 3;
+  ::setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+  ::setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle_seconds, sizeof idle_seconds);
+  ::setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval_seconds, sizeof interval_seconds);
+  ::setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof probes);
+  ::setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
+}
+
 std::string openssl_reason() {
   const unsigned long code = ERR_get_error();
   ERR_clear_error();
@@ -144,8 +154,7 @@ Result<void> ServerSocket::connect(const std::string& host, std::uint16_t port,
     if (failure == 0) break;
     outcome = socket_error(failure);
   }
-  const int on = 1;
-  if (outcome) ::setsockopt(fd_, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+  if (outcome) set_tcp_options(fd_);
   return outcome;
 }
 
