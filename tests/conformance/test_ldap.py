@@ -1,7 +1,10 @@
 """AUT-5 and AUT-6: logins, permissions and tags from OpenLDAP's server."""
 
+import ssl
 import subprocess
 
+import mqtt_wire
+import transports
 from harness import case, closes_channel, closes_connection, eq, has, until
 from ldap_server import AWKWARD, GROUPS, PASSWORD, PEOPLE, BrokenServer, Slapd
 from node import free_port
@@ -18,12 +21,12 @@ def _slapd(env, settings=""):
     return server
 
 
-def _start(env, port, settings, advanced=None, servers=("127.0.0.1",)):
+def _start(env, port, settings, advanced=None, servers=("127.0.0.1",), plugins=()):
     config = f"auth_backends.1 = ldap\nauth_backends.2 = internal\nauth_ldap.port = {port}\n"
     config += "".join(f"auth_ldap.servers.{n} = {host}\n" for n, host in enumerate(servers, 1))
     env.node = env.suite.nodes.make(
         env.name("ldap"), config=config + settings, advanced=advanced,
-        plugins=("rabbitmq_management", "rabbitmq_auth_backend_ldap"))
+        plugins=("rabbitmq_management", "rabbitmq_auth_backend_ldap", *plugins))
     env.undo(env.node.stop)
     env.node.start()
 
@@ -161,6 +164,49 @@ def test_AUT_5_a_bad_server_holds_up_neither_other_clients_nor_the_stop(env):
     env.ctl("stop_app")
     broken.connections[1].settimeout(60)
     until(lambda: not broken.connections[1].recv(4096), "the node closes its connection")
+
+
+@case(**OURS)
+def test_AUT_5_mqtt_and_logins_with_a_certificate(env):
+    slapd = _slapd(env)
+    folder, tls_port = slapd.folder / "clients", free_port()
+    _start(env, slapd.port, BY_PATTERN + transports.listeners(folder, "mqtt", web=False) + f"""
+        listeners.ssl.default = {tls_port}
+        ssl_options.verify = verify_peer
+        ssl_cert_login_from = common_name
+        auth_mechanisms.1 = EXTERNAL
+        auth_mechanisms.2 = PLAIN
+        mqtt.ssl_cert_login = true
+        auth_ldap.other_bind.user_dn = cn=service,{PEOPLE}
+        auth_ldap.other_bind.password = {PASSWORD}
+        auth_ldap.queries.topic_access = {{match, "${{routing_key}}", "^${{client_id}}[.]"}}
+        """, plugins=("rabbitmq_mqtt", "rabbitmq_auth_mechanism_ssl"))
+
+    def mqtt(way, certificate=None):
+        client = mqtt_wire.Client(transports.connect(env.node, "mqtt", way, certificate))
+        env.undo(client.shut)
+        return client
+
+    def external(name):
+        context = ssl.create_default_context(cafile=folder / "ca.pem")
+        context.load_cert_chain(folder / f"{name}.pem", folder / f"{name}.key")
+        return env.conn(port=tls_port, host="localhost", tls=context, mechanism="EXTERNAL", response=b"")
+
+    for name in ("alice", "deleted"):
+        certify(folder, name, f"/CN={name}")
+    external("alice").channel().declare(env.name())
+    with closes_connection(403):
+        external("deleted")
+    _logged(env, "shows no entry of this user")
+    eq(mqtt("tls", folder / "alice").connect("a").reason, 0)
+    eq(mqtt("tls", folder / "deleted").connect("d").reason, 134)
+    eq(mqtt("tcp").connect("b", user="bob", password="wrong-pw").reason, 134)
+    bob = mqtt("tcp")
+    eq(bob.connect("b", user="bob", password=PASSWORD).reason, 0)
+    eq(bob.subscribe({"b/news": 1}), [1])
+    eq(bob.publish("b/news", b"hello"), 0)
+    eq(bob.message().payload, b"hello")
+    eq(bob.subscribe({"a/news": 1}), [135])
 
 
 @case(**OURS)

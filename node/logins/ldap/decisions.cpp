@@ -71,6 +71,13 @@ Result<UserState> look_up_without_password(const config::LdapSettings& settings,
   const auto dn = dn_of_user(settings, directory,
                              settings.dn_lookup_bind.value_or(*settings.other_bind), variables);
   if (!dn) return dn.error();
+  // No bind has shown that the user exists, and the default queries would allow everything.
+  const auto entry = directory.search(*settings.other_bind, {.base = *dn});
+  if (!entry && entry.error().code != Errc::not_found)
+    return failure_of_account(entry.error(), "other_bind");
+  if (!entry || entry->empty())
+    return make_error(Errc::unauthenticated,
+                      "the LDAP server shows no entry of this user to auth_ldap.other_bind");
   return UserState{*dn, *settings.other_bind};
 }
 

@@ -41,6 +41,7 @@ class LdapBackend final : public access::RemoteBackend {
   void authenticate(const access::LoginRequest& request, LoginDone done) override {
     const std::uint64_t number = logins_.add(std::move(done));
     pool_.submit(
+        WorkerPool::Kind::login,
         [this, number, request, settings = settings_](ServerDirectory& directory) {
           auto user = log_in(*settings, directory, request);
           std::vector<std::string> lines = directory.finish();
@@ -61,6 +62,7 @@ class LdapBackend final : public access::RemoteBackend {
       return done(query.value);
     const std::uint64_t number = checks_.add(std::move(done));
     pool_.submit(
+        WorkerPool::Kind::check,
         [this, number, user, question, settings = settings_](ServerDirectory& directory) {
           auto granted = permits(*settings, directory, user, question);
           std::vector<std::string> lines = directory.finish();

@@ -1,6 +1,7 @@
 #pragma once
 // The threads on which the blocking LDAP operations run. Each has one connection.
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 
@@ -17,7 +18,11 @@ class WorkerPool {
   using Work = std::function<Completion(ServerDirectory&)>;
   using Post = std::function<void(Completion)>;
 
-  static constexpr std::size_t kWaitingMax = 24'000;
+  /// Each kind has its own queue, and leaves a quarter of the workers to the other. A free worker
+  /// prefers a check.
+  enum class Kind : std::uint8_t { check, login };
+
+  static constexpr std::size_t kWaitingMax = 12'000;  ///< of each kind
 
   /// `post` is called from the workers, but never after the destructor has returned.
   WorkerPool(std::shared_ptr<const config::LdapSettings> settings, TlsContext tls, Post post);
@@ -28,7 +33,7 @@ class WorkerPool {
 
   /// `refuse` runs on the owner's thread instead of the work if too much work is waiting, or if no
   /// worker was free within `auth_ldap.timeout`.
-  void submit(Work work, std::function<void(const Error&)> refuse);
+  void submit(Kind kind, Work work, std::function<void(const Error&)> refuse);
 
  private:
   struct Shared;

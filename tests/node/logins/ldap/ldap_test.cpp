@@ -1,12 +1,16 @@
 // AUT-5 and AUT-6: the settings of the LDAP backend, and its decisions with a directory in memory.
 
 #include <algorithm>
+#include <chrono>
+#include <future>
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
 #include "node/logins/ldap/decisions.h"
 #include "node/logins/ldap/evaluator.h"
+#include "node/logins/ldap/worker_pool.h"
 #include "tests/node/config/config_fixture.h"
 
 namespace warren::logins::ldap {
@@ -168,6 +172,49 @@ TEST_F(LdapTest, AUT_5_ALoginWithoutAPasswordNeedsAnotherAccount) {
              directory, {"ann", "pw"});
   ASSERT_FALSE(broken);
   EXPECT_EQ(broken.error().code, Errc::unavailable);
+}
+
+TEST_F(LdapTest, AUT_5_ALoginWithoutAPasswordNeedsAnEntry) {
+  const auto given = settings("auth_ldap.other_bind = anon\n");
+  EXPECT_TRUE(log_in(given, directory, {"cn=ann,o=p"}));
+  for (const auto& [name, code] : std::map<std::string, Errc>{{"cn=none", Errc::unauthenticated},
+                                                              {"cn=hidden", Errc::unauthenticated},
+                                                              {"cn=down", Errc::timeout}}) {
+    const auto user = log_in(given, directory, {name});
+    ASSERT_FALSE(user) << name;
+    EXPECT_EQ(user.error().code, code) << name;
+  }
+}
+
+TEST_F(LdapTest, AUT_5_SlowLoginsAndSlowChecksDoNotHoldUpEachOther) {
+  using enum WorkerPool::Kind;
+  const auto given = std::make_shared<const config::LdapSettings>(
+      settings("auth_ldap.connection_pool_size = 4\nauth_ldap.timeout = infinity\n"));
+  for (const auto& [slow, quick] : {std::pair(login, check), std::pair(check, login)}) {
+    WorkerPool pool(given, nullptr, [](const WorkerPool::Completion&) {});
+    const auto submit = [&pool](WorkerPool::Kind kind, const std::shared_future<void>& gate) {
+      const auto done = std::make_shared<std::promise<void>>();
+      auto future = done->get_future();
+      pool.submit(
+          kind,
+          [gate, done](ServerDirectory&) {
+            if (gate.valid()) gate.wait();
+            done->set_value();
+            return [] {};
+          },
+          [](const Error& error) { ADD_FAILURE() << error.text; });
+      return future;
+    };
+    std::promise<void> release;
+    const std::shared_future<void> gate = release.get_future();
+    std::vector<std::future<void>> held(12);
+    for (auto& one : held) one = submit(slow, gate);
+    constexpr std::chrono::seconds kPatience{60};
+    for (int round = 0; round < 8; ++round)
+      ASSERT_EQ(submit(quick, {}).wait_for(kPatience), std::future_status::ready);
+    release.set_value();
+    for (auto& one : held) ASSERT_EQ(one.wait_for(kPatience), std::future_status::ready);
+  }
 }
 
 TEST_F(LdapTest, AUT_6_AdvancedConfigOverridesTheMainFile) {
