@@ -209,6 +209,9 @@ Result<std::shared_ptr<const TokenLogin>> TokenVerifier::verify(const TokenParts
   if (key == nullptr)
     return refused(key_id_of(token).empty() ? "the token names no signing key, and there is no default key"
                                             : "the token's signing key is not known");
+  // Everybody who can read the issuer's key set could sign with a secret in it.
+  if (key == fetched && token.algorithm.starts_with("HS") && options_.algorithms.empty())
+    return refused("a shared secret from the issuer counts only if auth_oauth2.algorithms names its algorithm");
   if (!key->verifies(token.algorithm, token.signed_text, token.signature))
     return refused("the token's signature is invalid");
   auto login = read_claims(token.claims, now_s);

@@ -168,6 +168,13 @@ bool is_https_address(std::string_view url) {
          url.find(' ') == std::string_view::npos;
 }
 
+/// The node asks for the web page's tokens if that needs a client secret.
+bool relays_token_requests(const Config& config) {
+  return config.get_bool("management.oauth_enabled") &&
+         (config.is_given("management.oauth_client_secret") ||
+          !config.get_all("management.oauth_resource_servers.$name.oauth_client_secret").empty());
+}
+
 /// `prefix` is the beginning of the provider's keys.
 Result<OAuthProviderSettings> read_provider(const Config& config, const std::string& prefix,
                                             const OAuthLines& lines) {
@@ -193,17 +200,19 @@ Result<OAuthProviderSettings> read_provider(const Config& config, const std::str
   out.discovery_url = discovery_url_of(out.issuer, lines);
   // With signing keys, an issuer without HTTPS only serves the web page.
   const bool needs_issuer = !out.issuer.empty() && out.signing_keys.empty();
-  if (!out.fetches_keys() && !needs_issuer) return out;
-  if (!is_https_address(out.jwks_uri.empty() ? out.issuer : out.jwks_uri))
+  if ((out.fetches_keys() || needs_issuer) &&
+      !is_https_address(out.jwks_uri.empty() ? out.issuer : out.jwks_uri))
     return oauth_refusal(config, prefix + keys_setting,
                          "signing keys are only fetched over HTTPS. Give an address of the form "
                          "https://host/path, or give the keys as signing_keys.<key id>");
+  // Options that cannot work stop the start only if the node sends requests to the issuer.
+  const bool is_asked = out.fetches_keys() || relays_token_requests(config);
   auto tls = parse_client_tls(prefix + "https.", tls_options);
-  if (!tls) return tls.error();
-  out.tls = std::move(*tls);
+  if (!tls && is_asked) return tls.error();
+  if (tls) out.tls = std::move(*tls);
   auto proxy = proxy_url_of(lines);
-  if (!proxy) return oauth_refusal(config, prefix + "proxy", proxy.error().text);
-  out.proxy = std::move(*proxy);
+  if (!proxy && is_asked) return oauth_refusal(config, prefix + "proxy", proxy.error().text);
+  if (proxy) out.proxy = std::move(*proxy);
   return out;
 }
 
@@ -241,8 +250,8 @@ Result<OAuthSettings> make_oauth_settings(const Config& config) {
     const std::string prefix =
         id.empty() ? "auth_oauth2." : fmt::format("auth_oauth2.oauth_providers.{}.", id);
     auto provider = read_provider(config, prefix, lines);
-    if (!provider) return provider.error();
-    out.providers.emplace(id, std::move(*provider));
+    if (!provider && out.uses_provider(id)) return provider.error();
+    out.providers.emplace(id, provider ? std::move(*provider) : OAuthProviderSettings());
   }
   return out;
 }
@@ -260,10 +269,17 @@ Result<void> check_oauth_settings(const Config& config) {
       return oauth_refusal(
           config, key,
           fmt::format("there is no such provider. Set auth_oauth2.oauth_providers.{}.issuer", id));
-  if (config.is_given("auth_oauth2.verify_aud") && settings->verify_audience &&
-      settings->resource_server_id.empty() && settings->resource_servers.empty())
-    return oauth_refusal(config, "auth_oauth2.verify_aud",
-                         "it needs auth_oauth2.resource_server_id");
+  if (settings->verify_audience && settings->resource_server_id.empty() &&
+      settings->resource_servers.empty()) {
+    if (config.is_given("auth_oauth2.verify_aud"))
+      return oauth_refusal(config, "auth_oauth2.verify_aud",
+                           "it needs auth_oauth2.resource_server_id");
+    if (settings->providers.at(settings->provider_id).fetches_keys())
+      return make_error(Errc::invalid_argument,
+                        "auth_oauth2.resource_server_id is not set, so the issuer's tokens for all "
+                        "other services would be accepted. Set it, or set auth_oauth2.verify_aud = "
+                        "false");
+  }
   for (const auto& [id, provider] : settings->providers)
     if (settings->uses_provider(id) && (provider.fetches_keys() || !provider.signing_keys.empty()))
       return {};

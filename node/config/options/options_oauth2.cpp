@@ -9,7 +9,7 @@ const std::vector<OptionSpec>& oauth2_options() {
   static const std::vector<OptionSpec> table{
       {.key = "auth_oauth2.resource_server_id",
        .doc = "Name of this broker in tokens: a token's `aud` must contain it, and its scopes begin with it and a dot. "
-              "Unset: neither is checked.",
+              "Unset: neither is checked, which with fetched keys needs `verify_aud = false`.",
        .example = "auth_oauth2.resource_server_id = rabbitmq"},
       {.key = "auth_oauth2.signing_keys.$name",
        .doc = "File with the key that tokens name as `kid`: a public key or certificate (PEM), or a JSON web key; RSA "

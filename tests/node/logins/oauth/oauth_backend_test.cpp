@@ -54,6 +54,7 @@ class OAuthBackendTest : public ::testing::Test, public outbound::HttpClient, pu
   OAuthBackendTest() {
     settings.resource_server_id = "mq";
     settings.providers[""].discovery_url = kDiscoveryUrl;
+    settings.providers[""].algorithms = {"HS256"};
   }
 
   void send(outbound::HttpRequest request, outbound::HttpDone done) override {
@@ -227,6 +228,14 @@ TEST_F(OAuthBackendTest, AUT7_ADestroyedBackendAnswersNobody) {
   fire_timer();
   EXPECT_EQ(state(outcome), "waits");
   EXPECT_TRUE(asked.empty());
+}
+
+TEST_F(OAuthBackendTest, AUT8_APublishedSecretCountsOnlyIfItsAlgorithmIsNamed) {
+  settings.providers[""].algorithms.clear();
+  settings.providers[""].signing_keys["own"] = secret_key("own");
+  start_with({"a"});
+  EXPECT_EQ(state_of(signed_by("a")), "refused");
+  EXPECT_EQ(state_of(signed_by("own")), "accepted");
 }
 
 TEST_F(OAuthBackendTest, AUT7_OddKeysDoNotSpoilTheSet) {
