@@ -40,8 +40,8 @@ PageTexts common_page_texts(const Config& config) {
 std::vector<PageTexts> page_texts_of_servers(const Config& config) {
   std::map<std::string, PageTexts> by_name;
   for (const std::string row :
-       {"id", "label", "disabled", "oauth_client_id", "oauth_client_secret", "oauth_scopes",
-        "oauth_provider_url", "oauth_metadata_url", "oauth_initiated_logon_type",
+       {"id", "label", "disabled", "client_id", "scopes", "oauth_client_id", "oauth_client_secret",
+        "oauth_scopes", "oauth_provider_url", "oauth_metadata_url", "oauth_initiated_logon_type",
         "oauth_authorization_endpoint_params.$name", "oauth_token_endpoint_params.$name"})
     for (const auto& [key, entry] :
          config.get_all("management.oauth_resource_servers.$name." + row)) {
@@ -80,6 +80,8 @@ bool is_web_address(std::string_view url) {
 
 PageResourceServer page_resource_server(PageTexts own, PageTexts common,
                                         const OAuthProviderSettings& provider) {
+  own.emplace("oauth_client_id", own["client_id"]);
+  own.emplace("oauth_scopes", own["scopes"]);
   const auto text = [&](const char* name) { return own[name].empty() ? common[name] : own[name]; };
   const auto params = [&](const char* group) {
     PageTexts given = page_params(own, group);

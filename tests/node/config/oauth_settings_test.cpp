@@ -2,6 +2,7 @@
 
 #include "node/config/oauth_settings.h"
 
+#include "node/config/page_login_settings.h"
 #include "tests/node/config/config_fixture.h"
 
 namespace warren::config {
@@ -10,7 +11,9 @@ namespace {
 class OAuthSettingsTest : public ConfigFixture {
  protected:
   OAuthSettings settings_of(const std::string& lines) {
-    return make_oauth_settings(with(lines + "auth_backends.1 = oauth2\n")).value();
+    return make_oauth_settings(
+               with(lines + "auth_backends.1 = oauth2\nauth_oauth2.resource_server_id = mq\n"))
+        .value();
   }
 };
 
@@ -32,13 +35,15 @@ TEST_F(OAuthSettingsTest, AUT7_SettingsThatCannotWorkStopTheStart) {
   for (const auto& [lines, cause] : std::vector<std::pair<std::string, std::string>>{
            {"auth_oauth2.issuer = http://h\n", "rabbitmq.conf:1: auth_oauth2.issuer"},
            {"auth_oauth2.issuer = h\n", "HTTPS"},
+           {issuer, "resource_server_id is not set"},
            {"auth_oauth2.jwks_url = http://h/keys\n" + issuer, "auth_oauth2.jwks_url"},
            {"auth_oauth2.https.crl_check = true\n" + issuer, "revocation"},
            {"auth_oauth2.https.verify = no\n" + issuer, "verify_peer"},
            {"auth_oauth2.proxy.host = p\n" + issuer, "proxy.port"},
            {"auth_oauth2.default_oauth_provider = a\n" + issuer, "no such provider"},
            {"auth_oauth2.oauth_providers.a.issuer = https://h\n", "default_oauth_provider"},
-           {"auth_oauth2.introspection_client_id = a\n" + issuer, "would be checked without"}}) {
+           {"auth_oauth2.introspection_client_id = a\nauth_oauth2.verify_aud = false\n" + issuer,
+            "would be checked without"}}) {
     const std::string text = refusal(lines + "auth_backends.1 = oauth2\n");
     EXPECT_TRUE(contains(text, cause)) << lines << text;
   }
@@ -49,6 +54,33 @@ TEST_F(OAuthSettingsTest, AUT7_WithKeyFilesAnIssuerWithoutTlsIsNotAsked) {
                            "auth_oauth2.https.crl_check = true\n")
                    .providers[""]
                    .fetches_keys());
+}
+
+TEST_F(OAuthSettingsTest, AUT7_TheOptionsOfRequestsAreReadAlsoWithKeyFiles) {
+  const OAuthProviderSettings provider =
+      settings_of(
+          "auth_oauth2.signing_keys.k = /k\nauth_oauth2.https.cacertfile = /ca\n"
+          "auth_oauth2.proxy.host = ::1\nauth_oauth2.proxy.port = 80\n")
+          .providers[""];
+  EXPECT_EQ(provider.tls.ca_file, "/ca");
+  EXPECT_EQ(provider.proxy, "http://[::1]:80");
+}
+
+TEST_F(OAuthSettingsTest, AUT8_AProviderThatNobodyUsesDoesNotStopTheStart) {
+  EXPECT_FALSE(settings_of("auth_oauth2.signing_keys.k = /k\n"
+                           "auth_oauth2.oauth_providers.a.issuer = http://h\n")
+                   .uses_provider("a"));
+}
+
+TEST_F(OAuthSettingsTest, AUT9_OlderNamesOfThePagesSettingsStillStart) {
+  const PageLoginSettings page = make_page_login_settings(
+      with("auth_backends.1 = oauth2\nauth_oauth2.issuer = https://h\n"
+           "auth_oauth2.resource_servers.1.id = a\nmanagement.oauth_enabled = true\n"
+           "management.oauth_enable = true\nmanagement.oauth_resource_servers.a.client_id = ui\n"
+           "management.oauth_resource_servers.a.scopes = openid x\n"));
+  ASSERT_EQ(page.servers.size(), 1U);
+  EXPECT_EQ(page.servers[0].client_id, "ui");
+  EXPECT_EQ(page.servers[0].scopes, "openid x");
 }
 
 TEST_F(OAuthSettingsTest, AUT8_BothFilesDescribeTheSameProviders) {
