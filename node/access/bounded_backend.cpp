@@ -57,6 +57,7 @@ void BoundedBackend::stop() {
   stopped_ = true;
   for (const auto& waiting : std::exchange(logins_, {})) waiting.second(not_asked());
   for (const auto& waiting : std::exchange(questions_, {})) waiting.second(not_asked());
+  backend_->stop();
 }
 
 }  // namespace warren::access

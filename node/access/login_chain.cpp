@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "cluster/metadata/catalogue.h"
+#include "node/access/earlier_grants.h"
 #include "node/access/passwords.h"
 
 namespace warren::access {
@@ -128,7 +129,7 @@ class LoginChain::Run : public std::enable_shared_from_this<Run> {
     if (rights && !user.token) {
       for (const std::string& tag : who.added_tags)
         if (std::ranges::find(user.tags, tag) == user.tags.end()) user.tags.push_back(tag);
-      who.remote = std::make_shared<RemoteLogin>(rights, std::move(user), request_.origin);
+      who.remote = EarlierGrants::login_for(rights, std::move(user), request_.origin);
     }
     done_(std::move(who));
   }
@@ -163,7 +164,9 @@ void LoginChain::renew(const Identity& who, std::string_view secret, LoginOrigin
     if (next && next->name != name)
       return done(make_error(Errc::permission_denied,
                              fmt::format("the new token is of user '{}'", next->name)));
-    if (next && next->remote && remote) next->remote = remote;  // calls may be waiting for it
+    // The backend's answers may depend on the tags, so they are kept only if the tags are the same.
+    if (next && next->remote && remote && next->remote->tags() == remote->tags())
+      next->remote = remote;
     done(std::move(next));
   };
   LoginRequest request{who.name, std::string(secret), false, std::move(origin), now_s};

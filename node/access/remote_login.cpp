@@ -1,5 +1,6 @@
 #include "node/access/remote_login.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace warren::access {
@@ -52,12 +53,11 @@ std::optional<bool> RemoteLogin::allows(const PermissionQuestion& question) {
   const auto entry = added.first;
   if (!added.second) return entry->second;
   // If the backend answers synchronously, the waiting callers are not woken, because their calls
-  // must not run inside this call.
+  // must not run inside this call. An open question keeps this login alive, because calls may still
+  // wait for it after a new token has replaced it.
   const auto inside = std::make_shared<bool>(true);
   backend->authorize(user_, question,
-                     [weak = weak_from_this(), entry, inside](const Result<bool>& granted) {
-                       const auto self = weak.lock();
-                       if (!self) return;
+                     [self = shared_from_this(), entry, inside](const Result<bool>& granted) {
                        self->keep_answer(entry, granted && *granted);
                        if (*inside) return;
                        for (const auto& then : std::exchange(self->waiting_, {})) then();
@@ -69,10 +69,17 @@ std::optional<bool> RemoteLogin::allows(const PermissionQuestion& question) {
 void RemoteLogin::keep_answer(Answers::iterator entry, bool granted) {
   entry->second = granted;
   has_refusals_ = has_refusals_ || !granted;
+  // Answers about virtual hosts stand first and are not evicted, because a list of the HTTP API
+  // needs all of them at once. The number of virtual hosts bounds them.
+  const auto is_about_vhost = [](Answers::iterator each) {
+    return each->first.about == PermissionQuestion::About::vhost;
+  };
+  if (is_about_vhost(entry)) return answered_.push_front(entry);
   answered_.push_back(entry);
-  if (answered_.size() <= kAnswersMax) return;
-  answers_.erase(answered_.front());
-  answered_.pop_front();
+  const auto oldest = std::partition_point(answered_.begin(), answered_.end(), is_about_vhost);
+  if (static_cast<std::size_t>(answered_.end() - oldest) <= kAnswersMax) return;
+  answers_.erase(*oldest);
+  answered_.erase(oldest);
 }
 
 void RemoteLogin::forget_answers() {

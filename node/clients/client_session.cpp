@@ -113,7 +113,7 @@ Result<void> ClientSession::take_secret(Result<access::Identity> next) {
                          user(), next.error().text);
     return next.error();
   }
-  const bool other = next->token != who_.token;
+  const bool other = next->token != who_.token || next->remote != who_.remote;
   who_ = std::move(*next);
   if (other) broker().rights_changed();
   recheck();

@@ -322,3 +322,62 @@ def test_AUT_4_the_cache_answers_for_later_connections(env):
     env.ctl("clear_auth_backend_cache")
     with closes_channel(403, "ACCESS_REFUSED"):
         env.ch(**ANN).declare("q")
+
+
+@case(**NEW)
+def test_AUT_3_a_grant_outlasts_a_new_channel_while_the_backend_fails(env):
+    site = Site(env, "outage")
+    conn = env.conn(**ANN)
+    ch = conn.channel()
+    for name in ("kept", "revoked"):
+        ch.declare(name)
+    site.denied.add("revoked")
+    with closes_channel(403, "ACCESS_REFUSED"):
+        conn.channel().declare("revoked")
+    site.service.answer = lambda _: (500, "")
+    conn.channel()
+    ch.declare("kept")
+    for name in ("revoked", "never-granted"):
+        with closes_channel(403, "ACCESS_REFUSED"):
+            conn.channel().declare(name)
+
+
+@case(**NEW)
+def test_AUT_1_only_lists_ask_about_all_vhosts_and_several_at_once(env):
+    site = Site(env, "manyvhosts")
+    names = [f"v{number:02}" for number in range(40)]
+    definitions = {"vhosts": [{"name": name} for name in names + ["private"]]}
+    assert env.http("POST", "/api/definitions", definitions)[0] < 300
+    site.asked()
+    eq(env.http("GET", "/api/whoami", **ANN)[0], 200)
+    eq(site.asked(), ["/user"])
+
+    working, pair = site.service.answer, threading.Barrier(2)
+
+    def in_pairs(request):
+        if request.fields.get("vhost") in names[-2:]:
+            pair.wait(60)  # these two are answered only if both questions are open at once
+        return working(request)
+    site.service.answer = in_pairs
+    env.undo(pair.abort)
+    eq(sorted(vhost["name"] for vhost in env.http("GET", "/api/vhosts", **ANN)[1]), ["/"] + names)
+    eq(site.asked().count("/vhost"), len(names) + 2)
+
+
+@case(**NEW)
+def test_AUT_1_a_new_token_replaces_the_tags_beside_a_remote_backend(env):
+    issuer = HttpsIssuer(env.suite.nodes.folder)
+    env.undo(issuer.close)
+    Site(env, "newtags", "auth_backends.1.authn = oauth2\nauth_backends.1.authz = http\n"
+                         "auth_backends.2 = internal\nauth_oauth2.resource_server_id = mq\n"
+                         + issuer.provider("auth_oauth2"))
+    conn = env.conn(password=issuer.token("mq.tag:impersonator"))
+    ch = conn.channel()
+    ch.publish("", "nowhere", props={"user_id": "another"})
+    ch.sync()
+    conn.send_method(0, "connection.update-secret", new_secret=issuer.token().encode(), reason="test")
+    conn.expect(0, "connection.update-secret-ok")
+    ch.declare("q")
+    with closes_channel(406, "PRECONDITION_FAILED"):
+        ch.publish("", "nowhere", props={"user_id": "another"})
+        ch.sync()

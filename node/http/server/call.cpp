@@ -2,6 +2,10 @@
 
 #include "node/http/server/call.h"
 
+#include <boost/asio/steady_timer.hpp>
+#include <charconv>
+#include <chrono>
+
 #include "base/json_limits.h"
 #include "base/json_text.h"
 #include "node/broker/attribution.h"
@@ -13,18 +17,14 @@
 #include "node/http/server/page.h"
 #include "node/http/server/refusals.h"
 
-#include <boost/asio/steady_timer.hpp>
-
-#include <charconv>
-#include <chrono>
-
 namespace warren::http {
 
 namespace json = boost::json;
 
 namespace {
 
-std::shared_ptr<Collector> collect(const Call& call, std::string_view method, const json::object& args,
+std::shared_ptr<Collector> collect(const Call& call, std::string_view method,
+                                   const json::object& args,
                                    std::function<void(Collector&)> on_end) {
   auto sink = std::make_shared<Collector>(call, std::move(on_end));
   server::handle_admin_call(call.node, std::string(method), args, sink);
@@ -80,9 +80,12 @@ std::shared_ptr<Listing> Call::listing(Listing::Order order) {
 }
 
 void Call::respond(std::shared_ptr<Listing> listing) {
-  if (const std::string why = listing->beyond_end(); !why.empty()) return fail(400, "page_out_of_range", why);
+  if (const std::string why = listing->beyond_end(); !why.empty())
+    return fail(400, "page_out_of_range", why);
   Response response;
-  response.more = [listing = std::move(listing)](std::string& out, const auto&) { return listing->next(out); };
+  response.more = [listing = std::move(listing)](std::string& out, const auto&) {
+    return listing->next(out);
+  };
   respond(std::move(response));
 }
 
@@ -106,19 +109,21 @@ void Call::list(std::function<bool(Listing&)> step, Listing::Order order) {
 void Call::list(const Question& question, Shape shape, Listing::Order order) {
   auto all = listing(order);
   if (!all) return;
-  each(question,
-       [all, shape = std::move(shape)](const json::object& row) {
-         if (auto shown = shape(row)) all->add(std::move(*shown));
-       },
-       [self = shared_from_this(), all] { self->respond(all); });
+  each(
+      question,
+      [all, shape = std::move(shape)](const json::object& row) {
+        if (auto shown = shape(row)) all->add(std::move(*shown));
+      },
+      [self = shared_from_this(), all] { self->respond(all); });
 }
 
 void Call::work(std::string cause, std::function<bool()> step) {
-  node.loop().background_tasks().add(std::move(cause), [self = shared_from_this(), step = std::move(step)] {
-    if (self->serving()) return step();
-    self->fail(503, "unavailable", "the broker on this node is stopping");
-    return false;
-  });
+  node.loop().background_tasks().add(
+      std::move(cause), [self = shared_from_this(), step = std::move(step)] {
+        if (self->serving()) return step();
+        self->fail(503, "unavailable", "the broker on this node is stopping");
+        return false;
+      });
 }
 
 void Call::created_or_updated(bool existed) {
@@ -151,20 +156,24 @@ json::value Call::result(std::string_view method, const json::object& args) {
   return std::move(collect(*this, method, args, nullptr)->result);
 }
 
-void Call::each(const Question& question, std::function<void(const json::object&)> row, std::function<void()> end) {
-  auto sink = std::make_shared<Collector>(*this, [self = shared_from_this(), end = std::move(end)](Collector& got) {
-    if (got.error) return self->fail(*got.error);
-    if (!self->serving()) return self->fail(503, "unavailable", "the broker on this node is stopping");
-    end();
-  });
+void Call::each(const Question& question, std::function<void(const json::object&)> row,
+                std::function<void()> end) {
+  auto sink = std::make_shared<Collector>(
+      *this, [self = shared_from_this(), end = std::move(end)](Collector& got) {
+        if (got.error) return self->fail(*got.error);
+        if (!self->serving())
+          return self->fail(503, "unavailable", "the broker on this node is stopping");
+        end();
+      });
   sink->on_row = std::move(row);
   server::handle_admin_call(node, question.method, question.args, sink);
 }
 
 void Call::gather(const Question& question, Then then) {
   auto rows = std::make_shared<json::array>();
-  each(question, [rows](const json::object& row) { rows->push_back(row); },
-       [rows, then = std::move(then)] { then(std::move(*rows)); });
+  each(
+      question, [rows](const json::object& row) { rows->push_back(row); },
+      [rows, then = std::move(then)] { then(std::move(*rows)); });
 }
 
 void Call::gather(const Question& one, const Question& other,
@@ -193,9 +202,8 @@ void Call::ask(const std::string& member, const std::string& method,
   if (member != node.settings().node_name) {
     const Millis limit = node.settings().cluster.status_timeout_ms * 9 / 10;
     return node.cluster().ask(member, method, {}, limit,
-                              [self = shared_from_this(), then = std::move(then)](Result<json::value> answer) {
-                                then(std::move(answer));
-                              });
+                              [self = shared_from_this(), then = std::move(then)](
+                                  Result<json::value> answer) { then(std::move(answer)); });
   }
   collect(*this, method, {}, [self = shared_from_this(), then = std::move(then)](Collector& got) {
     then(got.error ? Result<json::value>(*got.error) : Result<json::value>(std::move(got.result)));
@@ -206,7 +214,8 @@ void Call::ask_rows(const std::string& member, const std::string& method, const 
                     std::function<void(Result<json::array>)> then) {
   if (member == node.settings().node_name)
     return attempt(method, args, [then = std::move(then)](Outcome came) {
-      then(came.error ? Result<json::array>(*came.error) : Result<json::array>(std::move(came.rows)));
+      then(came.error ? Result<json::array>(*came.error)
+                      : Result<json::array>(std::move(came.rows)));
     });
   node.cluster().ask_members(
       {member}, method, args, node.settings().cluster.status_timeout_ms,
@@ -215,7 +224,8 @@ void Call::ask_rows(const std::string& member, const std::string& method, const 
         if (answers.empty()) return then(make_error(Errc::not_found, "there is no node " + member));
         if (line) line->add("node", member);
         if (!answers[0].answer) {
-          if (line) line->write_failed(self->node.log(), actor_of(*self), answers[0].answer.error().code);
+          if (line)
+            line->write_failed(self->node.log(), actor_of(*self), answers[0].answer.error().code);
           return then(answers[0].answer.error());
         }
         if (line) line->write(self->node.log(), actor_of(*self));
@@ -227,7 +237,8 @@ void Call::ask_rows(const std::string& member, const std::string& method, const 
 
 json::object Call::with_rates(json::object args) const {
   const auto& settings = node.settings().http;
-  if (settings.disable_stats || settings.rates_mode == "none" || request.flag("disable_stats")) return args;
+  if (settings.disable_stats || settings.rates_mode == "none" || request.flag("disable_stats"))
+    return args;
   args["rates"] = true;
   args["samples_end"] = node.loop().wall_ms() / 1000;
   for (const char* range : {"lengths", "msg_rates", "data_rates", "node_stats"})
@@ -266,23 +277,26 @@ void Call::watch(std::string text) {
   });
 }
 
-void Call::attempt(std::string_view method, const json::object& args, std::function<void(Outcome)> then) {
+void Call::attempt(std::string_view method, const json::object& args,
+                   std::function<void(Outcome)> then) {
   collect(*this, method, args, [self = shared_from_this(), then = std::move(then)](Collector& got) {
     then({std::move(got.error), std::move(got.rows), std::move(got.result)});
   });
 }
 
 std::shared_ptr<transport::CallSink> Call::sink(std::function<void()> then) {
-  return std::make_shared<Collector>(*this, [self = shared_from_this(), then = std::move(then)](Collector& got) {
-    if (got.error) return self->fail(*got.error);
-    then();
-  });
+  return std::make_shared<Collector>(
+      *this, [self = shared_from_this(), then = std::move(then)](Collector& got) {
+        if (got.error) return self->fail(*got.error);
+        then();
+      });
 }
 
 std::shared_ptr<transport::CallSink> Call::passing_on() {
   return std::make_shared<Collector>(*this, [self = shared_from_this()](Collector& got) {
     if (got.error) return self->fail(*got.error);
-    if (!got.result.is_object()) return self->fail(500, "internal_error", "the node gave no answer");
+    if (!got.result.is_object())
+      return self->fail(500, "internal_error", "the node gave no answer");
     self->ok(std::move(got.result.as_object()));
   });
 }
@@ -296,10 +310,11 @@ void Call::run(std::string_view method, const json::object& args, std::function<
 }
 
 void Call::apply(const metadata::Command& command, std::function<void()> then) {
-  broker::apply_as(broker(), actor_of(*this), command, [self = shared_from_this(), then = std::move(then)](Result<void> result) {
-    if (!result) return self->fail(result.error());
-    then();
-  });
+  broker::apply_as(broker(), actor_of(*this), command,
+                   [self = shared_from_this(), then = std::move(then)](Result<void> result) {
+                     if (!result) return self->fail(result.error());
+                     then();
+                   });
 }
 
 bool Call::read_body(json::object& out) {
@@ -326,8 +341,10 @@ Response error_response(int status, std::string_view error, std::string_view rea
 
 namespace {
 
-void authenticate(server::Node& node, const Request& request, LoginDone done, bool repeated = false) {
-  identify(node.app()->broker(), node.app()->life(), node.cookie().secret, request, repeated, std::move(done));
+void authenticate(server::Node& node, const Request& request, LoginDone done,
+                  bool repeated = false) {
+  identify(node.app()->broker(), node.app()->life(), node.cookie().secret, request, repeated,
+           std::move(done));
 }
 
 Response login_failed(const Request& request) {
@@ -375,14 +392,15 @@ void dispatch(const CallRef& call) {
   if (!call->has_tag(match.route->tag))
     return call->fail(401, "not_authorised", missing_tag_reason(call->tags, match.route->tag));
   const auto run = [call, route = match.route] {
-    if (!call->serving()) return call->fail(503, "unavailable", "the broker on this node is stopped");
+    if (!call->serving())
+      return call->fail(503, "unavailable", "the broker on this node is stopped");
     if (vhost_allowed(*call, *route)) route->run(call);
   };
   if (!call->user.remote) return run();
   std::vector<std::string> vhosts;
   if (call->parameters.contains("vhost"))
     vhosts.push_back(call->at("vhost"));
-  else if (!call->has_tag(Tag::administrator))
+  else if (!call->has_tag(Tag::administrator) && depends_on_vhosts(match.route->pattern))
     for (const auto& [name, vhost] : call->broker().catalogue().vhosts()) vhosts.push_back(name);
   ask_about_vhosts(call->user.remote, std::move(vhosts), run);
 }
@@ -412,7 +430,8 @@ bool is_open(const Request& request) {
 
 }  // namespace
 
-void check_credentials(server::Node& node, const Request& request, const std::function<void(bool)>& done) {
+void check_credentials(server::Node& node, const Request& request,
+                       const std::function<void(bool)>& done) {
   if (node.app() == nullptr) return done(false);
   authenticate(node, request, [&node, done](const Result<access::Identity>& user) {
     done(user && tags_allow(node.app()->broker().access().tags(*user), Tag::management));
@@ -423,9 +442,11 @@ void log_in_again(const Call& call, std::function<void(Result<access::Identity>)
   authenticate(call.node, call.request, std::move(done), true);
 }
 
-void handle_for(server::Node& node, Request request, const access::Identity& user, std::function<void(Response)> answer) {
+void handle_for(server::Node& node, Request request, const access::Identity& user,
+                std::function<void(Response)> answer) {
   auto call = std::make_shared<Call>(node, std::move(request), std::move(answer));
-  if (node.app() == nullptr) return call->fail(503, "unavailable", "the broker on this node is stopped");
+  if (node.app() == nullptr)
+    return call->fail(503, "unavailable", "the broker on this node is stopped");
   call->user = user;
   call->tags = call->broker().access().tags(user);
   dispatch(call);
@@ -433,15 +454,18 @@ void handle_for(server::Node& node, Request request, const access::Identity& use
 
 void handle(server::Node& node, Request request, std::function<void(Response)> answer) {
   const std::string last = request.path.empty() ? "" : request.path.back();
-  if (strip_prefix(request.path, node.settings().http.path_prefix) && request.path.empty() && !request.ends_in_slash &&
-      request.method == "GET") {
+  if (strip_prefix(request.path, node.settings().http.path_prefix) && request.path.empty() &&
+      !request.ends_in_slash && request.method == "GET") {
     Response moved;  // the page names its files and the API relative to its own address
     moved.status = 301;
     moved.headers.emplace_back("location", "./" + quote_plus(last) + "/");
     return answer(std::move(moved));
   }
-  if (const auto refusal = refuse_page(request, node.settings().http.cors_origins); refusal.status != 0)
-    return answer(error_response(refusal.status, refusal.status == 403 ? "forbidden" : "unsupported_media_type", refusal.reason));
+  if (const auto refusal = refuse_page(request, node.settings().http.cors_origins);
+      refusal.status != 0)
+    return answer(error_response(refusal.status,
+                                 refusal.status == 403 ? "forbidden" : "unsupported_media_type",
+                                 refusal.reason));
   if (auto page = page_response(request)) return answer(std::move(*page));
   if (request.path.empty() && request.method == "OPTIONS") {  // a plain check of HAProxy's
     Response allowed;
@@ -451,9 +475,11 @@ void handle(server::Node& node, Request request, std::function<void(Response)> a
   auto call = std::make_shared<Call>(node, std::move(request), std::move(answer));
   const Request& asked = call->request;
   if (asked.path.empty() || asked.path.front() != "api") return call->not_found();
-  if (node.app() == nullptr) return call->fail(503, "unavailable", "the broker on this node is stopped");
+  if (node.app() == nullptr)
+    return call->fail(503, "unavailable", "the broker on this node is stopped");
   if (asked.method != "OPTIONS" && !is_open(asked))
-    return authenticate(node, asked, [call](Result<access::Identity> user) { take_login(call, std::move(user)); });
+    return authenticate(
+        node, asked, [call](Result<access::Identity> user) { take_login(call, std::move(user)); });
   // OPTIONS reaches no handler, only the list of methods; an open path looks at no user.
   if (asked.method == "OPTIONS") call->tags = {"administrator"};
   dispatch(call);

@@ -1,5 +1,8 @@
 #include "node/http/server/login.h"
 
+#include <algorithm>
+#include <array>
+#include <cstddef>
 #include <utility>
 
 #include "node/http/protocol/session.h"
@@ -7,6 +10,8 @@
 namespace warren::http {
 
 namespace {
+
+constexpr std::size_t kVhostsAskedAtOnce = 32;
 
 void ask_backends(broker::Broker& broker, const Request& request, const access::SaslClaim& claim,
                   LoginDone done) {
@@ -62,9 +67,28 @@ void identify(broker::Broker& broker, std::weak_ptr<const void> life, std::strin
   resume_session(broker, secret, request, std::move(done));
 }
 
+bool depends_on_vhosts(std::string_view pattern) {
+  // A live view is dispatched again with the route that it shows.
+  static constexpr auto kIndependent = std::to_array<std::string_view>(
+      {"/auth", "/cluster-name", "/deprecated-features", "/extensions", "/global-parameters",
+       "/health", "/live", "/nodes", "/user-limits", "/version", "/whoami"});
+  if (pattern.starts_with("/health/checks/quorum-queues-without-elected-leaders")) return true;
+  return std::ranges::none_of(
+      kIndependent, [pattern](std::string_view each) { return pattern.starts_with(each); });
+}
+
 void ask_about_vhosts(const std::shared_ptr<access::RemoteLogin>& login,
                       std::vector<std::string> vhosts, std::function<void()> then) {
-  while (!vhosts.empty() && login->allows_vhost(vhosts.back()).has_value()) vhosts.pop_back();
+  // The open questions are at the end of the list. Each answer makes room for another question.
+  for (std::size_t open = 0; open < std::min(vhosts.size(), kVhostsAskedAtOnce);) {
+    std::string& vhost = vhosts[vhosts.size() - 1 - open];
+    if (login->allows_vhost(vhost).has_value()) {
+      vhost.swap(vhosts.back());
+      vhosts.pop_back();
+    } else {
+      ++open;
+    }
+  }
   if (vhosts.empty()) return then();
   login->when_answered([login, vhosts = std::move(vhosts), then = std::move(then)]() mutable {
     ask_about_vhosts(login, std::move(vhosts), std::move(then));

@@ -31,6 +31,10 @@ void check_login(broker::Broker& broker, std::weak_ptr<const void> life, const R
 void identify(broker::Broker& broker, std::weak_ptr<const void> life, std::string_view secret,
               const Request& request, bool repeated, LoginDone done);
 
+/// Whether the answer of the route with this pattern may depend on all the virtual hosts that the
+/// user may enter. This is assumed of every route that is not known to be independent of them.
+bool depends_on_vhosts(std::string_view pattern);
+
 /// Calls `then` once the remote backend has said which of these virtual hosts the user may enter.
 void ask_about_vhosts(const std::shared_ptr<access::RemoteLogin>& login,
                       std::vector<std::string> vhosts, std::function<void()> then);
