@@ -391,6 +391,42 @@ def test_A10_08_an_alarm_closes_the_window_and_receivers_go_on(env):
     eq(c.publish(link, message(b"after")).kind, "accepted")
 
 
+@rule(node="alarm")
+def test_A10_08_large_messages_in_an_alarm_do_not_stop_receivers(env):
+    ch, queue, address = filled(env, b"before")
+    c = client(env)
+    link = c.sender("/exchanges/amq.direct/nowhere")
+    with Alarm(env, "disk"):
+        c.expect("flow", incoming_window=0)
+        for _ in range(2):  # the earlier window has allowed these transfers
+            c.transfer(link, message(bytes(2 << 20)), settled=True)
+        got = c.receive(c.receiver(address))
+        eq(got.data, b"before")
+        c.settle(got, settled=False)
+        c.expect("disposition", role=False, settled=True)
+    c.expect("flow", incoming_window=400)
+    eq(c.publish(c.sender(address), message(b"a" * (2 << 20))).kind, "accepted")
+    eq(len(ch.get(queue).body), 2 << 20)
+
+
+@rule(node="alarm")
+def test_A10_08_the_window_closes_behind_an_admitted_message(env):
+    _, _, address = filled(env)
+    c, idle = client(env), client(env)
+    link = c.sender(address)
+    payload = message(bytes(2_000_000))
+    for at in range(0, 2_000_000, 100_000):
+        c.send("transfer", payload=payload[at:at + 100_000], handle=link, delivery_id=0,
+               delivery_tag=b"t", more=True)
+    c.sync()
+    with Alarm(env, "disk"):
+        idle.expect("flow", incoming_window=0)
+        eq(c.sync().incoming_window, 400)
+        c.send("transfer", payload=payload[2_000_000:], handle=link)
+        c.expect("flow", incoming_window=0)
+        eq(c.expect("disposition", first=0).state.kind, "accepted")
+
+
 @rule(node="alarm", long=True)
 def test_A10_08_an_incomplete_message_cannot_sustain_a_memory_alarm(env):
     c = client(env)

@@ -172,9 +172,17 @@ bool Connection::admits_transfer(const Session& session) {
   if (partial_bytes > broker::LargeBodyAdmission::kLargeBytes && gate_ == PublishGate::open)
       [[unlikely]] {
     const std::uint64_t most = std::min(options_.message_max, broker().options().max_message_size);
-    if (!broker().flow().admits_body(*this, most - std::min(most, partial_bytes),
-                                     traffic().recv_oct))
-      gate_ = PublishGate::flow;
+    broker::FlowControl& flow = broker().flow();
+    const auto admitted = [&] {
+      return flow.admits_body(*this, most - std::min(most, partial_bytes), traffic().recv_oct);
+    };
+    // Nothing is admitted during an alarm, so waiting would stop the receivers until it ends. The
+    // closed windows limit a message that has no admission.
+    if (!broker().alarms().any()) {
+      if (!admitted()) gate_ = PublishGate::flow;
+    } else if (!flow.has_admitted_body(*this) || !admitted()) {
+      flow.end_body(id());
+    }
   }
   return gate_ == PublishGate::open;
 }
@@ -267,6 +275,11 @@ void Connection::on_sent(Millis now) {
 
 void Connection::flush() {
   for (const auto& [channel, session] : sessions_) session->flush();
+  // The windows that were kept open for an admitted message close when that message has ended.
+  if (broker().alarms().any()) [[unlikely]] {
+    for (const auto& [channel, session] : sessions_)
+      if (session->active()) session->alarm_changed();
+  }
   if (!paused() && !finished()) driver_.want_read();
   if (!output_.empty() || finished()) driver_.want_write();
 }
