@@ -235,6 +235,19 @@ def test_A10_25_sql_filter(env):
 
 
 @case(**NEW)
+def test_A10_25_a_pattern_that_searches_reads_the_stream_in_small_portions(env):
+    stream = Queue(env, {"x-queue-type": "stream"})
+    for n in range(100):
+        stream.ch.publish("", stream.name, b"%d" % n, {"headers": {"id": f"a-{n}-z"}})
+    stream.ch.wait_confirms()
+    for sql in ("id LIKE '%-99-%'", "id LIKE 'a-99-%'"):
+        filters = {OFFSET: "first", "sql-filter": Described(0x120, sql)}
+        eq(stream.client.receive(stream.client.receiver(stream.address, 1, {"filter": filters})).data, b"99")
+    eq(sorted(row["prefetch_count"] for row in env.rows("list_consumers", "queue_name", "prefetch_count")
+              if row["queue_name"] == stream.name), [16, 256])
+
+
+@case(**NEW)
 def test_A10_25_messages_that_do_not_match_use_no_credit(env):
     stream = Queue(env, {"x-queue-type": "stream"})
     for n in range(3000):

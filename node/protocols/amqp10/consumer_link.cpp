@@ -11,7 +11,7 @@ namespace {
 
 /// A stream hands over this many messages before the session has acknowledged them. The limit for
 /// a filter bounds the work of a turn in which nothing matches.
-constexpr std::uint32_t kStreamPrefetch = 4096, kFilteredPrefetch = 256;
+constexpr std::uint32_t kStreamPrefetch = 4096, kFilteredPrefetch = 256, kCostlyPrefetch = 16;
 /// A drain ends when a queue that is not empty has delivered nothing for this long. That is the
 /// case at the end of a stream, in a paused queue, and for a consumer that is not the active one.
 constexpr Millis kDrainIdleMs = 400;
@@ -85,9 +85,10 @@ broker::ConsumerSpec ConsumerLink::consumer_spec(const metadata::QueueDef& def) 
   if (const auto priority = request().properties.find("rabbitmq:priority").as_integer();
       priority && !stream)
     spec.arguments.set("x-priority", FieldValue(*priority));
-  session().subscriptions().set_prefetch(!stream              ? 0
-                                         : filter_->selects() ? kFilteredPrefetch
-                                                              : kStreamPrefetch);
+  session().subscriptions().set_prefetch(!stream                ? 0
+                                         : filter_->is_costly() ? kCostlyPrefetch
+                                         : filter_->selects()   ? kFilteredPrefetch
+                                                                : kStreamPrefetch);
   return spec;
 }
 

@@ -32,6 +32,11 @@ std::optional<LikePattern> LikePattern::parse(std::string_view pattern, std::str
   return parsed;
 }
 
+bool LikePattern::searches() const {
+  const auto first = std::find(parts_.begin(), parts_.end(), kAnyCharacters);
+  return parts_.end() - first > 1;
+}
+
 /// After a mismatch, only the latest % has to take one more character.
 std::optional<bool> LikePattern::matches(std::string_view text, std::size_t& steps) const {
   std::size_t part = 0, at = 0;

@@ -17,6 +17,9 @@ class LikePattern {
 
   /// Counts `steps` down, and returns nothing if they run out.
   std::optional<bool> matches(std::string_view text, std::size_t& steps) const;
+  /// Whether something follows a %. Only then can matching take more steps than the pattern's
+  /// length.
+  bool searches() const;
 
  private:
   static constexpr std::int16_t kAnyCharacters = -1, kOneCharacter = -2;

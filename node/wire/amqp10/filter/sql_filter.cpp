@@ -65,13 +65,14 @@ std::optional<SqlFilter> SqlFilter::parse(std::string_view expression) {
   if (!root) return std::nullopt;
   SqlFilter filter;
   filter.root_ = std::move(*root);
-  filter.note_names(filter.root_);
+  filter.inspect(filter.root_);
   return filter;
 }
 
-void SqlFilter::note_names(const SqlNode& node) {
+void SqlFilter::inspect(const SqlNode& node) {
   if (node.operation == SqlOperation::application_property) named_.try_emplace(node.text);
-  for (const SqlNode& argument : node.arguments) note_names(argument);
+  if (node.pattern.searches()) searches_ = true;
+  for (const SqlNode& argument : node.arguments) inspect(argument);
 }
 
 bool SqlFilter::matches(const FilteredMessage& message, std::int64_t now_ms) {

@@ -28,6 +28,8 @@ class SqlFilter {
   static std::optional<SqlFilter> parse(std::string_view expression);
   /// Returns true only if the expression is true. `now_ms` is the value of UTC().
   bool matches(const FilteredMessage& message, std::int64_t now_ms);
+  /// Whether a LIKE pattern searches its text, so that a short message can take kLikeStepsMax.
+  bool searches() const { return searches_; }
 
  private:
   struct Evaluation {
@@ -36,11 +38,12 @@ class SqlFilter {
     std::size_t like_steps, compared_bytes;
   };
 
-  void note_names(const SqlNode& node);
+  void inspect(const SqlNode& node);
   Operand evaluate(const SqlNode& node, Evaluation& state) const;
   Operand evaluate_operator(const SqlNode& node, Evaluation& state) const;
 
   SqlNode root_;
+  bool searches_{false};
   // The application properties that the expression names, with their values in the last message.
   std::map<std::string, Operand, std::less<>> named_;
 };

@@ -99,6 +99,10 @@ bool StreamFilter::take_expression(const Value& filter) {
   return true;
 }
 
+bool StreamFilter::is_costly() const {
+  return expressions_ && expressions_->sql && expressions_->sql->searches();
+}
+
 /// A message of another protocol is filtered as the link would deliver it.
 bool StreamFilter::matches(const broker::MessageView& message, std::int64_t now_ms) {
   if (!expressions_) return true;

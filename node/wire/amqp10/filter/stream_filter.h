@@ -29,6 +29,8 @@ class StreamFilter {
 
   /// False if every message matches, so that matches() need not be called.
   bool selects() const { return expressions_ != nullptr; }
+  /// Whether matches() can take about a millisecond even for a short message.
+  bool is_costly() const;
   /// Applies the property filters or the SQL filter. `now_ms` is the value of UTC().
   bool matches(const broker::MessageView& message, std::int64_t now_ms);
 
