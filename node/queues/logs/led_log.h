@@ -113,6 +113,8 @@ class QueueGroups::Log final : public broker::QueueLog {
       large_reads_.erase(large);
     return record;
   }
+  /// Whether the record at `index` spans several entries, and its reading has begun.
+  bool reads_in_pieces(broker::LogIndex index) const { return large_reads_.contains(index); }
 
   std::vector<raft::Slice> pending;
   std::uint64_t pending_bytes{0};

@@ -64,10 +64,10 @@ void QueueGroups::start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwn
     const auto next = copies_.upper_bound(behind);
     return next == copies_.end() ? 0 : next->first;
   };
-  witness_ = std::make_unique<WitnessFailover>(WitnessFailover::Links{
-      replica, *owner_, links_.clock, links_.log, links_.self, links_.incarnation,
-      confirms.patience_ms, links_.connected, links_.rests, proposed, skip, next_copy, copies,
-      links_.turns.want});
+  witness_ = std::make_unique<WitnessFailover>(
+      WitnessFailover::Links{replica, *owner_, links_.clock, links_.log, links_.self,
+                             links_.incarnation, confirms.patience_ms, links_.connected,
+                             links_.rests, proposed, skip, next_copy, copies, links_.turns.want});
   members_ = std::make_unique<GroupMembers>(GroupMembers::Links{
       replica, *owner_, links_.self, links_.connected, links_.rests, links_.plan, proposed, skip,
       [this](metadata::QueueUid uid) {
@@ -278,8 +278,11 @@ void QueueGroups::propose(metadata::QueueUid uid, Log& log) {
 
 void QueueGroups::read(metadata::QueueUid uid, Log& log) {
   log.bytes_read = log.turns_waited = 0;
+  bool piece_read = false;  // large records are read one after the other, one piece in each turn
   for (const broker::LogIndex index : std::exchange(log.reads, {})) {
-    auto record = log.read_some(index);
+    const bool large = log.reads_in_pieces(index);
+    auto record = large && piece_read ? Result<BlockRef>(BlockRef()) : log.read_some(index);
+    if (large && record) piece_read = true;
     // An entry is unavailable until another copy has sent it.
     if (record ? *record == nullptr : record.error().code == Errc::unavailable) {
       log.reads.push_back(index);
