@@ -185,6 +185,26 @@ def test_the_majority_is_lost_and_a_node_turns_up_again(bed):
     eq((bed["b"].lib / "messages.jsonl").read_text().count("\n"), len(BODIES))
 
 
+@case(names=ABC, conf=CONF, weight=15)
+def test_the_lost_nodes_have_formed_a_cluster_again(bed):
+    fill_all_copies(bed, "b")
+    bed.power_off("b", "c")
+    has_no_majority(bed, "a")
+    follow(bed, "recovery.md", "7. ")
+    has_members(bed, {"a"})
+    bed.split(("a",), ("b", "c"))
+    bed.start("b", "c")
+    until(lambda: bed.rows("b", "list_queues", "state") == [{"state": "running"}], "the queue runs on b", 60)
+    bed.ctl("b", "clear_policy", "all")  # Otherwise the confirm would wait for the copy on a.
+    fill(bed, "b", bodies=["only there"])
+    bed.heal()
+    until(lambda: any("wrong cluster" in host.tail(200000) for host in bed), "the refusal", 60)
+    follow(bed, "recovery.md", "12. ")
+    has_members(bed, set(ABC))
+    eq(bed.drain("c", "orders"), BODIES)
+    eq(bed.drain("c", "orders.other"), [*BODIES, "only there"])
+
+
 @case(names=("a", "b"), joined=False, conf=CONF, weight=5)
 def test_only_a_ram_node_is_left(bed):
     follow(bed, "ram-nodes.md", "Add or change one")
