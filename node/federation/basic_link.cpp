@@ -10,7 +10,9 @@ namespace warren::federation {
 namespace {
 
 constexpr std::size_t kDownstreamUnsentMax = 1 << 20;  // Beyond it, the upstream is not read.
+constexpr std::size_t kRetainedBytesMax = 16 << 20;    // The same applies to this limit.
 constexpr Millis kRequeuePause = 1'000;
+constexpr Millis kRetainWhilePaused = 60'000;
 constexpr Millis kDrainTime = 3'000, kCleanUpTime = 6'000;
 
 }  // namespace
@@ -23,8 +25,7 @@ class BasicLink::Side final : public shovel::ClientHandler {
   void on_open() override { link_.on_open(end_); }
   void on_delivery(const shovel::Incoming& message) override { link_.on_delivery(message); }
   void on_confirm(std::uint64_t number, bool multiple, bool accepted) override {
-    if (end_ == End::upstream || !link_.unsettled_.settle(number, multiple, accepted))
-      link_.fail(end_, "it confirmed a message that it was not sent");
+    if (end_ == End::downstream) link_.on_confirm(number, multiple, accepted);
   }
   void on_return(std::string_view reply_text) override {
     link_.fail(end_, "the queue is gone: " + std::string(reply_text));
@@ -60,6 +61,7 @@ void BasicLink::start(Millis now) {
   now_ = now;
   uri_at_ = 0;
   phase_ = Phase::connecting;
+  if (status_.state == LinkStatus::State::running) enter(LinkStatus::State::starting, {}, {});
   connect(End::upstream);
 }
 
@@ -86,7 +88,9 @@ void BasicLink::leave() {
   disconnect(End::upstream);
   disconnect(End::downstream);
   unsettled_ = {};
-  published_ = 0;
+  retained_ = {};
+  published_ = retained_from_ = 0;
+  holds_acknowledgements_ = false;
   consuming_ = false;
   status_.blocked = false;
 }
@@ -167,14 +171,7 @@ void BasicLink::on_tick(Millis now) {
     side(end).former.reset();
     if (side(end).client) side(end).client->on_tick(now, reads(end));
   }
-  // Without a pause, a full downstream would make the same messages circulate at full speed.
-  if (unsettled_.refused() > 0 && now - requeued_at_ >= kRequeuePause) {
-    requeued_at_ = now;
-    for (const std::uint64_t tag : unsettled_.take_refused()) {
-      client(End::upstream).requeue(tag);
-      ++status_.refused;
-    }
-  }
+  if (phase_ == Phase::running || phase_ == Phase::preparing) retry_refused();
   if (now >= deadline_) {
     if (phase_ == Phase::waiting) {
       start(now);
@@ -195,7 +192,10 @@ amqp::Output* BasicLink::output(End end) {
 
 bool BasicLink::reads(End end) const {
   if (end == End::downstream || !consuming_) return true;
-  return !status_.blocked && side(End::downstream).client->unsent() < kDownstreamUnsentMax;
+  // With confirms, the prefetch stops the deliveries, and the upstream's answers are still needed.
+  if (status_.blocked && upstream_.ack_mode != AckMode::on_confirm) return false;
+  return side(End::downstream).client->unsent() < kDownstreamUnsentMax &&
+         retained_.bytes() < kRetainedBytesMax;
 }
 
 shovel::Client& BasicLink::client(End end) { return *side(end).client; }
@@ -254,11 +254,50 @@ void BasicLink::on_delivery(const shovel::Incoming& message) {
     return;
   }
   client(End::downstream)
-      .publish(destination_of(message), stamp_->properties(), message.body, message.keep);
+      .publish(destination_of(message.routing_key), stamp_->properties(), message.body,
+               message.keep);
   ++published_;
   ++status_.forwarded;
+  if (retained_from_ != 0)
+    return retained_.add(published_,
+                         {message.tag, std::string(message.routing_key),
+                          std::string(stamp_->properties()), std::string(message.body)});
   if (acknowledges) unsettled_.add(message.tag);
   if (upstream_.ack_mode == AckMode::on_publish) unsettled_.settle(published_, false, true);
+}
+
+void BasicLink::on_confirm(std::uint64_t number, bool multiple, bool accepted) {
+  if (number == 0 || number > published_ || upstream_.ack_mode != AckMode::on_confirm)
+    return fail(End::downstream, "it confirmed a message that it was not sent");
+  if (!accepted) ++status_.refused;
+  if (!accepted && retained_from_ == 0) {
+    retained_from_ = published_ + 1;
+    accepted_at_ = now_;
+  }
+  if (retained_from_ == 0 || number < retained_from_) {
+    unsettled_.settle(number, multiple, accepted);
+    return;
+  }
+  if (multiple) unsettled_.settle(retained_from_ - 1, true, accepted);
+  for (const std::uint64_t tag : retained_.settle(number, multiple, accepted)) {
+    client(End::upstream).send(amqp::BasicAck{tag, false});
+    accepted_at_ = now_;
+  }
+}
+
+void BasicLink::retry_refused() {
+  if (retained_from_ == 0 || now_ - requeued_at_ < kRequeuePause) return;
+  requeued_at_ = now_;
+  // The link has no copies of these messages, so they return to the upstream once.
+  for (const std::uint64_t tag : unsettled_.take_refused()) client(End::upstream).requeue(tag);
+  retained_.allow_attempt();
+  // A paused link that makes no progress leaves the messages to the upstream's other consumers.
+  if (consuming_ || now_ - accepted_at_ < kRetainWhilePaused) return;
+  for (const auto& message : retained_.take_refused()) client(End::upstream).requeue(message.tag);
+}
+
+void BasicLink::hold_acknowledgements(bool holds) {
+  if (std::exchange(holds_acknowledgements_, holds) && !holds) acknowledge_confirmed();
 }
 
 void BasicLink::acknowledge_confirmed() {
@@ -267,8 +306,14 @@ void BasicLink::acknowledge_confirmed() {
 }
 
 void BasicLink::settle() {
-  acknowledge_confirmed();
   go_on();
+  if (!holds_acknowledgements_) acknowledge_confirmed();
+  if (phase_ == Phase::running || phase_ == Phase::preparing)
+    for (Retained::Message& message : retained_.take_due()) {
+      client(End::downstream)
+          .publish(destination_of(message.routing_key), message.properties, message.body, {});
+      retained_.add(++published_, std::move(message));
+    }
   if (phase_ == Phase::draining) drain();
   if (phase_ != Phase::finished) return;
   phase_ = Phase::idle;
@@ -295,7 +340,7 @@ void BasicLink::finish(bool clean_up, Millis now) {
 void BasicLink::drain() {
   if (!is_free(End::upstream)) return;
   if (consuming_) return cancel();
-  if (unsettled_.sent() > 0) return;
+  if (unsettled_.sent() + retained_.sent() > 0) return;
   // Confirmed messages behind a refused one can be acknowledged only after that one is requeued.
   for (const std::uint64_t tag : unsettled_.take_refused()) client(End::upstream).requeue(tag);
   acknowledge_confirmed();
@@ -330,7 +375,7 @@ void BasicLink::enter(LinkStatus::State state, std::string reason, std::string w
 
 LinkStatus BasicLink::status() const {
   LinkStatus out = status_;
-  out.pending = unsettled_.sent();
+  out.pending = unsettled_.sent() + retained_.sent();
   return out;
 }
 

@@ -12,6 +12,7 @@
 
 #include "node/federation/hop_stamp.h"
 #include "node/federation/link.h"
+#include "node/federation/retained.h"
 #include "node/shovel/client.h"
 #include "node/shovel/unsettled.h"
 
@@ -45,7 +46,7 @@ class BasicLink : public Link {
   virtual void prepare() = 0;
   /// Sends whatever is due. It is called after each input while the link runs.
   virtual void advance() = 0;
-  virtual amqp::BasicPublish destination_of(const shovel::Incoming& message) const = 0;
+  virtual amqp::BasicPublish destination_of(std::string_view routing_key) const = 0;
   /// Whether the link leaves anything upstream that clean_up() should delete.
   virtual bool has_resources() const { return false; }
   virtual void clean_up(const Next& done) { done(); }
@@ -60,6 +61,8 @@ class BasicLink : public Link {
   std::function<void(std::uint16_t, const std::string&)> if_missing(Next missing);
   void consume(const std::string& queue, const FieldTable& arguments, const Next& done);
   void cancel();
+  /// Stops the deliveries without cancelling the consumer, by leaving its prefetch used up.
+  void hold_acknowledgements(bool holds);
   void run(std::string warning = {});
   void fail(End end, const std::string& why);
   /// Calls advance() if the link runs.
@@ -93,6 +96,8 @@ class BasicLink : public Link {
   void on_open(End end);
   void on_end(End end, const std::string& why);
   void on_delivery(const shovel::Incoming& message);
+  void on_confirm(std::uint64_t number, bool multiple, bool accepted);
+  void retry_refused();
   void acknowledge_confirmed();
   void settle();
   void drain();
@@ -114,6 +119,12 @@ class BasicLink : public Link {
   std::string clean_up_problem_;
   shovel::Unsettled unsettled_;
   std::uint64_t published_{0};  ///< on this connection
+  /// After the first refusal, later publishes are tracked here. The tags in `unsettled_` are all
+  /// lower, so its acknowledgements never cover these messages.
+  Retained retained_;
+  std::uint64_t retained_from_{0};  ///< the first such sequence number; 0 = none
+  Millis accepted_at_{0};           ///< when the downstream last accepted such a message
+  bool holds_acknowledgements_{false};
   LinkStatus status_;
 };
 

@@ -44,10 +44,10 @@ std::string ExchangeLink::queue_name() const {
   return name;
 }
 
-amqp::BasicPublish ExchangeLink::destination_of(const shovel::Incoming& message) const {
+amqp::BasicPublish ExchangeLink::destination_of(std::string_view routing_key) const {
   amqp::BasicPublish method;
   method.exchange = downstream_.name;
-  method.routing_key = message.routing_key;
+  method.routing_key = routing_key;
   return method;
 }
 
@@ -63,10 +63,10 @@ void ExchangeLink::prepare() {
                                        client(End::upstream).cluster_name(), uri().vhost,
                                        downstream_.cluster, downstream_.vhost, upstream_.max_hops},
                  upstream_.trust_user_id);
-  declare_queue(true);
+  declare_queue();
 }
 
-void ExchangeLink::declare_queue(bool may_replace) {
+void ExchangeLink::declare_queue() {
   FieldTable arguments;
   if (upstream_.expires_ms) arguments.set("x-expires", FieldValue(*upstream_.expires_ms));
   if (upstream_.message_ttl_ms)
@@ -82,14 +82,14 @@ void ExchangeLink::declare_queue(bool may_replace) {
   client(End::upstream)
       .call<amqp::QueueDeclareOk>(
           method, [this](const amqp::QueueDeclareOk&) { ensure_upstream_exchange(); },
-          [this, may_replace](std::uint16_t code, const std::string& text) {
-            if (may_replace && is_precondition_failed(code)) return replace_queue(text);
+          [this](std::uint16_t code, const std::string& text) {
+            if (is_precondition_failed(code)) return keep_queue(text);
             fail(End::upstream, text);
           });
 }
 
-/// The queue has the arguments of earlier settings. It is replaced only if it is empty and unused.
-void ExchangeLink::replace_queue(const std::string& refusal) {
+/// The queue has the arguments of earlier settings. Replacing it would lose messages.
+void ExchangeLink::keep_queue(const std::string& refusal) {
   const std::string name = queue_name();
   amqp::QueueDeclare look;
   look.queue = name;
@@ -97,13 +97,9 @@ void ExchangeLink::replace_queue(const std::string& refusal) {
   client(End::upstream)
       .call<amqp::QueueDeclareOk>(
           look,
-          [this, refusal](const amqp::QueueDeclareOk& ok) {
-            if (ok.message_count == 0 && ok.consumer_count == 0 && !upstream_.keeps_resources)
-              return delete_queue([this] { declare_queue(false); });
-            warning_ = fmt::format(
-                "the upstream queue keeps its former arguments until {}: {}",
-                upstream_.keeps_resources ? "it is deleted" : "the link restarts while it is empty",
-                refusal);
+          [this, refusal](const amqp::QueueDeclareOk&) {
+            warning_ =
+                "the upstream queue keeps its former arguments until it is deleted: " + refusal;
             ensure_upstream_exchange();
           },
           if_missing([this, refusal] { fail(End::upstream, refusal); }));

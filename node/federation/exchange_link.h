@@ -24,14 +24,14 @@ class ExchangeLink final : public BasicLink {
  private:
   void prepare() override;
   void advance() override;
-  amqp::BasicPublish destination_of(const shovel::Incoming& message) const override;
+  amqp::BasicPublish destination_of(std::string_view routing_key) const override;
   bool has_resources() const override { return !upstream_.keeps_resources; }
   void clean_up(const Next& done) override;
   bool has_fallback(const std::string& why) override;
 
   // These are the steps of prepare(), in their order.
-  void declare_queue(bool may_replace);
-  void replace_queue(const std::string& refusal);
+  void declare_queue();
+  void keep_queue(const std::string& refusal);
   void ensure_upstream_exchange();
   void choose_suffix();
   void declare_internal_exchange();

@@ -117,7 +117,7 @@ bool HopStamp::append_headers(std::string_view headers, const shovel::Incoming& 
   const std::string_view earlier = earlier_hops(headers);
   const bool records_origin = of_queue_ && earlier.empty();
   for (amqp::RawPair pair; amqp::take_pair(headers, pair);) {
-    if (pair.name == kReceivedFrom) continue;
+    if (pair.name == kReceivedFrom || (of_queue_ && pair.name == "BCC")) continue;
     if (records_origin && (pair.name == kOriginalExchange || pair.name == kOriginalKey)) continue;
     if (of_queue_ && pair.name == "CC") {
       // The default exchange would otherwise route the message to the queues that CC names.

@@ -39,13 +39,13 @@ struct Binding {
 };
 
 struct LinkStatus {
-  /// `starting` applies only to the first attempt. After an `error`, the reason remains until the
-  /// link runs again.
+  /// `starting` applies to the first attempt and to a restart. After an `error`, the reason remains
+  /// until the link runs again.
   enum class State : std::uint8_t { starting, running, error } state{State::starting};
   std::string reason;
   std::string warning;         ///< about a setting that the running link could not apply
   std::uint64_t forwarded{0};  ///< messages published since the link started on this node
-  std::uint64_t refused{0};    ///< messages that the downstream rejected and that were requeued
+  std::uint64_t refused{0};    ///< how often the downstream has rejected messages
   std::size_t pending{0};      ///< published messages that await a confirm
   bool blocked{false};         ///< the downstream has blocked publishing
 };
@@ -85,6 +85,7 @@ class Link {
   /// Replaces all bindings. Only the differences are sent upstream.
   virtual void set_bindings(const std::vector<Binding>& bindings) = 0;
   /// Tells a queue link whether its queue has a consumer, other than a link, that needs messages.
+  /// For an exclusive queue, the host repeats this whenever it finds the queue empty.
   virtual void set_demand(bool has_demand) = 0;
 
   virtual void connected(End end, Millis now) = 0;

@@ -23,7 +23,7 @@ const std::string& QueueLink::upstream_queue() const {
   return upstream_.queue ? *upstream_.queue : downstream_.name;
 }
 
-amqp::BasicPublish QueueLink::destination_of(const shovel::Incoming& /*message*/) const {
+amqp::BasicPublish QueueLink::destination_of(std::string_view /*routing_key*/) const {
   amqp::BasicPublish method;
   method.routing_key = downstream_.name;
   method.mandatory = true;  // A message for a deleted queue would otherwise be confirmed and lost.
@@ -55,18 +55,15 @@ void QueueLink::declare_upstream_queue() {
 }
 
 void QueueLink::set_demand(bool has_demand) {
-  if (has_demand == has_demand_) return;
+  if (has_demand != has_demand_) has_sample_ = has_room_ = false;
   has_demand_ = has_demand;
-  has_sample_ = has_room_ = false;
+  allowed_until_ = forwarded() + upstream_.prefetch;
   go_on();
 }
 
-/// Only the connection that owns an exclusive queue may ask for its length. A pause would delete an
-/// auto-delete queue upstream, with its messages.
-bool QueueLink::ignores_backlog() const { return downstream_.exclusive || downstream_.auto_delete; }
-
 bool QueueLink::is_sample_due() const {
-  if (!has_demand_ || ignores_backlog()) return false;
+  // Only the connection that owns an exclusive queue may ask for its length.
+  if (!has_demand_ || downstream_.exclusive) return false;
   const std::uint64_t unseen = forwarded() - sampled_forwarded_;
   if (!has_sample_ || unseen >= upstream_.prefetch) return true;
   return (unseen > 0 || sampled_ready_ > 0) && now() - sampled_at_ >= kSamplePeriod;
@@ -87,7 +84,10 @@ void QueueLink::sample_backlog() {
 
 void QueueLink::advance() {
   if (is_free(End::downstream) && is_sample_due()) sample_backlog();
-  const bool wanted = has_demand_ && (has_room_ || ignores_backlog());
+  const bool has_room = downstream_.exclusive ? forwarded() < allowed_until_ : has_room_;
+  // Cancelling the consumer would delete an auto-delete queue upstream, with its messages.
+  const bool wanted = has_demand_ && (has_room || (downstream_.auto_delete && consuming()));
+  hold_acknowledgements(wanted && !has_room);
   if (wanted == consuming() || !is_free(End::upstream)) return;
   if (!wanted) return cancel();
   FieldTable arguments;

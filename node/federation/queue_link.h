@@ -39,10 +39,9 @@ class QueueLink final : public BasicLink {
  private:
   void prepare() override;
   void advance() override;
-  amqp::BasicPublish destination_of(const shovel::Incoming& message) const override;
+  amqp::BasicPublish destination_of(std::string_view routing_key) const override;
 
   void declare_upstream_queue();
-  bool ignores_backlog() const;
   bool is_sample_due() const;
   void sample_backlog();
   const std::string& upstream_queue() const;
@@ -52,6 +51,7 @@ class QueueLink final : public BasicLink {
   bool has_sample_{false};  ///< since the connection was made and the demand began
   Millis sampled_at_{0};
   std::uint64_t sampled_forwarded_{0}, sampled_ready_{0};
+  std::uint64_t allowed_until_{0};  ///< limits forwarded() for an exclusive queue
   BacklogGauge gauge_;
 };
 

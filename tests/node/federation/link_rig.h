@@ -76,7 +76,6 @@ class LinkRig : public LinkHost {
   int steps_left{-1};                 ///< answers of the upstream; negative = no limit
   std::map<std::string, Exchange> exchanges;
   std::map<std::string, std::string> queue_arguments;
-  std::uint32_t upstream_messages{0};
   std::optional<std::string> outcome;  ///< of finish()
   std::function<void()> after_change;  ///< is called after each change of the exchanges
   FieldTable consumer_arguments;
@@ -165,7 +164,7 @@ class LinkRig : public LinkHost {
         queue_arguments.try_emplace(name, declare.arguments.pairs).first->second;
     if (!declare.passive && arguments != declare.arguments.pairs)
       return refuse(406, "PRECONDITION_FAILED - inequivalent arg");
-    return answer(amqp::QueueDeclareOk{name, upstream_messages, 0});
+    return answer(amqp::QueueDeclareOk{name, 0, 0});
   }
 
   template <class Method>

@@ -89,14 +89,13 @@ TEST_F(ExchangeLinkTest, FED2_ANameThatIsTooLongIsAnError) {
   EXPECT_THAT(link->status().reason, HasSubstr("longer than 255 bytes"));
 }
 
-TEST_F(ExchangeLinkTest, FED2_AQueueWithOtherArgumentsIsReplacedOnlyWhenEmpty) {
+TEST_F(ExchangeLinkTest, FED2_AQueueWithOtherArgumentsIsKeptWithAWarning) {
   queue_arguments[kLinkQueue] = "";
-  upstream_messages = 1;
   start();
   EXPECT_EQ(state(), State::running);
   EXPECT_THAT(link->status().warning, HasSubstr("former arguments"));
   EXPECT_EQ(queue_arguments[kLinkQueue], "");
-  upstream_messages = 0;
+  queue_arguments.clear();
   link->stop();
   start();
   EXPECT_EQ(link->status().warning, "");
@@ -285,6 +284,37 @@ TEST_F(ExchangeLinkTest, AcknowledgesConfirmsThatComeWithAFailure) {
   EXPECT_THAT(up().acks, ElementsAre("1+"));
 }
 
+TEST_F(ExchangeLinkTest, ReturnsARefusedMessageOnceAndThenPublishesItsCopy) {
+  start();
+  deliver(1);
+  feed(End::downstream, FakeServer::refuse(1));
+  tick(1'000);
+  for (const std::uint64_t number : {2U, 3U, 4U}) {
+    deliver(number);
+    feed(End::downstream, FakeServer::refuse(number));
+  }
+  for (const std::uint64_t number : {5U, 6U, 7U}) {
+    tick(1'000);
+    ASSERT_EQ(down().published.size(), number);
+    feed(End::downstream, FakeServer::refuse(number));
+  }
+  EXPECT_THAT(up().acks, ElementsAre("-1"));
+  tick(1'000);
+  feed(End::downstream, FakeServer::confirm(8));
+  ASSERT_EQ(down().published.size(), 10U);
+  EXPECT_EQ(down().published[9].key + down().published[9].body, "keybody");
+  EXPECT_EQ(down().published[9].properties, down().published[0].properties);
+  feed(End::downstream, FakeServer::confirm(10, true));
+  EXPECT_THAT(up().acks, ElementsAre("-1", "2", "3", "4"));
+}
+
+TEST_F(ExchangeLinkTest, ARestartedLinkIsStarting) {
+  start();
+  link->stop();
+  link->start(now);
+  EXPECT_EQ(state(), State::starting);
+}
+
 TEST_F(ExchangeLinkTest, TheOtherAckModesNeedNoConfirm) {
   for (const AckMode mode : {AckMode::on_publish, AckMode::no_ack}) {
     settings.ack_mode = mode;
@@ -303,6 +333,11 @@ TEST_F(ExchangeLinkTest, StopsReadingWhileTheDownstreamCannotTakeMore) {
   EXPECT_FALSE(link->reads(End::upstream));
   pump();
   EXPECT_TRUE(link->reads(End::upstream));
+  feed(End::downstream, amqp::encode_frame(0, amqp::ConnectionBlocked{}));
+  EXPECT_TRUE(link->reads(End::upstream));  // The prefetch is the limit.
+  settings.ack_mode = AckMode::on_publish;
+  make();
+  start();
   feed(End::downstream, amqp::encode_frame(0, amqp::ConnectionBlocked{}));
   EXPECT_FALSE(link->reads(End::upstream));
   steps_left = 0;
@@ -401,21 +436,49 @@ TEST_F(QueueLinkTest, FED5_PausesOnlyIfTheConsumersFallBehind) {
   EXPECT_TRUE(has_consumer);
 }
 
-TEST_F(QueueLinkTest, FED5_DoesNotPauseForAnAutoDeleteQueue) {
+TEST_F(QueueLinkTest, FED5_PausesAnAutoDeleteQueueWithoutCancelling) {
   federated.auto_delete = true;
   start();
   demand(true);
   down().queues["q"] = 100;
   deliver(1);
   tick();
-  tick();
+  feed(End::downstream, FakeServer::confirm(1));
   EXPECT_TRUE(has_consumer);
+  EXPECT_THAT(up().acks, IsEmpty());
+  down().queues["q"] = 0;
+  tick();
+  EXPECT_THAT(up().acks, ElementsAre("1+"));
+}
+
+TEST_F(QueueLinkTest, FED5_AnExclusiveQueueGetsOnePrefetchEachTimeItIsEmpty) {
+  federated.exclusive = true;
+  start();
+  demand(true);
+  for (std::uint64_t tag = 1; tag <= 10; ++tag) deliver(tag);
+  tick();
+  EXPECT_FALSE(has_consumer);
+  demand(true);
+  EXPECT_TRUE(has_consumer);
+}
+
+TEST_F(QueueLinkTest, FED5_APausedLinkReturnsWhatItCannotDeliver) {
+  settings.uris = {*shovel::parse_uri("amqp://one/a?heartbeat=0")};
+  start();
+  demand(true);
+  for (const std::uint64_t number : {1U, 2U}) {
+    deliver(number);
+    feed(End::downstream, FakeServer::refuse(number));
+  }
+  demand(false);
+  tick(60'000);
+  EXPECT_THAT(up().acks, ElementsAre("-1", "-2"));
 }
 
 TEST_F(QueueLinkTest, FED5_RecordsTheOriginOnceAndCountsVisits) {
   start();
   demand(true);
-  deliver(1, with_headers(table_of({{"CC", FieldArray{"other"}}})));
+  deliver(1, with_headers(table_of({{"CC", FieldArray{"other"}}, {"BCC", FieldArray{"other"}}})));
   const auto hops = [](std::int64_t visits) {
     return FieldArray{table_of({{"uri", "amqp://one/a"},
                                 {"queue", "q"},
