@@ -1,6 +1,11 @@
 #include "node/bridges/federation_links.h"
 
+#include <fmt/format.h>
+#include <sys/resource.h>
+
+#include <algorithm>
 #include <chrono>
+#include <numeric>
 #include <utility>
 #include <variant>
 
@@ -14,6 +19,19 @@ namespace {
 constexpr std::chrono::milliseconds kFederationPoll{50};
 /// One poll examines about this many objects and consumers, and the next one continues from there.
 constexpr std::size_t kFederationPollBudget = 256;
+constexpr rlim_t kFederationLinksMax = 5'000;
+
+/// A link needs a socket, and most descriptors must remain for clients and for the store.
+std::size_t federation_links_max() {
+  rlimit files{};
+  if (getrlimit(RLIMIT_NOFILE, &files) != 0) return kFederationLinksMax;
+  return std::min(kFederationLinksMax, files.rlim_cur / 4);
+}
+
+std::string link_limit_text(const broker::Broker& broker, std::size_t limit) {
+  return fmt::format("node {} has reached its limit of {} federation links",
+                     broker.options().node_name, limit);
+}
 
 }  // namespace
 
@@ -21,6 +39,7 @@ FederationLinks::FederationLinks(Host host, SocketShared& sockets)
     : host_(std::move(host)),
       sockets_(sockets),
       plan_(sockets.broker),
+      queue_name_(sockets.broker),
       poll_timer_(sockets.loop.io()) {}
 
 FederationLinks::~FederationLinks() { close(); }
@@ -28,6 +47,8 @@ FederationLinks::~FederationLinks() { close(); }
 void FederationLinks::open(TlsDefaults tls) {
   open_ = true;
   cluster_name_ = sockets_.broker.options().cluster_name;
+  queue_name_.parameters_changed();
+  links_max_ = federation_links_max();
   plan_.begin(std::move(tls));
   want_work();
 }
@@ -61,6 +82,10 @@ void FederationLinks::note(const metadata::Effect& effect) {
     cluster_name_ = sockets_.broker.options().cluster_name;
     review_all_.emplace();
   }
+  if (std::holds_alternative<metadata::ParametersChanged>(effect)) {
+    queue_name_.parameters_changed();
+    links_max_ = federation_links_max();
+  }
   plan_.note(effect);
   if (plan_.has_work() || review_all_) want_work();
 }
@@ -68,6 +93,14 @@ void FederationLinks::note(const metadata::Effect& effect) {
 void FederationLinks::tick() {
   // A standby takes no messages, so its links cannot end in order.
   if (sockets_.broker.catalogue().cluster().site.passive()) std::exchange(running_, {}).clear();
+  if (open_ && !plan_.objects().empty()) {
+    if (leads_) queue_name_.record();
+    if (queue_owner_ != queue_name_.get()) {
+      queue_owner_ = queue_name_.get();
+      review_all_.emplace();
+      want_work();
+    }
+  }
   if (running_.empty() || std::exchange(ticking_, true)) return;
   host_.in_slices([this, alive = std::weak_ptr<char>(alive_), cursor = Cursor()]() mutable {
     if (alive.expired()) return false;
@@ -95,6 +128,28 @@ std::string FederationLinks::obstacle() const {
 bool FederationLinks::belongs_here(const FederatedObject& object) const {
   if (sockets_.broker.catalogue().cluster().site.passive() || host_.in_maintenance()) return false;
   return object.uid == 0 ? leads_ : sockets_.broker.queues().served().contains(object.uid);
+}
+
+bool FederationLinks::has_room() const {
+  return std::accumulate(counts_.begin(), counts_.end(), std::size_t{0}) < links_max_;
+}
+
+/// A standby is not meant to run links. The metadata's leader reports for unreachable queues.
+std::size_t FederationLinks::count_idle(const FederatedObject& object, std::size_t running) const {
+  if (sockets_.broker.catalogue().cluster().site.passive()) return 0;
+  const std::size_t planned = object.selection->upstreams.size();
+  auto& queues = sockets_.broker.queues();
+  if (object.uid == 0 ? leads_ : queues.served().contains(object.uid))
+    return has_room() && !host_.in_maintenance() ? 0 : planned - std::min(planned, running);
+  if (object.uid == 0 || !leads_) return 0;
+  const auto queue = queues.endpoint(object.uid);
+  return queue != nullptr && !queue->reachable() ? planned : 0;
+}
+
+FederationCounts FederationLinks::counts() const {
+  FederationCounts all = counts_;
+  if (!plan_.objects().empty()) all[static_cast<std::size_t>(FederationState::error)] += idle_;
+  return all;
 }
 
 void FederationLinks::want_review(const FederatedName& name) {
@@ -137,7 +192,11 @@ void FederationLinks::review(const FederatedName& name) {
   const auto links =
       running_.try_emplace(name, sockets_, name, counts_, [this, name] { want_review(name); })
           .first;
-  if (links->second.review(planned, here))
+  const bool has_steps = links->second.review(planned, {here, has_room(), queue_name_.get()});
+  if (links->second.waits_for_room() && !std::exchange(warned_of_limit_, true))
+    sockets_.broker.log().warning(LogArea::general, "{}, so further links do not start",
+                                  link_limit_text(sockets_.broker, links_max_));
+  if (has_steps)
     to_review_.insert(name);
   else if (links->second.empty())
     running_.erase(links);
@@ -163,12 +222,15 @@ void FederationLinks::poll() {
     const auto& [name, object] = *at;
     const auto links = running_.find(name);
     const bool active = links != running_.end() && links->second.active();
-    if (belongs_here(object) != active)
+    idle_in_round_ += count_idle(object, active ? links->second.size() : 0);
+    const bool lacks_links = !active || links->second.waits_for_room();
+    if (belongs_here(object) ? lacks_links && has_room() : active)
       want_review(name);
     else if (active && name.is_queue)
       cost += links->second.follow_consumers(*sockets_.broker.queues().served(object.uid));
   }
   polled_ = at == objects.end() ? Cursor() : Cursor(at->first);
+  if (!polled_) idle_ = std::exchange(idle_in_round_, 0);
 }
 
 bool FederationLinks::list_next(Cursor& cursor, bool leads,
@@ -178,7 +240,8 @@ bool FederationLinks::list_next(Cursor& cursor, bool leads,
   const auto& [name, object] = *entry;
   if (name.is_queue ? !sockets_.broker.queues().served().contains(object.uid) : !leads) return true;
   const auto links = running_.find(name);
-  const std::string why = obstacle();
+  std::string why = obstacle();
+  if (why.empty() && !has_room()) why = link_limit_text(sockets_.broker, links_max_);
   const auto idle = why.empty() ? FederationState::starting : FederationState::error;
   for (const auto& [key, upstream] : object.selection->upstreams) {
     const FederationRun* run = links == running_.end() ? nullptr : links->second.find(key);

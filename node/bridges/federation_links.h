@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "node/bridges/federation_plan.h"
+#include "node/bridges/link_queue_name.h"
 #include "node/bridges/object_links.h"
 
 namespace warren::server {
@@ -43,7 +44,9 @@ class FederationLinks {
   void tick();
 
   const FederationPlan& plan() const { return plan_; }
-  const FederationCounts& counts() const { return counts_; }
+  /// The links of this node. The state `error` includes links that no node runs, as of the last
+  /// complete round of the poll.
+  FederationCounts counts() const;
   /// Appends the rows of the next object if its links belong on this node. `leads` says whether
   /// this member has been elected to lead the metadata. Returns false after the last object.
   bool list_next(Cursor& cursor, bool leads, std::vector<boost::json::object>& rows) const;
@@ -54,6 +57,9 @@ class FederationLinks {
   /// Why this node runs no links at all; empty if it may run them.
   std::string obstacle() const;
   bool belongs_here(const FederatedObject& object) const;
+  bool has_room() const;
+  /// The number of the object's links that no node runs and that this node should report.
+  std::size_t count_idle(const FederatedObject& object, std::size_t running) const;
   void want_review(const FederatedName& name);
   void want_work();
   bool work();
@@ -67,7 +73,11 @@ class FederationLinks {
   FederationCounts counts_{};
   std::map<FederatedName, ObjectLinks> running_;
   std::set<FederatedName> to_review_;
-  std::string cluster_name_;
+  LinkQueueName queue_name_;
+  std::string cluster_name_, queue_owner_;  ///< as of the last review of all objects
+  std::size_t links_max_{0};
+  std::size_t idle_{0}, idle_in_round_{0};
+  bool warned_of_limit_{false};
   boost::asio::steady_timer poll_timer_;
   Cursor polled_;
   /// Set while all objects of the plan are being reviewed.

@@ -37,6 +37,8 @@ class FederationRun::Port final : public LinkUser {
   }
   amqp::Output* output() override { return run_.link_->output(end_); }
   bool reads() const override { return run_.link_->reads(end_); }
+  const char* cause() const override { return "federation"; }
+  const char* noun() const override { return "a federation link"; }
 
   std::shared_ptr<ShovelLink> transport;
 

@@ -76,7 +76,7 @@ void LocalLink::want_step() {
 }
 
 void LocalLink::step() {
-  const LongTurns::Watch watch(shared_.loop.long_turns(), "shovel");
+  const LongTurns::Watch watch(shared_.loop.long_turns(), user_->cause());
   const bool more = to_session();
   if (from_session() || more) want_step();
 }

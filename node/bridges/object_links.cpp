@@ -46,18 +46,24 @@ std::optional<federation::Downstream> describe_downstream(const broker::Broker& 
 }
 
 bool same_downstream(const federation::Downstream& a, const federation::Downstream& b) {
-  return std::tie(a.cluster, a.exchange_type, a.durable, a.auto_delete, a.exclusive, a.arguments) ==
-         std::tie(b.cluster, b.exchange_type, b.durable, b.auto_delete, b.exclusive, b.arguments);
+  return a.queue_owner == b.queue_owner &&
+         std::tie(a.cluster, a.exchange_type, a.durable, a.auto_delete, a.exclusive, a.arguments) ==
+             std::tie(b.cluster, b.exchange_type, b.durable, b.auto_delete, b.exclusive,
+                      b.arguments);
 }
 
-/// Whether both upstreams lead to the same exchange or queue of the same broker.
+enum class Address : std::uint8_t { same, any };
+
+/// Whether both upstreams lead to the same exchange or queue. A broker can have many addresses, so
+/// only `Address::any` finds all such pairs, and only `Address::same` is certain.
 bool same_source(const FederatedName& object, const SelectedUpstream& one,
-                 const SelectedUpstream& other) {
+                 const SelectedUpstream& other, Address address = Address::same) {
   const auto &a = one.settings(), &b = other.settings();
   if (!a || !b || upstream_object_name(object, *a) != upstream_object_name(object, *b))
     return false;
-  return std::ranges::find_first_of(a->uris, b->uris, [](const auto& x, const auto& y) {
-           return x.host == y.host && x.vhost == y.vhost && (x.port == y.port || x.tls != y.tls);
+  return std::ranges::find_first_of(a->uris, b->uris, [address](const auto& x, const auto& y) {
+           const bool same_address = x.host == y.host && (x.port == y.port || x.tls != y.tls);
+           return x.vhost == y.vhost && (same_address || address == Address::any);
          }) != a->uris.end();
 }
 
@@ -70,13 +76,15 @@ ObjectLinks::ObjectLinks(SocketShared& shared, FederatedName name, FederationCou
       counts_(counts),
       want_review_(std::move(want_review)) {}
 
-bool ObjectLinks::review(const FederatedObject* planned, bool here) {
+bool ObjectLinks::review(const FederatedObject* planned, const Conditions& conditions) {
   std::erase_if(ending_, [](const auto& run) { return run->over(); });
   const auto described = describe_downstream(shared_.broker, name_);
   if (!described) planned = nullptr;
   federation::Downstream downstream = described.value_or(federation::Downstream());
   auto_delete_ = downstream.auto_delete;
-  active_ = planned != nullptr && here;
+  downstream.queue_owner = conditions.queue_owner;
+  active_ = planned != nullptr && conditions.here;
+  waits_for_room_ = false;
 
   for (auto at = runs_.begin(); at != runs_.end(); ++at) {
     const FederationRun::Definition& running = at->second->definition();
@@ -94,12 +102,14 @@ bool ObjectLinks::review(const FederatedObject* planned, bool here) {
     run.finish(needs_clean_up(run, planned, downstream));
     return true;
   }
-  if (planned == nullptr || !here) return false;
+  if (planned == nullptr || !conditions.here) return false;
 
   downstream.policy = planned->selection->policy;
   for (const auto& [key, upstream] : planned->selection->upstreams) {
     FederationRun* run = find(key);
-    if (run == nullptr && !is_ending(*upstream)) {
+    if (run == nullptr && !conditions.has_room) {
+      waits_for_room_ = true;
+    } else if (run == nullptr && !is_ending(key, *upstream)) {
       auto made = std::make_unique<FederationRun>(
           shared_, FederationRun::Definition{name_, key, upstream, downstream}, counts_,
           want_review_);
@@ -113,22 +123,44 @@ bool ObjectLinks::review(const FederatedObject* planned, bool here) {
   return false;
 }
 
-/// The upstream queue stays, with its messages, if a planned link can go on with it.
+/// The upstream queue stays, with its messages, if a planned link can or might go on with it.
 bool ObjectLinks::needs_clean_up(const FederationRun& run, const FederatedObject* planned,
                                  const federation::Downstream& downstream) const {
+  if (planned == nullptr) return true;
   const FederationRun::Definition& old = run.definition();
-  if (planned == nullptr || downstream.cluster != old.downstream.cluster) return true;
-  return std::ranges::none_of(planned->selection->upstreams, [&](const auto& entry) {
-    const SelectedUpstream& next = *entry.second;
+  bool continues = false, has_other_address = false;
+  for (const auto& [key, next] : planned->selection->upstreams) {
     // Invalid settings, which only an import can bring, will probably be corrected.
-    if (!next.settings()) return entry.first == old.key;
-    return same_source(name_, next, *old.upstream);
-  });
+    if (next->settings() ? same_source(name_, *next, *old.upstream) : key == old.key)
+      continues = true;
+    else if (key == old.key)
+      has_other_address = same_source(name_, *next, *old.upstream, Address::any);
+  }
+  if (!continues && !has_other_address) return true;
+  if (downstream.queue_owner != old.downstream.queue_owner)
+    warn_of_left_queue(run, "this cluster has a new name");
+  else if (!continues)
+    warn_of_left_queue(run, "the upstream has a new address, which may be that of another broker");
+  return false;
 }
 
-bool ObjectLinks::is_ending(const SelectedUpstream& upstream) const {
+void ObjectLinks::warn_of_left_queue(const FederationRun& run, const char* cause) const {
+  const FederationRun::Definition& old = run.definition();
+  const auto& settings = old.upstream->settings();
+  if (name_.is_queue || !settings) return;
+  shared_.broker.log().warning(
+      LogArea::general,
+      "the federation link of exchange '{}' in vhost '{}' leaves its queue on {}, because {}. The "
+      "queue's name begins with 'federation: {} -> {}'. If it gets no consumer, it keeps growing: "
+      "move its messages and delete it",
+      name_.name, name_.vhost, settings->uris.front().shown, cause,
+      upstream_object_name(name_, *settings), old.downstream.queue_owner);
+}
+
+bool ObjectLinks::is_ending(const std::string& key, const SelectedUpstream& upstream) const {
   return std::ranges::any_of(ending_, [&](const auto& run) {
-    return same_source(name_, upstream, *run->definition().upstream);
+    const FederationRun::Definition& old = run->definition();
+    return old.key == key || same_source(name_, upstream, *old.upstream);
   });
 }
 

@@ -24,6 +24,10 @@ class LinkUser {
   virtual amqp::Output* output() = 0;
   /// Returns false to pause input until receive() is called.
   virtual bool reads() const = 0;
+  /// The cause under which long turns are counted.
+  virtual const char* cause() const { return "shovel"; }
+  /// The user's name in the log.
+  virtual const char* noun() const { return "a shovel"; }
 };
 
 /// Owner: the loop's thread. Only tick() may call the user synchronously.

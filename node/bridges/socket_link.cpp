@@ -90,9 +90,9 @@ void SocketLink::begin_tls() {
       if (!settings.verify_peer)
         self->shared_.broker.log().warning(
             LogArea::connection,
-            "a shovel does not check the certificate of {}: its URI has neither cacertfile nor "
+            "{} does not check the certificate of {}: its URI has neither cacertfile nor "
             "verify=verify_peer, or has verify=verify_none",
-            self->uri_.shown);
+            self->user_->noun(), self->uri_.shown);
       self->tls_ = std::make_unique<TlsFilter>(**context, settings.server_name);
       self->shake_hands({});
     };
@@ -129,7 +129,7 @@ void SocketLink::wait_readable() {
 
 void SocketLink::on_readable() {
   if (open_ && !user_->reads()) return;  // receive() resumes reading
-  const LongTurns::Watch watch(shared_.loop.long_turns(), "shovel");
+  const LongTurns::Watch watch(shared_.loop.long_turns(), user_->cause());
   char* buffer = shared_.buffer.data();
   const ssize_t n = ::recv(socket_.native_handle(), buffer, kReadMax, MSG_DONTWAIT);
   if (n < 0 && (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR)) return wait_readable();

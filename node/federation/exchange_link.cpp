@@ -37,7 +37,9 @@ const std::string& ExchangeLink::upstream_exchange() const {
 }
 
 std::string ExchangeLink::queue_name() const {
-  std::string name = fmt::format("federation: {} -> {}", upstream_exchange(), downstream_.cluster);
+  const std::string& owner =
+      downstream_.queue_owner.empty() ? downstream_.cluster : downstream_.queue_owner;
+  std::string name = fmt::format("federation: {} -> {}", upstream_exchange(), owner);
   const bool other_vhost = uri().vhost != downstream_.vhost;
   if (other_vhost) name += ':' + downstream_.vhost;
   if (other_vhost || upstream_exchange() != downstream_.name) name += ':' + downstream_.name;

@@ -24,6 +24,8 @@ enum class End : std::uint8_t { upstream, downstream };
 struct Downstream {
   enum class Kind : std::uint8_t { exchange, queue } kind{Kind::exchange};
   std::string cluster;  ///< the name of this cluster
+  /// Replaces `cluster` in the name of an exchange link's upstream queue, unless it is empty.
+  std::string queue_owner;
   std::string vhost, name;
   std::string policy;         ///< appears in the names of the connections
   std::string exchange_type;  ///< only for an exchange

@@ -71,7 +71,7 @@ def test_FED_8_a_queue_link_moves_when_its_node(bed, strike):
     link_moves(bed, strike, Publisher)
 
 
-@case(weight=8, oracle=False)
+@case(weight=8, oracle=False, env={"RABBITMQ_ENABLED_PLUGINS": "rabbitmq_prometheus"})
 def test_FED_6_a_link_that_no_node_runs_says_why(bed):
     bed.channel("n1").queue_declare("to", durable=True, arguments={"x-replicas": 1})
     bed.ctl("n1", "set_parameter", "federation-upstream", "u", '{"uri": "amqp://", "queue": "from"}')
@@ -86,6 +86,8 @@ def test_FED_6_a_link_that_no_node_runs_says_why(bed):
         return [row["error"] for row in bed.rows(here, "federation_status", "--only-down")]
     until(lambda: any(f"@{home} should run the link" in why for why in reasons()),
           "the reason", 30, last=reasons)
+    until(lambda: any('rabbitmq_federation_links{status="error"} 1\n' in bed.metrics(name)
+                      for name in ALL if name != home), "the metric counts the link", 60)
 
 
 @case(1, second_site=1, oracle=False, weight=6, long=True)
@@ -103,3 +105,23 @@ def test_FED_8_links_follow_a_switchover_to_the_standby(bed):
     standby(bed, "s1", "switchover")
     until(lambda: runner(bed, "s1") == "s1", "the link runs on the new primary", 30)
     until(lambda: waits("n1"), "the former primary runs no link", 30)
+
+
+@case(1, second_site=1, oracle=False, weight=6)
+def test_FED_8_an_exchange_link_keeps_its_upstream_queue_across_a_switchover(bed):
+    channel = bed.channel("n1")
+    channel.exchange_declare("to", "fanout", durable=True)
+    bed.ctl("n1", "set_parameter", "federation-upstream", "u", '{"uri": "amqp://", "exchange": "from"}')
+    federate(bed, "exchanges")
+
+    def link_queues(host):
+        return [(row["name"], row["consumers"]) for row in bed.rows(host, "list_queues", "name", "consumers")]
+    until(lambda: runner(bed, "n1") == "n1", "the link runs on the primary", 30)
+    ((name, _),) = link_queues("n1")
+    follow(bed, "s1", ("n1",))
+    until(lambda: "federation_queue_name" in bed.ctl("s1", "list_global_parameters").stdout,
+          "the standby knows the name", 30)
+    caught_up(bed, "s1")
+    standby(bed, "s1", "switchover")
+    until(lambda: link_queues("s1") == [(name, 1)], "the new primary consumes from the same queue", 30,
+          last=lambda: link_queues("s1"))

@@ -28,6 +28,24 @@ void list_links(const CallRef& call, bool only_down) {
              [call](const json::object& row) { return shown_link(*call, row); });
 }
 
+/// A link without a password is not authenticated, and without a user it may read everything. The
+/// name of its source cannot be checked here, because policies and sets choose it later.
+std::string local_uri_refusal(Call& call, const shovel::Uri& uri) {
+  if (call.has_tag(Tag::administrator)) return {};
+  if (!call.sees(uri.vhost)) return fmt::format("may not connect to vhost \"{}\"", uri.vhost);
+  if (uri.password) return {};
+  if (uri.user) return fmt::format("must give the password of user \"{}\" in the URI", *uri.user);
+  const auto* permission =
+      call.user.token || call.user.remote
+          ? nullptr
+          : call.broker().catalogue().find_permission(call.user.name, uri.vhost);
+  if (permission != nullptr && (permission->read == ".*" || permission->read == "^.*$")) return {};
+  return fmt::format(
+      "does not have the read permission \".*\" in vhost \"{}\", so the URI needs a user and a "
+      "password",
+      uri.vhost);
+}
+
 }  // namespace
 
 void list_federation_links(const CallRef& call) { list_links(call, false); }
@@ -56,10 +74,10 @@ bool may_set_upstream(const CallRef& call, const json::value& value) {
   const auto upstream = federation::read_upstream(call->at("name"), value, {vhost});
   if (!upstream) return true;  // set_parameter refuses it and names the faults
   for (const shovel::Uri& uri : upstream->uris) {
-    if (!uri.is_here() || call->sees(uri.vhost)) continue;
+    const std::string refusal = uri.is_here() ? local_uri_refusal(*call, uri) : "";
+    if (refusal.empty()) continue;
     call->fail(400, "bad_request",
-               fmt::format("Validation failed\n\nuser \"{}\" may not connect to vhost \"{}\"",
-                           call->user.name, uri.vhost));
+               fmt::format("Validation failed\n\nuser \"{}\" {}", call->user.name, refusal));
     return false;
   }
   return true;

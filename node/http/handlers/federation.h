@@ -13,7 +13,7 @@ void get_federation_link(const CallRef& call);
 void restart_federation_link(const CallRef& call);
 
 /// An upstream whose URI has no host takes messages from a virtual host of this cluster, so the
-/// user who defines it must have access to that one. Returns false after answering with 400.
+/// user who defines it must be allowed to read them. Returns false after answering with 400.
 bool may_set_upstream(const CallRef& call, const boost::json::value& value);
 
 }  // namespace warren::http

@@ -1,0 +1,96 @@
+"""FED: changes that must not lose waiting messages, the rights of local links, and their limit."""
+
+import resource
+import urllib.request
+
+from harness import case, eq, has, until
+from node import free_port
+from test_federation import OURS, Site, depth
+
+POLICY = {"pattern": "^fed", "definition": {"federation-upstream": "u"}}
+
+
+def own_node(env, name, **options):
+    node = env.suite.nodes.make(name, **options)
+    env.undo(node.stop)
+    return node.start()
+
+
+def put(node, path, body):
+    status, answer = node.http("PUT", "/api/" + path, body)
+    assert status in (201, 204), answer
+
+
+@case(**OURS)
+def test_FED_6_another_address_of_the_upstream_keeps_the_waiting_messages(env):
+    up, down = Site(env), Site(env)
+    down.ch.exchange("fed", "topic", durable=True)
+    down.ch.declare("full", {"x-max-length": 0, "x-overflow": "reject-publish"})
+    down.ch.bind("full", "fed", "b")
+    down.upstream("u", up.uri)
+    down.federate()
+    up.wait_bound("b")
+    up.publish("b", "waits")
+    address = f"127.0.0.1:{env.node.port}/{up.vhost}"
+    down.upstream("u", f"amqp://{env.user(vhost=up.vhost)}:pw@{address}")
+    until(lambda: [(row["uri"], row["status"]) for row in down.links()] == [(f"amqp://{address}", "running")],
+          "the link uses the new address")
+    down.subscribe("b")
+    eq(until(lambda: down.ch.get("q"), "the message").body, b"waits")
+
+
+@case(**OURS, lone="it renames a node of its own")
+def test_FED_6_a_new_cluster_name_leaves_the_former_queue_and_logs_that(env):
+    node = own_node(env, "fed-renamed", plugins=("rabbitmq_management",))
+    put(node, "cluster-name", {"name": "before"})
+    env.ch(port=node.port).exchange("fed", "fanout", durable=True)
+    put(node, "parameters/federation-upstream/%2f/u", {"value": {"uri": "amqp://", "exchange": "from"}})
+    put(node, "policies/%2f/p", POLICY)
+
+    def consumers(cluster):
+        found = depth(env, f"federation: from -> {cluster}:fed", port=node.port)
+        return found.consumer_count if found else None
+    until(lambda: consumers("before") == 1, "the link consumes")
+    put(node, "cluster-name", {"name": "after"})
+    until(lambda: (consumers("after"), consumers("before")) == (1, 0), "both queues exist")
+    until(lambda: "begins with 'federation: from -> before'" in node.log_text(), "the warning")
+
+
+@case(**OURS)
+def test_FED_1_a_local_uri_gives_a_policymaker_no_further_rights(env):
+    site, other = Site(env), Site(env)
+    user = env.user(vhost=site.vhost, tags=("policymaker",))
+    env.allow(user, "^$", "^$", "^public$", other.vhost)
+    login = dict(user=user, password="pw")
+    for uri, reason in ((other.uri, "does not have the read permission"),
+                        (f"amqp://guest@/{other.vhost}", 'the password of user "guest"')):
+        status, answer = site.put("u", {"uri": uri}, **login)
+        eq(status, 400, uri)
+        has(answer["reason"], reason)
+    eq(site.put("u", {"uri": f"amqp://{user}:pw@/{other.vhost}"}, **login)[0], 201)
+
+
+@case(**OURS, lone="it lowers the limit of open files of a node of its own")
+def test_FED_6_links_beyond_the_limit_of_a_node_wait_and_say_why(env):
+    metrics = free_port()
+    node = own_node(env, "fed-limit", plugins=("rabbitmq_management", "rabbitmq_prometheus"),
+                    config=f"prometheus.tcp.port = {metrics}\nprometheus.tcp.ip = 127.0.0.1\n")
+    resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, (160, 160))
+
+    def has_links(running, error):
+        with urllib.request.urlopen(f"http://127.0.0.1:{metrics}/metrics", timeout=60) as answer:
+            text = answer.read().decode()
+        return all(f'rabbitmq_federation_links{{status="{status}"}} {number}\n' in text
+                   for status, number in (("running", running), ("error", error)))
+
+    channel = env.ch(port=node.port)
+    for number in range(42):
+        channel.declare(f"fed{number}", durable=True)
+    put(node, "parameters/federation-upstream/%2f/u", {"value": {"uri": "amqp://", "queue": "from"}})
+    put(node, "policies/%2f/p", POLICY)
+    until(lambda: has_links(40, 2), "two links wait")
+    rows = node.http("GET", "/api/federation-links")[1]
+    eq([row["error"].endswith("limit of 40 federation links") for row in rows if "error" in row], [True] * 2)
+    for row in [row for row in rows if "error" not in row][:2]:
+        channel.delete(row["queue"])
+    until(lambda: has_links(40, 0), "the waiting links start")
