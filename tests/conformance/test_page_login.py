@@ -82,3 +82,19 @@ def test_AUT_9_the_node_serves_the_login_and_keeps_the_client_secret(env):
     check_relay(node, issuer)
     eq([SECRET in shown for shown in (text, node.log_text(), node.ctl("environment").out)], [False] * 3)
     eq(token in node.log_text(), False)
+
+
+@case(node="own", oracle=False, reason="3.10 does not have these settings")
+def test_AUT_9_configured_endpoints_reach_the_page_and_only_a_portal_may_post_tokens(env):
+    issuer = LoginIssuer(env.suite.nodes.folder)
+    env.undo(issuer.close)
+    endpoints = {name: f"{issuer.url}/other-{name}" for name in ("authorization_endpoint", "token_endpoint")}
+    node = started(env, lambda node: web(node) + issuer.provider("auth_oauth2") + (
+        "auth_backends.1 = oauth2\nauth_oauth2.resource_server_id = mq\n"
+        "management.oauth_enabled = true\nmanagement.oauth_client_id = page\n"
+        + "".join(f"auth_oauth2.{name} = {url}\n" for name, url in endpoints.items())))
+
+    server = json.loads(send(node, "/api/auth")[2])["oauth_resource_servers"]["mq"]
+    eq({name: server.get(name) for name in endpoints}, endpoints)
+    status, _, body = send(node, "/login", {"access_token": issuer.token("mq.tag:management")})
+    eq((status, "idp_initiated" in body), (403, True))

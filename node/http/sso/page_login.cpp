@@ -74,6 +74,10 @@ boost::json::object resource_server_json(const config::PageResourceServer& serve
     out["end_session_endpoint"] = server.provider.end_session_endpoint;
   if (server.idp_initiated) return out;
   out["oauth_metadata_url"] = server.metadata_url;
+  if (!server.provider.authorization_endpoint.empty())
+    out["authorization_endpoint"] = server.provider.authorization_endpoint;
+  if (!server.provider.token_endpoint.empty() && server.client_secret.empty())
+    out["token_endpoint"] = server.provider.token_endpoint;
   out["oauth_client_id"] = server.client_id;
   out["oauth_scopes"] = server.scopes;
   out["oauth_authorization_endpoint_params"] = params_json(server.authorization_params);
@@ -165,6 +169,11 @@ Response PageLogin::front_page(bool gzip) const {
 /// A portal on another site posts the token in a form. The answer is the page with the token in
 /// it, so that the token appears in no address.
 void PageLogin::accept_token(const Request& request, const Answer& answer) {
+  // Any site can post a form, and could thereby log a visitor in under a name of its own choice.
+  if (std::ranges::none_of(settings_.servers, &config::PageResourceServer::idp_initiated))
+    return answer(error_response(403, "forbidden",
+                                 "a posted token needs management.oauth_initiated_logon_type = "
+                                 "idp_initiated"));
   if (node_.app() == nullptr)
     return answer(error_response(503, "unavailable", "the broker on this node is stopped"));
   const std::string token = form_field(request.body, "access_token").value_or("");

@@ -29,6 +29,8 @@ function clientOf(server: ResourceServer): OidcClient {
     authority: server.oauth_provider_url,
     metadataUrl: server.oauth_metadata_url ?? "",
     metadataSeed: {
+      ...(server.authorization_endpoint ? { authorization_endpoint: server.authorization_endpoint } : {}),
+      ...(server.token_endpoint ? { token_endpoint: server.token_endpoint } : {}),
       ...(server.end_session_endpoint ? { end_session_endpoint: server.end_session_endpoint } : {}),
       ...(server.token_relay ? { token_endpoint: onThisNode(relay) } : {}),
     },

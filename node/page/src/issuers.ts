@@ -11,6 +11,9 @@ export interface ResourceServer {
   oauth_scopes?: string;
   oauth_authorization_endpoint_params?: Record<string, string>;
   oauth_token_endpoint_params?: Record<string, string>;
+  /** These three replace the addresses in the issuer's discovery document. */
+  authorization_endpoint?: string;
+  token_endpoint?: string;
   end_session_endpoint?: string;
   /** The client has a secret, so its token requests go through the node. */
   token_relay?: boolean;
