@@ -82,6 +82,7 @@ bool ObjectLinks::review(const FederatedObject* planned, const Conditions& condi
   if (!described) planned = nullptr;
   federation::Downstream downstream = described.value_or(federation::Downstream());
   auto_delete_ = downstream.auto_delete;
+  exclusive_ = downstream.exclusive;
   downstream.queue_owner = conditions.queue_owner;
   active_ = planned != nullptr && conditions.here;
   waits_for_room_ = false;
@@ -188,7 +189,8 @@ std::size_t ObjectLinks::follow_consumers(const broker::ServedQueue& queue) {
   // another link takes messages from the queue. A pause would delete an auto-delete queue upstream.
   const bool link_decides = !feeds_a_link_ && (!is_empty || auto_delete_);
   const bool demand = link_decides ? has_consumer : is_empty && has_idle_consumer;
-  if (std::exchange(demand_, demand) != demand)
+  // The link of an exclusive queue cannot ask for its length, so it is told of each empty queue.
+  if (std::exchange(demand_, demand) != demand || (exclusive_ && is_empty && demand))
     for (const auto& [key, run] : runs_) run->set_demand(demand);
   return examines ? count : 0;
 }

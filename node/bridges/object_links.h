@@ -62,7 +62,7 @@ class ObjectLinks {
   bool active_{false};
   bool waits_for_room_{false};
   bool demand_{false};
-  bool auto_delete_{false};
+  bool auto_delete_{false}, exclusive_{false};
   bool feeds_a_link_{false};    ///< the queue has had a consumer with a negative priority
   std::uint64_t consumers_{0};  ///< when their priorities were last examined
   Millis examined_ms_{0};

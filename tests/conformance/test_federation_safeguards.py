@@ -3,7 +3,7 @@
 import resource
 import urllib.request
 
-from harness import case, eq, has, until
+from harness import bodies, case, eq, has, until
 from node import free_port
 from test_federation import OURS, Site, depth
 
@@ -54,6 +54,36 @@ def test_FED_6_a_new_cluster_name_leaves_the_former_queue_and_logs_that(env):
     put(node, "cluster-name", {"name": "after"})
     until(lambda: (consumers("after"), consumers("before")) == (1, 0), "both queues exist")
     until(lambda: "begins with 'federation: from -> before'" in node.log_text(), "the warning")
+
+
+@case(**OURS, table={"exclusive": "exclusive", "auto_delete": "auto_delete"})
+def test_FED_5_a_temporary_queue_gets_more_than_one_prefetch(env, flag):
+    up, down = Site(env), Site(env)
+    up.ch.declare("from", durable=True)
+    up.publish("from", *range(30), exchange="")
+    down.upstream("u", up.uri, queue="from", prefetch_count=4)
+    down.federate()
+    down.ch.declare("fed", **{flag: True})
+    down.ch.consume("fed", no_ack=True)
+    eq(sorted(map(int, bodies(down.ch.deliveries(30)))), list(range(30)))
+
+
+@case(**OURS)
+def test_FED_8_a_full_downstream_does_not_use_up_the_delivery_limit(env):
+    up, down = Site(env), Site(env)
+    down.upstream("u", up.uri, queue_type="quorum")
+    limit = {"pattern": "^federation: ", "apply-to": "queues", "definition": {"delivery-limit": 2}}
+    eq(env.http("PUT", f"/api/policies/{up.vhost}/limit", limit)[0], 201)
+    down.ch.exchange("fed", "topic", durable=True)
+    down.ch.declare("full", {"x-max-length": 0, "x-overflow": "reject-publish"})
+    down.ch.bind("full", "fed", "b")
+    down.federate()
+    up.wait_bound("b")
+    up.publish("b", "waits")
+    until(lambda: down.links()[0].get("refused", 0) >= 5, "five refusals", 60)
+    down.subscribe("b")
+    down.ch.delete("full")
+    eq(until(lambda: down.ch.get("q"), "the message").body, b"waits")
 
 
 @case(**OURS)
