@@ -10,6 +10,7 @@
 #include "base/uri.h"
 #include "node/config/config.h"
 #include "node/config/formats/values.h"
+#include "node/config/named_entry.h"
 
 namespace warren::config {
 
@@ -40,24 +41,7 @@ constexpr std::array kProviderRows{"issuer",
                                    "https.$name.$name"};
 constexpr std::array kFurtherServerRows{"id", "oauth_provider_id", "verify_aud"};
 
-/// A setting whose key is split at the first dot that is not escaped.
-struct OAuthLine {
-  std::string name, rest, text;
-
-  static OAuthLine of(std::string_view key, std::string text) {
-    OAuthLine out{{}, {}, std::move(text)};
-    std::size_t at = 0;
-    for (; at < key.size() && key[at] != '.'; ++at) {
-      if (key.substr(at).starts_with("\\.")) ++at;
-      out.name += key[at];
-    }
-    if (at < key.size()) out.rest = key.substr(at + 1);
-    return out;
-  }
-  OAuthLine inner() const { return of(rest, text); }
-};
-
-using OAuthLines = std::vector<OAuthLine>;
+using OAuthLines = std::vector<NamedEntry>;
 using OAuthSections = std::map<std::string, OAuthLines>;
 
 OAuthLines top_level_lines(const Config& config, std::span<const char* const> rows) {
@@ -66,9 +50,9 @@ OAuthLines top_level_lines(const Config& config, std::span<const char* const> ro
   for (const std::string row : rows) {
     if (row.find('$') != std::string::npos) {
       for (const auto& [name, entry] : config.get_all(prefix + row))
-        out.push_back(OAuthLine::of(entry.key.substr(prefix.size()), entry.text));
+        out.push_back(NamedEntry::of(entry.key.substr(prefix.size()), entry.text));
     } else if (std::string text = config.get_string(prefix + row); config.is_given(prefix + row)) {
-      out.push_back(OAuthLine::of(row, std::move(text)));
+      out.push_back(NamedEntry::of(row, std::move(text)));
     }
   }
   return out;
@@ -79,7 +63,7 @@ void add_section_lines(const Config& config, std::string_view group,
   for (const char* row : rows)
     for (const auto& [key, entry] :
          config.get_all(fmt::format("auth_oauth2.{}.$name.{}", group, row))) {
-      const OAuthLine line = OAuthLine::of(key, entry.text);
+      const NamedEntry line = NamedEntry::of(key, entry.text);
       out[line.name].push_back(line.inner());
     }
 }
@@ -87,7 +71,7 @@ void add_section_lines(const Config& config, std::string_view group,
 /// Reads `<alias> = <scopes>`, and the pairs `<n>.alias = <alias>` and `<n>.scope = <scopes>`.
 std::map<std::string, std::string> scope_aliases_of(const OAuthLines& lines) {
   std::map<std::string, std::string> out, aliases, scopes;
-  for (const OAuthLine& line : lines)
+  for (const NamedEntry& line : lines)
     (line.rest.empty() ? out : line.rest == "alias" ? aliases : scopes)[line.name] = line.text;
   for (const auto& [number, alias] : aliases) out[alias] = scopes[number];
   return out;
@@ -97,7 +81,7 @@ std::map<std::string, std::string> scope_aliases_of(const OAuthLines& lines) {
 void read_resource_server(const OAuthLines& lines, ResourceServerSettings& server) {
   std::vector<std::string> claims;
   OAuthLines aliases;
-  for (const OAuthLine& line : lines) {
+  for (const NamedEntry& line : lines) {
     if (line.name == "id" && !line.text.empty()) server.resource_server_id = line.text;
     if (line.name == "scope_prefix") server.scope_prefix = line.text;
     if (line.name == "additional_scopes_key") server.additional_scopes_key = line.text;
@@ -124,7 +108,7 @@ std::string discovery_url_of(std::string_view issuer, const OAuthLines& lines) {
   const std::size_t query_at = std::min(issuer.find('?'), issuer.size());
   std::string query(issuer.substr(query_at));
   std::string_view path = ".well-known/openid-configuration";
-  for (const OAuthLine& line : lines) {
+  for (const NamedEntry& line : lines) {
     if (line.name == "discovery_endpoint_path") path = line.text;
     if (line.name == "discovery_endpoint_params")
       query += fmt::format("{}{}={}", query.empty() ? '?' : '&', escaped_for_url(line.inner().name),
@@ -147,7 +131,7 @@ Error oauth_refusal(const Config& config, const std::string& key, std::string_vi
 
 Result<std::string> proxy_url_of(const OAuthLines& lines) {
   std::map<std::string, std::string> parts;
-  for (const OAuthLine& line : lines)
+  for (const NamedEntry& line : lines)
     if (line.name == "proxy") parts[line.rest] = line.text;
   if (parts.empty()) return std::string();
   std::string host = parts["host"];
@@ -181,7 +165,7 @@ Result<OAuthProviderSettings> read_provider(const Config& config, const std::str
   OAuthProviderSettings out;
   TlsOptionTexts tls_options;
   std::string keys_setting = "issuer";
-  for (const OAuthLine& line : lines) {
+  for (const NamedEntry& line : lines) {
     if (line.name == "issuer") out.issuer = line.text;
     if (line.name.starts_with("jwks_ur") && !line.text.empty()) {  // jwks_uri is the later row
       out.jwks_uri = line.text;

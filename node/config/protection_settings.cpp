@@ -6,6 +6,7 @@
 #include "node/config/http_auth_settings.h"
 #include "node/config/ldap_settings.h"
 #include "node/config/login_settings.h"
+#include "node/config/named_entry.h"
 #include "node/config/oauth_settings.h"
 #include "node/config/protocol_settings.h"
 #include "node/config/remote_definitions_settings.h"
@@ -14,33 +15,17 @@ namespace warren::config {
 
 namespace {
 
-/// The part of a key after its row's fixed prefix, split at the first unescaped dot.
-struct NamedEntry {
-  std::string name, rest, text;
-};
-
-NamedEntry named_entry(std::string_view key, std::string text) {
-  NamedEntry out{{}, {}, std::move(text)};
-  std::size_t at = 0;
-  for (; at < key.size() && key[at] != '.'; ++at) {
-    if (key.substr(at).starts_with("\\.")) ++at;
-    out.name += key[at];
-  }
-  if (at < key.size()) out.rest = key.substr(at + 1);
-  return out;
-}
-
 std::vector<NamedEntry> named_entries(const Config& config, const std::string& pattern) {
   std::vector<NamedEntry> out;
   for (const auto& [key, entry] : config.get_all(pattern))
-    out.push_back(named_entry(key, entry.text));
+    out.push_back(NamedEntry::of(key, entry.text));
   return out;
 }
 
 std::set<std::string> names_set_to_false(const Config& config, std::string_view pattern) {
   std::set<std::string> out;
   for (const auto& [key, entry] : config.get_all(pattern))
-    if (!std::get<bool>(entry.value)) out.insert(named_entry(key, {}).name);
+    if (!std::get<bool>(entry.value)) out.insert(NamedEntry::of(key, {}).name);
   return out;
 }
 
