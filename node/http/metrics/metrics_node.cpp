@@ -473,7 +473,7 @@ void put_own(MetricsText& text, server::Node& node) {
   put_standby(text, node);
   put_mqtt_state(text, node.app()->broker());
   text.family("warren_confirm_seconds", histogram, "From a publish to its confirm; exact to 4 ms");
-  for (std::size_t i = 0; i < kQueueTypes.size(); ++i)
+  for (std::size_t i = 0; i < broker.totals.confirm_times.size(); ++i)
     text.durations(labels({{"queue_type", kQueueTypes[i]}}), broker.totals.confirm_times[i]);
   const double unacked =
       last.unacked_since == 0
