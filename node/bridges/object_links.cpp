@@ -187,7 +187,7 @@ std::size_t ObjectLinks::follow_consumers(const broker::ServedQueue& queue) {
     }
   // With a backlog, the link decides by how fast the queue shrinks. That rate is misleading if
   // another link takes messages from the queue. A pause would delete an auto-delete queue upstream.
-  const bool link_decides = !feeds_a_link_ && (!is_empty || auto_delete_);
+  const bool link_decides = auto_delete_ || (!feeds_a_link_ && !is_empty);
   const bool demand = link_decides ? has_consumer : is_empty && has_idle_consumer;
   // The link of an exclusive queue cannot ask for its length, so it is told of each empty queue.
   if (std::exchange(demand_, demand) != demand || (exclusive_ && is_empty && demand))

@@ -91,7 +91,8 @@ void BasicLink::leave() {
   retained_ = {};
   published_ = retained_from_ = 0;
   holds_acknowledgements_ = false;
-  consuming_ = false;
+  accepted_tags_.clear();
+  consuming_ = cancelling_ = false;
   status_.blocked = false;
 }
 
@@ -169,7 +170,9 @@ void BasicLink::on_tick(Millis now) {
   now_ = now;
   for (const End end : {End::upstream, End::downstream}) {
     side(end).former.reset();
-    if (side(end).client) side(end).client->on_tick(now, reads(end));
+    // During an alarm the downstream reads nothing, so a missing answer is no failure.
+    const bool listens = reads(end) && !(end == End::downstream && status_.blocked);
+    if (side(end).client) side(end).client->on_tick(now, listens);
   }
   if (phase_ == Phase::running || phase_ == Phase::preparing) retry_refused();
   if (now >= deadline_) {
@@ -235,9 +238,11 @@ void BasicLink::consume(const std::string& queue, const FieldTable& arguments, c
 }
 
 void BasicLink::cancel() {
+  cancelling_ = true;
   client(End::upstream)
-      .call<amqp::BasicCancelOk>(amqp::BasicCancel{consumer_tag_, false},
-                                 [this](const amqp::BasicCancelOk&) { consuming_ = false; });
+      .call<amqp::BasicCancelOk>(
+          amqp::BasicCancel{consumer_tag_, false},
+          [this](const amqp::BasicCancelOk&) { consuming_ = cancelling_ = false; });
 }
 
 void BasicLink::on_delivery(const shovel::Incoming& message) {
@@ -280,7 +285,7 @@ void BasicLink::on_confirm(std::uint64_t number, bool multiple, bool accepted) {
   }
   if (multiple) unsettled_.settle(retained_from_ - 1, true, accepted);
   for (const std::uint64_t tag : retained_.settle(number, multiple, accepted)) {
-    client(End::upstream).send(amqp::BasicAck{tag, false});
+    accepted_tags_.push_back(tag);
     accepted_at_ = now_;
   }
 }
@@ -292,7 +297,7 @@ void BasicLink::retry_refused() {
   for (const std::uint64_t tag : unsettled_.take_refused()) client(End::upstream).requeue(tag);
   retained_.allow_attempt();
   // A paused link that makes no progress leaves the messages to the upstream's other consumers.
-  if (consuming_ || now_ - accepted_at_ < kRetainWhilePaused) return;
+  if ((consuming_ && !cancelling_) || now_ - accepted_at_ < kRetainWhilePaused) return;
   for (const auto& message : retained_.take_refused()) client(End::upstream).requeue(message.tag);
 }
 
@@ -303,6 +308,8 @@ void BasicLink::hold_acknowledgements(bool holds) {
 void BasicLink::acknowledge_confirmed() {
   if (const auto tag = unsettled_.take_accepted(std::numeric_limits<std::size_t>::max()))
     client(End::upstream).acknowledge(*tag);
+  for (const std::uint64_t tag : std::exchange(accepted_tags_, {}))
+    client(End::upstream).send(amqp::BasicAck{tag, false});
 }
 
 void BasicLink::settle() {

@@ -114,6 +114,7 @@ class BasicLink : public Link {
   Millis deadline_{0};     ///< of the phases from `waiting` to `cleaning`
   Millis requeued_at_{0};  ///< when refused messages were last requeued
   bool consuming_{false};  ///< deliveries may arrive
+  bool cancelling_{false};
   std::string consumer_tag_;
   bool cleans_up_{false};
   std::string clean_up_problem_;
@@ -122,8 +123,9 @@ class BasicLink : public Link {
   /// After the first refusal, later publishes are tracked here. The tags in `unsettled_` are all
   /// lower, so its acknowledgements never cover these messages.
   Retained retained_;
-  std::uint64_t retained_from_{0};  ///< the first such sequence number; 0 = none
-  Millis accepted_at_{0};           ///< when the downstream last accepted such a message
+  std::uint64_t retained_from_{0};            ///< the first such sequence number; 0 = none
+  Millis accepted_at_{0};                     ///< when the downstream last accepted such a message
+  std::vector<std::uint64_t> accepted_tags_;  ///< of such messages, until they are acknowledged
   bool holds_acknowledgements_{false};
   LinkStatus status_;
 };

@@ -451,6 +451,34 @@ TEST_F(QueueLinkTest, FED5_PausesAnAutoDeleteQueueWithoutCancelling) {
   EXPECT_THAT(up().acks, ElementsAre("1+"));
 }
 
+TEST_F(QueueLinkTest, FED5_AnAutoDeleteQueueAlsoPausesAfterARefusal) {
+  federated.auto_delete = true;
+  start();
+  demand(true);
+  down().queues["q"] = 100;
+  deliver(1);
+  feed(End::downstream, amqp::encode_frame(1, amqp::BasicNack{1, false, false}));
+  deliver(2);
+  tick();
+  feed(End::downstream, FakeServer::confirm(2));
+  EXPECT_THAT(up().acks, Not(testing::Contains("2")));
+  down().queues["q"] = 0;
+  tick();
+  EXPECT_THAT(up().acks, testing::Contains("2"));
+}
+
+TEST_F(QueueLinkTest, FED5_WaitsForAnAlarmOfTheDownstreamToClear) {
+  start();
+  demand(true);
+  deliver(1);
+  feed(End::downstream, amqp::encode_frame(0, amqp::ConnectionBlocked{}));
+  steps_left = 0;
+  tick();
+  link->on_bytes(End::upstream, std::string_view("\x08\0\0\0\0\0\0\xce", 8), now + 100'000);
+  tick(100'000);
+  EXPECT_EQ(state(), State::running);
+}
+
 TEST_F(QueueLinkTest, FED5_AnExclusiveQueueGetsOnePrefetchEachTimeItIsEmpty) {
   federated.exclusive = true;
   start();
