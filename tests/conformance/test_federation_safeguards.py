@@ -90,9 +90,9 @@ def test_FED_8_a_full_downstream_does_not_use_up_the_delivery_limit(env):
 def test_FED_1_a_local_uri_gives_a_policymaker_no_further_rights(env):
     site, other = Site(env), Site(env)
     user = env.user(vhost=site.vhost, tags=("policymaker",))
-    env.allow(user, "^$", "^$", "^public$", other.vhost)
+    env.allow(user, "^$", "^$", ".*", other.vhost)
     login = dict(user=user, password="pw")
-    for uri, reason in ((other.uri, "does not have the read permission"),
+    for uri, reason in ((other.uri, "does not have all three permissions"),
                         (f"amqp://guest@/{other.vhost}", 'the password of user "guest"')):
         status, answer = site.put("u", {"uri": uri}, **login)
         eq(status, 400, uri)

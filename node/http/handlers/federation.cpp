@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "node/access/remote_login.h"
 #include "node/federation/upstream.h"
 #include "node/http/lists/rows.h"
 #include "node/http/server/call.h"
@@ -28,8 +29,10 @@ void list_links(const CallRef& call, bool only_down) {
              [call](const json::object& row) { return shown_link(*call, row); });
 }
 
-/// A link without a password is not authenticated, and without a user it may read everything. The
-/// name of its source cannot be checked here, because policies and sets choose it later.
+bool matches_all(const std::string& pattern) { return pattern == ".*" || pattern == "^.*$"; }
+
+/// A link without a password is not authenticated, and without a user it may do everything. The
+/// names that it uses cannot be checked here, because policies and sets choose them later.
 std::string local_uri_refusal(Call& call, const shovel::Uri& uri) {
   if (call.has_tag(Tag::administrator)) return {};
   if (!call.sees(uri.vhost)) return fmt::format("may not connect to vhost \"{}\"", uri.vhost);
@@ -39,10 +42,12 @@ std::string local_uri_refusal(Call& call, const shovel::Uri& uri) {
       call.user.token || call.user.remote
           ? nullptr
           : call.broker().catalogue().find_permission(call.user.name, uri.vhost);
-  if (permission != nullptr && (permission->read == ".*" || permission->read == "^.*$")) return {};
+  if (permission != nullptr && matches_all(permission->configure) &&
+      matches_all(permission->write) && matches_all(permission->read))
+    return {};
   return fmt::format(
-      "does not have the read permission \".*\" in vhost \"{}\", so the URI needs a user and a "
-      "password",
+      "does not have all three permissions \".*\" in vhost \"{}\", so the URI needs a user and "
+      "a password",
       uri.vhost);
 }
 
@@ -74,6 +79,12 @@ bool may_set_upstream(const CallRef& call, const json::value& value) {
   const auto upstream = federation::read_upstream(call->at("name"), value, {vhost});
   if (!upstream) return true;  // set_parameter refuses it and names the faults
   for (const shovel::Uri& uri : upstream->uris) {
+    if (uri.is_here() && call->user.remote && !call->has_tag(Tag::administrator) &&
+        !call->user.remote->allows_vhost(uri.vhost).has_value()) {
+      // The request is repeated when the backend has answered.
+      call->fail(access::pending_error());
+      return false;
+    }
     const std::string refusal = uri.is_here() ? local_uri_refusal(*call, uri) : "";
     if (refusal.empty()) continue;
     call->fail(400, "bad_request",
