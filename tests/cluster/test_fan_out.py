@@ -76,3 +76,25 @@ def test_fan_out_shares_the_body_again_when_it_is_read_from_disc(bed):
         eq([method.message_count, got == body], [0, True], queue)
     grown = peak_mib(bed, "n1") - before
     check(grown < ALONE_MIB, "MiB more with all messages unacknowledged:", grown)
+
+
+@case(1, weight=15, oracle=False)
+def test_queues_that_read_a_huge_body_together_share_it(bed):
+    """Such a body spans several log entries, and is read in pieces."""
+    queues, body = QUEUES[:10], os.urandom(56 << 20)
+    channel = bed.channel("n1", confirm=True)
+    for queue in queues:
+        channel.queue_declare(queue, durable=True)
+        channel.queue_bind(queue, "amq.fanout")
+    channel.basic_publish("amq.fanout", "", body, PERSISTENT)
+    bed.power_off("n1")
+    bed.start("n1")
+    channel = bed.channel("n1")
+    before, whole = peak_mib(bed, "n1"), []
+    for queue in queues:
+        channel.basic_consume(queue, lambda *delivery: whole.append(delivery[3] == body))
+    until(lambda: channel.connection.process_data_events(1) or len(whole) == len(queues),
+          "all deliveries", 120)
+    eq(whole, [True] * len(queues))
+    grown = peak_mib(bed, "n1") - before
+    check(grown < 5 * 56, "MiB more, where a copy for each queue would take 560:", grown)

@@ -120,6 +120,7 @@ class QueueGroups::Log final : public broker::QueueLog {
   std::uint64_t pending_bytes{0};
   std::vector<broker::LogIndex> reads;
   std::size_t bytes_read{0};      ///< in the last turn that served its reads
+  bool within_record{false};      ///< it has read a part of a large record, and goes on with it
   std::uint32_t turns_waited{0};  ///< by its reads, because other queues used up those turns
   std::weak_ptr<broker::ServedQueue> queue;
   broker::LogIndex durable{0};  ///< reported to the queue in the next turn

@@ -188,9 +188,10 @@ void QueueGroups::before_turn() {
     return a.second->turns_waited > b.second->turns_waited;
   });
   std::size_t bytes = 0;
+  bool record_begun = std::ranges::any_of(readers, [](const auto& one) { return one.second->within_record; });
   for (const auto& [uid, log] : readers) {
     if (bytes < kReadPerTurn) {
-      read(uid, *log);
+      read(uid, *log, record_begun);
       bytes += log->bytes_read;
       continue;
     }
@@ -276,13 +277,19 @@ void QueueGroups::propose(metadata::QueueUid uid, Log& log) {
   links_.turns.want();
 }
 
-void QueueGroups::read(metadata::QueueUid uid, Log& log) {
-  log.bytes_read = log.turns_waited = 0;
-  bool piece_read = false;  // large records are read one after the other, one piece in each turn
+void QueueGroups::read(metadata::QueueUid uid, Log& log, bool& record_begun) {
+  log.bytes_read = 0;
+  const std::uint32_t waited = std::exchange(log.turns_waited, 0);
+  // The node reads large records one after the other, and one piece in each turn. Queues that share
+  // a body would otherwise hold a partial copy each.
+  bool piece_read = !std::exchange(log.within_record, false) && record_begun;
+  const bool behind_another = record_begun = piece_read;
   for (const broker::LogIndex index : std::exchange(log.reads, {})) {
     const bool large = log.reads_in_pieces(index);
+    if (large && behind_another) log.turns_waited = waited;  // It keeps its place in the line.
     auto record = large && piece_read ? Result<BlockRef>(BlockRef()) : log.read_some(index);
-    if (large && record) piece_read = true;
+    if (large && record && !std::exchange(piece_read, true) && *record == nullptr)
+      log.within_record = record_begun = true;
     // An entry is unavailable until another copy has sent it.
     if (record ? *record == nullptr : record.error().code == Errc::unavailable) {
       log.reads.push_back(index);

@@ -132,7 +132,8 @@ class QueueGroups : private broker::CopyOwner {
   void tell_all_copies(metadata::QueueUid uid);
   bool needs_all_copies(metadata::QueueUid uid, Log& log) const;
   void propose(metadata::QueueUid uid, Log& log);
-  void read(metadata::QueueUid uid, Log& log);
+  /// `record_begun` says whether any queue of this node is within a large record.
+  void read(metadata::QueueUid uid, Log& log, bool& record_begun);
   void cool_down();
   void forget_left();
   void look_for_changes();
