@@ -401,7 +401,7 @@ const std::vector<OptionSpec>& websocket_options() {
         {.key = "management.websocket",
          .type = boolean,
          .default_text = "true",
-         .doc = "The management port takes WebSocket connections for AMQP 0-9-1 and MQTT."});
+         .doc = "The management port takes WebSocket connections for AMQP 0-9-1, 1.0 and MQTT."});
     return rows;
   }();
   return table;
