@@ -202,5 +202,24 @@ def test_R4_10_metrics(env):
         detailed['queue_info{vhost="/",queue="q",queue_type="rabbit_quorum_queue",membership="leader"}'],
         detailed['stream_segments{vhost="/",queue="s"}'],
         detailed['raft_last_written_index{vhost="/",queue="q"}'] > 0], [1, 1, 1, True])
+    channel.declare("c")
+    channel.publish("", "c", b"m")
+    until(lambda: 'queue_head_message_timestamp{vhost="/",queue="c"}' in scrape("/per-object"),
+          "the age of the message", pause=0.2)
+    channel.consume("c", "acknowledging")
+    channel.reject(channel.delivery().delivery_tag)
+    channel.ack(channel.delivery().delivery_tag)
+    channel.cancel("acknowledging")
+    for _ in range(2):
+        channel.publish("", "c", b"m")
+    until(lambda: channel.get("c", no_ack=True), "the first of two messages")
+    eq(channel.get("q"), None)
+    channel.consume("c", no_ack=True)
+    wanted = {f'queue_{name}{{vhost="/",queue="{queue}"}}': value for name, queue, value in (
+        ("messages_delivered_ack_total", "c", 2), ("messages_redelivered_total", "c", 1),
+        ("messages_delivered_total", "c", 1), ("get_total", "c", 1),
+        ("consumer_capacity", "c", 1), ("consumer_utilisation", "c", 1), ("consumer_capacity", "q", 0))}
+    until(lambda: wanted.items() <= scrape("/per-object").items(), "the counts of each queue", pause=0.2)
+    until(lambda: scrape("")["queue_get_empty_total"] >= 1, "the empty get", pause=0.2)
     node.ctl("set_compat_level", "4.2")
     has(" ".join(scrape("/detailed?family=queue_coarse_metrics")), "detailed_queue_info{")
