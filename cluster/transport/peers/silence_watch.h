@@ -31,6 +31,8 @@ class SilenceWatch {
   void begin(bool always_uses_grpc) {
     always_uses_grpc_ = always_uses_grpc;
     uses_direct_ = false;
+    // The opening counts as a sign of life, because no check may have run since the last stream.
+    for (Heard& state : carriers_) state.heard = true;
   }
   void heard(Carrier carrier) {
     of(carrier).heard = true;

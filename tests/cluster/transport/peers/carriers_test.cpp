@@ -83,6 +83,16 @@ TEST(SilenceWatch, KeepalivesAndHeartbeatsKeepAPairWithoutMetadata) {
   }
 }
 
+TEST(SilenceWatch, ANewStreamIsNotChargedWithEarlierSilence) {
+  SilenceWatch watch;
+  for (const Millis opened : {50'000, 90'000}) {
+    watch.begin(true);
+    EXPECT_FALSE(watch.check(opened, 1'000));
+    EXPECT_FALSE(watch.check(opened + 1'000, 1'000));
+    EXPECT_TRUE(watch.check(opened + 1'001, 1'000));
+  }
+}
+
 TEST(SilenceWatch, AnOlderPeerIsJudgedByItsDirectConnectionAlone) {
   SilenceWatch watch;
   watch.begin(false);
