@@ -393,20 +393,21 @@ def test_A10_08_an_alarm_closes_the_window_and_receivers_go_on(env):
 
 @rule(node="alarm")
 def test_A10_08_large_messages_in_an_alarm_do_not_stop_receivers(env):
-    ch, queue, address = filled(env, b"before")
+    _, _, address = filled(env, b"before")
     c = client(env)
     link = c.sender("/exchanges/amq.direct/nowhere")
     with Alarm(env, "disk"):
         c.expect("flow", incoming_window=0)
         for _ in range(2):  # the earlier window has allowed these transfers
             c.transfer(link, message(bytes(2 << 20)), settled=True)
-        got = c.receive(c.receiver(address))
+        receiver = c.receiver(address)
+        got = c.receive(receiver)
         eq(got.data, b"before")
         c.settle(got, settled=False)
         c.expect("disposition", role=False, settled=True)
     c.expect("flow", incoming_window=400)
     eq(c.publish(c.sender(address), message(b"a" * (2 << 20))).kind, "accepted")
-    eq(len(ch.get(queue).body), 2 << 20)
+    eq(len(c.receive(receiver).data), 2 << 20)
 
 
 @rule(node="alarm")

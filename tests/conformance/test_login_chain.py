@@ -368,9 +368,10 @@ def test_AUT_1_only_lists_ask_about_all_vhosts_and_several_at_once(env):
 def test_AUT_1_a_new_token_replaces_the_tags_beside_a_remote_backend(env):
     issuer = HttpsIssuer(env.suite.nodes.folder)
     env.undo(issuer.close)
-    Site(env, "newtags", "auth_backends.1.authn = oauth2\nauth_backends.1.authz = http\n"
-                         "auth_backends.2 = internal\nauth_oauth2.resource_server_id = mq\n"
-                         + issuer.provider("auth_oauth2"))
+    site = Site(env, "newtags", "auth_backends.1.authn = oauth2\nauth_backends.1.authz = http\n"
+                                "auth_backends.2 = internal\nauth_oauth2.resource_server_id = mq\n"
+                                + issuer.provider("auth_oauth2"))
+    site.service.answer = lambda _: "allow"
     conn = env.conn(password=issuer.token("mq.tag:impersonator"))
     ch = conn.channel()
     ch.publish("", "nowhere", props={"user_id": "another"})

@@ -1,6 +1,7 @@
 """WebSocket around STOMP, MQTT and AMQP 0-9-1, and the ports that plugins open."""
 
 import base64
+import re
 import socket
 import struct
 import urllib.request
@@ -149,6 +150,15 @@ def test_WS_05_the_management_port_carries_amqp_and_mqtt(env):
 
 @case(node="websocket", **NEW)
 def test_MQT_16_connections_are_listed_and_counted_by_protocol(env):
+    def totals():
+        url = f"http://127.0.0.1:{ports(env.node)['http/prometheus']}/metrics"
+        with urllib.request.urlopen(url) as answer:
+            text = answer.read().decode()
+        return [float((re.findall(rf"{name} (\S+)", text) or [0])[0]) for name in (
+            'global_messages_received_total{protocol="mqtt311"}', 'size_bytes_sum{protocol="mqtt311"}',
+            'global_messages_received_total{protocol="amqp091"}')]
+
+    before = totals()  # Other tests publish on this node too.
     web, plain = env.name("web"), env.name("plain")
     client = dial(env, "http/web-mqtt", headers=MQTT, behind=frame(BINARY, mqtt_connect(web)))
     eq(client.read(), (BINARY, b"\x20\2\0\0"))
@@ -161,12 +171,7 @@ def test_MQT_16_connections_are_listed_and_counted_by_protocol(env):
         has(listed, f"{plain}\t{rows[plain]['name']}\n")
         assert web not in listed, listed
         has(env.ctl("list_web_mqtt_connections", "client_id", "clean_sess").out, f"{web}\ttrue\n")
-    with urllib.request.urlopen(f"http://127.0.0.1:{ports(env.node)['http/prometheus']}/metrics") as answer:
-        metrics = answer.read().decode()
-    for line in ('global_messages_received_total{protocol="mqtt311"} 1',
-                 'size_bytes_sum{protocol="mqtt311"} 3',
-                 'global_messages_received_total{protocol="amqp091"} 0'):
-        has(metrics, line + "\n")
+    eq([now - then for now, then in zip(totals(), before)], [1, 3, 0])
     eq(env.node.http("GET", "/api/health/checks/protocol-listener/web-mqtt")[0], 200)
 
 
