@@ -41,6 +41,7 @@ Result<void> CheckedProperties::check(const Caller& caller, std::string_view pro
   if (scan.has(amqp::kFlagUserId))
     if (auto allowed = caller.broker().access().check_user_id(caller.who(), scan.user_id); !allowed)
       return allowed;
+  impersonates_ = scan.has(amqp::kFlagUserId) && scan.user_id != caller.who().name;
   expiration_ = kNoExpiration;
   if (scan.has(amqp::kFlagExpiration)) {
     const auto expiration = amqp::parse_expiration(scan.expiration);

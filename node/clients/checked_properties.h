@@ -14,7 +14,10 @@ namespace warren::broker {
 /// Owner: its MessageWriter.
 class CheckedProperties {
  public:
-  bool holds(std::string_view props) const { return props == props_ && !props.empty(); }
+  /// Another user's id is checked every time, because the right to use it can be withdrawn.
+  bool holds(std::string_view props) const {
+    return props == props_ && !props.empty() && !impersonates_;
+  }
   /// Errors: corruption: the properties are malformed; invalid_argument: the user id, the
   /// expiration or x-confirm-after is refused.
   Result<void> check(const Caller& caller, std::string_view props);
@@ -29,6 +32,7 @@ class CheckedProperties {
   amqp::PropertiesScan scan_;  // the result of scanning props_
   std::uint64_t expiration_{kNoExpiration};
   std::uint8_t flags_{0};
+  bool impersonates_{false};
 };
 
 /// Returns the properties with the time of arrival and this node's name added, as the
