@@ -420,7 +420,8 @@ def _check_old_export(env, node, v):
 def test_POL_08_import_of_an_old_export(env):
     v = env.name("old")
     path = env.node.folder / f"{v}.json"
-    path.write_text(json.dumps(_old_export(v)))
+    # A new name for the cluster would restart the federation links of other tests on this node.
+    path.write_text(json.dumps({**_old_export(v), "global_parameters": []}))
     env.ctl("import_definitions", path)
     _check_old_export(env, env.node, v)
 
