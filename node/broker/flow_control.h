@@ -45,6 +45,9 @@ class FlowControl {
   bool has_admitted_body(const Client& client) const {
     return large_bodies_.is_admitted(client.id());
   }
+  bool waits_for_admission(const Client& client) const {
+    return large_bodies_.is_waiting(client.id());
+  }
   /// Whether a large body waits for memory.
   bool has_waiting_body() const { return large_bodies_.has_waiting(); }
   /// Call when a client has completed or abandoned a large body.

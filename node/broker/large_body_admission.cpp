@@ -32,6 +32,10 @@ bool LargeBodyAdmission::is_admitted(std::uint64_t client) const {
   return known != bodies_.end() && known->second.admitted;
 }
 
+bool LargeBodyAdmission::is_waiting(std::uint64_t client) const {
+  return bodies_.contains(client) && !is_admitted(client);
+}
+
 /// The bytes that admitted clients may still send without asking again.
 std::uint64_t LargeBodyAdmission::promised(Millis now) const {
   std::uint64_t bytes = 0;

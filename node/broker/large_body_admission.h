@@ -36,6 +36,7 @@ class LargeBodyAdmission {
   bool may_send(std::uint64_t client, std::uint64_t missing, std::uint64_t received, Millis now,
                 InAlarm in_alarm = InAlarm::stops);
   bool is_admitted(std::uint64_t client) const;
+  bool is_waiting(std::uint64_t client) const;
   /// Forgets a client that has completed or abandoned its body.
   void forget(std::uint64_t client);
   /// Ends the reservations of slow clients, and returns the waiting clients that may now send.

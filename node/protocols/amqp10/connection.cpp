@@ -177,9 +177,13 @@ bool Connection::admits_transfer(const Session& session) {
       return flow.admits_body(*this, most - std::min(most, partial_bytes), traffic().recv_oct);
     };
     // Nothing is admitted during an alarm, so waiting would stop the receivers until it ends. The
-    // closed windows limit a message that has no admission.
+    // closed windows limit a message that has no admission. A connection without receivers keeps
+    // its place, because its transfers would only prolong the alarm.
+    const auto receives = [](const auto& one) { return one.second->info().consumers != 0; };
     if (!broker().alarms().any()) {
       if (!admitted()) gate_ = PublishGate::flow;
+    } else if (flow.waits_for_admission(*this) && std::ranges::none_of(sessions_, receives)) {
+      gate_ = PublishGate::flow;
     } else if (!flow.has_admitted_body(*this) || !admitted()) {
       flow.end_body(id());
     }

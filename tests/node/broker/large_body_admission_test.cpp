@@ -33,6 +33,9 @@ TEST_F(LargeBodyAdmissionTest, ALM_01_BodiesThatDoNotFitWaitInOrder) {
 TEST_F(LargeBodyAdmissionTest, ALM_01_OneBodyIsAdmittedWhateverItsSize) {
   EXPECT_TRUE(ask(1, 128));
   EXPECT_FALSE(ask(2, 128));
+  EXPECT_FALSE(admission.is_waiting(1));
+  EXPECT_TRUE(admission.is_waiting(2));
+  EXPECT_FALSE(admission.is_waiting(3));
   admission.forget(1);
   EXPECT_EQ(admission.admit(0), Clients{2});
 }
