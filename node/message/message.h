@@ -186,8 +186,13 @@ inline char* append_record(Block& block, RecordHeader h, std::string_view exchan
       record_bytes(exchange.size(), key.size(), props.size(), h.body_size));
   h.flags &= static_cast<std::uint8_t>(~(kHasSource | kHasNative));  // set with their sections
   char* at = block.append(record_bytes(exchange.size(), key.size(), props.size(), body_room));
-  std::memcpy(at, &h, sizeof h);
-  at += sizeof h;
+  // One wide copy would have to wait for the narrow stores that have just filled `h`.
+  const auto put = [&at](auto... fields) {
+    ((std::memcpy(at, &fields, sizeof fields), at += sizeof fields), ...);
+    static_assert((sizeof fields + ...) == sizeof(RecordHeader));
+  };
+  put(h.record_size, h.body_size, h.props_size, h.exchange_size, h.routing_key_size, h.priority, h.flags,
+      h.timestamp_ms, h.expiration_ms);
   std::memcpy(at, exchange.data(), exchange.size());
   at += exchange.size();
   std::memcpy(at, key.data(), key.size());

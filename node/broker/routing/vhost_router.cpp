@@ -181,7 +181,8 @@ struct VhostRouter::Tables {
   std::vector<std::uint32_t> work;  // scratch of route()
 };
 
-VhostRouter::VhostRouter(RouterHooks hooks) : t_(std::make_unique<Tables>(std::move(hooks))) {}
+VhostRouter::VhostRouter(RouterHooks hooks)
+    : t_(std::make_unique<Tables>(std::move(hooks))), version_(&t_->version) {}
 VhostRouter::~VhostRouter() = default;
 VhostRouter::VhostRouter(VhostRouter&&) noexcept = default;
 VhostRouter& VhostRouter::operator=(VhostRouter&&) noexcept = default;
@@ -282,8 +283,6 @@ void VhostRouter::unbind(const metadata::BindingDef& def) {
   }
   t_->release_arguments(args);
 }
-
-std::uint64_t VhostRouter::version() const { return t_->version; }
 
 Routed VhostRouter::route(std::string_view exchange, std::string_view routing_key,
                           std::span<const std::string_view> extra_keys, std::string_view headers,

@@ -73,7 +73,7 @@ class VhostRouter {
   void unbind(const metadata::BindingDef& def);
 
   /// Changes on every mutation; caches compare it. Never 0.
-  std::uint64_t version() const;
+  std::uint64_t version() const { return *version_; }
 
   /// Adds to `out` the uid of each queue that gets the message, each once (EXC-09).
   /// Shape: `extra_keys` = CC and BCC; `headers` = encoded pairs, read only when an exchange on the
@@ -94,6 +94,7 @@ class VhostRouter {
  private:
   struct Tables;
   std::unique_ptr<Tables> t_;
+  const std::uint64_t* version_;  // in *t_; it is read twice for every message
 };
 
 }  // namespace warren::broker::routing
