@@ -64,10 +64,10 @@ void QueueGroups::start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwn
     const auto next = copies_.upper_bound(behind);
     return next == copies_.end() ? 0 : next->first;
   };
-  witness_ = std::make_unique<WitnessFailover>(
-      WitnessFailover::Links{replica, *owner_, links_.clock, links_.log, links_.self,
-                             links_.incarnation, confirms.patience_ms, links_.connected,
-                             links_.rests, proposed, skip, next_copy, copies, links_.turns.want});
+  witness_ = std::make_unique<WitnessFailover>(WitnessFailover::Links{
+      replica, *owner_, links_.clock, links_.log, links_.self, links_.incarnation,
+      confirms.patience_ms, links_.connected, links_.rests, proposed, skip, next_copy, copies,
+      links_.turns.want});
   members_ = std::make_unique<GroupMembers>(GroupMembers::Links{
       replica, *owner_, links_.self, links_.connected, links_.rests, links_.plan, proposed, skip,
       [this](metadata::QueueUid uid) {
@@ -280,16 +280,13 @@ void QueueGroups::propose(metadata::QueueUid uid, Log& log) {
 void QueueGroups::read(metadata::QueueUid uid, Log& log, bool& record_begun) {
   log.bytes_read = 0;
   const std::uint32_t waited = std::exchange(log.turns_waited, 0);
-  // The node reads large records one after the other, and one piece in each turn. Queues that share
-  // a body would otherwise hold a partial copy each.
   bool piece_read = !std::exchange(log.within_record, false) && record_begun;
   const bool behind_another = record_begun = piece_read;
   for (const broker::LogIndex index : std::exchange(log.reads, {})) {
     const bool large = log.reads_in_pieces(index);
     if (large && behind_another) log.turns_waited = waited;  // It keeps its place in the line.
     auto record = large && piece_read ? Result<BlockRef>(BlockRef()) : log.read_some(index);
-    if (large && record && !std::exchange(piece_read, true) && *record == nullptr)
-      log.within_record = record_begun = true;
+    if (large && record && !std::exchange(piece_read, true)) log.within_record = record_begun = !*record;
     // An entry is unavailable until another copy has sent it.
     if (record ? *record == nullptr : record.error().code == Errc::unavailable) {
       log.reads.push_back(index);
