@@ -12,6 +12,14 @@ std::string key(int n) {
   return (n < 10 ? "0" : "") + std::to_string(n);
 }
 
+/// Scans again if a log has vanished, because RocksDB removes obsolete logs in the background.
+Result<WalScan> scan_open_store(const std::string& path) {
+  auto scan = scan_wal(path);
+  for (int again = 0; again < 50 && !scan && scan.error().text.ends_with("No such file or directory"); ++again)
+    scan = scan_wal(path);
+  return scan;
+}
+
 /// A store with synced batches 1..n, and where each one ends in the log.
 class DiscDamageTest : public DiscTest {
  protected:
@@ -273,7 +281,7 @@ class DiscReusedLogTest : public DiscDamageTest {
     for (int i = 1; i <= 6; ++i) {
       ASSERT_TRUE(store_->write(one_put(kMeta, key(i), key(i) + std::string(bytes, 'v')),
                                 Durability::synced).has_value());
-      const auto scan = scan_wal(dir_.store());
+      const auto scan = scan_open_store(dir_.store());
       ASSERT_TRUE(scan.has_value()) << scan.error().text;
       ASSERT_EQ(scan->cuts.size(), 1u) << "leftovers must stand behind the end";
       EXPECT_TRUE(scan->cuts[0].expected);
@@ -335,11 +343,11 @@ TEST_F(DiscReusedLogTest, NeverJoinsATornBatchWithBlocksOfTheEarlierLife) {
       ASSERT_TRUE(disc(*store_).flush_all().has_value());
     }
     for (int i = 1; i <= 5; ++i) write(i, 50'000, 'n');
-    auto scan = scan_wal(dir_.store());
+    auto scan = scan_open_store(dir_.store());
     ASSERT_TRUE(scan.has_value() && scan->cuts.size() == 1);
     const std::size_t begin = scan->cuts[0].offset;
     write(6, 50'000, 'n');
-    scan = scan_wal(dir_.store());
+    scan = scan_open_store(dir_.store());
     ASSERT_TRUE(scan.has_value() && scan->cuts.size() == 1);
     const std::string now = content(scan->cuts[0].file);
     const std::size_t end = scan->cuts[0].offset;
