@@ -34,7 +34,6 @@ bool matches_all(const std::string& pattern) { return pattern == ".*" || pattern
 /// A link without a password is not authenticated, and without a user it may do everything. The
 /// names that it uses cannot be checked here, because policies and sets choose them later.
 std::string local_uri_refusal(Call& call, const shovel::Uri& uri) {
-  if (call.has_tag(Tag::administrator)) return {};
   if (!call.sees(uri.vhost)) return fmt::format("may not connect to vhost \"{}\"", uri.vhost);
   if (uri.password) return {};
   if (uri.user) return fmt::format("must give the password of user \"{}\" in the URI", *uri.user);
@@ -75,17 +74,18 @@ void restart_federation_link(const CallRef& call) {
 }
 
 bool may_set_upstream(const CallRef& call, const json::value& value) {
+  if (call->has_tag(Tag::administrator)) return true;
   const std::string vhost = call->at("vhost");
   const auto upstream = federation::read_upstream(call->at("name"), value, {vhost});
   if (!upstream) return true;  // set_parameter refuses it and names the faults
   for (const shovel::Uri& uri : upstream->uris) {
-    if (uri.is_here() && call->user.remote && !call->has_tag(Tag::administrator) &&
-        !call->user.remote->allows_vhost(uri.vhost).has_value()) {
+    if (!uri.is_here()) continue;
+    if (call->user.remote && !call->user.remote->allows_vhost(uri.vhost).has_value()) {
       // The request is repeated when the backend has answered.
       call->fail(access::pending_error());
       return false;
     }
-    const std::string refusal = uri.is_here() ? local_uri_refusal(*call, uri) : "";
+    const std::string refusal = local_uri_refusal(*call, uri);
     if (refusal.empty()) continue;
     call->fail(400, "bad_request",
                fmt::format("Validation failed\n\nuser \"{}\" {}", call->user.name, refusal));
