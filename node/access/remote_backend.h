@@ -40,7 +40,7 @@ struct LoginRequest {
 struct RemoteUser {
   std::string name;
   std::vector<std::string> tags{};
-  /// What the backend needs for later questions, such as a distinguished name. It is immutable.
+  /// The backend's immutable data for later questions, such as a distinguished name.
   std::shared_ptr<const void> state{};
   /// If this is set, the token holds all permissions, and authorize() is never called.
   std::shared_ptr<const TokenLogin> token{};

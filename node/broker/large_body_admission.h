@@ -11,7 +11,7 @@
 
 namespace warren::broker {
 
-/// What happens to a partly received body during a memory alarm.
+/// Says whether the node goes on receiving a partial body during a memory alarm.
 enum class InAlarm : std::uint8_t { stops, continues };
 
 /// A client reserves the size of its body, and waits in order of arrival while that does not fit.

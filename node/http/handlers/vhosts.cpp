@@ -76,7 +76,7 @@ void put_vhost(const CallRef& call) {
               [call, existed] { call->created_or_updated(existed); });
   };
   call->run("add_vhost", body, [call, name, existed, trace] {
-    // Who makes a vhost over HTTP may use it, as with RabbitMQ; tokens and remote backends have their own rights.
+    // The user who creates a vhost may use it, as in RabbitMQ. Tokens and remote backends have their own rights.
     if (existed || call->user.token != nullptr || call->user.remote != nullptr) return trace();
     json::object all{{"username", call->user.name}, {"vhost", name}};
     for (const char* what : {"configure", "write", "read"}) all[what] = ".*";
