@@ -36,9 +36,6 @@ amqp::ConnectionLimits amqp091_limits(const config::Settings& settings) {
   limits.untrusted_close_ms = from.login_delay_ms;
   limits.close_ms = from.close_timeout_ms;
   limits.inbox_bytes = static_cast<std::size_t>(from.publish_window);
-  // A client that is behind with its deliveries must be able to acknowledge them.
-  limits.output_bytes =
-      std::max(limits.output_bytes, 2 * static_cast<std::size_t>(from.output_buffer));
   return limits;
 }
 

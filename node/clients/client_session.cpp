@@ -7,8 +7,11 @@
 
 namespace warren::broker {
 
-ClientSession::ClientSession(Broker& broker, PeerInfo peer, const ProtocolNames& protocol)
-    : Client(broker, std::move(peer), protocol) {}
+ClientSession::ClientSession(Broker& broker, SessionDriver& driver, PeerInfo peer,
+                             const ProtocolNames& protocol, Millis login_ms)
+    : Client(broker, std::move(peer), protocol),
+      driver_(driver),
+      timers_(broker.steady_ms(), login_ms) {}
 
 void ClientSession::note_first_byte() {
   heard_ = true;
@@ -28,13 +31,11 @@ void ClientSession::log_in(std::string_view mechanism, const access::SaslClaim& 
     if (known->token || broker().catalogue().find_user(known->name) != nullptr) return done({});
   }
   // A client inside this node needs no password, but a backend may have its permissions.
-  waits_for_backend_ = true;
   broker().access().logins().log_in(known ? access::SaslClaim{known->name, std::nullopt} : claim,
                                     origin(vhost), broker().wall_ms() / 1000,
                                     [this, alive = std::weak_ptr(alive_), claimed = claim.user,
                                      done = std::move(done)](Result<access::Identity> who) {
                                       if (alive.expired() || over_) return;
-                                      waits_for_backend_ = false;
                                       if (!peer().known)
                                         return done(take_login(claimed, std::move(who)));
                                       if (who) who_ = std::move(*who);
@@ -77,10 +78,8 @@ void ClientSession::enter_vhost(const std::string& vhost, const Done& done) {
     return done(make_error(Errc::not_found, fmt::format("vhost {} not found", vhost)));
   if (auto allowed = broker().access().require_vhost(who_, vhost); !allowed) {
     if (!access::is_pending(allowed.error())) return done(std::move(allowed));
-    waits_for_backend_ = true;
     return who_.remote->when_answered([this, alive = std::weak_ptr(alive_), vhost, done] {
       if (alive.expired() || over_) return;
-      waits_for_backend_ = false;
       enter_vhost(vhost, done);
     });
   }
@@ -127,10 +126,31 @@ void ClientSession::close_if_expired() {
     close(CloseReason::credentials_expired, "credential expired");
 }
 
-bool ClientSession::starvation_ended() {
-  if (!starving_ || output_bytes() > broker().options().output_bytes / 2) return false;
+/// A client that is behind with its deliveries must still be able to acknowledge them.
+std::size_t ClientSession::output_limit(const Broker& broker, bool trusted) {
+  constexpr std::size_t kBeforeLogin = 4 << 10, kLeast = 4 << 20;
+  return trusted ? std::max(kLeast, 2 * broker.options().output_bytes) : kBeforeLogin;
+}
+
+void ClientSession::on_sent(Millis now) {
+  timers_.sent(now, timer_state(false));
+  on_output_drained();
+}
+
+void ClientSession::on_output_drained() {
+  if (!starving_ || output_bytes() > broker().options().output_bytes / 2) return;
   starving_ = false;
-  return true;
+  resume_deliveries();
+}
+
+void ClientSession::gate_changed() {
+  gate_ = PublishGate::open;
+  touch();
+}
+
+void ClientSession::notify_driver() {
+  if (!paused() && !finished()) driver_.want_read();
+  if (!output_->empty() || finished()) driver_.want_write();
 }
 
 bool ClientSession::end(LogLevel level, const std::string& why, std::function<void()> gone) {

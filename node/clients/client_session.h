@@ -1,6 +1,6 @@
 #pragma once
 // The part of a connection that is the same in every protocol: login, virtual host, limits, token
-// expiry, exclusive queues and the publish gate. A protocol's session derives from it.
+// expiry, exclusive queues, timers and the publish gate. A protocol's session derives from it.
 
 #include <functional>
 #include <memory>
@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "node/broker/broker.h"
+#include "node/clients/connection_timers.h"
 #include "node/clients/protocol.h"
 
 namespace warren::broker {
@@ -28,9 +29,32 @@ class ClientSession : public Client, public Protocol {
   bool output_open() const { return output_bytes() < broker().options().output_bytes; }
   /// Records that a consumer has found the output buffer full.
   void starve() { starving_ = true; }
+  /// Resumes such consumers if half of the output has been sent.
+  void on_output_drained();
+
+  std::size_t output_max() const final { return output_limit(broker(), trusted()); }
+  void on_sent(Millis now) final;
+  /// Opens the gate. The next attempt to read finds out whether it must be closed again.
+  void gate_changed() override;
+  void alarm_changed() override {
+    if (gate_ != PublishGate::open) gate_changed();
+  }
 
  protected:
-  ClientSession(Broker& broker, PeerInfo peer, const ProtocolNames& protocol);
+  using Due = ConnectionTimers::Due;
+
+  /// `login_ms` is the client's time until the protocol calls ConnectionTimers::end_step.
+  ClientSession(Broker& broker, SessionDriver& driver, PeerInfo peer, const ProtocolNames& protocol,
+                Millis login_ms);
+
+  /// The socket is not read while more bytes than this are unsent.
+  static std::size_t output_limit(const Broker& broker, bool trusted);
+  /// Called when consumers had found the output full, and it has room again.
+  virtual void resume_deliveries() = 0;
+  /// Asks the driver to read and to write, as far as the connection's state allows.
+  void notify_driver();
+  /// To be called once with each tick.
+  Due check_timers() { return timers_.tick(broker().steady_ms(), timer_state(paused()), driver_); }
 
   /// To be called by the constructor of the derived class.
   void set_output(const OutputBuffer& output) { output_ = &output; }
@@ -38,6 +62,7 @@ class ClientSession : public Client, public Protocol {
   /// Logs the new connection. This waits for the first byte, so that port probes do not fill the
   /// log.
   void note_first_byte();
+  bool has_sent_a_byte() const { return heard_; }
 
   /// Counts and logs the login attempt. `done` is called synchronously or later.
   /// Errors: unauthenticated, permission_denied. Their texts must not be sent to the client.
@@ -48,9 +73,6 @@ class ClientSession : public Client, public Protocol {
   void refuse_login(std::string_view mechanism, const std::string& why);
   /// `done` is called synchronously or later. Errors: not_found, permission_denied, exhausted.
   void enter_vhost(const std::string& vhost, const Done& done);
-  /// Whether log_in() or enter_vhost() waits for a backend. That time does not count against the
-  /// client's time limit for the handshake.
-  bool waits_for_backend() const { return waits_for_backend_; }
   /// Replaces the token. `done` is called synchronously or later. Errors: as LoginChain::renew.
   void renew_secret(std::string_view secret, Done done);
   /// To be called with each tick. It also lets a remote backend be asked again after a refusal.
@@ -62,15 +84,20 @@ class ClientSession : public Client, public Protocol {
     if (broker().alarms().any()) return PublishGate::alarm;
     return broker().flow().admits(*this) ? PublishGate::open : PublishGate::flow;
   }
-  /// Returns true once when consumers had found the output full and half of it has now been sent.
-  /// The caller then resumes the consumers.
-  bool starvation_ended();
 
   /// Ends the connection, whose channels must be closed already. Returns false if exclusive queues
   /// are still being deleted; `gone` is then called when they are deleted. Repeat: does nothing.
   bool end(LogLevel level, const std::string& why, std::function<void()> gone);
 
+  SessionDriver& driver_;
+  ConnectionTimers timers_;
+  /// The gate at which reading has stopped. AMQP 0-9-1 keeps this in its codec instead.
+  PublishGate gate_{PublishGate::open};
+
  private:
+  ConnectionTimers::State timer_state(bool held) const {
+    return {held, output_bytes(), output_max()};
+  }
   access::LoginOrigin origin(std::string_view vhost) const;
   Result<void> take_secret(Result<access::Identity> next);
   Result<void> take_login(const std::string& claimed, Result<access::Identity> who);
@@ -80,7 +107,6 @@ class ClientSession : public Client, public Protocol {
   bool heard_{false};
   bool entered_{false};  // has entered a virtual host
   bool starving_{false};
-  bool waits_for_backend_{false};
   std::shared_ptr<char> alive_{std::make_shared<char>()};
 };
 

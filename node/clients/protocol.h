@@ -24,6 +24,8 @@ class SessionDriver {
   virtual void want_write() = 0;
   /// Reading may resume. The driver first offers the bytes that were not consumed before.
   virtual void want_read() = 0;
+  /// The number of bytes that have arrived, and that the driver has not read yet.
+  virtual std::size_t unread_bytes() const { return 0; }
 };
 
 /// Owner: its driver. The methods are called per read, write or tick, never per message.

@@ -25,7 +25,7 @@ SocketSession::SocketSession(SocketShared& shared, Socket socket, std::unique_pt
       socket_(std::move(socket)),
       tls_(std::move(tls)),
       protocol_(std::move(protocol)),
-      opened_(shared.loop.steady_ms()),
+      timers_(shared.loop.steady_ms(), shared.tls_handshake_ms),
       awaits_proxy_(protocol_->proxy_protocol.value_or(shared.proxy_protocol)) {}
 
 broker::PeerInfo SocketSession::peer_info() const {
@@ -164,6 +164,7 @@ void SocketSession::on_readable() {
   const ssize_t n = ::recv(socket_.native_handle(), buffer + kept, most, MSG_DONTWAIT);
   if (n <= 0) return end_input(n);
   if (!opened_counted_) shared_.strangers.heard(this, shared_.loop.steady_ms());
+  if (!session_) timers_.heard(shared_.loop.steady_ms());
   auto got = static_cast<std::size_t>(n);
   std::size_t start = 0;
   if (awaits_proxy_) {
@@ -300,12 +301,10 @@ bool SocketSession::feed_tls(std::string_view ciphertext) {
 
 /// Until the step is done nothing is read or written, and only close() is called.
 void SocketSession::hand_over(std::string_view ciphertext) {
-  const Millis since = shared_.loop.steady_ms();
   handed_over_ = true;
-  shared_.handshakes.take(std::move(tls_), ciphertext, [self = shared_from_this(), since](Handshakes::Step step) {
+  shared_.handshakes.take(std::move(tls_), ciphertext, [self = shared_from_this()](Handshakes::Step step) {
     if (self->closed_) return;
     self->handed_over_ = false;
-    self->opened_ += self->shared_.loop.steady_ms() - since;
     self->tls_ = std::move(step.tls);
     self->read_on(self->take_plain(step.result, step.plain));
   });
@@ -356,6 +355,11 @@ void SocketSession::want_read() {
     }
     if (!self->session_->paused() && !self->output_pause_) self->wait_readable();
   });
+}
+
+std::size_t SocketSession::unread_bytes() const {
+  boost::system::error_code closed;
+  return socket_.available(closed);
 }
 
 void SocketSession::want_write() {
@@ -442,8 +446,8 @@ void SocketSession::tick() {
     if (now - finished_ > kLingerMs) close();
     return;
   }
-  if (handed_over_) return;  // it waits for us
-  if (shared_.loop.steady_ms() - opened_ > shared_.tls_handshake_ms) drop("no PROXY header or TLS handshake in time");
+  if (timers_.tick(shared_.loop.steady_ms(), {handed_over_}, *this) == broker::ConnectionTimers::Due::deadline)
+    drop("no PROXY header or TLS handshake in time");
 }
 
 void SocketSession::drop(const std::string& why) {

@@ -4,6 +4,7 @@
 
 #include "base/shares.h"
 #include "node/broker/broker.h"
+#include "node/clients/connection_timers.h"
 #include "node/clients/protocol.h"
 #include "node/net/client_protocol.h"
 #include "node/net/pause_guard.h"
@@ -68,6 +69,7 @@ class SocketSession final : public broker::SessionDriver,
   broker::Client* client() { return session_ && session_->has_client() ? &session_->client() : nullptr; }
   void want_write() override;
   void want_read() override;
+  std::size_t unread_bytes() const override;
   /// Null until the PROXY header and the TLS handshake are done.
   broker::Protocol* session() { return session_.get(); }
   /// Twice a second.
@@ -109,7 +111,7 @@ class SocketSession final : public broker::SessionDriver,
   std::unique_ptr<broker::Protocol> session_;
   std::string kept_;          // read, not yet taken by the session
   std::optional<ProxyHeader> proxy_;
-  Millis opened_;             // less what the handshake waited for us
+  broker::ConnectionTimers timers_;  // until the session exists
   Millis finished_{0};        // when the connection was found finished, output still waiting
   ReadSize read_size_;
   bool awaits_proxy_{false};

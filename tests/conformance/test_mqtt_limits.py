@@ -2,6 +2,8 @@
 
 import pathlib
 import re
+import signal
+import time
 import urllib.request
 
 import node as nodes
@@ -101,3 +103,19 @@ def test_MQT_15_a_gigabyte_for_a_reader_that_has_stopped(env, size):
     assert dropped > 900 * batch, dropped
     until(lambda: metric(site, "rabbitmq_global_messages_dead_lettered_maxlen_total",
                          "rabbit_mqtt_qos0_queue") == dropped, f"{dropped} drops are counted", 30)
+
+
+@case("own", oracle=False, reason=WHY)
+def test_a_paused_node_keeps_its_clients_and_their_logins(env):
+    """The clients send nothing during the pause, as if the whole host had stood still."""
+    site = start(env, "mqtt.login_timeout = 3000\n")
+    device, late = site.client(keep_alive=2), site.raw()
+    device.ping()
+    site.node.process.send_signal(signal.SIGSTOP)
+    try:
+        time.sleep(3.5)
+    finally:
+        site.node.process.send_signal(signal.SIGCONT)
+    time.sleep(0.2)  # the overdue tick comes first
+    device.ping()
+    eq(late.connect("late", **site.login()).reason, 0, "CONNACK")

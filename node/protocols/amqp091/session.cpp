@@ -42,10 +42,16 @@ PartialMessages partial_of(const amqp::Connection& connection) {
 
 Session::Session(Broker& broker, SessionDriver& driver, PeerInfo peer,
                  amqp::ConnectionLimits limits)
-    : ClientSession(broker, std::move(peer), kAmqp091Names),
-      driver_(driver),
-      connection_(*this, limits, broker.steady_ms()) {
+    : ClientSession(broker, driver, std::move(peer), kAmqp091Names, limits.handshake_ms),
+      connection_(*this, with_output_limits(limits, broker), broker.steady_ms()) {
   set_output(connection_.output());
+}
+
+amqp::ConnectionLimits Session::with_output_limits(amqp::ConnectionLimits limits,
+                                                   const Broker& broker) {
+  limits.output_bytes = output_limit(broker, true);
+  limits.untrusted_output_bytes = output_limit(broker, false);
+  return limits;
 }
 
 Session::~Session() { disconnected("the node closed the connection"); }
@@ -142,8 +148,12 @@ amqp::Login Session::login(std::string_view mechanism, std::string_view response
 std::optional<AmqpError> Session::open_vhost(std::string_view vhost) {
   const auto answer =
       answer_of([&](Done done) { enter_vhost(std::string(vhost), std::move(done)); });
-  if (!answer || *answer) return std::nullopt;
-  return AmqpError{ReplyCode::not_allowed, answer->error().text};
+  if (!answer) return std::nullopt;
+  if (!*answer) return AmqpError{ReplyCode::not_allowed, answer->error().text};
+  const Millis interval = Millis{connection_.heartbeat_s()} * 1000;
+  timers_.end_step();
+  timers_.set_heartbeats(broker().steady_ms(), interval, 2 * interval);
+  return std::nullopt;
 }
 
 std::optional<AmqpError> Session::update_secret(std::string_view secret) {
@@ -254,17 +264,10 @@ void Session::flush() {
   }
   touched_channels_.clear();
   // A channel that has closed or stopped waiting may have unblocked the input.
-  if (!connection_.paused() && !connection_.finished()) driver_.want_read();
-  if (!connection_.output().empty() || connection_.finished()) driver_.want_write();
+  notify_driver();
 }
 
-void Session::on_sent(Millis now) {
-  connection_.on_sent(now);
-  on_output_drained();
-}
-
-void Session::on_output_drained() {
-  if (!starvation_ended()) return;
+void Session::resume_deliveries() {
   connection_.for_each_channel([](std::uint16_t, amqp::ChannelHandler& handler) {
     static_cast<Channel&>(handler).resume_consumers();
   });
@@ -294,8 +297,22 @@ void Session::alarm_changed() {
   gate_changed();
 }
 
+void Session::act_on_timers() {
+  switch (check_timers()) {
+    case Due::nothing: return;
+    case Due::heartbeat: return connection_.output().heartbeat();
+    case Due::deadline:
+      on_refused(has_sent_a_byte() ? "the handshake took too long" : "");
+      return disconnected("handshake timeout");
+    case Due::silence:
+      return disconnected(fmt::format("missed heartbeats from the client, timeout: {}s",
+                                      connection_.heartbeat_s()));
+  }
+}
+
 void Session::tick() {
   connection_.on_tick(broker().steady_ms());
+  if (connection_.state() < amqp::ConnectionState::closing) act_on_timers();
   mind_turn();
   close_if_expired();
   if (connection_.state() == amqp::ConnectionState::running) {

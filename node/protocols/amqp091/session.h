@@ -20,8 +20,6 @@ class Session final : public ClientSession, private amqp::ConnectionHandler {
 
   amqp::Connection& connection() { return connection_; }
   const amqp::Connection& connection() const { return connection_; }
-  /// Resumes the deliveries that waited for room in the output buffer.
-  void on_output_drained();
   /// Records that the channel has confirms to send.
   void touch_channel(std::uint16_t channel);
 
@@ -38,11 +36,10 @@ class Session final : public ClientSession, private amqp::ConnectionHandler {
 
   // ---- Protocol ----
   std::size_t on_bytes(std::string_view bytes, Millis now) override {
+    timers_.heard(now);
     return connection_.on_bytes(bytes, now);
   }
   OutputBuffer& output() override { return connection_.output(); }
-  std::size_t output_max() const override { return connection_.output_max(); }
-  void on_sent(Millis now) override;
   bool paused() const override { return connection_.paused(); }
   bool finished() const override { return connection_.finished(); }
   bool trusted() const override { return connection_.trusted(); }
@@ -70,11 +67,14 @@ class Session final : public ClientSession, private amqp::ConnectionHandler {
   void on_refused(const std::string& why) override;
   bool waits() const override { return waits_; }
 
+  void resume_deliveries() override;
+  static amqp::ConnectionLimits with_output_limits(amqp::ConnectionLimits limits,
+                                                   const Broker& broker);
+  void act_on_timers();
   access::SaslContext sasl_context() const;
   std::optional<Result<void>> answer_of(const std::function<void(Done)>& ask);
   void mind_turn();
 
-  SessionDriver& driver_;
   amqp::Connection connection_;
   bool waits_{false};                   // waits for the answer to a handshake step
   std::optional<Result<void>> answer_;  // kept until the step's frame is processed again

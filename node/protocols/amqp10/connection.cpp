@@ -18,9 +18,8 @@ using broker::PublishGate;
 
 constexpr broker::ProtocolNames kPlainNames{"{1,0}", "AMQP 1.0", "amqp10", "amqp"};
 constexpr broker::ProtocolNames kWebNames{"Web AMQP 1-0", "Web AMQP 1.0", "amqp10", "amqp"};
-constexpr std::size_t kOutputBeforeLoginMax = 16 << 10;
-/// The interval of Protocol::tick. A shorter idle time-out than two of them cannot be served.
-constexpr Millis kConnectionTickMs = 500;
+/// A shorter idle time-out than two ticks cannot be served.
+constexpr Millis kIdleTimeOutLeastMs = 2 * broker::ConnectionTimers::kTickMs;
 constexpr Millis kCloseWaitMs = 1000;
 /// An incomplete message cannot leave the memory, so it could sustain the alarm that holds it.
 constexpr Millis kPartialInAlarmMs = 30'000;
@@ -32,12 +31,9 @@ constexpr std::size_t kSetupCostBytes = 32 << 10;
 
 Connection::Connection(broker::Broker& broker, broker::SessionDriver& driver, broker::PeerInfo peer,
                        broker::Amqp10Options options)
-    : ClientSession(broker, std::move(peer), options.web ? kWebNames : kPlainNames),
-      driver_(driver),
-      options_(std::move(options)),
-      since_ms_(broker.steady_ms()),
-      received_ms_(since_ms_),
-      sent_ms_(since_ms_) {
+    : ClientSession(broker, driver, std::move(peer), options.web ? kWebNames : kPlainNames,
+                    options.handshake_ms),
+      options_(std::move(options)) {
   set_output(output_);
   note_first_byte();
 }
@@ -57,7 +53,7 @@ void Connection::go_on() {
 }
 
 std::size_t Connection::on_bytes(std::string_view bytes, Millis now) {
-  received_ms_ = now;
+  timers_.heard(now);
   std::size_t done = 0;
   while (done < bytes.size() && !paused() && !finished() && output_.size() <= output_max()) {
     const std::string_view rest = bytes.substr(done);
@@ -232,22 +228,24 @@ void Connection::on_open(const Open& open) {
     return fail({condition::kFrameSizeTooSmall,
                  fmt::format("max_frame_size ({} bytes) < minimum frame size ({} bytes)",
                              open.max_frame_size, kFrameSizeLeast)});
-  if (open.idle_time_out_ms != 0 && open.idle_time_out_ms < 2 * kConnectionTickMs)
+  if (open.idle_time_out_ms != 0 && open.idle_time_out_ms < kIdleTimeOutLeastMs)
     return fail({condition::kNotAllowed,
                  fmt::format("idle-time-out ({} ms) < minimum idle-time-out ({} ms)",
-                             open.idle_time_out_ms, 2 * kConnectionTickMs)});
+                             open.idle_time_out_ms, kIdleTimeOutLeastMs)});
   container_id_ = open.container_id;
   properties_ = client_properties_of(open);
   frame_max_ = open.max_frame_size;
   channel_max_ = static_cast<std::uint16_t>(
       std::min<std::uint32_t>(open.channel_max, options_.sessions_max - 1));
-  client_idle_ms_ = open.idle_time_out_ms;
+  const Millis idle_ms = open.idle_time_out_ms;
   hold();
-  enter_vhost(vhost_of(open, options_), [this](const Result<void>& entered) {
+  enter_vhost(vhost_of(open, options_), [this, idle_ms](const Result<void>& entered) {
     go_on();
     if (!entered) return fail(fault_of(entered.error()));
     output_.append(open_frame(broker(), options_, channel_max_));
     state_ = State::running;
+    timers_.end_step();
+    timers_.set_heartbeats(broker().steady_ms(), idle_ms, options_.silence_max_ms);
   });
 }
 
@@ -265,15 +263,7 @@ void Connection::on_begin(std::uint16_t channel, const Begin& begin) {
 
 // ---- output -------------------------------------------------------------------------------------
 
-/// A client that is behind with its deliveries must still be able to settle them.
-std::size_t Connection::output_max() const {
-  return trusted() ? std::max<std::size_t>(4 << 20, 2 * broker().options().output_bytes)
-                   : kOutputBeforeLoginMax;
-}
-
-void Connection::on_sent(Millis now) {
-  sent_ms_ = now;
-  if (!starvation_ended()) return;
+void Connection::resume_deliveries() {
   for (const auto& [channel, session] : sessions_) session->output_drained();
 }
 
@@ -284,13 +274,7 @@ void Connection::flush() {
     for (const auto& [channel, session] : sessions_)
       if (session->active()) session->alarm_changed();
   }
-  if (!paused() && !finished()) driver_.want_read();
-  if (!output_.empty() || finished()) driver_.want_write();
-}
-
-void Connection::gate_changed() {
-  gate_ = PublishGate::open;  // the next transfer finds out
-  touch();
+  notify_driver();
 }
 
 void Connection::alarm_changed() {
@@ -321,7 +305,7 @@ void Connection::shut(Fault fault, LogLevel level, const std::string& why) {
     if (state_ != State::ending) return;
     send(0, last);
     state_ = client_closed_ ? State::closed : State::closing;
-    since_ms_ = broker().steady_ms();
+    timers_.expect_within(broker().steady_ms(), kCloseWaitMs);
   };
   if (end(level, why, finish)) finish();
 }
@@ -337,23 +321,22 @@ void Connection::disconnected(const std::string& why) { drop(LogLevel::warning, 
 
 void Connection::tick() {
   const Millis now = broker().steady_ms();
-  if (state_ < State::running && waits_for_backend()) since_ms_ = now;
-  if (state_ < State::running && now - since_ms_ > options_.handshake_ms)
+  const Due due = check_timers();
+  if (due == Due::deadline && state_ < State::running)
     return drop(LogLevel::warning, "the connection was not opened in time");
-  if (state_ == State::closing && now - since_ms_ > kCloseWaitMs) return drop(LogLevel::info, {});
+  if (due == Due::deadline && state_ == State::closing) return drop(LogLevel::info, {});
   if (state_ != State::running) return;
-  if (paused() || output_.size() > output_max() / 2) received_ms_ = now;  // the socket is not read
-  if (options_.silence_max_ms != 0 && now - received_ms_ > options_.silence_max_ms)
-    return fail({condition::kResourceLimit,
-                 fmt::format("no frame received from the client for {} ms", now - received_ms_)});
+  if (due == Due::silence)
+    return fail(
+        {condition::kResourceLimit,
+         fmt::format("no frame received from the client for {} ms", options_.silence_max_ms)});
   if (partial_bytes <= options_.frame_max || unstuck_ms_ == 0 ||
       !broker().alarms().is_set(broker().options().node_name, "memory"))
     unstuck_ms_ = now;
   if (now - unstuck_ms_ > kPartialInAlarmMs)
     return fail({condition::kResourceLimit,
                  "a memory alarm has held an incomplete message of this connection for too long"});
-  if (client_idle_ms_ != 0 && output_.empty() &&
-      now - sent_ms_ + kConnectionTickMs > client_idle_ms_ / 2) {
+  if (due == Due::heartbeat) {
     output_.append(kEmptyFrame);
     touch();
   }

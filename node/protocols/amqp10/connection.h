@@ -51,7 +51,6 @@ class Connection final : public broker::ClientSession {
 
   // ---- Client ----
   void flush() override;
-  void gate_changed() override;
   void alarm_changed() override;
   void recheck() override;
   void close(broker::CloseReason reason, std::string text) override;
@@ -65,8 +64,6 @@ class Connection final : public broker::ClientSession {
   // ---- Protocol ----
   std::size_t on_bytes(std::string_view bytes, Millis now) override;
   OutputBuffer& output() override { return output_; }
-  std::size_t output_max() const override;
-  void on_sent(Millis now) override;
   bool paused() const override;
   bool finished() const override { return state_ == State::closed; }
   bool trusted() const override { return !vhost_name().empty(); }
@@ -85,6 +82,7 @@ class Connection final : public broker::ClientSession {
     closed
   };
 
+  void resume_deliveries() override;
   std::size_t take_header(std::string_view bytes);
   std::size_t take_frame(std::string_view bytes);
   std::size_t skip_to_close(std::string_view bytes);
@@ -100,12 +98,10 @@ class Connection final : public broker::ClientSession {
   /// Ends the connection without a close frame.
   void drop(LogLevel level, const std::string& why);
 
-  broker::SessionDriver& driver_;
   const broker::Amqp10Options options_;
   OutputBuffer output_;
   std::string scratch_;
   State state_{State::sasl_header};
-  broker::PublishGate gate_{broker::PublishGate::open};
   int holds_{0};
   bool client_closed_{false};
   bool framing_lost_{false};  // no further frame can be found in the input
@@ -114,9 +110,6 @@ class Connection final : public broker::ClientSession {
   FieldTable properties_;
   std::uint32_t frame_max_{kFrameSizeLeast};
   std::uint16_t channel_max_{0};
-  Millis client_idle_ms_{0};
-  Millis since_ms_;  // the start of the handshake, or of the wait for the client's close
-  Millis received_ms_, sent_ms_;
   Millis unstuck_ms_{0};  // the last tick at which no memory alarm held an incomplete message
   std::map<std::uint16_t, std::unique_ptr<Session>> sessions_;
 };

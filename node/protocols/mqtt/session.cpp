@@ -23,11 +23,10 @@ std::unique_ptr<Protocol> make_mqtt_session(Broker& broker, SessionDriver& drive
 
 MqttSession::MqttSession(Broker& broker, SessionDriver& driver, PeerInfo peer,
                          const MqttOptions& options)
-    : ClientSession(broker, std::move(peer),
-                    options.web ? kWebMqttBeforeConnect : kMqttBeforeConnect),
-      driver_(driver),
-      options_(options),
-      heard_ms_(broker.steady_ms()) {
+    : ClientSession(broker, driver, std::move(peer),
+                    options.web ? kWebMqttBeforeConnect : kMqttBeforeConnect,
+                    options.login_timeout_ms),
+      options_(options) {
   set_output(output_);
 }
 
@@ -49,7 +48,7 @@ std::size_t MqttSession::on_bytes(std::string_view bytes, Millis now) {
     state_ = ClientState::starting;
     note_first_byte();
   }
-  if (state_ == ClientState::running) heard_ms_ = now;
+  timers_.heard(now);
   std::size_t done = 0;
   while (!finished() && !paused() && done < bytes.size()) {
     const std::string_view rest = bytes.substr(done);
@@ -190,31 +189,21 @@ void MqttSession::flush() {
     }
     if (const auto failure = context_->failure) fail(failure->reason, failure->text);
   }
-  if (std::exchange(was_paused_, paused()) && !paused() && !finished()) {
-    heard_ms_ = broker().steady_ms();
-    driver_.want_read();
-  }
+  if (std::exchange(was_paused_, paused()) && !paused() && !finished()) driver_.want_read();
   if (!output_.empty() || finished()) driver_.want_write();
 }
 
-void MqttSession::gate_changed() {
-  if (std::exchange(gate_, PublishGate::open) != PublishGate::open) touch();
-}
-
-void MqttSession::on_sent(Millis now) {
-  // The socket is not read while the output is this full, so the client's pings would go unseen.
-  if (output_.size() > output_max()) heard_ms_ = now;
-  if (starvation_ended() && subscriber_ && !finished())
-    subscriber_->deliveries().on_output_drained();
+void MqttSession::resume_deliveries() {
+  if (subscriber_ && !finished()) subscriber_->deliveries().on_output_drained();
 }
 
 void MqttSession::tick() {
   if (finished()) return;
-  const Millis silent_ms = broker().steady_ms() - heard_ms_;
-  if (state_ < ClientState::opening && silent_ms >= options_.login_timeout_ms)
+  const Due due = check_timers();
+  if (due == Due::deadline)
     return finish(LogLevel::warning, "no CONNECT has arrived in time", Ending::with_will);
   if (state_ != ClientState::running) return;
-  if (keep_alive_s_ != 0 && !was_paused_ && silent_ms >= Millis{keep_alive_s_} * 1500)
+  if (due == Due::silence)
     return fail(Reason::keep_alive_timeout, "the keep-alive interval has passed",
                 LogLevel::warning);
   if (subscriber_) subscriber_->tick();

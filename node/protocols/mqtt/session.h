@@ -23,8 +23,6 @@ class MqttSession final : public ClientSession {
   // ---- Protocol
   std::size_t on_bytes(std::string_view bytes, Millis now) override;
   OutputBuffer& output() override { return output_; }
-  std::size_t output_max() const override { return 2 * broker().options().output_bytes; }
-  void on_sent(Millis now) override;
   bool paused() const override;
   bool finished() const override { return state_ == ClientState::closed; }
   bool trusted() const override { return context_ != nullptr; }
@@ -34,8 +32,6 @@ class MqttSession final : public ClientSession {
 
   // ---- Client
   void flush() override;
-  void gate_changed() override;
-  void alarm_changed() override { gate_changed(); }
   void recheck() override;
   void close(CloseReason reason, std::string text) override;
   ClientInfo info() const override;
@@ -59,6 +55,7 @@ class MqttSession final : public ClientSession {
   void open_session(Attempt attempt);
   void on_session_opened(bool present);
 
+  void resume_deliveries() override;
   bool read_header(std::string_view bytes, mqtt::FixedHeader& header);
   std::size_t gather(std::string_view bytes);
   void take_gathered();
@@ -73,16 +70,13 @@ class MqttSession final : public ClientSession {
             mqtt_state::Ending ending = mqtt_state::Ending::with_will);
   void finish(LogLevel level, const std::string& why, mqtt_state::Ending ending);
 
-  SessionDriver& driver_;
   const MqttOptions& options_;
   OutputBuffer output_;
   ClientState state_{ClientState::connected};
-  PublishGate gate_{PublishGate::open};
   mqtt::Version version_{mqtt::Version::v311};
   bool clean_start_{false}, has_will_{false};
   bool was_paused_{false};
   std::uint16_t keep_alive_s_{0};
-  Millis heard_ms_;  // until CONNECT has arrived: when the connection was made
   FieldTable properties_;
   mqtt::FixedHeader gathered_header_;  // of a packet that arrives in parts; header_size 0 = none
   std::string gathered_;               // its body

@@ -44,6 +44,7 @@ FieldTable mqtt_client_properties(const std::string& client_id,
 
 void MqttSession::on_connect(std::string_view body) {
   state_ = ClientState::opening;
+  timers_.end_step();
   opening_ = std::make_unique<Opening>();
   opening_->bytes = body;
   mqtt::Connect& connect = opening_->connect;
@@ -180,7 +181,7 @@ void MqttSession::on_session_opened(bool present) {
   if (opening->assigned_id) mqtt::put_property(list, PropertyId::assigned_client_id, client_id());
   mqtt::write_connack(output_, version_, Reason::success, present, list);
   state_ = ClientState::running;
-  heard_ms_ = broker().steady_ms();
+  timers_.set_heartbeats(broker().steady_ms(), 0, Millis{keep_alive_s_} * 1500);
   if (present) subscriber().restore();
   touch();
 }

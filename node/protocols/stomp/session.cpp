@@ -15,13 +15,11 @@ namespace {
 using broker::PublishGate;
 
 constexpr std::size_t kFrameBeforeLoginMax = FrameReader::kHeadBytesMax;
-constexpr std::size_t kOutputBeforeLoginMax = 16 << 10;
 constexpr int kRefusedLoginsMax = 3;
 constexpr Millis kDrainAfterErrorMs = 2'000;
 constexpr Millis kDrainAfterDisconnectMs = 30'000;
 /// A frame without a body counts as this many bytes in the budget of a turn.
 constexpr std::size_t kFrameCostBytes = 4096;
-constexpr Millis kSessionTickMs = 500;
 
 const broker::ProtocolNames& names_of(bool web, Version version) {
   using Names = std::array<broker::ProtocolNames, 3>;
@@ -61,14 +59,11 @@ std::string log_text(const Refusal& refusal) {
 
 Session::Session(broker::Broker& broker, broker::SessionDriver& driver, broker::PeerInfo peer,
                  broker::StompOptions options)
-    : ClientSession(broker, std::move(peer), names_of(options.web, Version::v1_0)),
-      driver_(driver),
+    : ClientSession(broker, driver, std::move(peer), names_of(options.web, Version::v1_0),
+                    options.login_timeout_ms),
       options_(std::move(options)),
       reader_(options_.implicit_connect ? options_.max_frame_size
-                                        : std::min(options_.max_frame_size, kFrameBeforeLoginMax)),
-      opened_ms_(broker.steady_ms()),
-      received_ms_(opened_ms_),
-      sent_ms_(opened_ms_) {
+                                        : std::min(options_.max_frame_size, kFrameBeforeLoginMax)) {
   set_output(output_);
 }
 
@@ -84,7 +79,7 @@ bool Session::paused() const {
 
 std::size_t Session::on_bytes(std::string_view bytes, Millis now) {
   const std::size_t offered = bytes.size();
-  received_ms_ = now;
+  timers_.heard(now);
   if (state_ == State::silent) {
     note_first_byte();
     state_ = State::connecting;
@@ -258,6 +253,8 @@ void Session::open(const ConnectRequest& request, bool implicit) {
     return refuse({"Bad CONNECT", room.error().text, true});
   state_ = State::running;
   heart_beats_ = request.heart_beats;
+  timers_.end_step();
+  timers_.set_heartbeats(broker().steady_ms(), heart_beats_.send, heart_beats_.silence);
   reader_.set_version(version_ = request.version);
   reader_.set_frame_max(options_.max_frame_size);
   channel_ = std::make_unique<Channel>(*this, static_cast<Connection&>(*this));
@@ -277,16 +274,8 @@ OutputBuffer& Session::to_client() {
   return output_;
 }
 
-/// A client that is behind with its deliveries must still be able to acknowledge them.
-std::size_t Session::output_max() const {
-  return channel_ ? std::max<std::size_t>(4 << 20, 2 * broker().options().output_bytes)
-                  : kOutputBeforeLoginMax;
-}
-
-void Session::on_sent(Millis now) {
-  sent_ms_ = now;
-  if (starvation_ended() && state_ == State::running)
-    channel_->consumers.subscriptions().resume_consumers();
+void Session::resume_deliveries() {
+  if (state_ == State::running) channel_->consumers.subscriptions().resume_consumers();
 }
 
 void Session::flush() {
@@ -301,13 +290,7 @@ void Session::flush() {
     else if (state_ == State::draining && channel_->receipts.idle())
       shut();
   }
-  if (!paused() && !finished()) driver_.want_read();
-  if (!output_.empty() || finished()) driver_.want_write();
-}
-
-void Session::gate_changed() {
-  gate_ = PublishGate::open;  // the next attempt to read finds out
-  touch();
+  notify_driver();
 }
 
 // ---- the end ------------------------------------------------------------------------------------
@@ -362,11 +345,11 @@ void Session::disconnected(const std::string& why) {
 
 void Session::tick() {
   const Millis now = broker().steady_ms();
-  if (state_ < State::running && waits_for_backend()) opened_ms_ = now;
-  if (state_ < State::running && now - opened_ms_ > options_.login_timeout_ms) {
+  const Due due = check_timers();
+  if (state_ < State::running && due == Due::deadline) {
     drain({}, LogLevel::warning, "no CONNECT frame was accepted in time");
   } else if (state_ == State::running) {
-    check_time_limits(now);
+    check_time_limits(now, due);
   } else if (state_ == State::draining) {
     const bool after_error = ending_.level != LogLevel::info;
     if (now - ending_.since_ms > (after_error ? kDrainAfterErrorMs : kDrainAfterDisconnectMs))
@@ -376,13 +359,11 @@ void Session::tick() {
                   "A queue has not confirmed a message in time. The message may not be stored.",
                   true});
   }
-  const bool beats = heart_beats_.send != 0 && state_ != State::closed && output_.empty();
-  if (beats && now - sent_ms_ + kSessionTickMs > heart_beats_.send / 2) to_client().append("\n");
+  if (due == Due::heartbeat && state_ != State::closed && output_.empty()) to_client().append("\n");
 }
 
-void Session::check_time_limits(Millis now) {
-  if (paused() || output_.size() > output_max() / 2) received_ms_ = now;  // the socket is not read
-  if (heart_beats_.silence != 0 && now - received_ms_ > heart_beats_.silence) {
+void Session::check_time_limits(Millis now, Due due) {
+  if (due == Due::silence) {
     drain({}, LogLevel::error,
           fmt::format("missed heart-beats from the client for {} ms", heart_beats_.silence));
     return shut();

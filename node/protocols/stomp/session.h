@@ -23,8 +23,6 @@ class Session final : public broker::ClientSession, private Connection {
 
   // ---- Client ----
   void flush() override;
-  void gate_changed() override;
-  void alarm_changed() override { gate_changed(); }
   void recheck() override;
   void close(broker::CloseReason reason, std::string text) override;
   broker::ClientInfo info() const override;
@@ -36,8 +34,6 @@ class Session final : public broker::ClientSession, private Connection {
   // ---- Protocol ----
   std::size_t on_bytes(std::string_view bytes, Millis now) override;
   OutputBuffer& output() override { return output_; }
-  std::size_t output_max() const override;
-  void on_sent(Millis now) override;
   bool paused() const override;
   bool finished() const override { return state_ == State::closed; }
   bool trusted() const override { return channel_ != nullptr; }
@@ -64,6 +60,7 @@ class Session final : public broker::ClientSession, private Connection {
   void refuse(const Refusal& refusal) override;
   void report(const Refusal& refusal, std::string_view subscription) override;
 
+  void resume_deliveries() override;
   bool read_frame(std::string_view& bytes);
   bool admits_send();
   void dispatch(bool committed);
@@ -76,22 +73,19 @@ class Session final : public broker::ClientSession, private Connection {
   void drain(std::string last_frame, LogLevel level, std::string why);
   void fail(const Refusal& refusal, const std::string* receipt = nullptr);
   void shut();
-  void check_time_limits(Millis now);
+  void check_time_limits(Millis now, Due due);
 
-  broker::SessionDriver& driver_;
   const broker::StompOptions options_;
   OutputBuffer output_;
   FrameReader reader_;
   Frame frame_;
   State state_{State::silent};
   Version version_{Version::v1_0};
-  broker::PublishGate gate_{broker::PublishGate::open};
   bool busy_{false};      // frame_ has not ended yet
   bool admitted_{false};  // the SEND that is being read has passed the gate
   bool large_{false};     // that SEND has asked for memory for its body
   int refused_logins_{0};
   HeartBeats heart_beats_;
-  Millis opened_ms_, received_ms_, sent_ms_;
   std::string session_id_;
   FieldTable properties_;
   std::unique_ptr<Channel> channel_;

@@ -23,10 +23,9 @@ constexpr std::size_t kFrameBeforeOpenMax = 64 << 10;
 constexpr std::size_t kCommandBytesMax = 1 << 20;
 /// The messages of a Publish frame become one record, which must fit into an entry of the log.
 constexpr std::size_t kPublishBytesMax = 40 << 20;
-constexpr std::size_t kOutputBeforeOpenMax = 16 << 10;
 /// A command counts as this many bytes in the budget of a turn.
 constexpr std::size_t kCommandCostBytes = 4096;
-constexpr Millis kCloseAnswerMs = 2'000, kStreamTickMs = 500;
+constexpr Millis kCloseAnswerMs = 2'000;
 
 /// A stored offset takes space on disc. It needs no memory, so a memory alarm lets it pass.
 bool waits_for_disc(std::string_view frame, const broker::Alarms& alarms) {
@@ -68,12 +67,8 @@ struct Session::Parts {
 
 Session::Session(broker::Broker& broker, broker::SessionDriver& driver, broker::PeerInfo peer,
                  const broker::StreamProtocolOptions& options)
-    : ClientSession(broker, std::move(peer), kStreamNames),
-      driver_(driver),
-      options_(options),
-      since_ms_(broker.steady_ms()),
-      received_ms_(since_ms_),
-      sent_ms_(since_ms_) {
+    : ClientSession(broker, driver, std::move(peer), kStreamNames, options.login_timeout_ms),
+      options_(options) {
   set_output(output_);
 }
 
@@ -89,7 +84,7 @@ bool Session::paused() const {
 
 std::size_t Session::on_bytes(std::string_view bytes, Millis now) {
   const std::size_t offered = bytes.size();
-  received_ms_ = now;
+  timers_.heard(now);
   if (state_ == State::connected) {
     note_first_byte();
     state_ = State::starting;
@@ -263,6 +258,8 @@ void Session::authenticated(const access::Identity& before, const Result<void>& 
 void Session::tune() {
   frame_max_ = current_.command.frame_max;
   heartbeat_s_ = current_.command.heartbeat_s;
+  const Millis interval = Millis{heartbeat_s_} * 1000;
+  timers_.set_heartbeats(broker().steady_ms(), interval, interval * 5 / 2);
   state_ = State::opening;
   current_.busy = false;
 }
@@ -273,6 +270,7 @@ void Session::open() {
       return respond_and_shut(Code::virtual_host_access_failure, LogLevel::error,
                               printable(entered.error().text.substr(0, 600)));
     state_ = State::running;
+    timers_.end_step();
     parts_ = std::make_unique<Parts>(*this, current_);
     respond(opened(own_address(options_, *this), current_.command.correlation));
   });
@@ -286,15 +284,8 @@ void Session::respond(FrameWriter frame) {
   touch();
 }
 
-/// A client that is behind with its chunks must still be able to send commands.
-std::size_t Session::output_max() const {
-  return parts_ ? std::max<std::size_t>(4 << 20, 2 * broker().options().output_bytes)
-                : kOutputBeforeOpenMax;
-}
-
-void Session::on_sent(Millis now) {
-  sent_ms_ = now;
-  if (starvation_ended() && state_ == State::running) parts_->consumers.resume();
+void Session::resume_deliveries() {
+  if (state_ == State::running) parts_->consumers.resume();
 }
 
 void Session::flush() {
@@ -304,13 +295,7 @@ void Session::flush() {
   } else if (state_ >= State::closing) {
     parts_.reset();  // Not earlier, since one of the parts may have been running.
   }
-  if (!paused() && !finished()) driver_.want_read();
-  if (!output_.empty() || finished()) driver_.want_write();
-}
-
-void Session::gate_changed() {
-  gate_ = PublishGate::open;  // the next attempt to read finds out
-  touch();
+  notify_driver();
 }
 
 // ---- the end ------------------------------------------------------------------------------------
@@ -334,7 +319,7 @@ void Session::send_close(Code code, const std::string& why) {
   parts_->consumers.stop();
   state_ = State::closing;
   close_reason_ = why;
-  since_ms_ = broker().steady_ms();
+  timers_.expect_within(broker().steady_ms(), kCloseAnswerMs);
 }
 
 void Session::shut(LogLevel level, const std::string& why) {
@@ -353,27 +338,22 @@ void Session::shut(LogLevel level, const std::string& why) {
 void Session::close(broker::CloseReason, std::string text) { shut(LogLevel::warning, text); }
 
 void Session::tick() {
-  const Millis now = broker().steady_ms();
-  if (state_ < State::running && waits_for_backend()) since_ms_ = now;
-  if (state_ < State::running && now - since_ms_ > options_.login_timeout_ms)
-    return shut(LogLevel::warning, "the client did not open a virtual host in time");
-  if (state_ == State::closing && now - since_ms_ > kCloseAnswerMs)
-    return shut(LogLevel::error, close_reason_);
+  const Due due = check_timers();
+  if (due == Due::deadline && state_ == State::closing) return shut(LogLevel::error, close_reason_);
   if (state_ >= State::closing) return;
-  if (paused() || output_.size() > output_max()) received_ms_ = now;  // the socket is not read
-  if (const Millis interval = Millis{heartbeat_s_} * 1000; interval != 0) {
-    if (now - received_ms_ > interval * 5 / 2)
-      return shut(LogLevel::error,
-                  fmt::format("missed heartbeats from the client, timeout: {}s", heartbeat_s_));
-    if (output_.empty() && now - sent_ms_ + kStreamTickMs > interval / 2) {
-      output_.append(FrameWriter::command(Key::heartbeat).bytes());
-      touch();
-    }
+  if (due == Due::deadline)
+    return shut(LogLevel::warning, "the client did not open a virtual host in time");
+  if (due == Due::silence)
+    return shut(LogLevel::error,
+                fmt::format("missed heartbeats from the client, timeout: {}s", heartbeat_s_));
+  if (due == Due::heartbeat) {
+    output_.append(FrameWriter::command(Key::heartbeat).bytes());
+    touch();
   }
   if (state_ != State::running) return;
   parts_->drop_lost(false);
   if (parts_->queries.idle()) parts_->context.forget_deleted_streams();
-  parts_->consumers.tick(now);
+  parts_->consumers.tick(broker().steady_ms());
   close_if_expired();
 }
 

@@ -20,8 +20,6 @@ class Session final : public broker::ClientSession {
 
   // ---- Client ----
   void flush() override;
-  void gate_changed() override;
-  void alarm_changed() override { gate_changed(); }
   void recheck() override;
   void close(broker::CloseReason reason, std::string text) override;
   broker::ClientInfo info() const override;
@@ -33,8 +31,6 @@ class Session final : public broker::ClientSession {
   // ---- Protocol ----
   std::size_t on_bytes(std::string_view bytes, Millis now) override;
   OutputBuffer& output() override { return output_; }
-  std::size_t output_max() const override;
-  void on_sent(Millis now) override;
   bool paused() const override;
   bool finished() const override { return state_ == State::closed; }
   bool trusted() const override { return state_ == State::running; }
@@ -45,6 +41,7 @@ class Session final : public broker::ClientSession {
   using State = broker::ClientState;
   struct Parts;
 
+  void resume_deliveries() override;
   bool read_frame(std::string_view& bytes);
   bool admits(std::string_view head);
   void on_frame(std::string_view frame);
@@ -59,16 +56,13 @@ class Session final : public broker::ClientSession {
   void send_close(Code code, const std::string& why);
   void shut(LogLevel level, const std::string& why);
 
-  broker::SessionDriver& driver_;
   const broker::StreamProtocolOptions& options_;
   OutputBuffer output_;
   State state_{State::connected};
-  broker::PublishGate gate_{broker::PublishGate::open};
   std::string partial_;  // the beginning of a frame that has passed the gate, with its size
   bool large_{false};    // that frame has asked for memory
   CurrentCommand current_;
   std::uint32_t frame_max_{0}, heartbeat_s_{0};
-  Millis since_ms_, received_ms_, sent_ms_;  // since the connection began, or since Close was sent
   std::string close_reason_;
   FieldTable properties_;
   std::unique_ptr<Parts> parts_;

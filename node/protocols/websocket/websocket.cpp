@@ -7,6 +7,7 @@
 
 #include "base/text.h"
 #include "node/broker/broker.h"
+#include "node/clients/connection_timers.h"
 #include "node/wire/websocket/frames.h"
 #include "node/wire/websocket/upgrade.h"
 
@@ -36,7 +37,7 @@ class WebSocket final : public Protocol, private SessionDriver {
         endpoint_(std::move(endpoint)),
         driver_(driver),
         peer_(std::make_unique<PeerInfo>(std::move(peer))),
-        heard_ms_(broker.steady_ms()) {}
+        timers_(broker.steady_ms(), endpoint_->handshake_ms) {}
   ~WebSocket() override {
     closed_ = true;
     if (inner_) --endpoint_->connections;
@@ -77,6 +78,7 @@ class WebSocket final : public Protocol, private SessionDriver {
     driver_.want_write();
   }
   void want_read() override { driver_.want_read(); }
+  std::size_t unread_bytes() const override { return driver_.unread_bytes(); }
 
   std::size_t upgrade(std::string_view bytes, Millis now);
   void refuse(int status, std::string_view reason);
@@ -95,16 +97,16 @@ class WebSocket final : public Protocol, private SessionDriver {
   std::string plain_;                          // payload that the inner protocol has not taken
   std::optional<websocket::Closure> closure_;  // follows plain_
   std::size_t message_left_{0};  // unframed bytes of a message that is sent in fragments
-  Millis heard_ms_;              // before the upgrade: when the connection began
+  ConnectionTimers timers_;      // for the upgrade, and then for the idle time
   bool closed_{false};           // nothing more is added to the output
   std::unique_ptr<Protocol> inner_;
 };
 
 std::size_t WebSocket::on_bytes(std::string_view bytes, Millis now) {
   if (closed_) return bytes.size();
+  if (!bytes.empty()) timers_.heard(now);
   if (!inner_) return upgrade(bytes, now);
   const std::size_t unsent = out_.size();
-  if (!bytes.empty()) heard_ms_ = now;
   if (!closure_) closure_ = frames_->read(bytes, plain_);
   offer(now);
   if (closure_ && (!closure_->violation.empty() || !paused()) && !inner_->finished())
@@ -152,7 +154,8 @@ std::size_t WebSocket::upgrade(std::string_view bytes, Millis now) {
   inner_ = endpoint_->make(*this, std::move(*peer_), asked.authorization);
   peer_.reset();
   ++endpoint_->connections;
-  heard_ms_ = now;
+  timers_.end_step();
+  timers_.set_heartbeats(now, 0, endpoint_->idle_ms);
   driver_.want_write();
   return end + 4;
 }
@@ -224,15 +227,12 @@ void WebSocket::close(std::uint16_t code, const std::string& why) {
 }
 
 void WebSocket::tick() {
-  const Millis now = broker_.steady_ms();
-  if (!inner_) {
-    if (!closed_ && now - heard_ms_ > endpoint_->handshake_ms)
-      refuse(408, "the upgrade request did not arrive in time");
-    return;
-  }
-  inner_->tick();
-  if (paused()) heard_ms_ = now;  // the client is not being read
-  if (finished() || endpoint_->idle_ms == 0 || now - heard_ms_ <= endpoint_->idle_ms) return;
+  using Due = ConnectionTimers::Due;
+  if (inner_) inner_->tick();
+  if (finished()) return;
+  const Due due = timers_.tick(broker_.steady_ms(), {paused(), out_.size(), output_max()}, driver_);
+  if (due == Due::deadline) return refuse(408, "the upgrade request did not arrive in time");
+  if (due != Due::silence) return;
   close(websocket::kNormalClosure, "the WebSocket was idle for too long");
   driver_.want_write();
 }

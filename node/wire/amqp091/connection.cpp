@@ -24,10 +24,7 @@ Connection::Connection(ConnectionHandler& handler, ConnectionLimits limits, Mill
       limits_(limits),
       frame_max_(limits.initial_frame_max),
       channel_max_(limits.channel_max),
-      now_(now),
-      started_(now),
-      last_received_(now),
-      last_sent_(now) {}
+      now_(now) {}
 
 Connection::~Connection() = default;
 
@@ -52,7 +49,6 @@ bool Connection::client_can(std::string_view capability) const {
 std::size_t Connection::on_bytes(std::string_view bytes, Millis now) {
   const Inside inside(depth_);
   now_ = now;
-  last_received_ = now;
   std::size_t done = 0;
   if (!heard_ && !bytes.empty()) {
     heard_ = true;
@@ -362,29 +358,8 @@ void Connection::channel_method(Slot& s, std::uint16_t number, MethodId id, std:
 
 void Connection::on_tick(Millis now) {
   now_ = now;
-  if (state_ == ConnectionState::closed) return;
-  if (close_deadline_ != 0) {
-    if (now < close_deadline_) return;
-    return close_ok_due_ ? closing_done() : finish();
-  }
-  if (state_ != ConnectionState::running) {
-    if (handler_.waits()) started_ = now;  // the delay is not the client's
-    if (now - started_ >= limits_.handshake_ms) {
-      handler_.on_refused(heard_ ? "the handshake took too long" : "");
-      on_disconnected("handshake timeout");
-    }
-    return;
-  }
-  if (heartbeat_s_ == 0) return;
-  const Millis interval = Millis{heartbeat_s_} * 1000;
-  if (now - last_sent_ >= interval / 2 && output_.empty()) {
-    output_.heartbeat();
-    last_sent_ = now;
-  }
-  // A connection that we do not read cannot be seen to be alive.
-  if (paused()) last_received_ = now;
-  if (now - last_received_ >= 2 * interval)
-    on_disconnected("missed heartbeats from the client, timeout: " + std::to_string(heartbeat_s_) + "s");
+  if (state_ == ConnectionState::closed || close_deadline_ == 0 || now < close_deadline_) return;
+  close_ok_due_ ? closing_done() : finish();
 }
 
 void Connection::on_disconnected(const std::string& why) {

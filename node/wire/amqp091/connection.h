@@ -26,7 +26,7 @@ struct ConnectionLimits {
   std::uint32_t initial_frame_max{4096};
   std::uint16_t heartbeat_s{60};
   std::uint64_t body_max{512ULL << 20};   ///< announced size beyond this is a frame error
-  Millis handshake_ms{10'000};
+  Millis handshake_ms{10'000};            ///< enforced by the handler, like the heartbeats
   Millis untrusted_close_ms{3'000};       ///< pause before an unauthenticated peer is dropped
   Millis close_ms{30'000};                ///< for the answer to our connection.close; at most the heartbeat interval
   std::size_t output_bytes{4 << 20};      ///< unsent bytes above which no frame is taken
@@ -121,10 +121,8 @@ class Connection {
   /// Takes bytes from the client, whole frames at a time (bodies also in part); gives how many it
   /// is done with. The rest must be offered again, with more behind it or after resume().
   std::size_t on_bytes(std::string_view bytes, Millis now);
-  /// Heartbeats, time-outs. To be called about twice a second.
+  /// Ends a closing connection whose time is up. To be called about twice a second.
   void on_tick(Millis now);
-  /// The driver wrote something at `now`.
-  void on_sent(Millis now) { last_sent_ = now; }
   /// The socket is gone.
   void on_disconnected(const std::string& why);
 
@@ -238,9 +236,6 @@ class Connection {
   std::uint32_t body_frame_left_{0};    // of a body frame taken in part, end octet not counted
   std::uint16_t body_frame_channel_{0};
   Millis now_;
-  Millis started_;
-  Millis last_received_;
-  Millis last_sent_;
   Millis close_deadline_{0};     // 0 = none
   FieldTable client_properties_;
   std::vector<std::unique_ptr<Slot>> channels_;

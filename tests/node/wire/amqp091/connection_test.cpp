@@ -251,21 +251,6 @@ TEST(ConnectionBeforeLogin, ARefusedPeerIsNotAnsweredFasterThanItReads) {
   EXPECT_EQ(answers, kCloses);
 }
 
-TEST(ConnectionBeforeLogin, DawdlersAreDropped) {
-  for (const int steps : {0, 1, 2, 3}) {
-    Client client;
-    if (steps > 0) client.send(std::string(kProtocolHeader));
-    if (steps > 1) client.send(Client::start_ok());
-    if (steps > 2) client.send(Client::tune_ok());
-    client.tick(9'999);
-    EXPECT_FALSE(client.connection.finished());
-    client.tick(1);
-    EXPECT_TRUE(client.connection.finished()) << steps;
-    EXPECT_EQ(client.broker.refused.size(), 1U);
-    EXPECT_EQ(client.broker.refused[0].empty(), steps == 0) << "a port scan is no news";
-  }
-}
-
 // ---- frame errors ---------------------------------------------------------------------------------
 
 TEST(ConnectionErrors, BadFrameEndIs501AndDeaf) {
