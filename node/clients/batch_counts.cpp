@@ -57,10 +57,17 @@ void count_published(Broker& broker, const PublishBatch& batch, const metadata::
   for (const auto& [summed, messages] : sums) add(*summed, messages);
 }
 
-void sort_rejected(PublishBatch& batch) {
-  std::ranges::sort(batch.rejected);
-  batch.rejected.erase(std::unique(batch.rejected.begin(), batch.rejected.end()),
-                       batch.rejected.end());
+void count_published(Caller& caller, QueueEndpoint& queue, std::uint32_t messages) {
+  Broker& broker = caller.broker();
+  caller.count(&MessageCounts::publish, messages);
+  caller.protocol_counts().published_with_confirms += messages;
+  const auto exchange = caller.vhost().exchange_counts("");
+  exchange->publish_in += messages;
+  exchange->publish_out += messages;
+  if (broker.catalogue().find_queue(queue.def().uid) != nullptr)
+    broker.totals.queue_exchanges.add(queue.def().uid, exchange, messages);
+  broker.flow().count_copies(caller.connection()->flow, 1);
+  broker.flow().published_to(*caller.connection(), queue);
 }
 
 std::uint32_t count_confirms(const PublishBatch& batch, std::uint32_t first, std::uint32_t count) {

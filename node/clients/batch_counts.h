@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <span>
 
-#include "node/broker/broker.h"
+#include "node/clients/caller.h"
 
 namespace warren::broker {
 
@@ -13,12 +13,13 @@ namespace warren::broker {
 void count_published(Broker& broker, const PublishBatch& batch, const metadata::QueueDef& queue,
                      std::span<const RecordRef> records, QueueExchangeCounts::Hint& hint);
 
-/// Sorts `batch.rejected` and removes its duplicates.
-void sort_rejected(PublishBatch& batch);
+/// Counts messages that a connection has given to a queue without a MessageWriter, as if they had
+/// passed the default exchange, and charges them to its flow control.
+void count_published(Caller& caller, QueueEndpoint& queue, std::uint32_t messages);
 
 /// Counts the `count` records from number `first` as confirmed, except those that a queue has
 /// refused. Returns the number of confirmed records.
-/// Requires: sort_rejected() has been called, or all refused records come after these.
+/// Requires: `batch.rejected` is sorted and has no duplicates.
 std::uint32_t count_confirms(const PublishBatch& batch, std::uint32_t first, std::uint32_t count);
 
 }  // namespace warren::broker

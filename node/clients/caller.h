@@ -47,6 +47,11 @@ class Caller {
   Actor actor() const;
   TracedClient traced() const;
 
+  /// Whether a body of this size exceeds max_message_size.
+  bool is_too_large(std::uint64_t body_size) const {
+    return body_size > broker_.options().max_message_size;
+  }
+
   const MessageCounts& counts() const { return counts_; }
   ProtocolCounts& protocol_counts() const { return protocol_; }
   /// Counts an event of publishing.

@@ -37,7 +37,7 @@ MessageWriter::MessageWriter(Caller& caller, std::shared_ptr<BatchPublisher> pub
 Result<void> MessageWriter::begin(std::string_view props, std::uint64_t body_size,
                                   const NativeSection* native) {
   const BrokerOptions& options = caller_.broker().options();
-  if (body_size > options.max_message_size) [[unlikely]]
+  if (caller_.is_too_large(body_size)) [[unlikely]]
     return make_error(Errc::invalid_argument,
                       fmt::format("message size {} is larger than configured max size {}",
                                   body_size, options.max_message_size));

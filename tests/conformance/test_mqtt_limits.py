@@ -119,3 +119,12 @@ def test_a_paused_node_keeps_its_clients_and_their_logins(env):
     time.sleep(0.2)  # the overdue tick comes first
     device.ping()
     eq(late.connect("late", **site.login()).reason, 0, "CONNACK")
+
+
+@case("own", oracle=False, reason=WHY)
+def test_acknowledgements_count_in_the_histogram_of_confirms(env):
+    site = start(env)
+    site.amqp()
+    client = site.client()
+    eq([client.publish("t"), client.publish("t"), client.publish("t", qos=2)], [0, 0, 0])
+    eq(metric(site, "warren_confirm_seconds_count", "rabbit_classic_queue"), 3)

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/clients/batch_counts.h"
 #include "node/protocols/amqp10/connection.h"
 
 namespace warren::amqp10 {
@@ -25,28 +24,25 @@ void Outcomes::count_message(std::optional<std::uint32_t> delivery_id) {
 void Outcomes::on_dispatched(const broker::PublishBatchRef& batch) {
   records_ = 0;
   if (runs_.empty()) return batch->abandon();
-  waiting_.emplace(batch->first_seq, Waiting{batch, std::exchange(runs_, {})});
+  waiting_.emplace(batch->first_seq, std::exchange(runs_, {}));
+  confirms_.await(batch);
 }
 
 void Outcomes::on_settled(broker::PublishBatch& batch) {
-  settled_.push_back(batch.first_seq);
+  confirms_.note_settled(batch);
   connection_.touch();
 }
 
 void Outcomes::flush() {
-  for (const std::uint64_t sequence : settled_)
-    if (const auto entry = waiting_.extract(sequence)) confirm(entry.mapped());
-  settled_.clear();
+  confirms_.answer_settled([this](const broker::PublishBatch& batch) { confirm(batch); });
   send_range();
 }
 
-void Outcomes::confirm(const Waiting& settled) {
-  broker::PublishBatch& batch = *settled.batch;
-  broker::sort_rejected(batch);
-  for (const Run& run : settled.runs) {
+void Outcomes::confirm(const broker::PublishBatch& batch) {
+  const auto entry = waiting_.extract(batch.first_seq);
+  for (const Run& run : entry.mapped()) {
     unconfirmed_ -= run.count;
-    caller_.count(&broker::MessageCounts::confirm,
-                  broker::count_confirms(batch, run.record, run.count));
+    confirms_.count(batch, run.record, run.count);
     if (batch.rejected.empty()) {
       tell(run.delivery_id, run.count, Outcome::accepted);
       continue;
@@ -56,10 +52,6 @@ void Outcomes::confirm(const Waiting& settled) {
       tell(run.delivery_id + i, 1, refused ? Outcome::rejected : Outcome::accepted);
     }
   }
-  auto& times = caller_.broker().totals.confirm_times;
-  const Millis took = caller_.broker().steady_ms() - batch.begun_ms;
-  for (std::size_t type = 0; type < times.size(); ++type)
-    if ((batch.queue_types >> type & 1U) != 0) times[type].add_us(took * 1000);
 }
 
 void Outcomes::tell(std::uint32_t first, std::uint32_t count, Outcome outcome) {
@@ -87,9 +79,8 @@ void Outcomes::send_range() {
 }
 
 void Outcomes::abandon() {
-  for (const auto& [sequence, waiting] : waiting_) waiting.batch->abandon();
+  confirms_.abandon();
   waiting_.clear();
-  settled_.clear();
 }
 
 }  // namespace warren::amqp10

@@ -7,6 +7,7 @@
 #include <optional>
 #include <vector>
 
+#include "node/clients/confirms.h"
 #include "node/clients/message_writer.h"
 #include "node/wire/amqp10/performatives.h"
 
@@ -18,7 +19,7 @@ class Connection;
 class Outcomes final : public broker::BatchPublisher {
  public:
   Outcomes(Connection& connection, std::uint16_t channel, broker::Caller& caller)
-      : connection_(connection), channel_(channel), caller_(caller) {}
+      : connection_(connection), channel_(channel), confirms_(caller) {}
 
   /// Call after each MessageWriter::finish. With a delivery id, the message is accepted or rejected
   /// when all its queues have answered.
@@ -41,21 +42,16 @@ class Outcomes final : public broker::BatchPublisher {
   struct Run {
     std::uint32_t record, delivery_id, count;
   };
-  struct Waiting {
-    broker::PublishBatchRef batch;
-    std::vector<Run> runs;
-  };
 
-  void confirm(const Waiting& settled);
+  void confirm(const broker::PublishBatch& batch);
   void send_range();
 
   Connection& connection_;
   const std::uint16_t channel_;
-  broker::Caller& caller_;
+  broker::Confirms confirms_;
   std::vector<Run> runs_;  // of the batch that is being written
   std::uint32_t records_{0};
-  std::map<std::uint64_t, Waiting> waiting_;  // by PublishBatch::first_seq
-  std::vector<std::uint64_t> settled_;
+  std::map<std::uint64_t, std::vector<Run>> waiting_;  // by PublishBatch::first_seq
   std::size_t unconfirmed_{0};
   Disposition range_;  // not sent yet, unless its outcome is none
 };

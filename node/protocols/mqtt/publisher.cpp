@@ -46,7 +46,7 @@ bool MqttPublisher::on_publish(mqtt::Publish publish, std::string* gathered) {
   const bool repeated = publish.qos == 2 && !unreleased_.insert(publish.id).second;
   if (repeated && !context_.handle.outlives()) return answer(number, Reason::success), true;
   if (!routed) return refuse(number, routed.error()), true;
-  if (publish.payload.size() > context_.broker().options().max_message_size)
+  if (context_.caller.is_too_large(publish.payload.size()))
     return refuse(number, make_error(Errc::invalid_argument,
                                      "the message is larger than max_message_size")),
            true;
@@ -162,7 +162,7 @@ void MqttPublisher::close() {
   write_staged();
   writer_.flush();
   writer_.abandon();
-  for (const PublishBatchRef& batch : std::exchange(batches_, {})) batch->abandon();
+  confirms_.abandon();
 }
 
 // ---- messages that the cluster's metadata takes first
@@ -264,55 +264,55 @@ void MqttPublisher::refuse(std::uint64_t answer_number, const Error& error) {
 
 void MqttPublisher::on_dispatched(const PublishBatchRef& batch) {
   if (batch->first_seq <= answered_sequence_)
-    batches_.push_back(batch);
+    confirms_.await(batch);
   else
     batch->abandon();
 }
 
 /// Returns false while the queues have not answered.
 bool MqttPublisher::take_batch_result(Answer& answer) {
-  while (!batches_.empty() &&
-         batches_.front()->first_seq + batches_.front()->count <= answer.sequence) {
-    batches_.front()->abandon();
-    batches_.pop_front();
-  }
-  if (batches_.empty() || !batches_.front()->settled()) return false;
-  PublishBatch& batch = *batches_.front();
-  if (!std::ranges::is_sorted(batch.rejected)) std::ranges::sort(batch.rejected);
-  if (std::ranges::binary_search(batch.rejected,
-                                 static_cast<std::uint32_t>(answer.sequence - batch.first_seq)))
+  const PublishBatch* batch = confirms_.oldest_settled();
+  for (; batch != nullptr && batch->first_seq + batch->count <= answer.sequence;
+       batch = confirms_.oldest_settled())
+    confirms_.retire_oldest();
+  if (batch == nullptr) return false;
+  if (std::ranges::binary_search(batch->rejected,
+                                 static_cast<std::uint32_t>(answer.sequence - batch->first_seq)))
     answer.ack.reason = Reason::implementation_specific_error;
-  if (answer.sequence == answered_sequence_) batches_.pop_front();
+  if (answer.sequence == answered_sequence_) confirms_.retire_oldest();
   return true;
 }
 
 void MqttPublisher::flush() {
   write_staged();
-  const std::uint64_t before = context_.caller.counts().confirm;
-  write_answers();
+  const std::uint64_t confirmed = write_answers();
+  if (confirmed == 0) return;
   // All messages of a connection go to one exchange.
   const auto& exchanges = context_.caller.vhost().exchanges;
-  if (const std::uint64_t confirmed = context_.caller.counts().confirm - before; confirmed != 0)
-    if (const auto found = exchanges.find(context_.options.exchange); found != exchanges.end())
-      found->second->confirmed += confirmed;
+  const auto found = exchanges.find(context_.options.exchange);
+  confirms_.count(found == exchanges.end() ? nullptr : found->second.get(), confirmed);
 }
 
-void MqttPublisher::write_answers() {
+std::uint64_t MqttPublisher::write_answers() {
+  std::uint64_t confirmed = 0;
   for (; !answers_.empty(); answers_.pop_front(), ++first_answer_) {
     Answer& next = answers_.front();
-    if (next.state == Answer::State::pending) return;
-    if (next.state == Answer::State::in_batch && !take_batch_result(next)) return;
+    if (next.state == Answer::State::pending) break;
+    if (next.state == Answer::State::in_batch && !take_batch_result(next)) break;
     next.state = Answer::State::ready;
     if (next.ack.reason == Reason::implementation_specific_error &&
-        context_.version != mqtt::Version::v5)
-      return context_.fail(next.ack.reason, "a queue has refused a message");
+        context_.version != mqtt::Version::v5) {
+      context_.fail(next.ack.reason, "a queue has refused a message");
+      break;
+    }
     if (next.type == PacketType::puback) --open_pubacks_;
     if (next.type == PacketType::pubrec && next.ack.reason >= Reason::unspecified_error)
       unreleased_.erase(next.ack.id);
     if (next.type != PacketType::pubcomp && next.ack.reason < Reason::unspecified_error)
-      context_.caller.count(&MessageCounts::confirm);
+      ++confirmed;
     mqtt::write_acknowledgement(context_.session.output(), context_.version, next.type, next.ack);
   }
+  return confirmed;
 }
 
 }  // namespace warren::broker

@@ -10,6 +10,7 @@
 #include <set>
 #include <string>
 
+#include "node/clients/confirms.h"
 #include "node/clients/gathered_body.h"
 #include "node/clients/message_writer.h"
 #include "node/protocols/mqtt/context.h"
@@ -73,7 +74,8 @@ class MqttPublisher final : private BatchPublisher {
   void receive_once(const mqtt::Publish& publish, std::uint64_t answer_number);
   void stage(const mqtt::Publish& publish, std::uint64_t answer_number);
   void write_staged();
-  void write_answers();
+  /// Returns the number of messages that it has confirmed.
+  std::uint64_t write_answers();
   bool take_batch_result(Answer& answer);
 
   MqttContext& context_;
@@ -89,7 +91,7 @@ class MqttPublisher final : private BatchPublisher {
   std::set<std::uint16_t> unreleased_;  // QoS 2 messages without PUBCOMP
   std::uint64_t sequence_{0};           // of the last message in the writer
   std::uint64_t answered_sequence_{0};  // of the last one that gets an answer
-  std::list<PublishBatchRef> batches_;
+  Confirms confirms_{context_.caller};
   std::list<Staged> staged_;
   std::size_t storing_bytes_{
       0};  // of staged messages and of those that the session state is taking

@@ -1,9 +1,5 @@
 #include "node/protocols/stomp/receipts.h"
 
-#include <algorithm>
-
-#include "node/clients/batch_counts.h"
-
 namespace warren::stomp {
 
 std::string receipt_frame(Version version, const std::string& id) {
@@ -18,23 +14,12 @@ void Receipts::add(const std::string& id, bool of_message) {
   waiting_bytes_ += sizeof(Waiting) + id.size();
 }
 
-void Receipts::count_confirmed(const broker::PublishBatch& batch, std::uint32_t messages) {
-  confirmed_ += messages;
-  caller_.count(&broker::MessageCounts::confirm, messages);
-  auto& times = caller_.broker().totals.confirm_times;
-  for (std::size_t type = 0; type < times.size(); ++type)
-    if ((batch.queue_types >> type & 1U) != 0)
-      times[type].add_us((caller_.broker().steady_ms() - batch.begun_ms) * 1000);
-}
-
 std::optional<Receipts::RefusedMessage> Receipts::flush() {
   bool refused = false;
-  while (!refused && !batches_.empty() && batches_.front()->settled()) {
-    const broker::PublishBatch& batch = *batches_.front();
-    refused = !batch.rejected.empty();
-    const std::uint32_t accepted = refused ? std::ranges::min(batch.rejected) : batch.count;
-    count_confirmed(batch, broker::count_confirms(batch, 0, accepted));
-    batches_.pop_front();
+  while (const broker::PublishBatch* batch = refused ? nullptr : confirms_.oldest_settled()) {
+    refused = !batch->rejected.empty();
+    confirmed_ += confirms_.count(*batch, 0, refused ? batch->rejected.front() : batch->count);
+    confirms_.retire_oldest();
   }
   for (; !waiting_.empty() && waiting_.front().after <= confirmed_; waiting_.pop_front()) {
     const std::string& id = waiting_.front().id;
@@ -49,8 +34,7 @@ std::optional<Receipts::RefusedMessage> Receipts::flush() {
 }
 
 void Receipts::abandon() {
-  for (const auto& batch : batches_) batch->abandon();
-  batches_.clear();
+  confirms_.abandon();
   waiting_.clear();
   waiting_bytes_ = 0;
 }

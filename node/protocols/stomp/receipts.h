@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 
+#include "node/clients/confirms.h"
 #include "node/clients/message_writer.h"
 #include "node/protocols/stomp/connection.h"
 
@@ -17,7 +18,7 @@ namespace warren::stomp {
 class Receipts final : public broker::BatchPublisher {
  public:
   Receipts(Connection& connection, broker::Caller& caller)
-      : connection_(connection), caller_(caller) {}
+      : connection_(connection), caller_(caller), confirms_(caller) {}
 
   /// Call for each message that is given to the writer.
   void count_message() { ++sent_; }
@@ -34,10 +35,10 @@ class Receipts final : public broker::BatchPublisher {
   /// While this holds, the session reads no further frame.
   bool full() const { return waiting_bytes_ > kWaitingBytesMax; }
   std::size_t unconfirmed() const { return sent_ - confirmed_; }
-  std::size_t batches() const { return batches_.size(); }
+  std::size_t batches() const { return confirms_.batches(); }
   void abandon();
 
-  void on_dispatched(const broker::PublishBatchRef& batch) override { batches_.push_back(batch); }
+  void on_dispatched(const broker::PublishBatchRef& batch) override { confirms_.await(batch); }
   void on_settled(broker::PublishBatch&) override { caller_.connection()->touch(); }
 
  private:
@@ -48,11 +49,9 @@ class Receipts final : public broker::BatchPublisher {
     bool of_message;
   };
 
-  void count_confirmed(const broker::PublishBatch& batch, std::uint32_t messages);
-
   Connection& connection_;
   broker::Caller& caller_;
-  std::deque<broker::PublishBatchRef> batches_;
+  broker::Confirms confirms_;
   std::deque<Waiting> waiting_;
   std::size_t waiting_bytes_{0};
   std::uint64_t sent_{0}, confirmed_{0};

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "node/broker/definitions/admission.h"
+#include "node/clients/batch_counts.h"
 
 namespace warren::stream_protocol {
 namespace {
@@ -61,7 +62,6 @@ Result<void> Publishers::publish(std::string_view frame) {
   bool open =
       known && !found->second.has_gap && context_.exists(*found->second.handle->link().queue);
   lost_some_ = lost_some_ || (known && !open);
-  const std::uint64_t size_max = context_.broker().options().max_message_size;
   broker::SizeCounts& sizes = context_.caller.protocol_counts().sizes;
   std::vector<std::uint64_t> too_large, not_open;
   entries_.clear();
@@ -71,7 +71,7 @@ Result<void> Publishers::publish(std::string_view frame) {
       not_open.push_back(entry.publishing_id);
       continue;
     }
-    if (size > size_max) {
+    if (context_.caller.is_too_large(size)) {
       too_large.push_back(entry.publishing_id);
       open = found->second.reference.empty();
       if (!open) found->second.has_gap = lost_some_ = true;
@@ -108,17 +108,7 @@ void Publishers::store(Publisher& publisher) {
       publisher.reference, entries_,
       [this, serial = publisher.serial, number](bool stored) { answered(serial, number, stored); },
       predecessor);
-  context_.caller.count(&broker::MessageCounts::publish, count);
-  const auto exchange = context_.caller.vhost().exchange_counts("");
-  exchange->publish_in += count;
-  exchange->publish_out += count;
-  if (const auto uid = publisher.handle->link().queue->def().uid;
-      context_.broker().catalogue().find_queue(uid) != nullptr)
-    context_.broker().totals.queue_exchanges.add(uid, exchange, count);
-  context_.caller.protocol_counts().published_with_confirms += count;
-  broker::FlowControl& flow = context_.broker().flow();
-  flow.count_copies(context_.session.flow, 1);
-  flow.published_to(context_.session, *publisher.handle->link().queue);
+  broker::count_published(context_.caller, *publisher.handle->link().queue, count);
 }
 
 void Publishers::answered(std::uint32_t serial, std::uint32_t frame, bool stored) {
@@ -140,8 +130,6 @@ void Publishers::write_answers() {
 
 void Publishers::write_answers(Publisher& publisher) {
   const auto id = static_cast<std::uint8_t>(publisher.serial);
-  auto& times =
-      context_.broker().totals.confirm_times[static_cast<std::size_t>(metadata::QueueType::stream)];
   auto& frames = publisher.frames;
   while (!frames.empty() && frames.front().state != SentFrame::State::waiting) {
     const SentFrame::State state = frames.front().state;
@@ -150,7 +138,7 @@ void Publishers::write_answers(Publisher& publisher) {
       count += frames.front().messages;
       ++publisher.first_frame;
       if (state == SentFrame::State::stored)
-        times.add_us((context_.broker().steady_ms() - frames.front().begun_ms) * 1000);
+        confirms_.record_time(metadata::QueueType::stream, frames.front().begun_ms);
     }
     auto next = publisher.ids.begin();
     const auto end = next + static_cast<std::ptrdiff_t>(count);
@@ -164,8 +152,7 @@ void Publishers::write_answers(Publisher& publisher) {
         to = stream_wire::write_confirm_head(to, id, now);
         for (std::size_t at = 0; at < now; ++at) store_be(to + at * sizeof *next, *next), ++next;
       }
-      context_.caller.count(&broker::MessageCounts::confirm, count);
-      context_.caller.vhost().exchange_counts("")->confirmed += count;
+      confirms_.count(context_.caller.vhost().exchange_counts("").get(), count);
       publisher.confirmed += static_cast<std::int64_t>(count);
     }
     publisher.ids.erase(publisher.ids.begin(), end);

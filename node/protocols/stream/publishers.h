@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "node/clients/confirms.h"
 #include "node/protocols/stream/context.h"
 
 namespace warren::stream_protocol {
@@ -75,6 +76,7 @@ class Publishers {
   void forget(const Publisher& publisher);
 
   Context& context_;
+  broker::Confirms confirms_{context_.caller};
   std::map<std::uint8_t, Publisher> publishers_;
   std::uint32_t declared_{0};
   std::size_t unanswered_{0};
