@@ -5,3 +5,5 @@ target_link_libraries(warren_uri PRIVATE warren_flags Boost::url)
 # release.cpp stays an object of its own, since the upgrade tests link another one in its place.
 warren_room(warren_base DEPS fmt::fmt Boost::headers Boost::json warren_uri EXCEPT uri.cpp
             TOGETHER ALONE release.cpp)
+
+add_subdirectory(net)

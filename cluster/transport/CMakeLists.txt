@@ -5,7 +5,7 @@ set(calls auth/call_seal auth/client_handshake auth/cookie auth/crypto auth/hand
 list(TRANSFORM calls APPEND .cpp)
 large_units(call_units warren_calls SOURCES ${calls})
 add_library(warren_calls STATIC ${call_units})
-target_link_libraries(warren_calls PUBLIC warren_flags warren_base warren_proto Boost::headers Boost::json
+target_link_libraries(warren_calls PUBLIC warren_flags warren_sockets warren_proto Boost::headers Boost::json
                       OpenSSL::SSL OpenSSL::Crypto ZLIB::ZLIB PkgConfig::NGHTTP2)
 
 warren_room(warren_transport DEPS warren_calls FOLDERS auth calls peers sockets

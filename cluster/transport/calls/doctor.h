@@ -11,10 +11,9 @@
 #include "base/clock.h"
 #include "cluster/transport/auth/cookie.h"
 #include "cluster/transport/auth/handshake.h"
+#include "cluster/transport/sockets/resolver.h"
 
 namespace warren::transport {
-
-class Workers;
 
 struct DoctorOptions {
   PeerIdentity self;

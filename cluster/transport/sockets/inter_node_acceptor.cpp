@@ -18,10 +18,10 @@
 #include <utility>
 #include <vector>
 
+#include "base/net/socket_address.h"
 #include "cluster/transport/auth/direct_greeting.h"
 #include "cluster/transport/sockets/grpc_common.h"
 #include "cluster/transport/sockets/send_backlog.h"
-#include "cluster/transport/sockets/socket_address.h"
 
 namespace warren::transport {
 namespace {
@@ -104,7 +104,7 @@ Result<std::uint16_t> InterNodeAcceptor::open(const std::string& address, std::u
   sockaddr_storage bound{};
   socklen_t size = sizeof bound;
   ::getsockname(listener_, reinterpret_cast<sockaddr*>(&bound), &size);
-  return port_of(bound);
+  return net::port_of(bound);
 }
 
 void InterNodeAcceptor::start(std::unique_ptr<Acceptor> acceptor, OnDirect on_direct) {
@@ -227,8 +227,8 @@ void InterNodeAcceptor::watch(int fd) {
     ::close(fd);
     return;
   }
-  stranger.address = host_of(peer);
-  stranger.port = port_of(peer);
+  stranger.address = net::host_of(peer);
+  stranger.port = net::port_of(peer);
   stranger.silent = fd;
   stranger.since = std::chrono::steady_clock::now();
   const std::lock_guard guard(lock_);

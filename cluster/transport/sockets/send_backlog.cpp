@@ -8,7 +8,7 @@
 #include <filesystem>
 #include <system_error>
 
-#include "cluster/transport/sockets/socket_address.h"
+#include "base/net/socket_address.h"
 
 namespace warren::transport {
 
@@ -34,7 +34,8 @@ void shorten_backlog(const std::string& address, std::uint16_t port) {
     socklen_t size = sizeof peer;
     if (::getpeername(fd, reinterpret_cast<sockaddr*>(&peer), &size) != 0) continue;
     if (peer.ss_family != AF_INET && peer.ss_family != AF_INET6) continue;
-    if (port_of(peer) == port && host_of(peer) == address) hold_back(fd, kSendBacklogBytes);
+    if (net::port_of(peer) == port && net::host_of(peer) == address)
+      hold_back(fd, kSendBacklogBytes);
   }
 }
 

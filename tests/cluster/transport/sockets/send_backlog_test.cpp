@@ -7,7 +7,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "cluster/transport/sockets/socket_address.h"
+#include "base/net/socket_address.h"
 
 namespace warren::transport {
 namespace {
@@ -50,7 +50,7 @@ TEST(SendBacklog, OnlyConnectionsToThatPeerAreShort) {
   {
     const Pair peer(one), somebody(other);
     ASSERT_TRUE(peer.connected && somebody.connected);
-    shorten_backlog(host_of(peer.there), port_of(peer.there));
+    shorten_backlog(net::host_of(peer.there), net::port_of(peer.there));
     EXPECT_EQ(backlog_of(peer.out), static_cast<unsigned>(kSendBacklogBytes));
     EXPECT_EQ(backlog_of(peer.in), 0U) << "the other end is not ours to change";
     EXPECT_EQ(backlog_of(somebody.out), 0U);

@@ -1,11 +1,11 @@
-#include "cluster/transport/sockets/socket_address.h"
+#include "base/net/socket_address.h"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
 
 #include <array>
 
-namespace warren::transport {
+namespace warren::net {
 
 std::uint16_t port_of(const sockaddr_storage& address) {
   return ntohs(address.ss_family == AF_INET6
@@ -27,4 +27,4 @@ std::string host_of(const sockaddr_storage& address) {
   return text.data();
 }
 
-}  // namespace warren::transport
+}  // namespace warren::net

@@ -1,0 +1,1 @@
+warren_room(warren_sockets DEPS warren_base OpenSSL::SSL Threads::Threads)
