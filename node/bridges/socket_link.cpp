@@ -20,8 +20,9 @@ constexpr std::size_t kLinkPieces = 64;
 constexpr std::size_t kLinkAheadMax = 256 << 10;  // not yet sent
 constexpr std::uint32_t kConnectMs = 60'000, kConnectMsMax = 600'000;
 
-TlsClientSettings tls_settings(const shovel::Uri& uri) {
-  TlsClientSettings out;
+net::TlsOptions tls_settings(const shovel::Uri& uri) {
+  net::TlsOptions out;
+  out.many_connections = true;
   out.ca_file = uri.option("cacertfile");
   out.cert_file = uri.option("certfile");
   out.key_file = uri.option("keyfile");
@@ -29,10 +30,13 @@ TlsClientSettings tls_settings(const shovel::Uri& uri) {
   out.verify_peer = uri.verifies_peer();
   out.versions = config::split_list(uri.option("versions"), ',');
   out.ciphers = config::split_list(uri.option("ciphers"), ',');
-  out.depth = static_cast<int>(uri.number("depth", 10, 100));
-  const std::string name = uri.option("server_name_indication");
-  out.server_name = name.empty() ? uri.host : name == "disable" ? std::string() : name;
+  out.depth = static_cast<int>(uri.number("depth", 10, 100)) + 1;
   return out;
+}
+
+std::string server_name_of(const shovel::Uri& uri) {
+  const std::string name = uri.option("server_name_indication");
+  return name.empty() ? uri.host : name == "disable" ? std::string() : name;
 }
 
 }  // namespace
@@ -83,7 +87,7 @@ void SocketLink::connected() {
 /// Certificates are loaded on a background thread, because a CA file takes milliseconds.
 void SocketLink::begin_tls() {
   shared_.loop.background().run([self = shared_from_this(), settings = tls_settings(uri_)] {
-    auto context = TlsContext::make_client(settings);
+    auto context = net::TlsContext::make(settings);
     return [self, context = std::move(context), settings] {
       if (self->user_ == nullptr) return;
       if (!context) return self->fail(context.error().text);
@@ -93,7 +97,7 @@ void SocketLink::begin_tls() {
             "{} does not check the certificate of {}: its URI has neither cacertfile nor "
             "verify=verify_peer, or has verify=verify_none",
             self->user_->noun(), self->uri_.shown);
-      self->tls_ = std::make_unique<TlsFilter>(**context, settings.server_name);
+      self->tls_ = std::make_unique<TlsFilter>((*context)->open(server_name_of(self->uri_)));
       self->shake_hands({});
     };
   });

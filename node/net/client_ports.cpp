@@ -165,10 +165,10 @@ Result<std::shared_ptr<const ClientProtocol>> ClientPorts::protocol_at(
 
 /// Opens all ports of the protocol, or none.
 Result<void> ClientPorts::listen_for(const ClientProtocol& protocol) {
-  std::shared_ptr<TlsContext> tls;
+  std::shared_ptr<net::TlsContext> tls;
   for (const auto& wanted : protocol.addresses) {
     if (wanted.tls && !tls) {
-      auto made = TlsContext::make(tls_of(protocol));
+      auto made = net::TlsContext::make(listener_tls_options(tls_of(protocol)));
       if (!made) return made.error();
       tls = *made;
     }
@@ -210,7 +210,7 @@ void ClientPorts::renew_certificates() {
   bool renewed = false;
   for (auto& listener : listeners_) {
     if (!listener->tls()) continue;
-    auto tls = TlsContext::make(tls_of(listener->protocol()));
+    auto tls = net::TlsContext::make(listener_tls_options(tls_of(listener->protocol())));
     // Only some of the files may have been replaced so far, so the next change is tried again.
     if (!tls)
       log_.warning(LogArea::general, "the certificate's files have changed and cannot be used: {}",

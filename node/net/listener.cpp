@@ -13,7 +13,7 @@ namespace asio = boost::asio;
 using tcp = asio::ip::tcp;
 
 Listener::Listener(SocketShared& shared, const config::SocketSettings& options,
-                   std::shared_ptr<TlsContext> tls, ClientProtocol protocol)
+                   std::shared_ptr<net::TlsContext> tls, ClientProtocol protocol)
     : shared_(shared), options_(options), tls_(std::move(tls)),
       protocol_(std::make_shared<ClientProtocol>(std::move(protocol))) {}
 
@@ -81,7 +81,7 @@ void Listener::accept() {
             socket.set_option(asio::socket_base::send_buffer_size(static_cast<int>(*options_.send_buffer)), ignored);
           if (options_.receive_buffer)
             socket.set_option(asio::socket_base::receive_buffer_size(static_cast<int>(*options_.receive_buffer)), ignored);
-          auto tls = tls_ ? std::make_unique<TlsFilter>(*tls_) : nullptr;
+          auto tls = tls_ ? std::make_unique<TlsFilter>(tls_->open()) : nullptr;
           std::make_shared<SocketSession>(shared_, std::move(socket), std::move(tls), protocol_)->start();
           return accept();
         }

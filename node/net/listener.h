@@ -15,7 +15,7 @@ class Listener {
  public:
   using Acceptor = boost::asio::basic_socket_acceptor<boost::asio::ip::tcp, Loop::Executor>;
 
-  Listener(SocketShared& shared, const config::SocketSettings& options, std::shared_ptr<TlsContext> tls,
+  Listener(SocketShared& shared, const config::SocketSettings& options, std::shared_ptr<net::TlsContext> tls,
            ClientProtocol protocol);
 
   /// Errors: io, saying who holds the port when that can be found out.
@@ -29,14 +29,14 @@ class Listener {
   std::string name() const;
   bool tls() const { return tls_ != nullptr; }
   /// For connections from now on. Requires: tls().
-  void renew(std::shared_ptr<TlsContext> tls) { tls_ = std::move(tls); }
+  void renew(std::shared_ptr<net::TlsContext> tls) { tls_ = std::move(tls); }
 
  private:
   void accept();
 
   SocketShared& shared_;
   config::SocketSettings options_;
-  std::shared_ptr<TlsContext> tls_;
+  std::shared_ptr<net::TlsContext> tls_;
   std::shared_ptr<const ClientProtocol> protocol_;
   std::shared_ptr<Acceptor> acceptor_;
   std::string interface_;

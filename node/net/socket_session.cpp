@@ -59,7 +59,7 @@ broker::PeerInfo SocketSession::peer_info() const {
   // be anywhere.
   info.loopback = info.loopback && is_loopback(info.peer_host) && (!proxy_ || proxy_->kind != ProxyHeader::Kind::unknown);
   if (tls_) {
-    const TlsFacts facts = tls_->facts();
+    const TlsFacts facts = connection_facts(*tls_);
     info.tls = true;
     info.tls_protocol = facts.protocol;
     info.tls_cipher = facts.cipher;

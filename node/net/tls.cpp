@@ -16,24 +16,6 @@ namespace warren::server {
 
 namespace {
 
-std::string last_error() {
-  std::array<char, 256> text{};
-  ERR_error_string_n(ERR_get_error(), text.data(), text.size());
-  ERR_clear_error();
-  return text.data();
-}
-
-Error refuse(const std::string& what) {
-  return make_error(Errc::invalid_argument, what + ": " + last_error());
-}
-
-int protocol_version(const std::string& name) {
-  if (name == "tlsv1.3") return TLS1_3_VERSION;
-  if (name == "tlsv1.2") return TLS1_2_VERSION;
-  if (name == "tlsv1.1") return TLS1_1_VERSION;
-  return TLS1_VERSION;
-}
-
 std::string name_text(const X509_NAME* name, unsigned long flags) {
   BIO* out = BIO_new(BIO_s_mem());
   X509_NAME_print_ex(out, name, 0, flags);
@@ -56,195 +38,31 @@ std::string time_text(const ASN1_TIME* time) {
 
 }  // namespace
 
-Result<std::shared_ptr<TlsContext>> TlsContext::make(const config::TlsSettings& settings) {
-  SSL_CTX* raw = SSL_CTX_new(TLS_server_method());
-  std::shared_ptr<TlsContext> context(new TlsContext(raw));
-  SSL_CTX_set_mode(raw, SSL_MODE_RELEASE_BUFFERS);
-  if (settings.honor_cipher_order) SSL_CTX_set_options(raw, SSL_OP_CIPHER_SERVER_PREFERENCE);
-  if (!settings.key_password.empty())
-    SSL_CTX_set_default_passwd_cb_userdata(raw, const_cast<char*>(settings.key_password.c_str()));
-  if (SSL_CTX_use_certificate_chain_file(raw, settings.cert_file.c_str()) != 1)
-    return refuse("ssl_options.certfile '" + settings.cert_file + "' cannot be used");
-  if (SSL_CTX_use_PrivateKey_file(raw, settings.key_file.c_str(), SSL_FILETYPE_PEM) != 1)
-    return refuse("ssl_options.keyfile '" + settings.key_file + "' cannot be used");
-  if (!settings.ca_file.empty() &&
-      SSL_CTX_load_verify_locations(raw, settings.ca_file.c_str(), nullptr) != 1)
-    return refuse("ssl_options.cacertfile '" + settings.ca_file + "' cannot be used");
-  if (!settings.ca_file.empty())
-    SSL_CTX_set_client_CA_list(raw, SSL_load_client_CA_file(settings.ca_file.c_str()));
-  if (auto limited = context->limit_to(settings.versions, settings.ciphers); !limited) return limited.error();
-  int verify = SSL_VERIFY_NONE;
-  if (settings.verify_peer) verify = SSL_VERIFY_PEER;
-  if (settings.verify_peer && settings.fail_if_no_peer_cert) verify |= SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
-  SSL_CTX_set_verify(raw, verify, nullptr);
-  SSL_CTX_set_verify_depth(raw, settings.depth + 1);
-  static constexpr unsigned char kSessionContext[] = "warren";
-  SSL_CTX_set_session_id_context(raw, kSessionContext, sizeof kSessionContext - 1);
-  return context;
+net::TlsOptions listener_tls_options(const config::TlsSettings& settings) {
+  return {.role = net::TlsRole::server,
+          .setting_prefix = "ssl_options.",
+          .ca_file = settings.ca_file,
+          .cert_file = settings.cert_file,
+          .key_file = settings.key_file,
+          .key_password = settings.key_password,
+          .verify_peer = settings.verify_peer,
+          .requires_certificate = settings.fail_if_no_peer_cert,
+          .depth = settings.depth + 1,
+          .versions = settings.versions,
+          .ciphers = settings.ciphers,
+          .honor_cipher_order = settings.honor_cipher_order,
+          .many_connections = true};
 }
 
-Result<void> TlsContext::limit_to(const std::vector<std::string>& versions, const std::vector<std::string>& cipher_names) {
-  SSL_CTX* raw = context_;
-  int lowest = TLS1_2_VERSION, highest = TLS1_3_VERSION;
-  for (std::size_t i = 0; i < versions.size(); ++i) {
-    const int version = protocol_version(versions[i]);
-    if (version == TLS1_VERSION && versions[i] != "tlsv1")
-      return make_error(Errc::invalid_argument, "a version of TLS is tlsv1.3, tlsv1.2, tlsv1.1 or tlsv1");
-    lowest = i == 0 ? version : std::min(lowest, version);
-    highest = i == 0 ? version : std::max(highest, version);
-  }
-  SSL_CTX_set_min_proto_version(raw, lowest);
-  SSL_CTX_set_max_proto_version(raw, highest);
-  // OpenSSL keeps the suites of TLS 1.3 apart from those before; who names only one kind wants only that.
-  std::string suites, ciphers;
-  for (const auto& cipher : cipher_names) {
-    std::string& list = cipher.starts_with("TLS_") ? suites : ciphers;
-    list += (list.empty() ? "" : ":") + cipher;
-  }
-  if (!cipher_names.empty()) {
-    if (!suites.empty() && SSL_CTX_set_ciphersuites(raw, suites.c_str()) != 1)
-      return refuse("ssl_options.ciphers '" + suites + "' cannot be used");
-    if (!ciphers.empty() && SSL_CTX_set_cipher_list(raw, ciphers.c_str()) != 1)
-      return refuse("ssl_options.ciphers '" + ciphers + "' cannot be used");
-    if (ciphers.empty()) SSL_CTX_set_min_proto_version(raw, std::max(lowest, TLS1_3_VERSION));
-    if (suites.empty()) SSL_CTX_set_max_proto_version(raw, std::min(highest, TLS1_2_VERSION));
-  }
-  return {};
-}
-
-TlsContext::~TlsContext() { SSL_CTX_free(context_); }
-
-namespace {
-
-constexpr std::size_t kRecordMax = 16 << 10;  // plain bytes of one TLS record
-
-/// A BIO on a TlsPipe. OpenSSL's memory BIOs would copy every byte once more each way.
-const BIO_METHOD* pipe_method() {
-  static const BIO_METHOD* const method = [] {
-    BIO_METHOD* made = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "pipe");
-    BIO_meth_set_read(made, [](BIO* bio, char* into, int size) {
-      std::string_view& incoming = static_cast<TlsPipe*>(BIO_get_data(bio))->incoming;
-      BIO_clear_retry_flags(bio);
-      if (incoming.empty()) {
-        BIO_set_retry_read(bio);
-        return -1;
-      }
-      const std::size_t n = incoming.copy(into, static_cast<std::size_t>(size));
-      incoming.remove_prefix(n);
-      return static_cast<int>(n);
-    });
-    BIO_meth_set_write(made, [](BIO* bio, const char* bytes, int size) {
-      static_cast<TlsPipe*>(BIO_get_data(bio))->outgoing.append(bytes, static_cast<std::size_t>(size));
-      return size;
-    });
-    BIO_meth_set_ctrl(made, [](BIO*, int command, long, void*) { return command == BIO_CTRL_FLUSH ? 1L : 0L; });
-    return made;
-  }();
-  return method;
-}
-
-}  // namespace
-
-void TlsFilter::attach() {
-  BIO* bio = BIO_new(pipe_method());
-  BIO_set_data(bio, &pipe_);
-  BIO_set_init(bio, 1);
-  SSL_set_bio(ssl_, bio, bio);
-}
-
-TlsFilter::TlsFilter(const TlsContext& context) : ssl_(SSL_new(context.get())) {
-  attach();
-  SSL_set_accept_state(ssl_);
-}
-
-TlsFilter::~TlsFilter() { SSL_free(ssl_); }
-
-Result<void> TlsFilter::decrypt(std::string_view ciphertext, std::string& plain) {
-  if (!established_) {
-    ERR_clear_error();  // SSL_get_error looks at the thread's queue, whoever left something in it
-    pipe_.incoming = ciphertext;
-    const int result = SSL_do_handshake(ssl_);
-    ciphertext = std::exchange(pipe_.incoming, {});
-    if (result != 1) {
-      const int why = SSL_get_error(ssl_, result);
-      if (why == SSL_ERROR_WANT_READ || why == SSL_ERROR_WANT_WRITE) return {};
-      return refuse("TLS handshake failed");
-    }
-    established_ = true;
-  }
-  std::array<char, kRecordMax> chunk;
-  for (;;) {
-    const auto n = read(ciphertext, chunk);
-    if (!n) return n.error();
-    if (*n == 0) return {};
-    plain.append(chunk.data(), *n);
-  }
-}
-
-Result<std::size_t> TlsFilter::read(std::string_view& ciphertext, std::span<char> into) {
-  pipe_.incoming = ciphertext;
-  std::size_t got = 0;
-  // A call of SSL_read that finds nothing costs almost as much as decrypting a small record.
-  const auto has_input = [this] { return !pipe_.incoming.empty() || SSL_has_pending(ssl_) != 0; };
-  if (has_input() && ERR_peek_error() != 0) ERR_clear_error();
-  while (got < into.size() && !failure_ && has_input()) {
-    const int n = SSL_read(ssl_, into.data() + got, static_cast<int>(std::min(into.size() - got, kRecordMax)));
-    if (n > 0) {
-      got += static_cast<std::size_t>(n);
-      continue;
-    }
-    const int why = SSL_get_error(ssl_, n);
-    if (why == SSL_ERROR_ZERO_RETURN)
-      failure_ = make_error(Errc::cancelled, "the peer closed TLS");
-    else if (why != SSL_ERROR_WANT_READ && why != SSL_ERROR_WANT_WRITE)
-      failure_ = refuse("TLS record refused");
-    else if (pipe_.incoming.empty())
-      break;
-  }
-  ciphertext = std::exchange(pipe_.incoming, {});
-  if (got == 0 && failure_) return *failure_;
-  return got;
-}
-
-void TlsFilter::encrypt(OutputBuffer& output, std::size_t most) {
-  std::array<char, kRecordMax> record;
-  std::array<std::string_view, 32> pieces;
-  while (!output.empty() && most > 0) {
-    const std::size_t count = output.gather(pieces);
-    std::string_view next = pieces[0];
-    if (next.size() >= kRecordMax) {  // whole records straight from where they lie
-      next = next.substr(0, std::max(kRecordMax, std::min(next.size(), most) / kRecordMax * kRecordMax));
-    } else if (count > 1) {
-      std::size_t size = 0;
-      for (std::size_t i = 0; i < count && size < kRecordMax; ++i)
-        size += pieces[i].copy(record.data() + size, kRecordMax - size);
-      next = {record.data(), size};
-    }
-    encrypt(next);
-    output.consume(next.size());
-    most -= std::min(most, next.size());
-  }
-}
-
-void TlsFilter::encrypt(std::string_view plain) {
-  while (!plain.empty()) {
-    const int n = SSL_write(ssl_, plain.data(), static_cast<int>(std::min<std::size_t>(plain.size(), 1 << 20)));
-    if (n <= 0) {
-      ERR_clear_error();
-      break;
-    }
-    plain.remove_prefix(static_cast<std::size_t>(n));
-  }
-}
-
-TlsFacts TlsFilter::facts() const {
-  X509* cert = SSL_get_peer_certificate(ssl_);
+TlsFacts connection_facts(const TlsFilter& tls) {
+  const SSL* ssl = tls.session();
+  X509* cert = SSL_get_peer_certificate(ssl);
   TlsFacts facts = certificate_facts(cert);
   X509_free(cert);
-  facts.verified = cert != nullptr && SSL_get_verify_result(ssl_) == X509_V_OK &&
-                   (SSL_get_verify_mode(ssl_) & SSL_VERIFY_PEER) != 0;
-  facts.protocol = SSL_get_version(ssl_);
-  const SSL_CIPHER* cipher = SSL_get_current_cipher(ssl_);
+  facts.verified = cert != nullptr && SSL_get_verify_result(ssl) == X509_V_OK &&
+                   (SSL_get_verify_mode(ssl) & SSL_VERIFY_PEER) != 0;
+  facts.protocol = SSL_get_version(ssl);
+  const SSL_CIPHER* cipher = SSL_get_current_cipher(ssl);
   if (cipher != nullptr) facts.cipher = SSL_CIPHER_get_name(cipher);
   return facts;
 }
@@ -328,7 +146,7 @@ std::vector<std::string> known_tls_versions() {
   std::vector<std::string> out;
   for (const char* name : {"tlsv1.3", "tlsv1.2", "tlsv1.1", "tlsv1"}) {
     SSL_CTX* context = SSL_CTX_new(TLS_server_method());
-    const int version = protocol_version(name);
+    const int version = net::tls_version_number(name);
     if (SSL_CTX_set_min_proto_version(context, version) == 1 && SSL_CTX_set_max_proto_version(context, version) == 1)
       out.emplace_back(name);
     SSL_CTX_free(context);

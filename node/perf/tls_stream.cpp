@@ -1,6 +1,5 @@
 #include "node/perf/tls_stream.h"
 
-#include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
 
@@ -15,46 +14,28 @@ namespace {
 
 constexpr std::size_t kTlsRecordBytes = 16 << 10;
 
-Error tls_error(const std::string& what) {
-  const char* reason = ERR_reason_error_string(ERR_get_error());
-  return make_error(Errc::unavailable, reason == nullptr ? what : what + ": " + reason);
-}
-
 int as_tls_size(std::size_t size) { return static_cast<int>(std::min<std::size_t>(size, INT_MAX)); }
 
 }  // namespace
 
-void TlsStream::Free::operator()(ssl_st* ssl) const { SSL_free(ssl); }
-
 Result<TlsStream> TlsStream::start(int socket, const std::string& host,
                                    const std::string& ca_file) {
   std::signal(SIGPIPE, SIG_IGN);  // OpenSSL writes without MSG_NOSIGNAL.
-  const std::unique_ptr<SSL_CTX, decltype(&SSL_CTX_free)> context(SSL_CTX_new(TLS_client_method()),
-                                                                  &SSL_CTX_free);
-  if (!context) return tls_error("cannot set up TLS");
-  if (ca_file.empty()) {
-    SSL_CTX_set_default_verify_paths(context.get());
-  } else if (SSL_CTX_load_verify_file(context.get(), ca_file.c_str()) != 1) {
-    return tls_error("cannot read a CA certificate from " + ca_file);
-  }
-  SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER, nullptr);
-  SSL_CTX_set_mode(context.get(),
-                   SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
-
+  const auto context = net::TlsContext::make({.ca_file = ca_file, .verify_peer = true});
+  if (!context)
+    return make_error(Errc::unavailable,
+                      "cannot read a CA certificate from " + ca_file + ": " + context.error().text);
   TlsStream stream;
-  stream.ssl_.reset(SSL_new(context.get()));
+  stream.ssl_ = (*context)->open(host);
   SSL* ssl = stream.ssl_.get();
-  if (ssl == nullptr || SSL_set_fd(ssl, socket) != 1) return tls_error("cannot set up TLS");
-  const bool is_address = X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), host.c_str()) == 1;
-  if (!is_address &&
-      (SSL_set1_host(ssl, host.c_str()) != 1 || SSL_set_tlsext_host_name(ssl, host.c_str()) != 1))
-    return tls_error("cannot use " + host + " as a TLS server name");
-  ERR_clear_error();
+  SSL_set_mode(ssl, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
+  SSL_set_fd(ssl, socket);
   if (SSL_connect(ssl) == 1) return stream;
   if (const long verdict = SSL_get_verify_result(ssl); verdict != X509_V_OK)
     return make_error(Errc::unavailable, "the certificate of " + host + " was refused: " +
                                              X509_verify_cert_error_string(verdict));
-  return tls_error("the TLS handshake with " + host + " failed");
+  return make_error(Errc::unavailable,
+                    "the TLS handshake with " + host + " failed: " + net::tls_failure_reason());
 }
 
 ssize_t TlsStream::send(const char* bytes, std::size_t size) {

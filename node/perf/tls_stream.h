@@ -4,12 +4,10 @@
 #include <sys/types.h>
 
 #include <cstddef>
-#include <memory>
 #include <string>
 
+#include "base/net/tls_context.h"
 #include "base/result.h"
-
-struct ssl_st;
 
 namespace warren::perf {
 
@@ -25,12 +23,9 @@ class TlsStream {
   ssize_t receive(char* bytes, std::size_t room, bool blocking);
 
  private:
-  struct Free {
-    void operator()(ssl_st* ssl) const;
-  };
   ssize_t failure(int result);
 
-  std::unique_ptr<ssl_st, Free> ssl_;
+  net::TlsSession ssl_;
 };
 
 }  // namespace warren::perf

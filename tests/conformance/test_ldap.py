@@ -128,7 +128,7 @@ def test_AUT_5_a_server_that_hangs_refuses_the_login(env):
     env.undo(BrokenServer("127.0.0.1", port).close)
     _start(env, port, "auth_ldap.timeout = 200\n")
     _refused(env, "alice")
-    _logged(env, "no answer within the time limit")
+    _logged(env, "no answer in time")
 
 
 @case(**OURS)

@@ -50,16 +50,28 @@ ssize_t send_from(int fd, const Rope& message, std::size_t offset) {
 
 /// Starts a handshake, and calls `done` on the event loop if `owner` still exists by then.
 template <class Done>
-std::unique_ptr<DirectTlsHandshake> start_handshake(Tcp::socket& socket, DirectTls::Side side,
+std::unique_ptr<DirectTlsHandshake> start_handshake(Tcp::socket& socket, net::TlsRole role,
                                                     std::string secret,
                                                     const std::weak_ptr<void>& owner, Done done) {
   return std::make_unique<DirectTlsHandshake>(
-      socket.native_handle(), side, std::move(secret),
+      socket.native_handle(), role, std::move(secret),
       [loop = socket.get_executor(), owner, done](DirectTlsHandshake::Outcome tls) {
         boost::asio::post(loop, [owner, done, tls = std::move(tls)] {
           if (const auto alive = owner.lock()) done(tls);
         });
       });
+}
+
+/// Gives the text that `ciphertext` completes to `take`, a record's size at a time.
+template <class Take>
+Result<> decrypt_records(net::TlsFilter& tls, std::string_view ciphertext, const Take& take) {
+  std::array<char, net::TlsFilter::kRecordMax> text;
+  for (;;) {
+    const auto size = tls.read(ciphertext, text);
+    if (!size) return size.error();
+    if (*size == 0) return {};
+    if (auto taken = take(std::string_view(text.data(), *size)); !taken) return taken;
+  }
 }
 
 void log_tls_failure(PeerNetCore& core, const std::string& why) {
@@ -135,7 +147,7 @@ void DirectOut::start_tls() {
     log_tls_failure(*self->core_, "TLS: the handshake did not end in time");
     self->finish(false);
   });
-  handshake_ = start_handshake(socket_, DirectTls::Side::opener, std::move(tls_secret_),
+  handshake_ = start_handshake(socket_, net::TlsRole::client, std::move(tls_secret_),
                                weak_from_this(), [this](const DirectTlsHandshake::Outcome& tls) {
                                  if (!done_) return;
                                  if (tls)
@@ -181,8 +193,8 @@ void DirectOut::write() {
       sent_ = 0;
       message_.clear();
       if (!stream_->next_write(message_)) return;
-      if (const Result<> sealed = tls_ ? tls_->encrypt(message_) : Result<>(); !sealed)
-        return stream_->direct_broke(sealed.error().text);
+      if (tls_ && !tls_->encrypt(message_))
+        return stream_->direct_broke("TLS: a record cannot be encrypted");
     }
     if (written >= kTurnBytes) return write_soon();
     const ssize_t n = send_from(socket_.native_handle(), message_, sent_);
@@ -242,7 +254,7 @@ void DirectIn::start_tls(const std::shared_ptr<InStream>& stream) {
   });
   const std::weak_ptr<InStream> wanted = stream;
   handshake_ =
-      start_handshake(socket_, DirectTls::Side::acceptor, std::move(tls_secret_), weak_from_this(),
+      start_handshake(socket_, net::TlsRole::server, std::move(tls_secret_), weak_from_this(),
                       [this, wanted](const DirectTlsHandshake::Outcome& tls) {
                         if (!handshake_) return;
                         if (!tls) log_tls_failure(*core_, tls.error().text);
@@ -284,7 +296,7 @@ void DirectIn::read() {
   std::vector<LaneFrame> frames;
   const std::string_view bytes(buffer.data(), static_cast<std::size_t>(n));
   const auto decode = [&](std::string_view text) { return reader_.feed(text, frames); };
-  const Result<> decoded = tls_ ? tls_->decrypt(bytes, decode) : decode(bytes);
+  const Result<> decoded = tls_ ? decrypt_records(*tls_, bytes, decode) : decode(bytes);
   if (!decoded) return stream_->direct_broke(decoded.error().text);
   if (stream_->take_frames(std::move(frames))) read_on();
 }

@@ -52,7 +52,7 @@ class DirectOut final : public std::enable_shared_from_this<DirectOut> {
   std::string greeting_;  ///< later holds the peer's answer
   std::string answer_;    ///< the proof that the other side must give
   std::string tls_secret_;
-  std::shared_ptr<DirectTls> tls_;  ///< null without TLS
+  std::shared_ptr<net::TlsFilter> tls_;  ///< null without TLS
   Rope message_;
   std::size_t sent_{0};  ///< of message_
   /// The time since which `message_` has been waiting for the socket.
@@ -87,7 +87,7 @@ class DirectIn final : public std::enable_shared_from_this<DirectIn> {
   boost::asio::steady_timer timer_;  ///< limits the handshake, and keeps this object alive for it
   std::string answer_;
   std::string tls_secret_;
-  std::shared_ptr<DirectTls> tls_;  ///< null without TLS
+  std::shared_ptr<net::TlsFilter> tls_;  ///< null without TLS
   LaneReader reader_;
   bool waiting_{false};  ///< read() will be called
   bool heard_{false};    ///< data has arrived, so closing it also ends the stream

@@ -8,58 +8,23 @@
 #include <functional>
 #include <memory>
 #include <string>
-#include <string_view>
 #include <thread>
 
+#include "base/net/tls_filter.h"
 #include "base/result.h"
-#include "base/rope.h"
-
-struct ssl_st;
 
 namespace warren::transport {
 
-/// The TLS state of one connection, which works on memory buffers. Owner: one thread at a time.
-class DirectTls {
- public:
-  enum class Side : bool { opener, acceptor };
-  struct Buffers {
-    std::string_view incoming;  ///< ciphertext that OpenSSL has not read yet
-    std::string outgoing;       ///< ciphertext that has not been sent yet
-  };
-
-  DirectTls() = default;
-  ~DirectTls();
-  DirectTls(const DirectTls&) = delete;
-  DirectTls& operator=(const DirectTls&) = delete;
-
-  /// Makes the handshake on `fd`, and blocks until it has ended or the socket is shut down.
-  /// `secret` derives from the session's key and is never sent.
-  Result<> establish(int fd, Side side, std::string_view secret);
-  /// Replaces `message` with its ciphertext.
-  Result<> encrypt(Rope& message);
-  /// Gives the text of each record that `ciphertext` completes to `take`.
-  Result<> decrypt(std::string_view ciphertext,
-                   const std::function<Result<>(std::string_view)>& take);
-
- private:
-  Result<> configure(Side side);
-  Result<> drive(int fd, const std::function<int()>& step);
-  Result<> exchange_proofs(int fd, Side side, std::string_view secret);
-
-  ssl_st* ssl_{nullptr};
-  Buffers buffers_;
-  std::string received_;  // during the handshake, the bytes behind `buffers_.incoming`
-};
-
-/// Runs DirectTls::establish on a thread of its own, because a handshake takes several
+/// Makes the handshake on a thread of its own, because a handshake takes several
 /// milliseconds of CPU time. Destroying the object abandons the handshake and its connection.
 class DirectTlsHandshake {
  public:
   static constexpr std::chrono::milliseconds kDeadline{4'000};  ///< enforced by the owner
-  using Outcome = Result<std::shared_ptr<DirectTls>>;
+  using Outcome = Result<std::shared_ptr<net::TlsFilter>>;
 
-  /// `done` is called once, on the handshake's thread.
-  DirectTlsHandshake(int fd, DirectTls::Side side, std::string secret,
+  /// The node that opens the stream is the client. `secret` derives from the session's key and is
+  /// never sent. `done` is called once, on the handshake's thread.
+  DirectTlsHandshake(int fd, net::TlsRole role, std::string secret,
                      std::function<void(Outcome)> done);
   ~DirectTlsHandshake();
   DirectTlsHandshake(const DirectTlsHandshake&) = delete;

@@ -37,7 +37,7 @@ struct Service {
   std::function<void(Request, std::function<void(Response)>)> handle;
   /// Reports, now or later, whether the credentials allow a large body.
   std::function<void(const Request&, const std::function<void(bool)>&)> trusts;
-  std::shared_ptr<server::TlsContext> tls;  ///< null: in the clear
+  std::shared_ptr<net::TlsContext> tls;  ///< null: in the clear
   bool takes_websockets{false};
   std::size_t bodies{0};       ///< bytes of large bodies, announced or arriving
   bool bodies_refused{false};  ///< a refusal was logged since `bodies` was last 0

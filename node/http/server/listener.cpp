@@ -25,7 +25,7 @@ Listener::Listener(Service service)
 Result<void> Listener::open(const Place& place) {
   place_ = place;
   if (place.tls != nullptr) {
-    auto tls = server::TlsContext::make(*place.tls);
+    auto tls = net::TlsContext::make(server::listener_tls_options(*place.tls));
     if (!tls) return make_error(tls.error().code, "HTTP over TLS: " + tls.error().text);
     service_->tls = std::move(*tls);
     service_->handshakes = std::make_unique<server::Handshakes>(service_->node.loop());
@@ -99,7 +99,7 @@ void Listener::watch_certificate() {
     std::string now = self->certificate_times();
     if (now == self->certificate_) return;
     self->certificate_ = std::move(now);
-    auto tls = server::TlsContext::make(*self->place_.tls);
+    auto tls = net::TlsContext::make(server::listener_tls_options(*self->place_.tls));
     if (tls)
       self->service_->tls = std::move(*tls);
     else  // the files may be partly replaced; the next change is tried again

@@ -8,6 +8,8 @@
 #include <mutex>
 #include <utility>
 
+#include "base/net/blocking_socket.h"
+
 namespace warren::logins::ldap {
 
 struct ServerConnection::Transport {
@@ -21,7 +23,7 @@ struct ServerConnection::Transport {
     return -1;
   }
 
-  ServerSocket socket;
+  net::BlockingSocket socket;
   std::size_t received{0};  ///< bytes of the current answer
   std::optional<Error> fault;
 };
@@ -54,7 +56,8 @@ ber_slen_t read_layer(Sockbuf_IO_Desc* layer, void* buffer, ber_len_t size) {
 
 ber_slen_t write_layer(Sockbuf_IO_Desc* layer, void* bytes, ber_len_t size) {
   auto& transport = transport_of(layer);
-  return transport.report(transport.socket.write({static_cast<const char*>(bytes), size}));
+  const auto sent = transport.socket.write({static_cast<const char*>(bytes), size});
+  return sent ? static_cast<ber_slen_t>(size) : transport.report(sent.error());
 }
 
 Sockbuf_IO socket_layer{set_up_layer, nullptr, control_layer, read_layer, write_layer, nullptr};
@@ -109,6 +112,20 @@ bool has_nul(const std::string& name) { return name.find('\0') != std::string::n
 
 }  // namespace
 
+Result<TlsContext> make_tls_context(const config::ClientTls& tls) {
+  return net::TlsContext::make({.setting_prefix = "auth_ldap.ssl_options.",
+                                .ca_file = tls.ca_file,
+                                .cert_file = tls.cert_file,
+                                .key_file = tls.key_file,
+                                .key_password = tls.key_password,
+                                .verify_peer = tls.verify_peer,
+                                .depth = tls.depth,
+                                .versions = {std::string(tls.allow_tls12 ? "tlsv1.2" : "tlsv1.3"),
+                                             std::string(tls.allow_tls13 ? "tlsv1.3" : "tlsv1.2")},
+                                .ciphers = tls.ciphers,
+                                .only_named_ciphers = false});
+}
+
 ServerConnection::ServerConnection(const config::LdapSettings& settings, int cancel_fd)
     : settings_(settings), transport_(std::make_unique<Transport>(cancel_fd)) {}
 
@@ -135,7 +152,7 @@ Error ServerConnection::failure(std::string_view operation, int code) const {
 Result<void> ServerConnection::open(const std::string& host, const TlsContext& tls,
                                     std::optional<std::int64_t> limit_ms) {
   using Encryption = config::LdapSettings::Encryption;
-  ServerSocket& socket = transport_->socket;
+  net::BlockingSocket& socket = transport_->socket;
   if (auto connected = socket.connect(host, settings_.port, limit_ms); !connected) return connected;
   {
     static std::mutex initialization;  // The library sets up its global state in the first call.
@@ -151,8 +168,8 @@ Result<void> ServerConnection::open(const std::string& host, const TlsContext& t
                                                nullptr, nullptr, nullptr);
     if (code != LDAP_SUCCESS) return failure("StartTLS", code);
   }
-  return socket.start_tls(tls,
-                          settings_.tls.server_name.empty() ? host : settings_.tls.server_name);
+  return socket.start_tls(
+      tls->open(settings_.tls.server_name.empty() ? host : settings_.tls.server_name));
 }
 
 Result<void> ServerConnection::bind(const Account& account) {

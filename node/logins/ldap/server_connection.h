@@ -7,12 +7,18 @@
 #include <string>
 #include <vector>
 
+#include "base/net/tls_context.h"
+#include "node/config/client_tls.h"
 #include "node/logins/ldap/directory.h"
-#include "node/logins/ldap/server_socket.h"
 
 struct ldap;
 
 namespace warren::logins::ldap {
+
+using TlsContext = std::shared_ptr<net::TlsContext>;
+
+/// Reads the certificates and the key. Errors: invalid_argument; the text names the setting.
+Result<TlsContext> make_tls_context(const config::ClientTls& tls);
 
 /// The most that a server may send in answer to one operation.
 inline constexpr std::size_t kAnswerBytesMax = std::size_t{2} << 20;

@@ -25,33 +25,17 @@ constexpr std::size_t kLinkRecordBytes = 16 << 10;
 constexpr int kLinkRecordsPerTurn = 16;  // about 0.2 ms of encryption
 constexpr std::chrono::milliseconds kLinkHeartbeat{500};
 
-unsigned copy_link_key(SSL* ssl, unsigned char* into, unsigned room) {
-  const std::string& key = static_cast<const LinkSocket*>(SSL_get_app_data(ssl))->key();
-  if (key.size() > room) return 0;
-  std::ranges::copy(key, into);
-  return static_cast<unsigned>(key.size());
-}
-
-/// No certificate is trusted or offered, so a handshake without the key fails.
-SSL_CTX* make_link_context() {
-  SSL_CTX* context = SSL_CTX_new(TLS_method());
-  if (context == nullptr) return nullptr;
-  SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION);
-  SSL_CTX_set_ciphersuites(context, "TLS_AES_128_GCM_SHA256:TLS_CHACHA20_POLY1305_SHA256");
-  SSL_CTX_set_num_tickets(context, 0);
-  SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
-  SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
-  SSL_CTX_set_psk_server_callback(
-      context, [](SSL* ssl, const char* identity, unsigned char* key, unsigned room) {
-        return identity != nullptr && identity == kLinkIdentity ? copy_link_key(ssl, key, room) : 0;
-      });
-  SSL_CTX_set_psk_client_callback(context, [](SSL* ssl, const char*, char* identity, unsigned most,
-                                              unsigned char* key, unsigned room) {
-    if (most <= kLinkIdentity.size()) return 0U;
-    *std::ranges::copy(kLinkIdentity, identity).out = '\0';
-    return copy_link_key(ssl, key, room);
-  });
-  return context;
+/// No certificate is trusted or offered, so a handshake without the key fails. Returns null after a
+/// failure.
+std::shared_ptr<net::TlsContext> make_link_context(net::TlsRole role) {
+  const auto context =
+      net::TlsContext::make({.role = role,
+                             .verify_peer = role == net::TlsRole::client,
+                             .versions = {"tlsv1.3"},
+                             .ciphers = {std::string("TLS_AES_128_GCM_SHA256"),
+                                         std::string("TLS_CHACHA20_POLY1305_SHA256")},
+                             .preshared = true});
+  return context ? *context : nullptr;
 }
 
 /// Lets a resolver thread that outlives its connection find that the loop may be gone.
@@ -64,13 +48,11 @@ struct LinkLookup {
 
 LinkSocket::LinkSocket(Loop& loop, std::string key, standby::Channel::Events events)
     : loop_(loop),
-      key_(std::move(key)),
+      key_{std::string(kLinkIdentity), std::move(key)},
       events_(std::move(events)),
       socket_(loop.io()),
       timer_(loop.io()),
       heard_at_(loop.steady_ms()) {}
-
-LinkSocket::~LinkSocket() { SSL_free(ssl_); }
 
 // ---- opening and closing ------------------------------------------------------------------------
 
@@ -125,16 +107,15 @@ void LinkSocket::accept(tcp::socket socket) {
 }
 
 void LinkSocket::begin_tls() {
-  static SSL_CTX* const context = make_link_context();
+  static const auto client = make_link_context(net::TlsRole::client);
+  static const auto server = make_link_context(net::TlsRole::server);
   boost::system::error_code failure;
   socket_.set_option(tcp::no_delay(true), failure);
   socket_.non_blocking(true, failure);
-  ssl_ = context == nullptr || failure ? nullptr : SSL_new(context);
-  if (ssl_ == nullptr) return;  // the connection ends as a time-out
-  SSL_set_app_data(ssl_, this);
-  if (dials_) SSL_set_verify(ssl_, SSL_VERIFY_PEER, nullptr);
-  SSL_set_fd(ssl_, socket_.native_handle());
-  dials_ ? SSL_set_connect_state(ssl_) : SSL_set_accept_state(ssl_);
+  if (!client || !server) return;  // the connection ends as a time-out
+  ssl_ = (dials_ ? client : server)->open(key_);
+  SSL_set_mode(ssl_.get(), SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
+  SSL_set_fd(ssl_.get(), socket_.native_handle());
   work_soon();
 }
 
@@ -192,8 +173,8 @@ void LinkSocket::work() {
   if (closed_ || ssl_ == nullptr) return;
   if (!established_) {
     ERR_clear_error();
-    if (const int result = SSL_do_handshake(ssl_); result != 1) return wait_or_fail(result);
-    if (SSL_session_reused(ssl_) != 1)
+    if (const int result = SSL_do_handshake(ssl_.get()); result != 1) return wait_or_fail(result);
+    if (SSL_session_reused(ssl_.get()) != 1)
       return fail(make_error(Errc::unauthenticated, "the other side has not used the credential"));
     established_ = true;
     heard_at_ = loop_.steady_ms();
@@ -210,7 +191,7 @@ bool LinkSocket::write_some() {
   if (closed_ || output_.empty()) return false;
   const std::string_view piece = std::string_view(output_.front()).substr(sent_, kLinkRecordBytes);
   ERR_clear_error();
-  const int result = SSL_write(ssl_, piece.data(), static_cast<int>(piece.size()));
+  const int result = SSL_write(ssl_.get(), piece.data(), static_cast<int>(piece.size()));
   if (result <= 0) return wait_or_fail(result), false;
   sent_ += static_cast<std::size_t>(result);
   if (sent_ == output_.front().size()) {
@@ -224,7 +205,7 @@ bool LinkSocket::read_some() {
   if (closed_) return false;
   std::array<char, kLinkRecordBytes> plain;
   ERR_clear_error();
-  const int result = SSL_read(ssl_, plain.data(), static_cast<int>(plain.size()));
+  const int result = SSL_read(ssl_.get(), plain.data(), static_cast<int>(plain.size()));
   if (result <= 0) return wait_or_fail(result), false;
   heard_at_ = loop_.steady_ms();
   take({plain.data(), static_cast<std::size_t>(result)});
@@ -249,7 +230,7 @@ void LinkSocket::take(std::string_view plain) {
 }
 
 void LinkSocket::wait_or_fail(int result) {
-  const int reason = SSL_get_error(ssl_, result);
+  const int reason = SSL_get_error(ssl_.get(), result);
   if (reason != SSL_ERROR_WANT_READ && reason != SSL_ERROR_WANT_WRITE) return fail(tls_failure());
   const bool to_read = reason == SSL_ERROR_WANT_READ;
   if (std::exchange(to_read ? awaits_read_ : awaits_write_, true)) return;

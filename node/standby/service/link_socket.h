@@ -12,11 +12,10 @@
 #include <string_view>
 #include <vector>
 
+#include "base/net/tls_context.h"
 #include "cluster/transport/sockets/resolver.h"
 #include "node/net/loop.h"
 #include "node/standby/link/site_env.h"
-
-struct ssl_st;
 
 namespace warren::server {
 
@@ -29,7 +28,6 @@ class LinkSocket : public std::enable_shared_from_this<LinkSocket> {
   static constexpr std::size_t kFrameBytesMax = std::size_t{1} << 30;
 
   LinkSocket(Loop& loop, std::string key, standby::Channel::Events events);
-  ~LinkSocket();
   LinkSocket(const LinkSocket&) = delete;
   LinkSocket& operator=(const LinkSocket&) = delete;
 
@@ -39,7 +37,7 @@ class LinkSocket : public std::enable_shared_from_this<LinkSocket> {
   void close();
   /// The other side has proved the key.
   bool established() const { return established_; }
-  const std::string& key() const { return key_; }
+  const std::string& key() const { return key_.secret; }
 
  private:
   void connect(const std::vector<std::string>& hosts, std::uint16_t port);
@@ -55,12 +53,12 @@ class LinkSocket : public std::enable_shared_from_this<LinkSocket> {
   void fail(const Error& why);
 
   Loop& loop_;
-  const std::string key_;
+  const net::PresharedKey key_;
   standby::Channel::Events events_;
   boost::asio::ip::tcp::socket socket_;
   boost::asio::steady_timer timer_;
   std::function<void()> end_lookup_;
-  ssl_st* ssl_{nullptr};
+  net::TlsSession ssl_;
   bool dials_{false}, established_{false}, closed_{false};
   bool posted_{false}, awaits_read_{false}, awaits_write_{false};
   Millis heard_at_{0};

@@ -69,7 +69,7 @@ class SocketTest : public testing::TestWithParam<bool> {
     ASSERT_TRUE(node.start());
     if (GetParam()) {
       certificate = make_certificate();
-      auto made = TlsContext::make(certificate);
+      auto made = net::TlsContext::make(listener_tls_options(certificate));
       ASSERT_TRUE(made) << made.error().text;
       tls = *made;
     }
@@ -217,7 +217,7 @@ class SocketTest : public testing::TestWithParam<bool> {
     return std::make_unique<broker::Session>(node.broker(), driver, std::move(peer), amqp::ConnectionLimits{});
   }};
   config::TlsSettings certificate;
-  std::shared_ptr<TlsContext> tls;
+  std::shared_ptr<net::TlsContext> tls;
   std::unique_ptr<Listener> listener;
   Client client;
   std::string unsent;
@@ -476,7 +476,7 @@ TEST(TlsContextTest, NamesTheFileThatCannotBeUsed) {
   config::TlsSettings settings;
   settings.cert_file = "/nowhere/cert.pem";
   settings.key_file = "/nowhere/key.pem";
-  const auto made = TlsContext::make(settings);
+  const auto made = net::TlsContext::make(listener_tls_options(settings));
   ASSERT_FALSE(made);
   EXPECT_NE(made.error().text.find("/nowhere/cert.pem"), std::string::npos);
 }

@@ -1,0 +1,173 @@
+#include "base/net/tls_filter.h"
+
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+namespace warren::net {
+
+namespace {
+
+Error refuse(const std::string& what, const SSL* session) {
+  return make_error(Errc::invalid_argument, what + ": " + tls_failure_reason(session));
+}
+
+/// A BIO on a TlsPipe. OpenSSL's memory BIOs would copy every byte once more each way.
+const BIO_METHOD* pipe_method() {
+  static const BIO_METHOD* const method = [] {
+    BIO_METHOD* made = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "pipe");
+    BIO_meth_set_read(made, [](BIO* bio, char* into, int size) {
+      std::string_view& incoming = static_cast<TlsPipe*>(BIO_get_data(bio))->incoming;
+      BIO_clear_retry_flags(bio);
+      if (incoming.empty()) {
+        BIO_set_retry_read(bio);
+        return -1;
+      }
+      const std::size_t n = incoming.copy(into, static_cast<std::size_t>(size));
+      incoming.remove_prefix(n);
+      return static_cast<int>(n);
+    });
+    BIO_meth_set_write(made, [](BIO* bio, const char* bytes, int size) {
+      static_cast<TlsPipe*>(BIO_get_data(bio))
+          ->outgoing.append(bytes, static_cast<std::size_t>(size));
+      return size;
+    });
+    BIO_meth_set_ctrl(
+        made, [](BIO*, int command, long, void*) { return command == BIO_CTRL_FLUSH ? 1L : 0L; });
+    return made;
+  }();
+  return method;
+}
+
+}  // namespace
+
+TlsFilter::TlsFilter(TlsSession session) : ssl_(std::move(session)) {
+  BIO* bio = BIO_new(pipe_method());
+  BIO_set_data(bio, &pipe_);
+  BIO_set_init(bio, 1);
+  SSL_set_bio(ssl_.get(), bio, bio);
+}
+
+Result<void> TlsFilter::decrypt(std::string_view ciphertext, std::string& plain) {
+  if (!established_) {
+    ERR_clear_error();  // SSL_get_error looks at the thread's queue, whoever left something in it
+    pipe_.incoming = ciphertext;
+    const int result = SSL_do_handshake(ssl_.get());
+    ciphertext = std::exchange(pipe_.incoming, {});
+    if (result != 1) {
+      const int why = SSL_get_error(ssl_.get(), result);
+      if (why == SSL_ERROR_WANT_READ || why == SSL_ERROR_WANT_WRITE) return {};
+      return refuse("TLS handshake failed", session());
+    }
+    established_ = true;
+  }
+  std::array<char, kRecordMax> chunk;
+  for (;;) {
+    const auto n = read(ciphertext, chunk);
+    if (!n) return n.error();
+    if (*n == 0) return {};
+    plain.append(chunk.data(), *n);
+  }
+}
+
+Result<std::size_t> TlsFilter::read(std::string_view& ciphertext, std::span<char> into) {
+  pipe_.incoming = ciphertext;
+  std::size_t got = 0;
+  // A call of SSL_read that finds nothing costs almost as much as decrypting a small record.
+  const auto has_input = [this] {
+    return !pipe_.incoming.empty() || SSL_has_pending(ssl_.get()) != 0;
+  };
+  if (has_input() && ERR_peek_error() != 0) ERR_clear_error();
+  while (got < into.size() && !failure_ && has_input()) {
+    const int n = SSL_read(ssl_.get(), into.data() + got,
+                           static_cast<int>(std::min(into.size() - got, kRecordMax)));
+    if (n > 0) {
+      got += static_cast<std::size_t>(n);
+      continue;
+    }
+    const int why = SSL_get_error(ssl_.get(), n);
+    if (why == SSL_ERROR_ZERO_RETURN)
+      failure_ = make_error(Errc::cancelled, "the peer closed TLS");
+    else if (why != SSL_ERROR_WANT_READ && why != SSL_ERROR_WANT_WRITE)
+      failure_ = refuse("TLS record refused", session());
+    else if (pipe_.incoming.empty())
+      break;
+  }
+  ciphertext = std::exchange(pipe_.incoming, {});
+  if (got == 0 && failure_) return *failure_;
+  return got;
+}
+
+void TlsFilter::encrypt(OutputBuffer& output, std::size_t most) {
+  std::array<char, kRecordMax> record;
+  std::array<std::string_view, 32> pieces;
+  while (!output.empty() && most > 0) {
+    const std::size_t count = output.gather(pieces);
+    std::string_view next = pieces[0];
+    if (next.size() >= kRecordMax) {  // whole records straight from where they lie
+      next = next.substr(
+          0, std::max(kRecordMax, std::min(next.size(), most) / kRecordMax * kRecordMax));
+    } else if (count > 1) {
+      std::size_t size = 0;
+      for (std::size_t i = 0; i < count && size < kRecordMax; ++i)
+        size += pieces[i].copy(record.data() + size, kRecordMax - size);
+      next = {record.data(), size};
+    }
+    encrypt(next);
+    output.consume(next.size());
+    most -= std::min(most, next.size());
+  }
+}
+
+bool TlsFilter::encrypt(std::string_view plain) {
+  while (!plain.empty()) {
+    const int n = SSL_write(ssl_.get(), plain.data(),
+                            static_cast<int>(std::min<std::size_t>(plain.size(), 1 << 20)));
+    if (n <= 0) {
+      ERR_clear_error();
+      return false;
+    }
+    plain.remove_prefix(static_cast<std::size_t>(n));
+  }
+  return true;
+}
+
+bool TlsFilter::encrypt(Rope& message) {
+  std::array<char, kRecordMax> record;  // small pieces share a record
+  std::size_t filled = 0;
+  bool good = true;
+  const auto seal = [&](const char* bytes, std::size_t size) {
+    good = good && encrypt(std::string_view(bytes, size));
+  };
+  message.each(0, [&](std::string_view piece) {
+    while (!piece.empty()) {
+      if (filled == 0 && piece.size() >= record.size()) {
+        seal(piece.data(), record.size());
+        piece.remove_prefix(record.size());
+        continue;
+      }
+      const std::size_t n = piece.copy(record.data() + filled, record.size() - filled);
+      piece.remove_prefix(n);
+      filled += n;
+      if (filled == record.size()) seal(record.data(), std::exchange(filled, 0));
+    }
+    return good;
+  });
+  if (filled > 0) seal(record.data(), filled);
+  message.clear();
+  message.text().swap(pipe_.outgoing);
+  return good;
+}
+
+std::string TlsFilter::export_key(std::string_view label, std::size_t size) const {
+  std::string key(size, '\0');
+  if (SSL_export_keying_material(ssl_.get(), reinterpret_cast<unsigned char*>(key.data()), size,
+                                 label.data(), label.size(), nullptr, 0, 0) != 1)
+    key.clear();
+  return key;
+}
+
+}  // namespace warren::net
