@@ -170,7 +170,6 @@ void App::tick() {
     check_resources();
     ports_->follow_majority(group_->outvoted());
     follow_flags(*ports_, *broker_);
-    ports_->renew_certificates();
     broker_->queues().relieve_memory();
     broker_->tick();
     queue_groups_->reconcile();

@@ -4,7 +4,6 @@
 #include <sys/socket.h>
 
 #include <array>
-#include <boost/asio/connect.hpp>
 #include <cerrno>
 #include <cstring>
 #include <utility>
@@ -45,34 +44,23 @@ SocketLink::SocketLink(SocketShared& shared, LinkUser& user, shovel::Uri uri)
     : shared_(shared),
       user_(&user),
       uri_(std::move(uri)),
-      resolver_(shared.loop.io().get_executor()),
       socket_(shared.loop.io().get_executor()),
       began_(shared.loop.steady_ms()) {}
 
 void SocketLink::begin() {
-  resolver_.async_resolve(
-      uri_.host, std::to_string(uri_.port),
-      [self = shared_from_this()](boost::system::error_code ec,
-                                  const Resolver::results_type& places) {
-        self->shared_.loop.refresh();
-        if (self->user_ == nullptr) return;
-        if (ec)
-          return self->fail(fmt::format("the host name cannot be resolved: {}", ec.message()));
-        self->connect(places);
-      });
+  dialler_.dial(
+      socket_.get_executor(), shared_.resolver, uri_.host, uri_.port,
+      [this](Result<Socket> socket) { shared_from_this()->on_dialled(std::move(socket)); });
 }
 
-void SocketLink::connect(const Resolver::results_type& places) {
-  boost::asio::async_connect(
-      socket_, places,
-      [self = shared_from_this()](boost::system::error_code ec, const tcp::endpoint&) {
-        self->shared_.loop.refresh();
-        if (self->user_ == nullptr) return;
-        if (ec) return self->fail(fmt::format("no connection: {}", ec.message()));
-        boost::system::error_code ignored;
-        self->socket_.set_option(tcp::no_delay(true), ignored);
-        self->uri_.tls ? self->begin_tls() : self->connected();
-      });
+void SocketLink::on_dialled(Result<Socket> socket) {
+  shared_.loop.refresh();
+  if (!socket) {
+    const Error& error = socket.error();
+    return fail(error.code == Errc::not_found ? error.text : "no connection: " + error.text);
+  }
+  socket_ = std::move(*socket);
+  uri_.tls ? begin_tls() : connected();
 }
 
 void SocketLink::connected() {
@@ -225,7 +213,7 @@ void SocketLink::close() {
 
 void SocketLink::end() {
   boost::system::error_code ignored;
-  resolver_.cancel();
+  dialler_.cancel();
   socket_.shutdown(Socket::shutdown_both, ignored);
   socket_.close(ignored);
 }

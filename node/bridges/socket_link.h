@@ -1,10 +1,10 @@
 #pragma once
 // A shovel's connection to another broker: a socket, with TLS where the URI asks for it.
 
-#include <boost/asio/ip/tcp.hpp>
 #include <memory>
 #include <string>
 
+#include "base/net/dialler.h"
 #include "node/bridges/shovel_link.h"
 #include "node/net/socket_session.h"
 
@@ -22,11 +22,9 @@ class SocketLink final : public ShovelLink, public std::enable_shared_from_this<
   void close() override;
 
  private:
-  using tcp = boost::asio::ip::tcp;
-  using Socket = boost::asio::basic_stream_socket<tcp, Loop::Executor>;
-  using Resolver = boost::asio::ip::basic_resolver<tcp, Loop::Executor>;
+  using Socket = net::Socket;
 
-  void connect(const Resolver::results_type& places);
+  void on_dialled(Result<Socket> socket);
   void connected();
   void begin_tls();
   void shake_hands(std::string_view ciphertext);
@@ -42,7 +40,7 @@ class SocketLink final : public ShovelLink, public std::enable_shared_from_this<
   SocketShared& shared_;
   LinkUser* user_;  ///< null: closed
   const shovel::Uri uri_;
-  Resolver resolver_;
+  net::Dialler dialler_;
   Socket socket_;
   std::unique_ptr<TlsFilter> tls_;  ///< null also while a step of the handshake is under way
   const Millis began_;

@@ -1,7 +1,6 @@
 #include "node/net/client_ports.h"
 
 #include <algorithm>
-#include <filesystem>
 #include <utility>
 
 namespace warren::server {
@@ -142,10 +141,6 @@ Result<void> ClientPorts::check_ports_of(std::string_view plugin) const {
   return {};
 }
 
-const config::TlsSettings& ClientPorts::tls_of(const ClientProtocol& protocol) const {
-  return protocol.tls ? *protocol.tls : settings_.tls;
-}
-
 Result<std::shared_ptr<const ClientProtocol>> ClientPorts::protocol_at(
     std::string_view path) const {
   const auto found = std::find_if(protocols_.begin(), protocols_.end(), [path](const auto& one) {
@@ -165,10 +160,11 @@ Result<std::shared_ptr<const ClientProtocol>> ClientPorts::protocol_at(
 
 /// Opens all ports of the protocol, or none.
 Result<void> ClientPorts::listen_for(const ClientProtocol& protocol) {
-  std::shared_ptr<net::TlsContext> tls;
+  std::shared_ptr<net::CertificateWatcher> tls;
   for (const auto& wanted : protocol.addresses) {
     if (wanted.tls && !tls) {
-      auto made = net::TlsContext::make(listener_tls_options(tls_of(protocol)));
+      auto made = net::CertificateWatcher::start(
+          sockets_.loop.io(), listener_tls_options(protocol.tls.value_or(settings_.tls)), log_);
       if (!made) return made.error();
       tls = *made;
     }
@@ -188,39 +184,6 @@ Result<void> ClientPorts::listen_for(const ClientProtocol& protocol) {
     listeners_.push_back(std::move(listener));
   }
   return {};
-}
-
-void ClientPorts::renew_certificates() {
-  constexpr Millis kEvery = 10'000;
-  if (sockets_.loop.steady_ms() < certificates_due_) return;
-  certificates_due_ = sockets_.loop.steady_ms() + kEvery;
-  std::set<std::string> files;
-  for (const auto& listener : listeners_)
-    if (const auto& tls = tls_of(listener->protocol()); listener->tls())
-      files.insert({tls.cert_file, tls.key_file, tls.ca_file});
-  if (files.empty()) return;
-  std::string now;
-  for (const auto& file : files) {
-    std::error_code missing;
-    const auto changed = std::filesystem::last_write_time(file, missing);
-    now += std::to_string(missing ? 0 : changed.time_since_epoch().count()) + " ";
-  }
-  const std::string before = std::exchange(certificates_, now);
-  if (before.empty() || before == now) return;
-  bool renewed = false;
-  for (auto& listener : listeners_) {
-    if (!listener->tls()) continue;
-    auto tls = net::TlsContext::make(listener_tls_options(tls_of(listener->protocol())));
-    // Only some of the files may have been replaced so far, so the next change is tried again.
-    if (!tls)
-      log_.warning(LogArea::general, "the certificate's files have changed and cannot be used: {}",
-                   tls.error().text);
-    else
-      listener->renew(*tls);
-    renewed = renewed || tls.has_value();
-  }
-  if (!renewed) return;
-  log_.info(LogArea::general, "new TLS connections get the renewed certificate");
 }
 
 }  // namespace warren::server

@@ -51,13 +51,9 @@ class ClientPorts {
   SocketShared& sockets() const { return sockets_; }
   bool paused() const { return paused_; }
   const std::vector<std::unique_ptr<Listener>>& listeners() const { return listeners_; }
-  /// Call periodically. Reloads the certificates if their files have changed. Established
-  /// connections keep the old certificate.
-  void renew_certificates();
 
  private:
   bool is_wanted(const ClientProtocol& protocol) const;
-  const config::TlsSettings& tls_of(const ClientProtocol& protocol) const;
   Result<void> listen();
   Result<void> listen_for(const ClientProtocol& protocol);
   void stop_listening();
@@ -73,9 +69,7 @@ class ClientPorts {
   std::vector<std::unique_ptr<Listener>> listeners_;
   bool opened_{false};
   bool paused_{false};
-  bool failed_{false};        ///< listening failed after a pause, and this was logged
-  std::string certificates_;  ///< the files' modification times at the last check
-  Millis certificates_due_{0};
+  bool failed_{false};  ///< listening failed after a pause, and this was logged
 };
 
 }  // namespace warren::server

@@ -1,6 +1,8 @@
 #pragma once
 // A listening socket: accepts and starts sessions. Owner: the loop.
 
+#include "base/net/certificate_watcher.h"
+#include "base/net/listener.h"
 #include "base/result.h"
 #include "node/config/settings.h"
 #include "node/net/client_protocol.h"
@@ -13,34 +15,29 @@ namespace warren::server {
 
 class Listener {
  public:
-  using Acceptor = boost::asio::basic_socket_acceptor<boost::asio::ip::tcp, Loop::Executor>;
-
-  Listener(SocketShared& shared, const config::SocketSettings& options, std::shared_ptr<net::TlsContext> tls,
+  Listener(SocketShared& shared, const config::SocketSettings& options, std::shared_ptr<net::CertificateWatcher> tls,
            ClientProtocol protocol);
 
   /// Errors: io, saying who holds the port when that can be found out.
   Result<void> open(const std::string& address, std::uint16_t port);
-  void close();
-  std::uint16_t port() const { return port_; }
+  void close() { port_.close(); }
+  std::uint16_t port() const { return port_.port(); }
   /// As listings show it: "[::]" or the address.
   const std::string& interface() const { return interface_; }
   const ClientProtocol& protocol() const { return *protocol_; }
   /// The name of the protocol in listings.
   std::string name() const;
   bool tls() const { return tls_ != nullptr; }
-  /// For connections from now on. Requires: tls().
-  void renew(std::shared_ptr<net::TlsContext> tls) { tls_ = std::move(tls); }
 
  private:
-  void accept();
+  bool accept(net::Socket socket);
 
   SocketShared& shared_;
   config::SocketSettings options_;
-  std::shared_ptr<net::TlsContext> tls_;
+  std::shared_ptr<net::CertificateWatcher> tls_;
   std::shared_ptr<const ClientProtocol> protocol_;
-  std::shared_ptr<Acceptor> acceptor_;
   std::string interface_;
-  std::uint16_t port_{0};
+  net::Listener port_;
 };
 
 /// "process 123 (name)" that listens on a TCP port of this host, "" when unknown.

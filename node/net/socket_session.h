@@ -2,6 +2,8 @@
 // A client's socket: reads into the loop's one buffer, feeds the session, writes what it has to say.
 // An idle connection holds no buffer at all.
 
+#include "base/net/resolver.h"
+#include "base/net/socket.h"
 #include "base/shares.h"
 #include "node/broker/broker.h"
 #include "node/clients/connection_timers.h"
@@ -13,8 +15,6 @@
 #include "node/net/proxy_header.h"
 #include "node/net/read_size.h"
 #include "node/net/tls.h"
-
-#include <boost/asio/ip/tcp.hpp>
 
 #include <limits>
 #include <memory>
@@ -49,13 +49,14 @@ struct SocketShared {
   std::map<SocketSession*, std::shared_ptr<SocketSession>> sessions;
   Handshakes handshakes{loop};
   PauseGuard after_pause{};
+  net::Workers resolver{};  ///< for the hosts of shovels and federation links
 };
 
 /// Owner: the loop's thread; kept alive by SocketShared::sessions until closed.
 class SocketSession final : public broker::SessionDriver,
                             public std::enable_shared_from_this<SocketSession> {
  public:
-  using Socket = boost::asio::basic_stream_socket<boost::asio::ip::tcp, Loop::Executor>;
+  using Socket = net::Socket;
 
   SocketSession(SocketShared& shared, Socket socket, std::unique_ptr<TlsFilter> tls,
                 std::shared_ptr<const ClientProtocol> protocol);

@@ -22,19 +22,11 @@
 namespace warren::transport {
 namespace {
 
-using Tcp = boost::asio::ip::tcp;
 using boost::system::error_code;
 
 constexpr std::chrono::milliseconds kGreetingDeadline{2'000};
 /// The most bytes that one turn of the event loop reads from or writes to one peer.
 constexpr std::size_t kTurnBytes = 256u << 10;
-
-Tcp family_of(int fd) {
-  sockaddr_storage own{};
-  socklen_t size = sizeof own;
-  ::getsockname(fd, reinterpret_cast<sockaddr*>(&own), &size);
-  return own.ss_family == AF_INET6 ? Tcp::v6() : Tcp::v4();
-}
 
 /// Works like send(): writes as much of `message`, from `offset` on, as the socket accepts.
 ssize_t send_from(int fd, const Rope& message, std::size_t offset) {
@@ -50,7 +42,7 @@ ssize_t send_from(int fd, const Rope& message, std::size_t offset) {
 
 /// Starts a handshake, and calls `done` on the event loop if `owner` still exists by then.
 template <class Done>
-std::unique_ptr<DirectTlsHandshake> start_handshake(Tcp::socket& socket, net::TlsRole role,
+std::unique_ptr<DirectTlsHandshake> start_handshake(net::Socket& socket, net::TlsRole role,
                                                     std::string secret,
                                                     const std::weak_ptr<void>& owner, Done done) {
   return std::make_unique<DirectTlsHandshake>(
@@ -91,9 +83,6 @@ DirectOut::DirectOut(std::shared_ptr<PeerNetCore> core, std::shared_ptr<OutStrea
 
 void DirectOut::connect(Session& session, std::uint64_t number, std::function<void(bool)> done) {
   done_ = std::move(done);
-  error_code failed;
-  const auto address = boost::asio::ip::make_address(session.address, failed);
-  if (failed) return finish(false);
   DirectGreeting greeting;
   greeting.session_id = session.proved.session_id;
   greeting.number = ++session.counter;
@@ -112,14 +101,15 @@ void DirectOut::connect(Session& session, std::uint64_t number, std::function<vo
     self->core_->swallowed(where);
     self->finish(false);
   });
-  socket_.async_connect({address, session.port}, [self = shared_from_this()](error_code refused) {
-    refused ? self->finish(false) : self->greet();
-  });
+  dialler_.dial(socket_.get_executor(), *core_->workers, session.address, session.port,
+                [this](Result<net::Socket> socket) {
+                  const auto self = shared_from_this();
+                  socket ? greet(std::move(*socket)) : finish(false);
+                });
 }
 
-void DirectOut::greet() {
-  error_code none;
-  socket_.non_blocking(true, none);
+void DirectOut::greet(net::Socket socket) {
+  socket_ = std::move(socket);
   const int fd = socket_.native_handle();
   send_promptly(fd);
   hold_back(fd, stream_->pace().backlog_bytes());
@@ -161,6 +151,7 @@ void DirectOut::start_tls() {
 void DirectOut::finish(bool taken) {
   const auto done = std::exchange(done_, nullptr);
   if (!done) return;
+  dialler_.cancel();
   timer_.cancel();
   handshake_.reset();
   greeting_.clear();
@@ -204,7 +195,7 @@ void DirectOut::write() {
     } else if (errno == EAGAIN) {
       waiting_ = true;
       if (!waits_since_) waits_since_ = std::chrono::steady_clock::now();
-      socket_.async_wait(Tcp::socket::wait_write, [self = shared_from_this()](error_code closed) {
+      socket_.async_wait(net::Socket::wait_write, [self = shared_from_this()](error_code closed) {
         if (!closed) self->write();
       });
       return;
@@ -217,6 +208,7 @@ void DirectOut::write() {
 void DirectOut::close() {
   done_ = nullptr;
   stream_ = nullptr;
+  dialler_.cancel();
   timer_.cancel();
   handshake_.reset();
   error_code none;
@@ -232,11 +224,7 @@ DirectIn::DirectIn(std::shared_ptr<PeerNetCore> core, std::string answer, std::s
       answer_(std::move(answer)),
       tls_secret_(std::move(tls_secret)) {}
 
-bool DirectIn::take(int fd) {
-  error_code failed;
-  socket_.assign(family_of(fd), fd, failed);
-  return !failed;
-}
+bool DirectIn::take(int fd) { return net::adopt(socket_, fd); }
 
 void DirectIn::begin(std::shared_ptr<InStream> stream) {
   const ssize_t n =
@@ -274,7 +262,7 @@ void DirectIn::attach(std::shared_ptr<InStream> stream) {
 
 void DirectIn::read_on() {
   if (stream_ == nullptr || std::exchange(waiting_, true)) return;
-  socket_.async_wait(Tcp::socket::wait_read, [self = shared_from_this()](error_code closed) {
+  socket_.async_wait(net::Socket::wait_read, [self = shared_from_this()](error_code closed) {
     self->waiting_ = false;
     if (closed) return;
     self->core_->enter([&self] { self->read(); });

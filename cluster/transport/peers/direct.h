@@ -4,7 +4,6 @@
 // alongside: it opens or refuses the stream, and the direct connection ends with it. With TLS
 // between nodes, its frames are encrypted (direct_tls.h). Private to cluster/transport.
 
-#include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <chrono>
 #include <cstdint>
@@ -13,6 +12,7 @@
 #include <optional>
 #include <string>
 
+#include "base/net/dialler.h"
 #include "cluster/transport/peers/direct_tls.h"
 #include "cluster/transport/peers/lane_codec.h"
 #include "cluster/transport/peers/peer_core.h"
@@ -36,8 +36,7 @@ class DirectOut final : public std::enable_shared_from_this<DirectOut> {
   void close();
 
  private:
-  using Socket = boost::asio::ip::tcp::socket;
-  void greet();
+  void greet(net::Socket socket);
   void check_answer();
   void start_tls();
   void finish(bool taken);
@@ -46,7 +45,8 @@ class DirectOut final : public std::enable_shared_from_this<DirectOut> {
 
   std::shared_ptr<PeerNetCore> core_;
   std::shared_ptr<OutStream> stream_;
-  Socket socket_;
+  net::Dialler dialler_;
+  net::Socket socket_;
   boost::asio::steady_timer timer_;
   std::function<void(bool)> done_;
   std::string greeting_;  ///< later holds the peer's answer
@@ -83,7 +83,7 @@ class DirectIn final : public std::enable_shared_from_this<DirectIn> {
 
   std::shared_ptr<PeerNetCore> core_;
   std::shared_ptr<InStream> stream_;
-  boost::asio::ip::tcp::socket socket_;
+  net::Socket socket_;
   boost::asio::steady_timer timer_;  ///< limits the handshake, and keeps this object alive for it
   std::string answer_;
   std::string tls_secret_;

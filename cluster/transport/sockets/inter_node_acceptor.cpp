@@ -1,8 +1,8 @@
 #include "cluster/transport/sockets/inter_node_acceptor.h"
 
-#include <arpa/inet.h>
 #include <fcntl.h>
 #include <linux/tcp.h>  // its tcp_info counts bytes; netinet/tcp.h has another one
+#include <netinet/in.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
@@ -13,11 +13,10 @@
 #include <cerrno>
 #include <charconv>
 #include <chrono>
-#include <cstring>
-#include <optional>
 #include <utility>
 #include <vector>
 
+#include "base/net/listening_socket.h"
 #include "base/net/socket_address.h"
 #include "cluster/transport/auth/direct_greeting.h"
 #include "cluster/transport/sockets/grpc_common.h"
@@ -31,52 +30,11 @@ constexpr std::uint64_t kListenerId = 1;
 constexpr std::uint64_t kFirstStranger = 2;
 constexpr std::uint8_t kEstablished = 1;  // tcp_info::tcpi_state
 constexpr int kEventsAtOnce = 64;
-constexpr int kAcceptsAtOnce = 64;
-constexpr std::chrono::milliseconds kRest{100};  // when there are no descriptors
 // A connection that is silent for this long is handed to gRPC, which applies its own time-out.
 constexpr std::chrono::milliseconds kSilence{1'000};
 
-struct Where {
-  sockaddr_storage address{};
-  socklen_t size{0};
-};
-
-std::optional<Where> numeric(const std::string& address, std::uint16_t port) {
-  Where where;
-  auto* v4 = reinterpret_cast<sockaddr_in*>(&where.address);
-  auto* v6 = reinterpret_cast<sockaddr_in6*>(&where.address);
-  if (::inet_pton(AF_INET6, address.c_str(), &v6->sin6_addr) == 1) {
-    v6->sin6_family = AF_INET6;
-    v6->sin6_port = htons(port);
-    where.size = sizeof *v6;
-    return where;
-  }
-  if (::inet_pton(AF_INET, address.c_str(), &v4->sin_addr) != 1) return std::nullopt;
-  v4->sin_family = AF_INET;
-  v4->sin_port = htons(port);
-  where.size = sizeof *v4;
-  return where;
-}
-
 bool silent_for_long(std::chrono::steady_clock::time_point since) {
   return std::chrono::steady_clock::now() - since >= kSilence;
-}
-
-/// Returns the listening socket, or -1 with errno set.
-int listen_at(const Where& where) {
-  const int fd = ::socket(where.address.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-  if (fd < 0) return -1;
-  const int on = 1, off = 0;
-  ::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-  if (where.address.ss_family == AF_INET6)
-    ::setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
-  if (::bind(fd, reinterpret_cast<const sockaddr*>(&where.address), where.size) == 0 &&
-      ::listen(fd, SOMAXCONN) == 0)
-    return fd;
-  const int error = errno;
-  ::close(fd);
-  errno = error;
-  return -1;
 }
 
 }  // namespace
@@ -95,16 +53,13 @@ InterNodeAcceptor::~InterNodeAcceptor() {
 }
 
 Result<std::uint16_t> InterNodeAcceptor::open(const std::string& address, std::uint16_t port) {
-  const auto where = numeric(address, port);
-  if (!where) return make_error(Errc::invalid_argument, "not a numeric address");
-  listener_ = listen_at(*where);
-  if (listener_ < 0 && errno == EAFNOSUPPORT && address == "::")  // a host without IPv6
-    listener_ = listen_at(*numeric("0.0.0.0", port));
-  if (listener_ < 0) return make_error(Errc::io, std::strerror(errno));
-  sockaddr_storage bound{};
-  socklen_t size = sizeof bound;
-  ::getsockname(listener_, reinterpret_cast<sockaddr*>(&bound), &size);
-  return net::port_of(bound);
+  const auto listening = net::listen_on(address, port, SOMAXCONN);
+  if (!listening) {
+    const Error& error = listening.error();
+    return make_error(error.code == Errc::invalid_argument ? error.code : Errc::io, error.text);
+  }
+  listener_ = listening->fd;
+  return listening->port;
 }
 
 void InterNodeAcceptor::start(std::unique_ptr<Acceptor> acceptor, OnDirect on_direct) {
@@ -146,7 +101,7 @@ void InterNodeAcceptor::serve() {
         }
         greet(id);
       } else if (!let_in()) {
-        std::this_thread::sleep_for(kRest);
+        std::this_thread::sleep_for(std::chrono::milliseconds(net::kAcceptRestMs));
       }
     }
     if (silent_ > 0) greet_silent();
@@ -155,13 +110,11 @@ void InterNodeAcceptor::serve() {
 
 /// Accepts pending connections. Returns false if the host is out of descriptors or memory.
 bool InterNodeAcceptor::let_in() {
-  for (int i = 0; i < kAcceptsAtOnce; ++i) {
-    const int fd = ::accept4(listener_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
-    if (fd < 0) return errno != EMFILE && errno != ENFILE && errno != ENOBUFS && errno != ENOMEM;
+  return net::accept_some(listener_, [this](int fd) {
     send_promptly(fd);
     watch(fd);
-  }
-  return true;
+    return true;
+  });
 }
 
 void InterNodeAcceptor::give_to_grpc(int fd) {

@@ -31,7 +31,8 @@ Connection::Connection(std::shared_ptr<Service> service, Socket socket)
     : service_(std::move(service)),
       socket_(std::move(socket)),
       timer_(socket_.get_executor()),
-      tls_(service_->tls ? std::make_unique<server::TlsFilter>(service_->tls->open()) : nullptr) {
+      tls_(service_->tls ? std::make_unique<server::TlsFilter>(service_->tls->context().open())
+                         : nullptr) {
   service_->connections.insert(this);
   error_code ec;
   auto peer = socket_.remote_endpoint(ec).address();

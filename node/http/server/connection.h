@@ -2,7 +2,6 @@
 // One client's HTTP connection, with or without TLS. It reads requests and writes responses. The
 // listener (listener.h) supplies the handler.
 
-#include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/beast/http/parser.hpp>
 #include <boost/beast/http/string_body.hpp>
@@ -12,6 +11,8 @@
 #include <set>
 #include <string>
 
+#include "base/net/certificate_watcher.h"
+#include "base/net/socket.h"
 #include "base/shares.h"
 #include "node/http/protocol/gzip.h"
 #include "node/http/protocol/message.h"
@@ -37,7 +38,7 @@ struct Service {
   std::function<void(Request, std::function<void(Response)>)> handle;
   /// Reports, now or later, whether the credentials allow a large body.
   std::function<void(const Request&, const std::function<void(bool)>&)> trusts;
-  std::shared_ptr<net::TlsContext> tls;  ///< null: in the clear
+  std::shared_ptr<net::CertificateWatcher> tls;  ///< null: in the clear
   bool takes_websockets{false};
   std::size_t bodies{0};       ///< bytes of large bodies, announced or arriving
   bool bodies_refused{false};  ///< a refusal was logged since `bodies` was last 0
@@ -50,7 +51,7 @@ struct Service {
 /// Owner: the loop's thread. Kept alive by its pending reads, writes and calls.
 class Connection final : public std::enable_shared_from_this<Connection> {
  public:
-  using Socket = boost::asio::ip::tcp::socket;
+  using Socket = net::Socket;
   Connection(std::shared_ptr<Service> service, Socket socket);
   ~Connection();
 

@@ -4,19 +4,19 @@
 #include <memory>
 #include <string>
 
+#include "base/net/listener.h"
 #include "base/result.h"
 #include "node/http/server/connection.h"
 
 namespace warren::http {
 
-/// Owner: the loop's thread; kept alive by its pending operations. Order: open() once, close()
-/// once.
-class Listener : public std::enable_shared_from_this<Listener> {
+/// Owner: the loop's thread. Order: open() once, close() once.
+class Listener {
  public:
   struct Place {
     std::string address;  ///< "" = all interfaces
     std::uint16_t port{0};
-    const config::TlsSettings* tls{nullptr};  ///< null = in the clear; outlives the listener
+    const config::TlsSettings* tls{nullptr};  ///< null = in the clear
   };
 
   explicit Listener(Service service);
@@ -25,19 +25,11 @@ class Listener : public std::enable_shared_from_this<Listener> {
   Result<void> open(const Place& place);
   /// Ends all connections, too.
   void close();
-  std::uint16_t port() const { return port_; }
+  std::uint16_t port() const { return port_.port(); }
 
  private:
-  void accept();
-  void watch_certificate();
-  std::string certificate_times() const;
-
   std::shared_ptr<Service> service_;
-  boost::asio::ip::tcp::acceptor acceptor_;
-  boost::asio::steady_timer rest_, renewal_;
-  Place place_;
-  std::string certificate_;  ///< when its files were changed
-  std::uint16_t port_{0};
+  net::Listener port_;
 };
 
 }  // namespace warren::http

@@ -1,7 +1,5 @@
 #include "node/http/server/websocket_upgrade.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -39,22 +37,11 @@ Result<std::shared_ptr<const server::ClientProtocol>> websocket_protocol(server:
 
 void hand_over_websocket(server::Node& node, const Request& request,
                          std::shared_ptr<const server::ClientProtocol> protocol,
-                         boost::asio::ip::tcp::socket& socket,
-                         std::unique_ptr<server::TlsFilter> tls, std::string_view input) {
+                         net::Socket& socket, std::unique_ptr<server::TlsFilter> tls,
+                         std::string_view input) {
   server::SocketShared& shared = node.app()->ports().sockets();
-  boost::system::error_code failed;
-  const auto family = socket.local_endpoint(failed).protocol();
-  if (failed || socket.native_handle() >= shared.descriptor_max) return;
-  const int descriptor = socket.release(failed);
-  if (failed) return;
-  server::SocketSession::Socket taken(shared.loop.io().get_executor());
-  taken.assign(family, descriptor, failed);
-  if (failed) {
-    ::close(descriptor);
-    return;
-  }
-  taken.non_blocking(true, failed);
-  std::make_shared<server::SocketSession>(shared, std::move(taken), std::move(tls),
+  if (socket.native_handle() >= shared.descriptor_max) return;
+  std::make_shared<server::SocketSession>(shared, std::move(socket), std::move(tls),
                                           std::move(protocol))
       ->resume(input, is_local_origin(request.origin, node.settings().http.cors_origins));
 }

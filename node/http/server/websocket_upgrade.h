@@ -2,10 +2,10 @@
 // WebSocket on the management port. The connection leaves the HTTP server, and becomes a client
 // like one of any other port. Owner: the loop's thread.
 
-#include <boost/asio/ip/tcp.hpp>
 #include <memory>
 #include <string_view>
 
+#include "base/net/socket.h"
 #include "node/http/protocol/message.h"
 #include "node/net/client_protocol.h"
 #include "node/runtime/node.h"
@@ -19,7 +19,7 @@ Result<std::shared_ptr<const server::ClientProtocol>> websocket_protocol(server:
 /// Takes the descriptor out of `socket`. Requires: websocket_protocol() has just given `protocol`.
 void hand_over_websocket(server::Node& node, const Request& request,
                          std::shared_ptr<const server::ClientProtocol> protocol,
-                         boost::asio::ip::tcp::socket& socket,
-                         std::unique_ptr<server::TlsFilter> tls, std::string_view input);
+                         net::Socket& socket, std::unique_ptr<server::TlsFilter> tls,
+                         std::string_view input);
 
 }  // namespace warren::http

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <boost/asio/ip/v6_only.hpp>
 #include <utility>
 
 #include "node/standby/link/conversation.h"
@@ -31,72 +30,39 @@ struct LinkListener::Inbound {
 };
 
 LinkListener::LinkListener(Loop& loop, NodeSite& site, std::string interface, Heard heard)
-    : loop_(loop),
-      site_(site),
-      interface_(std::move(interface)),
-      heard_(std::move(heard)),
-      acceptor_(loop.io()) {}
+    : loop_(loop), site_(site), interface_(std::move(interface)), heard_(std::move(heard)) {}
 
 LinkListener::~LinkListener() = default;
 
 void LinkListener::look() {
-  namespace ip = boost::asio::ip;
   const std::string& key = site_.site().key;
   std::erase_if(connections_,
                 [&key](const auto& one) { return one->over || one->socket->key() != key; });
-  boost::system::error_code failure;
   if (key.empty()) {
-    acceptor_.close(failure);
+    port_.close();
     error_.clear();
     return;
   }
-  if (open()) return accept();
-  const ip::address address = interface_.empty() ? ip::address(ip::address_v6::any())
-                                                 : ip::make_address(interface_, failure);
-  if (!failure) failure = listen(address);
-  if (failure && interface_.empty()) failure = listen(ip::address_v4::any());
-  if (!failure) {
+  if (open()) return;
+  const auto opened =
+      port_.open(loop_.io(), interface_, site_.port(), SOMAXCONN, [this](net::Socket socket) {
+        loop_.refresh();
+        if (site_.app_runs()) add(std::move(socket));
+        return true;
+      });
+  if (opened) {
     error_.clear();
     site_.log().info(LogArea::cluster, "standby: listening on port {}", site_.port());
-    return accept();
+    return;
   }
   const std::string why = fmt::format(
       "cannot listen on {}port {}: {}; set warren.standby.port or warren.standby.interface",
-      interface_.empty() ? "" : "address '" + interface_ + "', ", site_.port(), failure.message());
+      interface_.empty() ? "" : "address '" + interface_ + "', ", site_.port(),
+      opened.error().text);
   if (std::exchange(error_, why) != why) site_.log().error(LogArea::cluster, "standby: {}", why);
 }
 
-boost::system::error_code LinkListener::listen(const boost::asio::ip::address& address) {
-  using boost::asio::ip::tcp;
-  const tcp::endpoint endpoint(address, site_.port());
-  boost::system::error_code failure, ignored;
-  acceptor_.open(endpoint.protocol(), failure);
-  if (!failure) acceptor_.set_option(tcp::acceptor::reuse_address(true), failure);
-  if (!failure && address.is_v6()) acceptor_.set_option(boost::asio::ip::v6_only(false), failure);
-  if (!failure) acceptor_.bind(endpoint, failure);
-  if (!failure) acceptor_.listen(tcp::acceptor::max_listen_connections, failure);
-  if (failure) acceptor_.close(ignored);
-  return failure;
-}
-
-/// After a failure, such as a lack of descriptors, the next look() tries again.
-void LinkListener::accept() {
-  if (std::exchange(accepting_, true)) return;
-  auto accepted = site_.guarded(
-      [this](const boost::system::error_code& failure, boost::asio::ip::tcp::socket socket) {
-        accepting_ = false;
-        if (failure || !open()) return;
-        loop_.refresh();
-        add(std::move(socket));
-        accept();
-      });
-  acceptor_.async_accept([accepted](const boost::system::error_code& failure,
-                                    boost::asio::ip::tcp::socket socket) mutable {
-    accepted(failure, std::move(socket));
-  });
-}
-
-void LinkListener::add(boost::asio::ip::tcp::socket socket) {
+void LinkListener::add(net::Socket socket) {
   if (site_.site().key.empty()) return;
   if (connections_.size() == kConnectionsMax) {
     const auto stranger = std::ranges::find_if(

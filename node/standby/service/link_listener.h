@@ -1,13 +1,13 @@
 #pragma once
 // The port on which a node answers another cluster. It is open while the cluster has a credential.
 
-#include <boost/asio/ip/tcp.hpp>
 #include <cstddef>
 #include <functional>
 #include <list>
 #include <memory>
 #include <string>
 
+#include "base/net/listener.h"
 #include "node/net/loop.h"
 #include "node/standby/link/responder.h"
 #include "node/standby/service/node_site.h"
@@ -27,24 +27,21 @@ class LinkListener {
 
   /// Call periodically. Opens or closes the port, and drops connections with an outdated key.
   void look();
-  bool open() const { return acceptor_.is_open(); }
+  bool open() const { return port_.is_open(); }
   /// Why the port is not open although it should be.
   const std::string& error() const { return error_; }
 
  private:
   struct Inbound;
 
-  boost::system::error_code listen(const boost::asio::ip::address& address);
-  void accept();
-  void add(boost::asio::ip::tcp::socket socket);
+  void add(net::Socket socket);
   void ended(Inbound& inbound, const Error& why);
 
   Loop& loop_;
   NodeSite& site_;
   const std::string interface_;
   const Heard heard_;
-  boost::asio::ip::tcp::acceptor acceptor_;
-  bool accepting_{false};
+  net::Listener port_;
   std::string error_;
   Millis log_refusal_at_{0};
   std::list<std::unique_ptr<Inbound>> connections_;

@@ -6,19 +6,14 @@
 
 #include <algorithm>
 #include <array>
-#include <boost/asio/connect.hpp>
 #include <chrono>
 #include <cstring>
-#include <mutex>
 #include <utility>
-#include <vector>
 
 #include "base/bytes.h"
 
 namespace warren::server {
 namespace {
-
-using boost::asio::ip::tcp;
 
 constexpr std::string_view kLinkIdentity = "warren-standby-1";
 constexpr std::size_t kLinkRecordBytes = 16 << 10;
@@ -38,12 +33,6 @@ std::shared_ptr<net::TlsContext> make_link_context(net::TlsRole role) {
   return context ? *context : nullptr;
 }
 
-/// Lets a resolver thread that outlives its connection find that the loop may be gone.
-struct LinkLookup {
-  std::mutex lock;
-  Loop* loop{nullptr};
-};
-
 }  // namespace
 
 LinkSocket::LinkSocket(Loop& loop, std::string key, standby::Channel::Events events)
@@ -56,51 +45,29 @@ LinkSocket::LinkSocket(Loop& loop, std::string key, standby::Channel::Events eve
 
 // ---- opening and closing ------------------------------------------------------------------------
 
-void LinkSocket::dial(const standby::Address& address, transport::Workers& resolver) {
+void LinkSocket::dial(const standby::Address& address, net::Workers& resolver) {
   dials_ = true;
   watch();
-  const auto lookup = std::make_shared<LinkLookup>();
-  lookup->loop = &loop_;
-  end_lookup_ = [lookup] {
-    const std::lock_guard held(lookup->lock);
-    lookup->loop = nullptr;
-  };
-  // A job that is refused ends as a time-out.
-  (void)resolver.run([lookup, weak = weak_from_this(), address] {
-    const auto hosts = transport::resolve_host(address.host);
-    const std::lock_guard held(lookup->lock);
-    if (lookup->loop == nullptr) return;
-    lookup->loop->post([weak, hosts, address] {
-      const auto self = weak.lock();
-      if (!self || self->closed_) return;
-      if (hosts) return self->connect(*hosts, address.port);
-      self->fail(make_error(Errc::unavailable, "the host name does not resolve"));
-    });
-  });
+  dialler_.dial(
+      socket_.get_executor(), resolver, address.host, address.port,
+      [this](Result<net::Socket> socket) { shared_from_this()->on_dialled(std::move(socket)); });
 }
 
-void LinkSocket::connect(const std::vector<std::string>& hosts, std::uint16_t port) {
-  std::vector<tcp::endpoint> endpoints;
-  for (const std::string& host : hosts) {
-    boost::system::error_code invalid;
-    const auto ip = boost::asio::ip::make_address(host, invalid);
-    if (!invalid) endpoints.emplace_back(ip, port);
+void LinkSocket::on_dialled(Result<net::Socket> socket) {
+  if (socket) {
+    socket_ = std::move(*socket);
+    return begin_tls();
   }
-  boost::asio::async_connect(
-      socket_, endpoints,
-      [self = shared_from_this()](const boost::system::error_code& failure, const tcp::endpoint&) {
-        if (self->closed_) return;
-        if (!failure) return self->begin_tls();
-        const bool refused = failure == boost::asio::error::connection_refused;
-        self->fail(make_error(
-            Errc::unavailable,
-            refused ? "connection refused (the node is down, or its cluster has no standby "
-                      "credential, or this is not its warren.standby.port)"
-                    : failure.message()));
-      });
+  std::string why = socket.error().text;
+  if (socket.error().code == Errc::not_found) why = "the host name does not resolve";
+  if (socket.error().code == Errc::unavailable)
+    why =
+        "connection refused (the node is down, or its cluster has no standby credential, or this "
+        "is not its warren.standby.port)";
+  fail(make_error(Errc::unavailable, why));
 }
 
-void LinkSocket::accept(tcp::socket socket) {
+void LinkSocket::accept(net::Socket socket) {
   socket_ = std::move(socket);
   watch();
   begin_tls();
@@ -109,9 +76,6 @@ void LinkSocket::accept(tcp::socket socket) {
 void LinkSocket::begin_tls() {
   static const auto client = make_link_context(net::TlsRole::client);
   static const auto server = make_link_context(net::TlsRole::server);
-  boost::system::error_code failure;
-  socket_.set_option(tcp::no_delay(true), failure);
-  socket_.non_blocking(true, failure);
   if (!client || !server) return;  // the connection ends as a time-out
   ssl_ = (dials_ ? client : server)->open(key_);
   SSL_set_mode(ssl_.get(), SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
@@ -135,7 +99,7 @@ void LinkSocket::watch() {
 
 void LinkSocket::close() {
   closed_ = true;
-  if (end_lookup_) end_lookup_();
+  dialler_.cancel();
   boost::system::error_code ignored;
   socket_.close(ignored);
   timer_.cancel();
@@ -234,7 +198,7 @@ void LinkSocket::wait_or_fail(int result) {
   if (reason != SSL_ERROR_WANT_READ && reason != SSL_ERROR_WANT_WRITE) return fail(tls_failure());
   const bool to_read = reason == SSL_ERROR_WANT_READ;
   if (std::exchange(to_read ? awaits_read_ : awaits_write_, true)) return;
-  socket_.async_wait(to_read ? tcp::socket::wait_read : tcp::socket::wait_write,
+  socket_.async_wait(to_read ? net::Socket::wait_read : net::Socket::wait_write,
                      [self = shared_from_this(), to_read](const boost::system::error_code&) {
                        (to_read ? self->awaits_read_ : self->awaits_write_) = false;
                        self->loop_.refresh();

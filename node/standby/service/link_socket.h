@@ -2,18 +2,15 @@
 // One connection between two clusters: frames over TLS 1.3 with a pre-shared key. The key proves
 // each side to the other, so no certificate is involved.
 
-#include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <cstddef>
 #include <deque>
-#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
-#include <vector>
 
+#include "base/net/dialler.h"
 #include "base/net/tls_context.h"
-#include "cluster/transport/sockets/resolver.h"
 #include "node/net/loop.h"
 #include "node/standby/link/site_env.h"
 
@@ -31,8 +28,8 @@ class LinkSocket : public std::enable_shared_from_this<LinkSocket> {
   LinkSocket(const LinkSocket&) = delete;
   LinkSocket& operator=(const LinkSocket&) = delete;
 
-  void dial(const standby::Address& address, transport::Workers& resolver);
-  void accept(boost::asio::ip::tcp::socket socket);
+  void dial(const standby::Address& address, net::Workers& resolver);
+  void accept(net::Socket socket);
   void send(std::string head, std::string bytes);
   void close();
   /// The other side has proved the key.
@@ -40,7 +37,7 @@ class LinkSocket : public std::enable_shared_from_this<LinkSocket> {
   const std::string& key() const { return key_.secret; }
 
  private:
-  void connect(const std::vector<std::string>& hosts, std::uint16_t port);
+  void on_dialled(Result<net::Socket> socket);
   void begin_tls();
   void watch();
   void work_soon();
@@ -55,9 +52,9 @@ class LinkSocket : public std::enable_shared_from_this<LinkSocket> {
   Loop& loop_;
   const net::PresharedKey key_;
   standby::Channel::Events events_;
-  boost::asio::ip::tcp::socket socket_;
+  net::Socket socket_;
   boost::asio::steady_timer timer_;
-  std::function<void()> end_lookup_;
+  net::Dialler dialler_;
   net::TlsSession ssl_;
   bool dials_{false}, established_{false}, closed_{false};
   bool posted_{false}, awaits_read_{false}, awaits_write_{false};

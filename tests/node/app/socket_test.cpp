@@ -69,7 +69,7 @@ class SocketTest : public testing::TestWithParam<bool> {
     ASSERT_TRUE(node.start());
     if (GetParam()) {
       certificate = make_certificate();
-      auto made = net::TlsContext::make(listener_tls_options(certificate));
+      auto made = net::CertificateWatcher::start(node.loop().io(), listener_tls_options(certificate), node.broker().log());
       ASSERT_TRUE(made) << made.error().text;
       tls = *made;
     }
@@ -217,7 +217,7 @@ class SocketTest : public testing::TestWithParam<bool> {
     return std::make_unique<broker::Session>(node.broker(), driver, std::move(peer), amqp::ConnectionLimits{});
   }};
   config::TlsSettings certificate;
-  std::shared_ptr<net::TlsContext> tls;
+  std::shared_ptr<net::CertificateWatcher> tls;
   std::unique_ptr<Listener> listener;
   Client client;
   std::string unsent;
@@ -439,7 +439,7 @@ class TlsSocketTest : public SocketTest {
   void watch_handshakes() {
     on_loop = beside = 0;
     loop_thread = std::this_thread::get_id();
-    SSL_CTX_set_info_callback(tls->get(), [](const SSL*, int where, int) {
+    SSL_CTX_set_info_callback(tls->context().get(), [](const SSL*, int where, int) {
       if ((where & SSL_CB_ACCEPT_LOOP) != SSL_CB_ACCEPT_LOOP) return;
       ++(std::this_thread::get_id() == loop_thread ? on_loop : beside);
     });

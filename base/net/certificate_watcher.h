@@ -1,0 +1,39 @@
+#pragma once
+// The TLS context of a port, which is made again when its files change. Established connections
+// keep the old certificate.
+
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <memory>
+#include <string>
+
+#include "base/log.h"
+#include "base/net/tls_context.h"
+
+namespace warren::net {
+
+/// Owner: the loop's thread.
+class CertificateWatcher : public std::enable_shared_from_this<CertificateWatcher> {
+ public:
+  /// The watcher checks the files every ten seconds while it exists. `log` must outlive it.
+  /// Errors: as TlsContext::make.
+  static Result<std::shared_ptr<CertificateWatcher>> start(boost::asio::io_context& io,
+                                                           TlsOptions options, Logger& log);
+
+  const TlsContext& context() const { return *context_; }
+  /// Files that have changed and cannot be used leave the context as it is.
+  void check();
+
+ private:
+  CertificateWatcher(boost::asio::io_context& io, TlsOptions options, Logger& log);
+  std::string file_times() const;
+  void wait();
+
+  const TlsOptions options_;
+  Logger& log_;
+  boost::asio::steady_timer timer_;
+  std::string times_;  // at the last check
+  std::shared_ptr<TlsContext> context_;
+};
+
+}  // namespace warren::net

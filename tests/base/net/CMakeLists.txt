@@ -1,0 +1,1 @@
+warren_test(sockets_test DEPS warren_sockets)
