@@ -29,7 +29,7 @@ net::TlsOptions tls_settings(const shovel::Uri& uri) {
   out.verify_peer = uri.verifies_peer();
   out.versions = config::split_list(uri.option("versions"), ',');
   out.ciphers = config::split_list(uri.option("ciphers"), ',');
-  out.depth = static_cast<int>(uri.number("depth", 10, 100)) + 1;
+  out.depth = static_cast<int>(uri.number("depth", 10, 100));
   return out;
 }
 

@@ -47,7 +47,7 @@ net::TlsOptions listener_tls_options(const config::TlsSettings& settings) {
           .key_password = settings.key_password,
           .verify_peer = settings.verify_peer,
           .requires_certificate = settings.fail_if_no_peer_cert,
-          .depth = settings.depth + 1,
+          .depth = settings.depth,
           .versions = settings.versions,
           .ciphers = settings.ciphers,
           .honor_cipher_order = settings.honor_cipher_order,

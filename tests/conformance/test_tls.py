@@ -1,5 +1,6 @@
 """TLS, and logins by certificate."""
 
+import contextlib
 import json
 import os
 import ssl
@@ -121,3 +122,29 @@ def test_CON_35_distinguished_name_and_required_certificate(env):
     else:
         raise AssertionError("a client without certificate was let in")
     node.stop()
+
+
+@case(node="own")
+def test_depth_is_the_number_of_intermediate_certificates(env):
+    node, port = tls_node(env, "tlsdepth", "ssl_options.fail_if_no_peer_cert = true\nssl_options.depth = 1\n")
+    env.undo(node.stop)
+    folder = node.folder
+
+    def issue(name, issuer, is_authority):
+        _openssl(folder, "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+                 "-keyout", f"{name}.key", "-out", f"{name}.pem", "-days", "2", "-subj", f"/CN={name}",
+                 "-CA", f"{issuer}.pem", "-CAkey", f"{issuer}.key",
+                 "-addext", f"basicConstraints=critical,CA:{str(is_authority).upper()}")
+
+    def connect(*intermediates):
+        issue("client", intermediates[0], False)
+        chain = "".join((folder / f"{name}.pem").read_text() for name in ("client", *intermediates))
+        (folder / "client.pem").write_text(chain)
+        env.conn(port=port, host="localhost", tls=_context(folder, True)).channel().sync()
+
+    issue("upper", "ca", True)
+    issue("lower", "upper", True)
+    connect("upper")
+    with contextlib.suppress(Exception):  # the client sees an alert or a closed socket
+        connect("lower", "upper")
+    until(lambda: "certificate chain too long" in node.log_text(), "the refusal in the log", 20)
