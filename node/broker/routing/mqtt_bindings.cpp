@@ -2,8 +2,7 @@
 
 #include <algorithm>
 
-#include "node/wire/mqtt/section.h"
-#include "node/wire/mqtt/topic.h"
+#include "node/message/mqtt_topic.h"
 
 namespace warren::broker::routing {
 namespace {
@@ -58,8 +57,8 @@ bool is_key_of_mqtt_topic(std::string_view key, std::string_view topic) {
 
 std::string_view mqtt_topic_of(const MessageView& message, std::string_view key) {
   if (!message.has_native() || message.native().format != NativeFormat::mqtt) return {};
-  const auto section = mqtt::decode_section(message.native().bytes);
-  return section && is_key_of_mqtt_topic(key, section->topic) ? section->topic : std::string_view();
+  const std::string_view topic = mqtt::topic_of_section(message.native().bytes);
+  return is_key_of_mqtt_topic(key, topic) ? topic : std::string_view();
 }
 
 bool TopicExchangeMatcher::add(const BindingRef& b) {

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "node/wire/mqtt/fields.h"
-
 namespace warren::mqtt {
 
 bool valid_topic(std::string_view topic) {
@@ -40,42 +38,6 @@ std::optional<std::string_view> shared_filter(std::string_view filter) {
       !valid_filter(filter.substr(end + 1)))
     return std::nullopt;
   return filter.substr(end + 1);
-}
-
-std::string to_routing_key(std::string_view topic) {
-  std::string key(topic);
-  for (char& c : key) c = c == '/' ? '.' : c == '+' ? '*' : c;
-  return key;
-}
-
-bool survives_translation(std::string_view topic) {
-  constexpr std::size_t kKeyMax = 255;
-  return topic.size() <= kKeyMax &&
-         std::ranges::none_of(topic, [](char c) { return c == '.' || c == '*'; });
-}
-
-std::string to_filter(std::string_view key) {
-  std::string filter(key);
-  for (char& c : filter) c = c == '.' ? '/' : c == '*' ? '+' : c;
-  return filter;
-}
-
-void to_topic(std::string_view key, std::string& topic) {
-  topic.assign(key.empty() ? "/" : key);
-  bool ascii = true;
-  for (char& c : topic) {
-    c = c == '.' ? '/' : c == '+' || c == '#' || c == '\0' ? '_' : c;
-    ascii = ascii && (c & 0x80) == 0;
-  }
-  if (!ascii && !valid_string(topic))
-    std::ranges::replace_if(
-        topic, [](char c) { return (c & 0x80) != 0; }, '_');
-}
-
-std::string_view cut_text(std::string_view text, std::size_t bytes) {
-  if (text.size() <= bytes) return text;
-  while (bytes > 0 && (text[bytes] & 0xC0) == 0x80) --bytes;
-  return text.substr(0, bytes);
 }
 
 }  // namespace warren::mqtt

@@ -5,6 +5,7 @@
 
 #include <string>
 
+#include "node/wire/mqtt/section.h"
 #include "node/wire/mqtt/topic.h"
 
 namespace warren::mqtt {
@@ -46,6 +47,17 @@ TEST(MqttWireTest, MQT_20_FiltersMatchByLevels) {
 TEST(MqttWireTest, MQT_24_ATextIsCutBetweenCharacters) {
   EXPECT_EQ(cut_text("a\xC3\xA4z", 2), "a");
   EXPECT_EQ(cut_text("a\xC3\xA4z", 3), "a\xC3\xA4");
+}
+
+TEST(MqttSection, ExchangesFindItsTopicWithoutTheCodec) {
+  Section section;
+  section.topic = "a.b/c";
+  section.publisher = "p";
+  std::string bytes;
+  encode_section(section, bytes);
+  EXPECT_EQ(topic_of_section(bytes), "a.b/c");
+  for (std::size_t size = 0; size < 8; ++size)
+    EXPECT_EQ(topic_of_section(std::string_view(bytes).substr(0, size)), "");
 }
 
 }  // namespace
