@@ -14,38 +14,8 @@ namespace warren::server {
 namespace {
 
 constexpr std::size_t kBindingsPerStep = 64;
-constexpr std::array kFederationEnds{federation::End::upstream, federation::End::downstream};
 
 }  // namespace
-
-/// Connects one end of the link to its transport.
-class FederationRun::Port final : public LinkUser {
- public:
-  Port(FederationRun& run, federation::End end) : run_(run), end_(end) {}
-
-  void on_connected() override {
-    run_.link_->connected(end_, run_.now());
-    run_.flush();
-  }
-  void on_failed(const std::string& why) override {
-    run_.link_->failed(end_, why, run_.now());
-    run_.flush();
-  }
-  void on_bytes(std::string_view bytes) override {
-    run_.link_->on_bytes(end_, bytes, run_.now());
-    run_.flush();
-  }
-  amqp::Output* output() override { return run_.link_->output(end_); }
-  bool reads() const override { return run_.link_->reads(end_); }
-  const char* cause() const override { return "federation"; }
-  const char* noun() const override { return "a federation link"; }
-
-  std::shared_ptr<ShovelLink> transport;
-
- private:
-  FederationRun& run_;
-  const federation::End end_;
-};
 
 FederationRun::FederationRun(SocketShared& shared, Definition definition, FederationCounts& counts,
                              std::function<void()> ended)
@@ -54,8 +24,6 @@ FederationRun::FederationRun(SocketShared& shared, Definition definition, Federa
       id_(federation_link_id(definition_.object, definition_.key)),
       counts_(counts),
       ended_(std::move(ended)),
-      ports_{std::make_unique<Port>(*this, federation::End::upstream),
-             std::make_unique<Port>(*this, federation::End::downstream)},
       changed_ms_(shared.loop.wall_ms()) {
   ++counts_[static_cast<std::size_t>(state_)];
   if (const auto& settings = definition_.upstream->settings())
@@ -66,8 +34,6 @@ FederationRun::~FederationRun() {
   if (counted()) --counts_[static_cast<std::size_t>(state_)];
   phase_ = Phase::over;
   if (link_) link_->stop();
-  for (const auto& port : ports_)
-    if (port->transport) port->transport->close();
 }
 
 Millis FederationRun::now() const { return shared_.loop.steady_ms(); }
@@ -90,7 +56,7 @@ void FederationRun::prepare() {
   last_binding_.reset();
   if (!link_) return status_changed();
   link_->start(now());
-  flush();
+  links_.flush();
 }
 
 void FederationRun::binding_changed(const metadata::BindingDef& binding, bool added) {
@@ -100,28 +66,25 @@ void FederationRun::binding_changed(const metadata::BindingDef& binding, bool ad
   if (!link_ || !counted() || is_ahead) return;
   const federation::Binding change{binding.routing_key, binding.arguments};
   added ? link_->add_binding(change) : link_->remove_binding(change);
-  flush();
+  links_.flush();
 }
 
 void FederationRun::set_demand(bool has_consumer) {
   if (!link_) return;
   link_->set_demand(has_consumer);
-  flush();
+  links_.flush();
 }
 
 void FederationRun::tick() {
   if (!link_ || prepares() || over()) return;
-  for (const auto& port : ports_)
-    if (const std::shared_ptr<ShovelLink> transport = port->transport) transport->tick();
-  link_->on_tick(now());
-  flush();
+  links_.tick(*link_);
 }
 
 void FederationRun::restart() {
   if (!link_ || phase_ != Phase::started) return;
   link_->stop();
   link_->start(now());
-  flush();
+  links_.flush();
 }
 
 void FederationRun::finish(bool clean_up) {
@@ -130,30 +93,13 @@ void FederationRun::finish(bool clean_up) {
   phase_ = Phase::finishing;
   if (!has_started) return finished({});
   link_->finish(clean_up, now());
-  flush();
+  links_.flush();
 }
 
 void FederationRun::connect(federation::End end, const shovel::Uri& uri) {
-  Port& port = *ports_[static_cast<std::size_t>(end)];
-  port.transport =
-      open_link(shared_, port, uri,
-                fmt::format("{} ({})", description(),
-                            end == federation::End::upstream ? "upstream end" : "downstream end"));
-}
-
-void FederationRun::disconnect(federation::End end) {
-  Port& port = *ports_[static_cast<std::size_t>(end)];
-  if (const auto transport = std::exchange(port.transport, nullptr)) transport->close();
-}
-
-void FederationRun::flush() {
-  for (const federation::End end : kFederationEnds) {
-    const std::shared_ptr<ShovelLink> transport = ports_[static_cast<std::size_t>(end)]->transport;
-    const amqp::Output* output = link_->output(end);
-    if (transport == nullptr || output == nullptr) continue;
-    if (!output->empty()) transport->send();
-    if (link_->reads(end)) transport->receive();
-  }
+  links_.connect(*link_, end, uri,
+                 fmt::format("{} ({})", description(),
+                             end == federation::End::upstream ? "upstream end" : "downstream end"));
 }
 
 void FederationRun::finished(const std::string& problem) {

@@ -9,8 +9,8 @@
 #include <optional>
 #include <string>
 
+#include "node/bridges/engine_links.h"
 #include "node/bridges/federation_rows.h"
-#include "node/bridges/shovel_link.h"
 #include "node/federation/link.h"
 
 namespace warren::server {
@@ -56,16 +56,12 @@ class FederationRun final : private federation::LinkHost {
   void emit(std::string_view event) const;
 
  private:
-  class Port;
   enum class Phase : std::uint8_t { preparing, started, finishing, over };
 
   void connect(federation::End end, const shovel::Uri& uri) override;
-  void disconnect(federation::End end) override;
+  void disconnect(federation::End end) override { links_.disconnect(end); }
   void status_changed() override;
   void finished(const std::string& problem) override;
-  /// Called after each call into the link, because either end may now have output or be able to
-  /// read again.
-  void flush();
   bool counted() const { return phase_ == Phase::preparing || phase_ == Phase::started; }
   federation::LinkStatus status() const;
   std::string description() const;
@@ -76,7 +72,7 @@ class FederationRun final : private federation::LinkHost {
   const std::string id_;
   FederationCounts& counts_;
   const std::function<void()> ended_;
-  std::array<std::unique_ptr<Port>, 2> ports_;
+  EngineLinks links_{shared_, "federation", "a federation link"};
   std::unique_ptr<federation::Link> link_;  ///< null if the upstream's settings are invalid
   Phase phase_{Phase::preparing};
   FederationState state_{FederationState::starting};  ///< as counted in counts_

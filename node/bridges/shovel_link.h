@@ -25,9 +25,9 @@ class LinkUser {
   /// Returns false to pause input until receive() is called.
   virtual bool reads() const = 0;
   /// The cause under which long turns are counted.
-  virtual const char* cause() const { return "shovel"; }
+  virtual const char* cause() const = 0;
   /// The user's name in the log.
-  virtual const char* noun() const { return "a shovel"; }
+  virtual const char* noun() const = 0;
 };
 
 /// Owner: the loop's thread. Only tick() may call the user synchronously.

@@ -70,39 +70,9 @@ std::string place(const shovel::Destination& to) {
 
 }  // namespace
 
-/// Connects one end of the shovel to its link.
-class ShovelRun::Port final : public LinkUser {
- public:
-  Port(ShovelRun& run, End end) : run_(run), end_(end) {}
-
-  void on_connected() override { run_.shovel_->connected(end_, now()), run_.go_on(); }
-  void on_failed(const std::string& why) override {
-    run_.shovel_->failed(end_, why, now());
-    run_.go_on();
-  }
-  void on_bytes(std::string_view bytes) override {
-    run_.shovel_->on_bytes(end_, bytes, now());
-    run_.go_on();
-  }
-  amqp::Output* output() override { return run_.shovel_->output(end_); }
-  bool reads() const override { return run_.shovel_->reads(end_); }
-
-  std::shared_ptr<ShovelLink> link;
-
- private:
-  Millis now() const { return run_.shared_.loop.steady_ms(); }
-  ShovelRun& run_;
-  const End end_;
-};
-
 ShovelRun::ShovelRun(SocketShared& shared, const metadata::ParameterDef& parameter,
                      const shovel::Defaults& defaults, std::function<void()> done)
-    : shared_(shared),
-      parameter_(parameter),
-      done_(std::move(done)),
-      ports_{std::make_unique<Port>(*this, End::source),
-             std::make_unique<Port>(*this, End::destination)},
-      changed_s_(wall_s()) {
+    : shared_(shared), parameter_(parameter), done_(std::move(done)), changed_s_(wall_s()) {
   const json::value value = parsed_json(parameter.value);
   auto definition = parameter.component.empty()
                         ? shovel::read_static_definition(parameter.name, value, defaults)
@@ -125,31 +95,12 @@ void ShovelRun::connect(End end, const shovel::Uri& uri) {
   const std::string name =
       fmt::format("shovel '{}' in vhost '{}' ({})", parameter_.name, parameter_.vhost,
                   end == End::source ? "source" : "destination");
-  Port& port = *ports_[static_cast<std::size_t>(end)];
-  port.link = open_link(shared_, port, uri, name);
-}
-
-void ShovelRun::disconnect(End end) {
-  Port& port = *ports_[static_cast<std::size_t>(end)];
-  if (const auto link = std::exchange(port.link, nullptr)) link->close();
-}
-
-void ShovelRun::go_on() {
-  for (const End end : {End::source, End::destination}) {
-    const std::shared_ptr<ShovelLink> link = ports_[static_cast<std::size_t>(end)]->link;
-    const amqp::Output* output = shovel_->output(end);
-    if (link == nullptr || output == nullptr) continue;
-    if (!output->empty()) link->send();
-    if (shovel_->reads(end)) link->receive();
-  }
+  links_.connect(*shovel_, end, uri, name);
 }
 
 void ShovelRun::tick() {
   if (!shovel_) return;
-  for (const auto& port : ports_)
-    if (const std::shared_ptr<ShovelLink> link = port->link) link->tick();
-  shovel_->on_tick(shared_.loop.steady_ms());
-  go_on();
+  links_.tick(*shovel_);
   if (finished_ && shared_.loop.steady_ms() - finished_at_ > kAskAgain) finished();
 }
 
@@ -157,7 +108,7 @@ void ShovelRun::restart() {
   if (!shovel_ || finished_) return;
   shovel_->stop();
   shovel_->start(shared_.loop.steady_ms());
-  go_on();
+  links_.flush();
 }
 
 void ShovelRun::finished() {
@@ -182,8 +133,8 @@ void ShovelRun::tell() const {
     const auto& definition = shovel_->definition();
     log.info(LogArea::general, "shovel '{}' in vhost '{}' runs: from {} at {} to {} at {}",
              parameter_.name, parameter_.vhost, place(definition.source),
-             shovel_->uri(End::source)->shown, place(definition.destination),
-             shovel_->uri(End::destination)->shown);
+             shovel_->uri_of(End::source).shown, place(definition.destination),
+             shovel_->uri_of(End::destination).shown);
   } else {
     const auto delay = shovel_ ? shovel_->definition().reconnect_delay_s : 0;
     log.warning(LogArea::general, "shovel '{}' in vhost '{}' does not run: {}{}", parameter_.name,
@@ -211,8 +162,8 @@ json::object ShovelRun::row() const {
   json::object row = row_of(parameter_, status.state, status.reason);
   if (status.blocked) row["state"] = "blocked";
   row["last_changed"] = local_time(changed_s_);
-  row["source"] = shovel_->uri(End::source)->shown;
-  row["destination"] = shovel_->uri(End::destination)->shown;
+  row["source"] = shovel_->uri_of(End::source).shown;
+  row["destination"] = shovel_->uri_of(End::destination).shown;
   row["source_protocol"] = definition.source.address ? "amqp10" : "amqp091";
   row["destination_protocol"] = definition.destination.address ? "amqp10" : "amqp091";
   if (definition.source.address) {

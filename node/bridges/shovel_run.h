@@ -2,14 +2,13 @@
 // One shovel on the node that runs it, with its two links, its log messages and its status for
 // listings.
 
-#include <array>
 #include <boost/json/object.hpp>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 
-#include "node/bridges/shovel_link.h"
+#include "node/bridges/engine_links.h"
 #include "node/net/socket_session.h"
 #include "node/shovel/shovel.h"
 
@@ -34,23 +33,18 @@ class ShovelRun final : private shovel::ShovelHost {
   boost::json::object row() const;
 
  private:
-  class Port;
-
   void connect(shovel::End end, const shovel::Uri& uri) override;
-  void disconnect(shovel::End end) override;
+  void disconnect(shovel::End end) override { links_.disconnect(end); }
   void finished() override;
   void status_changed() override;
   std::int64_t wall_s() const override { return shared_.loop.wall_ms() / 1000; }
-  /// Called after each call into the shovel, because either end may now have output or be able to
-  /// read again.
-  void go_on();
   void tell() const;
 
   SocketShared& shared_;
   const metadata::ParameterDef parameter_;
   const std::function<void()> done_;
   std::string fault_;  ///< why the parameter cannot be carried out
-  std::array<std::unique_ptr<Port>, 2> ports_;
+  EngineLinks links_{shared_, "shovel", "a shovel"};
   std::optional<shovel::Shovel> shovel_;
   std::int64_t changed_s_;
   bool finished_{false};

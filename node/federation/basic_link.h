@@ -1,8 +1,7 @@
 #pragma once
-// The common part of exchange links and queue links: the two connections, the way of a message
-// with its acknowledgement, new attempts after a failure, and the orderly end. Pure.
+// The common part of exchange links and queue links, on the engine of node/shovel: the way of a
+// message with its acknowledgement, refused messages, and the orderly end. Pure.
 
-#include <array>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -13,8 +12,6 @@
 #include "node/federation/hop_stamp.h"
 #include "node/federation/link.h"
 #include "node/federation/retained.h"
-#include "node/shovel/client.h"
-#include "node/shovel/unsettled.h"
 
 namespace warren::federation {
 
@@ -23,21 +20,10 @@ namespace warren::federation {
 class BasicLink : public Link {
  public:
   BasicLink(LinkHost& host, Upstream upstream, Downstream downstream);
-  ~BasicLink() override;
-  BasicLink(const BasicLink&) = delete;
-  BasicLink& operator=(const BasicLink&) = delete;
 
-  void start(Millis now) final;
-  void stop() final;
   void finish(bool clean_up, Millis now) final;
-  void connected(End end, Millis now) final;
-  void failed(End end, const std::string& why, Millis now) final;
-  void on_bytes(End end, std::string_view bytes, Millis now) final;
-  void on_tick(Millis now) final;
-  amqp::Output* output(End end) final;
   bool reads(End end) const final;
   LinkStatus status() const final;
-  const shovel::Uri& uri() const final { return upstream_.uris[uri_at_]; }
 
  protected:
   using Next = std::function<void()>;
@@ -53,8 +39,6 @@ class BasicLink : public Link {
   /// Returns true if the link should connect again at once, because it has another way to prepare.
   virtual bool has_fallback(const std::string& /*why*/) { return false; }
 
-  /// Requires: that end is connected.
-  shovel::Client& client(End end);
   /// Whether a call to that end may begin.
   bool is_free(End end) const;
   /// Returns the handler for the refusal of a passive declaration. It calls `missing` after a 404.
@@ -64,7 +48,7 @@ class BasicLink : public Link {
   /// Stops the deliveries without cancelling the consumer, by leaving its prefetch used up.
   void hold_acknowledgements(bool holds);
   void run(std::string warning = {});
-  void fail(End end, const std::string& why);
+  void fail(End end, const std::string& why) final;
   /// Calls advance() if the link runs.
   void go_on();
 
@@ -77,49 +61,31 @@ class BasicLink : public Link {
   std::optional<HopStamp> stamp_;  ///< set by prepare()
 
  private:
-  class Side;
-  enum class Phase : std::uint8_t {
-    idle,
-    connecting,
-    preparing,
-    running,
-    waiting,   ///< for the next attempt
-    draining,  ///< finish() waits for the last confirms
-    closing,
-    cleaning,  ///< on a connection of its own
-    finished,  ///< the host has yet to be told
-  };
+  std::unique_ptr<shovel::Endpoint> make_endpoint(End end, shovel::ClientHandler& handler) final;
+  void on_start() final;
+  void on_open(End end) final;
+  void on_both_open() final;
+  void on_delivery(const shovel::Incoming& message) final;
+  void on_confirm(std::uint64_t number, bool multiple, bool accepted) final;
+  void on_both_closed() final;
+  void settle() final;
+  void tick() final;
+  bool expects_answers(End end) const final;
+  void before_disconnect(shovel::Endpoint& endpoint) final;
+  void leave() final;
 
-  void connect(End end);
-  void disconnect(End end);
-  void leave();
-  void on_open(End end);
-  void on_end(End end, const std::string& why);
-  void on_delivery(const shovel::Incoming& message);
-  void on_confirm(std::uint64_t number, bool multiple, bool accepted);
   void retry_refused();
   void acknowledge_confirmed();
-  void settle();
   void drain();
-  void after_closing();
   void enter(LinkStatus::State state, std::string reason, std::string warning);
-  Side& side(End end) const { return *sides_[static_cast<std::size_t>(end)]; }
 
   LinkHost& host_;
-  shovel::Uri downstream_uri_;
-  std::array<std::unique_ptr<Side>, 2> sides_;
-  Phase phase_{Phase::idle};
-  std::size_t uri_at_{0};
-  Millis now_{0};
-  Millis deadline_{0};     ///< of the phases from `waiting` to `cleaning`
   Millis requeued_at_{0};  ///< when refused messages were last requeued
   bool consuming_{false};  ///< deliveries may arrive
   bool cancelling_{false};
   std::string consumer_tag_;
   bool cleans_up_{false};
   std::string clean_up_problem_;
-  shovel::Unsettled unsettled_;
-  std::uint64_t published_{0};  ///< on this connection
   /// After the first refusal, later publishes are tracked here. The tags in `unsettled_` are all
   /// lower, so its acknowledgements never cover these messages.
   Retained retained_;

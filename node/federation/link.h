@@ -8,16 +8,17 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/clock.h"
 #include "base/field_table.h"
 #include "node/federation/upstream.h"
-#include "node/wire/amqp091/output.h"
+#include "node/shovel/engine.h"
 
 namespace warren::federation {
 
-enum class End : std::uint8_t { upstream, downstream };
+using shovel::End;
 
 /// The federated exchange or queue. A link declares its counterpart upstream with the same
 /// properties if it is missing there.
@@ -52,30 +53,16 @@ struct LinkStatus {
   bool blocked{false};         ///< the downstream has blocked publishing
 };
 
-/// The services that a link needs from its node. No method calls back synchronously.
-class LinkHost {
+class LinkHost : public shovel::EngineHost {
  public:
-  virtual ~LinkHost() = default;
-  /// Connects to the broker at `uri`. The host later calls Link::connected() or Link::failed().
-  virtual void connect(End end, const shovel::Uri& uri) = 0;
-  /// Closes the connection. No more input arrives from that end.
-  virtual void disconnect(End end) = 0;
-  /// The state or the reason has changed.
-  virtual void status_changed() = 0;
   /// Link::finish() is complete. `problem` is empty, or says why the clean-up failed. The host must
   /// not destroy the link within this call.
   virtual void finished(const std::string& problem) = 0;
 };
 
-/// After every call, the host sends the output of both ends and looks at reads().
 /// Owner: the host's thread.
-class Link {
+class Link : public shovel::Engine {
  public:
-  virtual ~Link() = default;
-
-  virtual void start(Millis now) = 0;
-  /// Disconnects both ends at once. Unacknowledged messages stay upstream, and start() may follow.
-  virtual void stop() = 0;
   /// Ends the link in order: it stops consuming and acknowledges the messages on their way. With
   /// `clean_up`, an exchange link then deletes its queue and exchange upstream, and connects for
   /// that if necessary. LinkHost::finished() follows from a later call, within 10 seconds.
@@ -90,19 +77,13 @@ class Link {
   /// For an exclusive queue, the host repeats this whenever it finds the queue empty.
   virtual void set_demand(bool has_demand) = 0;
 
-  virtual void connected(End end, Millis now) = 0;
-  virtual void failed(End end, const std::string& why, Millis now) = 0;
-  virtual void on_bytes(End end, std::string_view bytes, Millis now) = 0;
-  /// The host calls this about twice a second.
-  virtual void on_tick(Millis now) = 0;
-  /// The bytes to send to that end; null while it is not connected.
-  virtual amqp::Output* output(End end) = 0;
-  /// Whether the host should read from this end. False while the other end cannot accept more.
-  virtual bool reads(End end) const = 0;
-
   virtual LinkStatus status() const = 0;
   /// The upstream's URI that is in use, or that was tried last.
-  virtual const shovel::Uri& uri() const = 0;
+  const shovel::Uri& uri() const { return uri_of(End::upstream); }
+
+ protected:
+  Link(LinkHost& host, std::vector<shovel::Uri> upstreams, shovel::Uri downstream)
+      : Engine(host, std::move(upstreams), {std::move(downstream)}) {}
 };
 
 std::unique_ptr<Link> make_link(LinkHost& host, Upstream upstream, Downstream downstream);

@@ -2,7 +2,7 @@
 
 #include <limits>
 
-#include "node/shovel/side.h"
+#include "node/shovel/shovel.h"
 
 namespace warren::shovel {
 
@@ -19,11 +19,10 @@ bool is_held_up(const Amqp10Endpoint* link) {
 }  // namespace
 
 Result<void> Shovel::publish(const Incoming& message) {
-  const Side& to = side(End::destination);
-  if (to.link != nullptr) {
+  if (Amqp10Endpoint* to = amqp10_end(End::destination)) {
     const auto sections = translator_->to_sections(message, host_.wall_s());
     if (!sections) return sections.error();
-    to.link->publish(*sections);
+    to->publish(*sections);
     return {};
   }
   if (message.sections) {
@@ -44,24 +43,24 @@ Result<void> Shovel::publish(const Incoming& message) {
     method.routing_key = *out.queue;
     method.mandatory = true;  // else a message for a deleted queue is confirmed and lost
   }
-  to.client->publish(method, *properties, message.body, message.keep);
+  client(End::destination).publish(method, *properties, message.body, message.keep);
   return {};
 }
 
 void Shovel::on_delivery(const Incoming& message) {
   // An ignored delivery would be acknowledged together with later ones, and so be lost.
-  if (phase_ != Phase::running && phase_ != Phase::ending)
-    return fail_at(End::source, "it delivered a message that was not asked for");
-  const Endpoint* to = side(End::destination).endpoint.get();
+  if (phase_ != Phase::running && phase_ != Phase::closing)
+    return fail(End::source, "it delivered a message that was not asked for");
+  const Endpoint* to = endpoint(End::destination);
   if (to == nullptr || !to->running()) return;  // both ends are being closed
   delivered_at_ = now_;
   // A message that is too large and all later ones stay unacknowledged until settle() stops.
-  const Amqp10Endpoint* link = side(End::destination).link;
+  const Amqp10Endpoint* link = amqp10_end(End::destination);
   if (is_held_up(link)) return;
-  if (const auto sent = publish(message); !sent) return fail_at(End::source, sent.error().text);
+  if (const auto sent = publish(message); !sent) return fail(End::source, sent.error().text);
   if (is_held_up(link)) {
     // Without acknowledgements, every further delivery would be lost.
-    if (definition_.ack_mode == AckMode::no_ack) fail_at(End::destination, link->too_large());
+    if (definition_.ack_mode == AckMode::no_ack) fail(End::destination, link->too_large());
     return;
   }
   ++published_;
@@ -76,7 +75,7 @@ void Shovel::on_delivery(const Incoming& message) {
 
 void Shovel::on_confirm(std::uint64_t number, bool multiple, bool accepted) {
   if (!unsettled_.settle(number, multiple, accepted))
-    fail_at(End::destination, "it confirmed a message that it was not sent");
+    fail(End::destination, "it confirmed a message that it was not sent");
 }
 
 void Shovel::acknowledge(std::size_t most) {
@@ -84,7 +83,7 @@ void Shovel::acknowledge(std::size_t most) {
   const auto tag = unsettled_.take_accepted(most);
   if (!tag) return;
   if (left_) *left_ -= before - unsettled_.accepted();
-  side(End::source).endpoint->acknowledge(*tag);
+  endpoint(End::source)->acknowledge(*tag);
 }
 
 /// The source sends another message for each acknowledgement. The final messages are therefore
@@ -94,11 +93,11 @@ void Shovel::settle() {
   if (phase_ != Phase::running) return;
   // The shovel stops at a message that is too large only when the earlier ones have arrived.
   // Otherwise each new attempt would send them again.
-  if (const Amqp10Endpoint* link = side(End::destination).link;
+  if (const Amqp10Endpoint* link = amqp10_end(End::destination);
       is_held_up(link) && unsettled_.sent() == 0 && unsettled_.refused() == 0 &&
       link->unsent() == 0 && (!left_ || *left_ > unsettled_.accepted())) {
     acknowledge(std::numeric_limits<std::size_t>::max());
-    return fail_at(End::destination, link->too_large());
+    return fail(End::destination, link->too_large());
   }
   if (!left_) return acknowledge(std::numeric_limits<std::size_t>::max());
   if (*left_ <= unsettled_.accepted()) return finish();
@@ -110,48 +109,39 @@ void Shovel::settle() {
 void Shovel::return_refused() {
   if (unsettled_.refused() == 0 || now_ - returned_at_ < kRefusedPause) return;
   returned_at_ = now_;
-  for (const std::uint64_t tag : unsettled_.take_refused()) {
-    side(End::source).endpoint->requeue(tag);
-    ++status_.refused;
-  }
+  status_.refused += requeue_refused();
 }
 
 /// With queue-length, other consumers may have taken some of the counted messages, so an empty
 /// queue also ends the shovel.
 void Shovel::look_for_end() {
   if (phase_ != Phase::running || now_ - delivered_at_ < kIdle || unsettled_.sent() > 0 ||
-      unsettled_.refused() > 0 || is_held_up(side(End::destination).link) ||
+      unsettled_.refused() > 0 || is_held_up(amqp10_end(End::destination)) ||
       definition_.source.delete_after.kind != DeleteAfter::Kind::queue_length ||
-      side(End::source).client->calling())
+      client(End::source).calling())
     return;
   amqp::QueueDeclare look;
   look.queue = queue_;
   look.passive = true;
   const Millis since = delivered_at_ = now_;
-  side(End::source)
-      .client->call<amqp::QueueDeclareOk>(look, [this, since](const amqp::QueueDeclareOk& ok) {
+  client(End::source)
+      .call<amqp::QueueDeclareOk>(look, [this, since](const amqp::QueueDeclareOk& ok) {
         if (ok.message_count == 0 && delivered_at_ == since && unsettled_.sent() == 0) finish();
       });
 }
 
 void Shovel::finish() {
   if (definition_.ack_mode == AckMode::no_ack) {
-    Client& source = *side(End::source).client;  // Only queue-length ends this mode.
-    if (source.calling()) return;                // the next tick retries
-    phase_ = Phase::ending;
+    Client& source = client(End::source);  // Only queue-length ends this mode.
+    if (source.calling()) return;          // the next tick retries
+    phase_ = Phase::closing;
     // Deliveries in flight have already left the queue, so they are forwarded too.
     return source.call<amqp::BasicCancelOk>(amqp::BasicCancel{kConsumerTag, false},
                                             [this](const amqp::BasicCancelOk&) { close_ends(); });
   }
-  side(End::source).endpoint->stop_consuming();
+  endpoint(End::source)->stop_consuming();
   acknowledge(std::numeric_limits<std::size_t>::max());
   close_ends();
-}
-
-void Shovel::close_ends() {
-  phase_ = Phase::ending;
-  side(End::source).endpoint->close();
-  side(End::destination).endpoint->close();
 }
 
 }  // namespace warren::shovel

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <limits>
 
-#include "node/shovel/side.h"
+#include "node/shovel/shovel.h"
 
 namespace warren::shovel {
 
@@ -13,17 +13,17 @@ void Shovel::ensure_queue(End end, const Wanted& wanted, std::function<void(std:
   look.queue = wanted.queue;
   look.passive = true;
   auto shared = std::make_shared<std::function<void(std::uint32_t)>>(std::move(done));
-  side(end).client->call<amqp::QueueDeclareOk>(
+  client(end).call<amqp::QueueDeclareOk>(
       look, [shared](const amqp::QueueDeclareOk& ok) { (*shared)(ok.message_count); },
       [this, end, wanted, shared](std::uint16_t code, const std::string& text) {
         if (wanted.predeclared || code != static_cast<std::uint16_t>(amqp::ReplyCode::not_found))
-          return fail_at(end, text);
+          return fail(end, text);
         const std::string arguments = wanted.arguments.encode();
         amqp::QueueDeclare make;
         make.queue = wanted.queue;
         make.durable = true;
         make.arguments.pairs = arguments;
-        side(end).client->call<amqp::QueueDeclareOk>(
+        client(end).call<amqp::QueueDeclareOk>(
             make, [shared](const amqp::QueueDeclareOk& ok) { (*shared)(ok.message_count); });
       });
 }
@@ -33,7 +33,7 @@ void Shovel::declare(End end, std::size_t next) {
   const auto& all =
       at_source ? definition_.source.declarations : definition_.destination.declarations;
   if (next == all.size()) return at_source ? declare(End::destination, 0) : prepare_destination();
-  send_declaration(*side(end).client, all[next], [this, end, next](const std::string& queue) {
+  send_declaration(client(end), all[next], [this, end, next](const std::string& queue) {
     if (end == End::source && !queue.empty()) queue_ = queue;
     declare(end, next + 1);
   });
@@ -41,12 +41,10 @@ void Shovel::declare(End end, std::size_t next) {
 
 void Shovel::prepare_destination() {
   const Destination& to = definition_.destination;
-  if (to.address) return side(End::destination).link->attach(0, [this] { prepare_source(); });
+  if (to.address) return amqp10_end(End::destination)->attach(0, [this] { prepare_source(); });
   const auto confirm = [this](std::uint32_t) {
     if (definition_.ack_mode != AckMode::on_confirm) return prepare_source();
-    side(End::destination)
-        .client->call<amqp::ConfirmSelectOk>(
-            amqp::ConfirmSelect{}, [this](const amqp::ConfirmSelectOk&) { prepare_source(); });
+    select_confirms([this] { prepare_source(); });
   };
   if (!to.queue) return confirm(0);
   ensure_queue(End::destination, {*to.queue, to.queue_arguments, to.predeclared}, confirm);
@@ -64,17 +62,16 @@ void Shovel::prepare_source() {
 void Shovel::declare_own_queue() {
   amqp::QueueDeclare make;
   make.exclusive = true;
-  side(End::source)
-      .client->call<amqp::QueueDeclareOk>(make, [this](const amqp::QueueDeclareOk& ok) {
-        const std::string queue(ok.queue);
-        amqp::QueueBind bind;
-        bind.queue = queue;
-        bind.exchange = definition_.source.exchange;
-        bind.routing_key = definition_.source.exchange_key;
-        side(End::source)
-            .client->call<amqp::QueueBindOk>(
-                bind, [this, queue](const amqp::QueueBindOk&) { consume(queue, 0); });
-      });
+  client(End::source).call<amqp::QueueDeclareOk>(make, [this](const amqp::QueueDeclareOk& ok) {
+    const std::string queue(ok.queue);
+    amqp::QueueBind bind;
+    bind.queue = queue;
+    bind.exchange = definition_.source.exchange;
+    bind.routing_key = definition_.source.exchange_key;
+    client(End::source).call<amqp::QueueBindOk>(bind, [this, queue](const amqp::QueueBindOk&) {
+      consume(queue, 0);
+    });
+  });
 }
 
 void Shovel::consume(std::string queue, std::uint32_t messages) {
@@ -91,21 +88,11 @@ void Shovel::consume(std::string queue, std::uint32_t messages) {
     delivered_at_ = now_;
     enter(Status::State::running, {});
   };
-  if (definition_.source.address) return side(End::source).link->attach(prefetch_, run);
-  const auto begin = [this, run](const amqp::BasicQosOk&) {
-    const std::string arguments = definition_.source.consumer_arguments.encode();
-    amqp::BasicConsume from;
-    from.queue = queue_;
-    from.consumer_tag = kConsumerTag;
-    from.no_ack = definition_.ack_mode == AckMode::no_ack;
-    from.arguments.pairs = arguments;
-    side(End::source).client->call<amqp::BasicConsumeOk>(from, [run](const amqp::BasicConsumeOk&) {
-      run();
-    });
-  };
-  amqp::BasicQos qos;
-  qos.prefetch_count = prefetch_;
-  side(End::source).client->call<amqp::BasicQosOk>(qos, begin);
+  if (definition_.source.address) return amqp10_end(End::source)->attach(prefetch_, run);
+  begin_consuming(
+      {queue_, std::string(kConsumerTag), definition_.source.consumer_arguments.encode(), prefetch_,
+       definition_.ack_mode == AckMode::no_ack},
+      [run](std::string_view) { run(); });
 }
 
 }  // namespace warren::shovel

@@ -181,7 +181,7 @@ TEST(Shovel, SHV_05_says_why_it_does_not_run_and_tries_all_uris_again) {
   bench.refuses = {"one"};
   bench.pass(200);
   EXPECT_EQ(bench.shovel->status().state, State::running);
-  EXPECT_EQ(bench.shovel->uri(End::source)->host, "two");
+  EXPECT_EQ(bench.shovel->uri_of(End::source).host, "two");
 }
 
 TEST(Shovel, SHV_05_a_refused_login_is_the_reason) {

@@ -1,0 +1,139 @@
+#pragma once
+// The engine of shovels and federation links. It connects a source and a destination, tries their
+// URIs in order, tracks the messages between them, and starts again after a failure. Both ends are
+// AMQP clients without sockets; the host carries their bytes to a broker, which may be this node.
+// Pure.
+
+#include <array>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "node/shovel/client.h"
+#include "node/shovel/unsettled.h"
+
+namespace warren::shovel {
+
+/// Federation has its own words for the two ends.
+enum class End : std::uint8_t { source, destination, upstream = source, downstream = destination };
+
+/// The services that an engine needs from its node. No method calls back synchronously.
+class EngineHost {
+ public:
+  virtual ~EngineHost() = default;
+  /// Connects to the broker at `uri`. The host later calls Engine::connected() or Engine::failed().
+  virtual void connect(End end, const Uri& uri) = 0;
+  /// Closes the connection. Pending output is sent if that is possible without waiting, and no more
+  /// input arrives from that end.
+  virtual void disconnect(End end) = 0;
+  /// The state or the reason has changed.
+  virtual void status_changed() = 0;
+};
+
+/// After every call, the host sends the output of both ends and looks at reads().
+/// Owner: the host's thread.
+class Engine {
+ public:
+  virtual ~Engine();
+  Engine(const Engine&) = delete;
+  Engine& operator=(const Engine&) = delete;
+
+  void start(Millis now);
+  /// Disconnects both ends at once. Unacknowledged messages stay in the source, and start() may
+  /// follow.
+  void stop();
+
+  void connected(End end, Millis now);
+  void failed(End end, const std::string& why, Millis now);
+  void on_bytes(End end, std::string_view bytes, Millis now);
+  /// Call about twice a second.
+  void on_tick(Millis now);
+  /// The bytes to send to that end; null while it is not connected.
+  amqp::Output* output(End end);
+  /// Whether the host should read from this end. False while the other end cannot accept more.
+  virtual bool reads(End end) const = 0;
+  /// The URI that is in use, or that was tried last.
+  const Uri& uri_of(End end) const;
+
+ protected:
+  enum class Phase : std::uint8_t {
+    idle,
+    connecting,
+    preparing,
+    running,
+    waiting,   ///< for the next attempt, until deadline_
+    draining,  ///< waits for the last confirms
+    closing,
+    cleaning,  ///< deletes its queue at the source, on a connection of its own
+    finished,  ///< the host has yet to be told
+  };
+  struct Consumer {
+    std::string queue, tag, arguments;
+    std::uint16_t prefetch{0};
+    bool no_ack{false};
+  };
+
+  /// Requires: each end has a URI.
+  Engine(EngineHost& host, std::vector<Uri> sources, std::vector<Uri> destinations);
+
+  virtual std::unique_ptr<Endpoint> make_endpoint(End end, ClientHandler& handler) = 0;
+  virtual void on_start() {}
+  /// Connects the destination when the source is open, and then calls on_both_open().
+  virtual void on_open(End end);
+  virtual void on_both_open() = 0;
+  virtual void on_delivery(const Incoming& message) = 0;
+  virtual void on_confirm(std::uint64_t number, bool multiple, bool accepted) = 0;
+  /// Calls fail(), except while closing. Then on_both_closed() follows the end of the second one.
+  virtual void on_end(End end, const std::string& why);
+  virtual void on_both_closed() = 0;
+  virtual void fail(End end, const std::string& why) = 0;
+  /// Sends whatever is due after an input.
+  virtual void settle() = 0;
+  virtual void tick() = 0;
+  /// Whether the silence of this end counts as a failure.
+  virtual bool expects_answers(End end) const { return reads(end); }
+  virtual void before_disconnect(Endpoint& /*endpoint*/) {}
+  /// Disconnects both ends, and forgets the messages between them.
+  virtual void leave();
+
+  void connect(End end);
+  /// Connects this end to its next URI. Returns false if there is none.
+  bool try_next_uri(End end);
+  void rewind_uris();
+  /// Whether the host is connected or connecting for this end.
+  bool is_reached(End end) const;
+  /// Null while that end is not connected.
+  Endpoint* endpoint(End end) const;
+  /// Requires: that end is connected, and speaks AMQP 0-9-1.
+  Client& client(End end) const { return static_cast<Client&>(*endpoint(end)); }
+  /// Whether so much waits to be sent to the destination that the source must not be read.
+  bool destination_is_full() const;
+
+  void select_confirms(std::function<void()> done);
+  /// `done` gets the consumer's tag.
+  void begin_consuming(Consumer consumer, std::function<void(std::string_view)> done);
+  /// Returns the messages that the destination has refused to the source, and counts them.
+  std::size_t requeue_refused();
+  void close_ends();
+
+  Phase phase_{Phase::idle};
+  Millis now_{0};
+  Millis deadline_{0};
+  Unsettled unsettled_;
+  std::uint64_t published_{0};  ///< on this connection
+  bool blocked_{false};         ///< the destination has blocked publishing
+
+ private:
+  class Side;
+
+  void disconnect(End end);
+  Side& side(End end) const { return *sides_[static_cast<std::size_t>(end)]; }
+
+  EngineHost& engine_host_;
+  std::array<std::unique_ptr<Side>, 2> sides_;
+};
+
+}  // namespace warren::shovel
