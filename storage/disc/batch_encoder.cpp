@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "base/bytes.h"
+#include "storage/disc/named_body_rows.h"
 #include "storage/disc/shared_body.h"
 
 namespace warren::storage {
@@ -11,9 +12,9 @@ namespace {
 
 /// Reading a shared body takes a second look-up, so a body is shared only if that saves enough
 /// bytes.
-constexpr std::size_t kSharedTailBytesMin = 2U << 10;
 constexpr std::size_t kSavedBytesMin = 8U << 10;
 constexpr std::size_t kBytesPerBodyUser = 48;  // its key in the body's row, and its reference
+constexpr std::size_t kBytesPerNamedUser = 2 * kBytesPerBodyUser;  // and a row of its own
 
 void put_parts(rocksdb::WriteBatch& out, rocksdb::ColumnFamilyHandle* family, std::string_view key,
                const std::array<rocksdb::Slice, 3>& value) {
@@ -23,18 +24,26 @@ void put_parts(rocksdb::WriteBatch& out, rocksdb::ColumnFamilyHandle* family, st
 
 }  // namespace
 
-BatchEncoder::BatchEncoder(const WriteBatch& batch, bool share, std::optional<GroupUid> vital_group)
+std::string BatchEncoder::Body::row_prefix() const {
+  return body_prefix(name ? users + log_key(kBodyGroup, number) : users);
+}
+
+BatchEncoder::BatchEncoder(const WriteBatch& batch, bool share, std::optional<GroupUid> vital_group,
+                           const std::function<bool(Body&)>& adopt)
     : batch_(batch), vital_group_(vital_group), bytes_(batch.bytes()) {
-  if (!share || bytes_ < kSavedBytesMin) return;
+  if (!share || bytes_ < kSharedBodyBytesMin) return;
+  collect_named(adopt);
+  if (bytes_ < kSavedBytesMin) return;
   for (const WriteBatch::Op& op : batch.ops())
-    if (may_share_tail(op)) ++bodies_[identity_of(op)].count;
+    if (may_share_tail(op) && named_end(op.owner, op.tail) == nullptr)
+      ++bodies_[identity_of(op)].count;
   std::erase_if(bodies_, [](const auto& body) {
     const std::size_t size = body.first.second;
     return size < kLargeBodyBytes && (body.second.count - 1) * size < kSavedBytesMin;
   });
   for (const WriteBatch::Op& op : batch.ops()) {
     Body* body = body_of(op);
-    if (body == nullptr) continue;
+    if (body == nullptr || body->name) continue;
     bytes_ += kBytesPerBodyUser;
     const bool is_large = op.tail.size() >= kLargeBodyBytes;
     if (is_large || !body->users.empty()) bytes_ -= op.tail.size();
@@ -44,8 +53,27 @@ BatchEncoder::BatchEncoder(const WriteBatch& batch, bool share, std::optional<Gr
   }
 }
 
+void BatchEncoder::collect_named(const std::function<bool(Body&)>& adopt) {
+  for (const WriteBatch::Op& op : batch_.ops()) {
+    const NamedBody* named = may_share_tail(op) ? named_end(op.owner, op.tail) : nullptr;
+    if (named == nullptr) continue;
+    Body& body = named_[named->name];
+    body.name = named->name;
+    body.bytes = named->bytes;
+    body.users += op.key;
+    bytes_ = bytes_ + kBytesPerNamedUser - named->bytes.size();
+  }
+  for (auto& [name, body] : named_) {
+    if (adopt(body)) continue;
+    if (body.bytes.size() >= kLargeBodyBytes)
+      large_bodies_.push_back(&body);
+    else
+      bytes_ += body.bytes.size();
+  }
+}
+
 bool BatchEncoder::may_share_tail(const WriteBatch::Op& op) const {
-  return op.tail.size() >= kSharedTailBytesMin && op.space == Keyspace::log &&
+  return op.tail.size() >= kSharedBodyBytesMin && op.space == Keyspace::log &&
          op.key.size() == 16 && load_be<GroupUid>(op.key.data()) != vital_group_;
 }
 
@@ -54,7 +82,8 @@ BatchEncoder::Identity BatchEncoder::identity_of(const WriteBatch::Op& op) {
 }
 
 BatchEncoder::Body* BatchEncoder::body_of(const WriteBatch::Op& op) {
-  if (bodies_.empty() || !may_share_tail(op)) return nullptr;
+  if ((bodies_.empty() && named_.empty()) || !may_share_tail(op)) return nullptr;
+  if (const NamedBody* named = named_end(op.owner, op.tail)) return &named_.at(named->name);
   const auto at = bodies_.find(identity_of(op));
   return at == bodies_.end() ? nullptr : &at->second;
 }
@@ -70,14 +99,26 @@ void BatchEncoder::write_to(rocksdb::WriteBatch& out,
       if (body->number == 0) {
         body->number = first_body++;
         put_parts(out, family, log_key(kBodyGroup, body->number),
-                  {body_prefix(body->users), op.tail, {}});
+                  {body->row_prefix(), body->bytes, {}});
       }
-      put_parts(out, family, op.key, {reference_prefix(body->number, body->pieces), op.head, {}});
+      const std::string_view before_body = op.tail.substr(0, op.tail.size() - body->bytes.size());
+      put_parts(out, family, op.key,
+                {reference_prefix(body->number, body->pieces), op.head, before_body});
     } else if (op.space == Keyspace::log && needs_escape(op.head, op.tail)) {
       put_parts(out, family, op.key, {reference_prefix(0), op.head, op.tail});
     } else {
       put_parts(out, family, op.key, {op.head, op.tail, {}});
     }
+  }
+  write_names(out, families.back());
+}
+
+void BatchEncoder::write_names(rocksdb::WriteBatch& out, rocksdb::ColumnFamilyHandle* own) const {
+  for (const auto& [name, body] : named_) {
+    out.Put(own, body_name_key(name), encode_body_place(body.number, body.pieces));
+    const SharedBody list{body.users, {}, body.number};
+    for (std::size_t n = 0; n < list.user_count(); ++n)
+      out.Put(own, body_user_key(body.number, list.user(n)), rocksdb::Slice());
   }
 }
 

@@ -1,13 +1,14 @@
 #pragma once
 // Converts the operations of a batch into RocksDB operations. A tail that several log entries have
-// in common is stored once, and a large tail is left to a PieceWriter. Owner: DiscStore, for one
-// write.
+// in common is stored once, and a large tail is left to a PieceWriter. A named body is stored apart
+// even for one entry, so that later writes can refer to it. Owner: DiscStore, for one write.
 
 #include <rocksdb/db.h>
 #include <rocksdb/write_batch.h>
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -15,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/api/named_bodies.h"
 #include "storage/api/store.h"
 
 namespace warren::storage {
@@ -30,12 +32,17 @@ class BatchEncoder {
     std::size_t count{0};
     std::uint64_t number{0};  ///< 0 until its row is written
     std::uint32_t pieces{1};
+    std::optional<BodyName> name;
+
+    /// The bytes that precede the body in each of its rows. Requires: `number` is set.
+    std::string row_prefix() const;
   };
 
   /// `share`: whether bodies may have rows of their own. The entries of `vital_group` keep their
   /// bodies, because safety copies cover only that group's rows. Requires: `batch` outlives this
-  /// object.
-  BatchEncoder(const WriteBatch& batch, bool share, std::optional<GroupUid> vital_group);
+  /// object. `adopt` is called for each named body; see BodyAdoption::adopt.
+  BatchEncoder(const WriteBatch& batch, bool share, std::optional<GroupUid> vital_group,
+               const std::function<bool(Body&)>& adopt);
 
   /// The bodies that must be written in pieces before write_to() is called.
   const std::vector<Body*>& large_bodies() { return large_bodies_; }
@@ -52,10 +59,13 @@ class BatchEncoder {
   static Identity identity_of(const WriteBatch::Op& op);
   bool may_share_tail(const WriteBatch::Op& op) const;
   Body* body_of(const WriteBatch::Op& op);
+  void collect_named(const std::function<bool(Body&)>& adopt);
+  void write_names(rocksdb::WriteBatch& out, rocksdb::ColumnFamilyHandle* own) const;
 
   const WriteBatch& batch_;
   const std::optional<GroupUid> vital_group_;
   std::map<Identity, Body> bodies_;
+  std::map<BodyName, Body> named_;
   std::vector<Body*> large_bodies_;
   std::size_t bytes_;
 };

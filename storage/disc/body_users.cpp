@@ -6,24 +6,45 @@
 #include <utility>
 
 #include "storage/disc/lost_ranges.h"
+#include "storage/disc/named_body_rows.h"
 
 namespace warren::storage {
-namespace {
-
-/// A table is rewritten whenever the keepers of its bodies (see keeper()) are dead. With keepers in
-/// a scrambled order, emptying 100 queues one after the other causes about five rewrites instead of
-/// 100.
-std::uint64_t keeper_rank(GroupUid uid) { return uid * 0x9e37'79b9'7f4a'7c15U; }
-
-}  // namespace
 
 bool is_body_range(const LostRows& rows) {
   return rows.space == Keyspace::log && rows.from < log_key(kBodyGroup + 1, 0);
 }
 
-void BodyUsers::attach(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& log) {
+void BodyUsers::attach(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& log,
+                       rocksdb::ColumnFamilyHandle& own) {
   log_ = &log;
+  own_ = &own;
   db_ = &db;
+}
+
+void BodyUsers::pin(std::uint64_t body) {
+  const std::lock_guard lock(pins_mutex_);
+  pins_.insert(body);
+}
+
+void BodyUsers::unpin_all() {
+  const std::lock_guard lock(pins_mutex_);
+  pins_.clear();
+}
+
+Result<std::optional<BodyUser>> BodyUsers::first_recorded_user(
+    std::uint64_t body, const std::function<bool(BodyUser)>& accepts) const {
+  rocksdb::DB* const db = db_;
+  if (db == nullptr) return make_error(Errc::io, "the store is not open yet");
+  const std::string end = body_user_prefix(body + 1);
+  const rocksdb::Slice bound(end);
+  rocksdb::ReadOptions read;
+  read.iterate_upper_bound = &bound;
+  const std::unique_ptr<rocksdb::Iterator> rows(db->NewIterator(read, own_));
+  for (rows->Seek(body_user_prefix(body)); rows->Valid(); rows->Next())
+    if (const auto user = decode_body_user_key(rows->key().ToStringView()); user && accepts(*user))
+      return user;
+  if (!rows->status().ok()) return make_error(Errc::io, rows->status().ToString());
+  return std::optional<BodyUser>();
 }
 
 /// A group without a floor is either new, or was retired and then forgotten after its last row was
@@ -39,13 +60,21 @@ bool BodyUsers::is_live(BodyUser user, const FloorSnapshot& floors) const {
 std::optional<BodyUser> BodyUsers::keeper(const SharedBody& body,
                                           const FloorSnapshot& floors) const {
   if (body.number >= writing_from_) return body.user(0);
+  const BodyUser last = body.user(body.user_count() - 1);
+  const bool is_named = last.uid == kBodyGroup;
   std::optional<BodyUser> best;
-  for (std::size_t n = 0; n < body.user_count(); ++n) {
+  for (std::size_t n = 0; n < body.user_count() - (is_named ? 1 : 0); ++n) {
     const BodyUser user = body.user(n);
     if ((!best || keeper_rank(user.uid) < keeper_rank(best->uid)) && is_live(user, floors))
       best = user;
   }
-  return best;
+  if (best || !is_named) return best;
+  // The lock puts this search either before an adoption begins or after its user is recorded.
+  const std::lock_guard lock(pins_mutex_);
+  if (pins_.contains(last.index)) return body.user(0);
+  const auto later =
+      first_recorded_user(last.index, [&](BodyUser user) { return is_live(user, floors); });
+  return later ? *later : body.user(0);
 }
 
 rocksdb::Status BodyUsers::find_users(const std::vector<LostRows>& lost,

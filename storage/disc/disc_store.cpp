@@ -1,6 +1,7 @@
 #include "base/bytes.h"
 #include "storage/disc/batch_encoder.h"
 #include "storage/disc/batch_stamp.h"
+#include "storage/disc/body_adoption.h"
 #include "storage/disc/disc_store_impl.h"
 #include "storage/disc/flush.h"
 #include "storage/disc/piece_writer.h"
@@ -267,7 +268,9 @@ Result<void> DiscStore::write_piece(OpenDatabase& open, std::string_view key, st
 Result<void> DiscStore::write(const WriteBatch& batch, Durability durability) {
   auto open = usable();
   if (!open) return open.error();
-  BatchEncoder encoder(batch, share_bodies_, (*open)->vital_group);
+  BodyAdoption adoption(**open);
+  BatchEncoder encoder(batch, share_bodies_, (*open)->vital_group,
+                       [&adoption](BatchEncoder::Body& body) { return adoption.adopt(body); });
   PieceWriter pieces(**open, [this, &open](auto... row) { return write_piece(**open, row...); });
   for (BatchEncoder::Body* body : encoder.large_bodies())
     if (auto written = pieces.write(*body); !written) return written;
@@ -291,6 +294,28 @@ Result<std::optional<std::string>> DiscStore::get(Keyspace space, std::string_vi
   const auto reference = space == Keyspace::log && row && *row ? decode_reference(**row) : std::nullopt;
   if (reference) return (*open)->resolve(key, *reference);
   return row;
+}
+
+Result<std::optional<StoredParts>> DiscStore::get_parts(std::string_view key) const {
+  auto open = usable();
+  if (!open) return open.error();
+  auto row = (*open)->read_row(Keyspace::log, key);
+  if (!row) return row.error();
+  if (!*row) return std::optional<StoredParts>();
+  const auto reference = decode_reference(**row);
+  if (!reference) return std::optional(StoredParts{std::move(**row)});
+  return std::optional(StoredParts{std::string(reference->head), reference->body, reference->pieces});
+}
+
+std::optional<std::string> DiscStore::shared_body(const StoredParts& parts) const {
+  auto open = usable();
+  return open ? read_shared_body(**open, {parts.body, {}, parts.pieces}) : std::nullopt;
+}
+
+std::optional<std::string> DiscStore::find_body(const BodyName& name) const {
+  auto open = usable();
+  const auto place = open ? place_of_named_body(**open, name) : std::nullopt;
+  return place ? read_shared_body(**open, *place) : std::nullopt;
 }
 
 Result<std::unique_ptr<Iterator>> DiscStore::scan(Keyspace space, std::string_view from,

@@ -2,6 +2,7 @@
 // The store itself, behind open_disc_store; also what tests need to open it on a file system that
 // fails on purpose. Owner: the Store handed out.
 
+#include "storage/api/named_bodies.h"
 #include "storage/disc/chain_check.h"
 #include "storage/disc/directory.h"
 #include "storage/disc/disc_store.h"
@@ -71,7 +72,7 @@ struct OpenDatabase {
 
 /// Thread safety and errors: as Store. A failed read breaks it, too, unless the damage can be
 /// confined to rows of groups (TableScrub).
-class DiscStore final : public Store {
+class DiscStore final : public Store, public BodySource {
  public:
   DiscStore(std::shared_ptr<OpenDatabase> open, std::string path, Logger& log,
             std::uint64_t last_number, std::uint32_t last_check, const LogSecret& secret);
@@ -89,6 +90,10 @@ class DiscStore final : public Store {
   StoreStats stats() const override;
   std::uint64_t synced_batches() const override { return synced_through_.load(std::memory_order_relaxed); }
   void close() override;
+
+  Result<std::optional<StoredParts>> get_parts(std::string_view key) const override;
+  std::optional<std::string> shared_body(const StoredParts& parts) const override;
+  std::optional<std::string> find_body(const BodyName& name) const override;
 
   void share_bodies() { share_bodies_ = true; }
   Scrub& scrub() { return *scrub_; }

@@ -79,6 +79,14 @@ FloorSnapshot FloorTable::snapshot() const {
   return FloorSnapshot(std::move(groups));
 }
 
+bool FloorTable::is_dead(GroupUid uid, std::uint64_t index) const {
+  std::lock_guard lock(mutex_);
+  const auto at = groups_.find(uid);
+  if (at == groups_.end()) return false;
+  const FloorSnapshot::Group group{uid, at->second.retired, at->second.floor};
+  return judge(&group, uid, index).dead;
+}
+
 void FloorTable::on_wanted(std::function<void()> ask) {
   std::lock_guard asking(ask_mutex_);
   std::lock_guard answering(answer_mutex_);

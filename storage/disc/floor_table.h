@@ -58,6 +58,8 @@ class FloorTable {
   /// Until true nothing may be dropped.
   bool is_loaded() const { return loaded_.load(std::memory_order_acquire); }
   FloorSnapshot snapshot() const;
+  /// Whether the row is dead by the floors of this moment.
+  bool is_dead(GroupUid uid, std::uint64_t index) const;
   /// Grows whenever a floor rises or a group is retired.
   std::uint64_t changes() const { return changes_.load(std::memory_order_relaxed); }
 

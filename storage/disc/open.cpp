@@ -1,6 +1,7 @@
 #include "storage/disc/disc_store_impl.h"
 #include "storage/disc/flush.h"
 #include "storage/disc/flush_delay.h"
+#include "storage/disc/named_body_filter.h"
 #include "storage/disc/rocks_options.h"
 #include "storage/disc/space_aware_file_system.h"
 #include "storage/disc/table_check.h"
@@ -102,13 +103,14 @@ Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions
   database.env = open->env.get();
   const auto families = column_families(
       options, std::make_shared<LogFilterFactory>(open->floors, open->body_users, options.floors_wait),
-      std::make_shared<CensusFactory>(open->floors, open->body_users), cache);
+      std::make_shared<CensusFactory>(open->floors, open->body_users), cache,
+      make_named_body_filters(open->floors, open->body_users));
   rocksdb::DB* db = nullptr;
   const auto status =
       rocksdb::DB::Open(database, options.path, families, &open->families, &db);
   if (!status.ok()) return open_error(status, open->chain, options.path);
   open->db.reset(db);
-  open->body_users->attach(*db, *open->families[static_cast<std::size_t>(Keyspace::log)]);
+  open->body_users->attach(*db, *open->families[static_cast<std::size_t>(Keyspace::log)], *open->own());
   if (in_memory) {
     const auto set = db->SetOptions(open->families[static_cast<std::size_t>(Keyspace::log)],
                                     {{"write_buffer_size", std::to_string(write_buffer)}});

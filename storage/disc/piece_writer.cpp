@@ -23,7 +23,7 @@ Result<void> PieceWriter::write(BatchEncoder::Body& body) {
   body.number = open_.db->GetLatestSequenceNumber() + 1;
   body.pieces = static_cast<std::uint32_t>((body.bytes.size() + kPieceBytes - 1) / kPieceBytes);
   if (!std::exchange(began_, true)) open_.body_users->begin_writing(body.number);
-  const std::string prefix = body_prefix(body.users);
+  const std::string prefix = body.row_prefix();
   Clock::duration patience{};
   const auto saves_memory = [&] {
     return body.bytes.size() >= kFlushedEarlyBytesMin && open_.flush_delay->memory_is_short();

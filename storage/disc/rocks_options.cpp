@@ -49,6 +49,15 @@ rocksdb::ColumnFamilyOptions hard_state_family(const std::shared_ptr<rocksdb::Ca
   return out;
 }
 
+/// The rows about named bodies are the only numerous ones, while the node's copies are being filled.
+rocksdb::ColumnFamilyOptions own_family(std::shared_ptr<rocksdb::CompactionFilterFactory> filter,
+                                        const std::shared_ptr<rocksdb::Cache>& cache) {
+  auto out = small_family(cache, 4 * kMiB);
+  out.compaction_filter_factory = std::move(filter);
+  out.periodic_compaction_seconds = 24 * 3600;
+  return out;
+}
+
 rocksdb::ColumnFamilyOptions log_family(const DiscOptions& options,
                                         std::shared_ptr<LogFilterFactory> filter,
                                         std::shared_ptr<CensusFactory> census,
@@ -123,13 +132,14 @@ rocksdb::DBOptions database_options(const DiscOptions& options, bool fresh) {
 
 std::vector<rocksdb::ColumnFamilyDescriptor> column_families(
     const DiscOptions& options, std::shared_ptr<LogFilterFactory> log_filter,
-    std::shared_ptr<CensusFactory> census, const std::shared_ptr<rocksdb::Cache>& cache) {
+    std::shared_ptr<CensusFactory> census, const std::shared_ptr<rocksdb::Cache>& cache,
+    std::shared_ptr<rocksdb::CompactionFilterFactory> own_filter) {
   return {
       {"hs", hard_state_family(cache)},
       {"log", log_family(options, std::move(log_filter), std::move(census), cache)},
       {"qs", small_family(cache, 8 * kMiB)},
       {"meta", small_family(cache, 4 * kMiB)},
-      {rocksdb::kDefaultColumnFamilyName, small_family(cache, kMiB)},
+      {rocksdb::kDefaultColumnFamilyName, own_family(std::move(own_filter), cache)},
   };
 }
 

@@ -22,6 +22,7 @@ rocksdb::DBOptions database_options(const DiscOptions& options, bool fresh);
 /// which holds the store's own rows.
 std::vector<rocksdb::ColumnFamilyDescriptor> column_families(
     const DiscOptions& options, std::shared_ptr<LogFilterFactory> log_filter,
-    std::shared_ptr<CensusFactory> census, const std::shared_ptr<rocksdb::Cache>& cache);
+    std::shared_ptr<CensusFactory> census, const std::shared_ptr<rocksdb::Cache>& cache,
+    std::shared_ptr<rocksdb::CompactionFilterFactory> own_filter);
 
 }  // namespace warren::storage

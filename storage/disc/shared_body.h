@@ -2,7 +2,8 @@
 // The stored form of a body that several log entries share. The body is a row in the log of group
 // 0, and lists the entries that use it (its users). The row of each user holds its own head and the
 // number of the body. A large body is cut into pieces, which are such rows with consecutive
-// numbers. Pure.
+// numbers. The list of a named body ends with the key of the body's own first row, which says that
+// further users may be recorded in the rows of named_body_rows.h. Pure.
 
 #include <cstdint>
 #include <optional>

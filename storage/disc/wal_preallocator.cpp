@@ -15,7 +15,7 @@ constexpr std::uint64_t kLeast = 512u << 10;
 /// already allocated.
 constexpr std::uint64_t kMost = 8u << 20;
 /// An append waits for at most one step of this size.
-constexpr std::size_t kStep = 16u << 10;
+constexpr std::size_t kZerosStep = 16u << 10;
 
 }  // namespace
 
@@ -44,14 +44,14 @@ void WalPreallocator::prepare() {
 }
 
 bool WalPreallocator::write_zeros(std::uint64_t upto) {
-  static constexpr std::array<char, kStep> kZeros{};
+  static constexpr std::array<char, kZerosStep> kZeros{};
   while (ready_.load() < upto) {
     const std::lock_guard lock(mutex_);
     if (ended_) return true;
     const std::uint64_t from = ready_.load();
-    const auto wrote = ::pwrite(fd_, kZeros.data(), kStep, static_cast<off_t>(from));
-    if (wrote != static_cast<ssize_t>(kStep)) return false;
-    ready_.store(from + kStep, std::memory_order_release);
+    const auto wrote = ::pwrite(fd_, kZeros.data(), kZerosStep, static_cast<off_t>(from));
+    if (wrote != static_cast<ssize_t>(kZerosStep)) return false;
+    ready_.store(from + kZerosStep, std::memory_order_release);
   }
   return ::fdatasync(fd_) == 0;
 }
