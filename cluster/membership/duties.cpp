@@ -104,6 +104,20 @@ Result<void> may_dismiss(const metadata::Catalogue& catalogue, const Counted& co
                                     "until one that joined has started, or convert another node to a disc node first");
 }
 
+namespace {
+
+/// With a witness, the other of two copies may be out of sync. It may then lack confirmed messages.
+bool has_only_current_copy(const metadata::Catalogue& catalogue, const metadata::QueueDef& queue, std::uint64_t member) {
+  if (queue.replicas.size() + queue.leaving.size() != 2) return false;
+  std::vector<std::uint64_t> others = queue.replicas;
+  others.insert(others.end(), queue.leaving.begin(), queue.leaving.end());
+  if (std::erase(others, member) != 1) return false;
+  const auto* other = catalogue.find_member(others.front());
+  return other != nullptr && other->out_for(member);
+}
+
+}  // namespace
+
 Result<void> may_replace_lost(const metadata::Catalogue& catalogue, std::uint64_t member) {
   constexpr std::size_t kNamed = 3;
   std::string names;
@@ -112,7 +126,8 @@ Result<void> may_replace_lost(const metadata::Catalogue& catalogue, std::uint64_
     vhost.each_queue([&](const metadata::QueueDef& queue) {
       const bool about_to_go = std::ranges::any_of(queue.leaving, [member](std::uint64_t id) { return id != member; });
       const bool elsewhere = queue.moves() && (queue.replicas != std::vector{member} || about_to_go);
-      if (queue.home != member || elsewhere || !queue.durable || queue.exclusive) return;
+      const bool only_there = (queue.home == member && !elsewhere) || has_only_current_copy(catalogue, queue, member);
+      if (!only_there || !queue.durable || queue.exclusive) return;
       if (++count <= kNamed)
         names += fmt::format("{}'{}' in vhost '{}'", names.empty() ? "" : ", ", queue.name, queue.vhost);
     });

@@ -58,7 +58,7 @@ bool caught_up(const raft::Core& leader, raft::NodeId learner);
 Result<void> may_dismiss(const metadata::Catalogue& catalogue, const Counted& counted, std::uint64_t member);
 
 /// May a member that lost its store be replaced by one that begins empty? Not while durable queues live only there:
-/// that is for people to decide. Errors: conflict, naming some.
+/// that is for people to decide. A copy that is recorded as out of sync does not count. Errors: conflict, naming some.
 Result<void> may_replace_lost(const metadata::Catalogue& catalogue, std::uint64_t member);
 
 /// Before these members are taken off the list: of some queues they have all the copies that are wanted, while another

@@ -112,6 +112,32 @@ TEST(DutiesTest, QueuesThatLiveOnlyThereArePeoplesDecision) {
   EXPECT_TRUE(may_replace_lost(catalogue, member(2).id));
 }
 
+TEST(DutiesTest, ACopyThatIsOutOfSyncDoesNotMakeALostMemberReplaceable) {
+  metadata::MemberDef witness = member(3);
+  witness.witness = true;
+  auto catalogue = catalogue_of({member(1), member(2), witness});
+  ASSERT_TRUE(catalogue.apply(metadata::PutVhost{{.name = "/"}}).has_value());
+  metadata::QueueDef queue;
+  queue.vhost = "/";
+  queue.name = "paired";
+  queue.type = metadata::QueueType::quorum;
+  queue.durable = true;
+  queue.home = member(2).id;
+  queue.replicas = {member(2).id, member(1).id};
+  ASSERT_TRUE(catalogue.apply(metadata::DeclareQueue{queue}).has_value());
+  const auto mark = [&](int whom, int by, std::uint64_t token, bool out) {
+    return catalogue.apply(metadata::MarkMember{member(whom).id, member(by).id, token, out}).has_value();
+  };
+  ASSERT_TRUE(mark(1, 2, metadata::kUncheckedToken, false) && mark(2, 1, metadata::kUncheckedToken, false));
+  EXPECT_TRUE(may_replace_lost(catalogue, member(1).id));
+
+  ASSERT_TRUE(mark(2, 1, 7, true));
+  const auto refused = may_replace_lost(catalogue, member(1).id);
+  ASSERT_FALSE(refused);
+  EXPECT_EQ(refused.error().text, "durable queues live only on that node (1): 'paired' in vhost '/'");
+  EXPECT_TRUE(may_replace_lost(catalogue, member(2).id));
+}
+
 TEST(DutiesTest, AStartCallsAlsoWhomTheDiscKnows) {
   const auto known = known_at_start({member(1), member(2)}, catalogue_of({member(2), member(4)}));
   EXPECT_EQ(known, (std::vector{member(1), member(2), member(4)}));
