@@ -26,6 +26,7 @@ constexpr FeatureFlag kFlags[] = {
     {"message_restore", stable, "messages may be loaded from a backup or from a primary cluster"},
     {"min_confirm_discs", stable, "policies may have the key min-confirm-discs"},
     {"mqtt", stable, "the metadata may hold MQTT sessions, wills and retained messages"},
+    {"named_bodies", stable, "a copy that is filled or repaired gets a body once, however many queues share it"},
     {"native_messages", stable, "a message may keep the encoding of the protocol that it was published with"},
     {"node_zones", stable, "copies of queues and votes on the metadata are spread over the zones of the nodes"},
     {"paused_queues", stable, "a paused durable queue stays paused when its leader changes or its nodes restart"},

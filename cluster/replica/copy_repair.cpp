@@ -31,6 +31,15 @@ CopyRepair::~CopyRepair() { node_.context_.repair = nullptr; }
 
 Result<void> CopyRepair::load() { return former_.load(node_.store_); }
 
+void CopyRepair::add_used_logs(std::vector<GroupUid>& used) const {
+  for (const auto& [uid, copy] : copies_) {
+    if (!copy.closed) continue;
+    used.push_back(copy.closed->record.log_uid);
+    used.push_back(copy.closed->record.staging_uid);  // the snapshot goes on when the copy opens
+  }
+  for (const auto& [uid, log] : former_.all()) used.push_back(log.log_uid);
+}
+
 std::vector<raft::NodeId> CopyRepair::others_in(GroupUid uid, const raft::Config& config) const {
   std::vector<raft::NodeId> others = links_.holders(uid);
   // The log of a closed copy may name members that have left the cluster since.

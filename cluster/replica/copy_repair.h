@@ -78,6 +78,10 @@ class CopyRepair {
                     std::unique_ptr<StateMachine> machine, const Error& why);
   /// Null unless the copy is closed.
   const ClosedCopy* closed(storage::GroupUid uid) const;
+  /// Adds the uids of the closed and former logs, whose rows are no leftovers.
+  void add_used_logs(std::vector<storage::GroupUid>& used) const;
+  /// The group goes on from this node's incomplete copy, so its former log is never replaced.
+  void preserve_former_log(storage::GroupUid uid);
   /// Adds to `turn` the removal of everything that this class stores for the group.
   void drop(storage::GroupUid uid, Turn& turn);
   void on_unreadable(const Group& group, raft::Index index, bool for_snapshot = false);

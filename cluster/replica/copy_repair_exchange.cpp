@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "cluster/raft/codec.h"
 #include "cluster/raft/mutant.h"
+#include "cluster/replica/body_exchange.h"
 #include "cluster/replica/copy_repair.h"
 #include "cluster/replica/replica_node.h"
 
@@ -43,8 +43,10 @@ bool is_followed_by(const LogSurvey& survey, Index index, raft::Term term) {
 
 void CopyRepair::send(raft::NodeId to, GroupUid uid, decltype(RepairFrame::payload) payload) {
   if (node_.transport_.unsent_bytes(to) > node_.options_.max_unsent_bytes) return;
-  node_.transport_.send(to,
-                        encode_repair_frame({node_.options_.cluster, to, uid, std::move(payload)}));
+  RepairFrame frame{node_.options_.cluster, to, uid, std::move(payload)};
+  if (BodyExchange* bodies = node_.context_.bodies)
+    return node_.transport_.send_rope(to, bodies->encode(std::move(frame)));
+  node_.transport_.send(to, encode_repair_frame(frame));
 }
 
 void CopyRepair::ask(GroupUid uid, DamagedCopy& copy, Millis now) {
@@ -75,13 +77,15 @@ void CopyRepair::ask(GroupUid uid, DamagedCopy& copy, Millis now) {
 
 Result<void> CopyRepair::on_frame(raft::NodeId peer,
                                   const std::shared_ptr<const std::string>& bytes) {
-  const auto frame = decode_repair_frame(bytes);
+  BodyExchange* bodies = node_.context_.bodies;
+  const auto frame =
+      bodies != nullptr ? bodies->decode_repair(peer, bytes) : decode_repair_frame(bytes);
   if (!frame) return frame.error();
   if (frame->cluster != node_.options_.cluster || frame->to != node_.options_.self)
     return make_error(Errc::invalid_argument, "repair frame: meant for another node");
   const GroupUid uid = frame->group;
   if (const auto* request = std::get_if<EntryRequest>(&frame->payload)) {
-    send(peer, uid, source_.entries(*request, readable_logs(uid)));
+    send(peer, uid, source_.entries(*request, readable_logs(uid), bodies));
   } else if (const auto* answer = std::get_if<EntryAnswer>(&frame->payload)) {
     on_entries(peer, uid, *answer);
   } else if (const auto* state = std::get_if<RebuildAnswer>(&frame->payload)) {
@@ -163,9 +167,7 @@ void CopyRepair::store(GroupUid uid, DamagedCopy& copy, const std::vector<raft::
   Turn turn;
   bool was_lost = false;
   for (const raft::Entry& entry : entries) {
-    turn.batch.put_shared(Keyspace::log, storage::log_key(copy.log_uid, entry.index),
-                          entry.index <= bare_to ? std::string() : raft::encode_entry_head(entry),
-                          entry.body.bytes, entry.body.owner);
+    put_entry(turn.batch, copy.log_uid, entry, bare_to);
     if (const auto known = copy.entries.extract(entry.index))
       was_lost |= copy.is_lost(known.mapped(), now);
   }
@@ -247,7 +249,7 @@ void CopyRepair::rebuild(GroupUid uid, DamagedCopy& copy) {
     node_.shared_.remove(uid, group->share);
     raft::Core& core = group->core();
     copy.closed = ClosedCopy{group->record(), {{}, core.promised(), core.config()}, nullptr};
-    copy.closed->record.hard = {core.term(), core.vote(), 0};
+    copy.closed->record.hard = {core.term(), core.vote(), group->record().hard.commit};
     core.write_failed();
     group->fail_all(make_error(Errc::unavailable, "the copy is damaged, and is rebuilt"));
     group->machine().on_leadership({core.term(), raft::kNoNode, false});
@@ -258,10 +260,7 @@ void CopyRepair::rebuild(GroupUid uid, DamagedCopy& copy) {
   promise = {former.hard.term, former.hard.vote, std::max(promise.end, copy.closed->survey.end)};
   if (WARREN_MUTANT(90)) promise.end = {};
   turn.batch.put(Keyspace::hard_state, promise_key(uid), encode_promise(promise));
-  if (former_.keep(uid, logs.front(), turn.batch))
-    (void)erase_rows(node_.store_, former.log_uid, turn.batch);
-  else
-    discard_log(former.log_uid, turn);
+  if (!former_.keep(uid, logs.front(), former, turn.batch)) discard_log(former.log_uid, turn);
   discard_log(former.staging_uid, turn);
   GroupRecord& record = copy.closed->record;
   record.log_uid = copy.log_uid = node_.new_uid(turn.batch);
@@ -307,14 +306,18 @@ void CopyRepair::drop(GroupUid uid, Turn& turn) {
     turn.batch.erase(Keyspace::hard_state, group_key(uid));
     const ReadableLog log{copy->record.log_uid, copy->record.bare_to, committed_in(copy->record),
                           copy->survey.end.index};
-    if (goes_on && former_.keep(uid, log, turn.batch))
-      (void)erase_rows(node_.store_, log.log_uid, turn.batch);
-    else
+    if (!goes_on || !former_.keep(uid, log, copy->record, turn.batch))
       discard_log(log.log_uid, turn);
     discard_log(copy->record.staging_uid, turn);
   }
   if (!goes_on) discard_log(former_.release(uid, turn.batch), turn);
   copies_.erase(uid);
+}
+
+void CopyRepair::preserve_former_log(GroupUid uid) {
+  Turn turn;
+  former_.preserve(uid, turn.batch);
+  if (!turn.batch.empty()) node_.submit(turn);
 }
 
 void CopyRepair::release_former_logs() {

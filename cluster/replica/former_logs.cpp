@@ -1,5 +1,6 @@
 #include "cluster/replica/former_logs.h"
 
+#include <limits>
 #include <string>
 #include <utility>
 
@@ -9,12 +10,22 @@ namespace warren::replica {
 namespace {
 
 constexpr char kFormerLogPrefix = 'f';
+constexpr char kFormerRecordPrefix = 'F';
 constexpr std::uint8_t kFormerLogVersion = 1;
 
-std::string former_log_key(storage::GroupUid group) {
-  std::string key(1, kFormerLogPrefix);
+std::string former_key(char prefix, storage::GroupUid group) {
+  std::string key(1, prefix);
   ByteWriter(key).u64(group);
   return key;
+}
+
+void put_former_log(storage::GroupUid group, const ReadableLog& log, storage::WriteBatch& batch) {
+  std::string value;
+  ByteWriter out(value);
+  out.u8(kFormerLogVersion);
+  for (const std::uint64_t field : {log.log_uid, log.bare_to, log.committed, log.last})
+    out.u64(field);
+  batch.put(storage::Keyspace::hard_state, former_key(kFormerLogPrefix, group), std::move(value));
 }
 
 }  // namespace
@@ -35,21 +46,39 @@ Result<void> FormerLogs::load(const storage::Store& store) {
   return (*rows)->status();
 }
 
-bool FormerLogs::keep(storage::GroupUid group, const ReadableLog& log, storage::WriteBatch& batch) {
+bool FormerLogs::keep(storage::GroupUid group, const ReadableLog& log, GroupRecord record,
+                      storage::WriteBatch& batch) {
   if (!logs_.emplace(group, log).second) return false;
-  std::string value;
-  ByteWriter out(value);
-  out.u8(kFormerLogVersion);
-  for (const std::uint64_t field : {log.log_uid, log.bare_to, log.committed, log.last})
-    out.u64(field);
-  batch.put(storage::Keyspace::hard_state, former_log_key(group), std::move(value));
+  put_former_log(group, log, batch);
+  record.staging_uid = 0;
+  record.staged.reset();
+  batch.put(storage::Keyspace::hard_state, former_key(kFormerRecordPrefix, group),
+            encode_record(record));
   return true;
+}
+
+void FormerLogs::preserve(storage::GroupUid group, storage::WriteBatch& batch) {
+  const auto found = logs_.find(group);
+  if (found == logs_.end()) return;
+  found->second.committed = std::numeric_limits<raft::Index>::max();  // no copy gets that far
+  found->second.last = 0;
+  put_former_log(group, found->second, batch);
+  batch.erase(storage::Keyspace::hard_state, former_key(kFormerRecordPrefix, group));
+}
+
+std::optional<GroupRecord> FormerLogs::record_of(const storage::Store& store,
+                                                 storage::GroupUid group) {
+  const auto row = store.get(storage::Keyspace::hard_state, former_key(kFormerRecordPrefix, group));
+  if (!row || !*row) return std::nullopt;
+  auto record = decode_record(**row);
+  return record ? std::optional(std::move(*record)) : std::nullopt;
 }
 
 storage::GroupUid FormerLogs::release(storage::GroupUid group, storage::WriteBatch& batch) {
   const auto log = logs_.extract(group);
   if (!log) return 0;
-  batch.erase(storage::Keyspace::hard_state, former_log_key(group));
+  for (const char prefix : {kFormerLogPrefix, kFormerRecordPrefix})
+    batch.erase(storage::Keyspace::hard_state, former_key(prefix, group));
   return log.mapped().log_uid;
 }
 

@@ -3,6 +3,7 @@
 // complete again, because it may hold the last good copy of an entry. Owner: CopyRepair.
 
 #include <map>
+#include <optional>
 
 #include "base/result.h"
 #include "cluster/replica/records.h"
@@ -18,13 +19,20 @@ struct ReadableLog {
   raft::Index last{0};
 };
 
-/// Rows in Keyspace::hard_state: "f" and the group's uid. At most one log for each group.
+/// Rows in Keyspace::hard_state: "f" and the group's uid for the log, and "F" and the uid for the
+/// record that the group had. At most one log for each group. Its checkpoint rows stay as well.
 class FormerLogs {
  public:
   /// Errors: corruption, unsupported, io.
   Result<void> load(const storage::Store& store);
   /// Returns false, and changes nothing, when the group has a former log already.
-  bool keep(storage::GroupUid group, const ReadableLog& log, storage::WriteBatch& batch);
+  bool keep(storage::GroupUid group, const ReadableLog& log, GroupRecord record,
+            storage::WriteBatch& batch);
+  /// The group's history has departed from its former log. That log then stays until the group is
+  /// deleted, and none of its entries is sent to another member.
+  void preserve(storage::GroupUid group, storage::WriteBatch& batch);
+  /// Returns nullopt if the record cannot be read, or if an earlier release has kept the log.
+  static std::optional<GroupRecord> record_of(const storage::Store& store, storage::GroupUid group);
   /// Returns the uid to retire once `batch` is durable; 0 when the group has no former log.
   storage::GroupUid release(storage::GroupUid group, storage::WriteBatch& batch);
 

@@ -4,6 +4,7 @@
 #include "cluster/raft/codec.h"
 #include "cluster/raft/mutant.h"
 #include "cluster/replica/copy_repair.h"
+#include "storage/api/named_bodies.h"
 
 #include <algorithm>
 #include <iterator>
@@ -15,10 +16,18 @@ using storage::Keyspace;
 
 namespace {
 
-/// Other groups may be sending the same messages from their logs at this moment.
-void share_read_tail(raft::Entry& entry, GroupContext& context) {
-  if (entry.kind == raft::EntryKind::data && entry.body.tail.empty())
-    entry.body = context.read_tails.share(std::move(entry.body));
+/// Other groups may be sending the same messages from their logs.
+Result<raft::Entry> read_to_send(GroupContext& context, const GroupRecord& record, Index index) {
+  auto entry = read_entry(context.store, record.log_uid, index, record.bare_to, context.bodies);
+  if (entry && entry->kind == raft::EntryKind::data && entry->body.tail.empty())
+    entry->body = context.read_tails.share(std::move(entry->body));
+  return entry;
+}
+
+/// Whether this member leads, and the node of another member is taken for dead.
+bool misses_a_member(const raft::Core& core, const PeerTable& peers) {
+  const auto is_missed = [&](raft::NodeId node) { return core.progress(node) != nullptr && peers.suspected(node); };
+  return std::ranges::any_of(core.config().voters, is_missed) || std::ranges::any_of(core.config().learners, is_missed);
 }
 
 /// The end of the shortest log among the followers that run and get entries.
@@ -50,7 +59,8 @@ Result<std::unique_ptr<Group>> Group::open(GroupContext& context, storage::Group
 
 Result<void> Group::read_log(raft::Restored& to) {
   return scan_log(context_.store, record_.log_uid, record_.base.index, record_.bare_to,
-                  [&to](const raft::Entry& entry) -> Result<void> {
+                  [this, &to](const raft::Entry& entry) -> Result<void> {
+    kept_.appended(entry);
     to.terms.push_back(entry.term);
     if (entry.kind != raft::EntryKind::config) return {};
     auto config = raft::decode_config(entry.body.bytes);
@@ -92,12 +102,9 @@ Result<void> Group::restore_machine(const RowSource& rows) {
 std::uint64_t Group::bytes(Index index) const {
   // Read for its size, and kept to be sent in this turn: a guess would let a member that is far behind
   // have windows of any size.
-  auto entry = entry_at(index);
+  auto entry = entry_at(index, true);
   if (!entry) return raft::kEntryOverhead;  // whoever sends it meets the same error, and handles it
-  if (!cache_.find(index)) {
-    share_read_tail(*entry, context_);
-    sized_.emplace(index, *entry);
-  }
+  if (!cache_.find(index)) sized_.emplace(index, *entry);
   return entry->bytes();
 }
 
@@ -196,6 +203,9 @@ Result<bool> Group::drain(Turn& turn, Millis now) {
     evictable = context_.held_body.evictable(cache_, evictable,
                                              std::min(evictable, slowest_match(*core_, context_.peers)), now);
   cache_.evict(evictable, keep);
+  // A member that returns gets its entries from the store, which knows the bodies that groups share.
+  if (cache_.bytes() >= storage::kSharedBodyBytesMin && misses_a_member(*core_, context_.peers))
+    cache_.evict(std::min(evictable, slowest_match(*core_, context_.peers)), 0);
   bool more = !install_ && core_->applied_index() < core_->apply_limit();
   if (more && context_.repair != nullptr) more = !context_.repair->is_unreadable(uid_, core_->applied_index() + 1);
   return more || !released_.empty() || (reads_ && !reads_->fresh.empty());
@@ -224,6 +234,7 @@ Result<void> Group::submit(raft::Write& write, Turn& turn) {
     record_.bare_to = 0;
     last_written_ = record_.base.index;
     cache_.clear();
+    kept_.clear();
   }
   if (write.install || write.truncate_from) sized_.clear();
   if (write.truncate_from) {
@@ -234,11 +245,8 @@ Result<void> Group::submit(raft::Write& write, Turn& turn) {
     last_written_ = std::min(last_written_, *write.truncate_from - 1);
   }
   for (raft::Entry& entry : write.append) {
-    const raft::Slice& body = entry.body;
-    std::string head = raft::encode_entry_head(entry);
-    if (!body.tail.empty()) head.append(body.bytes);
-    turn.batch.put_shared(Keyspace::log, storage::log_key(record_.log_uid, entry.index), std::move(head),
-                          body.tail.empty() ? body.bytes : body.tail, body.owner);
+    put_entry(turn.batch, record_.log_uid, entry);
+    kept_.appended(entry);
     last_written_ = entry.index;
     bytes_since_checkpoint_ += entry.bytes();
     cache_.append(entry);
@@ -264,10 +272,9 @@ Result<void> Group::mail(raft::Message message, Turn& turn) {
   if (auto* append = std::get_if<raft::Append>(&message.payload)) {
     if (loose_ != 0) return {};  // to a member that has just joined; sent again with the next heartbeat
     for (Index i = append->prev_index + 1; i <= append->last_index; ++i) {
-      auto entry = entry_at(i);
+      auto entry = entry_at(i, true);
       if (!entry && is_repaired(entry.error())) return {};  // as if it were lost on its way
       if (!entry) return entry.error();
-      if (!cache_.find(i)) share_read_tail(*entry, context_);
       append->entries.push_back(std::move(*entry));
     }
   }
@@ -275,10 +282,11 @@ Result<void> Group::mail(raft::Message message, Turn& turn) {
   return {};
 }
 
-Result<raft::Entry> Group::entry_at(Index index) const {
+Result<raft::Entry> Group::entry_at(Index index, bool to_send) const {
   if (const raft::Entry* entry = cache_.find(index)) return *entry;
   if (auto found = sized_.find(index); found != sized_.end()) return found->second;
-  auto entry = read_entry(context_.store, record_.log_uid, index, record_.bare_to);
+  auto entry = to_send ? read_to_send(context_, record_, index)
+                       : read_entry(context_.store, record_.log_uid, index, record_.bare_to);
   if (!entry && is_repaired(entry.error())) context_.repair->on_unreadable(*this, index);
   return entry;
 }

@@ -7,6 +7,7 @@
 #include "cluster/raft/core.h"
 #include "cluster/replica/frame.h"
 #include "cluster/replica/held_body.h"
+#include "cluster/replica/kept_log.h"
 #include "cluster/replica/liveness.h"
 #include "cluster/replica/log_cache.h"
 #include "cluster/replica/pinned.h"
@@ -35,6 +36,7 @@ struct GroupOptions {
   std::uint64_t checkpoint_bytes{16ULL << 20};
   std::uint64_t trailing_entries{1'024};  ///< kept behind a checkpoint for members a little behind
   std::uint64_t laggard_entries{65'536};  ///< a member further behind gets a snapshot
+  std::uint64_t kept_bytes{256ULL << 20};  ///< of consumed entries that all groups keep for other members
   std::uint64_t cache_bytes{1ULL << 20};
   std::uint64_t all_caches_bytes{32ULL << 20};  ///< of all groups; beyond it they keep only what is under way
   std::size_t apply_per_turn{1'024};
@@ -70,6 +72,8 @@ struct GroupContext {
   std::uint64_t cached_bytes{0};
   RecentTails read_tails{};  ///< of entries that were read from disc to be sent
   HeldBody held_body{};
+  BodyExchange* bodies{nullptr};  ///< null: a shared body is sent again in each frame
+  LogBudget budget{options.kept_bytes};
 };
 
 using ProposeDone = std::function<void(Result<raft::Index>)>;
@@ -106,7 +110,8 @@ class Group final : public raft::LogSizes {
   const GroupRecord& record() const { return record_; }
   std::uint64_t bytes(raft::Index index) const override;
   /// From memory or from the store. Errors: corruption when it is not there, io.
-  Result<raft::Entry> entry_at(raft::Index index) const;
+  /// `to_send`: a body that other groups' entries have too becomes the entry's tail.
+  Result<raft::Entry> entry_at(raft::Index index, bool to_send = false) const;
 
   void propose(raft::Term term, std::vector<raft::Slice> bodies, ProposeDone done);
   void read(ReadDone done, Millis deadline);
@@ -133,6 +138,7 @@ class Group final : public raft::LogSizes {
 
  private:
   friend class CopyRepair;
+  friend class LogBudget;
 
   struct PendingProposal {
     raft::Term term;
@@ -177,12 +183,6 @@ class Group final : public raft::LogSizes {
     raft::WriteSeq seq;
     storage::GroupUid retiring;  ///< where the log was until then
   };
-  /// A member too far behind to be waited for, as the last checkpoint found it.
-  struct Laggard {
-    raft::NodeId node;
-    raft::Index behind;  ///< the least so far
-    int chances{4};      ///< checkpoints until it is given up, unless it gains ground
-  };
 
   Group(GroupContext& context, storage::GroupUid uid, GroupRecord record,
         std::unique_ptr<StateMachine> machine)
@@ -212,8 +212,7 @@ class Group final : public raft::LogSizes {
   // group_checkpoint.cpp
   Result<void> maybe_checkpoint(Turn& turn);
   void on_checkpoint_durable(storage::GroupUid log_uid, std::shared_ptr<const LiveEntries> live);
-  void compact();
-  bool waits_for(raft::NodeId node, raft::Index behind, std::vector<Laggard>& laggards) const;
+  void compact(Keep keep = Keep::for_all_members);
   void set_floor(raft::Index upto);
   std::vector<Pinned*> pinned() const;
   void pin(Transfer& transfer);
@@ -245,9 +244,8 @@ class Group final : public raft::LogSizes {
   std::unique_ptr<Error> failure_;
 
   std::shared_ptr<const LiveEntries> durable_live_;  ///< of the newest durable checkpoint; null = none
-  raft::Index trailing_{0};  ///< entries kept behind the newest checkpoint
+  KeptLog kept_{context_.budget};
   std::uint64_t bytes_since_checkpoint_{0};
-  LazyContainer<std::vector<Laggard>> laggards_;
   std::unique_ptr<Install> install_;  ///< under way: the machine is void until it is durable
   storage::GroupUid refused_staging_{0};  ///< a snapshot that the machine cannot read
 

@@ -1,5 +1,6 @@
 // Checkpoints, the floor of the log, and snapshots to and from other members.
 #include "cluster/raft/mutant.h"
+#include "cluster/replica/body_exchange.h"
 #include "cluster/replica/copy_repair.h"
 #include "cluster/replica/group.h"
 
@@ -10,8 +11,19 @@ namespace warren::replica {
 
 using raft::Index;
 
+namespace {
+
+/// A body that is not sent again still costs both nodes some work.
+std::uint64_t rebuild_cost(GroupContext& context, raft::NodeId to, const raft::Slice& piece) {
+  const std::uint64_t known = context.bodies == nullptr ? 0 : context.bodies->bytes_known_to(to, piece);
+  return piece.size() - known + known / 8;
+}
+
+}  // namespace
+
 Result<void> Group::maybe_checkpoint(Turn& turn) {
   if (checkpoint_inflight_ || install_ || failure_) return {};
+  if (transfers_.empty() && kept_.has_served(*core_, record_.base.index)) compact();
   const GroupOptions& options = context_.options;
   for (const auto& [to, transfer] : transfers_)
     if (!transfer.from || transfer.from->bytes() > options.pinned_bytes) return {};
@@ -21,9 +33,9 @@ Result<void> Group::maybe_checkpoint(Turn& turn) {
       bytes_since_checkpoint_ < options.checkpoint_bytes) {
     return {};
   }
-  trailing_ = options.trailing_entries;
   // The store wants the room back: keep just what a member a moment behind may ask for.
-  if (checkpoint_wanted_) trailing_ = std::min(trailing_, (applied - record_.base.index) / 128 + 1);
+  const Index few = (applied - record_.base.index) / 128 + 1;
+  kept_.set_trailing(checkpoint_wanted_ ? std::min(options.trailing_entries, few) : options.trailing_entries);
   checkpoint_wanted_ = false;
   BatchRows rows(turn.batch, record_.log_uid);
   const std::vector<Pinned*> pins = pinned();
@@ -45,42 +57,26 @@ Result<void> Group::maybe_checkpoint(Turn& turn) {
 
 void Group::on_checkpoint_durable(storage::GroupUid log_uid, std::shared_ptr<const LiveEntries> live) {
   checkpoint_inflight_ = false;
-  if (log_uid != record_.log_uid || install_) return;
-  durable_live_ = std::move(live);
-  compact();
-}
-
-/// Snapshots on their way need the entries that live in them, and whoever gets one those behind it.
-void Group::compact() {
-  if (!transfers_.empty()) return;
-  Index base = record_.base.index;
-  Index to = base > trailing_ ? base - trailing_ : 0;
-  std::vector<Laggard> laggards;
-  if (core_->role() == raft::Role::leader) {
-    for (raft::NodeId node : core_->config().members()) {
-      const raft::Progress* progress = core_->progress(node);
-      if (!progress || progress->state() == raft::Progress::State::snapshot) continue;
-      if (waits_for(node, base - std::min(base, progress->match()), laggards)) to = std::min(to, progress->match());
-    }
+  if (log_uid == record_.log_uid && !install_) {
+    durable_live_ = std::move(live);
+    compact();
   }
-  laggards_ = std::move(laggards);
-  // What the machine reads is there anyway: a member that was away for long gets only what it lacks.
-  if (durable_live_) to = durable_live_->floor(to);
-  if (to <= core_->log().base_index() || to > core_->applied_index()) return;
-  core_->compact(to);
-  set_floor(to);
+  context_.budget.enforce();
 }
 
-/// Who is far behind is waited for while it gains ground: much may have been appended while it got its snapshot, and
-/// without the entries behind that it would get another, and so on.
-bool Group::waits_for(raft::NodeId node, Index behind, std::vector<Laggard>& laggards) const {
-  if (behind < context_.options.laggard_entries) return true;
-  const auto before = std::find_if(laggards_.begin(), laggards_.end(),
-                                   [&](const Laggard& laggard) { return laggard.node == node; });
-  Laggard now{node, behind};
-  if (before != laggards_.end() && behind >= before->behind) now = {node, before->behind, before->chances - 1};
-  laggards.push_back(now);
-  return now.chances > 0;
+/// Requires: no checkpoint is in flight. Snapshots on their way need the entries that live in them, and their receivers
+/// need the entries behind them.
+void Group::compact(Keep keep) {
+  if (keep == Keep::nothing) abandon_transfers();
+  const Index base = record_.base.index;
+  if (transfers_.empty() && base <= core_->applied_index()) {
+    Index to = kept_.shorten(*core_, context_.peers, base, keep, context_.options.laggard_entries);
+    // What the machine reads is there anyway: a member that was away for long gets only what it lacks.
+    if (durable_live_) to = durable_live_->floor(to);
+    if (to > core_->log().base_index()) core_->compact(to);
+    set_floor(core_->log().base_index());  // entries before the log may have been consumed since the last time
+  }
+  kept_.count(*this, base, durable_live_.get());
 }
 
 /// After a start the core knows only what is behind the checkpoint; the machine may still read what is before.
@@ -157,7 +153,9 @@ Result<void> Group::drive_transfers(Turn& turn, Millis now) {
   const auto ended = transfers_.erase_if([&](auto& item) {
     const raft::Progress* progress = core_->progress(item.first);
     if (!progress || progress->state() != raft::Progress::State::snapshot) return true;
-    if (now - item.second.progress_ms < options.transfer_give_up_ms) return false;
+    const auto& from = item.second.from;
+    const bool wastes_room = context_.budget.disc_is_short() && from && from->is_mostly_consumed(durable_live_.get());
+    if (!wastes_room && now - item.second.progress_ms < options.transfer_give_up_ms) return false;
     core_->snapshot_failed(item.first);
     return true;
   });
@@ -202,7 +200,8 @@ Result<void> Group::read_pieces(raft::NodeId to, Transfer& transfer, Millis now)
   const bool rebuilds = !machine_->followers_wait() && needless && config.voters.size() > 1;
   while (!transfer.all_read && transfer.pieces.size() < window && context_.transfer_bytes < options.transfer_bytes &&
          (!rebuilds || context_.rebuild.has_room(options.rebuild_bytes_per_s, now))) {
-    auto piece = transfer.from->read(context_.store, record_.log_uid, transfer.position, options.chunk_bytes, record_.bare_to);
+    auto piece = transfer.from->read(context_.store, record_.log_uid, transfer.position, options.chunk_bytes, record_.bare_to,
+                                     context_.bodies);
     if (!piece && is_repaired(piece.error()) && context_.repair->on_rows_unreadable(*this)) return {};
     if (!piece) return piece.error();
     if (piece->unreadable != 0) {
@@ -214,12 +213,13 @@ Result<void> Group::read_pieces(raft::NodeId to, Transfer& transfer, Millis now)
     transfer.all_read = transfer.position.empty();
     std::uint64_t bytes = piece->body.size();
     context_.transfer_bytes += bytes;
-    if (rebuilds) context_.rebuild.take(bytes);
+    if (rebuilds) context_.rebuild.take(rebuild_cost(context_, to, piece->body));
+    if (transfer.first + transfer.pieces.size() >= transfer.read_to) kept_.snapshot_advanced(bytes);
     std::shared_ptr<void> budget(nullptr, [total = &context_.transfer_bytes, bytes](void*) {
       *total -= bytes;
     });
     transfer.pieces.push_back(
-        {raft::Slice::of(std::move(piece->body)), transfer.all_read, std::move(begin), 0, std::move(budget)});
+        {std::move(piece->body), transfer.all_read, std::move(begin), 0, std::move(budget)});
     transfer.read_to = std::max(transfer.read_to, transfer.first + transfer.pieces.size());
     drop_stored(transfer);  // read again after put_back()
   }

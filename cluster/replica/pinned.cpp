@@ -4,9 +4,10 @@ namespace warren::replica {
 
 Result<SnapshotPiece> Pinned::read(const storage::Store& store, storage::GroupUid uid,
                                    std::string_view position, std::size_t max_bytes,
-                                   raft::Index bare_to) const {
+                                   raft::Index bare_to, BodyExchange* bodies) const {
   static const LiveEntries kNothing;
-  return read_piece(store, uid, former_, live_ ? *live_ : kNothing, position, max_bytes, bare_to);
+  return read_piece(store, uid, former_, live_ ? *live_ : kNothing, position, max_bytes, bare_to,
+                    bodies);
 }
 
 Result<void> Pinned::keep(const storage::Store& store, storage::GroupUid uid,

@@ -27,8 +27,13 @@ class Pinned {
   std::uint64_t bytes() const { return bytes_; }
   /// A piece of the snapshot; see read_piece.
   Result<SnapshotPiece> read(const storage::Store& store, storage::GroupUid uid,
-                             std::string_view position, std::size_t max_bytes,
-                             raft::Index bare_to) const;
+                             std::string_view position, std::size_t max_bytes, raft::Index bare_to,
+                             BodyExchange* bodies) const;
+  /// Whether more than half of its entries have been consumed. `live` belongs to the newest
+  /// checkpoint, and may be null.
+  bool is_mostly_consumed(const LiveEntries* live) const {
+    return live_ && (live == nullptr || 2 * live->count() < live_->count());
+  }
   /// Saves the old value of a row that is about to change. Errors: io.
   Result<void> keep(const storage::Store& store, storage::GroupUid uid, std::string_view key);
 

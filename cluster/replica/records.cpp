@@ -2,6 +2,7 @@
 
 #include "base/bytes.h"
 #include "cluster/raft/codec.h"
+#include "cluster/replica/body_exchange.h"
 
 #include <algorithm>
 
@@ -43,11 +44,30 @@ Result<raft::LogBase> take_base(ByteReader& in) {
 }
 
 /// An entry as its row says.
-Result<raft::Entry> entry_of(raft::Index index, std::shared_ptr<const std::string> row, raft::Index bare_to) {
-  if (index > bare_to) return raft::decode_stored_entry(index, *row, row);
-  const std::string_view bytes = *row;
-  return raft::Entry{index, kBareTerm, raft::EntryKind::data, raft::Slice{std::move(row), bytes}};
+Result<raft::Entry> entry_of(raft::Index index, raft::Slice row, raft::Index bare_to) {
+  if (index <= bare_to) return raft::Entry{index, kBareTerm, raft::EntryKind::data, std::move(row)};
+  auto entry = raft::decode_stored_entry(index, row.bytes, std::move(row.owner));
+  if (entry) entry->body.tail = row.tail;
+  return entry;
 }
+
+/// The bytes of a snapshot piece while it is being read, and the places of the named bodies in them.
+struct PieceText {
+  struct Place {
+    storage::BodyName name;
+    std::size_t offset, size;
+  };
+  std::string bytes;
+  std::vector<Place> bodies;
+
+  SnapshotPiece finish(std::string next) {
+    raft::Slice body = raft::Slice::of(std::move(bytes));
+    std::vector<storage::NamedBody> names;
+    for (const Place& place : bodies) names.push_back({place.name, body.bytes.substr(place.offset, place.size)});
+    if (!names.empty()) body.owner = storage::with_names(std::move(body.owner), std::move(names));
+    return {std::move(body), std::move(next)};
+  }
+};
 
 /// The first key behind all keys of `uid`; empty (the end of the keyspace) for the last uid.
 std::string end_key(storage::GroupUid uid) { return uid == UINT64_MAX ? "" : be64(uid + 1); }
@@ -181,12 +201,27 @@ Result<raft::Slice> StoredRows::entry(raft::Index index) const {
   return std::move(entry->body);
 }
 
+Result<std::optional<raft::Slice>> read_log_row(const storage::Store& store, std::string_view key, BodyExchange* bodies) {
+  if (bodies != nullptr) return bodies->read(key);
+  auto found = store.get(Keyspace::log, key);
+  if (!found) return found.error();
+  return *found ? std::optional(raft::Slice::of(std::move(**found))) : std::nullopt;
+}
+
 Result<raft::Entry> read_entry(const storage::Store& store, storage::GroupUid uid,
-                               raft::Index index, raft::Index bare_to) {
-  auto found = store.get(Keyspace::log, storage::log_key(uid, index));
+                               raft::Index index, raft::Index bare_to, BodyExchange* bodies) {
+  auto found = read_log_row(store, storage::log_key(uid, index), bodies);
   if (!found) return found.error();
   if (!*found) return make_error(Errc::corruption, "log: an entry that must exist is not there");
-  return entry_of(index, std::make_shared<const std::string>(std::move(**found)), bare_to);
+  return entry_of(index, std::move(**found), bare_to);
+}
+
+void put_entry(storage::WriteBatch& batch, storage::GroupUid uid, const raft::Entry& entry, raft::Index bare_to) {
+  const raft::Slice& body = entry.body;
+  std::string head = entry.index <= bare_to ? std::string() : raft::encode_entry_head(entry);
+  if (!body.tail.empty()) head.append(body.bytes);
+  batch.put_shared(Keyspace::log, storage::log_key(uid, entry.index), std::move(head),
+                   body.tail.empty() ? body.bytes : body.tail, body.owner);
 }
 
 Result<void> scan_log(const storage::Store& store, storage::GroupUid uid, raft::Index after, raft::Index bare_to,
@@ -199,7 +234,7 @@ Result<void> scan_log(const storage::Store& store, storage::GroupUid uid, raft::
     if (key.size() != 16 || load_be<std::uint64_t>(key.data() + 8) != expected) {
       return make_error(Errc::corruption, "log: a gap behind the checkpoint");
     }
-    auto entry = entry_of(expected, std::make_shared<const std::string>((*rows)->value()), bare_to);
+    auto entry = entry_of(expected, raft::Slice::of(std::string((*rows)->value())), bare_to);
     if (!entry) return entry.error();
     if (auto done = visit(std::move(*entry)); !done) return done;
   }
@@ -264,11 +299,11 @@ std::shared_ptr<const LiveEntries> live_entries(const StateMachine& machine, raf
 
 Result<SnapshotPiece> read_piece(const storage::Store& store, storage::GroupUid uid,
                                  const FormerRows& former, const LiveEntries& live, std::string_view position,
-                                 std::size_t max_bytes, raft::Index bare_to) {
-  SnapshotPiece piece;
-  ByteWriter out(piece.body);
+                                 std::size_t max_bytes, raft::Index bare_to, BodyExchange* bodies) {
+  PieceText piece;
+  ByteWriter out(piece.bytes);
   // One row may be larger than a piece should be, and then is a piece by itself.
-  auto full = [&](std::size_t more) { return !piece.body.empty() && piece.body.size() + more > max_bytes; };
+  auto full = [&](std::size_t more) { return !piece.bytes.empty() && piece.bytes.size() + more > max_bytes; };
   std::string_view rest = position.empty() ? position : position.substr(1);
   if (position.empty() || position.front() == kRowsPhase) {
     auto rows = store.scan(Keyspace::queue_state, row_key(uid, rest), end_key(uid));
@@ -282,10 +317,7 @@ Result<SnapshotPiece> read_piece(const storage::Store& store, storage::GroupUid 
       if (order < 0 || kept->second) {
         const std::string_view key = order < 0 ? (*rows)->key().substr(8) : std::string_view(kept->first);
         const std::string_view value = order < 0 ? (*rows)->value() : std::string_view(*kept->second);
-        if (full(8 + key.size() + value.size())) {
-          piece.next = kRowsPhase + std::string(key);
-          return piece;
-        }
+        if (full(8 + key.size() + value.size())) return piece.finish(kRowsPhase + std::string(key));
         out.u8(kRowsPhase);
         out.str32(key);
         out.str32(value);
@@ -298,19 +330,21 @@ Result<SnapshotPiece> read_piece(const storage::Store& store, storage::GroupUid 
   }
   raft::Index from = rest.size() == 8 ? load_be<std::uint64_t>(rest.data()) : 0;
   for (raft::Index at = live.next(from); at != 0; at = live.next(at + 1)) {
-    auto found = store.get(Keyspace::log, storage::log_key(uid, at));
+    auto found = read_log_row(store, storage::log_key(uid, at), bodies);
     if (!found && found.error().code != Errc::corruption) return found.error();
     if (!found || !*found) return SnapshotPiece{{}, {}, at};
-    if (at <= bare_to) (*found)->insert(0, raft::encode_entry_head({at, kBareTerm, raft::EntryKind::data, {}}));
-    if (full((*found)->size())) {
-      piece.next = kEntriesPhase + be64(at);
-      return piece;
-    }
+    const raft::Slice& row = **found;
+    const std::string head = at <= bare_to ? raft::encode_entry_head({at, kBareTerm, raft::EntryKind::data, {}}) : "";
+    if (full(head.size() + row.size())) return piece.finish(kEntriesPhase + be64(at));
     out.u8(kEntriesPhase);
     out.str32(be64(at));
-    out.str32(**found);
+    out.u32(static_cast<std::uint32_t>(head.size() + row.size()));
+    piece.bytes.append(head).append(row.bytes);
+    if (const storage::NamedBody* body = storage::named_end(row.owner, row.tail))
+      piece.bodies.push_back({body->name, piece.bytes.size(), row.tail.size()});
+    piece.bytes.append(row.tail);
   }
-  return piece;
+  return piece.finish({});
 }
 
 Result<void> write_piece(std::string_view body, const std::shared_ptr<const void>& owner,

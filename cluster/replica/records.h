@@ -18,6 +18,8 @@
 
 namespace warren::replica {
 
+class BodyExchange;
+
 /// The one row of a group in Keyspace::hard_state, rewritten whole with every batch of the group.
 struct GroupRecord {
   storage::GroupUid log_uid{0};      ///< where its log and rows lie
@@ -103,9 +105,14 @@ class NoRows final : public RowSource {
 
 /// The term of entries without a head.
 inline constexpr raft::Term kBareTerm = 1;
+/// A row of the log. With `bodies`, here and below, the row is read in order to be sent, and a shared body is its named
+/// tail. Errors: those of Store::get.
+Result<std::optional<raft::Slice>> read_log_row(const storage::Store& store, std::string_view key, BodyExchange* bodies);
 /// One log entry from the store. Errors: corruption when absent or malformed, io.
 Result<raft::Entry> read_entry(const storage::Store& store, storage::GroupUid uid,
-                               raft::Index index, raft::Index bare_to = 0);
+                               raft::Index index, raft::Index bare_to = 0, BodyExchange* bodies = nullptr);
+/// Adds the row of an entry to `batch`, without copying its body.
+void put_entry(storage::WriteBatch& batch, storage::GroupUid uid, const raft::Entry& entry, raft::Index bare_to = 0);
 /// Visits the log behind `after` in order. Errors: corruption at a gap, unsupported, io.
 Result<void> scan_log(const storage::Store& store, storage::GroupUid uid, raft::Index after, raft::Index bare_to,
                       const std::function<Result<void>(raft::Entry)>& visit);
@@ -123,6 +130,7 @@ struct LiveEntries {
   raft::Index from{1}, to{0};
   /// The first at or behind `index`; 0 = none.
   raft::Index next(raft::Index index) const;
+  std::uint64_t count() const { return (some ? some->size() : 0) + (to + 1 - from); }
   /// The last entry that may go, up to `upto`.
   raft::Index floor(raft::Index upto) const { return to == 0 ? upto : std::min(upto, from - 1); }
 };
@@ -132,7 +140,7 @@ std::shared_ptr<const LiveEntries> live_entries(const StateMachine& machine, raf
 /// One piece of a snapshot: rows first, then live entries, both in order.
 /// Shape: `position` is empty at the start; `next` continues, and is empty after the last piece.
 struct SnapshotPiece {
-  std::string body;
+  raft::Slice body;  ///< its owner carries the names of shared bodies
   std::string next;
   raft::Index unreadable{0};  ///< a live entry that cannot be read; the piece is void then
 };
@@ -141,7 +149,7 @@ using FormerRows = std::map<std::string, std::optional<std::string>, std::less<>
 /// `former` stands for what the store has under the same keys.
 Result<SnapshotPiece> read_piece(const storage::Store& store, storage::GroupUid uid, const FormerRows& former,
                                  const LiveEntries& live, std::string_view position,
-                                 std::size_t max_bytes, raft::Index bare_to = 0);
+                                 std::size_t max_bytes, raft::Index bare_to = 0, BodyExchange* bodies = nullptr);
 /// Turns a piece into writes under `uid`. Errors: corruption.
 Result<void> write_piece(std::string_view body, const std::shared_ptr<const void>& owner,
                          storage::GroupUid uid, storage::WriteBatch& batch);

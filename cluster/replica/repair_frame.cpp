@@ -4,6 +4,7 @@
 
 #include "base/bytes.h"
 #include "cluster/raft/codec.h"
+#include "cluster/replica/body_envelope.h"
 
 namespace warren::replica {
 namespace {
@@ -37,7 +38,9 @@ EntryAnswer take_entry_answer(ByteReader& in, const std::shared_ptr<const std::s
 
 }  // namespace
 
-bool is_repair_frame(std::string_view bytes) { return bytes.starts_with(kRepairMagic); }
+bool is_repair_frame(std::string_view bytes) {
+  return bytes.starts_with(kRepairMagic) || bytes.starts_with(kRepairEnvelope);
+}
 
 std::string encode_repair_frame(const RepairFrame& frame) {
   std::string bytes(kRepairMagic);

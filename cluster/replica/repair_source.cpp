@@ -9,8 +9,8 @@ constexpr Millis kRebuildAnnouncedMs = 600'000;
 
 }  // namespace
 
-EntryAnswer RepairSource::entries(const EntryRequest& request,
-                                  std::span<const ReadableLog> logs) const {
+EntryAnswer RepairSource::entries(const EntryRequest& request, std::span<const ReadableLog> logs,
+                                  BodyExchange* bodies) const {
   EntryAnswer answer;
   std::size_t bytes = 0;
   for (const raft::Index index : request.indexes) {
@@ -19,7 +19,7 @@ EntryAnswer RepairSource::entries(const EntryRequest& request,
     copy.index = index;
     for (const ReadableLog& log : logs) {
       if (index > log.last || copy.committed) continue;
-      auto entry = read_entry(store_, log.log_uid, index, log.bare_to);
+      auto entry = read_entry(store_, log.log_uid, index, log.bare_to, bodies);
       if (!entry) continue;
       bytes += entry->bytes();
       copy.entry = std::move(*entry);

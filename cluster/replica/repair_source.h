@@ -17,8 +17,9 @@ class RepairSource {
   explicit RepairSource(const storage::Store& store) : store_(store) {}
 
   /// Looks in each of the logs that this node has of the group. Reads about a MiB at most, and at
-  /// least one entry.
-  EntryAnswer entries(const EntryRequest& request, std::span<const ReadableLog> logs) const;
+  /// least one entry. `bodies` may be null.
+  EntryAnswer entries(const EntryRequest& request, std::span<const ReadableLog> logs,
+                      BodyExchange* bodies) const;
   /// `core` belongs to this node's replica, and is null if the node has no working replica.
   RebuildAnswer on_rebuild_request(raft::NodeId member, storage::GroupUid group,
                                    const raft::Core* core, Millis now);

@@ -2,6 +2,7 @@
 
 #include "base/bytes.h"
 #include "cluster/raft/mutant.h"
+#include "cluster/replica/body_exchange.h"
 #include "cluster/replica/copy_repair.h"
 
 #include <algorithm>
@@ -109,12 +110,7 @@ Result<void> ReplicaNode::sweep_orphans() {
   for (const auto& [uid, group] : groups_)
     for (const GroupUid kept : {group->record().log_uid, group->record().staging_uid})
       if ((kept & kLocalUid) != 0) used.push_back(kept);
-  if (context_.repair != nullptr)
-    for (const GroupUid uid : context_.repair->damaged())
-      if (const ClosedCopy* closed = context_.repair->closed(uid)) {
-        used.push_back(closed->record.log_uid);
-        used.push_back(closed->record.staging_uid);  // the snapshot goes on when the copy opens
-      }
+  if (context_.repair != nullptr) context_.repair->add_used_logs(used);
   std::sort(used.begin(), used.end());
   Turn turn;
   if (auto erased = erase_orphans(store_, used, turn.batch); !erased) return erased;
@@ -310,7 +306,7 @@ void ReplicaNode::on_frame(raft::NodeId peer, std::shared_ptr<const std::string>
     if (!context_.repair->on_frame(peer, bytes)) refuse(FrameRefusal::malformed, peer, 0);
     return;
   }
-  auto frame = decode_frame(bytes);
+  auto frame = context_.bodies != nullptr ? context_.bodies->decode(peer, bytes) : decode_frame(bytes);
   if (!frame) {
     bool foreign = frame.error().code == Errc::unsupported;
     return refuse(foreign ? FrameRefusal::foreign_version : FrameRefusal::malformed, peer, 0);

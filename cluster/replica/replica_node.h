@@ -145,7 +145,9 @@ class ReplicaNode {
   std::uint64_t refused(FrameRefusal why) const { return refused_[static_cast<std::size_t>(why)]; }
 
  private:
+  friend class BodyExchange;
   friend class CopyRepair;
+  friend class LogBudget;
 
   Result<void> add(storage::GroupUid uid, const GroupRecord& record,
                    std::unique_ptr<StateMachine> machine, bool begins = false);

@@ -1,5 +1,6 @@
 // A turn of the node: every group's writes in one batch, every peer's messages in one frame.
 #include "cluster/raft/mutant.h"
+#include "cluster/replica/body_exchange.h"
 #include "cluster/replica/frame_filler.h"
 #include "cluster/replica/replica_node.h"
 
@@ -175,7 +176,7 @@ void ReplicaNode::send(raft::NodeId to, Frame frame, bool ahead) {
   if (frame.messages.empty()) return transport_.send_ahead(to, encode_frame(frame).flat());
   Transport& transport = transport_of(transport_, frame.messages.front().group);
   if (ahead) transport.send_ahead(to, encode_frame(frame).flat());
-  else transport.send_rope(to, encode_frame(frame));
+  else transport.send_rope(to, context_.bodies != nullptr ? context_.bodies->encode(std::move(frame)) : encode_frame(frame));
 }
 
 void ReplicaNode::refresh_digests() {

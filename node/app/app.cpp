@@ -200,6 +200,7 @@ void App::check_resources() {
   if (storage::Room* room = storage_.room()) {
     monitor_.set_disk_full(room->is_short());
     room->keep_free(monitor_.disk_limit());
+    if (group_) group_->repair().log_budget().set_room(monitor_.disk_room());
   }
   const std::uint64_t used = monitor_.memory_used(), limit = monitor_.memory_limit();
   broker_->flow().set_memory_room(used < limit ? limit - used : 0);

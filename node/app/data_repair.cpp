@@ -4,6 +4,7 @@
 
 #include <vector>
 
+#include "cluster/transport/auth/crypto.h"
 #include "node/app/metadata_group.h"
 #include "storage/disc/disc_store.h"
 
@@ -14,6 +15,9 @@ DataRepair::DataRepair(replica::ReplicaNode& replica, storage::Store& store,
     : owner_(owner),
       store_(store),
       scrub_(storage::scrub_of(store)),
+      log_budget_(replica::LogBudget::of(replica)),
+      bodies_(replica,
+              {[&owner] { return owner.catalogue().has_flag("named_bodies"); }, transport::sha256}),
       copies_(replica, copy_links()),
       queues_({replica, copies_, loop, log, [&loop] { loop.want_turn(); }}) {}
 
@@ -36,6 +40,8 @@ void DataRepair::tick() {
     shares_bodies_ = true;
     storage::share_bodies(store_);
   }
+  log_budget_.enforce();
+  bodies_.tick();
   copies_.tick();
   queues_.step();
 }

@@ -1,11 +1,14 @@
 #pragma once
 // A node's handling of damaged data: the scrub of its store, the repair of copies from other
-// nodes, and the last resort for queues. Owner: MetadataGroup, on the loop's thread.
+// nodes, and the last resort for queues. It also bounds the disc space that filling and awaiting
+// copies takes. Owner: MetadataGroup, on the loop's thread.
 
 #include <string>
 
 #include "cluster/metadata/owner.h"
+#include "cluster/replica/body_exchange.h"
 #include "cluster/replica/copy_repair.h"
+#include "cluster/replica/log_budget.h"
 #include "node/net/loop.h"
 #include "node/queues/logs/queue_repair.h"
 
@@ -25,6 +28,7 @@ class DataRepair {
 
   /// Null on a RAM node.
   storage::Scrub* scrub() const { return scrub_; }
+  replica::LogBudget& log_budget() { return log_budget_; }
   replica::CopyRepair& copies() { return copies_; }
   queue_logs::QueueRepair& queues() { return queues_; }
   /// "queue 'q' in vhost '/'", or as much as is known.
@@ -39,6 +43,8 @@ class DataRepair {
   metadata::CatalogueOwner& owner_;
   storage::Store& store_;
   storage::Scrub* const scrub_;
+  replica::LogBudget& log_budget_;
+  replica::BodyExchange bodies_;
   replica::CopyRepair copies_;
   queue_logs::QueueRepair queues_;
   bool shares_bodies_{false};  ///< the store has been allowed to share bodies

@@ -36,6 +36,8 @@ class ResourceMonitor {
   std::uint64_t memory_limit() const;
   std::uint64_t disk_free() const { return disk_free_; }
   std::uint64_t disk_limit() const;
+  /// The free space beyond the limit of the alarm; unlimited while it is unknown.
+  std::uint64_t disk_room() const { return disk_alarm() ? 0 : disk_known_ ? disk_free_ - disk_limit() : UINT64_MAX; }
   /// The store found the disc full and lives on its reserve: an alarm, whatever the limit.
   void set_disk_full(bool full) { disk_full_ = full; }
   /// "relative" share of memory, or absolute bytes.

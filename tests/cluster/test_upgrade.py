@@ -63,7 +63,7 @@ def test_CLU_25_flags_of_one_release(bed):
         "connection_queues", "copy_digests", "copy_repair", "delayed_messages",
         "extended_arguments",
         "message_deduplication", "message_restore", "min_confirm_discs", "mqtt",
-        "native_messages", "node_zones",
+        "named_bodies", "native_messages", "node_zones",
         "paused_queues", "replicated_classic_queues", "replicated_queues", "replicated_streams", "shared_bodies",
         "standby", "stream_protocol", "witness"])
     for which in ("quorum_queue", "all"):

@@ -100,7 +100,10 @@ Result<bool> adopt_log(storage::Store& store, storage::GroupUid uid, raft::NodeI
                        bool keeps_transients) {
   const auto group = store.get(Keyspace::hard_state, replica::group_key(uid));
   if (!group) return group.error();
-  if (*group) return false;
+  // A node that has left a group may still have the log of a damaged copy, which is no journal.
+  const auto promise = store.get(Keyspace::hard_state, replica::promise_key(uid));
+  if (!promise) return promise.error();
+  if (*group || *promise) return false;
   const broker::QueueOptions options;
   broker::MemoryBudget budget;
   broker::Ledger ledger(nullptr, nullptr, uid, options, budget, keeps_transients);

@@ -32,6 +32,7 @@ constexpr FeatureFlag kFlags[] = {
     {"min_confirm_discs", stable, ""},
     {"on_trial", experimental, "what the later release tries"},
     {"mqtt", stable, ""},
+    {"named_bodies", stable, ""},
     {"native_messages", stable, ""},
     {"node_zones", stable, ""},
     {"paused_queues", stable, ""},

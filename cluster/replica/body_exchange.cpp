@@ -1,0 +1,187 @@
+#include "cluster/replica/body_exchange.h"
+
+#include <algorithm>
+#include <set>
+
+#include "base/assert.h"
+#include "base/bytes.h"
+#include "cluster/replica/replica_node.h"
+
+namespace warren::replica {
+namespace {
+
+/// Requires: `numbers` ascend.
+template <class Item>
+void erase_numbered(std::vector<Item>& items, const std::vector<std::size_t>& numbers) {
+  if (numbers.empty()) return;
+  std::vector<Item> kept;
+  for (std::size_t n = 0; n < items.size(); ++n)
+    if (!std::ranges::binary_search(numbers, n)) kept.push_back(std::move(items[n]));
+  items = std::move(kept);
+}
+
+}  // namespace
+
+BodyExchange::BodyExchange(ReplicaNode& node, Links links)
+    : node_(node),
+      links_(std::move(links)),
+      source_(dynamic_cast<const storage::BodySource*>(&node.store_)) {
+  node_.context_.bodies = this;
+}
+
+BodyExchange::~BodyExchange() { node_.context_.bodies = nullptr; }
+
+void BodyExchange::tick() {
+  constexpr Millis kHoldBytesMs = 2'000, kRememberMs = 3'600'000;
+  constexpr std::size_t kForgottenPerTick = 256;
+  const Millis idle = node_.clock_.steady_ms() - used_ms_;
+  if (idle >= kHoldBytesMs) recent_.rest(kForgottenPerTick);
+  if (idle < kRememberMs) return;
+  names_.forget_oldest(kForgottenPerTick);
+  sent_.forget_oldest(kForgottenPerTick);
+}
+
+// ---- sending ------------------------------------------------------------------------------------
+
+Result<std::optional<raft::Slice>> BodyExchange::read(std::string_view key) {
+  if (source_ != nullptr && links_.may_send()) {
+    auto parts = source_->get_parts(key);
+    if (!parts) return parts.error();
+    if (!*parts) return std::optional<raft::Slice>();
+    if ((*parts)->body == 0) return std::optional(raft::Slice::of(std::move((*parts)->head)));
+    if (auto named = read_named(**parts)) return named;
+  }
+  return read_log_row(node_.store_, key, nullptr);
+}
+
+std::optional<raft::Slice> BodyExchange::read_named(const storage::StoredParts& parts) {
+  const storage::BodyName* known = names_.find(parts.body);
+  storage::BodyName name = known != nullptr ? *known : storage::BodyName{};
+  RecentBodies::Bytes bytes = known != nullptr ? recent_.find(name) : nullptr;
+  if (!bytes) {
+    auto body = source_->shared_body(parts);
+    if (!body || body->size() < storage::kSharedBodyBytesMin) return std::nullopt;
+    if (known == nullptr) {
+      const std::string digest = links_.sha256(*body);
+      WARREN_ASSERT(digest.size() == name.size());
+      std::ranges::copy(digest, name.begin());
+      names_.put(parts.body, name);
+    }
+    bytes = recent_.find(name);  // the disc may hold the same bytes under several numbers
+    if (!bytes) bytes = recent_.add(name, std::move(*body));
+  }
+  used_ms_ = node_.clock_.steady_ms();
+  return with_named_tail(parts.head, name, std::move(bytes));
+}
+
+BodyExchange::Delivery BodyExchange::delivery_of(raft::NodeId peer, const storage::BodyName& name) {
+  return {peer, load_be<std::uint64_t>(name.data())};
+}
+
+bool BodyExchange::was_sent(raft::NodeId peer, const storage::BodyName& name) {
+  const bool* sent = sent_.find(delivery_of(peer, name));
+  return sent != nullptr && *sent;
+}
+
+std::size_t BodyExchange::bytes_known_to(raft::NodeId peer, const raft::Slice& value) {
+  std::size_t bytes = 0;
+  for (const storage::NamedBody& body : storage::names_of(value.owner))
+    if (was_sent(peer, body.name)) bytes += body.bytes.size();
+  return bytes;
+}
+
+BodyEnvelope BodyExchange::pack(raft::NodeId to, const std::vector<BodySlot>& slots) {
+  BodyEnvelope envelope = cut_bodies_out(slots);
+  for (BodyEnvelope::Body& body : envelope.bodies) {
+    if (was_sent(to, body.name))
+      body.value = {};
+    else
+      sent_.put(delivery_of(to, body.name), true);
+    used_ms_ = node_.clock_.steady_ms();
+  }
+  return envelope;
+}
+
+Rope BodyExchange::encode(Frame frame) {
+  if (!has_named_bodies(frame)) return encode_frame(frame);
+  std::erase_if(frame.bodies, [](const raft::Slice& body) {
+    return storage::named_end(body.owner, body.bytes) != nullptr;
+  });
+  const BodyEnvelope envelope = pack(frame.head.to, slots_of(frame));
+  return encode_envelope(kGroupsEnvelope, envelope, encode_frame(frame));
+}
+
+Rope BodyExchange::encode(RepairFrame frame) {
+  const BodyEnvelope envelope = pack(frame.to, slots_of(frame));
+  Rope inner(encode_repair_frame(frame));
+  if (envelope.uses.empty()) return inner;
+  return encode_envelope(kRepairEnvelope, envelope, inner);
+}
+
+// ---- receiving ----------------------------------------------------------------------------------
+
+RecentBodies::Bytes BodyExchange::resolve(const BodyEnvelope::Body& body) {
+  used_ms_ = node_.clock_.steady_ms();
+  RecentBodies::Bytes bytes = recent_.find(body.name);
+  if (!bytes && !body.value.bytes.empty())
+    bytes = recent_.add(body.name, std::string(body.value.bytes));
+  if (!bytes && source_ != nullptr)
+    if (auto stored = source_->find_body(body.name))
+      bytes = recent_.add(body.name, std::move(*stored));
+  return bytes && bytes->size() == body.size ? bytes : nullptr;
+}
+
+/// Returns the items that must be dropped.
+Result<std::vector<std::size_t>> BodyExchange::unpack(raft::NodeId peer,
+                                                      const BodyEnvelope& envelope,
+                                                      const std::vector<BodySlot>& slots) {
+  for (const storage::BodyName& name : envelope.wanted)
+    if (bool* sent = sent_.find(delivery_of(peer, name))) *sent = false;
+  std::vector<RecentBodies::Bytes> bodies;
+  bodies.reserve(envelope.bodies.size());
+  for (const BodyEnvelope::Body& body : envelope.bodies) bodies.push_back(resolve(body));
+  auto dropped = put_bodies_back(envelope, bodies, slots);
+  if (!dropped || dropped->empty()) return dropped;
+  // The other bodies of a dropped item are not stored either. Asking for all of them makes sure
+  // that the repetition is complete.
+  std::set<storage::BodyName> wanted;
+  for (const BodyEnvelope::Use& use : envelope.uses)
+    if (std::ranges::binary_search(*dropped, slots[use.slot].item))
+      wanted.insert(envelope.bodies[use.body].name);
+  BodyEnvelope request;
+  request.wanted.assign(wanted.begin(), wanted.end());
+  Frame empty;
+  empty.head = {node_.options_.cluster, node_.options_.self, peer, node_.options_.incarnation};
+  node_.transport_.send_ahead(
+      peer, encode_envelope(kGroupsEnvelope, request, encode_frame(empty)).flat());
+  return dropped;
+}
+
+Result<Frame> BodyExchange::decode(raft::NodeId peer,
+                                   const std::shared_ptr<const std::string>& bytes) {
+  if (!bytes->starts_with(kGroupsEnvelope)) return decode_frame(bytes);
+  const auto envelope = decode_envelope(bytes);
+  if (!envelope) return envelope.error();
+  auto frame = decode_frame(envelope->inner);
+  if (!frame) return frame;
+  const auto dropped = unpack(peer, *envelope, slots_of(*frame));
+  if (!dropped) return dropped.error();
+  erase_numbered(frame->messages, *dropped);
+  return frame;
+}
+
+Result<RepairFrame> BodyExchange::decode_repair(raft::NodeId peer,
+                                                const std::shared_ptr<const std::string>& bytes) {
+  if (!bytes->starts_with(kRepairEnvelope)) return decode_repair_frame(bytes);
+  const auto envelope = decode_envelope(bytes);
+  if (!envelope) return envelope.error();
+  auto frame = decode_repair_frame(envelope->inner);
+  if (!frame) return frame;
+  const auto dropped = unpack(peer, *envelope, slots_of(*frame));
+  if (!dropped) return dropped.error();
+  if (auto* answer = std::get_if<EntryAnswer>(&frame->payload))
+    erase_numbered(answer->copies, *dropped);
+  return frame;
+}
+
+}  // namespace warren::replica
