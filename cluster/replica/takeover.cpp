@@ -1,6 +1,8 @@
 #include "cluster/replica/takeover.h"
 
 #include "cluster/raft/codec.h"
+#include "cluster/replica/copy_repair.h"
+#include "cluster/replica/interrupted_rebuilds.h"
 #include "cluster/replica/records.h"
 #include "cluster/replica/replica_node.h"
 
@@ -70,6 +72,7 @@ Result<void> take_over(storage::Store& store, storage::GroupUid uid, raft::NodeI
 }
 
 Result<std::size_t> take_over_all(storage::Store& store, raft::NodeId self) {
+  if (auto undone = undo_interrupted_rebuilds(store); !undone) return undone.error();
   std::vector<storage::GroupUid> groups;
   {
     const auto [from, to] = group_key_range();
@@ -99,7 +102,10 @@ Result<void> ReplicaNode::take_over(storage::GroupUid uid) {
   if (!group) return make_error(Errc::not_found, "no such group on this node");
   touch(*group);
   group->core().tick(clock_.steady_ms());
-  return group->core().take_over();
+  const bool is_incomplete = group->core().promised() > group->core().log().end();
+  auto taken = group->core().take_over();
+  if (taken && is_incomplete && context_.repair != nullptr) context_.repair->preserve_former_log(uid);
+  return taken;
 }
 
 }  // namespace warren::replica

@@ -19,7 +19,7 @@ namespace warren::replica {
 Result<void> take_over(storage::Store& store, storage::GroupUid uid, raft::NodeId self);
 
 /// The same for every group that this store holds. A member that was never sent anything goes on with nothing: the others
-/// had it all. How many groups were changed.
+/// had it all. A copy that was being rebuilt goes back to its former log (interrupted_rebuilds.h). How many groups were changed.
 /// Errors: corruption, io; what was done until then stays done, and again goes on with the rest.
 Result<std::size_t> take_over_all(storage::Store& store, raft::NodeId self);
 

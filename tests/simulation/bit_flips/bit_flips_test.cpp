@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "cluster/raft/mutant.h"
+#include "cluster/replica/takeover.h"
 #include "tests/simulation/bit_flips/rotting_cluster.h"
 
 namespace warren::bit_flips {
@@ -67,6 +68,64 @@ TEST_F(BitFlips, REP_1_ACopyWithoutItsCheckpointIsRebuiltAndNobodyBlamesItsNode)
   EXPECT_FALSE(
       cluster.host(hit).store.get(Keyspace::log, storage::log_key(kGroup, message(0))).value())
       << "the former log is still there";
+}
+
+/// One copy has given up its log for a rebuild, and then the other nodes are lost for good.
+class InterruptedRebuild : public BitFlips {
+ protected:
+  InterruptedRebuild() {
+    cluster.checkpoint();
+    publish(3);
+    messages = cluster.messages();
+    damaged = messages.at(11);
+    for (int n = 1; n <= 3; ++n) EXPECT_TRUE(cluster.rot_entry(n, damaged));
+    cluster.start(survivor);
+    for (int step = 0; step < 500 && counts(survivor).copies_rebuilt == 0; ++step) cluster.run(20);
+    EXPECT_EQ(counts(survivor).copies_rebuilt, 1U);
+    for (int n = 1; n <= 3; ++n)
+      if (n != survivor) cluster.crash(n);
+    cluster.isolated = survivor;
+    cluster.holders = {NodeId(static_cast<std::uint64_t>(survivor))};
+    cluster.run(2'000);
+  }
+  RottingCluster::Host& host() { return cluster.host(survivor); }
+
+  const int survivor = follower();
+  std::vector<Index> messages;
+  Index damaged{0};
+};
+
+TEST_F(InterruptedRebuild, AForcedStartGoesBackToTheDamagedCopy) {
+  cluster.crash(survivor);
+  ASSERT_TRUE(replica::take_over_all(host().store, cluster.holders.front()));
+  cluster.start(survivor);
+  cluster.run(1'000);
+  const auto report = host().repair->report(kGroup);
+  ASSERT_TRUE(report) << "the copy goes on without any message";
+  EXPECT_EQ(report->lost, std::vector{damaged});
+
+  cluster.truth.commands.erase(damaged);
+  ASSERT_TRUE(host().repair->replace(kGroup, {{damaged, "-0"}}));
+  cluster.run(100);
+  ASSERT_TRUE(host().node->take_over(kGroup));
+  cluster.run(3'000);
+  std::erase(messages, damaged);
+  ASSERT_EQ(host().node->machine(kGroup)->live(), messages);
+  for (const Index index : messages)
+    EXPECT_EQ(host().node->entry(kGroup, index).value().bytes, cluster.truth.commands.at(index));
+}
+
+TEST_F(InterruptedRebuild, TheFormerLogOutlivesAnEmptyCopyThatTookOver) {
+  ASSERT_TRUE(host().node->take_over(kGroup));
+  cluster.run(1'000);
+  publish(30);
+  cluster.start(survivor);
+  cluster.run(3'000);
+  ASSERT_GT(cluster.core(survivor)->applied_index(), messages.back());
+  EXPECT_TRUE(host().store.get(Keyspace::log, storage::log_key(kGroup, messages.front())).value());
+  host().node->remove(kGroup);
+  cluster.run(100);
+  EXPECT_FALSE(host().store.get(Keyspace::log, storage::log_key(kGroup, messages.front())).value());
 }
 
 TEST_F(BitFlips, REP_3_TheLogThatARebuiltCopyGaveUpStillHelpsTheLeader) {
