@@ -20,20 +20,6 @@ using queue_logs::RepairPlan;
 
 DataRepair& repair_of(const AdminCall& call) { return call.app->group()->repair(); }
 
-std::string obstacle_text(const AdminCall& call, const RepairPlan& plan) {
-  if (plan.silent.empty()) return plan.obstacle;
-  if (!call.broker().catalogue().has_flag(kCopyRepairFlag))
-    return fmt::format(
-        "the other copies are not asked for these messages until 'rabbitmqctl enable_feature_flag "
-        "{}' has been run",
-        kCopyRepairFlag);
-  std::vector<std::string> names;
-  for (const raft::NodeId node : plan.silent)
-    if (const auto* member = call.broker().catalogue().find_member(node.value))
-      names.push_back(member->name);
-  return fmt::format("{} (no answer from {})", plan.obstacle, fmt::join(names, ", "));
-}
-
 std::string loss_text(const metadata::QueueDef& def, const RepairPlan& plan) {
   std::uint64_t count = 0;
   for (const LostMessages& messages : plan.messages) {
@@ -51,23 +37,8 @@ std::string loss_text(const metadata::QueueDef& def, const RepairPlan& plan) {
 // ---- repair_queue -------------------------------------------------------------------------------
 
 void send_loss_rows(const AdminCall& call, const RepairPlan& plan, const std::string& result) {
-  const auto known = [](const std::optional<std::uint64_t>& value) {
-    return value ? boost::json::value(*value) : boost::json::value("unknown");
-  };
-  for (const LostMessages& messages : plan.messages)
-    call.sink->row({{"log_entry", messages.entry},
-                    {"position", known(messages.position)},
-                    {"messages", known(messages.count)},
-                    {"result", result},
-                    {"token", call.flag("dry_run") ? plan.token : std::string()}});
-}
-
-/// The node whose copy decides: the leader's, or the only one.
-const metadata::MemberDef* node_to_repair(const AdminCall& call, const metadata::QueueDef& def) {
-  const std::uint64_t member =
-      def.replicas.size() == 1 ? def.replicas.front() : call.broker().queues().leader_of(def.uid);
-  return member == call.app->group()->self().value ? nullptr
-                                                   : call.broker().catalogue().find_member(member);
+  const std::string token = call.flag("dry_run") ? plan.token : std::string();
+  for (const auto& row : loss_rows(call.text("name"), plan, result, token)) call.sink->row(row);
 }
 
 void repair_there(AdminCall& call, const std::string& node) {
@@ -84,6 +55,10 @@ void repair_there(AdminCall& call, const std::string& node) {
 }
 
 void repair_queue(AdminCall& call) {
+  if (call.flag("all") == call.args.contains("name"))
+    return call.sink->fail(Errc::invalid_argument,
+                           "name one queue, or use --all instead of a name");
+  if (call.flag("all")) return repair_all_queues(call);
   const auto* def = call.broker().catalogue().find_queue(call.vhost(), call.text("name"));
   if (def == nullptr)
     return call.sink->fail(Errc::not_found, fmt::format("no queue '{}' in vhost '{}'",
@@ -97,9 +72,7 @@ void repair_queue(AdminCall& call) {
     return call.sink->fail(Errc::unavailable, obstacle_text(call, *plan));
   }
   if (call.flag("dry_run")) {
-    send_loss_rows(
-        call, *plan,
-        plan->closed ? "would be lost; acknowledged messages may come again" : "would be lost");
+    send_loss_rows(call, *plan, expected_loss(*plan));
     return call.sink->done(
         {{"message", fmt::format("To go on without them, type the same command with --token {} "
                                  "instead of --dry-run",
@@ -193,6 +166,48 @@ void scrub_now(AdminCall& call) {
 
 }  // namespace
 
+std::string obstacle_text(const AdminCall& call, const RepairPlan& plan) {
+  if (plan.silent.empty()) return plan.obstacle;
+  if (!call.broker().catalogue().has_flag(kCopyRepairFlag))
+    return fmt::format(
+        "the other copies are not asked for these messages until 'rabbitmqctl enable_feature_flag "
+        "{}' has been run",
+        kCopyRepairFlag);
+  std::vector<std::string> names;
+  for (const raft::NodeId node : plan.silent)
+    if (const auto* member = call.broker().catalogue().find_member(node.value))
+      names.push_back(member->name);
+  return fmt::format("{} (no answer from {})", plan.obstacle, fmt::join(names, ", "));
+}
+
+const metadata::MemberDef* node_to_repair(const AdminCall& call, const metadata::QueueDef& def) {
+  const std::uint64_t member =
+      def.replicas.size() == 1 ? def.replicas.front() : call.broker().queues().leader_of(def.uid);
+  return member == call.app->group()->self().value ? nullptr
+                                                   : call.broker().catalogue().find_member(member);
+}
+
+std::string expected_loss(const RepairPlan& plan) {
+  return plan.closed ? "would be lost; acknowledged messages may come again" : "would be lost";
+}
+
+std::vector<boost::json::object> loss_rows(const std::string& queue, const RepairPlan& plan,
+                                           const std::string& result, const std::string& token) {
+  const auto known = [](const std::optional<std::uint64_t>& value) {
+    return value ? boost::json::value(*value) : boost::json::value("unknown");
+  };
+  std::vector<boost::json::object> rows;
+  rows.reserve(plan.messages.size());
+  for (const LostMessages& messages : plan.messages)
+    rows.push_back({{"log_entry", messages.entry},
+                    {"position", known(messages.position)},
+                    {"messages", known(messages.count)},
+                    {"result", result},
+                    {"token", token},
+                    {"name", queue}});
+  return rows;
+}
+
 bool is_damaged_here(Node& node, const metadata::QueueDef& def) {
   return node.app()->group()->repair().queues().is_damaged(def.uid);
 }
@@ -204,6 +219,8 @@ std::optional<DamageFigures> damage_figures(Node& node) {
   const auto& counts = repair.copies().counts();
   DamageFigures figures{std::max<Millis>(0, node.loop().wall_ms() - scrub.checked_ms), scrub.faults,
                         counts.entries_repaired, counts.copies_rebuilt};
+  figures.kept_log_bytes = repair.log_budget().bytes();
+  figures.kept_log_overflows = repair.log_budget().overflows();
   for (const storage::GroupUid uid : repair.copies().damaged())
     if (repair.queues().is_damaged(uid)) ++figures.queues_damaged;
   return figures;

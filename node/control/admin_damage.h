@@ -9,9 +9,26 @@
 
 #include "node/control/admin.h"
 
+namespace warren::queue_logs {
+struct RepairPlan;
+}
+
 namespace warren::server {
 
 void add_damage_methods(AdminTable& table);
+/// `repair_queue --all`; see repair/.
+void repair_all_queues(AdminCall& call);
+
+/// The node whose copy decides about a repair: the leader's, or the only one. Null for this node.
+const metadata::MemberDef* node_to_repair(const AdminCall& call, const metadata::QueueDef& def);
+/// Why the queue cannot go on without its lost messages.
+std::string obstacle_text(const AdminCall& call, const queue_logs::RepairPlan& plan);
+/// The column `result` in a dry run.
+std::string expected_loss(const queue_logs::RepairPlan& plan);
+/// The rows of `repair_queue` for one queue.
+std::vector<boost::json::object> loss_rows(const std::string& queue,
+                                           const queue_logs::RepairPlan& plan,
+                                           const std::string& result, const std::string& token);
 
 /// This node's copy of the queue is damaged, and no node that answers can repair it.
 bool is_damaged_here(Node& node, const metadata::QueueDef& def);
@@ -21,6 +38,8 @@ struct DamageFigures {
   std::uint64_t entries_repaired{0};
   std::uint64_t copies_rebuilt{0};
   std::uint64_t queues_damaged{0};
+  std::uint64_t kept_log_bytes{0};  ///< see replica::LogBudget
+  std::uint64_t kept_log_overflows{0};
 };
 /// Nothing on a RAM node. Requires: the app runs.
 std::optional<DamageFigures> damage_figures(Node& node);

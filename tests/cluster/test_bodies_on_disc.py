@@ -122,3 +122,29 @@ def test_REP_4_the_only_copy_of_a_shared_body_is_missed_in_each_queue(bed):
         row, = bed.rows("n1", "repair_queue", queue, options=("--dry-run",))
         bed.ctl("n1", "repair_queue", queue, "--token", row["token"])
         check(bed.drain("n1", queue) == ["first"] + BODIES[:2] + BODIES[3:], "other messages differ")
+    rest = sorted(set(QUEUES) - {"classic0", "quorum3"})
+    rows = bed.rows("n1", "repair_queue", options=("--all", "--dry-run"))
+    eq([(row["name"], row["position"], row["messages"]) for row in rows], [(queue, 4, 1) for queue in rest])
+    token, = {row["token"] for row in rows}
+    shows(bed.ctl("n1", "repair_queue", "--all", "--token", "00000000", code=69).text, "--dry-run")
+    bed.ctl("n1", "repair_queue", "--all", "--token", token)
+    for queue in rest:
+        check(bed.drain("n1", queue) == ["first"] + BODIES[:2] + BODIES[3:], "other messages differ")
+
+
+@case(weight=20, oracle=False, conf=CONF)
+def test_one_repair_serves_all_queues_that_lost_a_body_on_every_node(bed):
+    fan_out(bed)
+    for name in ALL:
+        scrub(bed, name)
+    bed.power_off(*ALL)
+    for name in ALL:
+        flip(bed[name], BODIES[2])
+    bed.start(*ALL)
+    for name in ALL:
+        scrub(bed, name, 69)
+    rows = bed.rows("n2", "repair_queue", options=("--all", "--dry-run"))
+    eq([row["name"] for row in rows], sorted(QUEUES))
+    bed.ctl("n3", "repair_queue", "--all", "--token", rows[0]["token"])
+    for queue in QUEUES:
+        check(bed.drain("n1", queue) == ["first"] + BODIES[:2] + BODIES[3:], "other messages differ")

@@ -22,6 +22,12 @@ void put_damage(MetricsText& text, server::Node& node) {
   text.one("warren_queues_damaged", Metric::gauge,
            "Copies on this node with damage that no other node can repair",
            static_cast<double>(figures->queues_damaged));
+  text.one("warren_kept_log_bytes", Metric::gauge,
+           "Consumed messages that this node keeps on disc for copies that are behind",
+           static_cast<double>(figures->kept_log_bytes));
+  text.one("warren_kept_log_overflows_total", Metric::counter,
+           "Times that a queue dropped such messages because the node's budget was exceeded",
+           static_cast<double>(figures->kept_log_overflows));
 }
 
 }  // namespace warren::http
