@@ -9,6 +9,7 @@
 
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <vector>
 
@@ -32,8 +33,11 @@ class Disc final : public storage::Store, public storage::Committer, public stor
     return medium_->scan(space, from, to);
   }
   void set_floor(storage::GroupUid uid, storage::Floor floor) override {
+    if (floor.checkpoint >= floors_[uid].checkpoint) floors_[uid] = floor;
     medium_->set_floor(uid, std::move(floor));
   }
+  /// The medium may still have rows below it.
+  storage::Floor floor_of(storage::GroupUid uid) { return floors_[uid]; }
   void retire(storage::GroupUid uid) override { medium_->retire(uid); }
   void floors_loaded() override { medium_->floors_loaded(); }
   storage::StoreStats stats() const override { return stats_; }
@@ -98,6 +102,7 @@ class Disc final : public storage::Store, public storage::Committer, public stor
 
   World& world_;
   std::unique_ptr<Medium> medium_;
+  std::map<storage::GroupUid, storage::Floor> floors_;
   std::deque<Pending> queue_;
   std::vector<Pending> inflight_;
   Micros inflight_since_{0};

@@ -3,6 +3,7 @@
 
 #include "tests/simulation/queue_backups.h"
 #include "tests/simulation/queue_digests.h"
+#include "tests/simulation/queue_disc_use.h"
 #include "tests/simulation/queue_discs.h"
 #include "tests/simulation/queue_flips.h"
 #include "tests/simulation/protocols/worlds.h"
@@ -173,6 +174,10 @@ Queues::Queues(World& world, std::uint64_t seed, StoreKind store, Scene scene)
   }
   if (witness_ && witnessed_flips(seed)) flips_ = std::make_unique<Flips>(*this, seed);
   second_disc_ = std::make_unique<SecondDisc>(*this);
+  if (Prng small(mix(seed, 0xB0D6E7)); (scene == Scene::queues || scene == Scene::mixed_queues) && small.chance(1, 2)) {
+    group_options_.kept_bytes = 1'000 + small.below(10'000);
+    disc_use_ = std::make_unique<DiscUse>(*this);
+  }
   for (auto& each : hosts_) each->start();
   client_loop();
   operator_loop();

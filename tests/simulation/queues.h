@@ -201,6 +201,7 @@ class Queues {
   class Flips;       // queue_flips.h
   class Digests;     // queue_digests.h
   class SecondDisc;  // queue_discs.h
+  class DiscUse;     // queue_disc_use.h
   class Witness;     // queue_witness.h
   class Zones;       // queue_zones.h
   class Backups;     // queue_backups.h
@@ -340,6 +341,7 @@ class Queues {
   std::unique_ptr<Flips> flips_;      ///< null in all scenes but that of flipped bits
   std::unique_ptr<Digests> digests_;  ///< the same
   std::unique_ptr<SecondDisc> second_disc_;
+  std::unique_ptr<DiscUse> disc_use_;  ///< null unless the budget for absent members is small
   std::unique_ptr<Witness> witness_;  ///< null in all scenes but its own
   std::unique_ptr<Zones> zones_;      ///< the same
   std::unique_ptr<Backups> backups_;  ///< the same
