@@ -32,7 +32,16 @@ std::string quoted(std::string_view text) {
   return out;
 }
 
-void expand(std::string& pattern, std::string_view variable, std::string_view value) {
+bool has_wildcard_word(std::string_view value) {
+  const std::string words = fmt::format(".{}.", value);
+  return words.find(".*.") != words.npos || words.find(".#.") != words.npos;
+}
+
+/// The variable stays as it is if it has no value, or if its value would be a wildcard in a binding
+/// key. Either value would open the topics of all other clients.
+void expand(std::string& pattern, std::string_view variable, std::string_view value,
+            Permission permission) {
+  if (value.empty() || (permission == Permission::read && has_wildcard_word(value))) return;
   const std::string text = quoted(value);
   for (auto at = pattern.find(variable); at != pattern.npos;
        at = pattern.find(variable, at + text.size()))
@@ -89,9 +98,9 @@ bool Access::can_use_topic(const Identity& who, std::string_view vhost,
   std::string pattern = permission == Permission::write ? def->write : def->read;
   if (pattern.empty()) pattern = "^$";
   if (pattern.find('{') != pattern.npos) {
-    expand(pattern, "{username}", user);
-    expand(pattern, "{vhost}", vhost);
-    expand(pattern, "{client_id}", context.client_id);
+    expand(pattern, "{username}", user, permission);
+    expand(pattern, "{vhost}", vhost, permission);
+    expand(pattern, "{client_id}", context.client_id, permission);
   }
   return patterns_.matches(pattern, routing_key);
 }

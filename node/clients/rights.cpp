@@ -9,6 +9,7 @@
 #include "node/broker/policies/queue_arguments.h"
 #include "node/broker/routing/exchange_types.h"
 #include "node/broker/routing/holding.h"
+#include "node/clients/topic_rights.h"
 #include "node/shovel/definition.h"
 
 namespace warren::broker {
@@ -42,11 +43,15 @@ Result<void> at_hand(Broker& broker, const Asker& asker, const QueueEndpoint& qu
 
 /// Dead letters and alternate exchanges publish with the permissions of the user who declared them.
 Result<void> may_forward(Broker& broker, const Asker& asker, const std::string& vhost,
-                         ResourceKind kind, const std::string& from, std::string_view to) {
+                         ResourceKind kind, const std::string& from, std::string_view to,
+                         std::optional<std::string_view> key = std::nullopt) {
   auto& access = broker.access();
   if (auto read = access.require(asker.who, vhost, Permission::read, kind, from); !read)
     return read;
-  return access.require(asker.who, vhost, Permission::write, ResourceKind::exchange, to);
+  if (auto write = access.require(asker.who, vhost, Permission::write, ResourceKind::exchange, to);
+      !write)
+    return write;
+  return may_forward_topics(broker, asker, vhost, to, key);
 }
 
 Result<void> may_change_binding(Broker& broker, const Asker& asker, const metadata::BindingDef& def,
@@ -69,9 +74,7 @@ Result<void> may_change_binding(Broker& broker, const Asker& asker, const metada
     return missing("exchange", def.destination, def.vhost);
   if (queue)
     if (auto usable = at_hand(broker, asker, *queue, repeats); !usable) return usable;
-  if (source->type != "topic") return {};
-  return access.require_topic(asker.who, def.vhost, def.source, def.routing_key, Permission::read,
-                              {std::string(asker.client_id)});
+  return may_read_topics(broker, asker, *source, def);
 }
 
 }  // namespace
@@ -138,7 +141,9 @@ Result<std::shared_ptr<QueueEndpoint>> may_declare_queue(Broker& broker, const A
   if (auto made = check_type_available(def, broker.catalogue().cluster()); !made)
     return made.error();
   if (const auto dlx = text_argument(def.arguments, "x-dead-letter-exchange"))
-    if (auto ok = may_forward(broker, asker, def.vhost, ResourceKind::queue, def.name, *dlx); !ok)
+    if (auto ok = may_forward(broker, asker, def.vhost, ResourceKind::queue, def.name, *dlx,
+                              text_argument(def.arguments, "x-dead-letter-routing-key"));
+        !ok)
       return ok.error();
   return std::shared_ptr<QueueEndpoint>();
 }
@@ -146,6 +151,9 @@ Result<std::shared_ptr<QueueEndpoint>> may_declare_queue(Broker& broker, const A
 Result<void> may_bind(Broker& broker, const Asker& asker, const metadata::BindingDef& def) {
   const bool repeats = broker.env().lacks_majority() && binding_exists(broker.catalogue(), def);
   if (auto ok = may_change_binding(broker, asker, def, repeats); !ok) return ok;
+  if (!def.to_queue && !binding_exists(broker.catalogue(), def))
+    if (auto ok = may_forward_topics(broker, asker, def.vhost, def.destination, std::nullopt); !ok)
+      return ok;
   return routing::validate_binding(*broker.catalogue().find_exchange(def.vhost, def.source), def);
 }
 
@@ -193,13 +201,7 @@ Result<void> may_publish(Broker& broker, const Asker& asker, std::string_view vh
     return make_error(
         Errc::permission_denied,
         fmt::format("cannot publish to internal exchange '{}' in vhost '{}'", exchange, vhost));
-  if (def->type != "topic") return {};
-  for (const std::string_view key : keys)
-    if (auto topic = access.require_topic(asker.who, vhost, exchange, key, Permission::write,
-                                          {std::string(asker.client_id)});
-        !topic)
-      return topic;
-  return {};
+  return may_write_topics(broker, asker, *def, keys);
 }
 
 Result<void> may_set_shovel(Broker& broker, const Asker& asker, const metadata::ParameterDef& def) {
@@ -216,6 +218,16 @@ Result<void> may_set_shovel(Broker& broker, const Asker& asker, const metadata::
           fmt::format("Validation failed\n\nuser \"{}\" may not connect to vhost \"{}\"",
                       asker.who.name, vhost));
   }
+  if (broker.access().has_tag(asker.who, "administrator")) return {};
+  // Without a password, a shovel has all permissions, or those of the user whom its URI names.
+  for (const auto* uris : {&definition->source.uris, &definition->destination.uris})
+    for (const shovel::Uri& uri : *uris)
+      if (uri.is_here() && !uri.password && uri.user != asker.who.name &&
+          has_topic_permissions(broker, asker.who, uri.vhost))
+        return make_error(Errc::invalid_argument,
+                          fmt::format("Validation failed\n\nuser \"{}\" has topic permissions in "
+                                      "vhost \"{}\", so the URI needs a user and a password",
+                                      asker.who.name, uri.vhost));
   return {};
 }
 

@@ -524,3 +524,14 @@ def test_STO_1_tls_large_bodies_and_mqtt_user_properties(env):
             heard += (more := device.recv(4096))
             assert more, heard
         has(heard, colour)
+
+
+@rule(web=False)
+def test_a_queue_with_an_mqtt_name_needs_the_permission_for_the_filter_that_it_matches(env, client):
+    user = env.user()
+    env.ctl("set_topic_permissions", user, "amq.topic", "", r"^(?!secret\.)")
+    c = client().connect(login=user, passcode="pw")
+    wanted = {"destination": "/topic/secret%2F#", "exclusive": "true"}
+    c.call("SUBSCRIBE", {**wanted, "id": 1})
+    c.send("SUBSCRIBE", {**wanted, "id": 2, "x-queue-name": "mqtt-subscription-" + env.name()})
+    has(c.expect("ERROR")["message"], "access_refused")

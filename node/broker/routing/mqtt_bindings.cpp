@@ -46,6 +46,24 @@ std::string mqtt_filter_of(std::string_view key, const FieldTable& arguments) {
   return filter ? std::string(*filter) : mqtt::to_filter(key);
 }
 
+std::string key_of_matched_filter(std::string_view key, const FieldTable& arguments) {
+  std::string filter = mqtt_filter_of(key, arguments);
+  // An AMQP client can write the escapes of words_of_topic(), which then match a dot or an
+  // asterisk.
+  for (auto at = filter.find('\0'); at != std::string::npos; at = filter.find('\0', at + 1))
+    if (const char next = filter[at + 1]; next == 'd' || next == 'a')
+      filter.replace(at, 2, next == 'd' ? "." : "*");
+  // The membership in "$share/<group>/<filter>" counts as a subscription to the filter.
+  if (mqtt::is_shared(filter)) filter.erase(0, filter.find('/', filter.find('/') + 1) + 1);
+  return mqtt::to_routing_key(filter);
+}
+
+std::string key_of_delivered_topic(std::string_view key) {
+  std::string topic;
+  mqtt::to_topic(key, topic);
+  return mqtt::to_routing_key(topic);
+}
+
 std::string mqtt_members_topic(std::string_view shared_filter) {
   return '\0' + std::string(shared_filter);
 }

@@ -16,6 +16,11 @@ inline constexpr std::string_view kMqttQueuePrefix = "mqtt-subscription-";
 inline constexpr std::string_view kMqttFilterArgument = "x-mqtt-filter";
 
 std::string mqtt_filter_of(std::string_view key, const FieldTable& arguments);
+/// Returns the filter that a binding of an MQTT queue matches, spelled as a binding key of any
+/// length. Topic permissions are written in that spelling.
+std::string key_of_matched_filter(std::string_view key, const FieldTable& arguments);
+/// Returns the routing key of the topic under which MQTT subscribers get a message with `key`.
+std::string key_of_delivered_topic(std::string_view key);
 /// Routing with this topic finds the queues of the members of a shared subscription. No message has
 /// such a topic, because it begins with U+0000.
 std::string mqtt_members_topic(std::string_view shared_filter);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "node/access/remote_login.h"
+#include "node/clients/topic_rights.h"
 #include "node/federation/upstream.h"
 #include "node/http/lists/rows.h"
 #include "node/http/server/call.h"
@@ -37,6 +38,9 @@ std::string local_uri_refusal(Call& call, const shovel::Uri& uri) {
   if (!call.sees(uri.vhost)) return fmt::format("may not connect to vhost \"{}\"", uri.vhost);
   if (uri.password) return {};
   if (uri.user) return fmt::format("must give the password of user \"{}\" in the URI", *uri.user);
+  if (broker::has_topic_permissions(call.broker(), call.user, uri.vhost))
+    return fmt::format(
+        "has topic permissions in vhost \"{}\", so the URI needs a user and a password", uri.vhost);
   const auto* permission =
       call.user.token || call.user.remote
           ? nullptr

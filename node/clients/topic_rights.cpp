@@ -1,0 +1,138 @@
+#include "node/clients/topic_rights.h"
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "node/broker/policies/queue_arguments.h"
+#include "node/broker/routing/exchange_types.h"
+#include "node/broker/routing/mqtt_bindings.h"
+
+namespace warren::broker {
+
+using access::Permission;
+
+namespace {
+
+const metadata::TopicPermissionDef* internal_topic_permission(const Broker& broker,
+                                                              const access::Identity& who,
+                                                              std::string_view vhost,
+                                                              std::string_view exchange) {
+  if (who.token || who.remote) return nullptr;
+  return broker.catalogue().find_topic_permission(who.name, vhost, exchange);
+}
+
+/// Whether an operator has restricted the user's keys on this very exchange. A remote backend does
+/// not tell that, and a token tells it by a scope with a routing key.
+bool restricts_keys(const Broker& broker, const access::Identity& who, std::string_view vhost,
+                    std::string_view exchange, Permission permission) {
+  if (!who.token) return internal_topic_permission(broker, who, vhost, exchange) != nullptr;
+  const auto restricts = [&](const access::Scope& scope) {
+    return scope.permission == permission && scope.routing_key && scope.vhost.matches(vhost) &&
+           scope.name.matches(exchange);
+  };
+  const auto restricts_in_any_vhost = [&](std::string text) {
+    constexpr std::string_view kVariable = "{vhost}";
+    for (auto at = text.find(kVariable); at != std::string::npos; at = text.find(kVariable, at))
+      text.replace(at, kVariable.size(), "*");
+    const auto scope = access::parse_scope(text);
+    return scope && restricts(*scope);
+  };
+  return std::ranges::any_of(who.token->scopes, restricts) ||
+         std::ranges::any_of(who.token->vhost_scopes, restricts_in_any_vhost);
+}
+
+bool delays_topics(const metadata::ExchangeDef& exchange) {
+  return exchange.type == routing::kDelayedType &&
+         text_argument(exchange.arguments, "x-delayed-type") == "topic";
+}
+
+/// RabbitMQ checks no topics on a delayed exchange, so tokens and backends that were set up for it
+/// may grant none there. Only an explicit restriction therefore counts for such an exchange.
+bool checks_topics(const Broker& broker, const Asker& asker, const metadata::ExchangeDef& exchange,
+                   Permission permission) {
+  return exchange.type == "topic" ||
+         (delays_topics(exchange) &&
+          restricts_keys(broker, asker.who, exchange.vhost, exchange.name, permission));
+}
+
+Result<void> require_key(Broker& broker, const Asker& asker, std::string_view vhost,
+                         std::string_view exchange, std::string_view key, Permission permission) {
+  return broker.access().require_topic(asker.who, vhost, exchange, key, permission,
+                                       {std::string(asker.client_id)});
+}
+
+bool reaches_mqtt_subscription(Broker& broker, std::string_view vhost, std::string_view exchange,
+                               std::string_view key) {
+  VhostRuntime* runtime = broker.vhost(vhost);
+  if (runtime == nullptr) return false;
+  std::vector<metadata::QueueUid> uids;
+  runtime->router.route(exchange, key, {}, {}, uids, {}, routing::Hold::none);
+  return std::ranges::any_of(uids, [&broker](metadata::QueueUid uid) {
+    const metadata::QueueDef* queue = broker.catalogue().find_queue(uid);
+    return queue != nullptr && queue->name.starts_with(routing::kMqttQueuePrefix);
+  });
+}
+
+/// The key `a/b` reaches the MQTT subscribers of the topic whose own key is `a.b`. A pattern with a
+/// slash was written for such keys, and a token's wildcards cannot tell the two apart without one.
+Result<void> may_write_key(Broker& broker, const Asker& asker, std::string_view vhost,
+                           std::string_view exchange, std::string_view key) {
+  if (auto allowed = require_key(broker, asker, vhost, exchange, key, Permission::write); !allowed)
+    return allowed;
+  const auto* internal = internal_topic_permission(broker, asker.who, vhost, exchange);
+  if (!asker.who.remote && (internal == nullptr || internal->write.find('/') != std::string::npos))
+    return {};
+  const std::string delivered = routing::key_of_delivered_topic(key);
+  if (delivered == key || !reaches_mqtt_subscription(broker, vhost, exchange, key)) return {};
+  return require_key(broker, asker, vhost, exchange, delivered, Permission::write);
+}
+
+}  // namespace
+
+Result<void> may_read_topics(Broker& broker, const Asker& asker,
+                             const metadata::ExchangeDef& source,
+                             const metadata::BindingDef& binding) {
+  if (!checks_topics(broker, asker, source, Permission::read)) return {};
+  const auto require = [&](std::string_view key) {
+    return require_key(broker, asker, source.vhost, source.name, key, Permission::read);
+  };
+  auto allowed = require(binding.routing_key);
+  if (!allowed || !binding.destination.starts_with(routing::kMqttQueuePrefix)) return allowed;
+  const std::string matched =
+      routing::key_of_matched_filter(binding.routing_key, binding.arguments);
+  return matched == binding.routing_key ? allowed : require(matched);
+}
+
+Result<void> may_write_topics(Broker& broker, const Asker& asker,
+                              const metadata::ExchangeDef& exchange,
+                              std::span<const std::string_view> keys) {
+  if (!checks_topics(broker, asker, exchange, Permission::write)) return {};
+  for (const std::string_view key : keys)
+    if (auto allowed = may_write_key(broker, asker, exchange.vhost, exchange.name, key); !allowed)
+      return allowed;
+  return {};
+}
+
+Result<void> may_forward_topics(Broker& broker, const Asker& asker, std::string_view vhost,
+                                std::string_view exchange, std::optional<std::string_view> key) {
+  const auto* def = broker.catalogue().find_exchange(vhost, exchange);
+  // A scope may cover many exchanges, so it does not show that a missing one will have topics.
+  const bool has_topics =
+      def == nullptr ? !asker.who.token : def->type == "topic" || delays_topics(*def);
+  if (exchange.empty() || !has_topics ||
+      !restricts_keys(broker, asker.who, vhost, exchange, Permission::write))
+    return {};
+  // A dead letter's key is cut to the length of a routing key.
+  return may_write_key(broker, asker, vhost, exchange, key.value_or("#").substr(0, kMaxNameBytes));
+}
+
+bool has_topic_permissions(const Broker& broker, const access::Identity& who,
+                           std::string_view vhost) {
+  if (who.token || who.remote) return false;
+  return std::ranges::any_of(broker.catalogue().topic_permissions(), [&](const auto& def) {
+    return def.user == who.name && def.vhost == vhost;
+  });
+}
+
+}  // namespace warren::broker
