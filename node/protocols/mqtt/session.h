@@ -52,7 +52,7 @@ class MqttSession final : public ClientSession {
   void on_connect(std::string_view body);
   mqtt::Verdict choose_client_id();
   void on_vhost_entered();
-  void open_session(Attempt attempt);
+  void open_session(mqtt_state::Connect wanted);
   void on_session_opened(bool present);
 
   void resume_deliveries() override;

@@ -4,10 +4,10 @@
 #include <array>
 #include <utility>
 
+#include "node/protocols/mqtt/connect_rights.h"
 #include "node/protocols/mqtt/login.h"
 #include "node/protocols/mqtt/session.h"
 #include "node/protocols/mqtt/state/sessions.h"
-#include "node/wire/mqtt/topic.h"
 
 namespace warren::broker {
 
@@ -65,6 +65,8 @@ void MqttSession::on_connect(std::string_view body) {
     return fail(Reason::bad_user_name_or_password, "the login was refused", LogLevel::info);
   }
   Done enter = [this, vhost = login->vhost](const Result<void>& known) {
+    if (!known && known.error().code == Errc::unavailable)
+      return fail(Reason::server_unavailable, "a login backend is unavailable", LogLevel::info);
     if (!known)
       return fail(known.error().code == Errc::permission_denied ? Reason::not_authorized
                                                                 : Reason::bad_user_name_or_password,
@@ -115,12 +117,6 @@ void MqttSession::on_vhost_entered() {
       version_ == mqtt::Version::v5 || connect.clean_start ? 0 : mqtt_state::kNeverExpires;
   context.session_expiry_s =
       std::min(number(PropertyId::session_expiry, before_v5), options_.max_session_expiry_s);
-  open_session({});
-}
-
-void MqttSession::open_session(Attempt attempt) {
-  const mqtt::Connect& connect = opening_->connect;
-  MqttContext& context = *context_;
   mqtt_state::Connect wanted{
       vhost_name(),
       client_id(),
@@ -128,33 +124,25 @@ void MqttSession::open_session(Attempt attempt) {
       context.session_expiry_s,
       {},
       {mqtt_session_queue(client_id(), false), mqtt_session_queue(client_id(), true)}};
-  const auto refuse = [&](const Error& error) {
-    if (!context.caller.may_retry(error, attempt)) return fail(mqtt_reason_of(error), error.text);
-    context.caller.retry(error, attempt, [this](Attempt next) { open_session(next); });
-  };
-  // The holder of a session can have its queues deleted.
-  for (const std::string& queue : wanted.queues) {
-    if (broker().catalogue().find_queue(vhost_name(), queue) == nullptr) continue;
-    const auto allowed = broker().access().require(
-        who(), vhost_name(), access::Permission::configure, access::ResourceKind::queue, queue);
-    if (!allowed) return refuse(allowed.error());
-  }
   if (const auto& will = connect.will) {
     if (will->payload.size() > broker().options().max_message_size)
       return fail(Reason::quota_exceeded, "the will is larger than max_message_size");
-    const std::string key = mqtt::to_routing_key(will->topic);
-    const std::string_view whole(key);
-    if (const auto allowed = may_publish(broker(), context.caller.asker(), vhost_name(),
-                                         options_.exchange, {&whole, 1});
-        !allowed)
-      return refuse(allowed.error());
     MqttEncoder encoder;
     encoder.set_topic(will->topic);
     encoder.encode(*will, {}, broker().wall_ms());
     wanted.will = {encoder.stored(options_.exchange, *will, broker().wall_ms()),
-                   will->properties.number(PropertyId::will_delay).value_or(0)};
+                   will->properties.number(PropertyId::will_delay).value_or(0),
+                   who().token || who().remote ? "" : user()};
+    wanted.backend_login = who().remote;
   }
-  context.handle.open(
+  require_connect_rights(context, std::move(wanted), [this](Result<mqtt_state::Connect> allowed) {
+    if (!allowed) return fail(mqtt_reason_of(allowed.error()), allowed.error().text);
+    open_session(std::move(*allowed));
+  });
+}
+
+void MqttSession::open_session(mqtt_state::Connect wanted) {
+  context_->handle.open(
       mqtt_state::sessions_of(broker()), std::move(wanted),
       [this](const Result<bool>& present) {
         if (present) return on_session_opened(*present);

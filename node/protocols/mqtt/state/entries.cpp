@@ -61,6 +61,8 @@ std::string encode(const SessionRecord& session) {
   out.u8(session.will->message.retain ? 1 : 0);
   out.str32(session.will->message.topic);
   out.str32(session.will->message.record);
+  // Older releases ignore this last field, and leave it out when they write the entry.
+  if (!session.will->user.empty()) out.str32(session.will->user);
   return value;
 }
 
@@ -80,6 +82,7 @@ std::optional<SessionRecord> decode_session(std::string_view value) {
     will.message.retain = in.u8() != 0;
     will.message.topic = in.str32();
     will.message.record = read_record(in);
+    if (in.ok() && in.remaining() > 0) will.user = in.str32();
   }
   return in.ok() ? std::optional(std::move(session)) : std::nullopt;
 }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "node/broker/broker.h"
+#include "node/protocols/mqtt/state/will_rights.h"
 
 namespace warren::broker::mqtt_state {
 
@@ -31,7 +32,8 @@ void SessionEnds::store(const Entry& entry, SessionRecord session, Done done) {
   const auto now = static_cast<std::uint64_t>(broker_.wall_ms());
   SessionChange next{{.vhost = entry.vhost, .expect = {{entry.key, entry.revision}}}};
   if (session.will && session.will_ms <= now) {
-    next.will_key = outbox_.add(next.change, session.will->message);
+    if (may_publish_will(broker_, entry, *session.will))
+      next.will_key = outbox_.add(next.change, session.will->message);
     session.will.reset();
   }
   const bool ended = session.ends_ms <= now;

@@ -60,6 +60,7 @@ void SessionHandle::open(Sessions& sessions, Connect connect,
   connection->vhost = connect.vhost;
   connection->client_id = connect.client_id;
   connection->displaced = std::move(displaced);
+  connection->backend_login = std::move(connect.backend_login);
   connection->opening = std::make_unique<Connection::Opening>(
       Connection::Opening{std::move(connect), std::move(done)});
   sessions.open(connection);

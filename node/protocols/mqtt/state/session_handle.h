@@ -12,6 +12,9 @@
 #include "node/protocols/mqtt/state/stored_message.h"
 #include "node/queues/queue/queue_api.h"
 
+namespace warren::access {
+class RemoteLogin;
+}
 namespace warren::metadata {
 struct ChangeClientState;
 }
@@ -27,6 +30,9 @@ inline constexpr std::uint32_t kNeverExpires = 0xFFFF'FFFF;
 struct Will {
   StoredMessage message;
   std::uint32_t delay_s{0};
+  /// The user of the internal backend whose permissions are checked when the will is due. It is
+  /// empty if a token or a remote backend has the permissions, or an older release stored the will.
+  std::string user{};
 };
 
 struct Connect {
@@ -36,6 +42,8 @@ struct Connect {
   std::optional<Will> will{};
   /// The names of the session's queues. They are deleted when the session is discarded or expires.
   std::vector<std::string> queues{};
+  /// Set if a remote backend has allowed the will. It is asked again when the connection ends.
+  std::shared_ptr<access::RemoteLogin> backend_login{};
 };
 
 enum class Displaced : std::uint8_t {

@@ -4,6 +4,7 @@
 
 #include "node/broker/broker.h"
 #include "node/protocols/mqtt/state/sweeper.h"
+#include "node/protocols/mqtt/state/will_rights.h"
 
 namespace warren::broker::mqtt_state {
 
@@ -163,7 +164,8 @@ void Sessions::claim(const std::shared_ptr<Connection>& connection, const Entry*
     return answer(*connection, room.error());
   // A delayed will is cancelled by resuming its session, and is due when the session ends.
   if (former && former->will && !held && !former->node_left &&
-      (!opening.present || former->will_ms <= now))
+      (!opening.present || former->will_ms <= now) &&
+      may_publish_will(broker_, *entry, *former->will))
     next.will_key = outbox_.add(next.change, former->will->message);
   // The entry counts as being closed until the connection has it, so the Sweeper leaves it alone.
   if (recorded) closing_.emplace(revision, Closing{connect.vhost, key, Ending::without_will, {}});
@@ -222,9 +224,17 @@ void Sessions::close(Connection& connection, Ending ending, std::optional<std::u
   if (connection.revision == 0) return;
   // A client that has not been told of its connection leaves no will.
   if (connection.opening != nullptr) ending = Ending::without_will;
-  closing_.emplace(connection.revision,
-                   Closing{connection.vhost, session_key(connection.client_id), ending, expiry_s});
-  give_up(connection.revision);
+  const std::uint64_t revision = connection.revision;
+  const std::string key = session_key(connection.client_id);
+  closing_.emplace(revision, Closing{connection.vhost, key, ending, expiry_s});
+  const Entry* entry = find_entry(broker_, connection.vhost, key);
+  if (ending != Ending::with_will || !connection.backend_login || entry == nullptr)
+    return give_up(revision);
+  ask_backend_about_will(broker_, life(), connection.backend_login, *entry,
+                         [this, revision](bool granted) {
+                           if (!granted) closing_.at(revision).ending = Ending::without_will;
+                           give_up(revision);
+                         });
 }
 
 void Sessions::give_up(std::uint64_t revision) {

@@ -43,6 +43,7 @@ struct Connection {
   bool outlives{false};
   std::unique_ptr<Opening> opening;
   std::function<void(Displaced)> displaced;
+  std::shared_ptr<access::RemoteLogin> backend_login;  ///< see Connect
 };
 
 /// Invariant: an entry that this node holds belongs to one of its connections, or to a close that

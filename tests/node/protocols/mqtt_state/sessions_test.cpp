@@ -106,6 +106,29 @@ TEST_F(MqttStateTest, MQT_22_ANodeThatRestartsQuicklySendsTheWillsOfItsEarlierRu
   EXPECT_EQ(published(), Bodies{"gone"});
 }
 
+TEST_F(MqttStateTest, AStoredWillIsCheckedAgainstItsUserWhenItIsDue) {
+  std::vector<std::unique_ptr<Device>> devices;
+  for (const std::string user : {"kept", "deleted", "revoked"}) {
+    metadata::UserDef def;
+    def.name = user;
+    everywhere(metadata::PutUser{def, true});
+    everywhere(metadata::PutPermission{{user, "/", "", ".*", ""}});
+    Connect delayed = with_will(persistent(user + "-delayed"), user + "-delayed", 60);
+    Connect on_dead_node = with_will({"/", user}, user);
+    delayed.will->user = on_dead_node.will->user = user;
+    connect(3, delayed).reset();
+    devices.push_back(connect(2, on_dead_node));
+  }
+  crash(2);
+  everywhere(metadata::DeleteUser{"deleted"});
+  everywhere(metadata::PutTopicPermission{{"revoked", "/", "amq.topic", "^other$", ""}});
+  run(2 * kWillGraceMs);
+  EXPECT_EQ(published(), Bodies{"kept"});
+  start(2);
+  run(60'000);
+  EXPECT_EQ(published(), Bodies{"kept-delayed"});
+}
+
 TEST_F(MqttStateTest, MQT_14_ADisconnectWithoutAMajorityIsCommittedLater) {
   const auto device = connect(2, with_will({"/", "a"}, "never"));
   node(2).env->majority = false;
