@@ -38,6 +38,27 @@ def test_ACC_03_changes_need_more_than_looking(env):
         eq(ask(env.node, "PUT", f"/api/vhosts/{env.name()}", "{}", **as_user(user))[0], 401, tag)
 
 
+@case(oracle=False, reason="3.10 lets a policymaker write every parameter")
+def test_only_an_administrator_writes_limits_and_operator_policies_as_parameters(env):
+    vhost = env.vhost()
+    login = dict(user=env.user(vhost=vhost, tags=("policymaker",)), password="pw")
+
+    def policy(length):
+        return {"pattern": ".*", "definition": {"max-length": length}, "apply-to": "queues"}
+
+    for path, strict, lax, listing in (
+            (f"vhost-limits/{vhost}/limits", {"max-queues": 1}, {"max-queues": -1}, "vhost-limits"),
+            (f"operator_policy/{vhost}/cap", policy(5), policy(500), "operator-policies")):
+        path, listing = f"/api/parameters/{path}", f"/api/{listing}/{vhost}"
+        assert env.http("PUT", path, {"value": strict})[0] in (201, 204)
+        before = get(env.node, listing)
+        refusal = (401, {"error": "not_authorised", "reason": "Not administrator user"})
+        eq([env.http("PUT", path, {"value": lax}, **login), env.http("DELETE", path, **login)], [refusal] * 2)
+        eq(get(env.node, listing), before)
+        eq(env.http("DELETE", path)[0], 204)
+    eq(env.http("PUT", f"/api/parameters/policy/{vhost}/own", {"value": policy(7)}, **login)[0], 201)
+
+
 @case(oracle=False, reason="3.10 has no such views")
 def test_ACC_03_live_views_show_no_more_than_their_paths(env):
     mine, other = env.vhost(), env.vhost()

@@ -10,6 +10,7 @@
 #include "node/http/handlers/handlers.h"
 #include "node/http/protocol/session.h"
 #include "node/http/server/call.h"
+#include "node/http/server/refusals.h"
 
 namespace warren::http {
 
@@ -108,6 +109,17 @@ const json::object* named(const CallRef& call, const json::array& rows) {
   return nullptr;
 }
 
+/// Limits and operator policies can be written as parameters, and bind the policymakers themselves.
+/// Returns false after answering with 401.
+bool may_change_component(const CallRef& call) {
+  const std::string component = call->at("component");
+  if (call->has_tag(Tag::administrator) ||
+      (component != "vhost-limits" && component != "operator_policy"))
+    return true;
+  call->fail(401, "not_authorised", missing_tag_reason(call->tags, Tag::administrator));
+  return false;
+}
+
 json::array global_parameters(const CallRef& call) {
   json::array out;
   for (auto& row : call->rows("list_global_parameters", {})) out.push_back(opened(row.as_object(), "value"));
@@ -132,7 +144,7 @@ void get_parameter(const CallRef& call) {
 
 void put_parameter(const CallRef& call) {
   json::object body;
-  if (!call->read_body(body)) return;
+  if (!may_change_component(call) || !call->read_body(body)) return;
   if (!body.contains("value")) return call->fail(400, "bad_request", "key_missing: value");
   if (call->at("component") == "shovel")
     if (auto may = broker::may_set_shovel(call->broker(), {call->user},
@@ -148,6 +160,7 @@ void put_parameter(const CallRef& call) {
 }
 
 void delete_parameter(const CallRef& call) {
+  if (!may_change_component(call)) return;
   call->run("clear_parameter",
             {{"vhost", call->at("vhost")}, {"component", call->at("component")}, {"name", call->at("name")}},
             [call] { call->no_content(); });
