@@ -395,6 +395,15 @@ def test_SPR_13_super_streams(site):
 
 
 @rule()
+def test_deleting_a_super_stream_needs_the_permissions_for_its_bindings(site):
+    eq(site.client().code(wire.CREATE_SUPER, text("x") + texts(["x-0"]) + texts(["0"]) + pairs({})), 1)
+    user = site.user()
+    for write, read, code in (("^$", ".*", 16), (".*", "^$", 16), ("^x-0$", "^x$", 1)):
+        site.put(f"permissions/{site.vhost}/{user}", {"configure": ".*", "write": write, "read": read})
+        eq(site.client(user).code(wire.DELETE_SUPER, text("x")), code, (write, read))
+
+
+@rule()
 def test_SPR_14_a_deleted_stream_is_reported_once(site):
     client, publisher = site.filled(), site.client()
     eq([client.subscribe(0, "s"), client.subscribe(1, "s"), publisher.declare(0, "s")], [1, 1, 1])

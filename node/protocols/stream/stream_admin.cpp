@@ -198,8 +198,9 @@ Result<StreamAdmin::Commands> StreamAdmin::super_stream_deletion() const {
   const std::string name(context_.command().name);
   const metadata::Catalogue& catalogue = context_.broker().catalogue();
   if (auto serves = broker::check_primary(catalogue); !serves) return serves.error();
-  if (auto allowed = require(Permission::configure, ResourceKind::exchange, name); !allowed)
-    return allowed.error();
+  for (const Permission permission : {Permission::configure, Permission::read})
+    if (auto allowed = require(permission, ResourceKind::exchange, name); !allowed)
+      return allowed.error();
   const auto* exchange = catalogue.find_exchange(vhost, name);
   if (exchange == nullptr || exchange->arguments.find("x-super-stream") == nullptr)
     return make_error(Errc::not_found, "no " + context_.caller.where("super stream", name));
@@ -208,8 +209,9 @@ Result<StreamAdmin::Commands> StreamAdmin::super_stream_deletion() const {
   for (const auto& binding : partitions_of(context_, name)) {
     const auto* queue = catalogue.find_queue(vhost, binding.destination);
     if (queue == nullptr || queue->type != metadata::QueueType::stream) continue;
-    if (auto allowed = require(Permission::configure, ResourceKind::queue, queue->name); !allowed)
-      return allowed.error();
+    for (const Permission permission : {Permission::configure, Permission::write})
+      if (auto allowed = require(permission, ResourceKind::queue, queue->name); !allowed)
+        return allowed.error();
     if (taken.insert(queue->uid).second)
       commands.emplace_back(metadata::DeleteQueue{vhost, queue->name, queue->uid});
   }
