@@ -48,6 +48,7 @@ def _entries():
         _person("alice", "smith"), _person("bob", "jones"), _person("service", "service"),
         _person(AWKWARD, AWKWARD, escaped),
         _group("admins", f"cn=alice,{PEOPLE}"),
+        _group("staff", f"cn=alice,{PEOPLE}", f"cn=bob,{PEOPLE}"), _group("cooks", f"cn=bob,{PEOPLE}"),
         _group("/-users", f"cn=admins,{GROUPS}", f"cn={escaped},{PEOPLE}")])
 
 

@@ -26,7 +26,19 @@ Error failure_of_account(const Error& error, std::string_view setting) {
                     fmt::format("the LDAP server refuses the account of auth_ldap.{}", setting));
 }
 
-/// As in RabbitMQ, the pattern's result is the name unless exactly one entry is found.
+/// Stands in for a lookup that did not find exactly one entry. The pattern's result counts only if
+/// the pattern itself is a distinguished name below the base, so a client cannot name another
+/// entry.
+Result<std::string> dn_by_pattern_below_base(const config::LdapSettings& settings,
+                                             const Variables& variables) {
+  std::string dn = fill_dn(settings.user_dn_pattern, variables);
+  if (settings.user_dn_pattern.find('=') != std::string::npos &&
+      is_in_subtree(dn, settings.dn_lookup_base))
+    return dn;
+  return make_error(Errc::unauthenticated,
+                    "the name does not match exactly one entry below auth_ldap.dn_lookup_base");
+}
+
 Result<std::string> dn_of_user(const config::LdapSettings& settings, Directory& directory,
                                const Account& account, const Variables& variables) {
   if (settings.dn_lookup_attribute.empty()) return fill_dn(settings.user_dn_pattern, variables);
@@ -39,7 +51,7 @@ Result<std::string> dn_of_user(const config::LdapSettings& settings, Directory& 
                       fmt::format("the LDAP server does not show auth_ldap.dn_lookup_base '{}'",
                                   settings.dn_lookup_base));
   if (!found) return failure_of_account(found.error(), "dn_lookup_bind");
-  if (found->size() != 1) return fill_dn(settings.user_dn_pattern, variables);
+  if (found->size() != 1) return dn_by_pattern_below_base(settings, variables);
   return std::move(found->front().dn);
 }
 

@@ -33,7 +33,8 @@ class Directory {
   virtual ~Directory() = default;
   /// Errors: unauthenticated if the server refuses the account; any other code for a failure.
   virtual Result<void> bind(const Account& account) = 0;
-  /// Binds first if necessary. Errors: as bind; not_found if the server does not have the base.
+  /// Binds first if necessary. Errors: as bind; not_found if the server does not have the base;
+  /// exhausted if the server withholds some of the entries or values because they are too many.
   virtual Result<std::vector<Entry>> search(const Account& account, const Search& search) = 0;
 };
 

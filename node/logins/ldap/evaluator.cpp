@@ -122,20 +122,57 @@ Result<Evaluator::Truth> Evaluator::in_nested_group(const LdapQuery& query) {
         account_,
         {.base = group_base_, .scope = scope, .attribute = query.name, .value = members.front()});
     if (!groups && groups.error().code == Errc::not_found) return Truth::undefined;
+    if (!groups && groups.error().code == Errc::exhausted) return among_members(query);
     if (!groups) return groups.error();
     for (Entry& group : *groups) {
       std::string name = comparable_dn(group.dn);
       if (name == target) return Truth::yes;
       if (seen.insert(std::move(name)).second) members.push_back(std::move(group.dn));
     }
-    if (seen.size() > kNestedGroupsMax)
-      return make_error(Errc::exhausted,
-                        fmt::format("a user is in more than {} nested groups", kNestedGroupsMax));
+    if (seen.size() > kNestedGroupsMax) return among_members(query);
   }
   // The searches above also miss a group that is hidden or has been renamed.
   auto visible = finds({.base = fill_dn(query.text, variables_)});
   if (!visible || *visible == Truth::undefined) return visible;
   return Truth::no;
+}
+
+/// Each search here reads a single entry, so no size limit of the server applies.
+Result<Evaluator::Truth> Evaluator::among_members(const LdapQuery& query) {
+  const auto may_be_group = [&](const std::string& dn) {
+    return query.one_level ? parent_dn(dn) == comparable_dn(group_base_)
+                           : is_in_subtree(dn, group_base_);
+  };
+  const std::string target = fill_dn(query.text, variables_);
+  auto visible = finds({.base = target});
+  if (!visible || *visible == Truth::undefined) return visible;
+  if (!may_be_group(target)) return Truth::no;
+  std::set<std::string> seen{comparable_dn(target)};
+  bool complete = true;
+  for (std::deque<std::string> groups{target}; !groups.empty(); groups.pop_front()) {
+    auto direct =
+        finds({.base = groups.front(), .attribute = query.name, .value = variables_.at("user_dn")});
+    if (!direct || *direct == Truth::yes) return direct;
+    auto found = directory_.search(account_, {.base = groups.front(), .wanted = query.name});
+    if (!found && found.error().code == Errc::exhausted) complete = false;
+    if (!found && found.error().code != Errc::exhausted && found.error().code != Errc::not_found)
+      return found.error();
+    if (!found || found->empty()) continue;
+    for (std::string& member : found->front().values) {
+      if (!may_be_group(member) || seen.contains(comparable_dn(member))) continue;
+      if (seen.size() == kNestedGroupsMax) {
+        complete = false;
+        break;
+      }
+      seen.insert(comparable_dn(member));
+      groups.push_back(std::move(member));
+    }
+  }
+  if (complete) return Truth::no;
+  return make_error(Errc::exhausted,
+                    fmt::format("a user is in too many groups to list, and '{}' has too many "
+                                "nested members to search",
+                                query.text));
 }
 
 }  // namespace warren::logins::ldap

@@ -11,7 +11,7 @@
 
 namespace warren::logins::ldap {
 
-/// `in_group_nested` fails for a user who is in more groups than this.
+/// `in_group_nested` follows this many entries up from the user, and as many down from the group.
 inline constexpr std::size_t kNestedGroupsMax = 2000;
 
 /// Owner: the stack of one login or permission check. All arguments must outlive it.
@@ -36,6 +36,8 @@ class Evaluator {
   Result<Truth> compare(const config::LdapQuery& query);
   Result<Truth> finds(const Search& search);
   Result<Truth> in_nested_group(const config::LdapQuery& query);
+  /// Answers `in_group_nested` from the group downwards, if the user's groups cannot all be listed.
+  Result<Truth> among_members(const config::LdapQuery& query);
   /// Errors: also not_found if the entry cannot be read.
   Result<std::vector<std::string>> values_of(const config::LdapQuery& query, bool as_regex);
 

@@ -107,6 +107,19 @@ std::optional<Entry> entry_of(LDAP* handle, LDAPMessage* message, const std::str
   return entry;
 }
 
+/// Active Directory sends only the first values of a long attribute, under a name with a range.
+bool has_partial_values(LDAP* handle, LDAPMessage* message) {
+  bool partial = false;
+  BerElement* position = nullptr;
+  for (char* name = ldap_first_attribute(handle, message, &position); name != nullptr;
+       name = ldap_next_attribute(handle, message, position)) {
+    partial = partial || std::string_view(name).find(";range=") != std::string_view::npos;
+    ldap_memfree(name);
+  }
+  ber_free(position, 0);
+  return partial;
+}
+
 /// The library takes names as C strings, which would end early.
 bool has_nul(const std::string& name) { return name.find('\0') != std::string::npos; }
 
@@ -204,12 +217,16 @@ Result<std::vector<Entry>> ServerConnection::search(const Search& search) {
   if (code == LDAP_NO_SUCH_OBJECT || code == LDAP_INVALID_DN_SYNTAX || code == LDAP_REFERRAL ||
       code == LDAP_INSUFFICIENT_ACCESS)
     return make_error(Errc::not_found, ldap_err2string(code));
+  if (code == LDAP_SIZELIMIT_EXCEEDED || code == LDAP_ADMINLIMIT_EXCEEDED)
+    return make_error(Errc::exhausted, fmt::format("a search failed: {}", ldap_err2string(code)));
   if (code != LDAP_SUCCESS) return failure("a search", code);
   std::vector<Entry> entries;
   for (LDAPMessage* message = ldap_first_entry(handle_, answer); message != nullptr;
        message = ldap_next_entry(handle_, message)) {
     auto entry = entry_of(handle_, message, search.wanted);
     if (!entry) return failure("a search", LDAP_DECODING_ERROR);
+    if (!search.wanted.empty() && entry->values.empty() && has_partial_values(handle_, message))
+      return make_error(Errc::exhausted, "the server sends only a part of an attribute's values");
     entries.push_back(std::move(*entry));
   }
   return entries;

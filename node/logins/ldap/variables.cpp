@@ -115,4 +115,19 @@ std::string comparable_dn(std::string_view dn) {
   return out;
 }
 
+bool is_in_subtree(std::string_view dn, std::string_view base) {
+  const std::string wanted = comparable_dn(base);
+  std::string name = comparable_dn(dn);
+  if (!name.ends_with(wanted)) return false;
+  while (name.size() > wanted.size()) name = parent_dn(name);
+  return name == wanted;
+}
+
+std::string parent_dn(std::string_view dn) {
+  const std::string name = comparable_dn(dn);
+  for (std::size_t at = 0; at < name.size(); at += name[at] == '\\' ? 2 : 1)
+    if (name[at] == ',') return name.substr(at + 1);
+  return {};
+}
+
 }  // namespace warren::logins::ldap

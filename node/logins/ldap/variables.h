@@ -24,5 +24,9 @@ std::string fill_regex(std::string_view pattern, const Variables& variables);
 
 /// Returns the name in lower case and without the spaces around its separators, for comparisons.
 std::string comparable_dn(std::string_view dn);
+/// Whether the name is that of the base or of an entry below it.
+bool is_in_subtree(std::string_view dn, std::string_view base);
+/// Returns the comparable name of the entry's parent, which is empty at the top.
+std::string parent_dn(std::string_view dn);
 
 }  // namespace warren::logins::ldap

@@ -42,9 +42,11 @@ class MemoryDirectory final : public Directory {
       if (in_scope && (search.attribute.empty() || std::ranges::count(values, search.value) > 0))
         found.push_back({dn, attributes[search.wanted]});
     }
+    if (found.size() > size_limit) return make_error(Errc::exhausted, "size limit exceeded");
     return found;
   }
 
+  std::size_t size_limit{500};
   std::map<std::string, std::map<std::string, Texts>> entries{
       {"o=p", {}},
       {"cn=ann,o=p", {{"mail", {"ann@x"}}, {"note", {"(", "^q-", "two"}}}},
@@ -155,6 +157,39 @@ TEST_F(LdapTest, AUT_5_OrderOfBindsAndSearches) {
     EXPECT_EQ(directory.calls, calls) << text;
     EXPECT_FALSE(log_in(given, directory, {"ann", "wrong"})) << text;
   }
+}
+
+TEST_F(LdapTest, OnlyAnEntryBelowTheLookupBaseLogsIn) {
+  const std::string lookup =
+      "auth_ldap.dn_lookup_attribute = mail\nauth_ldap.dn_lookup_base = o=p\n"
+      "auth_ldap.other_bind = anon\n";
+  for (const std::string order : {"", "auth_ldap.dn_lookup_bind = anon\n"}) {
+    const auto given = settings(lookup + order);
+    EXPECT_TRUE(log_in(given, directory, {"ann@x", "pw"}));
+    for (const std::string name : {"cn=team,o=g", "cn=ann,o=p", "printer@x"}) {
+      EXPECT_FALSE(log_in(given, directory, {name, "pw"})) << name;
+      EXPECT_FALSE(log_in(given, directory, {name})) << name;
+    }
+    const std::string pattern = lookup + order + "auth_ldap.user_dn_pattern = cn=${username},";
+    EXPECT_TRUE(log_in(settings(pattern + "O=p"), directory, {"ann", "pw"}));
+    EXPECT_FALSE(log_in(settings(pattern + "o=g"), directory, {"team", "pw"}));
+  }
+  EXPECT_FALSE(is_in_subtree("cn=a\\,o=p", "o=p"));
+  EXPECT_FALSE(is_in_subtree("cn=a,co=p", "o=p"));
+}
+
+TEST_F(LdapTest, NestedGroupsAreFoundWhenTheServerWithholdsTheGroupsOfAUser) {
+  for (int team = 0; team < 600; ++team)
+    directory.entries["cn=t" + std::to_string(team) + ",o=g"]["member"] = {"cn=ann,o=p"};
+  directory.entries["cn=crowd,o=g"]["member"] = {"cn=gone,o=g", "cn=ben,o=p"};
+  EXPECT_EQ(verdict(R"({in_group_nested, "cn=t599,o=g"})"), "yes");
+  EXPECT_EQ(verdict(R"({in_group_nested, "cn=all,ou=deep,o=g"})"), "yes");
+  EXPECT_EQ(verdict(R"({in_group_nested, "cn=all,ou=deep,o=g", "member", single_level})"), "no");
+  EXPECT_EQ(verdict(R"({'not', {in_group_nested, "cn=crowd,o=g"}})"), "yes");
+  EXPECT_EQ(verdict(R"({'not', {in_group_nested, "cn=none,o=g"}})"), "no");
+  for (std::size_t member = 0; member < kNestedGroupsMax; ++member)
+    directory.entries["cn=crowd,o=g"]["member"].push_back("cn=" + std::to_string(member) + ",o=g");
+  EXPECT_EQ(verdict(R"({'not', {in_group_nested, "cn=crowd,o=g"}})"), "failure");
 }
 
 TEST_F(LdapTest, AUT_5_ALoginWithoutAPasswordNeedsAnotherAccount) {
