@@ -37,6 +37,12 @@ bool is_utf8(std::string_view bytes) {
 
 namespace {
 
+/// U+0080 to U+009F, in UTF-8 or as the single byte that an 8-bit terminal obeys.
+bool is_c1_control(std::string_view sequence) {
+  const auto last = static_cast<unsigned char>(sequence.back());
+  return last >= 0x80 && last < 0xA0 && (sequence.size() == 1 || sequence[0] == '\xC2');
+}
+
 bool is_control(std::string_view sequence) {
   const auto byte = static_cast<unsigned char>(sequence[0]);
   if (sequence.size() == 1) return byte < 0x20 || byte == 0x7F;
@@ -69,12 +75,14 @@ std::string printable(std::string_view text) {
 std::string one_line(std::string_view text) {
   std::string out;
   out.reserve(text.size());
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (byte < 0x20 || byte == 0x7F)
-      fmt::format_to(std::back_inserter(out), "\\x{:02x}", byte);
+  while (!text.empty()) {
+    const std::string_view sequence = text.substr(0, std::max<std::size_t>(utf8_length(text), 1));
+    const auto byte = static_cast<unsigned char>(sequence[0]);
+    if (byte < 0x20 || byte == 0x7F || is_c1_control(sequence))
+      out += printable(sequence);
     else
-      out.push_back(c);
+      out += sequence;
+    text.remove_prefix(sequence.size());
   }
   return out;
 }
@@ -91,6 +99,12 @@ void append_json_string(std::string& out, std::string_view text) {
     }
     const std::size_t length = utf8_length(text.substr(i));
     if (length > 1) {
+      if (is_c1_control(text.substr(i, length))) {
+        flush(i);
+        fmt::format_to(std::back_inserter(out), "\\u{:04x}",
+                       static_cast<unsigned char>(text[i + 1]));
+        plain = i + length;
+      }
       i += length;
       continue;
     }

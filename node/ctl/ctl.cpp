@@ -94,10 +94,12 @@ bool wants_long_names(const Surroundings& world, const std::vector<std::string>&
 int ctl_main(int argc, char** argv) {
   const std::vector<std::string> args(argv + (argc > 0 ? 1 : 0), argv + argc);
   const std::string host = host_name();
-  // What is shown may be anybody's text: on a terminal it must not act.
-  TerminalBuffer shown(*std::cout.rdbuf()), told(*std::cerr.rdbuf());
-  std::ostream out(::isatty(STDOUT_FILENO) == 1 ? &shown : std::cout.rdbuf());
-  std::ostream err(::isatty(STDERR_FILENO) == 1 ? &told : std::cerr.rdbuf());
+  const auto target_of = [](int fd) {
+    return ::isatty(fd) == 1 ? TerminalBuffer::Target::terminal : TerminalBuffer::Target::pipe;
+  };
+  TerminalBuffer shown(*std::cout.rdbuf(), target_of(STDOUT_FILENO));
+  TerminalBuffer told(*std::cerr.rdbuf(), target_of(STDERR_FILENO));
+  std::ostream out(&shown), err(&told);
   err.setf(std::ios::unitbuf);
   Surroundings world{.out = out, .err = err, .in = std::cin};
   world.out_is_tty = ::isatty(STDOUT_FILENO) == 1;

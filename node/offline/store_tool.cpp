@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <optional>
 
+#include "base/json_text.h"
 #include "cluster/membership/node_view.h"
 #include "cluster/membership/recovery.h"
 #include "node/backup/files.h"
@@ -29,7 +30,7 @@ int store_failure(const std::string& text) {
 }
 
 void print_json_line(const boost::json::object& row) {
-  const std::string line = boost::json::serialize(row) + "\n";
+  const std::string line = json_text(row) + "\n";
   std::fwrite(line.data(), 1, line.size(), stdout);
 }
 

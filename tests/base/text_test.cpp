@@ -28,6 +28,11 @@ TEST(Text, NothingActsOnATerminal) {
   EXPECT_EQ(one_line("a\tb\n\xFF"), "a\\x09b\\x0a\xFF");
 }
 
+TEST(Text, C1ControlsAreEscapedInLinesAndInJson) {
+  EXPECT_EQ(one_line("\xC2\x9B \x9B \xC2\xA0\xC3\x9B"), "\\xc2\\x9b \\x9b \xC2\xA0\xC3\x9B");
+  EXPECT_EQ(json_text("\xC2\x85\xC3\x9B"), "\"\\u0085\xC3\x9B\"");
+}
+
 TEST(JsonText, IsAlwaysValid) {
   const boost::json::value value{
       {"name", "bad\xFF\x01\"\\\n"}, {"nothing", nullptr}, {"list", {1, -2, true}}};

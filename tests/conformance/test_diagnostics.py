@@ -186,3 +186,33 @@ def test_ACC_files_are_not_for_others(env):
     node.start()
     eq(node.log.read_text().count("other users of this host"), 1)
     node.stop()
+
+
+@case(oracle=False, reason="3.10 prints these passwords")
+def test_a_report_hides_the_passwords_of_shovels_and_upstreams(env):
+    vhost = env.vhost()
+    env.undo(lambda: env.ctl("delete_vhost", vhost))
+    for component, value in (
+            ("shovel", f'{{"src-uri": ["amqp://ann:pw-one@/{vhost}"], "src-queue": "q", '
+                       f'"dest-uri": "amqp://ann:pw%40two@/{vhost}", "dest-queue": "r"}}'),
+            ("federation-upstream",
+             '{"uri": "amqps://ben:pw-three@127.0.0.1:1?password=pw@four&heartbeat=5"}')):
+        env.ctl("set_parameter", "-p", vhost, component, "link", value)
+    for formatter in ("table", "json"):
+        report = env.ctl("report", "-p", vhost, "--formatter", formatter).out
+        eq([secret for secret in ("pw-one", "40two", "pw-three", "four&") if secret in report], [], formatter)
+        for kept in (f"amqp://ann:(hidden)@/{vhost}", "amqps://ben:(hidden)", "heartbeat=5"):
+            assert kept in report, kept
+    assert "pw-one" in env.ctl("list_parameters", "-p", vhost).out
+
+
+@case(oracle=False, reason="3.10 prints names as they are")
+def test_no_output_of_the_tools_has_a_c1_control_character(env):
+    vhost, name = env.vhost(), "q\u009b2J"
+    env.ch(vhost=vhost).declare(name, {"note": name}, durable=True)
+    for formatter in ("table", "pretty_table", "csv", "json", "erlang", "string"):
+        out = env.ctl("list_queues", "-p", vhost, "name", "arguments", "--formatter", formatter).out
+        assert "\u009b" not in out and any(each in out for each in ("\\xc2\\x9b", "\\u009b", "194,155")), out
+    done = env.ctl("purge_queue", "-p", vhost, name + "-missing", check=False)
+    assert "\\xc2\\x9b2J" in done.out + done.err and "\u009b" not in done.out + done.err, done
+    assert '"q\\u009b2J"' in env.ctl("export_definitions", "-").out

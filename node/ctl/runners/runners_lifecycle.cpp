@@ -7,8 +7,11 @@
 #include <fstream>
 #include <ostream>
 
+#include "base/json_text.h"
 #include "cluster/transport/sockets/node_registry.h"
 #include "node/ctl/invocation/context.h"
+#include "node/ctl/output/format.h"
+#include "node/ctl/output/secrets.h"
 #include "node/ctl/runners/runners.h"
 #include "node/ctl/runners/show.h"
 
@@ -166,6 +169,23 @@ int run_await_startup(Context& context, const Invocation& invocation) {
   return run_plain(context, invocation);
 }
 
+/// A report is attached to tickets, so it must not hold the passwords of shovels and upstreams.
+static int report_parameters(Context& context, const Invocation& invocation) {
+  const Globals& globals = invocation.globals;
+  const std::vector<Column> columns = columns_of(invocation.command->columns);
+  const auto formatter =
+      make_formatter(globals.formatter, context.world.out, columns,
+                     {!globals.silent && !globals.no_headers && !globals.legacy, context.world.out_is_tty});
+  const Outcome outcome = ask(context, invocation, call_args(invocation), [&](json::object row) {
+    json::value value = parsed_json(plain_text(row["value"]));
+    hide_secrets(value);
+    row["value"] = json_text(value);
+    formatter->row(row);
+  });
+  if (outcome.exit == kExitOk) formatter->end();
+  return outcome.exit;
+}
+
 int run_report(Context& context, const Invocation& invocation) {
   if (const int failed = connect(context, invocation); failed != kExitOk) return failed;
   print_banner(context, invocation, "Reporting server status of node {node} ...\n");
@@ -182,8 +202,9 @@ int run_report(Context& context, const Invocation& invocation) {
     one.args.clear();
     one.columns.clear();
     context.banner_done = false;
-    const int code =
-        one.command->run != nullptr ? one.command->run(context, one) : run_plain(context, one);
+    const int code = part.ends_with("_parameters")  ? report_parameters(context, one)
+                     : one.command->run != nullptr ? one.command->run(context, one)
+                                                   : run_plain(context, one);
     if (code != kExitOk) worst = code;
     context.world.out << "\n";
   }

@@ -22,6 +22,7 @@
 #include "node/config/formats/text_file.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/output/external_term.h"
+#include "node/ctl/output/terminal.h"
 #include "node/ctl/runners/runners.h"
 #include "node/ctl/runners/show.h"
 
@@ -159,7 +160,8 @@ int run_export_definitions(Context& context, const Invocation& invocation) {
   if (outcome.exit != kExitOk) return outcome.exit;
   const std::string text = format->erlang ? to_external_term(outcome.result) : json_text(outcome.result);
   if (file == "-") {
-    context.world.out << text << (format->erlang ? "" : "\n");
+    TerminalBuffer::write_document(context.world.out, text);
+    if (!format->erlang) context.world.out << "\n";
     return kExitOk;
   }
   // Password hashes are in it: for the owner only.

@@ -17,6 +17,7 @@ import configparser
 import http.client
 import json
 import os
+import re
 import socket
 import ssl
 import sys
@@ -211,10 +212,15 @@ def flat(value: object, depth: int, name: str = "") -> dict[str, Any]:
     return out
 
 
+def printable(text: str) -> str:
+    """Escapes control characters other than tabs and line ends, so that a terminal does not obey them."""
+    return re.sub(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f]", lambda found: f"\\x{ord(found[0]):02x}", text)
+
+
 def cell(value: object) -> str:
     if value is None:
         return ""
-    return json.dumps(value) if isinstance(value, (dict, list, bool)) else str(value)
+    return json.dumps(value) if isinstance(value, (dict, list, bool)) else printable(str(value))
 
 
 def frame(rows: list[dict[str, Any]], columns: list[str]) -> None:
@@ -426,7 +432,7 @@ def main() -> str | None:
         COMMANDS[chosen.words[0]](Api(chosen), chosen, chosen.words[1:])
         return None
     except (Problem, OSError, socket.timeout) as problem:
-        return f"*** {problem}"
+        return printable(f"*** {problem}")
 
 
 if __name__ == "__main__":
