@@ -77,6 +77,8 @@ class LoginChain::Run : public std::enable_shared_from_this<Run> {
         done_(std::move(done)) {}
 
   void try_step() {
+    // The backend that has failed might have accepted the login.
+    if (at_ >= end_ && has_failed_) return done_(make_error(Errc::unavailable, why_));
     if (at_ >= end_)
       return done_(login_refusal(why_.empty() ? "no usable authentication backend is set" : why_));
     ask(steps_[at_].authn, request_, &Run::authenticated);
@@ -99,6 +101,7 @@ class LoginChain::Run : public std::enable_shared_from_this<Run> {
       return done_(make_error(Errc::unavailable, "the broker on this node is stopped"));
     if (user) return (this->*next)(std::move(*user));
     why_ += (why_.empty() ? "" : "; ") + user.error().text;
+    has_failed_ = has_failed_ || user.error().code != Errc::unauthenticated;
     ++at_;
     try_step();
   }
@@ -142,6 +145,7 @@ class LoginChain::Run : public std::enable_shared_from_this<Run> {
   const Done done_;
   RemoteUser proven_;  // the answer of the current step's `authn`
   std::string why_;    // the refusals so far
+  bool has_failed_{false};
 };
 
 LoginChain::LoginChain(const metadata::Catalogue& catalogue, LoginOptions options)

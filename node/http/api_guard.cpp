@@ -73,8 +73,10 @@ void ApiGuard::serve(Request request, std::function<void(Response)> answer) cons
   handle(node_, std::move(request), std::move(answer));
 }
 
-void ApiGuard::trusts(const Request& request, const std::function<void(bool)>& done) const {
-  if (settings_.passwords_refused && !parse_bearer(request.authorization)) return done(false);
+void ApiGuard::trusts(const Request& request,
+                      const std::function<void(const Result<void>&)>& done) const {
+  if (settings_.passwords_refused && !parse_bearer(request.authorization))
+    return done(make_error(Errc::unauthenticated, "logins with a password are disabled"));
   check_credentials(node_, request, done);
 }
 
@@ -85,6 +87,8 @@ void ApiGuard::serve_metrics(const Request& request,
   if (!claim || node_.app() == nullptr) return answer(metrics_login_failed());
   check_login(node_.app()->broker(), node_.app()->life(), request, *claim,
               [&node = node_, request, answer](const Result<access::Identity>& who) {
+                if (!who && who.error().code == Errc::unavailable)
+                  return answer(login_unavailable());
                 if (!who) return answer(metrics_login_failed());
                 auto& rights = node.app()->broker().access();
                 if (!rights.has_tag(*who, "monitoring") && !rights.has_tag(*who, "administrator"))

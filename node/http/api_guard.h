@@ -28,7 +28,7 @@ class ApiGuard {
   /// Answers a request to the management port, with the headers that the settings ask for.
   void serve(Request request, std::function<void(Response)> answer) const;
   /// Reports, now or later, whether a request to the management port may send a large body.
-  void trusts(const Request& request, const std::function<void(bool)>& done) const;
+  void trusts(const Request& request, const std::function<void(const Result<void>&)>& done) const;
   /// Answers a request to the metrics port.
   void serve_metrics(const Request& request, const std::function<void(Response)>& answer) const;
 

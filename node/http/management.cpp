@@ -36,7 +36,7 @@ Result<void> Management::open_api() {
                    [guard](Request request, std::function<void(Response)> answer) {
                      guard->serve(std::move(request), std::move(answer));
                    },
-                   [guard](const Request& request, const std::function<void(bool)>& done) { guard->trusts(request, done); },
+                   [guard](const Request& request, const auto& done) { guard->trusts(request, done); },
                    nullptr, true};
   };
   Result<void> opened;
@@ -57,7 +57,10 @@ Result<void> Management::open_metrics() {
                    [guard](const Request& request, const std::function<void(Response)>& answer) {
                      guard->serve_metrics(request, answer);
                    },
-                   [](const Request&, const std::function<void(bool)>& done) { done(false); }, nullptr};
+                   [](const Request&, const std::function<void(const Result<void>&)>& done) {
+                     done(make_error(Errc::permission_denied, "the metrics port takes no large requests"));
+                   },
+                   nullptr};
   };
   Result<void> opened;
   if (settings.metrics_port && !guard_->settings().metrics_only_tls)

@@ -55,10 +55,11 @@ def test_AUT_2_parameters_of_each_question(env, method):
 @case(node="own", oracle=False, reason="3.10.8 takes any text that begins with allow, and logs passwords")
 def test_AUT_3_only_allow_lets_a_client_in(env):
     service = _start(env, "answers")
-    for answer in ("deny", "DENY for a reason", "", "allowed users only", "<html>hidden-pw</html>",
+    refusals = ("deny", "DENY for a reason")
+    for answer in (*refusals, "", "allowed users only", "<html>hidden-pw</html>",
                    (500, "allow"), (302, "allow", ("Location", "/vhost")), "allow " + "x" * 70000):
         service.answer = lambda request, answer=answer: answer if request.path == "/user" else "allow"
-        with closes_connection(403, "ACCESS_REFUSED"):
+        with closes_connection(403 if answer in refusals else 541):
             env.conn(user="u", password="hidden-pw")
     service.answer = lambda request: "deny" if request.path == "/vhost" else "allow"
     with closes_connection(530, "NOT_ALLOWED"):

@@ -29,8 +29,9 @@ def _node(env, config, **kw):
     return node
 
 
-def _refused(env, node, token):
-    with closes_connection(403, "ACCESS_REFUSED"):
+def _refused(env, node, token, code=403):
+    """The code is 541 if the node cannot get the keys that would decide."""
+    with closes_connection(code):
         env.conn(port=node.port, password=token)
 
 
@@ -58,7 +59,7 @@ def test_AUT_7_keys_follow_the_issuer_and_outlive_it(env):
 
     issuer.fault = lambda _: (200, "x" * 300_000)
     for _ in range(5):
-        _refused(env, node, issuer.token(kid="unknown"))
+        _refused(env, node, issuer.token(kid="unknown"), 541)
     env.conn(port=node.port, password=issuer.token(key="curve", alg="ES256", kid="third"))
     until(lambda: "the answer is larger than" in node.log_text(), "the cause in the log")
     eq(node.log_text().count("cannot fetch the signing keys"), 1)
@@ -132,7 +133,7 @@ def test_AUT_8_each_resource_server_has_its_provider(env):
     for audience, key in (("prod", "good"), ("dev", "other"), ("unverified", "good")):
         env.conn(port=node.port, password=prod.token(aud=audience, key=key))
     for audience, key in (("prod", "other"), ("dev", "good"), ("untrusted", "good")):
-        _refused(env, node, prod.token(aud=audience, key=key))
+        _refused(env, node, prod.token(aud=audience, key=key), 541 if audience == "untrusted" else 403)
     eq([request.fields for request in prod.service.asked if request.path == DISCOVERY], [{"appid": "a&b"}])
     has(proxy.heads[0], base64.b64encode(b"me:p@ss:word").decode())
     until(lambda: "certificate verify failed" in node.log_text(), "the cause in the log")

@@ -36,6 +36,11 @@ def _refused(env, user, password=PASSWORD):
         env.conn(user=user, password=password)
 
 
+def _unavailable(env, user):
+    with closes_connection(541, "INTERNAL_ERROR - A login backend is unavailable"):
+        env.conn(user=user, password=PASSWORD)
+
+
 def _logged(env, text):
     until(lambda: text in env.node.log_text(), f"the log says '{text}'")
 
@@ -60,7 +65,7 @@ def test_AUT_5_bind_by_pattern_with_failover_and_reconnection(env):
     slapd.start()
     env.conn(user="bob", password=PASSWORD)
     slapd.stop()
-    _refused(env, "bob")
+    _unavailable(env, "bob")
     env.conn(user="guest", password="guest")
     _logged(env, f"LDAP server 127.0.0.1:{slapd.port}: Connection refused")
     _logged(env, f"LDAP bind as 'cn=alice,{PEOPLE}': ok")
@@ -82,12 +87,28 @@ def test_AUT_5_lookup_before_the_bind_with_starttls(env):
         """)
     env.conn(user="smith", password=PASSWORD)
     env.conn(user=AWKWARD, password=PASSWORD)
-    for user in ("smi*", "smith)(cn=alice", "alice"):
+    for user in ("smi*", "smith)(cn=alice", "alice", f"cn=alice,{PEOPLE}"):
         _refused(env, user)
     _refused(env, "smith", "wrong-pw")
     has(slapd.log_text(), "TLS established")
     has(slapd.log_text(), 'filter="(sn=smith)"')
     assert PASSWORD not in env.ctl("environment").out
+
+
+@case(**OURS)
+def test_nested_groups_beyond_the_size_limit_of_the_server(env):
+    slapd = _slapd(env, "sizelimit 1\n")  # alice and bob are in two groups each
+    _start(env, slapd.port, BY_PATTERN + f"""
+        auth_ldap.group_lookup_base = {GROUPS}
+        auth_ldap.queries.vhost_access = {{in_group_nested, "cn=/-users,{GROUPS}"}}
+        auth_ldap.queries.tags = [{{management, {{'not', {{in_group_nested, "cn=admins,{GROUPS}"}}}}}}]
+        """)
+    env.conn(user="alice", password=PASSWORD)
+    with closes_connection(530):
+        env.conn(user="bob", password=PASSWORD)
+    eq([env.http("GET", "/api/whoami", user=user, password=PASSWORD)[0] for user in ("alice", "bob")],
+       [401, 200])
+    has(slapd.log_text(), "err=4 ")
 
 
 @case(**OURS, table={"unknown-authority": ("sni = directory.test", "certificate verify failed"),
@@ -101,7 +122,7 @@ def test_AUT_5_certificate_of_the_server(env, how):
     if cause is None:
         env.conn(user="alice", password=PASSWORD)
         return
-    _refused(env, "alice")
+    _unavailable(env, "alice")
     _logged(env, cause)
     assert "BIND" not in slapd.log_text()
 
@@ -127,7 +148,7 @@ def test_AUT_5_a_server_that_hangs_refuses_the_login(env):
     port = free_port()
     env.undo(BrokenServer("127.0.0.1", port).close)
     _start(env, port, "auth_ldap.timeout = 200\n")
-    _refused(env, "alice")
+    _unavailable(env, "alice")
     _logged(env, "no answer in time")
 
 

@@ -241,7 +241,7 @@ def test_AUT_1_a_failure_goes_on_to_the_next_backend_and_is_logged_once(env):
     working, site.service.answer = site.service.answer, lambda _: (500, "")
     for _ in range(3):
         env.conn()
-        with closes_connection(403, "ACCESS_REFUSED"):
+        with closes_connection(541, "INTERNAL_ERROR - A login backend is unavailable"):
             env.conn(**ANN)
     with closes_channel(403, "ACCESS_REFUSED"):
         conn.channel().declare("q")
@@ -251,6 +251,51 @@ def test_AUT_1_a_failure_goes_on_to_the_next_backend_and_is_logged_once(env):
     causes = [line.split("has failed: ")[1] for line in site.node.log_text().splitlines()
               if "the login backend http has failed: " in line]
     assert causes and len(set(causes)) == len(causes), causes
+
+
+@case(**NEW)
+def test_a_backend_that_is_down_is_not_reported_as_a_wrong_password(env):
+    site = Site(env, "down", protocols=True)
+    until(lambda: site.node.http("GET", "/api/health/checks/protocol-listener/stream")[0] == 200, "the port")
+
+    def answers():
+        stomp, stream = site.client(stomp_wire, "stomp"), site.client(stream_wire, "stream")
+        stomp.send("CONNECT", {"accept-version": "1.2", "login": "ann", "passcode": "pw"})
+        stream.answer(stream_wire.PEER_PROPERTIES, stream_wire.pairs({}), stream_wire.Fields.pairs)
+        stream.answer(stream_wire.SASL_HANDSHAKE, b"", lambda got: got.each(got.text))
+        large = http.client.HTTPConnection("127.0.0.1", site.node.http_port, timeout=60)
+        env.undo(large.close)
+        large.request("POST", "/api/definitions", headers={
+            "authorization": "Basic YW5uOnB3", "content-type": "application/json", "content-length": 5 << 20})
+        return {"amqp10": amqp10_wire.connect(env).log_in("ann", "pw"),
+                "mqtt": [site.client(mqtt_wire, "mqtt", "tcp", version).connect("c", **ANN).reason
+                         for version in (4, 5)],
+                "stomp": b"unavailable" in stomp.expect("ERROR").body,
+                "stream": stream.authenticate("ann", "pw"),
+                "http": [env.http("GET", "/api/whoami", **ANN)[0], log_in(site.node, "ann", "pw")[0],
+                         large.getresponse().status],
+                "ctl": env.ctl("authenticate_user", "ann", "pw", check=False).rc}
+
+    site.service.answer = lambda _: "deny"
+    eq(answers(), {"amqp10": 1, "mqtt": [4, 134], "stomp": False, "stream": 8, "http": [401] * 3, "ctl": 65})
+    site.service.answer = lambda _: (500, "")
+    eq(answers(), {"amqp10": 4, "mqtt": [3, 136], "stomp": True, "stream": 15, "http": [503] * 3, "ctl": 69})
+
+
+@case(**NEW)
+def test_the_backend_is_asked_again_before_a_will_is_published(env):
+    site = Site(env, "wills", protocols=True)
+    watcher, revoked, allowed = (site.client(mqtt_wire, "mqtt") for _ in range(3))
+    watcher.connect("watcher", **ANN)
+    watcher.subscribe({"wills/#": 0})
+    for client, name in ((revoked, "revoked"), (allowed, "allowed")):
+        eq(client.connect(name, will={"topic": f"wills/{name}", "payload": "gone"}, **ANN).reason, 0)
+    site.denied.add("wills.revoked")
+    revoked.shut()
+    until(lambda: "the will of MQTT client 'revoked'" in site.node.log_text(), "the will is dropped")
+    site.service.answer = lambda _: (500, "")  # A failure does not revoke an earlier grant.
+    allowed.shut()
+    eq(watcher.message().topic, "wills/allowed")
 
 
 @case(**NEW, table={

@@ -41,12 +41,12 @@ bool read_login(const CallRef& call, std::string& name, std::string& password) {
 
 void begin_session(const CallRef& call, const std::string& name, const std::string& password,
                    const Result<access::Identity>& who) {
-  if (!call->serving() || (!who && who.error().code == Errc::unavailable))
-    return call->fail(503, "unavailable", "the broker on this node is stopped");
+  if (!call->serving()) return call->fail(503, "unavailable", "the broker on this node is stopped");
   auto& broker = call->broker();
   const std::int64_t now_s = broker.wall_ms() / 1000;
   if (!who) {
     call->node.log().warning(LogArea::general, "HTTP access denied: {}", who.error().text);
+    if (who.error().code == Errc::unavailable) return call->respond(login_unavailable());
     // The client's address is checked only after the password has been verified.
     const bool elsewhere = who.error().code == Errc::permission_denied;
     return call->fail(401, "not_authorised",

@@ -71,9 +71,11 @@ void Live::look() {
       const auto self = weak.lock();
       if (!self) return;
       self->looking_ = false;
-      if (!user && user.error().code != Errc::unavailable)
-        return self->end(401, wrong_login().body);
-      if (user) self->call_->user = std::move(*user);
+      if (!user) {
+        const Response refusal = refused_login(user.error());
+        return self->end(refusal.status, refusal.body);
+      }
+      self->call_->user = std::move(*user);
       self->trusted_until_ = self->call_->node.loop().steady_ms() + kTrusted;
       self->look();
     });

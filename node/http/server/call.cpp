@@ -406,12 +406,12 @@ void dispatch(const CallRef& call) {
 }
 
 void take_login(const CallRef& call, Result<access::Identity> user) {
-  if (!call->serving() || (!user && user.error().code == Errc::unavailable))
-    return call->fail(503, "unavailable", "the broker on this node is stopped");
+  if (!call->serving()) return call->fail(503, "unavailable", "the broker on this node is stopped");
   const Request& asked = call->request;
   if (!user) {
     if (!asked.authorization.empty())
       call->node.log().warning(LogArea::general, "HTTP access denied: {}", user.error().text);
+    if (user.error().code == Errc::unavailable) return call->respond(login_unavailable());
     if (user.error().code == Errc::permission_denied && parse_basic(asked.authorization))
       return call->fail(401, "not_authorised", "User can only log in via localhost");
     return call->respond(login_failed(asked));
@@ -431,10 +431,12 @@ bool is_open(const Request& request) {
 }  // namespace
 
 void check_credentials(server::Node& node, const Request& request,
-                       const std::function<void(bool)>& done) {
-  if (node.app() == nullptr) return done(false);
+                       const std::function<void(const Result<void>&)>& done) {
+  if (node.app() == nullptr) return done(make_error(Errc::unauthenticated, "no broker"));
   authenticate(node, request, [&node, done](const Result<access::Identity>& user) {
-    done(user && tags_allow(node.app()->broker().access().tags(*user), Tag::management));
+    if (!user) return done(user.error());
+    if (tags_allow(node.app()->broker().access().tags(*user), Tag::management)) return done({});
+    done(make_error(Errc::permission_denied, "Not management user"));
   });
 }
 

@@ -138,12 +138,20 @@ void handle_for(server::Node& node, Request request, const access::Identity& use
 /// Checks the credentials of a request that was let in once more, now or later; counts as no login. Requires: serving().
 void log_in_again(const Call& call, std::function<void(Result<access::Identity>)> done);
 /// Reports, now or later, whether the credentials are right. It is called before a large body is read.
-void check_credentials(server::Node& node, const Request& request, const std::function<void(bool)>& done);
+void check_credentials(server::Node& node, const Request& request,
+                       const std::function<void(const Result<void>&)>& done);
 
 /// {"error": ..., "reason": ...}
 Response error_response(int status, std::string_view error, std::string_view reason);
 /// For wrong credentials.
 inline Response wrong_login() { return error_response(401, "not_authorized", "Login failed"); }
+inline Response login_unavailable() {
+  return error_response(503, "unavailable", "a login backend is unavailable");
+}
+/// The answer to a login that has failed with this error.
+inline Response refused_login(const Error& error) {
+  return error.code == Errc::unavailable ? login_unavailable() : wrong_login();
+}
 
 /// Whether the vhost is shown and counts in sums: monitors watch all.
 inline bool watches(const CallRef& call, std::string_view vhost) {

@@ -213,25 +213,24 @@ bool Connection::admit_body(std::size_t bytes) {
   if (!trusted_) {
     enum class Login : std::uint8_t { asked, answered, awaited };
     const auto login = std::make_shared<Login>(Login::asked);
-    service_->trusts(described(), [self = shared_from_this(), login](bool trusted) {
+    service_->trusts(described(), [self = shared_from_this(), login](const Result<void>& checked) {
       if (std::exchange(*login, Login::answered) == Login::awaited)
-        return self->resume_body(trusted);
-      self->trusted_ = trusted;
+        return self->resume_body(checked);
+      self->trusted_ = checked.has_value();
+      if (!checked) self->refuse(refused_login(checked.error()));
     });
-    if (std::exchange(*login, Login::awaited) == Login::asked) return false;
+    if (std::exchange(*login, Login::awaited) == Login::asked || !trusted_) return false;
   }
-  if (trusted_ && reserve(bytes)) return true;
-  refuse(trusted_ ? error_response(503, "unavailable",
-                                   "too many large requests are under way; try again")
-                  : wrong_login());
+  if (reserve(bytes)) return true;
+  refuse(error_response(503, "unavailable", "too many large requests are under way; try again"));
   return false;
 }
 
 /// Continues with a large body after a login that was answered later.
-void Connection::resume_body(bool trusted) {
+void Connection::resume_body(const Result<void>& login) {
   if (!socket_.is_open() || !parser_) return;
-  trusted_ = trusted;
-  if (!trusted) return refuse(wrong_login());
+  trusted_ = login.has_value();
+  if (!login) return refuse(refused_login(login.error()));
   // A body of known length waits at its header, and a chunked one in its middle.
   if (parser_->chunked() || on_header()) parse();
   service_->node.loop().want_turn();

@@ -13,6 +13,7 @@
 
 #include "base/net/certificate_watcher.h"
 #include "base/net/socket.h"
+#include "base/result.h"
 #include "base/shares.h"
 #include "node/http/protocol/gzip.h"
 #include "node/http/protocol/message.h"
@@ -37,7 +38,7 @@ struct Service {
   /// Answers a request once, now or later.
   std::function<void(Request, std::function<void(Response)>)> handle;
   /// Reports, now or later, whether the credentials allow a large body.
-  std::function<void(const Request&, const std::function<void(bool)>&)> trusts;
+  std::function<void(const Request&, const std::function<void(const Result<void>&)>&)> trusts;
   std::shared_ptr<net::CertificateWatcher> tls;  ///< null: in the clear
   bool takes_websockets{false};
   std::size_t bodies{0};       ///< bytes of large bodies, announced or arriving
@@ -75,7 +76,7 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   void discard_input();
   bool on_header();
   bool admit_body(std::size_t bytes);
-  void resume_body(bool trusted);
+  void resume_body(const Result<void>& login);
   std::size_t body_max() const;
   bool reserve(std::size_t bytes);
   Request described() const;

@@ -187,7 +187,8 @@ void PageLogin::accept_token(const Request& request, const Answer& answer) {
               [&node = node_, page = std::move(page), answer](const Result<access::Identity>& who) {
                 if (!who)
                   node.log().warning(LogArea::general, "HTTP access denied: {}", who.error().text);
-                answer(who && who->credential != nullptr ? page : wrong_login());
+                if (!who) return answer(refused_login(who.error()));
+                answer(who->credential != nullptr ? page : wrong_login());
               });
 }
 

@@ -142,6 +142,9 @@ amqp::Login Session::login(std::string_view mechanism, std::string_view response
         claim.error().text};
   const auto answer = answer_of([&](Done done) { log_in(mechanism, *claim, std::move(done)); });
   if (answer && *answer) return {Outcome::ok, {}};
+  if (answer && answer->error().code == Errc::unavailable)
+    return {Outcome::refused, "A login backend is unavailable. For details see the broker logfile.",
+            ReplyCode::internal_error};
   return {Outcome::refused, refused};
 }
 
@@ -159,6 +162,8 @@ std::optional<AmqpError> Session::open_vhost(std::string_view vhost) {
 std::optional<AmqpError> Session::update_secret(std::string_view secret) {
   const auto answer = answer_of([&](Done done) { renew_secret(secret, std::move(done)); });
   if (!answer || *answer) return std::nullopt;
+  if (answer->error().code == Errc::unavailable)
+    return AmqpError{ReplyCode::internal_error, "A login backend is unavailable"};
   return AmqpError{ReplyCode::not_allowed, "New secret was refused by one of the backends"};
 }
 

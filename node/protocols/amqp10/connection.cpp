@@ -203,22 +203,24 @@ void Connection::on_sasl(std::string_view body) {
   const auto claim = sasl_claim(*this, options_, mechanism, said->response.value_or(""));
   if (!claim) {
     refuse_login(make_fault({}, mechanism).description, fault_of(claim.error()).description);
-    return refuse_sasl();
+    return refuse_sasl(SaslCode::refused);
   }
   hold();
   log_in(mechanism, *claim, [this](const Result<void>& known) {
     go_on();
-    if (!known) return refuse_sasl();
+    if (!known)
+      return refuse_sasl(known.error().code == Errc::unavailable ? SaslCode::temporary_failure
+                                                                 : SaslCode::refused);
     scratch_.clear();
-    append_sasl_outcome(scratch_, true);
+    append_sasl_outcome(scratch_, SaslCode::ok);
     output_.append(scratch_);
     state_ = State::amqp_header;
   });
 }
 
-void Connection::refuse_sasl() {
+void Connection::refuse_sasl(SaslCode code) {
   scratch_.clear();
-  append_sasl_outcome(scratch_, false);
+  append_sasl_outcome(scratch_, code);
   output_.append(scratch_);
   drop(LogLevel::warning, "the login was refused");
 }

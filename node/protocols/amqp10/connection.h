@@ -87,7 +87,7 @@ class Connection final : public broker::ClientSession {
   std::size_t take_frame(std::string_view bytes);
   std::size_t skip_to_close(std::string_view bytes);
   void on_sasl(std::string_view body);
-  void refuse_sasl();
+  void refuse_sasl(SaslCode code);
   void on_open(const Open& open);
   /// Returns false if the frame has to be offered again.
   bool dispatch(std::uint16_t channel, const Performative& performative, std::string_view body);

@@ -230,6 +230,8 @@ void Session::connect(bool implicit) {
   properties_.set("session_id", FieldValue(session_id_));
   log_in(request->mechanism, request->claim,
          [this, asked = *request, implicit](const Result<void>& known) {
+           if (!known && known.error().code == Errc::unavailable)
+             return refuse_connect("A login backend is unavailable");
            if (!known)
              return refuse_connect(fmt::format("Access refused for user '{}'", asked.claim.user));
            enter_vhost(asked.vhost, [this, asked, implicit](const Result<void>& entered) {

@@ -237,6 +237,8 @@ void Session::authenticate() {
 }
 
 void Session::authenticated(const access::Identity& before, const Result<void>& known) {
+  if (!known && known.error().code == Errc::unavailable)
+    return respond_and_shut(Code::internal_error, LogLevel::info, "a login backend is unavailable");
   if (!known)
     return respond_and_shut(known.error().code == Errc::permission_denied
                                 ? Code::authentication_failure_loopback

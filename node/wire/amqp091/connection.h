@@ -67,6 +67,7 @@ struct Login {
   enum class Outcome : std::uint8_t { ok, refused, malformed, unknown_mechanism };
   Outcome outcome{Outcome::refused};
   std::string text;
+  ReplyCode code{ReplyCode::access_refused};  ///< closes the connection after a refusal
 };
 
 /// What a connection needs to know from the broker, and tells it.

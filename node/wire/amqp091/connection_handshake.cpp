@@ -53,7 +53,7 @@ void Connection::on_start_ok(std::string_view arguments) {
     const bool told = login.outcome == Login::Outcome::refused && client_can("authentication_failure_close");
     client_properties_ = {};  // decoded they are many times as large as the frame
     if (!told) return refuse(login.text, limits_.untrusted_close_ms);
-    return close({ReplyCode::access_refused, login.text, 0});
+    return close({login.code, login.text, 0});
   }
   client_wants_blocked_ = client_can("connection.blocked");
   ConnectionTune tune;

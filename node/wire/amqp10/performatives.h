@@ -146,7 +146,8 @@ void append_frame(std::string& out, std::uint16_t channel, const End& end);
 void append_frame(std::string& out, std::uint16_t channel, const Close& close);
 void append_sasl_mechanisms(std::string& out, std::span<const std::string_view> mechanisms);
 void append_empty_sasl_challenge(std::string& out);
-void append_sasl_outcome(std::string& out, bool accepted);
+enum class SaslCode : std::uint8_t { ok = 0, refused = 1, temporary_failure = 4 };
+void append_sasl_outcome(std::string& out, SaslCode code);
 
 /// The source or the target of a link.
 struct Terminus {

@@ -126,9 +126,9 @@ void append_empty_sasl_challenge(std::string& out) {
   w.finish(0, FrameType::sasl);
 }
 
-void append_sasl_outcome(std::string& out, bool accepted) {
+void append_sasl_outcome(std::string& out, SaslCode code) {
   FrameWriter w(out, descriptor::kSaslOutcome);
-  w.ubyte(accepted ? 0 : 1);
+  w.ubyte(static_cast<std::uint8_t>(code));
   w.finish(0, FrameType::sasl);
 }
 

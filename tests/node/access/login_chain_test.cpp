@@ -105,7 +105,7 @@ TEST_F(LoginChainTest, AUT1_a_failure_passes_the_login_to_the_next_backend) {
   EXPECT_FALSE(who->external);
   log_in("ann");
   ASSERT_FALSE(who);
-  EXPECT_EQ(who.error().code, Errc::unauthenticated);
+  EXPECT_EQ(who.error().code, Errc::unavailable);
 }
 
 TEST_F(LoginChainTest, AUT1_both_halves_must_accept_and_their_tags_add_up) {
@@ -183,7 +183,7 @@ TEST_F(LoginChainTest, AUT1_waiting_logins_are_bounded_and_a_cause_is_reported_o
   for (std::size_t i = 0; i < BoundedBackend::kWaitingMax; ++i) begin("ann", "right");
   EXPECT_TRUE(is_pending(who.error()));
   begin("ann", "right");
-  EXPECT_EQ(who.error().code, Errc::unauthenticated);
+  EXPECT_EQ(who.error().code, Errc::unavailable);
   remote->down = true;
   EXPECT_EQ(remote->answer(), static_cast<int>(BoundedBackend::kWaitingMax));
   ASSERT_EQ(reports.size(), 2U);
