@@ -1,99 +1,18 @@
 #include "storage/disc/wal_scan.h"
 
-#include "base/crc32c.h"
 #include "storage/disc/batch_stamp.h"
 #include "storage/disc/log_files.h"
 #include "storage/disc/log_secret.h"
+#include "storage/disc/wal_format.h"
 
-#include <fcntl.h>
 #include <fmt/format.h>
-#include <sys/mman.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
-#include <algorithm>
-#include <cerrno>
-#include <charconv>
-#include <cstring>
-#include <filesystem>
 #include <optional>
 #include <string_view>
 #include <vector>
 
 namespace warren::storage {
 namespace {
-
-constexpr std::size_t kBlock = 32768;
-constexpr std::size_t kHeader = 7;
-enum FragmentType : unsigned char { kFull = 1, kFirst = 2, kMiddle = 3, kLast = 4 };
-
-struct Fragment {
-  unsigned char type{};
-  std::string_view payload;
-  std::size_t end{};  // offset of the byte behind it
-};
-
-/// A whole file in memory, read only.
-class MappedFile {
- public:
-  ~MappedFile() {
-    if (data_ != nullptr) ::munmap(data_, size_);
-    if (fd_ >= 0) ::close(fd_);
-  }
-  MappedFile() = default;
-  MappedFile(const MappedFile&) = delete;
-  MappedFile& operator=(const MappedFile&) = delete;
-
-  Result<void> open(const std::string& path) {
-    fd_ = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-    struct stat info {};
-    if (fd_ < 0 || ::fstat(fd_, &info) != 0) return failed("read", path);
-    if (::fdatasync(fd_) != 0) return failed("sync", path);
-    size_ = static_cast<std::size_t>(info.st_size);
-    if (size_ == 0) return {};
-    void* at = ::mmap(nullptr, size_, PROT_READ, MAP_PRIVATE, fd_, 0);
-    if (at == MAP_FAILED) return failed("map", path);
-    data_ = at;
-    ::madvise(data_, size_, MADV_SEQUENTIAL);
-    return {};
-  }
-  std::string_view bytes() const { return {static_cast<const char*>(data_), size_}; }
-
- private:
-  static Error failed(const char* what, const std::string& path) {
-    return make_error(Errc::io, fmt::format("cannot {} {}: {}", what, path, std::strerror(errno)));
-  }
-  int fd_{-1};
-  void* data_{nullptr};
-  std::size_t size_{0};
-};
-
-std::uint32_t load_le32(const char* at) {
-  std::uint32_t v;
-  std::memcpy(&v, at, sizeof v);
-  return v;
-}
-
-std::uint32_t masked(std::uint32_t crc) { return ((crc >> 15) | (crc << 17)) + 0xa282ead8u; }
-
-/// The intact fragment that begins exactly at `at`, if there is one. Requires: at is not within
-/// the last six bytes of a block.
-std::optional<Fragment> fragment_at(std::string_view file, std::size_t at) {
-  const std::size_t block_end = std::min(file.size(), (at / kBlock + 1) * kBlock);
-  if (at + kHeader > block_end) return {};
-  const std::size_t length = static_cast<unsigned char>(file[at + 4]) |
-                             static_cast<std::size_t>(static_cast<unsigned char>(file[at + 5])) << 8;
-  const auto type = static_cast<unsigned char>(file[at + 6]);
-  if (type < kFull || type > kLast || at + kHeader + length > block_end) return {};
-  const auto checked = file.substr(at + 6, 1 + length);
-  if (masked(crc32c(0, checked)) != load_le32(file.data() + at)) return {};
-  return Fragment{type, checked.substr(1), at + kHeader + length};
-}
-
-/// Skips the filler at the end of a block.
-std::size_t skip_filler(std::size_t at) {
-  return kBlock - at % kBlock < kHeader ? (at / kBlock + 1) * kBlock : at;
-}
 
 bool is_zero(std::string_view bytes) {
   return bytes.find_first_not_of('\0') == std::string_view::npos;
@@ -181,15 +100,6 @@ std::optional<std::string> joined_batch(std::string_view file, const Fragment& f
   return batch;
 }
 
-/// Whether a batch may begin at `at`. The test needs no checksum, so that no content makes the
-/// search slow.
-bool may_begin_batch(std::string_view file, std::size_t at) {
-  const auto type = static_cast<unsigned char>(file[at + kHeader - 1]);
-  if (type != kFull && type != kFirst) return false;
-  const bool stamp_crosses_block = kBlock - at % kBlock < kHeader + kStampHeadBytes;
-  return stamp_crosses_block || BatchStamp::decode(file.substr(at + kHeader, kStampHeadBytes));
-}
-
 /// The stamp of the batch that begins with `first`, if this store wrote that batch. Stamp and secret in one intact
 /// fragment prove it, even when a crash tore the rest. Otherwise the batch must be whole: in a reused file the next
 /// block may go on with another one.
@@ -229,23 +139,10 @@ bool Scanner::later_batch_forbids_cut(std::string_view file, std::size_t from, b
 }
 
 Result<WalScan> Scanner::run(const std::string& directory) {
-  namespace fs = std::filesystem;
-  std::vector<std::pair<std::uint64_t, std::string>> files;
-  std::error_code failed;
-  for (const auto& entry : fs::directory_iterator(directory, failed)) {
-    if (entry.path().extension() != ".log") continue;
-    const std::string stem = entry.path().stem().string();
-    std::uint64_t number = 0;
-    const auto [end, bad] = std::from_chars(stem.data(), stem.data() + stem.size(), number);
-    if (bad == std::errc{} && end == stem.data() + stem.size()) {
-      files.emplace_back(number, entry.path().string());
-    }
-  }
-  if (failed) return make_error(Errc::io, "cannot list " + directory + ": " + failed.message());
-  std::sort(files.begin(), files.end());
-
+  const auto files = wal_files(directory);
+  if (!files) return files.error();
   const auto secret = LogSecret::read(directory);
-  for (const auto& [number, path] : files) {
+  for (const auto& [number, path] : *files) {
     secret_ = secret && number > secret->last_older_file ? secret : std::nullopt;
     out_.last_file = number;
     if (auto scanned = scan_file(path); !scanned) return scanned.error();
