@@ -3,6 +3,7 @@
 #include "cluster/transport/sockets/tls_files.h"
 #include "node/config/advanced.h"
 #include "node/config/plugins.h"
+#include "node/runtime/full_disc.h"
 #include "node/runtime/advertised_addresses.h"
 #include "node/runtime/connection_counts.h"
 #include "node/runtime/copy_comparison.h"
@@ -250,11 +251,10 @@ void Node::await_signals() {
 }
 
 void Node::fail(const Error& error) {
-  if (log_) {
-    log_->error(LogArea::general, "BOOT FAILED: {}", error.text);
-    log_->flush();
-  }
-  std::fprintf(stderr, "\nBOOT FAILED\n===========\nError: %s\n\n", error.text.c_str());
+  const std::string text = with_space_advice(error, settings_.data_dir);
+  if (log_) log_->error(LogArea::general, "BOOT FAILED: {}", text);
+  if (log_) log_->flush();
+  std::fprintf(stderr, "\nBOOT FAILED\n===========\nError: %s\n\n", text.c_str());
   exit_code_ = error.code == Errc::invalid_argument || error.code == Errc::not_found ? 78 : 1;
   if (control_.server) control_.server->stop();
 }

@@ -9,6 +9,7 @@
 
 #include <rocksdb/cache.h>
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -36,14 +37,13 @@ Result<WalScan> check_log(const std::string& path, Logger& log) {
 }
 
 /// On a full disc what the log holds is kept in memory until the floors are known: most of it may be dead, and need
-/// not be written to a table. Whether that makes a difference.
-bool replay_in_memory(DiscOptions& options) {
+/// not be written to a table. Returns the size of the log's write buffer during the replay.
+std::size_t replay_buffer_bytes(const DiscOptions& options) {
   constexpr std::uint64_t kBeside = 64u << 20;
-  if (!options.room) return false;
+  if (!options.room) return options.log_write_buffer_bytes;
   const std::uint64_t logs = log_space(options.path).bytes + kBeside;
-  if (options.room->free_bytes() >= logs || options.log_write_buffer_bytes >= logs) return false;
-  options.log_write_buffer_bytes = static_cast<std::size_t>(logs);
-  return true;
+  if (options.room->free_bytes() >= logs) return options.log_write_buffer_bytes;
+  return std::max(options.log_write_buffer_bytes, static_cast<std::size_t>(logs));
 }
 
 Error open_error(const rocksdb::Status& status, const ChainCheck& chain, const std::string& path) {
@@ -74,7 +74,7 @@ Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions
   const auto secret = LogSecret::renew(options.path, scan->last_file);
 
   const std::size_t write_buffer = options.log_write_buffer_bytes;
-  const bool in_memory = replay_in_memory(options);
+  const std::size_t replay_buffer = replay_buffer_bytes(options);
   auto open = std::make_shared<OpenDatabase>(std::move(*lock), options, log);
   if (auto loaded = open->lost->load(); !loaded) return loaded.error();
   open->copies->restore_all();
@@ -101,17 +101,19 @@ Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions
   database.listeners.push_back(open->flush_delay);
   open->env = rocksdb::NewCompositeEnv(open->log_files);
   database.env = open->env.get();
-  const auto families = column_families(
+  auto families = column_families(
       options, std::make_shared<LogFilterFactory>(open->floors, open->body_users, options.floors_wait),
       std::make_shared<CensusFactory>(open->floors, open->body_users), cache,
       make_named_body_filters(open->floors, open->body_users));
+  // The other options must suit the buffer that follows: RocksDB aborts if an arena block is larger than its buffer.
+  families[static_cast<std::size_t>(Keyspace::log)].options.write_buffer_size = replay_buffer;
   rocksdb::DB* db = nullptr;
   const auto status =
       rocksdb::DB::Open(database, options.path, families, &open->families, &db);
   if (!status.ok()) return open_error(status, open->chain, options.path);
   open->db.reset(db);
   open->body_users->attach(*db, *open->families[static_cast<std::size_t>(Keyspace::log)], *open->own());
-  if (in_memory) {
+  if (replay_buffer != write_buffer) {
     const auto set = db->SetOptions(open->families[static_cast<std::size_t>(Keyspace::log)],
                                     {{"write_buffer_size", std::to_string(write_buffer)}});
     if (!set.ok()) log.warning(LogArea::storage, "large write buffers until the next start: {}", set.ToString());
