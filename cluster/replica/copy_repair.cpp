@@ -162,10 +162,13 @@ void CopyRepair::tick() {
     source_.forget_old_requests(now);
     release_former_logs();
   }
+  const std::size_t damaged_before = copies_.size();
   for (auto at = copies_.begin(); at != copies_.end();) {
     const bool due = now >= at->second.review_at_ms && at->second.writes == 0;
     at = due && !review(at->first, at->second, now) ? copies_.erase(at) : std::next(at);
   }
+  // The node must not look undamaged between two portions of a large loss.
+  if (more_losses_ && copies_.size() < damaged_before) take_losses();
 }
 
 void CopyRepair::review_soon(GroupUid uid) {

@@ -5,8 +5,10 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <utility>
 
+#include "base/bytes.h"
 #include "node/app/app.h"
 #include "node/app/data_repair.h"
 #include "node/control/await_leaders.h"
@@ -110,6 +112,21 @@ void send_scrub_row(const AdminCall& call, const ScrubWatch& watch,
                   {"faults", state.faults - watch.faults_before}});
 }
 
+/// The queues in the journal that hold messages and have lost entries. They have no copy to repair.
+std::set<storage::GroupUid> damaged_journal_queues(const AdminCall& call) {
+  std::set<storage::GroupUid> uids;
+  for (const storage::LostRows& rows : repair_of(call).scrub()->lost()) {
+    if (rows.from.size() < sizeof(storage::GroupUid)) continue;
+    const auto* def =
+        call.broker().catalogue().find_queue(load_be<std::uint64_t>(rows.from.data()));
+    if (def == nullptr || def->moves() || uids.contains(def->uid)) continue;
+    const auto queue = call.broker().queues().served(def->uid);
+    const broker::QueueStats stats = queue ? queue->stats() : broker::QueueStats{};
+    if (stats.ready + stats.unacked != 0) uids.insert(def->uid);
+  }
+  return uids;
+}
+
 void end_scrub(const AdminCall& call, const ScrubWatch& watch, const storage::ScrubState& state) {
   constexpr std::size_t kQueuesNamed = 10;
   send_scrub_row(call, watch, state);
@@ -122,6 +139,10 @@ void end_scrub(const AdminCall& call, const ScrubWatch& watch, const storage::Sc
                    " is damaged: see 'rabbitmqctl explain queue'");
   if (damaged.size() > kQueuesNamed)
     left.push_back(fmt::format("{} more queues are damaged", damaged.size() - kQueuesNamed));
+  if (const auto uids = damaged_journal_queues(call); !uids.empty())
+    left.push_back(fmt::format(
+        "queues without copies have damaged entries: {}{}", repair_of(call).name_of(*uids.begin()),
+        uids.size() > 1 ? fmt::format(" and {} more", uids.size() - 1) : ""));
   if (repair_of(call).has_lost_metadata())
     left.emplace_back(
         "the stored metadata are damaged; this node's store has to be replaced as a whole");

@@ -280,10 +280,11 @@ Result<void> DiscStore::write(const WriteBatch& batch, Durability durability) {
   add_retired();
   bytes_written_.fetch_add(encoder.bytes(), std::memory_order_relaxed);
   (*open)->log_files->add_bytes(encoder.bytes());
-  if (!(*open)->lost->replaced_by(batch)) return commit_batch(**open, durability);
+  const bool replaces = (*open)->lost->replaced_by(batch);
   // After a loss of power an older version of the row would pass for the new one.
-  auto written = commit_batch(**open, Durability::synced);
-  if (written) (*open)->lost->note_replaced(batch);
+  auto written = commit_batch(**open, replaces ? Durability::synced : durability);
+  if (written && replaces) (*open)->lost->note_replaced(batch);
+  if (written) scrub_->note_written(batch);
   return written;
 }
 

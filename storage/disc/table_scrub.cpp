@@ -91,6 +91,12 @@ ScrubState TableScrub::state() const {
   return state;
 }
 
+std::vector<LostRows> TableScrub::lost() const {
+  std::vector<LostRows> ranges = links_.lost.all();
+  users_.append_to(ranges);
+  return ranges;
+}
+
 bool TableScrub::confine_later(const rocksdb::Status& status) {
   const auto block = damaged_block_of(status);
   if (!block) return false;
@@ -125,7 +131,10 @@ void TableScrub::work() {
     }
     lock.unlock();
     due ? pass() : confine_suspects();
-    lose_body_users();
+    lock.lock();
+    if (!bodies_lost_) continue;
+    lock.unlock();
+    (void)lose_body_users();  // the next pass tries again, and reports a failure
     lock.lock();
   }
 }
@@ -163,7 +172,8 @@ void TableScrub::pass() {
     state_.faults += faulty ? 1 : 0;
     state_.bytes_read = done += table.size;
   }
-  lose_body_users();
+  if (const auto found = lose_body_users(); !found) unconfined.push_back(found.error().text);
+  if (stopping_) return;
   counted_from_ms_ = scrub_wall_ms();
   {
     const std::lock_guard lock(mutex_);
@@ -199,21 +209,32 @@ void TableScrub::confine_suspects() {
 /// The list of a body's users is lost together with the body, so the log is searched for them. If
 /// the search fails, the bodies stay marked as lost, and each user is found to be damaged when it
 /// is read.
-void TableScrub::lose_body_users() {
-  {
-    const std::lock_guard lock(mutex_);
-    if (!std::exchange(bodies_lost_, false)) return;
-  }
-  std::vector<LostRows> bodies = links_.lost.all();
-  std::erase_if(bodies, [](const LostRows& rows) { return !is_body_range(rows); });
-  if (bodies.empty()) return;
-  std::vector<LostRows> users;
-  const auto status = links_.body_users.find_users(
-      bodies, [this] { return !stopping_; }, users);
-  if (!status.ok()) {
-    confine_later(status);  // which calls this function again
-  } else if (users.size() <= LostRanges::kRangesMax / 2 && links_.lost.add(users)) {
-    links_.lost.forget(bodies);
+Result<void> TableScrub::lose_body_users() {
+  for (;;) {
+    {
+      const std::lock_guard lock(mutex_);
+      bodies_lost_ = false;
+    }
+    const std::uint64_t known = links_.lost.additions();
+    std::vector<LostRows> bodies = links_.lost.all();
+    std::erase_if(bodies, [](const LostRows& rows) { return !is_body_range(rows); });
+    if (bodies.empty()) return {};
+    std::vector<LostRows> users;
+    const auto status = links_.body_users.find_users(
+        bodies, [this] { return !stopping_; }, users);
+    if (status.ok()) {
+      if (users.size() <= LostRanges::kRangesMax / 2 && links_.lost.add(users)) {
+        links_.lost.forget(bodies);
+        users.clear();
+      }
+      users_.replace(users);
+      return {};
+    }
+    // The search begins again if it has met damage that was not known before.
+    if (!confine_now(status) || links_.lost.additions() == known)
+      return make_error(Errc::corruption,
+                        "message bodies are lost, and the search for their queues has failed: " +
+                            status.ToString());
   }
 }
 

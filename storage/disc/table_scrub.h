@@ -20,6 +20,7 @@
 #include "storage/disc/body_users.h"
 #include "storage/disc/damaged_blocks.h"
 #include "storage/disc/lost_ranges.h"
+#include "storage/disc/lost_users.h"
 #include "storage/disc/safety_copies.h"
 #include "storage/disc/watch.h"
 
@@ -55,17 +56,19 @@ class TableScrub final : public Scrub {
   /// Confines the damage on the caller's thread, which reads one whole table file. Returns whether
   /// the failed read may be retried.
   bool confine_now(const rocksdb::Status& status);
+  /// Reports a batch that the store has written.
+  void note_written(const WriteBatch& batch) { users_.note_written(batch); }
 
   std::uint64_t start() override;
   ScrubState state() const override;
-  std::vector<LostRows> lost() const override { return links_.lost.all(); }
-  std::uint64_t losses() const override { return links_.lost.additions(); }
+  std::vector<LostRows> lost() const override;
+  std::uint64_t losses() const override { return links_.lost.additions() + users_.additions(); }
 
  private:
   void work();
   void pass();
   void confine_suspects();
-  void lose_body_users();
+  Result<void> lose_body_users();
   bool confine_file(const std::string& name);
   Result<void> examine(const rocksdb::LiveFileMetaData& table, const ReadPace& pace);
   bool pace(std::uint64_t bytes);
@@ -78,6 +81,7 @@ class TableScrub final : public Scrub {
   rocksdb::DB* db_{nullptr};
   std::function<void()> flush_;
   std::mutex confine_mutex_;  // one file is changed at a time
+  LostUsers users_;
 
   mutable std::mutex mutex_;
   std::condition_variable wake_;
