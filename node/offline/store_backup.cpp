@@ -32,13 +32,13 @@ bool lacks_copy(const storage::Store& store, const metadata::Catalogue& catalogu
   return row && !*row;
 }
 
-Result<> write_stored_queue(const storage::Store& store, const metadata::Catalogue& catalogue,
-                            const metadata::QueueDef& queue, backup::SavedQueue saved,
-                            backup::BackupWriter& writer) {
+Result<> write_stored_queue(const ClosedStore& closed, const metadata::QueueDef& queue,
+                            backup::SavedQueue saved, backup::BackupWriter& writer) {
+  const storage::Store& store = closed.store();
   const auto number = writer.add_queue(std::move(saved));
   if (!number) return number.error();
   Result<> written;
-  const auto read =
+  auto read =
       each_stored_slice(store, queue, kStoreSliceBytes, [&](const std::string& bytes) -> Result<> {
         const auto slice = broker::decode_slice(bytes);
         if (!slice) return slice.error();
@@ -46,17 +46,20 @@ Result<> write_stored_queue(const storage::Store& store, const metadata::Catalog
         return written;
       });
   if (!written) return written;
+  if (read) read = closed.check_writes(queue);
   if (!read)
     writer.mark_incomplete(*number, read.error().text);
-  else if (writer.summary().queues[*number].messages == 0 && lacks_copy(store, catalogue, queue))
+  else if (writer.summary().queues[*number].messages == 0 &&
+           lacks_copy(store, closed.catalogue(), queue))
     writer.mark_incomplete(*number, "this node has no copy of it");
   return {};
 }
 
 }  // namespace
 
-Result<> write_store_backup(const storage::Store& store, const metadata::Catalogue& catalogue,
-                            const backup::Selection& selection, backup::ByteSink sink) {
+Result<> write_store_backup(const ClosedStore& closed, const backup::Selection& selection,
+                            backup::ByteSink sink) {
+  const metadata::Catalogue& catalogue = closed.catalogue();
   boost::json::value definitions = backup::parse_object(broker::export_definitions(catalogue, {}));
   if (definitions.is_null()) return make_error(Errc::internal, "the definitions are not JSON");
   selection.narrow(definitions);
@@ -83,8 +86,7 @@ Result<> write_store_backup(const storage::Store& store, const metadata::Catalog
                                                    : catalogue.find_queue(name.vhost, name.name);
     if (queue == nullptr || !queue->durable || !selection.takes(name)) continue;
     const char* type = name.delayed ? "delayed" : metadata::queue_type_name(queue->type);
-    if (auto written =
-            write_stored_queue(store, catalogue, *queue, {name, type, *definition}, writer);
+    if (auto written = write_stored_queue(closed, *queue, {name, type, *definition}, writer);
         !written)
       return written;
   }

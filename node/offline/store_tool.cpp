@@ -13,10 +13,10 @@
 #include "node/backup/files.h"
 #include "node/control/lost_queues.h"
 #include "node/control/message_row.h"
+#include "node/offline/closed_store.h"
 #include "node/offline/store_backup.h"
 #include "node/offline/stored_data.h"
 #include "node/runtime/data_owner.h"
-#include "storage/disc/disc_store.h"
 
 namespace warren::server {
 
@@ -34,20 +34,21 @@ void print_json_line(const boost::json::object& row) {
   std::fwrite(line.data(), 1, line.size(), stdout);
 }
 
-int print_stored_messages(const storage::Store& store, const metadata::Catalogue& catalogue,
-                          const std::vector<std::string>& only) {
-  int code = 0;
+int print_stored_messages(const ClosedStore& closed, const std::vector<std::string>& only) {
+  const storage::Store& store = closed.store();
+  int code = closed.warnings().empty() ? 0 : kStoreUnreadable;
   bool found = only.empty();
-  for (const auto& [name, vhost] : catalogue.vhosts())
+  for (const auto& [name, vhost] : closed.catalogue().vhosts())
     vhost.each_queue([&](const metadata::QueueDef& queue) {
       if (!only.empty() && (queue.vhost != only[0] || queue.name != only[1])) return;
       found = true;
-      const auto read = each_stored_message(store, queue, [&](const broker::MessageView& message) {
+      auto read = each_stored_message(store, queue, [&](const broker::MessageView& message) {
         boost::json::object row = queue_name_row(queue);
         for (auto& field : message_row(message, {0, message.body_size()}))
           row[field.key()] = std::move(field.value());
         print_json_line(row);
       });
+      if (read) read = closed.check_writes(queue);
       if (!read)
         code = store_failure(fmt::format("queue '{}' in vhost '{}' was exported only in part: {}",
                                          queue.name, queue.vhost, read.error().text));
@@ -56,8 +57,7 @@ int print_stored_messages(const storage::Store& store, const metadata::Catalogue
   return store_failure(fmt::format("the store has no queue '{}' in vhost '{}'", only[1], only[0]));
 }
 
-int print_store_backup(const storage::Store& store, const metadata::Catalogue& catalogue,
-                       const std::vector<std::string>& words) {
+int print_store_backup(const ClosedStore& closed, const std::vector<std::string>& words) {
   std::optional<std::string> vhost, pattern;
   for (const std::string& word : words) {
     if (!word.starts_with("vhost=") && !word.starts_with("queue="))
@@ -68,9 +68,8 @@ int print_store_backup(const storage::Store& store, const metadata::Catalogue& c
   if (!selection) return store_failure(selection.error().text);
   const auto out = backup::OutputFile::open("-");
   if (!out) return store_failure(out.error().text);
-  const auto written =
-      write_store_backup(store, catalogue, *selection,
-                         [&out](std::string_view bytes) { return (*out)->write(bytes); });
+  const auto written = write_store_backup(
+      closed, *selection, [&out](std::string_view bytes) { return (*out)->write(bytes); });
   return written ? 0 : store_failure(written.error().text);
 }
 
@@ -83,32 +82,29 @@ int store_tool_main(const std::vector<std::string>& args) {
     std::fputs("usage: warren store messages DIR [VHOST QUEUE]\n", stderr);
     return kStoreUsage;
   }
-  storage::DiscOptions options;
-  options.path = args[1];
-  if (std::error_code failed; !std::filesystem::exists(options.path + "/CURRENT", failed))
-    return store_failure(options.path + (failed ? ": " + failed.message() : " is not a store"));
+  const std::string& path = args[1];
+  if (std::error_code failed; !std::filesystem::exists(path + "/CURRENT", failed) &&
+                              !std::filesystem::exists(path + "/WARREN_STORE", failed))
+    return store_failure(path + (failed ? ": " + failed.message() : " is not a store"));
   // Opening a store writes files into it, and its node must be able to read them.
-  if (auto as_owner = act_as_owner_of(options.path); !as_owner)
-    return store_failure(as_owner.error().text);
+  if (auto as_owner = act_as_owner_of(path); !as_owner) return store_failure(as_owner.error().text);
   make_files_private();
-  NullLogger log;
-  const auto store = storage::open_disc_store(std::move(options), log);
-  if (!store) return store_failure(store.error().text);
-  const auto stored = read_stored_metadata(**store);
+  const auto opened = ClosedStore::open(path, messages || saves);
+  if (!opened) return store_failure(opened.error().text);
+  const ClosedStore& closed = **opened;
+  for (const std::string& warning : closed.warnings())
+    std::fprintf(stderr, "Warning: %s\n", warning.c_str());
   const std::vector<std::string> rest(args.begin() + 2, args.end());
   int code = 0;
-  if (!stored) {
-    code = store_failure(stored.error().text);
-  } else if (messages) {
-    code = print_stored_messages(**store, stored->catalogue, rest);
+  if (messages) {
+    code = print_stored_messages(closed, rest);
   } else if (saves) {
-    code = print_store_backup(**store, stored->catalogue, rest);
+    code = print_store_backup(closed, rest);
   } else {
-    print_json_line(membership::to_json(stored->copy));
-    for (const auto* queue : membership::queues_lost(stored->catalogue, member_numbers(rest)))
+    print_json_line(membership::to_json(closed.metadata_copy()));
+    for (const auto* queue : membership::queues_lost(closed.catalogue(), member_numbers(rest)))
       print_json_line(queue_name_row(*queue));
   }
-  (*store)->close();
   if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0)
     return store_failure("the output could not be written");
   return code;

@@ -2,12 +2,15 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "base/bytes.h"
+#include "cluster/metadata/batch.h"
 #include "cluster/metadata/machine.h"
 #include "cluster/replica/records.h"
 #include "node/app/metadata_group.h"
+#include "node/offline/log_replay.h"
 #include "node/queues/contents/copy_contents.h"
 #include "node/queues/contents/slice_loader.h"
 #include "node/queues/contents/slice_reader.h"
@@ -59,35 +62,47 @@ Result<StoredRecord> stored_journal(const storage::Store& store, storage::GroupU
   return StoredRecord(std::move(record));
 }
 
-/// Replays the whole log into the machine, and describes the log's end in `copy`.
-Result<void> replay_stored(const storage::Store& store, const replica::GroupRecord& record,
-                           replica::StateMachine& machine, const OfflineOwner& owner,
-                           membership::MetadataCopy& copy) {
-  copy.known = true;
-  copy.end = {record.base.term, record.base.index};
-  copy.config = record.base.config;
-  const replica::StoredRows rows(store, record.log_uid, record.bare_to);
-  if (auto restored = machine.restore(rows, record.base.index); !restored) return restored;
-  return replica::scan_log(store, record.log_uid, record.base.index, record.bare_to,
-                           [&](const raft::Entry& entry) -> Result<void> {
-                             if (entry.kind == raft::EntryKind::config) {
-                               auto config = raft::decode_config(entry.body.bytes);
-                               if (!config) return config.error();
-                               copy.config = std::move(*config);
-                             }
-                             if (entry.kind == raft::EntryKind::data) {
-                               do machine.apply({entry.index, entry.term, entry.body});
-                               while (machine.unfinished() && !owner.failure);
-                             }
-                             if (owner.failure) return *owner.failure;
-                             copy.end = {entry.term, entry.index};
-                             return {};
-                           });
+/// Returns false if the machine cannot read the entry.
+bool apply_stored(const raft::Entry& entry, replica::StateMachine& machine, OfflineOwner& owner) {
+  if (entry.kind != raft::EntryKind::data) return true;
+  do machine.apply({entry.index, entry.term, entry.body});
+  while (machine.unfinished() && !owner.failure);
+  return !std::exchange(owner.failure, std::nullopt);
 }
 
-/// Damage loses one entry, and `note` is told of it. The other messages are still valid.
+/// The machine ignores a node's batches after one that is missing. Empty batches fill the gap.
+void fill_missing_batches(const raft::Entry& entry, metadata::Machine& machine) {
+  const auto head = metadata::decode_head(entry.body.bytes);
+  if (entry.kind != raft::EntryKind::data || !head) return;
+  const auto applied = machine.applied_sequence(head->origin, head->incarnation);
+  if (!applied) return;
+  for (std::uint64_t sequence = *applied + 1; sequence < head->sequence; ++sequence) {
+    std::string empty = metadata::encode_head({head->origin, head->incarnation, sequence});
+    machine.apply({entry.index, entry.term, raft::Slice::of(std::move(empty))});
+  }
+}
+
+/// The copy of one queue, replayed from the store.
+struct StoredCopy {
+  explicit StoredCopy(metadata::QueueUid uid) : machine(uid, options, budget, owner) {}
+
+  Result<void> replay(const storage::Store& store, const replica::GroupRecord& record) {
+    const auto apply = [this](const raft::Entry& entry) {
+      return apply_stored(entry, machine, owner);
+    };
+    return replay_readable(store, record, machine, apply, gaps);
+  }
+
+  OfflineOwner owner;
+  const broker::QueueOptions options{};
+  broker::MemoryBudget budget;
+  queue_logs::CopyMachine machine;
+  ReplayGaps gaps;
+};
+
+/// Damage loses the messages of one entry, which `gaps` counts. The other messages are still valid.
 Result<void> visit_slices(broker::ContentsSource& source, std::size_t max_bytes,
-                          const StoredSlice& visit, const std::function<void(const Error&)>& note) {
+                          const StoredSlice& visit, ReplayGaps& gaps) {
   broker::ReadRequest request;
   request.max_bytes = std::max<std::size_t>(1, max_bytes);
   for (bool more = true; more;) {
@@ -95,7 +110,7 @@ Result<void> visit_slices(broker::ContentsSource& source, std::size_t max_bytes,
     for (auto step = reader.step(source); !step || *step != broker::ContentsStep::done;
          step = reader.step(source)) {
       if (step && *step == broker::ContentsStep::more) continue;
-      note(step ? make_error(Errc::io, "a log entry cannot be read") : step.error());
+      ++gaps.messages;
       reader.skip_unreadable();
     }
     broker::ReadOutcome read = reader.finish();
@@ -109,7 +124,7 @@ Result<void> visit_slices(broker::ContentsSource& source, std::size_t max_bytes,
 
 }  // namespace
 
-Result<StoredMetadata> read_stored_metadata(const storage::Store& store) {
+Result<StoredMetadata> read_stored_metadata(const storage::Store& store, bool lacks_rows) {
   const auto record = stored_group(store, kMetadataGroup);
   if (!record) return record.error();
   if (!*record) return make_error(Errc::not_found, "the store has no metadata");
@@ -120,8 +135,39 @@ Result<StoredMetadata> read_stored_metadata(const storage::Store& store) {
   hooks.unreadable = [&owner](const Error& error) { owner.failure = error; };
   metadata::Machine machine(owner, raft::kNoNode, 0, std::move(hooks));
   membership::MetadataCopy copy;
-  if (auto read = replay_stored(store, **record, machine, owner, copy); !read) return read.error();
-  return StoredMetadata{std::move(owner.held), std::move(copy)};
+  copy.known = true;
+  copy.end = {(*record)->base.term, (*record)->base.index};
+  copy.config = (*record)->base.config;
+  ReplayGaps gaps;
+  const auto apply = [&](const raft::Entry& entry) {
+    copy.end = {entry.term, entry.index};
+    if (entry.kind == raft::EntryKind::config) {
+      auto config = raft::decode_config(entry.body.bytes);
+      if (config) copy.config = std::move(*config);
+      return config.has_value();
+    }
+    if (lacks_rows || gaps.checkpoint || gaps.entries != 0) fill_missing_batches(entry, machine);
+    return apply_stored(entry, machine, owner);
+  };
+  if (auto read = replay_readable(store, **record, machine, apply, gaps); !read)
+    return read.error();
+  return StoredMetadata{std::move(owner.held), std::move(copy), gaps.outcome()};
+}
+
+std::vector<UndeclaredCopy> undeclared_copies(const storage::Store& store,
+                                              const metadata::Catalogue& catalogue) {
+  std::vector<UndeclaredCopy> found;
+  const auto [from, to] = replica::group_key_range();
+  const auto rows = store.scan(storage::Keyspace::hard_state, from, to);
+  for (; rows && (*rows)->valid(); (*rows)->next()) {
+    const storage::GroupUid uid = replica::group_of_key((*rows)->key()).value_or(0);
+    if (uid == 0 || uid == kMetadataGroup || catalogue.find_queue(uid) != nullptr) continue;
+    const auto record = replica::decode_record((*rows)->value());
+    StoredCopy copy(uid);
+    if (record && copy.replay(store, *record) && copy.machine.messages() != 0)
+      found.push_back({uid, copy.machine.is_stream()});
+  }
+  return found;
 }
 
 Result<void> each_stored_slice(const storage::Store& store, const metadata::QueueDef& queue,
@@ -130,27 +176,21 @@ Result<void> each_stored_slice(const storage::Store& store, const metadata::Queu
   if (record && !*record && !queue.moves()) record = stored_journal(store, queue.uid);
   if (!record) return record.error();
   if (!*record) return {};
-  OfflineOwner owner;
-  const broker::QueueOptions options;
-  broker::MemoryBudget budget;
-  queue_logs::CopyMachine machine(queue.uid, options, budget, owner);
+  StoredCopy copy(queue.uid);
   const bool stream = queue.type == metadata::QueueType::stream && queue.moves();
-  if (stream) machine.declare(queue.type);
-  membership::MetadataCopy log;
-  // Damage ends the replay. The messages before it are still valid.
-  Result<void> outcome = replay_stored(store, **record, machine, owner, log);
-  const auto note = [&outcome](const Error& error) {
-    if (outcome) outcome = error;
-  };
+  if (stream) copy.machine.declare(queue.type);
+  // The messages that were replayed before a failure are still valid.
+  const Result<void> replayed = copy.replay(store, **record);
+  std::set<raft::Index> unreadable;  // a stream's entry may be fetched several times
   const replica::StoredRows rows(store, (*record)->log_uid, (*record)->bare_to);
-  const auto source = broker::copy_contents(machine, stream, [&](raft::Index index) {
+  const auto source = broker::copy_contents(copy.machine, stream, [&](raft::Index index) {
     auto entry = rows.entry(index);
     if (entry || !stream) return entry;
-    note(entry.error());
+    if (unreadable.insert(index).second) copy.gaps.add_entries(index, 1);
     return Result<raft::Slice>(raft::Slice::of(queue_logs::empty_record(true)));
   });
-  const auto visited = visit_slices(*source, max_bytes, visit, note);
-  return visited ? outcome : visited;
+  if (auto visited = visit_slices(*source, max_bytes, visit, copy.gaps); !visited) return visited;
+  return replayed ? copy.gaps.outcome() : replayed;
 }
 
 namespace {

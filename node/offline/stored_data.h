@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "base/result.h"
 #include "cluster/membership/rules.h"
@@ -17,9 +18,19 @@ namespace warren::server {
 struct StoredMetadata {
   metadata::Catalogue catalogue;
   membership::MetadataCopy copy;
+  Result<void> whole;  ///< the error names the parts that could not be read
 };
+/// `lacks_rows` says that the store is known to have lost writes.
 /// Errors: not_found (the store has no metadata), corruption, unsupported, io.
-Result<StoredMetadata> read_stored_metadata(const storage::Store& store);
+Result<StoredMetadata> read_stored_metadata(const storage::Store& store, bool lacks_rows);
+
+struct UndeclaredCopy {
+  metadata::QueueUid uid{0};
+  bool stream{false};
+};
+/// The copies in the store that hold messages, although the catalogue has no such queue.
+std::vector<UndeclaredCopy> undeclared_copies(const storage::Store& store,
+                                              const metadata::Catalogue& catalogue);
 
 using StoredMessage = std::function<void(const broker::MessageView&)>;
 /// Visits the messages of the store's copy of a queue in their order; none when it has no copy.
