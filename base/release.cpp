@@ -21,6 +21,7 @@ constexpr FeatureFlag kFlags[] = {
     {"empty_basic_get_metric", required, "counts basic.get calls on empty queues"},
     {"extended_arguments", stable, "policies have the keys of RabbitMQ 4, and exchanges the arguments of LavinMQ"},
     {"implicit_default_bindings", required, "bindings to the default exchange are not stored"},
+    {"inert_queues", stable, "a restored copy of a queue keeps its messages until it is activated"},
     {"maintenance_mode_status", required, "nodes know which nodes are in maintenance mode"},
     {"message_deduplication", stable, "exchanges and queues leave out messages that came before"},
     {"message_restore", stable, "messages may be loaded from a backup or from a primary cluster"},

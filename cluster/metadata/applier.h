@@ -23,6 +23,7 @@ class Applier {
   Result<void> operator()(const DeletePolicy& command);
   Result<void> operator()(const PutParameter& command);
   Result<void> operator()(const DeleteParameter& command);
+  Result<void> operator()(const Activate& command);
   // apply_users.cpp
   Result<void> operator()(const PutUser& command);
   Result<void> operator()(const DeleteUser& command);

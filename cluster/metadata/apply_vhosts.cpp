@@ -1,6 +1,7 @@
 // Virtual hosts, policies and parameters.
 
 #include "cluster/metadata/applier.h"
+#include "cluster/metadata/inert.h"
 
 #include <fmt/format.h>
 
@@ -142,22 +143,42 @@ Result<void> Applier::operator()(const PutParameter& command) {
   return {};
 }
 
+namespace {
+
+Error missing_parameter(const DeleteParameter& command) {
+  return make_error(Errc::not_found,
+                    command.vhost.empty()
+                        ? fmt::format("no global parameter '{}'", command.name)
+                        : fmt::format("no parameter '{}' of component '{}' in vhost '{}'",
+                                      command.name, command.component, command.vhost));
+}
+
+/// Returns the exchange if the command has removed its mark.
+const ExchangeDef* activate_exchange(Vhost* vhost, const Activate& command) {
+  if (!command.exchange || vhost == nullptr) return nullptr;
+  const auto at = vhost->exchanges.find(command.name);
+  return at != vhost->exchanges.end() && at->second.arguments.erase(kInertArgument) ? &at->second : nullptr;
+}
+
+}  // namespace
+
+Result<void> Applier::operator()(const Activate& command) {
+  const QueueDef* queue = command.exchange ? nullptr : c_.find_queue(command.vhost, command.name);
+  if (queue != nullptr && is_inert(queue->arguments))
+    return change_queue(queue->uid, [](QueueDef& def) { def.arguments.erase(kInertArgument); });
+  const ExchangeDef* exchange = activate_exchange(find_vhost(command.vhost), command);
+  if (exchange == nullptr) return make_error(Errc::not_found, fmt::format("'{}' is not inert", command.name));
+  put_row(*exchange);
+  effect(ExchangePut{*exchange});
+  return {};
+}
+
 Result<void> Applier::operator()(const DeleteParameter& command) {
   if (!command.vhost.empty())
     if (auto vhost = require_vhost(command.vhost); !vhost) return vhost.error();
   const auto group = c_.parameters_.find({command.vhost, command.component});
-  const auto missing = [&] {
-    return make_error(Errc::not_found,
-                      command.vhost.empty()
-                          ? fmt::format("no global parameter '{}'", command.name)
-                          : fmt::format("no parameter '{}' of component '{}' in vhost '{}'",
-                                        command.name, command.component, command.vhost));
-  };
-  if (group == c_.parameters_.end()) return missing();
-  const auto at = group->second.find(command.name);
-  if (at == group->second.end()) return missing();
-  erase_row(at->second);
-  group->second.erase(at);
+  if (group == c_.parameters_.end() || !group->second.contains(command.name)) return missing_parameter(command);
+  erase_row(group->second.extract(command.name).mapped());
   if (group->second.empty()) c_.parameters_.erase(group);
   effect(ParametersChanged{command.vhost, command.component, command.name});
   return {};

@@ -87,12 +87,20 @@ struct PauseQueue {
   bool paused{true};
 };
 
+/// Removes the mark of an inert queue or delayed exchange (inert.h). Fails with not_found if it has none.
+/// Requires: the feature flag `inert_queues`.
+struct Activate {
+  std::string vhost, name;
+  bool exchange{false};
+};
+
 using Command =
     std::variant<PutVhost, DeleteVhost, PutUser, DeleteUser, PutPermission, DeletePermission,
                  PutTopicPermission, DeleteTopicPermission, DeclareExchange, DeleteExchange,
                  DeclareQueue, DeleteQueue, DeleteQueues, Bind, Unbind, PutPolicy, DeletePolicy,
                  PutParameter, DeleteParameter, PutCluster, PutMember, RemoveMember,
-                 DropTransient, ChangeReplica, KeepStream, PauseQueue, MarkMember, ChangeClientState>;
+                 DropTransient, ChangeReplica, KeepStream, PauseQueue, MarkMember, ChangeClientState,
+                 Activate>;
 
 // ---- effects: what the node must do after an apply, in order; idempotent ----------------------
 

@@ -91,6 +91,12 @@ struct FillCommand {
     out.set_out(c.out);
   }
   void operator()(const ChangeClientState& c) { write(c, *to.mutable_change_client_state()); }
+  void operator()(const Activate& c) {
+    auto& out = *to.mutable_activate();
+    out.set_vhost(c.vhost);
+    out.set_name(c.name);
+    out.set_exchange(c.exchange);
+  }
   void operator()(const PauseQueue& c) {
     to.mutable_pause_queue()->set_uid(c.uid);
     to.mutable_pause_queue()->set_paused(c.paused);
@@ -192,6 +198,8 @@ Result<Command> decode_command(std::string_view bytes) {
     }
     case pb::Command::kKeepStream: return Command(KeepStream{in.keep_stream().uid(), in.keep_stream().ms()});
     case pb::Command::kPauseQueue: return Command(PauseQueue{in.pause_queue().uid(), in.pause_queue().paused()});
+    case pb::Command::kActivate:
+      return Command(Activate{in.activate().vhost(), in.activate().name(), in.activate().exchange()});
     case pb::Command::kMarkMember: {
       const auto& c = in.mark_member();
       return Command(MarkMember{c.member(), c.by(), c.token(), c.out()});

@@ -4,6 +4,7 @@
 #include <utility>
 #include <variant>
 
+#include "cluster/metadata/inert.h"
 #include "node/broker/broker.h"
 
 namespace warren::server {
@@ -107,7 +108,8 @@ bool FederationPlan::update(const FederatedName& name) {
 }
 
 /// As in RabbitMQ, the queues and exchanges that links declare upstream are not federated
-/// themselves, and neither are other internal exchanges, the default exchange and streams.
+/// themselves, and neither are other internal exchanges, the default exchange, streams and
+/// inert objects.
 FederatedObject FederationPlan::look_up(const FederatedName& name) {
   const metadata::Catalogue& catalogue = broker_.catalogue();
   const metadata::PolicyDef* policy = nullptr;
@@ -115,13 +117,16 @@ FederatedObject FederationPlan::look_up(const FederatedName& name) {
   if (name.is_queue) {
     const auto* queue = catalogue.find_queue(name.vhost, name.name);
     if (queue == nullptr || queue->type == metadata::QueueType::stream ||
-        queue->arguments.find("x-internal-purpose") != nullptr)
+        queue->arguments.find("x-internal-purpose") != nullptr ||
+        metadata::is_inert(queue->arguments))
       return object;
     object.uid = queue->uid;
     policy = broker_.policies_for(*queue).policy;
   } else {
     const auto* exchange = catalogue.find_exchange(name.vhost, name.name);
-    if (exchange == nullptr || exchange->internal || name.name.empty()) return object;
+    if (exchange == nullptr || exchange->internal || name.name.empty() ||
+        metadata::is_inert(exchange->arguments))
+      return object;
     policy = broker_.policies_for(*exchange).policy;
   }
   if (policy != nullptr) object.selection = upstreams_.select(*policy);

@@ -3,6 +3,7 @@
 #include "node/broker/broker.h"
 #include "node/broker/routing/mqtt_bindings.h"
 
+#include "cluster/metadata/inert.h"
 #include "cluster/metadata/own.h"
 #include "node/broker/policies/policy.h"
 #include "node/broker/routing/holding.h"
@@ -84,6 +85,9 @@ void Broker::on(const metadata::VhostDeleted& effect) {
 void Broker::on(const metadata::ExchangePut& effect) {
   if (VhostRuntime* vhost = this->vhost(effect.def.vhost))
     vhost->router.put_exchange(effect.def, alternate_for(effect.def));
+  // An inert exchange may have been activated.
+  if (const auto* delay = catalogue_.find_delay(effect.def.vhost, effect.def.name))
+    if (const auto queue = queues_.served(delay->uid)) queue->apply_settings(settings_for(*delay));
 }
 
 void Broker::on(const metadata::ExchangeDeleted& effect) {
@@ -95,6 +99,8 @@ void Broker::on(const metadata::ExchangeDeleted& effect) {
 
 void Broker::on(const metadata::QueuePut& effect) {
   if (!queues_.endpoint(effect.def->uid)) appear(effect.def);
+  if (const auto queue = queues_.queue(effect.def->uid); queue && queue->settings().inert)
+    queue->apply_settings(settings_for(effect.def));  // it may have been activated
   queues_.put(effect.def);
 }
 
@@ -227,6 +233,7 @@ QueueSettings Broker::settings_for(const metadata::QueueDef& kept) const {
   settings.deduplicates = settings.remembers != 0 || (settings.deduplicates && catalogue_.has_flag("message_deduplication"));
   if (!delays_messages()) settings.retry.reset();  // an older member could not read when a message may go again
   settings.marks_dead = settings.dead_letter_exchange && delays_messages();  // which stands in the same place
+  if (metadata::is_inert(def, catalogue_)) settings = inert_settings(std::move(settings));
   return catalogue_.cluster().site.passive() ? passive_settings(std::move(settings)) : settings;
 }
 

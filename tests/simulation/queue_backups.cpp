@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "cluster/metadata/inert.h"
 #include "node/queues/contents/contents_jobs.h"
 #include "tests/simulation/queues_machine.h"
 
@@ -66,6 +67,22 @@ std::optional<CopyState> state_of(queue_logs::CopyMachine& copy, bool stream) {
   for (const auto& [position, returns] : recorded.failures)
     if (returns.count != 0) state.failures.emplace_back(position, returns.count);
   return state;
+}
+
+/// Each of these arguments would remove restored messages if the queue were not inert.
+void make_inert(metadata::QueueDef& def) {
+  const FieldValue one(std::int64_t{1});
+  def.arguments.set(std::string(metadata::kInertArgument), FieldValue(true));
+  def.arguments.set("x-max-length-bytes", one);
+  if (def.type == metadata::QueueType::stream) {
+    def.arguments.set("x-max-age", FieldValue(std::string("1s")));
+    def.arguments.set("x-stream-max-segment-size-bytes", FieldValue(std::int64_t{500}));
+    return;
+  }
+  for (const char* name : {"x-message-ttl", "x-expires", "x-max-length"})
+    def.arguments.set(name, one);
+  def.arguments.set("x-dead-letter-exchange", FieldValue(std::string()));
+  def.arguments.set("x-dead-letter-routing-key", FieldValue(std::string("q9")));
 }
 
 }  // namespace
@@ -315,14 +332,15 @@ Queues::Backups::Backups(Queues& all, std::uint64_t seed, std::vector<metadata::
     if (const auto* declare = std::get_if<metadata::DeclareQueue>(&command))
       if (wanted.contains(declare->def.name)) sources.push_back(declare->def);
   Prng prng(mix(seed, 0xBAC2));
-  const auto target_for = [&](const metadata::QueueDef& source) {
+  const auto target_for = [&](const metadata::QueueDef& source, bool inert) {
     metadata::QueueDef def;
     def.uid = 40 + transfers_.size();
-    def.vhost = "/";
+    def.vhost = source.vhost;
     def.name = fmt::format("q{}", def.uid);
     def.type = source.type;
     if (const auto* levels = source.arguments.find("x-max-priority"))
       def.arguments.set("x-max-priority", *levels);
+    if (inert) make_inert(def);
     def.copies = prng.chance(1, 5) ? 1 : 3;
     const std::uint64_t first = prng.below(kHosts);
     for (std::uint64_t n = 0; n < def.copies; ++n) def.replicas.push_back(1 + (first + n) % kHosts);
@@ -331,12 +349,13 @@ Queues::Backups::Backups(Queues& all, std::uint64_t seed, std::vector<metadata::
     return def;
   };
   for (const metadata::QueueDef& source : sources) {
+    const bool inert = Prng(mix(seed, source.uid)).chance(1, 2);
     transfers_.push_back(
-        std::make_unique<Restore>(*this, source, target_for(source), Prng(prng.next())));
+        std::make_unique<Restore>(*this, source, target_for(source, inert), Prng(prng.next())));
     // After a crash, a journal has messages again whose removal a mirror has seen.
     if (source.moves())
       transfers_.push_back(
-          std::make_unique<Mirror>(*this, source, target_for(source), Prng(prng.next())));
+          std::make_unique<Mirror>(*this, source, target_for(source, false), Prng(prng.next())));
   }
 }
 

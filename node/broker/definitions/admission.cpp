@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "base/json_limits.h"
+#include "cluster/metadata/inert.h"
 #include "node/broker/definitions/json_values.h"
 #include "node/broker/definitions/last_backup.h"
 #include "node/broker/policies/policy_definition.h"
@@ -64,10 +65,12 @@ class Admission {
     if ((holding.by_argument || own_header) && !catalogue_.has_flag(kExtendedArgumentsFlag))
       return needs_flag(
           fmt::format("delay or deduplication by the arguments of exchange '{}'", def.name));
+    if (auto known = check_inert(def.name, def.arguments); !known) return known;
     return check_size("arguments of exchange", def.name, def.arguments);
   }
 
   Result<void> operator()(const metadata::DeclareQueue& declare) const {
+    if (auto known = check_inert(declare.def.name, declare.def.arguments); !known) return known;
     return check_size("arguments of queue", declare.def.name, declare.def.arguments);
   }
 
@@ -76,6 +79,13 @@ class Admission {
   }
 
  private:
+  /// A member of an earlier release would ignore the mark.
+  Result<void> check_inert(std::string_view name, const FieldTable& arguments) const {
+    if (!metadata::is_inert(arguments) || catalogue_.has_flag(metadata::kInertFlag)) return {};
+    return make_error(
+        Errc::invalid_argument,
+        fmt::format("'{}' is inert, which needs the feature flag {}", name, metadata::kInertFlag));
+  }
   static Error needs_flag(const std::string& what) {
     return make_error(Errc::invalid_argument,
                       fmt::format("{} needs the feature flag {}, which is not enabled", what,

@@ -5,6 +5,7 @@
 #include "node/broker/definitions/admission.h"
 #include "node/broker/definitions/definitions.h"
 #include "node/broker/definitions/json_values.h"
+#include "cluster/metadata/inert.h"
 #include "node/broker/definitions/last_backup.h"
 #include "node/broker/definitions/parameters.h"
 #include "node/broker/policies/policy_definition.h"
@@ -37,6 +38,13 @@ std::string plain_queue_type(std::string word) {
   for (const char* type : {"classic", "quorum", "stream"})
     if (word == fmt::format("rabbit_{}_queue", type)) return type;
   return word == "undefined" ? "" : word;
+}
+
+/// An import may declare an inert object, which a client may not.
+template <class Def>
+Def without_inert_mark(Def def) {
+  def.arguments.erase(metadata::kInertArgument);
+  return def;
 }
 
 class Importer {
@@ -286,7 +294,7 @@ class Importer {
     if (auto ok = routing::check_exchange_type(def.type, work_.cluster().flags); !ok)
       return fields.wrong(ok.error().text);
     if (auto ok = routing::validate_exchange(def); !ok) return named(fields, ok.error());
-    if (auto ok = validate_exchange_arguments(def); !ok) return named(fields, ok.error());
+    if (auto ok = validate_exchange_arguments(without_inert_mark(def)); !ok) return named(fields, ok.error());
     return emit(fields, metadata::DeclareExchange{std::move(def)});
   }
 
@@ -319,7 +327,7 @@ class Importer {
     const auto* vhost = work_.find_vhost(def.vhost);
     WARREN_TAKE(def.type, queue_type_of(def, vhost ? vhost->def.default_queue_type : "",
                                         options_.default_queue_type));
-    if (auto ok = validate_queue_arguments(def); !ok) return named(fields, ok.error());
+    if (auto ok = validate_queue_arguments(without_inert_mark(def)); !ok) return named(fields, ok.error());
     if (auto ok = check_type_available(def, work_.cluster()); !ok) return named(fields, ok.error());
     return emit(fields, metadata::DeclareQueue{std::move(def)});
   }

@@ -3,6 +3,7 @@
 #include "base/lenient_values.h"
 #include "cluster/metadata/argument_table.h"
 #include "cluster/metadata/equivalence.h"
+#include "cluster/metadata/inert.h"
 #include "node/queues/stream/stream_start.h"
 
 #include <fmt/format.h>
@@ -121,6 +122,9 @@ Result<QueueType> queue_type_of(const QueueDef& def, std::string_view vhost_defa
 }
 
 Result<void> validate_queue_arguments(const QueueDef& def) {
+  // A client could escape the limits of an operator policy with it.
+  if (metadata::is_inert(def.arguments))
+    return refused(metadata::kInertArgument, def, "only a restore or an import of definitions may set it");
   if (const FieldValue* dlx = def.arguments.find("x-dead-letter-exchange");
       dlx != nullptr && !std::holds_alternative<std::string>(dlx->v))
     return make_error(
@@ -159,6 +163,10 @@ Result<void> check_type_available(const QueueDef& def, const metadata::ClusterDe
 }
 
 Result<void> validate_exchange_arguments(const metadata::ExchangeDef& def) {
+  if (metadata::is_inert(def.arguments))
+    return make_error(Errc::invalid_argument,
+                      fmt::format("invalid arg '{}' for exchange '{}' in vhost '{}': only a restore or an import of "
+                                  "definitions may set it", metadata::kInertArgument, def.name, def.vhost));
   const FieldValue* alternate = def.arguments.find("alternate-exchange");
   if (alternate == nullptr || std::holds_alternative<std::string>(alternate->v)) return {};
   return make_error(

@@ -23,7 +23,7 @@ class Departures {
   // ---- time to live
   bool ttl_active() const {
     return state_.settings->message_ttl_ms.has_value() ||
-           (state_.ledger.any_expiration() && !state_.settings->passive);
+           (state_.ledger.any_expiration() && !state_.settings->passive && !state_.settings->inert);
   }
   bool expired(const MessageView& m, Position p) const;
   Step expire_heads();

@@ -69,13 +69,13 @@ bool Dispatcher::shuts_out(const ConsumerSpec& spec) const {
 
 void Dispatcher::end_if_unused() {
   if (state_.auto_delete && state_.had_consumer && consumer_count() == 0 &&
-      !state_.settings->passive)
+      !state_.settings->passive && !state_.settings->inert)
     state_.host.want_delete(state_.queue, "last consumer of an auto-delete queue gone");
 }
 
 bool Dispatcher::life_is_over() const {
   if (!consumers_.empty() || expects_consumers() || state_.settings->passive) return false;
-  if (state_.auto_delete && state_.had_consumer) return true;
+  if (state_.auto_delete && state_.had_consumer) return !state_.settings->inert;
   return state_.settings->expires_ms &&
          state_.host.steady_ms() >= last_used_ + *state_.settings->expires_ms;
 }

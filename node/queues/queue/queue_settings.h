@@ -65,6 +65,7 @@ struct QueueSettings {
   bool delays{false};  ///< holds messages back for a delayed exchange: QueueHost says until when
   bool paused{false};  ///< when it is made; ServedQueue::set_paused says it from then on
   bool passive{false};  ///< no message leaves, except by a mirror's load (node/queues/contents)
+  bool inert{false};  ///< a restored copy: no message expires, and the queue is not deleted when unused
 
   bool operator==(const QueueSettings&) const = default;
 };
@@ -75,6 +76,19 @@ inline QueueSettings passive_settings(QueueSettings settings) {
   settings.message_ttl_ms = settings.expires_ms = std::nullopt;
   settings.max_length = settings.max_length_bytes = std::nullopt;
   settings.retention.max_age_ms = settings.retention.max_length_bytes = -1;
+  return settings;
+}
+
+/// The settings of an inert queue, from which only a client removes messages. The queue of a delayed exchange has no
+/// clients, so it is passive.
+inline QueueSettings inert_settings(QueueSettings settings) {
+  settings = passive_settings(std::move(settings));
+  settings.passive = settings.delays;
+  settings.inert = true;
+  settings.delivery_limit = std::nullopt;
+  settings.retry = std::nullopt;
+  settings.dead_letter_exchange = settings.dead_letter_routing_key = std::nullopt;
+  settings.dead_letter_at_least_once = settings.marks_dead = false;
   return settings;
 }
 

@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "base/bytes.h"
+#include "cluster/metadata/inert.h"
 #include "node/standby/link/definition_feed.h"
 #include "node/standby/link/roles.h"
 
@@ -152,6 +153,8 @@ bool DefinitionMirror::compare_queue(const metadata::QueueDef& local, const Want
   const metadata::QueueDef& original = std::get<metadata::DeclareQueue>(*command).def;
   if (copy.paused != original.paused)
     plan_.emplace_back(metadata::PauseQueue{copy.uid, original.paused});
+  if (metadata::is_inert(copy.arguments) && !metadata::is_inert(original.arguments))
+    plan_.emplace_back(metadata::Activate{copy.vhost, copy.name, false});
   if (copy.kept_ms != original.kept_ms)
     plan_.emplace_back(metadata::KeepStream{copy.uid, original.kept_ms});
   hooks_.queue_found(wanted.queue, copy);

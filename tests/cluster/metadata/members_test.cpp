@@ -189,7 +189,7 @@ TEST(MembersTest, RowsAndCommandsSurviveTheDisc) {
        {Command(PutMember{member(2, "rabbit@n2", true), 5}), Command(RemoveMember{~0ULL}),
         Command(DropTransient{3}), Command(PutCluster{{"", "east"}}),
         Command(ChangeReplica{7, ~0ULL, ChangeReplica::What::gone}), Command(PauseQueue{7, true}),
-        Command(MarkMember{2, 1, ~0ULL, true})}) {
+        Command(Activate{"/", "copy", true}), Command(MarkMember{2, 1, ~0ULL, true})}) {
     const std::string bytes = encode_command(command);
     auto back = decode_command(bytes);
     ASSERT_TRUE(back);

@@ -27,6 +27,7 @@ constexpr FeatureFlag kFlags[] = {
     {"implicit_default_bindings", required, ""},
     {"maintenance_mode_status", required, ""},
 #if !WARREN_TEST_EARLIER
+    {"inert_queues", stable, ""},
     {"message_deduplication", stable, ""},
     {"message_restore", stable, ""},
     {"min_confirm_discs", stable, ""},
