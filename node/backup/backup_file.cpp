@@ -97,7 +97,12 @@ class SummaryBuilder {
     const broker::ContentsSlice& slice = decoded->slice;
     if (slice.from != queue.next() || slice.stream != (queue.queue.type == "stream"))
       return damaged_at(offset, "the messages do not continue " + describe(queue.queue.id));
-    count_part(summary, queue, {section.place, slice.next, slice.messages()}, decoded->body_bytes);
+    QueuePart part{section.place, slice.next, slice.messages(),
+                   slice.stream ? 0 : decoded->body_bytes, decoded->expires};
+    for (const auto& run : slice.stretches) part.bytes += slice.stream ? run.bytes : 0;
+    for (const auto& returned : slice.returned)
+      part.may_leave |= returned.state != broker::ContentsSlice::Returned::State::ready;
+    count_part(summary, queue, part, decoded->body_bytes);
     return {};
   }
 

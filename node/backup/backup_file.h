@@ -33,6 +33,8 @@ struct QueuePart {
   SectionPlace place;
   std::uint64_t next{0};  ///< the position after its last message
   std::uint64_t messages{0};
+  std::uint64_t bytes{0};  ///< as a length limit counts them: bodies, or the records of a stream
+  bool may_leave{false};   ///< a message has a TTL of its own, or is a dead letter
 };
 
 struct QueueSummary {
@@ -69,7 +71,7 @@ class BackupWriter {
   void mark_incomplete(std::uint32_t queue, std::string why);
   Result<> finish(std::uint64_t ended_ms);
 
-  /// Describes what has been written. It has no definitions, and its parts have no places.
+  /// Describes what has been written. It has no definitions, and its parts have only counts.
   const BackupSummary& summary() const { return summary_; }
 
  private:

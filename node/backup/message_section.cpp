@@ -122,6 +122,7 @@ void decode_saved_runs(ByteReader& in, MessageSection& section, std::string* rec
       if (positions == 0 || positions > run.count - i) in.fail();
       run.bytes += header.record_size;
       section.body_bytes += header.body_size;
+      section.expires |= header.expiration_ms != broker::kNoExpiration;
     }
     slice.stretches.push_back(run);
   }

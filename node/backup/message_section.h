@@ -15,6 +15,7 @@ struct MessageSection {
   std::uint32_t queue{0};  ///< its number in the backup
   broker::ContentsSlice slice;
   std::uint64_t body_bytes{0};
+  bool expires{false};  ///< a message has a TTL of its own
 };
 
 /// Replaces `out` with the section, and returns the sum of the bodies' sizes.

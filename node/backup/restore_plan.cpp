@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/metadata/inert.h"
 #include "node/backup/definition_lists.h"
 #include "node/backup/json_fields.h"
 #include "node/backup/selection.h"
@@ -124,6 +125,24 @@ void keep_what_targets_need(json::value& document, const RestorePlan& plan,
   });
 }
 
+/// An import leaves the objects that exist as they are, so a live queue never becomes inert.
+void mark_targets_inert(RestorePlan& plan) {
+  std::set<QueueName> targets;
+  for (const auto& [number, target] : plan.targets) targets.insert(target);
+  for (const std::string_view list : {"queues", "exchanges"}) {
+    json::value* items = plan.definitions.as_object().if_contains(list);
+    if (items == nullptr || !items->is_array()) continue;
+    for (json::value& item : items->get_array()) {
+      const QueueName name{text_field(item, "vhost"), text_field(item, "name"),
+                           list == "exchanges"};
+      if (!item.is_object() || !targets.contains(name)) continue;
+      json::value& arguments = item.get_object()["arguments"];
+      if (!arguments.is_object()) arguments.emplace_object();
+      arguments.get_object()[metadata::kInertArgument] = true;
+    }
+  }
+}
+
 /// Checks that the selection is not empty, and is narrow enough for the new names.
 Result<> check_selected(const RestorePlan& plan, const RestoreRequest& request) {
   const std::set<std::string> vhosts = vhost_names(plan.definitions);
@@ -150,6 +169,10 @@ Result<> check_selected(const RestorePlan& plan, const RestoreRequest& request) 
 }
 
 }  // namespace
+
+bool is_marked_inert(const json::value& definition) {
+  return !field(field(definition, "arguments"), metadata::kInertArgument).is_null();
+}
 
 Result<RestorePlan> plan_restore(const BackupSummary& backup, const RestoreRequest& request,
                                  const json::value& live) {
@@ -201,6 +224,7 @@ Result<RestorePlan> plan_restore(const BackupSummary& backup, const RestoreReque
     keep_in_list(document, "global_parameters", [](const json::value&) { return false; });
     drop_existing(document, live);
   }
+  if (request.inert) mark_targets_inert(plan);
   plan.shovels = take_shovels(document);
   return plan;
 }

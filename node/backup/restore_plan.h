@@ -19,6 +19,7 @@ struct RestoreRequest {
   std::optional<std::string> queue{};
   std::optional<std::string> new_name{};
   std::optional<std::string> new_vhost{};
+  bool inert{false};  ///< the targets that the restore declares are inert
 };
 
 struct RestorePlan {
@@ -31,6 +32,9 @@ struct RestorePlan {
   /// The MQTT sessions and retained messages. A restore of single queues has none.
   boost::json::array mqtt_state;
 };
+
+/// Whether the definition of a queue or of a delayed exchange has the mark of an inert one.
+bool is_marked_inert(const boost::json::value& definition);
 
 /// A complete restore imports all definitions of the backup. A narrowed one only adds objects that
 /// `live`, the definitions of the target cluster, does not have.

@@ -5,6 +5,7 @@
 #include "node/broker/attribution.h"
 #include "node/broker/definitions/definitions.h"
 #include "node/broker/definitions/federation_checks.h"
+#include "node/broker/definitions/queue_limits.h"
 #include "node/broker/policies/policy_definition.h"
 #include "node/broker/definitions/without_effect.h"
 #include "node/control/admin.h"
@@ -162,7 +163,7 @@ void import_packed(const AdminCall& asked, const std::shared_ptr<const json::str
   constexpr std::size_t kMost = 512 << 20;
   json::object options;
   for (const char* key : {"into_vhost", "as_user"}) options[key] = asked.text(key);
-  for (const char* key : {"dry_run", "skip_if_unchanged"}) options[key] = asked.flag(key);
+  for (const char* key : {"dry_run", "with_limits", "skip_if_unchanged"}) options[key] = asked.flag(key);
   const AdminCall call{asked.node, asked.app, std::move(options), asked.sink};
   asked.node.loop().background().run([call, packed] {
     auto text = std::make_shared<Result<std::string>>(transport::unpack_text(*packed, kMost));
@@ -200,10 +201,12 @@ Result<metadata::Catalogue> catalogue_of(const CopiedRows& pieces) {
 
 constexpr std::size_t kChangesShown = 1'000;
 
-json::object preview(const Result<std::vector<metadata::Command>>& commands, const Result<metadata::Catalogue>& catalogue) {
+json::object preview(const Result<std::vector<metadata::Command>>& commands, const Result<metadata::Catalogue>& catalogue,
+                     bool with_limits) {
   if (!commands) return {{"ok", false}, {"fault", commands.error().text}};
   json::object out = broker::preview_changes(*commands, *catalogue, kChangesShown);
   out["ok"] = true;
+  if (with_limits) out["limits"] = broker::preview_limits(*commands, *catalogue);
   return out;
 }
 
@@ -228,14 +231,17 @@ void import_definitions(const AdminCall& call, std::function<std::string()> text
     CopiedRows rows;
   };
   const AdminCall answer{call.node, call.app, {}, call.sink};
-  auto begin = [call = answer, options, dry_run = call.flag("dry_run"), text = std::move(text)](CopiedRows rows) {
-    call.node.loop().background().run([call, options, dry_run, text, rows = std::move(rows)] {
+  auto begin = [call = answer, options, dry_run = call.flag("dry_run"), with_limits = call.flag("with_limits"),
+                text = std::move(text)](CopiedRows rows) {
+    call.node.loop().background().run([call, options, dry_run, with_limits, text, rows = std::move(rows)] {
       using Commands = Result<std::vector<metadata::Command>>;
       const auto catalogue = catalogue_of(rows);
       const auto commands = std::make_shared<Commands>(
           catalogue ? broker::import_definitions(text(), *catalogue, options) : Commands(catalogue.error()));
       if (dry_run)
-        return std::function<void()>([call, answer = preview(*commands, catalogue)] { call.sink->done(answer); });
+        return std::function<void()>([call, answer = preview(*commands, catalogue, with_limits)] {
+          call.sink->done(answer);
+        });
       auto idle = *commands ? broker::without_effect(**commands) : std::vector<std::string>();
       idle.insert(idle.end(), options.left_out->begin(), options.left_out->end());
       return std::function<void()>([call, commands, idle = std::move(idle)] {

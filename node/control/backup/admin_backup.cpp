@@ -10,6 +10,7 @@
 #include "base/json_text.h"
 #include "base/release.h"
 #include "base/text.h"
+#include "cluster/metadata/inert.h"
 #include "cluster/metadata/walk.h"
 #include "node/broker/definitions/admission.h"
 #include "node/broker/definitions/last_backup.h"
@@ -44,6 +45,7 @@ json::object backup_facts(const AdminCall& call) {
                      {"product_version", release().version},
                      {"nodes", std::move(nodes)}};
   facts["mqtt_state"] = catalogue.has_flag(metadata::kClientStateFlag);
+  facts["inert_queues"] = catalogue.has_flag(metadata::kInertFlag);
   if (const auto restorable = check_restorable(catalogue); !restorable)
     facts["restore_refusal"] = restorable.error().text;
   if (const auto run = broker::unfinished_restore(catalogue, call.text("restore")))
@@ -133,6 +135,27 @@ void restore_finished(AdminCall& call) {
                           });
 }
 
+void activate_queue(AdminCall& call) {
+  const metadata::Catalogue& catalogue = call.broker().catalogue();
+  const std::string name = call.text("name");
+  const bool exchange = call.flag("exchange");
+  const std::string object =
+      fmt::format("{} '{}' in vhost '{}'", exchange ? "exchange" : "queue", name, call.vhost());
+  const metadata::QueueDef* queue = exchange ? catalogue.find_delay(call.vhost(), name)
+                                             : catalogue.find_queue(call.vhost(), name);
+  if (queue == nullptr)
+    return call.sink->fail(Errc::not_found, (exchange ? "no delayed " : "no ") + object);
+  const json::object not_inert{{"message", "The " + object + " is not inert"}};
+  if (!catalogue.has_flag(metadata::kInertFlag)) return call.sink->done(not_inert);
+  call.broker().apply_all({metadata::Activate{call.vhost(), name, exchange}},
+                          [sink = call.sink, not_inert](const Result<void>& result) {
+                            if (result) return sink->done(json::object{});
+                            if (result.error().code != Errc::not_found)
+                              return sink->fail(result.error().code, result.error().text);
+                            sink->done(not_inert);
+                          });
+}
+
 }  // namespace
 
 void add_backup_methods(AdminTable& table) {
@@ -140,6 +163,7 @@ void add_backup_methods(AdminTable& table) {
   table["backup_finished"] = {Needs::app, backup_finished};
   table["restore_started"] = {Needs::app, restore_started};
   table["restore_finished"] = {Needs::app, restore_finished};
+  table["activate_queue"] = {Needs::app_and_vhost, activate_queue};
   // These only leave their line in the audit log.
   for (const char* name : {"backup_started", "backup_failed", "restore_failed"})
     table[name] = {Needs::nothing, done};

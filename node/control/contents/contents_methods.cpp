@@ -116,6 +116,9 @@ class LoadContents final : public ContentsCall {
     broker::LoadRequest request{unsigned_arg(item.args, "source", 0),
                                 transport::flag_arg(item.args, "mirror"), std::nullopt};
     if (request.source == 0) return make_error(Errc::invalid_argument, "'source' is missing");
+    request.protects = !request.mirror && transport::flag_arg(item.args, "protects");
+    if (item.args.contains("unused_at"))
+      request.unused_at = unsigned_arg(item.args, "unused_at", 0);
     std::string_view bytes = item.input;
     if (item.args.contains("upload")) {
       auto whole =
@@ -154,11 +157,9 @@ class LoadContents final : public ContentsCall {
                         fmt::format("no messages are added while a node is {}", alarms.reason()));
     if (!stepped || *stepped != ContentsStep::done) return stepped;
     const broker::LoadOutcome& loaded = load.job->outcome();
-    item.result = json::object{{"next", loaded.next},
-                               {"added", loaded.added},
-                               {"removed", loaded.removed},
-                               {"messages", loaded.messages},
-                               {"gap", loaded.gap}};
+    item.result = json::object{{"next", loaded.next},           {"added", loaded.added},
+                               {"removed", loaded.removed},     {"messages", loaded.messages},
+                               {"published", loaded.published}, {"gap", loaded.gap}};
     return stepped;
   }
 

@@ -95,7 +95,7 @@ constexpr std::array<BackupAction, 4> kBackupActions{{
     {"create", " vhost queue pace skip-unavailable data-dir dry-run ", create_backup},
     {"verify", " dry-run ", verify_backup},
     {"list", " vhost queue dry-run ", list_backup},
-    {"restore", " vhost queue pace as to-vhost append start-over dry-run ", restore_backup},
+    {"restore", " vhost queue pace as to-vhost append inert start-over dry-run ", restore_backup},
 }};
 
 }  // namespace

@@ -16,7 +16,10 @@ static_assert(kLoadBatchBytes <= broker::kLoadCallBytes);
 constexpr Millis kLoadMs = 60'000;
 
 json::object load_item(const LoadTarget& target, std::size_t size) {
-  return {{"uid", target.uid}, {"source", target.source}, {"size", size}};
+  json::object item{
+      {"uid", target.uid}, {"source", target.source}, {"size", size}, {"protects", true}};
+  if (target.unused_at) item["unused_at"] = *target.unused_at;
+  return item;
 }
 
 }  // namespace
@@ -91,6 +94,7 @@ Result<> MessageLoader::send(const json::object& args, const std::vector<Item>& 
           target.name, make_error(Errc::unavailable, "it lacks messages that were loaded before"));
     target.next = backup::number_field(results[i], "next");
     target.held = backup::number_field(results[i], "messages");
+    target.published = backup::number_field(results[i], "published");
   }
   return {};
 }

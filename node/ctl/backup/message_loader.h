@@ -3,6 +3,7 @@
 // sync. A queue skips the messages that it already has, so every call may be repeated.
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -14,17 +15,20 @@ namespace warren::ctl {
 /// A queue of the cluster that is loaded from one queue of a backup.
 struct LoadTarget {
   backup::QueueName name;
-  std::uint64_t uid{0};     ///< 0 while the queue does not exist
-  std::uint64_t source{1};  ///< under which the queue remembers this load
-  std::uint64_t next{1};    ///< the backup's messages below this position are loaded
-  std::uint64_t held{0};    ///< the messages that the queue held when it was asked
+  std::uint64_t uid{0};        ///< 0 while the queue does not exist
+  std::uint64_t source{1};     ///< under which the queue remembers this load
+  std::uint64_t next{1};       ///< the backup's messages below this position are loaded
+  std::uint64_t held{0};       ///< the messages that the queue held when it was asked
+  std::uint64_t published{0};  ///< its count of publishes at that time
+  /// Set if the queue held no live messages. A limit may then drop restored ones.
+  std::optional<std::uint64_t> unused_at{};
 };
 
 class MessageLoader {
  public:
   explicit MessageLoader(ClusterLink& link) : link_(link) {}
 
-  /// Sets `next` and `held` of the targets that exist.
+  /// Sets `next`, `held` and `published` of the targets that exist.
   Result<> ask(const std::vector<LoadTarget*>& targets);
   /// Takes an encoded slice. It may be sent only by a later call. `target` must outlive flush().
   Result<> add(LoadTarget& target, const std::string& slice);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <map>
 #include <ostream>
 #include <utility>
 #include <vector>
@@ -15,6 +16,7 @@
 #include "node/ctl/backup/backup_command.h"
 #include "node/ctl/backup/message_loader.h"
 #include "node/ctl/backup/mqtt_state.h"
+#include "node/ctl/backup/restore_forecast.h"
 #include "node/ctl/backup/slice_prefetch.h"
 
 namespace warren::ctl {
@@ -22,6 +24,9 @@ namespace {
 
 constexpr Millis kDefinitionsMs = 600'000;
 constexpr std::size_t kMostRefusalsShown = 10;
+constexpr const char* kNeedsInertFlag =
+    "needs the feature flag inert_queues; when all nodes are upgraded, run 'rabbitmqctl "
+    "enable_feature_flag inert_queues'";
 /// After this time, the queues of an interrupted restore have probably been put to use.
 constexpr std::uint64_t kResumeWithinMs = std::uint64_t{24} * 3600 * 1000;
 
@@ -49,10 +54,11 @@ class Restore {
         progress_(progress),
         summary_(summary),
         link_(context, invocation, progress),
-        loader_(link_) {}
+        loader_(link_),
+        forecast_(link_, progress) {}
 
   /// Makes the plan, and compares it with the cluster. Nothing is changed.
-  Result<> prepare();
+  Result<> prepare(backup::InputFile& file, backup::FrameReader& frames);
   Result<> preview();
   Result<> carry_out(backup::InputFile& file, backup::FrameReader& frames);
 
@@ -65,13 +71,16 @@ class Restore {
     std::string refusal{};
   };
 
+  Result<> make_plan(const json::value& live);
   Result<> find_targets(const ClusterCatalogue& catalogue);
+  Result<> foresee(const json::value& live, backup::InputFile& file, backup::FrameReader& frames);
+  bool is_unused(const Queue& queue) const;
   void judge(Queue& queue, const ClusterCatalogue& catalogue) const;
   Result<> refusals() const;
   Result<json::value> import(const json::value& definitions, bool dry_run);
   Result<> restore_all(backup::InputFile& file, backup::FrameReader& frames);
   Result<> load_messages(backup::InputFile& file, backup::FrameReader& frames);
-  std::uint64_t missing_messages(const Queue& queue) const;
+  static backup::Volume missing_volume(const Queue& queue);
   void report();
 
   Context& context_;
@@ -80,24 +89,38 @@ class Restore {
   const backup::BackupSummary& summary_;
   ClusterLink link_;
   MessageLoader loader_;
+  RestoreForecast forecast_;
   backup::RestorePlan plan_;
-  std::vector<Queue> queues_;  ///< in the order of loading
-  std::string key_;            ///< names this file and these targets in the cluster
-  std::string run_;            ///< names this attempt and those that it continues
+  json::value changes_;                                  ///< the dry run of the import
+  std::map<backup::QueueName, std::string> endangered_;  ///< queues that would lose live messages
+  std::vector<Queue> queues_;                            ///< in the order of loading
+  std::string key_;  ///< names this file and these targets in the cluster
+  std::string run_;  ///< names this attempt and those that it continues
   bool resumed_{false};
+  bool continues_{false};    ///< it resumes so soon that the targets may hold messages
+  std::uint64_t now_ms_{0};  ///< the cluster's time
   std::uint64_t loaded_{0}, loaded_before_{0};
 };
 
-Result<> Restore::prepare() {
-  const auto live = link_.call("export_definitions", {}, {}, kDefinitionsMs);
-  if (!live) return live.error();
-  auto plan =
-      backup::plan_restore(summary_,
-                           {option_of(invocation_, "vhost"), option_of(invocation_, "queue"),
-                            option_of(invocation_, "as"), option_of(invocation_, "to_vhost")},
-                           *live);
+Result<> Restore::make_plan(const json::value& live) {
+  const auto catalogue = link_.catalogue();
+  if (!catalogue) return catalogue.error();
+  const bool has_flag = backup::flag_field(catalogue->facts, "inert_queues");
+  if (invocation_.flag("inert") && !has_flag)
+    return make_error(Errc::conflict, std::string("--inert ") + kNeedsInertFlag);
+  backup::RestoreRequest request{option_of(invocation_, "vhost"), option_of(invocation_, "queue"),
+                                 option_of(invocation_, "as"), option_of(invocation_, "to_vhost")};
+  request.inert = has_flag && (request.new_name || invocation_.flag("inert"));
+  auto plan = backup::plan_restore(summary_, request, live);
   if (!plan) return plan.error();
   plan_ = std::move(*plan);
+  return {};
+}
+
+Result<> Restore::prepare(backup::InputFile& file, backup::FrameReader& frames) {
+  const auto live = link_.call("export_definitions", {}, {}, kDefinitionsMs);
+  if (!live) return live.error();
+  if (auto planned = make_plan(*live); !planned) return planned;
   std::string identity = summary_.header.id;
   const auto declared = backup::declared_queues(*live);
   for (const auto& [number, name] : plan_.targets) {
@@ -117,10 +140,11 @@ Result<> Restore::prepare() {
     return make_error(Errc::unavailable, std::move(why));
   run_ = backup::text_field(catalogue->facts, "run");
   resumed_ = !run_.empty() && !invocation_.flag("start_over");
-  if (!resumed_)
-    run_ = fmt::format("{}-{}", backup::number_field(catalogue->facts, "now_ms"),
-                       backup::new_backup_id());
+  now_ms_ = backup::number_field(catalogue->facts, "now_ms");
+  continues_ = resumed_ && is_recent_run(run_, now_ms_);
+  if (!resumed_) run_ = fmt::format("{}-{}", now_ms_, backup::new_backup_id());
   if (auto found = find_targets(*catalogue); !found) return found;
+  if (auto foreseen = foresee(*live, file, frames); !foreseen) return foreseen;
   for (Queue& queue : queues_) judge(queue, *catalogue);
   return {};
 }
@@ -134,33 +158,84 @@ Result<> Restore::find_targets(const ClusterCatalogue& catalogue) {
     queue.target.source = restore_hash(fmt::format("{} {}", run_, queue.number)) >> 1 | 1;
     targets.push_back(&queue.target);
   }
-  return loader_.ask(targets);
+  if (auto asked = loader_.ask(targets); !asked) return asked;
+  for (Queue& queue : queues_)
+    queue.target.unused_at =
+        is_unused(queue) ? std::optional(queue.target.published) : std::nullopt;
+  return {};
+}
+
+/// Whether the target is known to hold only messages of this restore.
+bool Restore::is_unused(const Queue& queue) const {
+  if (queue.saved->messages == 0) return false;  // the target has not been asked
+  if (queue.target.held == 0) return true;
+  std::uint64_t loaded = 0, from = 1;  // a part that has been begun counts in full
+  for (const backup::QueuePart& part : queue.saved->parts)
+    if (std::exchange(from, part.next) < queue.target.next) loaded += part.messages;
+  return continues_ && !invocation_.flag("append") && queue.target.held <= loaded;
+}
+
+Result<> Restore::foresee(const json::value& live, backup::InputFile& file,
+                          backup::FrameReader& frames) {
+  auto changes = import(plan_.definitions, true);
+  if (!changes) return changes.error();
+  changes_ = std::move(*changes);
+  if (!backup::field(changes_, "limits").is_array()) {
+    const std::string why =
+        "node " + link_.answered_by() +
+        " runs a release that cannot tell which messages a restore would remove";
+    if (invocation_.flag("append") || option_of(invocation_, "as"))
+      return make_error(Errc::conflict, why + "; upgrade it, or choose another node with -n");
+    context_.world.err << "Warning: " << why << "\n";
+  }
+  forecast_.set_definitions(live, plan_.definitions, backup::list_field(changes_, "limits"));
+  std::vector<RestoreForecast::Load> loads;
+  loads.reserve(queues_.size());
+  for (const Queue& queue : queues_)
+    loads.push_back({queue.saved, queue.target.name, missing_volume(queue), is_unused(queue)});
+  if (auto counted = forecast_.count(loads, file, frames, now_ms_); !counted) return counted;
+  auto endangered = forecast_.endangered(loads);
+  if (!endangered) return endangered.error();
+  endangered_ = std::move(*endangered);
+  return {};
 }
 
 void Restore::judge(Queue& queue, const ClusterCatalogue& catalogue) const {
-  if (queue.saved->messages == 0 || !queue.exists) return;
+  if (queue.saved->messages == 0) return;
   const auto live = catalogue.queues.find(queue.target.name);
   const std::string& type = queue.saved->queue.type;
-  const bool continues =
-      resumed_ && is_recent_run(run_, backup::number_field(catalogue.facts, "now_ms"));
-  if (live == catalogue.queues.end())
+  const bool appends = invocation_.flag("append");
+  const RestoreForecast::Outcome& outcome = forecast_.outcome(queue.target.name);
+  const bool needs_inert = option_of(invocation_, "as") && !(appends && queue.exists);
+  if (queue.exists && live == catalogue.queues.end())
     queue.refusal = "is not durable";
-  else if ((live->second.type == "stream") != (type == "stream"))
+  else if (queue.exists && (live->second.type == "stream") != (type == "stream"))
     queue.refusal =
         fmt::format("has the type {}, and the type {} in the backup", live->second.type, type);
-  else if (queue.target.held > 0 && !continues && !invocation_.flag("append"))
+  else if (queue.target.held > 0 && !continues_ && !appends)
     queue.refusal = "holds " + count_text(queue.target.held, "message");
+  else if (needs_inert && outcome.may_lose)
+    queue.refusal = queue.exists ? "exists and is not inert, so restored messages could leave it"
+                                 : std::string("would have to be inert, which ") + kNeedsInertFlag;
 }
 
 Result<> Restore::refusals() const {
   std::string text;
   std::size_t count = 0;
+  const std::size_t most = invocation_.flag("dry_run") ? SIZE_MAX : kMostRefusalsShown;
+  std::map<backup::QueueName, std::string> refused = endangered_;
   for (const Queue& queue : queues_)
-    if (!queue.refusal.empty() && ++count <= kMostRefusalsShown)
-      text += fmt::format("{} {}\n", describe(queue.target.name), queue.refusal);
-  if (count == 0) return {};
-  if (count > kMostRefusalsShown)
-    text += fmt::format("and {} more; --dry-run shows all\n", count - kMostRefusalsShown);
+    if (!queue.refusal.empty()) refused[queue.target.name] = queue.refusal;
+  if (refused.empty()) return {};
+  for (const auto& [name, why] : refused)
+    if (++count <= most) text += fmt::format("{} {}\n", describe(name), why);
+  if (count > most) text += fmt::format("and {} more; --dry-run shows all\n", count - most);
+  if (std::ranges::all_of(queues_, [](const Queue& queue) { return queue.refusal.empty(); }))
+    return make_error(Errc::conflict,
+                      text +
+                          "Nothing was changed, because a restore never removes live messages. "
+                          "Consume them or raise the limit, or use --queue NAME --as NEW_NAME to "
+                          "restore an inert copy. A restore with --queue changes no policy.");
   if (resumed_)
     text +=
         "An interrupted restore of this backup has loaded some messages already, and --append "
@@ -172,7 +247,7 @@ Result<> Restore::refusals() const {
 }
 
 Result<json::value> Restore::import(const json::value& definitions, bool dry_run) {
-  json::object args{{"dry_run", dry_run}};
+  json::object args{{"dry_run", dry_run}, {"with_limits", dry_run}};
   const std::string text = json::serialize(definitions);
   args["packed_definitions"] = transport::pack_text(text);
   auto result = link_.call("import_definitions", args, {}, kDefinitionsMs);
@@ -186,37 +261,44 @@ Result<json::value> Restore::import(const json::value& definitions, bool dry_run
   return result;
 }
 
-std::uint64_t Restore::missing_messages(const Queue& queue) const {
-  std::uint64_t missing = 0;
+backup::Volume Restore::missing_volume(const Queue& queue) {
+  backup::Volume missing;
   for (const backup::QueuePart& part : queue.saved->parts)
-    if (part.next > queue.target.next) missing += part.messages;
+    if (part.next > queue.target.next) missing += {part.messages, part.bytes};
   return missing;
 }
 
 Result<> Restore::preview() {
-  const auto changes = import(plan_.definitions, true);
-  if (!changes) return changes.error();
   std::ranges::sort(queues_, {}, [](const Queue& queue) { return queue.target.name; });
   std::vector<json::object> rows;
   for (const Queue& queue : queues_) {
-    const std::uint64_t missing = missing_messages(queue);
-    const std::string action = !queue.refusal.empty()  ? "refuse: it " + queue.refusal
-                               : !queue.exists         ? "declare and load"
-                               : missing == 0          ? "nothing to load"
-                               : queue.target.next > 1 ? "continue"
-                               : queue.target.held > 0 ? "append"
-                                                       : "load";
+    const std::uint64_t missing = missing_volume(queue).messages;
+    const auto danger = endangered_.find(queue.target.name);
+    const std::string action = !queue.refusal.empty()        ? "refuse: it " + queue.refusal
+                               : danger != endangered_.end() ? "refuse: it " + danger->second
+                               : !queue.exists               ? "declare and load"
+                               : missing == 0                ? "nothing to load"
+                               : queue.target.next > 1       ? "continue"
+                               : queue.target.held > 0       ? "append"
+                                                             : "load";
     rows.push_back({{"vhost", queue.target.name.vhost},
                     {"name", queue.target.name.name},
                     {"type", queue.saved->queue.type},
                     {"messages", missing},
                     {"action", action}});
+    const RestoreForecast::Outcome& outcome = forecast_.outcome(queue.target.name);
+    add_counts(rows.back(), outcome.inert ? backup::DepartureCounts{} : outcome.counts);
+    rows.back()["inert"] = outcome.inert;
   }
-  print_backup_rows(context_, invocation_, "vhost name type messages=number action", rows);
+  std::string columns = "vhost name type messages=number action";
+  if (invocation_.machine())
+    columns += " expired=number dropped=number dead_lettered=number released=number inert=bool";
+  print_backup_rows(context_, invocation_, columns, rows);
   if (invocation_.machine() || invocation_.globals.silent) return refusals();
   std::ostream& out = context_.world.out;
-  const json::array& listed = backup::list_field(*changes, "changes");
-  const std::uint64_t total = backup::number_field(*changes, "total");
+  forecast_.print(out, true);
+  const json::array& listed = backup::list_field(changes_, "changes");
+  const std::uint64_t total = backup::number_field(changes_, "total");
   out << fmt::format("Definitions: {}\n", count_text(total + plan_.shovels.size(), "change"));
   for (const json::value& change : listed) {
     const std::string vhost = backup::text_field(change, "vhost");
@@ -236,7 +318,6 @@ Result<> Restore::preview() {
 
 Result<> Restore::carry_out(backup::InputFile& file, backup::FrameReader& frames) {
   if (auto allowed = refusals(); !allowed) return allowed;
-  if (const auto valid = import(plan_.definitions, true); !valid) return valid.error();
   json::object audit = audit_fields(invocation_, summary_.header.id);
   audit["restore"] = key_;
   audit["run"] = run_;
@@ -288,7 +369,7 @@ Result<> Restore::load_messages(backup::InputFile& file, backup::FrameReader& fr
       return about_queue(queue.target.name,
                          make_error(Errc::conflict, "it was deleted, or is not durable"));
     total += queue.saved->messages;
-    loaded_before_ += queue.saved->messages - missing_messages(queue);
+    loaded_before_ += queue.saved->messages - missing_volume(queue).messages;
     for (const backup::QueuePart& part : queue.saved->parts) {
       if (part.next <= queue.target.next) continue;
       wanted.push_back({part.place, queue.target.next});
@@ -316,12 +397,13 @@ Result<> Restore::load_messages(backup::InputFile& file, backup::FrameReader& fr
 }
 
 void Restore::report() {
-  if (print_formatted(context_, invocation_,
-                      json::object{{"result", "ok"},
-                                   {"queues", queues_.size()},
-                                   {"messages", loaded_before_ + loaded_},
-                                   {"messages_loaded_before", loaded_before_}}) ||
-      invocation_.globals.quiet || invocation_.globals.silent)
+  json::object result{{"result", "ok"},
+                      {"queues", queues_.size()},
+                      {"messages", loaded_before_ + loaded_},
+                      {"messages_loaded_before", loaded_before_}};
+  add_counts(result, forecast_.total());
+  if (print_formatted(context_, invocation_, result) || invocation_.globals.quiet ||
+      invocation_.globals.silent)
     return;
   context_.world.out << fmt::format(
       "Restored {} into {} in {:.1f} s.\n", count_text(loaded_before_ + loaded_, "message"),
@@ -330,6 +412,7 @@ void Restore::report() {
     context_.world.out << fmt::format(
         "The interrupted restore had loaded {} of them, which were not loaded again.\n",
         loaded_before_);
+  forecast_.print(context_.world.out, false);
 }
 
 }  // namespace
@@ -349,7 +432,7 @@ int restore_backup(Context& context, const Invocation& invocation) {
   warn_of_gaps(context.world, *summary);
   if (const int failed = connect(context, invocation); failed != kExitOk) return failed;
   Restore restore(context, invocation, progress, *summary);
-  Result<> done = restore.prepare();
+  Result<> done = restore.prepare(**file, frames);
   if (done)
     done = invocation.flag("dry_run") ? restore.preview() : restore.carry_out(**file, frames);
   return done ? kExitOk : backup_error(context, invocation, done.error());

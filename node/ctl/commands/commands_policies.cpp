@@ -272,8 +272,15 @@ const Command kTable[] = {
      .summary = "Saves or restores definitions and messages: backup create|verify|list|restore FILE",
      .arguments = "action file",
      .options = "vhost=str,p queue=str pace=int skip-unavailable! data-dir=str as=str to-vhost=str "
-                "append! start-over! dry-run!",
+                "append! inert! start-over! dry-run!",
      .run = run_backup},
+    {.name = "activate_queue",
+     .group = Group::definitions,
+     .summary = "Lets TTLs, limits and dead-lettering act on a queue that was restored as inert",
+     .arguments = "name",
+     .options = "exchange!",
+     .flags = kApp | kVhost | kCheck,
+     .banner = "Activating '{name}' in vhost '{vhost}' ..."},
     {.name = "export_definitions",
      .group = Group::definitions,
      .summary = "Writes users, virtual hosts, queues, exchanges, bindings, policies to a file "

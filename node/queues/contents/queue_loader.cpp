@@ -190,6 +190,10 @@ Result<std::size_t> QueueLoader::add_record(SliceWalk& walk) {
   const Batch loaded = gather(walk, first);
   const Block& block = *loaded.batch->block;
   const Scan scan = scan_records(block, loaded.records);
+  if (state_.settings->overflow == Overflow::drop_head &&
+      protects_messages(state_.counters().publish) &&
+      queue_.dispatcher_.departures_.over_length(loaded.records.size(), scan.bodies.bytes))
+    return would_remove_messages();
   ledger.append(*loaded.batch, loaded.records, scan, make_ready(loaded, first), loaded.delivered,
                 Producers::of_load(request_.source, loaded.source_next), loaded.counts);
   state_.ready_bytes += scan.bodies.bytes;
@@ -212,6 +216,7 @@ std::uint64_t QueueLoader::confirm(PublishBatch& batch, std::span<const RecordRe
   ledger.hurry();
   ledger.answer_at(ledger.last_index(), batch, records);
   const QueueStats stats = queue_.stats();
+  outcome_.published = stats.counters.publish;
   return stats.ready + stats.unacked;
 }
 

@@ -10,7 +10,7 @@
 
 namespace warren::broker {
 
-/// A restore appends after the queue's last message, whatever its limits say.
+/// A restore appends after the queue's last message, also if a limit refuses publishes.
 /// Invariants of a mirror: 1. its next position is the one up to which it has loaded its source;
 /// 2. all its messages are ready, and count as delivered before.
 class QueueLoader final : public SliceLoader {

@@ -58,6 +58,18 @@ Error SliceLoader::diverged(std::string_view why) {
   return make_error(Errc::conflict, "the queue has to be copied anew: " + std::string(why));
 }
 
+/// A new leader counts from 0.
+bool SliceLoader::protects_messages(std::uint64_t published) const {
+  return request_.protects &&
+         (!request_.unused_at || (published != 0 && published != *request_.unused_at));
+}
+
+Error SliceLoader::would_remove_messages() {
+  return make_error(Errc::conflict,
+                    "it has reached its limit, and more restored messages would remove messages "
+                    "that clients have published; consume those first, or raise the limit");
+}
+
 Result<ContentsStep> SliceLoader::step(ContentsSource* own, bool may_add) {
   if (phase_ == Phase::confirm) {
     if (!receipt_->settled()) return ContentsStep::waits;

@@ -23,13 +23,19 @@ struct LoadRequest {
   /// Nothing: the load only asks how far the source has been loaded. The bytes that the slice
   /// points to outlive the loader.
   std::optional<ContentsSlice> slice;
+  /// The load fails before it takes the queue beyond a limit that removes the oldest messages.
+  bool protects{false};
+  /// LoadOutcome::published at a time when the queue had no messages but those of the source. Until
+  /// a client publishes again, the limit removes only those, so the load may exceed it.
+  std::optional<std::uint64_t> unused_at{};
 };
 
 struct LoadOutcome {
   Position next{1};  ///< the position in the source from which the next slice has to begin
   bool gap{false};   ///< the slice begins after `next`, and was not loaded
   std::uint64_t added{0}, removed{0};
-  std::uint64_t messages{0};  ///< in the queue
+  std::uint64_t messages{0};   ///< in the queue
+  std::uint64_t published{0};  ///< by clients, since this leader took the queue over
 };
 
 /// Walks over the messages of a slice.
@@ -67,7 +73,8 @@ class SliceLoader {
   /// `own` shows the queue's own committed messages; only a mirror needs it. Without `may_add`, a
   /// mirror still removes messages. `done` means as durable as a confirmed publish.
   /// Errors: unavailable (the load may be repeated), conflict (the mirror cannot follow this source
-  /// any more), exhausted (no `may_add`), unsupported, corruption, io.
+  /// any more, or live messages would be removed), exhausted (no `may_add`), unsupported,
+  /// corruption, io.
   Result<ContentsStep> step(ContentsSource* own, bool may_add = true);
   /// True when all records are in the log, so that the queue's next slice may begin.
   bool appended() const { return phase_ == Phase::confirm; }
@@ -95,6 +102,9 @@ class SliceLoader {
 
   /// The error for a mirror whose queue has to be copied anew.
   static Error diverged(std::string_view why);
+  /// Whether the queue may hold messages that the load must not push out.
+  bool protects_messages(std::uint64_t published) const;
+  static Error would_remove_messages();
   const ContentsSlice& slice() const { return *request_.slice; }
 
   const LoadRequest request_;

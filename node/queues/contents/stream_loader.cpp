@@ -53,6 +53,19 @@ void StreamLoader::load_tracking() {
     if (index.sequences().find(reference) < id) write({reference, id}, Tracked::sequence);
 }
 
+/// Retention never drops the last segment, so a new segment also exposes the one before it.
+bool StreamLoader::would_drop_segment(const Chunk& chunk, std::size_t bytes) {
+  const StreamRetention& retention = stream_.retention_;
+  const auto& segments = stream_.index_->segments();
+  stream_bytes_ = std::max<std::uint64_t>(stream_bytes_, stream_.index_->bytes()) + bytes;
+  if (segments.empty() || (segments.size() == 1 && !chunk.segment)) return false;
+  if (retention.max_length_bytes >= 0 &&
+      stream_bytes_ > static_cast<std::uint64_t>(retention.max_length_bytes))
+    return true;
+  return chunk.segment && retention.max_age_ms >= 0 &&
+         stream_.ms_until_too_old(segments.back()) <= 0;
+}
+
 Result<std::size_t> StreamLoader::add_record(SliceWalk& walk) {
   const ContentsSlice::Stretch stretch = walk.stretch();
   const Position source_next = stretch.first + stretch.count;
@@ -60,8 +73,9 @@ Result<std::size_t> StreamLoader::add_record(SliceWalk& walk) {
   Chunk chunk{stream_.next_ == loaded() ? walk.position() : stream_.next_,
               static_cast<std::uint32_t>(source_next - walk.position()),
               std::max(stream_.last_ms_, stretch.wall_ms)};
+  const bool protects = protects_messages(stream_.counters_.publish);
   chunk.segment =
-      (stretch.begins_segment && walk.position() == stretch.first) ||
+      (!protects && stretch.begins_segment && walk.position() == stretch.first) ||
       (!request_.mirror &&
        stream_.segment_bytes_ >= static_cast<std::uint64_t>(stream_.retention_.segment_bytes));
   chunk.origin = Producers::of_load(request_.source, source_next);
@@ -74,6 +88,7 @@ Result<std::size_t> StreamLoader::add_record(SliceWalk& walk) {
   std::string head = encode_chunk(chunk);
   if (head.size() + bytes > raft::kMaxBodyBytes)
     return make_error(Errc::unsupported, "a chunk is too large for a stream");
+  if (protects && would_drop_segment(chunk, bytes)) return would_remove_messages();
 
   const BlockRef block = Block::copy_of({first.raw(), bytes}, kEntryFront);
   stream_.last_ = stream_.log_.append(std::move(head), block->bytes(), block);
@@ -91,6 +106,7 @@ std::uint64_t StreamLoader::confirm(PublishBatch& batch, std::span<const RecordR
   if (follows) follow_retention();
   if (request_.slice && !outcome_.gap) load_tracking();
   stream_.answer_at(stream_.last_, batch, records);
+  outcome_.published = stream_.counters_.publish;
   // The index does not have the chunks and the cut of this load yet.
   const Position first = std::max(stream_.index_->first(), follows ? slice().source_first : 1);
   return stream_.next_ - std::min(first, stream_.next_);

@@ -26,8 +26,10 @@ class StreamLoader final : public SliceLoader {
 
   void follow_retention();
   void load_tracking();
+  bool would_drop_segment(const Chunk& chunk, std::size_t bytes);
 
   StreamQueue& stream_;
+  std::uint64_t stream_bytes_{0};  ///< with the chunks of this load, which the index gets later
 };
 
 }  // namespace warren::broker
