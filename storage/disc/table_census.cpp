@@ -8,6 +8,26 @@
 namespace warren::storage {
 namespace {
 
+/// Of too many groups, the largest of each run of neighbours stands for the bytes of the whole run.
+std::vector<GroupRows> sampled(const std::vector<GroupRows>& groups) {
+  const std::size_t run = groups.size() / kCensusGroupsMax + 1;
+  std::vector<GroupRows> sample;
+  std::uint64_t largest = 0;
+  for (std::size_t n = 0; n < groups.size(); ++n) {
+    const GroupRows& rows = groups[n];
+    if (n % run == 0 || sample.back().uid == kBodyGroup) {
+      sample.push_back(rows);
+      largest = rows.bytes;
+      continue;
+    }
+    const std::uint64_t bytes = sample.back().bytes + rows.bytes;
+    if (rows.bytes > largest) sample.back() = rows;
+    sample.back().bytes = bytes;
+    largest = std::max(largest, rows.bytes);
+  }
+  return sample;
+}
+
 class Census final : public rocksdb::TablePropertiesCollector {
  public:
   Census(const FloorTable& floors, const BodyUsers& users) : floors_(floors), users_(users) {}
@@ -19,13 +39,7 @@ class Census final : public rocksdb::TablePropertiesCollector {
     const auto index = load_be<std::uint64_t>(key.data() + 8);
     if (const auto body = decode_body(key.ToStringView(), value.ToStringView()))
       count_body(*body, key.size() + value.size());
-    if (groups_.empty() || groups_.back().uid != uid) {
-      if (groups_.size() >= kCensusGroupsMax) {
-        too_many_ = true;
-        return rocksdb::Status::OK();
-      }
-      groups_.push_back({uid, index, index, 0, 0});
-    }
+    if (groups_.empty() || groups_.back().uid != uid) groups_.push_back({uid, index, index, 0, 0});
     auto& group = groups_.back();
     group.last = index;
     ++group.count;
@@ -33,11 +47,11 @@ class Census final : public rocksdb::TablePropertiesCollector {
     return rocksdb::Status::OK();
   }
   rocksdb::Status Finish(rocksdb::UserCollectedProperties* properties) override {
-    if (!too_many_) (*properties)[kCensusProperty] = encode_census(groups_);
+    (*properties)[kCensusProperty] = encode_census(sampled(groups_));
     std::vector<GroupRows> keepers;
     keepers.reserve(keepers_.size());
     for (const auto& [uid, rows] : keepers_) keepers.push_back(rows);
-    if (!keepers.empty()) (*properties)[kKeepersProperty] = encode_census(keepers);
+    if (!keepers.empty()) (*properties)[kKeepersProperty] = encode_census(sampled(keepers));
     groups_.clear();
     keepers_.clear();
     return rocksdb::Status::OK();
@@ -62,7 +76,6 @@ class Census final : public rocksdb::TablePropertiesCollector {
   std::optional<FloorSnapshot> snapshot_;  // taken at the first body
   std::map<GroupUid, GroupRows> keepers_;
   std::vector<GroupRows> groups_;
-  bool too_many_{false};
 };
 
 }  // namespace

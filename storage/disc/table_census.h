@@ -32,7 +32,7 @@ inline constexpr const char* kCensusProperty = "warren.groups";
 /// The same form for the file's shared bodies. Each is counted as a row of one user that was live
 /// when the file was made, its keeper.
 inline constexpr const char* kKeepersProperty = "warren.keepers";
-/// Files with more groups carry no census and are left to the periodic compaction.
+/// The census of a file with more groups is a sample of about this many.
 inline constexpr std::size_t kCensusGroupsMax = 16384;
 
 std::string encode_census(const std::vector<GroupRows>& groups);

@@ -249,6 +249,20 @@ TEST_F(DiscFloorTest, ReclaimsFilesThatAreMostlyDead) {
   EXPECT_LT(store_->stats().disc_bytes, before);
 }
 
+TEST_F(DiscFloorTest, ReclaimsAFileWithMoreGroupsThanItsCensusLists) {
+  constexpr GroupUid kGroups = 2 * kCensusGroupsMax;
+  WriteBatch batch;
+  for (GroupUid uid = 1; uid <= kGroups; ++uid) batch.put(Keyspace::log, log_key(uid, 1), "message");
+  ASSERT_TRUE(store_->write(batch, Durability::synced));
+  store_->floors_loaded();
+  flush();
+  for (GroupUid uid = 1; uid <= kGroups / 4; ++uid) store_->set_floor(uid, floor_at(1, {}));
+  EXPECT_EQ(disc(*store_).reclaim(), 0u);
+  for (GroupUid uid = 1; uid < kGroups; ++uid) store_->set_floor(uid, floor_at(1, {}));
+  EXPECT_EQ(disc(*store_).reclaim(), 1u);
+  EXPECT_EQ(rows(*store_, Keyspace::log).size(), 1u);
+}
+
 TEST_F(DiscFloorTest, ReclaimsWhatConsumersEmptiedWithoutNewRows) {
   fill(1, 1, 1000);
   flush();
