@@ -7,6 +7,18 @@
 
 namespace warren::replica {
 
+namespace {
+
+/// The number of members that this leader cannot bring up to date from its log.
+std::ptrdiff_t members_behind_log(const raft::Core& core) {
+  return std::ranges::count_if(core.config().members(), [&core](raft::NodeId node) {
+    const raft::Progress* progress = core.progress(node);
+    return progress != nullptr && progress->match() < core.log().base_index();
+  });
+}
+
+}  // namespace
+
 LogBudget& LogBudget::of(ReplicaNode& node) { return node.context_.budget; }
 
 void LogBudget::count(Share& share, Group& group, std::uint64_t bytes, bool for_snapshot) {
@@ -43,9 +55,12 @@ void LogBudget::enforce() {
     work += group.kept_.size();
     if (group.durable_live_ && group.durable_live_->some) work += group.durable_live_->some->size();
     const std::uint64_t before = bytes();
+    const std::ptrdiff_t behind = members_behind_log(group.core());
+    const std::size_t snapshots = group.transfers_.size();
     group.compact(Keep::for_running_members);
     if (bytes() >= before) group.compact(Keep::nothing);
-    ++overflows_;
+    if (members_behind_log(group.core()) > behind || group.transfers_.size() < snapshots)
+      ++overflows_;
   }
 }
 

@@ -37,7 +37,7 @@ class LogBudget {
 
   /// The bytes that are kept at the moment.
   std::uint64_t bytes() const { return ordinary_.bytes + for_snapshots_.bytes; }
-  /// How often a group had to drop entries.
+  /// How often a group had to drop entries that a member needed.
   std::uint64_t overflows() const { return overflows_; }
 
   /// Replaces the share of a group. Bytes that are kept `for_snapshot` are limited only by the room

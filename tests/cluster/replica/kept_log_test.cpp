@@ -128,6 +128,7 @@ TEST_F(KeptLogTest, TheGroupsThatKeepMostGiveUpFirstAlsoWhenTheyAreIdle) {
     EXPECT_LE(stored_messages(), kBudget / kMessageBytes);
   }
   EXPECT_EQ(stored_messages(), 27U);
+  EXPECT_EQ(budget().overflows(), 1U);
   pass_through(1, 2);
   EXPECT_EQ(stored_messages(), 27U) << "nothing is kept for a member that needs a snapshot anyway";
   let_node_return();
@@ -223,11 +224,13 @@ TEST(LogBudgetTest, OneCallReleasesABoundedNumberOfGroups) {
   node.write_checkpoints([] {});
   nodes.settle();
   LogBudget& budget = LogBudget::of(node);
-  ASSERT_GT(budget.bytes(), 500 * kGroups);
+  const std::uint64_t all = budget.bytes();
+  ASSERT_GT(all, 500 * kGroups);
   budget.set_room(0);
   budget.enforce();
-  EXPECT_GT(budget.overflows(), 0U);
-  EXPECT_LT(budget.overflows(), kGroups / 2);
+  EXPECT_LT(budget.bytes(), all);
+  EXPECT_GT(budget.bytes(), all / 2);
+  EXPECT_EQ(budget.overflows(), 0U) << "no member needed these entries";
   for (int turn = 0; turn < 10; ++turn) budget.enforce();
   EXPECT_LE(budget.bytes(), options.group.kept_bytes / 16);
 }
