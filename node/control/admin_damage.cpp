@@ -57,7 +57,7 @@ void repair_there(AdminCall& call, const std::string& node) {
 }
 
 void repair_queue(AdminCall& call) {
-  if (call.flag("all") == call.args.contains("name"))
+  if (call.flag("all") != call.text("name").empty())
     return call.sink->fail(Errc::invalid_argument,
                            "name one queue, or use --all instead of a name");
   if (call.flag("all")) return repair_all_queues(call);

@@ -29,13 +29,22 @@ std::string loss_cell(const boost::json::object& row, std::string_view column) {
   return value != nullptr && value->is_string() ? std::string(value->get_string()) : std::string();
 }
 
-/// Runs the local part on this node, and then on all others.
+std::vector<std::string> other_data_nodes(const AdminCall& call) {
+  std::vector<std::string> names;
+  for (const auto& [id, member] : call.broker().catalogue().members())
+    if (member.holds_copies() && id != call.app->group()->self().value)
+      names.push_back(member.name);
+  return names;
+}
+
+/// Runs the local part on this node, and then on the other data nodes.
 void gather_losses(AdminCall call, std::function<void(ClusterLosses)> done) {
   constexpr Millis kLongestMs = 3'600'000;
   call.args["asked"] = true;
   run_local_repairs(call, [call, done = std::move(done)](const LossRows& own) {
+    if (!call.goes_on()) return;
     call.node.cluster().ask_members(
-        call.node.cluster().other_names(), "repair_queue", call.args, call.within(kLongestMs),
+        other_data_nodes(call), "repair_queue", call.args, call.within(kLongestMs),
         [call, done, own](const std::vector<transport::NodeAnswer>& answers) {
           ClusterLosses losses{own, {}};
           for (const auto& [node, answer] : answers) {
