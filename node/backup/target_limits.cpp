@@ -60,6 +60,7 @@ std::string removal_reason(const TargetLimits& limits, const Volume& live, const
   Volume together = live;
   together += arriving;
   if (arriving.messages == 0 || !limits.is_exceeded_by(together)) return {};
+  if (together.bytes < limits.segment_bytes) return {};  // a stream keeps its last segment
   const bool by_count = limits.max_length && together.messages > *limits.max_length;
   return fmt::format("{}, and with {} from the restore its limit of {} {} would drop the oldest",
                      holds, arriving.messages, by_count ? *limits.max_length : *limits.max_bytes,

@@ -4,6 +4,7 @@
 
 #include <optional>
 
+#include "cluster/metadata/inert.h"
 #include "node/standby/link/definition_walk.h"
 #include "tests/node/standby/two_sites.h"
 
@@ -260,6 +261,22 @@ metadata::Command put_retained(const std::string& topic, std::uint64_t revision,
                                std::size_t bytes) {
   return metadata::ChangeClientState{
       .vhost = "/", .put = {{"/", "r" + topic, revision, 0, 0, std::string(bytes, 'x')}}};
+}
+
+TEST(StandbyLink, AQueueIsInertOnTheStandbyUntilThePrimaryActivatesIt) {
+  Sites sites(1);
+  metadata::DeclareQueue copy;
+  copy.def.vhost = "/";
+  copy.def.name = "copy";
+  copy.def.arguments.set(std::string(metadata::kInertArgument), FieldValue(true));
+  sites.a.apply(copy);
+  for (const bool inert : {true, false}) {
+    sites.run(2000);
+    const metadata::QueueDef* queue = sites.b.catalogue().find_queue("/", "copy");
+    ASSERT_NE(queue, nullptr);
+    EXPECT_EQ(metadata::is_inert(queue->arguments), inert);
+    if (inert) sites.a.apply(metadata::Activate{"/", "copy", false});
+  }
 }
 
 TEST(StandbyLink, ClientStateIsCopiedChangedAndDeleted) {
