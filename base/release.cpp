@@ -16,6 +16,7 @@ constexpr FeatureFlag kFlags[] = {
     {"connection_queues", stable, "queues named by the server that end with their connection need no majority"},
     {"copy_digests", stable, "the copies of a queue compare their state, and one that differs is rebuilt"},
     {"copy_repair", stable, "a damaged copy of a queue is repaired from the other copies"},
+    {"data_stamps", stable, "a node whose data went back in time is detected before it leads or votes"},
     {"delayed_messages", stable, "exchanges of type x-delayed-message hold messages back"},
     {"drop_unroutable_metric", required, "counts published messages that were routed to no queue"},
     {"empty_basic_get_metric", required, "counts basic.get calls on empty queues"},

@@ -164,4 +164,11 @@ metadata::PutMember entry_of(const JoinRequest& request) {
   return put;
 }
 
+std::vector<raft::NodeId> other_disc_nodes(const LocalState& self) {
+  std::vector<raft::NodeId> nodes;
+  for (const auto& member : self.members)
+    if (!member.ram && member.node_id != self.node_id) nodes.emplace_back(member.id);
+  return nodes;
+}
+
 }  // namespace warren::membership

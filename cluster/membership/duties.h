@@ -69,4 +69,7 @@ std::vector<metadata::Command> keep_other_copies(const metadata::Catalogue& cata
 /// How who asks to come in is entered.
 metadata::PutMember entry_of(const JoinRequest& request);
 
+/// The other members in the state file that are not RAM nodes.
+std::vector<raft::NodeId> other_disc_nodes(const LocalState& self);
+
 }  // namespace warren::membership

@@ -355,7 +355,7 @@ void Core::restart_election_timer() {
   election_at_ = now_ + options_->election_ms + spread;
   // The only voter has nobody to wait for.
   bool only = config().voters.size() == 1 && config().is_voter(options_->self) && !config().joint();
-  if (role_ == Role::follower && only) election_at_ = now_;
+  if (role_ == Role::follower && only && votes_at_all()) election_at_ = now_;
 }
 
 Millis Core::leader_contact() const {

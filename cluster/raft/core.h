@@ -158,7 +158,8 @@ class Core {
   /// Asks for a read index; the answer comes in Output::reads under `ticket`.
   void read(std::uint64_t ticket);
   /// Gives leadership up at once (the disc stands still) and stands back for `ms`.
-  void step_down(Millis ms);
+  /// From now on it also keeps the promise `promised`, as in Restored.
+  void step_down(Millis ms, LogEnd promised = {});
   /// The last resort, when most voters are gone for good: this member is the group from now on. What it holds is the truth,
   /// also what was never committed; what it does not hold is lost. Requires: nobody brings those voters back.
   /// Errors: conflict (there is a leader, or this member never votes).

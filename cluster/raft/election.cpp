@@ -70,7 +70,8 @@ void Core::stand() {
   finish();
 }
 
-void Core::step_down(Millis ms) {
+void Core::step_down(Millis ms, LogEnd promised) {
+  promised_ = std::max(promised_, promised);
   if (role_ == Role::stopped) return;
   stand_back_until_ = now_ + ms;
   if (role_ != Role::follower) become_follower(hard_.term, kNoNode);

@@ -10,7 +10,7 @@ Result<void> Core::take_over() {
   if (leader_ != kNoNode) return make_error(Errc::conflict, "the group has a leader");
   // The entry gets a new term, so that it cannot be mistaken for an entry that a lost member wrote
   // at this index.
-  become_follower(hard_.term + 1, kNoNode);
+  become_follower(std::max(hard_.term, promised_.term) + 1, kNoNode);
   staging_.reset();
   append_entry({log_.last_index() + 1, hard_.term, EntryKind::config,
                 Slice::of(encode_config(make_config({options_->self})))});

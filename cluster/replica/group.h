@@ -30,6 +30,7 @@
 namespace warren::replica {
 
 class CopyRepair;
+class RollbackGuard;
 
 struct GroupOptions {
   std::uint64_t checkpoint_entries{4'096};  ///< entries applied before rows are written
@@ -74,6 +75,7 @@ struct GroupContext {
   HeldBody held_body{};
   BodyExchange* bodies{nullptr};  ///< null: a shared body is sent again in each frame
   LogBudget budget{options.kept_bytes};
+  RollbackGuard* guard{nullptr};  ///< null: the store is assumed never to go back in time
 };
 
 using ProposeDone = std::function<void(Result<raft::Index>)>;

@@ -4,6 +4,7 @@
 #include "cluster/raft/mutant.h"
 #include "cluster/replica/body_exchange.h"
 #include "cluster/replica/copy_repair.h"
+#include "cluster/replica/rollback_guard.h"
 
 #include <algorithm>
 #include <limits>
@@ -263,6 +264,7 @@ void ReplicaNode::propose(GroupUid uid, raft::Term term, std::vector<raft::Slice
   Group* group = find(uid);
   if (!group || failed_) return done(make_error(Errc::not_found, "no such group on this node"));
   group->core().tick(clock_.steady_ms());
+  if (context_.guard != nullptr) context_.guard->on_proposal(uid, bodies);
   group->propose(term, std::move(bodies), std::move(done));
   touch(*group);
 }
@@ -306,6 +308,8 @@ void ReplicaNode::on_frame(raft::NodeId peer, std::shared_ptr<const std::string>
     if (!context_.repair->on_frame(peer, bytes)) refuse(FrameRefusal::malformed, peer, 0);
     return;
   }
+  if (context_.guard != nullptr && is_rollback_frame(*bytes))
+    return context_.guard->on_frame(peer, *bytes) ? void() : refuse(FrameRefusal::malformed, peer, 0);
   auto frame = context_.bodies != nullptr ? context_.bodies->decode(peer, bytes) : decode_frame(bytes);
   if (!frame) {
     bool foreign = frame.error().code == Errc::unsupported;
@@ -331,6 +335,7 @@ void ReplicaNode::on_frame(raft::NodeId peer, std::shared_ptr<const std::string>
     refresh_digests();
     peers_.on_reply(peer, *frame->reply, now);
   }
+  if (context_.guard != nullptr && !context_.guard->admits(peer, head.incarnation)) return;
   for (GroupMessage& m : frame->messages) {
     Group* group = find(m.group);
     if (!group) {

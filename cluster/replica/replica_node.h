@@ -148,6 +148,8 @@ class ReplicaNode {
   friend class BodyExchange;
   friend class CopyRepair;
   friend class LogBudget;
+  friend class LogComparison;
+  friend class RollbackGuard;
 
   Result<void> add(storage::GroupUid uid, const GroupRecord& record,
                    std::unique_ptr<StateMachine> machine, bool begins = false);

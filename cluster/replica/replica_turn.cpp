@@ -3,6 +3,7 @@
 #include "cluster/replica/body_exchange.h"
 #include "cluster/replica/frame_filler.h"
 #include "cluster/replica/replica_node.h"
+#include "cluster/replica/rollback_guard.h"
 
 #include <algorithm>
 #include <iterator>
@@ -103,6 +104,7 @@ void ReplicaNode::submit(Turn& turn, storage::Durability durability) {
     founded_.append(std::move(turn.batch));
     turn.batch = std::exchange(founded_, {});
   }
+  if (context_.guard != nullptr && durability == storage::Durability::synced) context_.guard->stamp(turn);
   submitted_.push_back(std::exchange(turn.durable, {}));
   committer_.submit(std::move(turn.batch), durability,
                     [this, post = post_, alive = std::weak_ptr<bool>(alive_)](Result<void> result) {

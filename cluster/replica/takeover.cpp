@@ -29,9 +29,10 @@ Result<bool> add_take_over(const storage::Store& store, storage::GroupUid uid, r
   if (!record) return record.error();
   raft::Config config = record->base.config;
   raft::Index last = record->base.index;
-  raft::Term term = std::max(record->hard.term, record->base.term);
+  raft::Term term = std::max(record->hard.term, record->base.term), last_term = record->base.term;
   auto scanned = scan_log(store, record->log_uid, record->base.index, record->bare_to, [&](raft::Entry entry) -> Result<void> {
     last = entry.index;
+    last_term = entry.term;
     term = std::max(term, entry.term);
     if (entry.kind != raft::EntryKind::config) return {};
     auto decoded = raft::decode_config(entry.body.bytes);
@@ -43,7 +44,12 @@ Result<bool> add_take_over(const storage::Store& store, storage::GroupUid uid, r
   if (config.members().empty() && !or_nothing)
     return make_error(Errc::not_found, "take over: the group's members never sent this node anything");
   const raft::Config alone = raft::make_config({self});
-  if (config == alone) return false;
+  // A promise of entries that never came would keep this member from electing itself.
+  const auto promised = store.get(Keyspace::hard_state, promise_key(uid));
+  const auto promise = promised && *promised ? decode_promise(**promised) : Result<Promise>(Promise{});
+  if (!promise) return promise.error();
+  if (config == alone && promise->end <= raft::LogEnd{last_term, last}) return false;
+  term = std::max(term, promise->end.term);
   raft::Entry entry;
   entry.index = last + 1;
   entry.term = term + 1;

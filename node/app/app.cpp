@@ -240,7 +240,10 @@ void App::on_frame(raft::NodeId peer, transport::Lane lane,
     case transport::Lane::heartbeats:
     case transport::Lane::consensus: return group_->on_frame_consensus(peer, std::move(frame));
     case transport::Lane::metadata: return group_->on_frame_metadata(peer, *frame);
-    case transport::Lane::queues: return broker_->pipes().on_frame(peer.value, *frame);
+    case transport::Lane::queues:
+      // The positions that this node's consumers hold may be other messages on the new leaders.
+      if (group_->guard().is_abandoned()) return;
+      return broker_->pipes().on_frame(peer.value, *frame);
   }
 }
 

@@ -38,6 +38,8 @@ struct AppIdentity {
   /// The commands that a founding node applies first to the empty catalogue: the cluster with its
   /// feature flags, and the node itself. The flags determine how queues are created.
   std::vector<metadata::Command> introduction;
+  /// The other members that keep their data on disc, as the state file lists them. May be empty.
+  std::function<std::vector<raft::NodeId>()> disc_nodes;
   replica::Transport* consensus{nullptr};  ///< null if the node runs alone
   replica::Transport* metadata{nullptr};
   replica::Transport* queues{nullptr};

@@ -162,6 +162,8 @@ Result<void> App::open_group() {
   options.incarnation = identity_.incarnation;
   options.ram = identity_.ram;
   options.alone = !identity_.joins;
+  options.takes_over = identity_.taking_over;
+  options.disc_nodes = identity_.disc_nodes;
   options.timeout_ms = settings_.cluster.metadata_timeout_ms;
   options.cluster_settings = settings_.cluster;
   options.storage_settings = settings_.storage;

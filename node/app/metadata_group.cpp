@@ -3,6 +3,7 @@
 #include "cluster/membership/majority.h"
 #include "cluster/raft/quorum.h"
 #include "node/app/data_repair.h"
+#include "node/queues/logs/copy_audit.h"
 
 #include <fmt/format.h>
 
@@ -71,6 +72,14 @@ MetadataGroup::MetadataGroup(GroupOptions options, Links links)
       },
       [&loop] { loop.want_turn(); }, links_.on_failure);
   repair_ = std::make_unique<DataRepair>(*replica_, links_.store, links_.owner, loop, links_.log);
+  guard_ = std::make_unique<replica::RollbackGuard>(*replica_, replica::RollbackGuard::Links{
+      [this] { return options_.disc_nodes ? options_.disc_nodes() : std::vector<raft::NodeId>(); },
+      [this] { return links_.owner.catalogue().has_flag("data_stamps"); },
+      [this] { return leader() != raft::kNoNode; }, queue_logs::adds_messages,
+      [this](raft::NodeId node) {
+        const std::string name = name_of_ ? name_of_(node) : "";
+        return name.empty() ? fmt::format("{:x}", node.value) : name;
+      }});
 }
 
 MetadataGroup::~MetadataGroup() { stop(); }
@@ -93,6 +102,7 @@ std::unique_ptr<metadata::Machine> MetadataGroup::make_machine() {
 }
 
 Result<void> MetadataGroup::open() {
+  if (auto loaded = guard_->load(options_.takes_over); !loaded) return loaded;
   return replica_->load([this](storage::GroupUid uid) -> std::unique_ptr<replica::StateMachine> {
     if (uid != kMetadataGroup) return links_.queues(uid);
     return make_machine();
@@ -200,6 +210,7 @@ void MetadataGroup::tick() {
   if (stopped_) return;
   const Millis now = links_.loop.steady_ms();
   replica_->tick();
+  guard_->tick();
   watch_majority(now);
   proposer_.tick();
   if (progress_ && now >= progress_at_) {

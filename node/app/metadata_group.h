@@ -5,6 +5,7 @@
 #include "cluster/metadata/fence.h"
 #include "cluster/metadata/proposer.h"
 #include "cluster/replica/replica_node.h"
+#include "cluster/replica/rollback_guard.h"
 #include "node/config/settings.h"
 #include "node/net/loop.h"
 
@@ -27,6 +28,8 @@ struct GroupOptions {
   std::uint64_t seed{1};
   bool alone{true};  ///< the node knows of no other member
   bool ram{false};               ///< listens only: never votes, never leads
+  bool takes_over{false};        ///< as AppIdentity::taking_over
+  std::function<std::vector<raft::NodeId>()> disc_nodes;  ///< as in AppIdentity
   Millis timeout_ms{30'000};
   config::ClusterSettings cluster_settings;
   config::StorageSettings storage_settings;
@@ -104,6 +107,7 @@ class MetadataGroup final : private metadata::ProposerLink, private metadata::Fe
   /// Members' names, for texts; "" = unknown.
   void names(std::function<std::string(raft::NodeId)> name_of) { name_of_ = std::move(name_of); }
   DataRepair& repair() const { return *repair_; }
+  replica::RollbackGuard& guard() const { return *guard_; }
   replica::ReplicaNode& replica() { return *replica_; }
   const replica::ReplicaNode& replica() const { return *replica_; }
 
@@ -140,6 +144,7 @@ class MetadataGroup final : private metadata::ProposerLink, private metadata::Fe
   metadata::Fence fence_;
   std::unique_ptr<replica::ReplicaNode> replica_;
   std::unique_ptr<DataRepair> repair_;
+  std::unique_ptr<replica::RollbackGuard> guard_;
   metadata::Machine* machine_{nullptr};
   std::function<void(const replica::Leadership&)> leadership_;
   std::function<std::string(raft::NodeId)> name_of_;

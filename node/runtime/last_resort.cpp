@@ -82,6 +82,7 @@ void LastResort::tick(bool started) {
   started_ = started;
   if (metadata_core_of(node_) == nullptr) return;
   remember_copy();
+  end_wait_if_forced();
   queues_.tick();
   if (held_ || node_.app_stops() || operations_.busy()) return;
   if (must_drop_memory() || must_give_store_up()) {
@@ -91,7 +92,17 @@ void LastResort::tick(bool started) {
   forced_.tick(node_.loop().steady_ms());
 }
 
+/// An outdated node waits for all disc nodes, although those that answer may be a majority.
+void LastResort::end_wait_if_forced() {
+  const Millis now = node_.loop().steady_ms();
+  if (!env_.state().force_boot || forced_since_ == 0) forced_since_ = now;
+  if (env_.state().force_boot &&
+      now - forced_since_ >= node_.config().get_int("warren.force_boot_wait"))
+    node_.member_app()->group()->guard().stop_waiting();
+}
+
 void LastResort::closed() {
+  forced_since_ = 0;
   remember_copy();
   forced_.reset();
   started_ = held_ = false;
@@ -129,21 +140,26 @@ bool LastResort::must_drop_memory() const {
 }
 
 bool LastResort::must_give_store_up() {
-  constexpr Millis kLookAgainMs = 2'000, kTryAgainMs = 600'000;
+  constexpr Millis kLookAgainMs = 2'000, kAbandonedAgainMs = 10'000, kTryAgainMs = 600'000;
   const App& app = *node_.member_app();
   const Millis now = node_.loop().steady_ms();
   if (!is_contradicted(app) || now < rejoin_not_before_) return false;
-  constexpr const char* kFinding =
-      "this node has committed entries that the other nodes lack: the disc of another node lost "
-      "synced data, or an older copy of its data was restored, and a leader was elected while this "
-      "node was away";
+  // No majority can depend on a node that has abandoned its store, because it casts no votes.
+  const bool is_abandoned = app.group()->guard().is_abandoned();
+  const char* finding =
+      is_abandoned
+          ? "this node's data has diverged from that of the other nodes, because one node went on "
+            "from an older copy of its data"
+          : "this node has committed entries that the other nodes lack: the disc of another node "
+            "lost synced data, or an older copy of its data was restored, and a leader was elected "
+            "while this node was away";
   std::string obstacle;
   if (auto may = membership::may_replace_lost(app.broker().catalogue(), app.group()->self().value);
       !may)
     obstacle = may.error().text;
-  else if (!started_ && has_an_only_vote(app))
+  else if (!is_abandoned && !started_ && has_an_only_vote(app))
     obstacle = "it has the only vote of a queue";
-  else
+  else if (!is_abandoned)
     obstacle = quorum_critical_text(node_, app);
   if (!obstacle.empty()) {
     rejoin_not_before_ = now + kLookAgainMs;
@@ -152,15 +168,15 @@ bool LastResort::must_give_store_up() {
         "cannot join again as a new member yet: {}. To give its data up, stop this node, save its "
         "messages with 'rabbitmqctl export_kept_messages store', type 'rabbitmqctl force_reset' "
         "here and 'rabbitmqctl forget_cluster_node' on another node, and join it again",
-        kFinding, obstacle));
+        finding, obstacle));
     return false;
   }
-  rejoin_not_before_ = now + kTryAgainMs;
+  rejoin_not_before_ = now + (is_abandoned ? kAbandonedAgainMs : kTryAgainMs);
   rejoins_ = true;
   node_.log().error(LogArea::cluster,
                     "{}. The cluster may lack confirmed messages. This node keeps its store aside "
                     "and joins again as a new member",
-                    kFinding);
+                    finding);
   return true;
 }
 

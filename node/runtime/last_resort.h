@@ -38,6 +38,7 @@ class LastResort {
  private:
   membership::MetadataCopy copy() const;
   void remember_copy();
+  void end_wait_if_forced();
   bool must_drop_memory() const;
   bool must_give_store_up();
   void restart();
@@ -51,6 +52,7 @@ class LastResort {
   std::string last_copy_of_;            ///< ... for as long as the node has this id
   std::vector<std::string> left_behind_at_start_;
   Millis rejoin_not_before_{0};
+  Millis forced_since_{0};
   bool started_{false};
   bool held_{false};
   bool rejoins_{false};  ///< at the next start, as a new member

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -22,6 +23,15 @@ namespace {
 constexpr Millis kLostEvery = 10'000;   // the leader asks
 constexpr Millis kAnewAgain = 600'000;  // the retry interval after a failed rejoin
 
+/// Whether the member has been repaired in place, or is being so. Where queues have only two
+/// copies, emptying one would risk more than a new identity gains.
+bool keeps_identity(const App& app, raft::NodeId member) {
+  const auto& members = app.broker().catalogue().members();
+  const auto discs = std::ranges::count(members, false, [](const auto& m) { return m.second.ram; });
+  return (discs <= 2 || metadata::has_witness(members)) &&
+         app.group()->guard().once_outdated().contains(member);
+}
+
 }  // namespace
 
 void start_broker_again(Node& node) {
@@ -36,11 +46,15 @@ json::array LostMembers::lost_here() const {
   json::array ids;
   const App* app = node_.member_app();
   if (app == nullptr || app->group() == nullptr) return ids;
+  const replica::RollbackGuard& guard = app->group()->guard();
+  std::set<raft::NodeId> lost = guard.once_outdated();
+  for (const auto& [id, entries] : app->group()->replica().lost_entries()) lost.insert(id);
+  for (const std::uint64_t id : status_.synced_marks().lost()) lost.emplace(id);
   // This node's id means that the others lost entries (last_resort.h).
-  for (const auto& [id, lost] : app->group()->replica().lost_entries())
-    if (id != app->group()->self()) ids.push_back(json::value(fmt::format("{:x}", id.value)));
-  for (const std::uint64_t id : status_.synced_marks().lost())
-    ids.push_back(json::value(fmt::format("{:x}", id)));
+  lost.erase(app->group()->self());
+  for (const raft::NodeId id : lost)
+    if (!keeps_identity(*app, id) || guard.is_outdated(id))
+      ids.push_back(json::value(fmt::format("{:x}", id.value)));
   return ids;
 }
 
@@ -79,6 +93,9 @@ void LostMembers::tick() {
   std::vector<metadata::MemberDef> lost;
   for (const auto& member : all)
     if (!member.ram && lost_entries(member.id)) lost.push_back(member);
+  std::erase_if(lost, [&](const metadata::MemberDef& member) {
+    return keeps_identity(*app, raft::NodeId(member.id));
+  });
   if (lost.empty()) return;
   const metadata::MemberDef& one = lost[turn_++ % lost.size()];
   const auto tell = [this, name = one.name](const std::string& outcome) {
@@ -90,6 +107,8 @@ void LostMembers::tick() {
                       "that they have, and it must join again as a new member: {}",
                       name, outcome);
   };
+  const replica::RollbackGuard& guard = group->guard();
+  if (guard.is_outdated(raft::NodeId(one.id)) || !guard.may_lead_queues()) return;
   if (!whole) return tell("it waits until all other disc nodes run");
   if (auto may = membership::may_replace_lost(app->broker().catalogue(), one.id); !may)
     return tell(

@@ -18,10 +18,9 @@
 #include "node/runtime/vote_hand_over.h"
 #include "storage/disc/room.h"
 
+#include <fmt/format.h>
 #include <sys/random.h>
 #include <unistd.h>
-
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
@@ -329,6 +328,7 @@ void Node::launch(StartMode mode) {
   identity.serves = mode == StartMode::serve && !state_.witness;
   identity.introduction = with_configured_level(*this, membership::introduction(
       state_, settings_.node_name, settings_.cluster.name, membership::founding_flags(release()), {}, {}));
+  identity.disc_nodes = [this] { return membership::other_disc_nodes(state_); };
   identity.consensus = &cluster_->net().lane(transport::Lane::consensus);
   identity.in_maintenance = [this](std::uint64_t member) { return cluster_->peer_status().in_maintenance(member); };
   identity.disc_stalls = [this](std::uint64_t member) { return cluster_->peer_status().says(member, "disc_stalls"); };

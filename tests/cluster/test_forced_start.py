@@ -253,12 +253,10 @@ def test_FRC_3_a_queue_recovered_in_a_lower_term_is_there_through_every_node(bed
 def test_REP_7_a_node_that_is_outvoted_by_an_old_copy_keeps_its_messages(bed):
     fill(bed, "n1", "q", ["early"])
     settled(bed, "n1", "q")
-    bed["n2"].kill()
+    bed.power_off("n2", "n3")  # n3 hears of no later write, and cannot tell that the copy is old.
     snapshot = bed["n2"].lib / "snapshot"
     shutil.copytree(data(bed, "n2"), snapshot)
     bed.start("n2")
-    settled(bed, "n1", "q")
-    bed["n3"].kill()
     fill(bed, "n1", "q", numbers(10))
     bed.power_off("n1", "n2")
     shutil.rmtree(data(bed, "n2"))

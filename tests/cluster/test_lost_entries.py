@@ -98,6 +98,57 @@ def test_CLU_21_of_two_nodes_it_keeps_its_identity_and_gets_the_data_again(bed):
     eq(identity(bed["n2"]), former)
 
 
+def snapshot_of(host):
+    """Copies the data of a node that is down. The result puts the copy back."""
+    data, copy = host.lib / "mnesia", host.folder / "snapshot"
+    shutil.copytree(data, copy, ignore=shutil.ignore_patterns("RESERVE"))
+
+    def put_back():
+        shutil.rmtree(data)
+        copy.rename(data)
+    return put_back
+
+
+def await_two_discs(bed, name):
+    until(lambda: [row["confirm_discs"] for row in bed.rows(name, "list_queues", "confirm_discs")] == [2],
+          "both copies are up to date", 60)
+
+
+@case(2, weight=15, oracle=False)
+def test_a_restored_leader_of_two_nodes_gives_its_queue_to_the_newer_copy(bed):
+    bed.channel("n1").queue_declare("q", durable=True)
+    publish(bed.channel("n1", confirm=True), range(5))
+    bed["n1"].kill()
+    put_back = snapshot_of(bed["n1"])
+    bed.start("n1")
+    await_two_discs(bed, "n1")
+    publish(bed.channel("n1", confirm=True), range(5, 20))
+    bed.power_off("n1", "n2")
+    put_back()
+    bed.start("n1", "n2")
+    eq(bed.drain("n1", "q"), [str(i) for i in range(20)])
+
+
+@case(2, weight=25, oracle=False)
+def test_a_restored_node_that_started_alone_yields_when_it_meets_its_partner(bed):
+    bed.channel("n1").queue_declare("q", durable=True)
+    publish(bed.channel("n1", confirm=True), range(5))
+    bed["n2"].stop()
+    bed["n1"].stop()
+    put_back = snapshot_of(bed["n1"])
+    bed.start("n1", "n2")
+    await_two_discs(bed, "n1")
+    publish(bed.channel("n1", confirm=True), range(5, 20))
+    bed.power_off("n1", "n2")
+    put_back()
+    former = identity(bed["n1"])
+    bed.start("n1")
+    bed.start("n2")
+    until(lambda: identity(bed["n1"]) != former, "the restored node joins as a new member", 90)
+    eq(bed.drain("n2", "q"), [str(i) for i in range(20)])
+    until(lambda: "the former store is kept in" in said_by(bed["n1"]), "its store is kept")
+
+
 def publish(channel, numbers):
     for number in numbers:
         channel.basic_publish("", "q", str(number), PERSISTENT)

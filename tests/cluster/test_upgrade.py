@@ -60,7 +60,7 @@ def test_CLU_25_flags_of_one_release(bed):
     eq({row["state"] for row in rows}, {"enabled"})
     eq([row["name"] for row in rows if row["stability"] != "required"],
        ["compared_replicas", "compat_level",
-        "connection_queues", "copy_digests", "copy_repair", "delayed_messages",
+        "connection_queues", "copy_digests", "copy_repair", "data_stamps", "delayed_messages",
         "extended_arguments", "inert_queues",
         "message_deduplication", "message_restore", "min_confirm_discs", "mqtt",
         "named_bodies", "native_messages", "node_zones",

@@ -3,7 +3,10 @@
 #include <algorithm>
 #include <map>
 
+#include "base/crc32c.h"
 #include "cluster/raft/mutant.h"
+#include "node/queues/queue/log_codec.h"
+#include "node/queues/stream/stream_codec.h"
 
 namespace warren::queue_logs {
 
@@ -41,6 +44,73 @@ CopyVerdict judge_copy(const std::vector<StateDigest>& own,
     }
     if (verdict != CopyVerdict::undecided)
       verdict = votes.size() > 1 ? CopyVerdict::undecided : CopyVerdict::agrees;
+  }
+  return verdict;
+}
+
+bool adds_messages(const raft::Slice& entry) {
+  if (broker::is_piece(entry) || broker::stream_record(entry.bytes) == broker::StreamRecord::chunk)
+    return true;
+  const auto kind = broker::codec::kind_of(entry.bytes);
+  return kind && broker::codec::has_messages(*kind);
+}
+
+std::vector<ContentCursor> entries_to_compare(CopyMachine& copy, std::size_t most) {
+  std::vector<ContentCursor> entries;
+  const ContentCursor from = copy.compared_to();
+  if (copy.is_stream()) {
+    const auto stream = copy.stream();
+    for (raft::Index index = stream->following(from.index); index != 0 && entries.size() < most;
+         index = stream->following(index))
+      if (stream->mean_entry_bytes(index) <= kComparedEntryBytesMax) entries.push_back({index, 0});
+    return entries;
+  }
+  const auto ledger = copy.ledger();
+  if (!ledger) return entries;
+  const broker::IntervalSet& live = ledger->recorded().live;
+  const broker::RunTable& runs = ledger->runs();
+  std::uint64_t id = runs.front_id();
+  for (broker::Range range = live.next_from(from.position); range.end != 0 && entries.size() < most;
+       range = live.next_from(runs.at(id).end())) {
+    id = runs.find(range.first, id);
+    if (!runs.valid(id)) break;
+    const broker::Run& run = runs.at(id);
+    if (run.logged() && run.index > from.index && run.bytes <= kComparedEntryBytesMax)
+      entries.push_back({run.index, run.first});
+  }
+  return entries;
+}
+
+std::vector<std::uint64_t> content_digests(const replica::ReplicaNode& replica,
+                                           metadata::QueueUid uid,
+                                           const std::vector<raft::Index>& indexes,
+                                           ContentBudget& budget) {
+  std::vector<std::uint64_t> digests;
+  const raft::Core* core = replica.core(uid);
+  for (const raft::Index index : indexes) {
+    if (core == nullptr || budget.is_spent()) break;
+    --budget.entries;
+    std::uint64_t& digest = digests.emplace_back(0);
+    if (index == 0 || index > core->applied_index()) continue;
+    const auto entry = replica.entry(uid, index);
+    if (!entry) continue;
+    budget.bytes -= std::min(budget.bytes, entry->bytes.size());
+    digest = std::uint64_t{entry->bytes.size()} << 32 | crc32c(0, entry->bytes);
+  }
+  return digests;
+}
+
+ContentVerdict judge_contents(const std::vector<std::uint64_t>& own,
+                              const std::vector<std::vector<std::uint64_t>>& others,
+                              std::size_t copies) {
+  ContentVerdict verdict;
+  for (; verdict.equal < own.size() && own[verdict.equal] != 0; ++verdict.equal) {
+    std::vector<std::vector<StateDigest>> theirs;
+    for (const std::vector<std::uint64_t>& digests : others)
+      if (verdict.equal < digests.size() && digests[verdict.equal] != 0)
+        theirs.emplace_back(1, StateDigest{1, 0, digests[verdict.equal]});
+    const CopyVerdict next = judge_copy({StateDigest{1, 0, own[verdict.equal]}}, theirs, copies);
+    if (next != CopyVerdict::agrees) return {verdict.equal, next};
   }
   return verdict;
 }

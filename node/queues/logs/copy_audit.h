@@ -29,4 +29,38 @@ enum class CopyVerdict : std::uint8_t {
 CopyVerdict judge_copy(const std::vector<StateDigest>& own,
                        const std::vector<std::vector<StateDigest>>& others, std::size_t copies);
 
+// ---- the content of messages
+
+/// Whether a log entry of a queue or a stream brings new messages.
+bool adds_messages(const raft::Slice& entry);
+
+/// Larger entries are not compared, because reading one would hold up the event loop.
+inline constexpr std::size_t kComparedEntryBytesMax = std::size_t{4} << 20;
+
+/// How much one request may still read.
+struct ContentBudget {
+  std::size_t entries{256};
+  std::size_t bytes{std::size_t{256} << 10};
+  bool is_spent() const { return entries == 0 || bytes == 0; }
+};
+
+/// Returns at most `most` entries with live messages after CopyMachine::compared_to(), ascending.
+std::vector<ContentCursor> entries_to_compare(CopyMachine& copy, std::size_t most);
+
+/// Returns a digest of all bytes of each entry, until the budget is spent. The digest is 0 for an
+/// entry that the copy has not applied, has dropped, or cannot read.
+std::vector<std::uint64_t> content_digests(const replica::ReplicaNode& replica,
+                                           metadata::QueueUid uid,
+                                           const std::vector<raft::Index>& indexes,
+                                           ContentBudget& budget);
+
+struct ContentVerdict {
+  std::size_t equal{0};                    ///< the number of leading entries that agree
+  CopyVerdict next{CopyVerdict::unknown};  ///< the verdict on the entry after those
+};
+/// The arguments are as for judge_copy, but are results of content_digests() for the same indexes.
+ContentVerdict judge_contents(const std::vector<std::uint64_t>& own,
+                              const std::vector<std::vector<std::uint64_t>>& others,
+                              std::size_t copies);
+
 }  // namespace warren::queue_logs

@@ -61,6 +61,7 @@ void CopyMachine::checkpoint(replica::RowSink& rows) {
 Result<void> CopyMachine::restore(const replica::RowSource& rows, raft::Index index) {
   has_queue_head_ = false;
   marks_.reset();
+  compared_to_ = {};
   auto read = rows.each([&](std::string_view key, std::string_view) -> Result<void> {
     if (key == broker::codec::head_key()) has_queue_head_ = true;
     if (broker::StreamIndex::is_head_key(key)) become_stream();

@@ -66,6 +66,9 @@ class CopyMachine final : public replica::StateMachine {
   std::array<StateDigest, 2> marks() const {
     return marks_ ? *marks_ : std::array<StateDigest, 2>{};
   }
+  /// The messages up to this entry are equal to those of the other copies.
+  ContentCursor compared_to() const { return compared_to_; }
+  void set_compared_to(ContentCursor entry) { compared_to_ = entry; }
 
  private:
   void become_stream();
@@ -82,6 +85,7 @@ class CopyMachine final : public replica::StateMachine {
   std::unique_ptr<broker::StreamMachine> stream_;
   std::unique_ptr<std::array<StateDigest, 2>>
       marks_;  ///< allocated on first use, to keep idle replicas small
+  ContentCursor compared_to_;
   bool held_back_{false};
   bool has_queue_head_{false};  ///< among the stored rows
 };

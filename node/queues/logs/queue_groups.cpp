@@ -163,7 +163,7 @@ void QueueGroups::before_turn() {
     for (const std::uint64_t id : def->founders.empty() ? def->replicas : *def->founders)
       members.push_back(raft::NodeId(id));
     const auto begun =
-        has(*def->joined, links_.self.value) || has(left, uid)
+        has(*def->joined, links_.self.value) || std::ranges::binary_search(left, uid)
             ? replica_->join(uid, make_machine(uid))
             : replica_->found(uid, raft::make_config(std::move(members)), make_machine(uid));
     if (begun && def->home == links_.self.value && def->founders.empty()) replica_->nominate(uid);

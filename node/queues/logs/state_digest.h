@@ -18,8 +18,15 @@ struct StateDigest {
   bool operator==(const StateDigest&) const = default;
 };
 
+/// A log entry with messages. In a queue, `position` is that of its first message.
+struct ContentCursor {
+  std::uint64_t index{0};
+  std::uint64_t position{0};
+};
+
 /// Covers the count and total size of all messages, and the positions and delivery counts of only
-/// the oldest, so it takes bounded time. Bodies have their own checksums in the store.
+/// the oldest, so it takes bounded time. The messages themselves are compared entry by entry
+/// (copy_audit.h).
 std::uint64_t digest_of(const broker::Recorded& queue);
 std::uint64_t digest_of(const broker::StreamIndex& stream);
 

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "cluster/raft/mutant.h"
+#include "cluster/replica/rollback_guard.h"
 
 namespace warren::queue_logs {
 
@@ -93,6 +94,9 @@ void WitnessFailover::tick() {
   const metadata::Catalogue& catalogue = links_.owner.catalogue();
   const metadata::MemberDef* own = catalogue.find_member(links_.self.value);
   if (own == nullptr || !own->holds_copies()) return;
+  // The record may call this node in sync although its data has gone back in time.
+  const replica::RollbackGuard* guard = replica::RollbackGuard::of(links_.replica);
+  if (guard != nullptr && !guard->may_lead_queues()) return;
   std::erase_if(peers_,
                 [&](const auto& peer) { return catalogue.find_member(peer.first) == nullptr; });
   // The marks remain after the witness has left, until each node has caught up. The ids are copied

@@ -17,6 +17,7 @@ constexpr FeatureFlag kFlags[] = {
     {"connection_queues", stable, ""},
     {"copy_digests", stable, ""},
     {"copy_repair", stable, ""},
+    {"data_stamps", stable, ""},
     {"delayed_messages", stable, ""},
 #endif
     {"drop_unroutable_metric", required, ""},

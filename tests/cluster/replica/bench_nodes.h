@@ -3,6 +3,7 @@
 // the committer writes when told to.
 
 #include "cluster/replica/replica_node.h"
+#include "cluster/replica/rollback_guard.h"
 #include "storage/memory/memory_store.h"
 
 #include <gtest/gtest.h>
@@ -111,6 +112,7 @@ class Nodes {
     std::unique_ptr<storage::MemoryStore> store = std::make_unique<storage::MemoryStore>();
     std::unique_ptr<StepCommitter> committer;
     std::unique_ptr<ReplicaNode> replica;
+    std::unique_ptr<RollbackGuard> guard;
     std::deque<std::function<void()>> posted;
     bool due{false};
     bool fatal{false};
@@ -134,6 +136,7 @@ class Nodes {
   Result<void> start(int i) {
     Node& node = at(i);
     node.due = false;
+    node.guard.reset();
     if (node.ram) node.store = std::make_unique<storage::MemoryStore>();
     node.committer = std::make_unique<StepCommitter>(*node.store);
     node.posted.clear();
@@ -149,7 +152,12 @@ class Nodes {
         options, *node.store, *node.committer, node, clock, logger_,
         [&node](std::function<void()> what) { node.posted.push_back(std::move(what)); },
         [&node] { node.due = true; }, [&node](const Error&) { node.fatal = true; });
-    return node.replica->load([](storage::GroupUid) { return std::make_unique<ListMachine>(); });
+    if (before_load) before_load(node);
+    return node.replica->load([&node](storage::GroupUid uid) {
+      auto machine = std::make_unique<ListMachine>();
+      machine->waits = !node.guard || uid == kMetadataGroup;  // A guard tells queues apart by this.
+      return machine;
+    });
   }
 
   Node& at(int i) { return *nodes[static_cast<std::size_t>(i - 1)]; }
@@ -194,6 +202,8 @@ class Nodes {
     for (Millis end = clock.steady_ms() + ms; clock.steady_ms() < end;) {
       clock.advance(20);
       for (auto& node : nodes) node->replica->tick();
+      for (auto& node : nodes)
+        if (node->guard) node->guard->tick();
       settle();
     }
   }
@@ -206,6 +216,7 @@ class Nodes {
     return 0;
   }
 
+  std::function<void(Node&)> before_load;
   std::function<bool(const InFlight&)> lose;
   std::vector<std::unique_ptr<Node>> nodes;
   std::deque<InFlight> wire;

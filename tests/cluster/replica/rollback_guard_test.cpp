@@ -1,0 +1,214 @@
+// A node whose store has gone back in time neither leads nor votes with its old data.
+#include "cluster/replica/rollback_guard.h"
+
+#include <gtest/gtest.h>
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "tests/cluster/replica/bench_nodes.h"
+
+namespace warren::replica::testing {
+namespace {
+
+using Items = std::vector<std::string>;
+using StoreState = StoreHistory::State;
+
+/// Guarded nodes with the metadata's group, in which `metadata_voters` vote.
+class GuardedNodes : public Nodes {
+ public:
+  GuardedNodes(int count, int metadata_voters) : Nodes(count) {
+    lose = [this](const InFlight& frame) {
+      return down.contains(frame.from.value) || down.contains(frame.to.value);
+    };
+    before_load = [this](Node& node) { add_guard(node); };
+    for (int i = 1; i <= count; ++i) EXPECT_TRUE(start(i));
+    found_with(kMetadataGroup, metadata_voters);
+  }
+
+  /// The first nodes vote, and the others are learners.
+  void found_with(storage::GroupUid uid, int voters) {
+    std::vector<NodeId> voting, learning;
+    for (const auto& node : nodes)
+      (static_cast<int>(node->id.value) <= voters ? voting : learning).push_back(node->id);
+    for (const auto& node : nodes) {
+      auto machine = std::make_unique<ListMachine>();
+      machine->waits = uid == kMetadataGroup;
+      EXPECT_TRUE(
+          node->replica->found(uid, raft::make_config(voting, learning), std::move(machine)));
+    }
+    replica(1).nominate(uid);
+  }
+  void put(storage::GroupUid uid, const std::string& item) {
+    run(500);
+    const int at = leader(uid);
+    ASSERT_NE(at, 0);
+    replica(at).propose(uid, replica(at).core(uid)->term(), {raft::Slice::of(item)},
+                        [](const auto&) {});
+    run(1'000);
+  }
+  void take_snapshot(int i) {
+    run(1'000);
+    for (std::size_t n = 0; n < storage::kKeyspaceCount; ++n) {
+      const auto space = static_cast<storage::Keyspace>(n);
+      for (auto rows = std::move(*at(i).store->scan(space, "", "")); rows->valid(); rows->next())
+        snapshot_.put(space, std::string(rows->key()), std::string(rows->value()));
+    }
+  }
+  void restore(int i) {
+    at(i).guard.reset();
+    at(i).replica.reset();
+    at(i).store = std::make_unique<storage::MemoryStore>();
+    ASSERT_TRUE(at(i).store->write(snapshot_, storage::Durability::synced));
+    ASSERT_TRUE(start(i));
+  }
+  RollbackGuard& guard(int i) { return *at(i).guard; }
+
+  std::set<std::uint64_t> down;
+
+ private:
+  void add_guard(Node& node) {
+    std::vector<NodeId> others;
+    for (const auto& other : nodes)
+      if (other->id != node.id) others.push_back(other->id);
+    const auto has_leader = [&node] {
+      const raft::Core* core = node.replica->core(kMetadataGroup);
+      return core != nullptr && core->leader() != raft::kNoNode;
+    };
+    node.guard = std::make_unique<RollbackGuard>(
+        *node.replica, RollbackGuard::Links{[others] { return others; }, [] { return true; },
+                                            has_leader, [](const raft::Slice&) { return true; },
+                                            [](NodeId id) { return std::to_string(id.value); }});
+    EXPECT_TRUE(node.guard->load());
+  }
+
+  storage::WriteBatch snapshot_;
+};
+
+TEST(RollbackGuardTest, RestartsAreNoRollbackAndIdleNodesStopWriting) {
+  GuardedNodes nodes(2, 2);
+  nodes.found_with(7, 1);
+  for (std::size_t n = 0; n < StoreHistory::kRunsMax + 5; ++n) {
+    nodes.down = {2};
+    ASSERT_TRUE(nodes.start(1));
+    nodes.found_with(100 + n + 1, 2);
+    nodes.run(40);
+  }
+  nodes.down.clear();
+  nodes.run(5'000);
+  EXPECT_TRUE(nodes.guard(2).once_outdated().empty());
+  EXPECT_EQ(nodes.leader(7), 1);
+  const std::uint64_t writes = nodes.at(1).committer->writes();
+  nodes.run(5'000);
+  EXPECT_EQ(nodes.at(1).committer->writes(), writes);
+}
+
+TEST(RollbackGuardTest, TheNewerCopiesTakeOverFromARestoredSoleVoter) {
+  constexpr storage::GroupUid kGroups = 2 * kLogsPerPage + 10;
+  GuardedNodes nodes(2, 2);
+  for (storage::GroupUid uid = 1; uid <= kGroups; ++uid) nodes.found_with(uid, 1);
+  nodes.take_snapshot(1);
+  nodes.put(kGroups, "confirmed");
+  nodes.found_with(kGroups + 1, 1);
+  nodes.put(kGroups + 1, "in a new group");
+  nodes.down = {2};
+  nodes.restore(1);
+  nodes.run(10'000);
+  EXPECT_EQ(nodes.leader(kGroups), 0) << "the partner is down";
+  nodes.down.clear();
+  nodes.run(3'000);
+  EXPECT_EQ(nodes.leader(kGroups), 2);
+  EXPECT_EQ(nodes.leader(kGroups + 1), 2);
+  EXPECT_EQ(nodes.leader(1), 1) << "this copy has lost nothing";
+  EXPECT_EQ(nodes.machine(2, kGroups).items, Items{"confirmed"});
+  EXPECT_EQ(nodes.replica(1).left(), (std::vector{kGroups, kGroups + 1}));
+  ASSERT_TRUE(nodes.start(1));
+  nodes.run(3'000);
+  EXPECT_EQ(nodes.guard(1).state(), StoreState::sound);
+  EXPECT_EQ(nodes.replica(1).core(kGroups)->role(), raft::Role::follower) << "the promise lasts";
+}
+
+TEST(RollbackGuardTest, ARestoredVoterDoesNotElectALaggingCopyWhileTheNewestIsDown) {
+  GuardedNodes nodes(3, 3);
+  nodes.found_with(7, 3);
+  nodes.take_snapshot(2);
+  nodes.put(7, "on all");
+  nodes.down = {3};
+  nodes.put(7, "on two");
+  nodes.down = {1};
+  nodes.restore(2);
+  nodes.run(10'000);
+  EXPECT_EQ(nodes.guard(2).state(), StoreState::outdated);
+  EXPECT_EQ(nodes.leader(7), 0);
+  EXPECT_NE(nodes.leader(kMetadataGroup), 0) << "node 3 has been running all the time";
+  nodes.down.clear();
+  nodes.run(5'000);
+  for (int i = 1; i <= 3; ++i) EXPECT_EQ(nodes.machine(i, 7).items, (Items{"on all", "on two"}));
+}
+
+TEST(RollbackGuardTest, AnOperatorCanEndTheWaitForALostNode) {
+  GuardedNodes nodes(3, 3);
+  nodes.found_with(7, 3);
+  nodes.take_snapshot(2);
+  nodes.put(7, "on all");
+  nodes.down = {1};
+  nodes.restore(2);
+  ASSERT_TRUE(nodes.start(3));
+  nodes.run(10'000);
+  EXPECT_EQ(nodes.leader(kMetadataGroup), 0);
+  nodes.guard(2).stop_waiting();
+  nodes.run(5'000);
+  EXPECT_EQ(nodes.machine(2, 7).items, Items{"on all"});
+}
+
+/// Node 1 has all votes, and goes on from its snapshot while node 2 is down.
+void go_on_from_snapshot(GuardedNodes& nodes) {
+  nodes.found_with(7, 1);
+  nodes.take_snapshot(1);
+  nodes.put(7, "confirmed");
+  nodes.down = {2};
+  nodes.restore(1);
+  nodes.run(3'000);
+  ASSERT_EQ(nodes.leader(7), 1);
+}
+
+TEST(RollbackGuardTest, ANodeThatWentOnAloneWithoutNewMessagesYieldsToItsPartner) {
+  GuardedNodes nodes(2, 1);
+  go_on_from_snapshot(nodes);
+  nodes.down.clear();
+  nodes.run(3'000);
+  EXPECT_TRUE(nodes.guard(1).is_abandoned());
+  EXPECT_TRUE(nodes.replica(1).lost_entries().contains(NodeId(1)));
+  EXPECT_EQ(nodes.leader(7), 2);
+  EXPECT_EQ(nodes.leader(kMetadataGroup), 2);
+  EXPECT_EQ(nodes.machine(2, 7).items, Items{"confirmed"});
+}
+
+TEST(RollbackGuardTest, ThePartnerYieldsToNewMessagesAndKeepsItsLog) {
+  GuardedNodes nodes(2, 1);
+  go_on_from_snapshot(nodes);
+  nodes.put(7, "newer");
+  const raft::LogEnd end = nodes.replica(2).core(7)->log().end();
+  ASSERT_TRUE(nodes.start(2));
+  nodes.down.clear();
+  nodes.run(10'000);
+  EXPECT_TRUE(nodes.guard(2).is_abandoned());
+  EXPECT_EQ(nodes.leader(7), 1);
+  EXPECT_EQ(nodes.replica(2).core(7)->log().end(), end);
+}
+
+TEST(RollbackGuardTest, ATruncatedFrameIsRefused) {
+  const LogReport log{{7, {2, 9}}, 1, raft::make_config({NodeId(1)}), true};
+  for (const RollbackFrame::Payload& payload :
+       {RollbackFrame::Payload(StampReport{}), RollbackFrame::Payload(LogPage{1, 7, {log}}),
+        RollbackFrame::Payload(LogRequest{1, 0, {log.copy}})}) {
+    const std::string bytes = encode_rollback_frame({5, NodeId(1), 3, payload});
+    EXPECT_EQ(encode_rollback_frame(*decode_rollback_frame(bytes)), bytes);
+    for (std::size_t size = 0; size < bytes.size(); ++size)
+      EXPECT_FALSE(decode_rollback_frame(bytes.substr(0, size)));
+  }
+}
+
+}  // namespace
+}  // namespace warren::replica::testing
