@@ -15,6 +15,7 @@
 #include "node/queues/logs/copy_audit.h"
 #include "node/queues/logs/extra_messages.h"
 #include "node/queues/logs/group_members.h"
+#include "node/runtime/content_comparison.h"
 #include "node/runtime/node.h"
 #include "node/runtime/node_brief.h"
 #include "storage/disc/lost_ranges.h"
@@ -28,6 +29,7 @@ using queue_logs::StateDigest;
 namespace {
 
 constexpr std::size_t kQueuesPerComparison = 64;  // below a millisecond
+constexpr int kLoggedPerPass = 10;
 constexpr Millis kComparisonPause = 100, kComparisonAnswer = 2'000;
 
 std::uint64_t unsigned_in(const json::value& value) {
@@ -73,15 +75,17 @@ Result<std::vector<std::string>> keep_outvoted_file(const std::string& folder,
 }
 
 /// The majority may be wrong, so the messages that the leader does not hold outlive the copy.
-/// `held` is the leader's held_positions().
+/// `held` is the leader's held_positions(), of which only those below `equal_to` count.
 Result<std::vector<queue_logs::ExtraMessage>> read_extra_messages(App& app, metadata::QueueUid uid,
-                                                                  const json::value* held) {
+                                                                  const json::value* held,
+                                                                  std::uint64_t equal_to) {
   constexpr std::size_t kMostBytes = 16 << 20;  // the messages are read on the event loop
   const queue_logs::CopyMachine* copy = copy_machine_of(app, uid);
   if (copy == nullptr || held == nullptr || !held->is_array())
     return make_error(Errc::unavailable, "the copy cannot be compared with that of the leader");
   std::vector<std::uint64_t> positions;
   for (const json::value& number : held->get_array()) positions.push_back(unsigned_in(number));
+  queue_logs::keep_positions_below(positions, equal_to);
   return queue_logs::extra_messages(
       *copy, positions, [&](raft::Index index) { return app.group()->replica().entry(uid, index); },
       kMostBytes);
@@ -116,6 +120,8 @@ Result<std::string> save_extra_messages(const std::string& folder, const std::st
 }  // namespace
 
 json::object answer_copy_digests(App& app, const json::object& request) {
+  if (const json::value* entries = request.if_contains("entries"); entries && entries->is_array())
+    return {{"contents", answer_content_digests(app, entries->get_array())}};
   json::array all;
   const json::value* queues = request.if_contains("queues");
   if (queues == nullptr || !queues->is_array()) return {{"digests", all}};
@@ -155,8 +161,13 @@ CopyComparison::CopyComparison(Node& node)
     : node_(node),
       interval_(node.config().get_int("warren.copy_compare_interval")),
       timer_(node.loop().io()) {
-  if (interval_ != config::kInfinity) after(interval_);
+  if (interval_ == config::kInfinity) return;
+  after(interval_);
+  contents_ = std::make_unique<ContentComparison>(
+      node, interval_, std::bind_front(&CopyComparison::on_different_messages, this));
 }
+
+CopyComparison::~CopyComparison() = default;
 
 void CopyComparison::after(Millis ms) {
   timer_.expires_after(std::chrono::milliseconds(ms));
@@ -170,6 +181,7 @@ void CopyComparison::step() {
   App* const app = node_.app();
   if (app == nullptr || !app->broker().catalogue().has_flag("copy_digests")) {
     outvoted_.clear();
+    differs_from_.clear();
     drop_next();
     return after(interval_);
   }
@@ -209,7 +221,6 @@ void CopyComparison::ask_for_digests(App& app) {
 
 void CopyComparison::compare(const std::vector<metadata::QueueUid>& queues, const json::object& own,
                              const std::vector<transport::NodeAnswer>& answers) {
-  constexpr int kLoggedPerPass = 10;
   App& app = *node_.app();
   const auto& catalogue = app.broker().catalogue();
   const json::value ours = own;
@@ -239,9 +250,29 @@ void CopyComparison::compare(const std::vector<metadata::QueueUid>& queues, cons
   }
 }
 
+/// A stream is not rebuilt, because the messages that only it holds cannot be saved.
+void CopyComparison::on_different_messages(const metadata::QueueDef& def, CopyVerdict verdict,
+                                           queue_logs::ContentCursor entry) {
+  const bool is_outvoted = verdict == CopyVerdict::outvoted;
+  const bool is_rebuilt = is_outvoted && def.type != metadata::QueueType::stream;
+  if (is_rebuilt && !differs_from_.emplace(def.uid, entry.position).second) return;
+  if (is_rebuilt && std::ranges::count(outvoted_, def.uid) == 0) outvoted_.push_back(def.uid);
+  ++(is_outvoted ? counts_.outvoted : counts_.undecided);
+  if (!is_rebuilt && logged_++ >= kLoggedPerPass) return;
+  node_.log().error(LogArea::queue,
+                    "the copy of queue '{}' in vhost '{}' on this node differs from {} in the "
+                    "messages of log entry {}, and is {}",
+                    def.name, def.vhost,
+                    is_outvoted ? "the majority of its copies" : "another copy", entry.index,
+                    is_rebuilt ? "rebuilt" : "left as it is");
+}
+
 /// If the copy still differs, the next pass finds it again.
 void CopyComparison::drop_next() {
-  if (!outvoted_.empty()) outvoted_.pop_front();
+  if (!outvoted_.empty()) {
+    differs_from_.erase(outvoted_.front());
+    outvoted_.pop_front();
+  }
   attempts_ = 0;
   saved_ = false;
 }
@@ -274,7 +305,9 @@ void CopyComparison::await_saving() {
 void CopyComparison::on_set_aside(App& app, const metadata::QueueDef& def,
                                   const json::value* held) {
   if (!saved_) {
-    auto extra = read_extra_messages(app, def.uid, held);
+    const auto differs = differs_from_.find(def.uid);
+    auto extra = read_extra_messages(app, def.uid, held,
+                                     differs == differs_from_.end() ? UINT64_MAX : differs->second);
     if (!extra) return give_up(extra.error());
     if (!extra->empty()) {
       saving_ = std::async(

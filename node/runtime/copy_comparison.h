@@ -8,6 +8,8 @@
 #include <cstdint>
 #include <deque>
 #include <future>
+#include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -15,15 +17,18 @@
 #include "base/result.h"
 #include "cluster/metadata/types.h"
 #include "cluster/transport/calls/peer_caller.h"
+#include "node/queues/logs/copy_audit.h"
 
 namespace warren::server {
 
 class App;
+class ContentComparison;
 class Node;
 
 /// The answer to the control method `copy_digests`.
 /// Shape: {"queues": [uid, ...]} gives {"digests": [[index, term, value, ...], ...]}, one list for
 /// each queue; it is empty without a copy here. A request is cut off at the size that nodes send.
+/// {"entries": ...} gives {"contents": ...}, as in content_comparison.h.
 boost::json::object answer_copy_digests(App& app, const boost::json::object& request);
 
 /// The answer to the control method `set_copy_aside`, which a copy's node sends to its leader.
@@ -39,6 +44,7 @@ class CopyComparison {
 
   /// Requires: the node's loop and configuration exist.
   explicit CopyComparison(Node& node);
+  ~CopyComparison();
 
   const Counts& counts() const { return counts_; }
 
@@ -48,6 +54,8 @@ class CopyComparison {
   void ask_for_digests(App& app);
   void compare(const std::vector<metadata::QueueUid>& queues, const boost::json::object& own,
                const std::vector<transport::NodeAnswer>& answers);
+  void on_different_messages(const metadata::QueueDef& def, queue_logs::CopyVerdict verdict,
+                             queue_logs::ContentCursor entry);
   void rebuild_next(App& app);
   void on_set_aside(App& app, const metadata::QueueDef& def, const boost::json::value* held);
   void await_saving();
@@ -65,7 +73,10 @@ class CopyComparison {
   std::future<Result<std::string>> saving_;
   bool saved_{false};  ///< those messages are on disc
   int logged_{0};      ///< undecided copies of this pass
+  /// The position from which an outvoted copy has other messages than the majority.
+  std::map<metadata::QueueUid, std::uint64_t> differs_from_;
   Counts counts_;
+  std::unique_ptr<ContentComparison> contents_;
 };
 
 }  // namespace warren::server

@@ -36,6 +36,11 @@ std::vector<std::uint64_t> held_positions(const CopyMachine& copy) {
   return out;
 }
 
+void keep_positions_below(std::vector<std::uint64_t>& held, std::uint64_t end) {
+  while (held.size() >= 2 && held[held.size() - 2] >= end) held.resize(held.size() - 2);
+  if (!held.empty() && held.back() > end) held.back() = end;
+}
+
 Result<std::vector<ExtraMessage>> extra_messages(const CopyMachine& copy,
                                                  const std::vector<std::uint64_t>& held,
                                                  const broker::FetchEntry& fetch,

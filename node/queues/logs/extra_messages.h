@@ -17,6 +17,9 @@ namespace warren::queue_logs {
 /// Shape: first, end, first, end ... of at most 4,096 ascending ranges.
 std::vector<std::uint64_t> held_positions(const CopyMachine& copy);
 
+/// Removes the positions from `end` on from a result of held_positions().
+void keep_positions_below(std::vector<std::uint64_t>& held, std::uint64_t end);
+
 struct ExtraMessage {
   std::uint64_t position{0};
   std::string exchange, routing_key;

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstring>
 #include <memory>
 #include <string>
@@ -220,6 +221,50 @@ TEST_F(CopyAuditTest, REP_6_CopiesAtDifferentIndexesAreComparedAtAnEarlierOne) {
   enqueue(300);
   ASSERT_NE(digests(follower).front().index, digests(leader).front().index);
   EXPECT_EQ(verdict(follower), CopyVerdict::outvoted);
+}
+
+TEST(ContentVerdictTest, ACopyWithoutDigestsIsNoDifference) {
+  EXPECT_EQ(judge_contents({7, 8}, {}, 2).next, CopyVerdict::unknown) << "an earlier release";
+  const ContentVerdict partly = judge_contents({7, 8, 9}, {{7, 0, 1}}, 2);
+  EXPECT_EQ(partly.equal, 1U);
+  EXPECT_EQ(partly.next, CopyVerdict::unknown);
+  EXPECT_EQ(judge_contents({7, 8}, {{7, 1}}, 2).next, CopyVerdict::undecided);
+}
+
+TEST_F(CopyAuditTest, ACopyWithAnotherMessageOfTheSameSizeIsOutvoted) {
+  enqueue(4);
+  const raft::Index changed = core().log().last_index();
+  enqueue(3);
+  remove(1);
+  nodes.run(300);
+  storage::Store& store = *nodes.at(follower).store;
+  std::string row = **store.get(storage::Keyspace::log, storage::log_key(kUid, changed));
+  row.back() ^= 1;
+  storage::WriteBatch batch;
+  batch.put(storage::Keyspace::log, storage::log_key(kUid, changed), row);
+  ASSERT_TRUE(store.write(batch, storage::Durability::synced));
+  nodes.run(6'000);  // An idle group empties its cache.
+  ASSERT_EQ(verdict(follower), CopyVerdict::agrees) << "the states are equal";
+
+  const std::vector<ContentCursor> entries = entries_to_compare(copy_on(follower).copy, 100);
+  ASSERT_EQ(entries.size(), 6U);
+  std::vector<raft::Index> indexes(entries.size());
+  std::ranges::transform(entries, indexes.begin(), &ContentCursor::index);
+  const auto on = [&](int node) {
+    ContentBudget budget;
+    return content_digests(nodes.replica(node), kUid, indexes, budget);
+  };
+  const int third = 6 - leader - follower;
+  EXPECT_EQ(judge_contents(on(leader), {on(follower), on(third)}, 3).equal, 6U);
+  const ContentVerdict found = judge_contents(on(follower), {on(leader), on(third)}, 3);
+  ASSERT_EQ(found.next, CopyVerdict::outvoted);
+  EXPECT_EQ(entries[found.equal].position, 4U);
+
+  std::vector<std::uint64_t> held = held_positions(copy_on(leader).copy);
+  keep_positions_below(held, 4);
+  EXPECT_EQ(held, (std::vector<std::uint64_t>{2, 4}));
+  copy_on(follower).copy.set_compared_to(entries[1]);
+  EXPECT_EQ(entries_to_compare(copy_on(follower).copy, 1).front().index, changed);
 }
 
 }  // namespace

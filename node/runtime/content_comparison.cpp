@@ -1,0 +1,159 @@
+#include "node/runtime/content_comparison.h"
+
+#include <algorithm>
+#include <boost/json.hpp>
+#include <chrono>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "node/queues/logs/group_members.h"
+#include "node/runtime/node.h"
+#include "node/runtime/node_brief.h"
+
+namespace warren::server {
+
+namespace json = boost::json;
+
+namespace {
+
+constexpr Millis kContentPauseMs = 100, kContentAnswerMs = 2'000;
+
+std::vector<std::uint64_t> content_numbers(const json::value& list) {
+  std::vector<std::uint64_t> numbers;
+  if (!list.is_array()) return numbers;
+  for (const json::value& value : list.get_array()) {
+    boost::system::error_code wrong;
+    const auto number = value.to_number<std::uint64_t>(wrong);
+    numbers.push_back(wrong ? 0 : number);
+  }
+  return numbers;
+}
+
+/// Null unless the uid is that of a queue with an open copy on this node.
+queue_logs::CopyMachine* open_copy(App& app, metadata::QueueUid uid) {
+  if (app.broker().catalogue().find_queue(uid) == nullptr) return nullptr;
+  return static_cast<queue_logs::CopyMachine*>(app.group()->replica().machine(uid));
+}
+
+}  // namespace
+
+json::array answer_content_digests(App& app, const json::array& entries) {
+  json::array all;
+  queue_logs::ContentBudget budget;
+  for (const json::value& list : entries) {
+    if (budget.is_spent()) break;
+    const std::vector<std::uint64_t> numbers = content_numbers(list);
+    std::vector<std::uint64_t> digests;
+    if (!numbers.empty() && open_copy(app, numbers.front()) != nullptr)
+      digests = queue_logs::content_digests(app.group()->replica(), numbers.front(),
+                                            {numbers.begin() + 1, numbers.end()}, budget);
+    all.emplace_back(json::array(digests.begin(), digests.end()));
+  }
+  return all;
+}
+
+ContentComparison::ContentComparison(Node& node, Millis interval, OnDifference on_difference)
+    : node_(node),
+      interval_(interval),
+      on_difference_(std::move(on_difference)),
+      timer_(node.loop().io()) {
+  after(interval_);
+}
+
+void ContentComparison::after(Millis ms) {
+  timer_.expires_after(std::chrono::milliseconds(ms));
+  timer_.async_wait([this](boost::system::error_code cancelled) {
+    if (!cancelled) step();
+  });
+}
+
+void ContentComparison::go_on() {
+  const bool rests = asked_to_ == 0 && !std::exchange(has_advanced_, false);
+  after(rests ? interval_ : kContentPauseMs);
+}
+
+std::vector<ContentComparison::Asked> ContentComparison::next_entries(App& app) {
+  constexpr std::size_t kLooks = 500;
+  std::vector<Asked> all;
+  queue_logs::ContentBudget budget;
+  for (std::size_t n = 0; n < kLooks && !budget.is_spent(); ++n) {
+    asked_to_ = app.queue_groups().members().next_to_look_at({}, asked_to_);
+    if (asked_to_ == 0) break;
+    queue_logs::CopyMachine* copy = open_copy(app, asked_to_);
+    if (copy == nullptr || app.broker().catalogue().find_queue(asked_to_)->replicas.size() < 2)
+      continue;
+    Asked asked{asked_to_, queue_logs::entries_to_compare(*copy, budget.entries), {}};
+    std::vector<raft::Index> indexes;
+    indexes.reserve(asked.entries.size());
+    for (const auto& entry : asked.entries) indexes.push_back(entry.index);
+    asked.digests = queue_logs::content_digests(app.group()->replica(), asked_to_, indexes, budget);
+    asked.entries.resize(asked.digests.size());
+    if (!asked.entries.empty()) all.push_back(std::move(asked));
+  }
+  return all;
+}
+
+void ContentComparison::step() {
+  App* const app = node_.app();
+  if (app == nullptr || !app->broker().catalogue().has_flag("copy_digests"))
+    return after(interval_);
+  node_.loop().refresh();
+  std::vector<Asked> asked = next_entries(*app);
+  std::set<std::string> others;
+  json::array entries;
+  for (const Asked& one : asked) {
+    json::array list;
+    list.emplace_back(one.uid);
+    for (const auto& entry : one.entries) list.emplace_back(entry.index);
+    entries.emplace_back(std::move(list));
+    for (const std::uint64_t id : app->broker().catalogue().find_queue(one.uid)->replicas)
+      if (raft::NodeId(id) != app->group()->self() && app->group()->answers(raft::NodeId(id)))
+        others.insert(app->member_name(id));
+  }
+  if (others.empty()) return go_on();
+  json::object request;
+  request["entries"] = std::move(entries);
+  node_.cluster().ask_members(
+      {others.begin(), others.end()}, "copy_digests", request, kContentAnswerMs,
+      [this, asked = std::move(asked),
+       run = node_.local_state().incarnation](const std::vector<transport::NodeAnswer>& answers) {
+        if (node_.app() != nullptr && run == node_.local_state().incarnation)
+          compare(*node_.app(), asked, answers);
+        go_on();
+      });
+}
+
+void ContentComparison::compare(App& app, const std::vector<Asked>& asked,
+                                const std::vector<transport::NodeAnswer>& answers) {
+  constexpr int kRepeatsMax = 16;
+  const auto& catalogue = app.broker().catalogue();
+  bool last_has_advanced = false;
+  for (std::size_t n = 0; n < asked.size(); ++n) {
+    last_has_advanced = false;
+    queue_logs::CopyMachine* copy = open_copy(app, asked[n].uid);
+    if (copy == nullptr) continue;
+    const metadata::QueueDef& def = *catalogue.find_queue(asked[n].uid);
+    std::vector<std::vector<std::uint64_t>> theirs;
+    for (const transport::NodeAnswer& one : answers) {
+      const auto* member = catalogue.find_member(std::string_view(one.node_name));
+      const json::value* lists = said_in(one.answer ? &one.answer->result : nullptr, "contents");
+      if (member != nullptr && def.has_copy(member->id) && lists != nullptr && lists->is_array() &&
+          n < lists->get_array().size())
+        theirs.push_back(content_numbers(lists->get_array()[n]));
+    }
+    const auto [equal, next] =
+        queue_logs::judge_contents(asked[n].digests, theirs, def.replicas.size());
+    if (equal != 0) copy->set_compared_to(asked[n].entries[equal - 1]);
+    if (next == queue_logs::CopyVerdict::outvoted || next == queue_logs::CopyVerdict::undecided)
+      on_difference_(def, next, asked[n].entries[equal]);
+    last_has_advanced = equal != 0;
+    has_advanced_ = has_advanced_ || last_has_advanced;
+  }
+  // A long queue gets several requests in each round, because a round over many queues is slow.
+  const bool repeats = last_has_advanced && asked.back().uid == asked_to_ && repeats_ < kRepeatsMax;
+  repeats_ = repeats ? repeats_ + 1 : 0;
+  if (repeats && asked_to_ > 1) --asked_to_;
+}
+
+}  // namespace warren::server
