@@ -155,6 +155,7 @@ std::string encode(const LocalState& state) {
                                       {"recovers_queues", state.recovers_queues},
                                       {"left_behind", std::move(left_behind)},
                                       {"rested", state.rested},
+                                      {"rested_copies", state.rested_copies},
                                       {"formerly", std::move(formerly)},
                                       {"members", std::move(members)},
                                       {"flags", std::move(flags)},
@@ -195,6 +196,7 @@ Result<LocalState> decode(std::string_view text) {
   state.force_boot = flag_of(*from, "force_boot");
   state.taking_over = flag_of(*from, "taking_over");
   state.rested = flag_of(*from, "rested");
+  state.rested_copies = flag_of(*from, "rested_copies");
   state.recovers_queues = flag_of(*from, "recovers_queues");
   state.keep_store = text_of(*from, "keep_store");
   if (!state.keep_store.empty() && state.keep_store != kDamagedStore) state.keep_store = kKeptStore;

@@ -70,6 +70,8 @@ struct LocalState {
   /// This node handed its vote over, or is about to: the others may have gone on without it. Until it is a voter
   /// again it does not go on without them.
   bool rested{false};
+  /// This node votes on the metadata again, but a copy of a queue may not have learned yet that its vote was taken away.
+  bool rested_copies{false};
   /// Ids that this cluster had before some of its nodes went on without the others, the newest last: a listed node that
   /// knows one of them still belongs here.
   std::vector<std::string> formerly;

@@ -76,6 +76,7 @@ void follow_survivor(OperationsEnv& env, const std::vector<PeerAnswer>& answers)
     state.cluster_id = answer.view->cluster_id;
     state.formerly = answer.view->formerly;
     state.left_behind = answer.view->left_behind;
+    state.rested_copies = !state.ram;
     std::erase_if(state.members,
                   [&](const auto& member) { return has(state.left_behind, member.node_id); });
     const char* news = state.members.size() == env.state().members.size()

@@ -39,8 +39,44 @@ QueuesOfLost queues_of_lost(const metadata::Catalogue& catalogue,
 
 }  // namespace
 
+TwoNodeFailover::TwoNodeFailover(Node& node, membership::OperationsEnv& env,
+                                 membership::Operations& operations)
+    : node_(node), env_(env), operations_(operations) {}
+
+TwoNodeFailover::~TwoNodeFailover() = default;
+
+void TwoNodeFailover::check_rested_copies() {
+  const membership::LocalState& state = env_.state();
+  App* app = node_.app();
+  std::pair run(state.incarnation, state.cluster_id);
+  if (app == nullptr || !state.rested_copies || state.rested || run != rested_in_) rested_.reset();
+  if (app == nullptr || !state.rested_copies || state.rested) return;
+  auto& replica = app->group()->replica();
+  // A cluster with a witness has its own record, and never uses go_on_alone.
+  if (!metadata::has_witness(app->broker().catalogue().members())) {
+    if (!rested_) rested_ = std::make_unique<queue_logs::RestedCopies>(replica);
+    rested_in_ = std::move(run);
+    rested_->tick(replica);
+    if (!rested_->empty()) return;
+  }
+  if (node_.state_writer().busy()) return;
+  membership::LocalState next = state;
+  next.rested_copies = false;
+  node_.put_local_state_soon(std::move(next), [this](const Result<void>& put) {
+    if (!put) env_.warn(put.error().text);
+  });
+}
+
 Result<std::string> TwoNodeFailover::go_on_without(const metadata::MemberDef& other) {
   auto& replica = node_.member_app()->group()->replica();
+  const raft::Core& metadata = *replica.core(kMetadataGroup);
+  if (!node_.member_app()->group()->guard().may_lead_queues() ||
+      metadata.promised() > metadata.log().end())
+    return make_error(Errc::conflict,
+                      fmt::format("cannot_go_on_alone: this node's data is outdated, and {} has "
+                                  "newer data. Start that node, or use 'rabbitmqctl force_boot'",
+                                  other.name));
+  check_rested_copies();
   if (auto put = env_.put_state(membership::gone_on(env_.state(), env_.new_id())); !put)
     return put.error();
   if (auto begun = replica.go_on_alone(kMetadataGroup); !begun) return begun.error();
@@ -52,7 +88,8 @@ Result<std::string> TwoNodeFailover::go_on_without(const metadata::MemberDef& ot
     const bool both = config.is_voter(raft::NodeId(other.id)) && config.is_voter(self);
     if (uid == kMetadataGroup || !both) continue;
     const auto* def = node_.member_app()->broker().catalogue().find_queue(uid);
-    if ((def != nullptr && queue_logs::may_have_lost_its_vote(*def, core)) ||
+    const bool has_rested = rested_ && rested_->contains(uid);
+    if ((def != nullptr && queue_logs::may_have_lost_its_vote(*def, core, has_rested)) ||
         !replica.go_on_alone(uid))
       ++behind;
   }
@@ -121,6 +158,7 @@ void TwoNodeFailover::tick(bool other_is_absent) {
   constexpr int kAfter = 5;  // multiples of the silence after which a node counts as down
   constexpr Millis kAskAgain = 10'000;
   const App* app = node_.app();
+  check_rested_copies();
   if (goes_on_ || app == nullptr) return;
   const bool whole = !other_is_absent || app->group()->without_majority_ms() > 0;
   if (!env_.state().formerly.empty() && !whole) {

@@ -130,6 +130,7 @@ void VoteHandOver::tick() {
           if (!ok || !counts()) return;
           membership::LocalState state = env_.state();
           state.rested = false;
+          state.rested_copies = true;  // TwoNodeFailover checks them.
           node_.put_local_state_soon(std::move(state), [this](const Result<void>& put) {
             if (!put) env_.warn(put.error().text);
           });
