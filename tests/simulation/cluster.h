@@ -38,6 +38,13 @@ enum class Scene {
   amqp10,   ///< the same with clients of AMQP 1.0
 };
 
+/// A further kind of fault for the worlds of the queues.
+enum class Setback {
+  none,
+  restores,      ///< discs go back in time (queue_restores.h)
+  forced_boots,  ///< with damaged_queues: the majority is lost, and the rest is forced (queue_forced_boots.h)
+};
+
 struct RunOptions {
   std::uint64_t seed{1};
   Millis chaos_ms{20'000};
@@ -45,9 +52,11 @@ struct RunOptions {
   bool tracing{false};
   StoreKind store{StoreKind::rows};
   Scene scene{Scene::cluster};
+  Setback setback{Setback::none};
   std::vector<Fault> plan;  ///< filled in by plan_for
 };
 std::vector<Fault> plan_for(std::uint64_t seed, Millis chaos_ms, Scene scene = Scene::cluster);
+std::vector<Fault> plan_for(std::uint64_t seed, Millis chaos_ms, Scene scene, Setback setback);
 
 struct RunResult {
   bool failed{false};
@@ -67,6 +76,7 @@ struct RunResult {
   /// Of mixed queues: messages read after the last restart by the queue's name, and how often an idle copy came to rest.
   std::map<std::string, std::uint64_t> read_back;
   std::uint64_t rests{0};
+  std::uint64_t setbacks{0};    ///< discs that were restored, or forced starts
   std::uint64_t went_alone{0};  ///< queues that one of two nodes led alone
   /// Of flipped bits: entries fetched from another copy, and copies rebuilt because their digest differed.
   std::uint64_t repaired{0}, outvoted{0};

@@ -85,6 +85,8 @@ class Disc final : public storage::Store, public storage::Committer, public stor
   bool rotten() const { return medium_->rotten(); }
   void age(storage::GroupUid group) { medium_->age(group); }
   bool damage(storage::GroupUid group) { return medium_->damage(group); }
+  bool take_snapshot() { return medium_->take_snapshot(); }
+  void restore_snapshot() { medium_->restore_snapshot(); }
   void wipe() { medium_->wipe(); }
   bool holds(storage::GroupUid group, std::uint64_t index) const { return medium_->holds(group, index); }
 

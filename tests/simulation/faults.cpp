@@ -12,7 +12,7 @@ const char* fault_name(FaultKind kind) {
       "isolate", "halves",    "ring",           "swizzle", "heal",       "loss",        "repeat",
       "slow",   "reorder",    "disc_stall",     "disc_error", "disc_damage", "disc_full", "disc_rot",
       "transfer", "membership", "clock_jump", "foreign", "coup",
-      "clock_stands", "sync_fails", "discs_slow", "disc_lost", "host_lost", "stop"};
+      "clock_stands", "sync_fails", "discs_slow", "disc_lost", "host_lost", "stop", "setback"};
   static_assert(kNames.size() == static_cast<std::size_t>(FaultKind::count));
   return kNames[static_cast<std::size_t>(kind)];
 }

@@ -54,6 +54,7 @@ enum class FaultKind {
   disc_lost,     ///< for good, also while other voters lag
   host_lost,     ///< it never comes back, and perhaps another one with it
   stop,          ///< a planned one; it starts again `ms` after its end
+  setback,       ///< the run's Setback; a restored snapshot is `ms` old
   count
 };
 const char* fault_name(FaultKind kind);

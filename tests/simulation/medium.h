@@ -51,6 +51,10 @@ class Medium {
   virtual std::vector<storage::LostRows> flipped() const { return {}; }
   virtual void age(storage::GroupUid group) = 0;
   virtual void wipe() = 0;
+  /// Remembers what is durable now. False when the medium cannot do that.
+  virtual bool take_snapshot() { return false; }
+  /// Requires: crashed, and a snapshot was taken.
+  virtual void restore_snapshot() {}
   /// What is durable, also while the process is down.
   virtual bool holds(storage::GroupUid group, std::uint64_t index) const = 0;
 };

@@ -26,6 +26,9 @@ void QueueDeaths::came(std::uint64_t id, broker::MessageView letter) {
                     fmt::format("the dead letter of {}.{} {}", id >> 32, id & 0xFFFFFFFF, why)};
   };
   came_.insert(id);  // before its message is removed, and again when a leader fell in between
+  Letters& letters = letters_[id];
+  if (++letters.count > 1 + disturbances_ - letters.disturbances_before)
+    fail("dead-letter-repeats", "came again, although no node, stream or leadership had ended");
   const std::string reason = reason_of(letter);
   if (reason.empty() || (reason == "rejected" && !rejected_.contains(id)))
     fail("dead-letter-has-cause", "came for no reason");

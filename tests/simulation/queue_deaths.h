@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <unordered_map>
 #include <unordered_set>
 
 #include "node/message/message.h"
@@ -15,13 +16,18 @@ namespace warren::simulation {
 class QueueDeaths {
  public:
   /// A node or a stream ended, or a queue has another leader: dead letters on their way may be
-  /// refused.
-  void disturbed() { due_.clear(); }
+  /// refused, or sent once more.
+  void disturbed() {
+    due_.clear();
+    ++disturbances_;
+  }
 
   /// By a client.
   void rejected(std::uint64_t id) { rejected_.insert(id); }
 
   // ---- what the logs say
+  /// The message has arrived in the queue that it may die in.
+  void entered(std::uint64_t id) { letters_.try_emplace(id, Letters{disturbances_}); }
   /// The message is no longer in its queue, and has `died` unless it was acknowledged or purged.
   void left(std::uint64_t id, bool died) {
     left_.insert(id);
@@ -37,6 +43,12 @@ class QueueDeaths {
 
  private:
   std::unordered_set<std::uint64_t> rejected_, left_, came_, due_;
+  struct Letters {
+    std::uint64_t disturbances_before{0};  ///< when the message arrived
+    std::uint64_t count{0};
+  };
+  std::unordered_map<std::uint64_t, Letters> letters_;
+  std::uint64_t disturbances_{0};
 };
 
 }  // namespace warren::simulation

@@ -53,6 +53,7 @@ void QueueTruth::enqueue(std::uint64_t index, std::string_view record) {
     const MessageId id = MessageId::of(message.body());
     const bool died = message.persistent() && (message.flags() & broker::kDeadLettered) != 0;
     if (deaths_ != nullptr && takes_dead_letters_ && died) deaths_->came(id.value(), message);
+    if (deaths_ != nullptr && !takes_dead_letters_) deaths_->entered(id.value());
     if (!messages_.insert(id.value()).second && !takes_dead_letters_)
       fail("enqueued-once", fmt::format("message {}.{} is there twice, at {}", id.publisher, id.number, position));
     if (!positions_.emplace(position, Message{id.value(), message.persistent(), 0, index, 0, world_.now()}).second) fail("position-once", fmt::format("{} is taken", position));

@@ -78,6 +78,11 @@ void Queues::Witness::check_in_sync(const Host& returned, const Host& by) const 
   }
 }
 
+void Queues::Witness::restored(const Host& victim) {
+  rough_ = true;
+  for (const QueueUid uid : victim.replica->groups()) moved_.insert(uid);
+}
+
 void Queues::Witness::agreed(const metadata::Command& command) {
   if (const auto* change = std::get_if<metadata::ChangeReplica>(&command))
     moved_.insert(change->uid);

@@ -23,6 +23,9 @@ class Queues::Witness {
   bool inject(const Fault& fault);
   /// The catalogue has just applied this command.
   void agreed(const metadata::Command& command);
+  /// The host's disc goes back in time. The record cannot know that, so it is no longer checked for
+  /// the host's queues.
+  void restored(const Host& victim);
   /// Throws if the host decides alone for a queue whose other copy is recorded as in sync.
   void check_votes(const Host& decider) const;
   /// The orderly stop that is ending began in a sound cluster, and no fault has come since.

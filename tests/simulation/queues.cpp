@@ -6,6 +6,8 @@
 #include "tests/simulation/queue_disc_use.h"
 #include "tests/simulation/queue_discs.h"
 #include "tests/simulation/queue_flips.h"
+#include "tests/simulation/queue_forced_boots.h"
+#include "tests/simulation/queue_restores.h"
 #include "tests/simulation/protocols/worlds.h"
 #include "tests/simulation/queue_proposals.h"
 #include "tests/simulation/queue_sockets.h"
@@ -62,11 +64,12 @@ std::vector<std::uint64_t> some_copies(Prng& prng, std::uint64_t hosts) {
 
 }  // namespace
 
-Queues::Queues(World& world, std::uint64_t seed, StoreKind store, Scene scene)
+Queues::Queues(World& world, std::uint64_t seed, StoreKind store, Scene scene, Setback setback)
     : planned_(scene == Scene::planned_stops),
       hands_over_(planned_ || scene == Scene::witness || scene == Scene::zones),
       pair_(scene == Scene::lone_survivor),
       size_(scene == Scene::witness ? static_cast<std::uint64_t>(witnessed_hosts(seed))
+            : scene == Scene::mixed_queues && setback == Setback::restores && seed % 3 != 0 ? 3
             : pair_ ? 2 : planned_ ? 2 + Prng(mix(seed, 0x512E)).below(kHosts - 1) : kHosts),
       world_(world), network_(world, [this](int to, const std::shared_ptr<const Packet>& packet) {
         Host& host = *hosts_[static_cast<std::size_t>(to)];
@@ -178,6 +181,8 @@ Queues::Queues(World& world, std::uint64_t seed, StoreKind store, Scene scene)
     group_options_.kept_bytes = 1'000 + small.below(10'000);
     disc_use_ = std::make_unique<DiscUse>(*this);
   }
+  if (setback == Setback::restores) restores_ = std::make_unique<Restores>(*this, seed);
+  if (setback == Setback::forced_boots && damage_) forced_boots_ = std::make_unique<ForcedBoots>(*this, seed);
   for (auto& each : hosts_) each->start();
   client_loop();
   operator_loop();
@@ -245,6 +250,7 @@ void Queues::kinds_loop() {
 
 void Queues::inject(const Fault& fault) {
   world_.trace("fault {}", simulation::describe(fault));
+  if (fault.kind == FaultKind::setback) return restores_ ? restores_->inject(fault.ms * 1000) : forced_boots_ ? forced_boots_->inject() : void();
   if (fault.kind != FaultKind::stop) ++disturbances_;
   if ((witness_ && witness_->inject(fault)) || (zones_ && zones_->inject(fault))) return;
   if (network_.inject(fault, kHosts)) return;
@@ -558,6 +564,7 @@ void Queues::add_to(RunResult& result) const {
   result.stopped += stopped_;
   result.went_on += went_on_;
   result.rests += rests_;
+  result.setbacks += (restores_ ? restores_->restored() : 0) + (forced_boots_ ? forced_boots_->forced() : 0);
   result.went_alone += went_alone_;
   result.repaired += repaired_;
   result.outvoted += outvoted_;

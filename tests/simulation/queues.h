@@ -6,6 +6,7 @@
 #include "node/broker/broker.h"
 #include "cluster/placement/copy_places.h"
 #include "cluster/replica/copy_repair.h"
+#include "cluster/replica/rollback_guard.h"
 #include "node/queues/logs/journal.h"
 #include "node/queues/logs/queue_groups.h"
 #include "node/queues/logs/stored_queues.h"
@@ -34,7 +35,7 @@ class Queues {
  public:
   static constexpr int kHosts = 5;
 
-  Queues(World& world, std::uint64_t seed, StoreKind store, Scene scene);
+  Queues(World& world, std::uint64_t seed, StoreKind store, Scene scene, Setback setback = Setback::none);
   ~Queues();
 
   void inject(const Fault& fault);
@@ -181,6 +182,7 @@ class Queues {
     std::unique_ptr<queue_logs::StoredQueues> kept;
     std::unique_ptr<replica::ReplicaNode> replica;
     std::unique_ptr<replica::CopyRepair> repair;  ///< null unless bits flip
+    std::unique_ptr<replica::RollbackGuard> guard;  ///< null unless discs are restored
     std::size_t heard{0};                   ///< of the catalogue's list
     std::map<NodeId, Micros> absent_since;  ///< whose streams are down; -1 = given up
     Micros started_at{0};
@@ -202,6 +204,8 @@ class Queues {
   class Digests;     // queue_digests.h
   class SecondDisc;  // queue_discs.h
   class DiscUse;     // queue_disc_use.h
+  class Restores;    // queue_restores.h
+  class ForcedBoots;  // queue_forced_boots.h
   class Witness;     // queue_witness.h
   class Zones;       // queue_zones.h
   class Backups;     // queue_backups.h
@@ -342,6 +346,8 @@ class Queues {
   std::unique_ptr<Digests> digests_;  ///< the same
   std::unique_ptr<SecondDisc> second_disc_;
   std::unique_ptr<DiscUse> disc_use_;  ///< null unless the budget for absent members is small
+  std::unique_ptr<Restores> restores_;         ///< null without that setback
+  std::unique_ptr<ForcedBoots> forced_boots_;  ///< the same
   std::unique_ptr<Witness> witness_;  ///< null in all scenes but its own
   std::unique_ptr<Zones> zones_;      ///< the same
   std::unique_ptr<Backups> backups_;  ///< the same

@@ -6,6 +6,7 @@
 #include "tests/simulation/queue_digests.h"
 #include "tests/simulation/queue_flips.h"
 #include "tests/simulation/queue_proposals.h"
+#include "tests/simulation/queue_restores.h"
 #include "tests/simulation/queue_sockets.h"
 #include "tests/simulation/queue_witness.h"
 #include "tests/simulation/queues_machine.h"
@@ -144,6 +145,7 @@ Result<void> Queues::Host::open() {
   replica = std::make_unique<replica::ReplicaNode>(replicas, disc, disc, *frames, clock, logger, post,
                                                    turns.want, on_failure);
   if (all.flips_) repair = Flips::make_repair(*this);
+  if (auto guarded = all.restores_ ? all.restores_->add_guard(*this) : Result<void>(); !guarded) return guarded;
   if (auto loaded = replica->load([this](storage::GroupUid uid) { return groups->make_machine(uid); }); !loaded) return loaded;
   // A node serves only when it knows all that the others do.
   for (heard = 0; heard < all.list_.size(); ++heard)
@@ -207,6 +209,7 @@ void Queues::Host::stop(bool silent) {
   if (all.kinds_) all.kinds_->disconnect(slot);
   if (repair) all.repaired_ += repair->counts().entries_repaired;
   repair.reset();
+  guard.reset();
   replica.reset();
   kept.reset();
   broker.reset();
@@ -251,6 +254,7 @@ void Queues::Host::tick() {
     if (was != life) return;
     all.on(*this, [this] {
       replica->tick();
+      if (guard) guard->tick();
       for (const auto uid : replica->groups())
         if (const raft::Core* core = replica->core(uid); core->effective()) all.led_since_.try_emplace({uid, core->term()}, all.world_.now());
       const Millis due = broker->next_timer();

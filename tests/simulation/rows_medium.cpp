@@ -36,6 +36,12 @@ class RowsMedium final : public Medium {
   std::vector<storage::LostRows> flipped() const override;
   void age(storage::GroupUid group) override;
   void wipe() override;
+  bool take_snapshot() override {
+    snapshot_ = rows_;
+    snapshot_.forget_floors();
+    return rotten_.empty();
+  }
+  void restore_snapshot() override { rows_ = std::exchange(snapshot_, {}); }
   bool holds(storage::GroupUid group, std::uint64_t index) const override { return rows_.holds(group, index); }
 
  private:
@@ -55,7 +61,7 @@ class RowsMedium final : public Medium {
   }
 
   World& world_;
-  Rows rows_;
+  Rows rows_, snapshot_;
   std::set<Key> rotten_;
   std::deque<std::vector<Undo>> undo_;  ///< only for the mutant that forgets synced batches
 };

@@ -38,6 +38,20 @@ std::vector<Fault> plan_for(std::uint64_t seed, Millis chaos_ms, Scene scene) {
   return plan_faults(seed, kPlanMachines, chaos_ms);
 }
 
+std::vector<Fault> plan_for(std::uint64_t seed, Millis chaos_ms, Scene scene, Setback setback) {
+  const bool forces = setback == Setback::forced_boots;
+  std::vector<Fault> plan = plan_for(seed, chaos_ms, forces ? Scene::queues : scene);
+  if (setback == Setback::none) return plan;
+  Prng prng(mix(seed, 0x5E7BAC));
+  // A restore needs a moment in which all hosts run, so half of the other faults are left out.
+  const auto is_left_out = [&](const Fault& fault) { return fault.kind != FaultKind::heal && fault.kind != FaultKind::restart && prng.chance(1, 2); };
+  if (!forces) std::erase_if(plan, is_left_out);
+  for (Millis at = prng.between(500, 2'000); at + 4'000 < chaos_ms; at += prng.between(1, forces ? 6'000 : 1'000))
+    plan.push_back({at, FaultKind::setback, 0, 0, prng.between(200, 3'000)});
+  std::ranges::stable_sort(plan, {}, &Fault::at);
+  return plan;
+}
+
 RunResult run_once(const RunOptions& options) {
   RunResult result;
   World world(options.seed);
@@ -52,7 +66,7 @@ RunResult run_once(const RunOptions& options) {
       members.add_to(result);
 #ifndef WARREN_RAFT_MUTANTS
     } else if (options.scene >= Scene::queues) {
-      Queues queues(world, options.seed, options.store, options.scene);
+      Queues queues(world, options.seed, options.store, options.scene, options.setback);
       live_through(world, queues, options);
       queues.demand(4 * options.settle_ms);
       queues.add_to(result);

@@ -2,7 +2,7 @@
 // Usage: warren-simulate [--seed N] [--count N] [--step N] [--seconds CPU] [--chaos MS] [--trace] [--shrink]
 //        [--store rows|disc] [--rough | --members | --queues | --damaged-queues | --planned-stops |
 //        --mixed-queues | --lone-survivor | --flipped-bits | --witness | --zones | --backups | --mqtt | --streams |
-//        --amqp10 | --all] [--mutant N]
+//        --amqp10 | --all] [--restores | --forced-boots] [--mutant N]
 // With --step 6 all seeds have the same plot, with --all each seed is of the next kind.
 
 #include "cluster/raft/mutant.h"
@@ -43,6 +43,8 @@ int main(int argc, char** argv) {
     else if (!std::strcmp(argv[i], "--seconds")) limit = static_cast<double>(number());
     else if (!std::strcmp(argv[i], "--chaos")) options.chaos_ms = static_cast<warren::Millis>(number());
     else if (!std::strcmp(argv[i], "--trace")) trace = true;
+    else if (!std::strcmp(argv[i], "--restores")) options.setback = warren::simulation::Setback::restores;
+    else if (!std::strcmp(argv[i], "--forced-boots")) options.setback = warren::simulation::Setback::forced_boots;
     else if (!std::strcmp(argv[i], "--shrink")) shrinking = true;
     else if (!std::strcmp(argv[i], "--rough")) options.scene = warren::simulation::Scene::rough;
     else if (!std::strcmp(argv[i], "--members")) options.scene = warren::simulation::Scene::members;
@@ -79,6 +81,7 @@ int main(int argc, char** argv) {
   std::map<std::string, std::uint64_t> protocol_counts;
   warren::Millis simulated = 0;
   int failures = 0;
+  std::uint64_t setbacks = 0;
   double said = begin;
   for (; runs < count && cpu_seconds() - begin < limit && failures < 5; ++runs, seed += step) {
     if (double now = cpu_seconds(); now - said > 30) {
@@ -88,7 +91,7 @@ int main(int argc, char** argv) {
     }
     if (all) options.scene = static_cast<warren::simulation::Scene>(runs % std::size(kScenes));
     options.seed = seed;
-    options.plan = warren::simulation::plan_for(seed, options.chaos_ms, options.scene);
+    options.plan = warren::simulation::plan_for(seed, options.chaos_ms, options.scene, options.setback);
     options.tracing = trace;
     double run_begin = cpu_seconds();
     RunResult result = run_once(options);
@@ -96,6 +99,7 @@ int main(int argc, char** argv) {
       std::printf("seed %llu was slow: %.1f s\n", static_cast<unsigned long long>(seed), took);
     }
     simulated += result.simulated_ms;
+    setbacks += result.setbacks;
     steps += result.steps, acks += result.acks, reads += result.reads;
     elections += result.elections, restores += result.restores, commits += result.commits;
     changes += result.changes, refusals += result.refusals, lost += result.lost, fenced += result.fenced;
@@ -123,6 +127,7 @@ int main(int argc, char** argv) {
     }
   }
   double cpu = cpu_seconds() - begin;
+  if (options.setback != warren::simulation::Setback::none) std::puts(fmt::format("setbacks: {}", setbacks).c_str());
   if (options.scene == warren::simulation::Scene::members) {
     std::puts(fmt::format("members: joined={} left={} forgotten={} changed_type={} refused={} wipes_resumed={}", joined,
                           left, forgotten, typed, refused, resumed).c_str());

@@ -1,0 +1,54 @@
+// Discs that go back in time, in every layout, and forced starts after the loss of a majority.
+#include <gtest/gtest.h>
+
+#include "tests/simulation/cluster.h"
+
+namespace warren::simulation {
+namespace {
+
+/// Runs `seeds` seeds, and more until the setback has happened three times.
+void run_setbacks(Scene scene, Setback setback, std::uint64_t seeds, const char* arguments,
+                  std::uint64_t first = 1, std::uint64_t step = 1) {
+  constexpr std::uint64_t kWanted = 3, kSeedsMax = 100;
+  std::uint64_t happened = 0;
+  for (std::uint64_t n = 0; n < seeds || (happened < kWanted && n < kSeedsMax); ++n) {
+    RunOptions options;
+    options.seed = first + n * step;
+    options.scene = scene;
+    options.setback = setback;
+    options.plan = plan_for(options.seed, options.chaos_ms, scene, setback);
+    const RunResult result = run_once(options);
+    ASSERT_FALSE(result.failed) << result.violation.invariant << ": " << result.violation.text
+                                << "\nreplay: warren-simulate --count 1 --trace --seed "
+                                << options.seed << ' ' << arguments;
+    happened += result.setbacks;
+  }
+  EXPECT_GE(happened, kWanted);
+}
+
+TEST(RestoredDiscTest, TwoNodesLoseNoConfirmedMessage) {
+  run_setbacks(Scene::lone_survivor, Setback::restores, 6, "--lone-survivor --restores");
+}
+
+TEST(RestoredDiscTest, ThreeOrFiveNodesLoseNoConfirmedMessage) {
+  run_setbacks(Scene::mixed_queues, Setback::restores, 6, "--mixed-queues --restores");
+}
+
+TEST(RestoredDiscTest, TwoNodesAndAWitnessLoseNoConfirmedMessage) {
+  run_setbacks(Scene::witness, Setback::restores, 4, "--witness --restores", 2, 6);
+}
+
+TEST(RestoredDiscTest, TwoZonesAndAWitnessLoseNoConfirmedMessage) {
+  run_setbacks(Scene::witness, Setback::restores, 4, "--witness --restores", 4, 6);
+}
+
+TEST(RestoredDiscTest, ThreeZonesLoseNoConfirmedMessage) {
+  run_setbacks(Scene::zones, Setback::restores, 2, "--zones --restores", 2, 2);
+}
+
+TEST(ForcedBootTest, QueuesGoOnWithAllThatTheSurvivorsHave) {
+  run_setbacks(Scene::damaged_queues, Setback::forced_boots, 8, "--damaged-queues --forced-boots");
+}
+
+}  // namespace
+}  // namespace warren::simulation
