@@ -90,6 +90,12 @@ void Queues::Witness::agreed(const metadata::Command& command) {
   if (mark == nullptr) return;
   all_.world_.trace("n{} records n{} as {}", mark->by, mark->member,
                     mark->out ? "out of sync" : "in sync");
+  const Host& by = member(mark->by);
+  const std::pair pair(&by, static_cast<const Host*>(&member(mark->member)));
+  went_first_.erase(pair);
+  if (mark->out && by.up() &&
+      !(by.suspects(mark->member) && by.suspects(host(all_.size_).id.value)))
+    went_first_.insert(pair);
   if (mark->out) return;
   check_in_sync(member(mark->member), member(mark->by));
   // The proposer does not learn that its proposal was committed, and loses the other node.
@@ -243,6 +249,7 @@ void Queues::Witness::check_failover(const Hosts& victims, bool either) {
       const Host* survivor = partner(*victim, uid);
       // The passing queue may have been declared just now.
       if (survivor == nullptr || uid == all_.passing_) continue;
+      if (!either && victims.size() > 1 && went_first_.contains({victim, survivor})) continue;
       if (either && is_out(*survivor, *victim)) survivor = victim;
       if (all_.leader_of(uid) != survivor ||
           survivor->replica->core(uid)->config().voters.size() != 1)

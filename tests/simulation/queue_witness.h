@@ -5,6 +5,7 @@
 
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "tests/simulation/queues.h"
@@ -60,7 +61,10 @@ class Queues::Witness {
 
   Queues& all_;
   Prng prng_;
-  std::set<QueueUid> moved_;   ///< they have gained or lost a copy
+  std::set<QueueUid> moved_;  ///< they have gained or lost a copy
+  /// Hosts and the partners that they recorded as out of sync while they still heard the partner or
+  /// the witness. If such a host's zone is cut off afterwards, their queues wait for it.
+  std::set<std::pair<const Host*, const Host*>> went_first_;
   bool rough_{false};          ///< other faults than those of lose() have come
   Micros whole_at_{0};         ///< when the last loss ends
   std::uint64_t sound_at_{0};  ///< the number of the last disturbance of a sound cluster

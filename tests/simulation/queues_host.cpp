@@ -273,6 +273,12 @@ void Queues::Host::tick() {
 
 /// As ClusterService::watch_peers.
 void Queues::Host::watch_peers() {
+  if (all.witness_) {  // The witness is in no group here, but a data node must notice its silence.
+    std::vector<NodeId> others;
+    for (const auto& [member, listed] : broker->catalogue().members())
+      if (member != id.value) others.emplace_back(member);
+    replica->set_cluster(kCluster, std::move(others));
+  }
   groups->tick();
   broker->pipes().tick();
   broker->queues().tick_leaderships();
