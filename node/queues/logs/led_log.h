@@ -2,7 +2,6 @@
 // The log of a queue that this node leads, which connects the queue to its Raft group. Private to
 // queue_groups.cpp.
 
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -11,7 +10,7 @@
 
 #include "node/queues/logs/all_copies.h"
 #include "node/queues/logs/confirm_discs.h"
-#include "node/queues/logs/piecewise_read.h"
+#include "node/queues/logs/log_reads.h"
 #include "node/queues/logs/queue_groups.h"
 
 namespace warren::queue_logs {
@@ -61,7 +60,7 @@ class QueueGroups::Log final : public broker::QueueLog {
     all_.awaited_.insert(uid_);
   }
   void read(broker::LogIndex index) override {
-    reads.push_back(index);
+    reads.wanted.push_back(index);
     want();
   }
   bool surely_leads() override {
@@ -92,36 +91,9 @@ class QueueGroups::Log final : public broker::QueueLog {
     shared_ = core == nullptr || !core->config().single() || all_.more_to_come(uid_);
   }
 
-  /// Returns the record at `index`. It is null if the record spans entries that are still to be
-  /// read.
-  Result<BlockRef> read_some(broker::LogIndex index) {
-    const auto fetch = [this](raft::Index at) {
-      auto entry = all_.replica_->entry(uid_, at);
-      if (entry) bytes_read += entry->size();
-      return entry;
-    };
-    auto large = large_reads_.find(index);
-    if (large == large_reads_.end()) {
-      auto entry = fetch(index);
-      if (!entry) return entry.error();
-      if (!broker::is_piece(*entry)) return Block::copy_of(entry->bytes);
-      large_reads_.try_emplace(index, index, std::move(*entry));
-      return BlockRef();
-    }
-    auto record = large->second.step(fetch);
-    if (record ? *record != nullptr : record.error().code != Errc::unavailable)
-      large_reads_.erase(large);
-    return record;
-  }
-  /// Whether the record at `index` spans several entries, and its reading has begun.
-  bool reads_in_pieces(broker::LogIndex index) const { return large_reads_.contains(index); }
-
   std::vector<raft::Slice> pending;
   std::uint64_t pending_bytes{0};
-  std::vector<broker::LogIndex> reads;
-  std::size_t bytes_read{0};      ///< in the last turn that served its reads
-  bool within_record{false};      ///< it has read a part of a large record, and goes on with it
-  std::uint32_t turns_waited{0};  ///< by its reads, because other queues used up those turns
+  LogReads reads;
   std::weak_ptr<broker::ServedQueue> queue;
   broker::LogIndex durable{0};  ///< reported to the queue in the next turn
   AllCopies all_copies;
@@ -157,7 +129,6 @@ class QueueGroups::Log final : public broker::QueueLog {
   broker::LogIndex last_;
   std::uint64_t bytes_{0};
   bool shared_{true};
-  std::map<broker::LogIndex, PiecewiseRead> large_reads_;
 };
 
 }  // namespace warren::queue_logs

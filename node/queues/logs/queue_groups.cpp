@@ -174,31 +174,15 @@ void QueueGroups::before_turn() {
     }
   }
   witness_->turn();
-  std::vector<std::pair<metadata::QueueUid, Log*>> readers;
+  ReadScheduler reads(*replica_, links_.turns);
   for (const auto uid : std::exchange(busy_, {})) {
     const auto found = copies_.find(uid);
     if (found == copies_.end() || !found->second.log) continue;
-    propose(uid, *found->second.log);
-    if (!found->second.log->reads.empty()) readers.emplace_back(uid, found->second.log.get());
+    Log& log = *found->second.log;
+    propose(uid, log);
+    if (!log.reads.wanted.empty()) reads.add({uid, &log.reads, log.queue});
   }
-  // Entries stay in memory until their queues have processed them, so the bytes read per turn are
-  // limited.
-  constexpr std::size_t kReadPerTurn = std::size_t{4} << 20;
-  std::stable_sort(readers.begin(), readers.end(), [](const auto& a, const auto& b) {
-    return a.second->turns_waited > b.second->turns_waited;
-  });
-  std::size_t bytes = 0;
-  bool record_begun = std::ranges::any_of(readers, [](const auto& one) { return one.second->within_record; });
-  for (const auto& [uid, log] : readers) {
-    if (bytes < kReadPerTurn) {
-      read(uid, *log, record_begun);
-      bytes += log->bytes_read;
-      continue;
-    }
-    ++log->turns_waited;
-    busy_.insert(uid);
-    links_.turns.want();
-  }
+  for (const auto uid : reads.run()) busy_.insert(uid);
 }
 
 /// Frees the cached bodies of one long backlog, or of several short ones, in each turn.
@@ -275,31 +259,6 @@ void QueueGroups::propose(metadata::QueueUid uid, Log& log) {
   if (log.pending.empty()) return lazy_.erase(uid), void();
   busy_.insert(uid);
   links_.turns.want();
-}
-
-void QueueGroups::read(metadata::QueueUid uid, Log& log, bool& record_begun) {
-  log.bytes_read = 0;
-  const std::uint32_t waited = std::exchange(log.turns_waited, 0);
-  bool piece_read = !std::exchange(log.within_record, false) && record_begun;
-  const bool behind_another = record_begun = piece_read;
-  for (const broker::LogIndex index : std::exchange(log.reads, {})) {
-    const bool large = log.reads_in_pieces(index);
-    if (large && behind_another) log.turns_waited = waited;  // It keeps its place in the line.
-    auto record = large && piece_read ? Result<BlockRef>(BlockRef()) : log.read_some(index);
-    if (large && record && !std::exchange(piece_read, true)) log.within_record = record_begun = !*record;
-    // An entry is unavailable until another copy has sent it.
-    if (record ? *record == nullptr : record.error().code == Errc::unavailable) {
-      log.reads.push_back(index);
-      busy_.insert(uid);
-      if (record) links_.turns.want();
-      continue;
-    }
-    links_.turns.post([queue = log.queue, index, record = std::move(record)] {
-      if (const auto reader = queue.lock())
-        reader->on_read(index, record ? *record : BlockRef{},
-                        record ? Result<void>{} : record.error());
-    });
-  }
 }
 
 void QueueGroups::after_turn() {

@@ -132,9 +132,6 @@ class QueueGroups : private broker::CopyOwner {
   void tell_all_copies(metadata::QueueUid uid);
   bool needs_all_copies(metadata::QueueUid uid, Log& log) const;
   void propose(metadata::QueueUid uid, Log& log);
-  /// The node reads large records one after the other, and one piece in each turn. Queues that share a body would
-  /// otherwise hold a partial copy each. `record_begun` says whether any queue is within such a record.
-  void read(metadata::QueueUid uid, Log& log, bool& record_begun);
   void cool_down();
   void forget_left();
   void look_for_changes();

@@ -1,0 +1,75 @@
+#include "node/queues/logs/log_reads.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace warren::queue_logs {
+
+std::vector<metadata::QueueUid> ReadScheduler::run() {
+  // Entries stay in memory until their queues have processed them.
+  constexpr std::size_t kBytesPerTurn = std::size_t{4} << 20;
+  std::stable_sort(readers_.begin(), readers_.end(), [](const Reader& a, const Reader& b) {
+    return a.reads->turns_waited > b.reads->turns_waited;
+  });
+  is_record_begun_ =
+      std::ranges::any_of(readers_, [](const Reader& one) { return one.reads->is_within_record; });
+  std::vector<metadata::QueueUid> unfinished;
+  for (const Reader& reader : readers_) {
+    if (bytes_ < kBytesPerTurn) {
+      serve(reader);
+    } else {
+      ++reader.reads->turns_waited;
+      turns_.want();
+    }
+    if (!reader.reads->wanted.empty()) unfinished.push_back(reader.uid);
+  }
+  return unfinished;
+}
+
+void ReadScheduler::serve(const Reader& reader) {
+  LogReads& reads = *reader.reads;
+  const std::uint32_t waited = std::exchange(reads.turns_waited, 0);
+  if (std::exchange(reads.is_within_record, false)) is_record_begun_ = false;
+  const bool is_behind_another = is_record_begun_;
+  bool may_read_piece = !is_behind_another;
+  for (const broker::LogIndex index : std::exchange(reads.wanted, {})) {
+    const bool large = reads.large.contains(index);
+    if (large && is_behind_another) reads.turns_waited = waited;  // It keeps its place in the line.
+    auto record = large && !may_read_piece ? Result<BlockRef>(BlockRef()) : read_some(reader, index);
+    if (large && record && std::exchange(may_read_piece, false))
+      reads.is_within_record = is_record_begun_ = !*record;
+    // An entry is unavailable until another copy has sent it.
+    if (record ? *record == nullptr : record.error().code == Errc::unavailable) {
+      reads.wanted.push_back(index);
+      if (record) turns_.want();
+      continue;
+    }
+    turns_.post([queue = reader.queue, index, record = std::move(record)] {
+      if (const auto served = queue.lock())
+        served->on_read(index, record ? *record : BlockRef{},
+                        record ? Result<void>{} : record.error());
+    });
+  }
+}
+
+Result<BlockRef> ReadScheduler::read_some(const Reader& reader, broker::LogIndex index) {
+  const auto fetch = [this, uid = reader.uid](raft::Index at) {
+    auto entry = replica_.entry(uid, at);
+    if (entry) bytes_ += entry->size();
+    return entry;
+  };
+  auto& large = reader.reads->large;
+  const auto begun = large.find(index);
+  if (begun == large.end()) {
+    auto entry = fetch(index);
+    if (!entry) return entry.error();
+    if (!broker::is_piece(*entry)) return Block::copy_of(entry->bytes);
+    large.try_emplace(index, index, std::move(*entry));
+    return BlockRef();
+  }
+  auto record = begun->second.step(fetch);
+  if (record ? *record != nullptr : record.error().code != Errc::unavailable) large.erase(begun);
+  return record;
+}
+
+}  // namespace warren::queue_logs

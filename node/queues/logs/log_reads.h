@@ -1,0 +1,57 @@
+#pragma once
+// Reads records back from the logs of the queues that this node leads, within a budget for each
+// turn. Owner: QueueGroups, outside the replica's turn.
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "cluster/replica/replica_node.h"
+#include "node/queues/logs/piecewise_read.h"
+#include "node/queues/logs/turns.h"
+#include "node/queues/queue/served_queue.h"
+
+namespace warren::queue_logs {
+
+/// The reads that one queue has asked for.
+struct LogReads {
+  std::vector<broker::LogIndex> wanted;
+  /// The records that span several entries, and whose reading has begun.
+  std::map<broker::LogIndex, PiecewiseRead> large;
+  bool is_within_record{false};   ///< it has read a piece of a large record, and goes on with it
+  std::uint32_t turns_waited{0};  ///< because other queues used up those turns
+};
+
+/// Serves the reads of one turn. The node reads large records one after the other, and one piece in
+/// each turn. Queues that share a body would otherwise hold a partial copy each.
+class ReadScheduler {
+ public:
+  struct Reader {
+    metadata::QueueUid uid;
+    LogReads* reads;
+    std::weak_ptr<broker::ServedQueue> queue;  ///< gets the records in a later turn
+  };
+
+  ReadScheduler(const replica::ReplicaNode& replica, const Turns& turns)
+      : replica_(replica), turns_(turns) {}
+
+  void add(Reader reader) { readers_.push_back(std::move(reader)); }
+  /// Serves the queues that have waited longest. Returns the queues that still have reads.
+  std::vector<metadata::QueueUid> run();
+
+ private:
+  void serve(const Reader& reader);
+  /// Returns the record at `index`. It is null if the record spans entries that are still to be
+  /// read.
+  Result<BlockRef> read_some(const Reader& reader, broker::LogIndex index);
+
+  const replica::ReplicaNode& replica_;
+  const Turns& turns_;
+  std::vector<Reader> readers_;
+  std::size_t bytes_{0};
+  bool is_record_begun_{false};  ///< some queue is within a large record
+};
+
+}  // namespace warren::queue_logs
