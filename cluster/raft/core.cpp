@@ -150,9 +150,10 @@ Output Core::take() {
   return taken;
 }
 
-void Core::tick(Millis now) {
+void Core::tick(Millis now, Timers timers) {
   if (role_ == Role::stopped) return;
   now_ = std::max(now_, now);
+  if (timers == Timers::hold) return;
   if (role_ == Role::leader) {
     tick_leader();
   } else if (now_ >= election_at_) {

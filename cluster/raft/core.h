@@ -59,6 +59,9 @@ class Liveness {
   virtual Millis heard_ms(NodeId peer) const = 0;
   /// When the newest of our heartbeats was sent that `peer` answered as this group's follower.
   virtual Millis confirmed_ms(NodeId peer) const = 0;
+  /// When anything last came from `peer`, provided that it also answers this node's heartbeats.
+  /// This proves nothing about the group.
+  virtual Millis present_ms(NodeId) const { return 0; }
   /// Silence of `peer` that may still be the network's: more on a bad one than the options say.
   virtual Millis patience_ms(NodeId) const { return 0; }
   /// What an answer of `peer` takes at the moment.
@@ -81,6 +84,9 @@ struct Options {
   /// followers wait to apply what they proposed.
   bool prompt_commit{false};
   bool quiet{false};         ///< node heartbeats vouch for idle groups: send only what is needed
+  /// The shell may put tick() off for any length of time. The silence of a member in this group is
+  /// then no sign of a failure while its node is present (Liveness::present_ms). Requires: quiet.
+  bool paced{false};
   bool may_vote{true};       ///< false on a node that forgets (RAM): never votes, never leads
   std::uint64_t max_append_bytes{1ULL << 20};
   InflightLimits inflight{};
@@ -114,8 +120,10 @@ class Core {
 
   // --- inputs; each may add to the output ---
 
-  /// Moves the clock; call before any other input when time has passed, and at deadline().
-  void tick(Millis now);
+  enum class Timers : bool { run, hold };
+  /// Moves the clock; call before any other input when time has passed, and at deadline(). With
+  /// Timers::hold, the timers that are due wait for a later call.
+  void tick(Millis now, Timers timers = Timers::run);
   void step(Message message);
   /// Everything up to and including write `seq` is durable.
   void persisted(WriteSeq seq);
@@ -249,6 +257,7 @@ class Core {
     std::uint64_t round{0};
     Millis heartbeat_at{0};
     Millis since{0};
+    Millis resumed_at{0};  ///< the last tick that came late; no member was asked anything before it
     std::uint64_t uncommitted_bytes{0};
     std::vector<std::pair<Index, std::uint64_t>> uncommitted;  ///< own entries not yet committed
     NodeId transferee{};
@@ -309,6 +318,7 @@ class Core {
   bool election_waits_for_disc() const;
   void become_leader();
   bool bound_to_leader() const;
+  bool leader_is_present() const;
   Index claimed_last_index() const;
   Term claimed_last_term() const;
   bool votes_at_all() const;

@@ -22,6 +22,16 @@ bool Core::bound_to_leader() const {
   return leader_ != kNoNode && now_ - leader_contact() < options_->lease_ms;
 }
 
+/// A paced leader may be silent in this group for a long time, so its node speaks for it.
+bool Core::leader_is_present() const {
+  const auto is_present = [this](NodeId node) {
+    const Millis present = liveness_->present_ms(node);
+    return node == options_->self || (present != 0 && now_ - present < options_->lease_ms);
+  };
+  if (!options_->paced || leader_ == kNoNode) return false;
+  return role_ == Role::leader ? has_quorum(config(), is_present) : is_present(leader_);
+}
+
 Index Core::claimed_last_index() const {
   if (WARREN_MUTANT(6) && staging_) return std::max(staging_->base.index, log_.last_index());
   return log_.last_index();
@@ -137,8 +147,12 @@ void Core::count_vote(NodeId node, bool granted) {
 }
 
 void Core::on_pre_vote(const Message& m, const PreVote& ask) {
-  bool granted = options_->may_vote && ask.asked > hard_.term &&
-                 LogEnd{ask.last_term, ask.last_index} >= promised() && !bound_to_leader() && !election_waits_for_disc();
+  // The leader asks with an entry of its own term in its log, so it has lost its leadership.
+  if (options_->paced && m.from == leader_ && ask.last_term >= hard_.term) become_follower(hard_.term, kNoNode);
+  bool granted = options_->may_vote && ask.asked > hard_.term && LogEnd{ask.last_term, ask.last_index} >= promised() &&
+                 !bound_to_leader() && !leader_is_present() && !election_waits_for_disc();
+  // This member's own campaign may be long overdue, and would split the votes.
+  if (options_->paced && granted && role_ == Role::follower && leader_ == kNoNode) restart_election_timer();
   if (WARREN_MUTANT(9) && granted) {
     if (role_ == Role::leader) leave_leadership();
     role_ = Role::follower;

@@ -180,6 +180,8 @@ void Core::heartbeat_round(bool all) {
 /// Answers need their time on the way, too: what counts is how long none has come. A link that is full may stand still for
 /// seconds and go on; then nobody gains by an election.
 bool Core::hears_majority() const {
+  const auto is_present = [this](NodeId node) { return node == options_->self || liveness_->present_ms(node) != 0; };
+  if (options_->paced && now_ - lead().resumed_at < options_->quorum_ms && has_quorum(config(), is_present)) return true;
   return majority_contact_by(now_, [this](NodeId node) {
     const Millis way = liveness_->crowded(node) ? 4 * options_->quorum_ms
                                                 : std::min(liveness_->round_trip_ms(node), options_->quorum_ms);
@@ -193,6 +195,7 @@ void Core::tick_leader() {
     const Millis syncs = 4 * std::min<Millis>(lead().heir_disc_ms, liveness_->disc_ms(lead().transferee));
     if (now_ >= lead().transfer_until + syncs) lead().transferee = kNoNode;
   }
+  if (now_ - lead().heartbeat_at > options_->heartbeat_ms) lead().resumed_at = now_;
   if (now_ - lead().since >= options_->quorum_ms && !hears_majority()) {
     return become_follower(hard_.term, kNoNode);
   }
@@ -256,7 +259,7 @@ void Core::peer_restarted(NodeId node) {
     found->second.probe();
   } else {
     found->second = Progress(log_.last_index() + 1);
-    send_heartbeat(node, found->second);
+    if (!options_->paced) send_heartbeat(node, found->second);
   }
   finish();
 }

@@ -6,6 +6,7 @@
 #include "cluster/raft/mutant.h"
 #include "cluster/replica/body_exchange.h"
 #include "cluster/replica/copy_repair.h"
+#include "cluster/replica/pacer.h"
 #include "cluster/replica/replica_node.h"
 
 namespace warren::replica {
@@ -247,6 +248,7 @@ void CopyRepair::rebuild(GroupUid uid, DamagedCopy& copy) {
     if (node_.find(uid)->install_) return;  // a snapshot is replacing the log anyway
     group = std::move(node_.groups_.extract(uid).mapped());
     node_.shared_.remove(uid, group->share);
+    node_.pacer_->remove(*group);
     raft::Core& core = group->core();
     copy.closed = ClosedCopy{group->record(), {{}, core.promised(), core.config()}, nullptr};
     copy.closed->record.hard = {core.term(), core.vote(), group->record().hard.commit};

@@ -122,7 +122,7 @@ void Group::read(ReadDone done, Millis deadline) {
 }
 
 void Group::step(raft::Message message, Millis now) {
-  core_->tick(now);
+  advance(*this, now);
   if (auto* reply = std::get_if<raft::SnapshotReply>(&message.payload)) {
     on_snapshot_reply(message, *reply, now);
   }

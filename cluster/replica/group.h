@@ -10,6 +10,7 @@
 #include "cluster/replica/kept_log.h"
 #include "cluster/replica/liveness.h"
 #include "cluster/replica/log_cache.h"
+#include "cluster/replica/pacing.h"
 #include "cluster/replica/pinned.h"
 #include "cluster/replica/rebuild_rate.h"
 #include "cluster/replica/recent_tails.h"
@@ -102,8 +103,8 @@ class Group final : public raft::LogSizes {
   const raft::Core& core() const { return *core_; }
   StateMachine& machine() { return *machine_; }
   storage::GroupUid uid() const { return uid_; }
-  /// For the node's timers: when this group is due.
-  Millis due_ms{std::numeric_limits<Millis>::max()};
+  /// For the node's Pacer.
+  GroupPacing pacing;
   /// For the node: what it counts of this group.
   GroupShare share;
   /// For the node: waits for the next turn.
@@ -257,5 +258,10 @@ class Group final : public raft::LogSizes {
   raft::Term announced_term_{0};  ///< to the machine, with these two
   raft::NodeId announced_leader_{};
 };
+
+/// Moves the clock of the group's core before an input. The timers of a paced group do not run then.
+inline void advance(Group& group, Millis now) {
+  group.core().tick(now, group.pacing.is_paced ? raft::Core::Timers::hold : raft::Core::Timers::run);
+}
 
 }  // namespace warren::replica

@@ -61,16 +61,40 @@ std::vector<PeerTable::Due> PeerTable::due(Millis now) {
 }
 
 std::vector<raft::NodeId> PeerTable::evaluate(Millis now) {
-  bool stood_still = last_evaluation_ != 0 && now - last_evaluation_ > kOwnPauseMs;
+  // One interval of each pause counts, so that a node with nothing but long turns still notices a death.
+  constexpr Millis kIntervalMs = 20;
+  const Millis gap = last_evaluation_ == 0 ? 0 : now - last_evaluation_;
+  const Millis pause = gap > kOwnPauseMs ? gap - kIntervalMs : 0;
   last_evaluation_ = now;
   std::vector<raft::NodeId> out;
   for (auto& [node, peer] : peers_) {
-    if (stood_still) peer.silence.heard(now);
+    peer.silence.excuse(pause, now);
+    peer.unanswered_since = std::min(now, peer.unanswered_since + pause);
+    if (now - peer.unanswered_since > 2 * peer.silence.threshold(options_) + peer.round_trip)
+      set_present(node, peer, false, now);
     if (peer.suspected || !peer.silence.silent(now, options_)) continue;
-    on_down(node);
+    on_down(node, now);
     out.push_back(node);
   }
   return out;
+}
+
+void PeerTable::set_present(raft::NodeId node, Peer& peer, bool present, Millis now) {
+  if (present) peer.unanswered_since = now;
+  if (present == (peer.absent_since == 0)) return;
+  peer.absent_since = present ? 0 : std::max<Millis>(now, 1);
+  if (std::find(changed_.begin(), changed_.end(), node) == changed_.end()) changed_.push_back(node);
+}
+
+Millis PeerTable::absent_since(raft::NodeId peer) const {
+  const auto found = peers_.find(peer);
+  return found == peers_.end() ? 0 : found->second.absent_since;
+}
+
+Millis PeerTable::present_ms(raft::NodeId peer) const {
+  const auto found = peers_.find(peer);
+  if (found == peers_.end() || found->second.absent_since != 0) return 0;
+  return found->second.silence.last_ms();
 }
 
 bool PeerTable::doubts(Millis now) {
@@ -89,7 +113,7 @@ PeerTable::Life PeerTable::on_frame(raft::NodeId peer, std::uint64_t incarnation
   if (found == peers_.end()) return Life::same;
   if (incarnation < found->second.incarnation) return Life::stale;
   bool news = std::exchange(found->second.incarnation, incarnation) != incarnation;
-  found->second.suspected = false;
+  if (std::exchange(found->second.suspected, false)) set_present(peer, found->second, true, now);
   found->second.silence.heard(now);
   return news ? Life::restarted : Life::same;
 }
@@ -106,6 +130,7 @@ HeartbeatReply PeerTable::on_heartbeat(raft::NodeId peer, const Heartbeat& heart
 void PeerTable::on_reply(raft::NodeId peer, const HeartbeatReply& reply, Millis now) {
   auto found = peers_.find(peer);
   if (found == peers_.end() || reply.sent_ms > now) return;
+  set_present(peer, found->second, true, now);
   found->second.answered(now, now - reply.sent_ms, options_);
   if (reply.followed_digest == found->second.led) {
     found->second.confirmed = std::max(found->second.confirmed, reply.sent_ms);
@@ -121,10 +146,11 @@ void PeerTable::Peer::answered(Millis now, Millis took, const LivenessOptions& o
   round_trip = sorted[sorted.size() / 2];
 }
 
-bool PeerTable::on_down(raft::NodeId peer) {
+bool PeerTable::on_down(raft::NodeId peer, Millis now) {
   auto found = peers_.find(peer);
   if (found == peers_.end() || found->second.suspected) return false;
   found->second.suspected = true;
+  set_present(peer, found->second, false, now);
   found->second.heard = 0;
   found->second.disc_ms = 0;
   found->second.crowded_until = 0;  // what waited is lost

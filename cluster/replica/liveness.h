@@ -6,10 +6,12 @@
 #include "cluster/raft/core.h"
 #include "cluster/replica/frame.h"
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <functional>
 #include <map>
+#include <utility>
 #include <vector>
 
 namespace warren::replica {
@@ -29,6 +31,9 @@ class SilenceDetector {
   explicit SilenceDetector(Millis now) : last_(now) {}
 
   void heard(Millis now) { last_ = now; }
+  /// The last `pause` ms do not count as silence.
+  void excuse(Millis pause, Millis now) { last_ = std::min(now, last_ + pause); }
+  Millis last_ms() const { return last_; }
   /// A heartbeat: like heard, and its gap teaches what is normal.
   void heartbeat(Millis now, const LivenessOptions& options);
   Millis threshold(const LivenessOptions& options) const;
@@ -70,19 +75,28 @@ class PeerTable final : public raft::Liveness {
   /// more.
   bool doubts(Millis now);
 
+  /// The peers for which is_present() has changed since the last call.
+  std::vector<raft::NodeId> take_changed() { return std::exchange(changed_, {}); }
+
   enum class Life { stale, same, restarted };
   /// Anything arrived. Stale: of an older incarnation than one already seen. Restarted: of a newer.
   Life on_frame(raft::NodeId peer, std::uint64_t incarnation, Millis now);
   HeartbeatReply on_heartbeat(raft::NodeId peer, const Heartbeat& heartbeat, Millis now);
   void on_reply(raft::NodeId peer, const HeartbeatReply& reply, Millis now);
   /// The stream broke: suspected at once. Answers true when that is news.
-  bool on_down(raft::NodeId peer);
+  bool on_down(raft::NodeId peer, Millis now);
 
   /// The highest that was seen; 0 = none.
   std::uint64_t incarnation(raft::NodeId peer) const;
   bool suspected(raft::NodeId peer) const;
   /// Something came, and it is not suspected. A peer that was just added is neither.
   bool answers(raft::NodeId peer) const;
+  /// The peer is not suspected, and it answers this node's heartbeats. A new peer has some time to
+  /// begin with that.
+  bool is_present(raft::NodeId peer) const { return absent_since(peer) == 0; }
+  /// When is_present() became false; 0 while it is true.
+  Millis absent_since(raft::NodeId peer) const;
+  Millis present_ms(raft::NodeId peer) const override;
   /// Since when nothing came; the time of its adding when nothing ever did. 0 for a stranger.
   Millis silence_ms(raft::NodeId peer, Millis now) const;
   /// True when nothing came for `limit` ms; of a stranger, too.
@@ -103,9 +117,11 @@ class PeerTable final : public raft::Liveness {
 
  private:
   struct Peer {
-    explicit Peer(Millis now) : silence(now) {}
+    explicit Peer(Millis now) : silence(now), unanswered_since(now) {}
     void answered(Millis now, Millis took, const LivenessOptions& options);
     SilenceDetector silence;
+    Millis unanswered_since;
+    Millis absent_since{0};
     std::uint64_t incarnation{0};
     Millis next_heartbeat{0};
     Millis heard{0};
@@ -122,7 +138,10 @@ class PeerTable final : public raft::Liveness {
     bool vouches_as_leader{false}, vouches_as_follower{false};  ///< at the last call of doubts()
   };
 
+  void set_present(raft::NodeId node, Peer& peer, bool present, Millis now);
+
   LivenessOptions options_;
+  std::vector<raft::NodeId> changed_;
   Millis last_evaluation_{0};
   Millis own_disc_ms_{0};
   std::map<raft::NodeId, Peer> peers_;

@@ -4,6 +4,7 @@
 #include "cluster/raft/mutant.h"
 #include "cluster/replica/body_exchange.h"
 #include "cluster/replica/copy_repair.h"
+#include "cluster/replica/pacer.h"
 #include "cluster/replica/rollback_guard.h"
 
 #include <algorithm>
@@ -41,15 +42,19 @@ ReplicaNode::ReplicaNode(const ReplicaOptions& options, storage::Store& store,
       post_(std::move(post)),
       wake_(std::move(wake)),
       on_fatal_(std::move(on_fatal)),
-      prng_(options.seed),
       peers_(options.liveness),
       shared_(options.self),
-      context_{store, peers_, logger, {}, {}, options.group, {}} {
+      context_{store, peers_, logger, {}, {}, options.group, {}},
+      pacer_(std::make_unique<Pacer>(Pacer::Links{groups_, peers_, clock, options_.raft, [this](Group& group) { touch(group); },
+                                                  [this] { this->wake(); }},
+                                     options.pacing, options.seed)) {
+  options_.raft.self = options.self;
   auto raft = std::make_shared<raft::Options>(options.raft);
   raft->self = options.self;
   raft->seed = options.seed;
   auto patient = std::make_shared<raft::Options>(*raft);
   patient->prompt_commit = false;
+  patient->paced = patient->quiet;
   context_.raft = std::move(raft);
   context_.patient_raft = std::move(patient);
   context_.next_ticket = Prng(options.incarnation ^ options.self.value * 0x9E3779B97F4A7C15ULL).next();
@@ -126,9 +131,10 @@ Result<void> ReplicaNode::add(GroupUid uid, const GroupRecord& record,
   auto group = Group::open(context_, uid, record, promised, machine, clock_.steady_ms(), begins);
   if (!group && context_.repair != nullptr) return context_.repair->hold(uid, record, std::move(machine), group.error());
   if (!group) return group.error();
-  groups_[uid] = std::move(*group);
-  shared_.update(uid, groups_[uid]->core(), groups_[uid]->share);
-  touch(*groups_[uid]);
+  Group& added = *(groups_[uid] = std::move(*group));
+  shared_.update(uid, added.core(), added.share);
+  pacer_->add(added);
+  touch(added);
   return {};
 }
 
@@ -188,12 +194,6 @@ void ReplicaNode::leave(GroupUid uid) {
   drop(uid, std::move(batch));
 }
 
-std::vector<GroupUid> ReplicaNode::left() const {
-  std::vector<GroupUid> uids;
-  for (const auto& [uid, promise] : promises_) uids.push_back(uid);
-  return uids;
-}
-
 /// The group goes with `batch`.
 void ReplicaNode::drop(GroupUid uid, storage::WriteBatch batch) {
   Turn turn;
@@ -204,6 +204,7 @@ void ReplicaNode::drop(GroupUid uid, storage::WriteBatch batch) {
   std::shared_ptr<Group> group = std::move(found->second);
   groups_.erase(found);
   shared_.remove(uid, group->share);
+  pacer_->remove(*group);
   group->fail_all(make_error(Errc::not_found, "the group was removed"));
   turn.batch.erase(Keyspace::hard_state, group_key(uid));
   if (auto erased = erase_rows(store_, group->record().log_uid, turn.batch); !erased) {
@@ -254,8 +255,14 @@ std::vector<GroupUid> ReplicaNode::groups() const {
   return out;
 }
 
+/// The metadata never waits behind queues.
 void ReplicaNode::touch(Group& group) {
-  if (!std::exchange(group.dirty, true)) dirty_.push_back(group.uid());
+  if (!std::exchange(group.dirty, true))
+    group.uid() == kMetadataGroup ? dirty_.push_front(group.uid()) : dirty_.push_back(group.uid());
+  wake();
+}
+
+void ReplicaNode::wake() {
   if (!std::exchange(woken_, true)) wake_();
 }
 
@@ -263,8 +270,9 @@ void ReplicaNode::propose(GroupUid uid, raft::Term term, std::vector<raft::Slice
                           ProposeDone done) {
   Group* group = find(uid);
   if (!group || failed_) return done(make_error(Errc::not_found, "no such group on this node"));
-  group->core().tick(clock_.steady_ms());
   if (context_.guard != nullptr) context_.guard->on_proposal(uid, bodies);
+  advance(*group, clock_.steady_ms());
+  pacer_->note_proposal(*group, clock_.steady_ms());
   group->propose(term, std::move(bodies), std::move(done));
   touch(*group);
 }
@@ -280,7 +288,7 @@ Result<void> ReplicaNode::transfer(GroupUid uid, raft::NodeId to) {
   Group* group = find(uid);
   if (!group) return make_error(Errc::not_found, "no such group on this node");
   touch(*group);
-  group->core().tick(clock_.steady_ms());
+  advance(*group, clock_.steady_ms());
   return group->core().transfer(to, committer_.stalled_ms() >= options_.stall_transfer_ms);
 }
 
@@ -289,14 +297,14 @@ Result<raft::Index> ReplicaNode::change_config(GroupUid uid, raft::Term term,
   Group* group = find(uid);
   if (!group) return make_error(Errc::not_found, "no such group on this node");
   touch(*group);
-  group->core().tick(clock_.steady_ms());
+  advance(*group, clock_.steady_ms());
   return group->core().change_config(term, target);
 }
 
 Result<void> ReplicaNode::go_on_alone(GroupUid uid) {
   Group* group = find(uid);
   if (!group) return make_error(Errc::not_found, "no such group on this node");
-  group->core().tick(clock_.steady_ms());
+  advance(*group, clock_.steady_ms());
   auto begun = group->core().go_on_alone();
   touch(*group);
   return begun;
@@ -320,10 +328,11 @@ void ReplicaNode::on_frame(raft::NodeId peer, std::shared_ptr<const std::string>
   if (head.to != options_.self) return refuse(FrameRefusal::wrong_destination, peer, 0);
   if (head.from != peer) return refuse(FrameRefusal::not_the_sender, peer, 0);
   Millis now = clock_.steady_ms();
+  const bool known = peers_.incarnation(peer) != 0;
   switch (peers_.on_frame(peer, head.incarnation, now)) {
     case PeerTable::Life::stale: return refuse(FrameRefusal::stale_incarnation, peer, 0);
     case PeerTable::Life::same: break;
-    case PeerTable::Life::restarted: peer_restarted(peer); break;
+    case PeerTable::Life::restarted: pacer_->on_restarted(peer, known); break;
   }
   if (frame->heartbeat) {
     refresh_digests();
@@ -343,6 +352,7 @@ void ReplicaNode::on_frame(raft::NodeId peer, std::shared_ptr<const std::string>
     } else if (m.message.from != peer || m.message.to != options_.self) {
       refuse(FrameRefusal::not_the_sender, peer, m.group);
     } else {
+      pacer_->before_message(*group, m.message, now);
       group->step(std::move(m.message), now);
       if (auto why = group->core().take_refusal(); why != raft::Refusal::count) {
         count_refusal(untrue_[static_cast<std::size_t>(why)], raft::refusal_name(why), peer, m.group);
@@ -381,18 +391,8 @@ void ReplicaNode::note_lost_entries(raft::NodeId peer, const Group& group) {
                                "synced data, or an older copy of its files was restored", peer.value, lost.group, lost.upto);
 }
 
-void ReplicaNode::peer_restarted(raft::NodeId peer) {
-  Millis now = clock_.steady_ms();
-  for (auto& [uid, group] : groups_) {
-    if (!group->core().progress(peer)) continue;
-    group->core().tick(now);
-    group->core().peer_restarted(peer);
-    touch(*group);
-  }
-}
-
 void ReplicaNode::on_peer_down(raft::NodeId peer) {
-  if (peers_.on_down(peer)) suspect(peer);
+  if (peers_.on_down(peer, clock_.steady_ms())) suspect(peer);
 }
 
 void ReplicaNode::fail_stop(const Error& error) {

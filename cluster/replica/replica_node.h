@@ -8,11 +8,11 @@
 #include "cluster/replica/group.h"
 #include "cluster/replica/liveness.h"
 #include "cluster/replica/sync_times.h"
-#include "cluster/replica/timers.h"
 #include "cluster/replica/transport.h"
 #include "storage/api/committer.h"
 
 #include <array>
+#include <deque>
 #include <functional>
 #include <list>
 #include <map>
@@ -22,6 +22,8 @@
 
 namespace warren::replica {
 
+class Pacer;
+
 struct ReplicaOptions {
   raft::NodeId self{};
   std::uint64_t cluster{0};
@@ -30,6 +32,7 @@ struct ReplicaOptions {
   raft::Options raft;            ///< self and seed are filled in
   GroupOptions group;
   LivenessOptions liveness;
+  PacingOptions pacing;
   Millis stall_transfer_ms{500};   ///< a sync this long: hand leaderships to quicker discs
   Millis stall_step_down_ms{2'000};  ///< and this long: give them up, stand for none
   Millis read_timeout_ms{2'000};
@@ -86,7 +89,7 @@ class ReplicaNode {
   /// and acknowledged.
   void leave(storage::GroupUid uid);
   /// Groups that this node has left, joined again or not.
-  std::vector<storage::GroupUid> left() const;
+  const std::map<storage::GroupUid, Promise>& left() const { return promises_; }
 
   /// `done` is called once: with the index when the commands are committed and applied here, with
   /// unavailable when leadership was lost (outcome unknown), else with propose()'s refusal.
@@ -113,7 +116,7 @@ class ReplicaNode {
   /// Writes a checkpoint of every group with dead rows; `done` runs once they are durable and the
   /// floors are set: the answer to Store::on_floors_wanted (then call Store::floors_current).
   void write_checkpoints(std::function<void()> done);
-  /// Hands all leaderships to other voters, for a planned stop. False when there are none to hand over.
+  /// Hands all leaderships to other voters, some at a time, for a planned stop. False when there are none to hand over.
   /// `may_lead`: only to these; empty = to any.
   bool drain_leaderships(const std::function<bool(raft::NodeId)>& may_lead = {});
 
@@ -136,13 +139,13 @@ class ReplicaNode {
   StateMachine* machine(storage::GroupUid uid);
   std::vector<storage::GroupUid> groups() const;
   const PeerTable& peers() const { return peers_; }
+  Pacer& pacer() { return *pacer_; }
   /// The disc has kept a sync waiting for so long that leaderships may soon be handed over.
   bool disc_stalls() const { return committer_.stalled_ms() >= options_.stall_transfer_ms / 2; }
   /// What the groups add up to, as of the last turn.
   const SharedGroups& shared() const { return shared_; }
   /// Members that lost entries, as the groups led here found out.
   const std::map<raft::NodeId, LostEntries>& lost_entries() const { return lost_entries_; }
-  std::uint64_t refused(FrameRefusal why) const { return refused_[static_cast<std::size_t>(why)]; }
 
  private:
   friend class BodyExchange;
@@ -155,12 +158,11 @@ class ReplicaNode {
                    std::unique_ptr<StateMachine> machine, bool begins = false);
   void drop(storage::GroupUid uid, storage::WriteBatch batch);
   Group* find(storage::GroupUid uid) const;
-  bool stand(storage::GroupUid uid);
+  bool hand_over(const std::function<bool(raft::NodeId)>& may_lead, Millis until);
   void ask_for_checkpoints();
   void touch(Group& group);
   std::vector<storage::GroupUid> take_dirty(std::size_t most);
-  void schedule(Group& group, Millis now);
-  void wake_resting(Millis now);
+  void wake();
   void refuse(FrameRefusal why, raft::NodeId peer, storage::GroupUid group);
   void count_refusal(std::uint64_t& count, const char* reason, raft::NodeId peer, storage::GroupUid group);
   void note_lost_entries(raft::NodeId peer, const Group& group);
@@ -171,10 +173,8 @@ class ReplicaNode {
   void send(raft::NodeId to, Frame frame, bool ahead = false);
   void refresh_digests();
   void suspect(raft::NodeId peer);
-  void peer_restarted(raft::NodeId peer);
   Result<void> load_promises();
   Result<void> sweep_orphans();
-  Millis campaign_delay(const Group& group, Millis lost);
   void watch_disc();
   storage::GroupUid new_uid(storage::WriteBatch& batch);
 
@@ -187,16 +187,14 @@ class ReplicaNode {
   Post post_;
   std::function<void()> wake_;
   std::function<void(const Error&)> on_fatal_;
-  Prng prng_;
   PeerTable peers_;
   SharedGroups shared_;
   GroupContext context_;
   std::map<storage::GroupUid, std::shared_ptr<Group>> groups_;
   std::map<storage::GroupUid, Promise> promises_;
   std::map<raft::NodeId, LostEntries> lost_entries_;
-  Timers timers_;  ///< one whose time is not its group's due_ms is out of date
-  std::map<storage::GroupUid, Millis> nominated_;  ///< until when to stand for them
-  std::vector<storage::GroupUid> dirty_;  ///< those with Group::dirty
+  std::unique_ptr<Pacer> pacer_;
+  std::deque<storage::GroupUid> dirty_;  ///< those with Group::dirty
   storage::WriteBatch founded_;  ///< records of new groups; they go with the next batch, which mostly has their first entries
   /// There may be many groups: some are looked at with each turn.
   struct Checkpoints {

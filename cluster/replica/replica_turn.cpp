@@ -2,6 +2,7 @@
 #include "cluster/raft/mutant.h"
 #include "cluster/replica/body_exchange.h"
 #include "cluster/replica/frame_filler.h"
+#include "cluster/replica/pacer.h"
 #include "cluster/replica/replica_node.h"
 #include "cluster/replica/rollback_guard.h"
 
@@ -24,6 +25,7 @@ void ReplicaNode::turn(std::size_t most) {
   woken_ = true;  // whatever becomes due from here on is seen below
   constexpr int kMaxRounds = 16;
   std::vector<GroupMessage> mail;
+  if (!failed_) pacer_->run();
   ask_for_checkpoints();
   auto more = [this] { return !failed_ && !(dirty_.empty() && checkpoints_.wanted.empty()); };
   for (int round = 0; round < kMaxRounds && most > 0 && more(); ++round) {
@@ -41,8 +43,10 @@ void ReplicaNode::turn(std::size_t most) {
       group->dirty = false;
       auto again = group->drain(turn, now);
       if (!again) return fail_stop(again.error());
-      if (find(uid) == group.get()) shared_.update(uid, group->core(), group->share);
-      schedule(*group, now);
+      if (find(uid) == group.get()) {
+        shared_.update(uid, group->core(), group->share);
+        pacer_->schedule(*group, now);
+      }
       if (*again) touch(*group);
       drained.push_back(std::move(group));
     }
@@ -60,14 +64,13 @@ void ReplicaNode::turn(std::size_t most) {
     submit(turn, lasting ? storage::Durability::synced : storage::Durability::buffered);
   }
   if (!failed_) send_mail(std::move(mail));
-  woken_ = !(dirty_.empty() && checkpoints_.asked.empty()) && !failed_;
+  woken_ = (!dirty_.empty() || !checkpoints_.asked.empty() || pacer_->has_work()) && !failed_;
   if (woken_) wake_();
 }
 
 /// Those that have waited longest, `most` of them.
 std::vector<GroupUid> ReplicaNode::take_dirty(std::size_t most) {
-  if (dirty_.size() <= most) return std::exchange(dirty_, {});
-  const auto end = dirty_.begin() + static_cast<std::ptrdiff_t>(most);
+  const auto end = dirty_.begin() + static_cast<std::ptrdiff_t>(std::min(most, dirty_.size()));
   std::vector<GroupUid> taken(dirty_.begin(), end);
   dirty_.erase(dirty_.begin(), end);
   return taken;
@@ -76,7 +79,7 @@ std::vector<GroupUid> ReplicaNode::take_dirty(std::size_t most) {
 void ReplicaNode::write_checkpoints(std::function<void()> done) {
   if (failed_) return;
   (checkpoints_.asked.empty() ? checkpoints_.asked : checkpoints_.next).push_back(std::move(done));
-  if (!std::exchange(woken_, true)) wake_();
+  wake();
 }
 
 /// One costs as much as looking at some hundred groups that need none.

@@ -107,7 +107,7 @@ Result<void> ReplicaNode::take_over(storage::GroupUid uid) {
   Group* group = find(uid);
   if (!group) return make_error(Errc::not_found, "no such group on this node");
   touch(*group);
-  group->core().tick(clock_.steady_ms());
+  advance(*group, clock_.steady_ms());
   const bool is_incomplete = group->core().promised() > group->core().log().end();
   auto taken = group->core().take_over();
   if (taken && is_incomplete && context_.repair != nullptr) context_.repair->preserve_former_log(uid);

@@ -40,6 +40,7 @@ replica::ReplicaOptions replica_options(const GroupOptions& options, const metad
   out.shares_bodies = [&owner] { return owner.catalogue().has_flag("shared_bodies"); };
   out.raft.quiet = true;
   out.raft.prompt_commit = true;
+  out.pacing.holds_elections = true;  // until the broker can serve queues
   out.liveness.heartbeat_ms = from.peer_heartbeat_ms;
   out.liveness.suspect_floor_ms = from.suspect_min_ms;
   out.liveness.suspect_ceiling_ms = from.suspect_max_ms;

@@ -364,10 +364,13 @@ void Cluster::deliver(int to, const std::shared_ptr<const Packet>& packet) {
       const raft::Core* core = target.replica->core(group);
       before.emplace_back(core ? core->term() : 0, core ? core->vote() : NodeId{});
     }
-    auto refused = target.replica->refused(replica::FrameRefusal::foreign_version);
+    // A frame that is followed counts as a sign of life, and one with messages asks for a turn.
+    const auto effects = [&] {
+      return std::pair(target.replica->peers().silence_ms(packet->sender, target.clock.steady_ms()), target.turn_due);
+    };
+    const auto unaffected = effects();
     target.replica->on_frame(packet->sender, {packet, &packet->bytes});
-    bool refuses = target.replica->refused(replica::FrameRefusal::foreign_version) != refused;
-    if (refuses != packet->foreign && !target.failed) {
+    if (packet->foreign && effects() != unaffected) {
       checker_.fail("foreign-version-is-refused", fmt::format("n{} took a foreign frame", target.id.value));
     }
     for (std::size_t i = 0; i < before.size(); ++i) {

@@ -40,12 +40,6 @@ std::string Cluster::describe(const Machine& leader, GroupUid group, NodeId node
     auto why = static_cast<raft::Refusal>(i);
     if (other->refused(why)) out += fmt::format(" {}={}", raft::refusal_name(why), other->refused(why));
   }
-  for (int i = 0; i < static_cast<int>(replica::FrameRefusal::count); ++i) {
-    auto why = static_cast<replica::FrameRefusal>(i);
-    if (m->replica->refused(why)) {
-      out += fmt::format(" {}={}", replica::frame_refusal_name(why), m->replica->refused(why));
-    }
-  }
   return out + "]";
 }
 

@@ -8,6 +8,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <deque>
 #include <map>
 #include <memory>
@@ -98,6 +99,19 @@ class StepCommitter final : public storage::Committer {
   bool broken_{false};
 };
 
+/// Keeps the lines about refused messages. A node logs the first two of each reason.
+class RefusalLog final : public Logger {
+ public:
+  bool enabled(LogLevel level, LogArea) const override { return level == LogLevel::warning; }
+  void write(LogLevel, LogArea, std::string_view line) override { lines_.emplace_back(line); }
+  std::size_t count(const std::string& reason) const {
+    return std::ranges::count_if(lines_, [&](const std::string& line) { return line.find("reason=" + reason + " ") != line.npos; });
+  }
+
+ private:
+  std::vector<std::string> lines_;
+};
+
 class Nodes {
  public:
   struct Node final : Transport {
@@ -149,7 +163,7 @@ class Nodes {
     options.raft.quiet = true;
     options.raft.may_vote = !node.ram;
     node.replica = std::make_unique<ReplicaNode>(
-        options, *node.store, *node.committer, node, clock, logger_,
+        options, *node.store, *node.committer, node, clock, refusals,
         [&node](std::function<void()> what) { node.posted.push_back(std::move(what)); },
         [&node] { node.due = true; }, [&node](const Error&) { node.fatal = true; });
     if (before_load) before_load(node);
@@ -221,11 +235,11 @@ class Nodes {
   std::vector<std::unique_ptr<Node>> nodes;
   std::deque<InFlight> wire;
   ManualClock clock;
+  RefusalLog refusals;
   NodeId first_release{};  ///< what the others take that node for
 
  private:
   ReplicaOptions options_;
-  NullLogger logger_;
   std::uint64_t incarnation_{0};
 };
 

@@ -52,7 +52,7 @@ TEST(LivenessTest, AWayIsCrowdedUntilAnswersHadTheirTime) {
   EXPECT_FALSE(look());
   unsent = kBacklogBytes + 1;
   EXPECT_TRUE(look());
-  pair.table.on_down(kPeer);
+  pair.table.on_down(kPeer, pair.now);
   EXPECT_FALSE(pair.table.crowded(kPeer)) << "what waited is lost";
 }
 
@@ -87,8 +87,8 @@ TEST(LivenessTest, OurOwnPauseBlamesNobody) {
 
 TEST(LivenessTest, ABrokenStreamIsSuspectedAtOnceAndOnce) {
   Pair pair(1'000);
-  EXPECT_TRUE(pair.table.on_down(kPeer));
-  EXPECT_FALSE(pair.table.on_down(kPeer));
+  EXPECT_TRUE(pair.table.on_down(kPeer, pair.now));
+  EXPECT_FALSE(pair.table.on_down(kPeer, pair.now));
   EXPECT_TRUE(pair.table.suspected(kPeer));
   pair.table.on_frame(kPeer, 1, pair.now);
   EXPECT_FALSE(pair.table.suspected(kPeer));
@@ -127,7 +127,7 @@ TEST(LivenessTest, DoubtsAreToldOnce) {
   }
   speak();
   EXPECT_FALSE(pair.table.doubts(pair.now));
-  pair.table.on_down(kPeer);
+  pair.table.on_down(kPeer, pair.now);
   EXPECT_TRUE(pair.table.doubts(pair.now)) << "it leads nothing any more";
   EXPECT_FALSE(pair.table.doubts(pair.now += 200));
   EXPECT_TRUE(pair.table.doubts(pair.now += 100)) << "and follows nobody";

@@ -160,7 +160,8 @@ TEST_F(RecoveryTest, WhoGaveUpItsCopyIsBoundByItsWord) {
   nodes.run(500);
   EXPECT_TRUE(nodes.replica(left).core(7)->effective());
   EXPECT_EQ(nodes.machine(left, 7).items.size(), 5U);
-  EXPECT_EQ(nodes.replica(left).left(), std::vector<storage::GroupUid>{7});
+  EXPECT_EQ(nodes.replica(left).left().size(), 1U);
+  EXPECT_TRUE(nodes.replica(left).left().contains(7));
   nodes.replica(left).remove(7);
   EXPECT_TRUE(nodes.replica(left).left().empty());
 }

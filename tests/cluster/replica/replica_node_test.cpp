@@ -213,27 +213,27 @@ TEST(ReplicaNodeTest, WhatDoesNotBelongHereIsCountedAndIgnored) {
   Frame bad = good;
   bad.head.cluster = 6;
   node.on_frame(NodeId(2), frame(bad));
-  EXPECT_EQ(node.refused(FrameRefusal::wrong_cluster), 1u);
+  EXPECT_EQ(nodes.refusals.count("wrong_cluster"), 1u);
   bad = good;
   bad.head.to = NodeId(3);
   node.on_frame(NodeId(2), frame(bad));
-  EXPECT_EQ(node.refused(FrameRefusal::wrong_destination), 1u);
+  EXPECT_EQ(nodes.refusals.count("wrong_destination"), 1u);
   node.on_frame(NodeId(3), frame(good));
-  EXPECT_EQ(node.refused(FrameRefusal::not_the_sender), 1u);
+  EXPECT_EQ(nodes.refusals.count("not_the_sender"), 1u);
   node.tick();
   node.on_frame(NodeId(2), frame(good));
   bad = good;
   bad.head.incarnation = 49;
   node.on_frame(NodeId(2), frame(bad));
-  EXPECT_EQ(node.refused(FrameRefusal::stale_incarnation), 1u);
+  EXPECT_EQ(nodes.refusals.count("stale_incarnation"), 1u);
   bad = good;
   bad.messages.push_back({99, {NodeId(2), NodeId(1), 1, raft::TimeoutNow{}}});
   bad.messages.push_back({7, {NodeId(9), NodeId(1), 1, raft::TimeoutNow{}}});
   node.on_frame(NodeId(2), frame(bad));
-  EXPECT_EQ(node.refused(FrameRefusal::unknown_group), 1u);
-  EXPECT_EQ(node.refused(FrameRefusal::not_the_sender), 2u);
+  EXPECT_EQ(nodes.refusals.count("unknown_group"), 1u);
+  EXPECT_EQ(nodes.refusals.count("not_the_sender"), 2u);
   node.on_frame(NodeId(2), std::make_shared<const std::string>("junk"));
-  EXPECT_EQ(node.refused(FrameRefusal::malformed), 1u);
+  EXPECT_EQ(nodes.refusals.count("malformed"), 1u);
 }
 
 TEST(ReplicaNodeTest, ANodeOfTheClusterIsWatchedThoughNoGroupHasIt) {
@@ -381,7 +381,11 @@ TEST(ReplicaNodeTest, SurvivorsOfManyLeadersDoNotStandAgainstEachOther) {
   constexpr Millis kLate = 80;
   Nodes nodes(3);
   for (storage::GroupUid uid = 1; uid <= kGroups; ++uid) {
-    nodes.found(uid, 3);
+    for (int i = 1; i <= 3; ++i) {
+      auto machine = std::make_unique<ListMachine>();
+      machine->waits = false;  // Only the groups of queues come in such numbers.
+      ASSERT_TRUE(nodes.replica(i).found(uid, raft::make_config({NodeId(1), NodeId(2), NodeId(3)}), std::move(machine)));
+    }
     nodes.replica(1).nominate(uid);
   }
   nodes.run(3'000);

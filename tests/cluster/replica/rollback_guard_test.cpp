@@ -122,7 +122,9 @@ TEST(RollbackGuardTest, TheNewerCopiesTakeOverFromARestoredSoleVoter) {
   EXPECT_EQ(nodes.leader(kGroups + 1), 2);
   EXPECT_EQ(nodes.leader(1), 1) << "this copy has lost nothing";
   EXPECT_EQ(nodes.machine(2, kGroups).items, Items{"confirmed"});
-  EXPECT_EQ(nodes.replica(1).left(), (std::vector{kGroups, kGroups + 1}));
+  EXPECT_EQ(nodes.replica(1).left().size(), 2U);
+  EXPECT_TRUE(nodes.replica(1).left().contains(kGroups));
+  EXPECT_TRUE(nodes.replica(1).left().contains(kGroups + 1));
   ASSERT_TRUE(nodes.start(1));
   nodes.run(3'000);
   EXPECT_EQ(nodes.guard(1).state(), StoreState::sound);

@@ -1,0 +1,31 @@
+#include "cluster/replica/hand_over.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "cluster/replica/group_need.h"
+
+namespace warren::replica {
+
+bool HandOver::applies_to(const raft::Config& config) const {
+  return std::ranges::find_first_of(config.voters, heirs) != config.voters.end();
+}
+
+void HandOver::begin(storage::GroupUid uid, raft::Core& leader, const PeerTable& peers) const {
+  if (leader.transferee() != raft::kNoNode) return;
+  raft::NodeId heir{};
+  std::tuple<bool, bool, raft::Index> best;  // up to date, fast disc, longest log
+  for (const raft::NodeId node : heirs) {
+    const raft::Progress* progress = leader.progress(node);
+    if (progress == nullptr || !leader.config().is_voter(node) || peers.suspected(node)) continue;
+    const std::tuple fit(progress->match() >= leader.commit_index(),
+                         peers.disc_ms(node) < slow_disc_ms, progress->match());
+    if (heir != raft::kNoNode && (fit < best || (fit == best && succeeds_before(uid, heir, node))))
+      continue;
+    best = fit;
+    heir = node;
+  }
+  if (heir != raft::kNoNode) (void)leader.transfer(heir, disc_stalls);
+}
+
+}  // namespace warren::replica

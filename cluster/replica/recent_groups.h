@@ -1,0 +1,37 @@
+#pragma once
+// The groups that have lately had new entries, by leader. When a leader is lost, its clients wait
+// for these groups first. Pure. Owner: the Pacer.
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <utility>
+
+#include "cluster/replica/group.h"
+
+namespace warren::replica {
+
+class RecentGroups {
+ public:
+  /// Lists the group at most four times a second.
+  void note(raft::NodeId leader, Group& group, Millis now) {
+    const auto quarter = static_cast<std::uint8_t>(now / 256 % 255 + 1);
+    if (std::exchange(group.pacing.active_at, quarter) == quarter) return;
+    auto& groups = by_leader_[leader];
+    groups.push_front(group.uid());
+    if (groups.size() > kMost) groups.pop_back();
+  }
+  /// Removes and returns the leader's groups, the most recent first.
+  std::deque<storage::GroupUid> take(raft::NodeId leader) {
+    auto found = by_leader_.extract(leader);
+    return found ? std::move(found.mapped()) : std::deque<storage::GroupUid>();
+  }
+
+ private:
+  static constexpr std::size_t kMost = 1'024;  ///< for each leader
+
+  std::map<raft::NodeId, std::deque<storage::GroupUid>> by_leader_;
+};
+
+}  // namespace warren::replica
