@@ -193,8 +193,11 @@ bool is_uneven(const std::vector<CopyPlace>& places) {
 std::size_t moves_at_once(const std::vector<CopyPlace>& places) {
   constexpr std::size_t kMost = 8;  // each new replica costs its node time and disc space
   const auto [fewest, most] = std::ranges::minmax_element(places, {}, &CopyPlace::copies);
+  const std::size_t difference = most->copies - fewest->copies;
+  // Thousands of replicas would take hours at that pace.
+  const std::size_t limit = std::clamp<std::size_t>(difference / 200, kMost, 8 * kMost);
   // All nodes together move a quarter of the difference, and each move changes it by two.
-  return std::clamp<std::size_t>((most->copies - fewest->copies) / (4 * places.size()), 1, kMost);
+  return std::clamp<std::size_t>(difference / (4 * places.size()), 1, limit);
 }
 
 std::optional<CopyChange> evening_change(const metadata::QueueDef& def, const CopyPlan& plan,

@@ -124,8 +124,19 @@ void LeaderBalancer::choose(std::shared_ptr<std::deque<broker::LedQueue>> led) {
 }
 
 void LeaderBalancer::hand_over_some() {
-  for (std::size_t n = 0; n < kMovesAtOnce && !moves_.empty(); ++n) {
+  // Among thousands of queues more leaders move in each tick, as far as the last ones have arrived.
+  constexpr std::size_t kQueuesPerMove = 50, kMost = 256;
+  const broker::Queues& queues = app_.broker().queues();
+  const std::size_t most =
+      std::clamp(queues.replicated_count() / kQueuesPerMove, kMovesAtOnce, kMost);
+  std::erase_if(moving_, [&](const broker::LeadMove& move) {
+    const raft::Core* core = app_.group()->replica().core(move.uid);
+    return core == nullptr ||
+           (core->transferee() == raft::kNoNode && !queues.leaderless().contains(move.uid));
+  });
+  while (moving_.size() < most && !moves_.empty()) {
     (void)app_.queue_groups().hand_over(moves_.back().uid, raft::NodeId(moves_.back().to));
+    moving_.push_back(moves_.back());
     moves_.pop_back();
   }
   loop_.want_turn();

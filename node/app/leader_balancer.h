@@ -46,6 +46,7 @@ class LeaderBalancer {
   bool even_{false};
   metadata::QueueCountsByMember::Counts copies_;  ///< the counts when the cluster was last balanced
   std::vector<broker::LeadMove> moves_;           ///< of queues that this node leads
+  std::vector<broker::LeadMove> moving_;          ///< begun, and not known to have ended
 };
 
 }  // namespace warren::server

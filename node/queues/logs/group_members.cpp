@@ -30,6 +30,11 @@ bool lacks_membership(const raft::Core& leader, raft::NodeId node) {
 
 namespace {
 
+constexpr std::size_t kChangingMost = 256;
+constexpr int kChangingSteps = 20;  // about a second
+// Each new replica costs its node time and disc space. A step pays for three, or for 32 small ones.
+constexpr int kChangeCost = 32, kSmallChangeCost = 3, kChangesPerStep = 3 * kChangeCost;
+
 /// Demotes the second of two replicas of a classic queue or a stream to a learner.
 std::optional<raft::Config> step_to_one_vote(const metadata::QueueDef& def, const raft::Config& now,
                                              raft::NodeId self, const membership::Look& look) {
@@ -96,7 +101,7 @@ std::optional<raft::Config> take_early_vote(const metadata::QueueDef& def, const
 }  // namespace
 
 void GroupMembers::step() {
-  constexpr std::size_t kLooks = 250, kAtOnce = 2'000;  // keeps a step under a millisecond
+  constexpr std::size_t kAtOnce = 2'000;  // keeps a step under a millisecond
   for (std::size_t n = 0; all_wanted_ && n < kAtOnce; ++n) {
     wanted_to_ = links_.next_copy(wanted_to_);
     if (wanted_to_ == 0) all_wanted_ = false;
@@ -106,17 +111,53 @@ void GroupMembers::step() {
     look_at(at->first);
     at = --at->second.steps == 0 ? aside_.erase(at) : std::next(at);
   }
-  changes_ = 3;  // each new replica costs its node time and disc space
-  for (std::size_t n = std::min(kLooks, unsettled_.size()); n > 0; --n) {
-    auto at = unsettled_.upper_bound(looked_at_);
-    if (at == unsettled_.end()) at = unsettled_.begin();
-    looked_at_ = *at;
-    if (is_settled(looked_at_)) unsettled_.erase(looked_at_);
+  for (auto at = changing_.begin(); at != changing_.end();)
+    at = --at->second == 0 ? changing_.erase(at) : std::next(at);
+  changes_ = kChangesPerStep;
+  look_at_some();
+}
+
+void GroupMembers::continue_step() {
+  constexpr int kIdleLooksMost = 4;
+  if (unsettled_.size() > kChangingMost && idle_looks_ < kIdleLooksMost) look_at_some();
+}
+
+void GroupMembers::look_at_some() {
+  constexpr std::size_t kLooks = 250;  // keeps a call under a millisecond
+  const std::size_t unsettled = unsettled_.size();
+  const auto look = [this](QueueUid uid) {
+    if (!is_settled(uid)) return;
+    unsettled_.erase(uid);
+    changing_.erase(uid);
+  };
+  ++idle_looks_;
+  // A few groups are all reached by the round below.
+  const std::size_t first = unsettled > kLooks ? std::min(kLooks / 2, changing_.size()) : 0;
+  for (std::size_t n = first; n > 0 && !changing_.empty(); --n) {
+    const auto at = changing_.upper_bound(followed_to_);
+    look(followed_to_ = (at == changing_.end() ? changing_.begin() : at)->first);
   }
+  for (std::size_t n = std::min(kLooks - first, unsettled_.size());
+       n > 0 && !unsettled_.empty() && changing_.size() < kChangingMost; --n) {
+    const auto at = unsettled_.upper_bound(looked_at_);
+    look(looked_at_ = at == unsettled_.end() ? *unsettled_.begin() : *at);
+  }
+  if (unsettled_.size() < unsettled) idle_looks_ = 0;
+}
+
+/// Returns whether this step can still pay for a change of the queue's replicas.
+bool GroupMembers::take_budget(QueueUid uid) {
+  constexpr std::uint64_t kFewMessages = 100;
+  const bool small = unsettled_.size() > kChangingMost && links_.messages(uid) < kFewMessages;
+  const int cost = small ? kSmallChangeCost : kChangeCost;
+  if (changes_ < cost) return false;
+  changes_ -= cost;
+  changing_[uid] = kChangingSteps;
+  return true;
 }
 
 void GroupMembers::hurry(QueueUid uid) {
-  const auto allowed = std::exchange(changes_, 1);
+  const auto allowed = std::exchange(changes_, kChangeCost);
   if (!is_settled(uid)) look_at(uid);
   changes_ = allowed;
 }
@@ -175,7 +216,10 @@ bool GroupMembers::is_settled(QueueUid uid) {
   if (step) {
     if (links_.permits && !links_.permits(uid, core->config(), *step)) return false;
     // The membership entry occupies a log index, so the queue's next record must skip it.
-    if (links_.replica.change_config(uid, core->term(), *step)) links_.skip(uid);
+    if (!links_.replica.change_config(uid, core->term(), *step)) return false;
+    links_.skip(uid);
+    changing_[uid] = kChangingSteps;
+    idle_looks_ = 0;
     return false;
   }
   const auto left = std::find_if(def->leaving.begin(), def->leaving.end(), [&](std::uint64_t id) {
@@ -205,8 +249,7 @@ bool GroupMembers::has_its_copies(const metadata::QueueDef& def) {
   // A leader that is about to hand over leaves removals to its successor, so that its own replica
   // does not become the only one.
   if (change->add == 0 && links_.rests && links_.rests(links_.self)) return true;
-  if (changes_ == 0) return false;
-  --changes_;
+  if (!take_budget(def.uid)) return false;
   if (change->lead != 0) {
     (void)links_.replica.transfer(def.uid, raft::NodeId(change->lead));
     return false;
@@ -222,8 +265,9 @@ bool GroupMembers::is_spread_over_zones(const metadata::QueueDef& def, const Cop
   const auto move = zone_change(def, plan, links_.self.value);
   if (!move) return true;
   std::erase_if(moving_, [&](QueueUid uid) { return uid == def.uid || !unsettled_.contains(uid); });
-  if (changes_ == 0 || moving_.size() >= kMovesAtOnce) return false;
-  --changes_;
+  // More replicas move at once among thousands of queues, which would otherwise take hours.
+  const std::size_t most = std::clamp<std::size_t>(unsettled_.size() / 200, kMovesAtOnce, 64);
+  if (moving_.size() >= most || !take_budget(def.uid)) return false;
   moving_.insert(def.uid);
   change(def, *move);
   return false;

@@ -74,6 +74,9 @@ class GroupMembers {
   }
   /// Advances some groups by one step. Call it often, because the other groups wait their turn.
   void step();
+  /// Call before each turn of the replica. While very many groups have changes to make, this goes
+  /// on between the steps as fast as the changes are committed.
+  void continue_step();
   /// Advances one group at once, beyond the bound on new replicas per step. It is meant for a new
   /// queue whose publishers wait for its second replica, which costs little.
   void hurry(metadata::QueueUid uid);
@@ -109,6 +112,8 @@ class GroupMembers {
   Result<void> take_over(metadata::QueueUid uid, raft::LogEnd end);
 
  private:
+  void look_at_some();
+  bool take_budget(metadata::QueueUid uid);
   bool is_settled(metadata::QueueUid uid);
   void keep_leaving(const metadata::QueueDef& def, const raft::Config& now,
                     std::map<std::uint64_t, metadata::MemberDef>& members) const;
@@ -131,7 +136,12 @@ class GroupMembers {
     int steps;  ///< steps until the member is added again
   };
   std::map<metadata::QueueUid, Aside> aside_;
-  int changes_{0};  ///< replica changes still allowed in this step
+  int changes_{0};  ///< the budget for replica changes that is left in this step
+  /// The groups that have just changed, with the steps for which they are checked before all
+  /// others. No other group begins to change while there are many.
+  std::map<metadata::QueueUid, int> changing_;
+  metadata::QueueUid followed_to_{0};  ///< in changing_
+  int idle_looks_{0};                  ///< calls of look_at_some() in a row that changed nothing
 };
 
 }  // namespace warren::queue_logs
