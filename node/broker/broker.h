@@ -270,6 +270,7 @@ class Broker final : public metadata::CatalogueOwner, private pipe::PipeHost, pr
   Millis due_ms(const QueueEndpoint& queue, const MessageView& message) const override { return holding_.due_ms(queue, message); }
   MessageKey key_of(const QueueEndpoint& queue, const MessageView& message) const override { return holding_.key_of(queue, message); }
   void unused(metadata::QueueUid uid) override { queue_deleter_.end_unused(uid); }
+  const metadata::QueueDef* listed(metadata::QueueUid uid) const override { return catalogue_.find_queue(uid); }
   void left(metadata::QueueUid uid) override { queue_deleter_.left(uid); }
   bool suspects(std::uint64_t member) const override { return env_.suspects(member); }
   void leader_changed(const metadata::QueueDef& def, std::uint64_t from, std::uint64_t to, std::uint64_t term, Millis pause) override;

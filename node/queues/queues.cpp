@@ -132,6 +132,7 @@ void Queues::begin_pumps() {
 void Queues::go_on() {
   dead_letters_.answer();
   leaderships_.go_on();
+  waiting_.go_on(steady_ms());
   for (const auto uid : std::exchange(soon_, {}))
     if (const auto found = groups_.find(uid); found != groups_.end()) (void)found->second->tick();
 }
@@ -172,7 +173,7 @@ void Queues::shrink_idle() {
 std::uint64_t Queues::waiting_bytes() const {
   const bool others = !remotes_.empty() || !groups_.empty();
   const std::uint64_t leaderless =
-      leaderless_bytes_ - std::min(leaderless_bytes_, links_.options.flow_bytes);
+      unsent_.bytes - std::min(unsent_.bytes, links_.options.flow_bytes);
   return links_.stores.log_bytes_in_flight() + leaderless +
          (others ? links_.pipes.unanswered_bytes() : 0);
 }
@@ -185,7 +186,7 @@ std::uint64_t Queues::share_bytes() const {
 }
 
 bool Queues::holds_publishers(metadata::QueueUid uid, std::uint64_t limit) const {
-  if (leaderless_bytes_ > limit && leaderless_.contains(uid)) return true;
+  if (unsent_.bytes > limit && leaderless().contains(uid)) return true;
   const auto found = groups_.find(uid);
   // One queue may use half of the limit. The rest is for other queues with the same leader.
   return found != groups_.end() && std::max(found->second->unanswered_bytes(),
@@ -196,8 +197,7 @@ bool Queues::holds_publishers(metadata::QueueUid uid, std::uint64_t limit) const
 /// or the network can take it, or than a leader is elected.
 bool Queues::takes_dead_letters(QueueEndpoint& queue) {
   if (holds_back(queue)) return false;
-  if (waiting_bytes() <= links_.options.flow_bytes && leaderless_bytes_ <= share_bytes())
-    return true;
+  if (waiting_bytes() <= links_.options.flow_bytes && unsent_.bytes <= share_bytes()) return true;
   dead_letters_.wait(queue.def().uid);
   return false;
 }
@@ -210,7 +210,7 @@ bool Queues::holds_back(QueueEndpoint& queue) {
 
 void Queues::release_departures() {
   if (!dead_letters_.anybody_waits() || dead_letters_.holds_back() ||
-      waiting_bytes() > links_.options.flow_bytes / 2 || leaderless_bytes_ > share_bytes() / 2)
+      waiting_bytes() > links_.options.flow_bytes / 2 || unsent_.bytes > share_bytes() / 2)
     return;
   for (const auto uid : dead_letters_.take_waiting())
     if (const auto queue = this->queue(uid)) want_pump(*queue);

@@ -16,7 +16,9 @@
 #include "cluster/metadata/types.h"
 #include "node/queues/dead_letters.h"
 #include "node/queues/group/group_queue.h"
+#include "node/queues/group/leaderless_queues.h"
 #include "node/queues/group/leaderships.h"
+#include "node/queues/group/waiting_queues.h"
 #include "node/queues/pipe/pipes.h"
 #include "node/queues/queue/queue.h"
 #include "node/queues/queue/queue_stores.h"
@@ -60,7 +62,8 @@ class Queues final : public QueueHost,
   /// The member that leads a replicated queue, as far as this node knows; 0 = none.
   std::uint64_t leader_of(metadata::QueueUid uid) const;
   /// The replicated queues without a known leader.
-  const std::set<metadata::QueueUid>& leaderless() const { return leaderless_; }
+  const std::set<metadata::QueueUid>& leaderless() const { return leaderless_.all(); }
+  std::size_t replicated_count() const { return groups_.size(); }
   /// The queues that have been leaderless for less than `ms`. Empty if thousands of queues are
   /// leaderless.
   std::vector<metadata::QueueUid> awaiting_leader(Millis ms) const;
@@ -100,7 +103,7 @@ class Queues final : public QueueHost,
   /// replicas are absent.
   bool holds_publishers(metadata::QueueUid uid, std::uint64_t limit) const;
   /// Whether some waiting publishes have found a leader since the previous call.
-  bool take_leader_found() { return std::exchange(leader_found_, false); }
+  bool take_leader_found() { return std::exchange(unsent_.has_shrunk, false); }
   /// Resumes the queues that were holding back dead letters, if there is room again.
   void release_departures();
   DeadLetters& dead_letters() { return dead_letters_; }
@@ -154,8 +157,9 @@ class Queues final : public QueueHost,
   bool led_elsewhere(metadata::QueueUid uid) const override {
     return groups_.contains(uid) && !served_.contains(uid);
   }
-  std::vector<std::pair<metadata::QueueUid, std::uint64_t>> led() const override {
-    return leaderships_.led();
+  std::vector<std::pair<metadata::QueueUid, std::uint64_t>> led(metadata::QueueUid behind,
+                                                                std::size_t most) const override {
+    return leaderships_.led(behind, most);
   }
   void on_leads(pipe::MemberId member, metadata::QueueUid uid, std::uint64_t term) override;
   void on_serves(pipe::MemberId member, metadata::QueueUid uid, std::uint64_t term) override;
@@ -165,8 +169,10 @@ class Queues final : public QueueHost,
   void on_session_lost(pipe::MemberId member) override;
   // ---- GroupQueueHost
   Origin origin() const override { return {links_.self, links_.pipes.incarnation(), 0}; }
-  Millis syncs_ms(int count) const override { return links_.stores.syncs_ms(count); }
-  void ask_who_leads(metadata::QueueUid uid) override { links_.pipes.ask_who_leads(uid); }
+  bool is_overdue(metadata::QueueUid uid, Millis since) const override;
+  bool suspects(std::uint64_t member) const override { return links_.owner.suspects(member); }
+  void ask_who_leads(metadata::QueueUid uid) override;
+  WaitingQueues& waiting_queues() override { return waiting_; }
   void go_on_at(std::uint64_t leader, metadata::QueueUid uid, std::uint64_t term,
                 std::uint64_t first) override;
   void waiting_for_leader(std::int64_t bytes) override;
@@ -176,9 +182,8 @@ class Queues final : public QueueHost,
   }
   void want_ticks(metadata::QueueUid uid) override { ticking_.insert(uid); }
   void want_tick_soon(metadata::QueueUid uid) override;
-  void leader_known(metadata::QueueUid uid, bool known) override {
-    known ? void(leaderless_.erase(uid)) : void(leaderless_.insert(uid));
-  }
+  void leader_lost(metadata::QueueUid uid) override { leaderless_.add(uid); }
+  void leader_found(metadata::QueueUid uid, Millis pause) override;
   void reachable_changed() override { links_.owner.reachable_changed(); }
   // ---- LeadershipHost
   std::vector<pipe::MemberId> heard() const override;
@@ -191,6 +196,8 @@ class Queues final : public QueueHost,
   void served(ServedQueue& queue, std::uint64_t term) override;
   void want_leadership_turn() override { links_.owner.want_turn(); }
 
+  std::shared_ptr<GroupQueue> group(metadata::QueueUid uid) const;
+  WaitingQueues::Links waiting_links();
   void add_group(const metadata::SharedQueueDef& def);
   void drop_group(const metadata::QueueDef& def);
   void keep_or_drop_copy(const metadata::QueueDef& def);
@@ -213,9 +220,10 @@ class Queues final : public QueueHost,
   Served served_;
   std::map<metadata::QueueUid, std::shared_ptr<pipe::RemoteQueue>> remotes_;
   std::map<metadata::QueueUid, std::shared_ptr<GroupQueue>> groups_;
-  // Subsets of groups_; ticking_ are waiting for something.
-  std::set<metadata::QueueUid> leaderless_, ticking_;
-  std::set<metadata::QueueUid> soon_;  // subset of ticking_ that is due in the next turn
+  LeaderlessQueues leaderless_{links_.self};
+  WaitingQueues waiting_{waiting_links()};
+  std::set<metadata::QueueUid> ticking_;  // the subset of groups_ that is waiting for something
+  std::set<metadata::QueueUid> soon_;     // the subset of ticking_ that is due in the next turn
   struct Round {
     metadata::QueueUid ticked{0}, shrunk{0};  // of ticking_, of served_
   };
@@ -224,8 +232,11 @@ class Queues final : public QueueHost,
   std::vector<std::pair<pipe::MemberId, metadata::QueueUid>> lost_sessions_;
   /// Leader and term of queues that this node does not know yet.
   std::map<metadata::QueueUid, std::pair<pipe::MemberId, std::uint64_t>> early_leaders_;
-  std::uint64_t leaderless_bytes_{0};  // published bytes that wait for a leader
-  bool leader_found_{false};
+  struct Unsent {
+    std::uint64_t bytes{0};  // of publishes that wait for a leader, or for their turn
+    bool has_shrunk{false};
+  };
+  Unsent unsent_;
   Leaderships leaderships_{*this, links_.self, links_.options};
   LeadNews lead_news_;
   bool watched_{false};

@@ -16,6 +16,22 @@ std::string named(const metadata::QueueDef& def) {
 
 }  // namespace
 
+std::shared_ptr<GroupQueue> Queues::group(metadata::QueueUid uid) const {
+  const auto found = groups_.find(uid);
+  return found == groups_.end() ? nullptr : found->second;
+}
+
+WaitingQueues::Links Queues::waiting_links() {
+  return {[this](metadata::QueueUid uid, QueueTurn line) {
+            const auto queue = group(uid);
+            return queue && queue->on_admitted(line);
+          },
+          [this](metadata::QueueUid uid) {
+            if (const auto queue = group(uid)) queue->on_place_expired();
+          },
+          [this] { links_.owner.want_turn(); }};
+}
+
 void Queues::add_group(const metadata::SharedQueueDef& def) {
   GroupQueueHost& host = *this;
   groups_.emplace(def->uid, std::make_shared<GroupQueue>(def, host));
@@ -28,8 +44,8 @@ void Queues::add_group(const metadata::SharedQueueDef& def) {
 std::vector<metadata::QueueUid> Queues::awaiting_leader(Millis ms) const {
   constexpr std::size_t kMost = 2'000;
   std::vector<metadata::QueueUid> out;
-  if (leaderless_.size() > kMost) return out;
-  for (const metadata::QueueUid uid : leaderless_)
+  if (leaderless().size() > kMost) return out;
+  for (const metadata::QueueUid uid : leaderless())
     if (const auto at = groups_.find(uid); at != groups_.end() && at->second->leaderless_ms() < ms)
       out.push_back(uid);
   return out;
@@ -46,7 +62,7 @@ void Queues::drop_group(const metadata::QueueDef& def) {
   const auto found = groups_.extract(def.uid);
   if (found.empty()) return;
   found.mapped()->on_deleted();
-  leaderless_.erase(def.uid);
+  leaderless_.remove(def.uid);
   links_.stores.drop_copy(def.uid);
 }
 
@@ -150,6 +166,7 @@ void Queues::on_session_lost(pipe::MemberId member) {
 void Queues::tick_leaderships() {
   constexpr int kAtOnce = 2'000;
   leaderships_.tick();
+  if (leaderless_.note_members(heard(), steady_ms())) links_.owner.reachable_changed();
   if (lost_sessions_.empty()) return;
   auto& [member, told] = lost_sessions_.front();
   const auto sessions = links_.pipes.heard();
@@ -165,7 +182,29 @@ void Queues::tick_leaderships() {
 
 void Queues::on_who_leads(pipe::MemberId member, metadata::QueueUid uid) {
   if (const std::uint64_t term = leaderships_.term(uid); term != 0)
-    links_.pipes.tell_leads_to(member, uid, term);
+    return links_.pipes.tell_leads_to(member, uid, term);
+  links_.stores.hurry(uid);
+}
+
+// ---- queues without a leader --------------------------------------------------------------------
+
+void Queues::ask_who_leads(metadata::QueueUid uid) {
+  links_.stores.hurry(uid);
+  links_.pipes.ask_who_leads(uid);
+}
+
+void Queues::leader_found(metadata::QueueUid uid, Millis pause) {
+  leaderless_.remove(uid);
+  if (leaderless_.note_served(pause, steady_ms())) links_.owner.reachable_changed();
+}
+
+bool Queues::is_overdue(metadata::QueueUid uid, Millis since) const {
+  constexpr int kElectionSyncs = 6;  // each perhaps behind another
+  const Millis now = steady_ms();
+  const Millis patience = LeaderlessQueues::kPatienceMs + links_.stores.syncs_ms(kElectionSyncs);
+  if (now - since < patience) return false;
+  const metadata::QueueDef* def = links_.owner.listed(uid);
+  return def == nullptr || now - leaderless_.patient_from(*def, since, now) >= patience;
 }
 
 // ---- leader announcements -----------------------------------------------------------------------
@@ -217,15 +256,16 @@ void Queues::go_on_at(std::uint64_t leader, metadata::QueueUid uid, std::uint64_
 }
 
 void Queues::waiting_for_leader(std::int64_t bytes) {
-  leaderless_bytes_ =
-      static_cast<std::uint64_t>(static_cast<std::int64_t>(leaderless_bytes_) + bytes);
+  unsent_.bytes = static_cast<std::uint64_t>(static_cast<std::int64_t>(unsent_.bytes) + bytes);
   if (bytes >= 0) return;
-  leader_found_ = true;
+  unsent_.has_shrunk = true;
   links_.owner.want_turn();
 }
 
 void Queues::tick() {
   tell_lead_news();
+  leaderless_.log_progress(links_.log, groups_.size(), steady_ms());
+  waiting_.tick(steady_ms());
   shrink_idle();
   budget_.recent().sweep();
   release_departures();
@@ -233,9 +273,8 @@ void Queues::tick() {
   for (std::size_t n = std::min(kAtOnce, ticking_.size()); n > 0 && !ticking_.empty(); --n) {
     const auto next = ticking_.upper_bound(came_to_.ticked);
     came_to_.ticked = next == ticking_.end() ? *ticking_.begin() : *next;
-    const auto found = groups_.find(came_to_.ticked);
-    const std::shared_ptr<GroupQueue> group = found == groups_.end() ? nullptr : found->second;
-    if (!group || !group->tick()) ticking_.erase(came_to_.ticked);
+    const auto queue = group(came_to_.ticked);
+    if (!queue || !queue->tick()) ticking_.erase(came_to_.ticked);
   }
 }
 

@@ -26,6 +26,8 @@ class QueuesOwner {
   virtual ~QueuesOwner() = default;
   /// Schedules a turn, which starts with Queues::begin_pumps().
   virtual void want_turn() = 0;
+  /// The queue's current definition; null if it has been deleted.
+  virtual const metadata::QueueDef* listed(metadata::QueueUid uid) const = 0;
   virtual QueueSettings settings_for(const metadata::QueueDef& def) const = 0;
   /// Routes a dead letter or a due delayed message. With `tell`, any obstacle is logged.
   virtual Departure depart(QueueEndpoint& queue, const Delivery& message, DeathReason reason,

@@ -2,6 +2,7 @@
 // leader changes.
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "base/assert.h"
@@ -25,7 +26,7 @@ GroupQueue::Sending* GroupQueue::sending_from(std::uint64_t sequence) {
 
 void GroupQueue::publish(PublishBatch& batch, std::span<const RecordRef> records) {
   if (deleted_ || records.empty()) return;
-  if (given_up_) {
+  if (given_up_ && refuses()) {
     for (const RecordRef& record : records) batch.reject(record.number);
     return;
   }
@@ -41,13 +42,20 @@ void GroupQueue::publish(PublishBatch& batch, std::span<const RecordRef> records
     });
     if (taken.empty()) return;
   }
+  // A large body is not paced, because it would cross the network once for each turn.
+  constexpr std::size_t kLargestPaced = 1 << 20;
+  const bool bulk =
+      batch.pending() > WaitingQueues::kWindow && batch.block->size() <= kLargestPaced;
+  const bool is_next = serving_ && !sending_again_ && !bulk && !has_unsent();
   batch.expect();
   outbox_.all.push_back({next_sequence_++, PublishBatchRef(&batch), std::move(taken), nullptr});
   outbox_.bytes += bytes_of(outbox_.all.back());
-  if (serving_ && !sending_again_)
-    send(outbox_.all.back());
-  else
-    host_.waiting_for_leader(bytes_of(outbox_.all.back()));
+  if (is_next) {
+    if (way_.remote && host_.suspects(leader_)) enter_line(QueueTurn::single);
+    return send(outbox_.all.back());
+  }
+  host_.waiting_for_leader(bytes_of(outbox_.all.back()));
+  if (bulk || !is_ready_for_requests()) enter_line(bulk ? QueueTurn::bulk : QueueTurn::single);
 }
 
 void GroupQueue::send(Sending& sending) {
@@ -65,6 +73,80 @@ void GroupQueue::send(Sending& sending) {
   batch->answered();
 }
 
+/// The calls may bring about more publishes, which go behind, or the loss of the leader.
+void GroupQueue::send_unsent() {
+  const std::uint64_t epoch = epoch_;
+  const bool was_sending = std::exchange(sending_again_, true);
+  // The unsent publishes are the last ones.
+  auto first = outbox_.all.end();
+  while (first != outbox_.all.begin() && !std::prev(first)->sent) --first;
+  std::uint64_t next = first == outbox_.all.end() ? next_sequence_ : first->sequence;
+  while (epoch == epoch_) {
+    Sending* const sending = sending_from(next);
+    if (sending == nullptr) break;
+    next = sending->sequence + 1;
+    if (!sending->batch || sending->sent) continue;
+    host_.waiting_for_leader(-bytes_of(*sending));
+    sending->batch->withdrawn ? answer(*sending, {}) : send(*sending);
+  }
+  sending_again_ = was_sending;
+}
+
+bool GroupQueue::is_ready_for_requests() {
+  if (serving_ && !sending_again_ && has_unsent()) {
+    if (turn_ != QueueTurn::admitted) leave_line();
+    send_unsent();
+  }
+  return serving_;
+}
+
+// ---- pacing -------------------------------------------------------------------------------------
+
+void GroupQueue::enter_line(QueueTurn line) {
+  if (deleted_ || (turn_ != QueueTurn::none && turn_ >= line)) return;
+  turn_ = line;
+  host_.waiting_queues().enter(def_->uid, line);
+}
+
+void GroupQueue::leave_line() {
+  if (std::exchange(turn_, QueueTurn::none) == QueueTurn::admitted)
+    host_.waiting_queues().leave(def_->uid);
+}
+
+/// Enters the line that suits the clients that wait, if any do.
+void GroupQueue::wait_for_turn() {
+  if (given_up_) return;
+  if (serving_ && !(way_.remote && host_.suspects(leader_))) {
+    if (has_unsent()) enter_line(QueueTurn::bulk);
+    return;
+  }
+  const auto is_single = [](const Sending& sending) {
+    return sending.batch && sending.batch->pending() <= WaitingQueues::kWindow;
+  };
+  if (!waiting_.empty() || (!outbox_.all.empty() && is_single(outbox_.all.back())))
+    enter_line(QueueTurn::single);
+  else if (!outbox_.all.empty() || !relays_.empty())
+    enter_line(QueueTurn::bulk);
+}
+
+bool GroupQueue::on_admitted(QueueTurn line) {
+  if (turn_ != line) return false;
+  turn_ = QueueTurn::admitted;
+  if (serving_ ? way_.remote && host_.suspects(leader_) : !attached_ || host_.suspects(leader_)) {
+    asked_who_leads_ = host_.steady_ms();
+    host_.ask_who_leads(def_->uid);
+  }
+  if (is_ready_for_requests() && outbox_.all.empty()) leave_line();
+  return true;
+}
+
+void GroupQueue::on_place_expired() {
+  turn_ = QueueTurn::none;
+  wait_for_turn();
+}
+
+// ---- answers ------------------------------------------------------------------------------------
+
 void GroupQueue::on_settled(PublishBatch& sent) {
   Sending* const sending = sending_from(sent.origin.sequence);
   if (sending == nullptr || sending->sent.get() != &sent) return;
@@ -79,6 +161,10 @@ void GroupQueue::answer(Sending& sending, std::span<const std::uint32_t> rejecte
   free_memory(sending.records);
   ++outbox_.answered;
   drop_done(outbox_.all.own(), outbox_.answered, [](const Sending& each) { return !each.batch; });
+  if (turn_ == QueueTurn::admitted && (outbox_.all.empty() || !outbox_.all.front().sent)) {
+    leave_line();
+    wait_for_turn();
+  }
   for (const std::uint32_t number : rejected) batch->reject(number);
   batch->answered();
 }
@@ -105,7 +191,7 @@ void GroupQueue::check_invariants() const {
     answered += sending.batch ? 0 : 1;
     bytes += bytes_of(sending);
     WARREN_ASSERT(!sending.sent || (sending.batch && serving_));
-    WARREN_ASSERT(!serving_ || !sending.batch || sending.sent);
+    WARREN_ASSERT(!serving_ || !sending.batch || sending.sent || turn_ != QueueTurn::none);
   }
   WARREN_ASSERT(outbox_.all.empty() || outbox_.all.front().batch);
   WARREN_ASSERT(answered == outbox_.answered && bytes == outbox_.bytes);

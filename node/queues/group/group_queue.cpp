@@ -7,17 +7,13 @@ namespace warren::broker {
 
 namespace {
 
-/// So long publishers and questions wait for a leader; then nobody can say when there is one.
-constexpr Millis kPatience = 10'000;
-/// And for an election's syncs, each perhaps behind another.
-constexpr int kElectionSyncs = 6;
 /// A leader commits an acknowledgement, or is deposed, long before this has passed: for those that cannot say when.
 constexpr Millis kSettledKept = 3'000;
 /// A leader without a majority steps down long before this has passed.
 constexpr Millis kTermKept = 3'000;
 /// So many acknowledgements are worth a question of their own; fewer wait for the next tick.
 constexpr std::size_t kSettledAsk = 1 << 13;
-/// Who hears of no leader asks for one as often.
+/// A queue that knows no leader asks again at this interval.
 constexpr Millis kAskEvery = 1'000;
 /// A leader that is cut off steps down within this time after the next one began to serve.
 constexpr Millis kFormerLeaderAnswers = 3'000;
@@ -32,7 +28,7 @@ bool ends_with_leader(const ConsumerSpec& spec) {
 
 GroupQueue::GroupQueue(metadata::SharedQueueDef def, GroupQueueHost& host)
     : def_(std::move(def)), host_(host), since_(host.steady_ms()) {
-  host_.leader_known(def_->uid, false);
+  host_.leader_lost(def_->uid);
   host_.want_ticks(def_->uid);
 }
 
@@ -83,7 +79,8 @@ void GroupQueue::on_serves(std::uint64_t member, std::uint64_t term, const std::
   if (deleted_ || member != leader_ || term != term_ || !attached_ || serving_) return;
   if (queue) way_.queue = queue;
   serving_ = true;
-  host_.leader_known(def_->uid, true);
+  host_.leader_found(def_->uid, host_.steady_ms() - since_);
+  leave_line();
   if (const auto from = std::exchange(served_by_, member); from != 0 && from != member)
     host_.leader_changed(*def_, from, member, term, host_.steady_ms() - since_);
   since_ = host_.steady_ms();  // while it is served: since when
@@ -103,14 +100,7 @@ void GroupQueue::on_serves(std::uint64_t member, std::uint64_t term, const std::
     const auto found = relays_.find(holder);
     if (epoch == epoch_ && found != relays_.end() && found->second->spec) attach_consumer(holder, *found->second);
   }
-  for (std::uint64_t next = 0; epoch == epoch_;) {
-    Sending* const sending = sending_from(next);
-    if (sending == nullptr) break;
-    next = sending->sequence + 1;
-    if (!sending->batch || sending->sent) continue;
-    host_.waiting_for_leader(-bytes_of(*sending));
-    sending->batch->withdrawn ? answer(*sending, {}) : send(*sending);
-  }
+  if (epoch == epoch_) send_unsent();
   sending_again_ = false;
   for (std::size_t n = waiting_.size(); n > 0 && epoch == epoch_ && !waiting_.empty(); --n) {
     const auto again = std::move(waiting_.front().again);
@@ -137,7 +127,7 @@ void GroupQueue::lose_leader() {
   endings_.erase_if([](const Ending& ending) { return ending.holder != kRejected; });
   ++epoch_;
   if (!std::exchange(serving_, false)) return;
-  host_.leader_known(def_->uid, false);
+  host_.leader_lost(def_->uid);
   host_.want_ticks(def_->uid);
   settled_.insert(settled_.end(), asked_.settled.begin(), asked_.settled.end());
   forget_asked();
@@ -148,6 +138,8 @@ void GroupQueue::lose_leader() {
     sending.sent.reset();
     host_.waiting_for_leader(bytes_of(sending));
   }
+  if (turn_ == QueueTurn::admitted) leave_line();
+  if (turn_ == QueueTurn::none) wait_for_turn();
 }
 
 bool GroupQueue::tick() {
@@ -172,16 +164,12 @@ bool GroupQueue::tick() {
     return false;
   }
   if (serving_) return true;
-  if (now - std::max(since_, asked_who_leads_) >= kAskEvery) {
+  if (now - std::max(since_, asked_who_leads_) >= kAskEvery && host_.waiting_queues().may_ask_idly()) {
     asked_who_leads_ = now;
     host_.ask_who_leads(def_->uid);
   }
-  while (!waiting_.empty() && waiting_.front().until <= now) {
-    const auto give_up = std::move(waiting_.front().give_up);
-    waiting_.pop_front();
-    give_up();
-  }
-  if (given_up_ || now - since_ < kPatience + host_.syncs_ms(kElectionSyncs)) return true;
+  if (given_up_ || !host_.is_overdue(def_->uid, since_)) return true;
+  leave_line();
   given_up_ = true;
   host_.reachable_changed();
   fail_publishes();
@@ -191,8 +179,15 @@ bool GroupQueue::tick() {
 }
 
 void GroupQueue::wait(std::function<void()> again, std::function<void()> give_up, HolderId holder) {
-  if (given_up_) return give_up();
-  waiting_.push_back({holder, host_.steady_ms() + kPatience + host_.syncs_ms(kElectionSyncs), std::move(again), std::move(give_up)});
+  if (refuses()) return give_up();
+  waiting_.push_back({holder, std::move(again), std::move(give_up)});
+  enter_line(QueueTurn::single);
+}
+
+/// A queue that was given up is waited for again when it has a new chance of a leader.
+bool GroupQueue::refuses() {
+  given_up_ = !reachable();
+  return given_up_;
 }
 
 // ---- consuming ------------------------------------------------------------------------------------------
@@ -264,14 +259,16 @@ void GroupQueue::forget_asked() {
 }
 
 void GroupQueue::subscribe(ConsumerSpec spec, ConsumerSink& sink, std::function<void(QueueError)> done) {
+  (void)is_ready_for_requests();
   if (deleted_) return done(QueueError::gone);
-  if (given_up_) return done(QueueError::home_down);
+  if (refuses()) return done(QueueError::home_down);
   const HolderId holder = spec.holder;
   Relay& relay = relay_of(holder);
   relay.spec = std::move(spec);
   relay.sink = &sink;
   relay.asked = std::move(done);
-  if (serving_) attach_consumer(holder, relay);  // else with the others, when there is a leader
+  if (!serving_) return enter_line(QueueTurn::single);  // it is attached with the others, when there is a leader
+  attach_consumer(holder, relay);
 }
 
 void GroupQueue::fail_subscribes() {
@@ -345,7 +342,7 @@ void GroupQueue::get(HolderId holder, bool no_ack, std::function<void(const GetR
   if (deleted_) return done(nothing);
   const auto again = [this, holder, no_ack, done] { get(holder, no_ack, done); };
   const auto give_up = [done, nothing] { done(nothing); };
-  if (!serving_) return wait(again, give_up, holder);
+  if (!is_ready_for_requests()) return wait(again, give_up, holder);
   way_.queue->get(holder, no_ack, [this, holder, no_ack, done, again, give_up](const GetResult& got) {
     if (got.error == QueueError::home_down && !deleted_) {
       lose_leader();
@@ -400,7 +397,7 @@ void GroupQueue::ask(void (QueueEndpoint::*question)(std::function<void(Asked<T>
   if (deleted_) return done({T{}, QueueError::gone});
   const auto again = [this, question, done] { ask(question, done); };
   const auto give_up = [done] { done({T{}, QueueError::home_down}); };
-  if (!serving_) return wait(again, give_up);
+  if (!is_ready_for_requests()) return wait(again, give_up);
   ((*way_.queue).*question)([this, done, again, give_up](Asked<T> answer) {
     if (answer.error != QueueError::home_down || deleted_) return done(std::move(answer));
     lose_leader();
@@ -444,6 +441,7 @@ void GroupQueue::on_deleted() {
     if (sending.batch && (!sending.sent || way_.remote))
       for (const RecordRef& record : sending.records) sending.batch->reject(record.number);
   leave_way();
+  leave_line();
   const auto outbox = std::exchange(outbox_, {}).all;
   const auto waiting = std::exchange(waiting_, {});
   for (const Sending& sending : outbox) {

@@ -4,6 +4,7 @@
 // Pure. Owner: the broker's thread.
 
 #include "base/lazy_container.h"
+#include "node/queues/group/waiting_queues.h"
 #include "node/queues/pipe/pipes.h"
 #include "node/queues/queue/held.h"
 #include "node/queues/queue/queue_api.h"
@@ -26,13 +27,16 @@ class GroupQueueHost {
   virtual Millis steady_ms() const = 0;
   /// This node as publishers are known by: sequence 0.
   virtual Origin origin() const = 0;
-  /// QueueStores::syncs_ms.
-  virtual Millis syncs_ms(int count) const = 0;
-  /// Asks all members who leads.
+  /// Whether clients have waited long enough for a queue that has had no leader `since` then.
+  virtual bool is_overdue(metadata::QueueUid uid, Millis since) const = 0;
+  /// Whether the member has been silent for too long.
+  virtual bool suspects(std::uint64_t member) const = 0;
+  /// Asks all members who leads, which also hurries the election.
   virtual void ask_who_leads(metadata::QueueUid uid) = 0;
+  virtual WaitingQueues& waiting_queues() = 0;
   /// The next publish that the leader gets is number `first`: those left out have their answers.
   virtual void go_on_at(std::uint64_t leader, metadata::QueueUid uid, std::uint64_t term, std::uint64_t first) = 0;
-  /// So many bytes more, or fewer, wait for a leader.
+  /// So many bytes more, or fewer, wait for a leader or for their turn.
   virtual void waiting_for_leader(std::int64_t bytes) = 0;
   /// The queue is served by `to` since `term`, `pause` after this node lost `from`.
   virtual void leader_changed(const metadata::QueueDef& def, std::uint64_t from, std::uint64_t to, std::uint64_t term, Millis pause) = 0;
@@ -40,8 +44,10 @@ class GroupQueueHost {
   virtual void want_ticks(metadata::QueueUid uid) = 0;
   /// Calls GroupQueue::tick() with the next turn.
   virtual void want_tick_soon(metadata::QueueUid uid) = 0;
-  /// GroupQueue::leader() is somebody from now on, or nobody.
-  virtual void leader_known(metadata::QueueUid uid, bool known) = 0;
+  /// The queue is not served from now on.
+  virtual void leader_lost(metadata::QueueUid uid) = 0;
+  /// The queue is served again after `pause`.
+  virtual void leader_found(metadata::QueueUid uid, Millis pause) = 0;
   /// GroupQueue::reachable has another answer.
   virtual void reachable_changed() = 0;
 };
@@ -79,6 +85,10 @@ class GroupQueue final : public QueueEndpoint, private Publisher {
   bool tick();
   void on_deleted();
 
+  // ---- as WaitingQueues::Links
+  bool on_admitted(QueueTurn line);
+  void on_place_expired();
+
   /// Who serves the queue, or did until this node lost touch with it; 0 = nobody.
   std::uint64_t leader() const { return serving_ || out_of_touch_ ? leader_ : 0; }
   /// Bytes of publishes that a leader elsewhere has not answered. It may wait for copies that are away.
@@ -90,7 +100,7 @@ class GroupQueue final : public QueueEndpoint, private Publisher {
   // ---- QueueEndpoint
   const metadata::QueueDef& def() const override { return *def_; }
   const metadata::SharedQueueDef& kept_def() const { return def_; }
-  bool reachable() const override { return !given_up_; }
+  bool reachable() const override { return !given_up_ || !host_.is_overdue(def_->uid, since_); }
   void publish(PublishBatch& batch, std::span<const RecordRef> records) override;
   void subscribe(ConsumerSpec spec, ConsumerSink& sink, std::function<void(QueueError)> done) override;
   void unsubscribe(HolderId holder, std::function<void()> done) override;
@@ -146,16 +156,23 @@ class GroupQueue final : public QueueEndpoint, private Publisher {
     std::uint32_t body_bytes{0};
     std::string headers{};
   };
-  /// Waits for a leader, for a while.
+  /// Waits for a leader until the queue is given up.
   struct Waiting {
     HolderId holder;  ///< of a get, which ends with it; else 0
-    Millis until;
     std::function<void()> again;
     std::function<void()> give_up;
   };
 
   void on_settled(PublishBatch& batch) override;
   void send(Sending& sending);
+  void send_unsent();
+  bool has_unsent() const { return !outbox_.all.empty() && outbox_.all.back().batch && !outbox_.all.back().sent; }
+  /// Whether requests can go to a leader. If so, the publishes before them have gone.
+  bool is_ready_for_requests();
+  bool refuses();
+  void enter_line(QueueTurn line);
+  void leave_line();
+  void wait_for_turn();
   void answer(Sending& sending, std::span<const std::uint32_t> rejected);
   void lose_leader();
   void leave_way();
@@ -192,6 +209,7 @@ class GroupQueue final : public QueueEndpoint, private Publisher {
   bool deleted_{false};
   bool sending_again_{false};
   bool had_consumer_{false};
+  QueueTurn turn_{QueueTurn::none};
   std::uint64_t epoch_{0};  ///< grows with each leader won or lost: later answers of a former one mean nothing
   Millis since_;            ///< without a leader
   Millis asked_who_leads_{0};

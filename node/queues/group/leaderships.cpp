@@ -17,6 +17,7 @@ void Leaderships::won(metadata::QueueUid uid, std::uint64_t term) {
 }
 
 void Leaderships::on_attach(pipe::MemberId member, metadata::QueueUid uid, std::uint64_t term, Attachment attachment) {
+  attached_at_[member] = host_.steady_ms();
   const auto found = led_.find(uid);
   if (found == led_.end() || found->second.term != term) return;
   Led& led = found->second;
@@ -91,6 +92,7 @@ void Leaderships::serve(metadata::QueueUid uid, Led& led) {
 }
 
 void Leaderships::on_session_lost(pipe::MemberId member) {
+  attached_at_.erase(member);
   std::vector<metadata::QueueUid> ready;
   for (auto& [uid, led] : led_) {
     if (led.served) continue;
@@ -111,17 +113,21 @@ void Leaderships::tick() {
       continue;
     }
     Led& led = found->second;
-    const bool late = led.until <= host_.steady_ms();
     led.awaited.erase_if([&](pipe::MemberId member) {
-      return late || (member != self_ && std::find(heard.begin(), heard.end(), member) == heard.end());
+      // Its answer may be queued behind those for other queues.
+      constexpr Millis kMostWaits = 10;
+      const Millis wait = options_.holders_wait_ms;
+      const Millis until = std::clamp(attached_at_[member] + wait, led.until, led.until + kMostWaits * wait);
+      return until <= host_.steady_ms() || (member != self_ && std::find(heard.begin(), heard.end(), member) == heard.end());
     });
     serve_if_ready(uid);
   }
 }
 
-std::vector<std::pair<metadata::QueueUid, std::uint64_t>> Leaderships::led() const {
+std::vector<std::pair<metadata::QueueUid, std::uint64_t>> Leaderships::led(metadata::QueueUid behind, std::size_t most) const {
   std::vector<std::pair<metadata::QueueUid, std::uint64_t>> out;
-  for (const auto& [uid, led] : led_) out.emplace_back(uid, led.term);
+  for (auto at = led_.upper_bound(behind); at != led_.end() && out.size() < most; ++at)
+    out.emplace_back(at->first, at->second.term);
   return out;
 }
 

@@ -35,8 +35,8 @@ class LeadershipHost {
 };
 
 /// Invariants: a member in `awaited` has not attached; a queue is taken over when nobody is awaited any more, or after
-/// `holders_wait_ms`: who cannot be heard by then gets its messages delivered again. It is served when that is done, step
-/// by step.
+/// `holders_wait_ms`: who cannot be heard by then gets its messages delivered again. A member that is still attaching to
+/// other queues gets more time. The queue is served when the take-over is done, step by step.
 class Leaderships {
  public:
   Leaderships(LeadershipHost& host, std::uint64_t self, const QueueOptions& options)
@@ -58,7 +58,8 @@ class Leaderships {
   /// The next step of queues that are taken over.
   void go_on();
 
-  std::vector<std::pair<metadata::QueueUid, std::uint64_t>> led() const;
+  /// As pipe::LocalQueues::led.
+  std::vector<std::pair<metadata::QueueUid, std::uint64_t>> led(metadata::QueueUid behind, std::size_t most) const;
   /// 0 = not led here.
   std::uint64_t term(metadata::QueueUid uid) const;
 
@@ -79,6 +80,7 @@ class Leaderships {
   const QueueOptions& options_;
   std::map<metadata::QueueUid, Led> led_;
   std::map<metadata::QueueUid, Range> disputed_;
+  std::map<pipe::MemberId, Millis> attached_at_;  ///< when each member last attached to any queue
   std::set<metadata::QueueUid> unserved_;  ///< of led_, and perhaps a few that are served by now
   std::set<metadata::QueueUid> taken_over_;  ///< the same, while that goes on
 };

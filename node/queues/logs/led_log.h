@@ -67,7 +67,7 @@ class QueueGroups::Log final : public broker::QueueLog {
     const raft::Core* core = all_.replica_->core(uid_);
     if (core != nullptr && core->term() == term && core->vouched_for(all_.links_.clock.steady_ms()))
       return true;
-    all_.unsure_.insert(uid_);
+    if (all_.unsure_.insert(uid_).second) all_.hurry(uid_);
     return false;
   }
   /// Does nothing, because each member's state machine writes its own checkpoints.

@@ -35,7 +35,8 @@ void ReadScheduler::serve(const Reader& reader) {
   for (const broker::LogIndex index : std::exchange(reads.wanted, {})) {
     const bool large = reads.large.contains(index);
     if (large && is_behind_another) reads.turns_waited = waited;  // It keeps its place in the line.
-    auto record = large && !may_read_piece ? Result<BlockRef>(BlockRef()) : read_some(reader, index);
+    auto record =
+        large && !may_read_piece ? Result<BlockRef>(BlockRef()) : read_some(reader, index);
     if (large && record && std::exchange(may_read_piece, false))
       reads.is_within_record = is_record_begun_ = !*record;
     // An entry is unavailable until another copy has sent it.

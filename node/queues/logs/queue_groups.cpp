@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cluster/membership/votes.h"
+#include "cluster/replica/pacer.h"
 #include "node/queues/logs/confirm_discs.h"
 #include "node/queues/logs/group_members.h"
 #include "node/queues/logs/led_log.h"
@@ -81,22 +82,24 @@ void QueueGroups::start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwn
       },
       next_copy, std::bind_front(&WitnessFailover::permits, witness_.get())});
   // Drops the replicas of queues that were deleted while this node was away.
-  for (const auto uid : replica.left())
+  for (const auto& [uid, promise] : replica.left())
     if (owner_->catalogue().find_queue(uid) == nullptr) dropped_.insert(uid);
   for (const auto& [uid, copy] : copies_)
     if (const auto* def = owner_->catalogue().find_queue(uid);
         def == nullptr || !def->still_has_copy(links_.self.value))
       dropped_.insert(uid);
+  replica.pacer().allow_elections();
 }
 
 // ---- what the broker asks for ------------------------------------------------------------------
 
 void QueueGroups::keep_copy(const metadata::QueueDef& def) {
   dropped_.erase(def.uid);
-  members_->look_at(def.uid);
   confirms_->look_at(def.uid);
   if (const auto copy = copies_.find(def.uid); copy != copies_.end()) {
     copy->second.machine->declare(def.type);
+    if (!copy->second.now.effective) return;
+    members_->look_at(def.uid);
     changed_.insert(def.uid);
   } else if (def.has_copy(links_.self.value)) {  // a leaving replica need not be created first
     wanted_.insert(def.uid);
@@ -108,6 +111,10 @@ void QueueGroups::drop_copy(metadata::QueueUid uid) {
   wanted_.erase(uid);
   dropped_.insert(uid);
   links_.turns.want();
+}
+
+void QueueGroups::hurry(metadata::QueueUid uid) {
+  if (replica_ != nullptr) replica_->pacer().hurry(uid);
 }
 
 std::optional<broker::QueueStores::LedLog> QueueGroups::lead_log(metadata::QueueUid uid,
@@ -136,43 +143,49 @@ void QueueGroups::attach(metadata::QueueUid uid,
 
 // ---- turns -------------------------------------------------------------------------------------
 
-void QueueGroups::before_turn() {
+void QueueGroups::end_copy(metadata::QueueUid uid) {
   constexpr std::uint64_t kFew = 1'000;
+  owner_->deposed(uid);  // a queue that still exists uses the log
+  confirms_->end(uid);
+  if (const auto copy = copies_.extract(uid); !copy.empty()) {
+    if (copy.mapped().log) copy.mapped().log->all_copies.end();
+    if (copy.mapped().machine->messages() > kFew) left_.push_back(copy.mapped().machine->ledger());
+  }
+  changed_.erase(uid);
+  disputed_.erase(uid);
+  busy_.erase(uid);
+  owner_->catalogue().find_queue(uid) == nullptr ? replica_->remove(uid) : replica_->leave(uid);
+}
+
+void QueueGroups::begin_copy(metadata::QueueUid uid) {
+  const auto* def = owner_->catalogue().find_queue(uid);
+  if (def == nullptr || copies_.contains(uid)) return;
+  std::vector<raft::NodeId> members;
+  for (const std::uint64_t id : def->founders.empty() ? def->replicas : *def->founders)
+    members.push_back(raft::NodeId(id));
+  // A founder that has given up its replica rejoins like any later member.
+  const auto begun =
+      has(*def->joined, links_.self.value) || replica_->left().contains(uid)
+          ? replica_->join(uid, make_machine(uid))
+          : replica_->found(uid, raft::make_config(std::move(members)), make_machine(uid));
+  if (begun && def->home == links_.self.value && def->founders.empty()) replica_->nominate(uid);
+  if (begun) return;
+  copies_.erase(uid);
+  links_.log.error(LogArea::queue, "no copy of queue '{}' in vhost '{}' here: {}", def->name,
+                   def->vhost, begun.error().text);
+}
+
+void QueueGroups::before_turn() {
+  constexpr int kCopiesPerTurn = 128;
   if (replica_ == nullptr) return;
   if (!cooling_.empty()) cool_down();
   if (!left_.empty()) forget_left();
-  for (const auto uid : std::exchange(dropped_, {})) {
-    owner_->deposed(uid);  // a queue that still exists uses the log
-    confirms_->end(uid);
-    if (const auto copy = copies_.extract(uid); !copy.empty()) {
-      if (copy.mapped().log) copy.mapped().log->all_copies.end();
-      if (copy.mapped().machine->messages() > kFew)
-        left_.push_back(copy.mapped().machine->ledger());
-    }
-    changed_.erase(uid);
-    disputed_.erase(uid);
-    busy_.erase(uid);
-    owner_->catalogue().find_queue(uid) == nullptr ? replica_->remove(uid) : replica_->leave(uid);
-  }
-  // A founder that has given up its replica rejoins like any later member.
-  const auto left = wanted_.empty() ? std::vector<storage::GroupUid>() : replica_->left();
-  for (const auto uid : std::exchange(wanted_, {})) {
-    const auto* def = owner_->catalogue().find_queue(uid);
-    if (def == nullptr || copies_.contains(uid)) continue;
-    std::vector<raft::NodeId> members;
-    for (const std::uint64_t id : def->founders.empty() ? def->replicas : *def->founders)
-      members.push_back(raft::NodeId(id));
-    const auto begun =
-        has(*def->joined, links_.self.value) || std::ranges::binary_search(left, uid)
-            ? replica_->join(uid, make_machine(uid))
-            : replica_->found(uid, raft::make_config(std::move(members)), make_machine(uid));
-    if (begun && def->home == links_.self.value && def->founders.empty()) replica_->nominate(uid);
-    if (!begun) {
-      copies_.erase(uid);
-      links_.log.error(LogArea::queue, "no copy of queue '{}' in vhost '{}' here: {}", def->name,
-                       def->vhost, begun.error().text);
-    }
-  }
+  // A copy that is renewed ends before it begins.
+  for (int n = 0; n < kCopiesPerTurn && !(dropped_.empty() && wanted_.empty()); ++n)
+    dropped_.empty() ? begin_copy(wanted_.extract(wanted_.begin()).value())
+                     : end_copy(dropped_.extract(dropped_.begin()).value());
+  if (!dropped_.empty() || !wanted_.empty()) links_.turns.want();
+  members_->continue_step();
   witness_->turn();
   ReadScheduler reads(*replica_, links_.turns);
   for (const auto uid : std::exchange(busy_, {})) {
@@ -267,6 +280,8 @@ void QueueGroups::after_turn() {
   for (const auto uid : std::exchange(awaited_, {})) tell_all_copies(uid);
   confirms_->answer();
   for (const auto uid : std::exchange(changed_, {})) follow_leadership(uid);
+  constexpr std::size_t kFewUnsure = 32;  // More of them wait for the next tick.
+  if (!unsure_.empty() && unsure_.size() <= kFewUnsure) check_unsure();
 }
 
 void QueueGroups::tell_durable(metadata::QueueUid uid) {
@@ -378,6 +393,10 @@ void QueueGroups::tick() {
   confirms_->tick();
   witness_->tick();
   members_->step();
+  check_unsure();
+}
+
+void QueueGroups::check_unsure() {
   for (const auto uid : std::exchange(unsure_, {})) {
     const auto found = copies_.find(uid);
     if (found == copies_.end() || !found->second.log) continue;

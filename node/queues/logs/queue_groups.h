@@ -66,6 +66,8 @@ class QueueGroups : private broker::CopyOwner {
     drop_copy(uid);
     wanted_.insert(uid);
   }
+  /// As broker::QueueStores.
+  void hurry(metadata::QueueUid uid);
   std::optional<broker::QueueStores::LedLog> lead_log(metadata::QueueUid uid, std::uint64_t term);
   void attach(metadata::QueueUid uid, const std::shared_ptr<broker::ServedQueue>& queue);
   std::uint64_t bytes_in_flight() const { return bytes_in_flight_; }
@@ -132,6 +134,9 @@ class QueueGroups : private broker::CopyOwner {
   void tell_all_copies(metadata::QueueUid uid);
   bool needs_all_copies(metadata::QueueUid uid, Log& log) const;
   void propose(metadata::QueueUid uid, Log& log);
+  void end_copy(metadata::QueueUid uid);
+  void begin_copy(metadata::QueueUid uid);
+  void check_unsure();
   void cool_down();
   void forget_left();
   void look_for_changes();

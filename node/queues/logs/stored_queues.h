@@ -31,6 +31,9 @@ class StoredQueues final : public broker::QueueStores {
   void close_log(metadata::QueueUid uid, bool retire) override { journal_.close(uid, retire); }
   void keep_copy(const metadata::QueueDef& def) override;
   void drop_copy(metadata::QueueUid uid) override;
+  void hurry(metadata::QueueUid uid) override {
+    if (groups_ != nullptr) groups_->hurry(uid);
+  }
   std::optional<LedLog> lead_log(metadata::QueueUid uid, std::uint64_t term) override;
   void attach_stream(metadata::QueueUid uid, std::shared_ptr<broker::ServedQueue> stream) override;
   void when_durable(std::function<void()> done) override { journal_.when_durable(std::move(done)); }

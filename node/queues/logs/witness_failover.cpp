@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "cluster/raft/mutant.h"
+#include "cluster/replica/pacer.h"
 #include "cluster/replica/rollback_guard.h"
 
 namespace warren::queue_logs {
@@ -165,6 +166,12 @@ void WitnessFailover::propose(const metadata::MemberDef& other, bool out) {
 void WitnessFailover::go_on_without(raft::NodeId other) {
   Peer& peer = peers_[other.value];
   std::size_t taken = 0;
+  for (std::size_t n = 0; n < kTakeOversPerTurn; ++n) {  // Clients wait for these.
+    const metadata::QueueUid uid = links_.replica.pacer().take_stranded();
+    if (uid == 0) break;
+    if (go_on_without(other, uid)) ++taken;
+  }
+  urgent_ = urgent_ || taken == kTakeOversPerTurn;
   for (std::size_t n = 0; n < kWitnessLooks && taken < kTakeOversPerTurn; ++n) {
     peer.taken_to = links_.next_copy(peer.taken_to);
     if (peer.taken_to == 0) break;

@@ -184,6 +184,7 @@ void HomeSide::settled(std::uint64_t id, PublishBatch& batch) {
 }
 
 void HomeSide::end_turn() {
+  if (announcing_ && link_.open() && link_.is_confirmed(announcing_->frame)) announce_some();
   if (!starved_.empty() && link_.retained_bytes() < options_.link_window / 2)
     for (const HolderId holder : std::exchange(starved_, {}))
       if (const auto found = consumers_.find(holder); found != consumers_.end())
@@ -469,7 +470,16 @@ void HomeSide::on_open(std::uint64_t slot) {
     forget_publisher();
     incarnation_ = link_.peer_incarnation();
   }
-  for (const auto& [uid, term] : host_.local_queues().led()) tell_leads(uid, term);
+  announcing_.emplace();
+  announce_some();
+}
+
+/// The next part goes when the peer has taken the last one. The peer asks for the queues that it needs sooner.
+void HomeSide::announce_some() {
+  constexpr std::size_t kAtOnce = 1'024;
+  const auto led = host_.local_queues().led(announcing_->told, kAtOnce);
+  for (const auto& [uid, term] : led) tell_leads(uid, term);
+  announcing_ = led.size() < kAtOnce ? std::nullopt : std::optional(Announcing{led.back().first, link_.next_frame()});
 }
 
 void HomeSide::forget_publisher() {

@@ -133,6 +133,7 @@ class HomeSide {
   void end_queue(std::uint64_t request, metadata::QueueUid uid, Question question);
   void answer(std::uint64_t request, QueueError error, std::string_view value = {}, const Delivery* with = nullptr);
   void forget_publisher();
+  void announce_some();
 
   static constexpr unsigned kHolderBits = 40;
 
@@ -147,6 +148,11 @@ class HomeSide {
   std::map<HolderId, std::unique_ptr<HomeConsumer>> consumers_;
   std::set<metadata::QueueUid> used_;
   std::set<HolderId> starved_;  ///< found no room in the link
+  struct Announcing {
+    metadata::QueueUid told{0};  ///< the peer has been told of the queues led here up to this one
+    std::uint64_t frame{0};      ///< the frame with the last of them
+  };
+  std::optional<Announcing> announcing_;
 
   // of the peer's incarnation
   std::uint64_t incarnation_{0};

@@ -42,8 +42,10 @@ class LocalQueues {
   virtual std::shared_ptr<ServedQueue> local_queue(metadata::QueueUid uid) = 0;
   /// The catalogue has it here, and this node does not lead it now.
   virtual bool led_elsewhere(metadata::QueueUid) const { return false; }
-  /// What this node leads, or is about to.
-  virtual std::vector<std::pair<metadata::QueueUid, std::uint64_t>> led() const { return {}; }
+  /// The queues that this node leads or is about to, with their terms: at most `most`, in the order of their uids.
+  virtual std::vector<std::pair<metadata::QueueUid, std::uint64_t>> led(metadata::QueueUid /*behind*/, std::size_t /*most*/) const {
+    return {};
+  }
   virtual void on_leads(MemberId, metadata::QueueUid, std::uint64_t /*term*/) {}
   virtual void on_serves(MemberId, metadata::QueueUid, std::uint64_t /*term*/) {}
   /// Holders as they will come from that member.

@@ -81,6 +81,9 @@ class Link {
   bool agreed() const { return agreed_; }
   bool has_work() const { return !pending_.empty() || next_ < outbox_.size(); }
   std::size_t retained_bytes() const { return retained_ + pending_.size(); }
+  /// The number of the frame that out() begins, and whether the peer has confirmed such a frame.
+  std::uint64_t next_frame() const { return first_seq_ + outbox_.size(); }
+  bool is_confirmed(std::uint64_t frame) const { return frame < first_seq_; }
   /// The peer takes operations of version 2.
   bool second() const { return version_ >= 2; }
   /// The peer of this session is known to take operations of version 3.

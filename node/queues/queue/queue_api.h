@@ -79,6 +79,7 @@ class PublishBatch {
     if (--pending_ == 0 && publisher_ != nullptr) publisher_->on_settled(*this);
   }
   bool settled() const { return pending_ == 0; }
+  std::uint32_t pending() const { return pending_; }
   void reject(std::uint32_t record) { rejected.push_back(record); }
   /// The channel is gone: nobody listens any more.
   void abandon() { publisher_ = nullptr; }

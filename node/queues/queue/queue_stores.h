@@ -33,6 +33,8 @@ class QueueStores {
   /// report changes of its leadership.
   virtual void keep_copy(const metadata::QueueDef&) {}
   virtual void drop_copy(metadata::QueueUid) {}
+  /// A client waits for the queue, so the election of its leader goes before those of idle queues.
+  virtual void hurry(metadata::QueueUid) {}
   /// The log through which a leader appends to its group, and the replica's state: `ledger` for a
   /// queue, or `stream` for a stream.
   struct LedLog {

@@ -1,0 +1,70 @@
+#include "node/queues/group/waiting_queues.h"
+
+#include <vector>
+
+namespace warren::broker {
+
+namespace {
+constexpr std::size_t kQueuesPerTurn = 256;
+constexpr Millis kPlaceMs = 1'000;
+// The answer is probably on its way, and more queues would only lengthen that way.
+constexpr Millis kPlaceInMovingLineMs = 8'000;
+}  // namespace
+
+void WaitingQueues::enter(metadata::QueueUid uid, QueueTurn line) {
+  of(line).waiting.push_back(uid);
+  if (is_ready(line)) links_.want_turn();
+}
+
+void WaitingQueues::leave(metadata::QueueUid uid) {
+  if (Line* line = free_place(uid)) line->finished_at = now_;
+}
+
+WaitingQueues::Line* WaitingQueues::free_place(metadata::QueueUid uid) {
+  const auto place = places_.extract(uid);
+  if (place.empty()) return nullptr;
+  Line& line = of(place.mapped().line);
+  --line.admitted;
+  if (is_ready(place.mapped().line)) links_.want_turn();
+  return &line;
+}
+
+/// The queues of one turn share a body on its way to their leaders, so a line waits until the
+/// window has room for a whole turn.
+bool WaitingQueues::is_ready(QueueTurn line) {
+  return !of(line).waiting.empty() && of(line).admitted + kQueuesPerTurn <= kWindow;
+}
+
+void WaitingQueues::go_on(Millis now) {
+  now_ = now;
+  for (const QueueTurn kind : {QueueTurn::single, QueueTurn::bulk}) {
+    if (!is_ready(kind)) continue;
+    Line& line = of(kind);
+    for (std::size_t n = 0; n < kQueuesPerTurn && !line.waiting.empty(); ++n) {
+      const metadata::QueueUid uid = line.waiting.front();
+      line.waiting.pop_front();
+      // The place exists first, because the queue may leave it within the call.
+      if (!places_.try_emplace(uid, Place{kind, now}).second) continue;
+      ++line.admitted;
+      if (!links_.admit(uid, kind)) free_place(uid);
+    }
+    if (is_ready(kind)) links_.want_turn();
+  }
+}
+
+void WaitingQueues::tick(Millis now) {
+  idle_questions_ = 0;
+  std::vector<metadata::QueueUid> late;
+  for (const auto& [uid, place] : places_)
+    if (const Line& line = of(place.line);
+        now - place.since >= (line.waiting.empty() || now - line.finished_at >= kPlaceMs
+                                  ? kPlaceMs
+                                  : kPlaceInMovingLineMs))
+      late.push_back(uid);
+  for (const metadata::QueueUid uid : late) {
+    free_place(uid);
+    links_.expire(uid);
+  }
+}
+
+}  // namespace warren::broker
