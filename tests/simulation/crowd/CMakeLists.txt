@@ -1,0 +1,10 @@
+together(sources crowd SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/crowd.cpp ${CMAKE_CURRENT_SOURCE_DIR}/crowd_node.cpp
+         ${CMAKE_CURRENT_SOURCE_DIR}/finite_host.cpp)
+add_library(warren_crowd STATIC ${sources})
+target_link_libraries(warren_crowd PUBLIC warren_broker warren_queue_logs warren_replica warren_storage_memory)
+add_executable(warren-simulate-crowd crowd_main.cpp)
+target_link_libraries(warren-simulate-crowd PRIVATE warren_crowd)
+warren_test(crowd_test DEPS warren_crowd)
+if(TARGET PkgConfig::JEMALLOC AND NOT WARREN_SANITIZE)
+  target_link_libraries(warren_crowd PUBLIC PkgConfig::JEMALLOC)
+endif()
