@@ -192,9 +192,10 @@ Need Pacer::need(Group& group, Millis now) {
   Need need = need_of(group, links_.peers, links_.raft, now);
   const bool campaigns = need.work != Work::none && !group.busy() &&
                          (is_leaderless(group) || !links_.peers.is_present(group.core().leader()));
-  if (need.forgets_leader || (campaigns && holds_elections_)) forget_leader(group, 0, now);
+  const bool is_held = holds_elections_ || !is_permitted_;
+  if (need.forgets_leader || (campaigns && is_held)) forget_leader(group, 0, now);
   if (!campaigns || group.pacing.nominations != 0) return need;
-  if (holds_elections_) return {};
+  if (is_held) return {};
   // A campaign that the others refuse is repeated less and less often, at the latest after half a
   // millisecond for each group of the node. That bounds the rate of all such campaigns together.
   if (group.pacing.failures != 0 && !group.pacing.is_awaited)

@@ -67,6 +67,9 @@ class Pacer {
   /// While `ms` is not 0, all groups give up their leaderships, and stand back until `ms` later.
   void stand_back(Millis ms) { stand_back_ms_ = ms; }
 
+  /// While the node is not permitted to lead, its paced groups start no election.
+  void set_permitted(bool permitted);
+
   /// Call every 20 ms.
   void tick();
   /// Call at the start of each turn.
@@ -119,6 +122,7 @@ class Pacer {
   const Links links_;
   const std::size_t slice_;
   bool holds_elections_;
+  bool is_permitted_{true};
   Prng prng_;
   Timers timers_;
   bool timers_are_behind_{false};

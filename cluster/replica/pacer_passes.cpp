@@ -13,6 +13,10 @@ void Pacer::allow_elections() {
   links_.wake();
 }
 
+void Pacer::set_permitted(bool permitted) {
+  if (!std::exchange(is_permitted_, permitted) && permitted) next_pass().is_urgent = true;
+}
+
 void Pacer::on_suspected(raft::NodeId peer) {
   const Millis now = links_.clock.steady_ms();
   for (const storage::GroupUid uid : unpaced_)

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/replica/pacer.h"
 #include "cluster/replica/replica_node.h"
 
 namespace warren::replica {
@@ -267,6 +268,7 @@ bool RollbackGuard::admits(raft::NodeId peer, std::uint64_t run) const {
 // ---- leading and voting -------------------------------------------------------------------------
 
 void RollbackGuard::permit(bool metadata, bool queues) {
+  node_.pacer_->set_permitted(queues);
   may_lead_metadata_ = metadata;
   may_lead_queues_ = queues;
   metadata_options_->may_vote = metadata && node_.options_.raft.may_vote;
@@ -301,7 +303,8 @@ void RollbackGuard::update_permits() {
 void RollbackGuard::wake_sole_voters() {
   if (woken_to_ == kAllWoken) return;
   const auto wake = [this](storage::GroupUid uid, const raft::Core& core) {
-    if (core.config().voters.size() == 1 && core.config().is_voter(core.self())) node_.stand(uid);
+    if (core.config().voters == std::vector{core.self()} && core.leader() == raft::kNoNode)
+      node_.nominate(uid);
   };
   if (const raft::Core* metadata = node_.core(kMetadataGroup)) wake(kMetadataGroup, *metadata);
   auto at = node_.groups_.upper_bound(woken_to_);
