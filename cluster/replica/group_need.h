@@ -5,7 +5,7 @@
 #include "cluster/raft/core.h"
 #include "cluster/replica/group.h"
 #include "cluster/replica/liveness.h"
-#include "cluster/replica/pacing.h"
+#include "cluster/replica/pacing/pacing.h"
 
 namespace warren::replica {
 

@@ -68,7 +68,7 @@ void Pacer::nominate(Group& group) {
 }
 
 void Pacer::note_proposal(Group& group, Millis now) {
-  if (group.pacing.is_paced) recent_.note(links_.raft.self, group, now);
+  if (group.pacing.is_paced) recent_.note(links_.raft.self, group.uid(), group.pacing, now);
 }
 
 void Pacer::before_message(Group& group, const raft::Message& message, Millis now) {
@@ -77,7 +77,7 @@ void Pacer::before_message(Group& group, const raft::Message& message, Millis no
   raft::Core& core = group.core();
   if (const auto* append = std::get_if<raft::Append>(&message.payload)) {
     if (!append->entries.empty() && append->entries.back().kind == raft::EntryKind::data)
-      recent_.note(message.from, group, now);
+      recent_.note(message.from, group.uid(), group.pacing, now);
   } else if (const auto* ask = std::get_if<raft::PreVote>(&message.payload)) {
     if (links_.peers.suspected(core.leader()))
       forget_leader(group, succession_delay(group, links_.peers), now);

@@ -16,9 +16,9 @@
 #include "cluster/replica/group.h"
 #include "cluster/replica/group_need.h"
 #include "cluster/replica/hand_over.h"
-#include "cluster/replica/recent_groups.h"
-#include "cluster/replica/timers.h"
-#include "cluster/replica/work_lines.h"
+#include "cluster/replica/pacing/recent_groups.h"
+#include "cluster/replica/pacing/timers.h"
+#include "cluster/replica/pacing/work_lines.h"
 
 namespace warren::replica {
 

@@ -7,7 +7,7 @@
 #include "base/log.h"
 #include "cluster/replica/group.h"
 #include "cluster/replica/liveness.h"
-#include "cluster/replica/sync_times.h"
+#include "cluster/replica/pacing/sync_times.h"
 #include "cluster/replica/transport.h"
 #include "storage/api/committer.h"
 

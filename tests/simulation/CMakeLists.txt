@@ -12,7 +12,8 @@ target_link_libraries(warren_simulation PUBLIC warren_replica warren_membership 
                       warren_mqtt warren_stream_protocol warren_amqp10)
 
 file(GLOB mutant_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/cluster/raft/*.cpp
-     ${CMAKE_SOURCE_DIR}/cluster/replica/*.cpp ${CMAKE_SOURCE_DIR}/cluster/metadata/*.cpp
+     ${CMAKE_SOURCE_DIR}/cluster/replica/*.cpp ${CMAKE_SOURCE_DIR}/cluster/replica/pacing/*.cpp
+     ${CMAKE_SOURCE_DIR}/cluster/metadata/*.cpp
      ${CMAKE_SOURCE_DIR}/cluster/membership/*.cpp)
 list(FILTER simulation_sources EXCLUDE REGEX "/queue[^/]*$")  # a broker over the shipped core
 together(together mutants ALONE members_host.cpp members_net.cpp node_view.cpp proposer.cpp

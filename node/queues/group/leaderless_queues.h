@@ -11,7 +11,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "cluster/metadata/types.h"
+#include "node/queues/queue/queue_api.h"
 
 namespace warren::broker {
 

@@ -12,7 +12,7 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "cluster/metadata/types.h"
+#include "node/queues/queue/queue_api.h"
 
 namespace warren::broker {
 

@@ -8,7 +8,7 @@
 #include <optional>
 
 #include "base/clock.h"
-#include "cluster/replica/pacing.h"
+#include "cluster/replica/pacing/pacing.h"
 #include "storage/api/store.h"
 
 namespace warren::replica {

@@ -8,18 +8,20 @@
 #include <map>
 #include <utility>
 
-#include "cluster/replica/group.h"
+#include "cluster/raft/types.h"
+#include "cluster/replica/pacing/pacing.h"
+#include "storage/api/store.h"
 
 namespace warren::replica {
 
 class RecentGroups {
  public:
   /// Lists the group at most four times a second.
-  void note(raft::NodeId leader, Group& group, Millis now) {
+  void note(raft::NodeId leader, storage::GroupUid uid, GroupPacing& pacing, Millis now) {
     const auto quarter = static_cast<std::uint8_t>(now / 256 % 255 + 1);
-    if (std::exchange(group.pacing.active_at, quarter) == quarter) return;
+    if (std::exchange(pacing.active_at, quarter) == quarter) return;
     auto& groups = by_leader_[leader];
-    groups.push_front(group.uid());
+    groups.push_front(uid);
     if (groups.size() > kMost) groups.pop_back();
   }
   /// Removes and returns the leader's groups, the most recent first.

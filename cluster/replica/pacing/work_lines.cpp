@@ -1,4 +1,4 @@
-#include "cluster/replica/work_lines.h"
+#include "cluster/replica/pacing/work_lines.h"
 
 #include <algorithm>
 
