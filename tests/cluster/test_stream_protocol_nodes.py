@@ -1,16 +1,13 @@
 """Clients of the stream protocol on different nodes: where they are sent, and how they are listed."""
 
-import concurrent.futures
 import pathlib
 import socket
 import sys
-import time
 
 from harness import case, check, eq, until
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "conformance"))
-from stream_wire import (CONFIRM, DELETE_PUBLISHER, METADATA_UPDATE, PUBLISH_ERROR,  # noqa: E402
-                         QUERY_SEQUENCE, Client, sized)
+from stream_wire import PUBLISH_ERROR, QUERY_SEQUENCE, Client, message, sized  # noqa: E402
 
 PLUGIN = {"RABBITMQ_ENABLED_PLUGINS": "rabbitmq_stream"}
 
@@ -54,53 +51,20 @@ def test_SPR_4_15_metadata_names_the_nodes_that_serve_and_lists_cover_all_nodes(
     until(lambda: places() == [("n2", 5552)], "a dead node is left out", 60)
 
 
-@case(oracle=False, weight=20, env=PLUGIN, long=True)
-def test_SPR_6_a_named_publisher_ends_when_its_message_is_refused(bed):
+@case(oracle=False, weight=8, env=PLUGIN)
+def test_a_named_publishers_messages_wait_while_the_stream_refuses_them(bed):
     client = connect(bed, "n2")
-    eq([client.create("s"), client.declare(0, "s", "named")], [1, 1])
-    bed.power_off("n1", "n3")
-    client.send_entries(0, {1: sized(b"refused")})
-    eq(client.errors(), (0, [(1, 6)]))
-    client.expect(METADATA_UPDATE)
-    client.send_entries(0, {2: sized(b"would hide the repetition of the first")})
-    eq(client.errors(), (0, [(2, 18)]))
-
-
-def burst_is_stored(client, frames=100):
-    """Publishes without waiting for answers, and checks that no confirmed id lies behind a refused one."""
-    eq(client.declare(0, "s", "named"), 1)
-    code, highest = client.query(QUERY_SEQUENCE, "named", "s")
-    eq(code, 1)
-    ids = list(range(highest + 1, highest + 1 + frames))
-    for id in ids:
-        client.send_entries(0, {id: sized(b"m")})
-        time.sleep(0.002)
-    confirmed, refused = [], []
-    while len(confirmed) + len(refused) < frames:
-        key, _, got = client.receive()
-        if key in (CONFIRM, PUBLISH_ERROR):
-            for _ in range(got.take("BI")[1]):
-                if key == CONFIRM:
-                    confirmed.append(got.take("Q"))
-                else:
-                    refused.append(got.take("QH"))
-    eq(confirmed, ids[:len(confirmed)], "the confirmed ids")
-    client.code(DELETE_PUBLISHER, b"\0")
-    return not refused
-
-
-@case(oracle=False, weight=30, env=PLUGIN, long=True)
-def test_SPR_6_frames_on_their_way_do_not_overtake_a_refused_one(bed):
-    """The leader stops refusing while frames of a distant node are on their way to it."""
-    eq(connect(bed, "n1").create("s"), 1)
+    eq([client.create("s"), client.declare(0, "s", "named"), client.declare(1, "s")], [1, 1, 1])
     until(lambda: bed.status("n1")["can_lose"]["queues"] == 1, "the stream has three copies", 60)
-    client = connect(bed, "n2")
+    bed.ctl("n1", "set_policy", "discs", "^s$", '{"min-confirm-discs": 3}')
     bed["n3"].kill()
-    bed.delay(100, "n2")
-    with concurrent.futures.ThreadPoolExecutor(1) as pool:
-        for _ in range(8):
-            bed.ctl("n1", "set_policy", "discs", "^s$", '{"min-confirm-discs": 3}')
-            check(any(not burst_is_stored(client) for _ in range(200)), "nothing is refused")
-            cleared = pool.submit(bed.ctl, "n1", "clear_policy", "discs")
-            check(any(burst_is_stored(client) for _ in range(200)), "the refusals do not end")
-            cleared.result()
+    client.send_entries(1, {1: sized(b"without a name")})
+    eq(client.errors(), (1, [(1, 6)]))
+    ids = list(range(1, 301))
+    for number in ids:
+        client.send_entries(0, {number: sized(message(str(number)))})
+    eq(client.query(QUERY_SEQUENCE, "named", "s")[0], 6)
+    bed.ctl("n1", "clear_policy", "discs")
+    eq(client.confirms(len(ids)), ids)
+    eq(client.query(QUERY_SEQUENCE, "named", "s"), (1, ids[-1]))
+    check(all(key != PUBLISH_ERROR for key, _, _ in client.early), "a message got an error")

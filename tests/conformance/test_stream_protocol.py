@@ -235,14 +235,29 @@ def test_SPR_6_no_message_overtakes_one_that_is_too_large(site):
     client = site.filled()
     eq(client.declare(1, "s", "r"), 1)
     client.send_entries(1, {1: sized(message("a")), 2: sized(bytes(900_001)), 3: sized(message("c"))})
-    client.send_entries(1, {4: sized(message("d"))})
-    eq([client.errors() for _ in range(3)], [(1, [(2, 17)]), (1, [(3, 18)]), (1, [(4, 18)])])
-    eq(client.confirms(1), [1])
-    client.expect(wire.METADATA_UPDATE)
+    eq(client.last_keys(), [wire.CONFIRM])
+    until(lambda: "message 2 of publisher 'r' has 900001 bytes" in site.node.log_text(), "the reason", 30)
+    client = site.client()
     eq([client.declare(1, "s", "r"), client.query(wire.QUERY_SEQUENCE, "r", "s")], [1, (1, 1)])
     client.publish(1, "bcd", 2)
     client.subscribe(0, "s")
     eq([client.chunk().bodies() for _ in range(2)], [["a"], ["b", "c", "d"]])
+
+
+@rule()
+def test_a_named_publisher_that_is_gone_gets_no_error_for_its_messages(site):
+    site.filled()
+    user = site.user()
+    revoked, refused, deleted = site.client(user), site.client(), site.client()
+    eq([revoked.declare(1, "s", "a"), refused.declare(1, "none", "b"), deleted.declare(1, "s", "c")],
+       [1, 2, 1])
+    site.put(f"permissions/{site.vhost}/{user}", {"configure": "^$", "write": "^$", "read": ".*"})
+    revoked.expect(wire.METADATA_UPDATE)
+    eq(refused.code(wire.DELETE, text("s")), 1)
+    deleted.expect(wire.METADATA_UPDATE)
+    for client in (revoked, refused, deleted):
+        client.send_entries(1, {1: sized(message("late"))})
+        eq(client.last_keys(), [])
 
 
 @rule()

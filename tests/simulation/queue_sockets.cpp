@@ -118,6 +118,8 @@ Queues::Sockets::Sockets(Queues& all, std::vector<metadata::Command>& first) : a
   guest.def.password_hash = access::hash_password(access::kDefaultHashing, "guest", salt).value();
   first.emplace_back(std::move(guest));
   first.emplace_back(metadata::PutPermission{{"guest", "/", ".*", ".*", ".*"}});
+  first.emplace_back(metadata::PutPolicy{
+      {"/", "three-discs", "^three-discs$", "all", R"({"min-confirm-discs":3})", 0, false}});
   all_.world_.after(1, [this] { watch_hosts(); });
   tick_sessions();
 }

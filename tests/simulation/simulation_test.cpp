@@ -227,7 +227,7 @@ TEST(SimulationTest, MQT_11_12_14_17_19_21_22_SessionsWillsAndRetainedMessagesOu
 TEST(SimulationTest, SPR_6_to_12_SequencesOffsetsAndGroupsOfStreamsOutliveFaults) {
   run_protocol(Scene::streams, 6, "--streams",
                {"confirmed entries", "repeated entries", "sequences", "records", "stored offsets", "activations",
-                "filtered ranges", "trimmed ranges"});
+                "filtered ranges", "trimmed ranges", "oversized entries"});
 }
 
 TEST(SimulationTest, A10_8_A10_15_R4_2_R4_3_LinksAndQueuesOfLevel42OutliveFaults) {

@@ -91,6 +91,21 @@ void Context::forget_deleted_streams() {
   std::erase_if(handles_, [this](const auto& each) { return !exists(*each.second->link().queue); });
 }
 
+void Context::resend_held() {
+  for (const auto& [uid, handle] : handles_)
+    if (exists(*handle->link().queue) && handle->resend_held())
+      broker().log().warning(LogArea::connection,
+                             "stream connection {}: stream '{}' has no leader or too few discs; "
+                             "the messages of named publishers wait until it can store them",
+                             session.name(), printable(handle->link().queue->def().name));
+}
+
+std::size_t Context::held_bytes() const {
+  std::size_t sum = 0;
+  for (const auto& [uid, handle] : handles_) sum += handle->held_bytes();
+  return sum;
+}
+
 bool Context::exists(const broker::QueueEndpoint& stream) const {
   return broker().catalogue().find_queue(stream.def().uid) != nullptr;
 }

@@ -74,6 +74,10 @@ class Context {
   StreamHandle& handle_of(const Stream& stream);
   /// Requires: no publisher uses a deleted stream, and no answer of one is awaited.
   void forget_deleted_streams();
+  /// Offers the messages that streams have refused of named publishers to those streams again.
+  void resend_held();
+  /// The size of those messages.
+  std::size_t held_bytes() const;
 
   broker::ClientSession& session;
   const broker::StreamProtocolOptions& options;

@@ -1,8 +1,11 @@
 #include "node/protocols/stream/publishers.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
+#include "base/text.h"
 #include "node/broker/definitions/admission.h"
 #include "node/clients/batch_counts.h"
 
@@ -17,6 +20,8 @@ constexpr std::size_t kIdsPerAnswer = 4096;
 Publishers::~Publishers() { context_.caller.protocol_counts().publishers -= publishers_.size(); }
 
 void Publishers::declare() {
+  if (const Command& command = context_.command(); !publishers_.contains(command.id))
+    named_ids_[command.id] = !command.text.empty();
   context_.find_stream(access::Permission::write, [this](Code code, const Stream& stream) {
     stream ? add(stream) : context_.respond(code);
   });
@@ -59,22 +64,30 @@ Result<void> Publishers::publish(std::string_view frame) {
   if (auto decoded = stream_wire::decode_publish(frame, frame_); !decoded) return decoded;
   const auto found = publishers_.find(frame_.publisher);
   const bool known = found != publishers_.end();
-  bool open =
-      known && !found->second.has_gap && context_.exists(*found->second.handle->link().queue);
+  const bool named = named_ids_[frame_.publisher];
+  const bool open = known && context_.exists(*found->second.handle->link().queue);
   lost_some_ = lost_some_ || (known && !open);
   broker::SizeCounts& sizes = context_.caller.protocol_counts().sizes;
   std::vector<std::uint64_t> too_large, not_open;
   entries_.clear();
   for (const stream_wire::Entry& entry : frame_.entries) {
     const std::size_t size = entry.bytes.size() - sizeof(std::uint32_t);
+    if (!open && named) {
+      close_unanswered("a named publisher has sent a message, but it or its stream does not exist");
+      break;
+    }
     if (!open) {
       not_open.push_back(entry.publishing_id);
       continue;
     }
     if (context_.caller.is_too_large(size)) {
+      if (named) {
+        close_unanswered(
+            fmt::format("message {} of publisher '{}' has {} bytes, more than max_message_size",
+                        entry.publishing_id, printable(found->second.reference), size));
+        break;
+      }
       too_large.push_back(entry.publishing_id);
-      open = found->second.reference.empty();
-      if (!open) found->second.has_gap = lost_some_ = true;
       continue;
     }
     sizes.add(size);
@@ -92,22 +105,29 @@ Result<void> Publishers::publish(std::string_view frame) {
   return {};
 }
 
+/// After an error, client libraries go on with the next publishing id. The stream would then take
+/// the repetition of the refused message for a duplicate, and confirm it without storing it.
+void Publishers::close_unanswered(std::string reason) {
+  if (close_reason_.empty()) close_reason_ = std::move(reason);
+  context_.session.touch();
+}
+
+void Publishers::tick() {
+  context_.resend_held();
+  if (std::exchange(held_bytes_, context_.held_bytes()) != 0) context_.session.touch();
+}
+
 void Publishers::store(Publisher& publisher) {
   const auto count = static_cast<std::uint32_t>(entries_.size());
   const auto number = publisher.first_frame + static_cast<std::uint32_t>(publisher.frames.size());
-  if (publisher.frames.empty()) publisher.highest_id.reset();
-  const std::optional<std::uint64_t> predecessor = publisher.highest_id;
-  if (!publisher.reference.empty())
-    publisher.highest_id =
-        std::max(predecessor.value_or(0), std::ranges::max(entries_, {}, &PublishedEntry::id).id);
   publisher.frames.push_back({count, SentFrame::State::waiting, context_.broker().steady_ms()});
   for (const PublishedEntry& entry : entries_) publisher.ids.push_back(entry.id);
   publisher.published += count;
   unanswered_ += count;
   publisher.handle->publish(
       publisher.reference, entries_,
-      [this, serial = publisher.serial, number](bool stored) { answered(serial, number, stored); },
-      predecessor);
+      [this, serial = publisher.serial, number](bool stored) { answered(serial, number, stored); });
+  if (publisher.handle->held_bytes() != 0) held_bytes_ = context_.held_bytes();
   broker::count_published(context_.caller, *publisher.handle->link().queue, count);
 }
 
@@ -117,14 +137,13 @@ void Publishers::answered(std::uint32_t serial, std::uint32_t frame, bool stored
   Publisher& publisher = found->second;
   publisher.frames[frame - publisher.first_frame].state =
       stored ? SentFrame::State::stored : SentFrame::State::refused;
-  if (!stored && !publisher.reference.empty()) publisher.has_gap = true;
-  lost_some_ = lost_some_ || publisher.must_end();
   any_ready_ = true;
   context_.session.touch();
 }
 
 void Publishers::write_answers() {
   if (!std::exchange(any_ready_, false)) return;
+  if (held_bytes_ != 0) held_bytes_ = context_.held_bytes();
   for (auto& [id, publisher] : publishers_) write_answers(publisher);
 }
 
@@ -175,7 +194,7 @@ void Publishers::refuse(std::uint8_t publisher, Code code, const std::vector<std
 void Publishers::find_lost(bool check_permissions, StreamNames& lost) const {
   for (const auto& [id, publisher] : publishers_) {
     const broker::QueueEndpoint& stream = *publisher.handle->link().queue;
-    if (publisher.must_end() || !context_.exists(stream) ||
+    if (!context_.exists(stream) ||
         (check_permissions && !context_.still_permits(access::Permission::write, stream)))
       lost.insert(stream.def().name);
   }
@@ -186,6 +205,8 @@ void Publishers::drop(const StreamNames& lost) {
   write_answers();
   std::erase_if(publishers_, [&](const auto& entry) {
     const bool gone = lost.contains(entry.second.handle->link().queue->def().name);
+    if (gone && !entry.second.reference.empty() && !entry.second.frames.empty())
+      close_unanswered("a named publisher has lost its stream while messages were unconfirmed");
     if (gone) forget(entry.second);
     return gone;
   });

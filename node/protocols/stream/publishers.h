@@ -1,10 +1,10 @@
 #pragma once
 // The publishers of a connection: their messages, and the confirms and errors for them.
 
+#include <bitset>
 #include <cstdint>
 #include <deque>
 #include <map>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,7 +14,8 @@
 
 namespace warren::stream_protocol {
 
-/// Owner: the session. Invariant: a publisher's frames are answered in their order.
+/// Owner: the session. Invariants: a publisher's frames are answered in their order, and a message
+/// of a publisher with a reference never gets an error.
 class Publishers {
  public:
   explicit Publishers(Context& context) : context_(context) {}
@@ -29,8 +30,15 @@ class Publishers {
   Result<void> publish(std::string_view frame);
   /// Sends the confirms and errors that are ready.
   void write_answers();
-  /// Whether so many messages are unanswered that the connection must not be read.
-  bool full() const { return unanswered_ >= kUnansweredMax; }
+  /// Sends held messages again. Call periodically.
+  void tick();
+  /// Whether the connection must not be read, because too much is unanswered or it is to be closed.
+  bool full() const {
+    return unanswered_ >= kUnansweredMax || held_bytes_ >= kHeldBytesMax || !close_reason_.empty();
+  }
+  /// Whether a named publisher's message cannot be stored, and all other messages are answered.
+  bool must_close() const { return !close_reason_.empty() && unanswered_ == 0; }
+  const std::string& close_reason() const { return close_reason_; }
 
   /// Whether a publisher has turned out to be unusable since the last call of drop().
   bool lost_some() const { return lost_some_; }
@@ -40,6 +48,7 @@ class Publishers {
 
  private:
   static constexpr std::size_t kUnansweredMax = 100'000;
+  static constexpr std::size_t kHeldBytesMax = 4 << 20;
 
   struct SentFrame {
     enum class State : std::uint8_t { waiting, stored, refused };
@@ -55,21 +64,11 @@ class Publishers {
     std::deque<std::uint64_t> ids{};  ///< of the messages of `frames`
     std::uint32_t first_frame{0};     ///< the number of the oldest of `frames`
     std::int64_t published{0}, confirmed{0}, errored{0};
-    /// With a reference: the highest id that was handed to the stream since `frames` was last
-    /// empty.
-    std::optional<std::uint64_t> highest_id{};
-    /// A message of this named publisher was refused. Storing a later one would make the stream
-    /// drop the repetition of the refused one.
-    bool has_gap{false};
-
-    /// A publisher with a gap ends when the stream has answered all of its frames.
-    bool must_end() const {
-      return has_gap && (frames.empty() || frames.back().state != SentFrame::State::waiting);
-    }
   };
 
   void add(const Stream& stream);
   void refuse(std::uint8_t publisher, Code code, const std::vector<std::uint64_t>& ids);
+  void close_unanswered(std::string reason);
   void store(Publisher& publisher);
   void answered(std::uint32_t serial, std::uint32_t frame, bool stored);
   void write_answers(Publisher& publisher);
@@ -79,7 +78,9 @@ class Publishers {
   broker::Confirms confirms_{context_.caller};
   std::map<std::uint8_t, Publisher> publishers_;
   std::uint32_t declared_{0};
-  std::size_t unanswered_{0};
+  std::bitset<256> named_ids_;  // The ids last declared with a reference, also if they are gone.
+  std::size_t unanswered_{0}, held_bytes_{0};
+  std::string close_reason_;
   bool any_ready_{false}, lost_some_{false};
   stream_wire::Publish frame_;  // These two are kept for their memory.
   std::vector<PublishedEntry> entries_;

@@ -294,6 +294,7 @@ void Session::flush() {
   if (state_ == State::running) {
     parts_->publishers.write_answers();
     if (parts_->publishers.lost_some() || parts_->consumers.lost_some()) parts_->drop_lost(false);
+    if (parts_->publishers.must_close()) shut(LogLevel::error, parts_->publishers.close_reason());
   } else if (state_ >= State::closing) {
     parts_.reset();  // Not earlier, since one of the parts may have been running.
   }
@@ -355,6 +356,7 @@ void Session::tick() {
   if (state_ != State::running) return;
   parts_->drop_lost(false);
   if (parts_->queries.idle()) parts_->context.forget_deleted_streams();
+  parts_->publishers.tick();
   parts_->consumers.tick(broker().steady_ms());
   close_if_expired();
 }

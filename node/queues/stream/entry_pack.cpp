@@ -154,6 +154,15 @@ BlockRef pack_above(const EntryPack& pack, std::uint64_t stored, Millis ms) {
   return make_carrier(NativeFormat::stream_entries, section_of(rest), rest.data, ms);
 }
 
+BlockRef without_predecessor(const BlockRef& block) {
+  const MessageView record(block->data());
+  auto pack = read_pack(record);
+  if (!pack || !pack->predecessor) return block;
+  pack->predecessor.reset();
+  return make_carrier(NativeFormat::stream_entries, section_of(*pack), pack->data,
+                      static_cast<Millis>(record.timestamp_ms()));
+}
+
 std::optional<PackedEntry> take_entry(std::string_view& data) {
   if (data.empty()) return std::nullopt;
   ByteReader in(data);

@@ -52,6 +52,8 @@ BlockRef make_pack(std::string_view reference, std::span<const PublishedEntry> e
 /// Returns a block with a pack of the entries whose ids are above `stored`; null if there are none.
 /// Requires: the pack has a reference.
 BlockRef pack_above(const EntryPack& pack, std::uint64_t stored, Millis ms);
+/// Returns the pack of this block without its predecessor. It is the same block if there is none.
+BlockRef without_predecessor(const BlockRef& block);
 
 /// One entry of a pack's data.
 struct PackedEntry {

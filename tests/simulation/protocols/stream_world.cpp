@@ -22,7 +22,7 @@ class StreamClients final : public ProtocolClients {
             [this](broker::Broker& broker, broker::SessionDriver& driver, broker::PeerInfo peer) {
               return make_stream_session(broker, driver, std::move(peer), options_);
             }} {
-    for (StreamHistory* stream : {&kept_, &trimmed_}) {
+    for (StreamHistory* stream : {&kept_, &trimmed_, &strict_}) {
       for (const bool busy : {true, true, false})
         writers_.emplace_back(shared_, fmt::format("writer{}", writers_.size()), *stream, busy);
       add_reader(*stream, Kind::plain);
@@ -32,7 +32,11 @@ class StreamClients final : public ProtocolClients {
     watch_group();
   }
 
-  void install(broker::Broker&, std::function<bool()>) override {}
+  void install(broker::Broker& broker, std::function<bool()>) override {
+    broker::BrokerOptions options = broker.options();
+    options.max_message_size = StreamWriter::kMessageBytesMax;
+    broker.change_options(std::move(options));
+  }
 
   void wind_down() override {
     shared_.restless = false;
@@ -61,6 +65,7 @@ class StreamClients final : public ProtocolClients {
     add_reader(kept_, Kind::plain);
     add_reader(kept_, Kind::filtered);
     add_reader(trimmed_, Kind::plain);
+    add_reader(strict_, Kind::plain);
   }
 
   void add_to(RunResult& result) const override { result.protocol_counts = shared_.counts; }
@@ -90,6 +95,8 @@ class StreamClients final : public ProtocolClients {
   broker::StreamProtocolOptions options_;
   WireClient::Shared shared_;
   StreamHistory kept_{"kept", false}, trimmed_{"trimmed", true};
+  StreamHistory strict_{"three-discs",
+                        false};  ///< its policy refuses messages while a copy is away
   std::deque<StreamReader::Progress> progress_;
   StreamReader::Progress group_progress_;
   std::deque<StreamWriter> writers_;

@@ -56,7 +56,12 @@ void StreamWriter::work() {
   if (allowed_ > 0) --allowed_;
   add_entry();
   unconfirmed_.insert(entries_.size());
-  publish(entries_.size());
+  if (!restless() || !world_.prng.chance(1, 100)) return publish(entries_.size());
+  // The next connection sends this id again, with a message that fits.
+  count("oversized entries");
+  const std::string oversized(kMessageBytesMax + 1, 'x');
+  tell(StreamKey::publish,
+       StreamFields().number(0, 1).number(1, 4).number(entries_.size(), 8).blob(oversized));
 }
 
 void StreamWriter::add_entry() {
@@ -94,12 +99,8 @@ void StreamWriter::on_command(StreamKey key, ByteReader& in) {
   for (std::uint32_t ids = in.u32(); ids > 0; --ids) {
     const std::uint64_t id = in.u64();
     if (id == 0 || id > entries_.size()) broken("one-answer", fmt::format("never sent {}", id));
-    if (key == StreamKey::publish_error) {
-      const std::uint16_t code = in.u16();
-      say("gets the error {} for {}", code, id);
-      count("refused entries");
-      return hang_up();  // The next connection sends the entry again.
-    }
+    if (key == StreamKey::publish_error)
+      broken("named-is-not-refused", fmt::format("gets the error {} for {}", in.u16(), id));
     if (unconfirmed_.erase(id) != 0) {
       say("gets the confirm of {}", id);
       count("confirmed entries");

@@ -14,6 +14,8 @@ namespace warren::simulation {
 
 class StreamWriter final : public StreamClient {
  public:
+  static constexpr std::size_t kMessageBytesMax = 4000;  ///< the brokers' max_message_size
+
   /// A writer that is not `busy` publishes three entries, and from then on only repeats them.
   StreamWriter(Shared& shared, std::string name, StreamHistory& stream, bool busy);
 

@@ -7,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "node/protocols/stream/access/unconfirmed_packs.h"
+
 namespace warren::stream_protocol {
 
 namespace {
@@ -54,6 +56,19 @@ class StreamHandle::State final : public broker::Publisher,
     batch->answered();
   }
 
+  /// The entry is removed when its last pack is stored.
+  UnconfirmedPacks& unconfirmed_of(std::string_view reference) {
+    if (const auto known = named.find(reference); known != named.end()) return known->second;
+    const auto send_pack = [this, name = std::string(reference)](BlockRef pack) {
+      send(std::move(pack), true, [this, at = named.find(name)](bool stored) {
+        const auto done = at->second.answered(stored);
+        if (at->second.empty()) named.erase(at);
+        if (done) done(true);
+      });
+    };
+    return named.try_emplace(std::string(reference), send_pack).first->second;
+  }
+
   /// Calls `then` when all that was sent before has been answered.
   void after_writes(std::function<void(bool)> then) {
     steps_.push_back({nullptr, true, std::move(then)});
@@ -86,6 +101,7 @@ class StreamHandle::State final : public broker::Publisher,
   void on_settled(broker::PublishBatch&) override { wake(); }
 
   const StreamLink link;
+  std::map<std::string, UnconfirmedPacks, std::less<>> named;  ///< by reference
 
  private:
   struct Step {
@@ -150,8 +166,7 @@ StreamHandle::~StreamHandle() { state_->close(); }
 const StreamLink& StreamHandle::link() const { return state_->link; }
 
 void StreamHandle::publish(std::string_view reference, std::span<const PublishedEntry> entries,
-                           std::function<void(bool)> done,
-                           std::optional<std::uint64_t> predecessor) {
+                           std::function<void(bool)> done) {
   if (entries.empty()) return state_->after_writes(std::move(done));
   std::vector<PublishedEntry> ascending;
   if (!reference.empty() && !ids_ascend(entries)) {
@@ -160,12 +175,31 @@ void StreamHandle::publish(std::string_view reference, std::span<const Published
     entries = ascending;
   }
   const Millis now = state_->link.clock->wall_ms();
+  const auto send = [&](std::span<const PublishedEntry> some, bool last,
+                        std::function<void(bool)> stored) {
+    if (reference.empty())
+      return state_->send(broker::make_pack({}, some, now), last, std::move(stored));
+    UnconfirmedPacks& packs = state_->unconfirmed_of(reference);
+    packs.add(broker::make_pack(reference, some, now, packs.highest_id()), some.back().id,
+              std::move(stored));
+  };
   for (std::size_t n = first_pack(entries); n < entries.size(); n = first_pack(entries)) {
-    state_->send(broker::make_pack(reference, entries.first(n), now, predecessor), false, {});
-    predecessor = std::max(predecessor.value_or(0), entries[n - 1].id);
+    send(entries.first(n), false, {});
     entries = entries.subspan(n);
   }
-  state_->send(broker::make_pack(reference, entries, now, predecessor), true, std::move(done));
+  send(entries, true, std::move(done));
+}
+
+bool StreamHandle::resend_held() {
+  bool some_are_new = false;
+  for (auto& [reference, packs] : state_->named) some_are_new = packs.resend() || some_are_new;
+  return some_are_new;
+}
+
+std::size_t StreamHandle::held_bytes() const {
+  std::size_t sum = 0;
+  for (const auto& [reference, packs] : state_->named) sum += packs.held_bytes();
+  return sum;
 }
 
 void StreamHandle::store_offset(std::string_view reference, std::optional<std::uint64_t> offset,
@@ -176,8 +210,14 @@ void StreamHandle::store_offset(std::string_view reference, std::optional<std::u
 }
 
 void StreamHandle::query(std::string_view reference, QueryDone done) {
-  state_->after_writes([state = state_.get(), name = std::string(reference),
-                        done = std::move(done)](bool) { state->ask(FieldValue(name), done); });
+  state_->after_writes(
+      [state = state_.get(), name = std::string(reference), done = std::move(done)](bool) {
+        // A client would give the ids of the held entries to other messages.
+        const auto packs = state->named.find(name);
+        if (packs != state->named.end() && packs->second.held_bytes() != 0)
+          return done(make_error(Errc::unavailable, "the stream has not stored earlier messages"));
+        state->ask(FieldValue(name), done);
+      });
 }
 
 void StreamHandle::stats(QueryDone done) {

@@ -2,6 +2,7 @@
 // Publishing, stored offsets and queries of one connection for one stream. Pure. Owner: the
 // connection, on the broker's thread.
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -29,22 +30,25 @@ class StreamHandle {
 
   const StreamLink& link() const;
 
-  /// Stores the entries of one Publish frame, and copies them before it returns. With a reference
-  /// (at most 255 bytes), an entry whose id is not above the highest stored one is dropped and
-  /// counts as stored. `done` gets false if the stream has refused an entry, or had no leader for
-  /// ten seconds. Requires: every entry is whole and has at least one record.
-  /// `predecessor` is the highest id of the publisher's unanswered frames. The stream refuses the
-  /// entries unless it has stored that id or a higher one.
+  /// Stores the entries of one Publish frame, and copies them before it returns. Requires: every
+  /// entry is whole and has at least one record.
+  /// Without a reference, `done` gets false if the stream has refused an entry or has no leader.
+  /// With a reference (at most 255 bytes), `done` never gets false: refused entries and all later
+  /// ones are held for resend_held(). An entry whose id is not above the highest stored one is
+  /// dropped and counts as stored.
   void publish(std::string_view reference, std::span<const PublishedEntry> entries,
-               std::function<void(bool stored)> done,
-               std::optional<std::uint64_t> predecessor = std::nullopt);
+               std::function<void(bool stored)> done);
+  /// Offers the held entries to the stream again. Returns true if some were not held before.
+  bool resend_held();
+  std::size_t held_bytes() const;
   /// Stores the offset of a reference of at most 255 bytes, or erases it. `done` may be empty.
   void store_offset(std::string_view reference, std::optional<std::uint64_t> offset,
                     std::function<void(bool stored)> done = {});
 
   /// Asks for the stream's chunk ids, and for the offset and the publishing id of `reference`. An
   /// empty reference asks for those of all references. The answer covers every earlier call of this
-  /// handle. Errors: not_found (the stream is deleted), unavailable (it has no leader).
+  /// handle. Errors: not_found (the stream is deleted), unavailable (it has no leader, or entries
+  /// of the reference are held).
   void query(std::string_view reference, std::function<void(Result<StreamFacts>)> done);
   /// As query(), but only for the chunk ids.
   void stats(std::function<void(Result<StreamFacts>)> done);

@@ -12,6 +12,7 @@
 #include "node/protocols/stream/access/chunk_reader.h"
 #include "node/protocols/stream/access/group_member.h"
 #include "node/protocols/stream/access/stream_handle.h"
+#include "node/protocols/stream/access/unconfirmed_packs.h"
 #include "node/queues/contents/slice_loader.h"
 #include "tests/node/queues/stream/stream_fixture.h"
 
@@ -105,14 +106,14 @@ class StreamAccess : public StreamTest {
   /// Sends a frame of the publisher "p", and returns whether it is confirmed.
   bool stores_after(std::uint64_t predecessor, const std::vector<std::uint64_t>& ids) {
     std::deque<std::string> bytes;
-    StreamHandle handle(link());
-    std::optional<bool> answer;
-    handle.publish(
-        "p", entries_of(ids, std::nullopt, bytes), [&](bool stored) { answer = stored; },
-        predecessor);
+    const PublishBatchRef batch(new PublishBatch(nullptr));
+    batch->block = make_pack("p", entries_of(ids, std::nullopt, bytes), 0, predecessor);
+    batch->count = 1;
+    const RecordRef only{0, 0};
+    queue_->publish(*batch, {&only, 1});
     settle_all();
-    EXPECT_TRUE(answer.has_value());
-    return answer.value_or(false);
+    EXPECT_TRUE(batch->settled());
+    return batch->rejected.empty();
   }
   Subscriber& subscribe(const ReadOptions& options, std::uint32_t credit = 100) {
     Subscriber& one = subscribers_.emplace_back();
@@ -221,11 +222,70 @@ TEST_F(StreamAccess, SPR_6_NoFrameOvertakesOneThatWasLostWithItsLeader) {
   EXPECT_EQ(read("first"), (Texts{"1", "2"}));
 }
 
-TEST_F(StreamAccess, SPR_6_NoPartOfAHugeFrameOvertakesARefusedPart) {
-  Offsets ids(kPackEntriesMax + 1);
-  std::iota(ids.begin(), ids.end(), 2);
-  EXPECT_FALSE(stores_after(1, ids));
-  EXPECT_EQ(facts("p").next_offset, 0U);
+/// Packs with one entry each, and the ids of those that were sent and confirmed.
+class HeldPacks : public testing::Test {
+ protected:
+  using Ids = std::vector<std::uint64_t>;
+
+  void add(std::uint64_t id) {
+    const std::string bytes = simple_entry("x");
+    const PublishedEntry entry{id, "red", bytes, 1};
+    packs_.add(make_pack("p", {&entry, 1}, 0, packs_.highest_id()), id,
+               [this, id](bool) { confirmed_.push_back(id); });
+  }
+  void answer(bool stored) {
+    if (const auto done = packs_.answered(stored)) done(true);
+  }
+  Ids take_sent() { return std::exchange(sent_, {}); }
+
+  Ids sent_, confirmed_;
+  std::optional<std::uint64_t> last_predecessor_;
+  UnconfirmedPacks packs_{[this](const BlockRef& block) {
+    const EntryPack pack = read_pack(MessageView(block->data())).value_or(EntryPack{});
+    EXPECT_TRUE(pack.passes({"red"}, false));
+    sent_.push_back(pack.id(0));
+    last_predecessor_ = pack.predecessor;
+  }};
+};
+
+TEST_F(HeldPacks, ARefusedPackIsStoredBeforeAllLaterOnes) {
+  for (const std::uint64_t id : {1, 2, 3}) add(id);
+  EXPECT_EQ(take_sent(), (Ids{1, 2, 3}));
+  EXPECT_EQ(packs_.held_bytes(), 0U);
+  answer(true);
+  answer(false);
+  add(4);
+  EXPECT_FALSE(packs_.resend()) << "pack 3 is still in flight";
+  answer(true);
+  EXPECT_EQ(confirmed_, Ids{1});
+  EXPECT_GT(packs_.held_bytes(), 0U);
+
+  EXPECT_TRUE(packs_.resend());
+  answer(false);
+  EXPECT_FALSE(packs_.resend());
+  EXPECT_EQ(take_sent(), (Ids{2, 2}));
+  EXPECT_EQ(last_predecessor_, std::nullopt) << "the stream may have forgotten the reference";
+  answer(true);
+  EXPECT_EQ(take_sent(), (Ids{3, 4}));
+  EXPECT_EQ(last_predecessor_, 3U);
+  EXPECT_EQ(packs_.held_bytes(), 0U);
+  answer(true);
+  answer(true);
+  EXPECT_EQ(confirmed_, (Ids{1, 2, 3, 4}));
+  EXPECT_TRUE(packs_.empty());
+}
+
+TEST_F(HeldPacks, ALongBacklogIsSentInPortions) {
+  Ids all(1000);
+  std::iota(all.begin(), all.end(), 1);
+  add(1);
+  answer(false);
+  for (const std::uint64_t id : std::span(all).subspan(1)) add(id);
+  packs_.resend();
+  answer(true);
+  EXPECT_LT(sent_.size(), 200U);
+  for (std::size_t n = 1; n < all.size(); ++n) answer(true);
+  EXPECT_EQ(confirmed_, all);
 }
 
 TEST(EntryPackFormat, SPR_6_ThePredecessorIsOptionalAndLeavesTheFilterValuesWhole) {

@@ -1,0 +1,58 @@
+#pragma once
+// The messages of one publisher reference that a stream has not stored yet. A refused pack is kept
+// and sent again, because the stream would drop it as a duplicate once a later one is stored.
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <optional>
+#include <utility>
+
+#include "node/message/message.h"
+
+namespace warren::stream_protocol {
+
+/// Owner: a stream handle. Invariant: packs are sent and confirmed in the order of add().
+class UnconfirmedPacks {
+ public:
+  using Stored = std::function<void(bool)>;
+  /// Sends a pack to the stream. Each call is followed later by one call of answered().
+  using Send = std::function<void(BlockRef)>;
+
+  explicit UnconfirmedPacks(Send send) : send_(std::move(send)) {}
+
+  /// The publishing id that the stream must have before it stores the next pack.
+  std::optional<std::uint64_t> highest_id() const { return highest_id_; }
+  void add(BlockRef pack, std::uint64_t last_id, Stored stored);
+  /// Takes the answer for the oldest pack in flight. Returns its callback if it is stored.
+  Stored answered(bool stored);
+  /// Sends the first refused pack again. Returns true for the first attempt after a refusal.
+  bool resend();
+
+  bool empty() const { return packs_.empty(); }
+  /// The size of all packs from a refusal until all have been sent again, and otherwise 0.
+  std::size_t held_bytes() const { return refused_ || window_ != kUnlimited ? bytes_ : 0; }
+
+ private:
+  static constexpr std::size_t kUnlimited = SIZE_MAX;
+  /// A backlog is sent in portions of this many packs, so that it does not hold the event loop.
+  static constexpr std::size_t kBacklogWindow = 128;
+
+  struct Pack {
+    BlockRef record;
+    Stored stored;
+  };
+
+  void send_more();
+
+  const Send send_;
+  std::deque<Pack> packs_;
+  std::optional<std::uint64_t> highest_id_;
+  std::size_t bytes_{0};
+  std::size_t in_flight_{0};
+  std::size_t window_{kUnlimited};  ///< the most packs that may be in flight
+  bool refused_{false};             ///< the first pack was refused, and waits for resend()
+};
+
+}  // namespace warren::stream_protocol
