@@ -103,6 +103,7 @@ broker::ImportOptions InitialDefinitions::import_options(const std::string& sour
   options.password_hashing = links_.settings.access.password_hashing;
   options.default_queue_type = links_.broker.options().default_queue_type;
   if (links_.settings.definitions_skip_if_unchanged) options.source = source;
+  options.keeps_level = !fresh_;
   options.left_out = std::make_shared<std::vector<std::string>>();
   return options;
 }

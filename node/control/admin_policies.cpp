@@ -238,10 +238,11 @@ void import_definitions(const AdminCall& call, std::function<std::string()> text
       const auto catalogue = catalogue_of(rows);
       const auto commands = std::make_shared<Commands>(
           catalogue ? broker::import_definitions(text(), *catalogue, options) : Commands(catalogue.error()));
-      if (dry_run)
-        return std::function<void()>([call, answer = preview(*commands, catalogue, with_limits)] {
-          call.sink->done(answer);
-        });
+      if (dry_run) {
+        json::object answer = preview(*commands, catalogue, with_limits);
+        if (!options.left_out->empty()) answer["warnings"] = strings_json(*options.left_out);
+        return std::function<void()>([call, answer = std::move(answer)] { call.sink->done(answer); });
+      }
       auto idle = *commands ? broker::without_effect(**commands) : std::vector<std::string>();
       idle.insert(idle.end(), options.left_out->begin(), options.left_out->end());
       return std::function<void()>([call, commands, idle = std::move(idle)] {

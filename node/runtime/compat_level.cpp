@@ -27,8 +27,10 @@ const char* compatible_version(const Node& node) {
 std::vector<metadata::Command> with_configured_level(const Node& node,
                                                      std::vector<metadata::Command> introduction) {
   const metadata::CompatLevel level = configured_level(node);
-  // Data of an earlier release keeps the default level.
-  if (level == metadata::CompatLevel::v3_10 || node.local_state().taking_over) return introduction;
+  // Data of an earlier release keeps the default level. Without the setting, no level is chosen, so
+  // that imported definitions can bring theirs.
+  if (!node.config().is_given("warren.compat_level") || node.local_state().taking_over)
+    return introduction;
   for (metadata::Command& command : introduction)
     if (auto* founding = std::get_if<metadata::PutCluster>(&command))
       founding->def.choose_level(level);

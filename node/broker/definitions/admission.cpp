@@ -10,6 +10,7 @@
 #include "cluster/metadata/inert.h"
 #include "node/broker/definitions/json_values.h"
 #include "node/broker/definitions/last_backup.h"
+#include "node/broker/definitions/standby_record.h"
 #include "node/broker/policies/policy_definition.h"
 #include "node/broker/routing/delay.h"
 #include "node/broker/routing/holding.h"
@@ -135,7 +136,8 @@ Result<void> check_primary(const metadata::Catalogue& catalogue) {
 bool is_local_parameter(std::string_view vhost, std::string_view name) {
   return vhost.empty() &&
          (name == "cluster_name" || name == "cluster_tags" || name == "internal_cluster_id" ||
-          name == "imported_definition_hash_value" || is_backup_record(name));
+          name == "imported_definition_hash_value" || is_backup_record(name) ||
+          is_standby_record(name));
 }
 
 Result<void> check_admission(const metadata::Command& command,

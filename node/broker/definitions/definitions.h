@@ -85,8 +85,10 @@ struct ImportOptions {
   std::string default_queue_type{"classic"};
   /// What was imported from there is remembered, and not imported again while it is the same.
   std::optional<std::string> source;
-  /// Gets lines about bindings that were left out, as one of their ends does not exist; null = nobody wants to know.
+  /// Gets warnings about the compatibility level, and about bindings that were left out because one of their ends does
+  /// not exist. It may be null.
   std::shared_ptr<std::vector<std::string>> left_out;
+  bool keeps_level{false};  ///< even an empty cluster does not take the document's compatibility level
 };
 
 /// Turns a document into the commands that are still needed, in an order that applies: an import of

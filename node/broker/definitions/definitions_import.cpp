@@ -6,7 +6,9 @@
 #include "node/broker/definitions/definitions.h"
 #include "node/broker/definitions/json_values.h"
 #include "cluster/metadata/inert.h"
+#include "node/broker/definitions/imported_level.h"
 #include "node/broker/definitions/last_backup.h"
+#include "node/broker/definitions/standby_record.h"
 #include "node/broker/definitions/parameters.h"
 #include "node/broker/policies/policy_definition.h"
 #include "node/broker/policies/queue_arguments.h"
@@ -71,6 +73,7 @@ class Importer {
         {"exchanges", &Importer::exchange, false},
         {"queues", &Importer::queue, false},
         {"bindings", &Importer::binding, false}};
+    if (auto ok = take_level(); !ok) return ok.error();
     for (const auto& [key, take, of_cluster] : kSections) {
       if (of_cluster && !options_.vhost.empty()) continue;
       if (auto ok = each(key, take); !ok) return ok.error();
@@ -82,6 +85,18 @@ class Importer {
   const std::pair<std::string_view, std::size_t>& fault() const { return fault_; }
 
  private:
+  Result<void> take_level() {
+    ImportedLevel level =
+        imported_level(document_, work_, options_.vhost.empty() && !options_.keeps_level);
+    queue_level_ = level.of_queues;
+    if (options_.left_out && !level.warning.empty())
+      options_.left_out->push_back(std::move(level.warning));
+    if (!level.of_cluster) return {};
+    metadata::PutCluster put;
+    put.def.choose_level(*level.of_cluster);
+    return emit(Fields(document_, "the compatibility level"), std::move(put));
+  }
+
   Result<void> each(const char* key, Result<void> (Importer::*take)(Fields&)) {
     const json::value* section = document_.if_contains(key);
     if (section == nullptr || section->is_null() || *section == json::value(json::object())) return {};
@@ -262,7 +277,8 @@ class Importer {
     metadata::ParameterDef def;
     WARREN_TAKE(def.name, fields.text("name"));
     fields.rename(fmt::format("global parameter '{}'", def.name));
-    if (def.name == "internal_cluster_id" || def.name == kImported || is_backup_record(def.name))
+    if (def.name == "internal_cluster_id" || def.name == kImported || is_backup_record(def.name) ||
+        is_standby_record(def.name))
       return {};  // another cluster's
     const json::value* value = fields.find("value");
     if (value == nullptr) return fields.wrong("field 'value' is missing");
@@ -319,7 +335,7 @@ class Importer {
       def.arguments.set("x-queue-type", FieldValue(type));
     def.user = options_.user;
     std::string level;
-    WARREN_TAKE(level, fields.text("compat_level", compat_level_name(work_.cluster().level)));
+    WARREN_TAKE(level, fields.text("compat_level", compat_level_name(queue_level_)));
     def.level = metadata::parse_compat_level(level).value_or(metadata::CompatLevel::v3_10);
     if (level != compat_level_name(def.level) || level_of_new_queue(def.level, work_.cluster()) < def.level)
       return named(fields, make_error(Errc::invalid_argument, "compat_level must be 3.10, or 4.2 when the "
@@ -401,6 +417,7 @@ class Importer {
   const json::object& document_;
   metadata::Catalogue work_;
   const ImportOptions& options_;
+  metadata::CompatLevel queue_level_{metadata::CompatLevel::v3_10};  ///< unless a queue names its own
   std::vector<metadata::Command> commands_;
   std::pair<std::string_view, std::size_t> fault_;
   /// The bindings with arguments that were there before, as an import would make them; by vhost.

@@ -61,6 +61,10 @@ struct Describe {
             fmt::format("{} -> {} ({})", c.def.source, c.def.destination, c.def.routing_key),
             false};
   }
+  Change operator()(const metadata::PutCluster& c) const {
+    if (!c.def.level_chosen) return {"other", {}, {}, true};
+    return {"compatibility level", {}, compat_level_name(c.def.level), true};
+  }
   template <class Other>
   Change operator()(const Other&) const {
     return {"other", {}, {}, true};  // no document makes any

@@ -255,6 +255,7 @@ Result<json::value> Restore::import(const json::value& definitions, bool dry_run
   if (dry_run && !backup::flag_field(*result, "ok"))
     return make_error(Errc::conflict, "the definitions of the backup cannot be imported: " +
                                           backup::text_field(*result, "fault"));
+  if (dry_run && !invocation_.flag("dry_run")) return result;  // The import repeats the warnings.
   for (const json::value& warning : backup::list_field(*result, "warnings"))
     if (warning.is_string())
       context_.world.err << "Warning: " << std::string_view(warning.get_string()) << "\n";

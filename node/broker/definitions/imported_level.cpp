@@ -1,0 +1,66 @@
+#include "node/broker/definitions/imported_level.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <string_view>
+
+namespace warren::broker {
+namespace {
+
+using metadata::CompatLevel;
+
+std::string_view header_text(const boost::json::object& document, std::string_view key) {
+  const boost::json::value* value = document.if_contains(key);
+  return value != nullptr && value->is_string() ? std::string_view(value->get_string()) : "";
+}
+
+std::optional<CompatLevel> level_of_document(const boost::json::object& document) {
+  for (const char* key : {"rabbitmq_version", "rabbit_version"}) {
+    const std::string_view version = header_text(document, key);
+    unsigned major = 0;
+    if (std::from_chars(version.data(), version.data() + version.size(), major).ec == std::errc())
+      return major >= 4 ? CompatLevel::v4_2 : CompatLevel::v3_10;
+  }
+  return std::nullopt;
+}
+
+/// A new cluster has users and one virtual host with the predeclared exchanges.
+bool is_unused_cluster(const metadata::Catalogue& catalogue) {
+  if (catalogue.vhosts().empty()) return true;
+  const metadata::Vhost& vhost = catalogue.vhosts().begin()->second;
+  return catalogue.vhosts().size() == 1 && vhost.queues.empty() &&
+         std::ranges::all_of(vhost.exchanges, [](const auto& exchange) {
+           return exchange.first.empty() || exchange.first.starts_with("amq.");
+         });
+}
+
+}  // namespace
+
+ImportedLevel imported_level(const boost::json::object& document,
+                             const metadata::Catalogue& catalogue, bool may_change) {
+  const metadata::ClusterDef& cluster = catalogue.cluster();
+  const CompatLevel source = level_of_document(document).value_or(cluster.level);
+  if (source == cluster.level) return {std::nullopt, source, {}};
+  const char* const name = compat_level_name(source);
+  if (may_change && !cluster.level_chosen && catalogue.has_flag(metadata::kCompatLevelFlag) &&
+      is_unused_cluster(catalogue))
+    return {source, source,
+            fmt::format("this cluster is empty, so it takes the compatibility level {} of the "
+                        "definitions",
+                        name)};
+  // An export of a cluster at level 3.10 names the level only of the queues that have another one.
+  const bool keeps_own =
+      source == CompatLevel::v3_10 && header_text(document, "product_name") == "Warren";
+  return {
+      std::nullopt, keeps_own ? source : cluster.level,
+      fmt::format("the definitions have the compatibility level {0}, and this cluster has the "
+                  "level {1}. New queues follow level {1} unless the definitions record their "
+                  "own, so quorum queues {2} the default delivery limit and priorities. To "
+                  "change that, run 'rabbitmqctl set_compat_level {0}' before they are declared",
+                  name, compat_level_name(cluster.level),
+                  source == CompatLevel::v4_2 ? "lack" : "get")};
+}
+
+}  // namespace warren::broker

@@ -1,0 +1,25 @@
+#pragma once
+// The compatibility level of a document of definitions, and what an import does about it. Pure.
+
+#include <boost/json/object.hpp>
+#include <optional>
+#include <string>
+
+#include "cluster/metadata/catalogue.h"
+
+namespace warren::broker {
+
+struct ImportedLevel {
+  /// The level that the cluster takes before the import.
+  std::optional<metadata::CompatLevel> of_cluster;
+  /// The level of the queues for which the document names none.
+  metadata::CompatLevel of_queues{metadata::CompatLevel::v3_10};
+  /// Tells the operator that the cluster's level changes, or that it differs from the document's.
+  std::string warning;
+};
+
+/// With `may_change`, an empty cluster whose level nobody has chosen takes that of the document.
+ImportedLevel imported_level(const boost::json::object& document,
+                             const metadata::Catalogue& catalogue, bool may_change);
+
+}  // namespace warren::broker
