@@ -48,7 +48,10 @@ struct AppIdentity {
   std::function<bool(std::uint64_t member)> disc_stalls;  ///< the same
   std::function<bool(std::uint64_t member)> stops;        ///< the same
   std::function<bool(std::uint64_t member)> is_cut;       ///< see partition_watch.h
-  config::ProtectionSettings protection;                  ///< trusted peers and refused operations
+  /// Finds out whether a standby has taken the cluster's place, before the node serves clients. It
+  /// may be empty.
+  std::function<void(std::function<void()> done)> confirm_role;
+  config::ProtectionSettings protection;  ///< trusted peers and refused operations
   /// Returns how much of a cluster-wide limit the other nodes use (connection_counts.h).
   std::function<std::uint64_t(std::string_view kind, std::string_view name)> used_elsewhere;
   /// Returns the host and the port that a member advertises for a listener; the port 0 for none.

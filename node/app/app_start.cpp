@@ -256,7 +256,10 @@ void App::come_up() {
       InitialDefinitions::Links{loop_, *broker_, *this, log_, settings_,
                                 identity_.protection.remote_definitions.get()},
       [this](Result<void> result) { started(std::move(result)); });
-  definitions_->start();
+  if (!identity_.confirm_role) return definitions_->start();
+  identity_.confirm_role([this, life = life()] {
+    if (!life.expired() && definitions_) definitions_->start();
+  });
 }
 
 /// Once the catalogue is complete, recovers each durable queue from its checkpoint and the later

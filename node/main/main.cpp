@@ -89,7 +89,10 @@ int server_main(const std::vector<std::string>& args) {
     std::perror("Error: cannot detach");
     return 71;
   }
-  warren::server::Node running(std::move(*config), warren::server::handle_admin_call);
+  const auto confirm_role = [](warren::server::Node& starting, std::function<void()> done) {
+    starting.standby->confirm_role(std::move(done));
+  };
+  warren::server::Node running(std::move(*config), warren::server::handle_admin_call, confirm_role);
   warren::http::Management management(running);
   running.on_plugins([&management](const auto& plugins) { return management.apply(plugins); });
   running.standby = std::make_shared<warren::server::StandbyService>(running);

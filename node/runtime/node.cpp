@@ -30,7 +30,6 @@
 #include <filesystem>
 #include <fstream>
 #include <iterator>
-#include <thread>
 
 namespace warren::server {
 
@@ -56,10 +55,10 @@ std::uint64_t incarnation_behind(std::uint64_t last, const Clock& clock) {
 
 }  // namespace
 
-Node::Node(config::Config config, CallHandler call_handler)
+Node::Node(config::Config config, CallHandler call_handler, RoleCheck confirm_role)
     : config_(std::move(config)),
       settings_(config::make_settings(config_)),
-      control_{call_handler, nullptr},
+      control_{call_handler, confirm_role, nullptr},
       watches_{std::make_unique<PartitionWatch>(*this), std::make_unique<CopyComparison>(*this)},
       signals_(loop_.io()) {}
 
@@ -339,6 +338,7 @@ void Node::launch(StartMode mode) {
     for (const std::string& other : cluster_->other_names()) sum += used_in(cluster_->peer_status().recent_brief(other), kind, name);
     return sum;
   };
+  identity.confirm_role = std::bind_front(control_.confirm_role, std::ref(*this));
   identity.advertised_by = advertised_by_members(cluster_->peer_status());
   identity.queues = &cluster_->net().lane(transport::Lane::queues);
   identity.metadata = &cluster_->net().lane(transport::Lane::metadata);

@@ -36,7 +36,10 @@ class Node final : public transport::Handler {
   using CallHandler = void (*)(Node& node, const std::string& method, boost::json::object args,
                                const std::shared_ptr<transport::CallSink>& sink);
 
-  Node(config::Config config, CallHandler call_handler);
+  /// Does the work of AppIdentity::confirm_role.
+  using RoleCheck = void (*)(Node& node, std::function<void()> done);
+
+  Node(config::Config config, CallHandler call_handler, RoleCheck confirm_role);
   ~Node() override;
 
   /// Runs until stopped. Returns the process' exit code; failures are printed.
@@ -133,6 +136,7 @@ class Node final : public transport::Handler {
   transport::PeerIdentity identity_;
   struct {
     CallHandler handler;
+    RoleCheck confirm_role;
     std::unique_ptr<transport::ControlServer> server;
   } control_;
   transport::NodeRegistration registration_;

@@ -283,6 +283,29 @@ def test_SBY_2_a_cut_link_and_SBY_8_a_former_primary(bed):
     eq(bed.drain("n1", "orders"), ["kept", "transient", "only on the new"])
 
 
+@case(1, second_site=1, oracle=False, weight=6)
+def test_the_level_outlives_a_disaster_and_the_former_primary_starts_fenced(bed):
+    def fitness():
+        return status(bed, "s1")["fitness"]
+
+    bed.ctl("n1", "set_compat_level", "4.2")
+    bed.ctl("n1", "enable", "rabbitmq_stomp", tool="rabbitmq-plugins")
+    follow(bed, "s1", ("n1",))
+    caught_up(bed, "s1")
+    until(lambda: fitness()["fit"] is False, "the standby is compared", 30)
+    shows(standby(bed, "s1", "status").stdout, "Fit to take over: no", "plugin rabbitmq_stomp",
+          "listener stomp", "Level: 4.2", "GiB free")
+    bed.ctl("s1", "enable", "rabbitmq_stomp", tool="rabbitmq-plugins")
+    until(lambda: fitness()["fit"], "the standby is fit", 30, last=fitness)
+    check("warren_standby" not in bed.ctl("n1", "export_definitions", "-").stdout, "a record is exported")
+
+    bed["n1"].kill()
+    standby(bed, "s1", "promote")
+    eq(bed.connect("s1")._impl.server_properties["version"], "4.2.5")
+    bed.start("n1")
+    refuses_clients(bed, "n1", "former primary")
+
+
 @case(1, second_site=1, oracle=False, weight=3)
 def test_SBY_1_bad_input_changes_nothing(bed):
     def port_is_open():

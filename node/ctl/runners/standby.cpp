@@ -57,6 +57,41 @@ void show_standbys_of_primary(std::ostream& out, const json::value& status) {
                        former);
 }
 
+/// One side of the comparison of a standby with its primary.
+std::string standby_side_text(const json::value& side) {
+  constexpr double kGiB = 1 << 30;
+  const auto names = [&side](std::string_view key) {
+    std::string text;
+    for (const json::value& name : items_at(side, key))
+      text += (text.empty() ? "" : ", ") + std::string(name.as_string());
+    return text.empty() ? "none" : text;
+  };
+  const std::string level = text_at(side, "level");
+  std::string text = fmt::format("    Level: {}\n", level.empty() ? "unknown" : level);
+  if (find_at(side, "plugins") == nullptr) return text;
+  return text +
+         fmt::format(
+             "    Plugins: {}\n    Listeners: {}\n"
+             "    Room: {:.1f} GiB free on the fullest of {} disc nodes, {:.1f} GiB stored\n",
+             names("plugins"), names("listeners"),
+             static_cast<double>(number_at(side, "free_bytes")) / kGiB,
+             number_at(side, "disc_nodes"),
+             static_cast<double>(number_at(side, "stored_bytes")) / kGiB);
+}
+
+void show_standby_fitness(std::ostream& out, const json::value& fitness) {
+  const json::value* fit = find_at(fitness, "fit");
+  const char* verdict = fit == nullptr || !fit->is_bool() ? "unknown" : *fit == true ? "yes" : "no";
+  out << "Fit to take over: " << verdict << "\n";
+  for (const char* key : {"problems", "unknown"})
+    for (const json::value& line : items_at(fitness, key))
+      out << "  - " << std::string_view(line.as_string()) << "\n";
+  if (const json::value* own = find_at(fitness, "standby"))
+    out << "  This cluster:\n" << standby_side_text(*own);
+  if (const json::value* primary = find_at(fitness, "primary"))
+    out << "  The primary:\n" << standby_side_text(*primary);
+}
+
 void show_standby_status(std::ostream& out, const json::value& status) {
   const std::string role = text_at(status, "role");
   out << fmt::format("Role: {}\nEpoch: {}\n", role, number_at(status, "epoch"));
@@ -75,6 +110,8 @@ void show_standby_status(std::ostream& out, const json::value& status) {
       out << "Complete up to: " << standby_time_text(complete) << "\n";
     out << fmt::format("Queues: {}, of which {} are behind\n", number_at(status, "queues"),
                        number_at(status, "queues_behind"));
+    if (const json::value* fitness = find_at(status, "fitness"))
+      show_standby_fitness(out, *fitness);
   }
   for (const char* key : {"error", "port_error"})
     if (const std::string why = text_at(status, key); !why.empty())

@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "cluster/metadata/inert.h"
+#include "node/broker/definitions/admission.h"
 #include "node/standby/link/definition_feed.h"
 #include "node/standby/link/roles.h"
 
@@ -74,6 +75,10 @@ Result<void> DefinitionMirror::take(std::string_view page) {
       if (!command) return command.error();
       now.command = std::exchange(key, definition_key(*command));
       if (key.empty()) return malformed;
+      // A node of an earlier version takes the primary's records for definitions.
+      if (const auto* put = std::get_if<metadata::PutParameter>(&*command);
+          put != nullptr && broker::is_local_parameter(put->def.vhost, put->def.name))
+        continue;
       if (const auto* declare = std::get_if<metadata::DeclareQueue>(&*command))
         now.queue = declare->def.uid;
       if (const auto* entry = client_entry_of(*command)) now.revision = entry->revision;

@@ -5,6 +5,8 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "node/standby/link/fitness_watch.h"
+#include "node/standby/link/peer_records.h"
 
 namespace warren::standby {
 
@@ -34,16 +36,20 @@ void Follower::tick() {
     fetch_definitions(now, 0);
   }
   if (!changes_poll_.open && now >= changes_poll_.next) fetch_changes();
+  if (!profile_poll_.open && now >= profile_poll_.next) fetch_profile();
   puller_.pump();
 }
 
 void Follower::fetch_definitions(Millis began, Millis took) {
-  primary_.ask("definitions", {},
+  Body request;
+  request.fields["addresses"] = to_json_array(env_.own_addresses());
+  primary_.ask("definitions", std::move(request),
                [this, alive = std::weak_ptr(alive_), began, took](const Result<Body>& page) {
                  if (alive.expired()) return;
                  if (!page) return hooks_.failed(page.error());
                  if (auto taken = definitions_.take(page->bytes); !taken)
                    return hooks_.failed(taken.error());
+                 level_ = metadata::parse_compat_level(text_in(page->fields, "level"));
                  const Millis sum = took + static_cast<Millis>(number_in(page->fields, "took_ms"));
                  flag_in(page->fields, "more") ? fetch_definitions(began, sum)
                                                : apply_definitions(began, sum);
@@ -60,7 +66,24 @@ void Follower::apply_definitions(Millis began, Millis took) {
     if (result) puller_.defined_until(began);
     puller_.pump();
   };
-  definitions_.in_step() ? applied({}) : definitions_.apply(applied);
+  const bool has_new_level = level_ && level_ != taken_level_;
+  commit_all(env_, has_new_level ? take_level(env_.catalogue(), *level_) : Commands(),
+             [this, alive = std::weak_ptr(alive_), applied](const Result<void>& result) {
+               if (alive.expired()) return;
+               if (!result) return applied(result);
+               taken_level_ = level_;
+               definitions_.in_step() ? applied({}) : definitions_.apply(applied);
+             });
+}
+
+/// A primary of an earlier version answers with an error, which does not end the link.
+void Follower::fetch_profile() {
+  profile_poll_.open = true;
+  primary_.ask("profile", {}, [this, alive = std::weak_ptr(alive_)](const Result<Body>& profile) {
+    if (alive.expired()) return;
+    profile_poll_ = {false, env_.steady_ms() + FitnessWatch::kRefreshMs};
+    if (profile) hooks_.profile(profile->fields);
+  });
 }
 
 void Follower::fetch_changes() {

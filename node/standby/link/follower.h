@@ -5,6 +5,7 @@
 #include <boost/json/value.hpp>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "node/standby/link/conversation.h"
@@ -26,6 +27,8 @@ class Follower {
     std::function<void()> incomplete;
     /// The standby's lag, which the primary shows too.
     std::function<json::object()> report;
+    /// Gets the primary's profile about once a second.
+    std::function<void(const json::object&)> profile;
   };
 
   /// Requires: the cluster is a standby.
@@ -48,13 +51,16 @@ class Follower {
   void fetch_definitions(Millis began, Millis took);
   void apply_definitions(Millis began, Millis took);
   void fetch_changes();
+  void fetch_profile();
 
   SiteEnv& env_;
   Conversation& primary_;
   const Hooks hooks_;
   QueuePuller puller_;
   DefinitionMirror definitions_;
-  Poll definitions_poll_, changes_poll_;
+  Poll definitions_poll_, changes_poll_, profile_poll_;
+  /// The primary's level as it was reported last, and as this cluster has taken it.
+  std::optional<metadata::CompatLevel> level_, taken_level_;
   json::value since_;
   Millis answered_until_{kNever};
   std::string definitions_problem_, changes_problem_;

@@ -63,7 +63,11 @@ void Responder::serve(const std::string& method, const Body& request, Reply repl
   if (!peer_) return reply(make_error(Errc::invalid_argument, "a connection begins with hello"));
   if (method == "fence") return fence(*peer_, request, std::move(reply));
   if (auto readable = check_readable(); !readable) return reply(readable.error());
-  if (method == "definitions") return feed_.next_page(std::move(reply));
+  if (method == "definitions") return definitions(*peer_, request, std::move(reply));
+  if (method == "profile") return env_.profile(std::move(reply));
+  if (method == "detach")
+    return commit_all(env_, forget_standbys(env_.catalogue(), peer_->id),
+                      as_empty_answer(std::move(reply)));
   if (method == "changes") return changes(*peer_, request, std::move(reply));
   if (method == "read") return read(request, std::move(reply));
   if (method == "freeze") return freeze(*peer_, std::move(reply));
@@ -90,6 +94,25 @@ void Responder::hello(const Body& request, const Reply& reply) {
   if (!peer) return reply(peer.error());
   peer_ = std::move(*peer);
   reply(encode_hello(hello_of(env_.catalogue().cluster())));
+}
+
+/// A standby is recorded before it gets any definition. So a node that starts later asks every
+/// cluster that can be promoted.
+void Responder::definitions(const Hello& peer, const Body& request, Reply reply) {
+  KnownStandby standby{peer.id, peer.name, addresses_in(request)};
+  Commands record = standby == recorded_ ? Commands() : record_standby(env_.catalogue(), standby);
+  const auto with_level = [&env = env_, reply = std::move(reply)](Result<Body> page) {
+    if (page) page->fields["level"] = compat_level_name(env.catalogue().cluster().level);
+    reply(std::move(page));
+  };
+  commit_all(env_, std::move(record),
+             [this, alive = std::weak_ptr(alive_), standby = std::move(standby),
+              with_level](const Result<void>& result) {
+               if (alive.expired()) return;
+               if (!result) return with_level(result.error());
+               recorded_ = standby;
+               feed_.next_page(with_level);
+             });
 }
 
 void Responder::changes(const Hello& peer, const Body& request, Reply reply) {

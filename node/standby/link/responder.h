@@ -9,6 +9,7 @@
 #include <string>
 
 #include "node/standby/link/definition_feed.h"
+#include "node/standby/link/peer_records.h"
 #include "node/standby/link/roles.h"
 
 namespace warren::standby {
@@ -27,6 +28,7 @@ class Responder {
  private:
   Result<void> check_readable() const;
   void hello(const Body& request, const Reply& reply);
+  void definitions(const Hello& peer, const Body& request, Reply reply);
   void changes(const Hello& peer, const Body& request, Reply reply);
   void read(const Body& request, Reply reply);
   void freeze(const Hello& peer, Reply reply);
@@ -38,6 +40,8 @@ class Responder {
   DefinitionFeed feed_;
   std::optional<Hello> peer_;
   std::uint64_t frozen_in_{0};  ///< the revision with which this connection stopped the clients
+  KnownStandby recorded_;
+  const std::shared_ptr<char> alive_{std::make_shared<char>()};
 };
 
 /// Makes a cluster that is handing over serve its clients again.

@@ -28,7 +28,10 @@ bool SiteDriver::tick(bool leads) {
                                (site().role == SiteRole::primary && site().fencing));
   if (dials && !committing_ && !site().addresses.empty()) keep_connected();
   if (follower_) follower_->tick();
-  if (leads && site().role == SiteRole::standby) record_progress();
+  if (leads && site().role == SiteRole::standby) {
+    record_progress();
+    fitness_.tick();
+  }
   if (leads && site().role == SiteRole::handing_over &&
       env_.steady_ms() - revision_seen_at_ >= Switchover::kPrimaryWaitsMs) {
     revision_seen_at_ = env_.steady_ms();
@@ -50,6 +53,7 @@ void SiteDriver::notice_change() {
   complete_until_ms_ = current_until_ms_ = site().complete_until_ms;
   equal_until_ms_ = 0;
   leaders_progress_.clear();
+  fitness_.forget_primary();
 }
 
 void SiteDriver::disconnect() {
@@ -110,7 +114,8 @@ void SiteDriver::greeted_as_standby(const Hello& other) {
   follower_ = std::make_unique<Follower>(
       env_, connection_->conversation(),
       Follower::Hooks{[this](const Error& why) { connection_->fail(why); },
-                      [this] { become_incomplete(); }, report});
+                      [this] { become_incomplete(); }, report,
+                      [this](const json::object& profile) { fitness_.take_primary(profile); }});
 }
 
 void SiteDriver::fence() {
@@ -193,6 +198,14 @@ json::object SiteDriver::progress() const {
           {"copied_bytes", figures.copied_bytes}};
 }
 
+json::object SiteDriver::fitness() const {
+  const json::object now = progress();
+  if (const json::value* of_leader = now.if_contains("fitness");
+      of_leader && of_leader->is_object())
+    return of_leader->get_object();
+  return fitness_.report(number_in(now, "complete_until_ms") != 0);
+}
+
 void SiteDriver::take_progress(const json::object& progress) {
   notice_change();
   if (leads_ || number_in(progress, "revision") != site().revision) return;
@@ -255,7 +268,8 @@ void SiteDriver::promote_now(Answer answer) {
   SiteDef next = promoted(site(), true);
   next.complete_until_ms = complete_until_ms_;
   const json::object outcome{{"primary", next.peer_name},
-                             {"complete_until_ms", next.complete_until_ms}};
+                             {"complete_until_ms", next.complete_until_ms},
+                             {"warnings", fitness_.warnings()}};
   commit(std::move(next), [outcome, answer = std::move(answer)](const Result<void>& result) {
     result ? answer(outcome) : answer(result.error());
   });
@@ -266,6 +280,9 @@ void SiteDriver::detach(Answer answer) {
   if (auto may = check_idle_standby("detach"); !may) return answer(may.error());
   const json::object outcome{{"primary", site().peer_name},
                              {"complete_until_ms", complete_until_ms_}};
+  // The primary's nodes need not wait for this cluster when they start. If the commit fails, the
+  // next connection records this cluster again.
+  if (follower_) connection_->conversation().ask("detach", {}, [](const Result<Body>&) {});
   commit(detached(site()), [outcome, answer = std::move(answer)](const Result<void>& result) {
     result ? answer(outcome) : answer(result.error());
   });
@@ -279,7 +296,7 @@ void SiteDriver::switchover(Switchover::Options options, Answer answer) {
   options.given = !addresses->empty();
   options.addresses = options.given ? std::move(*addresses) : env_.own_addresses();
   switchover_.reset();
-  swap_ = Swap{std::move(options), std::move(answer)};
+  swap_ = Swap{std::move(options), std::move(answer), fitness_.warnings()};
 }
 
 void SiteDriver::advance_swap() {
@@ -318,7 +335,8 @@ void SiteDriver::end_swap(const Result<void>& result) {
   if (!swap) return;
   if (result)
     return swap->answer(json::object{{"primary", site().peer_name},
-                                     {"pause_ms", env_.steady_ms() - swap->paused_at}});
+                                     {"pause_ms", env_.steady_ms() - swap->paused_at},
+                                     {"warnings", swap->warnings}});
   const char* const outcome =
       swap->unsure_since == 0
           ? ". The roles have not changed"

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "node/standby/link/fitness_watch.h"
 #include "node/standby/link/follower.h"
 #include "node/standby/link/peer_connection.h"
 #include "node/standby/link/switchover.h"
@@ -37,7 +38,10 @@ class SiteDriver {
 
   /// The standby's fields of `standby status`, apart from the lag in seconds.
   json::object progress() const;
-  /// Takes the leader's progress(), for this node's status and for a later promotion.
+  /// The field `fitness` of the status. Requires: the cluster is a standby.
+  json::object fitness() const;
+  /// Takes the leader's progress() and its `fitness`, for this node's status and for a later
+  /// promotion.
   void take_progress(const json::object& progress);
 
  private:
@@ -48,6 +52,7 @@ class SiteDriver {
   struct Swap {
     Switchover::Options options;
     Answer answer;
+    json::array warnings;
     Millis paused_at{0};
     Millis unsure_since{0};  ///< the primary may have stepped down; the next greeting will tell
   };
@@ -68,6 +73,7 @@ class SiteDriver {
   void end_swap(const Result<void>& result);
 
   SiteEnv& env_;
+  FitnessWatch fitness_{env_};
   std::optional<std::uint64_t> revision_;  ///< of the role that the members below belong to
   Millis revision_seen_at_{0};
   bool leads_{false}, committing_{false}, greeted_{false};

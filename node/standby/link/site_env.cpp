@@ -18,6 +18,16 @@ void change_site(SiteEnv& env, metadata::SiteDef site, Done done) {
               });
 }
 
+void commit_all(SiteEnv& env, std::vector<metadata::Command> commands, Done done) {
+  if (commands.empty()) return done({});
+  env.propose(std::move(commands),
+              [done = std::move(done)](const std::vector<Result<void>>& results) {
+                for (const Result<void>& result : results)
+                  if (!result) return done(result);
+                done({});
+              });
+}
+
 std::uint64_t number_in(const json::object& object, std::string_view key) {
   const json::value* value = object.if_contains(key);
   if (value == nullptr) return 0;

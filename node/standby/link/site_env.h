@@ -56,6 +56,8 @@ class SiteEnv : public Clock {
   /// and no message is on its way from one queue to another. The answer's field `transient` counts
   /// the messages that exist only in memory, and so cannot be copied.
   virtual void await_quiet(std::uint64_t revision, Reply reply) = 0;
+  /// Answers with the cluster_profile() of this cluster's nodes (fitness.h).
+  virtual void profile(Reply reply) = 0;
   virtual std::unique_ptr<Channel> dial(const Address& address, const std::string& key,
                                         Channel::Events events) = 0;
   /// Where the nodes of this cluster probably listen, as host:port.
@@ -68,6 +70,10 @@ class SiteEnv : public Clock {
 /// Commits the next revision of the cluster's role. Errors: conflict, if `site` was not made from
 /// the current revision; those of the metadata group.
 void change_site(SiteEnv& env, metadata::SiteDef site, Done done);
+
+/// Commits the commands, if there are any. `done` gets the first error. It is called at once if
+/// there are no commands.
+void commit_all(SiteEnv& env, std::vector<metadata::Command> commands, Done done);
 
 /// A command that fails unless the role is still `site`. It may raise `complete_until_ms`.
 metadata::Command site_command(metadata::SiteDef site);

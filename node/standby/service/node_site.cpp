@@ -9,6 +9,7 @@
 #include "node/bridges/bridges.h"
 #include "node/net/client_ports.h"
 #include "node/runtime/node.h"
+#include "node/standby/link/fitness.h"
 #include "node/standby/service/link_socket.h"
 
 namespace warren::server {
@@ -115,9 +116,12 @@ std::string not_quiet(const std::vector<transport::NodeAnswer>& answers, std::ui
 
 }  // namespace
 
-NodeSite::NodeSite(Node& node) : node_(node), app_(*node.app()), life_(app_.life()) {}
+NodeSite::NodeSite(Node& node)
+    : node_(node), app_(*node.member_app()), life_(app_.life()), starts_(node.app() == nullptr) {}
 
-bool NodeSite::app_runs() const { return !life_.expired() && node_.app() != nullptr; }
+bool NodeSite::app_runs() const {
+  return !life_.expired() && (starts_ ? node_.member_app() : node_.app()) != nullptr;
+}
 
 std::uint16_t NodeSite::port() const {
   const auto configured = node_.config().get_int("warren.standby.port");
@@ -235,6 +239,26 @@ void NodeSite::tell_members(const json::object& news, transport::PeerCaller::All
                 standby::number_in(one.answer->result.get_object(), "port"));
         done(std::move(answers));
       }));
+}
+
+void NodeSite::profile(standby::Reply reply) {
+  if (starts_)
+    return node_.loop().post(guarded([reply = std::move(reply)] {
+      reply(make_error(Errc::unavailable, "that node is starting"));
+    }));
+  const auto sum_up = [this,
+                       reply = std::move(reply)](const std::vector<transport::NodeAnswer>& all) {
+    json::array rows;
+    rows.emplace_back(profile_.row());
+    for (const auto& one : all) {
+      const json::object* state = one.answer ? one.answer->result.if_object() : nullptr;
+      const json::value* row = state != nullptr ? state->if_contains("profile") : nullptr;
+      rows.emplace_back(row != nullptr && row->is_object() ? row->get_object()
+                                                           : json::object{{"name", one.node_name}});
+    }
+    reply(standby::Body{standby::cluster_profile(rows)});
+  };
+  tell_members({{"profile", true}}, sum_up);
 }
 
 void NodeSite::await_quiet(std::uint64_t revision, standby::Reply reply) {

@@ -11,6 +11,7 @@
 #include "cluster/transport/calls/peer_caller.h"
 #include "cluster/transport/sockets/resolver.h"
 #include "node/standby/link/site_env.h"
+#include "node/standby/service/node_profile.h"
 
 namespace warren::server {
 
@@ -20,7 +21,8 @@ class Node;
 /// Owner: the loop's thread. No callback is made after the app has stopped or this object is gone.
 class NodeSite final : public standby::SiteEnv {
  public:
-  /// Requires: the node's app runs.
+  /// Requires: the node's app runs, or it starts and has its catalogue. In the second case, the
+  /// object must be destroyed before the start goes on.
   explicit NodeSite(Node& node);
 
   bool app_runs() const;
@@ -40,6 +42,7 @@ class NodeSite final : public standby::SiteEnv {
   /// Closes this node's clients if the cluster is passive, and describes the node to other members.
   /// With `count`, it says whether the node is quiet, and how many messages are only in its memory.
   boost::json::object describe(bool count = false);
+  NodeProfile& node_profile() { return profile_; }
   /// Calls standby_member on the other members that serve clients.
   void tell_members(const boost::json::object& news, transport::PeerCaller::AllDone done);
 
@@ -53,6 +56,7 @@ class NodeSite final : public standby::SiteEnv {
                std::function<void(std::vector<Result<void>>)> done) override;
   void call(const std::string& method, standby::Body request, standby::Reply reply) override;
   void await_quiet(std::uint64_t revision, standby::Reply reply) override;
+  void profile(standby::Reply reply) override;
   std::unique_ptr<standby::Channel> dial(const standby::Address& address, const std::string& key,
                                          standby::Channel::Events events) override;
   std::vector<std::string> own_addresses() const override;
@@ -65,6 +69,8 @@ class NodeSite final : public standby::SiteEnv {
   Node& node_;
   App& app_;
   const std::weak_ptr<const void> life_;
+  const bool starts_;
+  NodeProfile profile_{node_};
   std::map<std::string, std::uint16_t> ports_;  ///< of the other members, as they have said
   transport::Workers resolver_;
   const std::shared_ptr<char> alive_{std::make_shared<char>()};

@@ -10,6 +10,7 @@
 #include "node/message/contents_slice.h"
 #include "node/runtime/node.h"
 #include "node/standby/link/follow_request.h"
+#include "node/standby/link/role_inquiry.h"
 #include "node/standby/link/site_driver.h"
 #include "node/standby/service/link_listener.h"
 #include "node/standby/service/node_site.h"
@@ -47,6 +48,7 @@ struct StandbyService::Run {
         listener(node.loop(), env, link_interface(node),
                  [this](const standby::Hello& standby, const json::object& report) {
                    standbys.heard(standby, report, env.steady_ms());
+                   if (inquiry) inquiry->heard_from(standby.id);
                  }) {}
 
   NodeSite env;
@@ -54,6 +56,8 @@ struct StandbyService::Run {
   LinkListener listener;
   standby::SiteDriver driver{env};
   std::unique_ptr<standby::FollowRequest> request;
+  std::unique_ptr<standby::RoleInquiry> inquiry;  ///< only while the app starts
+  std::function<void()> go_on_starting;
   SiteRole role{SiteRole::primary};  ///< the last one that was logged
   std::string key;                   ///< with which `standbys` were heard
   Millis share_at{0};
@@ -70,9 +74,34 @@ StandbyService::Run* StandbyService::run() {
   return run_.get();
 }
 
+void StandbyService::confirm_role(std::function<void()> done) {
+  run_.reset();
+  const SiteDef& site = node_.member_app()->broker().catalogue().cluster().site;
+  if (site.passive() || site.key.empty()) return done();
+  run_ = std::make_unique<Run>(node_);
+  run_->inquiry = std::make_unique<standby::RoleInquiry>(run_->env);
+  run_->go_on_starting = std::move(done);
+  tick();
+}
+
+/// Returns true while the app has to wait.
+bool StandbyService::inquire() {
+  if (run_->inquiry->tick()) {
+    run_->listener.look();
+    return true;
+  }
+  const auto go_on = std::move(run_->go_on_starting);
+  run_.reset();
+  go_on();
+  return false;
+}
+
 void StandbyService::tick() {
   bool busy = false;
-  if (Run* now = run(); now != nullptr && (now->env.site().revision != 0 || now->request)) {
+  Run* now = run();
+  if (now != nullptr && now->inquiry) {
+    busy = inquire();
+  } else if (now != nullptr && (now->env.site().revision != 0 || now->request)) {
     log_role();
     now->listener.look();
     if (now->env.site().passive()) (void)now->env.describe();
@@ -112,6 +141,8 @@ void StandbyService::share() {
     news["standbys"] = std::move(standbys);
   if (now.env.app().group()->leads() && (site.role == SiteRole::standby || site.fencing))
     news["progress"] = now.driver.progress();
+  if (news.contains("progress") && site.role == SiteRole::standby)
+    news["progress"].as_object()["fitness"] = now.driver.fitness();
   if (news.empty()) return;
   now.sharing = true;
   now.env.tell_members(news, [&now](const auto&) { now.sharing = false; });
@@ -125,6 +156,7 @@ json::object StandbyService::member(const json::object& news) {
       progress != nullptr && progress->is_object())
     now.driver.take_progress(progress->get_object());
   json::object state = now.env.describe(standby::flag_in(news, "count"));
+  if (standby::flag_in(news, "profile")) state["profile"] = now.env.node_profile().row();
   state["port_error"] = now.listener.error();
   return state;
 }
@@ -151,6 +183,7 @@ json::object StandbyService::status() {
   const json::object progress = now->driver.progress();
   for (const auto& field : progress) status[field.key()] = field.value();
   status.erase("revision");
+  status["fitness"] = now->driver.fitness();
   status["lag_seconds"] = nullptr;
   if (const auto current = static_cast<Millis>(standby::number_in(progress, "current_until_ms")))
     status["lag_seconds"] =
@@ -209,7 +242,11 @@ void StandbyService::credential(const json::object& args, Answer answer) {
   if (!revoke) outcome["credential"] = standby::credential_text(site.key);
   const Answer when_open = after_all_members(std::move(answer));
   if (!changes) return when_open(std::move(outcome));
-  standby::change_site(env, std::move(site), [outcome, when_open](const Result<void>& result) {
+  // A standby cannot be asked about its role once its credential has ended.
+  standby::Commands commands = standby::forget_standbys(env.catalogue());
+  ++site.revision;
+  commands.insert(commands.begin(), standby::site_command(std::move(site)));
+  standby::commit_all(env, std::move(commands), [outcome, when_open](const Result<void>& result) {
     result ? when_open(outcome) : when_open(result.error());
   });
 }

@@ -23,6 +23,10 @@ class StandbyService {
   explicit StandbyService(Node& node);
   ~StandbyService();
 
+  /// A starting app calls this before it serves clients. `done` is called, perhaps at once, when
+  /// the standbys have answered or their time is over. It is not called if the app stops.
+  void confirm_role(std::function<void()> done);
+
   /// The fields of `standby status`, from this node's memory. Empty while the app is stopped.
   boost::json::object status();
 
@@ -41,6 +45,7 @@ class StandbyService {
 
   Run* run();
   void tick();
+  bool inquire();
   void share();
   void log_role();
   Result<void> check_flags();

@@ -6,6 +6,7 @@
 
 #include "cluster/metadata/inert.h"
 #include "node/standby/link/definition_walk.h"
+#include "node/standby/link/role_inquiry.h"
 #include "tests/node/standby/two_sites.h"
 
 namespace warren::standby {
@@ -255,6 +256,68 @@ TEST(StandbyLink, SBY_8_APromotedClusterNeverFollowsItsOutdatedPrimary) {
   const Hello outdated = hello_of(sites.a.catalogue().cluster());
   EXPECT_THAT(may_copy(promoted_b, outdated).error().text, testing::HasSubstr("outdated primary"));
   EXPECT_FALSE(fenced_by(promoted_b, outdated, {}));
+}
+
+/// Runs the inquiry of a starting node of `a`, and returns how long it takes. `b` does not dial.
+Millis time_of_inquiry(Sites& sites) {
+  const Millis began = sites.time.now();
+  for (RoleInquiry inquiry(sites.a); inquiry.tick();) sites.time.pass(25);
+  return sites.time.now() - began;
+}
+
+TEST(StandbyLink, AStartingPrimaryFencesItselfIfItsStandbyWasPromoted) {
+  Sites sites(1);
+  EXPECT_LT(time_of_inquiry(sites), 500);
+  EXPECT_EQ(sites.a.site().role, SiteRole::primary);
+  sites.b.driver->promote(true, sites.keep_answer());
+  sites.time.pass(100);
+  sites.b.reachable = false;
+  sites.time.at(sites.time.now() + 3000, [&] { sites.b.reachable = true; });
+  EXPECT_LT(time_of_inquiry(sites), RoleInquiry::kWaitMs);
+  EXPECT_EQ(sites.a.site().role, SiteRole::fenced);
+  EXPECT_EQ(sites.a.site().addresses, sites.b.own_addresses());
+}
+
+TEST(StandbyLink, AStartingPrimaryWaitsOnlyBrieflyForASilentStandbyAndNotForADetachedOne) {
+  Sites sites(1);
+  sites.b.reachable = false;
+  EXPECT_EQ(time_of_inquiry(sites), RoleInquiry::kWaitMs);
+  EXPECT_EQ(sites.a.site().role, SiteRole::primary);
+  sites.b.driver->detach(sites.keep_answer());
+  sites.time.pass(500);
+  EXPECT_EQ(time_of_inquiry(sites), 0);
+}
+
+TEST(StandbyLink, AStandbyTakesEachNewLevelOfItsPrimaryAndReportsALevelOfItsOwn) {
+  using metadata::CompatLevel;
+  Sites sites(1);
+  const auto choose = [&sites](ModelSite& site, CompatLevel level) {
+    metadata::PutCluster put;
+    put.def.choose_level(level);
+    site.must(put);
+    sites.b.fail_over();
+    sites.run(1500);
+    return sites.b.catalogue().cluster().level;
+  };
+  EXPECT_EQ(choose(sites.a, CompatLevel::v4_2), CompatLevel::v4_2);
+  EXPECT_EQ(sites.b.driver->fitness().at("fit"), true);
+  EXPECT_EQ(choose(sites.a, CompatLevel::v3_10), CompatLevel::v3_10);
+  EXPECT_EQ(choose(sites.b, CompatLevel::v4_2), CompatLevel::v4_2);
+  EXPECT_THAT(texts_in(sites.b.driver->fitness(), "problems"),
+              testing::ElementsAre(testing::HasSubstr("set_compat_level 3.10")));
+}
+
+TEST(StandbyLink, ANewLeaderOfAStandbyKnowsThePluginsOfALostPrimary) {
+  Sites sites(1);
+  sites.a.plugins = {"rabbitmq_mqtt"};
+  sites.run(2000);
+  sites.a.reachable = false;
+  sites.b.fail_over();
+  sites.b.driver->promote(false, sites.keep_answer());
+  sites.run(3000);
+  ASSERT_TRUE(sites.answer && *sites.answer);
+  EXPECT_THAT(texts_in(**sites.answer, "warnings"),
+              testing::ElementsAre(testing::HasSubstr("plugin rabbitmq_mqtt")));
 }
 
 metadata::Command put_retained(const std::string& topic, std::uint64_t revision,

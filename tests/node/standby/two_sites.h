@@ -18,6 +18,7 @@
 
 #include "node/message/contents_slice.h"
 #include "node/message/message.h"
+#include "node/standby/link/fitness.h"
 #include "node/standby/link/follow_request.h"
 #include "node/standby/link/responder.h"
 #include "node/standby/link/site_driver.h"
@@ -67,7 +68,7 @@ struct ModelQueue {
 class ModelSite final : public SiteEnv {
  public:
   ModelSite(Timeline& time, const std::string& name) : time_(time), name_(name) {
-    must(metadata::PutCluster{{std::string(16, name.front()), name, {"standby"}}});
+    must(metadata::PutCluster{{std::string(16, name.front()), name, {"compat_level", "standby"}}});
     metadata::PutVhost vhost;
     vhost.def.name = "/";
     must(vhost);
@@ -81,6 +82,7 @@ class ModelSite final : public SiteEnv {
   /// The connection ends when the cluster is asked for this, so that the answer is lost.
   std::string cut_after;
   std::map<metadata::QueueUid, ModelQueue> queues;
+  std::vector<std::string> plugins;
   std::unique_ptr<SiteDriver> driver;
   std::unique_ptr<FollowRequest> request;
 
@@ -123,6 +125,11 @@ class ModelSite final : public SiteEnv {
   }
   void await_quiet(std::uint64_t, Reply reply) override {
     time_.soon([reply] { reply(Body{}); });
+  }
+  void profile(Reply reply) override {
+    json::array nodes;
+    nodes.emplace_back(json::object{{"name", name_}, {"plugins", to_json_array(plugins)}});
+    time_.soon([reply, nodes] { reply(Body{cluster_profile(nodes)}); });
   }
   void propose(std::vector<metadata::Command> commands,
                std::function<void(std::vector<Result<void>>)> done) override {
