@@ -1,0 +1,5 @@
+warren_test(standby_simulation_test DEPS warren_simulation warren_standby_link)
+file(GLOB standby_sources CONFIGURE_DEPENDS *.cpp)
+list(FILTER standby_sources EXCLUDE REGEX "_test.cpp$")
+together(standby_units standby SOURCES ${standby_sources})
+target_sources(standby_simulation_test PRIVATE ${standby_units})

@@ -1,0 +1,186 @@
+#include "tests/simulation/standby/cluster_node.h"
+
+#include "node/broker/groups_owner.h"
+#include "node/queues/logs/copy_machine.h"
+#include "tests/simulation/standby/link_env.h"
+#include "tests/simulation/standby/site.h"
+#include "tests/simulation/standby/traffic.h"
+
+namespace warren::simulation::sites {
+namespace {
+
+class SendingTransport final : public replica::Transport {
+ public:
+  explicit SendingTransport(std::function<void(int, std::string)> send) : send_(std::move(send)) {}
+  void send(raft::NodeId to, std::string frame) override {
+    send_(static_cast<int>(to.value) - 1, std::move(frame));
+  }
+  std::size_t unsent_bytes(raft::NodeId) const override { return 0; }
+
+ private:
+  const std::function<void(int, std::string)> send_;
+};
+
+[[noreturn]] void fail_node(const Error& why) { throw Violation{"node-runs", why.text}; }
+
+void require_success(const Result<void>& result) {
+  if (!result) fail_node(result.error());
+}
+
+}  // namespace
+
+ClusterNode::ClusterNode(Site& of, int number)
+    : site(of),
+      slot(number),
+      id(static_cast<std::uint64_t>(number) + 1),
+      name(fmt::format("{}{}", of.name, number + 1)),
+      disc_(of.world, StoreKind::rows),
+      clock_(of.world) {
+  frames_ = std::make_unique<SendingTransport>([this](int to, std::string frame) {
+    site.network.send(slot, to, std::make_shared<Packet>(Packet{std::move(frame), id, false, {}}));
+  });
+  pipes_ = std::make_unique<SendingTransport>(
+      [this](int to, std::string frame) { site.lanes.send(slot, to, std::move(frame)); });
+}
+
+ClusterNode::~ClusterNode() = default;
+
+void ClusterNode::start() {
+  if (up()) return;
+  site.world.trace("{} starts", name);
+  ++life;
+  require_success(disc_.open());
+  assemble();
+  require_success(
+      replica->load([this](storage::GroupUid uid) { return groups->make_machine(uid); }));
+  applied = 0;
+  site.apply_changes(*this, site.changes());
+  require_success(stores_->restore([this] {
+    groups->start(*replica, std::make_unique<broker::GroupsOwner>(*broker));
+    broker->bring_up();
+  }));
+  require_success(journal_->sweep_retired());
+  require_success(journal_->retire_others([this](storage::GroupUid uid) {
+    return (uid & replica::kLocalUid) != 0 || broker->catalogue().find_queue(uid) != nullptr;
+  }));
+  disc_.floors_loaded();
+  broker->on_members([this] { groups->members_changed(); });
+  link = std::make_unique<LinkEnv>(*this);
+  run([this] { tick(0); });
+}
+
+void ClusterNode::assemble() {
+  const auto post = [this](std::function<void()> work) { after(5, std::move(work)); };
+  const queue_logs::Turns turns{[this] { want_turn(); }, post};
+  journal_ = std::make_unique<queue_logs::Journal>(turns, disc_, disc_, fail_node);
+  journal_->on_progress([this] { broker->check_flow(); });
+  const auto is_connected = [this](raft::NodeId node) { return !suspects(node.value); };
+  const auto plan = [this](const metadata::QueueDef& def) { return copy_plan(def); };
+  queue_logs::QueueGroups::Links links{clock_, log(), turns, id, fail_node, is_connected, plan};
+  links.incarnation = life;
+  groups = std::make_unique<queue_logs::QueueGroups>(std::move(links));
+  stores_ = std::make_unique<queue_logs::StoredQueues>(disc_, *journal_, groups.get());
+  broker::BrokerOptions options;
+  options.self = id.value;
+  options.node_name = "rabbit@" + name;
+  broker = std::make_unique<broker::Broker>(*this, options);
+  broker->begin_boot();
+  broker->pipes().start(life, *pipes_);
+  replica::ReplicaOptions replicas;
+  replicas.self = id;
+  replicas.cluster = 1;
+  replicas.incarnation = life;
+  replicas.seed = site.world.prng.next();
+  replicas.raft.prompt_commit = replicas.raft.quiet = true;
+  replicas.group.checkpoint_entries = 20 + site.world.prng.below(200);
+  replicas.owns_floors = false;
+  replica = std::make_unique<replica::ReplicaNode>(replicas, disc_, disc_, *frames_, clock_, log(),
+                                                   post, turns.want, fail_node);
+}
+
+queue_logs::CopyPlan ClusterNode::copy_plan(const metadata::QueueDef& def) const {
+  queue_logs::CopyPlan plan{def.copies, {}};
+  for (const std::uint64_t member : def.replicas) plan.places.push_back({member});
+  return plan;
+}
+
+void ClusterNode::stop(bool silent) {
+  if (!up()) return;
+  site.world.trace("{} stops", name);
+  client.reset();
+  link.reset();
+  ++life;
+  replica.reset();
+  stores_.reset();
+  broker.reset();
+  groups.reset();
+  journal_.reset();
+  disc_.crash();
+  site.lanes.stopped(slot, silent);
+}
+
+void ClusterNode::run(const std::function<void()>& work) {
+  if (!up()) return;
+  work();
+  want_turn();
+  for (int turn = 0; turn < 100 && std::exchange(turn_due_, false); ++turn) {
+    broker->end_turn();
+    groups->before_turn();
+    replica->turn();
+    groups->after_turn();
+    journal_->flush();
+  }
+}
+
+void ClusterNode::after(Micros delay, std::function<void()> work) {
+  site.world.after(delay, [this, was = life, work = std::move(work)] {
+    if (was == life) run(work);
+  });
+}
+
+void ClusterNode::tick(unsigned count) {
+  after(20'000, [this, count] { tick(count + 1); });
+  replica->tick();
+  if (const Millis due = broker->next_timer(); due != 0 && due <= steady_ms())
+    broker->on_time(steady_ms());
+  if (role().passive()) client.reset();
+  link->tick();
+  if (count % 3 == 0) {
+    groups->tick();
+    broker->pipes().tick();
+    broker->queues().tick_leaderships();
+  }
+  if (count % 25 != 0) return;
+  broker->tick();
+  groups->reconcile();
+  journal_->flush_lazy();
+}
+
+broker::ContentsHost ClusterNode::contents() {
+  return {*replica, disc_, [this](metadata::QueueUid uid) { return broker->queues().served(uid); },
+          [this](metadata::QueueUid uid) {
+            return dynamic_cast<queue_logs::CopyMachine*>(replica->machine(uid));
+          }};
+}
+
+void ClusterNode::random(std::span<char> into) {
+  for (char& byte : into) byte = static_cast<char>(site.world.prng.next());
+}
+
+void ClusterNode::propose(std::vector<metadata::Command> commands, Proposed done) {
+  site.propose(*this, std::move(commands), std::move(done));
+}
+
+Millis ClusterNode::dead_for_ms(std::uint64_t member) const {
+  return replica->peers().suspected(raft::NodeId(member)) ? 1 : 0;
+}
+
+bool ClusterNode::enabled(LogLevel level, LogArea) const {
+  return site.world.tracing && level >= LogLevel::info;
+}
+
+void ClusterNode::write(LogLevel, LogArea, std::string_view line) {
+  site.world.trace("  {}: {}", name, line);
+}
+
+}  // namespace warren::simulation::sites

@@ -1,0 +1,22 @@
+#pragma once
+// The control methods list_contents, read_contents and load_contents in a simulated cluster.
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "node/standby/link/site_env.h"
+#include "tests/simulation/standby/site.h"
+
+namespace warren::simulation::sites {
+
+/// `reply` is called later, unless the caller's process ends.
+void call_contents(ClusterNode& caller, const std::string& method, standby::Body request,
+                   standby::Reply reply);
+
+using Bodies = std::map<broker::Position, std::string>;
+/// For checkers: the messages of a queue on its leader, or nothing if they cannot be read now.
+std::optional<Bodies> bodies_of(Site& site, const std::string& queue);
+
+}  // namespace warren::simulation::sites

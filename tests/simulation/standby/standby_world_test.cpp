@@ -1,0 +1,265 @@
+// A primary and its standby with real queues, through faults, switchovers and a disaster.
+
+#include <gtest/gtest.h>
+
+#include <cstdlib>
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "tests/simulation/standby/contents_calls.h"
+#include "tests/simulation/standby/link_env.h"
+#include "tests/simulation/standby/traffic.h"
+
+namespace warren::simulation::sites {
+namespace {
+
+using metadata::SiteRole;
+
+class TwoSites {
+ public:
+  TwoSites(World& world, std::uint64_t seed)
+      : world_(world),
+        a_(world, "a", seed % 4 == 2 ? 1 : 3),
+        b_(world, "b", seed % 4 == 3 ? 1 : 3) {
+    a_.other = &b_;
+    b_.other = &a_;
+    a_.link_delay = b_.link_delay = world.prng.between(500, 60'000);
+    metadata::SiteDef with_credential;
+    with_credential.revision = 1;
+    with_credential.key.assign(standby::kKeyBytes, 'k');
+    a_.commit(standby::site_command(with_credential));
+    metadata::PutCluster level;
+    level.def.choose_level(metadata::CompatLevel::v4_2);
+    a_.commit(level);
+    declare_queues(a_);
+    heal();
+    serve_clients();
+  }
+
+  void run() {
+    pass(1'000'000);
+    follow(b_);
+    disturb(10'000'000, true);
+    heal();
+    settle();
+    restart_after_idle_time();
+    settle();
+    switch_over();
+    settle();
+    disturb(world_.prng.between(500'000, 5'000'000), false);
+    Site& former = primary();
+    promote_after_loss_of(former);
+    bring_back(former);
+    follow(former);
+    settle();
+  }
+
+  const Promises& promises() const { return promises_; }
+
+ private:
+  Site& primary() { return b_.role().role == SiteRole::primary ? b_ : a_; }
+
+  void pass(Micros time) { world_.run(world_.now() + time); }
+
+  /// `pending` describes what has yet to happen, or returns "".
+  void await(const char* invariant, const std::function<std::string()>& pending) {
+    const Micros end = world_.now() + 60'000'000;
+    for (std::string why = pending(); !why.empty(); why = pending()) {
+      if (world_.now() >= end) throw Violation{invariant, why};
+      pass(200'000);
+    }
+  }
+
+  void serve_clients() {
+    world_.after(world_.prng.between(1, 10'000), [this] { serve_clients(); });
+    if (b_.role().revision != 0 && promises_.replaced == nullptr && !a_.role().passive() &&
+        !b_.role().passive())
+      throw Violation{"one-primary", "both clusters are primaries"};
+    Site& site = world_.prng.chance(1, 2) ? b_ : a_;
+    ClusterNode& node = site.nodes[world_.prng.below(site.nodes.size())];
+    if (clients_rest_ || !node.up() || !node.link->serves_clients()) return;
+    if (node.role().revision == 0) return;  // The second cluster has not begun to follow.
+    node.run([&] {
+      if (!node.client) node.client = std::make_unique<Client>(node, promises_);
+      node.client->act();
+    });
+  }
+
+  // ---- faults
+
+  void disturb(Micros length, bool with_switchovers) {
+    Prng& prng = world_.prng;
+    for (const Micros end = world_.now() + length; world_.now() < end;) {
+      Site& site = prng.chance(1, 2) ? a_ : b_;
+      ClusterNode& node = site.nodes[prng.below(site.nodes.size())];
+      const std::uint64_t choice = prng.below(12);
+      if (choice == 0) {
+        node.stop(prng.chance(1, 2));
+      } else if (choice == 1) {
+        world_.trace("{} is cut off", node.name);
+        site.network.isolate(node.slot, static_cast<int>(site.nodes.size()),
+                             prng.between(100'000, 3'000'000));
+      } else if (choice == 2) {
+        world_.trace("the link to {} is cut", site.name);
+        site.link_is_cut = true;
+        world_.after(prng.between(10'000, 1'000'000), [&site] { site.link_is_cut = false; });
+      } else if (choice < 7) {
+        site.start_all();
+      } else if (with_switchovers) {
+        begin_switchover(site);
+      }
+      pass(prng.between(1'000, 400'000));
+    }
+  }
+
+  void heal() {
+    for (Site* site : {&a_, &b_}) {
+      site->network.heal();
+      site->link_is_cut = false;
+      if (site != promises_.replaced) site->start_all();
+    }
+  }
+
+  void restart_after_idle_time() {
+    clients_rest_ = true;
+    pass(world_.prng.between(1'000'000, 8'000'000));
+    for (Site* site : {&a_, &b_})
+      for (ClusterNode& node : site->nodes)
+        node.run([&node] { node.replica->write_checkpoints([] {}); });
+    pass(world_.prng.between(0, 50'000));
+    a_.stop_all();
+    b_.stop_all();
+    heal();
+    clients_rest_ = false;
+    pass(2'000'000);
+  }
+
+  // ---- the operator
+
+  void follow(Site& site) {
+    await("liveness", [&site] {
+      if (site.role().role == SiteRole::standby) return "";
+      if (ClusterNode* leader = site.leader()) leader->link->follow();
+      return "the cluster does not become a standby";
+    });
+  }
+
+  void begin_switchover(Site& site) {
+    ClusterNode* leader = site.leader();
+    if (leader == nullptr || site.role().role != SiteRole::standby) return;
+    leader->link->driver().switchover(
+        {{}, false, false, leader->steady_ms() + 5000}, [this](const auto& outcome) {
+          world_.trace("switchover: {}", outcome ? "done" : outcome.error().text);
+        });
+  }
+
+  void switch_over() {
+    Site& next = *primary().other;
+    await("liveness", [&] {
+      begin_switchover(next);
+      return next.role().passive() ? "the switchover does not complete" : "";
+    });
+    pass(1'000'000);
+  }
+
+  void promote_after_loss_of(Site& former) {
+    former.stop_all();
+    promises_.replaced = &former;
+    const Millis lost_at = former.nodes.front().wall_ms();
+    heal();
+    const auto complete_until = std::make_shared<std::optional<Millis>>();
+    await("liveness", [&] {
+      if (*complete_until) return "";
+      if (ClusterNode* leader = former.other->leader())
+        leader->link->driver().promote(false, [complete_until](const auto& outcome) {
+          if (outcome)
+            *complete_until =
+                static_cast<Millis>(standby::number_in(*outcome, "complete_until_ms"));
+        });
+      return "the standby is not promoted";
+    });
+    const Millis from = complete_until->value_or(0);
+    std::erase_if(promises_.confirmed, [from, lost_at](const auto& confirm) {
+      return confirm.second >= from && confirm.second <= lost_at;
+    });
+  }
+
+  void bring_back(Site& former) {
+    Site& mute = world_.prng.chance(1, 2) ? a_ : b_;
+    mute.can_dial = false;
+    former.start_all();
+    await("liveness", [&former] {
+      return former.role().role == SiteRole::fenced ? "" : "the former primary is not fenced";
+    });
+    pass(500'000);
+    mute.can_dial = true;
+  }
+
+  // ---- the checks
+
+  /// Lets the clients rest until the standby equals the primary, and checks the confirms.
+  void settle() {
+    await("liveness", [this] {
+      const bool is_clear =
+          !primary().role().passive() && primary().other->role().role == SiteRole::standby;
+      return is_clear ? "" : "the clusters are not a primary and a standby";
+    });
+    clients_rest_ = true;
+    pass(3'000'000);  // A switchover that was asked for may still begin.
+    std::set<std::string> bodies;
+    await("copy-is-equal", [&] { return difference(bodies); });
+    if (const std::string lost = promises_.missing(bodies); !lost.empty())
+      throw Violation{"confirmed-is-kept", fmt::format("{} lacks {}", primary().name, lost)};
+    clients_rest_ = false;
+  }
+
+  /// Also gathers the messages of the primary.
+  std::string difference(std::set<std::string>& bodies) {
+    Site& copy = *primary().other;
+    if (primary().role().passive() || copy.role().complete_until_ms == 0)
+      return "the standby has no complete copy";
+    if (copy.catalogue().cluster().level != metadata::CompatLevel::v4_2) return "the levels differ";
+    bodies.clear();
+    for (const std::string name : kQueueNames) {
+      const auto original = bodies_of(primary(), name);
+      if (!original || original != bodies_of(copy, name)) return "the copy of " + name + " differs";
+      if (name == "retry" && !original->empty()) return "messages have not expired";
+      for (const auto& [position, body] : *original) bodies.insert(body);
+    }
+    return "";
+  }
+
+  World& world_;
+  Promises promises_;
+  Site a_, b_;
+  bool clients_rest_{false};
+};
+
+std::uint64_t number_from_environment(const char* name, std::uint64_t otherwise) {
+  const char* text = std::getenv(name);
+  return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
+}
+
+TEST(StandbySimulation, SwitchoversLoseNothingAndAPromotionOnlyWhatItReports) {
+  const std::uint64_t first = number_from_environment("WARREN_SEED", 1);
+  const std::uint64_t count =
+      number_from_environment("WARREN_SEED_COUNT", std::getenv("WARREN_LONG") ? 600 : 12);
+  for (std::uint64_t seed = first; seed < first + count; ++seed) {
+    World world(seed);
+    world.tracing = number_from_environment("WARREN_TRACE", 0) != 0;
+    try {
+      TwoSites sites(world, seed);
+      sites.run();
+      EXPECT_GT(sites.promises().confirmed.size(), 50U) << "seed " << seed;
+    } catch (const Violation& violation) {
+      ADD_FAILURE() << "seed " << seed << " broke " << violation.invariant << ": "
+                    << violation.text;
+    }
+    for (const std::string& line : world.lines) fmt::print("{}\n", line);
+  }
+}
+
+}  // namespace
+}  // namespace warren::simulation::sites

@@ -1,0 +1,93 @@
+#include "tests/simulation/standby/traffic.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace warren::simulation::sites {
+
+void declare_queues(Site& site) {
+  for (const std::string_view name : kQueueNames) {
+    metadata::QueueDef def;
+    def.vhost = "/";
+    def.name = name;
+    def.type = name == "jobs"     ? metadata::QueueType::classic
+               : name == "events" ? metadata::QueueType::stream
+                                  : metadata::QueueType::quorum;
+    if (name == "retry") {
+      def.arguments.set("x-message-ttl", FieldValue(std::int64_t{300}));
+      def.arguments.set("x-dead-letter-exchange", FieldValue(std::string()));
+      def.arguments.set("x-dead-letter-routing-key", FieldValue(std::string("orders")));
+      def.arguments.set("x-dead-letter-strategy", FieldValue(std::string("at-least-once")));
+      def.arguments.set("x-overflow", FieldValue(std::string("reject-publish")));
+    }
+    site.commit(metadata::DeclareQueue{std::move(def)});
+  }
+}
+
+std::string Promises::missing(const std::set<std::string>& bodies) const {
+  for (const auto& [body, at] : confirmed)
+    if (!bodies.contains(body) && !acknowledged.contains(body)) return body;
+  return "";
+}
+
+Client::Client(ClusterNode& node, Promises& promises)
+    : node_(node),
+      promises_(promises),
+      holder_(node.broker->next_holder()),
+      source_(node.broker->endpoint("/", kQueueNames.at(node.site.world.prng.below(2)))) {}
+
+Client::~Client() {
+  for (const auto& [number, batch] : unconfirmed_) batch->abandon();
+  source_->release(holder_);
+}
+
+void Client::act() {
+  Prng& prng = node_.site.world.prng;
+  if (prng.chance(1, 2)) return consume();
+  publish(*node_.broker->endpoint("/", kQueueNames.at(prng.below(kQueueNames.size()))));
+}
+
+void Client::publish(broker::QueueEndpoint& queue) {
+  constexpr std::string_view kNoProperties("\0\0", 2);
+  const std::uint64_t number = ++promises_.published;
+  const std::string body = fmt::format("{}-{}", queue.def().name, number);
+  const broker::PublishBatchRef batch(new broker::PublishBatch(this));
+  batch->block = Block::make(broker::record_bytes(0, 1, kNoProperties.size(), body.size()));
+  broker::RecordHeader header{};
+  header.body_size = static_cast<std::uint32_t>(body.size());
+  header.flags = broker::kPersistent;
+  header.expiration_ms = broker::kNoExpiration;
+  std::ranges::copy(body, broker::append_record(*batch->block, header, "", "q", kNoProperties));
+  batch->count = 1;
+  batch->first_seq = number;
+  unconfirmed_.emplace(number, batch);
+  const broker::RecordRef only{0, 0};
+  batch->expect();
+  queue.publish(*batch, {&only, 1});
+  batch->answered();
+}
+
+void Client::on_settled(broker::PublishBatch& batch) {
+  const auto kept = unconfirmed_.extract(batch.first_seq);
+  if (!batch.rejected.empty() || batch.lost) return;
+  const std::string body(broker::MessageView(batch.block->data()).body());
+  node_.site.world.trace("{} confirms {}", node_.name, body);
+  if (promises_.replaced == &node_.site)
+    throw Violation{"former-primary-is-silent", fmt::format("{} confirms {}", node_.name, body)};
+  promises_.confirmed.emplace(body, node_.wall_ms());
+}
+
+void Client::consume() {
+  if (const auto held = std::exchange(getter_->held, std::nullopt)) {
+    promises_.acknowledged.insert(held->body);
+    return source_->settle(holder_, {&held->position, 1}, broker::Settle::ack);
+  }
+  if (std::exchange(getter_->waits, true)) return;
+  source_->get(holder_, false, [getter = getter_](const broker::GetResult& got) {
+    getter->waits = false;
+    if (got.delivery)
+      getter->held = Held{got.delivery->position, std::string(got.delivery->message.body())};
+  });
+}
+
+}  // namespace warren::simulation::sites
