@@ -48,10 +48,14 @@ class Crowd::Client final : public broker::Publisher {
   }
 
   void on_settled(broker::PublishBatch& batch) override {
-    if (!batch.rejected.empty())
-      throw Violation{"no-refusal", fmt::format("{} of {} queues refused a publish after {} ms",
-                                                batch.rejected.size(), queues_.size(),
-                                                (crowd_.world.now() - since_) / 1'000)};
+    if (!batch.rejected.empty()) {
+      const auto& leaderless = node_.broker->queues().leaderless();
+      throw Violation{
+          "no-refusal",
+          fmt::format("{} of {} queues refused a publish after {} ms; {}", batch.rejected.size(),
+                      queues_.size(), (crowd_.world.now() - since_) / 1'000,
+                      leaderless.empty() ? "" : crowd_.describe(*leaderless.begin()))};
+    }
     longest_ = std::max(longest_, crowd_.world.now() - std::exchange(since_, 0));
     if (repeats_) crowd_.world.after(kSecond / 10, [this] { publish_soon(); });
   }
@@ -197,14 +201,14 @@ void Crowd::drain(std::uint64_t id) {
 }
 
 void Crowd::move_all_leaders_to(std::uint64_t heir) {
-  constexpr std::size_t kPerTick = 512;  // as the leader balancer
+  constexpr std::size_t kAtOnce = 64;  // The leader balancer has such a window.
   await("the moves of the leaders", [&] {
     for (const auto& each : nodes_) {
       if (each->id == heir) continue;
       each->host.post([this, &node = *each, heir] {
-        std::size_t moves = 0;
-        for (std::uint64_t uid = 1; uid <= options.queues && moves < kPerTick; ++uid)
-          if (node.groups->hand_over(uid, raft::NodeId(heir))) ++moves;
+        std::size_t moving = node.broker->queues().leaderless().size();
+        for (std::uint64_t uid = 1; uid <= options.queues && moving < kAtOnce; ++uid)
+          if (node.groups->hand_over(uid, raft::NodeId(heir))) ++moving;
       });
     }
     run(kSecond / 2);
@@ -278,6 +282,16 @@ bool Crowd::has_recovered(std::uint64_t uid) {
   }
   const bool all_run = std::ranges::all_of(nodes_, [](const auto& each) { return each->runs(); });
   return !all_run || !isolated_.empty() || running == (options.has_witness ? 2 : 3);
+}
+
+std::string Crowd::describe(std::uint64_t uid) {
+  std::string text = fmt::format("q{}:", uid);
+  for (const auto& each : nodes_)
+    if (const raft::Core* core = each->runs() ? each->replica->core(uid) : nullptr)
+      text += fmt::format(" [n{} {} of n{}, term {}, applied {} of {}]", each->id,
+                          raft::role_name(core->role()), core->leader().value, core->term(),
+                          core->applied_index(), core->log().last_index());
+  return text;
 }
 
 Micros Crowd::await_recovery() {

@@ -28,6 +28,7 @@ struct CrowdOptions {
   bool has_zones{false};    ///< the nodes are in three zones, in turn
   /// Without brokers the nodes run only the Raft groups, which takes a fraction of the memory.
   bool has_brokers{true};
+  bool traces{false};  ///< the nodes print their logs
 };
 
 /// Nodes are numbered from 1. A wait that does not end in time throws a Violation, and so does a
@@ -92,6 +93,7 @@ class Crowd {
   std::vector<std::uint64_t> founders_of(std::uint64_t uid) const;
   void tell_links(std::uint64_t id, bool up);
   bool has_recovered(std::uint64_t uid);
+  std::string describe(std::uint64_t uid);
 
   std::vector<std::unique_ptr<Client>> clients_;  // They outlive the batches that the nodes hold.
   std::vector<std::unique_ptr<CrowdNode>> nodes_;

@@ -50,10 +50,9 @@ int main(int argc, char** argv) {
   bool is_usage_right = true;
   for (std::size_t n = 1; n < arguments.size(); ++n) {
     const std::string_view name = arguments[n];
-    if (name == "--no-brokers") {
-      options.has_brokers = false;
-      continue;
-    }
+    if (name == "--no-brokers") options.has_brokers = false;
+    if (name == "--trace") options.traces = true;
+    if (name == "--no-brokers" || name == "--trace") continue;
     const auto value = ++n < arguments.size() ? std::strtoull(arguments[n], nullptr, 10) : 0;
     if (name == "--queues")
       options.queues = value;
@@ -70,7 +69,7 @@ int main(int argc, char** argv) {
   if (!is_usage_right || options.nodes < 3) {
     fmt::print(stderr,
                "usage: warren-simulate-crowd [--queues N] [--nodes N (3 or more)] "
-               "[--slowdown N] [--seed N] [--no-brokers]\n");
+               "[--slowdown N] [--seed N] [--no-brokers] [--trace]\n");
     return 2;
   }
   try {

@@ -69,6 +69,14 @@ CrowdNode::CrowdNode(Crowd& crowd, std::uint64_t id)
 
 CrowdNode::~CrowdNode() { kill(); }
 
+bool CrowdNode::enabled(LogLevel level, LogArea) const {
+  return crowd_.options.traces && level >= LogLevel::info;
+}
+
+void CrowdNode::write(LogLevel, LogArea, std::string_view line) {
+  fmt::print("{:>9} ms  n{}: {}\n", steady_ms(), id, line);
+}
+
 void CrowdNode::start() {
   const queue_logs::Turns turns{[this] { want_turn(); },
                                 [this](std::function<void()> work) { host.post(std::move(work)); }};
@@ -81,7 +89,7 @@ void CrowdNode::start() {
   options.raft.quiet = true;
   options.shares_bodies = [] { return true; };
   replica = std::make_unique<replica::ReplicaNode>(options, host.store, host, *frames_, clock_,
-                                                   log_, turns.post, turns.want, fail);
+                                                   log(), turns.post, turns.want, fail);
   std::vector<raft::NodeId> others;
   for (std::uint64_t other = 1; other <= crowd_.options.nodes; ++other)
     if (other != id) others.emplace_back(other);
@@ -105,7 +113,7 @@ void CrowdNode::make_broker(const queue_logs::Turns& turns) {
   journal_ = std::make_unique<queue_logs::Journal>(turns, host.store, host, fail);
   queue_logs::QueueGroups::Links links{
       clock_,
-      log_,
+      log(),
       turns,
       raft::NodeId(id),
       fail,

@@ -20,7 +20,7 @@ namespace warren::simulation {
 
 class Crowd;
 
-class CrowdNode final : public broker::BrokerEnv {
+class CrowdNode final : public broker::BrokerEnv, private Logger {
  public:
   CrowdNode(Crowd& crowd, std::uint64_t id);
   ~CrowdNode() override;
@@ -44,7 +44,7 @@ class CrowdNode final : public broker::BrokerEnv {
   Millis dead_for_ms(std::uint64_t member) const override;
   broker::QueueStores& stores() override { return *stores_; }
   void want_turn() override;
-  Logger& log() override { return log_; }
+  Logger& log() override { return *this; }
 
   const std::uint64_t id;
   FiniteHost host;
@@ -57,6 +57,8 @@ class CrowdNode final : public broker::BrokerEnv {
  private:
   class Wire;
 
+  bool enabled(LogLevel level, LogArea) const override;
+  void write(LogLevel, LogArea, std::string_view line) override;
   void make_broker(const queue_logs::Turns& turns);
   queue_logs::CopyPlan copy_plan(const metadata::QueueDef& def) const;
   bool turn();
@@ -68,7 +70,6 @@ class CrowdNode final : public broker::BrokerEnv {
 
   Crowd& crowd_;
   SimClock clock_;
-  NullLogger log_;
   std::unique_ptr<Wire> frames_, pipes_;
   std::unique_ptr<queue_logs::Journal> journal_;
   std::unique_ptr<queue_logs::StoredQueues> stores_;

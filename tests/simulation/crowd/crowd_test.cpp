@@ -4,6 +4,8 @@
 
 #include <gtest/gtest.h>
 
+#include <cstdlib>
+
 namespace warren::simulation {
 namespace {
 
@@ -12,7 +14,8 @@ constexpr CrowdOptions kOverloaded{.queues = 3'000, .slowdown = 30};
 
 /// Runs `plot` in a cluster that has its queues and a message in each, and checks the end.
 template <class Plot>
-void play(const CrowdOptions& options, const Plot& plot) {
+void play(CrowdOptions options, const Plot& plot) {
+  options.traces = std::getenv("WARREN_TRACE") != nullptr;
   try {
     Crowd crowd(options);
     crowd.import_queues();
