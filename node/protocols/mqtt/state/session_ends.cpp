@@ -58,20 +58,18 @@ void SessionEnds::discard(SessionChange& to, std::string_view client_id,
       if (std::ranges::count(to.queues, def->uid) == 0) to.queues.push_back(def->uid);
 }
 
-void SessionEnds::commit(SessionChange change, Done done) {
+void SessionEnds::commit(SessionChange change, Done done, std::function<bool()> is_wanted) {
   std::string vhost = change.change.vhost;
   std::vector<metadata::Command> commands;
   commands.emplace_back(std::move(change.change));
   if (!change.queues.empty())
     commands.emplace_back(metadata::DeleteQueues{std::move(change.queues)});
-  broker_.apply_all(
-      std::move(commands),
-      [this, alive = std::weak_ptr<char>(alive_), vhost = std::move(vhost),
-       will_key = std::move(change.will_key), done = std::move(done)](const Result<void>& result) {
-        if (alive.expired()) return;
-        if (result && !will_key.empty()) outbox_.send(vhost, will_key, {});
-        done(result);
-      });
+  Done committed = [this, vhost = std::move(vhost), will_key = std::move(change.will_key),
+                    done = std::move(done)](const Result<void>& result) {
+    if (result && !will_key.empty()) outbox_.send(vhost, will_key, {});
+    done(result);
+  };
+  line_.add({std::move(commands), std::move(committed), std::move(is_wanted)});
 }
 
 }  // namespace warren::broker::mqtt_state

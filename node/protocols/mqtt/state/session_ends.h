@@ -4,11 +4,11 @@
 
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "node/protocols/mqtt/state/change_line.h"
 #include "node/protocols/mqtt/state/entries.h"
 #include "node/protocols/mqtt/state/outbox.h"
 
@@ -40,14 +40,15 @@ class SessionEnds {
   /// Adds the deletion of the session's packet ids, and of those of the queues that exist.
   void discard(SessionChange& to, std::string_view client_id,
                const std::vector<std::string>& queues) const;
-  void commit(SessionChange change, Done done);
+  /// `is_wanted` is that of ChangeLine::Job.
+  void commit(SessionChange change, Done done, std::function<bool()> is_wanted = {});
 
  private:
   void store(const Entry& entry, SessionRecord session, Done done);
 
   Broker& broker_;
   Outbox& outbox_;
-  std::shared_ptr<char> alive_{std::make_shared<char>()};
+  ChangeLine line_{broker_};
 };
 
 }  // namespace warren::broker::mqtt_state

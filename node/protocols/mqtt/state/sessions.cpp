@@ -16,6 +16,10 @@ constexpr Millis kHandOverMs = 3'000;
 constexpr Millis kConsumersGoneMs = 10'000;
 /// A notice closes a connection of this age whatever its stamp, because clocks may differ.
 constexpr Millis kSimultaneousMs = 5'000;
+/// A node tells the others when a connection has waited this long for its session.
+constexpr Millis kLongWaitMs = 500;
+/// The key of that notice. Older releases ignore it, like any key that names no session.
+constexpr const char* kWaitingNotice = "w";
 
 /// Whether a queue of a persistent session exists, as it does after an import of definitions.
 bool has_lasting_queue(const Broker& broker, const Connect& connect) {
@@ -23,6 +27,11 @@ bool has_lasting_queue(const Broker& broker, const Connect& connect) {
     const metadata::QueueDef* def = broker.catalogue().find_queue(connect.vhost, name);
     return def != nullptr && def->durable && !def->exclusive;
   });
+}
+
+/// Whether the session has ended, and its entry remains only for a will that is due later.
+bool is_discarded(const Entry& entry, const SessionRecord& session) {
+  return entry.due_ms > session.ends_ms;
 }
 
 }  // namespace
@@ -53,7 +62,21 @@ void Sessions::tick() {
   for (const std::uint64_t revision : std::exchange(failed_closes_, {})) give_up(revision);
   for (const auto& connection : std::exchange(waiting_, {})) go_on(connection);
   outbox_.tick();
+  report_waiting();
+  returning_.tick();
   sweeper_->tick();
+}
+
+void Sessions::report_waiting() {
+  for (; !arrivals_.empty(); arrivals_.pop_front()) {
+    const auto first = arrivals_.front().lock();
+    if (!first || first->sessions == nullptr || !first->opening || first->opening->committed)
+      continue;
+    if (broker_.steady_ms() - first->opened_ms < kLongWaitMs) return;
+    returning_.note_waiting();
+    const Change notice{.vhost = first->vhost, .expect = {{kWaitingNotice, 0}}};
+    return broker_.pipes().tell_own(metadata::encode_command(notice), false, [] {});
+  }
 }
 
 // ---- taking a client id over --------------------------------------------------------------------
@@ -72,9 +95,11 @@ void Sessions::open(const std::shared_ptr<Connection>& connection) {
   connection->stamp = stamp_;
   connection->opened_ms = connection->opening->since = broker_.steady_ms();
   connections_.emplace(Id(connection->vhost, connection->client_id), connection);
+  arrivals_.emplace_back(connection);
+  const std::string key = session_key(connection->client_id);
+  returning_.note_arrival(find_entry(broker_, connection->vhost, key));
   if (alone) return go_on(connection);
-  const Change notice{.vhost = connection->vhost,
-                      .expect = {{session_key(connection->client_id), stamp_}}};
+  const Change notice{.vhost = connection->vhost, .expect = {{key, stamp_}}};
   broker_.pipes().tell_own(metadata::encode_command(notice), false, [connection] {
     if (connection->sessions != nullptr) connection->sessions->go_on(connection);
   });
@@ -82,7 +107,9 @@ void Sessions::open(const std::shared_ptr<Connection>& connection) {
 
 void Sessions::on_notice(const metadata::ChangeClientState& notice) {
   for (const auto& [key, stamp] : notice.expect) {
+    if (key == kWaitingNotice) returning_.note_waiting();
     if (!key.starts_with(kSession)) continue;
+    returning_.note_arrival(find_entry(broker_, notice.vhost, key));
     stamp_ = std::max(stamp_, stamp);
     const auto found = connections_.find({notice.vhost, std::string_view(key).substr(1)});
     if (found == connections_.end()) continue;
@@ -124,9 +151,12 @@ bool Sessions::awaits_holder(const std::shared_ptr<Connection>& connection, cons
     waiting_.push_back(connection);
     return true;
   }
+  catching_up_.push_back(connection);
+  if (catching_up_.size() > 1) return true;
   // An empty change is answered when all that was proposed before it has been applied here.
-  broker_.apply(Change{connection->vhost}, [connection](const Result<void>&) {
-    if (connection->sessions != nullptr) connection->sessions->go_on(connection);
+  broker_.apply(Change{connection->vhost}, [this, alive = life()](const Result<void>&) {
+    if (alive.expired()) return;
+    for (const auto& waiting : std::exchange(catching_up_, {})) go_on(waiting);
   });
   return true;
 }
@@ -134,12 +164,14 @@ bool Sessions::awaits_holder(const std::shared_ptr<Connection>& connection, cons
 void Sessions::claim(const std::shared_ptr<Connection>& connection, const Entry* entry) {
   Connection::Opening& opening = *connection->opening;
   const Connect& connect = opening.connect;
-  const auto now = static_cast<std::uint64_t>(broker_.wall_ms());
+  // A client is judged by the time of its arrival, however long it has waited since.
+  const auto arrived =
+      static_cast<std::uint64_t>(broker_.wall_ms() - (broker_.steady_ms() - connection->opened_ms));
   const auto former = entry == nullptr ? std::nullopt : decode_session(entry->value);
   const bool held = entry != nullptr && entry->holder != 0;
   const bool lasts = !former ? has_lasting_queue(broker_, connect)
                      : held  ? former->expiry_s > 0
-                             : former->ends_ms > now;
+                             : former->ends_ms > arrived && !is_discarded(*entry, *former);
   opening.present = lasts && !connect.clean_start;
 
   const std::string key = session_key(connect.client_id);
@@ -164,14 +196,17 @@ void Sessions::claim(const std::shared_ptr<Connection>& connection, const Entry*
     return answer(*connection, room.error());
   // A delayed will is cancelled by resuming its session, and is due when the session ends.
   if (former && former->will && !held && !former->node_left &&
-      (!opening.present || former->will_ms <= now) &&
+      (!opening.present || former->will_ms <= arrived) &&
       may_publish_will(broker_, *entry, *former->will))
     next.will_key = outbox_.add(next.change, former->will->message);
   // The entry counts as being closed until the connection has it, so the Sweeper leaves it alone.
   if (recorded) closing_.emplace(revision, Closing{connect.vhost, key, Ending::without_will, {}});
-  ends_.commit(std::move(next), [this, connection, revision](const Result<void>& result) {
-    claimed(connection, revision, result);
-  });
+  ends_.commit(
+      std::move(next),
+      [this, connection, revision](const Result<void>& result) {
+        claimed(connection, revision, result);
+      },
+      [connection] { return connection->sessions != nullptr; });
 }
 
 void Sessions::claimed(const std::shared_ptr<Connection>& connection, std::uint64_t revision,

@@ -3,6 +3,7 @@
 // the broker, on its thread.
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -15,6 +16,7 @@
 #include "node/broker/client_state_keeper.h"
 #include "node/protocols/mqtt/state/budgets.h"
 #include "node/protocols/mqtt/state/outbox.h"
+#include "node/protocols/mqtt/state/returning_clients.h"
 #include "node/protocols/mqtt/state/session_ends.h"
 #include "node/protocols/mqtt/state/session_handle.h"
 
@@ -71,6 +73,8 @@ class Sessions final : public ClientStateKeeper {
   /// Closes those of the next `most` connections that have lost their entry. Returns false after
   /// the last connection.
   bool check_connections(std::size_t most);
+  std::size_t connection_count() const { return connections_.size(); }
+  const ReturningClients& returning() const { return returning_; }
 
  private:
   using Id = std::pair<std::string_view, std::string_view>;  ///< views of a Connection's names
@@ -80,6 +84,7 @@ class Sessions final : public ClientStateKeeper {
     std::optional<std::uint32_t> expiry_s;
   };
 
+  void report_waiting();
   void displace(std::shared_ptr<Connection> connection, Displaced why);
   void go_on(const std::shared_ptr<Connection>& connection);
   bool awaits_holder(const std::shared_ptr<Connection>& connection, const Entry& entry);
@@ -94,11 +99,16 @@ class Sessions final : public ClientStateKeeper {
   StateBytes budgets_;
   Outbox outbox_;
   SessionEnds ends_;
+  ReturningClients returning_{broker_};
   std::unique_ptr<Sweeper> sweeper_;
   std::map<Id, std::shared_ptr<Connection>> connections_;
   std::map<std::uint64_t, Closing> closing_;          ///< by the revision of the entry
   std::vector<std::uint64_t> failed_closes_;          ///< tried again with the next tick
   std::vector<std::shared_ptr<Connection>> waiting_;  ///< go on with the next tick
+  /// These go on when the empty change that is under way has been applied.
+  std::vector<std::shared_ptr<Connection>> catching_up_;
+  /// The connections in the order of their arrival, from the first that may still be opening.
+  std::deque<std::weak_ptr<Connection>> arrivals_;
   std::optional<std::pair<std::string, std::string>> checked_to_;
   std::uint64_t stamp_{0};  ///< the highest that this node has made or heard
   std::shared_ptr<char> alive_{std::make_shared<char>()};

@@ -1,5 +1,7 @@
 #include "node/protocols/mqtt/state/sweeper.h"
 
+#include <algorithm>
+
 #include "node/broker/broker.h"
 #include "node/protocols/mqtt/state/sessions.h"
 
@@ -9,8 +11,9 @@ namespace {
 
 constexpr std::size_t kSweptPerStep = 16;
 constexpr std::size_t kChangesAtOnce = 2'000;
-/// A node checks its own entries and connections this often.
+/// A node checks its own entries and connections this often, and less often if they are many.
 constexpr Millis kOwnCheckMs = 3'000;
+constexpr std::size_t kOwnCheckedPerMs = 10;
 /// A new leader may still suspect nodes from which it was cut off itself.
 constexpr Millis kLeaderSettlesMs = 2'000;
 
@@ -27,8 +30,9 @@ void Sweeper::tick() {
     leads_since_ = now;
   if (leads_since_) groups_.step();
   if (pass_) return;
-  Pass pass{
-      {}, leads_since_.has_value(), !own_checked_ms_ || now - *own_checked_ms_ >= kOwnCheckMs};
+  const Millis interval =
+      std::max(kOwnCheckMs, static_cast<Millis>(sessions_.connection_count() / kOwnCheckedPerMs));
+  Pass pass{{}, leads_since_.has_value(), !own_checked_ms_ || now - *own_checked_ms_ >= interval};
   if (!pass.leads && !pass.own) return;
   if (pass.own) own_checked_ms_ = now;
   for (const auto& [name, vhost] : broker_.catalogue().vhosts())
@@ -64,6 +68,7 @@ bool Sweeper::step_due(const metadata::ClientState& state) {
       return false;
     cursor = *at;
     const Entry& entry = *state.find(at->second);
+    if (entry.key.front() == kSession && sessions_.returning().holds(entry)) continue;
     SessionEnds::Done done = begin_change(entry);
     if (!done) continue;
     if (entry.key.front() == kSession)
@@ -78,10 +83,17 @@ bool Sweeper::step_held(const metadata::ClientState& state) {
   Cursor& cursor = pass_->cursor;
   for (std::size_t n = 0; n < kSweptPerStep; ++n) {
     const auto at = cursor ? state.by_holder().upper_bound(*cursor) : state.by_holder().begin();
-    if (at == state.by_holder().end() || changing_.size() >= kChangesAtOnce) return false;
+    if (at == state.by_holder().end()) return false;
+    if (changing_.size() >= kChangesAtOnce) {
+      if (pass_->own) own_checked_ms_.reset();  // The next tick continues the check.
+      return false;
+    }
     cursor = *at;
     const bool own = at->first == own_holder(broker_);
-    if (own ? !pass_->own : !is_dead(at->first)) {
+    // The sessions of a holder come behind its outbox.
+    if (own ? !pass_->own
+            : !is_dead(at->first) ||
+                  (at->second.front() == kSession && awaits_clients_of(at->first))) {
       cursor->second = "\xff";  // behind all keys of this holder
       continue;
     }
@@ -101,6 +113,11 @@ bool Sweeper::is_dead(std::uint64_t member) const {
   if (!leads_since_ || broker_.steady_ms() - *leads_since_ < kLeaderSettlesMs) return false;
   return broker_.catalogue().find_member(member) == nullptr ||
          broker_.env().dead_for_ms(member) >= kWillGraceMs;
+}
+
+bool Sweeper::awaits_clients_of(std::uint64_t member) const {
+  return broker_.catalogue().find_member(member) != nullptr &&
+         sessions_.returning().holds_all(broker_.env().dead_for_ms(member) - kWillGraceMs);
 }
 
 void Sweeper::take_over(const Entry& entry, Millis grace_ms) {

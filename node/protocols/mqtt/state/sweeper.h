@@ -39,6 +39,7 @@ class Sweeper {
   bool step_due(const metadata::ClientState& state);
   bool step_held(const metadata::ClientState& state);
   bool is_dead(std::uint64_t member) const;
+  bool awaits_clients_of(std::uint64_t member) const;
   void take_over(const Entry& entry, Millis grace_ms);
   /// Returns the callback for a change of the entry; empty if the entry has to wait.
   SessionEnds::Done begin_change(const Entry& entry);

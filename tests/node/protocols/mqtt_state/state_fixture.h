@@ -39,6 +39,22 @@ class StateCluster : public test::ClusterTest {
    public:
     Env(Group group, Disc disc, Deaths deaths)
         : ClusterEnv(std::move(group), std::move(disc)), deaths_(std::move(deaths)) {}
+    void propose(std::vector<metadata::Command> commands,
+                 std::function<void(std::vector<Result<void>>)> done) override {
+      if (!is_busy) return ClusterEnv::propose(std::move(commands), std::move(done));
+      backlog.emplace_back(std::move(commands), std::move(done));
+    }
+    void work_off_backlog() {
+      is_busy = false;
+      for (auto& [commands, done] : std::exchange(backlog, {}))
+        propose(std::move(commands), std::move(done));
+    }
+    /// While this is set, the node's changes of the metadata wait in `backlog`.
+    bool is_busy{false};
+    std::vector<
+        std::pair<std::vector<metadata::Command>, std::function<void(std::vector<Result<void>>)>>>
+        backlog;
+
     Millis dead_for_ms(std::uint64_t member) const override {
       const auto death = deaths_->find(member);
       return death == deaths_->end() ? 0 : 1 + steady_ms() - death->second;
@@ -66,6 +82,7 @@ class StateCluster : public test::ClusterTest {
     everywhere(metadata::Bind{{"/", "amq.topic", "out", true, "#", {}}});
   }
 
+  Env& env_of(MemberId id) { return dynamic_cast<Env&>(*node(id).env); }
   void install(MemberId id) {
     node(id).env->prng = Prng(++incarnation_);
     install_sessions(broker(id), [id] { return id == 1; });
