@@ -87,6 +87,12 @@ void Proposer::on_decided(std::uint64_t sequence, std::vector<PartResults> resul
   sent_.pop_front();
   last_sent_ms_ = link_.steady_ms();  // the way works
   patience_ms_ = options_.resend_ms;
+  // The time that a change spends behind others of this node does not count while those succeed.
+  const auto renew = [deadline = last_sent_ms_ + options_.timeout_ms](Part& part) {
+    if (part.deadline != 0) part.deadline = deadline;
+  };
+  std::ranges::for_each(waiting_, renew);
+  for (SentBatch& later : sent_) std::ranges::for_each(later.parts, renew);
   link_.want_flush();
   for (Part& part : batch.parts) {
     if (!part.done) continue;

@@ -232,6 +232,26 @@ TEST(Proposer, without_a_majority_nobody_waits_for_the_deadline) {
   EXPECT_THAT(unsent.results[0].error().text, testing::Not(testing::HasSubstr(" ms")));
 }
 
+TEST(Proposer, a_change_does_not_time_out_behind_others_that_succeed) {
+  ProposerOptions options;
+  options.timeout_ms = 3'000;
+  options.batch_parts = options.in_flight = 1;
+  Group group(1, options);
+  group.elect(1, 0);
+  auto& node = group.at(1);
+  std::vector<Answer> answers(5);
+  for (auto& answer : answers) node.proposer.submit({declare("q")}, into(answer));
+  for (const Answer& answer : answers) {
+    node.proposer.flush();
+    group.now += 2'000;
+    node.proposer.tick();
+    group.commit(10);
+    group.apply(node, group.committed);
+    ASSERT_EQ(answer.calls, 1);
+    EXPECT_TRUE(answer.results.at(0));
+  }
+}
+
 TEST(Proposer, too_much_waiting_is_refused) {
   ProposerOptions options;
   options.waiting_parts = 3;
