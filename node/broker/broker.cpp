@@ -41,6 +41,10 @@ struct Counted {
     now += more;
     return limit && now > *limit;
   }
+  Error refusal(const std::string& what, const char* kind, const char* advice = "") const {
+    return make_error(Errc::exhausted,
+                      fmt::format("cannot declare {}: {} limit in cluster ({}) is reached{}", what, kind, *limit, advice));
+  }
 };
 
 }  // namespace
@@ -58,26 +62,23 @@ Result<void> Broker::check_limits(std::span<const metadata::Command> commands) c
   Counted queues{options_.queues_max}, exchanges{options_.exchanges_max}, vhosts{options_.vhosts_max};
   if (!queues.limit && !exchanges.limit && !vhosts.limit) return {};
   vhosts.now = catalogue_.vhosts().size();
-  for (const auto& [name, vhost] : catalogue_.vhosts()) {
-    queues.now += vhost.queues.size();
-    exchanges.now += vhost.exchanges.size();
-  }
-  const auto refused = [](const std::string& what, const char* kind, const Counted& counted) {
-    return make_error(Errc::exhausted,
-                      fmt::format("cannot declare {}: {} limit in cluster ({}) is reached", what, kind, *counted.limit));
-  };
+  queues.now = catalogue_.queue_count();
+  const auto is_exchange = [](const auto& command) { return std::holds_alternative<metadata::DeclareExchange>(command); };
+  if (exchanges.limit && std::ranges::any_of(commands, is_exchange))
+    for (const auto& [name, vhost] : catalogue_.vhosts()) exchanges.now += vhost.exchanges.size();
   for (const auto& command : commands) {
     if (const auto* queue = std::get_if<metadata::DeclareQueue>(&command)) {
       const auto& def = queue->def;
       if (catalogue_.find_queue(def.vhost, def.name) == nullptr && queues.full(1))
-        return refused(fmt::format("queue '{}' in vhost '{}'", def.name, def.vhost), "queue", queues);
+        return queues.refusal(fmt::format("queue '{}' in vhost '{}'", def.name, def.vhost), "queue",
+                              "; see the setting cluster_queue_limit");
     } else if (const auto* exchange = std::get_if<metadata::DeclareExchange>(&command)) {
       const auto& def = exchange->def;
       if (catalogue_.find_exchange(def.vhost, def.name) == nullptr && exchanges.full(1))
-        return refused(fmt::format("exchange '{}' in vhost '{}'", def.name, def.vhost), "exchange", exchanges);
+        return exchanges.refusal(fmt::format("exchange '{}' in vhost '{}'", def.name, def.vhost), "exchange");
     } else if (const auto* vhost = std::get_if<metadata::PutVhost>(&command)) {
       if (catalogue_.find_vhost(vhost->def.name) == nullptr && vhosts.full(1))
-        return refused(fmt::format("vhost '{}'", vhost->def.name), "vhost", vhosts);
+        return vhosts.refusal(fmt::format("vhost '{}'", vhost->def.name), "vhost");
     }
   }
   return {};

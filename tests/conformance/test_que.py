@@ -670,8 +670,11 @@ def test_QUE_33_and_EXC_23_limits_of_the_cluster(env):
     other.declare("b")
     ch.declare("a")
     with closes_channel(406, "PRECONDITION_FAILED - cannot declare queue 'c' in vhost 'v': queue "
-                        "limit in cluster .2. is reached", (50, 10)):
+                        "limit in cluster .2. is reached; see the setting cluster_queue_limit", (50, 10)):
         other.declare("c")
+    document = node.folder / "more.json"
+    document.write_text('{"queues": [{"name": "c", "vhost": "v", "durable": true, "auto_delete": false}]}')
+    eq("cluster_queue_limit" in node.ctl("import_definitions", document, check=False).err, True)
     ch.delete("a")
     env.ch(port=node.port, vhost="v").declare("c")
     ch.exchange("x")

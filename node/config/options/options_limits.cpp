@@ -40,7 +40,7 @@ const std::vector<OptionSpec>& limit_options() {
        .doc = "See `warren.suspect_max`."},
       {.key = "cluster_queue_limit",
        .type = integer,
-       .default_text = "infinity",
+       .default_text = "1000000",
        .min = 0,
        .infinity = true,
        .scope = OptionScope::cluster,
@@ -289,7 +289,8 @@ const std::vector<OptionSpec>& limit_options() {
        .min = 100,
        .unit = "ms",
        .scope = OptionScope::cluster,
-       .doc = "How long a metadata change waits for a majority."},
+       .doc = "How long a metadata change waits for a majority. The time starts again "
+              "whenever an earlier change of the same node is committed."},
       {.key = "hipe_compile",
        .type = boolean,
        .default_text = "false",
