@@ -80,18 +80,21 @@ void find_leaderless(const AdminCall& call, QueueUid behind, std::shared_ptr<Rep
 void member_leaderless_copies(AdminCall& call) {
   if (!of_a_node(call)) return;
   auto found = std::make_shared<Reports>();
-  find_leaderless(call, 0, found, [sink = call.sink, found] {
-    for (const auto& [uid, copies] : *found)
-      for (const CopyReport& copy : copies)
-        sink->row({{"uid", number(uid)},
-                   {"term", number(copy.end.term)},
-                   {"index", number(copy.end.index)},
-                   {"committed", number(copy.committed)},
-                   {"messages", number(copy.messages)},
-                   {"voters", number(copy.voters)},
-                   {"gone", number(copy.gone)},
-                   {"lost", copy.lost}});
-    sink->done(json::object{});
+  find_leaderless(call, 0, found, [call, found] {
+    call.in_slices("leaderless_copies", [found](const AdminCall& asked) {
+      if (found->empty()) return false;
+      const auto queue = found->extract(found->begin());
+      for (const CopyReport& copy : queue.mapped())
+        asked.sink->row({{"uid", number(queue.key())},
+                         {"term", number(copy.end.term)},
+                         {"index", number(copy.end.index)},
+                         {"committed", number(copy.committed)},
+                         {"messages", number(copy.messages)},
+                         {"voters", number(copy.voters)},
+                         {"gone", number(copy.gone)},
+                         {"lost", copy.lost}});
+      return true;
+    });
   });
 }
 
@@ -131,11 +134,14 @@ class Recovery : public std::enable_shared_from_this<Recovery> {
 
   void ask_others() {
     answered_.insert(call_.node.settings().node_name);
+    // A member examines each of its replicas, and may have to report all of them.
+    const Millis longest = call_.node.settings().cluster.status_timeout_ms +
+                           static_cast<Millis>(call_.broker().queues().replicated_count());
     call_.node.cluster().ask_members(
-        call_.node.cluster().other_names(), "member_leaderless_copies", {}, limit(),
+        call_.node.cluster().other_names(), "member_leaderless_copies", {}, call_.within(longest),
         [self = shared_from_this()](const std::vector<transport::NodeAnswer>& answers) {
           for (const auto& one : answers) self->take(one);
-          self->choose();
+          self->choose(0);
         });
   }
 
@@ -154,11 +160,15 @@ class Recovery : public std::enable_shared_from_this<Recovery> {
     }
   }
 
-  void choose() {
+  /// Chooses the copies of the queues behind this one, a few at a time.
+  void choose(QueueUid behind) {
     if (call_.node.app() != call_.app)
       return call_.sink->fail(Errc::unavailable, "the broker on this node was stopped");
     const std::string from = call_.text("from");
-    for (const auto& [uid, copies] : *reports_) {
+    auto at = reports_->upper_bound(behind);
+    for (std::size_t n = 0; n < kLooks && at != reports_->end(); ++n, ++at) {
+      const auto& [uid, copies] = *at;
+      behind = uid;
       const auto* def = call_.broker().catalogue().find_queue(uid);
       if (def == nullptr || !patterns_.matches(call_.text("vhost_pattern", ".*"), def->vhost) ||
           !patterns_.matches(call_.text("queue", ".*"), def->name))
@@ -172,6 +182,9 @@ class Recovery : public std::enable_shared_from_this<Recovery> {
       if (choice && (from.empty() || (choice->copy != nullptr && choice->copy->node == from)))
         waiting_.emplace_back(uid, *choice);
     }
+    if (at != reports_->end())
+      return later(call_.node, call_.sink, 0,
+                   [self = shared_from_this(), behind] { self->choose(behind); });
     token_ = plan_token(waiting_);
     if (call_.flag("dry_run") || token_.empty() || call_.text("token") == token_) return next();
     call_.sink->fail(

@@ -43,8 +43,8 @@ class QueueRecovery::Answer final : public transport::CallSink {
 };
 
 void QueueRecovery::tick() {
-  // The rounds are limited. Otherwise a later loss of a majority would be recovered without the
-  // operator's token.
+  // The rounds without progress are limited. Otherwise a later loss of a majority would be
+  // recovered without the operator's token.
   constexpr int kRoundsMost = 240;
   constexpr Millis kRoundMs = 500;
   const membership::LocalState& state = node_.local_state();
@@ -53,8 +53,12 @@ void QueueRecovery::tick() {
   if (running_ || now < next_round_) return;
   next_round_ = now + kRoundMs;
   const std::size_t down = node_.app()->broker().queues().leaderless().size();
+  if (!fewest_ || down < *fewest_) {
+    fewest_ = down;
+    rounds_ = 0;
+  }
   if (down != 0 && ++rounds_ <= kRoundsMost) return run({{"dry_run", true}});
-  rounds_ = 0;
+  fewest_.reset();
   membership::LocalState next = state;
   next.recovers_queues = false;
   node_.put_local_state_soon(std::move(next), [this, down](const Result<void>& put) {

@@ -3,6 +3,8 @@
 // every queue has a leader again. Each queue thus continues from its best copy among the survivors.
 
 #include <boost/json/object.hpp>
+#include <cstddef>
+#include <optional>
 #include <string>
 
 #include "base/clock.h"
@@ -25,7 +27,8 @@ class QueueRecovery {
 
   Node& node_;
   Millis next_round_{0};
-  int rounds_{0};
+  int rounds_{0};                      ///< since `fewest_` was reached
+  std::optional<std::size_t> fewest_;  ///< the lowest number of queues without a leader so far
   bool running_{false};
 };
 
