@@ -13,6 +13,7 @@
 #include "node/control/await_leaders.h"
 #include "node/control/backup/admin_backup.h"
 #include "node/control/cluster_listing.h"
+#include "node/control/rebalance/admin_rebalance.h"
 #include "node/control/federation/admin_federation.h"
 #include "node/control/standby/admin_standby.h"
 
@@ -83,6 +84,7 @@ const AdminTable& admin_methods() {
     add_host_methods(all);
     add_stream_methods(all);
     add_replica_methods(all);
+    add_rebalance_methods(all);
     add_stream_queue_methods(all);
     add_recovery_methods(all);
     add_damage_methods(all);

@@ -36,48 +36,7 @@ std::vector<std::uint64_t> all_copies(const metadata::QueueDef& def) {
   return all;
 }
 
-constexpr std::size_t kMovesTogether = 16;  // the leaders' nodes have other calls to answer
 constexpr Millis kLook = 20;
-
-void start(const AdminCall& call, const LeadMove& move) {
-  const auto* def = call.broker().catalogue().find_queue(move.uid);
-  const auto* from = member_of(call, call.broker().queues().leader_of(move.uid));
-  const auto* heir = member_of(call, move.to);
-  if (def == nullptr || from == nullptr || heir == nullptr) return;
-  if (raft::NodeId(from->id) == call.app->group()->self()) {
-    (void)call.app->queue_groups().hand_over(move.uid, raft::NodeId(move.to));
-    return call.node.loop().want_turn();
-  }
-  call.node.cluster().ask_members(
-      {from->name}, "transfer_leadership",
-      {{"vhost", def->vhost}, {"name", def->name}, {"node", heir->name}},
-      call.node.settings().cluster.status_timeout_ms,
-      [](const std::vector<transport::NodeAnswer>&) {});
-}
-
-/// Transfers a few leaderships at a time, since each new leader must catch up first. `quiet` is the
-/// time for which no transfer has completed.
-void move_leads(const AdminCall& call, std::vector<LeadMove> waiting,
-                std::vector<LeadMove> under_way, Millis quiet, std::function<void()> then) {
-  if (!call.goes_on()) return;
-  const auto arrived = std::erase_if(under_way, [&](const LeadMove& move) {
-    return call.broker().queues().leader_of(move.uid) == move.to;
-  });
-  if (arrived > 0) quiet = 0;
-  if (quiet >= call.within(call.node.settings().cluster.status_timeout_ms)) return then();
-  while (under_way.size() < kMovesTogether && !waiting.empty()) {
-    start(call, waiting.back());
-    under_way.push_back(waiting.back());
-    waiting.pop_back();
-  }
-  if (under_way.empty()) return then();
-  later(call.node, call.sink, kLook,
-        [call, waiting = std::move(waiting), under_way = std::move(under_way), quiet,
-         then = std::move(then)]() mutable {
-          move_leads(call, std::move(waiting), std::move(under_way), quiet + kLook,
-                     std::move(then));
-        });
-}
 
 void await_lead(const AdminCall& call, const LeadMove& move, Millis since,
                 const json::object& answer) {
@@ -336,28 +295,6 @@ void hand_over_lead(AdminCall& call, const metadata::QueueDef& def, const std::s
       [begun](const std::vector<transport::NodeAnswer>& answers) {
         begun(answers.front().answer ? Result<void>() : answers.front().answer.error());
       });
-}
-
-void even_out_leads(const AdminCall& call, const std::vector<metadata::QueueDef>& queues,
-                    std::function<void()> then) {
-  const MetadataGroup& group = *call.app->group();
-  std::vector<broker::LedQueue> led;
-  for (const metadata::QueueDef& def : queues) {
-    const std::uint64_t leader = call.broker().queues().leader_of(def.uid);
-    if (leader == 0) continue;
-    std::vector<std::uint64_t> fit;
-    for (const std::uint64_t id : def.replicas) {
-      if (id != leader && def.type == metadata::QueueType::classic && def.replicas.size() == 2)
-        continue;  // it has no vote
-      const bool self = raft::NodeId(id) == group.self();
-      if (self ? !call.app->maintenance().draining()
-               : !group.suspected(raft::NodeId(id)) &&
-                     !call.node.cluster().peer_status().in_maintenance(id))
-        fit.push_back(id);
-    }
-    led.push_back({def.uid, leader, std::move(fit)});
-  }
-  move_leads(call, broker::even_out(std::move(led)), {}, 0, std::move(then));
 }
 
 }  // namespace warren::server

@@ -33,9 +33,6 @@ Leaving copy_leaving(const AdminCall& call, metadata::QueueUid uid, const std::s
 void remove_copy(AdminCall& call, const metadata::QueueDef& def, const std::string& node);
 /// Hands the lead to that node's copy, through the leader when that is another node, and answers with `answer` when it leads.
 void hand_over_lead(AdminCall& call, const metadata::QueueDef& def, const std::string& node, const boost::json::object& answer = {});
-/// Hands leads over until no member has two more than another that could have one of them, then calls `then`, also when
-/// nothing moves any more.
-void even_out_leads(const AdminCall& call, const std::vector<metadata::QueueDef>& queues, std::function<void()> then);
 /// Passes the call on to the member it is about, and its answer back.
 void ask_there(AdminCall& call, const std::string& node, const char* method);
 

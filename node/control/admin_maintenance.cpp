@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <limits>
 
 #include "cluster/membership/votes.h"
 #include "node/app/app.h"
@@ -47,15 +48,24 @@ std::size_t to_hand_over(const App& app) {
   return left;
 }
 
-void await_handed_over(const AdminCall& call, Millis since) {
+struct DrainProgress {
+  Millis began_at{0};
+  Millis progress_at{0};  ///< when `fewest` was reached
+  std::size_t fewest{std::numeric_limits<std::size_t>::max()};
+};
+
+/// Waits for as long as the number of groups keeps falling, within the caller's time limit.
+void await_handed_over(const AdminCall& call, DrainProgress progress) {
   if (!call.goes_on()) return;
-  constexpr Millis kLongest = 10'000, kToAnswer = 300;
-  const Millis until =
-      since + call.within(kLongest + call.app->queue_groups().syncs_ms(24)) - kToAnswer;
+  constexpr Millis kPatience = 10'000, kToAnswer = 300;
+  const Millis now = call.node.loop().steady_ms();
   const std::size_t left = call.app->maintenance().draining() ? to_hand_over(*call.app) : 0;
   if (left == 0) return call.sink->done(json::object{});
-  if (call.node.loop().steady_ms() < until)
-    return later(call.node, call.sink, 20, [call, since] { await_handed_over(call, since); });
+  if (left < progress.fewest) progress = {progress.began_at, now, left};
+  const Millis longest =
+      progress.progress_at - progress.began_at + kPatience + call.app->queue_groups().syncs_ms(24);
+  if (now < progress.began_at + call.within(longest) - kToAnswer)
+    return later(call.node, call.sink, 20, [call, progress] { await_handed_over(call, progress); });
   const std::string text = fmt::format(
       "{} queues still have their leader or a needed vote on this node. Before you stop it, type: "
       "rabbitmq-upgrade await_online_quorum_plus_one",
@@ -72,7 +82,7 @@ void drain(AdminCall& call) {
         if (!put) return call.sink->fail(put.error().code, put.error().text);
         if (!call.goes_on()) return;
         call.app->maintenance().drain(spread * 1000);
-        tell_others(call, [call, since] { await_handed_over(call, since); });
+        tell_others(call, [call, since] { await_handed_over(call, {.began_at = since}); });
       });
 }
 

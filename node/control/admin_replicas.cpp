@@ -288,47 +288,6 @@ void shrink(AdminCall& call) {
   change_copies_on(call, std::move(queues), ChangeReplica::What::remove);
 }
 
-void count_leads(AdminCall& call, const std::vector<QueueDef>& queues) {
-  struct Led {
-    std::uint64_t quorum{0}, classic{0}, streams{0};
-  };
-  std::map<std::string, Led> led;
-  for (const QueueDef& def : queues) {
-    const auto* leader = call.broker().catalogue().find_member(call.broker().queues().leader_of(def.uid));
-    Led& there = led[leader == nullptr ? home_of(call, def) : leader->name];
-    ++(def.type == QueueType::quorum ? there.quorum : def.type == QueueType::stream ? there.streams : there.classic);
-  }
-  for (const auto& [node, count] : led)
-    call.sink->row({{"Node name", node}, {"Number of quorum queues", count.quorum},
-                    {"Number of replicated classic queues", count.classic}, {"Number of streams", count.streams}});
-  done(call);
-}
-
-/// Queues with one copy stay where it is.
-void rebalance(AdminCall& call) {
-  const std::string type = call.text("type");
-  if (type != "all" && type != "classic" && type != "quorum" && type != "stream")
-    return call.sink->fail(Errc::invalid_argument,
-                           fmt::format("type {} is not supported. Try one of all, classic, quorum, stream.", type));
-  std::vector<QueueDef> queues;
-  const bool all = for_queues(call, [&](const QueueDef& def) {
-    if ((def.type == QueueType::quorum || def.moves()) && (type == "all" || type == metadata::queue_type_name(def.type)))
-      queues.push_back(def);
-  });
-  if (!all) return;
-  if (queues.empty()) return done(call);
-  even_out_leads(call, queues, [call, queues]() mutable { count_leads(call, queues); });
-}
-
-/// As `rebalance all`, without its table.
-void post_upgrade(AdminCall& call) {
-  std::vector<QueueDef> queues;
-  for_queues(call, [&](const QueueDef& def) {
-    if (def.moves()) queues.push_back(def);
-  });
-  even_out_leads(call, queues, [call]() mutable { done(call); });
-}
-
 void initial_sync(AdminCall& call) {
   const raft::NodeId self = call.app->group()->self();
   std::vector<std::string> filling;
@@ -417,8 +376,6 @@ void add_replica_methods(AdminTable& table) {
   table["grow"] = {Needs::app, grow};
   table["grow_to_count"] = {Needs::app, grow_to_count};
   table["shrink"] = {Needs::app, shrink};
-  table["rebalance"] = {Needs::app, rebalance};
-  table["post_upgrade"] = {Needs::app, post_upgrade};
   table["check_if_new_quorum_queue_replicas_have_finished_initial_sync"] = reading(Needs::app, initial_sync);
   table["check_for_quorum_queues_without_an_elected_leader"] = reading(Needs::app_and_vhost, without_leader);
   table["metadata_store_status"] = reading(Needs::app, metadata_status);

@@ -1,0 +1,156 @@
+#include "node/control/rebalance/admin_rebalance.h"
+
+#include <fmt/format.h>
+
+#include <deque>
+#include <iterator>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "cluster/metadata/walk.h"
+#include "node/access/patterns.h"
+#include "node/app/app.h"
+#include "node/app/maintenance.h"
+#include "node/control/rebalance/leader_moves.h"
+#include "node/runtime/cluster_service.h"
+#include "node/runtime/peer_status.h"
+
+namespace warren::server {
+
+namespace {
+
+/// One call of rebalance or post_upgrade. Queues with one copy are counted, and stay where they
+/// are.
+class Rebalancing : public std::enable_shared_from_this<Rebalancing> {
+ public:
+  Rebalancing(AdminCall call, std::string type, bool shows_table)
+      : call_(std::move(call)),
+        type_(std::move(type)),
+        vhosts_(call_.text("vhost_pattern", ".*")),
+        names_(call_.text("queue_pattern", ".*")),
+        shows_table_(shows_table) {}
+
+  void run() {
+    for (const std::string& pattern : {vhosts_, names_})
+      if (auto valid = access::check_pattern(pattern); !valid)
+        return call_.sink->fail(valid.error().code, valid.error().text);
+    walk(&Rebalancing::note_leader, &Rebalancing::plan);
+  }
+
+ private:
+  struct Leaders {
+    std::uint64_t quorum{0}, classic{0}, streams{0};
+  };
+
+  bool is_chosen(const metadata::QueueDef& def) {
+    return (def.type == metadata::QueueType::quorum || def.moves()) &&
+           (type_ == "all" || type_ == metadata::queue_type_name(def.type)) &&
+           patterns_.matches(vhosts_, def.vhost) && patterns_.matches(names_, def.name);
+  }
+
+  /// Visits the chosen queues between turns.
+  void walk(void (Rebalancing::*visit)(const metadata::QueueDef&), void (Rebalancing::*then)()) {
+    call_.node.loop().background_tasks().add(
+        "rebalance", [self = shared_from_this(), visit, then,
+                      queues = metadata::VhostWalk<>(call_.broker().catalogue())]() mutable {
+          constexpr std::size_t kQueuesPerStep = 64;
+          if (self->call_.sink->closed() || !self->call_.goes_on()) return false;
+          const auto each = [&](const auto&, const metadata::QueueDef& def) {
+            if (self->is_chosen(def)) ((*self).*visit)(def);
+          };
+          if (queues.some(self->call_.broker().catalogue(), &metadata::Vhost::queues,
+                          kQueuesPerStep, each))
+            return true;
+          ((*self).*then)();
+          return false;
+        });
+  }
+
+  bool may_lead(std::uint64_t member) const {
+    const MetadataGroup& group = *call_.app->group();
+    if (raft::NodeId(member) == group.self()) return !call_.app->maintenance().draining();
+    return !group.suspected(raft::NodeId(member)) &&
+           !call_.node.cluster().peer_status().in_maintenance(member);
+  }
+
+  void note_leader(const metadata::QueueDef& def) {
+    const std::uint64_t leader = call_.broker().queues().leader_of(def.uid);
+    if (leader == 0) return;
+    const bool has_one_vote = def.type == metadata::QueueType::classic && def.replicas.size() == 2;
+    std::vector<std::uint64_t> fit;
+    for (const std::uint64_t member : def.replicas)
+      if ((member == leader || !has_one_vote) && may_lead(member)) fit.push_back(member);
+    led_.push_back({def.uid, leader, std::move(fit)});
+  }
+
+  /// The background thread is the only user of `led_` until its result is back.
+  void plan() {
+    call_.node.loop().background().run([self = shared_from_this()]() mutable {
+      auto moves = broker::even_out(std::vector<broker::LedQueue>(
+          std::make_move_iterator(self->led_.begin()), std::make_move_iterator(self->led_.end())));
+      self->led_.clear();
+      return [self = std::move(self), moves = std::move(moves)]() mutable {
+        move_leaders(self->call_, std::move(moves), [self](std::size_t failed) {
+          self->failed_ = failed;
+          if (!self->shows_table_) return self->answer();
+          self->walk(&Rebalancing::count_leader, &Rebalancing::answer);
+        });
+      };
+    });
+  }
+
+  void count_leader(const metadata::QueueDef& def) {
+    const std::uint64_t leader = call_.broker().queues().leader_of(def.uid);
+    const auto* member = call_.broker().catalogue().find_member(leader != 0 ? leader : def.home);
+    Leaders& there = table_[member == nullptr ? call_.node.settings().node_name : member->name];
+    ++(def.type == metadata::QueueType::quorum   ? there.quorum
+       : def.type == metadata::QueueType::stream ? there.streams
+                                                 : there.classic);
+  }
+
+  void answer() {
+    for (const auto& [node, count] : table_)
+      call_.sink->row({{"Node name", node},
+                       {"Number of quorum queues", count.quorum},
+                       {"Number of replicated classic queues", count.classic},
+                       {"Number of streams", count.streams}});
+    boost::json::object result;
+    if (failed_ != 0)
+      result["warnings"].emplace_array().emplace_back(
+          fmt::format("The leaders of {} queues did not move, because other copies are behind or "
+                      "out of reach. Repeat the command when they have caught up.",
+                      failed_));
+    call_.sink->done(result);
+  }
+
+  const AdminCall call_;
+  const std::string type_, vhosts_, names_;
+  const bool shows_table_;
+  access::Patterns patterns_;
+  std::deque<broker::LedQueue> led_;
+  std::map<std::string, Leaders> table_;
+  std::size_t failed_{0};
+};
+
+void rebalance(AdminCall& call) {
+  const std::string type = call.text("type");
+  if (type != "all" && type != "classic" && type != "quorum" && type != "stream")
+    return call.sink->fail(
+        Errc::invalid_argument,
+        fmt::format("type {} is not supported. Try one of all, classic, quorum, stream.", type));
+  std::make_shared<Rebalancing>(call, type, true)->run();
+}
+
+void post_upgrade(AdminCall& call) { std::make_shared<Rebalancing>(call, "all", false)->run(); }
+
+}  // namespace
+
+void add_rebalance_methods(AdminTable& table) {
+  table["rebalance"] = {Needs::app, rebalance};
+  table["post_upgrade"] = {Needs::app, post_upgrade};
+}
+
+}  // namespace warren::server
