@@ -11,12 +11,14 @@
 #include "node/runtime/peer_discovery.h"
 #include "node/runtime/peer_status.h"
 #include "node/runtime/quorum_checks.h"
+#include "node/runtime/recovery_progress.h"
 #include "node/runtime/two_node_failover.h"
 #include "node/runtime/version.h"
 
 #include "cluster/membership/node_view.h"
 #include "cluster/membership/forgetting.h"
 #include "cluster/membership/queue_losses.h"
+#include "cluster/transport/calls/call_args.h"
 #include "node/broker/definitions/definitions.h"
 
 #include <boost/asio/steady_timer.hpp>
@@ -128,6 +130,7 @@ class StatusReport {
     take("maintenance", maintenance_);
     take("listeners", listeners_);
     if (const auto* queues = from->if_contains("queues_can_lose")) queues_.add(*queues);
+    catching_up_ += static_cast<std::size_t>(std::max<std::int64_t>(0, transport::number_arg(*from, "copies_catching_up", 0)));
     if (const auto* flags = from->if_contains("flags"); flags != nullptr && name != node_.settings().node_name)
       if (auto view = membership::flag_view_from_json(name, *flags)) flags_.push_back(std::move(*view));
     if (const auto* alarms = from->if_contains("alarms"); alarms != nullptr && alarms->is_array())
@@ -189,6 +192,8 @@ class StatusReport {
     out["can_lose"] = json::object{{"metadata", can_lose.nodes}, {"queues", queues.nodes}, {"may_stop", can_lose.may_stop},
                                    {"text", can_lose.text + queues.text + lost_}};
     zones_.put(*app, out);
+    if (auto recovery = recovery_json(pending_elections(node_.app()->broker()), catching_up_); !recovery.empty())
+      out["recovery"] = std::move(recovery);
     return out;
   }
 
@@ -217,6 +222,7 @@ class StatusReport {
   json::object versions_, cores_, maintenance_, listeners_, stale_;
   json::array alarms_;
   membership::QueueLosses queues_;
+  std::size_t catching_up_{0};
   ZoneReport zones_;
   std::string lost_;  // members that lost entries, in words
   std::vector<membership::FlagView> flags_;  // of the others

@@ -19,6 +19,7 @@
 #include "node/runtime/node.h"
 #include "node/runtime/partition_watch.h"
 #include "node/runtime/peer_status.h"
+#include "node/runtime/recovery_progress.h"
 #include "node/runtime/version.h"
 
 namespace warren::server {
@@ -94,6 +95,7 @@ json::object node_brief_of(Node& node) {
       {"disc_stalls", group != nullptr && group->replica().disc_stalls()},
       {"queues_can_lose", group != nullptr ? led_queues(*app).to_json() : nullptr},
       {"queues_surviving_zone", group != nullptr ? queues_surviving_zone(*app) : json::object()},
+      {"copies_catching_up", group != nullptr ? copies_catching_up(*app) : 0},
       {"lost_entries", node.cluster().lost_members().lost_here()},
       {"limited_use", node.cluster().peer_status().connection_counts()},
       {"hears", group == nullptr ? json::value() : json::value_from(heard_members(*app))},

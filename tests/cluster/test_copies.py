@@ -1,5 +1,6 @@
 """Quorum queues with copies on several nodes: what a client and an operator see when their leader goes."""
 
+import json
 import os
 import random
 import shutil
@@ -282,6 +283,44 @@ def test_RQ_08_rebalance_spreads_the_leads(bed):
     shown = bed.rows("n2", "rebalance", "all", tool="rabbitmq-queues")
     eq({row["Node name"]: row["Number of quorum queues"] for row in shown}, {bed[name].node: 3 for name in ALL})
     eq(sorted(leads()), sorted(ALL * 3))
+
+
+def import_queues(bed, count):
+    """Declares durable queues, which n1 leads."""
+    (bed["n1"].lib / "queues.json").write_text(json.dumps({"queues": [
+        {"name": f"q{i}", "vhost": "/", "durable": True, "auto_delete": False} for i in range(count)]}))
+    bed.ctl("n1", "import_definitions", "/var/lib/rabbitmq/queues.json")
+    for name in ALL:
+        until(lambda n=name: "recovery" not in bed.status(n), f"{name} knows all leaders")
+    bed.await_copies("n1")
+
+
+@case(weight=10, oracle=False, conf="warren.rebalance_after = infinity\n")
+def test_rebalance_and_drain_move_more_leaders_than_fit_into_their_windows(bed):
+    import_queues(bed, 900)
+
+    def rebalance(asked):
+        rows = bed.rows(asked, "rebalance", "all", tool="rabbitmq-queues")
+        return {row["Node name"]: row["Number of replicated classic queues"] for row in rows}
+    eq(rebalance("n2"), {bed[name].node: 300 for name in ALL})
+    check("still have" not in bed.ctl("n1", "drain", tool="rabbitmq-upgrade").text, "the drain gave up")
+    until(lambda: "recovery" not in bed.status("n3"), "n3 knows all leaders")
+    eq(rebalance("n3"), {"rabbit@n2": 450, "rabbit@n3": 450})
+
+
+@case(weight=10, oracle=False)
+def test_cluster_status_counts_the_queues_without_a_leader_until_they_have_recovered(bed):
+    import_queues(bed, 20)
+    check("Recovery" not in bed.ctl("n3", "cluster_status").stdout, "a line without a recovery")
+    bed.power_off("n1", "n2")
+    stuck = {"queues_without_leader": 20, "replicated_queues": 20, "elections_under_way": False,
+             "copies_catching_up": 0,
+             "text": "20 of 20 replicated queues have no leader and are not recovering"}
+    until(lambda: bed.status("n3").get("recovery") == stuck, "the queues are counted",
+          last=lambda: bed.status("n3").get("recovery"))
+    shows(bed.ctl("n3", "cluster_status").stdout, f"^Recovery: {stuck['text']}$")
+    bed.start("n1")
+    until(lambda: "recovery" not in bed.status("n3"), "the recovery has ended")
 
 
 @case(weight=12, oracle=False, conf="warren.rebalance_after = 1000\n")

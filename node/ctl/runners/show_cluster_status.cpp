@@ -176,6 +176,8 @@ std::string basics(const json::value& status) {
     if (const std::string zones = text_at(*lose, "zone_text"); !zones.empty())
       out += "Zone tolerance: " + zones + "\n";
   }
+  if (const json::value* recovery = find_at(status, "recovery"))
+    out += "Recovery: " + text_at(*recovery, "text") + "\n";
   return out;
 }
 

@@ -5,6 +5,7 @@
 
 #include "node/control/admin_values.h"
 #include "node/control/await_leaders.h"
+#include "node/runtime/recovery_progress.h"
 #include "node/stats/counter_sums.h"
 #include "node/stats/sample_json.h"
 #include "node/stats/sampler.h"
@@ -152,7 +153,13 @@ ClusterSums::Totals ClusterSums::complete(VhostTotals sums, const std::vector<st
 }
 
 void ClusterSums::explain_gaps(json::object& answer, const Totals& totals) const {
-  if (totals.unavailable_queues > 0) answer["unavailable_queues"] = totals.unavailable_queues;
+  if (totals.unavailable_queues > 0) {
+    answer["unavailable_queues"] = totals.unavailable_queues;
+    // Queues without copies are also unavailable while their node is down, and no election helps.
+    const auto elections = server::pending_elections(call_->broker());
+    if (elections.are_under_way && 2 * elections.queues >= totals.unavailable_queues)
+      answer["recovering"] = true;
+  }
   if (!absent_.empty()) answer["absent_nodes"] = server::strings_json(absent_);
 }
 

@@ -133,7 +133,10 @@ void fault_tolerance(const CallRef& call) {
     const auto* can_lose = came.result.as_object().if_contains("can_lose");
     if (can_lose == nullptr)
       return call->fail(503, "unavailable", "the broker on this node is stopping");
-    call->ok(can_lose->as_object());
+    json::object answer = can_lose->as_object();
+    if (const auto* recovery = came.result.as_object().if_contains("recovery"))
+      answer["recovery"] = *recovery;
+    call->ok(std::move(answer));
   });
 }
 

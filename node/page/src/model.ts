@@ -12,6 +12,8 @@ export type Stats = { [name: string]: number | Rate | undefined };
 /** Why totals lack figures. */
 export interface Gaps {
   unavailable_queues?: number;
+  /** Most of the unavailable queues are only waiting for their elections. */
+  recovering?: boolean;
   absent_nodes?: string[];
 }
 

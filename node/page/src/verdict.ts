@@ -17,6 +17,8 @@ export interface Tolerance {
   /** Only a cluster with zones has these two. */
   zone_text?: string;
   zones?: { name: string; can_lose: boolean }[];
+  /** Only present while queues have no leader or copies catch up. */
+  recovery?: { text: string };
 }
 
 const AWAY = new Set(["down", "minority", "stopped", "crashed", "damaged"]);
@@ -61,12 +63,32 @@ function outages(away: Queue[], tolerance: Tolerance | undefined, unavailable: n
   return found.map((one) => ({ ...one, outage: true }));
 }
 
-/** `listed` may name a queue twice. `unavailable`: how many queues serve nobody, listed or not. */
-export function verdict(nodes: Node[], listed: Queue[], tolerance?: Tolerance, unavailable = 0): Finding[] {
+function recovery(tolerance: Tolerance | undefined, unavailable: number): Finding {
+  const waiting = `${count(unavailable)} ${unavailable === 1 ? "queue is" : "queues are"} waiting for a leader`;
+  return {
+    text: `The cluster is recovering: ${tolerance?.recovery?.text ?? waiting}`,
+    to: ["queues"],
+    action: "open queues",
+  };
+}
+
+/**
+ * `listed` may name a queue twice. `unavailable`: how many queues serve nobody, listed or not.
+ * `recovering`: those queues are only waiting for their elections.
+ */
+export function verdict(
+  nodes: Node[],
+  listed: Queue[],
+  tolerance?: Tolerance,
+  unavailable = 0,
+  recovering = false,
+): Finding[] {
   const queues = [
     ...new Map(listed.map((queue) => [JSON.stringify([queue.vhost, queue.name]), queue])).values(),
   ];
-  const found = outages(queues.filter(isAway), tolerance, unavailable);
+  const found = recovering
+    ? [...outages([], tolerance, 0), recovery(tolerance, unavailable)]
+    : outages(queues.filter(isAway), tolerance, unavailable);
   for (const node of nodes) {
     const to = ["nodes", node.name];
     const add = (text: string) => found.push({ text: `${node.name} ${text}`, to, action: "open node" });

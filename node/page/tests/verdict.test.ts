@@ -57,6 +57,19 @@ test("an outage comes first, and many queues do not hide the nodes", () => {
   );
 });
 
+test("queues that wait for their elections are a recovery, not an outage", () => {
+  const away = [queue({ state: "minority" })];
+  const shown = (...given: Parameters<typeof verdict>) =>
+    verdict(...given).map((one) => [one.text, one.outage]);
+  assert.deepEqual(shown([], away, undefined, 2500, true), [
+    ["The cluster is recovering: 2,500 queues are waiting for a leader", undefined],
+  ]);
+  assert.deepEqual(shown([], away, { text: "no majority", recovery: { text: "7 of 9 wait" } }, 7, true), [
+    ["The cluster has lost its majority", true],
+    ["The cluster is recovering: 7 of 9 wait", undefined],
+  ]);
+});
+
 const growing = { messages: 50, messages_details: { rate: 10 } };
 
 test("a stream without a reader is normal", () => {

@@ -89,6 +89,7 @@ export function Nodes() {
             </section>
           ))}
           {nodes.length > 1 && tolerance && <p>Fault tolerance: {tolerance.text}.</p>}
+          {tolerance?.recovery && <p>Recovery: {tolerance.recovery.text}.</p>}
           {tolerance?.zone_text && <p>Zone tolerance: {tolerance.zone_text}.</p>}
           <div class="sides">
             <ClusterMap nodes={nodes} tolerance={tolerance} />

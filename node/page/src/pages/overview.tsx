@@ -57,10 +57,11 @@ function Verdict(props: {
   sites: Sites;
 }) {
   const { nodes, queues, sites } = props;
-  const tolerance = useLive<Tolerance>(nodes?.some((node) => !node.running) ? "/fault-tolerance" : null);
+  const troubled = nodes && (props.gaps?.recovering || nodes.some((node) => !node.running));
+  const tolerance = useLive<Tolerance>(troubled ? "/fault-tolerance" : null);
   if ((!nodes && may("monitoring")) || !queues) return <p class="verdict faint">Looking …</p>;
   const found = [
-    ...verdict(nodes ?? [], queues, tolerance.data, props.gaps?.unavailable_queues),
+    ...verdict(nodes ?? [], queues, tolerance.data, props.gaps?.unavailable_queues, props.gaps?.recovering),
     ...siteFindings(sites.backup, sites.standby),
   ].sort((a, b) => Number(b.outage ?? false) - Number(a.outage ?? false));
   const outage = found[0]?.outage;
