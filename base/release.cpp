@@ -31,6 +31,7 @@ constexpr FeatureFlag kFlags[] = {
     {"named_bodies", stable, "a copy that is filled or repaired gets a body once, however many queues share it"},
     {"native_messages", stable, "a message may keep the encoding of the protocol that it was published with"},
     {"node_zones", stable, "copies of queues and votes on the metadata are spread over the zones of the nodes"},
+    {"paced_recovery", stable, "idle queues send few heartbeats of their own while leaders change"},
     {"paused_queues", stable, "a paused durable queue stays paused when its leader changes or its nodes restart"},
     {"quorum_queue", required, "replicated queues"},
     {"replicated_classic_queues", stable, "durable classic queues have a copy on several disc nodes"},

@@ -76,6 +76,8 @@ void Pacer::before_message(Group& group, const raft::Message& message, Millis no
   if (!group.pacing.is_paced) return;
   raft::Core& core = group.core();
   if (const auto* append = std::get_if<raft::Append>(&message.payload)) {
+    for (std::optional<Pass>* pass : {&pass_, &next_})
+      if (*pass && (*pass)->restarted.contains(message.from)) (*pass)->led_anew.insert(group.uid());
     if (!append->entries.empty() && append->entries.back().kind == raft::EntryKind::data)
       recent_.note(message.from, group.uid(), group.pacing, now);
   } else if (const auto* ask = std::get_if<raft::PreVote>(&message.payload)) {
@@ -168,6 +170,7 @@ bool Pacer::has_work() const {
 void Pacer::on_timer(Group& group, Millis now) {
   if (!group.pacing.is_paced) return tick_unpaced(group, now);
   if (group.pacing.is_admitted) return follow_up(group, places_.at(group.uid()), now);
+  if (group.pacing.work != Work::none && group.busy()) links_.touch(group);
   if (review(group, now)) group.on_rest();
 }
 
@@ -190,6 +193,9 @@ void Pacer::tick_unpaced(Group& group, Millis now) {
 /// As need_of(), with the reasons of the whole node to hold a campaign back.
 Need Pacer::need(Group& group, Millis now) {
   Need need = need_of(group, links_.peers, links_.raft, now);
+  // A queue in use does not wait behind the long rebuilds of idle ones.
+  if (need.work == Work::refill && RecentGroups::is_busy(group.pacing, now))
+    need.work = Work::catch_up;
   const bool campaigns = need.work != Work::none && !group.busy() &&
                          (is_leaderless(group) || !links_.peers.is_present(group.core().leader()));
   const bool is_held = holds_elections_ || !is_permitted_;
@@ -217,6 +223,10 @@ bool Pacer::review(Group& group, Millis now) {
     pacing.work = next.work;
     if ((pacing.listed & bit_of(next.work)) == 0) lines_.add(next.work, group.uid());
     pacing.listed |= bit_of(next.work);
+    // A snapshot that has begun holds a part of the node's budget, and must go on or give it back.
+    // All waiting groups together get about four such turns in a millisecond.
+    if (group.busy())
+      arm(group, now + std::max<Millis>(250, static_cast<Millis>(lines_.size(next.work) / 4)));
     return false;
   }
   pacing.work = Work::none;
@@ -311,14 +321,15 @@ void Pacer::follow_up(Group& group, Place& place, Millis now) {
   const bool crowded = lines_.is_crowded(work);
   if (place.target != 0) {
     const raft::Index matches = sum_of_matches(group.core());
-    if (std::exchange(place.matches, matches) != matches || group.busy()) place.progress_at = now;
+    if (std::exchange(place.matches, matches) != matches) place.progress_at = now;
   }
   const Millis expires_at = crowded ? place.progress_at + lines_.patience_ms(work) : now;
   const bool asks = place.kind == Place::Kind::question;
-  if (asks && now < expires_at) return arm(group, place.retry_at = expires_at);
+  if (asks && (now < expires_at || links_.peers.crowded(group.core().leader())))
+    return arm(group, place.retry_at = std::max(expires_at, now + kSoonMs));
   if (!asks && (!crowded || now < expires_at)) {
     act(group, place, now);
-    if (crowded)
+    if (crowded && work != Work::refill)
       place.retry_at = std::max(place.retry_at, std::min(2 * now - place.progress_at, expires_at));
     return;
   }
@@ -338,6 +349,7 @@ bool Pacer::is_finished(const Group& group, const Place& place) const {
   }
   if (!is_leaderless(group))
     return place.kind != Kind::question || core.deadline() != place.deadline ||
+           links_.peers.heard_ms(core.leader()) >= place.since ||
            !links_.peers.is_present(core.leader());
   if (!has_present_majority(core, links_.peers)) return true;
   if (core.role() == raft::Role::follower) return place.kind != Kind::transfer;

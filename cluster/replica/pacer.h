@@ -42,6 +42,9 @@ class Pacer {
   void hurry(storage::GroupUid uid);
   /// Ends PacingOptions::holds_elections.
   void allow_elections();
+  /// A node of an earlier release campaigns in every group whose leader is silent while the digests
+  /// differ. Beside such nodes the audits, which are those heartbeats, run as fast as they can.
+  void set_all_nodes_pace(bool all) { lines_.limit_audits(all); }
   /// The groups that wait for this work or are at it. A group that has found a leader may be
   /// counted until its turn comes.
   std::size_t backlog(Work work) const { return lines_.size(work); }
@@ -94,6 +97,7 @@ class Pacer {
   struct Pass {
     storage::GroupUid visited{0};
     std::set<raft::NodeId> restarted, returned;
+    std::set<storage::GroupUid> led_anew;  ///< by the new process of a restarted node
     bool hands_over{false};
     bool is_urgent{false};  ///< it begins as soon as the previous pass has ended
   };

@@ -104,7 +104,7 @@ void Pacer::visit(Group& group, const Pass& pass, Millis now) {
   raft::Core& core = group.core();
   if (stand_back_ms_ != 0) step_down(group, now);
   if (pass.is_urgent) group.pacing.failures = 0;
-  if (pass.restarted.contains(core.leader()))
+  if (pass.restarted.contains(core.leader()) && !pass.led_anew.contains(group.uid()))
     forget_leader(group, succession_delay(group, links_.peers), now);
   if (core.role() == raft::Role::leader) {
     for (const raft::NodeId peer : pass.restarted) core.peer_restarted(peer);

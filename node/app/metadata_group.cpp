@@ -2,6 +2,7 @@
 
 #include "cluster/membership/majority.h"
 #include "cluster/raft/quorum.h"
+#include "cluster/replica/pacer.h"
 #include "node/app/data_repair.h"
 #include "node/queues/logs/copy_audit.h"
 
@@ -210,6 +211,7 @@ void MetadataGroup::arm() {
 void MetadataGroup::tick() {
   if (stopped_) return;
   const Millis now = links_.loop.steady_ms();
+  replica_->pacer().set_all_nodes_pace(links_.owner.catalogue().has_flag("paced_recovery"));
   replica_->tick();
   guard_->tick();
   watch_majority(now);

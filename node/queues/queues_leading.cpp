@@ -276,6 +276,14 @@ void Queues::tick() {
     const auto queue = group(came_to_.ticked);
     if (!queue || !queue->tick()) ticking_.erase(came_to_.ticked);
   }
+  // Only the first queues of a tick may ask for their leaders, so the next tick begins with others.
+  constexpr std::size_t kShift = 64;
+  if (waiting_.may_ask_idly()) return;
+  auto next = ticking_.upper_bound(came_to_.ticked);
+  for (std::size_t n = 0; n < kShift && !ticking_.empty(); ++n, ++next) {
+    if (next == ticking_.end()) next = ticking_.begin();
+    came_to_.ticked = *next;
+  }
 }
 
 }  // namespace warren::broker

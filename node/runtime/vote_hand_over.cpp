@@ -155,10 +155,13 @@ void VoteHandOver::await_handed_over(Millis until, std::function<void()> done) {
   // peer after it.
   constexpr Millis kTellAgain = 500;
   const Millis rest = until - node_.loop().steady_ms();
-  if (rest / kTellAgain != (rest + kHandOverLook) / kTellAgain)
-    status_.tell_members(kTellAgain, [] {});
-  env_.after(kHandOverLook,
-             [this, until, done = std::move(done)] { await_handed_over(until, done); });
+  // Each count visits all queues, so many queues are counted less often.
+  constexpr std::size_t kQueuesPerMs = 250;
+  const App* app = node_.member_app();
+  const std::size_t queues = app == nullptr ? 0 : app->broker().queues().replicated_count();
+  const Millis pause = std::max(kHandOverLook, static_cast<Millis>(queues / kQueuesPerMs));
+  if (rest / kTellAgain != (rest + pause) / kTellAgain) status_.tell_members(kTellAgain, [] {});
+  env_.after(pause, [this, until, done = std::move(done)] { await_handed_over(until, done); });
 }
 
 }  // namespace warren::server

@@ -18,11 +18,14 @@ class RecentGroups {
  public:
   /// Lists the group at most four times a second.
   void note(raft::NodeId leader, storage::GroupUid uid, GroupPacing& pacing, Millis now) {
-    const auto quarter = static_cast<std::uint8_t>(now / 256 % 255 + 1);
-    if (std::exchange(pacing.active_at, quarter) == quarter) return;
+    if (std::exchange(pacing.active_at, quarter_of(now)) == quarter_of(now)) return;
     auto& groups = by_leader_[leader];
     groups.push_front(uid);
     if (groups.size() > kMost) groups.pop_back();
+  }
+  /// Whether the group was noted in the last half second. The answer repeats after a minute.
+  static bool is_busy(const GroupPacing& pacing, Millis now) {
+    return pacing.active_at == quarter_of(now) || pacing.active_at == quarter_of(now - kQuarterMs);
   }
   /// Removes and returns the leader's groups, the most recent first.
   std::deque<storage::GroupUid> take(raft::NodeId leader) {
@@ -32,6 +35,11 @@ class RecentGroups {
 
  private:
   static constexpr std::size_t kMost = 1'024;  ///< for each leader
+  static constexpr Millis kQuarterMs = 256;
+
+  static std::uint8_t quarter_of(Millis at) {
+    return static_cast<std::uint8_t>(at / kQuarterMs % 255 + 1);
+  }
 
   std::map<raft::NodeId, std::deque<storage::GroupUid>> by_leader_;
 };

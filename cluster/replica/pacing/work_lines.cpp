@@ -17,6 +17,7 @@ bool WorkLines::is_ready(Work work, Millis now) const {
     case Work::stand_in: return line.admitted < (is_crowded(Work::election) ? part(32) : window_);
     // An audit seldom finds anything, so audits have a rate, and a lower one beside other work.
     case Work::audit: {
+      if (!limits_audits_) return line.admitted < window_;
       const auto others = std::ranges::count_if(
           lines_, [&line](const Line& other) { return &other != &line && !other.waiting.empty(); });
       const std::size_t most = part(others == 0 ? 2 : 32);

@@ -48,7 +48,7 @@ bool HomeSide::on_attach(In& in, bool active) {
     if (holding.holder >> kHolderBits != 0) return false;
     if (holding.holder != 0) holding.holder = mapped(holding.holder);
   }
-  used_.insert(uid);
+  if (!attachment.holdings.empty() || subscribers.count != 0) used_.insert(uid);
   host_.local_queues().on_attach(peer_, uid, term, std::move(attachment));
   return true;
 }

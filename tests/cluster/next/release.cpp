@@ -37,6 +37,7 @@ constexpr FeatureFlag kFlags[] = {
     {"named_bodies", stable, ""},
     {"native_messages", stable, ""},
     {"node_zones", stable, ""},
+    {"paced_recovery", stable, ""},
     {"paused_queues", stable, ""},
     {"stream_protocol", stable, ""},
 #endif
