@@ -18,10 +18,11 @@ bool WorkLines::is_ready(Work work, Millis now) const {
     // An audit seldom finds anything, so audits have a rate, and a lower one beside other work.
     case Work::audit: {
       if (!limits_audits_) return line.admitted < window_;
-      const auto others = std::ranges::count_if(
-          lines_, [&line](const Line& other) { return &other != &line && !other.waiting.empty(); });
-      const std::size_t most = part(others == 0 ? 2 : 32);
-      return line.admitted < most && (audits_ < most || now - audits_since_ >= heartbeat_ms_);
+      std::size_t others = 0;
+      for (const Line& other : lines_)
+        if (&other != &line) others += other.waiting.size() + other.admitted;
+      const std::size_t most = part(others < part(8) ? 2 : 32);
+      return line.admitted < most && (audits_ < most || now - audits_since_ >= audit_interval_ms_);
     }
     default: return line.admitted < window_;
   }
@@ -45,7 +46,7 @@ std::optional<storage::GroupUid> WorkLines::take(Work work, Millis now) {
 void WorkLines::enter(Work work, Millis now) {
   ++of(work).admitted;
   if (work != Work::audit) return;
-  if (now - audits_since_ >= heartbeat_ms_) {
+  if (now - audits_since_ >= audit_interval_ms_) {
     audits_since_ = now;
     audits_ = 0;
   }
@@ -53,6 +54,9 @@ void WorkLines::enter(Work work, Millis now) {
 }
 
 void WorkLines::note_finished(Work work, Millis took) {
+  // Audits that take long show that the nodes are busy, and the next ones leave them time.
+  if (work == Work::audit)
+    audit_interval_ms_ = std::clamp(4 * took, heartbeat_ms_, 20 * heartbeat_ms_);
   Millis& patience = of(work).patience_ms;
   if (took < patience / 4) patience = std::max(kLeastPatienceMs, patience - patience / 64);
 }

@@ -64,6 +64,7 @@ class WorkLines {
   const Millis heartbeat_ms_;
   std::array<Line, kKindsOfWork> lines_;
   bool limits_audits_{true};
+  Millis audit_interval_ms_{heartbeat_ms_};
   Millis audits_since_{0};
   std::size_t audits_{0};  ///< begun since then
 };

@@ -104,8 +104,8 @@ std::vector<std::uint64_t> Crowd::founders_of(std::uint64_t uid) const {
 }
 
 void Crowd::agree(Change change) {
-  changes.push_back(std::move(change));
-  world.after(3'000, [this] {
+  world.after(3'000, [this, agreed = std::make_shared<Change>(std::move(change))] {
+    changes.push_back(std::move(*agreed));
     for (const auto& each : nodes_)
       if (each->broker && !isolated_.contains(each->id))
         each->host.post([node = each.get()] { node->learn(); });
@@ -184,6 +184,7 @@ void Crowd::isolate(std::uint64_t id, bool isolated) {
 
 void Crowd::join(std::uint64_t id) {
   agree({{member(id)}});
+  run(kSecond / 100);
   start(id);
 }
 
