@@ -51,7 +51,13 @@ void Pacer::hurry(GroupUid uid) {
   Group* group = find(uid);
   if (group == nullptr || !group->pacing.is_paced) return;
   group->pacing.is_awaited = true;
-  review(*group, links_.clock.steady_ms());
+  const Millis now = links_.clock.steady_ms();
+  // The agreed successor hears of the same client, and comes first.
+  const bool waits = queueing_ms() != 0 && group->core().role() != raft::Role::leader &&
+                     succession_delay(*group, links_.peers) != 0;
+  if (waits && has_present_majority(group->core(), links_.peers))
+    return arm(*group, now + queueing_ms());
+  review(*group, now);
   if (has_work()) links_.wake();
 }
 
@@ -129,7 +135,9 @@ void Pacer::schedule(Group& group, Millis now) {
     return void(review(group, now));
   }
   const bool soon = group.busy() || pacing.nominations != 0 || pacing.hands_over;
-  arm(group, soon ? std::min(group.core().deadline(), now + kSoonMs) : group.core().deadline());
+  const Millis at = std::min(group.core().deadline(), soon ? now + kSoonMs : kNever);
+  if (at >= pacing.due_ms) return;
+  arm(group, pacing.is_paced ? std::max(at, now) + queueing_ms() : at);
 }
 
 void Pacer::tick() {
@@ -200,6 +208,9 @@ Need Pacer::need(Group& group, Millis now) {
                          (is_leaderless(group) || !links_.peers.is_present(group.core().leader()));
   const bool is_held = holds_elections_ || !is_permitted_;
   if (need.forgets_leader || (campaigns && is_held)) forget_leader(group, 0, now);
+  // A time-out does not count the time that the awaited message may be spending in a queue.
+  const bool is_time_out = need.at != kNever && need.at == group.core().deadline();
+  if (is_time_out || need.work == Work::stand_in) need.at += queueing_ms();
   if (!campaigns || group.pacing.nominations != 0) return need;
   if (is_held) return {};
   // A campaign that the others refuse is repeated less and less often, at the latest after half a
@@ -292,8 +303,8 @@ void Pacer::act(Group& group, Place& place, Millis now) {
     core.read(0);
     place.kind = Place::Kind::question;
     place.deadline = core.deadline();
-    place.retry_at =
-        now + links_.peers.patience_ms(core.leader()) + links_.peers.round_trip_ms(core.leader());
+    place.retry_at = now + queueing_ms() + links_.peers.patience_ms(core.leader()) +
+                     links_.peers.round_trip_ms(core.leader());
     return;
   }
   if (core.role() != raft::Role::leader) {
@@ -311,6 +322,7 @@ void Pacer::act(Group& group, Place& place, Millis now) {
   group.tick(now);
   const bool soon = group.busy() || pacing.nominations != 0;
   place.retry_at = soon ? now + kSoonMs : std::max(core.deadline(), now + kSoonMs);
+  if (pacing.work != Work::refill) place.retry_at += queueing_ms();
 }
 
 /// The timer of an admitted group is due. While other groups wait, an answer is more likely queued
@@ -324,6 +336,10 @@ void Pacer::follow_up(Group& group, Place& place, Millis now) {
     if (std::exchange(place.matches, matches) != matches) place.progress_at = now;
   }
   const Millis expires_at = crowded ? place.progress_at + lines_.patience_ms(work) : now;
+  // The queues may have grown since the timer was set.
+  if (const Millis answered_by = place.since + queueing_ms();
+      now < answered_by && work != Work::refill)
+    return arm(group, place.retry_at = answered_by);
   const bool asks = place.kind == Place::Kind::question;
   if (asks && (now < expires_at || links_.peers.crowded(group.core().leader())))
     return arm(group, place.retry_at = std::max(expires_at, now + kSoonMs));

@@ -48,6 +48,8 @@ class Pacer {
   /// The groups that wait for this work or are at it. A group that has found a leader may be
   /// counted until its turn comes.
   std::size_t backlog(Work work) const { return lines_.size(work); }
+  /// As WorkLines::queueing_ms. Every timer of a paced group is that much longer.
+  Millis queueing_ms() const { return lines_.queueing_ms(); }
   /// Removes and returns a group that a client waits for and that has no majority; 0 = none.
   storage::GroupUid take_stranded();
 

@@ -204,7 +204,17 @@ bool Queues::is_overdue(metadata::QueueUid uid, Millis since) const {
   const Millis patience = LeaderlessQueues::kPatienceMs + links_.stores.syncs_ms(kElectionSyncs);
   if (now - since < patience) return false;
   const metadata::QueueDef* def = links_.owner.listed(uid);
-  return def == nullptr || now - leaderless_.patient_from(*def, since, now) >= patience;
+  if (def == nullptr) return true;
+  // Among many queues, a few may wait behind a long backlog while no other queue recovers.
+  constexpr std::size_t kMsPerQueue = 5, kMostMoreMs = 50'000;
+  const auto members = heard();
+  const auto running = std::ranges::count_if(def->replicas, [&](std::uint64_t id) {
+    return id == links_.self || std::ranges::count(members, id) != 0;
+  });
+  const std::size_t more = 2 * running > std::ssize(def->replicas)
+                               ? std::min(groups_.size() * kMsPerQueue, kMostMoreMs)
+                               : 0;
+  return now - leaderless_.patient_from(*def, since, now) >= patience + static_cast<Millis>(more);
 }
 
 // ---- leader announcements -----------------------------------------------------------------------

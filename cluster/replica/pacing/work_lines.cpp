@@ -18,14 +18,22 @@ bool WorkLines::is_ready(Work work, Millis now) const {
     // An audit seldom finds anything, so audits have a rate, and a lower one beside other work.
     case Work::audit: {
       if (!limits_audits_) return line.admitted < window_;
-      std::size_t others = 0;
-      for (const Line& other : lines_)
-        if (&other != &line) others += other.waiting.size() + other.admitted;
-      const std::size_t most = part(others < part(8) ? 2 : 32);
+      const std::size_t most = part(is_loaded() ? 32 : 2);
       return line.admitted < most && (audits_ < most || now - audits_since_ >= audit_interval_ms_);
     }
     default: return line.admitted < window_;
   }
+}
+
+bool WorkLines::is_loaded() const {
+  std::size_t groups = 0;
+  for (std::size_t work = 0; work < static_cast<std::size_t>(Work::audit); ++work)
+    groups += size(static_cast<Work>(work));
+  return groups > window_ / 8;
+}
+
+Millis WorkLines::queueing_ms() const {
+  return is_loaded() ? std::min(static_cast<Millis>(2 * typical_ms_), kMostPatienceMs) : 0;
 }
 
 bool WorkLines::has_ready(Millis now) const {
@@ -54,6 +62,8 @@ void WorkLines::enter(Work work, Millis now) {
 }
 
 void WorkLines::note_finished(Work work, Millis took) {
+  if (work != Work::refill && took != 0)
+    typical_ms_ += (static_cast<double>(took) - typical_ms_) / 16;
   // Audits that take long show that the nodes are busy, and the next ones leave them time.
   if (work == Work::audit)
     audit_interval_ms_ = std::clamp(4 * took, heartbeat_ms_, 20 * heartbeat_ms_);

@@ -2,6 +2,7 @@
 // The waiting lines and windows of a node's paced work: one of each for every kind of work. Pure.
 // Owner: the Pacer.
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <deque>
@@ -39,9 +40,13 @@ class WorkLines {
   /// How long a group may keep its place without progress while others wait. The limit doubles when
   /// groups run into it, because their messages may only be queued behind other work, and it
   /// shrinks again when they finish well within it.
-  Millis patience_ms(Work work) const { return of(work).patience_ms; }
+  Millis patience_ms(Work work) const { return std::max(of(work).patience_ms, 2 * queueing_ms()); }
   void note_finished(Work work, Millis took);
   void note_expired(Work work, Millis now);
+
+  /// The time that a message and its answer may spend in the queues of the nodes. It is 0 while few
+  /// groups have work, and otherwise twice the time that their work has lately taken.
+  Millis queueing_ms() const;
 
   /// The groups that are admitted to this work, or have an entry in its line.
   std::size_t size(Work work) const { return of(work).waiting.size() + of(work).admitted; }
@@ -59,10 +64,13 @@ class WorkLines {
   Line& of(Work work) { return lines_[static_cast<std::size_t>(work)]; }
   const Line& of(Work work) const { return lines_[static_cast<std::size_t>(work)]; }
   bool is_ready(Work work, Millis now) const;
+  /// Whether many groups have other work than audits.
+  bool is_loaded() const;
 
   const std::size_t window_;
   const Millis heartbeat_ms_;
   std::array<Line, kKindsOfWork> lines_;
+  double typical_ms_{0};
   bool limits_audits_{true};
   Millis audit_interval_ms_{heartbeat_ms_};
   Millis audits_since_{0};

@@ -6,9 +6,10 @@ namespace warren::broker {
 
 namespace {
 constexpr std::size_t kQueuesPerTurn = 256;
+// A queue without a leader asks again after this time.
 constexpr Millis kPlaceMs = 1'000;
-// The answer is probably on its way, and more queues would only lengthen that way.
-constexpr Millis kPlaceInMovingLineMs = 8'000;
+// While others wait, the answer is probably on its way, and more queues would lengthen that way.
+constexpr Millis kCrowdedPlaceMs = 5'000, kPlaceInMovingLineMs = 30'000;
 }  // namespace
 
 void WaitingQueues::enter(metadata::QueueUid uid, QueueTurn line) {
@@ -55,12 +56,14 @@ void WaitingQueues::go_on(Millis now) {
 void WaitingQueues::tick(Millis now) {
   idle_questions_ = 0;
   std::vector<metadata::QueueUid> late;
-  for (const auto& [uid, place] : places_)
-    if (const Line& line = of(place.line);
-        now - place.since >= (line.waiting.empty() || now - line.finished_at >= kPlaceMs
-                                  ? kPlaceMs
-                                  : kPlaceInMovingLineMs))
-      late.push_back(uid);
+  for (const auto& [uid, place] : places_) {
+    const Line& line = of(place.line);
+    const bool moves = now - line.finished_at < kCrowdedPlaceMs;
+    const Millis limit = line.waiting.empty() ? kPlaceMs
+                         : moves              ? kPlaceInMovingLineMs
+                                              : kCrowdedPlaceMs;
+    if (now - place.since >= limit) late.push_back(uid);
+  }
   for (const metadata::QueueUid uid : late) {
     free_place(uid);
     links_.expire(uid);

@@ -372,7 +372,9 @@ void QueueGroups::flush() {
 
 Millis QueueGroups::syncs_ms(int count) const {
   constexpr Millis kSlowest = 2'000;  // caps the wait for a stalled disc
-  return replica_ == nullptr ? 0 : count * std::min(replica_->peers().slowest_disc_ms(), kSlowest);
+  if (replica_ == nullptr) return 0;
+  return count * (std::min(replica_->peers().slowest_disc_ms(), kSlowest) +
+                  replica_->pacer().queueing_ms() / 2);
 }
 
 bool QueueGroups::hand_leaders_over(const std::function<bool(raft::NodeId)>& may_lead) {
