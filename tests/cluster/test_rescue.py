@@ -31,6 +31,7 @@ def test_damage_in_the_write_ahead_log_costs_only_the_damaged_writes(bed):
     fill("middle")
     fill("events", **{"x-queue-type": "stream"})
     fill("last")
+    send(channel, "flushed", body("flushed", 5))  # It separates two damaged writes.
     fill("nameless", note="a mark in its declaration")
     fill("after")
     bed["n1"].kill()
@@ -44,14 +45,18 @@ def test_damage_in_the_write_ahead_log_costs_only_the_damaged_writes(bed):
     nameless = next(name for name in found if name.startswith("rescued."))
     lost = {("middle", 2), ("events", 1), ("last", 4)}
     for queue in ("flushed", "middle", "events", "last", "nameless", "after"):
+        numbers = range(6 if queue == "flushed" else 5)
         eq(found[nameless if queue == "nameless" else queue],
-           [body(queue, number) for number in range(5) if (queue, number) not in lost], queue)
+           [body(queue, number) for number in numbers if (queue, number) not in lost], queue)
     shows(done.stderr, "write-ahead log is damaged in .* at offset", f"saved as queue '{nameless}'",
           *(f"queue '{queue}' .* only in part" for queue, _ in lost))
     check("'flushed'" not in done.stderr and "'after'" not in done.stderr, done.stderr)
 
-    shows(backup(bed, "n1", "create rescued.bak --data-dir store"), "27 messages",
+    shows(backup(bed, "n1", "create rescued.bak --data-dir store"), "28 messages",
           "may lack messages of queue 'last'")
+    flip_in_log(bed["n1"], body("middle", 3)[:20])
+    shows(backup(bed, "n1", "create vague.bak --data-dir store"), "27 messages",
+          "writes affected: 2", "may lack messages of queue 'flushed'")
     bed.ctl("n1", "force_reset")
     bed.start("n1")
     backup(bed, "n1", "restore rescued.bak")
