@@ -39,7 +39,9 @@ bool ReturningClients::has_lost_its_node(const Entry& session) const {
            (broker_.catalogue().find_member(session.holder) == nullptr ||
             broker_.env().suspects(session.holder));
   const auto record = decode_session(session.value);
-  return record && record->node_left;
+  // The flag stays until the client returns, which may be days later. `will_ms` dates the loss.
+  return record && record->node_left &&
+         std::cmp_greater(record->will_ms, broker_.wall_ms() - kLongestHoldMs);
 }
 
 void ReturningClients::note_waiting() { hold_for(kWaitingHoldMs); }

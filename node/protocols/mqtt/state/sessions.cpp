@@ -164,9 +164,12 @@ bool Sessions::awaits_holder(const std::shared_ptr<Connection>& connection, cons
 void Sessions::claim(const std::shared_ptr<Connection>& connection, const Entry* entry) {
   Connection::Opening& opening = *connection->opening;
   const Connect& connect = opening.connect;
-  // A client is judged by the time of its arrival, however long it has waited since.
-  const auto arrived =
-      static_cast<std::uint64_t>(broker_.wall_ms() - (broker_.steady_ms() - connection->opened_ms));
+  // A client is judged by the time of its arrival, however long it has waited since. While
+  // sessions are held, it may also have waited before that, and counts as being in time.
+  const bool excused = entry != nullptr && entry->due_ms != 0 &&
+                       returning_.holds_all(broker_.wall_ms() - static_cast<Millis>(entry->due_ms));
+  const Millis waited_ms = broker_.steady_ms() - connection->opened_ms;
+  const auto arrived = excused ? 0 : static_cast<std::uint64_t>(broker_.wall_ms() - waited_ms);
   const auto former = entry == nullptr ? std::nullopt : decode_session(entry->value);
   const bool held = entry != nullptr && entry->holder != 0;
   const bool lasts = !former ? has_lasting_queue(broker_, connect)
@@ -194,6 +197,11 @@ void Sessions::claim(const std::shared_ptr<Connection>& connection, const Entry*
     next.change.erase.push_back(key);
   if (auto room = check_budget(broker_.catalogue(), next.change, budgets_); !room)
     return answer(*connection, room.error());
+  // The claims ahead of this one may use the budget up.
+  auto is_wanted = [this, connection, change = next.change] {
+    return connection->sessions != nullptr &&
+           check_budget(broker_.catalogue(), change, budgets_).has_value();
+  };
   // A delayed will is cancelled by resuming its session, and is due when the session ends.
   if (former && former->will && !held && !former->node_left &&
       (!opening.present || former->will_ms <= arrived) &&
@@ -206,7 +214,7 @@ void Sessions::claim(const std::shared_ptr<Connection>& connection, const Entry*
       [this, connection, revision](const Result<void>& result) {
         claimed(connection, revision, result);
       },
-      [connection] { return connection->sessions != nullptr; });
+      std::move(is_wanted));
 }
 
 void Sessions::claimed(const std::shared_ptr<Connection>& connection, std::uint64_t revision,
@@ -215,7 +223,8 @@ void Sessions::claimed(const std::shared_ptr<Connection>& connection, std::uint6
   if (!result || !open) {
     if (revision != 0) give_up(revision);
     if (!open) return;
-    if (result.error().code == Errc::conflict) return go_on(connection);
+    const Errc code = result.error().code;
+    if (code == Errc::conflict || code == Errc::cancelled) return go_on(connection);
     return answer(*connection, result.error());
   }
   closing_.erase(revision);

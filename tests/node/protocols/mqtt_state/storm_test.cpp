@@ -82,6 +82,36 @@ TEST_F(MqttStormTest, ADeviceThatIsBackInTimeKeepsItsSessionAndItsDelayedWill) {
   EXPECT_EQ(published(), Bodies{});
 }
 
+TEST_F(MqttStormTest, ADeviceThatIsReadLateDuringAStormKeepsItsSessionAndItsDelayedWill) {
+  connect(2, with_will(persistent("a", 6), "delayed", 5)).reset();
+  env_of(2).is_busy = true;
+  const auto stuck = dial(2, persistent("stuck"));
+  run(20'000);
+  EXPECT_TRUE(present(connect(3, persistent("a"))));
+  EXPECT_EQ(published(), Bodies{});
+}
+
+TEST_F(MqttStormTest, DevicesThatReturnLongAfterTheLossOfTheirNodeHoldNoWill) {
+  connect_fleet(7);
+  for (const auto& one : fleet_) one->handle.close(Ending::node_leaves);
+  run(2 * kWillGraceMs + ReturningClients::kLongestHoldMs);
+  EXPECT_EQ(published().size(), 8U);
+  connect(2, with_will(persistent("a"), "delayed", 5)).reset();
+  trickle_back(7);
+  EXPECT_EQ(published(), Bodies{"delayed"});
+}
+
+TEST_F(MqttStormTest, ConnectsThatWaitBehindTheWindowAreCheckedAgainstTheBudgetAgain) {
+  install_sessions(broker(2), [] { return false; }, {.retained = 0, .sessions = 10'000});
+  env_of(2).is_busy = true;
+  for (std::size_t n = 0; n < ChangeLine::kWindow + 100; ++n) fleet_.push_back(dial(2, device(n)));
+  settle();
+  env_of(2).work_off_backlog();
+  settle();
+  ASSERT_TRUE(fleet_.back()->opened && !fleet_.back()->is_open());
+  EXPECT_EQ(fleet_.back()->opened->error().code, Errc::exhausted);
+}
+
 TEST_F(MqttStormTest, AStalledNodeReadsItsClientsBeforeItPublishesWills) {
   connect_fleet(1);
   run(1'000);
