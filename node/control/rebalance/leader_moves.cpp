@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "node/app/app.h"
+#include "node/app/maintenance.h"
 #include "node/runtime/cluster_service.h"
 
 namespace warren::server {
@@ -26,7 +27,6 @@ class LeaderMoves : public std::enable_shared_from_this<LeaderMoves> {
     const Millis polls = std::max<Millis>(2, patience / 2 / kPollMs);
     for (Transfer& transfer : std::exchange(under_way_, {}))
       if (!has_ended(transfer, polls)) under_way_.push_back(transfer);
-    admit();
     send_requests();
     if (under_way_.empty() && waiting_.empty()) return then_(failed_);
     later(call_.node, call_.sink, kPollMs, [self = shared_from_this()] { self->poll(); });
@@ -34,7 +34,7 @@ class LeaderMoves : public std::enable_shared_from_this<LeaderMoves> {
 
  private:
   static constexpr std::size_t kWindow = 256;
-  static constexpr std::size_t kCallsAtOnce = 16;  // the leaders' nodes have other calls to answer
+  static constexpr std::size_t kCallsAtOnce = 32;  // the leaders' nodes have other calls to answer
   /// A node gets no further leaders after this many failures in a row.
   static constexpr std::size_t kFailuresMost = 2 * kWindow;
   static constexpr Millis kPollMs = 20, kPatienceMs = 5'000;
@@ -55,29 +55,28 @@ class LeaderMoves : public std::enable_shared_from_this<LeaderMoves> {
       failures_[transfer.move.to] = 0;
       return true;
     }
-    if (++transfer.polls == most_polls / 2) requests_.push_back(transfer.move);
+    if (++transfer.polls == most_polls / 2) repeats_.push_back(transfer.move);
     if (transfer.polls < most_polls) return false;
     ++failures_[transfer.move.to];
     ++failed_;
     return true;
   }
 
-  void admit() {
-    for (; under_way_.size() < kWindow && requests_.size() < kWindow && !waiting_.empty();
-         waiting_.pop_back()) {
-      if (failures_[waiting_.back().to] >= kFailuresMost) {
+  /// A move enters the window only when its request can be sent, since its time runs from then on.
+  void send_requests() {
+    while (calls_ < kCallsAtOnce && !repeats_.empty()) {
+      const broker::LeadMove move = repeats_.front();
+      repeats_.pop_front();
+      if (!has_arrived(move)) request(move);
+    }
+    while (calls_ < kCallsAtOnce && under_way_.size() < kWindow && !waiting_.empty()) {
+      const broker::LeadMove move = waiting_.back();
+      waiting_.pop_back();
+      if (failures_[move.to] >= kFailuresMost) {
         ++failed_;
         continue;
       }
-      under_way_.push_back({waiting_.back()});
-      requests_.push_back(waiting_.back());
-    }
-  }
-
-  void send_requests() {
-    while (calls_ < kCallsAtOnce && !requests_.empty()) {
-      const broker::LeadMove move = requests_.front();
-      requests_.pop_front();
+      under_way_.push_back({move});
       if (!has_arrived(move)) request(move);
     }
   }
@@ -88,6 +87,7 @@ class LeaderMoves : public std::enable_shared_from_this<LeaderMoves> {
     const auto* from = catalogue.find_member(call_.broker().queues().leader_of(move.uid));
     const auto* heir = catalogue.find_member(move.to);
     if (def == nullptr || from == nullptr || heir == nullptr) return;
+    if (call_.app->maintenance().rests(raft::NodeId(move.to))) return;  // drained since the plan
     if (raft::NodeId(from->id) == call_.app->group()->self()) {
       (void)call_.app->queue_groups().hand_over(move.uid, raft::NodeId(move.to));
       return call_.node.loop().want_turn();
@@ -107,7 +107,7 @@ class LeaderMoves : public std::enable_shared_from_this<LeaderMoves> {
   const AdminCall call_;
   std::vector<broker::LeadMove> waiting_;
   std::vector<Transfer> under_way_;
-  std::deque<broker::LeadMove> requests_;          ///< those that the leader has yet to get
+  std::deque<broker::LeadMove> repeats_;           ///< to be requested again
   std::map<std::uint64_t, std::size_t> failures_;  ///< in a row, by the node that was to lead
   std::size_t calls_{0}, failed_{0};
   const std::function<void(std::size_t)> then_;
