@@ -137,8 +137,10 @@ class Recovery : public std::enable_shared_from_this<Recovery> {
     // A member examines each of its replicas, and may have to report all of them.
     const Millis longest = call_.node.settings().cluster.status_timeout_ms +
                            static_cast<Millis>(call_.broker().queues().replicated_count());
+    // Half of the caller's time is kept for the recovery itself.
+    const Millis wait = call_.within(2 * longest) / 2;
     call_.node.cluster().ask_members(
-        call_.node.cluster().other_names(), "member_leaderless_copies", {}, call_.within(longest),
+        call_.node.cluster().other_names(), "member_leaderless_copies", {}, wait,
         [self = shared_from_this()](const std::vector<transport::NodeAnswer>& answers) {
           for (const auto& one : answers) self->take(one);
           self->choose(0);

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -51,7 +52,9 @@ void QueueRecovery::tick() {
   const Millis now = node_.loop().steady_ms();
   if (!state.recovers_queues || state.taking_over || node_.app() == nullptr) return;
   if (running_ || now < next_round_) return;
-  next_round_ = now + kRoundMs;
+  // A round that took long counts as several, so that the limit is one of time.
+  const Millis late = now - std::exchange(next_round_, now + kRoundMs);
+  rounds_ += static_cast<int>(std::min<Millis>(late / kRoundMs, kRoundsMost));
   const std::size_t down = node_.app()->broker().queues().leaderless().size();
   if (!fewest_ || down < *fewest_) {
     fewest_ = down;
