@@ -5,8 +5,10 @@
 #include <algorithm>
 #include <string>
 
+#include "cluster/metadata/witness.h"
 #include "cluster/replica/pacer.h"
 #include "node/app/app.h"
+#include "node/queues/logs/group_members.h"
 
 namespace warren::server {
 
@@ -20,7 +22,9 @@ bool expects_leader(broker::Broker& broker, metadata::QueueUid uid) {
     return member == broker.options().self || !broker.env().suspects(member);
   });
   // One of two copies is enough if it has the only vote, or with a witness.
-  return 2 * running >= std::ssize(def->replicas);
+  const bool half_is_enough = queue_logs::has_one_vote(*def, broker.catalogue()) ||
+                              metadata::has_witness(broker.catalogue().members());
+  return 2 * running + (half_is_enough ? 1 : 0) > std::ssize(def->replicas);
 }
 
 }  // namespace
