@@ -128,7 +128,8 @@ TEST(DutiesTest, ACopyThatIsOutOfSyncDoesNotMakeALostMemberReplaceable) {
   const auto mark = [&](int whom, int by, std::uint64_t token, bool out) {
     return catalogue.apply(metadata::MarkMember{member(whom).id, member(by).id, token, out}).has_value();
   };
-  ASSERT_TRUE(mark(1, 2, metadata::kUncheckedToken, false) && mark(2, 1, metadata::kUncheckedToken, false));
+  // The nodes of a new pair are out of sync until they have checked each other.
+  ASSERT_TRUE(mark(1, 2, 5, true) && mark(1, 2, 5, false) && mark(2, 1, 6, true) && mark(2, 1, 6, false));
   EXPECT_TRUE(may_replace_lost(catalogue, member(1).id));
 
   ASSERT_TRUE(mark(2, 1, 7, true));
