@@ -306,6 +306,24 @@ def test_the_level_outlives_a_disaster_and_the_former_primary_starts_fenced(bed)
     refuses_clients(bed, "n1", "former primary")
 
 
+@case(3, second_site=1, oracle=False, weight=6)
+def test_a_surviving_node_of_the_former_primary_takes_no_clients(bed):
+    def accepts():
+        with bed["n1"].network(), socket.socket() as probe:
+            return probe.connect_ex(("127.0.0.1", 5672)) == 0
+
+    follow(bed, "s1", PRIMARY)
+    caught_up(bed, "s1")
+    bed["n2"].kill()
+    bed["n3"].kill()
+    standby(bed, "s1", "promote", "--force")
+    until(lambda: not accepts(), "the survivor closes its port", 60)
+    bed.start("n2")
+    until(accepts, "the fenced survivor answers clients", 60)
+    for host in ("n1", "n2"):
+        refuses_clients(bed, host, "former primary")
+
+
 @case(1, second_site=1, oracle=False, weight=3)
 def test_SBY_1_bad_input_changes_nothing(bed):
     def port_is_open():

@@ -116,6 +116,8 @@ json::object fitness_report(const Comparison& comparison) {
   if (comparison.own.empty()) unknown.emplace_back("this cluster's nodes have not answered yet");
   for (const std::string& name : texts_in(comparison.own, "silent"))
     unknown.emplace_back(fmt::format("node {} does not answer, or runs an older version", name));
+  for (const std::string& name : texts_in(comparison.primary, "silent"))
+    unknown.emplace_back(fmt::format("node {} of the primary has not been compared", name));
   if (!comparison.own.empty() && !comparison.primary.empty()) {
     compare_names(comparison, "plugins", "plugin", problems);
     compare_names(comparison, "listeners", "listener", problems);

@@ -19,9 +19,10 @@ bool is_worth_recording(const json::object& recorded, const json::object& profil
     const std::uint64_t before = number_in(recorded, key), now = number_in(profile, key);
     return std::max(before, now) - std::min(before, now) > std::max(kLeastBytes, before / 8);
   };
-  return recorded.empty() || names_differ("plugins") || names_differ("listeners") ||
-         names_differ("plugins_on_all_nodes") || names_differ("listeners_on_all_nodes") ||
-         sizes_differ("stored_bytes") || sizes_differ("free_bytes");
+  return recorded.empty() || names_differ("silent") || names_differ("plugins") ||
+         names_differ("listeners") || names_differ("plugins_on_all_nodes") ||
+         names_differ("listeners_on_all_nodes") || sizes_differ("stored_bytes") ||
+         sizes_differ("free_bytes");
 }
 
 }  // namespace
@@ -37,8 +38,13 @@ void FitnessWatch::tick() {
 }
 
 void FitnessWatch::take_primary(const json::object& profile) {
+  const json::object recorded = profile_of_primary(env_.catalogue());
+  // A primary that is losing its nodes must not make the standby seem large enough.
+  if (!array_in(profile, "silent").empty() && !recorded.empty() &&
+      array_in(recorded, "silent").empty())
+    return;
   primary_ = profile;
-  if (!is_worth_recording(profile_of_primary(env_.catalogue()), profile)) return;
+  if (!is_worth_recording(recorded, profile)) return;
   if (Commands commands = record_profile(env_.catalogue(), profile); !commands.empty())
     env_.propose(std::move(commands), [](const auto&) {});
 }

@@ -29,6 +29,17 @@ std::vector<std::string> addresses_in(const Body& request) {
   return addresses;
 }
 
+/// Otherwise this node would confirm messages as soon as a second node returns.
+void fence_node_if_succeeded(SiteEnv& env, const Body& greeting) {
+  const auto peer = decode_hello(greeting);
+  if (!peer) return;
+  auto fenced = fenced_by(env.catalogue().cluster(), *peer, {});
+  if (!fenced || *fenced == env.catalogue().cluster().site) return;
+  for (KnownStandby& standby : known_standbys(env.catalogue()))
+    if (standby.id == peer->id) fenced->addresses = std::move(standby.addresses);
+  env.fence_this_node(*fenced);
+}
+
 Body packed_changes(const json::object& listed) {
   Body answer;
   ByteWriter out(answer.bytes);
@@ -56,9 +67,11 @@ void end_hand_over(SiteEnv& env, const char* why) {
 }
 
 void Responder::serve(const std::string& method, const Body& request, Reply reply) {
-  if (!env_.in_majority())
+  if (!env_.in_majority()) {
+    if (method == "hello") fence_node_if_succeeded(env_, request);
     return reply(
         make_error(Errc::unavailable, "that node does not reach a majority of its cluster"));
+  }
   if (method == "hello") return hello(request, reply);
   if (!peer_) return reply(make_error(Errc::invalid_argument, "a connection begins with hello"));
   if (method == "fence") return fence(*peer_, request, std::move(reply));

@@ -5,7 +5,7 @@
 
 namespace warren::standby {
 
-RoleInquiry::RoleInquiry(SiteEnv& env) : env_(env), until_(env.steady_ms() + kWaitMs) {
+RoleInquiry::RoleInquiry(SiteEnv& env) : env_(env), ticked_at_(env.steady_ms()) {
   const metadata::SiteDef& site = env.catalogue().cluster().site;
   if (site.passive() || site.key.empty()) return;
   for (KnownStandby& standby : known_standbys(env.catalogue())) {
@@ -28,7 +28,11 @@ bool RoleInquiry::tick() {
   for (auto at = open_.begin(); at != open_.end();)
     at = is_answered(*at) ? open_.erase(at) : at + 1;
   if (successor_ && fence_own_cluster(*successor_)) return true;
-  if (env_.steady_ms() < until_) return !open_.empty();
+  // A node that is busy with its own recovery has not listened during that time.
+  constexpr Millis kTickMaxMs = 100;
+  const Millis now = env_.steady_ms();
+  waited_ += std::min(now - std::exchange(ticked_at_, now), kTickMaxMs);
+  if (waited_ < kWaitMs) return !open_.empty();
   for (const Question& question : std::exchange(open_, {}))
     env_.log().warning(
         LogArea::cluster,
@@ -63,9 +67,20 @@ bool RoleInquiry::is_answered(Question& question) {
 bool RoleInquiry::fence_own_cluster(const Successor& successor) {
   auto fenced = fenced_by(env_.catalogue().cluster(), successor.hello, successor.addresses);
   if (!fenced) return false;  // An operator has made this cluster the primary again.
-  if (!std::exchange(*committing_, true))
-    change_site(env_, std::move(*fenced),
-                [committing = committing_](const Result<void>&) { *committing = false; });
+  if (std::exchange(committing_, true)) return true;
+  const auto committed = [this, alive = std::weak_ptr(alive_),
+                          name = successor.hello.name](const Result<void>& result) {
+    constexpr Millis kLogEveryMs = 30'000;
+    if (alive.expired()) return;
+    committing_ = false;
+    if (result || env_.steady_ms() < log_failure_at_) return;
+    log_failure_at_ = env_.steady_ms() + kLogEveryMs;
+    env_.log().warning(LogArea::cluster,
+                       "standby: '{}' has been promoted, and this node waits until its own cluster "
+                       "is fenced: {}",
+                       name, result.error().text);
+  };
+  change_site(env_, std::move(*fenced), committed);
   return true;
 }
 

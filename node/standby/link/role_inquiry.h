@@ -45,10 +45,12 @@ class RoleInquiry {
   bool fence_own_cluster(const Successor& successor);
 
   SiteEnv& env_;
-  const Millis until_;
+  Millis ticked_at_, waited_{0};
+  Millis log_failure_at_{0};
   std::vector<Question> open_;
   std::optional<Successor> successor_;
-  const std::shared_ptr<bool> committing_{std::make_shared<bool>(false)};
+  bool committing_{false};
+  const std::shared_ptr<char> alive_{std::make_shared<char>()};
 };
 
 }  // namespace warren::standby

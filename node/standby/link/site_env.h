@@ -58,6 +58,9 @@ class SiteEnv : public Clock {
   virtual void await_quiet(std::uint64_t revision, Reply reply) = 0;
   /// Answers with the cluster_profile() of this cluster's nodes (fitness.h).
   virtual void profile(Reply reply) = 0;
+  /// This node has heard from a successor, but has no majority that could commit the role `fenced`.
+  /// It serves no clients until the role changes, and commits this one when it can.
+  virtual void fence_this_node(const metadata::SiteDef& /*fenced*/) {}
   virtual std::unique_ptr<Channel> dial(const Address& address, const std::string& key,
                                         Channel::Events events) = 0;
   /// Where the nodes of this cluster probably listen, as host:port.

@@ -261,6 +261,28 @@ void NodeSite::profile(standby::Reply reply) {
   tell_members({{"profile", true}}, sum_up);
 }
 
+void NodeSite::fence_this_node(const metadata::SiteDef& fenced) {
+  if (starts_) return;  // Its ports are not open yet, and it asks the successor itself.
+  if (!std::exchange(fence_, fenced))
+    log().warning(LogArea::cluster, "standby: this node closes its client ports: {}",
+                  metadata::site_refusal(fenced));
+  app_.ports().close();
+  app_.ports().send_away(metadata::site_refusal(fenced));
+}
+
+void NodeSite::complete_fence() {
+  if (!fence_) return;
+  if (site().revision == fence_->revision) {
+    if (in_majority() && !std::exchange(commits_fence_, true))
+      standby::change_site(*this, *fence_, [this](const Result<void>&) { commits_fence_ = false; });
+    return;
+  }
+  fence_.reset();
+  if (app_.maintenance().draining()) return;
+  if (const auto opened = app_.ports().open(); !opened)
+    log().error(LogArea::cluster, "standby: {}", opened.error().text);
+}
+
 void NodeSite::await_quiet(std::uint64_t revision, standby::Reply reply) {
   poll_quiet(revision, steady_ms() + kQuietWithinMs, std::move(reply));
 }

@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -42,6 +43,8 @@ class NodeSite final : public standby::SiteEnv {
   /// Closes this node's clients if the cluster is passive, and describes the node to other members.
   /// With `count`, it says whether the node is quiet, and how many messages are only in its memory.
   boost::json::object describe(bool count = false);
+  /// Call periodically. Commits the role of fence_this_node(), and then opens the ports again.
+  void complete_fence();
   NodeProfile& node_profile() { return profile_; }
   /// Calls standby_member on the other members that serve clients.
   void tell_members(const boost::json::object& news, transport::PeerCaller::AllDone done);
@@ -57,6 +60,7 @@ class NodeSite final : public standby::SiteEnv {
   void call(const std::string& method, standby::Body request, standby::Reply reply) override;
   void await_quiet(std::uint64_t revision, standby::Reply reply) override;
   void profile(standby::Reply reply) override;
+  void fence_this_node(const metadata::SiteDef& fenced) override;
   std::unique_ptr<standby::Channel> dial(const standby::Address& address, const std::string& key,
                                          standby::Channel::Events events) override;
   std::vector<std::string> own_addresses() const override;
@@ -71,6 +75,8 @@ class NodeSite final : public standby::SiteEnv {
   const std::weak_ptr<const void> life_;
   const bool starts_;
   NodeProfile profile_{node_};
+  std::optional<metadata::SiteDef> fence_;  ///< set while the client ports are closed for it
+  bool commits_fence_{false};
   std::map<std::string, std::uint16_t> ports_;  ///< of the other members, as they have said
   transport::Workers resolver_;
   const std::shared_ptr<char> alive_{std::make_shared<char>()};

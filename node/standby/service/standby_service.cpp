@@ -78,6 +78,7 @@ void StandbyService::confirm_role(std::function<void()> done) {
   run_.reset();
   const SiteDef& site = node_.member_app()->broker().catalogue().cluster().site;
   if (site.passive() || site.key.empty()) return done();
+  node_.loop().refresh();
   run_ = std::make_unique<Run>(node_);
   run_->inquiry = std::make_unique<standby::RoleInquiry>(run_->env);
   run_->go_on_starting = std::move(done);
@@ -103,6 +104,7 @@ void StandbyService::tick() {
     busy = inquire();
   } else if (now != nullptr && (now->env.site().revision != 0 || now->request)) {
     log_role();
+    now->env.complete_fence();
     now->listener.look();
     if (now->env.site().passive()) (void)now->env.describe();
     if (now->request && !now->request->tick()) now->request.reset();
