@@ -26,18 +26,21 @@ LogComparison::LogComparison(ReplicaNode& node, Plan plan, Send send)
 /// could never be kept.
 LogPage LogComparison::page_of(const ReplicaNode& node, const LogRequest& request) {
   LogPage page{request.round, request.after, {}};
-  auto at = node.groups_.upper_bound(request.after);
-  for (std::size_t n = 0; at != node.groups_.end() && n < kLogsPerPage; ++at, ++n) {
-    page.upto = at->first;
-    const raft::Core& core = at->second->core();
+  const auto report = [&page](GroupUid uid, const raft::Core& core) {
     const raft::LogBase end =
         core.describe(std::max(core.durable_index(), core.log().base_index()));
-    if (end.config->voters.empty()) continue;
-    page.logs.push_back({{at->first, {end.term, end.index}},
-                         end.config_index,
-                         *end.config,
-                         core.role() == raft::Role::leader});
+    if (end.config->voters.empty()) return;
+    const bool leads = core.role() == raft::Role::leader;
+    page.logs.push_back({{uid, {end.term, end.index}}, end.config_index, *end.config, leads});
+  };
+  auto at = node.groups_.upper_bound(request.after);
+  for (std::size_t n = 1; at != node.groups_.end() && n < kLogsPerPage; ++at, ++n) {
+    page.upto = at->first;
+    report(at->first, at->second->core());
   }
+  // Every page ends with the metadata, whose voters tell the asker which nodes it has to ask.
+  if (const raft::Core* metadata = node.core(kMetadataGroup); metadata && at != node.groups_.end())
+    report(kMetadataGroup, *metadata);
   if (at == node.groups_.end()) page.upto = kLastGroup;
   return page;
 }
@@ -116,8 +119,9 @@ bool LogComparison::compare(GroupUid uid, Copies& copies, storage::WriteBatch& b
     if (voter != copies.end()) promise(uid, voter->second->copy.end, batch);
     return true;
   }
-  if (std::ranges::any_of(copies, [](const auto& copy) { return copy.second->leads; }))
-    return false;
+  // A leader that gets this node's answers will soon have a better report.
+  const auto leads = [](const auto& copy) { return copy.second->leads; };
+  if (!plan_.is_abandoned && std::ranges::any_of(copies, leads)) return false;
   promise(uid, best.copy.end, batch);
   behind_in_page_[uid] = true;
   take_over_[copies.front().first].push_back(best.copy);

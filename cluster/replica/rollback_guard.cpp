@@ -19,6 +19,21 @@ constexpr Millis kWriteMarksMs = 500;  // Marks also travel with every other syn
 constexpr Millis kYieldIsolationMs = 5'000;
 constexpr storage::GroupUid kAllWoken = ~storage::GroupUid{0};
 
+void add_disc_node(std::vector<raft::NodeId>& nodes, raft::NodeId node, raft::NodeId self) {
+  if (node != self && std::ranges::count(nodes, node) == 0) nodes.push_back(node);
+  std::ranges::sort(nodes);
+}
+
+/// The list of members has gone back in time with the store. A newer log of the metadata names the
+/// voters that have joined since.
+void add_newer_voters(std::vector<raft::NodeId>& nodes, const LogPage& page,
+                      const raft::Core* own) {
+  if (own == nullptr || page.logs.empty()) return;
+  const LogReport& theirs = page.logs.back();
+  if (theirs.copy.group != kMetadataGroup || theirs.copy.end <= own->log().end()) return;
+  for (const raft::NodeId voter : theirs.config.voters) add_disc_node(nodes, voter, own->self());
+}
+
 }  // namespace
 
 RollbackGuard::RollbackGuard(ReplicaNode& node, Links links)
@@ -46,8 +61,9 @@ Result<void> RollbackGuard::load(bool takes_over) {
   had_history_ = history_.last.count != 0;
   is_enabled_ = had_history_ || !history_.marks.empty();
   if (takes_over && state() == HistoryState::abandoned) history_.state = HistoryState::sound;
-  if (had_history_ && (!disc_nodes_.empty() || state() != HistoryState::sound))
-    permit(false, false);
+  // A store without a history may be a snapshot from before the feature flag. Its node cannot
+  // expect answers, but its queues wait for the metadata, and so for the nodes that know better.
+  if (!disc_nodes_.empty() || state() != HistoryState::sound) permit(!had_history_, false);
   return {};
 }
 
@@ -55,7 +71,20 @@ void RollbackGuard::tick() {
   if (node_.failed_) return;
   const Millis now = node_.clock_.steady_ms();
   if (times_.greet_until == 0) times_.greet_until = now + kGreetingMs;
-  disc_nodes_ = links_.disc_nodes();
+  const bool is_sound = state() == HistoryState::sound;
+  if (is_sound || links_.has_leader()) disc_nodes_ = links_.disc_nodes();
+  if (!is_sound) {  // The list may lack members: the voters, and the nodes that report stamps.
+    const raft::NodeId self = node_.options_.self;
+    if (const raft::Core* metadata = node_.core(kMetadataGroup); metadata && links_.has_leader())
+      for (const raft::NodeId voter : metadata->config().voters)
+        add_disc_node(disc_nodes_, voter, self);
+    for (const auto& [node, mark] : history_.marks)
+      if (mark.count != 0 && has_greeted(node) && node_.peers_.answers(node))
+        add_disc_node(disc_nodes_, node, self);
+    compare_logs();
+  }
+  update_permits();
+  wake_sole_voters();
   is_enabled_ = is_enabled_ || (!node_.shared_.peers().empty() && links_.is_enabled());
   if (!is_enabled_) return;
   const auto is_gone = [this](raft::NodeId node) {
@@ -69,9 +98,6 @@ void RollbackGuard::tick() {
     std::erase_if(history_.marks, [&](const auto& mark) { return is_gone(mark.first); });
   for (const raft::NodeId node : disc_nodes_) peers_.try_emplace(node);
   for (const auto& [node, sums] : node_.shared_.peers()) peers_.try_emplace(node);
-  if (state() != HistoryState::sound) compare_logs();
-  update_permits();
-  wake_sole_voters();
   for (auto& [node, peer] : peers_) {
     const bool has_news = peer.verdict == MarkVerdict::sound && peer.mark != durable_;
     if (now >= peer.report_at && (has_news || peer.wants_answer || !has_greeted(node)))
@@ -151,7 +177,14 @@ Result<void> RollbackGuard::on_frame(raft::NodeId peer, std::string_view bytes) 
   } else if (const auto* request = std::get_if<LogRequest>(&frame->payload)) {
     answer(peer, *request);
   } else if (comparison_) {
-    comparison_->on_page(peer, std::get<LogPage>(std::move(frame->payload)));
+    LogPage& page = std::get<LogPage>(frame->payload);
+    const std::size_t known = disc_nodes_.size();
+    if (!is_abandoned() && !stops_waiting_ && comparison_->plan().after == 0)
+      add_newer_voters(disc_nodes_, page, node_.core(kMetadataGroup));
+    if (disc_nodes_.size() == known)
+      comparison_->on_page(peer, std::move(page));
+    else
+      comparison_.reset();
   }
   return {};
 }
@@ -414,6 +447,7 @@ void RollbackGuard::answer(raft::NodeId to, const LogRequest& request) {
   for (const CopyEnd& copy : request.take_over) {
     Group* group = node_.find(copy.group);
     if (group == nullptr || group->core().log().end() != copy.end) continue;
+    if (group->core().role() == raft::Role::leader) group->core().step_down(0);
     group->core().peer_suspected(group->core().leader(), 0, node_.clock_.steady_ms());
     (void)node_.take_over(copy.group);  // If this fails, the asker repeats the request.
   }

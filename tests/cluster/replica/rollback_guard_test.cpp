@@ -66,20 +66,23 @@ class GuardedNodes : public Nodes {
   RollbackGuard& guard(int i) { return *at(i).guard; }
 
   std::set<std::uint64_t> down;
+  NodeId unlisted{};  ///< a member that the nodes which start from now on do not know
+  bool has_flag{true};
 
  private:
   void add_guard(Node& node) {
     std::vector<NodeId> others;
     for (const auto& other : nodes)
-      if (other->id != node.id) others.push_back(other->id);
+      if (other->id != node.id && other->id != unlisted) others.push_back(other->id);
     const auto has_leader = [&node] {
       const raft::Core* core = node.replica->core(kMetadataGroup);
       return core != nullptr && core->leader() != raft::kNoNode;
     };
     node.guard = std::make_unique<RollbackGuard>(
-        *node.replica, RollbackGuard::Links{[others] { return others; }, [] { return true; },
-                                            has_leader, [](const raft::Slice&) { return true; },
-                                            [](NodeId id) { return std::to_string(id.value); }});
+        *node.replica,
+        RollbackGuard::Links{[others] { return others; }, [this] { return has_flag; }, has_leader,
+                             [](const raft::Slice&) { return true; },
+                             [](NodeId id) { return std::to_string(id.value); }});
     EXPECT_TRUE(node.guard->load());
   }
 
@@ -162,6 +165,39 @@ TEST(RollbackGuardTest, AnOperatorCanEndTheWaitForALostNode) {
   nodes.guard(2).stop_waiting();
   nodes.run(5'000);
   EXPECT_EQ(nodes.machine(2, 7).items, Items{"on all"});
+}
+
+TEST(RollbackGuardTest, TheComparisonWaitsForAMemberThatJoinedAfterTheSnapshot) {
+  GuardedNodes nodes(3, 3);
+  nodes.found_with(7, 3);
+  nodes.take_snapshot(2);
+  nodes.put(kMetadataGroup, "a later change");
+  nodes.down = {3};
+  nodes.put(7, "on two");
+  nodes.down = {1};
+  nodes.unlisted = NodeId(1);
+  nodes.restore(2);
+  nodes.run(10'000);
+  EXPECT_EQ(nodes.leader(7), 0);
+  nodes.down.clear();
+  nodes.run(5'000);
+  EXPECT_EQ(nodes.machine(3, 7).items, Items{"on two"});
+  EXPECT_FALSE(nodes.replica(1).lost_entries().contains(NodeId(1)));
+}
+
+TEST(RollbackGuardTest, ASnapshotFromBeforeTheFeatureFlagIsRepairedInPlace) {
+  GuardedNodes nodes(2, 2);
+  nodes.has_flag = false;
+  nodes.found_with(7, 1);
+  nodes.put(7, "early");
+  nodes.take_snapshot(1);
+  nodes.has_flag = true;
+  nodes.put(7, "late");
+  nodes.restore(1);
+  nodes.run(3'000);
+  EXPECT_EQ(nodes.guard(1).state(), StoreState::sound);
+  EXPECT_EQ(nodes.leader(7), 2);
+  EXPECT_EQ(nodes.machine(2, 7).items, (Items{"early", "late"}));
 }
 
 /// Node 1 has all votes, and goes on from its snapshot while node 2 is down.
