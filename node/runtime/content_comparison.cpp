@@ -17,7 +17,9 @@ namespace json = boost::json;
 
 namespace {
 
-constexpr Millis kContentPauseMs = 100, kContentAnswerMs = 2'000;
+constexpr Millis kContentPauseMs = 50, kContentAnswerMs = 2'000;
+/// The entries are read on the event loop, and mostly from the disc.
+constexpr queue_logs::ContentBudget kContentStep{16, std::size_t{128} << 10};
 
 std::vector<std::uint64_t> content_numbers(const json::value& list) {
   std::vector<std::uint64_t> numbers;
@@ -40,7 +42,7 @@ queue_logs::CopyMachine* open_copy(App& app, metadata::QueueUid uid) {
 
 json::array answer_content_digests(App& app, const json::array& entries) {
   json::array all;
-  queue_logs::ContentBudget budget;
+  queue_logs::ContentBudget budget = kContentStep;
   for (const json::value& list : entries) {
     if (budget.is_spent()) break;
     const std::vector<std::uint64_t> numbers = content_numbers(list);
@@ -76,7 +78,7 @@ void ContentComparison::go_on() {
 std::vector<ContentComparison::Asked> ContentComparison::next_entries(App& app) {
   constexpr std::size_t kLooks = 500;
   std::vector<Asked> all;
-  queue_logs::ContentBudget budget;
+  queue_logs::ContentBudget budget = kContentStep;
   for (std::size_t n = 0; n < kLooks && !budget.is_spent(); ++n) {
     asked_to_ = app.queue_groups().members().next_to_look_at({}, asked_to_);
     if (asked_to_ == 0) break;

@@ -58,11 +58,19 @@ bool adds_messages(const raft::Slice& entry) {
 std::vector<ContentCursor> entries_to_compare(CopyMachine& copy, std::size_t most) {
   std::vector<ContentCursor> entries;
   const ContentCursor from = copy.compared_to();
+  // The cursor moves past entries that are left out, so that they are not looked at again.
+  const auto look_at = [&](ContentCursor entry, bool is_compared) {
+    if (is_compared)
+      entries.push_back(entry);
+    else if (entries.empty())
+      copy.set_compared_to(entry);
+  };
+  std::size_t looks = 0;
   if (copy.is_stream()) {
     const auto stream = copy.stream();
-    for (raft::Index index = stream->following(from.index); index != 0 && entries.size() < most;
+    for (raft::Index index = stream->following(from.index); index != 0 && looks++ < most;
          index = stream->following(index))
-      if (stream->mean_entry_bytes(index) <= kComparedEntryBytesMax) entries.push_back({index, 0});
+      look_at({index, 0}, stream->mean_entry_bytes(index) <= kComparedEntryBytesMax);
     return entries;
   }
   const auto ledger = copy.ledger();
@@ -70,13 +78,15 @@ std::vector<ContentCursor> entries_to_compare(CopyMachine& copy, std::size_t mos
   const broker::IntervalSet& live = ledger->recorded().live;
   const broker::RunTable& runs = ledger->runs();
   std::uint64_t id = runs.front_id();
-  for (broker::Range range = live.next_from(from.position); range.end != 0 && entries.size() < most;
+  for (broker::Range range = live.next_from(from.position); range.end != 0 && looks < most;
        range = live.next_from(runs.at(id).end())) {
     id = runs.find(range.first, id);
     if (!runs.valid(id)) break;
     const broker::Run& run = runs.at(id);
-    if (run.logged() && run.index > from.index && run.bytes <= kComparedEntryBytesMax)
-      entries.push_back({run.index, run.first});
+    if (!run.logged()) break;  // Every message of the recorded state is in the log.
+    if (run.index <= from.index) continue;
+    ++looks;
+    look_at({run.index, run.first}, run.bytes <= kComparedEntryBytesMax);
   }
   return entries;
 }
