@@ -83,7 +83,8 @@ void QueueGroups::start(replica::ReplicaNode& replica, std::unique_ptr<GroupsOwn
       next_copy, std::bind_front(&WitnessFailover::permits, witness_.get())});
   // Drops the replicas of queues that were deleted while this node was away.
   for (const auto& [uid, promise] : replica.left())
-    if (owner_->catalogue().find_queue(uid) == nullptr) dropped_.insert(uid);
+    if (uid != replica::kMetadataGroup && owner_->catalogue().find_queue(uid) == nullptr)
+      dropped_.insert(uid);
   for (const auto& [uid, copy] : copies_)
     if (const auto* def = owner_->catalogue().find_queue(uid);
         def == nullptr || !def->still_has_copy(links_.self.value))

@@ -92,6 +92,7 @@ class GuardedNodes : public Nodes {
 TEST(RollbackGuardTest, RestartsAreNoRollbackAndIdleNodesStopWriting) {
   GuardedNodes nodes(2, 2);
   nodes.found_with(7, 1);
+  nodes.run(1'000);
   for (std::size_t n = 0; n < StoreHistory::kRunsMax + 5; ++n) {
     nodes.down = {2};
     ASSERT_TRUE(nodes.start(1));
