@@ -39,8 +39,9 @@ void Queues::Restores::inject(Micros age) {
   if (!then || then->last.count == 0 || !victim.disc.take_snapshot()) return;
   all_.world_.trace("a snapshot of the disc of n{} is taken", victim.id.value);
   has_snapshot_ = true;
-  all_.world_.after(age, [this, &victim, id = victim.id, then = *then] {
-    try_to_restore(victim, id, then, all_.world_.now() + 2'000'000);
+  const auto kept = std::make_shared<const replica::StoreHistory>(*then);
+  all_.world_.after(age, [this, &victim, id = victim.id, kept] {
+    try_to_restore(victim, id, *kept, all_.world_.now() + 2'000'000);
   });
 }
 
@@ -50,7 +51,8 @@ void Queues::Restores::try_to_restore(Host& victim, NodeId id, const replica::St
   if (!has_snapshot_) return;
   if (is_survivable(victim, then)) return restore(victim);
   all_.world_.after(prng_.between(1, 20'000),
-                    [this, &victim, id, then, until] { try_to_restore(victim, id, then, until); });
+                    [this, &victim, id, kept = std::make_shared<const replica::StoreHistory>(then),
+                     until] { try_to_restore(victim, id, *kept, until); });
 }
 
 bool Queues::Restores::is_survivable(const Host& victim, const replica::StoreHistory& then) const {
