@@ -2,6 +2,7 @@
 #include <deque>
 #include <utility>
 
+#include "node/broker/broker.h"
 #include "node/protocols/stream/stream_protocol.h"
 #include "tests/simulation/cluster.h"
 #include "tests/simulation/protocols/stream_reader.h"
