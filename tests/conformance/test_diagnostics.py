@@ -5,6 +5,7 @@ import json
 import os
 import queue
 import subprocess
+import sys
 import threading
 
 from harness import case, eq, has, until
@@ -216,3 +217,8 @@ def test_no_output_of_the_tools_has_a_c1_control_character(env):
     done = env.ctl("purge_queue", "-p", vhost, name + "-missing", check=False)
     assert "\\xc2\\x9b2J" in done.out + done.err and "\u009b" not in done.out + done.err, done
     assert '"q\\u009b2J"' in env.ctl("export_definitions", "-").out
+    script = env.node.folder / env.name("rabbitmqadmin")
+    script.write_text(env.http("GET", "/cli/rabbitmqadmin")[1])
+    listed = subprocess.run([sys.executable, script, "-H", "127.0.0.1", "-P", str(env.node.http_port),
+                             "-V", vhost, "list", "queues", "name"], capture_output=True, text=True)
+    has(listed.stdout, "q\\x9b2J")

@@ -184,3 +184,19 @@ def test_CON_05_only_the_mechanisms_of_the_settings(env):
                   response=encode_table({"LOGIN": "guest", "PASSWORD": "guest"})[4:])
     eq(wire.read_until_eof(), b"")
     node.stop()
+
+
+@case(node="tokens", oracle=False, reason="RabbitMQ checks no topics for dead letters and delayed exchanges")
+def test_the_routing_keys_of_a_scope_hold_for_dead_letters_and_delayed_exchanges(env):
+    def channel(keys):
+        return env.ch(password=_issuer(env).token(f"mq.configure:*/* mq.read:*/*{keys} mq.write:*/*{keys}"))
+
+    later, queue = env.name(), env.name()
+    env.ch().exchange(later, "x-delayed-message", {"x-delayed-type": "topic"})
+    env.ch().declare(queue, durable=True)
+    for action in (lambda ch: ch.bind(queue, later, "#"),
+                   lambda ch: ch.declare(env.name(), {"x-dead-letter-exchange": "amq.topic"}, durable=True)):
+        with closes_channel(403, "ACCESS_REFUSED - access to topic"):
+            action(channel("/own.*"))
+        for keys in ("", "/*"):
+            action(channel(keys))
