@@ -42,8 +42,11 @@ void EarlierGrants::note(const PermissionQuestion& question, bool granted) {
   }
   if (const auto added = grants_.insert(question); added.second) order_.push_back(added.first);
   if (order_.size() <= RemoteLogin::kAnswersMax) return;
-  grants_.erase(order_.front());
-  order_.pop_front();
+  // The first grants stay, because those of an MQTT will are among them and are needed last.
+  constexpr std::ptrdiff_t kFirstGrants = 8;
+  const auto oldest = order_.begin() + kFirstGrants;
+  grants_.erase(*oldest);
+  order_.erase(oldest);
 }
 
 }  // namespace warren::access

@@ -1,6 +1,9 @@
 #include "node/clients/topic_rights.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <array>
 #include <string>
 #include <vector>
 
@@ -22,24 +25,42 @@ const metadata::TopicPermissionDef* internal_topic_permission(const Broker& brok
   return broker.catalogue().find_topic_permission(who.name, vhost, exchange);
 }
 
+/// A scope with `{vhost}` counts for every virtual host.
+template <class Test>
+bool has_key_scope(const access::TokenLogin& token, std::string_view vhost, const Test& test) {
+  const auto fits = [&](const access::Scope& scope) {
+    return scope.routing_key && scope.vhost.matches(vhost) && test(scope);
+  };
+  const auto fits_any_vhost = [&](std::string text) {
+    constexpr std::string_view kVariable = "{vhost}";
+    for (auto at = text.find(kVariable); at != std::string::npos; at = text.find(kVariable, at))
+      text.replace(at, kVariable.size(), "*");
+    const auto scope = access::parse_scope(text);
+    return scope && fits(*scope);
+  };
+  return std::ranges::any_of(token.scopes, fits) ||
+         std::ranges::any_of(token.vhost_scopes, fits_any_vhost);
+}
+
 /// Whether an operator has restricted the user's keys on this very exchange. A remote backend does
 /// not tell that, and a token tells it by a scope with a routing key.
 bool restricts_keys(const Broker& broker, const access::Identity& who, std::string_view vhost,
                     std::string_view exchange, Permission permission) {
   if (!who.token) return internal_topic_permission(broker, who, vhost, exchange) != nullptr;
-  const auto restricts = [&](const access::Scope& scope) {
-    return scope.permission == permission && scope.routing_key && scope.vhost.matches(vhost) &&
-           scope.name.matches(exchange);
-  };
-  const auto restricts_in_any_vhost = [&](std::string text) {
-    constexpr std::string_view kVariable = "{vhost}";
-    for (auto at = text.find(kVariable); at != std::string::npos; at = text.find(kVariable, at))
-      text.replace(at, kVariable.size(), "*");
-    const auto scope = access::parse_scope(text);
-    return scope && restricts(*scope);
-  };
-  return std::ranges::any_of(who.token->scopes, restricts) ||
-         std::ranges::any_of(who.token->vhost_scopes, restricts_in_any_vhost);
+  return has_key_scope(*who.token, vhost, [&](const access::Scope& scope) {
+    return scope.permission == permission && scope.name.matches(exchange);
+  });
+}
+
+/// No sample key can show that a regular expression excludes nothing, so only the usual forms
+/// count. A token's wildcard matches the empty key only if it matches every key.
+bool may_write_every_key(const Broker& broker, const access::Identity& who, std::string_view vhost,
+                         std::string_view exchange) {
+  if (who.token) return who.token->can_use_topic(vhost, exchange, "", Permission::write);
+  constexpr auto kEverything = std::to_array<std::string_view>(
+      {".*", "^.*", ".*$", "^.*$", ".+", "^.+", ".+$", "^.+$", "^"});
+  const auto* internal = internal_topic_permission(broker, who, vhost, exchange);
+  return internal == nullptr || std::ranges::count(kEverything, internal->write) != 0;
 }
 
 bool delays_topics(const metadata::ExchangeDef& exchange) {
@@ -76,15 +97,18 @@ bool reaches_mqtt_subscription(Broker& broker, std::string_view vhost, std::stri
 
 /// The key `a/b` reaches the MQTT subscribers of the topic whose own key is `a.b`. A pattern with a
 /// slash was written for such keys, and a token's wildcards cannot tell the two apart without one.
+/// A message that is `routed_later` may reach subscriptions that do not exist yet.
 Result<void> may_write_key(Broker& broker, const Asker& asker, std::string_view vhost,
-                           std::string_view exchange, std::string_view key) {
+                           std::string_view exchange, std::string_view key, bool routed_later) {
   if (auto allowed = require_key(broker, asker, vhost, exchange, key, Permission::write); !allowed)
     return allowed;
   const auto* internal = internal_topic_permission(broker, asker.who, vhost, exchange);
   if (!asker.who.remote && (internal == nullptr || internal->write.find('/') != std::string::npos))
     return {};
   const std::string delivered = routing::key_of_delivered_topic(key);
-  if (delivered == key || !reaches_mqtt_subscription(broker, vhost, exchange, key)) return {};
+  if (delivered == key ||
+      (!routed_later && !reaches_mqtt_subscription(broker, vhost, exchange, key)))
+    return {};
   return require_key(broker, asker, vhost, exchange, delivered, Permission::write);
 }
 
@@ -109,7 +133,9 @@ Result<void> may_write_topics(Broker& broker, const Asker& asker,
                               std::span<const std::string_view> keys) {
   if (!checks_topics(broker, asker, exchange, Permission::write)) return {};
   for (const std::string_view key : keys)
-    if (auto allowed = may_write_key(broker, asker, exchange.vhost, exchange.name, key); !allowed)
+    if (auto allowed = may_write_key(broker, asker, exchange.vhost, exchange.name, key,
+                                     delays_topics(exchange));
+        !allowed)
       return allowed;
   return {};
 }
@@ -124,12 +150,22 @@ Result<void> may_forward_topics(Broker& broker, const Asker& asker, std::string_
       !restricts_keys(broker, asker.who, vhost, exchange, Permission::write))
     return {};
   // A dead letter's key is cut to the length of a routing key.
-  return may_write_key(broker, asker, vhost, exchange, key.value_or("#").substr(0, kMaxNameBytes));
+  if (key)
+    return may_write_key(broker, asker, vhost, exchange, key->substr(0, kMaxNameBytes), true);
+  if (may_write_every_key(broker, asker.who, vhost, exchange)) return {};
+  return make_error(Errc::permission_denied,
+                    fmt::format("access to topic '#' in exchange '{}' in vhost '{}' refused for "
+                                "user '{}': forwarded messages may have any routing key",
+                                exchange, vhost, asker.who.name));
 }
 
 bool has_topic_permissions(const Broker& broker, const access::Identity& who,
                            std::string_view vhost) {
-  if (who.token || who.remote) return false;
+  if (who.remote) return false;
+  if (who.token)
+    return has_key_scope(*who.token, vhost, [](const access::Scope& scope) {
+      return !scope.routing_key->matches("");
+    });
   return std::ranges::any_of(broker.catalogue().topic_permissions(), [&](const auto& def) {
     return def.user == who.name && def.vhost == vhost;
   });

@@ -22,11 +22,11 @@ Result<void> may_write_topics(Broker& broker, const Asker& asker,
                               const metadata::ExchangeDef& exchange,
                               std::span<const std::string_view> keys);
 /// Checks that the client may have the broker pass messages on to an exchange, which need not exist
-/// yet. Without a `key` the messages keep their own, so the client must be allowed to write `#`.
+/// yet. Without a `key` the messages keep their own, so the client must be allowed all keys.
 Result<void> may_forward_topics(Broker& broker, const Asker& asker, std::string_view vhost,
                                 std::string_view exchange, std::optional<std::string_view> key);
 
-/// Whether the user has a topic permission of the internal backend on any exchange of the vhost.
+/// Whether the user is restricted to some topics in the vhost, as far as the node can know.
 bool has_topic_permissions(const Broker& broker, const access::Identity& who,
                            std::string_view vhost);
 

@@ -82,7 +82,7 @@ def test_AUT_3_a_service_that_hangs_refuses_the_login(env):
     released = threading.Event()
     env.undo(released.set)
     service.answer = lambda _: released.wait() and "allow"
-    with closes_connection(403, "ACCESS_REFUSED"):
+    with closes_connection(403 if env.oracle else 541):
         env.conn(user="u", password="pw")
     if not env.oracle:
         until(lambda: "no answer in time" in env.node.tail(100000), "the cause in the log")

@@ -293,6 +293,9 @@ def test_the_backend_is_asked_again_before_a_will_is_published(env):
     site.denied.add("wills.revoked")
     revoked.shut()
     until(lambda: "the will of MQTT client 'revoked'" in site.node.log_text(), "the will is dropped")
+    for number in range(1030):  # more grants than a connection remembers
+        allowed.publish(f"other/{number}", qos=0)
+    allowed.ping()
     site.service.answer = lambda _: (500, "")  # A failure does not revoke an earlier grant.
     allowed.shut()
     eq(watcher.message().topic, "wills/allowed")

@@ -109,8 +109,9 @@ def test_topic_permissions_apply_to_a_delayed_topic_exchange(site):
 
 @rule()
 def test_forwarding_to_a_topic_exchange_needs_the_write_permission(site):
-    user, dead = limited(site), {"x-dead-letter-exchange": "amq.topic"}
+    user, dead = limited(site, write=r"^(?!payroll$|admin\.)"), {"x-dead-letter-exchange": "amq.topic"}
     for action in (lambda ch: ch.declare("q", {**dead, "x-dead-letter-routing-key": "payroll"}, durable=True),
+                   lambda ch: ch.declare("q", {**dead, "x-dead-letter-routing-key": "admin/a"}, durable=True),
                    lambda ch: ch.declare("q", dead, durable=True),
                    lambda ch: ch.exchange("x", "direct", {"alternate-exchange": "amq.topic"}),
                    lambda ch: ch.xbind("amq.topic", "amq.fanout")):

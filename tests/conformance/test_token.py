@@ -200,3 +200,7 @@ def test_the_routing_keys_of_a_scope_hold_for_dead_letters_and_delayed_exchanges
             action(channel("/own.*"))
         for keys in ("", "/*"):
             action(channel(keys))
+    token = _issuer(env).token("mq.tag:policymaker mq.read:*/*/own.*")
+    shovel = {"src-uri": "amqp://", "src-queue": queue, "dest-uri": "amqp://", "dest-queue": env.name()}
+    status, answer = env.http("PUT", f"/api/parameters/shovel/%2F/{queue}", {"value": shovel}, password=token)
+    eq((status, "has topic permissions" in answer["reason"]), (400, True))

@@ -32,7 +32,9 @@ Error failure_of_account(const Error& error, std::string_view setting) {
 Result<std::string> dn_by_pattern_below_base(const config::LdapSettings& settings,
                                              const Variables& variables) {
   std::string dn = fill_dn(settings.user_dn_pattern, variables);
-  if (settings.user_dn_pattern.find('=') != std::string::npos &&
+  // A bind under another name proves nothing about this one.
+  const bool binds_as_dn = settings.user_bind_pattern.empty() || settings.dn_lookup_bind;
+  if (binds_as_dn && settings.user_dn_pattern.find('=') != std::string::npos &&
       is_in_subtree(dn, settings.dn_lookup_base))
     return dn;
   return make_error(Errc::unauthenticated,

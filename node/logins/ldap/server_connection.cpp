@@ -198,6 +198,10 @@ Result<void> ServerConnection::bind(const Account& account) {
     case LDAP_INVALID_DN_SYNTAX:
     case LDAP_NO_SUCH_OBJECT:
     case LDAP_INAPPROPRIATE_AUTH:
+    // Some servers refuse a locked or disabled account with these.
+    case LDAP_CONSTRAINT_VIOLATION:
+    case LDAP_UNWILLING_TO_PERFORM:
+    case LDAP_INSUFFICIENT_ACCESS:
       return make_error(Errc::unauthenticated,
                         fmt::format("the LDAP server answered: {}", ldap_err2string(code)));
     default: return failure("a bind", code);

@@ -174,6 +174,9 @@ TEST_F(LdapTest, OnlyAnEntryBelowTheLookupBaseLogsIn) {
     EXPECT_TRUE(log_in(settings(pattern + "O=p"), directory, {"ann", "pw"}));
     EXPECT_FALSE(log_in(settings(pattern + "o=g"), directory, {"team", "pw"}));
   }
+  EXPECT_FALSE(log_in(settings(lookup + "auth_ldap.user_dn_pattern = cn=${username},o=p\n"
+                                        "auth_ldap.user_bind_pattern = ${username}@x"),
+                      directory, {"printer", "pw"}));
   EXPECT_FALSE(is_in_subtree("cn=a\\,o=p", "o=p"));
   EXPECT_FALSE(is_in_subtree("cn=a,co=p", "o=p"));
 }
