@@ -96,7 +96,10 @@ void KeptLog::count(Group& group, Index checkpoint, const LiveEntries* live) {
     while (next_live != some.end() && *next_live < index) ++next_live;
     if (next_live == some.end() || *next_live != index) bytes += *size;
   }
-  budget_.count(state_->share, group, bytes, bytes <= state_->snapshot_bytes);
+  // Snapshots are throttled and consumers are not, so a queue may be much faster than its snapshot.
+  constexpr std::uint64_t kKeptPerDeliveredByte = 16;
+  budget_.count(state_->share, group, bytes,
+                bytes <= kKeptPerDeliveredByte * state_->snapshot_bytes);
 }
 
 bool KeptLog::has_served(const raft::Core& core, Index checkpoint) const {

@@ -181,16 +181,16 @@ TEST_F(KeptLogTest, ARemovedGroupLeavesTheBudget) {
   EXPECT_EQ(budget().bytes(), 0U);
 }
 
-TEST_F(KeptLogTest, ASnapshotMayKeepAsMuchAsItHasDeliveredAndNoMore) {
+TEST_F(KeptLogTest, ASnapshotMayKeepAMultipleOfWhatItHasDeliveredAndNoMore) {
   pass_through(1, 40);
   publish(1, 100);
-  pieces_let_through = 60;
+  pieces_let_through = 5;
   let_node_return();
   consume(1);
   pass_through(1, 50);
   EXPECT_EQ(transfers.size(), 1U);
   EXPECT_EQ(stored_messages(), 150U);
-  pass_through(1, 30);
+  pass_through(1, 100);
   EXPECT_EQ(stored_messages(), 0U);
   nodes.run(1'000);
   expect_caught_up();
