@@ -29,7 +29,16 @@ CopyRepair::CopyRepair(ReplicaNode& node, Links links)
 
 CopyRepair::~CopyRepair() { node_.context_.repair = nullptr; }
 
-Result<void> CopyRepair::load() { return former_.load(node_.store_); }
+Result<void> CopyRepair::load() {
+  if (auto loaded = former_.load(node_.store_); !loaded) return loaded;
+  for (const auto& [uid, log] : former_.all())
+    if (log.last < log.committed)  // see FormerLogs::preserve
+      node_.logger_.error(
+          LogArea::storage,
+          "{} went on from a copy whose rebuild was incomplete, and may lack messages",
+          links_.name(uid));
+  return {};
+}
 
 void CopyRepair::add_used_logs(std::vector<GroupUid>& used) const {
   for (const auto& [uid, copy] : copies_) {

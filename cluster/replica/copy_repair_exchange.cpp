@@ -262,6 +262,9 @@ void CopyRepair::rebuild(GroupUid uid, DamagedCopy& copy) {
   promise = {former.hard.term, former.hard.vote, std::max(promise.end, copy.closed->survey.end)};
   if (WARREN_MUTANT(90)) promise.end = {};
   turn.batch.put(Keyspace::hard_state, promise_key(uid), encode_promise(promise));
+  // A preserved log belongs to a history that an operator gave up. The current log matters more.
+  if (const auto old = former_.all().find(uid); old != former_.all().end() && old->second.last == 0)
+    discard_log(former_.release(uid, turn.batch), turn);
   if (!former_.keep(uid, logs.front(), former, turn.batch)) discard_log(former.log_uid, turn);
   discard_log(former.staging_uid, turn);
   GroupRecord& record = copy.closed->record;
@@ -319,7 +322,11 @@ void CopyRepair::drop(GroupUid uid, Turn& turn) {
 void CopyRepair::preserve_former_log(GroupUid uid) {
   Turn turn;
   former_.preserve(uid, turn.batch);
-  if (!turn.batch.empty()) node_.submit(turn);
+  if (turn.batch.empty()) return;
+  node_.logger_.error(LogArea::storage,
+                      "{} goes on from a copy whose rebuild was incomplete, and may lack messages",
+                      links_.name(uid));
+  node_.submit(turn);
 }
 
 void CopyRepair::release_former_logs() {
