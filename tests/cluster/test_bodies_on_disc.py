@@ -145,6 +145,7 @@ def test_one_repair_serves_all_queues_that_lost_a_body_on_every_node(bed):
         scrub(bed, name, 69)
     rows = bed.rows("n2", "repair_queue", options=("--all", "--dry-run"))
     eq([row["name"] for row in rows], sorted(QUEUES))
-    bed.ctl("n3", "repair_queue", "--all", "--token", rows[0]["token"])
+    rows = bed.rows("n3", "repair_queue", options=("--all", "--token", rows[0]["token"]))
+    eq([(row["name"], row["result"]) for row in rows], [(queue, "lost") for queue in sorted(QUEUES)])
     for queue in QUEUES:
         check(bed.drain("n1", queue) == ["first"] + BODIES[:2] + BODIES[3:], "other messages differ")

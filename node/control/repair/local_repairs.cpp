@@ -40,11 +40,11 @@ void survey_queue(LocalRepairs& work, const metadata::QueueDef& def) {
                           : nullptr;
   if (agreed != nullptr && (token == nullptr || !token->is_string())) return;
   auto plan = call.app->group()->repair().queues().plan(def);
-  if (!plan) return;
+  if (!plan || node_to_repair(call, def) != nullptr) return;
   if (token != nullptr) {
     work.items.push_back({def, std::string(token->get_string())});
     work.plans.push_back(std::move(*plan));
-  } else if (node_to_repair(call, def) == nullptr) {
+  } else {
     const bool can_go_on = plan->obstacle.empty();
     work.add_rows(def.name, *plan,
                   can_go_on ? expected_loss(*plan) : "unreadable: " + obstacle_text(call, *plan),

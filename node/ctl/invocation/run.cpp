@@ -128,7 +128,10 @@ int run_plain(Context& context, const Invocation& invocation, json::object args)
   std::vector<Column> columns = columns_of(command.columns);
   std::vector<std::string> wanted = invocation.columns;
   if (wanted.empty()) {
-    for (const Column& column : columns_of(command.default_columns)) wanted.push_back(column.name);
+    // With --all, fixed rows also say which object they are about.
+    const bool of_all = command.has(kFixed) && invocation.flag("all");
+    for (const Column& column : of_all ? columns : columns_of(command.default_columns))
+      wanted.push_back(column.name);
   }
   std::vector<Column> chosen;
   for (const std::string& name : wanted) {
