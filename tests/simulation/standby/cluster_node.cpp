@@ -1,5 +1,6 @@
 #include "tests/simulation/standby/cluster_node.h"
 
+#include "cluster/placement/copy_places.h"
 #include "node/broker/groups_owner.h"
 #include "node/queues/logs/copy_machine.h"
 #include "tests/simulation/standby/link_env.h"
