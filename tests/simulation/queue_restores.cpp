@@ -5,6 +5,7 @@
 
 #include "node/queues/logs/copy_audit.h"
 #include "tests/simulation/queue_witness.h"
+#include "tests/simulation/queue_zones.h"
 
 namespace warren::simulation {
 
@@ -87,6 +88,8 @@ void Queues::Restores::restore(Host& victim) {
   ++restored_;
   ++all_.disturbances_;
   if (all_.witness_) all_.witness_->restored(victim);
+  // The time limits of the zones hold only while no host stops.
+  if (all_.zones_) all_.zones_->inject({.kind = FaultKind::setback});
   const bool others_stop = prng_.chance(1, 2);
   for (const auto& host : all_.hosts_) {
     const bool is_victim = host.get() == &victim;

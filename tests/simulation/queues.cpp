@@ -208,7 +208,7 @@ bool Queues::may_be_lone(QueueUid uid) const {
       const auto* copies = std::get_if<metadata::ChangeReplica>(&command);
       lone |= copies != nullptr && copies->uid == uid && copies->what == metadata::ChangeReplica::What::remove;
     }
-  return lone;
+  return lone || forced_boots_ != nullptr;
 }
 
 Queues::~Queues() {

@@ -194,7 +194,8 @@ void Queues::Client::deliver(const broker::Delivery& delivery) {
   all_.came_.emplace(uid_, id.value());
   ++all_.deliveries_;
   const QueueTruth& truth = all_.truth(uid_);
-  const bool unlogged = !delivery.message.persistent() && all_.may_be_lone(uid_);
+  // In a cluster of one node, as after a forced start, a classic queue delivers before its sync.
+  const bool unlogged = (!delivery.message.persistent() || all_.forced_boots_) && all_.may_be_lone(uid_);
   if (!is_classic(uid_) && !truth.has(id) && !unlogged) throw Violation{"delivered-stored", story() + ", and no majority has it"};
   const Micros gone = truth.removed_at(delivery.position);
   if (gone != 0 && gone + kOnItsWay < all_.world_.now())
