@@ -180,6 +180,16 @@ def test_MQT_18_a_stored_session_stays_a_member(site):
     eq(site.stored("c").message().qos, 2)
 
 
+@rule({"shared": ("$share/g/t", "t"), "dotted": ("a.b/+", "a.b/c")})
+def test_a_resumed_session_that_subscribes_again_keeps_its_subscription(site, names):
+    wanted, topic = names
+    for _ in range(2):
+        device = site.stored("c")
+        eq([device.subscribe({wanted: 2}), device.disconnect()], [[2], []])
+    eq(site.client().publish(topic, qos=2), 0)
+    eq(site.stored("c").message().topic, topic)
+
+
 @rule(web=True)
 def test_MQT_19_retained_messages_come_before_live_ones(site):
     publisher, topics = site.client(), [f"r/{number:03}" for number in range(300)]

@@ -32,6 +32,12 @@ void require_group_rights(MqttContext& context, const std::string& queue,
   done({});
 }
 
+/// A resumed subscription has its arguments in the catalogue's order, which does not matter.
+bool is_same_binding(const MqttSubscription& a, const MqttSubscription& b) {
+  return a.queue == b.queue &&
+         std::ranges::is_permutation(a.arguments.entries(), b.arguments.entries());
+}
+
 }  // namespace
 
 MqttSubscriber::MqttSubscriber(MqttContext& context)
@@ -157,8 +163,7 @@ void MqttSubscriber::plan_subscribe(const mqtt::FilterList::Entry& entry) {
   steps.emplace_back([this, def = binding(queue.name, filter, wanted.arguments)](const Done& done) {
     topology_.bind(def, done);
   });
-  if (!is_new &&
-      (former->second.queue != wanted.queue || former->second.arguments != wanted.arguments))
+  if (!is_new && !is_same_binding(former->second, wanted))
     steps.emplace_back(
         [this, def = binding(former->second.queue, filter, former->second.arguments)](
             const Done& done) { topology_.unbind(def, done); });
