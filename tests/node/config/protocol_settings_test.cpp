@@ -36,6 +36,12 @@ TEST_F(ProtocolSettingsTest, WS_3_TlsKeepsThePlainPortAndInheritsVerification) {
   EXPECT_EQ(shown(all.stomp.ports), ":61614s ");
 }
 
+TEST_F(ProtocolSettingsTest, AWebPortWithItsOwnCertificateAcceptsTwoIntermediatesByDefault) {
+  const std::string own = "web_mqtt.ssl.certfile = /c\nweb_mqtt.ssl.keyfile = /k\n";
+  EXPECT_EQ(of(own).web_mqtt.ports.tls.depth, 2);
+  EXPECT_EQ(of(own + "web_mqtt.ssl.depth = 5\n").web_mqtt.ports.tls.depth, 5);
+}
+
 TEST_F(ProtocolSettingsTest, MQT_1_KeysOfOtherVersions) {
   EXPECT_EQ(of("mqtt.subscription_ttl = 1500\n").mqtt.max_session_expiry_s, 2);
   EXPECT_EQ(of("mqtt.subscription_ttl = undefined\n").mqtt.max_session_expiry_s, kInfinity);
