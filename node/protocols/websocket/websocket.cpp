@@ -78,7 +78,10 @@ class WebSocket final : public Protocol, private SessionDriver {
     driver_.want_write();
   }
   void want_read() override { driver_.want_read(); }
-  std::size_t unread_bytes() const override { return driver_.unread_bytes(); }
+  /// Bytes that wait because the client reads no answers must not extend its time-outs.
+  std::size_t unread_bytes() const override {
+    return out_.size() > output_max() / 2 ? 0 : driver_.unread_bytes();
+  }
 
   std::size_t upgrade(std::string_view bytes, Millis now);
   void refuse(int status, std::string_view reason);
