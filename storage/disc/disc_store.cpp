@@ -95,7 +95,8 @@ class DiscIterator final : public Iterator {
   void seek() {
     rocksdb::ReadOptions read;
     read.total_order_seek = true;
-    read.fill_cache = false;  // a walk reads every row once
+    // A walk reads every row once. At the start, however, many small groups share each block.
+    read.fill_cache = !open_->floors->is_loaded();
     if (!to_.empty()) read.iterate_upper_bound = &bound_;
     at_.reset(open_->db->NewIterator(read, open_->families[static_cast<std::size_t>(space_)]));
     at_->Seek(slice(passed_));
