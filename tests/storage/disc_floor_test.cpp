@@ -296,6 +296,9 @@ TEST_F(DiscFloorTest, ABacklogThatStandsLeavesTheWriteBuffers) {
   EXPECT_FALSE(disc(*store_).flush_if_idle()) << "somebody writes";
   write(10);
   EXPECT_TRUE(disc(*store_).flush_if_idle()) << "hardly anything is as good as nothing";
+  // RocksDB may end the wait for a flush before it tells its listeners.
+  for (int n = 0; n < 10'000 && store_->stats().log_bytes_flushed == 0; ++n)
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
   EXPECT_GT(store_->stats().log_bytes_flushed, 4'000'000u);
   write(1'000);
   EXPECT_FALSE(disc(*store_).flush_if_idle());
