@@ -38,7 +38,7 @@ class KeptLog {
   /// them.
   void set_trailing(raft::Index entries) { trailing_ = static_cast<std::uint32_t>(entries); }
   /// Entries that arrive during a snapshot must be kept, or its receiver needs another one. They
-  /// do not count against the budget while they are fewer bytes than the snapshot has delivered.
+  /// are outside the budget up to 16 times the bytes that the snapshot has delivered.
   void snapshot_advanced(std::uint64_t bytes) { state().snapshot_bytes += bytes; }
 
   /// Returns the index up to which the log may be dropped, at most that of the `checkpoint`. A
