@@ -54,8 +54,6 @@ TlsSettings web_tls(const Config& c, const Settings& node, const std::string& pr
     out.verify_peer = c.get_string(prefix + "verify") == "verify_peer";
   if (c.is_given(prefix + "fail_if_no_peer_cert"))
     out.fail_if_no_peer_cert = c.get_bool(prefix + "fail_if_no_peer_cert");
-  constexpr int kDefaultDepth = 2;  // as for ssl_options.depth
-  if (c.has_value(prefix + "certfile")) out.depth = kDefaultDepth;
   if (c.has_value(prefix + "depth")) out.depth = static_cast<int>(c.get_int(prefix + "depth"));
   if (c.is_given(prefix + "honor_cipher_order"))
     out.honor_cipher_order = c.get_bool(prefix + "honor_cipher_order");

@@ -25,7 +25,7 @@ struct TlsSettings {
   std::string ca_file, cert_file, key_file, key_password;
   bool verify_peer{false};
   bool fail_if_no_peer_cert{false};
-  int depth{1};
+  int depth{2};  ///< intermediate certificates; the default of ssl_options.depth
   std::vector<std::string> versions;  ///< tlsv1.2, tlsv1.3; empty: both
   std::vector<std::string> ciphers;   ///< empty: OpenSSL's choice
   bool honor_cipher_order{true};
