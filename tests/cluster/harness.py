@@ -52,7 +52,8 @@ class Test:
 
 
 def case(count=3, *, names=None, joined=True, start=True, ram=(), conf="", cookie=None, disc_mb=0,
-         env=None, long=False, alone=False, weight=1, oracle=True, waits="", table=None, second_site=0):
+         env=None, long=False, alone=False, weight=1, oracle=True, waits="", table=None, second_site=0,
+         stage=""):
     """Registers a test and says what it needs.
 
     count, names  hosts (n1, n2, ... without names)
@@ -61,6 +62,7 @@ def case(count=3, *, names=None, joined=True, start=True, ram=(), conf="", cooki
     start         nodes run when the test begins
     conf, env     text of rabbitmq.conf and environment of every node
     long          only with --long; a set of suffixes keeps only those entries of the table for it
+    stage         only with `--stage` and this name
     alone, weight it measures time and runs by itself; its seconds, roughly
     oracle        False when RabbitMQ 3.10 cannot or does not do this
     waits         what is missing for it to pass; such a test runs only with --pending
@@ -69,7 +71,7 @@ def case(count=3, *, names=None, joined=True, start=True, ram=(), conf="", cooki
     settings = {"hosts": tuple(names or (f"n{n}" for n in range(1, count + 1))), "joined": joined,
                 "start": start, "ram": tuple(ram), "conf": conf, "cookie": cookie, "disc_mb": disc_mb,
                 "env": env, "long": long, "alone": alone, "weight": weight, "oracle": oracle,
-                "waits": waits, "second": tuple(sites.second_names(second_site))}
+                "waits": waits, "second": tuple(sites.second_names(second_site)), "stage": stage}
 
     def register(function):
         assert not isinstance(long, set) or long < set(table), f"{function.__name__}: wrong entries in `long`"
