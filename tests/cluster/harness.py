@@ -34,7 +34,7 @@ import hosts  # noqa: E402
 import sites  # noqa: E402
 
 TESTS = []
-PATIENCE_S = 60  # the shortest time-out of a wait that only guards against a hang
+PATIENCE_S = 60  # the time-out of a wait that only guards against a hang
 MOST_VOTERS = 7
 _serial, _beds, _lock = itertools.count(1), set(), threading.Lock()
 
@@ -252,7 +252,7 @@ class Bed:
             until(lambda n=name: self.members(n) == set(wanted), f"{name} knows the members {wanted}",
                   last=lambda n=name: self.members(n))
 
-    def until_running(self, asked, wanted, timeout=15):
+    def until_running(self, asked, wanted, timeout=PATIENCE_S):
         """Every asked node sees exactly these running."""
         for name in asked:
             until(lambda n=name: self.running(n) == set(wanted), f"{name} sees {wanted} running",
@@ -340,9 +340,8 @@ def until(probe, what, timeout=PATIENCE_S, pause=0.05, last=None):
     """Polls until `probe()` is true and returns its value; an AssertionError at the deadline.
 
     A probe that raises is not true yet; the last error is told at the deadline.
-    The deadline only guards against a hang, so it is at least PATIENCE_S away. `within` judges time.
+    The default time-out only guards against a hang. A shorter one must hold on a busy machine too.
     """
-    timeout = max(timeout, PATIENCE_S)
     deadline, error = time.monotonic() + timeout, ""
     while True:
         try:

@@ -18,8 +18,8 @@ cluster_formation.discovery_retry_limit = 100
 """
 
 
-def one_cluster(bed, timeout=30):
-    bed.until_running(ALL, set(ALL), timeout)
+def one_cluster(bed):
+    bed.until_running(ALL, set(ALL))
     bed.until_members(ALL, ALL)
 
 
@@ -35,12 +35,12 @@ def test_CLU_14_any_boot_order(bed, order):
         bed[name].wait_gone(30)
     bed.start(order[0], wait=False)
     if not bed.oracle:  # the first is alive, though it may not serve before the second is there
-        until(lambda: bed.ctl(order[0], "ping", tool="rabbitmq-diagnostics"), "ping", 10)
+        until(lambda: bed.ctl(order[0], "ping", tool="rabbitmq-diagnostics"), "ping")
     bed.start(*order[1:], wait=False)
     for name in order:
         bed[name].wait_ready(60 * bed.slow)
     one_cluster(bed)
-    until(lambda: bed.drain("n1", "kept") == ["still here"], "the message", 20)
+    until(lambda: bed.drain("n1", "kept") == ["still here"], "the message")
 
 
 @case(weight=6)
@@ -57,7 +57,7 @@ def test_CLU_14_power_loss_of_all(bed):
     bed.start(*ALL)
     one_cluster(bed)
     for number in range(3):
-        until(lambda n=number: bed.drain("n3", f"kept.{n}") == [str(i) for i in range(20)], "messages", 20)
+        until(lambda n=number: bed.drain("n3", f"kept.{n}") == [str(i) for i in range(20)], "messages")
 
 
 @case(weight=6, oracle=False)
@@ -65,7 +65,7 @@ def test_CLU_14_majority_is_enough(bed):
     """Two of three start: they serve and change, and do not wait for the third."""
     bed.power_off(*ALL)
     bed.start("n2", "n3")
-    until(lambda: bed.channel("n2").queue_declare("new", durable=True), "a declare without n1", 30)
+    until(lambda: bed.channel("n2").queue_declare("new", durable=True), "a declare without n1")
     bed.start("n1")
     one_cluster(bed)
     eq([row["name"] for row in bed.rows("n1", "list_queues", "name")], ["new"])
@@ -124,7 +124,7 @@ def test_CLU_21_dns(bed):
     """Peers are the names behind a seed name's addresses; records that come late are waited for."""
     bed.start(*ALL, wait=False)
     for name in ALL:
-        until(lambda n=name: "rabbits" in bed[n].tail(4000), f"{name} says that it finds nobody", 20)
+        until(lambda n=name: "rabbits" in bed[n].tail(4000), f"{name} says that it finds nobody")
         check(not bed[name].answers(), f"{name} serves before it found its peers")
     for known in (ALL[:2], ALL[2:]):  # a zone that fills: two of three first
         for name in ALL:
@@ -141,7 +141,7 @@ def test_CLU_21_dns(bed):
 def test_CLU_21_one_comes_later(bed):
     """The third starts when two are a cluster already: it joins them."""
     bed.start("n1", "n2")
-    bed.until_running(("n1", "n2"), {"n1", "n2"}, 30)
+    bed.until_running(("n1", "n2"), {"n1", "n2"})
     bed.start("n3")
     one_cluster(bed)
 

@@ -49,7 +49,7 @@ def test_CLU_27_queue_traffic_on_the_direct_connection(bed, tls):
             sender.basic_publish("", "q", body)
         eq(bed.drain("n2", "q"), bodies)
         captured = bytearray()
-        until(lambda: read_packets(tap, captured) >= size, "the capture to hold the messages", 20)
+        until(lambda: read_packets(tap, captured) >= size, "the capture to hold the messages")
     sent = {carrier: value - before[carrier] for carrier, value in sent_bytes(bed).items()}
     check(sent["direct"] >= size and sent["grpc"] < size / 2, "bytes by carrier:", sent)
     eq(MARK.encode() in captured, not tls)

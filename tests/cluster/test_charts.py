@@ -87,7 +87,7 @@ def test_OBS_03_totals_are_unknown_while_a_queue_is_away(bed):
     eq(overview["queue_totals"].get("messages_ready"), None)
     eq((overview["unavailable_queues"], overview["absent_nodes"]), (1, [bed["n3"].node]))
     eq(get(bed, "n1", "vhosts/other")["messages"], 0)
-    until(lambda: now(bed) not in samples(totals(bed)), "a gap", 30, pause=0.5)
+    until(lambda: now(bed) not in samples(totals(bed)), "a gap", pause=0.5)
     gap = now(bed)
     bed.start("n3")
     sampled(bed, 20, gap)
@@ -101,7 +101,7 @@ def test_OBS_03_failover_history_has_dates_for_people_and_numbers_for_programs(b
     fill(bed, "n1")
     bed.await_complete("n2")
     bed.ctl("n1", "transfer_leadership", "orders", bed["n2"].node, tool="rabbitmq-queues")
-    rows = until(lambda: bed.rows("n1", "failover_history"), "the change", 30)
+    rows = until(lambda: bed.rows("n1", "failover_history"), "the change")
     text = bed.ctl("n1", "failover_history", env={"TZ": "UTC"}).text
     date = datetime.datetime.fromtimestamp(rows[0]["time"] // 1000, datetime.timezone.utc)
     check(f"{date:%Y-%m-%d %H:%M:%S}.{rows[0]['time'] % 1000:03}+00:00\t/\torders" in text, text)

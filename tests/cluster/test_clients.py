@@ -57,7 +57,7 @@ def test_CLU_19_declared_here_used_there_at_once(bed):
         here.queue_bind(name, f"x.{number}", "key")
         there.queue_declare(name, passive=True)
         there.basic_publish(f"x.{number}", "key", str(number))
-        until(lambda: there.basic_get(name, auto_ack=True)[0], f"the message of {name}", 5, pause=0.005)
+        until(lambda: there.basic_get(name, auto_ack=True)[0], f"the message of {name}", pause=0.005)
         there.queue_delete(name)
         with closes(404):
             here.queue_declare(name, passive=True)
@@ -168,7 +168,7 @@ def test_CNS_08_a_limit_that_comes_later_loses_nothing(bed, arguments):
     reader.basic_consume("letters", take, arguments={"x-stream-offset": "first"} if arguments else None)
     if not arguments:
         reader.basic_qos(prefetch_count=5, global_qos=True)
-    until(lambda: reader.connection.process_data_events(0) or len(got) >= 300, "all of them", 20, last=lambda: len(got))
+    until(lambda: reader.connection.process_data_events(0) or len(got) >= 300, "all of them", last=lambda: len(got))
     eq(got, list(range(300)))
 
 
@@ -252,7 +252,7 @@ def test_CLU_19_exclusive_is_exclusive_everywhere(bed):
         channel = bed.channel("n2")
         channel.queue_declare("mine", exclusive=True)
         return channel
-    until(free, "the name is free on n2", 10)
+    until(free, "the name is free on n2")
 
 
 @case(weight=6)
@@ -262,7 +262,7 @@ def test_CLU_19_queues_of_a_node_that_hangs_are_refused(bed):
     mine = bed.channel("n3")
     mine.queue_declare("mine", exclusive=True)
     bed["n3"].pause()
-    until(lambda: "n3" not in bed.running("n1"), "n3 is known to hang", 20)
+    until(lambda: "n3" not in bed.running("n1"), "n3 is known to hang")
     with closes(404, "home node 'rabbit@n3' of queue 'passing' in vhost '/' is down or inaccessible"):
         bed.channel("n1").queue_declare("passing")
     with closes(405, "RESOURCE_LOCKED - cannot obtain exclusive access to locked queue 'mine'"):
@@ -281,7 +281,7 @@ def test_CLU_19_exclusive_queue_of_a_dead_node(bed):
         for queue, exclusive in (("mine", True), ("passing", False)):
             bed.channel("n2").queue_declare(queue, exclusive=exclusive)
         return True
-    until(free, "both names are free on n2", 15)
+    until(free, "both names are free on n2")
 
 
 @case(weight=6)
@@ -296,7 +296,7 @@ def test_CLU_19_clients_of_a_dead_node_come_back_at_once(bed):
         channel = bed.channel("n1")
         channel.queue_declare(queue, **kind)
         channel.basic_publish("", queue, "m")
-        until(lambda c=channel, q=queue: c.basic_get(q, auto_ack=True)[2] == b"m", f"{queue} works", 10)
+        until(lambda c=channel, q=queue: c.basic_get(q, auto_ack=True)[2] == b"m", f"{queue} works")
 
 
 @case(2, weight=6)
@@ -313,9 +313,9 @@ def test_ACC_14_limits_hold_for_the_cluster(bed):
         except pika.exceptions.AMQPConnectionError:
             return True
         return False
-    until(refused, "n2 counts the connection on n1", 10)
+    until(refused, "n2 counts the connection on n1")
     first.close()
-    until(lambda: not refused(), "and that it is closed", 10)
+    until(lambda: not refused(), "and that it is closed")
 
 
 @case(4, names=("n1", "n2", "n3", "n4"), weight=8, oracle=False)
@@ -325,7 +325,7 @@ def test_CLU_19_a_node_that_waits_for_the_others_is_down(bed):
     for name in ("n2", "n3", "n4"):
         bed[name].kill()
     bed.start("n4", wait=False)
-    until(lambda: "waiting for the cluster's metadata" in bed["n4"].tail(50000), "it waits", 30)
+    until(lambda: "waiting for the cluster's metadata" in bed["n4"].tail(50000), "it waits")
     for use in (lambda c: c.basic_get("passing"), lambda c: c.basic_consume("passing", print)):
         with closes(404, "home node 'rabbit@n4' of queue 'passing' in vhost '/' is down or inaccessible"):
             use(bed.channel("n1"))
@@ -346,14 +346,14 @@ def test_CLU_19_a_frozen_node_keeps_its_clients_queues(bed):
     bed["n3"].pause()
     for name in ("n1", "n2"):
         until(lambda n=name: any("node rabbit@n3 is down" in path.read_text(errors="replace") for path in bed[n].log.glob("*.log")),
-              f"{name} gives n3 up", 20)
+              f"{name} gives n3 up")
     # A change that is made behind any deletion of what ends with n3.
-    until(lambda: bed.channel("n2").queue_declare("later"), "the others go on", 20)
+    until(lambda: bed.channel("n2").queue_declare("later"), "the others go on")
     bed["n3"].resume()
-    until(lambda: bed.running("n1") == set(ALL), "n3 is back", 30)
+    until(lambda: bed.running("n1") == set(ALL), "n3 is back")
     for queue in ("mine", "passing"):
         owner.basic_publish("", queue, "still here")
-        until(lambda q=queue: owner.basic_get(q, auto_ack=True)[2] == b"still here", f"{queue} works", 10)
+        until(lambda q=queue: owner.basic_get(q, auto_ack=True)[2] == b"still here", f"{queue} works")
 
 
 @case(weight=6)
@@ -361,7 +361,7 @@ def test_CLU_19_queue_whose_node_is_down(bed):
     """Its only copy is on a dead node: listed as down, 404 with the node's name; never a false confirm."""
     queue_at(bed, "n3", "away", arguments=ONE_COPY).basic_publish("", "away", "kept", PERSISTENT)
     bed["n3"].kill()
-    until(lambda: bed.running("n1") == {"n1", "n2"}, "n3 is seen as down", 20)
+    until(lambda: bed.running("n1") == {"n1", "n2"}, "n3 is seen as down")
     for use in (lambda c: c.queue_declare("away", durable=True, passive=True), lambda c: c.basic_get("away"),
                 lambda c: c.queue_declare("away", durable=True, arguments=ONE_COPY), lambda c: c.queue_purge("away"),
                 lambda c: c.basic_consume("away", print)):
@@ -371,7 +371,7 @@ def test_CLU_19_queue_whose_node_is_down(bed):
     eq(bed.rows("n1", "list_queues", "name", options=("--online",)), [])
     eq(bed.rows("n2", "list_queues", "name", options=("--offline",)), [{"name": "away"}])
     bed.start("n3")
-    until(lambda: bed.drain("n1", "away") == ["kept"], "the message is back", 20)
+    until(lambda: bed.drain("n1", "away") == ["kept"], "the message is back")
 
 
 @case(weight=6, oracle=False)
@@ -379,7 +379,7 @@ def test_CLU_19_no_confirm_for_a_queue_that_is_down(bed):
     """RabbitMQ acks such a publish and loses it; ours is nacked, or confirmed once it is really stored."""
     queue_at(bed, "n3", "away", arguments=ONE_COPY)
     bed["n3"].kill()
-    until(lambda: bed.running("n1") == {"n1", "n2"}, "n3 is seen as down", 20)
+    until(lambda: bed.running("n1") == {"n1", "n2"}, "n3 is seen as down")
     outcome = []
 
     def publish():
@@ -463,7 +463,7 @@ def test_CLU_06_clients_of_a_ram_node(bed):
     bed["n3"].kill()
     if bed.oracle:
         bed.start("n3")
-    until(lambda: bed.drain("n1", "kept") == ["still here"], "the message", 20)
+    until(lambda: bed.drain("n1", "kept") == ["still here"], "the message")
 
 
 # -- minorities ------------------------------------------------------------------------------------
@@ -485,7 +485,7 @@ def test_CLU_15_changes_need_a_majority(bed):
     shows(bed.ctl("n1", "cluster_status").stdout, "rabbit@n1")
     eq(bed.running("n1"), {"n1"})
     bed.start("n2")
-    until(lambda: bed.channel("n1").queue_declare("new", durable=True), "declare works again", 20)
+    until(lambda: bed.channel("n1").queue_declare("new", durable=True), "declare works again")
 
 
 @case(weight=10, oracle=False)
@@ -493,7 +493,7 @@ def test_CLU_15_one_of_three_down_changes_nothing(bed):
     """Pain 5: with one member dead or stopped, declares and lists stay quick."""
     bed["n3"].pause()
     channel = bed.channel("n1")
-    until(lambda: bed.running("n1") == {"n1", "n2"}, "n3 is seen as silent", 15)
+    until(lambda: bed.running("n1") == {"n1", "n2"}, "n3 is seen as silent")
     for what, call in (("declare", lambda: channel.queue_declare("new", durable=True)),
                        ("cluster_status", lambda: bed.status("n1")),
                        ("list_queues", lambda: bed.rows("n2", "list_queues", "name")),

@@ -146,8 +146,8 @@ def test_command_nothing_outlives_the_keeper(bed, killed):
         os.kill(made.keeper, signal.SIGKILL)
     tied.kill()
     tied.wait()
-    until(lambda: all(hosts.start_time(pid) is None for pid in running), "the end of all processes", 10)
-    until(lambda: killed or not made.folder.exists(), "the end of its files", 10)
+    until(lambda: all(hosts.start_time(pid) is None for pid in running), "the end of all processes")
+    until(lambda: killed or not made.folder.exists(), "the end of its files")
     eq(hosts.find(cluster.name), None)
 
 

@@ -95,7 +95,7 @@ def test_DSC_1_a_copy_that_is_back_votes_without_the_third(bed):
     declare(bed)
     until(lambda: bed.status("n1")["can_lose"]["queues"] == 1, "all vote", 60)
     bed["n3"].kill()
-    until(lambda: bed.running("n1") == {"n1", "n2"}, "n3 is seen as down", 30)
+    until(lambda: bed.running("n1") == {"n1", "n2"}, "n3 is seen as down")
     stop_in_order(bed, "n2")
     until_discs(bed, 1)
     bed.start("n2")
@@ -180,7 +180,7 @@ def test_DSC_4_the_survivor_finishes_the_new_copy(bed, queue):
 
     def explained():
         return bed.ctl("n2", "explain", "queue", queue, code=None).text
-    until(lambda: "is filling the copy on rabbit@n3" in explained(), "n2 is elected", 30, last=explained)
+    until(lambda: "is filling the copy on rabbit@n3" in explained(), "n2 is elected", last=explained)
     bed.rate(0)
     until(lambda: not is_refused(bed.channel("n2", confirm=True), queue, "after"), "the queue goes on", 90)
     row, = bed.rows("n2", "list_queues", "messages")
@@ -194,4 +194,4 @@ def test_DSC_4_a_survivor_without_a_vote_is_explained(bed):
     bed.channel("n1", confirm=True).basic_publish("", "classic", "on both discs", PERSISTENT)
     bed["n1"].kill()
     words = "votes, which are on rabbit@n1; the copy on rabbit@n2 has no vote"
-    until(lambda: words in bed.ctl("n2", "explain", "queue", "classic", code=1).text, "n2 says why", 30)
+    until(lambda: words in bed.ctl("n2", "explain", "queue", "classic", code=1).text, "n2 says why")

@@ -54,7 +54,7 @@ def test_QUE_22_clients_see_but_a_pause_when_the_leader(bed, strike):
     publisher.wait_more(300)
     check(leader(bed, here) in (here, there), leader(bed, here))
     publisher.finish()
-    until(lambda: len(consumer.got) >= publisher.sent, "everything came", 20, last=lambda: len(consumer.got))
+    until(lambda: len(consumer.got) >= publisher.sent, "everything came", last=lambda: len(consumer.got))
     # One connection each, and every message once, in order. What the former leader had may have been seen, for all the
     # new one knows: it is marked so, and nothing behind it.
     eq([publisher.errors, publisher.nacked, consumer.errors, consumer.channels], [[], 0, [], 1])
@@ -175,10 +175,10 @@ def members(bed, asked, queue="q"):
             for row in bed.rows(asked, "quorum_status", queue, tool="rabbitmq-queues")}
 
 
-def until_copies(bed, wanted, queue="q", timeout=20):
+def until_copies(bed, wanted, queue="q"):
     asked = sorted(wanted)[0]
     until(lambda: members(bed, leader(bed, asked, queue) or asked, queue) == {host: "voter" for host in wanted},
-          f"{queue} has copies on {wanted}", timeout, last=lambda: members(bed, asked, queue))
+          f"{queue} has copies on {wanted}", last=lambda: members(bed, asked, queue))
 
 
 def fill(bed, host, first, last, queue="q"):
@@ -195,7 +195,7 @@ def test_QUE_25_as_many_copies_as_asked(bed):
     for name, wanted, more in (("one", 1, {"x-replicas": 1}), ("two", 3, {}), ("three", 3, {}),
                                ("first", 1, {"x-quorum-initial-group-size": 1})):
         bed.channel("n1").queue_declare(name, durable=True, arguments=QUORUM | more)
-        until(lambda name=name, wanted=wanted: len(members(bed, "n1", name)) == wanted, f"{name} has {wanted} copies", 20,
+        until(lambda name=name, wanted=wanted: len(members(bed, "n1", name)) == wanted, f"{name} has {wanted} copies",
               last=lambda name=name: members(bed, "n1", name))
 
 
@@ -207,7 +207,7 @@ def test_QUE_25_copies_are_taken_away_and_added(bed):
     for gone in ("n1", "n3"):
         bed.ctl("n2", "delete_member", "q", bed[gone].node, tool="rabbitmq-queues")
         until_copies(bed, [name for name in ALL if name != gone])
-        until(lambda gone=gone: leader(bed, "n2") not in (gone, None), "a copy that stays leads", 20)
+        until(lambda gone=gone: leader(bed, "n2") not in (gone, None), "a copy that stays leads")
         fill(bed, gone, 100, 150)
         bed.ctl("n2", "add_member", "q", bed[gone].node, tool="rabbitmq-queues")
         until_copies(bed, ALL)
@@ -228,13 +228,13 @@ def test_QUE_25_the_copy_of_a_replaced_node_votes(bed):
     for _ in range(200):
         channel.basic_publish("", "q", os.urandom(25_000).hex(), PERSISTENT)
     bed["n3"].kill()
-    until(lambda: bed.running("n1") == {"n1", "n2"}, "n3 is seen as down", 20)
+    until(lambda: bed.running("n1") == {"n1", "n2"}, "n3 is seen as down")
     bed.ctl("n1", "forget_cluster_node", bed["n3"].node)
     shutil.rmtree(bed["n3"].lib / "mnesia")
     bed.start("n3")
     bed.rate(2_000, "n3")
     bed.join("n3", "n1")
-    until_copies(bed, ALL, timeout=60)
+    until_copies(bed, ALL)
     bed["n1"].kill()
     fill(bed, "n2", 0, 10)
     eq(len(bed.drain("n3", "q")), 210)
@@ -340,11 +340,11 @@ def test_D06_leaders_return_when_their_node_is_back(bed):
         led = [(row["leader"] or "").partition("@")[2] for row in bed.rows("n2", "list_queues", "name", "leader")]
         return {name: led.count(name) for name in ALL}
     bed["n1"].kill()
-    until(lambda: leads()["n1"] == 0 and sum(leads().values()) == 12, "the others lead", 20, last=leads)
+    until(lambda: leads()["n1"] == 0 and sum(leads().values()) == 12, "the others lead", last=leads)
     bed.start("n1")
-    until(lambda: min(leads().values()) >= 3, "all nodes lead nearly as many", 30, last=leads)
+    until(lambda: min(leads().values()) >= 3, "all nodes lead nearly as many", last=leads)
     publisher.finish()
-    until(lambda: len(set(consumer.got)) >= publisher.sent, "everything came", 20, last=lambda: len(consumer.got))
+    until(lambda: len(set(consumer.got)) >= publisher.sent, "everything came", last=lambda: len(consumer.got))
     eq([publisher.errors, publisher.nacked, consumer.errors], [[], 0, []])
     eq(sorted(set(consumer.got)), sorted(f"n2-n1.0 {number}" for number in range(1, publisher.sent + 1)))
 
@@ -417,7 +417,7 @@ def test_D8_a_queue_whose_leader_is_down_is_explained_by_every_other_node(bed):
     bed["n2"].kill()
     for asked in ("n1", "n3"):
         for name in ("one", "two"):
-            said = until(lambda asked=asked, name=name: ask_why(bed, asked, name, "missing for"), "it is noticed", 20)
+            said = until(lambda asked=asked, name=name: ask_why(bed, asked, name, "missing for"), "it is noticed")
             shows(said, "has no leader", "the copy on rabbit@n2 has been missing for", "start rabbit@n2", *members[name])
 
 
@@ -430,7 +430,7 @@ def test_OBS_03_a_failover_is_remembered_when_its_new_leader_is_gone_too(bed):
 
     def history(asked):
         return [(row["from"], row["to"]) for row in bed.rows(asked, "failover_history") if row["name"] == "q"]
-    change, = until(lambda: history(witness), "the change is told", 20)
+    change, = until(lambda: history(witness), "the change is told")
     second = change[1].partition("@")[2]
     bed.start(first)
     bed.until_running(ALL, set(ALL))
@@ -438,7 +438,7 @@ def test_OBS_03_a_failover_is_remembered_when_its_new_leader_is_gone_too(bed):
     bed[second].kill()
     last = next(name for name in ALL if name not in (first, second))
     for asked in (first, last):
-        until(lambda asked=asked: len(history(asked)) > 1, "the second change is told", 20, last=lambda asked=asked: history(asked))
+        until(lambda asked=asked: len(history(asked)) > 1, "the second change is told", last=lambda asked=asked: history(asked))
         eq(history(asked)[-1], change)
     bed.start(second)
     eq(history(second)[-1], change, "it forgot, the others did not")
@@ -454,7 +454,7 @@ def test_D8_a_second_copy_without_a_vote_is_missed_too(bed):
     bed.channel("n1").queue_declare("q", durable=True)
     until(lambda: "2 copies" in bed.ctl("n1", "explain", "queue", "q", code=None).text, "it has its second copy")
     bed["n2"].kill()
-    until(lambda: "the copy on rabbit@n2 has been missing for" in bed.ctl("n1", "explain", "queue", "q", code=None).text, "n2 is missed", 20)
+    until(lambda: "the copy on rabbit@n2 has been missing for" in bed.ctl("n1", "explain", "queue", "q", code=None).text, "n2 is missed")
 
 
 @case(weight=10, oracle=False)

@@ -84,7 +84,7 @@ def test_REP_5_a_bit_that_nobody_reads_is_repaired(bed):
     bed["n3"].stop()
     bed.start("n3")
     until(lambda: bed.ctl("n1", "transfer_leadership", "q", "rabbit@n3", tool="rabbitmq-queues",
-                          code=None).returncode == 0, "n3 leads", 30)
+                          code=None).returncode == 0, "n3 leads")
     check(bed.drain("n3", "q") == bodies("q"), "messages are missing or changed")
     eq(bed["n3"].log.joinpath("rabbit@n3.log").read_text().count("repaired count=1"), 1)
 
@@ -127,11 +127,11 @@ def test_REP_4_a_stream_goes_on_without_the_message(bed):
     channel.basic_qos(prefetch_count=100)
     channel.basic_consume("s", lambda *delivery: got.append(delivery[3].decode()),
                           arguments={"x-stream-offset": "first"})
-    until(lambda: state(bed, "s") == "damaged", "the stream is damaged", 30)
+    until(lambda: state(bed, "s") == "damaged", "the stream is damaged")
     row = go_on_without(bed, "s")
     eq([str(row["position"]), str(row["messages"])], ["4", "1"])
     until(lambda: channel.connection.process_data_events(0.1) or len(got) >= COUNT - 1,
-          "the reader goes on", 30)
+          "the reader goes on")
     check(got == bodies("s", without=[4]), "other messages are missing or changed")
 
 
@@ -185,6 +185,6 @@ def test_REP_1_a_node_starts_with_damage_at_the_head_of_a_log(bed):
     bed["n1"].kill()
     bed.start("n1")
     check(bed.drain("n1", "other") == bodies("other"), "the other queue has changed")
-    until(lambda: state(bed, "hit") == "damaged", "the queue is damaged", 30)
+    until(lambda: state(bed, "hit") == "damaged", "the queue is damaged")
     go_on_without(bed, "hit")
     check(bed.drain("n1", "hit") == bodies("hit", without=[0]), "other messages are missing or changed")

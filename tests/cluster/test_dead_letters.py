@@ -29,7 +29,7 @@ def stop_and_count(bed):
 
     def lengths():
         return {row["name"]: row["messages"] for row in bed.rows("n1", "list_queues", "name", "messages")}
-    until(lambda: lengths()["q"] == 0 and lengths()["dead"] >= COUNT, "all have arrived", 30, last=lengths)
+    until(lambda: lengths()["q"] == 0 and lengths()["dead"] >= COUNT, "all have arrived", last=lengths)
     eq(lengths(), {"q": 0, "dead": COUNT})
 
 
@@ -62,7 +62,7 @@ def test_DLX_07_a_crash_loses_no_dead_letter(bed):
     watcher = bed.channel("n1")
     expires_now(bed, "n1", {})
     until(lambda: watcher.queue_declare("dead", passive=True).method.message_count > 0,
-          "the first one came", 30, 0)
+          "the first one came", pause=0)
     bed["n1"].kill()
     bed.start("n1")
 

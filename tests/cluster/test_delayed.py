@@ -57,7 +57,7 @@ def test_DLY_06_a_killed_leader_loses_and_repeats_nothing(bed):
             got[body.decode()] = time.time()
         return len(got) == len(due)
 
-    until(take, "all messages come", 40, pause=0, last=lambda: len(got))
+    until(take, "all messages come", pause=0, last=lambda: len(got))
     eq(bed.drain("n3", "work", settle=0.5), [], "left over")
     until(lambda: held(bed, "n3") == 0, "nothing is held back")
 
@@ -76,7 +76,7 @@ def test_DLY_06_a_leader_killed_while_it_sends_repeats_nothing(bed, queue_leader
     until(lambda: count(channel, "work") > total / 10, "they are on their way", pause=0)
     bed["n1"].kill()
     other = bed.channel("n3")
-    until(lambda: held(bed, "n3") == 0 and count(other, "work") >= total, "all of them", 40,
+    until(lambda: held(bed, "n3") == 0 and count(other, "work") >= total, "all of them",
           last=lambda: (held(bed, "n3"), count(other, "work")))
     got = bed.drain("n3", "work", settle=0.5)
     eq(sorted(map(int, got)), list(range(total)))
@@ -127,7 +127,7 @@ def test_QUE_23_a_returned_message_waits_on_when_the_leader_dies(bed):
             got.append((body, method.redelivered, time.time()))
         return got
 
-    until(take, "it comes again", 40)
+    until(take, "it comes again")
     eq(got[0][:2], (b"job", True))
     assert got[0][2] >= returned + 3.9, f"{got[0][2] - returned} s after it was returned"
     eq(bed.drain("n3", "jobs", settle=0.5), [])
@@ -155,6 +155,6 @@ def test_QUE_37_a_new_leader_knows_what_came_before(bed):
     other = bed.channel("n2", confirm=True)
     publish(other, b"a")
     publish(other, b"b")
-    until(lambda: count(other, "any") == 2, "b is passed on", 30)
+    until(lambda: count(other, "any") == 2, "b is passed on")
     for queue in ("any", "each"):
         eq(bed.drain("n3", queue, settle=0.5), ["a", "b"], queue)

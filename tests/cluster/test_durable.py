@@ -33,7 +33,7 @@ def test_D4_clients_see_but_a_pause_when_the_queues_node(bed, strike):
     strike(bed, "n1")
     publisher.wait_more(300)
     publisher.finish()
-    until(lambda: len(consumer.got) >= publisher.sent, "everything came", 20, last=lambda: len(consumer.got))
+    until(lambda: len(consumer.got) >= publisher.sent, "everything came", last=lambda: len(consumer.got))
     eq([publisher.errors, publisher.nacked, consumer.errors, consumer.channels], [[], 0, [], 1])
     eq(consumer.got, [f"{here}-q {number}" for number in range(1, publisher.sent + 1)])
     changes = [row for row in bed.rows(here, "failover_history") if row["name"] == "q"]
@@ -102,18 +102,18 @@ def test_D4_copies_come_with_the_nodes(bed):
         channel.basic_publish("", "q", str(i), PERSISTENT)
     channel.connection.close()
     bed.join("n2", "n1")
-    until(lambda: copies(bed, "n1") == {"n1", "n2"}, "a second copy", 30, last=lambda: copies(bed, "n1"))
+    until(lambda: copies(bed, "n1") == {"n1", "n2"}, "a second copy", last=lambda: copies(bed, "n1"))
     bed["n2"].kill()
     channel = bed.channel("n1", confirm=True)
     channel.basic_publish("", "q", "300", PERSISTENT)
     channel.connection.close()
     bed.start("n2")
     bed["n1"].stop()
-    until(lambda: leader(bed, "n2") == "n2", "a planned stop hands the queue over", 20)
+    until(lambda: leader(bed, "n2") == "n2", "a planned stop hands the queue over")
     bed.start("n1")
     bed.join("n3", "n1")
-    until(lambda: copies(bed, "n1") == set(ALL), "a third copy", 30)
-    until(lambda: all(may_stop(bed, name) for name in ALL), "three votes", 30)
+    until(lambda: copies(bed, "n1") == set(ALL), "a third copy")
+    until(lambda: all(may_stop(bed, name) for name in ALL), "three votes")
     first = until(lambda: leader(bed, "n1"), "a leader")
     bed[first].kill()
     eq(bed.drain(next(name for name in ALL if name != first), "q"), [str(i) for i in range(301)])
@@ -142,7 +142,7 @@ def test_D4_the_second_copy_goes_on_when_it_is_told_to(bed, tell):
     channel.queue_declare("q", durable=True)
     for i in range(200):
         channel.basic_publish("", "q", str(i), PERSISTENT)
-    until(lambda: copies(bed, "n1") == {"n1", "n2"}, "a second copy", 30)
+    until(lambda: copies(bed, "n1") == {"n1", "n2"}, "a second copy")
     bed.await_complete("n2")
     time.sleep(2)  # nothing tells that a copy without a vote has applied what it has
     bed["n1"].kill()
@@ -151,7 +151,7 @@ def test_D4_the_second_copy_goes_on_when_it_is_told_to(bed, tell):
 
 
 def seen(bed):
-    until(lambda: copies(bed, "n1") == {"n1", "n2"}, "a second copy", 30)
+    until(lambda: copies(bed, "n1") == {"n1", "n2"}, "a second copy")
 
 
 def not_made_yet(bed):
@@ -187,8 +187,7 @@ def test_D05_confirms_wait_for_all_discs_where_a_policy_says_so(bed):
     channel = bed.channel("n1", confirm=True)
     for name in ("careful", "usual"):
         channel.queue_declare(name, durable=True)
-        until(lambda name=name: copies(bed, "n1", name) == set(ALL) and leader(bed, "n1", name) == "n1", name,
-              20)
+        until(lambda name=name: copies(bed, "n1", name) == set(ALL) and leader(bed, "n1", name) == "n1", name)
         channel.basic_publish("", name, "first", PERSISTENT)
     rows = bed.rows("n2", "list_queues", "name", "confirm_after")
     eq({row["name"]: row["confirm_after"] for row in rows}, {"careful": "all-disc", "usual": "majority-disc"})
@@ -215,7 +214,7 @@ def test_D05_confirms_wait_for_all_discs_where_a_policy_says_so(bed):
 def test_D05_a_message_may_ask_for_all_discs_itself(bed):
     channel = bed.channel("n1", confirm=True)
     channel.queue_declare("q", durable=True, arguments={"x-message-deduplication": True})
-    until(lambda: copies(bed, "n1", "q") == set(ALL) and leader(bed, "n1", "q") == "n1", "three copies", 20)
+    until(lambda: copies(bed, "n1", "q") == set(ALL) and leader(bed, "n1", "q") == "n1", "three copies")
     bed["n3"].pause()
 
     def publish(node, confirm_after, key=None):
@@ -246,8 +245,7 @@ def test_D05_who_waits_for_all_discs_holds_up_no_others(bed):
     channel = bed.channel("n1")
     for name in ("careful", "usual"):
         channel.queue_declare(name, durable=True)
-        until(lambda name=name: copies(bed, "n1", name) == set(ALL) and leader(bed, "n1", name) == "n1", name,
-              20)
+        until(lambda name=name: copies(bed, "n1", name) == set(ALL) and leader(bed, "n1", name) == "n1", name)
     bed["n3"].pause()
 
     def flood(node):
@@ -259,7 +257,7 @@ def test_D05_who_waits_for_all_discs_holds_up_no_others(bed):
     for one in floods:
         one.start()
     until(lambda: sum(row["state"] == "flow" for name in ("n1", "n2")
-                      for row in bed.rows(name, "list_connections", "state")) >= 2, "both are held up", 30)
+                      for row in bed.rows(name, "list_connections", "state")) >= 2, "both are held up")
     for node in ("n1", "n2"):
         usual = bed.channel(node, confirm=True)
         for i in range(20):
@@ -276,14 +274,14 @@ def test_D05_who_waits_for_all_discs_holds_up_no_others(bed):
 def test_D4_a_queue_declared_while_a_node_is_away_outlives_another(bed, kind):
     """It has three votes from the beginning: a confirm means two discs, and any two nodes serve it."""
     bed["n3"].kill()
-    until(lambda: bed.running("n1") == {"n1", "n2"}, "n3 is known to be away", 20)
+    until(lambda: bed.running("n1") == {"n1", "n2"}, "n3 is known to be away")
     channel = bed.channel("n1", confirm=True)
     channel.queue_declare("q", durable=True, arguments={"x-queue-type": kind})
     eq(copies(bed, "n1", "q"), set(ALL))
     channel.basic_publish("", "q", b"kept", PERSISTENT)
     bed["n1"].kill()
     bed.start("n3")
-    until(lambda: leader(bed, "n2", "q") in ("n2", "n3"), "the other two serve it", 30)
+    until(lambda: leader(bed, "n2", "q") in ("n2", "n3"), "the other two serve it")
     other = bed.channel("n2")
     got = []
     other.basic_qos(prefetch_count=10)
@@ -313,5 +311,5 @@ def test_D1_a_leader_whose_disc_stands_still_hands_over(bed):
     def causes():
         rows = [row for name in ("n2", "n3") for row in bed.rows(name, "failover_history")]
         return {row["cause"] for row in rows if row["name"] == "q"}
-    until(lambda: causes() == {"stalled"}, "the cause", 20, last=causes)
+    until(lambda: causes() == {"stalled"}, "the cause", last=causes)
     eq(bed.drain("n3", "q"), ["before", "after"])

@@ -43,16 +43,16 @@ class GoPublisher:
     def said(self, word):
         return [line.split(" ", 1)[1] for line in self.lines() if line.startswith(word + " ")]
 
-    def wait_more(self, count, timeout=40):
+    def wait_more(self, count):
         goal = len(self.said("confirmed")) + count
-        until(lambda: len(self.said("confirmed")) >= goal, f"{count} further confirms", timeout,
+        until(lambda: len(self.said("confirmed")) >= goal, f"{count} further confirms",
               last=lambda: self.lines()[-6:])
 
     def end(self):
         for pid, words in self.host.processes().items():
             if words and words[0] == str(PROGRAM):
                 os.kill(pid, signal.SIGTERM)
-        until(lambda: self.lines()[-1:] == ["stopped"], "the program ends", 10, last=lambda: self.lines()[-3:])
+        until(lambda: self.lines()[-1:] == ["stopped"], "the program ends", last=lambda: self.lines()[-3:])
 
 
 @case(3, weight=15, oracle=False)
@@ -69,7 +69,7 @@ def test_CLU_19_go_client_goes_to_the_next_host(bed):
     check(publisher.said("connected")[-1] == "n2", "it is connected to", publisher.said("connected"))
     bed.start("n1")
     bed["n2"].kill()
-    until(lambda: publisher.said("connected")[-1] == "n3", "it goes on to n3", 20,
+    until(lambda: publisher.said("connected")[-1] == "n3", "it goes on to n3",
           last=lambda: publisher.said("connected"))
     bed.start("n2")
     publisher.wait_more(200)

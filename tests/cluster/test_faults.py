@@ -39,7 +39,7 @@ class Load:
 
     def check(self):
         """After healing: all go on, all see the same, nothing confirmed is lost."""
-        self.bed.until_running(ALL, set(ALL), 30)
+        self.bed.until_running(ALL, set(ALL))
         self.all_get_on()
         for publisher in self.publishers:
             publisher.finish()
@@ -137,7 +137,7 @@ def test_CLU_16_two_and_one(bed, lonely):
     load = Load(bed)
     others = [name for name in ALL if name != lonely]
     bed.split(others, [lonely])
-    until(lambda: all(bed.running(name) == set(others) for name in others), "the majority sees it", 20)
+    until(lambda: all(bed.running(name) == set(others) for name in others), "the majority sees it")
     for publisher in load.of(others, others):
         publisher.wait_more(20)
     for publisher in load.of(others, [lonely]):
@@ -150,8 +150,8 @@ def test_CLU_16_two_and_one(bed, lonely):
     check(not late, "confirmed without a majority:", late)
     bed.heal()
     until(lambda: "made.meanwhile" in {row["name"] for row in bed.rows(lonely, "list_queues", "name")},
-          "the one alone learns what was declared", 20)
-    until(lambda: deleted(bed, lonely, "made.meanwhile"), "the one alone may change something again", 20)
+          "the one alone learns what was declared")
+    until(lambda: deleted(bed, lonely, "made.meanwhile"), "the one alone may change something again")
     load.check()
 
 
@@ -173,7 +173,7 @@ def test_CLU_16_partial_cut(bed, pair):
     bed.cut(*pair)
     third = next(name for name in ALL if name not in pair)
     time.sleep(3)  # time is the subject
-    until(lambda: bed.channel(third).queue_declare("made.meanwhile", durable=True), "declare by the third", 20)
+    until(lambda: bed.channel(third).queue_declare("made.meanwhile", durable=True), "declare by the third")
     bed.channel(third).queue_delete("made.meanwhile")
     bed.heal()
     load.check()
@@ -228,7 +228,7 @@ def test_CLU_17_how_soon_a_dead_node_is_seen(bed, goal):
     with bed.in_time(goal, f"noticing the {how}"):
         until(lambda: bed.running("n1") == {"n1", "n2"}, f"n1 sees that n3 is gone ({how})", pause=0.02)
     {"kill": lambda: bed.start("n3"), "cut": bed.heal, "pause": bed["n3"].resume}[how]()
-    bed.until_running(ALL, set(ALL), 15)
+    bed.until_running(ALL, set(ALL))
 
 
 @case(weight=15, oracle=False, long=True)
@@ -291,7 +291,7 @@ def test_C3_consumers_see_everything_once_more_or_once(bed):
     publisher.wait_more(100)
     publisher.finish()
     until(lambda: not missing(publisher, [body for c in consumers for body in c.got]),
-          "every confirmed message arrives", 30,
+          "every confirmed message arrives",
           last=lambda: missing(publisher, [body for c in consumers for body in c.got])[:5])
     for consumer in consumers:
         consumer.finish()
@@ -302,8 +302,8 @@ def test_CLU_16_a_node_that_is_cut_off_confirms_nothing_for_a_queue_it_does_not_
     channel, transaction = bed.channel("n3", confirm=True), bed.channel("n3")
     transaction.tx_select()
     bed.cut("n3")
-    until(lambda: bed.running("n1") == {"n1", "n2"}, "n3 is seen as away", 20)
-    until(lambda: bed.channel("n1").queue_declare("new", durable=True), "the others go on", 10)
+    until(lambda: bed.running("n1") == {"n1", "n2"}, "n3 is seen as away")
+    until(lambda: bed.channel("n1").queue_declare("new", durable=True), "the others go on")
     bed.channel("n1").queue_bind("new", "amq.headers", arguments={"kind": "new"})
     matches = pika.BasicProperties(delivery_mode=2, headers={"kind": "new"})
     for exchange in ("", "amq.headers"):
@@ -314,5 +314,5 @@ def test_CLU_16_a_node_that_is_cut_off_confirms_nothing_for_a_queue_it_does_not_
     with closes(406, "partial tx completion"):
         transaction.tx_commit()
     bed.heal()
-    until(lambda: channel.basic_publish("", "new", "kept", PERSISTENT) is None, "a confirm", 30)
+    until(lambda: channel.basic_publish("", "new", "kept", PERSISTENT) is None, "a confirm")
     eq(bed.drain("n1", "new"), ["kept"])

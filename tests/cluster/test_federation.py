@@ -37,15 +37,15 @@ def link_moves(bed, strike, publisher_of):
     value = {"uri": "amqp://", "exchange": "from", "queue": "from", "queue-type": "quorum",
              "reconnect-delay": 1, "prefetch-count": 100}
     bed.ctl("n1", "set_parameter", "federation-upstream", "u", json.dumps(value))
-    first = until(lambda: runner(bed, "n2"), "the link runs", 30)
+    first = until(lambda: runner(bed, "n2"), "the link runs")
     here = next(name for name in ALL if name != first)
     consumer, publisher = Consumer(bed, here, "to"), publisher_of(bed, here, "from", pause=0.002)
-    until(lambda: len(consumer.got) > 50, "messages pass the link", 30)
+    until(lambda: len(consumer.got) > 50, "messages pass the link")
     strike(bed, first)
-    until(lambda: runner(bed, here) not in (None, first), "another node runs the link", 30)
+    until(lambda: runner(bed, here) not in (None, first), "another node runs the link")
     publisher.wait_more(50)
     publisher.finish()
-    until(lambda: not missing(publisher, list(consumer.got)), "every confirmed message arrives", 30,
+    until(lambda: not missing(publisher, list(consumer.got)), "every confirmed message arrives",
           last=lambda: missing(publisher, list(consumer.got))[:5])
     consumer.finish()
 
@@ -76,7 +76,7 @@ def test_FED_6_a_link_that_no_node_runs_says_why(bed):
     bed.channel("n1").queue_declare("to", durable=True, arguments={"x-replicas": 1})
     bed.ctl("n1", "set_parameter", "federation-upstream", "u", '{"uri": "amqp://", "queue": "from"}')
     federate(bed, "queues")
-    home = until(lambda: runner(bed, "n2"), "the link runs", 30)
+    home = until(lambda: runner(bed, "n2"), "the link runs")
     here = next(name for name in ALL if name != home)
     (row,) = until(lambda: bed.rows(here, "federation_status"), "the link is listed")
     bed.ctl(here, "restart_federation_link", row["id"])
@@ -85,7 +85,7 @@ def test_FED_6_a_link_that_no_node_runs_says_why(bed):
     def reasons():
         return [row["error"] for row in bed.rows(here, "federation_status", "--only-down")]
     until(lambda: any(f"@{home} should run the link" in why for why in reasons()),
-          "the reason", 30, last=reasons)
+          "the reason", last=reasons)
     until(lambda: any('rabbitmq_federation_links{status="error"} 1\n' in bed.metrics(name)
                       for name in ALL if name != home), "the metric counts the link", 60)
 
@@ -95,16 +95,16 @@ def test_FED_8_links_follow_a_switchover_to_the_standby(bed):
     bed.channel("n1").queue_declare("to", durable=True)
     bed.ctl("n1", "set_parameter", "federation-upstream", "u", '{"uri": "amqp://", "queue": "from"}')
     federate(bed, "queues")
-    until(lambda: runner(bed, "n1") == "n1", "the link runs on the primary", 30)
+    until(lambda: runner(bed, "n1") == "n1", "the link runs on the primary")
     follow(bed, "s1", ("n1",))
     caught_up(bed, "s1")
 
     def waits(host):
         return any("standby" in row["error"] for row in bed.rows(host, "federation_status", "--only-down"))
-    until(lambda: waits("s1"), "the standby runs no link", 30)
+    until(lambda: waits("s1"), "the standby runs no link")
     standby(bed, "s1", "switchover")
-    until(lambda: runner(bed, "s1") == "s1", "the link runs on the new primary", 30)
-    until(lambda: waits("n1"), "the former primary runs no link", 30)
+    until(lambda: runner(bed, "s1") == "s1", "the link runs on the new primary")
+    until(lambda: waits("n1"), "the former primary runs no link")
 
 
 @case(1, second_site=1, oracle=False, weight=6)
@@ -116,12 +116,12 @@ def test_FED_8_an_exchange_link_keeps_its_upstream_queue_across_a_switchover(bed
 
     def link_queues(host):
         return [(row["name"], row["consumers"]) for row in bed.rows(host, "list_queues", "name", "consumers")]
-    until(lambda: runner(bed, "n1") == "n1", "the link runs on the primary", 30)
+    until(lambda: runner(bed, "n1") == "n1", "the link runs on the primary")
     ((name, _),) = link_queues("n1")
     follow(bed, "s1", ("n1",))
     until(lambda: "federation_queue_name" in bed.ctl("s1", "list_global_parameters").stdout,
-          "the standby knows the name", 30)
+          "the standby knows the name")
     caught_up(bed, "s1")
     standby(bed, "s1", "switchover")
-    until(lambda: link_queues("s1") == [(name, 1)], "the new primary consumes from the same queue", 30,
+    until(lambda: link_queues("s1") == [(name, 1)], "the new primary consumes from the same queue",
           last=lambda: link_queues("s1"))

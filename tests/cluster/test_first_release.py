@@ -40,7 +40,7 @@ def restart(bed, name, folder, kill=False):
         bed[name].wait_gone()
     bed[name].bin = folder
     bed.start(name)
-    bed.until_running(bed.test.hosts, bed.test.hosts, 30)
+    bed.until_running(bed.test.hosts, bed.test.hosts)
 
 
 def load(bed):
@@ -106,10 +106,10 @@ def test_CLU_25_first_release_tools_and_flags(bed):
     bed["n2"].wait_gone()
     bed["n2"].bin = first
     bed.start("n2", wait=False)
-    until(lambda: "BOOT FAILED" in bed["n2"].tail(4000), "the first release refuses the data", 30)
+    until(lambda: "BOOT FAILED" in bed["n2"].tail(4000), "the first release refuses the data")
     shows(bed["n2"].tail(4000), "no way back")
     bed["n2"].wait_gone()
     bed["n2"].bin = today
     bed.start("n2")
     for queue in ("n1", "n2"):
-        eq(until(lambda q=queue: bed.drain("n1", q), f"the message of {queue}", 30), ["kept"])
+        eq(until(lambda q=queue: bed.drain("n1", q), f"the message of {queue}"), ["kept"])

@@ -163,7 +163,7 @@ def follow(bed, name, advice, *commands):
 
 def advice_of(bed, name):
     return until(lambda: (text := bed.status(name)["can_lose"]["text"]).startswith("no majority") and text,
-                 f"{name} has no majority", 30)
+                 f"{name} has no majority")
 
 
 @case(3, conf=SHORT, weight=10, oracle=False)
@@ -173,7 +173,7 @@ def test_FRC_5_the_advice_on_a_running_disc_node_works(bed):
     bed.power_off("n2", "n3")
     advice = advice_of(bed, "n1")
     until(lambda: "-n rabbit@n1 force_boot" in bed.ctl("n1", "explain", "queue", "q", code=None).text,
-          "explain gives the same advice", 30)
+          "explain gives the same advice")
     follow(bed, "n1", advice, "stop_app", "force_boot", "start_app")
     eq((bed.members("n1"), bed.drain("n1", "q")), ({"n1"}, numbers(3)))
 
@@ -192,13 +192,13 @@ def test_FRC_5_FRC_6_a_ram_node_without_its_disc_node(bed):
     bed["n1"].kill()
     declare()
     until(lambda: {row["state"] for row in bed.rows("n2", "list_queues", "state")} == {"down"},
-          "the queues are down", 30)
+          "the queues are down")
     declare()
     advice = advice_of(bed, "n2")
     shows(bed.ctl("n2", "go_on_alone", code=69).text, "export_definitions")
     follow(bed, "n2", advice,
            "export_definitions", "stop_app", "force_reset", "start_app", "import_definitions")
-    until(lambda: "kevin" in [row["user"] for row in bed.rows("n2", "list_users")], "the users are back", 30)
+    until(lambda: "kevin" in [row["user"] for row in bed.rows("n2", "list_users")], "the users are back")
 
 
 @case(2, conf=SHORT, weight=10, oracle=False)
@@ -206,7 +206,7 @@ def test_FRC_5_stop_app_leaves_the_process_of_a_waiting_node(bed):
     fill(bed, "n2", "q", ["kept"])
     bed.power_off("n1", "n2")
     bed.start("n2", wait=False)
-    until(lambda: bed.ctl("n2", "ping", code=None).returncode == 0, "n2 answers", 30)
+    until(lambda: bed.ctl("n2", "ping", code=None).returncode == 0, "n2 answers")
     bed.ctl("n2", "stop_app")
     shows(bed.ctl("n2", "force_boot", "--dry-run").text,
           "would be removed:\n  rabbit@n1", "would be lost: none")
@@ -222,12 +222,12 @@ def test_FRC_5_stop_app_leaves_the_process_of_a_waiting_node(bed):
            "cluster_formation.discovery_retry_limit = 100000\n")
 def test_FRC_5_stop_app_ends_the_search_for_peers(bed):
     bed.start("n2", wait=False)
-    until(lambda: bed.ctl("n2", "ping", code=None).returncode == 0, "n2 answers", 30)
+    until(lambda: bed.ctl("n2", "ping", code=None).returncode == 0, "n2 answers")
     bed.ctl("n2", "stop_app")
     bed.ctl("n2", "force_reset")
     bed.start("n1")
     bed.ctl("n2", "start_app")
-    bed.until_running(("n1", "n2"), {"n1", "n2"}, 30)
+    bed.until_running(("n1", "n2"), {"n1", "n2"})
 
 
 @case(5, conf=SHORT, weight=30, oracle=False)
@@ -246,7 +246,7 @@ def test_FRC_3_a_queue_recovered_in_a_lower_term_is_there_through_every_node(bed
     row, = bed.rows(lagging, "force_recover", options=("--dry-run",))
     bed.ctl(lagging, "force_recover", "--token", row["token"])
     until(lambda: "has no leader" not in bed.ctl(other, "explain", "queue", "q", code=None).text,
-          "the queue has a leader", 30)
+          "the queue has a leader")
     eq(bed.drain(other, "q"), numbers(3))
 
 

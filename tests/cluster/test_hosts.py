@@ -105,7 +105,7 @@ def test_CLU_01_two_nodes_on_one_host(bed):
     bed.start("n1", "n2")
     second = {"RABBITMQ_NODENAME": "hare@n1", "RABBITMQ_NODE_PORT": "5673"}
     bed["n1"].spawn("rabbitmq-server", env=second)
-    until(lambda: bed["n1"].answers(5673), "hare@n1 answers", 30)
+    until(lambda: bed["n1"].answers(5673), "hare@n1 answers")
     bed.ctl("n1", "-n", "hare@n1", "add_vhost", "burrow")
     eq([row["name"] for row in bed.rows("n1", "list_vhosts", "name")], ["/"], "vhosts of rabbit@n1")
     shows(bed.ctl("n1", "-n", "hare@n1", "list_vhosts").stdout, "^burrow$")

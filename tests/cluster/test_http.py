@@ -55,7 +55,7 @@ def by_name(rows):
 def on_all(bed, probe, what):
     """The probe is true on every node; figures of RabbitMQ come seconds later."""
     for name in ALL:
-        until(lambda n=name: probe(n), f"{what} on {name}", 10 * bed.slow)
+        until(lambda n=name: probe(n), f"{what} on {name}")
 
 
 def queue_at(bed, name, queue, messages=0, arguments=None):
@@ -113,7 +113,7 @@ def test_OBS_03_connections_channels_consumers_of_every_node(bed):
     for name in ALL:
         reader = until(lambda n=name: [row for row in get(bed, n, "connections") if row.get("channels") == 1
                                        and row.get("user_provided_name") == "reader"],
-                       "the reader with its channel", 10 * bed.slow)[0]
+                       "the reader with its channel")[0]
         eq((reader["node"], reader["user"], reader["vhost"], reader["channels"]),
            (bed["n3"].node, "guest", "/", 1))
         path = quoted(reader["name"])
@@ -148,7 +148,7 @@ def test_OBS_03_users_see_their_own_on_every_node(bed):
         bed.channel("n2", virtual_host="garden",
                     credentials=pika.PlainCredentials(user, user)).queue_declare(f"beds.{user}", durable=True)
     queue_at(bed, "n3", "hidden")
-    until(lambda: len(get(bed, "n1", "connections")) == 3, "all connections", 10 * bed.slow)
+    until(lambda: len(get(bed, "n1", "connections")) == 3, "all connections")
     for name in ALL:
         rows = get(bed, name, "connections", user="kevin")
         eq([row["user"] for row in rows], ["kevin"])
@@ -163,11 +163,11 @@ def test_CON_29_close_a_connection_of_another_node(bed):
     """DELETE on any node: the client hears 320 with the reason, the connection is off every list."""
     for asked, path in (("n1", None), ("n2", None), ("n3", "connections/username/guest")):
         link = bed.connect("n2")
-        row = until(lambda: get(bed, asked, "connections"), "the connection is listed", 10 * bed.slow)[0]
+        row = until(lambda: get(bed, asked, "connections"), "the connection is listed")[0]
         ask(bed, asked, "DELETE", path or f"connections/{quoted(row['name'])}", code=204, x_reason=f"told by {asked}")
         with closes(320, f"CONNECTION_FORCED - told by {asked}", pika.exceptions.ConnectionClosedByBroker):
             link.process_data_events(60)
-        until(lambda: get(bed, asked, "connections") == [], "off the list", 10 * bed.slow)
+        until(lambda: get(bed, asked, "connections") == [], "off the list")
     ask(bed, "n1", "DELETE", f"connections/{quoted(row['name'])}", code=404)
 
 
@@ -178,7 +178,7 @@ def test_OBS_03_nodes_and_overview(bed):
         queue_at(bed, name, f"q.{name}", 2)
     for name in ALL:
         rows = until(lambda n=name: (lambda r: all("mem_used" in row for row in r.values()) and r)(
-            by_name(get(bed, n, "nodes"))), "the nodes' figures", 10 * bed.slow)
+            by_name(get(bed, n, "nodes"))), "the nodes' figures")
         eq({node: (row["type"], row["running"]) for node, row in rows.items()},
            {bed["n1"].node: ("disc", True), bed["n2"].node: ("disc", True), bed["n3"].node: ("ram", True)})
         for row in rows.values():
@@ -190,7 +190,7 @@ def test_OBS_03_nodes_and_overview(bed):
         ask(bed, name, "GET", "nodes/rabbit@n9", code=500 if bed.oracle else 404)  # it trips over a name it never heard
         ask(bed, name, "GET", "nodes/rabbit@n9/memory", code=404)
         overview = until(lambda n=name: (lambda o: o["queue_totals"].get("messages") == 6 and o)(get(bed, n, "overview")),
-                         "the totals", 10 * bed.slow)
+                         "the totals")
         eq((overview["node"], overview["cluster_name"]), (bed[name].node, bed["n1"].node))
         eq({key: overview["object_totals"][key] for key in ("queues", "connections", "channels", "consumers")},
            {"queues": 3, "connections": 3, "channels": 3, "consumers": 0})
@@ -212,7 +212,7 @@ def test_OBS_03_work_on_a_queue_of_another_node(bed):
         got = ask(bed, name, "POST", "queues/%2F/letters/get", {**how, "ackmode": "ack_requeue_true"}).json
         eq([(m["payload"], m["redelivered"]) for m in got], [(f"{name}.0", False), (f"{name}.1", False)])
         got = until(lambda n=name: ask(bed, n, "POST", "queues/%2F/letters/get", {**how, "ackmode": "ack_requeue_false"}).json,
-                    "they are back", 5)
+                    "they are back")
         eq([(m["payload"], m["redelivered"], m["properties"]["delivery_mode"]) for m in got],
            [(f"{name}.0", True, 2), (f"{name}.1", True, 2)])
         ask(bed, name, "DELETE", "queues/%2F/letters/contents", code=204)
@@ -237,11 +237,11 @@ def test_RQ_10_http_checks_before_a_node_goes(bed):
     """503 while the metadata would lose its majority with this node, or while it is drained; else 200."""
     critical, serves = "health/checks/node-is-quorum-critical", "health/checks/is-in-service"
     for path in (critical, serves):
-        until(lambda p=path: get(bed, "n1", p) == {"status": "ok"}, path, 10)
+        until(lambda p=path: get(bed, "n1", p) == {"status": "ok"}, path)
     bed["n3"].kill()
-    until(lambda: ask(bed, "n1", "GET", critical, code=None).status == 503, "n1 is needed", 15)
+    until(lambda: ask(bed, "n1", "GET", critical, code=None).status == 503, "n1 is needed")
     bed.start("n3")
-    until(lambda: ask(bed, "n1", "GET", critical, code=None).status == 200, "n1 may go", 15)
+    until(lambda: ask(bed, "n1", "GET", critical, code=None).status == 200, "n1 may go")
     bed.ctl("n1", "drain", tool="rabbitmq-upgrade")
     eq(ask(bed, "n1", "GET", serves, code=503).json["status"], "failed")
     until(lambda: by_name(get(bed, "n2", "nodes"))[bed["n1"].node]["being_drained"], "being_drained, seen from n2")
@@ -320,12 +320,12 @@ def test_D9_http_with_a_killed_node(bed):
                                ("queues/%2F/q.n3/get", "POST", {"count": 1, "encoding": "auto", "ackmode": "ack_requeue_true"})):
         # Until its silence counts as death, nobody can say whether it did what was asked: 503, but in time.
         said = until(lambda m=method, p=path, b=body: (
-            lambda a: a.status != 503 and a)(in_time(bed, "n1", m, p, b, code=None)), "a word on it", 20)
+            lambda a: a.status != 503 and a)(in_time(bed, "n1", m, p, b, code=None)), "a word on it")
         eq((said.status, said.json["reason"]), (404, "queue 'q.n3' in vhost '/' has no leader: these of its nodes are down "
                                                      "or inaccessible: 'rabbit@n3'"))
     bed.start("n3")
-    until(lambda: by_name(get(bed, "n1", "queues"))["q.n3"].get("messages") == 1, "the queue is back", 20)
-    until(lambda: all(row["running"] for row in get(bed, "n2", "nodes")), "all run", 20)
+    until(lambda: by_name(get(bed, "n1", "queues"))["q.n3"].get("messages") == 1, "the queue is back")
+    until(lambda: all(row["running"] for row in get(bed, "n2", "nodes")), "all run")
 
 
 @case(env=PLUGIN, alone=True, weight=25, oracle=False)
@@ -341,8 +341,8 @@ def test_D9_http_with_a_hung_node(bed):
         check(not bed.timed or answer.took < IN_TIME * 1.5, path, "took", answer.took)
     read_all(bed, "n3")
     bed["n3"].resume()
-    until(lambda: all(row["running"] for row in get(bed, "n1", "nodes")), "all run", 20)
-    until(lambda: len(get(bed, "n2", "queues?columns=messages")[2]) == 1, "its queue answers", 20)
+    until(lambda: all(row["running"] for row in get(bed, "n1", "nodes")), "all run")
+    until(lambda: len(get(bed, "n2", "queues?columns=messages")[2]) == 1, "its queue answers")
 
 
 @case(env=PLUGIN, alone=True, weight=6, oracle=False)
@@ -353,7 +353,7 @@ def test_D9_a_get_that_came_too_late_takes_nothing(bed):
     ask(bed, "n1", "POST", "queues/%2F/kept/get", {"count": 5, "encoding": "auto", "ackmode": "ack_requeue_false"}, code=503)
     bed["n3"].resume()
     until(lambda: (lambda q: (q.get("messages_ready"), q["message_stats"]["get"]) == (3, 1))(
-        get(bed, "n2", "queues/%2F/kept")), "handed out once, and back", 10)
+        get(bed, "n2", "queues/%2F/kept")), "handed out once, and back")
     eq(bed.drain("n2", "kept"), ["0", "1", "2"])
 
 
@@ -364,7 +364,7 @@ def test_D9_http_with_a_stopped_app(bed):
     bed.ctl("n3", "stop_app")
     read_all(bed, "n3")
     bed.ctl("n3", "start_app")
-    until(lambda: by_name(get(bed, "n1", "queues"))["q.n3"].get("state") == "running", "the queue is back", 20)
+    until(lambda: by_name(get(bed, "n1", "queues"))["q.n3"].get("state") == "running", "the queue is back")
 
 
 @case(env=PLUGIN, conf="metadata_store.khepri.default_timeout = 2000\n", weight=15, oracle=False)
@@ -374,9 +374,9 @@ def test_D9_http_changes_end_in_time(bed):
         bed[name].pause()
         other = next(n for n in ("n1", "n2", "n3") if n != name)
         until(lambda o=other, n=name: ask(bed, o, "PUT", f"vhosts/without-{n}", {}, code=None).status in (201, 204),
-              f"a change while {name} hangs", 15)
+              f"a change while {name} hangs")
         bed[name].resume()
-        until(lambda: bed.running(other) == {"n1", "n2", "n3"}, "all run", 20)
+        until(lambda: bed.running(other) == {"n1", "n2", "n3"}, "all run")
     bed["n2"].pause()
     bed["n3"].pause()
     for method, path, body in (("PUT", "users/late", {"password": "x", "tags": ""}), ("PUT", "queues/%2F/late", {"durable": True})):
@@ -386,4 +386,4 @@ def test_D9_http_changes_end_in_time(bed):
         check("rabbit@n2" in str(answer.json) and "rabbit@n3" in str(answer.json), path, answer.json)
     bed["n2"].resume()
     bed["n3"].resume()
-    bed.until_running(("n1",), {"n1", "n2", "n3"}, 20)
+    bed.until_running(("n1",), {"n1", "n2", "n3"})

@@ -14,12 +14,12 @@ def test_OBS_03_sorted_pages_of_queues_include_those_of_a_dead_node(bed):
     def page(number, more=""):
         answer = get(bed, "n1", f"queues?page={number}&page_size=4&sort=messages&sort_reverse=true{more}")
         return [(row["name"], row.get("messages"), row["state"]) for row in answer["items"]]
-    until(lambda: page(2) == [("a.n2", 2, "running"), ("a.n1", 1, "running")], "the shortest last", 20)
+    until(lambda: page(2) == [("a.n2", 2, "running"), ("a.n1", 1, "running")], "the shortest last")
     bed["n3"].kill()
     living = [("b.n2", 5, "running"), ("b.n1", 4, "running"), ("a.n2", 2, "running"), ("a.n1", 1, "running")]
-    until(lambda: page(1) == living, "the queues of the living nodes first", 20)
+    until(lambda: page(1) == living, "the queues of the living nodes first")
     eq(page(2), [("b.n3", None, "down"), ("a.n3", None, "down")])
-    until(lambda: page(1, "&name=a.") == [*living[2:], ("a.n3", None, "down")], "a filter on all nodes", 20)
+    until(lambda: page(1, "&name=a.") == [*living[2:], ("a.n3", None, "down")], "a filter on all nodes")
 
 
 @case(env=PLUGIN, oracle=False)
@@ -34,4 +34,4 @@ def test_OBS_03_counters_of_an_exchange_are_summed_over_the_nodes(bed):
         rows = found if isinstance(found, list) else [found]
         return {row["name"]: row["message_stats"]["publish_in"] for row in rows if "message_stats" in row}
     for path in ("exchanges", "exchanges/%2F/amq.direct"):
-        until(lambda path=path: published(path) == {"amq.direct": 6}, f"the sum in {path}", 20)
+        until(lambda path=path: published(path) == {"amq.direct": 6}, f"the sum in {path}")

@@ -10,13 +10,13 @@ def test_OBS_03_failovers_of_every_node_the_newest_first(bed):
 
     def place():
         return get(bed, "n1", "queues/%2F/q")["node"]
-    homes = [until(place, "a leader", 20)]
+    homes = [until(place, "a leader")]
     for _ in range(2):
         homes.append(next(bed[name].node for name in ALL if bed[name].node not in homes))
         until(lambda: ask(bed, "n2", "POST", "queues/%2F/q/leader", {"node": homes[-1]},
                           code=None).status == 204
-              and place() == homes[-1], "it leads", 20 * bed.slow)
-    rows = until(lambda: (lambda r: len(r) == 2 and r)(get(bed, "n3", "failovers")), "both are listed", 20)
+              and place() == homes[-1], "it leads")
+    rows = until(lambda: (lambda r: len(r) == 2 and r)(get(bed, "n3", "failovers")), "both are listed")
     eq([(row["name"], row["from"], row["to"], row["cause"]) for row in rows],
        [("q", homes[1], homes[2], "moved"), ("q", homes[0], homes[1], "moved")])
     eq([row["time"] for row in get(bed, "n2", f"failovers?since={rows[0]['time']}")], [rows[0]["time"]])
@@ -31,8 +31,7 @@ def test_OBS_03_messages_of_a_queue_on_another_node(bed):
 
     def messages(queue):
         return get(bed, "n3", f"queues/%2F/{queue}/messages")["messages"]
-    ids = [one["id"] for one in until(lambda: len(messages("here")) == 5 and messages("here"), "all five",
-                                      20)]
+    ids = [one["id"] for one in until(lambda: len(messages("here")) == 5 and messages("here"), "all five")]
     eq(ask(bed, "n3", "POST", "queues/%2F/here/move", {"target": "there", "ids": ids[1:3]}).json,
        {"moved": 2, "missing": 0})
     eq(ask(bed, "n2", "DELETE", "queues/%2F/here/messages", {"ids": ids[2:4]}).json,
@@ -48,7 +47,7 @@ def test_CLU_23_maintenance_over_http(bed):
         return ask(bed, "n2", "GET", "health/checks/ready-to-serve-clients", code=None).status
     for step, status in (("drain", 503), ("revive", 200)):
         ask(bed, "n1", "PUT", f"nodes/{node}/{step}", code=204)
-        until(lambda wanted=status: ready() == wanted, step, 20 * bed.slow)
+        until(lambda wanted=status: ready() == wanted, step)
     check(any("maintenance" in line for line in get(bed, "n1", f"nodes/{node}/log")["lines"]),
           "the log tells")
 
@@ -60,8 +59,8 @@ def test_QUE_25_copies_over_http(bed):
 
     def copies():
         return {row["Node Name"] for row in bed.rows("n1", "quorum_status", "q")}
-    until(lambda: len(copies()) == 3, "three copies", 20)
+    until(lambda: len(copies()) == 3, "three copies")
     ask(bed, "n2", "DELETE", f"{path}/delete", {"node": node}, code=204)
-    until(lambda: node not in copies(), "it is gone", 20)
+    until(lambda: node not in copies(), "it is gone")
     ask(bed, "n2", "POST", f"{path}/add", {"node": node}, code=204)
-    until(lambda: node in copies(), "it is back", 20)
+    until(lambda: node in copies(), "it is back")

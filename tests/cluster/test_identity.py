@@ -24,7 +24,7 @@ def test_D12_a_node_is_renamed(bed):
             out = bed.ctl(host, *options, "cluster_status", "--formatter", "json").stdout
             status = json.loads(out[out.index("{"):])
             return sorted(status["disk_nodes"]), sorted(status["running_nodes"])
-        until(lambda s=shown: s() == (["bunny@n2", "rabbit@n1"],) * 2, f"{host} sees the new name", 20, last=shown)
+        until(lambda s=shown: s() == (["bunny@n2", "rabbit@n1"],) * 2, f"{host} sees the new name", last=shown)
     bed.channel("n1").queue_declare("made", durable=True)
     eq(bed.drain("n1", "kept"), ["m"])
     eq({row["name"] for row in bed.rows("n1", "list_queues", "name")}, {"kept", "made"})
@@ -46,7 +46,7 @@ def test_D12_a_data_directory_is_moved_to_another_host(bed):
     bed.start("n4")
     for name in ("n1", "n2", "n4"):
         until(lambda n=name: bed.members(n) == {"n1", "n2", "n4"} and bed.running(n) == {"n1", "n2", "n4"},
-              f"{name} sees the move", 20, last=lambda n=name: bed.status(n)["running_nodes"])
+              f"{name} sees the move", last=lambda n=name: bed.status(n)["running_nodes"])
     nothing_lost([publisher], drained(bed, "n1"))
 
 
@@ -82,7 +82,7 @@ def test_D12_a_copy_of_a_node_that_runs_ends(bed):
     bed.until_running(("n1", "n2"), {"n1", "n2"})
     downs = bed["n1"].tail(50000).count("peer down: peer=rabbit@n2")
     bed.start("copy", wait=False)
-    until(lambda: "rabbit@copy (from" in bed["copy"].tail(50000), "the copy says why", 30,
+    until(lambda: "rabbit@copy (from" in bed["copy"].tail(50000), "the copy says why",
           last=lambda: bed["copy"].tail(3000))
     bed["copy"].wait_gone(30)
     eq(bed["n1"].tail(50000).count("peer down: peer=rabbit@n2"), downs, "the times that n2 was missed")
@@ -153,7 +153,7 @@ def test_D12_damaged_tables_are_rebuilt(bed):
         channel.queue_declare(f"q{i}", durable=True, arguments={"x-note": "n" * 30_000})
     store = bed["n3"].lib / "mnesia" / "rabbit@n3" / "store"
     tables = lambda: [f for f in store.glob("*.sst") if f.stat().st_size > 4000]
-    until(tables, "n3 writes its catalogue to a table", 20)
+    until(tables, "n3 writes its catalogue to a table")
     bed["n3"].stop()
     for table in tables():
         data = bytearray(table.read_bytes())
@@ -181,7 +181,7 @@ def test_D12_a_damaged_store_without_others_is_never_given_up_by_itself(bed):
     for times in (1, 2):
         bed.start("n1", wait=False)
         until(lambda n=times: log_of_node.read_text().count("No other node has what is stored here") >= n,
-              "the node says why it does not start", timeout=30)
+              "the node says why it does not start")
         bed["n1"].wait_gone(30)
     log.write_bytes(sound)  # from the operator's copy
     bed.start("n1")
@@ -196,7 +196,7 @@ def test_D12_a_damaged_store_with_queues_is_left_to_people(bed):
     bed["n3"].kill()
     damage(bed["n3"])
     bed.start("n3", wait=False)
-    until(lambda: "rabbitmqctl force_reset" in bed["n3"].tail(), "n3 says what to do", 30)
+    until(lambda: "rabbitmqctl force_reset" in bed["n3"].tail(), "n3 says what to do")
     bed["n3"].wait_gone(30)
     shows(bed["n3"].tail(), "'only here' in vhost '/'")
     bed.ctl("n3", "force_reset")
@@ -261,7 +261,7 @@ def commands_do_not_wait(bed, begin, end, commands):
             for command in commands:
                 with within(1.6, f"{command} on {name}"):
                     bed.ctl(name, command)
-        until(lambda: bed.running("n1") == {"n1", "n2"}, "it is seen", 10)
+        until(lambda: bed.running("n1") == {"n1", "n2"}, "it is seen")
     with within(1.6, "declare"):
         bed.channel("n2").queue_declare("made", durable=True)
     end()
@@ -292,4 +292,4 @@ def test_D8_questions_go_to_the_node_they_are_about(bed):
           "1 queues with 1 ready messages have their only copy here: they are unavailable",
           "1 queues with 0 ready messages have their only copy here: .* are deleted")
     bed["n2"].kill()
-    until(lambda: "rabbit@n2" in bed.ctl("n1", "explain", "queue", "theirs", code=None).text, "who is missing", 20)
+    until(lambda: "rabbit@n2" in bed.ctl("n1", "explain", "queue", "theirs", code=None).text, "who is missing")

@@ -204,7 +204,7 @@ def test_CLU_10_forget(bed):
     shows(bed.ctl("n1", "forget_cluster_node", "rabbit@n3", code=69).stderr,
           r"must be stopped with 'rabbitmqctl -n rabbit@n3 stop_app'")
     bed["n3"].kill()
-    until(lambda: bed.running("n1") == {"n1", "n2"}, "n3 is seen as down", 20)
+    until(lambda: bed.running("n1") == {"n1", "n2"}, "n3 is seen as down")
     shows(bed.ctl("n1", "forget_cluster_node", "rabbit@n3").stdout, "^Removing node rabbit@n3 from the cluster$")
     bed.until_members(("n1", "n2"), {"n1", "n2"})
     for gone in ("rabbit@n3", "rabbit@nosuch"):
@@ -223,12 +223,11 @@ def test_CLU_10_forget_itself(bed):
 def test_CLU_11_the_forgotten_one_starts(bed):
     """It is told that it is not a member and does not serve; after a wipe it may join anew."""
     bed["n3"].kill()
-    until(lambda: bed.running("n1") == {"n1", "n2"}, "n3 is seen as down", 20)
+    until(lambda: bed.running("n1") == {"n1", "n2"}, "n3 is seen as down")
     bed.ctl("n1", "forget_cluster_node", "rabbit@n3")
     bed.start("n3", wait=False)
     said = "thinks it's clustered|inconsistent_cluster|not a member|no longer a member|was removed|forgotten"
-    until(lambda: any(word in bed["n3"].tail(6000) for word in said.split("|")), "n3's log says why",
-          20 * bed.slow)
+    until(lambda: any(word in bed["n3"].tail(6000) for word in said.split("|")), "n3's log says why")
     check(not bed["n3"].answers(), "the forgotten node serves clients")
     eq(bed.members("n1"), {"n1", "n2"})
     bed["n3"].kill()
@@ -244,7 +243,7 @@ def test_CLU_11_a_wiped_member_is_not_taken_for_the_old_one(bed):
     bed["n3"].kill()
     shutil.rmtree(bed["n3"].lib / "mnesia")
     bed.start("n3")
-    until(lambda: bed.running("n1") == {"n1", "n2"}, "n1 does not count the wiped node", 15,
+    until(lambda: bed.running("n1") == {"n1", "n2"}, "n1 does not count the wiped node",
           last=lambda: bed.running("n1"))
     bed.channel("n1").queue_declare("kept", durable=True)
     eq(bed.rows("n3", "list_queues", "name"), [])

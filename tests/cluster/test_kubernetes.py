@@ -18,8 +18,8 @@ cluster_formation.target_cluster_size_hint = 3
 """
 
 
-def one_cluster(bed, names, timeout=40):
-    bed.until_running(names, set(names), timeout)
+def one_cluster(bed, names):
+    bed.until_running(names, set(names))
     bed.until_members(names, names)
 
 
@@ -44,7 +44,7 @@ def test_K8S_1_pods_are_one_cluster(bed):
     bed["w-0"].kill()
     shutil.rmtree(bed["w-0"].lib / "mnesia", ignore_errors=True)
     bed.start("w-0", wait=False)
-    until(lambda: "w-1" in bed["w-0"].tail(4000), "w-0 says whom it found", 20)
+    until(lambda: "w-1" in bed["w-0"].tail(4000), "w-0 says whom it found")
     check(not bed["w-0"].answers(), "w-0 founded a cluster beside the one of the others")
     bed.ctl("w-1", "forget_cluster_node", "rabbit@w-0")
     bed["w-0"].wait_ready(60)
@@ -167,7 +167,7 @@ def test_K8S_3_the_api_names_the_pods(bed):
         api.unready = list(NAMED[:2])
     bed.start(*NAMED, wait=False)
     for name in NAMED:
-        until(lambda n=name: "so far rabbit@w-a, rabbit@w-b" in bed[n].tail(4000), f"{name} waits", 20)
+        until(lambda n=name: "so far rabbit@w-a, rabbit@w-b" in bed[n].tail(4000), f"{name} waits")
         check(not bed[name].answers(), f"{name} serves before it found its peers")
     for api in found.values():
         api.ready, api.unready = [NAMED[0]], list(NAMED[1:])
@@ -176,7 +176,7 @@ def test_K8S_3_the_api_names_the_pods(bed):
     one_cluster(bed, NAMED)
     for name in NAMED:
         until(lambda n=name: ("Normal", "Created", f"Node rabbit@{n} is registered") in found[n].events,
-              "an event", 10,
+              "an event",
               last=lambda n=name: found[n].events)
 
 
@@ -188,12 +188,12 @@ def test_K8S_3_an_api_that_fails(bed):
     bed.start("w-a", wait=False)
 
     def said(text):
-        until(lambda: text in bed["w-a"].tail(3000), f"'{text}' in the log", 20)
+        until(lambda: text in bed["w-a"].tail(3000), f"'{text}' in the log")
         check(not bed["w-a"].answers(), f"it starts although '{text}'")
 
     said("answers 401")
     rounds = len(api.asked) + 5
-    until(lambda: len(api.asked) > rounds, "it asks again", 20)
+    until(lambda: len(api.asked) > rounds, "it asks again")
     eq(bed["w-a"].tail(9000).count("answers 401"), 1, "a fault that lasts is said once a minute")
     (bed["w-a"].etc / "token").write_text("another")  # Kubernetes writes a new one now and then
     api.token, api.status = "another", 404

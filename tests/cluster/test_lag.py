@@ -34,10 +34,10 @@ def publish_backlog(bed):
 def leave_behind(bed, name, hosts, arguments=None):
     """Queue `q` is led by n1. The node misses a backlog, and comes back over a slow link."""
     bed.channel("n1").queue_declare("q", durable=True, arguments=arguments)
-    until(lambda: copies(bed, "n1") == set(hosts), "every node has a copy", 20)
+    until(lambda: copies(bed, "n1") == set(hosts), "every node has a copy")
     bed.ctl("n1", "await_online_synchronized_mirror", "-t", "20", **UPGRADE)
     if len(hosts) > 2:
-        until(lambda: may_stop(bed, "n1"), "all copies vote", 30)
+        until(lambda: may_stop(bed, "n1"), "all copies vote")
         bed[name].kill()
     else:  # the metadata needs both votes unless one is handed over
         bed.ctl(name, "stop")
@@ -64,9 +64,9 @@ def test_CLU_24_a_rolling_restart_waits_for_the_node_that_is_back(bed, arguments
         fails(bed, name, "check_if_node_is_quorum_critical", saying=behind, **QUEUES)
     fails(bed, "n2", "await_online_quorum_plus_one", "-t", "2", saying=f"time is up.*{behind}", **UPGRADE)
     until(lambda: re.search(behind, bed.ctl("n1", "explain", "stop", bed["n2"].node, code=None).text),
-          "explain stop names the copy", 20)
+          "explain stop names the copy")
     ask(bed, "n2", "GET", "health/checks/node-is-quorum-critical", code=503)
-    until(lambda: may_stop(bed, "n3"), "nobody needs n3", 20)
+    until(lambda: may_stop(bed, "n3"), "nobody needs n3")
     bed.ctl("n3", "await_online_quorum_plus_one", "-t", "2", code=69, **UPGRADE)
     bed.rate(0)
     bed.ctl("n2", "await_online_quorum_plus_one", "-t", "50", **UPGRADE)
@@ -79,10 +79,10 @@ def test_CLU_24_a_rolling_restart_waits_for_the_node_that_is_back(bed, arguments
 def test_RQ_10_a_copy_that_its_leader_does_not_reach(bed):
     """n2 hears both others, and yet the queue needs it."""
     bed.channel("n1").queue_declare("q", durable=True)
-    until(lambda: may_stop(bed, "n2"), "all copies vote", 30)
+    until(lambda: may_stop(bed, "n2"), "all copies vote")
     bed.cut("n1", "n3")
     until(lambda: "queue 'q'" in bed.ctl("n2", "check_if_node_is_quorum_critical", code=69, **QUEUES).text,
-          "n2 is needed", 20)
+          "n2 is needed")
     bed.heal()
     bed.ctl("n2", "await_online_quorum_plus_one", "-t", "30", **UPGRADE)
 
@@ -109,7 +109,7 @@ def test_RQ_16_sync_queue_answers_when_the_copies_have_everything(bed):
     eq(lacking(bed, "n1"), {"n3"})
     bed.ctl("n1", "check_if_node_is_mirror_sync_critical", **QUEUES)
     until(lambda: "node rabbit@n3 is still catching up with queue 'q'"
-          in bed.ctl("n2", "sync_queue", "q", "-t", "2", code=69).text, "sync_queue waits for n3", 20)
+          in bed.ctl("n2", "sync_queue", "q", "-t", "2", code=69).text, "sync_queue waits for n3")
     bed.rate(0)
     bed.ctl("n2", "sync_queue", "q")
     eq(lacking(bed, "n1"), set())

@@ -25,7 +25,7 @@ def filled(bed, name="n1"):
 def refused(bed, name, by):
     """The member left behind starts, is told why and what to do, and does not serve."""
     bed.start(name, wait=False)
-    until(lambda: "went on without this node" in bed[name].tail(8000), f"{name}'s log says why", 20)
+    until(lambda: "went on without this node" in bed[name].tail(8000), f"{name}'s log says why")
     shows(bed[name].tail(8000), f"rabbitmqctl join_cluster rabbit@{by}")
     check(not bed[name].answers(), f"{name} serves clients")
     bed[name].kill()
@@ -47,7 +47,7 @@ def test_CLU_14_force_boot_of_a_stopped_node(bed):
     bed.ctl("n1", "add_user", "kevin", "kevin")
     bed.power_off("n1", "n2", "n3")
     bed.start("n1", wait=False)
-    until(lambda: "force_boot" in bed["n1"].tail(8000), "the log of the waiting node names the way out", 30)
+    until(lambda: "force_boot" in bed["n1"].tail(8000), "the log of the waiting node names the way out")
     check(not bed["n1"].answers(), "serves without a majority and without being told to")
     bed["n1"].kill()
     check(ALONE not in bed["n1"].tail(100000), "it went on alone unasked")
@@ -90,7 +90,7 @@ def test_CLU_14_force_boot_keeps_quorum_queues(bed):
     channel.basic_publish("", "q.n1", "again", PERSISTENT)
     anew(bed, "n1", "n3")
     anew(bed, "n2", "n3")
-    until(lambda: voters(bed, "n3", "q.n1") == 3, "the queue has three copies again", 30, last=lambda: voters(bed, "n3", "q.n1"))
+    until(lambda: voters(bed, "n3", "q.n1") == 3, "the queue has three copies again", last=lambda: voters(bed, "n3", "q.n1"))
     bed.await_votes("n3", "n1", "n2")
     bed["n3"].kill()
     eq(bed.drain("n1", "q.n1"), ["again"])
@@ -114,7 +114,7 @@ def test_D7_a_queue_that_lost_most_of_its_copies_is_recovered(bed):
     asked = next(name for name in ("n2", "n3", "n4", "n5") if name not in gone)
     eq(bed.rows(asked, "force_recover"), [], "nothing is lost")
     bed.power_off(*gone)
-    until(lambda: "has no leader" in bed.ctl("n1", "explain", "queue", "q", code=None).text, "its leader gives up", 20)
+    until(lambda: "has no leader" in bed.ctl("n1", "explain", "queue", "q", code=None).text, "its leader gives up")
     text = bed.ctl(asked, "force_recover", "--queue", "^q$", code=69).text
     check("do not answer" in text and "forget_cluster_node" in text, text)
     for name in gone:
@@ -131,7 +131,7 @@ def test_D7_a_queue_that_lost_most_of_its_copies_is_recovered(bed):
     row, = bed.rows(asked, "force_recover", options=("--queue", "^q$", "--from", "rabbit@n1", "--token", token))
     check(row["result"].startswith("goes on with 50 messages"), row)
     eq(bed.drain(asked, "q"), [str(i) for i in range(50)])
-    until(lambda: voters(bed, "n1", "q") == 3, "it has three copies again", 30, last=lambda: voters(bed, "n1", "q"))
+    until(lambda: voters(bed, "n1", "q") == 3, "it has three copies again", last=lambda: voters(bed, "n1", "q"))
 
 
 @case(3, weight=10, oracle=False)
@@ -154,7 +154,7 @@ def test_CLU_14_force_boot_of_a_waiting_node(bed):
     filled(bed)
     bed.power_off("n1", "n2")
     bed.start("n1", wait=False)
-    until(lambda: "waiting for the cluster's metadata" in bed["n1"].tail(8000), "n1 waits", 30)
+    until(lambda: "waiting for the cluster's metadata" in bed["n1"].tail(8000), "n1 waits")
     bed.ctl("n1", "force_boot")
     bed["n1"].wait_ready(60)
     eq((bed.members("n1"), bed.drain("n1", "at.n1")), ({"n1"}, ["kept"]))
@@ -165,17 +165,17 @@ def test_CLU_14_a_force_boot_that_was_not_needed_is_over(bed):
     """Typed while the node waits; the other comes back first. It must not come true at a later start, alone."""
     bed.power_off("n1", "n2")
     bed.start("n1", wait=False)
-    until(lambda: "waiting for the cluster's metadata" in bed["n1"].tail(8000), "n1 waits", 30)
+    until(lambda: "waiting for the cluster's metadata" in bed["n1"].tail(8000), "n1 waits")
     bed.ctl("n1", "force_boot")
     bed.start("n2")
-    bed.until_running(("n1", "n2"), {"n1", "n2"}, 30)
+    bed.until_running(("n1", "n2"), {"n1", "n2"})
     for name in ("n1", "n2"):
         bed[name].kill()
     bed.start("n1", wait=False)
-    until(lambda: bed["n1"].tail(20000).count("waiting for the cluster's metadata") >= 2, "n1 waits again", 30)
+    until(lambda: bed["n1"].tail(20000).count("waiting for the cluster's metadata") >= 2, "n1 waits again")
     check(ALONE not in bed["n1"].tail(100000), "it left the other behind")
     bed.start("n2")
-    bed.until_running(("n1", "n2"), {"n1", "n2"}, 30)
+    bed.until_running(("n1", "n2"), {"n1", "n2"})
 
 
 @case(2, weight=12, oracle=False)
@@ -183,7 +183,7 @@ def test_CLU_10_forget_offline_the_other_of_two(bed):
     """Two disc nodes, one is gone for good: it cannot be forgotten online; told offline, the other goes on."""
     filled(bed)
     bed["n2"].kill()
-    until(lambda: bed.running("n1") == {"n1"}, "n2 is seen as down", 20)
+    until(lambda: bed.running("n1") == {"n1"}, "n2 is seen as down")
     shows(bed.ctl("n1", "forget_cluster_node", "rabbit@n2", code=69).stderr,
           "force_boot", "forget_cluster_node --offline")
     shows(bed.ctl("n1", "forget_cluster_node", "--offline", "rabbit@n2", code=64).stderr,
@@ -210,5 +210,5 @@ def test_CLU_10_forget_offline_where_two_stay(bed):
     for name in ("n1", "n2"):
         bed[name].wait_ready(60)
     for name in ("n1", "n2"):
-        until(lambda n=name: bed.members(n) == {"n1", "n2"}, "n3 is forgotten", 20, last=lambda n=name: bed.members(n))
+        until(lambda n=name: bed.members(n) == {"n1", "n2"}, "n3 is forgotten", last=lambda n=name: bed.members(n))
     check(ALONE not in bed["n1"].tail(100000), "it left n2 behind")

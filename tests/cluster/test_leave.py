@@ -11,7 +11,7 @@ def test_CLU_08_the_only_voter_of_a_queue_does_not_leave(bed, command):
     """The nodes of its other copies are stopped, and lack what was confirmed since."""
     channel = bed.channel("n1", confirm=True)
     channel.queue_declare("q", durable=True, arguments=QUORUM)
-    until(lambda: survives_a_loss(bed, "n1"), "all vote", 15)
+    until(lambda: survives_a_loss(bed, "n1"), "all vote")
     row, = bed.rows("n1", "list_queues", "members")
     others = sorted({member.split("@")[1] for member in row["members"]} - {"n1"})
     stop_in_order(bed, *others)
@@ -40,4 +40,4 @@ def test_CLU_08_the_first_node_leaves_its_queues_to_those_that_have_just_joined(
     until(lambda: bed.ctl("n1", "reset"), "n1 leaves", 90)
     wanted = [{"name": queue, "messages": 1} for queue in sorted(queues)]
     until(lambda: sorted(bed.rows("n2", "list_queues", "name", "messages"), key=str) == wanted,
-          "all queues with their messages", 30)
+          "all queues with their messages")

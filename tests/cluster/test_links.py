@@ -73,7 +73,7 @@ def test_CLU_28_a_slow_cable(bed):
         publisher.wait_more(20)
         publisher.finish()
     asked = bed.channel("n2")
-    until(lambda: asked.queue_declare("on.n3", passive=True).method.message_count == flood.sent, "all arrives", 30,
+    until(lambda: asked.queue_declare("on.n3", passive=True).method.message_count == flood.sent, "all arrives",
           last=lambda: (asked.queue_declare("on.n3", passive=True).method.message_count, flood.sent))
 
 
@@ -94,18 +94,18 @@ def last(bed, name):
 def test_CLU_29_commands_at_a_change_of_the_leader(bed):
     def leaders():
         return [name for name in ALL if bed[name].servers() and last(bed, name) == "leader_elected"]
-    until(lambda: len(leaders()) == 1, "one was told that it leads", 10, last=lambda: {n: told(bed, n) for n in ALL})
+    until(lambda: len(leaders()) == 1, "one was told that it leads", last=lambda: {n: told(bed, n) for n in ALL})
     first = leaders()[0]
     eq(told(bed, first)[-1][1], f"rabbit@{first}")
     bed[first].kill()
-    until(lambda: len(leaders()) == 1, "another one leads", 10, last=lambda: {n: told(bed, n) for n in ALL})
+    until(lambda: len(leaders()) == 1, "another one leads", last=lambda: {n: told(bed, n) for n in ALL})
     second = leaders()[0]
     check(int(told(bed, second)[-1][2]) > int(told(bed, first)[-1][2]), "terms", told(bed, first), told(bed, second))
     bed.start(first)
     bed.until_running(ALL, set(ALL))
     bed.ctl(second, "stop_app")
-    until(lambda: last(bed, second) == "leader_lost", "the one that stopped was told", 10, last=lambda: told(bed, second))
-    until(lambda: len([n for n in leaders() if n != second]) >= 1, "a third time", 10)
+    until(lambda: last(bed, second) == "leader_lost", "the one that stopped was told", last=lambda: told(bed, second))
+    until(lambda: len([n for n in leaders() if n != second]) >= 1, "a third time")
     for name in ALL:
         words = [line[0] for line in told(bed, name)]
         check(all(a != b for a, b in zip(words, words[1:]) if a == "leader_lost"), name, words)
@@ -118,8 +118,8 @@ def test_CLU_29_nobody_waits_for_a_command_that_hangs(bed):
     channel.basic_publish("", "q", "m")
     def log():
         return "".join(path.read_text(errors="replace") for path in bed["n1"].log.glob("*.log"))
-    until(lambda: "warren.on_leader_elected: was killed" in log(), "the command is killed", 15)
-    until(lambda: not any("sleep" in words[0] for words in bed["n1"].processes().values() if words), "and what it started", 5)
+    until(lambda: "warren.on_leader_elected: was killed" in log(), "the command is killed")
+    until(lambda: not any("sleep" in words[0] for words in bed["n1"].processes().values() if words), "and what it started")
 
 
 # -- where queues go -------------------------------------------------------------------------------
@@ -151,7 +151,7 @@ def test_CLU_23_new_queues_are_spread_and_not_to_drained_nodes(bed, how):
     channel = bed.channel("n2")
     for number in range(9):
         channel.queue_declare(f"min.{number}", durable=number % 2 == 0, arguments=arguments)
-    until(lambda: homes(bed, "min.") == {name: 3 for name in ALL}, "three on each", 10, last=lambda: homes(bed, "min."))
+    until(lambda: homes(bed, "min.") == {name: 3 for name in ALL}, "three on each", last=lambda: homes(bed, "min."))
     channel.queue_declare("min.mine", exclusive=True, arguments=arguments)
     eq(homes(bed, "min.mine"), {"n2": 1}, "an exclusive queue lives with its client")
     bed.ctl("n3", "drain", tool="rabbitmq-upgrade")

@@ -49,7 +49,7 @@ def test_CLU_21_a_node_with_an_older_copy_of_its_data_comes_back_as_a_new_member
     said = said_by(bed["n1"]) + said_by(bed["n2"])
     check("lost entries that it had acknowledged" in said, said[-2000:])
     bed["n3"].wait_ready(60)
-    until(lambda: bed.status("n1")["can_lose"]["metadata"] == 1, "everybody counts again", 30,
+    until(lambda: bed.status("n1")["can_lose"]["metadata"] == 1, "everybody counts again",
           last=lambda: bed.status("n1")["can_lose"])
     publish(channel, range(200, 210))
     eq(bed.drain("n3", "q"), [str(i) for i in range(210)])
@@ -70,7 +70,7 @@ def test_CLU_21_an_older_copy_is_noticed_whoever_leads(bed):
     bed.start("n3", wait=False)
     until(lambda: identity(bed["n3"]) != former, "the node comes back under another identity", 60)
     bed["n3"].wait_ready(60)
-    until(lambda: bed.status("n1")["can_lose"]["metadata"] == 1, "everybody counts again", 30,
+    until(lambda: bed.status("n1")["can_lose"]["metadata"] == 1, "everybody counts again",
           last=lambda: bed.status("n1")["can_lose"])
     eq(bed.drain("n3", "q"), [str(i) for i in range(200)])
 
@@ -81,7 +81,7 @@ def test_CLU_21_of_two_nodes_it_keeps_its_identity_and_gets_the_data_again(bed):
     bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)
     publish(bed.channel("n1", confirm=True), range(100))
     put_back = copied(bed, "n2")
-    until(lambda: bed.status("n1")["can_lose"]["may_stop"] == 1, "both vote again", 30)
+    until(lambda: bed.status("n1")["can_lose"]["may_stop"] == 1, "both vote again")
     publish(bed.channel("n1", confirm=True), range(100, 200))
     led = said_by(bed["n1"]).count("became leader of 1 queues")
     bed["n2"].kill()
@@ -90,7 +90,7 @@ def test_CLU_21_of_two_nodes_it_keeps_its_identity_and_gets_the_data_again(bed):
     # Once it was not leader for a moment, it no longer knows what the other had acknowledged.
     until(lambda: "lost entries that it had acknowledged" in said_by(bed["n1"]) or
           said_by(bed["n1"]).count("became leader of 1 queues") > led,
-          "the other node notices, or is elected anew", 30)
+          "the other node notices, or is elected anew")
     publish(bed.channel("n2", confirm=True), range(200, 210))
     bed["n1"].kill()
     bed.start("n1")

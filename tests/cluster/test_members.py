@@ -37,7 +37,7 @@ def test_QUE_24_leaders_of_new_queues_are_spread(bed, kind):
             channel.queue_declare(f"{word}.{number}", durable=True,
                                   arguments={"x-queue-type": kind, "x-queue-leader-locator": word})
         wanted = {"n1": 12} if word == "client-local" else dict.fromkeys(ALL, 4)
-        until(lambda word=word, wanted=wanted: leads(bed, word) == wanted, f"{word}: {wanted}", 20,
+        until(lambda word=word, wanted=wanted: leads(bed, word) == wanted, f"{word}: {wanted}",
               last=lambda word=word: leads(bed, word))
         for number in range(12):
             channel.queue_delete(f"{word}.{number}")
@@ -56,7 +56,7 @@ def test_CNS_26_and_RQ_09_a_consumer_keeps_what_it_holds_when_the_leader_moves(b
         got.append(body.decode())
 
     def wait_for(count):
-        until(lambda: channel.connection.process_data_events(0) or len(got) == count, f"{count} messages", 20,
+        until(lambda: channel.connection.process_data_events(0) or len(got) == count, f"{count} messages",
               last=lambda: got)
     channel.basic_qos(prefetch_count=5)
     channel.add_on_cancel_callback(ended.append)
@@ -64,7 +64,7 @@ def test_CNS_26_and_RQ_09_a_consumer_keeps_what_it_holds_when_the_leader_moves(b
     wait_for(5)
     for asked, to in (("n1", "n2"), ("n3", "n1")):
         bed.ctl(asked, "transfer_leadership", "q", bed[to].node, tool="rabbitmq-queues")
-        until(lambda to=to: leader(bed, "n3") == to, f"{to} leads", 20)
+        until(lambda to=to: leader(bed, "n3") == to, f"{to} leads")
         channel.basic_ack(held.pop(0))
         wait_for(len(got) + 1)
     bed["n1"].kill()
@@ -83,8 +83,8 @@ def test_RQ_08_queues_of_one_type_are_spread(bed):
         for number in range(3):
             name = f"{kind}.{number}"
             bed.channel("n1").queue_declare(name, durable=True, arguments={"x-queue-type": kind})
-            until(lambda name=name: copies(bed, "n1", name) == set(ALL), f"{name} has its copies", 20)
-    until(lambda: may_stop(bed, "n1"), "all copies vote", 30)
+            until(lambda name=name: copies(bed, "n1", name) == set(ALL), f"{name} has its copies")
+    until(lambda: may_stop(bed, "n1"), "all copies vote")
     until(lambda: "recovery" not in bed.status("n2"), "n2 knows all leaders")
     even = dict.fromkeys(ALL, 1)
     for kind, column, others in (("stream", "streams", {"n1": 3}),
@@ -103,7 +103,7 @@ def test_RQ_05_members_of_many_queues_are_added_and_removed(bed):
     names, third = ("a1", "a2", "b"), bed["n3"].node
     for name in names:
         bed.channel("n1").queue_declare(name, durable=True, arguments=QUORUM)
-        until(lambda name=name: copies(bed, "n1", name) == set(ALL), f"{name} has its members", 20)
+        until(lambda name=name: copies(bed, "n1", name) == set(ALL), f"{name} has its members")
 
     def change(*words):
         return {row["name"]: (row["size"], row["result"]) for row in tell(bed, "n1", *words)}
@@ -121,7 +121,7 @@ def test_RQ_05_queues_grow_to_a_number_of_members(bed):
     for name, size in (("one", 1), ("three", 3), ("other", 1)):
         bed.channel("n1").queue_declare(name, durable=True, arguments={
             **QUORUM, "x-quorum-initial-group-size": size})
-        until(lambda name=name, size=size: len(copies(bed, "n1", name)) == size, f"{name} has {size}", 20)
+        until(lambda name=name, size=size: len(copies(bed, "n1", name)) == size, f"{name} has {size}")
 
     def grown(*words):
         return {row["name"]: (row["size"], row["result"]) for row in tell(bed, "n2", "grow_to_count", *words)}
@@ -141,9 +141,9 @@ def test_RQ_06_a_new_member_votes_when_it_has_everything(bed):
     bed.rate(2_000, "n3")
     bed.ctl("n1", "add_member", "q", bed["n3"].node, tool="rabbitmq-queues")
     until(lambda: members(bed, "n1") == {"n1": "voter", "n2": "voter", "n3": "promotable"},
-          "it gets the messages", 20, last=lambda: members(bed, "n1"))
+          "it gets the messages", last=lambda: members(bed, "n1"))
     bed.rate(0)
-    until_copies(bed, ALL, timeout=40)
+    until_copies(bed, ALL)
 
 
 @case(weight=8, oracle=False)
@@ -158,11 +158,11 @@ def test_RQ_12_every_node_shows_how_far_each_member_is(bed):
     where = ("Last Log Index", "Last Written", "Last Applied", "Commit Index")
     for asked in ALL:
         until(lambda asked=asked: len({index for row in shown(asked, *where).values() for index in row}) == 1,
-              "all are as far", 10, last=lambda asked=asked: shown(asked, *where))
+              "all are as far", last=lambda asked=asked: shown(asked, *where))
         check(shown(asked, *where)["n3"][0] >= 10, shown(asked, *where))
         eq(shown(asked, "Raft State"), {"n1": ("leader",), "n2": ("follower",), "n3": ("follower",)})
     bed["n3"].kill()
-    until(lambda: shown("n2", "Raft State")["n3"] == ("noproc",), "n3 is gone", 20)
+    until(lambda: shown("n2", "Raft State")["n3"] == ("noproc",), "n3 is gone")
 
 
 # -- what a majority is for ------------------------------------------------------------------------
@@ -221,7 +221,7 @@ def test_RQ_03_without_a_majority_nothing_is_confirmed_and_consumers_wait(bed):
     def state():
         row, = bed.rows("n1", "list_queues", "state", "online")
         return row["state"], row["online"]
-    until(lambda: state() == ("minority", [bed["n1"].node]), "it is seen", 20, last=state)
+    until(lambda: state() == ("minority", [bed["n1"].node]), "it is seen", last=state)
     eq(get(bed, "n1", "queues/%2F/q")["state"], "minority")
     bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)  # the queue already exists
     with closes(404, "has no leader"):
@@ -232,9 +232,9 @@ def test_RQ_03_without_a_majority_nothing_is_confirmed_and_consumers_wait(bed):
     except pika.exceptions.NackError:
         pass
     bed.start("n2")
-    until(lambda: leader(bed, "n1"), "a leader", 20)
+    until(lambda: leader(bed, "n1"), "a leader")
     fill(bed, "n1", 2, 3)
-    until(lambda: consumer.connection.process_data_events(0) or b"2" in got, "the same consumer goes on", 20,
+    until(lambda: consumer.connection.process_data_events(0) or b"2" in got, "the same consumer goes on",
           last=lambda: got)
     eq(got[0], b"0")
 
@@ -250,13 +250,13 @@ def test_RQ_15_a_message_that_kills_its_consumers_is_given_up(bed):
     fill(bed, "n1", 0, 1)
     for attempt in range(4):
         link = bed.connect("n2")
-        until(lambda link=link: link.channel().basic_get("q")[0], f"attempt {attempt}", 20)
+        until(lambda link=link: link.channel().basic_get("q")[0], f"attempt {attempt}")
         cut_socket(link)
         if attempt == 1:
             until(lambda: channel.queue_declare("q", passive=True).method.message_count == 1, "it came back")
             bed.ctl("n1", "stop_app")
     _, properties, body = until(lambda: (found := channel.basic_get("dead", auto_ack=True))[0] and found,
-                                "the dead letter", 20)
+                                "the dead letter")
     eq((body, properties.headers["x-death"][0]["reason"]), (b"0", "delivery_limit"))
     eq(bed.drain("n3", "q", settle=0.5), [])
 
@@ -278,9 +278,9 @@ def test_OBS_09_and_D9_queues_that_nobody_answers_for(bed):
     eq(unresponsive("--queue-timeout", "15"), {})
     begin = time.time()
     bed["n3"].pause()
-    until(lambda: list(unresponsive()) == ["alone"], "it is missed", 20, last=unresponsive)
+    until(lambda: list(unresponsive()) == ["alone"], "it is missed", last=unresponsive)
     since = unresponsive()["alone"] / 1000
     check(begin - 60 < since < time.time(), f"silent since {since}, paused at {begin}")
     eq(unresponsive("--local"), {})
     bed["n3"].resume()
-    until(lambda: unresponsive() == {}, "it answers again", 20, last=unresponsive)
+    until(lambda: unresponsive() == {}, "it answers again", last=unresponsive)

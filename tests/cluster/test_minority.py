@@ -40,28 +40,28 @@ def test_CLU_16_pause_minority_sends_clients_to_the_majority(bed):
     eq(channel.basic_get("orders")[2], b"held")
     stays = bed.channel("n1", confirm=True)
     bed.cut("n3")
-    closed = until(lambda: closed_by_broker(channel.connection), "n3 closes the connection", 20)
+    closed = until(lambda: closed_by_broker(channel.connection), "n3 closes the connection")
     eq(closed.reply_code, 320)
     shows(closed.reply_text, "minority")
     check(not takes_clients(bed, "n3"), "n3 takes clients")
     eq([status(bed, "n3", path) for path in (READY, IN_SERVICE)], [503, 503])
     stays.basic_publish("", "orders", "meanwhile", PERSISTENT)
     bed.heal()
-    until(lambda: takes_clients(bed, "n3"), "n3 listens again", 20)
+    until(lambda: takes_clients(bed, "n3"), "n3 listens again")
     until(lambda: bed.rows("n1", "list_queues", "messages_ready") == [{"messages_ready": 2}],
-          "the message that the client held is back", 20)
+          "the message that the client held is back")
     eq(bed.drain("n3", "orders"), ["held", "meanwhile"])
 
 
 @case(conf=PAUSE + QUICK, env=PLUGIN, oracle=False)
 def test_CLU_16_the_end_of_a_pause_opens_no_port_that_an_operator_closed(bed):
     bed.cut("n3")
-    until(lambda: not takes_clients(bed, "n3"), "n3 pauses", 20)
+    until(lambda: not takes_clients(bed, "n3"), "n3 pauses")
     shows(bed.ctl("n3", "resume_listeners").text, "minority")
     check(not takes_clients(bed, "n3"), "n3 takes clients")
     bed.ctl("n3", "suspend_listeners")
     bed.heal()
-    until(lambda: status(bed, "n3", IN_SERVICE) == 200, "the pause ends", 20)
+    until(lambda: status(bed, "n3", IN_SERVICE) == 200, "the pause ends")
     check(not takes_clients(bed, "n3"), "n3 takes clients")
     bed.ctl("n3", "resume_listeners")
     check(takes_clients(bed, "n3"), "n3 takes no clients")
@@ -85,21 +85,21 @@ def test_OBS_06_a_node_that_is_cut_off_is_not_ready_for_clients(bed):
     checks = (READY, "aliveness-test/%2F")
     connection = bed.connect("n3")
     bed.cut("n3")
-    until(lambda: all(status(bed, "n3", path) == 503 for path in checks), "n3 says it", 20)
+    until(lambda: all(status(bed, "n3", path) == 503 for path in checks), "n3 says it")
     until(lambda: all(status(bed, "n1", path) == 200 for path in checks), "the majority is ready")
     get(bed, "n3", IN_SERVICE)
     check(not any(closed_by_broker(connection) for _ in range(10)), "n3 paused without the setting")
     bed.heal()
-    until(lambda: all(status(bed, "n3", path) == 200 for path in checks), "n3 is ready again", 20)
+    until(lambda: all(status(bed, "n3", path) == 200 for path in checks), "n3 is ready again")
 
 
 @case(conf=QUICK, env=PLUGIN, oracle=False)
 def test_OBS_06_the_api_names_quorum_queues_without_a_leader(bed):
     path = "health/checks/quorum-queues-without-elected-leaders"
     bed.channel("n1").queue_declare("orders", durable=True, arguments={"x-queue-type": "quorum"})
-    until(lambda: status(bed, "n3", f"{path}/all-vhosts") == 200, "the queue has a leader", 20)
+    until(lambda: status(bed, "n3", f"{path}/all-vhosts") == 200, "the queue has a leader")
     bed.cut("n3")
-    until(lambda: status(bed, "n3", f"{path}/all-vhosts") == 503, "n3 knows of no leader", 20)
+    until(lambda: status(bed, "n3", f"{path}/all-vhosts") == 503, "n3 knows of no leader")
     eq(ask(bed, "n3", "GET", f"{path}/vhost/%2F/pattern/%5Eord", code=503).json["queues"],
        [{"name": "orders", "virtual_host": "/", "type": "quorum"}])
     eq([status(bed, "n3", f"{path}/{rest}") for rest in ("all-vhosts/pattern/other", "all-vhosts/pattern/%28",
@@ -138,7 +138,7 @@ def test_CLU_19_a_node_that_hung_routes_by_the_bindings_that_were_made_meanwhile
     there.basic_publish("amq.fanout", "", "behind the binding", PERSISTENT)
     bed["n3"].resume()
     for queue in ("one", "two"):
-        eq(until(lambda q=queue: bed.drain("n1", q), f"the message in {queue}", 20), ["behind the binding"])
+        eq(until(lambda q=queue: bed.drain("n1", q), f"the message in {queue}"), ["behind the binding"])
 
 
 @case(conf="warren.rebalance_after = 1000\n", weight=15, oracle=False)
@@ -154,7 +154,7 @@ def test_CLU_16_one_broken_link_stops_no_client(bed):
 
     def all_led_by_n2():
         return {row["leader"] for row in bed.rows("n2", "list_queues", "leader")} == {bed["n2"].node}
-    until(all_led_by_n2, "the node that reaches both leads", 20)
+    until(all_led_by_n2, "the node that reaches both leads")
     for queue in queues:
         for name, channel in ends.items():
             channel.basic_publish("", queue, name, PERSISTENT)
@@ -162,7 +162,7 @@ def test_CLU_16_one_broken_link_stops_no_client(bed):
     time.sleep(3)  # time is the subject: leaders would spread by now
     check(all_led_by_n2(), "leaders went back to the nodes that miss each other")
     bed.heal()
-    until(lambda: not all_led_by_n2(), "leaders spread again", 30)
+    until(lambda: not all_led_by_n2(), "leaders spread again")
 
 
 @case(start=False, weight=15, oracle=False)

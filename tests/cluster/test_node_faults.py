@@ -55,7 +55,7 @@ def test_publishers_of_each_protocol_go_on_when_a_node_with_subscribers(bed, fau
         eq(by_amqp10.expect("disposition", first=transfer).state.kind, "accepted")
 
     def expect_all(reader, queue):
-        got = [until(lambda: reader.basic_get(queue, auto_ack=True)[2], f"a message of {queue}", 30)
+        got = [until(lambda: reader.basic_get(queue, auto_ack=True)[2], f"a message of {queue}")
                for _ in sent]
         eq(sorted(each.decode() for each in got), sorted(sent), queue)
         eq(reader.basic_get(queue)[2], None, f"a will or a duplicate in {queue}")

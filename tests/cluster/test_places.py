@@ -9,8 +9,8 @@ from test_http import PLUGIN, get
 from traffic import PERSISTENT
 
 
-def until_on(bed, wanted, asked="n2", queue="q", timeout=30):
-    until(lambda: copies(bed, asked, queue) == set(wanted), f"{queue} has copies on {wanted}", timeout,
+def until_on(bed, wanted, asked="n2", queue="q"):
+    until(lambda: copies(bed, asked, queue) == set(wanted), f"{queue} has copies on {wanted}",
           last=lambda: copies(bed, asked, queue))
 
 
@@ -27,7 +27,7 @@ def test_POL_01_a_policy_changes_the_copies_of_a_queue_that_exists(bed, argument
     fill(bed, "n3", 50, 100)
     bed.ctl("n2", "set_policy", "copies", ".*", '{"replicas": 3}', "--apply-to", "queues")
     until_on(bed, ALL)
-    until(lambda: may_stop(bed, "n1"), "all copies vote", 30)
+    until(lambda: may_stop(bed, "n1"), "all copies vote")
     bed["n1"].kill()
     fill(bed, "n2", 100, 150)
     eq(bed.drain("n3", "q"), [str(i) for i in range(150)])
@@ -40,7 +40,7 @@ def test_CLU_20_cluster_status_says_what_the_queues_can_lose(bed):
         def said():
             return bed.status("n2")["can_lose"]
         until(lambda: (now := said())["metadata"] == metadata and now["queues"] == queues
-              and now["text"].endswith(words), words, 20, last=said)
+              and now["text"].endswith(words), words, last=said)
     until_said(2, 2, "4 may be stopped in order")
     for name in ("n1", "n3"):
         bed.channel(name).queue_declare(name, durable=True)
@@ -120,7 +120,7 @@ def test_POL_22_queues_of_a_definitions_file_outlive_the_first_node(bed, argumen
     for name in ("n2", "n3"):
         bed.join(name, "n1")
     until_on(bed, ALL)
-    until(lambda: may_stop(bed, "n1"), "all copies vote", 30)
+    until(lambda: may_stop(bed, "n1"), "all copies vote")
     bed["n1"].kill()
     fill(bed, "n2", 0, 10)
 
@@ -135,10 +135,10 @@ def test_RQ_16_mirrors_and_which_have_everything(bed):
     def mirrors():
         row, = bed.rows("n1", "list_queues", *columns)
         return [sorted(name for name in ALL if f"rabbit@{name}." in str(row[column])) for column in columns]
-    until(lambda: mirrors() == [["n2", "n3"]] * 2, "two mirrors that have everything", 20, last=mirrors)
+    until(lambda: mirrors() == [["n2", "n3"]] * 2, "two mirrors that have everything", last=mirrors)
     bed.ctl("n2", "sync_queue", "q")
     row = get(bed, "n1", "queues/%2F/q")
     for key in ("slave_nodes", "synchronised_slave_nodes"):
         eq(sorted(row[key]), ["rabbit@n2", "rabbit@n3"])
     bed["n3"].kill()
-    until(lambda: mirrors()[1] == ["n2"], "one of them is gone", 20, last=mirrors)
+    until(lambda: mirrors()[1] == ["n2"], "one of them is gone", last=mirrors)

@@ -29,7 +29,7 @@ def test_D4_the_first_program_goes_on_when_its_node_dies(bed):
         eq(host.run("/usr/bin/python3", f"{FOLDER}/send.py").stdout, "sent\n")
         until(lambda: log.read_text().count("received Hello, warren!\n") >= times and
               bed.rows("n2", "list_queues", "messages") == [{"messages": 0}],
-              f"{times} received", 20, last=log.read_text)
+              f"{times} received", last=log.read_text)
 
     say(1)
     host.kill()

@@ -59,8 +59,8 @@ def test_ALM_02_the_disc_alarm_comes_in_time_and_goes(bed):
     channel = bed.channel("n1")
     for _ in range(sent):
         check(channel.basic_get("big", auto_ack=True)[0], "a confirmed message is missing")
-    until(lambda: not alarm(bed, "n1"), "the alarm clears", 20)
-    until(lambda: free(bed["n1"]) > before - 150 * MB, "the space comes back", 30,
+    until(lambda: not alarm(bed, "n1"), "the alarm clears")
+    until(lambda: free(bed["n1"]) > before - 150 * MB, "the space comes back",
           last=lambda: free(bed["n1"]))
     bed.channel("n1", confirm=True).basic_publish("", "big", "more", PERSISTENT)
 
@@ -85,9 +85,9 @@ def test_ALM_02_a_full_disc_ends_nothing(bed):
     channel = bed.channel("n1")
     for number in range(300, 1000):
         eq(channel.basic_get("kept", auto_ack=True)[2].split()[0], str(number).encode())
-    until(lambda: free(bed["n1"]) > 50 * MB, "consumers make room", 30, last=lambda: free(bed["n1"]))
+    until(lambda: free(bed["n1"]) > 50 * MB, "consumers make room", last=lambda: free(bed["n1"]))
     empty(bed, "n1")
-    until(lambda: not alarm(bed, "n1"), "the alarm clears", 20)
+    until(lambda: not alarm(bed, "n1"), "the alarm clears")
     bed.channel("n1", confirm=True).basic_publish("", "kept", "more", PERSISTENT)
     eq(bed.drain("n1", "kept"), ["more"])
 
@@ -108,11 +108,11 @@ def test_ALM_02_who_has_no_room_leads_nothing(bed):
     consumer = bed.channel("n1")
     for number in range(50):
         eq(consumer.basic_get("q", auto_ack=True)[2], str(number).encode())
-    until(lambda: leader() != "rabbit@n1", "another node leads", 20, last=leader)
+    until(lambda: leader() != "rabbit@n1", "another node leads", last=leader)
     for number in range(50, 100):
         eq(consumer.basic_get("q", auto_ack=True)[2], str(number).encode())
     empty(bed, "n1")
-    until(lambda: not alarm(bed, "n2"), "the alarm clears everywhere", 20)
+    until(lambda: not alarm(bed, "n2"), "the alarm clears everywhere")
     channel.basic_publish("", "q", "more", PERSISTENT)
     eq(bed.drain("n3", "q"), ["more"])
 
@@ -148,11 +148,11 @@ def test_ALM_01_large_messages_stop_half_way(bed):
     bed.channel("n1").queue_declare("q")
     for _ in range(16):
         threading.Thread(target=publish, args=[bed.channel("n1")], daemon=True).start()
-    until(lambda: alarm(bed, "n1", "memory"), "the alarm", 30, last=used)
+    until(lambda: alarm(bed, "n1", "memory"), "the alarm", last=used)
     for _ in range(100):
         most = max(most, used())
         time.sleep(0.03)
     check(most < 700 * MB, most, "bytes with a limit of 300 MB")
     bed.ctl("n1", "close_all_connections", "enough")
     bed.ctl("n1", "purge_queue", "q")
-    until(lambda: not alarm(bed, "n1", "memory"), "the alarm clears", 20, last=used)
+    until(lambda: not alarm(bed, "n1", "memory"), "the alarm clears", last=used)

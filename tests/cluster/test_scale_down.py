@@ -27,7 +27,7 @@ def test_RQ_05_a_copy_that_is_removed_counts_until_it_has_gone(bed):
     bed.rate(SLOW, "n2")
     bed.ctl("n1", "add_member", "q", bed["n2"].node, **QUEUES)
     until(lambda: fails(bed, "n1", "shrink", bed["n1"].node, "-t", "3", saying="the copy stays", **QUEUES),
-          "shrink waits", 30)
+          "shrink waits")
     eq(copies(bed, "n3"), {"n1", "n2"})
     eq(may_stop(bed, "n1"), False)
     bed.ctl("n1", "explain", "stop", bed["n1"].node, code=1)
@@ -78,7 +78,7 @@ def test_POL_03_an_only_copy_moves_to_the_node_that_the_policy_names(bed):
     def name_in_policy(name):
         policy = {"ha-mode": "nodes", "ha-params": [bed[name].node]}
         bed.ctl("n1", "set_policy", "there", ".*", json.dumps(policy), "--apply-to", "queues")
-        until(lambda: copies(bed, "n3") == {name}, f"{name} alone has it", 30, last=lambda: copies(bed, "n3"))
+        until(lambda: copies(bed, "n3") == {name}, f"{name} alone has it", last=lambda: copies(bed, "n3"))
     bed.channel("n1").queue_declare("q", durable=True)
     name_in_policy("n1")
     fill(bed, "n3", 0, 50)
@@ -105,9 +105,9 @@ def test_CLU_23_a_node_may_be_switched_off_when_drain_has_answered(bed):
 @case(2, weight=25, oracle=False)
 def test_CLU_23_drain_says_what_the_node_still_leads(bed):
     leave_behind(bed, "n2", ("n1", "n2"))
-    until(lambda: "Warning:" in bed.ctl("n1", "drain", "-t", "2", **UPGRADE).stderr, "a warning", 20)
+    until(lambda: "Warning:" in bed.ctl("n1", "drain", "-t", "2", **UPGRADE).stderr, "a warning")
     until(lambda: fails(bed, "n1", "await_online_quorum_plus_one", "-t", "2", saying="queue 'q'", **UPGRADE),
-          "the node is still needed", 20)
+          "the node is still needed")
     bed.rate(0)
     bed.ctl("n1", "await_online_quorum_plus_one", "-t", "50", **UPGRADE)
     bed.ctl("n1", "stop")
@@ -133,6 +133,6 @@ def test_RQ_09_post_upgrade_spreads_the_leaders(bed):
     channel = bed.channel("n1")
     for n in range(6):
         channel.queue_declare(f"q{n}", durable=True)
-    until(lambda: may_stop(bed, "n1"), "all copies vote", 30)
+    until(lambda: may_stop(bed, "n1"), "all copies vote")
     bed.ctl("n2", "post_upgrade", **UPGRADE)
     eq({row["leader"] for row in bed.rows("n2", "list_queues", "leader")}, {bed[name].node for name in ALL})

@@ -35,13 +35,13 @@ def test_BRG_02_another_node_goes_on_when_the_one_that_runs_it(bed, strike):
     publisher = Publisher(bed, here, "from", pause=0.001)
     publisher.wait_more(300)
     strike(bed, first)
-    until(lambda: runner(bed, here) not in (None, first), "another node runs it", 20)
+    until(lambda: runner(bed, here) not in (None, first), "another node runs it")
     publisher.wait_more(300)
     publisher.finish()
 
     def left():
         return {row["name"]: row["messages"] for row in bed.rows(here, "list_queues", "name", "messages")}
-    until(lambda: left()["from"] == 0, "everything is moved", 30, last=left)
+    until(lambda: left()["from"] == 0, "everything is moved", last=left)
     got = bed.drain(here, "to")
     sent = {f"{here}-from {number}" for number in range(1, publisher.sent + 1)}
     check(set(got) == sent, "lost:", sorted(sent - set(got))[:5])

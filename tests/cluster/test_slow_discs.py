@@ -109,5 +109,5 @@ def test_CLU_17_leaders_do_not_spread_to_a_slow_disc(bed):
     time.sleep(12)  # time is the subject: each node has looked at the leaders by now
     eq(got_queues(), set())
     slow_down(bed, 0, "n2")
-    until(lambda: bed["n2"].node in got_queues(), "the node leads when its disc has recovered", 40, pause=0.5)
+    until(lambda: bed["n2"].node in got_queues(), "the node leads when its disc has recovered", pause=0.5)
     publisher.finish()

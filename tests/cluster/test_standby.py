@@ -39,7 +39,7 @@ def depths(bed, host):
 
 
 def has_depths(bed, host, wanted):
-    until(lambda: depths(bed, host) == wanted, f"{host} has {wanted}", 30, last=lambda: depths(bed, host))
+    until(lambda: depths(bed, host) == wanted, f"{host} has {wanted}", last=lambda: depths(bed, host))
 
 
 def definitions(bed, host):
@@ -220,7 +220,7 @@ def test_SBY_7_switchover_there_and_back_under_load(bed):
     follow(bed, "s1", PRIMARY)
     shows(standby(bed, "n1", "switchover", code=70).text, "is a primary")
     shows(standby(bed, "s1", "switchover", code=70).text, "1 messages only in memory", "have not changed")
-    until(lambda: bed.channel("n2").queue_delete("passing"), "the primary serves clients again", 30)
+    until(lambda: bed.channel("n2").queue_delete("passing"), "the primary serves clients again")
     publishers = [Publisher(bed, host, queue, pause=0.005)
                   for host in ("n2", "s1") for queue in ("orders", "retry")]
     for new, former, served in (("s1", "n3", publishers[2:]), ("n1", "s1", publishers[:2])):
@@ -233,10 +233,10 @@ def test_SBY_7_switchover_there_and_back_under_load(bed):
             publisher.wait_more(20)
     for publisher in publishers:
         publisher.finish()
-    until(lambda: depths(bed, "n1")["retry"] == 0, "all dead letters have left", 30)
+    until(lambda: depths(bed, "n1")["retry"] == 0, "all dead letters have left")
     caught_up(bed, "s1")
     eq(status(bed, "s1")["epoch"], 2)
-    until(lambda: depths(bed, "s1") == depths(bed, "n1"), "equal depths", 30)
+    until(lambda: depths(bed, "s1") == depths(bed, "n1"), "equal depths")
     bodies_of = drained(bed, "n1")
     nothing_lost(publishers[::2], bodies_of)
     for publisher in publishers[1::2]:
@@ -268,11 +268,11 @@ def test_SBY_2_a_cut_link_and_SBY_8_a_former_primary(bed):
     bed.power_off("n1", "s1")
     bed.heal()
     bed.start("n1", "s1")
-    until(lambda: status(bed, "s1")["fencing"] == "", "the former primary is fenced", 30)
+    until(lambda: status(bed, "s1")["fencing"] == "", "the former primary is fenced")
     bed["n1"].kill()
     bed.start("n1")
     refuses_clients(bed, "n1", "former primary")
-    until(lambda: status(bed, "n1")["port"] == PORT, "the link's port is open", 30)
+    until(lambda: status(bed, "n1")["port"] == PORT, "the link's port is open")
     shows(standby(bed, "n1", "status").stdout, "^Role: fenced", "standby follow s1:26672 --discard-data")
     shows(standby(bed, "s1", "follow", "n1", "--discard-data", code=70).text, "is not a primary")
     shows(standby(bed, "n1", "promote", code=70).text, "has taken its place", "--force")
@@ -292,13 +292,13 @@ def test_the_level_outlives_a_disaster_and_the_former_primary_starts_fenced(bed)
     bed.ctl("n1", "enable", "rabbitmq_stomp", tool="rabbitmq-plugins")
     follow(bed, "s1", ("n1",))
     caught_up(bed, "s1")
-    until(lambda: "plugin rabbitmq_stomp" in str(fitness()["problems"]), "the standby is compared", 30,
+    until(lambda: "plugin rabbitmq_stomp" in str(fitness()["problems"]), "the standby is compared",
           last=fitness)
     eq(fitness()["fit"], False)
     shows(standby(bed, "s1", "status").stdout, "Fit to take over: no", "plugin rabbitmq_stomp",
           "listener stomp", "Level: 4.2", "GiB free")
     bed.ctl("s1", "enable", "rabbitmq_stomp", tool="rabbitmq-plugins")
-    until(lambda: fitness()["fit"], "the standby is fit", 30, last=fitness)
+    until(lambda: fitness()["fit"], "the standby is fit", last=fitness)
     check("warren_standby" not in bed.ctl("n1", "export_definitions", "-").stdout, "a record is exported")
 
     bed["n1"].kill()
@@ -369,7 +369,7 @@ def test_SBY_1_bad_input_changes_nothing(bed):
     follow(bed, "s1", ("n1:1", "rabbit@n1"), "--discard-data", credential=good)
     caught_up(bed, "s1")
     rotated = standby(bed, "n1", "credential", "--rotate").stdout
-    until(lambda: "wrong credential" in status(bed, "s1")["error"], "the old credential is refused", 30)
+    until(lambda: "wrong credential" in status(bed, "s1")["error"], "the old credential is refused")
     follow(bed, "s1", ("n1",), credential=rotated)
     caught_up(bed, "s1")
     eq(status(bed, "s1")["copied_messages"], 0, "messages copied again")

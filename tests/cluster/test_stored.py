@@ -168,7 +168,7 @@ def test_CLU_26_queues_of_the_first_release_get_a_second_copy(bed):
     bed.start("n1")
     bed.join("n2", "n1")
     for queue in HELD:
-        until(lambda q=queue: copies(bed, "n1", q) == {"n1", "n2"}, f"a second copy of {queue}", 30)
+        until(lambda q=queue: copies(bed, "n1", q) == {"n1", "n2"}, f"a second copy of {queue}")
     bed.ctl("n1", "stop")
     bed["n1"].wait_gone()
     all_is_there(bed, "n2")

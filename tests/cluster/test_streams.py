@@ -42,7 +42,7 @@ def test_STR_10_readers_go_on_when_the_leader(bed, strike):
     strike(bed, first)
     publisher.wait_more(300)
     publisher.finish()
-    until(lambda: len(reader.bodies) >= publisher.sent, "everything came", 20,
+    until(lambda: len(reader.bodies) >= publisher.sent, "everything came",
           last=lambda: len(reader.bodies))
     eq([publisher.errors, publisher.nacked, reader.errors, reader.channels], [[], 0, [], 1])
     eq(reader.offsets, list(range(publisher.sent)))
@@ -67,20 +67,20 @@ def test_STR_10_a_node_that_was_away_gets_what_it_lacks(bed):
     for i in range(200, 400):
         channel.basic_publish("", "q", str(i), PERSISTENT)
     bed.start("n3")
-    until(lambda: ends(bed, "n3") == {bed[name].node: 399 for name in ALL}, "all copies at the end", 20,
+    until(lambda: ends(bed, "n3") == {bed[name].node: 399 for name in ALL}, "all copies at the end",
           last=lambda: ends(bed, "n3"))
     bed.ctl("n1", "delete_replica", "q", bed["n2"].node, tool="rabbitmq-streams")
-    until(lambda: bed["n2"].node not in ends(bed, "n1"), "two copies", 20, last=lambda: ends(bed, "n1"))
+    until(lambda: bed["n2"].node not in ends(bed, "n1"), "two copies", last=lambda: ends(bed, "n1"))
     bed.ctl("n1", "add_replica", "q", bed["n2"].node, tool="rabbitmq-streams")
-    until(lambda: ends(bed, "n1").get(bed["n2"].node) == 399, "a whole third copy", 20,
+    until(lambda: ends(bed, "n1").get(bed["n2"].node) == 399, "a whole third copy",
           last=lambda: ends(bed, "n1"))
     # The copy has a vote a moment after it has the data.
-    until(lambda: may_stop(bed, "n1"), "the others can go on without n1", 20)
+    until(lambda: may_stop(bed, "n1"), "the others can go on without n1")
     bed["n1"].kill()
     bed["n3"].kill()
     bed.start("n3")
     reader = Reader(bed, "n3", "q")
-    until(lambda: len(reader.bodies) >= 400, "the whole stream", 30, last=lambda: len(reader.bodies))
+    until(lambda: len(reader.bodies) >= 400, "the whole stream", last=lambda: len(reader.bodies))
     reader.finish()
     eq(reader.bodies, [str(i) for i in range(400)])
     check(reader.offsets == list(range(400)), reader.offsets[:5])

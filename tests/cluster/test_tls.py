@@ -95,5 +95,5 @@ def test_CLU_27_bad_files_stop_the_start(bed, what):
     (bed["n1"].etc / "theirs.pem").write_bytes((authority("theirs") / "ca.pem").read_bytes())
     bed.start("n1", wait=False)
     console = bed["n1"].log / "console.log"
-    until(lambda: wanted in console.read_text(), wanted, 20, last=console.read_text)
+    until(lambda: wanted in console.read_text(), wanted, last=console.read_text)
     bed["n1"].wait_gone()

@@ -65,14 +65,14 @@ def everything(bed, name, tag):
 def test_CLU_13_the_other_of_two_goes_on_whole(bed, how):
     """Whichever of them leads, one after the other is away for maintenance."""
     bed.channel("n1").queue_declare("copied", durable=True, arguments=QUORUM)
-    until(lambda: voters(bed, "n1") == BOTH, "both vote", 15)
+    until(lambda: voters(bed, "n1") == BOTH, "both vote")
     for goes, stays in (("n2", "n1"), ("n1", "n2")):
         STOPS[how](bed, goes)
         everything(bed, stays, goes)
-        until(lambda n=stays: "goes on alone" in can_lose(bed, n), f"{goes} has handed its votes over", 30)
+        until(lambda n=stays: "goes on alone" in can_lose(bed, n), f"{goes} has handed its votes over")
         RETURNS[how](bed, goes)
-        bed.until_running(("n1", "n2"), BOTH, 30)
-        until(lambda n=stays: voters(bed, n) == BOTH, f"{goes} has its vote back", 20)
+        bed.until_running(("n1", "n2"), BOTH)
+        until(lambda n=stays: voters(bed, n) == BOTH, f"{goes} has its vote back")
         bed.channel(goes).queue_declare(f"new.{goes}", durable=True, passive=True)
     eq(bed.drain("n1", "copied"), ["n2", "n1"])
 
@@ -81,12 +81,12 @@ def test_CLU_13_the_other_of_two_goes_on_whole(bed, how):
 def test_CLU_13_a_restart_of_both_leaves_no_gap(bed):
     """n1 stops as soon as n2 is back: it waits until n2 has its votes again."""
     bed.channel("n1").queue_declare("copied", durable=True, arguments=QUORUM)
-    until(lambda: voters(bed, "n1") == BOTH, "both vote", 15)
+    until(lambda: voters(bed, "n1") == BOTH, "both vote")
     bed.ctl("n2", "stop")
     bed["n2"].wait_gone(30)
     ups = bed["n1"].tail(50000).count("peer up: peer=rabbit@n2")
     bed.start("n2", wait=False)
-    until(lambda: bed["n1"].tail(50000).count("peer up: peer=rabbit@n2") > ups, "n2 is back", 30)
+    until(lambda: bed["n1"].tail(50000).count("peer up: peer=rabbit@n2") > ups, "n2 is back")
     bed.ctl("n1", "stop")
     bed["n1"].wait_gone(30)
     bed["n2"].wait_ready(30)
@@ -98,7 +98,7 @@ def test_CLU_13_a_restart_of_both_leaves_no_gap(bed):
 def test_CLU_13_two_of_three_stop(bed, gap):
     """The leader first; the second must neither take its leaderships nor count on its vote."""
     bed.channel("n1").queue_declare("copied", durable=True, arguments=QUORUM)
-    until(lambda: voters(bed, "n1") == ALL, "all vote", 15)
+    until(lambda: voters(bed, "n1") == ALL, "all vote")
     bed["n1"].signal(15)
     time.sleep(gap)
     bed["n2"].signal(15)
@@ -112,7 +112,7 @@ def test_CLU_13_two_of_three_stop(bed, gap):
 def test_CLU_23_a_node_in_maintenance_hands_its_votes_over_when_another_crashes(bed):
     """Nobody needed them when it was drained."""
     bed.channel("n2").queue_declare("copied", durable=True, arguments=QUORUM)
-    until(lambda: survives_a_loss(bed, "n2"), "all vote", 15)
+    until(lambda: survives_a_loss(bed, "n2"), "all vote")
     bed.ctl("n1", "drain", tool="rabbitmq-upgrade")
     time.sleep(0.5)  # nothing tells that the leaders have looked at their groups
     bed["n3"].kill()
@@ -123,18 +123,18 @@ def test_CLU_23_a_node_in_maintenance_hands_its_votes_over_when_another_crashes(
 
 @case(2, weight=8, oracle=False)
 def test_CLU_13_a_stop_ends_though_the_other_hangs(bed):
-    until(lambda: voters(bed, "n1") == BOTH, "both vote", 15)
+    until(lambda: voters(bed, "n1") == BOTH, "both vote")
     bed["n1"].pause()
     bed.ctl("n2", "stop")
     bed["n2"].wait_gone(30)
     bed["n1"].resume()
     bed.start("n2")
-    bed.until_running(("n1", "n2"), BOTH, 30)
+    bed.until_running(("n1", "n2"), BOTH)
 
 
 @case(2, weight=5, oracle=False)
 def test_CLU_10_the_other_of_two_is_forgotten(bed):
-    until(lambda: voters(bed, "n1") == BOTH, "both vote", 15)
+    until(lambda: voters(bed, "n1") == BOTH, "both vote")
     bed.ctl("n2", "stop")
     bed["n2"].wait_gone(30)
     bed.ctl("n1", "forget_cluster_node", "rabbit@n2")
@@ -144,33 +144,33 @@ def test_CLU_10_the_other_of_two_is_forgotten(bed):
 @case(2, weight=19, oracle=False)
 def test_CLU_14_who_stopped_first_waits_for_the_last(bed):
     """Both are stopped, one behind the other. The first knows less: started alone it decides nothing."""
-    until(lambda: voters(bed, "n1") == BOTH, "both vote", 15)
+    until(lambda: voters(bed, "n1") == BOTH, "both vote")
     bed.ctl("n2", "stop")
     bed["n2"].wait_gone(30)
     bed.channel("n1").queue_declare("meanwhile", durable=True)
     bed.ctl("n1", "stop")
     bed["n1"].wait_gone(30)
     bed.start("n2", wait=False)
-    until(lambda: "waiting for the cluster's metadata" in bed["n2"].tail(8000), "n2 waits", 30)
+    until(lambda: "waiting for the cluster's metadata" in bed["n2"].tail(8000), "n2 waits")
     check(not bed["n2"].answers(), "n2 serves clients without what n1 did last")
     bed.start("n1")
     bed["n2"].wait_ready(30)
     bed.channel("n2").queue_declare("meanwhile", durable=True, passive=True)
     bed.power_off("n1", "n2")  # at any moment: both are needed again, or the one that has the vote is there
     bed.start("n1", "n2", wait=False)
-    bed.until_running(("n1", "n2"), BOTH, 30)
+    bed.until_running(("n1", "n2"), BOTH)
 
 
 @case(3, weight=15, oracle=False)
 def test_CLU_13_the_last_of_three_goes_on_whole(bed):
     bed.channel("n1").queue_declare("copied", durable=True, arguments=QUORUM)
-    until(lambda: voters(bed, "n1") == ALL, "all vote", 15)
+    until(lambda: voters(bed, "n1") == ALL, "all vote")
     for goes in ("n3", "n2"):
         bed.ctl(goes, "stop")
         bed[goes].wait_gone(30)
         everything(bed, "n1", goes)
     bed.start("n2", "n3")
-    until(lambda: survives_a_loss(bed, "n1"), "all vote again", 30, last=lambda: can_lose(bed, "n1"))
+    until(lambda: survives_a_loss(bed, "n1"), "all vote again", last=lambda: can_lose(bed, "n1"))
     bed["n1"].kill()
     everything(bed, "n2", "n1")
 
@@ -178,7 +178,7 @@ def test_CLU_13_the_last_of_three_goes_on_whole(bed):
 @case(3, weight=10, oracle=False)
 def test_CLU_13_the_last_of_three_knows_that_it_is_alone(bed):
     """The others are members of no group then. New queues wait for neither, also right after a start."""
-    until(lambda: voters(bed, "n1") == ALL, "all vote", 15)
+    until(lambda: voters(bed, "n1") == ALL, "all vote")
     stop_in_order(bed, "n3", "n2")
     bed.channel("n1").queue_declare("copied", durable=True)
     everything(bed, "n1", "alone")
@@ -191,7 +191,7 @@ def test_CLU_13_the_last_of_three_knows_that_it_is_alone(bed):
     channel.basic_publish("", "spread", "on the node that runs", PERSISTENT)
     everything(bed, "n1", "again")
     bed.start("n2", "n3")
-    until(lambda: survives_a_loss(bed, "n1"), "three votes each", 30, last=lambda: can_lose(bed, "n1"))
+    until(lambda: survives_a_loss(bed, "n1"), "three votes each", last=lambda: can_lose(bed, "n1"))
     bed["n1"].kill()
     eq((bed.drain("n2", "quorum.alone"), bed.drain("n3", "quorum.again")), (["alone"], ["again"]))
 
@@ -199,7 +199,7 @@ def test_CLU_13_the_last_of_three_knows_that_it_is_alone(bed):
 @case(3, weight=10, oracle=False)
 def test_CLU_13_new_queues_of_the_last_node_go_on_with_the_first_that_is_back(bed):
     """Their second copy may be meant for the node that stays away."""
-    until(lambda: voters(bed, "n1") == ALL, "all vote", 15)
+    until(lambda: voters(bed, "n1") == ALL, "all vote")
     stop_in_order(bed, "n3", "n2")
     queues = {f"q{n}": QUORUM if n % 4 < 2 else {} for n in range(8)}
     channel = bed.channel("n1", confirm=True)
@@ -225,23 +225,23 @@ def test_C3_after_a_crash_one_command_lets_the_other_go_on(bed):
     channel = bed.channel("n1", confirm=True)
     channel.queue_declare("copied", durable=True, arguments=QUORUM)
     channel.queue_declare("here", durable=True)
-    until(lambda: voters(bed, "n1") == BOTH, "both vote", 15)
+    until(lambda: voters(bed, "n1") == BOTH, "both vote")
     shows(bed.ctl("n1", "go_on_alone", code=69).text, "rabbit@n2 answers")
     bed["n2"].kill()
-    until(lambda: "cannot be changed until rabbit@n2 is back" in bed["n1"].tail(8000), "n1 knows", 20)
+    until(lambda: "cannot be changed until rabbit@n2 is back" in bed["n1"].tail(8000), "n1 knows")
     channel.queue_declare("here", durable=True)
     channel.basic_publish("", "here", "1", PERSISTENT)
     with closes(541, "no answer from rabbit@n2"):
         bed.channel("n1").queue_declare("new", durable=True)
     shows(bed.ctl("n1", "go_on_alone").text, "goes on without rabbit@n2")
-    until(lambda: bed.channel("n1").queue_declare("new", durable=True), "declares again", 10)
+    until(lambda: bed.channel("n1").queue_declare("new", durable=True), "declares again")
     channel.queue_declare("by.an.old.connection", durable=True)
     everything(bed, "n1", "alone")
     bed["n1"].kill()
     bed.start("n1")  # alone again: it holds the only vote
     bed.start("n2")
-    bed.until_running(("n1", "n2"), BOTH, 30)
-    until(lambda: voters(bed, "n1") == BOTH, "n2 votes again", 20)
+    bed.until_running(("n1", "n2"), BOTH)
+    until(lambda: voters(bed, "n1") == BOTH, "n2 votes again")
     eq((bed.drain("n1", "theirs"), bed.drain("n2", "copied")), (["kept"], ["alone"]))
 
 
@@ -252,11 +252,11 @@ def test_C3_queues_of_the_lost_one_are_listed_until_they_are_recovered(bed):
     channel.queue_declare("q", durable=True)
     channel.basic_publish("", "q", "kept", PERSISTENT)
     until(lambda: len(bed.rows("n1", "list_queues", "members")[0]["members"]) == 2, "two copies")
-    until(lambda: voters(bed, "n1") == BOTH, "both vote", 15)
+    until(lambda: voters(bed, "n1") == BOTH, "both vote")
     bed.await_complete("n2")
     time.sleep(2)  # nothing tells that a copy without a vote has applied what it has
     bed["n1"].kill()
-    until(lambda: "go_on_alone" in can_lose(bed, "n2"), "n2 says what to type", 20)
+    until(lambda: "go_on_alone" in can_lose(bed, "n2"), "n2 says what to type")
     said = bed.ctl("n2", "go_on_alone").text
     shows(said, "0 of the 1 queues", "1 queues that rabbit@n1 led stay down", "force_recover")
     bed.ctl("n2", "forget_cluster_node", "rabbit@n1")
@@ -273,18 +273,18 @@ def test_C3_queues_of_the_lost_one_are_listed_until_they_are_recovered(bed):
 @case(2, weight=15, oracle=False)
 def test_C3_cut_off_from_each_other_only_who_is_told_goes_on(bed):
     """The other half waits and follows when the network heals, without a restart."""
-    until(lambda: voters(bed, "n1") == BOTH, "both vote", 15)
+    until(lambda: voters(bed, "n1") == BOTH, "both vote")
     bed.cut("n2")
-    until(lambda: bed.running("n1") == {"n1"}, "n2 is seen as away", 20)
+    until(lambda: bed.running("n1") == {"n1"}, "n2 is seen as away")
     shows(bed.ctl("n1", "go_on_alone").text, "must not be told to go on, too")
-    until(lambda: bed.channel("n1").queue_declare("new", durable=True), "n1 goes on", 10)
+    until(lambda: bed.channel("n1").queue_declare("new", durable=True), "n1 goes on")
     try:
         bed.channel("n2").queue_declare("elsewhere", durable=True)
         check(False, "both halves go on")
     except pika.exceptions.AMQPError:
         pass
     bed.heal()
-    until(lambda: voters(bed, "n1") == BOTH, "n2 votes again", 40)
+    until(lambda: voters(bed, "n1") == BOTH, "n2 votes again")
     bed.channel("n2").queue_declare("new", durable=True, passive=True)
     with closes(404):
         bed.channel("n1").queue_declare("elsewhere", durable=True, passive=True)
@@ -292,24 +292,24 @@ def test_C3_cut_off_from_each_other_only_who_is_told_goes_on(bed):
 
 @case(2, weight=15, oracle=False, conf="cluster_partition_handling = autoheal\nwarren.suspect_max = 1000\n")
 def test_CLU_16_autoheal_lets_the_survivor_of_two_go_on(bed):
-    until(lambda: voters(bed, "n1") == BOTH, "both vote", 15)
+    until(lambda: voters(bed, "n1") == BOTH, "both vote")
     bed["n2"].kill()
-    until(lambda: bed.channel("n1").queue_declare("new", durable=True), "n1 goes on by itself", 30)
+    until(lambda: bed.channel("n1").queue_declare("new", durable=True), "n1 goes on by itself")
     bed.start("n2")
-    until(lambda: voters(bed, "n1") == BOTH, "n2 votes again", 20)
+    until(lambda: voters(bed, "n1") == BOTH, "n2 votes again")
     bed.channel("n2").queue_declare("new", durable=True, passive=True)
 
 
 @case(2, weight=25, oracle=False, conf="cluster_partition_handling = autoheal\nwarren.suspect_max = 1000\n")
 def test_CLU_16_autoheal_and_a_cut_make_two_clusters_that_are_never_mixed(bed):
     """The documented risk. Each says what to do; what the log names brings them together again."""
-    until(lambda: voters(bed, "n1") == BOTH, "both vote", 15)
+    until(lambda: voters(bed, "n1") == BOTH, "both vote")
     bed.cut("n2")
     for name in ("n1", "n2"):
-        until(lambda n=name: bed.channel(n).queue_declare(f"of.{n}", durable=True), f"{name} goes on", 30)
+        until(lambda n=name: bed.channel(n).queue_declare(f"of.{n}", durable=True), f"{name} goes on")
     bed.heal()
     for name in ("n1", "n2"):
-        until(lambda n=name: "each of the two went on without" in bed[n].tail(20000), f"{name} says it", 30)
+        until(lambda n=name: "each of the two went on without" in bed[n].tail(20000), f"{name} says it")
     for name, other in (("n1", "n2"), ("n2", "n1")):
         bed.channel(name).queue_declare(f"of.{name}", durable=True, passive=True)
         with closes(404):
@@ -320,7 +320,7 @@ def test_CLU_16_autoheal_and_a_cut_make_two_clusters_that_are_never_mixed(bed):
     bed.ctl("n1", "forget_cluster_node", "rabbit@n2")
     bed.ctl("n2", "join_cluster", "rabbit@n1")
     bed.ctl("n2", "start_app")
-    bed.until_running(("n1", "n2"), BOTH, 30)
+    bed.until_running(("n1", "n2"), BOTH)
     eq([row["name"] for row in bed.rows("n2", "list_queues", "name")], ["of.n1"])
 
 
@@ -328,9 +328,9 @@ def test_CLU_16_autoheal_and_a_cut_make_two_clusters_that_are_never_mixed(bed):
 def test_CLU_08_nobody_leaves_so_that_the_others_stop(bed):
     """n2 is down for a reboot: a queue's copy on n3 is needed, until n3 has handed its votes over."""
     bed.channel("n1").queue_declare("copied", durable=True, arguments=QUORUM)
-    until(lambda: voters(bed, "n1") == ALL, "all vote", 15)
+    until(lambda: voters(bed, "n1") == ALL, "all vote")
     bed["n2"].kill()
-    until(lambda: bed.running("n1") == {"n1", "n3"}, "n2 is seen as down", 20)
+    until(lambda: bed.running("n1") == {"n1", "n3"}, "n2 is seen as down")
     done = bed.ctl("n1", "delete_member", "copied", "rabbit@n3", "-t", "10", tool="rabbitmq-queues", code=69)
     shows(done.text, "no_majority_left", "queue 'copied'", "rabbit@n2 does not answer")
     everything(bed, "n1", "refused")

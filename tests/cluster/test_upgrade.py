@@ -46,7 +46,7 @@ def log_shows(bed, name, *words):
     def there():
         text = "".join(path.read_text(errors="replace") for path in bed[name].log.glob("*.log"))
         return any(all(word in line for word in words) for line in text.splitlines())
-    until(there, f"{words} in a line of {name}'s logs", 20)
+    until(there, f"{words} in a line of {name}'s logs")
 
 
 # -- one release -----------------------------------------------------------------------------------
@@ -163,8 +163,8 @@ def test_CLU_26_queues_of_an_earlier_release_get_copies(bed):
     bed.start("n2", "n3")
     for name in ("n2", "n3"):
         bed.join(name, "n1")
-    until(lambda: copies(bed, "n1") == set(ALL) == copies(bed, "n1", "empty"), "copies on every node", 30)
-    until(lambda: may_stop(bed, "n1"), "three votes", 30)
+    until(lambda: copies(bed, "n1") == set(ALL) == copies(bed, "n1", "empty"), "copies on every node")
+    until(lambda: may_stop(bed, "n1"), "three votes")
     bed["n1"].kill()
     eq(bed.drain("n2", "q"), [str(i) for i in range(3000 - count, 3001)])
 
@@ -175,7 +175,7 @@ def test_CLU_26_rolling_upgrade_forth_and_back_and_forth(bed):
     load = Load(bed)
     for name, release in (("n1", NEXT), ("n2", NEXT), ("n1", OLD), ("n3", NEXT), ("n1", NEXT)):
         change(bed, name, release)
-        bed.until_running(ALL, set(ALL), 30)
+        bed.until_running(ALL, set(ALL))
         load.all_get_on()
         channel = bed.channel(name)
         channel.queue_declare(f"made.{name}", durable=True)
@@ -198,12 +198,12 @@ def test_CLU_26_no_downgrade(bed):
         bed[name].wait_gone()
         put(bed, OLD, name)
         bed.start(name, wait=False)
-        until(lambda n=name: "BOOT FAILED" in bed[n].tail(4000), f"{name} refuses ({ended})", 20)
+        until(lambda n=name: "BOOT FAILED" in bed[n].tail(4000), f"{name} refuses ({ended})")
         shows(bed[name].tail(4000), "written_anew", f"release {NEXT}", f"release {OLD} does not know", "no way back")
         bed[name].wait_gone()
     put(bed, NEXT, "n1", "n2")
     bed.start("n1", "n2", wait=False)
-    bed.until_running(("n1", "n2"), {"n1", "n2"}, 30)
+    bed.until_running(("n1", "n2"), {"n1", "n2"})
 
 
 @case(2, start=False, joined=False, oracle=False)

@@ -101,7 +101,7 @@ def test_WIT_1_a_witness_is_refused_as_the_first_node(bed):
     usual = conf.read_text() if conf.exists() else ""
     conf.write_text(usual + "cluster_formation.node_type = witness\n")
     bed.start("n1", wait=False)
-    until(lambda: "cannot_be_witness" in bed["n1"].tail(4000), "n1 refuses to start", 30)
+    until(lambda: "cannot_be_witness" in bed["n1"].tail(4000), "n1 refuses to start")
     shows(bed["n1"].tail(4000), "join_cluster --witness")
     bed["n1"].wait_gone(30)
     conf.write_text(usual)
@@ -135,9 +135,9 @@ def test_WIT_1_peer_discovery_waits_for_both_data_nodes(bed):
         conf.write("cluster_formation.node_type = witness\n")
     bed.start("n3", wait=False)
     bed.start("n1")
-    until(lambda: "Join a second disc node first" in bed["n3"].tail(20000), "n3 says why it waits", 30)
+    until(lambda: "Join a second disc node first" in bed["n3"].tail(20000), "n3 says why it waits")
     bed.start("n2")
-    bed.until_running(("n1",), ALL, 30)
+    bed.until_running(("n1",), ALL)
     eq(bed.status("n1")["witness_nodes"], ["rabbit@n3"])
 
 
@@ -207,7 +207,7 @@ def test_WIT_4_a_node_that_is_out_waits_also_after_a_restart_of_all(bed):
     bed.start("n3", wait=False)  # It has no port to wait for.
     bed.start("n2")
     late = [Publisher(bed, "n2", queue, name=f"late-{queue}", pause=0.02) for queue in queues]
-    until(lambda: "node rabbit@n1 is down" in bed["n2"].tail(20000), "n2 misses n1", 30)
+    until(lambda: "node rabbit@n1 is down" in bed["n2"].tail(20000), "n2 misses n1")
     eq(out_of_sync(bed, "n2"), {"n2"})
     eq([publisher.confirmed for publisher in late], [[]] * len(queues))
     bed.start("n1")
@@ -260,7 +260,7 @@ def test_WIT_6_exactly_one_data_node_goes_on_when_they_lose_each_other(bed, one_
     queues = form(bed)
     publishers = {name: load(bed, name, queues) for name in DATA}
     bed.cut("n1", "n2", one_way=one_way)
-    (out,) = until(lambda: out_of_sync(bed, "n3"), "one node is out", 30)
+    (out,) = until(lambda: out_of_sync(bed, "n3"), "one node is out")
     (stays,) = set(DATA) - {out}
     go_on(publishers[stays])
     before = [len(publisher.confirmed) for publisher in publishers[out]]
@@ -280,7 +280,7 @@ def test_WIT_5_copies_are_removed_and_added_while_both_are_in_sync(bed):
         bed.ctl("n2", command, "quorum.n1", "rabbit@n1", tool="rabbitmq-queues")
         go_on(publishers)
     publishers[0].finish()
-    until(lambda: memberships(bed, "n2", "quorum.n1") == ["voter", "voter"], "both vote", 30)
+    until(lambda: memberships(bed, "n2", "quorum.n1") == ["voter", "voter"], "both vote")
     await_record(bed, "n3")
     bed["n2"].kill()
     finish(bed, publishers + load(bed, "n1", ["quorum.n1"]), "n1")
@@ -296,7 +296,7 @@ def test_WIT_7_two_zones_and_a_witness_survive_the_loss_of_either(bed):
     for name in ("n2", "n3", "n4"):
         bed.join(name, "n1")
     join_witness(bed, "n5")
-    until(lambda: len(bed.status("n3").get("node_tags", {})) == 5, "all tags are known", 20)
+    until(lambda: len(bed.status("n3").get("node_tags", {})) == 5, "all tags are known")
     queues, done = declare(bed, zones["a"] + zones["b"]), []
     for lost, stays in ("ab", "ba"):
         await_record(bed, "n5")

@@ -21,7 +21,7 @@ def form(bed, zones, key="zone"):
     for name in names[1:]:
         bed.join(name, names[0])
     bed.until_running(names, names)
-    until(lambda: len(bed.status("n1").get("node_tags", {})) == len(zones), "all tags are known", 20)
+    until(lambda: len(bed.status("n1").get("node_tags", {})) == len(zones), "all tags are known")
 
 
 def zones_of(bed, nodes, zones):
@@ -46,7 +46,7 @@ def test_ZON_2_each_of_three_zones_can_be_cut_off_under_load(bed):
     for number, name in enumerate(hosts):
         queue_at(bed, name, f"q.{name}", 0, QUORUM if number % 2 else None)
     eq(spreads(bed, zones), {"abc"})
-    until(lambda: can_lose(bed) == "abc", "any zone can be lost", 30)
+    until(lambda: can_lose(bed) == "abc", "any zone can be lost")
     shows(bed.ctl("n1", "cluster_status").text,
           "Zone tolerance: the cluster survives the loss of any one zone",
           "Zone: b, can be lost: yes, nodes: rabbit@n3, rabbit@n4")
@@ -63,7 +63,7 @@ def test_ZON_2_each_of_three_zones_can_be_cut_off_under_load(bed):
         bed.split(gone, [name for name in hosts if name not in gone])
         for publisher in load:
             publisher.wait_more(5, 60)
-        until(lambda: can_lose(bed, through) == lost, "no further zone can be lost", 30)
+        until(lambda: can_lose(bed, through) == lost, "no further zone can be lost")
         eq(get(bed, through, f"explain/zone/{'b' if lost == 'a' else 'a'}")["ok"], False)
         bed.heal()
         for publisher in load:
@@ -103,7 +103,7 @@ def test_ZON_3_copies_of_a_lost_zone_are_rebuilt_and_move_back(bed):
     form(bed, zones)
     for number in range(4):
         queue_at(bed, "n1", f"q{number}", 1, QUORUM)
-    until(lambda: can_lose(bed) == "abc", "any zone can be lost", 30)
+    until(lambda: can_lose(bed) == "abc", "any zone can be lost")
     bed["n4"].kill()
     until(lambda: spreads(bed, zones) == {"aab"}, "the copies are rebuilt", 60)
     bed.start("n4")
@@ -131,7 +131,7 @@ def test_ZON_1_a_policy_or_an_argument_names_another_tag(bed):
 @case(4, start=False, oracle=False, weight=15, env=PLUGIN)
 def test_ZON_4_two_zones_cannot_lose_either(bed):
     form(bed, "aabb")
-    until(lambda: len(bed.status("n1")["metadata_voters"]) == 4, "all vote", 20)
+    until(lambda: len(bed.status("n1")["metadata_voters"]) == 4, "all vote")
     shows(bed.ctl("n1", "cluster_status").text, "the loss of zone a stops the cluster",
           "the loss of zone b stops the cluster", "add a witness")
     shows(bed.ctl("n2", "explain", "stop", "--zone", "b", code=1).text, "would lose its majority")
@@ -146,11 +146,11 @@ def test_ZON_5_seven_of_nine_nodes_vote(bed):
     def voters():
         return zones_of(bed, bed.status("n4")["metadata_voters"], zones)
     until(lambda: sorted(map(voters().count, "abc")) == [2, 2, 3], "seven votes in three zones", 60)
-    until(lambda: can_lose(bed) == "abc", "any zone can be lost", 30)
+    until(lambda: can_lose(bed) == "abc", "any zone can be lost")
     fullest = max("abc", key=voters().count)
     bed.power_off(*(name for name, zone in zip(bed.test.hosts, zones) if zone == fullest))
     left = [name for name, zone in zip(bed.test.hosts, zones) if zone != fullest]
-    until(lambda: bed.ctl(left[0], "add_vhost", "later", code=None).returncode == 0, "a change", 30)
+    until(lambda: bed.ctl(left[0], "add_vhost", "later", code=None).returncode == 0, "a change")
     for name in left:  # Nodes without a vote serve clients, too.
         queue_at(bed, name, f"q.{name}", 1, QUORUM)
 
@@ -164,11 +164,11 @@ def test_ZON_4_two_zones_of_one_node_are_advised_a_witness_and_then_survive(bed)
     shows(bed.ctl("n2", "join_cluster", "rabbit@n1").stderr, "two disc nodes", "join_cluster --witness")
     bed.ctl("n2", "start_app")
     queue_at(bed, "n1", "q", 1, QUORUM)
-    until(lambda: "add a witness" in bed.ctl("n1", "cluster_status").text, "the advice", 20)
+    until(lambda: "add a witness" in bed.ctl("n1", "cluster_status").text, "the advice")
     bed.ctl("n3", "stop_app")
     eq(bed.ctl("n3", "join_cluster", "--witness", "rabbit@n1").stderr, "")
     bed.ctl("n3", "start_app")
-    until(lambda: can_lose(bed) == "abc", "any zone can be lost", 30)
+    until(lambda: can_lose(bed) == "abc", "any zone can be lost")
     until(lambda: can_lose(bed, "n2") == "abc", "n2 knows that, too")
     status = bed.status("n2")
     eq([status[key] for key in ("disk_nodes", "witness_nodes", "out_of_sync_nodes")],
@@ -178,8 +178,8 @@ def test_ZON_4_two_zones_of_one_node_are_advised_a_witness_and_then_survive(bed)
     shows(bed.ctl("n1", "cluster_status", "--formatter", "erlang").text, r"\{witness,\[rabbit@n3\]\}")
     eq(by_name(get(bed, "n1", "nodes"))["rabbit@n3"]["type"], "witness")
     bed["n2"].kill()
-    until(lambda: bed.status("n1")["out_of_sync_nodes"] == ["rabbit@n2"], "it is recorded as out", 30)
-    until(lambda: can_lose(bed) == "b", "no further zone can be lost", 30)
+    until(lambda: bed.status("n1")["out_of_sync_nodes"] == ["rabbit@n2"], "it is recorded as out")
+    until(lambda: can_lose(bed) == "b", "no further zone can be lost")
 
 
 @case(5, start=False, oracle=False, weight=25)
@@ -195,7 +195,7 @@ def test_ZON_4_existing_queues_of_two_zones_are_protected_by_a_witness_and_a_pol
     bed.ctl("n5", "stop_app")
     bed.ctl("n5", "join_cluster", "--witness", "rabbit@n1")
     bed.ctl("n5", "start_app")
-    until(lambda: "exactly two copies" in bed.ctl("n1", "cluster_status").text, "the advice", 30)
+    until(lambda: "exactly two copies" in bed.ctl("n1", "cluster_status").text, "the advice")
     bed.ctl("n1", "set_policy", "two-zones", ".*", '{"replicas": 2}', "--apply-to", "queues")
     until(lambda: spreads(bed, zones) == {"ab"} and can_lose(bed) == "abc", "any zone can be lost", 60)
     bed.power_off("n1", "n2")

@@ -17,7 +17,7 @@ def test_standby_from_start_to_end(bed):
     bed.power_off("a")
     shows(follow(bed, "standby.md", "The primary is lost"), "complete up to")
     bed.start("a")
-    until(lambda: "Role: fenced" in bed.ctl("a", "standby", "status").stdout, "a is fenced", 30)
+    until(lambda: "Role: fenced" in bed.ctl("a", "standby", "status").stdout, "a is fenced")
     follow(bed, "standby.md", "The former primary returns")
     bed.ctl("a", "standby", "switchover")
     bed.ctl("b", "standby", "wait", "--timeout", "30")
