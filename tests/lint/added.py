@@ -5,7 +5,8 @@ import subprocess
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 FIRST_RELEASE = "541eac9"
-NO_HISTORY = f"skipped: this clone has no history down to {FIRST_RELEASE}, so the age of files is unknown"
+NO_HISTORY = (f"SKIP all files: this clone has no history down to {FIRST_RELEASE}, so their age is unknown; "
+              "run `git fetch --unshallow`\n0 passed, 0 failed, 1 skipped")
 
 
 def git(*arguments):

@@ -29,7 +29,7 @@ std::string row_value(std::uint64_t index) {
 
 /// Not a test: what the killed process does, as a process of its own. Writes rows behind the last
 /// one through the committer and reports the index of each once it is confirmed.
-TEST(DiscCrashChild, Writes) {
+TEST(DiscCrashChild, DISABLED_Writes) {
   const char* path = std::getenv(kChildPath);
   if (path == nullptr) GTEST_SKIP() << "runs as the child of DiscCrashTest";
   NullLogger log;
@@ -79,9 +79,10 @@ class DiscCrashTest : public DiscTest {
     ::posix_spawn_file_actions_adddup2(&actions, ends[1], kConfirmed);
     ::setenv(kChildPath, dir_.store().c_str(), 1);
     std::string program = "/proc/self/exe";
-    std::string filter = "--gtest_filter=DiscCrashChild.Writes";
+    std::string filter = "--gtest_filter=DiscCrashChild.DISABLED_Writes";
     std::string brief = "--gtest_brief=1";
-    char* arguments[] = {program.data(), filter.data(), brief.data(), nullptr};
+    std::string enable = "--gtest_also_run_disabled_tests";
+    char* arguments[] = {program.data(), filter.data(), brief.data(), enable.data(), nullptr};
     pid_t child = 0;
     EXPECT_EQ(::posix_spawn(&child, program.c_str(), &actions, nullptr, arguments, environ), 0);
     ::posix_spawn_file_actions_destroy(&actions);

@@ -20,11 +20,19 @@ import subprocess
 import sys
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-SUMMARY = re.compile(r"^\s*(\d+) passed, (\d+) failed\b", re.M)
-GTEST_LINE = re.compile(r"^\[ +(OK|FAILED|SKIPPED|RUN) +\] (\S+?\.\S+?)(?:,| |$)", re.M)
+from summary import summary
 
-Outcome = collections.namedtuple("Outcome", "name passed failed failures seconds log")
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+SUMMARY = re.compile(r"^\s*(\d+) passed, (\d+) failed\b(?:, (\d+) skipped)?", re.M)
+GTEST_LINE = re.compile(r"^\[ +(OK|FAILED|SKIPPED|RUN) +\] (\S+?\.\S+?)(?:,| |$)", re.M)
+GTEST_SKIP = re.compile(r": Skipped\n(.*?)^\[ +SKIPPED \] ([^\s,]+)", re.M | re.S)
+# The reasons that --no-skips accepts. Each costs a few tests, and root cannot remove it.
+UNAVOIDABLE = ("this host has only loopback addresses", "this file system punches no holes",
+               "the port was taken by somebody else", "this machine keeps /var/cache in memory")
+
+# `skips` has lines of the form "name: reason". One line may stand for many of the `skipped` tests.
+Outcome = collections.namedtuple("Outcome", "name passed failed failures seconds log skipped skips",
+                                 defaults=(0, ()))
 
 
 def run(command, log, timeout, cwd=None, env=None):
@@ -76,6 +84,11 @@ def count_output(text, listed):
                               for name in open_ends] or ["the program itself"]
 
 
+def skips_in(text):
+    """The skipped tests in the output of a GoogleTest program. Its JSON report lacks the reasons."""
+    return [f"{name}: {reason.strip()}" for reason, name in GTEST_SKIP.findall(text)]
+
+
 def list_tests(command, cwd):
     """The tests of a GoogleTest program, empty when it is none."""
     try:
@@ -119,7 +132,8 @@ def run_program(name, command, cwd, logs, timeout):
     except (OSError, ValueError, KeyError):
         passed, failed = count_output(log.read_text(errors="replace"), list_tests(command, cwd))
         failed[0] += f" (the program died: {code})" if code is not None else " (no end in time)"
-    return Outcome(name, passed, len(failed), failed, time.monotonic() - begin, log)
+    skips = skips_in(log.read_text(errors="replace"))
+    return Outcome(name, passed, len(failed), failed, time.monotonic() - begin, log, len(skips), skips)
 
 
 def programs(build):
@@ -136,9 +150,10 @@ def programs(build):
 
 
 def suites():
-    """The executables tests/**/run, by path."""
+    """The executables tests/**/run, by path. The fuzzers need a build of their own, and are a stage."""
     return sorted(path for path in (ROOT / "tests").rglob("run")
-                  if path.is_file() and os.access(path, os.X_OK) and path.parent != ROOT / "tests")
+                  if path.is_file() and os.access(path, os.X_OK)
+                  and path.parent not in (ROOT / "tests", ROOT / "tests" / "fuzz"))
 
 
 def run_suite(path, logs, timeout, long):
@@ -155,27 +170,43 @@ def run_suite(path, logs, timeout, long):
     text = log.read_text(errors="replace")
     counts = SUMMARY.findall(text)
     failures = re.findall(r"^\s*(?:FAIL|FAILED|not ok)\b[ :]*(.*\S)", text, re.M)
-    passed, failed = map(int, counts[-1]) if counts else (0, 0)
+    skips = re.findall(r"^SKIP (.*\S)", text, re.M)
+    passed, failed, skipped = (int(count or 0) for count in counts[-1]) if counts else (0, 0, 0)
     if code is None:
         failed, failures = failed + 1, failures + [f"no end within {timeout:.0f} s"]
     elif not counts or (code != 0 and failed == 0):
         failed, failures = failed + 1, failures + [f"exit code {code}, last words: "
                                                    + " | ".join(text.strip().splitlines()[-3:])]
-    return Outcome(name, passed, failed, failures, time.monotonic() - begin, log)
+    if not skips and (skipped or not passed + failed):
+        skips = [f"{name}: it gave no reason"]
+    return Outcome(name, passed, failed, failures, time.monotonic() - begin, log,
+                   max(skipped, len(skips)), skips)
+
+
+def without_skips(outcome):
+    """The outcome in which the skipped tests have failed, unless their reason is unavoidable."""
+    kept = [skip for skip in outcome.skips if skip.endswith(UNAVOIDABLE)]
+    refused = [f"skipped {skip}" for skip in outcome.skips if skip not in kept]
+    return outcome._replace(failed=outcome.failed + outcome.skipped - len(kept),
+                            failures=outcome.failures + refused, skipped=len(kept), skips=kept)
 
 
 class Report:
     """Prints a line per program and suite and keeps the sum."""
 
-    def __init__(self):
-        self.outcomes = []
+    def __init__(self, no_skips=False):
+        self.outcomes, self.no_skips = [], no_skips
 
     def add(self, outcome):
+        if self.no_skips:
+            outcome = without_skips(outcome)
         self.outcomes.append(outcome)
         print(f"   {outcome.name:<40} {outcome.passed:>5} passed  {outcome.failed:>4} failed  "
               f"{outcome.seconds:6.1f} s", flush=True)
         for failure in outcome.failures[:20]:
             print(f"      FAILED {failure[:300]}", flush=True)
+        for skip in outcome.skips:
+            print(f"      SKIPPED {skip[:300]}", flush=True)
         if outcome.failed:
             print(f"      log: {outcome.log}", flush=True)
         # What a program wants known although it passed.
@@ -186,10 +217,11 @@ class Report:
     def end(self):
         passed = sum(outcome.passed for outcome in self.outcomes)
         failed = sum(outcome.failed for outcome in self.outcomes)
+        skipped = sum(outcome.skipped for outcome in self.outcomes)
         if not self.outcomes:
             print("nothing was run")
             failed = 1
-        print(f"{passed} passed, {failed} failed", flush=True)
+        print(summary(passed, failed, skipped), flush=True)
         return 1 if failed else 0
 
 
@@ -197,6 +229,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n")[0])
     parser.add_argument("--build", type=pathlib.Path, default=ROOT / "build")
     parser.add_argument("--long", action="store_true")
+    parser.add_argument("--no-skips", action="store_true", help="a skipped test fails")
     parser.add_argument("--only", default="", metavar="REGEX")
     parser.add_argument("--program-timeout", type=float, default=900)
     parser.add_argument("--suite-timeout", type=float, default=1800)
@@ -208,7 +241,7 @@ def main():
     logs.mkdir(parents=True, exist_ok=True)
     if options.long:
         os.environ["WARREN_LONG"] = "1"
-    report, begin = Report(), time.monotonic()
+    report, begin = Report(options.no_skips), time.monotonic()
 
     wanted = [entry for entry in programs(options.build) if re.search(options.only, entry[0])]
     print(f"== {len(wanted)} test programs", flush=True)
