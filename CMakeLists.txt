@@ -13,6 +13,7 @@ set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1")
 
 option(WARREN_WERROR "Treat warnings as errors, as tests/run does" OFF)
 option(WARREN_SANITIZE "Build with AddressSanitizer and UndefinedBehaviorSanitizer" OFF)
+option(WARREN_SANITIZE_THREADS "Build with ThreadSanitizer" OFF)
 option(WARREN_FUZZ "Build the libFuzzer targets (needs clang)" OFF)
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/deploy/cmake)
@@ -44,7 +45,9 @@ pkg_check_modules(PCRE2 REQUIRED IMPORTED_TARGET libpcre2-8)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 pkg_check_modules(LDAP REQUIRED IMPORTED_TARGET ldap)
-pkg_check_modules(JEMALLOC IMPORTED_TARGET jemalloc)
+if(NOT WARREN_SANITIZE_THREADS)  # The sanitizer has its own allocator.
+  pkg_check_modules(JEMALLOC IMPORTED_TARGET jemalloc)
+endif()
 
 option(BUILD_TESTING "Build the tests too (needs GoogleTest)" ON)
 set(rooms base storage proto cluster node)

@@ -9,6 +9,14 @@ if(WARREN_SANITIZE)
     -Wno-maybe-uninitialized)  # g++ 12 finds some in std::regex then
   target_link_options(warren_flags INTERFACE -fsanitize=address,undefined)
 endif()
+if(WARREN_SANITIZE_THREADS)
+  if(WARREN_SANITIZE OR WARREN_FUZZ)
+    message(FATAL_ERROR "WARREN_SANITIZE_THREADS cannot be combined with WARREN_SANITIZE or WARREN_FUZZ")
+  endif()
+  # -Og is the cheapest level that still inlines small functions. -Wtsan warns of each fence in Asio.
+  target_compile_options(warren_flags INTERFACE -fsanitize=thread -Og $<$<CXX_COMPILER_ID:GNU>:-Wno-tsan>)
+  target_link_options(warren_flags INTERFACE -fsanitize=thread)
+endif()
 if(WARREN_FUZZ)
   target_compile_options(warren_flags INTERFACE -fsanitize=fuzzer-no-link,address,undefined
     -fno-sanitize-recover=undefined -O1 -Wno-error)  # another compiler has other warnings

@@ -1,12 +1,9 @@
 """The real programs of the first release (541eac9) beside today's.
 
-test_upgrade.py only imitates that release. Here WARREN_FIRST_RELEASE names the folder of its programs.
+test_upgrade.py only imitates that release. releases/build makes its programs.
 """
 
-import os
-import pathlib
-
-from harness import Skip, case, check, eq, shows, until
+from harness import TOP, Skip, case, eq, shows, until
 from test_durable import copies, may_stop
 from test_faults import ALL
 from traffic import PERSISTENT, Publisher, drained, nothing_lost
@@ -14,20 +11,22 @@ from traffic import PERSISTENT, Publisher, drained, nothing_lost
 KINDS = ("classic", "quorum")
 
 
+def programs_of(commit):
+    folder = TOP / "build" / "releases" / commit / "build" / "bin"
+    if not (folder / "rabbitmq-server").exists():
+        raise Skip(f"the release is not built: tests/cluster/releases/build {commit}")
+    return str(folder)
+
+
 def begin_with_first_release(bed):
     """Makes a cluster of that release; the folder of its programs."""
-    folder = os.environ.get("WARREN_FIRST_RELEASE")
-    if not folder:
-        raise Skip("the first release is not built: git worktree add ../first 541eac9, "
-                   "../first/deploy/up --build-only, and set WARREN_FIRST_RELEASE=../first/build/bin")
-    first = pathlib.Path(folder).resolve()
-    check((first / "rabbitmq-server").exists(), "WARREN_FIRST_RELEASE: no rabbitmq-server in", first)
+    first = programs_of("541eac9")
     for host in bed:
-        host.bin = str(first)
+        host.bin = first
     bed.start(*bed.test.hosts)
     for name in bed.test.hosts[1:]:
         bed.join(name, "n1")
-    return str(first)
+    return first
 
 
 def restart(bed, name, folder, kill=False):
@@ -60,7 +59,7 @@ def all_get_on(publishers):
         publisher.wait_more(2)
 
 
-@case(long=True, oracle=False, joined=False, start=False, weight=40)
+@case(stage="upgrade", oracle=False, joined=False, start=False, weight=40)
 def test_CLU_26_first_release_forth_and_back_under_load(bed):
     """Nodes of both releases are stopped, killed and go back; in the end all queues outlive a node."""
     first, today = begin_with_first_release(bed), bed.bin
@@ -83,7 +82,7 @@ def test_CLU_26_first_release_forth_and_back_under_load(bed):
     nothing_lost(publishers, drained(bed, "n2"))
 
 
-@case(2, long=True, oracle=False, joined=False, start=False, weight=15)
+@case(2, stage="upgrade", oracle=False, joined=False, start=False, weight=15)
 def test_CLU_25_first_release_tools_and_flags(bed):
     """The tools of each release work with the nodes of both. The flags wait for the last node,
     and end the way back."""

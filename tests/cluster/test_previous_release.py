@@ -1,17 +1,13 @@
 """A cluster of the real previous release is upgraded node by node, under load in all protocols."""
 
-from harness import TOP, Skip, case, eq, shows
+from harness import TOP, case, eq, shows
 from protocol_load import PLUGINS, start_writers
 from test_faults import ALL
-from test_first_release import restart
+from test_first_release import programs_of, restart
 
 
 def previous_programs():
-    commit = (TOP / "tests" / "cluster" / "releases" / "previous").read_text().strip()
-    folder = TOP / "build" / "releases" / commit / "build" / "bin"
-    if not (folder / "rabbitmq-server").exists():
-        raise Skip("the previous release is not built: tests/cluster/releases/build")
-    return str(folder)
+    return programs_of((TOP / "tests" / "cluster" / "releases" / "previous").read_text().strip())
 
 
 def disabled_flags(bed):
@@ -19,7 +15,7 @@ def disabled_flags(bed):
     return [row["name"] for row in rows if row["state"] != "enabled" and row["stability"] != "experimental"]
 
 
-@case(long=True, oracle=False, joined=False, start=False, weight=40, env=PLUGINS,
+@case(stage="upgrade", oracle=False, joined=False, start=False, weight=40, env=PLUGINS,
       table={"drained": False, "killed": True})
 def test_a_rolling_upgrade_from_the_previous_release_loses_nothing(bed, kill):
     previous, current = previous_programs(), bed.bin

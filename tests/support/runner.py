@@ -5,6 +5,7 @@ JSON report; a program that dies counts its unfinished tests as failed. Any othe
 Suites: executables named `run` below tests/, each of which ends with `N passed, N failed`; they run
 one after the other, since they start brokers. `--long` reaches them as an argument when their
 --help mentions it, and as WARREN_LONG=1 in any case.
+Stages: the parts of a long run; all but `suites` are described in stages.py.
 The last line is the sum. Owner: tests/run.
 """
 
@@ -15,17 +16,21 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import signal
 import subprocess
 import sys
 import time
 
+import stages
 from summary import summary
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SUMMARY = re.compile(r"^\s*(\d+) passed, (\d+) failed\b(?:, (\d+) skipped)?", re.M)
 GTEST_LINE = re.compile(r"^\[ +(OK|FAILED|SKIPPED|RUN) +\] (\S+?\.\S+?)(?:,| |$)", re.M)
 GTEST_SKIP = re.compile(r": Skipped\n(.*?)^\[ +SKIPPED \] ([^\s,]+)", re.M | re.S)
+FINDING = re.compile(r"^SUMMARY: .*|^.*: runtime error: .*", re.M)
+JOB_TIMEOUT_S = 12 * 3600  # The fuzzers need more than seven hours on one processor.
 # The reasons that --no-skips accepts. Each costs a few tests, and root cannot remove it.
 UNAVOIDABLE = ("this host has only loopback addresses", "this file system punches no holes",
                "the port was taken by somebody else", "this machine keeps /var/cache in memory")
@@ -114,17 +119,17 @@ def is_gtest(program):
         return False
 
 
-def run_program(name, command, cwd, logs, timeout):
+def run_program(name, command, cwd, logs, timeout, env=None):
     """One entry of ctest."""
     begin, log, report = time.monotonic(), logs / f"{name}.log", logs / f"{name}.json"
     report.unlink(missing_ok=True)
     if not pathlib.Path(command[0]).exists():
         return Outcome(name, 0, 1, ["not built"], 0, log)
     if not is_gtest(command[0]):
-        code = run(command, log, timeout, cwd)
+        code = run(command, log, timeout, cwd, env)
         bad = [] if code == 0 else [f"exit code {code}" if code is not None else "no end in time"]
         return Outcome(name, 1 - len(bad), len(bad), bad, time.monotonic() - begin, log)
-    code = run(command + [f"--gtest_output=json:{report}"], log, timeout, cwd)
+    code = run(command + [f"--gtest_output=json:{report}"], log, timeout, cwd, env)
     try:
         passed, failed = count_report(report)
         if code != 0 and not failed:
@@ -157,15 +162,19 @@ def suites():
 
 
 def run_suite(path, logs, timeout, long):
-    """One suite; it fails as a whole when it ends without a count or with a code that belies it."""
-    name = str(path.parent.relative_to(ROOT))
-    begin, log = time.monotonic(), logs / (name.replace("/", "_") + ".log")
+    """One of suites()."""
     env = {**os.environ, **({"WARREN_LONG": "1"} if long else {})}
     command = [str(path)]
     if long:
         text = path.read_text(errors="replace")
         if "--long" in text:
             command.append("--long")
+    return count_suite(str(path.parent.relative_to(ROOT)), command, logs, timeout, env)
+
+
+def count_suite(name, command, logs, timeout, env):
+    """Runs a suite; it fails as a whole when it ends without a count or with a code that belies it."""
+    begin, log = time.monotonic(), logs / (name.replace("/", "_") + ".log")
     code = run(command, log, timeout, ROOT, env)
     text = log.read_text(errors="replace")
     counts = SUMMARY.findall(text)
@@ -181,6 +190,28 @@ def run_suite(path, logs, timeout, long):
         skips = [f"{name}: it gave no reason"]
     return Outcome(name, passed, failed, failures, time.monotonic() - begin, log,
                    max(skipped, len(skips)), skips)
+
+
+def findings(folder):
+    """The distinct findings of sanitizers in a folder of reports, each with one file that shows it."""
+    found = {line: path.name for path in sorted(folder.iterdir())
+             for line in FINDING.findall(path.read_text(errors="replace"))}
+    return [f"{folder.name}/{name}: {line}" for line, name in found.items()]
+
+
+def run_job(job, logs):
+    """One job of a stage. A sanitizer's finding fails it, even if every test has passed."""
+    env = {**os.environ, **job.env}
+    if job.reports:
+        shutil.rmtree(job.reports, ignore_errors=True)
+        job.reports.mkdir(parents=True)
+    if job.is_suite():
+        print(f"   {job.name} ...", flush=True)
+        outcome = count_suite(job.name, job.command, logs, JOB_TIMEOUT_S, env)
+    else:
+        outcome = run_program(job.name, job.command, ROOT, logs, JOB_TIMEOUT_S, env)
+    found = findings(job.reports) if job.reports else []
+    return outcome._replace(failed=outcome.failed + len(found), failures=found + outcome.failures)
 
 
 def without_skips(outcome):
@@ -225,28 +256,14 @@ class Report:
         return 1 if failed else 0
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__.split("\n")[0])
-    parser.add_argument("--build", type=pathlib.Path, default=ROOT / "build")
-    parser.add_argument("--long", action="store_true")
-    parser.add_argument("--no-skips", action="store_true", help="a skipped test fails")
-    parser.add_argument("--only", default="", metavar="REGEX")
-    parser.add_argument("--program-timeout", type=float, default=900)
-    parser.add_argument("--suite-timeout", type=float, default=1800)
-    parser.add_argument("--budget", type=float, default=2700,
-                        help="seconds for all suites together (without --long)")
-    options = parser.parse_args()
-    factor = 6 if options.long else 1
-    logs = options.build / "test-logs"
-    logs.mkdir(parents=True, exist_ok=True)
-    if options.long:
-        os.environ["WARREN_LONG"] = "1"
-    report, begin = Report(options.no_skips), time.monotonic()
-
+def run_tree(options, report, logs, long):
+    """Runs all programs and suites."""
+    factor = 6 if long else 1
+    env = {**os.environ, "WARREN_LONG": "1"} if long else None
     wanted = [entry for entry in programs(options.build) if re.search(options.only, entry[0])]
     print(f"== {len(wanted)} test programs", flush=True)
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count() or 1) as pool:
-        jobs = [pool.submit(run_program, *entry, logs, options.program_timeout * factor)
+        jobs = [pool.submit(run_program, *entry, logs, options.program_timeout * factor, env)
                 for entry in wanted]
         for job in concurrent.futures.as_completed(jobs):
             report.add(job.result())
@@ -259,7 +276,40 @@ def main():
         left = options.budget * factor - (time.monotonic() - suites_begin)
         print(f"   {path.parent.relative_to(ROOT)} ...", flush=True)
         report.add(run_suite(path, logs, max(5, min(left, options.suite_timeout * factor)),
-                             options.long))
+                             long))
+
+
+def run_stage(stage, options, report, logs):
+    print(f"== stage {stage} (logs: {logs})", flush=True)
+    if stage == "suites":
+        run_tree(options, report, logs, long=True)
+        return
+    jobs = [job for job in stages.JOBS[stage](options.build) if re.search(options.only, job.name)]
+    width = 1 if any(job.is_suite() for job in jobs) else os.cpu_count()
+    with concurrent.futures.ThreadPoolExecutor(width) as pool:
+        # Suites stay in this thread, where an interrupt ends their processes.
+        for outcome in (map if width == 1 else pool.map)(lambda job: run_job(job, logs), jobs):
+            report.add(outcome)
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__.split("\n")[0])
+    parser.add_argument("--build", type=lambda name: pathlib.Path(name).absolute(), default=ROOT / "build")
+    parser.add_argument("--stage", action="append", default=[], choices=("suites", *stages.JOBS))
+    parser.add_argument("--no-skips", action="store_true", help="a skipped test fails")
+    parser.add_argument("--only", default="", metavar="REGEX")
+    parser.add_argument("--program-timeout", type=float, default=900)
+    parser.add_argument("--suite-timeout", type=float, default=1800)
+    parser.add_argument("--budget", type=float, default=2700,
+                        help="seconds for all suites together (without --long)")
+    options = parser.parse_args()
+    logs = options.build / "test-logs"
+    logs.mkdir(parents=True, exist_ok=True)
+    report, begin = Report(options.no_skips), time.monotonic()
+    if not options.stage:
+        run_tree(options, report, logs, long=False)
+    for stage in options.stage:
+        run_stage(stage, options, report, logs)
     print(f"== {time.monotonic() - begin:.0f} s; logs: {logs}", flush=True)
     return report.end()
 

@@ -1,0 +1,89 @@
+"""The jobs of the stages of `tests/run --long`. tests/run builds their programs, and runner.py runs them."""
+
+import dataclasses
+import os
+import pathlib
+import random
+
+TESTS = pathlib.Path(__file__).resolve().parents[1]
+# The worlds of warren-simulate as (arguments, distance of the first seed from a multiple of six, share of
+# the time). The remainder of a seed chooses the plot, so --all needs an even and an odd beginning.
+WORLDS = (("--all", 0, 10), ("--all", 1, 10), ("--store disc", 0, 1),
+          ("--lone-survivor --restores", 0, 1), ("--mixed-queues --restores", 0, 1),
+          ("--witness --restores --step 6", 2, 1), ("--witness --restores --step 6", 4, 1),
+          ("--zones --restores --step 2", 2, 1), ("--damaged-queues --forced-boots", 0, 1),
+          ("--mixed-queues --holds", 0, 1), ("--mqtt --holds", 0, 1), ("--streams --holds", 0, 1),
+          ("--amqp10 --holds", 0, 1))
+SHARE_S = 30
+# The test programs that take their first seed from WARREN_SEED, and their random tests.
+SEEDED = {"standby_simulation_test": "*", "shared_copies_test": "*Seeded*",
+          "cluster_metadata_test": "*Model.random*", "broker_queue_test": "*AgreesWithTheDumbOne*",
+          "broker_group_test": "GroupModel/*/0"}
+# These cluster tests take every protocol through failovers, and judge neither time nor memory.
+FAILOVERS = "C3_kill_9|A10_14|STO_13|MQT_21|SPR_6_9|short_lived_clients"
+
+
+@dataclasses.dataclass
+class Job:
+    """A suite, whose command is named `run`, or a test program. Programs run side by side."""
+
+    name: str
+    command: list
+    env: dict = dataclasses.field(default_factory=dict)
+    reports: pathlib.Path | None = None  # the folder in which a sanitizer leaves its findings
+
+    def is_suite(self):
+        return any(pathlib.Path(word).name == "run" for word in self.command)
+
+
+def sanitized(kind, build, options, more_env, more_commands):
+    """`options` maps the variable of each sanitizer to its settings."""
+    nodes = ["--bin", f"{build}-{kind}/bin", "--jobs", "2"]
+    commands = {"conformance": [TESTS / "conformance/run", *nodes],
+                "three_nodes": [TESTS / "conformance/three_nodes/run", *nodes],
+                "failovers": [TESTS / "cluster/run", *nodes, "-k", FAILOVERS], **more_commands}
+    for name, command in commands.items():
+        reports = build / "test-logs" / f"{kind}_{name}_reports"
+        env = {variable: f"{text}:log_path={reports}/report" for variable, text in options.items()}
+        # The sanitizers of g++ 12 cannot place their shadow memory if addresses are too random.
+        yield Job(f"{kind}/{name}", ["/usr/bin/setarch", "-R", *command], {**env, **more_env}, reports)
+
+
+def asan(build):
+    options = {"ASAN_OPTIONS": "detect_leaks=0:quarantine_size_mb=32", "UBSAN_OPTIONS": "print_stacktrace=1"}
+    simulation = [f"{build}-asan/bin/warren-simulate", "--all", "--count", "960", "--seconds", "300"]
+    return sanitized("asan", build, options, {}, {"simulation": simulation})
+
+
+def tsan(build):
+    # A finding fails the job through its report, so the tools can keep their own exit codes.
+    options = f"suppressions={TESTS}/support/tsan.supp:history_size=4:report_thread_leaks=0:exitcode=0"
+    return sanitized("tsan", build, {"TSAN_OPTIONS": options}, {"WARREN_TEST_IO_THREADS": "2"}, {})
+
+
+def fuzz(_build):
+    yield Job("fuzz", [TESTS / "fuzz/run", "--long", "--no-build"])
+
+
+def seeds(build):
+    first = max(1, int(os.environ.get("WARREN_SEED") or random.randrange(10**6, 10**9)) // 6) * 6
+    print(f"   WARREN_SEED={first} repeats these seeds", flush=True)
+    for arguments, distance, shares in WORLDS:
+        words = [*arguments.split(), "--seed", str(first + distance)]
+        limits = ["--count", "1000000", "--seconds", str(shares * SHARE_S)]
+        yield Job("seeds/" + "_".join(word.lstrip("-") for word in words),
+                  [build / "bin/warren-simulate", *words, *limits])
+    yield Job("seeds/crowd", [build / "bin/warren-simulate-crowd", "--queues", "3000", "--seed", str(first)])
+    for program, tests in SEEDED.items():
+        yield Job(f"seeds/{program}", [build / "bin" / program, f"--gtest_filter={tests}"],
+                  {"WARREN_SEED": str(first), "WARREN_SEED_COUNT": "60", "WARREN_RUNS": "100"})
+
+
+def on_clusters(stage):
+    return lambda build: [Job(stage, [TESTS / "cluster/run", "--bin", build / "bin", "--stage", stage],
+                              {"WARREN_LONG": "1"})]
+
+
+# The stage `suites` is the ordinary run with its long tests, and belongs to runner.py.
+JOBS = {"asan": asan, "tsan": tsan, "fuzz": fuzz, "seeds": seeds,
+        "upgrade": on_clusters("upgrade"), "soak": on_clusters("soak")}
