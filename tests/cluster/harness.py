@@ -23,7 +23,7 @@ TOP = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(TOP / "deploy" / "lib" / "cluster"))
 sys.path.append(str(TOP / "tests" / "support"))
 
-from scratch import memory_folder  # noqa: E402
+from scratch import is_in_memory, memory_folder  # noqa: E402
 
 # A suite is a program named `run`. The benchmarks also import this file, and they need the real disc.
 # `hosts` reads the variable when it is imported, and so do the tools that a test starts.
@@ -36,6 +36,7 @@ import sites  # noqa: E402
 TESTS = []
 PATIENCE_S = 60  # the time-out of a wait that only guards against a hang
 MOST_VOTERS = 7
+DISC = pathlib.Path("/var/cache")
 _serial, _beds, _lock = itertools.count(1), set(), threading.Lock()
 
 
@@ -45,6 +46,7 @@ class Skip(Exception):
 
 class Test:
     second = ()  # the hosts of a second site
+    on_disc = False
 
     def __init__(self, function, name, args, settings):
         self.function, self.name, self.args = function, name, args
@@ -53,7 +55,7 @@ class Test:
 
 def case(count=3, *, names=None, joined=True, start=True, ram=(), conf="", cookie=None, disc_mb=0,
          env=None, long=False, alone=False, weight=1, oracle=True, waits="", table=None, second_site=0,
-         stage=""):
+         stage="", on_disc=False):
     """Registers a test and says what it needs.
 
     count, names  hosts (n1, n2, ... without names)
@@ -63,6 +65,7 @@ def case(count=3, *, names=None, joined=True, start=True, ram=(), conf="", cooki
     conf, env     text of rabbitmq.conf and environment of every node
     long          only with --long; a set of suffixes keeps only those entries of the table for it
     stage         only with `--stage` and this name
+    on_disc       its files are on a real file system, also where those of other tests are in memory
     alone, weight it measures time and runs by itself; its seconds, roughly
     oracle        False when RabbitMQ 3.10 cannot or does not do this
     waits         what is missing for it to pass; such a test runs only with --pending
@@ -71,7 +74,8 @@ def case(count=3, *, names=None, joined=True, start=True, ram=(), conf="", cooki
     settings = {"hosts": tuple(names or (f"n{n}" for n in range(1, count + 1))), "joined": joined,
                 "start": start, "ram": tuple(ram), "conf": conf, "cookie": cookie, "disc_mb": disc_mb,
                 "env": env, "long": long, "alone": alone, "weight": weight, "oracle": oracle,
-                "waits": waits, "second": tuple(sites.second_names(second_site)), "stage": stage}
+                "waits": waits, "second": tuple(sites.second_names(second_site)), "stage": stage,
+                "on_disc": on_disc}
 
     def register(function):
         assert not isinstance(long, set) or long < set(table), f"{function.__name__}: wrong entries in `long`"
@@ -89,6 +93,8 @@ class Bed:
     def __init__(self, test, options):
         self.test, self.oracle, self.bin = test, options.oracle, options.bin
         self.name = f"t{os.getpid()}-{next(_serial)}"
+        if test.on_disc:  # A cluster whose name is an absolute path lives there.
+            self.name = str(DISC / f"warren-cluster-{self.name}")
         self.cluster, self._open, self._stops = None, [], []
         self.slow = 6 if self.oracle else 1  # its tools take seconds
         self.timed = options.long  # whether verdicts that need a fast machine are made
@@ -99,6 +105,8 @@ class Bed:
             _beds.add(self.name)
         if not test.hosts:
             return
+        if test.on_disc and is_in_memory(DISC):
+            raise Skip(f"this machine keeps {DISC} in memory")
         self.cluster = hosts.create(self.name, test.hosts + test.second, self.bin, cookie=test.cookie,
                                     tied_to=os.getpid(), disc_mb=test.disc_mb)
         for host in self:

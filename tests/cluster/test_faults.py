@@ -77,7 +77,7 @@ def test_C3_sigstop_of_each_node(bed, victim):
     load.check()
 
 
-@case(weight=12, oracle=False)
+@case(weight=12, oracle=False, on_disc=True)
 def test_C3_kill_9_of_all_at_once(bed):
     load = Load(bed)
     bed.power_off(*ALL)

@@ -72,7 +72,7 @@ def all_is_there(bed, name="n1"):
     channel.connection.close()
 
 
-@case(1, start=False, weight=10, oracle=False, table=ENDS)
+@case(1, start=False, weight=10, oracle=False, table=ENDS, on_disc=True)
 def test_CLU_26_what_the_first_release_stored_is_there(bed, end):
     """At once, and when the queues' logs have become those of groups."""
     stored = unpack(bed, end)

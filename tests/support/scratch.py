@@ -6,9 +6,15 @@ reports a slow disc. The data is therefore kept in memory, and the tests of slow
 """
 
 import os
+import subprocess
 
 MEMORY = "/dev/shm"
 ROOM_BYTES = 8 << 30
+
+
+def is_in_memory(folder):
+    kind = subprocess.check_output(["stat", "--file-system", "--format=%T", folder], text=True)
+    return kind.strip() in ("tmpfs", "ramfs")
 
 
 def memory_folder():
