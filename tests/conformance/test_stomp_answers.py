@@ -1,7 +1,10 @@
 """STOMP: the bodies of ERROR frames, the order of answers, and the queues that a client leaves behind."""
 
+import socket
+
 from harness import case, count, eq, until, until_count
-from stomp_wire import encode
+from node import free_port
+from stomp_wire import Client, encode
 from test_stomp import filled, raw, rule
 
 UNKNOWN = ("'{}' is not a valid destination.\nValid destination types are: "
@@ -177,6 +180,34 @@ def test_a_transient_message_outlasts_its_sender(env, new):
     client = new().connect()
     client.call("SUBSCRIBE", {"destination": name, "id": "s", "persistent": "false"})
     eq(client.expect("MESSAGE").body, b"m")
+
+
+@case(oracle=False, reason="RabbitMQ has no compatibility levels")
+def test_only_level_4_3_ends_all_the_queues_that_rabbitmq_ends(env):
+    port = free_port()
+    config = f"stomp.listeners.tcp.1 = 127.0.0.1:{port}\nwarren.compat_level = 4.2\n"
+    node = env.suite.nodes.make(env.name("level"), plugins=("rabbitmq_stomp",), config=config).start()
+    env.undo(node.stop)
+
+    def visit(prefix):
+        """Returns the queues that the client has left behind."""
+        client = Client(socket.create_connection(("127.0.0.1", port))).connect()
+        env.undo(client.shut)
+        client.call("SEND", {"destination": f"{prefix}sent", "persistent": "false"})
+        for name, headers in {"durable": DURABLE, "named": {"auto-delete": "false"},
+                              "shared": {**DURABLE, "exclusive": "false"},
+                              "topic": {**DURABLE, "destination": "/topic/k"}}.items():
+            client.call("SUBSCRIBE", {"destination": "/exchange/amq.topic/k", "id": name,
+                                      "x-queue-name": prefix + name, **headers})
+        client.call("DISCONNECT")
+        listed = node.ctl("list_queues", "name").out.split()
+        return sorted(name.removeprefix(prefix) for name in listed if name.startswith(prefix))
+
+    every = ["durable", "named", "sent", "shared", "topic"]
+    eq(visit("old-"), every)
+    node.ctl("set_compat_level", "4.3")
+    eq(visit("old-"), every)
+    eq(visit("new-"), ["shared", "topic"])
 
 
 @as_rabbitmq

@@ -45,17 +45,32 @@ void DestinationQueues::declare_with_headers(metadata::QueueDef def, const Then&
   declare(std::move(def), false, then);
 }
 
+/// Below level 4.3, programs written for earlier releases rely on two kinds of queue that RabbitMQ
+/// makes exclusive. Those queues outlast their connection.
+bool DestinationQueues::keeps_legacy_queues() const {
+  return caller_.broker().catalogue().cluster().level < metadata::CompatLevel::v4_3;
+}
+
+/// RabbitMQ makes the queue of /exchange/ exclusive even if it is durable or named. A queue that is
+/// shared already stays so.
+bool DestinationQueues::wants_private_subscription(const std::string& name) const {
+  if (keeps_legacy_queues() || !connection_.frame().find("destination")->starts_with("/exchange/"))
+    return false;
+  const auto* known = caller_.broker().catalogue().find_queue(caller_.vhost_name(), name);
+  return known == nullptr || known->exclusive;
+}
+
 /// Whether the frame asks for a queue that is not durable. RabbitMQ makes such a queue exclusive
 /// and auto-delete. A client may still share an existing queue that fits its headers.
 bool DestinationQueues::wants_private_queue(const std::string& name) const {
   const Frame& frame = connection_.frame();
   bool durable = true;
-  // The later header counts. On SEND, persistent:false is about the message, which must not be
-  // lost.
+  const bool only_marks_message = frame.command == "SEND" && keeps_legacy_queues();
+  // The later header counts.
   for (const auto& [header, value] : frame.headers) {
     if (header != "durable" && header != "persistent") continue;
     const bool asked = flag_of(frame, header, durable);
-    if (asked || header == "durable" || frame.command == "SUBSCRIBE") durable = asked;
+    if (asked || header == "durable" || !only_marks_message) durable = asked;
   }
   if (durable) return false;
   const auto* known = caller_.broker().catalogue().find_queue(caller_.vhost_name(), name);
@@ -105,7 +120,7 @@ void DestinationQueues::declare_for_subscription(const Destination& destination,
   metadata::QueueDef def = definition(name);
   def.durable = durable;
   def.auto_delete = true;
-  def.exclusive = !durable && chosen == nullptr;
+  def.exclusive = (!durable && chosen == nullptr) || wants_private_subscription(name);
   declare_with_headers(std::move(def), [name, then] { then(name); });
 }
 

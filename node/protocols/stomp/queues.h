@@ -38,6 +38,8 @@ class DestinationQueues {
   static constexpr std::size_t kRememberedMax = 4096;
 
   metadata::QueueDef definition(const std::string& name) const;
+  bool keeps_legacy_queues() const;
+  bool wants_private_subscription(const std::string& name) const;
   bool wants_private_queue(const std::string& name) const;
   void declare_with_headers(metadata::QueueDef def, const Then& then);
   void declare(metadata::QueueDef def, bool generated, const Then& then);
