@@ -2,12 +2,13 @@
 
 import pathlib
 import socket
+import struct
 import sys
 
 from harness import case, eq, until
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "conformance"))
-from stomp_wire import Client  # noqa: E402
+from stomp_wire import Client, encode  # noqa: E402
 
 
 def stomp(bed, name):
@@ -46,3 +47,33 @@ def test_STO_13_subscribers_and_receipted_messages_survive_a_node(bed):
     back.call("SUBSCRIBE", durable)
     staying.call("SEND", {"destination": "/topic/news", "persistent": "true"}, "later")
     eq([back.expect("MESSAGE").body for _ in range(2)], [b"unacknowledged", b"later"])
+
+
+@case(oracle=False, weight=6)
+def test_an_interrupted_subscribe_leaves_only_the_queues_that_are_meant_to_stay(bed):
+    bed.ctl("n1", "enable", "rabbitmq_stomp", tool="rabbitmq-plugins")
+    frames = [{"destination": "/topic/a"},
+              {"destination": "/topic/a", "x-queue-name": "named"},
+              {"destination": "/topic/a", "durable": "true"},
+              {"destination": "/topic/a", "durable": "true", "exclusive": "true", "id": "private"},
+              {"destination": "/queue/tab", "auto-delete": "true"},
+              {"destination": "/queue/used", "auto-delete": "true"},
+              {"destination": "/topic/a", "x-queue-name": "kept", "durable": "true", "auto-delete": "false"}]
+    publisher, reader, clients = stomp(bed, "n1"), stomp(bed, "n1"), [stomp(bed, "n1") for _ in frames]
+    for client in clients:
+        client.call("SUBSCRIBE", {"destination": "/topic/wake", "id": "wake"})
+    bed.delay(150, "n2", "n3")
+    reader.send("SUBSCRIBE", {"id": "s", "receipt": "r", **frames[-2]})
+    for client, headers in zip(clients, frames):
+        client.write(encode("BEGIN", {"transaction": "t", "receipt": "read"})
+                     + encode("SUBSCRIBE", {"id": "s", **headers}))
+        client.expect("RECEIPT")
+        client.sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        client.shut()
+    publisher.send("SEND", {"destination": "/topic/wake"})  # The node notices a reset when it writes.
+    reader.expect("RECEIPT")
+    bed.delay(0, "n2", "n3")
+    until(lambda: sorted(row["name"] for row in bed.rows("n1", "list_queues", "name")) == ["kept", "used"],
+          "the end of the other queues")
+    publisher.call("SEND", {"destination": "/amq/queue/used"}, "m")
+    eq(reader.expect("MESSAGE").body, b"m")

@@ -130,6 +130,7 @@ void Consumers::consume(const Request& request, const std::function<void()>& the
   const auto done = [this, request, then, attempt,
                      consumer = sink.get()](const Result<void>& result) {
     if (result) {
+      queues_.on_consumer_started();
       if (subscriptions_.has(request.tag))
         by_tag_[request.tag] = consumer;  // unless cancelled already
       return then();

@@ -1,6 +1,7 @@
 #include "node/protocols/stomp/queues.h"
 
 #include <utility>
+#include <vector>
 
 #include "node/broker/attribution.h"
 #include "node/protocols/stomp/headers.h"
@@ -26,7 +27,12 @@ metadata::QueueDef DestinationQueues::definition(const std::string& name) const 
 
 void DestinationQueues::declare(metadata::QueueDef def, bool generated, const Then& then) {
   def.owner_connection = def.exclusive ? caller_.connection()->id() : 0;
+  if (def.auto_delete && !def.exclusive && connection_.frame().command == "SUBSCRIBE") {
+    const auto* known = caller_.broker().catalogue().find_queue(def.vhost, def.name);
+    unconsumed_ = Unconsumed{def.name, known == nullptr ? 0 : known->uid};
+  }
   const auto done = [this, then, name = def.exclusive ? "" : def.name](const Result<bool>& made) {
+    if (!made || !*made) unconsumed_.reset();
     if (!made) return connection_.refuse(refusal_of(made.error()));
     created_ = *made ? name : "";
     then();
@@ -151,6 +157,7 @@ void DestinationQueues::bind(const Destination& destination, const std::string& 
 
 /// The queue stays if another client has begun to use it.
 void DestinationQueues::refuse_subscription(const Refusal& refusal) {
+  unconsumed_.reset();
   broker::Broker& broker = caller_.broker();
   const auto queue = created_.empty() ? nullptr : broker.endpoint(caller_.vhost_name(), created_);
   if (!queue) return connection_.refuse(refusal);
@@ -158,6 +165,25 @@ void DestinationQueues::refuse_subscription(const Refusal& refusal) {
                           [this, alive = caller_.alive(), refusal](const broker::QueueDeletion&) {
                             if (!alive.expired()) connection_.refuse(refusal);
                           });
+}
+
+/// The declaration may still be on its way. A node's proposals are applied in their order, so the
+/// queue is looked up after a command without effect.
+void DestinationQueues::abandon_subscription() {
+  const auto abandoned = std::exchange(unconsumed_, std::nullopt);
+  if (!abandoned) return;
+  broker::Broker& broker = caller_.broker();
+  auto clean_up = [&broker, vhost = caller_.vhost_name(), actor = caller_.actor(),
+                   wanted = *abandoned](const std::vector<Result<void>>&) {
+    const auto queue = broker.endpoint(vhost, wanted.name);
+    if (!queue) return;
+    const metadata::QueueDef& def = queue->def();
+    if (def.uid != wanted.earlier_uid && def.auto_delete && !def.exclusive &&
+        def.user == actor.user)
+      broker::delete_queue_as(broker, actor, queue, {.unused = true, .empty = true},
+                              [](const broker::QueueDeletion&) {});
+  };
+  broker.env().propose({metadata::DeleteQueues{}}, std::move(clean_up));
 }
 
 void DestinationQueues::remove(const std::string& queue, const Then& then) {

@@ -32,10 +32,19 @@ class DestinationQueues {
             const std::function<void(const std::optional<Refusal>&)>& done);
   /// Refuses the frame, after it has deleted the queue if declare_for_subscription() created one.
   void refuse_subscription(const Refusal& refusal);
+  void on_consumer_started() { unconsumed_.reset(); }
+  /// Deletes the auto-delete queue of a SUBSCRIBE that the end of the connection has interrupted.
+  /// That queue has never had a consumer, so it would not end by itself.
+  void abandon_subscription();
   void remove(const std::string& queue, const Then& then);
 
  private:
   static constexpr std::size_t kRememberedMax = 4096;
+
+  struct Unconsumed {
+    std::string name;
+    metadata::QueueUid earlier_uid;  ///< of the queue that had this name before the frame, or 0
+  };
 
   metadata::QueueDef definition(const std::string& name) const;
   bool keeps_legacy_queues() const;
@@ -49,6 +58,7 @@ class DestinationQueues {
   broker::Topology topology_;
   std::set<std::string> declared_;  // forgotten as a whole at kRememberedMax
   std::string created_;  // by the last declaration; empty if it was exclusive or existed already
+  std::optional<Unconsumed> unconsumed_;  // from the declaration until its consumer has started
 };
 
 /// Whether the frame asks for a durable subscription. `persistent` is the header's older name.

@@ -322,6 +322,7 @@ void Session::drain(std::string last_frame, LogLevel level, std::string why) {
   channel_->caller.close();
   channel_->sender.writer().flush();
   channel_->consumers.subscriptions().release();
+  channel_->queues.abandon_subscription();
   channel_->transactions.clear();
   committed_.clear();
 }
