@@ -5,6 +5,7 @@
 
 #include "node/broker/broker.h"
 #include "node/broker/publish_holds.h"
+#include "node/queues/contents/served_contents.h"
 
 namespace warren::broker {
 
@@ -13,6 +14,12 @@ namespace {
 constexpr Millis kAgainMs = 1'000;
 constexpr Millis kWaitMs = 1'000;  // the longest wait without a majority
 constexpr int kEndSyncs = 6;       // two changes of the metadata
+
+/// A node that was frozen or cut off serves a queue until it hears of the next leader.
+bool may_be_deposed(Broker& broker, metadata::QueueUid uid) {
+  const auto queue = broker.queues().queue(uid);
+  return queue && queue->def().moves() && !ServedContents::is_current(*queue);
+}
 
 }  // namespace
 
@@ -64,10 +71,17 @@ void QueueDeleter::ask_majority() {
 }
 
 /// Checks the conditions. Unless `agreed` is set, only queues that need no majority are checked.
+/// A queue whose leadership is in doubt is checked again later.
 void QueueDeleter::judge(bool agreed) {
   const auto waits = [this, agreed](metadata::QueueUid uid) {
     const auto* def = broker_.catalogue().find_queue(uid);
-    return !agreed && (def == nullptr || !def->own);
+    if (!agreed) return def == nullptr || !def->own;
+    if (!may_be_deposed(broker_, uid)) return false;
+    if (again_at_ == 0) {
+      again_at_ = broker_.steady_ms() + kAgainMs;
+      arm();
+    }
+    return true;
   };
   std::vector<metadata::QueueUid> over, used;
   std::vector<std::pair<Done, QueueDeletion>> refused, ended;
@@ -220,8 +234,10 @@ void QueueDeleter::on_timer(Millis now) {
     std::vector<metadata::QueueUid> stuck;
     for (const auto& [uid, state] : ending_)
       if (state == State::stuck) stuck.push_back(uid);
+    if (std::erase_if(stuck, [this](auto uid) { return may_be_deposed(broker_, uid); }) != 0)
+      again_at_ = now + kAgainMs;
     if (!stuck.empty()) propose(std::move(stuck), [](const Result<void>&) {});
-    if (!unused_.empty()) ask_majority();
+    if (!unused_.empty() || !asked_.empty()) ask_majority();
   }
   arm();
 }

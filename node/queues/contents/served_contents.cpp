@@ -14,6 +14,10 @@ ServedContents::ServedContents(Queue& queue, FetchEntry fetch, bool only_durable
 
 bool ServedContents::can_read(const Queue& queue) { return !queue.over() && !queue.take_over_; }
 
+bool ServedContents::is_current(const Queue& queue) {
+  return !queue.over() && queue.ledger_.may_leave();
+}
+
 bool ServedContents::has_unlogged(const Queue& queue) {
   return queue.ledger_.copy_ && queue.ledger_.copy_->unlogged;
 }

@@ -22,6 +22,8 @@ class ServedContents final : public ContentsSource {
 
   /// False while the queue is being taken over, and after its end.
   static bool can_read(const Queue& queue);
+  /// False while another member may lead the queue, and have other messages and consumers.
+  static bool is_current(const Queue& queue);
   /// Whether a replicated queue may hold messages that are not in its log.
   static bool has_unlogged(const Queue& queue);
   /// A number that changes with the durable state of a queue in the journal.

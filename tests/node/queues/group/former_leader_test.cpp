@@ -49,5 +49,41 @@ TEST_F(FormerLeaderTest, QUE13_TheFirstLeaderLetsTheQueueExpireInTime) {
   EXPECT_FALSE(exists_after(1'000));
 }
 
+TEST_F(FormerLeaderTest, AQueueExpiresOnlyWhenNoOtherMemberMayLead) {
+  declare_expiring(metadata::QueueType::quorum);
+  queue_.in_doubt = true;
+  EXPECT_TRUE(exists_after(4'500));
+  queue_.in_doubt = false;
+  EXPECT_FALSE(exists_after(1'000));
+}
+
+TEST_F(FormerLeaderTest, AFailedDeletionIsRepeatedOnlyWhenNoOtherMemberMayLead) {
+  declare_expiring(metadata::QueueType::quorum);
+  node(1).env->majority = false;
+  EXPECT_TRUE(exists_after(2'500));
+  ASSERT_EQ(broker(1).queue_deleter().state(uid_), QueueDeleter::State::stuck);
+  node(1).env->majority = queue_.in_doubt = true;
+  EXPECT_TRUE(exists_after(3'000));
+  queue_.in_doubt = false;
+  EXPECT_FALSE(exists_after(1'000));
+}
+
+TEST_F(FormerLeaderTest, TheNextLeaderDecidesWhetherTheQueueIsUnused) {
+  declare({}, metadata::QueueType::classic);
+  elect(1);
+  run();
+  queue_.in_doubt = true;
+  QueueError refused = QueueError::none;
+  broker(1).queue_deleter().end_if(uid_, {.unused = true},
+                                   [&refused](const QueueDeletion& end) { refused = end.refused; });
+  ASSERT_TRUE(exists_after(500));
+  queue_.in_doubt = false;
+  elect(2);
+  run();
+  consume(client_on(3), "q", "tag");
+  EXPECT_TRUE(exists_after(2'000));
+  EXPECT_EQ(refused, QueueError::in_use);
+}
+
 }  // namespace
 }  // namespace warren::broker::test
