@@ -226,13 +226,15 @@ void Broker::delete_queue(const std::shared_ptr<QueueEndpoint>& queue, DeleteIf 
   }
   // Without a condition, or it lives on a node of an earlier release, which can only be asked how things stand.
   queue->ask_depth([this, queue, condition, done = std::move(done)](const Asked<QueueDepth>& depth) {
+    const auto& def = queue->def();
     QueueDeletion end{depth.error, {}, depth.value.ready};
+    // The queue's node has decided to delete it, but may lack the majority that this node has.
+    if (end.refused == QueueError::gone && !condition.any() && catalogue_.find_queue(def.uid)) end.refused = QueueError::none;
     // A queue that may never have a leader again must not stay for ever; what it holds nobody can say.
     if (end.refused == QueueError::home_down && queue->def().moves() && !condition.any()) end.refused = QueueError::none;
     if (end.refused == QueueError::none && condition.unused && depth.value.consumers > 0) end.refused = QueueError::in_use;
     if (end.refused == QueueError::none && condition.empty && depth.value.ready > 0) end.refused = QueueError::not_empty;
     if (end.refused != QueueError::none) return done(end);
-    const auto& def = queue->def();
     apply(metadata::DeleteQueue{def.vhost, def.name, def.uid}, [end, done](const Result<void>& result) {
       // Somebody else was quicker: gone is what was asked for.
       const bool gone = !result && result.error().code == Errc::not_found;

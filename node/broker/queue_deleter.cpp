@@ -171,7 +171,7 @@ bool QueueDeleter::is_orphan(metadata::QueueUid uid) const {
 }
 
 void QueueDeleter::when_gone(metadata::QueueUid uid, std::function<void()> done) {
-  if (state(uid) != State::closed && !judges(uid)) return done();
+  if (state(uid) == State::open && !judges(uid)) return done();
   const Millis until = broker_.steady_ms() + kWaitMs;
   waiters_.emplace(uid, Waiter{until, std::move(done)});
   if (due_ == 0 || until < due_) due_ = until;  // thousands may wait after a node failure

@@ -14,6 +14,16 @@ void Queues::Freezes::paused(const Host& host) {
   });
 }
 
+void Queues::Freezes::on_deletion_proposed(const Host& host) {
+  if (!all_.expires(all_.passing_) || !host.broker->queue_deleter().judges(all_.passing_)) return;
+  all_.world_.after(1, [this, &host] {
+    if (all_.calm_ || !host.awake() || all_.world_.prng.chance(1, 4)) return;
+    all_.inject({.kind = FaultKind::pause,
+                 .a = static_cast<std::uint64_t>(host.slot),
+                 .ms = all_.world_.prng.between(2'000, 6'000)});
+  });
+}
+
 /// The key of such an announcement is 'c' and the client id. A node ignores a key of another kind.
 void Queues::Freezes::censor(std::string& frame) const {
   if (!loses_owners_) return;

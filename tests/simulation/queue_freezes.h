@@ -13,6 +13,8 @@ class Queues::Freezes {
 
   /// The others give the host up if it is still paused after a while, as AbsenceWatch does.
   void paused(const Host& host);
+  /// May freeze the leader of an expiring queue between two steps of the queue's deletion.
+  void on_deletion_proposed(const Host& host);
   /// With Setback::lost_owners, makes the announcements of client ids in a frame meaningless.
   void censor(std::string& frame) const;
 

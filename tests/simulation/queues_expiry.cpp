@@ -30,6 +30,7 @@ void Queues::Client::use_at_times() {
 
 /// As ChannelTopology::on_queue_declare.
 void Queues::Client::declare_again() {
+  if (host().broker->queue_deleter().state(uid_) != broker::QueueDeleter::State::open) return;
   queue().touched();
   queue().ask_depth([this, began = all_.world_.now()](const auto& answer) {
     const bool renews = queue().def().type == metadata::QueueType::classic;

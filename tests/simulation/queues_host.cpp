@@ -298,8 +298,10 @@ void Queues::Host::watch_peers() {
 void Queues::Host::propose(std::vector<metadata::Command> commands,
                            std::function<void(std::vector<Result<void>>)> done) {
   for (const auto& command : commands)
-    if (const auto* ended = std::get_if<metadata::DeleteQueues>(&command))
+    if (const auto* ended = std::get_if<metadata::DeleteQueues>(&command)) {
       for (const QueueUid uid : ended->uids) all.expired(uid);
+      if (all.freezes_) all.freezes_->on_deletion_proposed(*this);
+    }
   if (all.proposals_) return all.proposals_->propose(*this, std::move(commands), std::move(done));
   auto change = std::make_shared<const Change>(Change{slot, life, std::move(commands), std::move(done)});
   all.world_.after(all.world_.prng.between(1'000, 15'000), [this, change = std::move(change)] { all.announce(change); });

@@ -136,6 +136,8 @@ void ChannelTopology::on_queue_declare(std::string_view arguments, int tried) {
   if (method.passive) {
     const auto queue = channel_.find_queue(name);  // here "" does not mean the last declared queue
     if (!queue) return channel_.error(queue.error(), id);
+    if (channel_.broker().queue_deleter().state((*queue)->def().uid) != QueueDeleter::State::open)
+      return channel_.error(channel_.error_of(QueueError::gone, (*queue)->def()), id);
     (*queue)->touched();  // x-expires
     last_queue_ = name;
     return reply_declare(name, no_wait);
@@ -222,7 +224,7 @@ void ChannelTopology::reply_declare(const std::string& name, bool no_wait, bool 
     // The leader may have applied the deletion first, in which case the queue appears to be down.
     const bool deleted = depth.error != QueueError::none &&
                          broker.catalogue().find_queue(queue->def().uid) == nullptr;
-    if ((depth.error == QueueError::gone || deleted) && again)
+    if (((depth.error == QueueError::gone && may_wait) || deleted) && again)
       return broker.env().catch_up([anew](bool) { anew(); });
     if (depth.error == QueueError::none)
       answer(depth.value);

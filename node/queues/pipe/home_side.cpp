@@ -375,6 +375,7 @@ void HomeSide::answer_depth(std::uint64_t request, metadata::QueueUid uid) {
     if (session != session_) return;
     const auto queue = host_.local_queues().local_queue(uid);
     if (!queue) return answer(request, missing(uid));
+    if (host_.is_ending(uid)) return answer(request, QueueError::gone);
     const QueueDepth depth = queue->depth();
     std::string value;
     Out out(value);

@@ -85,5 +85,55 @@ TEST_F(FormerLeaderTest, TheNextLeaderDecidesWhetherTheQueueIsUnused) {
   EXPECT_EQ(refused, QueueError::in_use);
 }
 
+/// The queue has expired, and its leader has lost the majority before the deletion was committed.
+class StuckDeletionTest : public FormerLeaderTest {
+ protected:
+  void SetUp() override {
+    declare_expiring(metadata::QueueType::classic);
+    node(1).env->majority = false;
+    ASSERT_TRUE(exists_after(2'500));
+  }
+  TestClient& declare_through(MemberId member, bool passive) {
+    const std::string arguments = broker(1).catalogue().find_queue(uid_)->arguments.encode();
+    amqp::QueueDeclare method;
+    method.queue = "q";
+    method.passive = passive;
+    method.durable = true;
+    method.arguments.pairs = arguments;
+    auto& client = client_on(member);
+    client.send(1, method);
+    run();
+    return client;
+  }
+  static void expect_answer(TestClient& client, amqp::MethodId id) {
+    const auto answers = client.receive();
+    ASSERT_EQ(answers.size(), 1U);
+    EXPECT_EQ(answers.front().id(), id);
+  }
+};
+
+TEST_F(StuckDeletionTest, NoNodeAcceptsADeclarationOfTheQueue) {
+  for (const MemberId member : {1U, 2U})
+    for (const bool passive : {true, false}) {
+      auto& client = declare_through(member, passive);
+      ASSERT_TRUE(exists_after(7'000));
+      expect_answer(client, amqp::ChannelClose::kId);
+    }
+}
+
+TEST_F(StuckDeletionTest, AWaitingDeclarationCreatesANewQueueWhenTheMajorityReturns) {
+  auto& client = declare_through(2, false);
+  EXPECT_TRUE(client.receive().empty());
+  node(1).env->majority = true;
+  EXPECT_FALSE(exists_after(1'500));
+  expect_answer(client, amqp::QueueDeclareOk::kId);
+  EXPECT_NE(broker(2).endpoint("/", "q"), nullptr);
+}
+
+TEST_F(StuckDeletionTest, ANodeWithAMajorityCanDeleteTheQueue) {
+  broker(2).delete_queue(broker(2).endpoint("/", "q"), {}, [](const QueueDeletion&) {});
+  EXPECT_FALSE(exists_after(2'000));
+}
+
 }  // namespace
 }  // namespace warren::broker::test
