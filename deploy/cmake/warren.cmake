@@ -7,7 +7,9 @@ target_compile_options(warren_flags INTERFACE -Wall -Wextra -Wpedantic -Wno-miss
 if(WARREN_SANITIZE)
   target_compile_options(warren_flags INTERFACE -fsanitize=address,undefined -fno-sanitize-recover=undefined -O1
     -Wno-maybe-uninitialized)  # g++ 12 finds some in std::regex then
-  target_link_options(warren_flags INTERFACE -fsanitize=address,undefined)
+  # With the shared libraries of g++, UndefinedBehaviorSanitizer ignores log_path.
+  target_link_options(warren_flags INTERFACE -fsanitize=address,undefined
+    "$<$<CXX_COMPILER_ID:GNU>:-static-libasan;-static-libubsan>")
 endif()
 if(WARREN_SANITIZE_THREADS)
   if(WARREN_SANITIZE OR WARREN_FUZZ)
