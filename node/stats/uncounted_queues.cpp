@@ -18,7 +18,9 @@ UncountedQueues::UncountedQueues(const broker::Broker& broker, const Reports& re
       absent_.insert(member->id);
   for (const auto* changes : {&broker.failovers().last(), &broker.failovers().seen()})
     for (std::size_t i = 0; i < changes->size() && !all_moved_; ++i) {
-      if ((*changes)[i].wall_ms < reports.oldest_wall_ms) break;
+      // A change that lies in the future took place before the clock was set back.
+      const Millis changed_ms = (*changes)[i].wall_ms;
+      if (changed_ms < reports.oldest_wall_ms || changed_ms > broker.wall_ms()) break;
       moved_.insert((*changes)[i].vhost);
       all_moved_ = i == kUncountedStep;
     }
