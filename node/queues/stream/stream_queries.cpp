@@ -34,7 +34,7 @@ void StreamQueries::release_range(HolderId first, HolderId end) {
 }
 
 void StreamQueries::answer(const StreamIndex& index, LogIndex committed, Position last_chunk,
-                           Millis now) {
+                           Millis now, Millis steady_ms) {
   for (auto at = waiting_.begin(); at != waiting_.end();) {
     const Query& query = at->second;
     if (query.after > committed || !query.sink->can_take()) {
@@ -51,7 +51,9 @@ void StreamQueries::answer(const StreamIndex& index, LogIndex committed, Positio
       facts.offsets = numbers_asked(index.offsets(), *query.reference);
       facts.sequences = numbers_asked(index.sequences(), *query.reference);
       facts.fence_ms = index.fences().find(*query.reference).value_or(0);
-      facts.now_ms = static_cast<std::uint64_t>(now);
+      // The fence of a clock that was ahead must age too, or it would stop every later publisher.
+      const auto least_age = static_cast<std::uint64_t>(steady_ms - fenced_at_);
+      facts.now_ms = std::max(static_cast<std::uint64_t>(now), facts.fence_ms + least_age);
     }
     const BlockRef block = make_carrier(kLeaderAnswer, {}, encode_facts(facts), 0);
     Delivery delivery;

@@ -14,10 +14,13 @@ class StreamQueries {
  public:
   /// The answer waits until `appended`, the leader's newest log entry, is committed.
   void add(const ConsumerSpec& spec, ConsumerSink& sink, LogIndex appended);
+  /// Call when a fence is set, and when the leader takes over the fences of former leaders.
+  void note_fence(Millis steady_ms) { fenced_at_ = steady_ms; }
   void release_range(HolderId first, HolderId end);
   bool empty() const { return waiting_.empty(); }
   /// `last_chunk` is the first position of the newest committed chunk.
-  void answer(const StreamIndex& index, LogIndex committed, Position last_chunk, Millis now);
+  void answer(const StreamIndex& index, LogIndex committed, Position last_chunk, Millis now,
+              Millis steady_ms);
   void cancel_all();
 
  private:
@@ -27,6 +30,7 @@ class StreamQueries {
     std::optional<std::string> reference;  ///< "" stands for all
   };
   std::map<HolderId, Query> waiting_;
+  Millis fenced_at_{0};  ///< no fence is younger than this steady time
 };
 
 }  // namespace warren::broker

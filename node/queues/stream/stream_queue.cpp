@@ -36,6 +36,7 @@ StreamQueue::StreamQueue(metadata::QueueDef def, const QueueSettings& settings, 
       durable_(last_),
       idle_since_(host.wall_ms()) {
   paused_ = settings.paused;
+  requests_.queries.note_fence(host.steady_ms());
   if (index_->segments().empty()) return;
   segment_bytes_ = index_->segments().back().bytes;
   last_ms_ = index_->segments().back().last_ms;
@@ -165,8 +166,10 @@ void StreamQueue::apply_settings(QueueSettings settings) {
 QueueError StreamQueue::subscribe(ConsumerSpec spec, ConsumerSink& sink) {
   if (over() || closed_) return over() ? over_ : QueueError::gone;
   if (spec.stream_protocol && spec.arguments.find(kQueryArgument) != nullptr) {
-    if (auto fence = taken_.packs.fence(spec.arguments, *index_, host_.wall_ms()))
+    if (auto fence = taken_.packs.fence(spec.arguments, *index_, host_.wall_ms())) {
       last_ = log_.append(std::move(*fence), {}, nullptr);
+      requests_.queries.note_fence(host_.steady_ms());
+    }
     requests_.queries.add(spec, sink, last_);
     want_pump();
     return QueueError::none;
@@ -369,7 +372,7 @@ void StreamQueue::serve_requests() {
     if (chunk == nullptr) return ask_log(index_->last_entry());
     last_chunk = chunk->first;
   }
-  requests_.queries.answer(*index_, durable_, last_chunk, host_.wall_ms());
+  requests_.queries.answer(*index_, durable_, last_chunk, host_.wall_ms(), host_.steady_ms());
 }
 
 void StreamQueue::pump() {
