@@ -8,6 +8,25 @@
 
 namespace warren::broker::mqtt_state {
 
+SessionEnds::SessionEnds(Broker& broker, Outbox& outbox)
+    : broker_(broker), outbox_(outbox), doubt_(broker.env()) {}
+
+bool SessionEnds::has_ended(const Entry& entry, const SessionRecord& session,
+                            std::uint64_t wall_ms) {
+  // The entry of a discarded session remains only for a will that is due later.
+  if (entry.due_ms > session.ends_ms) return true;
+  const Millis ahead_ms = session.expiry_s == 0 ? 0 : doubt_.measure().ahead_ms;
+  return std::cmp_less_equal(session.ends_ms, static_cast<Millis>(wall_ms) - ahead_ms);
+}
+
+bool SessionEnds::is_due_too_early(const Entry& entry) {
+  if (doubt_.measure().ahead_ms == 0) return false;
+  const auto session = decode_session(entry.value);
+  const auto now = static_cast<std::uint64_t>(broker_.wall_ms());
+  if (!session || (session->will && session->will_ms <= now)) return false;
+  return !has_ended(entry, *session, now);
+}
+
 void SessionEnds::disconnect(const Entry& entry, Ending ending,
                              std::optional<std::uint32_t> expiry_s, Millis grace_ms, Done done,
                              bool checks_will) {
@@ -20,6 +39,8 @@ void SessionEnds::disconnect(const Entry& entry, Ending ending,
   if (ending == Ending::without_will) session.will.reset();
   if (session.will) session.will_ms = std::min(after(session.will->delay_s), session.ends_ms);
   if (session.will && checks_will && session.will_ms > now) session.will_ms += kWillCheckMs;
+  if (session.expiry_s != 0 && session.expiry_s != kNeverExpires)
+    session.ends_ms += static_cast<std::uint64_t>(doubt_.measure().behind_ms);
   session.node_left = ending == Ending::node_leaves;
   if (session.node_left)
     session.will_ms = std::max(session.will_ms, now + static_cast<std::uint64_t>(grace_ms));
@@ -40,7 +61,8 @@ void SessionEnds::decide_will(const Entry& entry, bool granted, Done done) {
 void SessionEnds::store(const Entry& entry, SessionRecord session, Done done) {
   const auto now = static_cast<std::uint64_t>(broker_.wall_ms());
   SessionChange next{{.vhost = entry.vhost, .expect = {{entry.key, entry.revision}}}};
-  if (deleted_.has_lost_all(entry, session)) {
+  const bool has_lost_all = deleted_.has_lost_all(entry, session);
+  if (has_lost_all) {
     session.ends_ms = std::min(session.ends_ms, now);
     if (!session.node_left) session.will_ms = std::min(session.will_ms, now);
   }
@@ -49,7 +71,7 @@ void SessionEnds::store(const Entry& entry, SessionRecord session, Done done) {
       next.will_key = outbox_.add(next.change, session.will->message);
     session.will.reset();
   }
-  const bool ended = session.ends_ms <= now;
+  const bool ended = has_lost_all || has_ended(entry, session, now);
   if (ended) discard(next, entry.key.substr(1), std::exchange(session.queues, {}));
   session.had_queues = has_lasting_queue(broker_, entry.vhost, session.queues);
   std::uint64_t due = ended ? SessionRecord::kNever : session.ends_ms;

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "node/protocols/mqtt/state/change_line.h"
+#include "node/protocols/mqtt/state/clock_doubt.h"
 #include "node/protocols/mqtt/state/deleted_queues.h"
 #include "node/protocols/mqtt/state/entries.h"
 #include "node/protocols/mqtt/state/outbox.h"
@@ -33,7 +34,13 @@ class SessionEnds {
  public:
   using Done = std::function<void(const Result<void>&)>;
 
-  SessionEnds(Broker& broker, Outbox& outbox) : broker_(broker), outbox_(outbox) {}
+  SessionEnds(Broker& broker, Outbox& outbox);
+
+  void tick() { doubt_.measure(); }
+  /// Whether a session without a connection has ended by `wall_ms`, even if the clock is ahead.
+  bool has_ended(const Entry& entry, const SessionRecord& session, std::uint64_t wall_ms);
+  /// Whether a session is due only because the clock has jumped ahead.
+  bool is_due_too_early(const Entry& entry);
 
   /// Ends the connection that holds `entry`. `grace_ms` is the least delay of Ending::node_leaves.
   /// With `checks_will`, a delayed will is stored as due kWillCheckMs later.
@@ -58,6 +65,7 @@ class SessionEnds {
   Outbox& outbox_;
   ChangeLine line_{broker_};
   DeletedQueues deleted_{broker_};
+  ClockDoubt doubt_;
 };
 
 }  // namespace warren::broker::mqtt_state

@@ -29,11 +29,6 @@ constexpr const char* kWaitingNotice = "w";
 /// one has the session's key.
 constexpr char kConnectedNotice = 'c';
 
-/// Whether the session has ended, and its entry remains only for a will that is due later.
-bool is_discarded(const Entry& entry, const SessionRecord& session) {
-  return entry.due_ms > session.ends_ms;
-}
-
 /// The stamp of the last connection that has claimed the entry, which may be null; 0 = unknown.
 std::uint64_t stamp_of_entry(const Entry* entry) {
   const auto session = entry == nullptr ? std::nullopt : decode_session(entry->value);
@@ -79,6 +74,7 @@ Sessions::~Sessions() {
 }
 
 void Sessions::tick() {
+  ends_.tick();
   if (broker_.catalogue().cluster().site.passive()) return;
   for (const std::uint64_t revision : std::exchange(failed_closes_, {})) give_up(revision);
   for (const auto& connection : std::exchange(waiting_, {})) go_on(connection);
@@ -252,7 +248,7 @@ void Sessions::claim(const std::shared_ptr<Connection>& connection, const Entry*
   const bool has_queue = has_lasting_queue(broker_, connect.vhost, connect.queues);
   const bool lasts = !former ? has_queue
                      : held  ? former->expiry_s > 0
-                             : former->ends_ms > arrived && !is_discarded(*entry, *former);
+                             : !ends_.has_ended(*entry, *former, arrived);
   opening.present = lasts && !connect.clean_start &&
                     !(former && ends_.deleted_queues().has_lost_all(*entry, *former));
 

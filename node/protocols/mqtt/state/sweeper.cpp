@@ -77,7 +77,9 @@ bool Sweeper::step_due(const metadata::ClientState& state) {
       return false;
     cursor = *at;
     const Entry& entry = *state.find(at->second);
-    if (entry.key.front() == kSession && sessions_.returning().holds(entry)) continue;
+    if (entry.key.front() == kSession &&
+        (sessions_.returning().holds(entry) || ends_.is_due_too_early(entry)))
+      continue;
     SessionEnds::Done done = begin_change(entry);
     if (!done) continue;
     if (entry.key.front() == kSession)
