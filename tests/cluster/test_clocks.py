@@ -1,17 +1,17 @@
 """Nodes whose wall clocks are wrong. Only the clock of a node's own process is shifted."""
 
-from harness import TOP, case, eq, until
+from harness import case, eq, until
 from test_delayed import declare, publish
 from test_lost_entries import copied
 from traffic import PERSISTENT
+from wall_clock import shift_clock
 
 
 def restart(bed, name, shift_s):
     """Stops the node if it runs, and starts it with a clock that is so much ahead."""
     if bed[name].servers():
         bed[name].stop()
-    library = bed.library(TOP / "tests" / "cluster" / "shifted_clock.c")
-    bed[name].start(env={"LD_PRELOAD": library, "CLOCK_SHIFT_S": str(shift_s)})
+    bed[name].start(env=shift_clock(bed, name, shift_s))
 
 
 def confirmed_and_stored(bed, name, bodies):

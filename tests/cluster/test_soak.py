@@ -40,10 +40,7 @@ class Visitor(threading.Thread):
 
 
 def start_visitors(bed):
-    channel = bed.channel("n1")
-    for queue, arguments in visits.LASTING.items():
-        channel.queue_declare(queue, durable=True, arguments=arguments)
-    channel.connection.close()
+    visits.declare_lasting_queues(bed)
     return [Visitor(bed, kind) for kind in visits.KINDS]
 
 

@@ -67,6 +67,13 @@ class Visit(contextlib.ExitStack):
             return answer.read()
 
 
+def declare_lasting_queues(bed):
+    channel = bed.channel("n1")
+    for queue, arguments in LASTING.items():
+        channel.queue_declare(queue, durable=True, arguments=arguments)
+    channel.connection.close()
+
+
 def next_body(channel, queue, **options):
     return next(channel.consume(queue, inactivity_timeout=PATIENCE_S, **options))[2]
 
