@@ -24,9 +24,17 @@ def sections(page):
     return {heading: found for heading, found in steps.items() if found}
 
 
+def steps_of(page, heading):
+    steps, = (steps for title, steps in sections(page).items() if title.startswith(heading))
+    return steps
+
+
 def follow(bed, page, heading):
     """Types the recipe whose heading begins so. Every command must succeed. Returns their output."""
-    steps, = (steps for title, steps in sections(page).items() if title.startswith(heading))
+    return type_steps(bed, steps_of(page, heading))
+
+
+def type_steps(bed, steps):
     output = ""
     for host, commands in steps:
         for line in commands.splitlines():
@@ -270,7 +278,7 @@ def test_backup_and_restore(bed):
 
 @case(0)
 def test_every_recipe_is_followed(bed):
-    followed = re.findall(r'follow\(bed, "(.*?)", "(.*?)"\)', "".join(
+    followed = re.findall(r'(?:follow\(bed, |steps_of\()"(.*?)", "(.*?)"\)', "".join(
         path.read_text() for path in pathlib.Path(__file__).parent.glob("test_*.py")))
     for page in (TOP / "docs").glob("*.md"):
         for heading in sections(page.name):
