@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <utility>
 
 #include "base/assert.h"
 
@@ -56,6 +57,18 @@ void OutputBuffer::consume(std::size_t n) {
   if (first_ < kKeptPieces || first_ < pieces_.size() / 2) return;
   pieces_.erase(pieces_.begin(), pieces_.begin() + static_cast<std::ptrdiff_t>(first_));
   first_ = 0;
+}
+
+void OutputBuffer::move_to(OutputBuffer& to, std::size_t n) {
+  WARREN_ASSERT(n <= size_);
+  if (n == size_ && to.empty()) return std::swap(*this, to);
+  for (std::size_t left = n, i = first_; left > 0; ++i) {
+    const std::string_view part(pieces_[i].at, std::min(left, pieces_[i].size));
+    // A small piece would keep a whole chunk alive.
+    part.size() < kShareFrom ? to.append(part) : to.append_shared(pieces_[i].block, part);
+    left -= part.size();
+  }
+  consume(n);
 }
 
 void OutputBuffer::clear() {

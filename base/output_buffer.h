@@ -36,6 +36,9 @@ class OutputBuffer {
   std::size_t gather(std::span<std::string_view> pieces) const;
   /// Drops `n` bytes from the front. Requires: n <= size().
   void consume(std::size_t n);
+  /// Moves `n` bytes from the front to the end of `to`, which another thread may then own. Large
+  /// pieces are not copied. Requires: n <= size().
+  void move_to(OutputBuffer& to, std::size_t n);
   void clear();
 
  private:

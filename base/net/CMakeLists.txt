@@ -4,3 +4,5 @@ warren_room(warren_sockets DEPS warren_base OpenSSL::SSL Threads::Threads TOGETH
 list(TRANSFORM on_loop PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
 together(on_loop_units on_loop SOURCES ${on_loop})
 target_sources(warren_sockets PRIVATE ${on_loop_units})
+
+add_subdirectory(threads)

@@ -1,0 +1,1 @@
+warren_test(io_threads_test DEPS warren_io_threads)
