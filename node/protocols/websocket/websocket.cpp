@@ -1,14 +1,13 @@
 #include "node/protocols/websocket/websocket.h"
 
 #include <algorithm>
-#include <array>
 #include <optional>
 #include <utility>
 
-#include "base/text.h"
 #include "node/broker/broker.h"
 #include "node/clients/connection_timers.h"
-#include "node/wire/websocket/frames.h"
+#include "node/clients/framed_protocol.h"
+#include "node/wire/websocket/message_codec.h"
 #include "node/wire/websocket/upgrade.h"
 
 namespace warren::broker {
@@ -19,17 +18,7 @@ struct ServedEndpoint : WebSocketEndpoint {
   std::size_t connections{0};
 };
 
-/// Copies the first `most` bytes, or fewer if they lie in very many pieces.
-std::string front_of(const OutputBuffer& buffer, std::size_t most) {
-  std::array<std::string_view, 256> pieces;
-  const std::size_t count = buffer.gather(pieces);
-  std::string front;
-  for (std::size_t i = 0; i < count && front.size() < most; ++i)
-    front.append(pieces[i].substr(0, most - front.size()));
-  return front;
-}
-
-class WebSocket final : public Protocol, private SessionDriver {
+class WebSocket final : public FramedProtocol, private SessionDriver {
  public:
   WebSocket(Broker& broker, std::shared_ptr<ServedEndpoint> endpoint, SessionDriver& driver,
             PeerInfo peer)
@@ -48,15 +37,13 @@ class WebSocket final : public Protocol, private SessionDriver {
   Client& client() override { return inner_->client(); }
   std::size_t on_bytes(std::string_view bytes, Millis now) override;
   bool holds_input() const override { return inner_ && (!plain_.empty() || closure_); }
-  OutputBuffer& output() override {
-    if (inner_ && inner_->finished()) frame_output();
-    return out_;
+  OutputBuffer& output() override;
+  std::size_t output_max() const override {
+    return inner_ ? inner_->output_max() : websocket::MessageCodec::kFrameBytes;
   }
-  std::size_t output_max() const override { return inner_ ? inner_->output_max() : kFrameBytes; }
   void on_sent(Millis now) override;
   bool paused() const override {
-    return inner_ && !closed_ &&
-           (inner_->paused() || inner_->output().size() > inner_->output_max());
+    return inner_ && !closed_ && (inner_->paused() || (codec_ && is_backed_up()));
   }
   bool finished() const override { return closed_ || (inner_ && inner_->finished()); }
   bool trusted() const override { return inner_ && inner_->trusted(); }
@@ -67,12 +54,17 @@ class WebSocket final : public Protocol, private SessionDriver {
   }
   bool held_in_message() const override { return inner_ && inner_->held_in_message(); }
   bool peer_gone() override { return inner_->peer_gone(); }
+  std::unique_ptr<StreamCodec> release_codec() override { return std::move(codec_); }
+  void on_control(const InputChunk& chunk, Millis now) override {
+    timers_.heard(now);
+    if (chunk.kind != InputChunk::kData) closure_ = websocket::Closure{chunk.kind, chunk.text};
+  }
+  std::string take_last_frame() override { return std::exchange(last_frame_, {}); }
 
  private:
-  static constexpr std::size_t kFrameBytes = 128 << 10;
-  /// A larger message is not checked for UTF-8 in one step, so it is sent in binary fragments.
-  static constexpr std::size_t kWholeMessageMax = 1 << 20;
-
+  /// Without a codec, the driver sees the inner output, and stops reading by itself.
+  bool is_backed_up() const { return inner_->output().size() > inner_->output_max(); }
+  std::size_t unsent_frames() const { return codec_ ? codec_->output().size() : 0; }
   void want_write() override {
     frame_output();
     driver_.want_write();
@@ -80,28 +72,28 @@ class WebSocket final : public Protocol, private SessionDriver {
   void want_read() override { driver_.want_read(); }
   /// Bytes that wait because the client reads no answers must not extend its time-outs.
   std::size_t unread_bytes() const override {
-    return out_.size() > output_max() / 2 ? 0 : driver_.unread_bytes();
+    return unsent_frames() > output_max() / 2 ? 0 : driver_.unread_bytes();
   }
 
   std::size_t upgrade(std::string_view bytes, Millis now);
   void refuse(int status, std::string_view reason);
-  void offer(Millis now);
+  std::size_t offer(std::string_view payload, Millis now);
   void frame_output();
-  void frame_some();
-  void write_fragment(bool first);
+  void end_output(std::uint16_t code, std::string_view why);
   void close(std::uint16_t code, const std::string& why);
 
   Broker& broker_;
   const std::shared_ptr<ServedEndpoint> endpoint_;
   SessionDriver& driver_;
   std::unique_ptr<PeerInfo> peer_;  // until the upgrade
-  OutputBuffer out_;
-  std::unique_ptr<websocket::Frames> frames_;  // from the upgrade on
+  // The codec is null before the upgrade, and once an I/O thread has taken it.
+  std::unique_ptr<websocket::MessageCodec> codec_;
+  OutputBuffer last_output_;  // without a codec: a refusal, or the payload before last_frame_
+  std::string last_frame_;
   std::string plain_;                          // payload that the inner protocol has not taken
   std::optional<websocket::Closure> closure_;  // follows plain_
-  std::size_t message_left_{0};  // unframed bytes of a message that is sent in fragments
-  ConnectionTimers timers_;      // for the upgrade, and then for the idle time
-  bool closed_{false};           // nothing more is added to the output
+  ConnectionTimers timers_;                    // for the upgrade, and then for the idle time
+  bool closed_{false};                         // nothing more is added to the output
   std::unique_ptr<Protocol> inner_;
 };
 
@@ -109,25 +101,32 @@ std::size_t WebSocket::on_bytes(std::string_view bytes, Millis now) {
   if (closed_) return bytes.size();
   if (!bytes.empty()) timers_.heard(now);
   if (!inner_) return upgrade(bytes, now);
-  const std::size_t unsent = out_.size();
-  if (!closure_) closure_ = frames_->read(bytes, plain_);
-  offer(now);
-  if (closure_ && (!closure_->violation.empty() || !paused()) && !inner_->finished())
+  const std::size_t unsent = unsent_frames();
+  if (!codec_ && plain_.empty()) {
+    plain_ = bytes.substr(offer(bytes, now));
+  } else {
+    if (!codec_) plain_.append(bytes);
+    if (codec_ && !closure_) closure_ = codec_->read(bytes, plain_);
+    plain_.erase(0, offer(plain_, now));
+    if (plain_.empty() && plain_.capacity() > 4096) std::string().swap(plain_);
+  }
+  if (closure_ && (!closure_->violation.empty() || !(paused() || is_backed_up())) &&
+      !inner_->finished())
     close(closure_->code, closure_->violation);
   if (!inner_->output().empty()) broker_.clients().touch(inner_->client());
-  if (out_.size() != unsent) driver_.want_write();
+  if (unsent_frames() != unsent || closed_) driver_.want_write();
   return bytes.size();
 }
 
-void WebSocket::offer(Millis now) {
+/// Returns the number of bytes that the inner protocol has taken.
+std::size_t WebSocket::offer(std::string_view payload, Millis now) {
   std::size_t done = 0;
-  while (done < plain_.size() && !inner_->finished()) {
-    const std::size_t taken = inner_->on_bytes(std::string_view(plain_).substr(done), now);
+  while (done < payload.size() && !inner_->finished()) {
+    const std::size_t taken = inner_->on_bytes(payload.substr(done), now);
     done += taken;
     if (taken == 0 || inner_->paused()) break;
   }
-  plain_.erase(0, done);
-  if (plain_.empty() && plain_.capacity() > 4096) std::string().swap(plain_);
+  return done;
 }
 
 std::size_t WebSocket::upgrade(std::string_view bytes, Millis now) {
@@ -152,8 +151,10 @@ std::size_t WebSocket::upgrade(std::string_view bytes, Millis now) {
   else if (endpoint_->connections >= endpoint_->connections_max)
     refuse(503, "this port has reached its limit of connections");
   if (closed_) return bytes.size();
-  out_.append(websocket::accepting_response(asked.key, chosen == known.end() ? "" : *chosen));
-  frames_ = std::make_unique<websocket::Frames>(out_, endpoint_->takes_text, endpoint_->frame_max);
+  codec_ = std::make_unique<websocket::MessageCodec>(websocket::MessageCodec::Options{
+      endpoint_->takes_text, endpoint_->sends_text, endpoint_->message_size, endpoint_->frame_max});
+  codec_->output().append(
+      websocket::accepting_response(asked.key, chosen == known.end() ? "" : *chosen));
   inner_ = endpoint_->make(*this, std::move(*peer_), asked.authorization);
   peer_.reset();
   ++endpoint_->connections;
@@ -169,7 +170,7 @@ void WebSocket::refuse(int status, std::string_view reason) {
   broker_.log().log(probe ? LogLevel::debug : LogLevel::warning, LogArea::connection,
                     "refusing WebSocket connection {}:{} -> {}:{}: {}", peer_->peer_host,
                     peer_->peer_port, peer_->host, peer_->port, reason);
-  out_.append(websocket::refusing_response(status, reason));
+  last_output_.append(websocket::refusing_response(status, reason));
   closed_ = true;
   driver_.want_write();
 }
@@ -182,50 +183,30 @@ void WebSocket::on_sent(Millis now) {
   if (was_paused && !paused()) driver_.want_read();
 }
 
+OutputBuffer& WebSocket::output() {
+  if (inner_ && inner_->finished()) frame_output();
+  if (codec_) return codec_->output();
+  return inner_ && !closed_ ? inner_->output() : last_output_;
+}
+
 void WebSocket::frame_output() {
-  if (closed_ || !inner_ || out_.size() >= kFrameBytes / 2) return;
-  if (!inner_->output().empty()) frame_some();
-  if (!inner_->finished() || !inner_->output().empty()) return;
-  frames_->write_close(closure_ ? closure_->code : websocket::kNormalClosure, {});
+  if (closed_ || !inner_) return;
+  if (codec_) codec_->encode(inner_->output(), false);
+  if (inner_->finished() && inner_->output().empty())
+    end_output(closure_ ? closure_->code : websocket::kNormalClosure, {});
+}
+
+void WebSocket::end_output(std::uint16_t code, std::string_view why) {
   closed_ = true;
-}
-
-void WebSocket::frame_some() {
-  OutputBuffer& from = inner_->output();
-  if (endpoint_->message_size == nullptr)
-    return frames_->write(from, std::min(from.size(), kFrameBytes));
-  if (message_left_ != 0) return write_fragment(false);
-  const auto write_whole = [&](std::string_view message) {
-    frames_->write(endpoint_->sends_text && is_utf8(message), message);
-    from.consume(message.size());
-  };
-  const std::string front = front_of(from, kFrameBytes);
-  std::string_view rest = front;
-  std::size_t size = endpoint_->message_size(rest);
-  for (; size != 0 && size <= rest.size(); size = endpoint_->message_size(rest)) {
-    write_whole(rest.substr(0, size));
-    rest.remove_prefix(size);
-    if (rest.empty()) return;
-  }
-  if (rest.size() != front.size()) return;  // the next step begins with the message that was cut
-  size = size == 0 ? from.size() : std::min(size, from.size());
-  if (size <= kWholeMessageMax)
-    if (const std::string whole = front_of(from, size); whole.size() == size)
-      return write_whole(whole);
-  message_left_ = size;
-  write_fragment(true);
-}
-
-void WebSocket::write_fragment(bool first) {
-  const std::size_t size = std::min({message_left_, kFrameBytes, inner_->output().size()});
-  message_left_ -= size;
-  frames_->write(inner_->output(), size, first, message_left_ == 0);
+  if (codec_) return codec_->output().append(websocket::close_frame(code, why));
+  inner_->output().move_to(last_output_, inner_->output().size());
+  last_frame_ = websocket::close_frame(code, why);
 }
 
 /// `why` is empty if the client has sent a close frame.
 void WebSocket::close(std::uint16_t code, const std::string& why) {
   frame_output();
-  if (!closed_) frames_->write_close(code, why);
+  if (!closed_) end_output(code, why);
   disconnected(why.empty() ? "client closed the WebSocket" : why);
 }
 
@@ -233,7 +214,9 @@ void WebSocket::tick() {
   using Due = ConnectionTimers::Due;
   if (inner_) inner_->tick();
   if (finished()) return;
-  const Due due = timers_.tick(broker_.steady_ms(), {paused(), out_.size(), output_max()}, driver_);
+  const Due due = timers_.tick(
+      broker_.steady_ms(), {paused() || (inner_ && is_backed_up()), unsent_frames(), output_max()},
+      driver_);
   if (due == Due::deadline) return refuse(408, "the upgrade request did not arrive in time");
   if (due != Due::silence) return;
   close(websocket::kNormalClosure, "the WebSocket was idle for too long");

@@ -1,0 +1,1 @@
+warren_test(websocket_test DEPS warren_wire_websocket)
