@@ -1,8 +1,9 @@
 #include "node/net/handshakes.h"
 
 #include <algorithm>
-#include <thread>
 #include <utility>
+
+#include "node/net/usable_cores.h"
 
 namespace warren::server {
 
@@ -18,7 +19,7 @@ struct HandshakeJob {
 }  // namespace
 
 Handshakes::Handshakes(Loop& loop) : loop_(loop) {
-  const unsigned threads = std::clamp(std::thread::hardware_concurrency() / 2, 1U, kThreadsMax);
+  const unsigned threads = std::clamp(static_cast<unsigned>(usable_cores()) / 2, 1U, kThreadsMax);
   for (unsigned i = 0; i < threads; ++i) {
     threads_.push_back(std::make_unique<Background>([this](std::function<void()> work) {
       loop_.post([&loop = loop_, work = std::move(work)] {

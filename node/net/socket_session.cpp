@@ -140,8 +140,11 @@ void SocketSession::begin_session() {
 void SocketSession::wait_readable() {
   if (reading_ || closed_) return;
   reading_ = true;
+  move_to_io_thread();
+  if (threaded_) return wait_for_thread_input();
   socket_.async_wait(Socket::wait_read, [self = shared_from_this()](boost::system::error_code ec) {
     self->reading_ = false;
+    if (self->threaded_) return self->wait_readable();  // the move has cancelled this wait
     if (ec || self->closed_) return;
     self->on_readable();
   });
@@ -156,6 +159,7 @@ void SocketSession::on_readable() {
       self->wait_readable();
     });
   }
+  if (threaded_) return read_from_thread();
   if (const auto window = tls_ ? broker::Protocol::BodyWindow() : body_window(); !window.body.empty())
     return read_body(window);
   char* buffer = shared_.buffer.data();
@@ -196,9 +200,11 @@ void SocketSession::on_readable() {
 /// A read has given nothing: the socket is empty, closed or broken.
 void SocketSession::end_input(ssize_t result) {
   if (result < 0 && (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR)) return wait_readable();
-  if (session_ && !session_->finished())
-    session_->disconnected(result == 0 ? "client unexpectedly closed TCP connection"
-                                       : std::string("socket error: ") + std::strerror(errno));
+  end_connection(result == 0 ? kClosedByClient : std::string("socket error: ") + std::strerror(errno));
+}
+
+void SocketSession::end_connection(const std::string& why) {
+  if (session_ && !session_->finished()) session_->disconnected(why);
   close();
 }
 
@@ -366,6 +372,7 @@ void SocketSession::want_read() {
 }
 
 std::size_t SocketSession::unread_bytes() const {
+  if (threaded_ && !closed_) return threaded_->unread_bytes();
   boost::system::error_code closed;
   return socket_.available(closed);
 }
@@ -377,6 +384,7 @@ void SocketSession::want_write() {
 
 void SocketSession::write_some() {
   if (closed_) return;
+  if (threaded_) return write_to_thread();
   auto* output = session_ ? &session_->output() : nullptr;
   for (;;) {
     std::array<iovec, kPieces> vectors;
@@ -410,26 +418,31 @@ void SocketSession::write_some() {
       tls_->outgoing().erase(0, sent);
     else
       output->consume(sent);
-    if (broker::Client* known = client()) {
-      known->traffic().send_oct += sent;
-      ++known->traffic().send_cnt;
-    }
-    if (session_) session_->on_sent(shared_.loop.steady_ms());
-    if (output_pause_ && session_->output().size() < session_->output_max() / 2) {
-      output_pause_ = false;
-      want_read();
-    }
+    note_sent(sent);
     if (sent < total) return wait_writable();
   }
   if (session_ && session_->finished()) close();
 }
 
+void SocketSession::note_sent(std::size_t bytes) {
+  if (broker::Client* known = client()) {
+    known->traffic().send_oct += bytes;
+    ++known->traffic().send_cnt;
+  }
+  if (session_) session_->on_sent(shared_.loop.steady_ms());
+  if (output_pause_ && session_->output().size() < session_->output_max() / 2) {
+    output_pause_ = false;
+    want_read();
+  }
+}
+
 void SocketSession::wait_writable() {
   if (writing_ || closed_) return;
   writing_ = true;
+  if (threaded_) return wait_for_thread_output();
   socket_.async_wait(Socket::wait_write, [self = shared_from_this()](boost::system::error_code ec) {
     self->writing_ = false;
-    if (ec || self->closed_) return;
+    if ((ec && !self->threaded_) || self->closed_) return;
     self->shared_.loop.refresh();
     self->write_some();
   });
@@ -438,14 +451,17 @@ void SocketSession::wait_writable() {
 /// Nobody reads the socket of a client that an alarm blocks, so nobody else would notice that it went; and half a message
 /// of its could keep the alarm up.
 void SocketSession::look_for_peer() {
+  if (threaded_ && !reading_)
+    if (const auto written = threaded_->check_output(); !written) return drop(written.error().text);
   if (!session_->held_in_message()) return;
-  pollfd socket{socket_.native_handle(), POLLRDHUP, 0};
-  if (::poll(&socket, 1, 0) == 1 && !session_->peer_gone()) drop("client unexpectedly closed TCP connection");
+  pollfd socket{threaded_ ? threaded_->descriptor() : socket_.native_handle(), POLLRDHUP, 0};
+  if (::poll(&socket, 1, 0) == 1 && !session_->peer_gone()) drop(kClosedByClient);
 }
 
 void SocketSession::tick() {
   if (closed_) return;
   if (session_) {
+    move_to_io_thread();  // a client may send nothing after its login
     session_->tick();
     if (!closed_) look_for_peer();
     if (closed_ || !session_->finished()) return;
@@ -467,6 +483,7 @@ void SocketSession::close() {
   if (closed_) return;
   closed_ = true;
   shared_.strangers.leave(this);
+  if (threaded_) threaded_->close();
   boost::system::error_code ignored;
   socket_.shutdown(Socket::shutdown_both, ignored);
   socket_.close(ignored);

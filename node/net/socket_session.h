@@ -4,9 +4,12 @@
 
 #include "base/net/resolver.h"
 #include "base/net/socket.h"
+#include "base/net/threads/io_threads.h"
+#include "base/net/threads/threaded_socket.h"
 #include "base/shares.h"
 #include "node/broker/broker.h"
 #include "node/clients/connection_timers.h"
+#include "node/clients/framed_protocol.h"
 #include "node/clients/protocol.h"
 #include "node/net/client_protocol.h"
 #include "node/net/pause_guard.h"
@@ -50,6 +53,7 @@ struct SocketShared {
   Handshakes handshakes{loop};
   PauseGuard after_pause{};
   net::Workers resolver{};  ///< for the hosts of shovels and federation links
+  net::IoThreads* io_threads{net::IoThreads::of(loop.io())};  ///< null: the loop does all I/O
 };
 
 /// Owner: the loop's thread; kept alive by SocketShared::sessions until closed.
@@ -80,6 +84,7 @@ class SocketSession final : public broker::SessionDriver,
 
  private:
   static constexpr std::size_t kReadUntrustedMax = 8 << 10;  // before connection.open, whose frames are small
+  static constexpr const char* kClosedByClient = "client unexpectedly closed TCP connection";
 
   void wait_readable();
   void on_readable();
@@ -87,6 +92,7 @@ class SocketSession final : public broker::SessionDriver,
   broker::Protocol::BodyWindow body_window();
   void read_body(broker::Protocol::BodyWindow window);
   void end_input(ssize_t result);
+  void end_connection(const std::string& why);
   void count_read(std::size_t bytes);
   bool feed_tls(std::string_view ciphertext);
   void hand_over(std::string_view ciphertext);
@@ -97,13 +103,20 @@ class SocketSession final : public broker::SessionDriver,
   void note_opened();
   bool take_place(const std::string& address);
   void write_some();
-  bool send(std::string_view first_piece);
+  void note_sent(std::size_t bytes);
   void wait_writable();
   void close();
   broker::PeerInfo peer_info() const;
   /// Who does not read what he asked for is not read either (gets, returns, closes).
   bool output_full() const;
   void look_for_peer();
+
+  void move_to_io_thread();
+  void wait_for_thread_input();
+  void wait_for_thread_output();
+  void read_from_thread();
+  bool feed_chunk(const InputChunk& chunk);
+  void write_to_thread();
 
   SocketShared& shared_;
   Socket socket_;
@@ -124,6 +137,8 @@ class SocketSession final : public broker::SessionDriver,
   bool tls_ended_{false};     // the peer has closed TLS behind input that the session has yet to take
   bool opened_counted_{false};
   bool output_pause_{false};  // not read until the output has drained
+  std::unique_ptr<net::ThreadedSocket> threaded_;  // replaces socket_ and tls_
+  broker::FramedProtocol* framed_{nullptr};        // the session, if the I/O thread does its framing
 };
 
 }  // namespace warren::server

@@ -3,6 +3,7 @@
 #include "cluster/transport/sockets/tls_files.h"
 #include "node/config/advanced.h"
 #include "node/config/plugins.h"
+#include "node/net/usable_cores.h"
 #include "node/runtime/full_disc.h"
 #include "node/runtime/advertised_addresses.h"
 #include "node/runtime/connection_counts.h"
@@ -124,6 +125,7 @@ Result<void> Node::prepare() {
   if (!log) return log.error();
   log_ = std::move(*log);
   for (const auto& line : config_.warnings()) log_->warning(LogArea::general, "{}", line);
+  start_io_threads(loop_, config_, *log_);
   if (was_open)
     log_->warning(LogArea::general, "other users of this host could look into {}; its mode was changed, so that only "
                                     "its owner and group can",

@@ -162,8 +162,17 @@ class Bed:
 
     # -- nodes -------------------------------------------------------------------------------------
 
+    def _set_io_threads(self, host):
+        """Applies WARREN_TEST_IO_THREADS, except to other releases, which may not know the setting."""
+        path, threads = host.etc / "conf.d" / "io-threads.conf", os.environ.get("WARREN_TEST_IO_THREADS")
+        path.unlink(missing_ok=True)
+        if threads and not self.oracle and host.bin == str(self.bin) and "io_threads" not in self.test.conf:
+            path.parent.mkdir(exist_ok=True)
+            path.write_text(f"warren.io_threads = {threads}\n")
+
     def start(self, *names, wait=True, timeout=60):
         for name in names:
+            self._set_io_threads(self[name])
             self[name].start(env=self.test.env, wait=False)
         # The ports of plugins open later than the AMQP port.
         has_plugins = "RABBITMQ_ENABLED_PLUGINS" in (self.test.env or {})

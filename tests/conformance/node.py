@@ -82,6 +82,10 @@ class Node:
                     "RABBITMQ_CONFIG_FILE": str(self.config_path),
                     "RABBITMQ_CONF_ENV_FILE": str(self.folder / "rabbitmq-env.conf"),
                     "RABBITMQ_ENABLED_PLUGINS_FILE": str(self.plugins_path), **(env or {})}
+        if kind != "oracle" and (threads := self.env.get("WARREN_TEST_IO_THREADS")):
+            (self.folder / "conf.d").mkdir(exist_ok=True)
+            (self.folder / "conf.d" / "io-threads.conf").write_text(f"warren.io_threads = {threads}\n")
+            self.env.setdefault("RABBITMQ_CONFIG_FILES", str(self.folder / "conf.d"))
         if not logs_env:  # RABBITMQ_LOGS silences the other log outputs of rabbitmq.conf
             del self.env["RABBITMQ_LOGS"]
             self.log = self.folder / "log" / f"{self.name}.log"

@@ -70,6 +70,12 @@ const std::vector<OptionSpec>& warren_options() {
        .unit = "bytes",
        .doc = "Message bodies that all queues of the node keep in memory together; beyond that, transient messages "
               "are paged out to disc too."},
+      {.key = "warren.io_threads",
+       .type = integer,
+       .min = 0,
+       .max = 64,
+       .doc = "Threads that read, write and encrypt for the connections of clients and other nodes. With 0, the event "
+              "loop does this itself. The default is 0 on up to two usable cores, and otherwise half of them, at most 4."},
       {.key = "warren.read_buffer",
        .type = size,
        .default_text = "256KiB",

@@ -14,6 +14,7 @@
 #include "node/http/metrics/metrics_mqtt.h"
 #include "node/http/metrics/metrics_quotas.h"
 #include "node/http/metrics/metrics_sites.h"
+#include "node/http/metrics/metrics_threads.h"
 #include "node/runtime/copy_comparison.h"
 #include "node/runtime/version.h"
 #include "node/stats/figures.h"
@@ -382,23 +383,6 @@ namespace {
 constexpr std::array kCauses{broker::FailoverCause::moved, broker::FailoverCause::died,
                              broker::FailoverCause::silent, broker::FailoverCause::stalled};
 
-void put_turns(MetricsText& text, const server::LongTurns& turns) {
-  text.family("warren_long_turns_total", counter,
-              "Turns of the event loop that took more than a millisecond, by cause");
-  for (const auto& [cause, row] : turns.rows())
-    text.series(labels({{"cause", cause}}), number(row.too_long));
-  text.family("warren_turn_seconds_max", gauge, "The longest turn of that cause");
-  for (const auto& [cause, row] : turns.rows())
-    text.series(labels({{"cause", cause}}), static_cast<double>(row.worst_us) / 1e6);
-  text.family("warren_loop_stall_seconds", histogram,
-              "Turns of the event loop that took more than 10 ms");
-  text.durations(labels({{"shard", "0"}}), turns.stalls());
-  text.family("warren_management_seconds_total", counter,
-              "Processor time of the event loop, by what it did beside AMQP");
-  for (const auto& [cause, row] : turns.rows())
-    text.series(labels({{"part", cause}}), static_cast<double>(row.total_us) / 1e6);
-}
-
 /// What members know of each other.
 void put_peers(MetricsText& text, server::Node& node, const server::NodeTotals& last) {
   const auto* group = node.app()->group();
@@ -437,7 +421,7 @@ void put_peers(MetricsText& text, server::Node& node, const server::NodeTotals& 
 void put_own(MetricsText& text, server::Node& node) {
   const auto& last = server::Sampler::of(node).totals();
   const auto& broker = node.app()->broker();
-  put_turns(text, node.loop().long_turns());
+  put_threads(text, node.loop());
   text.family("warren_failovers_total", counter,
               "Queues that this node took over from another leader, by cause");
   for (const auto cause : kCauses)
