@@ -1,16 +1,12 @@
 #include "cluster/transport/peers/direct.h"
 
 #include <sys/socket.h>
-#include <sys/uio.h>
 
-#include <array>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/read.hpp>
 #include <boost/asio/write.hpp>
-#include <cerrno>
 #include <chrono>
-#include <cstring>
 #include <utility>
 
 #include "cluster/transport/auth/crypto.h"
@@ -28,18 +24,6 @@ constexpr std::chrono::milliseconds kGreetingDeadline{2'000};
 /// The most bytes that one turn of the event loop reads from or writes to one peer.
 constexpr std::size_t kTurnBytes = 256u << 10;
 
-/// Works like send(): writes as much of `message`, from `offset` on, as the socket accepts.
-ssize_t send_from(int fd, const Rope& message, std::size_t offset) {
-  std::array<iovec, 64> pieces;
-  msghdr head{};
-  head.msg_iov = pieces.data();
-  message.each(offset, [&](std::string_view piece) {
-    pieces[head.msg_iovlen++] = {const_cast<char*>(piece.data()), piece.size()};
-    return head.msg_iovlen < pieces.size();
-  });
-  return ::sendmsg(fd, &head, MSG_DONTWAIT | MSG_NOSIGNAL);
-}
-
 /// Starts a handshake, and calls `done` on the event loop if `owner` still exists by then.
 template <class Done>
 std::unique_ptr<DirectTlsHandshake> start_handshake(net::Socket& socket, net::TlsRole role,
@@ -54,18 +38,6 @@ std::unique_ptr<DirectTlsHandshake> start_handshake(net::Socket& socket, net::Tl
       });
 }
 
-/// Gives the text that `ciphertext` completes to `take`, a record's size at a time.
-template <class Take>
-Result<> decrypt_records(net::TlsFilter& tls, std::string_view ciphertext, const Take& take) {
-  std::array<char, net::TlsFilter::kRecordMax> text;
-  for (;;) {
-    const auto size = tls.read(ciphertext, text);
-    if (!size) return size.error();
-    if (*size == 0) return {};
-    if (auto taken = take(std::string_view(text.data(), *size)); !taken) return taken;
-  }
-}
-
 void log_tls_failure(PeerNetCore& core, const std::string& why) {
   core.log.warning(LogArea::cluster,
                    "no direct connection to a peer, queue traffic uses gRPC: reason=\"{}\"", why);
@@ -78,7 +50,7 @@ void log_tls_failure(PeerNetCore& core, const std::string& why) {
 DirectOut::DirectOut(std::shared_ptr<PeerNetCore> core, std::shared_ptr<OutStream> stream)
     : core_(std::move(core)),
       stream_(std::move(stream)),
-      socket_(*core_->options.loop.io),
+      connection_(*core_->options.loop.io),
       timer_(*core_->options.loop.io) {}
 
 void DirectOut::connect(Session& session, std::uint64_t number, std::function<void(bool)> done) {
@@ -101,19 +73,19 @@ void DirectOut::connect(Session& session, std::uint64_t number, std::function<vo
     self->core_->swallowed(where);
     self->finish(false);
   });
-  dialler_.dial(socket_.get_executor(), *core_->workers, session.address, session.port,
-                [this](Result<net::Socket> socket) {
+  dialler_.dial(core_->options.loop.io->get_executor(), *core_->workers, session.address,
+                session.port, [this](Result<net::Socket> socket) {
                   const auto self = shared_from_this();
                   socket ? greet(std::move(*socket)) : finish(false);
                 });
 }
 
 void DirectOut::greet(net::Socket socket) {
-  socket_ = std::move(socket);
-  const int fd = socket_.native_handle();
+  connection_.socket() = std::move(socket);
+  const int fd = connection_.socket().native_handle();
   send_promptly(fd);
   hold_back(fd, stream_->pace().backlog_bytes());
-  boost::asio::async_write(socket_, boost::asio::buffer(greeting_),
+  boost::asio::async_write(connection_.socket(), boost::asio::buffer(greeting_),
                            [self = shared_from_this()](error_code broke, std::size_t) {
                              broke ? self->finish(false) : self->check_answer();
                            });
@@ -122,7 +94,7 @@ void DirectOut::greet(net::Socket socket) {
 void DirectOut::check_answer() {
   greeting_.resize(answer_.size());
   boost::asio::async_read(
-      socket_, boost::asio::buffer(greeting_),
+      connection_.socket(), boost::asio::buffer(greeting_),
       [self = shared_from_this()](error_code broke, std::size_t) {
         const bool proved = !broke && equal_secret(self->greeting_, self->answer_);
         proved && !tls_in_use().empty() ? self->start_tls() : self->finish(proved);
@@ -137,31 +109,30 @@ void DirectOut::start_tls() {
     log_tls_failure(*self->core_, "TLS: the handshake did not end in time");
     self->finish(false);
   });
-  handshake_ = start_handshake(socket_, net::TlsRole::client, std::move(tls_secret_),
+  handshake_ = start_handshake(connection_.socket(), net::TlsRole::client, std::move(tls_secret_),
                                weak_from_this(), [this](const DirectTlsHandshake::Outcome& tls) {
                                  if (!done_) return;
-                                 if (tls)
-                                   tls_ = *tls;
-                                 else
-                                   log_tls_failure(*core_, tls.error().text);
-                                 finish(tls_ != nullptr);
+                                 if (!tls) log_tls_failure(*core_, tls.error().text);
+                                 finish(tls.has_value(), tls ? *tls : nullptr);
                                });
 }
 
-void DirectOut::finish(bool taken) {
+void DirectOut::finish(bool taken, std::shared_ptr<net::TlsFilter> tls) {
   const auto done = std::exchange(done_, nullptr);
   if (!done) return;
   dialler_.cancel();
   timer_.cancel();
   handshake_.reset();
   greeting_.clear();
+  if (taken) connection_.establish(std::move(tls));
   done(taken);
 }
 
 void DirectOut::write_soon() {
   if (std::exchange(waiting_, true)) return;
   // The write runs after the handlers that are already ready, so their frames join the same write.
-  boost::asio::post(socket_.get_executor(), [self = shared_from_this()] { self->write(); });
+  boost::asio::post(core_->options.loop.io->get_executor(),
+                    [self = shared_from_this()] { self->write(); });
 }
 
 /// Updates the estimate of the link's speed from the time that the message had to wait.
@@ -171,37 +142,29 @@ void DirectOut::wrote() {
   if (waits_since_)
     waited = std::chrono::duration_cast<milliseconds>(steady_clock::now() - *waits_since_);
   waits_since_.reset();
-  if (stream_->pace().wrote(message_.size(), waited))
-    hold_back(socket_.native_handle(), stream_->pace().backlog_bytes());
+  if (stream_->pace().wrote(std::exchange(writing_bytes_, 0), waited))
+    connection_.limit_backlog(stream_->pace().backlog_bytes());
 }
 
 void DirectOut::write() {
   waiting_ = false;
-  std::size_t written = 0;
-  while (stream_ != nullptr) {
-    if (sent_ == message_.size()) {
-      if (sent_ > 0) wrote();
-      sent_ = 0;
-      message_.clear();
-      if (!stream_->next_write(message_)) return;
-      if (tls_ && !tls_->encrypt(message_))
-        return stream_->direct_broke("TLS: a record cannot be encrypted");
-    }
+  for (std::size_t written = 0; stream_ != nullptr;) {
     if (written >= kTurnBytes) return write_soon();
-    const ssize_t n = send_from(socket_.native_handle(), message_, sent_);
-    if (n >= 0) {
-      sent_ += static_cast<std::size_t>(n);
-      written += static_cast<std::size_t>(n);
-    } else if (errno == EAGAIN) {
+    if (writing_bytes_ == 0) {
+      if (!stream_->next_write(message_)) return;
+      writing_bytes_ = message_.size();
+      if (const Result<> begun = connection_.begin_write(message_); !begun)
+        return stream_->direct_broke(begun.error().text);
+    }
+    const Result<bool> flushed = connection_.flush();
+    if (!flushed) return stream_->direct_broke(flushed.error().text);
+    if (!*flushed) {
       waiting_ = true;
       if (!waits_since_) waits_since_ = std::chrono::steady_clock::now();
-      socket_.async_wait(net::Socket::wait_write, [self = shared_from_this()](error_code closed) {
-        if (!closed) self->write();
-      });
-      return;
-    } else if (errno != EINTR) {
-      return stream_->direct_broke(std::strerror(errno));
+      return connection_.when_writable([self = shared_from_this()] { self->write(); });
     }
+    written += writing_bytes_;
+    wrote();
   }
 }
 
@@ -211,26 +174,25 @@ void DirectOut::close() {
   dialler_.cancel();
   timer_.cancel();
   handshake_.reset();
-  error_code none;
-  socket_.close(none);
+  connection_.close();
 }
 
 // ---- the receiving end
 
 DirectIn::DirectIn(std::shared_ptr<PeerNetCore> core, std::string answer, std::string tls_secret)
     : core_(std::move(core)),
-      socket_(*core_->options.loop.io),
+      connection_(*core_->options.loop.io),
       timer_(*core_->options.loop.io),
       answer_(std::move(answer)),
       tls_secret_(std::move(tls_secret)) {}
 
-bool DirectIn::take(int fd) { return net::adopt(socket_, fd); }
+bool DirectIn::take(int fd) { return net::adopt(connection_.socket(), fd); }
 
 void DirectIn::begin(std::shared_ptr<InStream> stream) {
-  const ssize_t n =
-      ::send(socket_.native_handle(), answer_.data(), answer_.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+  const ssize_t n = ::send(connection_.socket().native_handle(), answer_.data(), answer_.size(),
+                           MSG_DONTWAIT | MSG_NOSIGNAL);
   if (n != static_cast<ssize_t>(answer_.size())) return close();
-  tls_in_use().empty() ? attach(std::move(stream)) : start_tls(stream);
+  tls_in_use().empty() ? attach(std::move(stream), nullptr) : start_tls(stream);
 }
 
 /// If the handshake fails, the peer notices that as well and continues over gRPC.
@@ -242,29 +204,28 @@ void DirectIn::start_tls(const std::shared_ptr<InStream>& stream) {
   });
   const std::weak_ptr<InStream> wanted = stream;
   handshake_ =
-      start_handshake(socket_, net::TlsRole::server, std::move(tls_secret_), weak_from_this(),
-                      [this, wanted](const DirectTlsHandshake::Outcome& tls) {
+      start_handshake(connection_.socket(), net::TlsRole::server, std::move(tls_secret_),
+                      weak_from_this(), [this, wanted](const DirectTlsHandshake::Outcome& tls) {
                         if (!handshake_) return;
                         if (!tls) log_tls_failure(*core_, tls.error().text);
                         const auto receiver = wanted.lock();
                         if (!tls || !receiver) return close();
                         handshake_.reset();
                         timer_.cancel();
-                        tls_ = *tls;
-                        core_->enter([&] { attach(receiver); });
+                        core_->enter([&] { attach(receiver, *tls); });
                       });
 }
 
-void DirectIn::attach(std::shared_ptr<InStream> stream) {
+void DirectIn::attach(std::shared_ptr<InStream> stream, std::shared_ptr<net::TlsFilter> tls) {
+  connection_.establish(std::move(tls));
   stream_ = std::move(stream);
   stream_->take_direct(shared_from_this());
 }
 
 void DirectIn::read_on() {
   if (stream_ == nullptr || std::exchange(waiting_, true)) return;
-  socket_.async_wait(net::Socket::wait_read, [self = shared_from_this()](error_code closed) {
+  connection_.when_readable([self = shared_from_this()] {
     self->waiting_ = false;
-    if (closed) return;
     self->core_->enter([&self] { self->read(); });
   });
 }
@@ -273,18 +234,11 @@ void DirectIn::read() {
   if (stream_ == nullptr) return;
   std::vector<char>& buffer = core_->buffer;
   buffer.resize(kTurnBytes);
-  const ssize_t n = ::recv(socket_.native_handle(), buffer.data(), buffer.size(), MSG_DONTWAIT);
-  if (n < 0 && (errno == EAGAIN || errno == EINTR)) return read_on();
-  if (n <= 0) {
-    // The peer abandoned this connection before writing to it, and continues over gRPC.
-    if (!heard_) return close();
-    return stream_->direct_broke(n == 0 ? "its connection ended" : std::strerror(errno));
-  }
-  heard_ = true;
   std::vector<LaneFrame> frames;
-  const std::string_view bytes(buffer.data(), static_cast<std::size_t>(n));
-  const auto decode = [&](std::string_view text) { return reader_.feed(text, frames); };
-  const Result<> decoded = tls_ ? decrypt_records(*tls_, bytes, decode) : decode(bytes);
+  const Result<> decoded =
+      connection_.read(buffer, [&](std::string_view text) { return reader_.feed(text, frames); });
+  // Without a byte, the peer has either not written yet, or abandoned the connection for gRPC.
+  if (!connection_.has_received()) return decoded ? read_on() : close();
   if (!decoded) return stream_->direct_broke(decoded.error().text);
   if (stream_->take_frames(std::move(frames))) read_on();
 }
@@ -293,8 +247,7 @@ void DirectIn::close() {
   timer_.cancel();
   handshake_.reset();
   stream_ = nullptr;
-  error_code none;
-  socket_.close(none);
+  connection_.close();
 }
 
 }  // namespace warren::transport

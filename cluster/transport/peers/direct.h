@@ -13,6 +13,7 @@
 #include <string>
 
 #include "base/net/dialler.h"
+#include "cluster/transport/peers/direct_socket.h"
 #include "cluster/transport/peers/direct_tls.h"
 #include "cluster/transport/peers/lane_codec.h"
 #include "cluster/transport/peers/peer_core.h"
@@ -39,23 +40,22 @@ class DirectOut final : public std::enable_shared_from_this<DirectOut> {
   void greet(net::Socket socket);
   void check_answer();
   void start_tls();
-  void finish(bool taken);
+  void finish(bool taken, std::shared_ptr<net::TlsFilter> tls = nullptr);
   void write();
   void wrote();
 
   std::shared_ptr<PeerNetCore> core_;
   std::shared_ptr<OutStream> stream_;
   net::Dialler dialler_;
-  net::Socket socket_;
+  DirectSocket connection_;
   boost::asio::steady_timer timer_;
   std::function<void(bool)> done_;
   std::string greeting_;  ///< later holds the peer's answer
   std::string answer_;    ///< the proof that the other side must give
   std::string tls_secret_;
-  std::shared_ptr<net::TlsFilter> tls_;  ///< null without TLS
-  Rope message_;
-  std::size_t sent_{0};  ///< of message_
-  /// The time since which `message_` has been waiting for the socket.
+  Rope message_;                  ///< empty between writes; its memory is used again
+  std::size_t writing_bytes_{0};  ///< of the write that is not flushed yet
+  /// The time since which that write has been waiting for the socket.
   std::optional<std::chrono::steady_clock::time_point> waits_since_;
   bool waiting_{false};  ///< write() will be called
   std::unique_ptr<DirectTlsHandshake> handshake_;
@@ -78,19 +78,17 @@ class DirectIn final : public std::enable_shared_from_this<DirectIn> {
 
  private:
   void start_tls(const std::shared_ptr<InStream>& stream);
-  void attach(std::shared_ptr<InStream> stream);
+  void attach(std::shared_ptr<InStream> stream, std::shared_ptr<net::TlsFilter> tls);
   void read();
 
   std::shared_ptr<PeerNetCore> core_;
   std::shared_ptr<InStream> stream_;
-  net::Socket socket_;
+  DirectSocket connection_;
   boost::asio::steady_timer timer_;  ///< limits the handshake, and keeps this object alive for it
   std::string answer_;
   std::string tls_secret_;
-  std::shared_ptr<net::TlsFilter> tls_;  ///< null without TLS
   LaneReader reader_;
   bool waiting_{false};  ///< read() will be called
-  bool heard_{false};    ///< data has arrived, so closing it also ends the stream
   std::unique_ptr<DirectTlsHandshake> handshake_;
 };
 

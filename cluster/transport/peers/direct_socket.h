@@ -1,0 +1,55 @@
+#pragma once
+// The bytes and the TLS records of one direct connection (direct.h). This class knows neither
+// frames nor streams. Private to cluster/transport.
+
+#include <functional>
+#include <memory>
+#include <span>
+#include <string_view>
+#include <utility>
+
+#include "base/net/socket.h"
+#include "base/net/tls_filter.h"
+#include "base/result.h"
+#include "base/rope.h"
+
+namespace warren::transport {
+
+/// Owner: the event loop. Errors: the connection is broken, and the text says why.
+class DirectSocket {
+ public:
+  using TakeText = std::function<Result<>(std::string_view)>;
+
+  explicit DirectSocket(boost::asio::io_context& io) : socket_(io) {}
+
+  /// The greeting and the handshake use the socket itself, until establish() is called.
+  net::Socket& socket() { return socket_; }
+  /// `tls` is null on a connection in clear text.
+  void establish(std::shared_ptr<net::TlsFilter> tls) { tls_ = std::move(tls); }
+  /// The callbacks that are waiting are dropped.
+  void close();
+
+  /// Takes the bytes of `message`, and leaves it empty. Requires: the last write is flushed.
+  Result<> begin_write(Rope& message);
+  /// Sends as much as the socket accepts. Returns true if nothing is left.
+  Result<bool> flush();
+  void when_writable(std::function<void()> then);
+  /// Limits the unsent bytes that the kernel buffers.
+  void limit_backlog(int bytes);
+
+  /// Receives at most once, into `buffer`, and gives the decrypted text to `take`.
+  Result<> read(std::span<char> buffer, const TakeText& take);
+  void when_readable(std::function<void()> then);
+  bool has_received() const { return has_received_; }
+
+ private:
+  void wait(net::Socket::wait_type event, std::function<void()> then);
+
+  net::Socket socket_;
+  std::shared_ptr<net::TlsFilter> tls_;
+  Rope outgoing_;
+  std::size_t sent_{0};  ///< of outgoing_
+  bool has_received_{false};
+};
+
+}  // namespace warren::transport
