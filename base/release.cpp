@@ -21,6 +21,7 @@ constexpr FeatureFlag kFlags[] = {
     {"delayed_messages", stable, "exchanges of type x-delayed-message hold messages back"},
     {"drop_unroutable_metric", required, "counts published messages that were routed to no queue"},
     {"empty_basic_get_metric", required, "counts basic.get calls on empty queues"},
+    {"encrypted_links", stable, "nodes refuse clear text from other nodes and from tools on other hosts"},
     {"extended_arguments", stable, "policies have the keys of RabbitMQ 4, and exchanges the arguments of LavinMQ"},
     {"implicit_default_bindings", required, "bindings to the default exchange are not stored"},
     {"inert_queues", stable, "a restored copy of a queue keeps its messages until it is activated"},
@@ -50,7 +51,7 @@ constexpr FeatureFlag kFlags[] = {
     {"witness", stable, "a witness lets either of two data nodes go on alone"},
 };
 
-constexpr Release kRelease{"0.3.0", 1, 2, kFlags};
+constexpr Release kRelease{"0.3.0", 1, 3, kFlags};
 
 }  // namespace
 

@@ -1,7 +1,8 @@
 # What the tools use: no gRPC.
-set(calls auth/call_seal auth/client_handshake auth/cookie auth/crypto auth/handshake auth/hello
+set(calls auth/call_seal auth/client_handshake auth/cookie auth/crypto auth/encryption_policy auth/handshake auth/hello
     calls/call_args calls/control_client calls/packed_text calls/reply_reader
-    sockets/grpc_wire sockets/node_registry sockets/resolver sockets/socket_stream sockets/tls_files)
+    sockets/encryption sockets/grpc_wire sockets/node_certificate
+    sockets/node_registry sockets/resolver sockets/socket_stream sockets/tls_files)
 list(TRANSFORM calls APPEND .cpp)
 large_units(call_units warren_calls SOURCES ${calls})
 add_library(warren_calls STATIC ${call_units})

@@ -97,7 +97,9 @@ void lost_entries(AdminCall& call) {
   call.sink->done(json::object{});
 }
 
-void node_brief(AdminCall& call) { call.sink->done(node_brief_of(call.node)); }
+void node_brief(AdminCall& call) {
+  call.sink->done(transport::flag_arg(call.args, "links") ? node_brief_with_links(call.node) : node_brief_of(call.node));
+}
 
 // ---- cluster_status --------------------------------------------------------------------------------------
 
@@ -129,6 +131,7 @@ class StatusReport {
     take("cpu_cores", cores_);
     take("maintenance", maintenance_);
     take("listeners", listeners_);
+    take("links", links_);
     if (const auto* queues = from->if_contains("queues_can_lose")) queues_.add(*queues);
     catching_up_ += static_cast<std::size_t>(std::max<std::int64_t>(0, transport::number_arg(*from, "copies_catching_up", 0)));
     if (const auto* flags = from->if_contains("flags"); flags != nullptr && name != node_.settings().node_name)
@@ -187,6 +190,7 @@ class StatusReport {
     out["cpu_cores"] = cores_;
     out["maintenance_status"] = maintenance_;
     out["listeners"] = listeners_;
+    out["links"] = links_;
     out["feature_flags"] = feature_flags(node_, flags_);
     const auto queues = queues_.least(app->broker().catalogue().queue_shares().durable(), can_lose.nodes);
     out["can_lose"] = json::object{{"metadata", can_lose.nodes}, {"queues", queues.nodes}, {"may_stop", can_lose.may_stop},
@@ -219,7 +223,7 @@ class StatusReport {
   Node& node_;
   std::vector<metadata::MemberDef> members_;
   std::set<std::string> running_;
-  json::object versions_, cores_, maintenance_, listeners_, stale_;
+  json::object versions_, cores_, maintenance_, listeners_, links_, stale_;
   json::array alarms_;
   membership::QueueLosses queues_;
   std::size_t catching_up_{0};
@@ -422,12 +426,12 @@ void await_online_nodes(AdminCall& call) {
 
 void gather_cluster_status(const AdminCall& call, std::function<void(json::object)> then) {
   auto report = std::make_shared<StatusReport>(call.node);
-  report->add(call.node.settings().node_name, node_brief_of(call.node));
+  report->add(call.node.settings().node_name, node_brief_with_links(call.node));
   const auto others = call.node.cluster().other_names();
   if (others.empty()) return then(report->result());
   const Millis deadline = call.within(call.node.settings().cluster.status_timeout_ms);
   call.node.cluster().ask_members(
-      others, "node_brief", {}, deadline,
+      others, "node_brief", {{"links", true}}, deadline,
       [&node = call.node, report, then = std::move(then)](std::vector<transport::NodeAnswer> answers) {
         for (auto& one : answers) {
           if (one.answer) {

@@ -12,7 +12,7 @@
 #include <thread>
 
 #include "cluster/transport/sockets/node_registry.h"
-#include "cluster/transport/sockets/tls_files.h"
+#include "cluster/transport/sockets/encryption.h"
 #include "node/config/node_env.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/output/terminal.h"
@@ -77,8 +77,8 @@ void use_settings(Surroundings& world) {
   world.plugins_file = settings->enabled_plugins_file;
   world.env = [variables = config::process_environment(), node = std::move(*settings)](
                   const std::string& name) { return config::look_up(variables, node, name); };
-  const auto tls = transport::use_tls(
-      transport::tls_files([&](const std::string& name) { return world.env(name).value_or(""); }));
+  const auto tls = transport::configure_encryption(
+      [&](const std::string& name) { return world.env(name).value_or(""); });
   if (!tls) world.err << "Warning: " << tls.error().text << "\n";
 }
 

@@ -1,6 +1,6 @@
 #include "node/runtime/node.h"
 
-#include "cluster/transport/sockets/tls_files.h"
+#include "cluster/transport/sockets/encryption.h"
 #include "node/config/advanced.h"
 #include "node/config/plugins.h"
 #include "node/net/usable_cores.h"
@@ -10,6 +10,7 @@
 #include "node/runtime/copy_comparison.h"
 #include "node/runtime/data_owner.h"
 #include "node/runtime/foreign_data.h"
+#include "node/runtime/link_encryption.h"
 #include "node/runtime/partition_watch.h"
 #include "node/runtime/peer_status.h"
 #include "node/runtime/reset_guard.h"
@@ -143,14 +144,7 @@ Result<void> Node::prepare() {
   cookie_ = std::move(*cookie);
   if (!cookie_.warning.empty()) log_->warning(LogArea::general, "{}", cookie_.warning);
 
-  const auto tls = transport::tls_files([this, environment = config::process_environment()](const std::string& name) {
-    return config::look_up(environment, config_.env(), name).value_or("");
-  });
-  if (auto used = transport::use_tls(tls); !used) return used;
-  if (!tls.empty())
-    log_->info(LogArea::cluster, "connections of other nodes and of the tools must use TLS, certificate {}",
-               tls.certificate);
-
+  if (auto set_up = set_up_link_encryption(config_.env(), *log_); !set_up) return set_up;
   if (auto loaded = load_identity(); !loaded) return loaded;
   control_.server = std::make_unique<transport::ControlServer>(*this, loop_, *log_);
   transport::ControlServerOptions options;
@@ -206,6 +200,7 @@ Result<void> Node::load_identity() {
   if (auto may = membership::may_use_data(release(), state_.flags, state_.release); !may)
     return make_error(may.error().code, may.error().text + " (" + settings_.data_dir + ")");
   state_.release = release().version;
+  transport::set_cluster_facts(state_.flags, !state_.alone());
   state_.incarnation = incarnation_behind(state_.incarnation, loop_);
   if (auto written = file.write(state_); !written) return written;
   identity_.node_name = settings_.node_name;
@@ -263,6 +258,7 @@ Result<void> Node::put_local_state(membership::LocalState state) {
   state.release = release().version;
   if (auto written = state_writer_.write(membership::StateFile(settings_.data_dir), state); !written) return written;
   state_ = std::move(state);
+  transport::set_cluster_facts(state_.flags, !state_.alone());
   identity_.node_id = state_.node_id;
   identity_.cluster_id = membership::to_hex(state_.cluster_id);
   control_.server->sessions().set_self(identity_);
@@ -272,6 +268,7 @@ Result<void> Node::put_local_state(membership::LocalState state) {
 
 void Node::put_local_state_soon(membership::LocalState state, StateWriter::Done done) {
   state_ = state;
+  transport::set_cluster_facts(state_.flags, !state_.alone());
   state_writer_.write_soon(membership::StateFile(settings_.data_dir), std::move(state), std::move(done));
 }
 

@@ -11,6 +11,7 @@
 #include "cluster/membership/queue_losses.h"
 #include "cluster/membership/witness_status.h"
 #include "cluster/placement/zone_losses.h"
+#include "cluster/transport/sockets/encryption.h"
 #include "node/app/maintenance.h"
 #include "node/net/client_ports.h"
 #include "node/queues/logs/group_members.h"
@@ -66,6 +67,15 @@ membership::QueueLosses led_queues(const App& app) {
   return out;
 }
 
+json::object link_json(const transport::PeerState& peer) {
+  json::object out{{"peer", peer.peer.node_name}, {"state", peer.up ? "up" : "down"}};
+  if (!peer.up) return out;
+  const bool is_verified = transport::encryption_policy().verifies_certificates;
+  out["encryption"] = !peer.is_encrypted ? "none" : is_verified ? "tls-certificates" : "tls";
+  out["queue_traffic"] = transport::carrier_name(peer.queue_carrier);
+  return out;
+}
+
 }  // namespace
 
 json::object node_brief_of(Node& node) {
@@ -108,6 +118,13 @@ json::object node_brief_of(Node& node) {
       {"advertised", advertised_addresses(node)},
       {"flags", membership::to_json(node.cluster().flags())},
       {"unreachable", running ? unreachable : json::array()}};
+}
+
+json::object node_brief_with_links(Node& node) {
+  json::object brief = node_brief_of(node);
+  json::array& links = brief["links"].emplace_array();
+  for (const auto& peer : node.cluster().net().states()) links.push_back(link_json(peer));
+  return brief;
 }
 
 json::array listeners_json(const Node& node) {

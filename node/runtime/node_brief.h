@@ -14,6 +14,8 @@ class Node;
 
 /// The summary that the other members ask for, and that cluster_status shows.
 boost::json::object node_brief_of(Node& node);
+/// Adds the state of the link to each peer, which the members' regular exchange does not need.
+boost::json::object node_brief_with_links(Node& node);
 /// The value that a member gave under that name, in its brief or another answer; null when it gave
 /// none.
 inline const boost::json::value* said_in(const boost::json::value* answer, std::string_view name) {

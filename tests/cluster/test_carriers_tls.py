@@ -1,9 +1,9 @@
-"""With TLS between nodes, queue traffic takes the direct connections and is encrypted there."""
+"""Queue traffic takes the direct connections, and a capture of the inter-node port shows no secret."""
 
 import socket
 import struct
 
-from harness import case, check, eq, until
+from harness import case, check, eq, shows, until
 from test_carriers import sent_bytes
 from test_tls import use
 
@@ -25,11 +25,15 @@ def read_packets(tap, into):
         return len(into)
 
 
-@case(count=2, joined=False, start=False, oracle=False, table={"TLS": True, "plain": False})
-def test_CLU_27_queue_traffic_on_the_direct_connection(bed, tls):
+@case(count=2, joined=False, start=False, oracle=False,
+      table={kind: kind for kind in ("tls", "tls-certificates", "none")})
+def test_CLU_27_queue_traffic_on_the_direct_connection(bed, encryption):
     """The case without TLS shows that the capture finds a body that is not encrypted."""
-    for host in HOSTS if tls else ():
-        use(bed, host, "ours")
+    for host in HOSTS:
+        if encryption == "tls-certificates":
+            use(bed, host, "ours")
+        elif encryption == "none":
+            (bed[host].etc / "rabbitmq-env.conf").write_text("CLUSTER_ENCRYPTION=off\n")
     bed.start(*HOSTS)
     bed.join("n2", "n1")
     bed.until_running(HOSTS, set(HOSTS))
@@ -44,6 +48,8 @@ def test_CLU_27_queue_traffic_on_the_direct_connection(bed, tls):
     with tap:
         tap.setsockopt(socket.SOL_SOCKET, RECEIVE_BUFFER_FORCE, 64 << 20)
         tap.setblocking(False)
+        bed.ctl("n2", "-n", "rabbit@n1", "set_global_parameter", "key", '"a secret in the metadata"')
+        until(lambda: "a secret" in bed.ctl("n2", "list_global_parameters").stdout, "n2 has the parameter")
         before = sent_bytes(bed)
         for body in bodies:
             sender.basic_publish("", "q", body)
@@ -52,4 +58,7 @@ def test_CLU_27_queue_traffic_on_the_direct_connection(bed, tls):
         until(lambda: read_packets(tap, captured) >= size, "the capture to hold the messages")
     sent = {carrier: value - before[carrier] for carrier, value in sent_bytes(bed).items()}
     check(sent["direct"] >= size and sent["grpc"] < size / 2, "bytes by carrier:", sent)
-    eq(MARK.encode() in captured, not tls)
+    for secret in (MARK, "a secret in the metadata", "rabbitmqcli"):
+        eq(secret.encode() in captured, encryption == "none", secret)
+    shows(bed.ctl("n1", "cluster_status").stdout,
+          f"^Link: rabbit@n2 to rabbit@n1, state: up, encryption: {encryption}, queue traffic: direct$")

@@ -85,6 +85,8 @@ def test_CLU_27_who_does_not_fit_stays_outside(bed, theirs):
 
 @case(count=1, joined=False, start=False, oracle=False, table={
     "half": ("CLUSTER_TLS_CACERTFILE=/etc/rabbitmq/ca.pem\n", "CLUSTER_TLS_CERTFILE is not set"),
+    "unknown mode": ("CLUSTER_ENCRYPTION=maybe\n", "must be on, off, optional or required"),
+    "off": (CONF + "CLUSTER_ENCRYPTION=off\n", "remove one of the two"),
     "missing": (CONF.replace("host.key", "gone.key"), "gone.key: cannot be read"),
     "no key": (CONF.replace("host.key", "host.pem"), "host.pem: holds no private key"),
     "another CA": (CONF.replace("ca.pem", "theirs.pem"), "host.pem: is not accepted by the CA in /etc/rabbitmq/theirs.pem"),

@@ -61,7 +61,7 @@ def test_CLU_25_flags_of_one_release(bed):
     eq([row["name"] for row in rows if row["stability"] != "required"],
        ["compared_replicas", "compat_level", "compat_level_4_3",
         "connection_queues", "copy_digests", "copy_repair", "data_stamps", "delayed_messages",
-        "extended_arguments", "inert_queues", "local_owners",
+        "encrypted_links", "extended_arguments", "inert_queues", "local_owners",
         "message_deduplication", "message_restore", "min_confirm_discs", "mqtt",
         "named_bodies", "native_messages", "node_zones",
         "paced_recovery", "paused_queues", "publisher_fences", "quotas",
@@ -212,10 +212,10 @@ def test_CLU_26_no_common_protocol(bed):
     put(bed, LATER, "n2")
     bed.start("n1", "n2")
     bed.ctl("n2", "stop_app")
-    words = ("no common protocol version", "rabbit@n1 speaks 1 to 2", "rabbit@n2 speaks 3 to 4")
+    words = ("no common protocol version", "rabbit@n1 speaks 1 to 3", "rabbit@n2 speaks 4 to 5")
     shows(bed.ctl("n2", "join_cluster", "rabbit@n1", code=None).text, *words)
     log_shows(bed, "n1", "no common protocol version", "rabbit@n2")
-    shows(bed.ctl("n2", "cluster_doctor", "rabbit@n1", tool="rabbitmq-diagnostics", code=None).text, "versions", "3 to 4")
+    shows(bed.ctl("n2", "cluster_doctor", "rabbit@n1", tool="rabbitmq-diagnostics", code=None).text, "versions", "4 to 5")
     bed.ctl("n2", "start_app")
     eq(bed.members("n1"), {"n1"})
 
@@ -227,7 +227,7 @@ def test_CLU_26_a_release_left_out(bed):
     put(bed, LATER, "n2")
     bed.start("n2", wait=False)
     for name in ("n1", "n2"):
-        log_shows(bed, name, "no common protocol version", "rabbit@n1 speaks 1 to 2", "rabbit@n2 speaks 3 to 4")
+        log_shows(bed, name, "no common protocol version", "rabbit@n1 speaks 1 to 3", "rabbit@n2 speaks 4 to 5")
     bed.power_off("n2")
     put(bed, OLD, "n2")
     bed.start("n2")

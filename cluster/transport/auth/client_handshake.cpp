@@ -14,7 +14,7 @@ ClientHandshake::ClientHandshake(Cookie cookie, PeerIdentity self, std::string w
 
 ClientHandshake::~ClientHandshake() { wipe(cookie_.secret); }
 
-Result<std::string> ClientHandshake::on_hello(const HelloAnswer& answer) {
+Result<std::string> ClientHandshake::on_hello(const HelloAnswer& answer, const std::string& certificate) {
   if (Result<> shape = check_identity(answer.server); !shape) return shape.error();
   if (answer.nonce.size() != kNonceBytes || answer.session_id.size() != kSessionIdBytes) {
     return make_error(Errc::corruption,
@@ -32,6 +32,8 @@ Result<std::string> ClientHandshake::on_hello(const HelloAnswer& answer) {
   transcript_.server_nonce = answer.nonce;
   transcript_.session_id = answer.session_id;
   transcript_.version = answer.version;
+  wire_ = certificate.empty() ? Wire::clear : Wire::tls;
+  if (terms().is_bound()) transcript_.channel_binding = certificate;
   proof_ = client_proof(cookie_.secret, transcript_);
   return proof_;
 }
@@ -45,7 +47,7 @@ Result<ClientSession> ClientHandshake::on_prove(const std::string& proof) const 
                     transcript_.server.node_name, where_));
   }
   return ClientSession{transcript_.server, transcript_.session_id,
-                       session_key(cookie_.secret, transcript_), transcript_.version};
+                       session_key(cookie_.secret, transcript_), transcript_.version, wire_};
 }
 
 Error ClientHandshake::on_refused() const {

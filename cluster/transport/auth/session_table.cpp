@@ -26,7 +26,7 @@ SessionTable::SessionTable(std::vector<Cookie> cookies, PeerIdentity self, const
       pending_shares_(limits.pending_max, 0) {}
 
 Result<HelloAnswer> SessionTable::hello(const std::string& address, const PeerIdentity& client,
-                                        const std::string& nonce) {
+                                        const std::string& nonce, Wire wire) {
   const std::lock_guard guard(lock_);
   const Millis now = clock_.steady_ms();
   expire(now);
@@ -37,11 +37,7 @@ Result<HelloAnswer> SessionTable::hello(const std::string& address, const PeerId
   }
   auto refuse = [&](Error error) {
     note_failure(address, now);
-    const std::string name = check_identity(client) ? client.node_name : "malformed";
-    if (const auto more = worth_a_line(address + " " + name, error.text, now)) {
-      log_.warning(LogArea::cluster, "handshake refused: peer={} address={}{} reason=\"{}\"", name,
-                   address, *more, error.text);
-    }
+    log_refusal(check_identity(client) ? client.node_name : "malformed", address, error);
     return error;
   };
   if (Result<> shape = check_identity(client); !shape) return refuse(shape.error());
@@ -62,11 +58,26 @@ Result<HelloAnswer> SessionTable::hello(const std::string& address, const PeerId
   pending.transcript.version = *version;
   pending.address = address;
   pending.since = now;
+  pending.wire = wire;
   note_clocks(client, address, pending.transcript.server.wall_clock_ms, now);
   HelloAnswer answer{pending.transcript.server, pending.transcript.server_nonce,
                      pending.transcript.session_id, *version};
   begin_pending(std::move(pending), now);
   return answer;
+}
+
+void SessionTable::note_refusal(const std::string& name, const std::string& address, const Error& why) {
+  const std::lock_guard guard(lock_);
+  ++refused_;
+  // Each run of a tool has another name, so these lines are limited by address.
+  if (worth_a_line("refused " + address, "", clock_.steady_ms())) log_refusal(name, address, why);
+}
+
+void SessionTable::log_refusal(const std::string& name, const std::string& address, const Error& why) {
+  if (const auto more = worth_a_line(address + " " + name, why.text, clock_.steady_ms())) {
+    log_.warning(LogArea::cluster, "handshake refused: peer={} address={}{} reason=\"{}\"", name,
+                 address, *more, why.text);
+  }
 }
 
 void SessionTable::begin_pending(Pending pending, Millis now) {
@@ -92,7 +103,7 @@ void SessionTable::forget_pending(const std::string& session_id) {
 }
 
 Result<std::string> SessionTable::prove(const std::string& address, const std::string& session_id,
-                                        const std::string& proof) {
+                                        const std::string& proof, const std::string& certificate) {
   const std::lock_guard guard(lock_);
   const Millis now = clock_.steady_ms();
   expire(now);
@@ -104,12 +115,23 @@ Result<std::string> SessionTable::prove(const std::string& address, const std::s
     note_failure(address, now);
     return make_error(Errc::not_found, "this handshake is unknown or took too long; begin again");
   }
-  const Pending pending = std::move(found->second);
+  Pending pending = std::move(found->second);
   forget_pending(session_id);
+  if (SessionTerms{pending.transcript.version, pending.wire}.is_bound()) {
+    if (certificate.empty()) {
+      note_failure(address, now);
+      Error error = make_error(
+          Errc::permission_denied,
+          fmt::format("the caller has seen a TLS certificate that is not that of {}; a proxy or an "
+                      "attacker between the two hosts decrypts the connection", self_.node_name));
+      log_refusal(pending.transcript.client.node_name, address, error);
+      return error;
+    }
+    pending.transcript.channel_binding = certificate;
+  }
   for (const Cookie& cookie : cookies_) {
     if (!equal_secret(proof, client_proof(cookie.secret, pending.transcript))) continue;
-    open_session(session_id, session_key(cookie.secret, pending.transcript),
-                 pending.transcript, now);
+    open_session(session_id, session_key(cookie.secret, pending.transcript), pending, now);
     return server_proof(cookie.secret, pending.transcript, proof);
   }
   note_failure(address, now);
@@ -207,20 +229,23 @@ Result<std::shared_ptr<CallSeal>> SessionTable::seal(const std::string& session_
   if (found == sessions_.end()) {
     return make_error(Errc::unauthenticated, "the session expired meanwhile; connect again");
   }
-  if (found->second.version < kSealedVersion) return std::shared_ptr<CallSeal>();
+  if (found->second.terms->version < kSealedVersion) return std::shared_ptr<CallSeal>();
   return std::make_shared<CallSeal>(CallSeal::End::answerer, found->second.key, session_id, counter);
 }
 
-void SessionTable::open_session(const std::string& id, std::string key, const Transcript& transcript,
+std::shared_ptr<const SessionTerms> SessionTable::hold(const std::string& session_id) const {
+  const std::lock_guard guard(lock_);
+  const auto found = sessions_.find(session_id);
+  return found == sessions_.end() ? nullptr : found->second.terms;
+}
+
+void SessionTable::open_session(const std::string& id, std::string key, const Pending& pending,
                                 Millis now) {
-  while (sessions_.size() >= limits_.sessions_max) {
-    sessions_.erase(used_order_.front());
-    used_order_.pop_front();
-  }
+  drop_oldest_while([this](const Session&) { return sessions_.size() >= limits_.sessions_max; });
   Session session;
   session.key = std::move(key);
-  session.version = transcript.version;
-  session.peer = transcript.client;
+  session.terms = std::make_shared<const SessionTerms>(SessionTerms{pending.transcript.version, pending.wire});
+  session.peer = pending.transcript.client;
   session.used = used_order_.insert(used_order_.end(), id);
   session.last_ms = now;
   sessions_.emplace(id, std::move(session));
@@ -260,11 +285,17 @@ void SessionTable::expire(Millis now) {
     if (now - pending_.at(id).since < limits_.pending_ttl_ms) break;
     forget_pending(id);
   }
-  while (!used_order_.empty()) {
-    const auto oldest = sessions_.find(used_order_.front());
-    if (oldest != sessions_.end() && now - oldest->second.last_ms < limits_.session_idle_ms) break;
-    if (oldest != sessions_.end()) sessions_.erase(oldest);
-    used_order_.pop_front();
+  drop_oldest_while([&](const Session& session) { return now - session.last_ms >= limits_.session_idle_ms; });
+}
+
+void SessionTable::drop_oldest_while(const std::function<bool(const Session&)>& is_due) {
+  for (auto id = used_order_.begin(); id != used_order_.end() && is_due(sessions_.at(*id));) {
+    if (sessions_.at(*id).is_held()) {
+      ++id;
+    } else {
+      sessions_.erase(*id);
+      id = used_order_.erase(id);
+    }
   }
 }
 

@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "base/shares.h"
 #include "cluster/transport/auth/cookie.h"
+#include "cluster/transport/auth/encryption_policy.h"
 #include "cluster/transport/auth/handshake.h"
 #include "cluster/transport/auth/refusal_log.h"
 
@@ -48,13 +49,14 @@ class SessionTable {
   /// Begins a handshake. `address` is the peer's, without the port.
   /// Errors: exhausted (too many failures from there), invalid_argument, unsupported, conflict.
   Result<HelloAnswer> hello(const std::string& address, const PeerIdentity& client,
-                            const std::string& nonce);
+                            const std::string& nonce, Wire wire = Wire::clear);
 
   /// Ends a handshake: checks the client's proof, gives the server's.
+  /// Requires: `certificate` is empty, or the digest of a TLS certificate of this node.
   /// Errors: unauthenticated; not_found when the handshake is unknown or
   /// late.
   Result<std::string> prove(const std::string& address, const std::string& session_id,
-                            const std::string& proof);
+                            const std::string& proof, const std::string& certificate = {});
 
   /// Checks that a call belongs to a session. Errors: unauthenticated.
   Result<PeerIdentity> authorise(const std::string& session_id, std::uint64_t counter,
@@ -70,6 +72,12 @@ class SessionTable {
   std::string answer_proof(const std::string& session_id, std::uint64_t counter,
                            const std::string& label, const std::string& answer) const;
 
+  /// Returns the terms of a session, or null if there is none. The session stays in the table for
+  /// as long as the caller keeps the result.
+  std::shared_ptr<const SessionTerms> hold(const std::string& session_id) const;
+
+  /// Counts and logs a handshake that was refused before it reached this table.
+  void note_refusal(const std::string& name, const std::string& address, const Error& why);
   /// A node that proved itself looks for another one here: its name leads to the wrong host.
   void note_astray(const PeerIdentity& peer, const std::string& address, const std::string& wanted);
 
@@ -87,14 +95,17 @@ class SessionTable {
     Transcript transcript;
     std::string address;
     Millis since{0};
+    Wire wire{Wire::clear};
   };
   struct Session {
     std::string key;
-    std::uint32_t version{0};
+    std::shared_ptr<const SessionTerms> terms;
     PeerIdentity peer;
     CounterWindow counters;
     std::list<std::string>::iterator used;
     Millis last_ms{0};
+
+    bool is_held() const { return terms.use_count() > 1; }
   };
   /// A bucket that leaks `failure_regain_ms` worth of failures as time goes by.
   struct Failures {
@@ -106,9 +117,12 @@ class SessionTable {
   Millis throttled(const std::string& address, Millis now);
   void note_failure(const std::string& address, Millis now);
   void expire(Millis now);
+  /// Sessions that are held are passed over.
+  void drop_oldest_while(const std::function<bool(const Session&)>& is_due);
   void begin_pending(Pending pending, Millis now);
   void forget_pending(const std::string& session_id);
-  void open_session(const std::string& id, std::string key, const Transcript& transcript, Millis now);
+  void open_session(const std::string& id, std::string key, const Pending& pending, Millis now);
+  void log_refusal(const std::string& name, const std::string& address, const Error& why);
   Error cookie_mismatch(const Pending& pending) const;
   /// The end of a line about a failure that repeats; empty optional: not worth a line now.
   std::optional<std::string> worth_a_line(const std::string& subject, const std::string& text,

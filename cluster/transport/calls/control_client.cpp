@@ -10,8 +10,8 @@
 #include "cluster/transport/auth/crypto.h"
 #include "cluster/transport/auth/hello.h"
 #include "cluster/transport/calls/reply_reader.h"
+#include "cluster/transport/sockets/encryption.h"
 #include "cluster/transport/sockets/grpc_wire.h"
-#include "cluster/transport/sockets/tls_files.h"
 
 namespace warren::transport {
 namespace {
@@ -29,6 +29,8 @@ Time in_ms(Millis ms) { return SocketStream::Clock::now() + std::chrono::millise
 struct ControlClient::Impl {
   std::string address;  // the address of the host that answered
   std::uint16_t port{0};
+  Wire kind{Wire::tls};
+  CertificatePin pin;
   std::unique_ptr<GrpcWire> wire;
   ClientSession session;
   std::uint64_t counter{0};
@@ -41,7 +43,7 @@ struct ControlClient::Impl {
 };
 
 Result<> ControlClient::Impl::open(Time deadline) {
-  auto socket = SocketStream::open(address, port, deadline);
+  auto socket = SocketStream::open(address, port, kind, pin, deadline);
   if (!socket) return socket.error();
   const std::string host = address.find(':') == std::string::npos ? address : "[" + address + "]";
   wire = std::make_unique<GrpcWire>(std::move(*socket), fmt::format("{}:{}", host, port));
@@ -71,11 +73,14 @@ Result<> ControlClient::Impl::handshake(const ControlTarget& target, const Cooki
   control::v1::HelloReply reply;
   if (!reply.ParseFromString(*hello))
     return make_error(Errc::corruption, "malformed handshake: not readable");
-  const Result<std::string> proof = machine.on_hello(hello_answer(reply));
+  const Result<std::string> proof = machine.on_hello(hello_answer(reply), pin.digest());
   if (!proof) return proof.error();
+  if (auto allowed = encryption_policy().check_server(from_proto(reply.server()), machine.terms()); !allowed)
+    return allowed;
   control::v1::ProveRequest request;
   request.set_session_id(reply.session_id());
   request.set_proof(*proof);
+  request.set_certificate_digest(pin.digest());
   const auto answer =
       wire->ask("/warren.control.v1.Control/Prove", request.SerializeAsString(), deadline);
   if (!answer)
@@ -107,14 +112,19 @@ Result<std::unique_ptr<ControlClient>> ControlClient::connect(const ControlTarge
   const Time deadline = in_ms(deadline_ms > 0 ? deadline_ms : kHandshakeDefaultMs);
   Error last;
   for (const std::string& address : *addresses) {
-    auto impl = std::make_unique<Impl>();
-    impl->address = address;
-    impl->port = target.port;
-    const Result<> proved = impl->handshake(target, cookie, self, deadline);
-    if (proved) return std::unique_ptr<ControlClient>(new ControlClient(std::move(impl)));
-    last = proved.error();
-    // Another address is worth trying only if this one did not answer.
-    if (last.code != Errc::unavailable) break;
+    last = {};
+    for (const Wire kind : encryption_policy().wires(self.version_max)) {
+      auto impl = std::make_unique<Impl>();
+      impl->address = address;
+      impl->port = target.port;
+      impl->kind = kind;
+      const Result<> proved = impl->handshake(target, cookie, self, deadline);
+      if (proved) return std::unique_ptr<ControlClient>(new ControlClient(std::move(impl)));
+      // Another kind of connection or another address is worth trying only if this one did not answer.
+      if (proved.error().code != Errc::unavailable) return proved.error();
+      if (last.text.empty() || kind == Wire::tls) last = proved.error();
+      if (!may_have_connected(proved.error().text)) break;
+    }
   }
   return last;
 }

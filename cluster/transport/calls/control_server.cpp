@@ -13,6 +13,8 @@
 #include "cluster/transport/auth/cookie_rotation.h"
 #include "cluster/transport/calls/dial.h"
 #include "cluster/transport/calls/doctor.h"
+#include "cluster/transport/sockets/encryption.h"
+#include "cluster/transport/sockets/node_certificate.h"
 #include "cluster/transport/sockets/inter_node_acceptor.h"
 #include "cluster/transport/sockets/grpc_common.h"
 #include "cluster/transport/sockets/node_registry.h"
@@ -62,9 +64,12 @@ class ControlService final : public control::v1::Control::CallbackService {
                                   const control::v1::HelloRequest* request,
                                   control::v1::HelloReply* reply) override {
     auto* reactor = context->DefaultReactor();
+    const std::string address = peer_address(context->peer());
+    const PeerIdentity client = from_proto(request->client());
+    const Wire wire = wire_of(context->auth_context().get());
+    const Result<> allowed = check_wire(client, address, wire);
     const Result<HelloAnswer> answer =
-        sessions_.hello(peer_address(context->peer()), from_proto(request->client()),
-                        request->nonce());
+        allowed ? sessions_.hello(address, client, request->nonce(), wire) : allowed.error();
     if (!answer) {
       reactor->Finish(to_status(answer.error()));
       return reactor;
@@ -81,8 +86,10 @@ class ControlService final : public control::v1::Control::CallbackService {
                                   const control::v1::ProveRequest* request,
                                   control::v1::ProveReply* reply) override {
     auto* reactor = context->DefaultReactor();
+    const std::string& seen = request->certificate_digest();
     const Result<std::string> proof =
-        sessions_.prove(peer_address(context->peer()), request->session_id(), request->proof());
+        sessions_.prove(peer_address(context->peer()), request->session_id(), request->proof(),
+                        is_own_certificate(seen) ? seen : std::string());
     if (proof) {
       door_.trust(context->peer());
       reply->set_proof(*proof);
@@ -143,6 +150,17 @@ class ControlService final : public control::v1::Control::CallbackService {
   }
 
  private:
+  Result<> check_wire(const PeerIdentity& client, const std::string& address, Wire wire) {
+    const PeerIdentity self = sessions_.self();
+    const Result<std::uint32_t> version = agree_version(self, client);
+    if (!version || !check_identity(client)) return {};  // the session table refuses these
+    const bool is_local = wire == Wire::clear && is_own_address(address);
+    Result<> allowed = encryption_policy().check_client(self.node_name, client, {*version, wire}, is_local);
+    if (!allowed && allowed.error().code == Errc::unsupported)
+      sessions_.note_refusal(client.node_name, address, allowed.error());
+    return allowed;
+  }
+
   /// The port of another node of this host, for tools that only know the host.
   void locate(const boost::json::object& args, CallSink& sink, const PeerIdentity& peer,
               const std::string& address) {
@@ -212,6 +230,16 @@ class ControlService final : public control::v1::Control::CallbackService {
   std::atomic<std::size_t> calls_{0};
 };
 
+/// A node without the operator's certificates reads a Hello in clear text, if only to say why it refuses.
+InterNodeAcceptor::Acceptors add_acceptors(grpc::ServerBuilder& builder, const PeerIdentity& self) {
+  const auto add = [&builder](Wire wire) {
+    return builder.experimental().AddExternalConnectionAcceptor(
+        grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD, server_credentials(wire));
+  };
+  if (encryption_policy().verifies_certificates) return {nullptr, add(Wire::tls)};
+  return {add(Wire::clear), self.version_max >= kEncryptedVersion ? add(Wire::tls) : nullptr};
+}
+
 std::string endpoint(const std::string& address, std::uint16_t port) {
   const bool v6 = address.find(':') != std::string::npos;
   return v6 ? fmt::format("[{}]:{}", address, port) : fmt::format("{}:{}", address, port);
@@ -271,9 +299,7 @@ Result<std::uint16_t> ControlServer::start(ControlServerOptions options) {
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MAX_PING_STRIKES, 0);
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MAX_FRAME_SIZE, kHttp2FrameBytes);
   builder.AddChannelArgument(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, kStreamWindowBytes);
-  auto acceptor = builder.experimental().AddExternalConnectionAcceptor(
-      grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD,
-      server_credentials());
+  InterNodeAcceptor::Acceptors acceptors = add_acceptors(builder, chosen.identity);
   builder.RegisterService(impl_->service.get());
   for (const auto& module : chosen.modules) {
     module->use_sessions(*impl_->sessions);
@@ -283,7 +309,7 @@ Result<std::uint16_t> ControlServer::start(ControlServerOptions options) {
   if (impl_->server == nullptr)
     return make_error(Errc::io, fmt::format("gRPC does not start on {}", where));
   impl_->port = *bound;
-  impl_->door->start(std::move(acceptor), [modules = chosen.modules](int fd, std::string_view greeting) {
+  impl_->door->start(std::move(acceptors), [modules = chosen.modules](int fd, std::string_view greeting) {
     return std::any_of(modules.begin(), modules.end(),
                        [&](const auto& module) { return module->take_direct(fd, greeting); });
   });

@@ -10,8 +10,9 @@
 
 #include "cluster/transport/calls/async_call.h"
 #include "cluster/transport/auth/crypto.h"
+#include "cluster/transport/sockets/encryption.h"
 #include "cluster/transport/sockets/node_registry.h"
-#include "cluster/transport/sockets/tls_files.h"
+#include "cluster/transport/sockets/tls.h"
 #include "proto/control.grpc.pb.h"
 
 namespace warren::transport {
@@ -36,6 +37,8 @@ struct Exchange {
   Exchange(Cookie cookie, PeerIdentity self, std::string where)
       : machine(std::move(cookie), std::move(self), std::move(where)) {}
   ClientHandshake machine;
+  std::size_t wire{0};  ///< index among the kinds of connection that are tried
+  std::shared_ptr<CertificatePin> pin{std::make_shared<CertificatePin>()};
   std::shared_ptr<Session> session{std::make_shared<Session>()};
   std::unique_ptr<control::v1::Control::Stub> stub;
   grpc::ClientContext hello_context, prove_context;
@@ -86,7 +89,7 @@ class Dial : public std::enable_shared_from_this<Dial> {
     ports_.insert(first ? ports_.begin() : ports_.end(), port);
   }
 
-  void attempt(std::size_t port, std::size_t address) {
+  void attempt(std::size_t port, std::size_t address, std::size_t wire = 0) {
     if (finished_) return;
     if (address == addresses_.size()) return attempt(port + 1, 0);
     if (port >= ports_.size()) return finish(last_);
@@ -98,7 +101,9 @@ class Dial : public std::enable_shared_from_this<Dial> {
     session.address = addresses_[address];
     session.port = ports_[port];
     port_tried_ = session.port;
-    session.channel = open_channel(session.address, session.port, request_.patience);
+    exchange->wire = wire;
+    session.channel = open_channel(session.address, session.port, request_.patience,
+                                   channel_credentials(wires_[wire], exchange->pin));
     exchange->stub = control::v1::Control::NewStub(session.channel);
     exchange->hello = hello_request(exchange->machine);
     exchange->hello_context.set_deadline(deadline_);
@@ -109,6 +114,13 @@ class Dial : public std::enable_shared_from_this<Dial> {
         });
   }
 
+  /// Goes on with the other kind of connection, or with the next address.
+  void attempt_next(const Exchange& failed, std::size_t port, std::size_t address, const std::string& why) {
+    if (last_.text.empty()) last_ = nobody(*failed.session, why);
+    if (failed.wire + 1 < wires_.size() && may_have_connected(why)) return attempt(port, address, failed.wire + 1);
+    attempt(port, address + 1);
+  }
+
   void on_hello(const std::shared_ptr<Exchange>& exchange, std::size_t port, std::size_t address,
                 const grpc::Status& status) {
     if (!status.ok()) {
@@ -116,12 +128,15 @@ class Dial : public std::enable_shared_from_this<Dial> {
       // Another address or port helps only when nobody answered here.
       if (error.code != Errc::unavailable)
         return finish(error.code == Errc::timeout ? too_late() : error);
-      if (last_.text.empty()) last_ = nobody(*exchange->session, error.text);
-      return attempt(port, address + 1);
+      return attempt_next(*exchange, port, address, error.text);
     }
     exchange->session->skew_ms = exchange->hello_reply.server().wall_clock_ms() - wall_now();
-    const Result<std::string> proof = exchange->machine.on_hello(hello_answer(exchange->hello_reply));
+    const HelloAnswer answer = hello_answer(exchange->hello_reply);
+    const Result<std::string> proof = exchange->machine.on_hello(answer, exchange->pin->digest());
     if (!proof) return finish(proof.error());
+    if (const Result<> allowed = encryption_policy().check_server(answer.server, exchange->machine.terms()); !allowed)
+      return attempt_next(*exchange, port, address, allowed.error().text);
+    exchange->prove.set_certificate_digest(exchange->pin->digest());
     exchange->prove.set_session_id(exchange->hello_reply.session_id());
     exchange->prove.set_proof(*proof);
     exchange->prove_context.set_deadline(deadline_);
@@ -137,7 +152,7 @@ class Dial : public std::enable_shared_from_this<Dial> {
     if (status.error_code() == grpc::StatusCode::UNAUTHENTICATED) {
       if (refused_.text.empty()) refused_ = exchange->machine.on_refused();
       // While a cookie is being changed either may be the one the other side has.
-      if (++cookie_ < request_.cookies.size()) return attempt(port, address);
+      if (++cookie_ < request_.cookies.size()) return attempt(port, address, exchange->wire);
       return finish(refused_);
     }
     if (!status.ok()) return finish(from_status(status));
@@ -219,6 +234,7 @@ class Dial : public std::enable_shared_from_this<Dial> {
 
   DialRequest request_;
   DialDone done_;
+  const std::vector<Wire> wires_{encryption_policy().wires(request_.self.version_max)};
   SystemClock::time_point deadline_;
   std::mutex lock_;
   std::unique_ptr<grpc::Alarm> alarm_;

@@ -13,7 +13,6 @@
 #include "cluster/transport/auth/direct_greeting.h"
 #include "cluster/transport/peers/peer_streams.h"
 #include "cluster/transport/sockets/send_backlog.h"
-#include "cluster/transport/sockets/tls_files.h"
 
 namespace warren::transport {
 namespace {
@@ -27,10 +26,10 @@ constexpr std::size_t kTurnBytes = 256u << 10;
 /// Starts a handshake, and calls `done` on the event loop if `owner` still exists by then.
 template <class Done>
 std::unique_ptr<DirectTlsHandshake> start_handshake(net::Socket& socket, net::TlsRole role,
-                                                    std::string secret,
-                                                    const std::weak_ptr<void>& owner, Done done) {
+                                                    DirectKey key, const std::weak_ptr<void>& owner,
+                                                    Done done) {
   return std::make_unique<DirectTlsHandshake>(
-      socket.native_handle(), role, std::move(secret),
+      socket.native_handle(), role, std::move(key),
       [loop = socket.get_executor(), owner, done](DirectTlsHandshake::Outcome tls) {
         boost::asio::post(loop, [owner, done, tls = std::move(tls)] {
           if (const auto alive = owner.lock()) done(tls);
@@ -66,7 +65,7 @@ void DirectOut::connect(Session& session, std::uint64_t number, std::function<vo
   greeting.proof = proof(kDirectMethod);
   greeting_ = greeting_bytes(greeting);
   answer_ = proof(kDirectLabel);
-  tls_secret_ = proof(kDirectTlsLabel);
+  key_ = {session.proved.terms(), proof(kDirectTlsLabel)};
   timer_.expires_after(kGreetingDeadline);
   timer_.async_wait([self = shared_from_this(), where = session.address](error_code ended) {
     if (ended || !self->done_ || self->handshake_) return;
@@ -97,7 +96,7 @@ void DirectOut::check_answer() {
       connection_.socket(), boost::asio::buffer(greeting_),
       [self = shared_from_this()](error_code broke, std::size_t) {
         const bool proved = !broke && equal_secret(self->greeting_, self->answer_);
-        proved && !tls_in_use().empty() ? self->start_tls() : self->finish(proved);
+        proved && self->key_.terms.wire == Wire::tls ? self->start_tls() : self->finish(proved);
       });
 }
 
@@ -109,7 +108,7 @@ void DirectOut::start_tls() {
     log_tls_failure(*self->core_, "TLS: the handshake did not end in time");
     self->finish(false);
   });
-  handshake_ = start_handshake(connection_.socket(), net::TlsRole::client, std::move(tls_secret_),
+  handshake_ = start_handshake(connection_.socket(), net::TlsRole::client, std::move(key_),
                                weak_from_this(), [this](const DirectTlsHandshake::Outcome& tls) {
                                  if (!done_) return;
                                  if (!tls) log_tls_failure(*core_, tls.error().text);
@@ -179,12 +178,12 @@ void DirectOut::close() {
 
 // ---- the receiving end
 
-DirectIn::DirectIn(std::shared_ptr<PeerNetCore> core, std::string answer, std::string tls_secret)
+DirectIn::DirectIn(std::shared_ptr<PeerNetCore> core, std::string answer, DirectKey key)
     : core_(std::move(core)),
       connection_(*core_->options.loop.io),
       timer_(*core_->options.loop.io),
       answer_(std::move(answer)),
-      tls_secret_(std::move(tls_secret)) {}
+      key_(std::move(key)) {}
 
 bool DirectIn::take(int fd) { return net::adopt(connection_.socket(), fd); }
 
@@ -192,7 +191,7 @@ void DirectIn::begin(std::shared_ptr<InStream> stream) {
   const ssize_t n = ::send(connection_.socket().native_handle(), answer_.data(), answer_.size(),
                            MSG_DONTWAIT | MSG_NOSIGNAL);
   if (n != static_cast<ssize_t>(answer_.size())) return close();
-  tls_in_use().empty() ? attach(std::move(stream), nullptr) : start_tls(stream);
+  key_.terms.wire == Wire::clear ? attach(std::move(stream), nullptr) : start_tls(stream);
 }
 
 /// If the handshake fails, the peer notices that as well and continues over gRPC.
@@ -204,8 +203,8 @@ void DirectIn::start_tls(const std::shared_ptr<InStream>& stream) {
   });
   const std::weak_ptr<InStream> wanted = stream;
   handshake_ =
-      start_handshake(connection_.socket(), net::TlsRole::server, std::move(tls_secret_),
-                      weak_from_this(), [this, wanted](const DirectTlsHandshake::Outcome& tls) {
+      start_handshake(connection_.socket(), net::TlsRole::server, std::move(key_), weak_from_this(),
+                      [this, wanted](const DirectTlsHandshake::Outcome& tls) {
                         if (!handshake_) return;
                         if (!tls) log_tls_failure(*core_, tls.error().text);
                         const auto receiver = wanted.lock();

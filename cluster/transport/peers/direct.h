@@ -1,8 +1,8 @@
 #pragma once
 // Direct connections are TCP connections on which a node's event loop reads and writes a
 // stream's frames itself, without HTTP/2 and without waking another thread. The gRPC stream remains
-// alongside: it opens or refuses the stream, and the direct connection ends with it. With TLS
-// between nodes, its frames are encrypted (direct_tls.h). Private to cluster/transport.
+// alongside: it opens or refuses the stream, and the direct connection ends with it. It is
+// encrypted if the gRPC stream is (direct_tls.h). Private to cluster/transport.
 
 #include <boost/asio/steady_timer.hpp>
 #include <chrono>
@@ -52,7 +52,7 @@ class DirectOut final : public std::enable_shared_from_this<DirectOut> {
   std::function<void(bool)> done_;
   std::string greeting_;  ///< later holds the peer's answer
   std::string answer_;    ///< the proof that the other side must give
-  std::string tls_secret_;
+  DirectKey key_;
   Rope message_;                  ///< empty between writes; its memory is used again
   std::size_t writing_bytes_{0};  ///< of the write that is not flushed yet
   /// The time since which that write has been waiting for the socket.
@@ -65,7 +65,7 @@ class DirectOut final : public std::enable_shared_from_this<DirectOut> {
 class DirectIn final : public std::enable_shared_from_this<DirectIn> {
  public:
   /// `answer` is the proof with which this node authenticates itself.
-  DirectIn(std::shared_ptr<PeerNetCore> core, std::string answer, std::string tls_secret);
+  DirectIn(std::shared_ptr<PeerNetCore> core, std::string answer, DirectKey key);
 
   /// Takes over a connected socket whose greeting has been read. If it returns false, the caller
   /// still owns `fd`.
@@ -86,7 +86,7 @@ class DirectIn final : public std::enable_shared_from_this<DirectIn> {
   DirectSocket connection_;
   boost::asio::steady_timer timer_;  ///< limits the handshake, and keeps this object alive for it
   std::string answer_;
-  std::string tls_secret_;
+  DirectKey key_;
   LaneReader reader_;
   bool waiting_{false};  ///< read() will be called
   std::unique_ptr<DirectTlsHandshake> handshake_;

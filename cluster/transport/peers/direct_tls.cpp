@@ -39,30 +39,40 @@ Result<> exchange_tls_proofs(net::BlockingSocket& socket, net::TlsRole role,
   return {};
 }
 
+net::TlsOptions direct_tls_options(net::TlsRole role, SessionTerms terms) {
+  if (!terms.is_bound()) return inter_node_tls_options(role);
+  // No authority is loaded, so the client refuses a server that shows a certificate.
+  return {.role = role,
+          .verify_peer = role == net::TlsRole::client,
+          .versions = {"tlsv1.3"},
+          .ciphers = {"TLS_AES_128_GCM_SHA256"},
+          .preshared = true};
+}
+
 /// Blocks until the handshake has ended or the socket is shut down. The files are read for each
 /// connection, so renewed certificates are used.
-DirectTlsHandshake::Outcome establish_direct_tls(int fd, net::TlsRole role,
-                                                 std::string_view secret) {
-  if (secret.empty()) return direct_tls_error("the session has ended");
-  net::TlsOptions options = inter_node_tls_options(role);
-  options.versions = {"tlsv1.3"};
-  const auto context = net::TlsContext::make(options);
+DirectTlsHandshake::Outcome establish_direct_tls(int fd, net::TlsRole role, const DirectKey& key) {
+  if (key.secret.empty()) return direct_tls_error("the session has ended");
+  const auto context = net::TlsContext::make(direct_tls_options(role, key.terms));
   if (!context) return context.error();
   net::BlockingSocket socket;
   socket.adopt(::fcntl(fd, F_DUPFD_CLOEXEC, 0));
-  if (auto done = socket.start_tls((*context)->open()); !done) return done.error();
-  if (auto done = exchange_tls_proofs(socket, role, secret); !done) return done.error();
+  // TLS 1.3 has no renegotiation, so OpenSSL needs the key only during this function.
+  const net::PresharedKey shared{"warren", hmac_sha256(key.secret, "pre-shared key")};
+  net::TlsSession session = key.terms.is_bound() ? (*context)->open(shared) : (*context)->open();
+  if (auto done = socket.start_tls(std::move(session)); !done) return done.error();
+  if (auto done = exchange_tls_proofs(socket, role, key.secret); !done) return done.error();
   if (socket.has_unread()) return direct_tls_error("data came before the handshake ended");
   return std::shared_ptr<net::TlsFilter>(std::move(socket.tls()));
 }
 
 }  // namespace
 
-DirectTlsHandshake::DirectTlsHandshake(int fd, net::TlsRole role, std::string secret,
+DirectTlsHandshake::DirectTlsHandshake(int fd, net::TlsRole role, DirectKey key,
                                        std::function<void(Outcome)> done)
     : fd_(::fcntl(fd, F_DUPFD_CLOEXEC, 0)),
-      thread_([this, role, secret = std::move(secret), done = std::move(done)] {
-        Outcome outcome = establish_direct_tls(fd_, role, secret);
+      thread_([this, role, key = std::move(key), done = std::move(done)] {
+        Outcome outcome = establish_direct_tls(fd_, role, key);
         ended_ = true;
         done(std::move(outcome));
       }) {}

@@ -1,7 +1,8 @@
 #pragma once
-// TLS on a direct connection (direct.h). The handshake follows the greeting and its answer. Both
-// sides show a certificate of the cluster's CA, and then prove that the TLS connection belongs to
-// the stream's session. Private to cluster/transport.
+// TLS on a direct connection (direct.h). The handshake follows the greeting and its answer. Its
+// pre-shared key derives from the stream's session, and a Diffie-Hellman exchange is added to it.
+// With a peer of an earlier release, both sides show the operator's certificates instead. Private
+// to cluster/transport.
 
 #include <atomic>
 #include <chrono>
@@ -12,8 +13,15 @@
 
 #include "base/net/tls_filter.h"
 #include "base/result.h"
+#include "cluster/transport/auth/encryption_policy.h"
 
 namespace warren::transport {
+
+/// What a direct connection takes from the session of its stream.
+struct DirectKey {
+  SessionTerms terms;
+  std::string secret;  ///< derives from the session's key, and is never sent
+};
 
 /// Makes the handshake on a thread of its own, because a handshake takes several
 /// milliseconds of CPU time. Destroying the object abandons the handshake and its connection.
@@ -22,10 +30,9 @@ class DirectTlsHandshake {
   static constexpr std::chrono::milliseconds kDeadline{4'000};  ///< enforced by the owner
   using Outcome = Result<std::shared_ptr<net::TlsFilter>>;
 
-  /// The node that opens the stream is the client. `secret` derives from the session's key and is
-  /// never sent. `done` is called once, on the handshake's thread.
-  DirectTlsHandshake(int fd, net::TlsRole role, std::string secret,
-                     std::function<void(Outcome)> done);
+  /// The node that opens the stream is the client. `done` is called once, on the handshake's
+  /// thread.
+  DirectTlsHandshake(int fd, net::TlsRole role, DirectKey key, std::function<void(Outcome)> done);
   ~DirectTlsHandshake();
   DirectTlsHandshake(const DirectTlsHandshake&) = delete;
   DirectTlsHandshake& operator=(const DirectTlsHandshake&) = delete;

@@ -39,6 +39,7 @@ struct Asked {
   std::string session_id;
   std::uint64_t number{0};
   std::string address;
+  std::shared_ptr<const SessionTerms> terms;
 };
 
 class PeerModule final : public RpcModule,
@@ -65,7 +66,7 @@ class PeerModule final : public RpcModule,
     Result<std::shared_ptr<PeerLink>> link = find_link(*core, asked);
     if (!link) return refuse(*core, asked, link.error());
     auto stream = std::make_shared<InStream>(
-        context, core, *link, InStream::Opening{asked.session_id, asked.number, asked.open.incarnation()});
+        context, core, *link, InStream::Opening{asked.session_id, asked.number, asked.open.incarnation(), asked.terms});
     stream->keep(stream);
     v1::StreamAccept answer;
     answer.set_incarnation(core->incarnation);
@@ -97,7 +98,8 @@ class PeerModule final : public RpcModule,
     const auto proof = [&](const char* label) {
       return sessions_->answer_proof(greeting.session_id, greeting.number, label, request);
     };
-    auto direct = std::make_shared<DirectIn>(core, proof(kDirectLabel), proof(kDirectTlsLabel));
+    auto direct = std::make_shared<DirectIn>(core, proof(kDirectLabel),
+                                             DirectKey{*stream->opening().terms, proof(kDirectTlsLabel)});
     if (!direct->take(fd)) return false;
     core->post([direct, stream] { direct->begin(stream); });
     return true;
@@ -113,6 +115,8 @@ class PeerModule final : public RpcModule,
         sessions_->authorise(asked.session_id, asked.number, header(context, kProofKey, kProofBytes),
                              kStreamMethod, asked.open_bytes);
     if (!peer) return peer.error();
+    asked.terms = sessions_->hold(asked.session_id);
+    if (!asked.terms) return make_error(Errc::unavailable, "the session expired meanwhile");
     asked.peer = std::move(*peer);
     asked.address = peer_address(context.peer());
     return {};

@@ -100,6 +100,8 @@ PeerState PeerLink::state() const {
   state.peer = peer_;
   state.peer.port = port_;
   state.up = up_;
+  state.is_encrypted = up_ && is_encrypted();
+  if (up_) state.queue_carrier = out_->carrier(Traffic::queues);
   state.incarnation = incarnation_;
   if (out_) state.address = fmt::format("{}:{}", out_->session().address, out_->session().port);
   if (out_) state.version = out_->session().proved.version;
@@ -353,9 +355,10 @@ void PeerLink::maybe_up() {
   up_ = true;
   ++pair_;
   refusals_.count = 0;
-  core_->log.info(LogArea::cluster, "peer up: peer={} address={}:{} incarnation={} frames={} metadata={}",
+  core_->log.info(LogArea::cluster, "peer up: peer={} address={}:{} incarnation={} frames={} metadata={} encrypted={}",
                   peer_.node_name, out_->session().address, out_->session().port, incarnation_,
-                  carrier_name(out_->carrier(Traffic::queues)), carrier_name(out_->carrier(Traffic::metadata)));
+                  carrier_name(out_->carrier(Traffic::queues)), carrier_name(out_->carrier(Traffic::metadata)),
+                  is_encrypted());
   core_->tell({PeerEvent::Kind::up, shared_from_this(), {}, 0, incarnation_, {}, pair_});
   if (untaken_ <= core_->options.untaken_max_bytes) {
     reading_ = true;

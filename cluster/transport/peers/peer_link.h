@@ -98,6 +98,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   std::string lives_elsewhere(const std::string& name, const std::string& address) const;
   /// Gives up what stands of the pair; tells the loop when it was up.
   void fall(const std::string& why);
+  /// Requires: up_.
+  bool is_encrypted() const { return out_->session().proved.wire == Wire::tls && in_->opening().terms->wire == Wire::tls; }
   bool in_accept_wait() const { return out_ != nullptr && !out_ready_; }
 
   const std::shared_ptr<PeerNetCore> core_;

@@ -72,7 +72,7 @@ struct PeerNetOptions {
   /// Nothing on one of a peer's connections for so long, and its streams are given up; 0: only gRPC's pings, within 5 s. Requires: peers
   /// that always have something to say (heartbeats), and end_silent() again and again.
   Millis silence_ms{0};
-  PeerLoop loop;  ///< without `io`, and with TLS, gRPC carries all frames
+  PeerLoop loop;  ///< without `io`, gRPC carries all frames
 };
 
 /// In a peer's refusal of a process that was put back to an earlier moment, memory and all. What it numbers from there on, the peer
@@ -96,6 +96,8 @@ struct PeerEvents {
 struct PeerState {
   Peer peer;
   bool up{false};
+  bool is_encrypted{false};      ///< in both directions; false unless it is up
+  Carrier queue_carrier{Carrier::grpc};  ///< of the queue traffic to it
   std::uint64_t incarnation{0};  ///< the highest seen; 0: never heard
   std::uint32_t version{0};      ///< of the protocol on our stream to it; 0: there is none
   std::string address;           ///< of our stream to it, host:port

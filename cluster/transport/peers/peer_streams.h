@@ -98,6 +98,7 @@ class InStream final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::By
     std::string session_id;
     std::uint64_t number{0};
     std::uint64_t incarnation{0};
+    std::shared_ptr<const SessionTerms> terms;  ///< holds the session for direct connections
   };
 
   InStream(grpc::CallbackServerContext* context, std::shared_ptr<PeerNetCore> core,

@@ -8,7 +8,6 @@
 #include <mutex>
 
 #include "cluster/transport/sockets/grpc_wire.h"
-#include "cluster/transport/sockets/tls.h"
 #include "proto/control.grpc.pb.h"
 
 namespace warren::transport {
@@ -24,7 +23,8 @@ void sign_call(grpc::ClientContext& context, const ClientSession& session, std::
 }
 
 std::shared_ptr<grpc::Channel> open_channel(const std::string& address, std::uint16_t port,
-                                            ChannelPatience patience) {
+                                            ChannelPatience patience,
+                                            const std::shared_ptr<grpc::ChannelCredentials>& credentials) {
   quiet_grpc();
   grpc::ChannelArguments arguments;
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
@@ -38,7 +38,7 @@ std::shared_ptr<grpc::Channel> open_channel(const std::string& address, std::uin
   const bool v6 = address.find(':') != std::string::npos;
   const std::string target =
       v6 ? fmt::format("ipv6:[{}]:{}", address, port) : fmt::format("ipv4:{}:{}", address, port);
-  return grpc::CreateCustomChannel(target, channel_credentials(), arguments);
+  return grpc::CreateCustomChannel(target, credentials, arguments);
 }
 
 grpc::Status to_status(const Error& error) {

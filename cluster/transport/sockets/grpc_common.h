@@ -28,7 +28,8 @@ inline constexpr ChannelPatience kSlowPeerChannel{5'000, 30'000};
 
 /// A connection of its own to a numeric address.
 std::shared_ptr<grpc::Channel> open_channel(const std::string& address, std::uint16_t port,
-                                            ChannelPatience patience);
+                                            ChannelPatience patience,
+                                            const std::shared_ptr<grpc::ChannelCredentials>& credentials);
 
 /// Adds session, number and proof of a call to its metadata.
 void sign_call(grpc::ClientContext& context, const ClientSession& session, std::uint64_t number,

@@ -29,9 +29,11 @@ constexpr std::uint64_t kWakeId = 0;
 constexpr std::uint64_t kListenerId = 1;
 constexpr std::uint64_t kFirstStranger = 2;
 constexpr std::uint8_t kEstablished = 1;  // tcp_info::tcpi_state
+constexpr char kTlsHandshakeRecord = 0x16;
 constexpr int kEventsAtOnce = 64;
 // A connection that is silent for this long is handed to gRPC, which applies its own time-out.
-constexpr std::chrono::milliseconds kSilence{1'000};
+// It then counts as clear text, so the limit must allow for a busy caller and for lost packets.
+constexpr std::chrono::milliseconds kSilence{5'000};
 
 bool silent_for_long(std::chrono::steady_clock::time_point since) {
   return std::chrono::steady_clock::now() - since >= kSilence;
@@ -62,8 +64,8 @@ Result<std::uint16_t> InterNodeAcceptor::open(const std::string& address, std::u
   return listening->port;
 }
 
-void InterNodeAcceptor::start(std::unique_ptr<Acceptor> acceptor, OnDirect on_direct) {
-  acceptor_ = std::move(acceptor);
+void InterNodeAcceptor::start(Acceptors acceptors, OnDirect on_direct) {
+  acceptors_ = std::move(acceptors);
   on_direct_ = std::move(on_direct);
   epoll_ = ::epoll_create1(EPOLL_CLOEXEC);
   wake_ = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -117,17 +119,18 @@ bool InterNodeAcceptor::let_in() {
   });
 }
 
-void InterNodeAcceptor::give_to_grpc(int fd) {
+void InterNodeAcceptor::give_to_grpc(int fd, bool is_tls) {
   Acceptor::NewConnectionParameters connection;
   connection.listener_fd = listener_;
   connection.fd = fd;
-  acceptor_->HandleNewConnection(&connection);
+  const bool uses_tls = !acceptors_.clear || (is_tls && acceptors_.tls);
+  (uses_tls ? acceptors_.tls : acceptors_.clear)->HandleNewConnection(&connection);
 }
 
 /// Dispatches a connection by its first bytes. The bytes are only peeked at, so gRPC still receives
 /// them.
 void InterNodeAcceptor::greet(Id id) {
-  std::array<char, kDirectGreetingBytes> first;
+  std::array<char, kDirectGreetingBytes> first{};
   int fd = -1;
   Greets how = Greets::unclear;
   {
@@ -143,7 +146,7 @@ void InterNodeAcceptor::greet(Id id) {
     --silent_;
   }
   // The lock is not held here, because gRPC and the streams may call trust().
-  how == Greets::directly ? take_direct(id, fd) : give_to_grpc(fd);
+  how == Greets::directly ? take_direct(id, fd) : give_to_grpc(fd, first[0] == kTlsHandshakeRecord);
 }
 
 void InterNodeAcceptor::greet_silent() {

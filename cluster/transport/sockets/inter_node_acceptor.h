@@ -45,6 +45,10 @@ struct FrontDoorLimits {
 class InterNodeAcceptor {
  public:
   using Acceptor = grpc::experimental::ExternalConnectionAcceptor;
+  /// gRPC's entrances. If one is null, the other gets all connections.
+  struct Acceptors {
+    std::unique_ptr<Acceptor> clear, tls;
+  };
   /// Receives a direct connection and its greeting. Returns false if authentication fails; the
   /// caller then still owns `fd`.
   using OnDirect = std::function<bool(int fd, std::string_view greeting)>;
@@ -58,7 +62,7 @@ class InterNodeAcceptor {
   /// Errors: io with the system's reason; invalid_argument.
   Result<std::uint16_t> open(const std::string& address, std::uint16_t port);
   /// Starts accepting connections on a separate thread. Requires: open() has succeeded.
-  void start(std::unique_ptr<Acceptor> acceptor, OnDirect on_direct);
+  void start(Acceptors acceptors, OnDirect on_direct);
   /// Stops accepting connections. Established connections stay with gRPC.
   void stop();
   /// Stops watching the connection of a peer that has authenticated. `peer` is gRPC's name for it.
@@ -82,7 +86,7 @@ class InterNodeAcceptor {
   void look_at(Id id);
   void greet(Id id);
   void greet_silent();
-  void give_to_grpc(int fd);
+  void give_to_grpc(int fd, bool is_tls);
   void take_direct(Id id, int fd);
   std::uint64_t allowed(const std::string& address) const;
   void cut(Id id, const char* why);
@@ -94,7 +98,7 @@ class InterNodeAcceptor {
   int listener_{-1};
   int epoll_{-1};
   int wake_{-1};
-  std::unique_ptr<Acceptor> acceptor_;
+  Acceptors acceptors_;
   OnDirect on_direct_;
   std::thread thread_;
   std::mutex lock_;  ///< guards the fields below; no callback runs under it

@@ -1,6 +1,9 @@
 #include "cluster/transport/sockets/socket_stream.h"
 
+#include <openssl/ssl.h>
+
 #include "base/net/blocking_socket.h"
+#include "cluster/transport/sockets/node_certificate.h"
 #include "cluster/transport/sockets/tls_options.h"
 
 namespace warren::transport {
@@ -10,13 +13,20 @@ class ConnectedStream final : public SocketStream {
  public:
   Result<> connect(const std::string& address, std::uint16_t port, Clock::time_point deadline) {
     socket_.set_deadline(deadline);
-    if (auto connected = socket_.connect(address, port); !connected) return connected;
-    if (tls_in_use().empty()) return {};
+    return socket_.connect(address, port);
+  }
+
+  Result<> start_tls(CertificatePin& pin) {
     net::TlsOptions options = inter_node_tls_options(net::TlsRole::client);
     options.application_protocol = "h2";
     const auto context = net::TlsContext::make(options);
     if (!context) return make_error(Errc::unavailable, "TLS: " + context.error().text);
-    return socket_.start_tls((*context)->open());
+    if (auto started = socket_.start_tls((*context)->open()); !started) return started;
+    if (pin.accept(certificate_digest(SSL_get0_peer_certificate(socket_.tls()->session()))))
+      return {};
+    return make_error(
+        Errc::unauthenticated,
+        "the node's TLS certificate has changed, as it does at a restart; connect again");
   }
 
   Result<> read(std::string& into, Clock::time_point deadline) override {
@@ -41,11 +51,14 @@ class ConnectedStream final : public SocketStream {
 }  // namespace
 
 Result<std::unique_ptr<SocketStream>> SocketStream::open(const std::string& address,
-                                                         std::uint16_t port,
+                                                         std::uint16_t port, Wire wire,
+                                                         CertificatePin& pin,
                                                          Clock::time_point deadline) {
   auto stream = std::make_unique<ConnectedStream>();
   if (auto connected = stream->connect(address, port, deadline); !connected)
     return connected.error();
+  if (wire == Wire::tls)
+    if (auto started = stream->start_tls(pin); !started) return started.error();
   return std::unique_ptr<SocketStream>(std::move(stream));
 }
 

@@ -1,6 +1,6 @@
 #pragma once
 // A blocking connection to a node, with a deadline for each operation. It is plain or uses the TLS
-// settings of tls_files.h. The command-line tools use it because a host may start them every
+// settings of encryption.h. The command-line tools use it because a host may start them every
 // second, and loading gRPC would be too slow. Private to cluster/transport.
 
 #include <chrono>
@@ -10,6 +10,8 @@
 #include <string_view>
 
 #include "base/result.h"
+#include "cluster/transport/auth/encryption_policy.h"
+#include "cluster/transport/sockets/certificate_pin.h"
 
 namespace warren::transport {
 
@@ -18,8 +20,10 @@ class SocketStream {
  public:
   using Clock = std::chrono::steady_clock;
 
-  /// Connects to a numeric address. Errors: unavailable with the system's reason; timeout.
+  /// Connects to a numeric address. Errors: unavailable with the system's reason; timeout;
+  /// unauthenticated if `pin` refuses the node's certificate.
   static Result<std::unique_ptr<SocketStream>> open(const std::string& address, std::uint16_t port,
+                                                    Wire wire, CertificatePin& pin,
                                                     Clock::time_point deadline);
   virtual ~SocketStream() = default;
   /// Appends at least one received byte to `into`. Errors: timeout; unavailable.

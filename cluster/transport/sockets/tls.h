@@ -1,17 +1,24 @@
 #pragma once
-// gRPC credentials for TLS between nodes. tls_files.h decides whether TLS is enabled. The files are
-// reloaded every minute. Private to cluster/transport.
+// gRPC's credentials for TLS between nodes, made from node_certificate.h. Private to
+// cluster/transport.
 
 #include <memory>
 
+#include "cluster/transport/auth/encryption_policy.h"
+#include "cluster/transport/sockets/certificate_pin.h"
+
 namespace grpc {
+class AuthContext;
 class ChannelCredentials;
 class ServerCredentials;
 }  // namespace grpc
 
 namespace warren::transport {
 
-std::shared_ptr<grpc::ChannelCredentials> channel_credentials();
-std::shared_ptr<grpc::ServerCredentials> server_credentials();
+/// With TLS, the channel connects only to servers that `pin` accepts.
+std::shared_ptr<grpc::ChannelCredentials> channel_credentials(Wire wire, std::shared_ptr<CertificatePin> pin);
+std::shared_ptr<grpc::ServerCredentials> server_credentials(Wire wire);
+/// The kind of connection on which a call has arrived.
+Wire wire_of(const grpc::AuthContext* context);
 
 }  // namespace warren::transport

@@ -116,17 +116,6 @@ Result<void> use_tls(const TlsFiles& files) {
 
 const TlsFiles& tls_in_use() { return in_use(); }
 
-std::string tls_remedy(std::string_view why) {
-  const bool ours = !in_use().empty();
-  if (ours && (why.find("andshake") != why.npos || why.find("SSL") != why.npos ||
-               why.find("TLS") != why.npos || why.find("losed") != why.npos))
-    return "; this side uses TLS between nodes: the other must too, with a certificate of the same "
-           "CA that has not "
-           "expired (RABBITMQ_CLUSTER_TLS_*, on both hosts)";
-  if (!ours && (why.find("losed") != why.npos || why.find("reset") != why.npos))
-    return "; or the other side uses TLS between nodes and this one does not "
-           "(RABBITMQ_CLUSTER_TLS_*)";
-  return "";
-}
+Result<void> check_tls_files(const TlsFiles& files) { return check(files); }
 
 }  // namespace warren::transport

@@ -1,10 +1,8 @@
 #pragma once
-// The files with which everything that this process dials and serves between nodes uses TLS
-// (CLU-27), if they are set.
+// The operator's certificates for TLS between nodes, if they are set.
 
 #include <functional>
 #include <string>
-#include <string_view>
 
 #include "base/result.h"
 
@@ -21,15 +19,15 @@ struct TlsFiles {
 /// As nodes and tools set them. Shape: `value_of` gets a variable's whole name; "" = it is not set.
 TlsFiles tls_files(const std::function<std::string(const std::string&)>& value_of);
 
-/// From now on every connection of this process uses TLS. Empty: does nothing. Requires: called
-/// before the first connection, once. Errors: invalid_argument naming the file and what is wrong
-/// with it.
+/// From now on every connection of this process uses these files. Empty: does nothing. Requires:
+/// called before the first connection, once. Errors: invalid_argument naming the file and what is
+/// wrong with it.
 Result<void> use_tls(const TlsFiles& files);
 
 // ---- for cluster/transport
-/// Empty: connections are plain.
+/// Empty: the operator has set no certificates.
 const TlsFiles& tls_in_use();
-/// What to look at when a connection failed for `why`; "" when TLS has nothing to do with it.
-std::string tls_remedy(std::string_view why);
+/// Errors: as use_tls().
+Result<void> check_tls_files(const TlsFiles& files);
 
 }  // namespace warren::transport

@@ -206,6 +206,22 @@ std::string version_lines(const json::value& status) {
   return out;
 }
 
+std::string link_lines(const json::value& status) {
+  std::string out;
+  for (const auto& item : map_at(status, "links")) {
+    if (!item.value().is_array()) continue;
+    for (const json::value& link : item.value().get_array()) {
+      out += fmt::format("Link: {} to {}, state: {}", std::string_view(item.key()),
+                         text_at(link, "peer"), text_at(link, "state"));
+      if (find_at(link, "encryption") != nullptr)
+        out += fmt::format(", encryption: {}, queue traffic: {}", text_at(link, "encryption"),
+                           text_at(link, "queue_traffic"));
+      out += "\n";
+    }
+  }
+  return out;
+}
+
 std::string partition_lines(const json::value& status) {
   std::string out;
   for (const auto& item : map_at(status, "partitions")) {
@@ -307,6 +323,8 @@ std::string cluster_status_text(const json::value& status, bool bold) {
   sections.add("Alarms", alarms);
   if (find_at(status, "partitions") != nullptr)
     sections.add("Network Partitions", partition_lines(status));
+  if (const std::string links = link_lines(status); !links.empty())
+    sections.add("Links Between Nodes", links);
   if (find_at(status, "listeners") != nullptr) {
     std::string lines;
     for (const auto& item : map_at(status, "listeners")) {

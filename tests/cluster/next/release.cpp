@@ -24,6 +24,7 @@ constexpr FeatureFlag kFlags[] = {
     {"drop_unroutable_metric", required, ""},
     {"empty_basic_get_metric", required, ""},
 #if !WARREN_TEST_EARLIER
+    {"encrypted_links", stable, ""},
     {"extended_arguments", stable, ""},
 #endif
     {"implicit_default_bindings", required, ""},

@@ -92,7 +92,7 @@ class ControlTest : public ::testing::Test {
   MemoryLogger log_;
   std::unique_ptr<ControlServer> server_;
   std::uint16_t port_{0};
-  std::uint32_t node_versions_{kSealedVersion};
+  std::uint32_t node_versions_{kEncryptedVersion};
 };
 
 TEST_F(ControlTest, CallsAreAnswered) {
@@ -138,8 +138,8 @@ TEST_F(ControlTest, LargeResultsArriveWhole) {
 
 /// A tool and a node, each of this release or of the first one, and somebody on the path between them.
 TEST_F(ControlTest, WhoListensOnThePathReadsNeitherArgumentsNorAnswers) {
-  for (const std::uint32_t tool : {1u, 2u}) {
-    for (const std::uint32_t node : {1u, 2u}) {
+  for (const std::uint32_t tool : {1u, 2u, 3u}) {
+    for (const std::uint32_t node : {1u, 2u, 3u}) {
       server_->stop();
       ControlServerOptions options;
       node_versions_ = node;
@@ -156,12 +156,16 @@ TEST_F(ControlTest, WhoListensOnThePathReadsNeitherArgumentsNorAnswers) {
       const bool readable = path.seen().find("S3cret") != std::string::npos;
       EXPECT_EQ(readable, tool == 1 || node == 1) << "tool " << tool << ", node " << node;
       EXPECT_EQ(path.seen().find("q2999") != std::string::npos, readable);
-      EXPECT_NE(path.seen().find("ctl-1@here"), std::string::npos) << "nothing was listened to";
+      EXPECT_EQ(path.seen().find("ctl-1@here") == std::string::npos, tool == 3 && node == 3) << "only TLS hides the names";
     }
   }
 }
 
 TEST_F(ControlTest, NoSideShowsItsFingerprintBeforeTheProof) {
+  server_->stop();
+  node_versions_ = 2;  // in clear text, so that the relay can look
+  ControlServerOptions options;
+  start(options);
   const TcpProxy path(port_);
   for (const char* secret : {kSecret, "WRONGWRONGWRONGWRONG"}) {
     (void)ControlClient::connect({"127.0.0.1", path.port(), "rabbit@here"}, cookie_of(secret),

@@ -49,11 +49,11 @@ INSTANTIATE_TEST_SUITE_P(Over, PeerBreak,
                          });
 
 TEST_P(PeerBreak, FramesGoWhereTheyShould) {
-  a->send(*b, Lane::queues, "a frame that is seen");
+  a->send(*b, Lane::queues, "a frame that is hidden");
   ASSERT_TRUE(loop.turn([&] { return b->frame_count == 1; }));
   const std::string seen = to_b->seen();
   EXPECT_EQ(seen.find("WARREN1") != std::string::npos, GetParam() != Over::grpc);
-  EXPECT_NE(seen.find("a frame that is seen"), std::string::npos);
+  EXPECT_EQ(seen.find("a frame that is hidden"), std::string::npos);
   EXPECT_TRUE(a->down_reasons.empty() && b->down_reasons.empty());
 }
 

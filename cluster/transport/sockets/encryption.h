@@ -1,0 +1,30 @@
+#pragma once
+// The encryption settings of this process, which hold for every connection that it makes to an
+// inter-node port or accepts on its own. Owner: any thread.
+
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.h"
+#include "cluster/transport/auth/encryption_policy.h"
+
+namespace warren::transport {
+
+/// Reads RABBITMQ_CLUSTER_ENCRYPTION and RABBITMQ_CLUSTER_TLS_*. `value_of` returns "" for a
+/// variable that is not set. Requires: no connection has been made yet.
+/// Errors: invalid_argument, naming the variable or the file. Clear text is not used afterwards.
+Result<> configure_encryption(const std::function<std::string(const std::string&)>& value_of);
+
+/// A node calls this whenever its enabled feature flags or its members change.
+void set_cluster_facts(const std::vector<std::string>& flags, bool has_other_members);
+
+EncryptionPolicy encryption_policy();
+
+/// Whether a connection that failed for the reason `why` may have been accepted by a process.
+bool may_have_connected(std::string_view why);
+/// The advice to append to such a reason, or "" if TLS has nothing to do with it.
+std::string tls_remedy(std::string_view why);
+
+}  // namespace warren::transport
