@@ -127,6 +127,8 @@ void PeerLink::loop_has(const PeerEvent& event) {
 void PeerLink::end_silence(Millis now, Millis limit) {
   const std::lock_guard guard(lock_);
   if (up_) keep_grpc_alive(now);
+  if (up_) out_->retry_direct(now);
+  move_to_direct();
   if (!up_ || !reading_ || limit == 0) return silence_.restart(now);
   if (const auto silence = silence_.check(now, limit))
     fall(fmt::format("nothing was heard from it for {} ms (carrier: {})", silence->ms, carrier_name(silence->carrier)));
@@ -138,6 +140,17 @@ void PeerLink::keep_grpc_alive(Millis now) {
   const bool apart = out_->carrier(Traffic::metadata) != out_->carrier(Traffic::queues);
   if (!apart || now - keepalive_at_ < core_->options.silence_ms / kKeepalivesPerLimit) return;
   keepalive_at_ = now;
+  send_keepalive();
+}
+
+void PeerLink::move_to_direct() {
+  if (!up_ || !out_->has_spare() || !outboxes_[carrier_index(Traffic::queues)].waiting.empty()) return;
+  out_->use_spare();
+  send_keepalive();
+  core_->log.info(LogArea::cluster, "queue traffic moved from gRPC to a direct connection: peer={}", peer_.node_name);
+}
+
+void PeerLink::send_keepalive() {
   outboxes_[carrier_index(Traffic::metadata)].keepalive_due = true;
   pump(Carrier::grpc);
 }
@@ -355,6 +368,7 @@ void PeerLink::maybe_up() {
   up_ = true;
   ++pair_;
   refusals_.count = 0;
+  if (out_->announces_direct() && out_->carrier(Traffic::queues) == Carrier::direct) send_keepalive();
   core_->log.info(LogArea::cluster, "peer up: peer={} address={}:{} incarnation={} frames={} metadata={} encrypted={}",
                   peer_.node_name, out_->session().address, out_->session().port, incarnation_,
                   carrier_name(out_->carrier(Traffic::queues)), carrier_name(out_->carrier(Traffic::metadata)),
@@ -396,6 +410,7 @@ void PeerLink::pump(Carrier carrier) {
 bool PeerLink::next_write(const OutStream* stream, Carrier carrier, Rope& message, std::size_t most) {
   if (stream != out_.get()) return false;
   Outbox& outbox = outboxes_[static_cast<std::size_t>(carrier)];
+  if (carrier == Carrier::grpc) move_to_direct();
   outbox.in_flight = {};
   outbox.writing = !outbox.empty();
   if (std::exchange(outbox.keepalive_due, false))

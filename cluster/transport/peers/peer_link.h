@@ -43,7 +43,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   /// The loop knows of this pair, and may send on it; or it took these frames, and others may come.
   void loop_has(const PeerEvent& event);
   /// Gives the pair up when a carrier brought nothing since `limit` ms, though it is read. 0: only begins to count anew.
-  /// Also sends the keepalives by which the peer judges our gRPC stream.
+  /// Also sends the keepalives by which the peer judges our gRPC stream, and retries a missing direct connection.
   void end_silence(Millis now, Millis limit);
 
   // ---- by the acceptor
@@ -85,6 +85,9 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   std::size_t carrier_index(Traffic traffic) const { return static_cast<std::size_t>(out_->carrier(traffic)); }
   std::size_t unsent_on_both(Lane lane) const { return outboxes_[0].unsent(lane) + outboxes_[1].unsent(lane); }
   void keep_grpc_alive(Millis now);
+  /// Gives the queue traffic to a direct connection that was made late, unless frames wait for gRPC.
+  void move_to_direct();
+  void send_keepalive();
   void dial_now();
   void dial_later();
   void set_timer(Millis ms);

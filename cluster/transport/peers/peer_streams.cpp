@@ -1,5 +1,6 @@
 #include "cluster/transport/peers/peer_streams.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/assert.h"
@@ -46,7 +47,7 @@ std::string accept_text(const std::string& open, const v1::StreamAccept& accept)
 std::shared_ptr<OutStream> OutStream::open(std::shared_ptr<PeerNetCore> core,
                                            std::shared_ptr<PeerLink> link,
                                            std::shared_ptr<Session> session, v1::StreamOpen open) {
-  open.set_direct(core->goes_direct(session->address));
+  open.set_direct(session->proved.version >= kLateDirectVersion ? core->goes_direct() : core->goes_direct(session->address));
   open.set_metadata_over_grpc(true);
   std::shared_ptr<OutStream> stream(
       new OutStream(std::move(core), std::move(link), std::move(session)));
@@ -78,6 +79,7 @@ void OutStream::cancel() {
 }
 
 void OutStream::end_direct() {
+  if (spare_) core_->post([spare = std::move(spare_)] { spare->close(); });
   if (direct_) core_->post([direct = std::move(direct_)] { direct->close(); });
 }
 
@@ -100,14 +102,43 @@ void OutStream::accepted(const v1::StreamAccept& accept) {
   metadata_over_grpc_ = accept.metadata_over_grpc();
   if (!accept.direct() || !core_->goes_direct())
     return link_->out_accepted(this, accept.incarnation());
-  direct_ = std::make_shared<DirectOut>(core_, self_);
-  core_->post([direct = direct_, self = self_, incarnation = accept.incarnation()] {
-    direct->connect(*self->session_, self->number_, [self, incarnation](bool taken) {
+  if (!core_->goes_direct(session_->address)) {
+    plan_retry();
+    return link_->out_accepted(this, accept.incarnation());
+  }
+  connect_spare([this, incarnation = accept.incarnation()] {
+    if (has_spare()) use_spare();
+    link_->out_accepted(this, incarnation);
+  });
+}
+
+void OutStream::connect_spare(std::function<void()> then) {
+  spare_ = std::make_shared<DirectOut>(core_, self_);
+  core_->post([spare = spare_, self = self_, then = std::move(then)] {
+    spare->connect(*self->session_, self->number_, [self, then](bool taken) {
       const std::lock_guard guard(self->link_->lock());
-      if (!taken) self->end_direct();
-      self->link_->out_accepted(self.get(), incarnation);
+      if (self->cancelled_) return;
+      self->is_spare_ready_ = taken;
+      if (!taken) {
+        self->end_direct();
+        self->plan_retry();
+      }
+      then();
     });
   });
+}
+
+void OutStream::plan_retry() {
+  constexpr Millis kLongestPauseMs = 60'000;
+  if (!announces_direct()) return;
+  retry_at_ = core_->clock.steady_ms() + retry_pause_ms_;
+  retry_pause_ms_ = std::min(2 * retry_pause_ms_, kLongestPauseMs);
+}
+
+void OutStream::retry_direct(Millis now) {
+  if (cancelled_ || !retry_at_ || now < *retry_at_) return;
+  retry_at_.reset();
+  connect_spare([] {});  // the link asks has_spare()
 }
 
 bool OutStream::next_write(Rope& message) {
@@ -126,6 +157,7 @@ void OutStream::OnReadDone(bool ok) {
   std::unique_lock guard(link_->lock());
   if (!ok) {
     // Under the lock: from here on the link starts no write of this stream.
+    cancelled_ = true;
     link_->out_ended(this, "our stream to it broke");
     guard.unlock();
     RemoveHold();
@@ -169,8 +201,12 @@ void InStream::accept(const v1::StreamAccept& answer) {
 }
 
 void InStream::read() {
-  if (direct_) core_->post([direct = direct_] { direct->read_on(); });
+  read_direct();
   read_grpc();
+}
+
+void InStream::read_direct() {
+  if (direct_ && may_read_direct_) core_->post([direct = direct_] { direct->read_on(); });
 }
 
 void InStream::read_grpc() {
@@ -190,6 +226,7 @@ void InStream::end_direct() {
 void InStream::take_direct(std::shared_ptr<DirectIn> direct) {
   const std::lock_guard guard(link_->lock());
   if (ended_ || cancelled_) return core_->post([direct] { direct->close(); });
+  end_direct();  // an attempt that the peer has abandoned
   direct_ = std::move(direct);
   if (link_->in_frames(this, {}, std::nullopt)) read();
 }
@@ -231,7 +268,8 @@ void InStream::OnReadDone(bool ok) {
     cancel();
     return end();
   }
-  if (link_->in_frames(this, std::move(frames), arrival)) read_grpc();
+  const bool is_announcement = arrival == PeerLink::Arrival::keepalive && !std::exchange(may_read_direct_, true);
+  if (link_->in_frames(this, std::move(frames), arrival)) is_announcement ? read() : read_grpc();
 }
 
 void InStream::OnWriteDone(bool ok) {

@@ -7,6 +7,7 @@
 #include <grpcpp/grpcpp.h>
 
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "cluster/transport/calls/dial.h"
@@ -23,6 +24,8 @@ class PeerLink;
 inline constexpr char kStreamMethod[] = "/warren.transport.v1.Peers/Stream";
 inline constexpr char kAcceptLabel[] = "warren stream accept";
 inline constexpr std::uint32_t kStreamVersion = 2;
+/// From this protocol version on, a stream may move from gRPC to a direct connection.
+inline constexpr std::uint32_t kLateDirectVersion = 3;
 
 /// The part of the node that a frame belongs to. The heartbeats between nodes go with the queues.
 enum class Traffic : std::uint8_t { metadata, queues };
@@ -43,10 +46,18 @@ class OutStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::B
   void write(Carrier carrier);
   void cancel();
   const Session& session() const { return *session_; }
-  /// The connection that carries this traffic. It stays the same once the stream is accepted.
+  /// The connection that carries this traffic. Once the stream is accepted, only use_spare() changes it.
   Carrier carrier(Traffic traffic) const {
     return direct_ && (traffic == Traffic::queues || !metadata_over_grpc_) ? Carrier::direct : Carrier::grpc;
   }
+  /// Whether the peer reads a direct connection only after a keepalive over gRPC. All frames that
+  /// took gRPC have then arrived, so the connection may be made at any time.
+  bool announces_direct() const { return session_->proved.version >= kLateDirectVersion; }
+  /// Tries the direct connection again, if the stream has none and a pause has passed.
+  void retry_direct(Millis now);
+  /// Whether a direct connection is made and carries no frames yet.
+  bool has_spare() const { return spare_ && is_spare_ready_; }
+  void use_spare() { direct_ = std::move(spare_); }
   /// Why we gave it up, when it was us.
   std::string own_reason;
 
@@ -69,7 +80,10 @@ class OutStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::B
   /// The acceptor's first message. Errors: corruption, unauthenticated.
   Result<v1::StreamAccept> check_accept() const;
   void accepted(const v1::StreamAccept& accept);
+  /// `then` runs under the lock when the attempt has ended, unless the stream has ended first.
+  void connect_spare(std::function<void()> then);
   void write_next();
+  void plan_retry();
   void end_direct();
 
   std::shared_ptr<PeerNetCore> core_;
@@ -80,7 +94,10 @@ class OutStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::B
   grpc::ClientContext context_;
   grpc::ByteBuffer read_, written_;
   std::string open_bytes_;
-  std::shared_ptr<DirectOut> direct_;
+  std::shared_ptr<DirectOut> direct_, spare_;
+  bool is_spare_ready_{false};
+  std::optional<Millis> retry_at_;  ///< set while another attempt is planned
+  Millis retry_pause_ms_{1'000};
   std::uint64_t number_{0};
   WritePace pace_;       ///< of the direct connection
   WritePace grpc_pace_;  ///< under the lock
@@ -127,6 +144,7 @@ class InStream final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::By
   void direct_broke(const std::string& why);
 
  private:
+  void read_direct();
   void read_grpc();
   void end();
   void end_direct();
@@ -137,6 +155,7 @@ class InStream final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::By
   grpc::CallbackServerContext* context_;
   const Opening opening_;
   std::shared_ptr<DirectIn> direct_;
+  bool may_read_direct_{opening_.terms->version < kLateDirectVersion};  ///< see OutStream::announces_direct()
   LaneReader reader_;
   grpc::ByteBuffer read_, written_;
   bool reading_{false};  ///< gRPC will call OnReadDone()

@@ -54,7 +54,7 @@ class TcpProxy {
     return seen_;
   }
   /// From now on no direct connection passes.
-  void only_grpc() { only_grpc_ = true; }
+  void only_grpc(bool on = true) { only_grpc_ = on; }
   /// Bytes put between those of the peers, once per connection that is open.
   void garble() {
     garble_ = true;
