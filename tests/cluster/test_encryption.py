@@ -1,0 +1,133 @@
+"""Encryption with the cookie alone: relays, upgrades, and changes that go from node to node."""
+
+from harness import case, check, eq, shows, until
+from test_faults import ALL
+from test_first_release import restart
+from test_previous_release import previous_programs
+from test_tls import CONF, authority, use
+from test_upgrade import FIRST, log_shows, put
+from tls_relay import Relay
+
+PAIR = ("n1", "n2")
+
+
+def await_links(bed, host, **wanted):
+    """Waits until the links of `host` are direct and have this encryption, given by the peer's name."""
+    def links():
+        return {link["peer"].split("@")[1]: link["encryption"]
+                for link in bed.status(host)["links"][bed[host].node]
+                if link.get("queue_traffic") == "direct"}
+    until(lambda: links() == wanted, f"{host} has the links {wanted}", last=links)
+
+
+def pass_message(bed):
+    sender = bed.channel("n1", confirm=True)
+    sender.queue_declare("q", durable=True)
+    sender.basic_publish("", "q", "across")
+    sender.connection.close()
+    eq(bed.drain("n2", "q"), ["across"])
+
+
+def restart_with(bed, host, conf):
+    bed.ctl(host, "stop")
+    bed[host].wait_gone()
+    (bed[host].etc / "rabbitmq-env.conf").write_text(conf)
+    bed.start(host)
+
+
+@case(joined=False, start=False, oracle=False, table={
+    "passes": ("passes", "is node rabbit@n1"),
+    "decrypts": ("decrypts", "decrypts the connection"),
+    "blocks TLS": ("blocks TLS", "blocks TLS")})
+def test_CLU_27_only_a_relay_that_reads_nothing_gets_a_call_through(bed, row):
+    """A tool and a node on n3 call n2, where the relay is. A proved session tells them that n1 answers."""
+    mode, words = row
+    bed.start("n1", "n3")
+    relay = Relay(bed, "n2", "n1", mode, authority("theirs"))
+    shows(bed.ctl("n3", "-n", "rabbit@n2", "status", code=69).text, words)
+    shows(bed.ctl("n3", "cluster_doctor", "rabbit@n2", tool="rabbitmq-diagnostics", code=None).text, words)
+    check(relay.seen and b"Control/Call" not in relay.seen, "the relay saw", relay.seen[-500:])
+    eq(b"Control/Hello" in relay.seen, mode != "passes")
+    eq(b"Control/Prove" in relay.seen, mode == "decrypts")
+    if mode == "decrypts":
+        log_shows(bed, "n1", "handshake refused", words)
+
+
+def earlier_programs(bed, real):
+    if real:
+        return previous_programs()
+    put(bed, FIRST, "n1")
+    return bed["n1"].bin
+
+
+@case(joined=False, start=False, oracle=False, weight=8, table={"made": False, "real": True}, long={"real"})
+def test_CLU_27_an_upgrade_encrypts_the_links_and_the_flag_ends_clear_text(bed, real):
+    """n2 is a new node that joins the earlier n1. n3 stays outside with the earlier programs."""
+    earlier = bed["n1"].bin = bed["n3"].bin = earlier_programs(bed, real)
+    bed.start(*ALL)
+    bed.join("n2", "n1")
+    bed.await_votes(*PAIR)
+    await_links(bed, "n2", n1="none")
+    pass_message(bed)
+    bed.ctl("n2", "-n", "rabbit@n1", "list_users")
+    bed["n1"].bin = bed.bin
+    restart_with(bed, "n1", "")
+    await_links(bed, "n2", n1="tls")
+    bed.ctl("n3", "-n", "rabbit@n1", "list_users")
+
+    bed.ctl("n1", "enable_feature_flag", "encrypted_links")
+    refusal = until(lambda: bed.ctl("n3", "-n", "rabbit@n1", "list_users", code=69), "the tool is refused")
+    shows(refusal.text, "rabbit@n1 refuses clear text", "Upgrade the tool")
+    bed.ctl("n3", "stop_app")
+    shows(bed.ctl("n3", "join_cluster", "rabbit@n1", code=None).text, "refuses clear text.*Upgrade that node")
+    bed.shell("n1", f"{earlier}/rabbitmqctl list_users")
+    restart_with(bed, "n2", "CLUSTER_ENCRYPTION=optional\n")
+    bed.ctl("n3", "-n", "rabbit@n2", "list_users")
+    await_links(bed, "n2", n1="tls")
+    pass_message(bed)
+
+
+@case(2, joined=False, start=False, oracle=False, weight=5, table={"made": False, "real": True},
+      long={"real"})
+def test_CLU_27_a_cluster_with_certificates_stays_encrypted_during_an_upgrade(bed, real):
+    bed["n1"].bin = bed["n2"].bin = earlier_programs(bed, real)
+    for host in PAIR:
+        use(bed, host, "ours")
+    bed.start(*PAIR)
+    bed.join("n2", "n1")
+    bed.await_votes(*PAIR)
+    for host in PAIR:
+        restart(bed, host, bed.bin)
+        await_links(bed, "n1", n2="tls-certificates")
+        pass_message(bed)
+
+
+@case(2, oracle=False, weight=5)
+def test_CLU_27_encryption_is_turned_off_and_on_one_node_at_a_time(bed):
+    for host, mode, encryption in (("n1", "off", "tls"), ("n2", "off", "none"), ("n1", "on", "tls")):
+        restart_with(bed, host, f"CLUSTER_ENCRYPTION={mode}\n")
+        await_links(bed, "n1", n2=encryption)
+        bed.await_votes(*PAIR)
+        bed.ctl("n1", "-n", "rabbit@n2", "list_users")
+        pass_message(bed)
+
+
+@case(2, oracle=False, weight=10)
+def test_CLU_27_certificates_are_introduced_and_replaced_one_node_at_a_time(bed):
+    for conf, encryption in ((CONF + "CLUSTER_TLS_VERIFY=false\n", "tls"), (CONF, "tls-certificates")):
+        for host in PAIR:
+            use(bed, host, "ours", conf)
+            restart_with(bed, host, conf)
+            await_links(bed, "n1", n2=encryption)
+            bed.await_votes(*PAIR)
+            pass_message(bed)
+
+    old, new = authority("ours"), authority("theirs")
+    for step in ({"ca.pem": (old, new)}, {"host.pem": (new,), "host.key": (new,)}, {"ca.pem": (new,)}):
+        for host, other in (PAIR, PAIR[::-1]):
+            for file, sources in step.items():  # A certificate without its key must not close the port.
+                (bed[host].etc / file).write_text("".join((one / file).read_text() for one in sources))
+                bed.ctl(other, "cluster_doctor", bed[host].node, tool="rabbitmq-diagnostics")
+    pass_message(bed)
+    use(bed, "n2", "ours")
+    shows(bed.ctl("n2", "-n", "rabbit@n1", "status", code=69).text, "RABBITMQ_CLUSTER_TLS_")
