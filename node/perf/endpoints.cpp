@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cstring>
 #include <ctime>
-#include <random>
 
 namespace warren::perf {
 
@@ -14,7 +13,6 @@ namespace {
 constexpr std::size_t kOutMax = 128 << 10;   // one write's worth
 constexpr std::size_t kStamp = 16;           // sequence number and time in front of the body
 constexpr std::size_t kPart = 131072 - amqp::kFrameOverhead;  // of a body, in one frame
-constexpr std::size_t kRandomBytes = 4 << 20;  // more than a compressor remembers
 
 }  // namespace
 
@@ -53,16 +51,13 @@ Producer::Producer(Client client, const Options& options, std::uint32_t number, 
     out.u8(amqp::kFrameEnd);
     left -= part;
   }
-  if (options.random_percent == 0) return;
-  std::mt19937_64 random(number);
-  random_.resize(kRandomBytes + kPart);
-  for (std::size_t at = 0; at + 8 <= random_.size(); at += 8) store_be(random_.data() + at, std::uint64_t{random()});
 }
 
-/// The first frame's part of it.
+/// Each frame of the body gets its share of random bytes.
 void Producer::fill_randomly(char* body) {
-  const std::size_t size = std::min(options_.size_bytes, kPart) * static_cast<std::size_t>(options_.random_percent) / 100;
-  std::memcpy(body, random_.data() + next_seq_ * (size + 1) % kRandomBytes, size);
+  for (std::size_t at = 0; at < options_.size_bytes; at += kPart)
+    random_.fill(body + at + at / kPart * amqp::kFrameOverhead,
+                 std::min(options_.size_bytes - at, kPart), options_.random_percent);
 }
 
 bool Producer::done(std::uint64_t deadline_ns) const {
@@ -84,7 +79,7 @@ void Producer::append_message(std::uint64_t stamp) {
                   static_cast<unsigned>((next_seq_ * 7919) % static_cast<unsigned>(options_.topic_bindings)));
     std::memcpy(out_.data() + at + key_at_ + 2, digits, 6);
   }
-  if (!random_.empty()) fill_randomly(out_.data() + at + body_at_);
+  if (options_.random_percent > 0) fill_randomly(out_.data() + at + body_at_);
   if (options_.size_bytes >= kStamp) {
     store_be(out_.data() + at + body_at_, (static_cast<std::uint64_t>(number_) << 44) | next_seq_);
     store_be(out_.data() + at + body_at_ + 8, stamp);

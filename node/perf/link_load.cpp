@@ -109,6 +109,7 @@ class LinkLoad {
     for (std::uint64_t i = 0; i < count; ++i, ++producer.sent) {
       batch_ += message_;
       char* body = batch_.data() + batch_.size() - o_.size_bytes;
+      random_.fill(body, o_.size_bytes, o_.random_percent);
       store_be(body, producer.number << kSequenceWidth | producer.sent);
       store_be(body + 8, producer.sent_ns[producer.sent % window] = due(producer.sent));
     }
@@ -212,6 +213,7 @@ class LinkLoad {
 
   const Options& o_;
   std::string message_, batch_;
+  RandomBytes random_;
   std::deque<Party> parties_;  // the producers come first
   std::vector<pollfd> wanted_;
   std::map<std::pair<std::uint64_t, std::uint64_t>, Seen> seen_;  // by reader and producer

@@ -3,6 +3,7 @@
 
 #include "node/perf/client.h"
 #include "node/perf/options.h"
+#include "node/perf/random_bytes.h"
 #include "node/perf/stats.h"
 
 #include <deque>
@@ -51,7 +52,7 @@ class Producer {
   const Options& options_;
   std::uint32_t number_;
   std::string template_;        // publish, header and body frames
-  std::string random_;          // parts of it become bodies
+  RandomBytes random_;
   std::size_t key_at_{0}, body_at_{0};
   std::string out_;
   std::size_t out_at_{0};

@@ -127,6 +127,7 @@ class MqttLoad {
       if (due > now) break;
       const auto id = static_cast<std::uint16_t>(publisher.sent % UINT16_MAX + 1);
       char* payload = publisher.client.add_publish(publisher.topic, o_.mqtt_qos, id, payload_);
+      random_.fill(payload, payload_.size(), o_.random_percent);
       store_be(payload, number << kSequenceBits | publisher.sent++);
       store_be(payload + 8, due);
       if (o_.mqtt_qos > 0) publisher.sent_ns.push_back(due);
@@ -242,6 +243,7 @@ class MqttLoad {
   const Options& o_;
   const int epoll_;
   const std::string payload_;
+  RandomBytes random_;
   std::vector<char> buffer_ = std::vector<char>(256 << 10);
   std::deque<MqttPublisher> publishers_;
   std::deque<MqttSubscriber> subscribers_;

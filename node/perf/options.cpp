@@ -35,14 +35,14 @@ const char* const kUsage =
     "      --mqtt-qos N         0, 1 or 2 (0)                       --durable       persistent sessions\n"
     "      --queues N           topics; each subscriber gets every message of its topic\n"
     "  -c, --confirm N          window of unacknowledged or undelivered messages (100)\n"
-    "  -h, -x, -y, -u, -s, -r, -z, -C, --cacert, --keep, --json, --wait and --quiet apply as above.\n"
+    "  -h, -x, -y, -u, -s, -r, -z, -C, --random, --cacert, --keep, --json, --wait and --quiet apply as above.\n"
     "With amqp10:// or amqps10://, they speak AMQP 1.0, and with rabbitmq-stream:// or rabbitmq-stream+tls:// the\n"
     "stream protocol. Both use one queue, and each reader of a stream gets every message:\n"
     "  -c, --confirm N          window of unconfirmed messages (1000)\n"
     "  -q, --qos N              credit of a consumer: messages (1000), or chunks of a stream (50)\n"
     "      --batch N            messages in each Publish frame of the stream protocol (100)\n"
     "  -x 0 -C N                reads the N messages that a run with -y 0 --keep has left\n"
-    "  -h, -x, -y, -u, -s, -r, -z, -C, --cacert, --keep, --json, --wait and --quiet apply as above,\n"
+    "  -h, -x, -y, -u, -s, -r, -z, -C, --random, --cacert, --keep, --json, --wait and --quiet apply as above,\n"
     "  and with AMQP 1.0 also --durable, -f, -a and --queue-type classic or quorum.\n";
 
 namespace {
@@ -90,7 +90,7 @@ Result<void> fit_protocol(Options& o) {
   const auto refused = [](const char* why) { return make_error(Errc::invalid_argument, why); };
   if (!o.mqtt) return o.mqtt_qos == 0 ? Result<void>() : refused("--mqtt-qos needs an mqtt:// URI");
   if (!o.exchange.empty() || o.exchange_type != "direct" || !o.routing_key.empty() || o.fanout > 0 ||
-      o.topic_bindings > 0 || !o.queue_type.empty() || !o.stream_offset.empty() || o.random_percent > 0 ||
+      o.topic_bindings > 0 || !o.queue_type.empty() || !o.stream_offset.empty() ||
       o.persistent || o.auto_ack || o.prefetch > 0 || o.ack_every != 1 || o.drain)
     return refused("an option for AMQP cannot be used with MQTT");
   if (o.mqtt_qos > 2) return refused("--mqtt-qos is 0, 1 or 2");
@@ -106,7 +106,7 @@ Result<void> fit_links(Options& o) {
   if (o.batch != 0 && !o.stream) return refused("--batch needs a rabbitmq-stream:// URI");
   if (!o.amqp10 && !o.stream) return {};
   if (!o.exchange.empty() || o.exchange_type != "direct" || !o.routing_key.empty() || o.fanout > 0 ||
-      o.topic_bindings > 0 || !o.stream_offset.empty() || o.random_percent > 0 || o.ack_every != 1 || o.drain ||
+      o.topic_bindings > 0 || !o.stream_offset.empty() || o.ack_every != 1 || o.drain ||
       o.queues != 1 || o.queue_type == "stream" ||
       (o.stream && (o.durable || o.persistent || o.auto_ack || !o.queue_type.empty())))
     return refused("one of the options cannot be used with the protocol of this URI");

@@ -1,8 +1,10 @@
 """`warren perf` with AMQP 1.0 and the stream protocol."""
 
 import json
+import lzma
 import subprocess
 
+import amqp_wire
 from harness import case, eq, has, until
 from node import free_port
 
@@ -44,3 +46,29 @@ def test_SPR_05_perf_speaks_the_stream_protocol(env):
     eq(counts(perf(node, uri, "-y 0 -C 250 -s 20000 --keep")), (250, 0))
     eq(counts(perf(node, uri, "-x 0 -C 250 -s 20000")), (0, 250))
     has(perf(node, uri.replace(":guest@", ":wrong@"), "").stderr, "refused the login with code 8")
+
+
+@case(node="own", **OURS)
+def test_perf_sends_the_asked_share_of_random_bytes_in_every_protocol(env):
+    stream, mqtt = free_port(), free_port()
+    config = f"stream.listeners.tcp.1 = 127.0.0.1:{stream}\nmqtt.listeners.tcp.1 = 127.0.0.1:{mqtt}\n"
+    node = env.suite.nodes.make(env.name("perfrandom"), config=config,
+                                plugins=("rabbitmq_stream", "rabbitmq_mqtt")).start()
+    env.undo(node.stop)
+    for port in (stream, mqtt):
+        until(lambda: f"{port}" in node.ctl("listeners", tool="rabbitmq-diagnostics").out, "the listeners")
+    connection = amqp_wire.Connection("127.0.0.1", node.port).open()
+    ports = {"amqp": node.port, "amqp10": node.port, "rabbitmq-stream": stream, "mqtt": mqtt}
+    for scheme, port in ports.items():
+        for percent, size, count in ((100, 1001, 50), (100, 300_000, 1), (50, 300_000, 1), (0, 1001, 50)):
+            queue, channel = f"{scheme}-{percent}-{size}", connection.channel()
+            words = f"-u {queue} -x 2 -y 0 -C {count} -s {size} -c 100 --keep --random {percent}"
+            if scheme == "mqtt":
+                channel.declare(queue, durable=True)
+                channel.bind(queue, "amq.topic", "#")
+                words += " --mqtt-qos 1"
+            counts(perf(node, f"{scheme}://guest:guest@127.0.0.1:{port}", words))
+            channel.qos(2 * count)
+            channel.consume(queue, arguments={"x-stream-offset": "first"} if port == stream else {})
+            bodies = b"".join(message.body for message in channel.deliveries(2 * count))
+            eq((queue, round(len(lzma.compress(bodies, preset=1)) / len(bodies), 1)), (queue, percent / 100))
