@@ -68,8 +68,10 @@ bool FairLine::admit(const AccountRef& account, std::uint64_t window) {
         return other.get() == &tenant || tenant.rank() < other->rank();
       });
   // Room is given away as soon as it appears. A connection that is owed more than all waiting ones
-  // would get one batch at a time if it could not overdraw the window.
-  if (is_first && load() < (waiting_.empty() ? window : window + window / 2)) return true;
+  // would get one batch at a time if it could not overdraw the window. A sync frees the whole
+  // window at once, and many connections fill it again before one connection has been read twice.
+  constexpr std::uint64_t kOverdrawnWindows = 3;
+  if (is_first && load() < window * (waiting_.empty() ? 1 : kOverdrawnWindows)) return true;
   if (tenant.waiting.empty()) waiting_.push_back(account->tenant);
   tenant.waiting.emplace(std::pair(account->sent, account->client), account);
   tenant.has_waited = account->waits = true;

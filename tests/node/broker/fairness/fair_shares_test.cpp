@@ -180,6 +180,19 @@ TEST_F(FairSharesTest, VirtualHostsGetEqualPartsAndSoDoTheirConnections) {
   for (std::size_t i = 0; i < 20; ++i) EXPECT_NEAR(part_of_disc(senders_[i]), 0.47 / 20, 0.005);
 }
 
+TEST_F(FairSharesTest, OneConnectionGetsAsMuchAsACrowdThatFilledTheWindowFirst) {
+  constexpr std::uint64_t kWindow = 16 * kBatch;
+  FairLine line;
+  std::vector<FairLine::AccountRef> crowd;
+  for (std::uint64_t client = 1; client <= 17; ++client)
+    if (line.admit(crowd.emplace_back(line.open(client, "crowd")), kWindow))
+      line.charge(*crowd.back(), kBatch, kWindow);
+  ASSERT_EQ(line.load(), kWindow);
+  const auto single = line.open(100, "single");
+  while (line.admit(single, kWindow)) line.charge(*single, kBatch, kWindow);
+  EXPECT_EQ(single->in_flight, kWindow);
+}
+
 TEST_F(FairSharesTest, VirtualHostGainsLittleByUsingMoreNodes) {
   nodes_.resize(3);
   for (std::size_t i = 0; i < 6; ++i) add("crowd", kBatch).node = i % 3;
