@@ -90,6 +90,9 @@ struct Options {
   bool may_vote{true};       ///< false on a node that forgets (RAM): never votes, never leads
   std::uint64_t max_append_bytes{1ULL << 20};
   InflightLimits inflight{};
+  /// A member that lacks committed entries gets them through a smaller window, so that the entries
+  /// of other groups do not wait behind them.
+  bool yields_catch_up{false};
   std::uint64_t max_uncommitted_bytes{64ULL << 20};
 };
 

@@ -137,6 +137,9 @@ void Core::send_all() {
 
 void Core::send_entries(NodeId to, Progress& progress) {
   while (progress.next() <= log_.last_index() && progress.may_send(options_->inflight)) {
+    if (options_->yields_catch_up && progress.next() <= hard_.commit &&
+        progress.inflight_bytes() >= catch_up_window(liveness_->round_trip_ms(to), lead().uncommitted_bytes))
+      return;
     Index prev = progress.next() - 1;
     auto prev_term = log_.term(prev);
     if (!prev_term) {

@@ -17,6 +17,13 @@ struct InflightLimits {
   std::uint64_t bytes{4ULL << 20};
 };
 
+/// The bytes that a yielding catch-up may have in flight. The window covers 64 MB a second at any
+/// round trip. It exceeds what the publishers have in flight, so the member gains on them.
+constexpr std::uint64_t catch_up_window(Millis round_trip_ms, std::uint64_t uncommitted_bytes) {
+  constexpr std::uint64_t kLeast = 512 << 10, kBytesPerMs = 64 << 10;
+  return std::max(kLeast, kBytesPerMs * static_cast<std::uint64_t>(round_trip_ms)) + 2 * uncommitted_bytes;
+}
+
 /// Replication to one member.
 /// Invariants: match < next; probe and snapshot have at most one append of entries on the way.
 class Progress {

@@ -59,7 +59,7 @@ struct GroupContext {
   const PeerTable& peers;
   Logger& logger;
   std::shared_ptr<const raft::Options> raft;
-  std::shared_ptr<const raft::Options> patient_raft;  ///< of groups whose followers do not wait
+  std::shared_ptr<raft::Options> patient_raft;  ///< of groups whose followers do not wait
   GroupOptions options;
   /// A fresh local uid; its reservation joins the batch.
   std::function<storage::GroupUid(storage::WriteBatch&)> new_uid;

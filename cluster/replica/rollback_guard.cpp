@@ -42,10 +42,9 @@ RollbackGuard::RollbackGuard(ReplicaNode& node, Links links)
       links_(std::move(links)),
       run_(node.options_.incarnation),
       metadata_options_(std::make_shared<raft::Options>(*node.context_.raft)),
-      queue_options_(std::make_shared<raft::Options>(*node.context_.patient_raft)),
+      queue_options_(node.context_.patient_raft),
       woken_to_(kAllWoken) {
   node_.context_.raft = metadata_options_;
-  node_.context_.patient_raft = queue_options_;
   node_.context_.guard = this;
 }
 

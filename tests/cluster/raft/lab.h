@@ -126,6 +126,7 @@ class Lab {
       if (static_cast<int>(id) != a) cut(a, static_cast<int>(id));
     }
   }
+  void set_stored_entry_bytes(std::uint64_t bytes) { sizes_.each = bytes; }
   void heal() { cuts.clear(); }
 
   /// Takes one member's output: writes to its disc queue, messages to the wire.

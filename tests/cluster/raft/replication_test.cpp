@@ -217,6 +217,40 @@ TEST(ReplicationTest, PipelinesWithoutWaitingAndWithinBounds) {  // 10.2.1
   EXPECT_LE(lab.core(1).progress(NodeId(3))->inflight_count(), 8u);
 }
 
+/// The most bytes that are in flight while a member catches up with 2 MB of committed entries.
+std::uint64_t bytes_sent_to_a_lagging_member(bool yields, Millis round_trip) {
+  Options options;
+  options.yields_catch_up = yields;
+  options.max_append_bytes = 10'000;
+  Lab lab(3, 0, options);
+  lab.elect(1);
+  lab.set_stored_entry_bytes(10'000);
+  lab.at(1).liveness.round_trip = round_trip;
+  lab.isolate(3);
+  for (int i = 0; i < 200; ++i) EXPECT_TRUE(lab.propose(1, "x"));
+  lab.settle();
+  lab.heal();
+  EXPECT_TRUE(lab.propose(1, "shows the gap"));
+  std::uint64_t most = 0;
+  for (int round = 0; round < 100; ++round) {
+    for (auto& [id, member] : lab.members) {
+      lab.collect(member);
+      while (!member.unwritten.empty()) lab.sync_one(member);
+    }
+    for (Message& message : std::exchange(lab.wire, {})) lab.deliver(std::move(message));
+    const Progress& lagging = *lab.core(1).progress(NodeId(3));
+    if (round > 2) most = std::max(most, lagging.inflight_bytes());
+  }
+  EXPECT_EQ(lab.core(1).progress(NodeId(3))->match(), lab.core(1).log().last_index());
+  return most;
+}
+
+TEST(ReplicationTest, YieldingCatchUpKeepsLittleInFlightUnlessTheRoundTripIsLong) {
+  EXPECT_GT(bytes_sent_to_a_lagging_member(false, 0), 1'500'000U);
+  EXPECT_LT(bytes_sent_to_a_lagging_member(true, 0), 550'000U);
+  EXPECT_GT(bytes_sent_to_a_lagging_member(true, 50), 1'500'000U);
+}
+
 TEST(ReplicationTest, LostMessagesAreMadeGood) {
   Lab lab(3);
   lab.elect(1);
