@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "node/broker/broker.h"
+#include "node/broker/fairness/fair_admission.h"
 #include "node/broker/policies/policy.h"
 #include "node/broker/publish_holds.h"
 #include "node/queues/logs/groups_owner.h"
@@ -31,6 +32,7 @@ class GroupsOwner final : public queue_logs::GroupsOwner {
   }
   void won(metadata::QueueUid uid, std::uint64_t term) override { broker_.queues().won(uid, term); }
   void deposed(metadata::QueueUid uid) override { broker_.queues().deposed(uid); }
+  bool is_contested() const override { return broker_.flow().fairness().is_contested(); }
   void copy_changed(metadata::QueueUid uid) override { broker_.alarms().holds().size_changed(uid); }
 
  private:

@@ -29,6 +29,8 @@ class GroupsOwner {
   /// leadership.
   virtual void won(metadata::QueueUid uid, std::uint64_t term) = 0;
   virtual void deposed(metadata::QueueUid uid) = 0;
+  /// Whether clients compete for the node, so that backlogs should move in small steps.
+  virtual bool is_contested() const { return false; }
   /// The contents of this member's copy of the queue have changed.
   virtual void copy_changed(metadata::QueueUid) {}
 };

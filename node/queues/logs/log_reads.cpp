@@ -6,8 +6,6 @@
 namespace warren::queue_logs {
 
 std::vector<metadata::QueueUid> ReadScheduler::run() {
-  // Entries stay in memory until their queues have processed them.
-  constexpr std::size_t kBytesPerTurn = std::size_t{4} << 20;
   std::stable_sort(readers_.begin(), readers_.end(), [](const Reader& a, const Reader& b) {
     return a.reads->turns_waited > b.reads->turns_waited;
   });
@@ -15,7 +13,7 @@ std::vector<metadata::QueueUid> ReadScheduler::run() {
       std::ranges::any_of(readers_, [](const Reader& one) { return one.reads->is_within_record; });
   std::vector<metadata::QueueUid> unfinished;
   for (const Reader& reader : readers_) {
-    if (bytes_ < kBytesPerTurn) {
+    if (bytes_ < budget_) {
       serve(reader);
     } else {
       ++reader.reads->turns_waited;
@@ -35,8 +33,8 @@ void ReadScheduler::serve(const Reader& reader) {
   for (const broker::LogIndex index : std::exchange(reads.wanted, {})) {
     const bool large = reads.large.contains(index);
     if (large && is_behind_another) reads.turns_waited = waited;  // It keeps its place in the line.
-    auto record =
-        large && !may_read_piece ? Result<BlockRef>(BlockRef()) : read_some(reader, index);
+    const bool may_read = large ? may_read_piece : bytes_ < budget_;
+    auto record = may_read ? read_some(reader, index) : Result<BlockRef>(BlockRef());
     if (large && record && std::exchange(may_read_piece, false))
       reads.is_within_record = is_record_begun_ = !*record;
     // An entry is unavailable until another copy has sent it.

@@ -34,14 +34,19 @@ class ReadScheduler {
     std::weak_ptr<broker::ServedQueue> queue;  ///< gets the records in a later turn
   };
 
-  ReadScheduler(const replica::ReplicaNode& replica, const Turns& turns)
-      : replica_(replica), turns_(turns) {}
+  ReadScheduler(const replica::ReplicaNode& replica, const Turns& turns, bool is_contested)
+      : replica_(replica), turns_(turns), budget_(is_contested ? kContestedBytes : kBytesPerTurn) {}
 
   void add(Reader reader) { readers_.push_back(std::move(reader)); }
   /// Serves the queues that have waited longest. Returns the queues that still have reads.
   std::vector<metadata::QueueUid> run();
 
  private:
+  /// Entries stay in memory until their queues have processed them.
+  static constexpr std::size_t kBytesPerTurn = 4 << 20;
+  /// A light publisher waits for several turns with each message.
+  static constexpr std::size_t kContestedBytes = 256 << 10;
+
   void serve(const Reader& reader);
   /// Returns the record at `index`. It is null if the record spans entries that are still to be
   /// read.
@@ -49,6 +54,7 @@ class ReadScheduler {
 
   const replica::ReplicaNode& replica_;
   const Turns& turns_;
+  const std::size_t budget_;
   std::vector<Reader> readers_;
   std::size_t bytes_{0};
   bool is_record_begun_{false};  ///< some queue is within a large record

@@ -189,7 +189,9 @@ void QueueGroups::before_turn() {
   if (!dropped_.empty() || !wanted_.empty()) links_.turns.want();
   members_->continue_step();
   witness_->turn();
-  ReadScheduler reads(*replica_, links_.turns);
+  const bool is_contested = owner_ != nullptr && owner_->is_contested();
+  replica_->set_catch_ups_yield(is_contested);
+  ReadScheduler reads(*replica_, links_.turns, is_contested);
   for (const auto uid : std::exchange(busy_, {})) {
     const auto found = copies_.find(uid);
     if (found == copies_.end() || !found->second.log) continue;
