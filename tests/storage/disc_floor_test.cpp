@@ -321,7 +321,7 @@ TEST_F(DiscFloorTest, SpareLogsGoWhenNobodyWrites) {
     ASSERT_TRUE(store_->write(one_put(Keyspace::log, log_key(1, ++last), body), Durability::synced).has_value());
   }
   ASSERT_TRUE(disc(*store_).flush_all().has_value());
-  for (int tries = 0; spares() < 4; ++tries) {  // RocksDB lets go of the logs in the background
+  for (int tries = 0; files(dir_.store(), ".log").size() > 1; ++tries) {  // RocksDB lets go of the logs in the background
     ASSERT_LT(tries, 10'000);
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
   }
