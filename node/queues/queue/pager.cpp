@@ -7,15 +7,27 @@
 
 namespace warren::broker {
 
+namespace {
+
+/// Once all queues together hold this much, a queue with a log keeps and reads only what it needs next.
+/// The allowance of each queue would otherwise add up to any amount.
+bool saves_memory(const QueueLog* log, const MemoryBudget& budget) {
+  constexpr std::size_t kSpareBytes = 24 << 20;
+  return log != nullptr && budget.used() > kSpareBytes;
+}
+
+}  // namespace
+
 void Pager::added(std::uint64_t run_id) {
   Run& run = runs_.at(run_id);
   resident_bytes_ += run.bytes;
   resident_messages_ += run.live;
   budget_->add(run.bytes);
   if (log_ == nullptr && pages_ == nullptr) return;
+  const bool is_full = full() || (!active_ && saves_memory(log_, *budget_));
   if (boundary_ == kNone) {
-    if (full()) boundary_ = trimmed_ = run_id + 1;
-  } else if (boundary_ >= run_id && !full()) {
+    if (is_full) boundary_ = trimmed_ = run_id + 1;
+  } else if (boundary_ >= run_id && !is_full) {
     boundary_ = kNone;
   }
 }
@@ -163,11 +175,17 @@ void Pager::request(std::uint64_t run_id) {
 void Pager::read_ahead() {
   if (boundary_ == kNone) return;
   boundary_ = std::max(boundary_, runs_.front_id());
+  std::size_t at_once = options_->read_ahead_bytes;
+  if (saves_memory(log_, *budget_)) {
+    const bool has_missed = !reading_.empty() && reading_.back().run_id >= boundary_;
+    if (!has_missed) return;
+    at_once /= 8;
+  }
   const std::size_t room = budget_->over() ? options_->resident_bytes_min
                                           : options_->resident_bytes_max / 2;
   while (boundary_ < runs_.end_id()) {
     if (reading_.size() >= options_->read_ahead_entries ||
-        reading_bytes_ >= options_->read_ahead_bytes || resident_bytes_ + reading_bytes_ >= room)
+        reading_bytes_ >= at_once || resident_bytes_ + reading_bytes_ >= room)
       return;
     const Run& run = runs_.at(boundary_);
     if (run.live != 0 && !run.block) request(boundary_);

@@ -209,6 +209,27 @@ TEST_P(QueueDurability, BacklogLeavesMemoryAndComesBack) {
   EXPECT_EQ(budget_.used(), 0u);
 }
 
+TEST_P(QueueDurability, BacklogKeepsLittleInMemoryWhileOtherQueuesHoldMuch) {
+  constexpr std::size_t kOthers = 32 << 20;
+  options_.read_ahead_bytes = 8192;
+  make(logged());
+  budget_.add(kOthers);
+  Bodies expected;
+  for (int i = 0; i < 200; ++i) {
+    publish({{expected.emplace_back(std::to_string(i) + std::string(100, '.'))}});
+    run();
+  }
+  EXPECT_LE(budget_.used() - kOthers, 200u);
+  FakeSink& sink = consume(1, prefetch(1));
+  for (std::size_t seen = 0, round = 0; seen < 200 && round < 1000; ++round) {
+    run();
+    EXPECT_LE(budget_.used() - kOthers, 2048u);
+    if (seen < sink.got.size()) settle(1, {sink.got[seen++].position});
+  }
+  EXPECT_EQ(sink.bodies(), expected);
+  budget_.sub(kOthers);
+}
+
 TEST_P(QueueDurability, UnackedBodiesLeaveMemoryToo) {
   options_.resident_bytes_max = 4096;
   make(logged());
