@@ -40,6 +40,7 @@ void DataRepair::tick() {
     shares_bodies_ = true;
     storage::share_bodies(store_);
   }
+  if (owner_.catalogue().has_flag("body_tables")) storage::order_bodies_by_arrival(store_);
   log_budget_.enforce();
   bodies_.tick();
   copies_.tick();

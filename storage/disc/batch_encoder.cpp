@@ -1,5 +1,6 @@
 #include "storage/disc/batch_encoder.h"
 
+#include <algorithm>
 #include <array>
 #include <string_view>
 
@@ -77,6 +78,10 @@ bool BatchEncoder::may_share_tail(const WriteBatch::Op& op) const {
          op.key.size() == 16 && load_be<GroupUid>(op.key.data()) != vital_group_;
 }
 
+bool BatchEncoder::has_long_tail() const {
+  return std::ranges::any_of(batch_.ops(), [this](const auto& op) { return may_share_tail(op); });
+}
+
 BatchEncoder::Identity BatchEncoder::identity_of(const WriteBatch::Op& op) {
   return {reinterpret_cast<std::uintptr_t>(op.tail.data()), op.tail.size()};
 }
@@ -90,7 +95,7 @@ BatchEncoder::Body* BatchEncoder::body_of(const WriteBatch::Op& op) {
 
 void BatchEncoder::write_to(rocksdb::WriteBatch& out,
                             const std::vector<rocksdb::ColumnFamilyHandle*>& families,
-                            std::uint64_t first_body) {
+                            rocksdb::ColumnFamilyHandle* arrivals, std::uint64_t first_body) {
   for (const WriteBatch::Op& op : batch_.ops()) {
     auto* family = families[static_cast<std::size_t>(op.space)];
     if (op.erase) {
@@ -98,12 +103,15 @@ void BatchEncoder::write_to(rocksdb::WriteBatch& out,
     } else if (Body* body = body_of(op)) {
       if (body->number == 0) {
         body->number = first_body++;
-        put_parts(out, family, log_key(kBodyGroup, body->number),
+        put_parts(out, arrivals != nullptr ? arrivals : family, log_key(kBodyGroup, body->number),
                   {body->row_prefix(), body->bytes, {}});
       }
       const std::string_view before_body = op.tail.substr(0, op.tail.size() - body->bytes.size());
       put_parts(out, family, op.key,
                 {reference_prefix(body->number, body->pieces), op.head, before_body});
+    } else if (arrivals != nullptr && may_share_tail(op)) {
+      put_parts(out, arrivals, log_key(kBodyGroup, first_body), {body_prefix(op.key), op.tail, {}});
+      put_parts(out, family, op.key, {sole_reference_prefix(first_body++), op.head, {}});
     } else if (op.space == Keyspace::log && needs_escape(op.head, op.tail)) {
       put_parts(out, family, op.key, {reference_prefix(0), op.head, op.tail});
     } else {

@@ -44,13 +44,16 @@ class BatchEncoder {
   BatchEncoder(const WriteBatch& batch, bool share, std::optional<GroupUid> vital_group,
                const std::function<bool(Body&)>& adopt);
 
+  /// Whether an entry has a tail that would go into the family of bodies.
+  bool has_long_tail() const;
   /// The bodies that must be written in pieces before write_to() is called.
   const std::vector<Body*>& large_bodies() { return large_bodies_; }
   /// The approximate size of the keys and values that write_to() adds.
   std::size_t bytes() const { return bytes_; }
-  /// Numbers the bodies from `first_body` on, and adds more rows than it has bodies.
+  /// Numbers the bodies from `first_body` on, and adds more rows than it has bodies. If
+  /// `arrivals` is not null, the bodies go into that family, and so does every other long tail.
   void write_to(rocksdb::WriteBatch& out, const std::vector<rocksdb::ColumnFamilyHandle*>& families,
-                std::uint64_t first_body);
+                rocksdb::ColumnFamilyHandle* arrivals, std::uint64_t first_body);
 
  private:
   /// Tails are the same body when they are the same bytes in memory.

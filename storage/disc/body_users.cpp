@@ -59,7 +59,7 @@ bool BodyUsers::is_live(BodyUser user, const FloorSnapshot& floors) const {
 
 std::optional<BodyUser> BodyUsers::keeper(const SharedBody& body,
                                           const FloorSnapshot& floors) const {
-  if (body.number >= writing_from_) return body.user(0);
+  if (is_being_written(body.number)) return body.user(0);
   const BodyUser last = body.user(body.user_count() - 1);
   const bool is_named = last.uid == kBodyGroup;
   std::optional<BodyUser> best;

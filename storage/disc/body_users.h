@@ -28,6 +28,7 @@ class BodyUsers {
   /// not been written yet.
   void begin_writing(std::uint64_t first) { writing_from_ = first; }
   void end_writing() { writing_from_ = kNoBody; }
+  bool is_being_written(std::uint64_t body) const { return body >= writing_from_; }
   /// Until unpin_all(), this named body is live, although its next user has not been written yet.
   void pin(std::uint64_t body);
   void unpin_all();

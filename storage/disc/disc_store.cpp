@@ -16,7 +16,7 @@ namespace {
 constexpr std::string_view kRetiredRow = "retired.";
 constexpr std::string_view kClosedRow = "closed";
 constexpr std::size_t kBatchOverhead = 256;
-constexpr std::size_t kOpOverhead = 16;
+constexpr std::size_t kOpOverhead = 96;  // with the key, the user and the reference of a body
 constexpr std::size_t kKeptBatchBytes = 16u << 20;
 
 rocksdb::Slice slice(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
@@ -38,7 +38,7 @@ rocksdb::Status empty_write_ahead_log(OpenDatabase& open) {
   if (!open.copies->active() || !open.floors->is_loaded()) return rocksdb::Status::OK();
   open.floors->on_wanted(nullptr);  // nobody answers any more
   open.health.closing();           // a flush that fails has lost nothing
-  return flush(*open.db, open.families);
+  return flush(*open.db, open.bodies.with(open.families));
 }
 
 /// Holds the database open as long as it lives. Ends with an error where rows are lost, and passes
@@ -133,15 +133,25 @@ OpenDatabase::~OpenDatabase() {
   scrub->stop();
   reclaimer.reset();
   stall_watch->stop();
-  for (auto* family : families) db->DestroyColumnFamilyHandle(family);
+  for (auto* family : bodies.with(families)) db->DestroyColumnFamilyHandle(family);
   families.clear();
   if (db->Close().ok() && !health.broken()) copies->protect_manifest();
 }
 
 Result<std::optional<std::string>> OpenDatabase::read_row(Keyspace space, std::string_view key) {
   std::string value;
+  rocksdb::PinnableSlice row(&value);
+  const auto found = pin_row(space, key, row);
+  if (!found) return found.error();
+  if (row.IsPinned()) value = view(row);
+  return *found ? std::optional(std::move(value)) : std::nullopt;
+}
+
+Result<bool> OpenDatabase::pin_row(Keyspace space, std::string_view key, rocksdb::PinnableSlice& row) {
+  auto* family = space == Keyspace::log && is_arrival_key(key) ? body_family() : families[static_cast<std::size_t>(space)];
   const auto read = [&] {
-    return db->Get(rocksdb::ReadOptions(), families[static_cast<std::size_t>(space)], slice(key), &value);
+    row.Reset();
+    return db->Get(rocksdb::ReadOptions(), family, slice(key), &row);
   };
   auto status = read();
   if (status.IsCorruption()) {
@@ -150,8 +160,7 @@ Result<std::optional<std::string>> OpenDatabase::read_row(Keyspace space, std::s
   }
   // Behind the read: a block is emptied only after its rows are known as lost.
   if (lost->contains(space, key)) return lost_row("read");
-  if (status.ok()) return std::optional<std::string>(std::move(value));
-  if (status.IsNotFound()) return std::optional<std::string>{};
+  if (status.ok() || status.IsNotFound()) return status.ok();
   const bool of_group = space == Keyspace::log || space == Keyspace::queue_state;
   if (of_group && scrub->confine_later(status)) return lost_row("read");
   health.report("read", status);
@@ -163,16 +172,14 @@ Result<std::optional<std::string>> OpenDatabase::resolve(std::string_view key, c
   std::string whole;
   for (std::uint32_t piece = 0; piece < reference.pieces; ++piece) {
     const std::string body_key = log_key(kBodyGroup, reference.body + piece);
-    auto row = read_row(Keyspace::log, body_key);
+    rocksdb::PinnableSlice row;
+    const auto found = pin_row(Keyspace::log, body_key, row);
+    if (!found) return found.error();
     // A lost body is forgotten once its users are known as lost, which may have happened just now.
-    if (row && !*row && lost->contains(Keyspace::log, key)) return lost_row("read");
-    if (!row || !*row) return row;
-    const auto body = decode_body(body_key, **row);
+    if (!*found && lost->contains(Keyspace::log, key)) return lost_row("read");
+    if (!*found) return std::optional<std::string>();
+    const auto body = decode_body(body_key, view(row));
     if (!body) return make_error(Errc::corruption, "read: a shared body is malformed");
-    if (reference.pieces == 1) {
-      (*row)->replace(0, (*row)->size() - body->bytes.size(), reference.head);
-      return row;
-    }
     if (piece == 0) {
       whole.reserve(reference.head.size() + body->bytes.size() * reference.pieces);
       whole.append(reference.head);
@@ -180,6 +187,14 @@ Result<std::optional<std::string>> OpenDatabase::resolve(std::string_view key, c
     whole.append(body->bytes);
   }
   return std::optional<std::string>(std::move(whole));
+}
+
+Result<void> OpenDatabase::create_body_family() {
+  if (room && room->is_short()) return {};
+  const auto status = bodies.create(*db);
+  if (status.ok()) return {};
+  health.report("create the family of bodies", status);
+  return health.why();
 }
 
 DiscStore::DiscStore(std::shared_ptr<OpenDatabase> open, std::string path, Logger& log,
@@ -192,6 +207,10 @@ DiscStore::~DiscStore() { close(); }
 
 void share_bodies(Store& store) {
   if (auto* disc = dynamic_cast<DiscStore*>(&store)) disc->share_bodies();
+}
+
+void order_bodies_by_arrival(Store& store) {
+  if (auto* disc = dynamic_cast<DiscStore*>(&store)) disc->order_bodies_by_arrival();
 }
 
 Scrub* scrub_of(Store& store) {
@@ -236,7 +255,7 @@ Result<void> DiscStore::commit_batch(OpenDatabase& open, Durability durability) 
     return open.health.why();
   }
   ++number_;
-  open.stall_watch->note_written(*open.db, *open.families[static_cast<std::size_t>(Keyspace::log)], batch_.GetDataSize());
+  open.stall_watch->note_written(*open.db, {open.log(), open.bodies.handle()}, batch_.GetDataSize());
   open.log_files->set_last_number(number_);
   check_ = stamp_check(batch_.Data());
   if (how.sync) {
@@ -263,7 +282,7 @@ Result<void> DiscStore::write_piece(OpenDatabase& open, std::string_view key, st
   begin_batch(size + kOpOverhead + kBatchOverhead);
   const rocksdb::Slice whole_key = slice(key);
   const std::array<rocksdb::Slice, 2> value{slice(prefix), slice(bytes)};
-  batch_.Put(open.families[static_cast<std::size_t>(Keyspace::log)], rocksdb::SliceParts(&whole_key, 1),
+  batch_.Put(open.body_family(), rocksdb::SliceParts(&whole_key, 1),
              rocksdb::SliceParts(value.data(), 2));
   bytes_written_.fetch_add(size, std::memory_order_relaxed);
   open.log_files->add_bytes(size);
@@ -276,12 +295,13 @@ Result<void> DiscStore::write(const WriteBatch& batch, Durability durability) {
   BodyAdoption adoption(**open);
   BatchEncoder encoder(batch, share_bodies_, (*open)->vital_group,
                        [&adoption](BatchEncoder::Body& body) { return adoption.adopt(body); });
+  if (orders_bodies_ && (*open)->bodies.handle() == nullptr && encoder.has_long_tail())
+    if (auto created = (*open)->create_body_family(); !created) return created;
   PieceWriter pieces(**open, [this, &open](auto... row) { return write_piece(**open, row...); });
   for (BatchEncoder::Body* body : encoder.large_bodies())
     if (auto written = pieces.write(*body); !written) return written;
   begin_batch(encoder.bytes() + batch.ops().size() * kOpOverhead + kBatchOverhead);
-  // RocksDB numbers all rows that it ever stored, so no body gets the number of another.
-  encoder.write_to(batch_, (*open)->families, (*open)->db->GetLatestSequenceNumber() + 1);
+  encoder.write_to(batch_, (*open)->families, (*open)->bodies.handle(), (*open)->next_body());
   add_retired();
   bytes_written_.fetch_add(encoder.bytes(), std::memory_order_relaxed);
   (*open)->log_files->add_bytes(encoder.bytes());
@@ -310,6 +330,11 @@ Result<std::optional<StoredParts>> DiscStore::get_parts(std::string_view key) co
   if (!*row) return std::optional<StoredParts>();
   const auto reference = decode_reference(**row);
   if (!reference) return std::optional(StoredParts{std::move(**row)});
+  if (reference->is_sole_user) {
+    auto whole = (*open)->resolve(key, *reference);
+    if (!whole) return whole.error();
+    return *whole ? std::optional(StoredParts{std::move(**whole)}) : std::nullopt;
+  }
   return std::optional(StoredParts{std::string(reference->head), reference->body, reference->pieces});
 }
 
@@ -391,8 +416,7 @@ Result<void> DiscStore::load_retired() {
 Result<void> DiscStore::flush_log() {
   auto open = usable();
   if (!open) return open.error();
-  const auto status =
-      flush(*(*open)->db, {(*open)->families[static_cast<std::size_t>(Keyspace::log)]});
+  const auto status = flush(*(*open)->db, (*open)->bodies.with({(*open)->log()}));
   if (!status.ok()) return make_error(Errc::io, status.ToString());
   return {};
 }
@@ -400,7 +424,7 @@ Result<void> DiscStore::flush_log() {
 Result<void> DiscStore::flush_all() {
   auto open = usable();
   if (!open) return open.error();
-  const auto status = flush(*(*open)->db, (*open)->families);
+  const auto status = flush(*(*open)->db, (*open)->bodies.with((*open)->families));
   if (!status.ok()) return make_error(Errc::io, status.ToString());
   return {};
 }
@@ -410,9 +434,9 @@ Result<void> DiscStore::compact_log() {
   if (!open) return open.error();
   rocksdb::CompactRangeOptions how;
   how.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForce;
-  const auto status = (*open)->db->CompactRange(
-      how, (*open)->families[static_cast<std::size_t>(Keyspace::log)], nullptr, nullptr);
-  if (!status.ok()) return make_error(Errc::io, status.ToString());
+  for (auto* family : (*open)->bodies.with({(*open)->log()}))
+    if (const auto status = (*open)->db->CompactRange(how, family, nullptr, nullptr); !status.ok())
+      return make_error(Errc::io, status.ToString());
   return {};
 }
 

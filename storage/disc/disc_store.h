@@ -64,6 +64,10 @@ Result<std::unique_ptr<Store>> open_disc_store(DiscOptions options, Logger& log)
 /// read such a store. Does nothing unless it is a disc store. Any thread may call.
 void share_bodies(Store& store);
 
+/// From now on, the long tails of log entries are stored in their order of arrival, in table files that are not compacted.
+/// The conditions of share_bodies() apply.
+void order_bodies_by_arrival(Store& store);
+
 /// Null unless it is a disc store. Lives as long as the store, also after `close`.
 Scrub* scrub_of(Store& store);
 

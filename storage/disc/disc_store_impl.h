@@ -3,6 +3,7 @@
 // fails on purpose. Owner: the Store handed out.
 
 #include "storage/api/named_bodies.h"
+#include "storage/disc/bodies/body_family.h"
 #include "storage/disc/chain_check.h"
 #include "storage/disc/directory.h"
 #include "storage/disc/disc_store.h"
@@ -64,8 +65,20 @@ struct OpenDatabase {
   std::unique_ptr<rocksdb::DB> db;
   std::unique_ptr<Reclaimer> reclaimer;
   std::vector<rocksdb::ColumnFamilyHandle*> families;  // by keyspace, then the store's own
+  BodyFamily bodies;
 
   rocksdb::ColumnFamilyHandle* own() const { return families.back(); }
+  rocksdb::ColumnFamilyHandle* log() const { return families[static_cast<std::size_t>(Keyspace::log)]; }
+  /// The family that takes new bodies.
+  rocksdb::ColumnFamilyHandle* body_family() const { return bodies.handle() != nullptr ? bodies.handle() : log(); }
+  /// RocksDB numbers all rows that it ever stored, so no body gets the number of another.
+  std::uint64_t next_body() const {
+    return db->GetLatestSequenceNumber() + 1 + (bodies.handle() != nullptr ? kFirstArrival : 0);
+  }
+  /// Does nothing on a full disc, where RocksDB would wait for room on behalf of all its threads.
+  Result<void> create_body_family();
+  /// As read_row(), but a row of a table file is not copied. Returns false if the key is absent.
+  Result<bool> pin_row(Keyspace space, std::string_view key, rocksdb::PinnableSlice& row);
   /// A row as it is stored. Errors: as Store::get.
   Result<std::optional<std::string>> read_row(Keyspace space, std::string_view key);
   /// The value of the entry with this key; nothing when it is dead and its body has gone. Errors: the same.
@@ -99,6 +112,7 @@ class DiscStore final : public Store, public BodySource {
   std::optional<std::string> find_body(const BodyName& name) const override;
 
   void share_bodies() { share_bodies_ = true; }
+  void order_bodies_by_arrival() { orders_bodies_ = true; }
   Scrub& scrub() { return *scrub_; }
   /// Reads the retired groups back; forgets those of which no row is left. Called once, on open.
   Result<void> load_retired();
@@ -144,6 +158,7 @@ class DiscStore final : public Store, public BodySource {
   std::vector<GroupUid> forgotten_;  // their rows are gone: to be erased with the next batch
 
   std::atomic<bool> share_bodies_{false};
+  std::atomic<bool> orders_bodies_{false};
   std::atomic<std::uint64_t> bytes_written_{0};
   std::atomic<std::uint64_t> syncs_{0};
 };

@@ -60,6 +60,13 @@ Error open_error(const rocksdb::Status& status, const ChainCheck& chain, const s
                     "cannot open the store in " + path + ": " + status.ToString());
 }
 
+void restore_write_buffers(OpenDatabase& open, std::size_t bytes, Logger& log) {
+  for (auto* family : open.bodies.with({open.log()})) {
+    const auto set = open.db->SetOptions(family, {{"write_buffer_size", std::to_string(bytes)}});
+    if (!set.ok()) log.warning(LogArea::storage, "large write buffers until the next start: {}", set.ToString());
+  }
+}
+
 }  // namespace
 
 Result<std::unique_ptr<Store>> open_disc_store(DiscOptions options, Logger& log) {
@@ -110,19 +117,21 @@ Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions
       options, std::make_shared<LogFilterFactory>(open->floors, open->body_users, options.floors_wait),
       std::make_shared<CensusFactory>(open->floors, open->body_users), cache,
       make_named_body_filters(open->floors, open->body_users));
+  auto body_options = body_family_options(families[static_cast<std::size_t>(Keyspace::log)].options, cache);
+  const bool has_bodies = BodyFamily::exists(database, options.path);
+  if (has_bodies) families.emplace_back(BodyFamily::kName, body_options);
   // The other options must suit the buffer that follows: RocksDB aborts if an arena block is larger than its buffer.
-  families[static_cast<std::size_t>(Keyspace::log)].options.write_buffer_size = replay_buffer;
+  for (auto& family : families)
+    if (BodyFamily::holds_log_rows(family.name)) family.options.write_buffer_size = replay_buffer;
   rocksdb::DB* db = nullptr;
   const auto status =
       rocksdb::DB::Open(database, options.path, families, &open->families, &db);
   if (!status.ok()) return open_error(status, open->chain, options.path);
   open->db.reset(db);
+  open->bodies.attach(std::move(body_options), has_bodies ? open->families.back() : nullptr);
+  if (has_bodies) open->families.pop_back();
   open->body_users->attach(*db, *open->families[static_cast<std::size_t>(Keyspace::log)], *open->own());
-  if (replay_buffer != write_buffer) {
-    const auto set = db->SetOptions(open->families[static_cast<std::size_t>(Keyspace::log)],
-                                    {{"write_buffer_size", std::to_string(write_buffer)}});
-    if (!set.ok()) log.warning(LogArea::storage, "large write buffers until the next start: {}", set.ToString());
-  }
+  if (replay_buffer != write_buffer) restore_write_buffers(*open, write_buffer, log);
   if (const std::string noted = noted_damage(options.path); !noted.empty()) {
     log.warning(LogArea::storage, "the store was found damaged ({}): reading all of it", noted);
     if (auto sound = check_tables(*db, machine, log); !sound) return sound.error();
@@ -133,10 +142,11 @@ Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions
     if (auto marked = mark_made(options.path); !marked) return marked.error();
   }
   open->reclaimer = std::make_unique<Reclaimer>(
-      Reclaimer::Links{*db, open->families, *open->floors, *open->log_files, options.path, open->room, *open->watch, log},
+      Reclaimer::Links{*db, open->families, open->bodies, *open->floors, *open->log_files, options.path, open->room,
+                       *open->watch, log},
       Reclaimer::Times{options.reclaim_interval, options.idle_interval, options.floors_wait});
   open->scrub->run(*db, [&database = *open] {
-    if (database.floors->is_loaded()) (void)flush(*database.db, database.families);  // a failure breaks the store
+    if (database.floors->is_loaded()) (void)flush(*database.db, database.bodies.with(database.families));  // a failure breaks the store
   });
   auto store = std::make_unique<DiscStore>(open, options.path, log, scan->last_number,
                                            scan->last_check, secret);

@@ -19,8 +19,7 @@ Result<void> PieceWriter::write(BatchEncoder::Body& body) {
   constexpr std::uint64_t kBuffersPerFlush = 2;
   // Half of the time that the committer allows for a large write before the disc counts as stalled.
   constexpr std::chrono::milliseconds kPatiencePerPiece{25};
-  // RocksDB numbers all rows that it ever stored, so no piece gets the number of another body.
-  body.number = open_.db->GetLatestSequenceNumber() + 1;
+  body.number = open_.next_body();
   body.pieces = static_cast<std::uint32_t>((body.bytes.size() + kPieceBytes - 1) / kPieceBytes);
   if (!std::exchange(began_, true)) open_.body_users->begin_writing(body.number);
   const std::string prefix = body.row_prefix();
@@ -50,15 +49,14 @@ PieceWriter::Clock::duration PieceWriter::flush_early(Clock::duration patience) 
   how.wait = false;
   how.allow_write_stall = true;
   // A failed flush breaks the store, which the next write reports.
-  if (open_.db->Flush(how, open_.families[static_cast<std::size_t>(Keyspace::log)]).ok())
-    await_flush(patience, 1);
+  if (open_.db->Flush(how, open_.body_family()).ok()) await_flush(patience, 1);
   return Clock::now() - began;
 }
 
 PieceWriter::Clock::duration PieceWriter::await_flush(Clock::duration patience,
                                                       std::uint64_t full_buffers) {
   constexpr std::chrono::milliseconds kPollInterval{2};
-  auto* log = open_.families[static_cast<std::size_t>(Keyspace::log)];
+  auto* log = open_.body_family();
   const auto flush_is_due = [&] {
     std::uint64_t full = 0;
     return open_.db->GetIntProperty(log, rocksdb::DB::Properties::kNumImmutableMemTable, &full) &&

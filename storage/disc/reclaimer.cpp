@@ -3,8 +3,10 @@
 #include "storage/api/store.h"
 #include "storage/disc/flush.h"
 
+#include <rocksdb/convenience.h>
 #include <rocksdb/metadata.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <utility>
 
@@ -51,6 +53,7 @@ void Reclaimer::run() {
       waited = {};
       run_once();
     }
+    reclaim_bodies_early();
     lock.lock();
   }
 }
@@ -78,7 +81,7 @@ bool Reclaimer::flush_if_idle() {
   if (written - flushed_bytes_ < kWorthAFile && !holds_old_logs()) return false;
   flushed_bytes_ = written;
   flushed_at_ = last;
-  const auto status = flush(db_, links_.families);
+  const auto status = flush(db_, links_.bodies.with(links_.families));
   // A failed flush breaks the store, which says so itself.
   return status.ok();
 }
@@ -165,11 +168,70 @@ std::vector<GroupUid> Reclaimer::take_gone() {
 
 /// Without new log rows no flush asks, though consumers may have emptied every queue meanwhile.
 void Reclaimer::ask_for_floors() {
-  std::uint64_t tables = 0;
   if (links_.log_files.last_number() == asked_at_ || !floors_.is_loaded()) return;
-  if (!db_.GetIntProperty(&family_, rocksdb::DB::Properties::kTotalSstFilesSize, &tables) || tables == 0) return;
+  const auto has_tables = [this](auto* family) {
+    std::uint64_t bytes = 0;
+    return db_.GetIntProperty(family, rocksdb::DB::Properties::kTotalSstFilesSize, &bytes) && bytes != 0;
+  };
+  if (std::ranges::none_of(links_.bodies.with({&family_}), has_tables)) return;
   floors_.ask_and_wait(times_.floors_wait);
   asked_at_ = links_.log_files.last_number();  // behind what the answer wrote
+}
+
+rocksdb::Status Reclaimer::compact(rocksdb::ColumnFamilyHandle& family, const File& file) {
+  rocksdb::CompactRangeOptions how;
+  how.exclusive_manual_compaction = false;
+  how.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+  how.allow_write_stall = false;
+  how.canceled = &stopping_;
+  constexpr std::uint64_t kAtLeast = 1 << 20;  // of a table with next to nothing in it
+  links_.watch.expect(kAtLeast + file.live_bytes);
+  const rocksdb::Slice begin = file.smallest;
+  const rocksdb::Slice end = file.largest;
+  return db_.CompactRange(how, &family, &begin, &end);
+}
+
+bool Reclaimer::note_outcome(const rocksdb::Status& status) {
+  if (stopping_) return false;
+  if (status.IsNoSpace() || status.IsCorruption()) {
+    seen_changes_ = 0;  // to be tried again, with room or without the damaged block; one of the others may do
+    return true;
+  }
+  if (!status.ok()) links_.log.warning(LogArea::storage, "reclaiming failed error={}", status.ToString());
+  return status.ok();
+}
+
+std::size_t Reclaimer::reclaim_bodies(ReclaimRound round) {
+  auto* const family = links_.bodies.handle();
+  if (family == nullptr) return 0;
+  table_bytes_seen_ = links_.watch.log_bytes_flushed();
+  body_tables_.refresh(db_, *family);
+  const auto is_gone = [this](GroupUid uid) {
+    rocksdb::ReadOptions read;
+    read.total_order_seek = true;
+    const std::unique_ptr<rocksdb::Iterator> log(db_.NewIterator(read, &family_));
+    return !has_rows(*log, uid) && log->status().ok();
+  };
+  const ReclaimPlan plan = body_tables_.plan(floors_.snapshot(), is_gone, round);
+  // The files that these steps leave may be small enough to be merged.
+  if (plan.has_deferred || !plan.steps.empty()) seen_changes_ = 0;
+  std::size_t done = 0;
+  for (const ReclaimStep& step : plan.steps) {
+    const File file{log_key(kBodyGroup, step.first), log_key(kBodyGroup, step.last), step.live_bytes};
+    const rocksdb::Slice first = file.smallest, last = file.largest;
+    const auto status = step.deletes ? rocksdb::DeleteFilesInRange(&db_, family, &first, &last) : compact(*family, file);
+    done += status.ok() ? 1 : 0;
+    if (!note_outcome(status)) break;
+  }
+  return done;
+}
+
+/// RocksDB never compacts bodies by itself, so a busy node would pile up dead files between two rounds.
+void Reclaimer::reclaim_bodies_early() {
+  constexpr std::uint64_t kFlushedBytes = 128 << 20;
+  std::lock_guard lock(work_mutex_);
+  if (floors_.is_loaded() && links_.watch.log_bytes_flushed() - table_bytes_seen_ >= kFlushedBytes)
+    reclaim_bodies(ReclaimRound::cheap);
 }
 
 std::size_t Reclaimer::run_once() {
@@ -181,28 +243,11 @@ std::size_t Reclaimer::run_once() {
   bool busy = false;
   const auto files = mostly_dead(busy);
   if (busy) seen_changes_ = 0;  // to be looked at again, also when no queue moves meanwhile
-  std::size_t done = 0;
+  std::size_t done = reclaim_bodies(is_tight() ? ReclaimRound::urgent : ReclaimRound::regular);
   for (const auto& file : files) {
-    if (stopping_) break;
-    rocksdb::CompactRangeOptions how;
-    how.exclusive_manual_compaction = false;
-    how.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
-    how.allow_write_stall = false;
-    how.canceled = &stopping_;
-    constexpr std::uint64_t kAtLeast = 1 << 20;  // of a table with next to nothing in it
-    links_.watch.expect(kAtLeast + file.live_bytes);
-    const rocksdb::Slice begin = file.smallest;
-    const rocksdb::Slice end = file.largest;
-    const auto status = db_.CompactRange(how, &family_, &begin, &end);
-    if (status.IsNoSpace() || status.IsCorruption()) {
-      seen_changes_ = 0;  // to be tried again, with room or without the damaged block; one of the others may do
-      continue;
-    }
-    if (!status.ok()) {
-      if (!stopping_) links_.log.warning(LogArea::storage, "reclaiming failed error={}", status.ToString());
-      break;
-    }
-    ++done;
+    const auto status = compact(family_, file);
+    done += status.ok() ? 1 : 0;
+    if (!note_outcome(status)) break;
   }
   if (done > 0) links_.log.info(LogArea::storage, "reclaimed log files count={}", done);
   return done;

@@ -4,6 +4,8 @@
 // Owner: DiscStore, which stops it before the database closes.
 
 #include "base/log.h"
+#include "storage/disc/bodies/body_family.h"
+#include "storage/disc/body_tables.h"
 #include "storage/disc/floor_table.h"
 #include "storage/disc/log_files.h"
 #include "storage/disc/room.h"
@@ -37,6 +39,7 @@ class Reclaimer {
   struct Links {
     rocksdb::DB& db;
     std::vector<rocksdb::ColumnFamilyHandle*> families;  ///< by keyspace, then the store's own
+    const BodyFamily& bodies;
     FloorTable& floors;
     LogFiles& log_files;
     std::string directory;
@@ -52,7 +55,7 @@ class Reclaimer {
   Reclaimer(const Reclaimer&) = delete;
   Reclaimer& operator=(const Reclaimer&) = delete;
 
-  /// One round, on the caller's thread; returns how many files were rewritten.
+  /// One round, on the caller's thread; returns how many files were rewritten or deleted.
   std::size_t run_once();
   /// Writes the buffers to files if hardly anything came since the last call and it is worth it: for the memory, or
   /// for the write-ahead files that hold the same rows.
@@ -75,6 +78,11 @@ class Reclaimer {
   /// `busy`: one of them is being compacted, and what that leaves may be mostly dead, too.
   std::vector<File> mostly_dead(bool& busy);
   std::uint64_t dead_body_bytes(const std::string& file, const FloorSnapshot& floors) const;
+  std::size_t reclaim_bodies(ReclaimRound round);
+  void reclaim_bodies_early();
+  /// False when the round should end.
+  bool note_outcome(const rocksdb::Status& status);
+  rocksdb::Status compact(rocksdb::ColumnFamilyHandle& family, const File& file);
   void learn_files();
   void forget_gone();
 
@@ -87,6 +95,8 @@ class Reclaimer {
   std::mutex work_mutex_;  // one round at a time
   std::map<std::string, std::vector<GroupRows>> census_;  // by file name; under work_mutex_
   std::map<std::string, std::vector<GroupRows>> keepers_;  // the same for shared bodies
+  BodyTables body_tables_;                                // under work_mutex_
+  std::uint64_t table_bytes_seen_{0};  // under work_mutex_: all that had been flushed when bodies were last reclaimed
   std::uint64_t seen_changes_{0};                         // under work_mutex_
   std::uint64_t seen_bytes_{0}, flushed_bytes_{0};  // under work_mutex_: of LogFiles, at the last look and the last flush
   std::uint64_t asked_at_{0};    // under work_mutex_: last batch when floors were asked for

@@ -10,6 +10,7 @@
 #include <filesystem>
 #include <optional>
 
+#include "storage/disc/bodies/body_family.h"
 #include "storage/disc/directory.h"
 #include "storage/disc/lost_ranges.h"
 #include "storage/disc/safety_copies.h"
@@ -19,9 +20,14 @@
 namespace warren::storage {
 namespace {
 
-/// The keyspaces in their order, and then the store's own family.
-constexpr std::array<const char*, kKeyspaceCount + 1> kRescuedFamilies{"hs", "log", "qs", "meta",
-                                                                       "default"};
+/// The keyspaces in their order, the store's own family, and the bodies.
+constexpr std::array<const char*, kKeyspaceCount + 2> kRescuedFamilies{
+    "hs", "log", "qs", "meta", "default", BodyFamily::kName};
+
+std::size_t rescued_family_of(Keyspace space, std::string_view key) {
+  return space == Keyspace::log && is_arrival_key(key) ? kRescuedFamilies.size() - 1
+                                                       : static_cast<std::size_t>(space);
+}
 
 rocksdb::DBOptions rescue_database_options() {
   rocksdb::DBOptions options;
@@ -77,8 +83,8 @@ class RescueStore final : public Store {
   void close() override;
 
  private:
-  rocksdb::ColumnFamilyHandle* family(Keyspace space) const {
-    return families_.at(static_cast<std::size_t>(space));
+  rocksdb::ColumnFamilyHandle* family(Keyspace space, std::string_view key = {}) const {
+    return families_.at(rescued_family_of(space, key));
   }
   Result<void> link_files(const std::string& path) const;
   rocksdb::Status open_database();
@@ -169,7 +175,7 @@ Result<void> RescueStore::open_tables(const std::string& path, StoreDamage& dama
 
 Result<void> RescueStore::replay_wal(const std::string& path, StoreDamage& damage) {
   // A log file stays until all its rows are in tables, so the tables may have newer versions.
-  std::array<std::uint64_t, kKeyspaceCount> flushed{};
+  std::array<std::uint64_t, kRescuedFamilies.size()> flushed{};
   std::vector<rocksdb::LiveFileMetaData> tables;
   db_->GetLiveFilesMetaData(&tables);
   for (const auto& table : tables)
@@ -180,9 +186,9 @@ Result<void> RescueStore::replay_wal(const std::string& path, StoreDamage& damag
   in_memory.disableWAL = true;
   rocksdb::Status status;
   const auto apply = [&](const LoggedRow& row) {
-    if (!status.ok() || row.sequence <= flushed.at(static_cast<std::size_t>(row.space))) return;
+    if (!status.ok() || row.sequence <= flushed.at(rescued_family_of(row.space, row.key))) return;
     status = row.erase ? db_->Delete(in_memory, family(row.space), row.key)
-                       : db_->Put(in_memory, family(row.space), row.key, row.value);
+                       : db_->Put(in_memory, family(row.space, row.key), row.key, row.value);
   };
   if (auto read = salvage_wal(path, apply, damage); !read || status.ok()) return read;
   return make_error(Errc::io, "cannot replay the write-ahead log: " + status.ToString());
@@ -195,7 +201,7 @@ Result<std::string> RescueStore::whole_value(Keyspace space, std::string_view ro
   for (std::uint32_t piece = 0; reference->body != 0 && piece < reference->pieces; ++piece) {
     const std::string key = log_key(kBodyGroup, reference->body + piece);
     std::string stored;
-    const bool found = db_->Get(rocksdb::ReadOptions(), family(space), key, &stored).ok();
+    const bool found = db_->Get(rocksdb::ReadOptions(), family(space, key), key, &stored).ok();
     const auto body = found ? decode_body(key, stored) : std::nullopt;
     if (!body) return make_error(Errc::corruption, "read: a shared body is missing or damaged");
     whole.append(body->bytes);

@@ -15,10 +15,11 @@ namespace {
 constexpr std::size_t kMiB = 1u << 20;
 
 std::shared_ptr<rocksdb::TableFactory> table_format(const std::shared_ptr<rocksdb::Cache>& cache,
-                                                    std::size_t block_size) {
+                                                    std::size_t block_size, int index_restarts = 1) {
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = cache;
   table.block_size = block_size;
+  table.index_block_restart_interval = index_restarts;
   table.cache_index_and_filter_blocks = true;  // bounded by the cache, not by the number of files
   table.format_version = 5;  // later libraries default to formats that RocksDB 7.8 cannot read
   table.checksum = rocksdb::kCRC32c;
@@ -141,6 +142,21 @@ std::vector<rocksdb::ColumnFamilyDescriptor> column_families(
       {"meta", small_family(cache, 4 * kMiB)},
       {rocksdb::kDefaultColumnFamilyName, own_family(std::move(own_filter), cache)},
   };
+}
+
+rocksdb::ColumnFamilyOptions body_family_options(rocksdb::ColumnFamilyOptions log,
+                                                 const std::shared_ptr<rocksdb::Cache>& cache) {
+  auto out = std::move(log);
+  // Keys only ascend, so a new file overlaps no other. RocksDB moves it to the last level unread.
+  out.num_levels = 2;
+  out.level0_file_num_compaction_trigger = 1;
+  // Such files do not slow reads while they wait for the compaction thread.
+  out.level0_slowdown_writes_trigger = out.level0_stop_writes_trigger = 1 << 20;
+  out.periodic_compaction_seconds = 30 * 24 * 3600;
+  out.ttl = 0;
+  // Neighbours may belong to other queues, so a read has less use for a large block.
+  out.table_factory = table_format(cache, 16 * 1024, 16);
+  return out;
 }
 
 }  // namespace warren::storage

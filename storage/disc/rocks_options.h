@@ -25,4 +25,8 @@ std::vector<rocksdb::ColumnFamilyDescriptor> column_families(
     std::shared_ptr<CensusFactory> census, const std::shared_ptr<rocksdb::Cache>& cache,
     std::shared_ptr<rocksdb::CompactionFilterFactory> own_filter);
 
+/// The options of the family of bodies, which has the buffers, the filter and the census of the log.
+rocksdb::ColumnFamilyOptions body_family_options(rocksdb::ColumnFamilyOptions log,
+                                                 const std::shared_ptr<rocksdb::Cache>& cache);
+
 }  // namespace warren::storage

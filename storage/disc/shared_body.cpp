@@ -8,7 +8,7 @@ namespace warren::storage {
 namespace {
 
 constexpr std::string_view kSharedTag = "\xffshared";
-constexpr char kReferenceKind = 'r', kPiecesKind = 'p', kBodyKind = 'b';
+constexpr char kReferenceKind = 'r', kPiecesKind = 'p', kSoleKind = 's', kBodyKind = 'b';
 constexpr std::size_t kUserKeyBytes = 16;
 
 std::string tag_of_kind(char kind) { return std::string(kSharedTag) + kind; }
@@ -22,6 +22,11 @@ std::optional<std::string_view> behind_tag(std::string_view row, char kind) {
 }
 
 }  // namespace
+
+bool is_arrival_key(std::string_view key) {
+  return key.size() == kUserKeyBytes && load_be<GroupUid>(key.data()) == kBodyGroup &&
+         load_be<std::uint64_t>(key.data() + sizeof(GroupUid)) >= kFirstArrival;
+}
 
 std::size_t SharedBody::user_count() const { return users.size() / kUserKeyBytes; }
 
@@ -37,14 +42,22 @@ std::string reference_prefix(std::uint64_t body, std::uint32_t pieces) {
   return out;
 }
 
+std::string sole_reference_prefix(std::uint64_t body) {
+  std::string out = tag_of_kind(kSoleKind);
+  ByteWriter(out).u64(body);
+  return out;
+}
+
 std::optional<BodyReference> decode_reference(std::string_view row) {
   constexpr std::size_t kPiecesBytes = sizeof(std::uint64_t) + sizeof(std::uint32_t);
   if (const auto cut = behind_tag(row, kPiecesKind); cut && cut->size() >= kPiecesBytes)
     return BodyReference{load_be<std::uint64_t>(cut->data()), cut->substr(kPiecesBytes),
                          load_be<std::uint32_t>(cut->data() + sizeof(std::uint64_t))};
-  const auto rest = behind_tag(row, kReferenceKind);
+  const auto sole = behind_tag(row, kSoleKind);
+  const auto rest = sole ? sole : behind_tag(row, kReferenceKind);
   if (!rest || rest->size() < sizeof(std::uint64_t)) return std::nullopt;
-  return BodyReference{load_be<std::uint64_t>(rest->data()), rest->substr(sizeof(std::uint64_t))};
+  return BodyReference{load_be<std::uint64_t>(rest->data()), rest->substr(sizeof(std::uint64_t)), 1,
+                       sole.has_value()};
 }
 
 bool needs_escape(std::string_view head, std::string_view tail) {

@@ -9,8 +9,8 @@ namespace warren::storage {
 namespace {
 
 /// Of too many groups, the largest of each run of neighbours stands for the bytes of the whole run.
-std::vector<GroupRows> sampled(const std::vector<GroupRows>& groups) {
-  const std::size_t run = groups.size() / kCensusGroupsMax + 1;
+std::vector<GroupRows> sampled(const std::vector<GroupRows>& groups, std::size_t most) {
+  const std::size_t run = groups.size() / most + 1;
   std::vector<GroupRows> sample;
   std::uint64_t largest = 0;
   for (std::size_t n = 0; n < groups.size(); ++n) {
@@ -47,11 +47,15 @@ class Census final : public rocksdb::TablePropertiesCollector {
     return rocksdb::Status::OK();
   }
   rocksdb::Status Finish(rocksdb::UserCollectedProperties* properties) override {
-    (*properties)[kCensusProperty] = encode_census(sampled(groups_));
+    (*properties)[kCensusProperty] = encode_census(sampled(groups_, kCensusGroupsMax));
     std::vector<GroupRows> keepers;
     keepers.reserve(keepers_.size());
     for (const auto& [uid, rows] : keepers_) keepers.push_back(rows);
-    if (!keepers.empty()) (*properties)[kKeepersProperty] = encode_census(sampled(keepers));
+    if (!keepers.empty()) {
+      const auto sample = sampled(keepers, groups_.front().first >= kFirstArrival ? kArrivalKeepersMax : kCensusGroupsMax);
+      (*properties)[kKeepersProperty] = encode_census(sample);
+      if (has_sole_users_ && sample.size() == keepers.size()) (*properties)[kExactKeepersProperty] = "1";
+    }
     groups_.clear();
     keepers_.clear();
     return rocksdb::Status::OK();
@@ -61,19 +65,25 @@ class Census final : public rocksdb::TablePropertiesCollector {
 
  private:
   void count_body(const SharedBody& body, std::uint64_t bytes) {
-    if (!snapshot_) snapshot_ = floors_.snapshot();
-    const BodyUser keeper = users_.keeper(body, *snapshot_).value_or(body.user(0));
+    BodyUser keeper = body.user(0);
+    if (body.user_count() > 1 || users_.is_being_written(body.number)) {
+      has_sole_users_ = false;
+      if (!snapshot_) snapshot_ = floors_.snapshot();
+      keeper = users_.keeper(body, *snapshot_).value_or(keeper);
+    }
     GroupRows& rows =
-        keepers_.try_emplace(keeper.uid, GroupRows{keeper.uid, keeper.index, keeper.index, 0, 0}).first->second;
+        keepers_.try_emplace(keeper.uid, GroupRows{keeper.uid, keeper.index, keeper.index, 1, 0}).first->second;
+    // The pieces of a body count as one entry, because they live and die with one entry.
+    if (keeper.index < rows.first || keeper.index > rows.last) ++rows.count;
     rows.first = std::min(rows.first, keeper.index);
     rows.last = std::max(rows.last, keeper.index);
-    ++rows.count;
     rows.bytes += bytes;
   }
 
   const FloorTable& floors_;
   const BodyUsers& users_;
-  std::optional<FloorSnapshot> snapshot_;  // taken at the first body
+  std::optional<FloorSnapshot> snapshot_;  // taken at the first shared body
+  bool has_sole_users_{true};
   std::map<GroupUid, GroupRows> keepers_;
   std::vector<GroupRows> groups_;
 };

@@ -32,6 +32,10 @@ inline constexpr const char* kCensusProperty = "warren.groups";
 /// The same form for the file's shared bodies. Each is counted as a row of one user that was live
 /// when the file was made, its keeper.
 inline constexpr const char* kKeepersProperty = "warren.keepers";
+/// Present if the keepers are no sample, and each is the only user of its body and has been written.
+inline constexpr const char* kExactKeepersProperty = "warren.exact_keepers";
+/// The limit below for the keepers in the family of bodies, where every file may have every group.
+inline constexpr std::size_t kArrivalKeepersMax = 512;
 /// The census of a file with more groups is a sample of about this many.
 inline constexpr std::size_t kCensusGroupsMax = 16384;
 

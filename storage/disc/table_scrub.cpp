@@ -9,6 +9,7 @@
 #include <optional>
 #include <utility>
 
+#include "storage/disc/bodies/body_family.h"
 #include "storage/disc/safety_copy.h"
 
 namespace warren::storage {
@@ -27,7 +28,7 @@ std::int64_t scrub_wall_ms() {
 
 /// The keyspaces in which lost rows concern single groups. Terms and votes are in neither.
 std::optional<Keyspace> confinable_space(const rocksdb::LiveFileMetaData& table) {
-  if (table.column_family_name == "log") return Keyspace::log;
+  if (BodyFamily::holds_log_rows(table.column_family_name)) return Keyspace::log;
   if (table.column_family_name == "qs") return Keyspace::queue_state;
   return std::nullopt;
 }

@@ -9,6 +9,8 @@
 #include <memory>
 #include <utility>
 
+#include "storage/disc/bodies/body_family.h"
+
 namespace warren::storage {
 namespace {
 
@@ -76,7 +78,7 @@ std::optional<std::vector<ByteRange>> vital_ranges(const std::string& table, Gro
   rocksdb::SstFileReader file(uncached_table_options(env.get()));
   if (failed || !file.Open(table).ok()) return std::nullopt;
   const auto properties = file.GetTableProperties();
-  if (properties->column_family_name != "log") {
+  if (!BodyFamily::holds_log_rows(properties->column_family_name)) {
     if (!file.VerifyChecksum().ok()) return std::nullopt;
     return std::vector<ByteRange>{{0, size}};
   }

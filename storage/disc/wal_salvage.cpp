@@ -74,9 +74,10 @@ struct BatchRow {
 };
 
 /// Returns nothing unless the records fill the batch exactly, and are as many as its header says.
-/// Source: RocksDB's WriteBatch. The keyspaces are its column families 1 to 4.
+/// Source: RocksDB's WriteBatch. The keyspaces are its column families 1 to 4, and 5 holds bodies.
 std::optional<std::vector<BatchRow>> rows_of_batch(const FoundBatch& batch) {
   constexpr std::uint8_t kErase = 0, kPut = 1, kLogData = 3, kFamilyErase = 4, kFamilyPut = 5;
+  constexpr std::uint32_t kBodies = kKeyspaceCount + 1;
   ByteReader in(batch.bytes);
   const auto offset = [&] { return batch.bytes.size() - in.remaining(); };
   const std::uint64_t sequence = little_endian_of(in.bytes(8));
@@ -89,7 +90,7 @@ std::optional<std::vector<BatchRow>> rows_of_batch(const FoundBatch& batch) {
     const bool has_family = tag == kFamilyErase || tag == kFamilyPut;
     if (!has_family && tag != kErase && tag != kPut && tag != kLogData) return std::nullopt;
     const std::uint32_t family = has_family ? take_rocks_varint(in) : 0;
-    if (family > static_cast<std::uint32_t>(kKeyspaceCount)) return std::nullopt;
+    if (family > kBodies) return std::nullopt;
     LoggedRow row;
     row.key = in.bytes(take_rocks_varint(in));
     if (tag == kLogData) continue;
@@ -97,7 +98,7 @@ std::optional<std::vector<BatchRow>> rows_of_batch(const FoundBatch& batch) {
     if (!row.erase) row.value = in.bytes(take_rocks_varint(in));
     row.sequence = sequence + seen++;
     if (family == 0) continue;  // the store's own rows
-    row.space = static_cast<Keyspace>(family - 1);
+    row.space = family == kBodies ? Keyspace::log : static_cast<Keyspace>(family - 1);
     rows.push_back({row, batch.is_damaged(from, offset())});
   }
   if (!in.ok() || seen != count) return std::nullopt;

@@ -1,5 +1,6 @@
 #include "storage/disc/watch.h"
 
+#include "storage/disc/bodies/body_family.h"
 #include "storage/disc/directory.h"
 #include "storage/disc/space_aware_file_system.h"
 
@@ -78,7 +79,7 @@ void Watch::OnTableFileCreationStarted(const rocksdb::TableFileCreationBriefInfo
 }
 
 void Watch::OnFlushCompleted(rocksdb::DB*, const rocksdb::FlushJobInfo& info) {
-  if (info.cf_name != "log") return;
+  if (!BodyFamily::holds_log_rows(info.cf_name)) return;
   const auto& table = info.table_properties;
   log_bytes_flushed_.fetch_add(table.raw_key_size + table.raw_value_size, std::memory_order_relaxed);
 }

@@ -102,6 +102,7 @@ class StoreMedium final : public Medium {
   std::set<storage::GroupUid> retired_;
   std::vector<LossyFiles::Position> begins_;  ///< of the batches since the folder was wiped
   bool rotten_{false};
+  bool was_opened_{false};
 };
 
 Result<void> StoreMedium::open() {
@@ -132,6 +133,8 @@ Result<void> StoreMedium::reopen() {
   }
   store_ = std::move(*opened);
   storage::share_bodies(*store_);
+  // The first opening writes the earlier layout, so that later ones find both.
+  if (std::exchange(was_opened_, true)) storage::order_bodies_by_arrival(*store_);
   return {};
 }
 

@@ -46,6 +46,8 @@ TEST(DiscCrashChild, DISABLED_Writes) {
   const auto existing = rows(**opened, kLog);
   std::uint64_t next = existing.empty() ? 1 : load_be<std::uint64_t>(existing.rbegin()->first.data() + 8) + 1;
   (*opened)->floors_loaded();
+  // Only the first process writes the earlier layout.
+  if (!existing.empty()) order_bodies_by_arrival(**opened);
   std::mutex mutex;
   std::condition_variable room;
   int flying = 0;
@@ -55,7 +57,7 @@ TEST(DiscCrashChild, DISABLED_Writes) {
       room.wait(lock, [&] { return flying < 16; });
       ++flying;
     }
-    committer.submit(one_put(kLog, log_key(1, next), row_value(next)),
+    committer.submit(one_entry(1, next, row_value(next)),
                      next % 4 == 0 ? Durability::synced : Durability::buffered,
                      [&, next](Result<void> outcome) {
                        if (!outcome) ::_exit(4);

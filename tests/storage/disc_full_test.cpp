@@ -13,7 +13,7 @@ namespace {
 constexpr auto kLog = Keyspace::log;
 constexpr std::uint64_t kMiB = 1u << 20;
 
-class DiscFullTest : public DiscTest {
+class DiscFullTest : public DiscLayoutTest {
  protected:
   void SetUp() override {
     disc_.emplace(dir_.path() + "/disc", 200);
@@ -33,6 +33,7 @@ class DiscFullTest : public DiscTest {
     auto opened = open_disc_store(options, log_);
     if (!opened) return opened.error();
     store_ = std::move(*opened);
+    use_layout(*store_);
     return {};
   }
   std::string path() const { return disc_->path() + "/store"; }
@@ -40,7 +41,7 @@ class DiscFullTest : public DiscTest {
   /// So many rows of 1 MiB, in tables.
   void fill_tables(std::uint64_t first, std::uint64_t last) {
     for (auto i = first; i <= last; ++i)
-      ASSERT_TRUE(store_->write(one_put(kLog, log_key(1, i), body(i)), Durability::synced));
+      ASSERT_TRUE(store_->write(one_entry(1, i, body(i)), Durability::synced));
     ASSERT_TRUE(disc(*store_).flush_all());
   }
   static std::string body(std::uint64_t i) {
@@ -68,8 +69,9 @@ class DiscFullTest : public DiscTest {
   std::shared_ptr<Room> room_;
   std::unique_ptr<Store> store_;
 };
+INSTANTIATE_TEST_SUITE_P(, DiscFullTest, testing::Bool(), DiscLayoutTest::name_of);
 
-TEST_F(DiscFullTest, AcknowledgementsLiveOnTheReserve) {
+TEST_P(DiscFullTest, AcknowledgementsLiveOnTheReserve) {
   ASSERT_TRUE(open(32 * kMiB));
   room_->refill();
   EXPECT_EQ(room_->reserve(), 32 * kMiB);
@@ -89,14 +91,14 @@ TEST_F(DiscFullTest, AcknowledgementsLiveOnTheReserve) {
   EXPECT_EQ(broken_, 0);
 }
 
-TEST_F(DiscFullTest, AWriteWaitsForRoomAndLosesNothing) {
+TEST_P(DiscFullTest, AWriteWaitsForRoomAndLosesNothing) {
   ASSERT_TRUE(open(0));
   ASSERT_TRUE(store_->write(one_put(kLog, log_key(1, 1), "before"), Durability::synced));
   disc_->fill();
   std::atomic<bool> written{false};
   std::thread writer([&] {
     for (std::uint64_t i = 2; i <= 20; ++i)
-      EXPECT_TRUE(store_->write(one_put(kLog, log_key(1, i), body(i)), Durability::synced));
+      EXPECT_TRUE(store_->write(one_entry(1, i, body(i)), Durability::synced));
     written = true;
   });
   await_line("the reserve is used up");
@@ -110,11 +112,11 @@ TEST_F(DiscFullTest, AWriteWaitsForRoomAndLosesNothing) {
   for (std::uint64_t i = 2; i <= 20; ++i) EXPECT_EQ(read(*store_, kLog, log_key(1, i)), body(i));
 }
 
-TEST_F(DiscFullTest, AStoreOnAFullDiscOpensAndCanBeEmptied) {
+TEST_P(DiscFullTest, AStoreOnAFullDiscOpensAndCanBeEmptied) {
   ASSERT_TRUE(open(32 * kMiB));
   fill_tables(1, 60);
   for (std::uint64_t i = 61; i <= 75; ++i)
-    ASSERT_TRUE(store_->write(one_put(kLog, log_key(1, i), body(i)), Durability::synced));
+    ASSERT_TRUE(store_->write(one_entry(1, i, body(i)), Durability::synced));
   room_->refill();
   store_.reset();
   disc_->fill();
@@ -134,7 +136,7 @@ TEST_F(DiscFullTest, AStoreOnAFullDiscOpensAndCanBeEmptied) {
   EXPECT_EQ(broken_, 0);
 }
 
-TEST_F(DiscFullTest, ACompactionThatDoesNotFitIsPutOff) {
+TEST_P(DiscFullTest, ACompactionThatDoesNotFitIsPutOff) {
   ASSERT_TRUE(open(0));
   fill_tables(1, 30);
   fill_tables(31, 60);
@@ -148,7 +150,7 @@ TEST_F(DiscFullTest, ACompactionThatDoesNotFitIsPutOff) {
   for (std::uint64_t i = 1; i <= 60; ++i) EXPECT_EQ(read(*store_, kLog, log_key(1, i)), body(i));
 }
 
-TEST_F(DiscFullTest, OpeningAndClosingNeverWait) {
+TEST_P(DiscFullTest, OpeningAndClosingNeverWait) {
   ASSERT_TRUE(open(0));
   ASSERT_TRUE(store_->write(one_put(kLog, log_key(1, 1), "kept"), Durability::synced));
   disc_->fill();
@@ -163,7 +165,7 @@ TEST_F(DiscFullTest, OpeningAndClosingNeverWait) {
   EXPECT_EQ(read(*store_, kLog, log_key(1, 1)), "kept");
 }
 
-TEST_F(DiscFullTest, TheReserveLeavesWhatOthersNeed) {
+TEST_P(DiscFullTest, TheReserveLeavesWhatOthersNeed) {
   ASSERT_TRUE(open(100 * kMiB));
   room_->keep_free(120 * kMiB);
   room_->refill();

@@ -11,7 +11,7 @@
 namespace warren::storage {
 namespace {
 
-class DiscLargeBodyTest : public DiscTest {
+class DiscLargeBodyTest : public DiscLayoutTest {
  protected:
   static constexpr std::size_t kLarge = BatchEncoder::kLargeBodyBytes;
 
@@ -25,7 +25,7 @@ class DiscLargeBodyTest : public DiscTest {
     store_.reset();
     path_ = path;
     store_ = must_open(path);
-    share_bodies(*store_);
+    use_layout(*store_);
   }
   /// Writes one batch, with an entry in group 1, 2, ... for each size.
   void write(const std::vector<std::size_t>& sizes) {
@@ -52,8 +52,9 @@ class DiscLargeBodyTest : public DiscTest {
   std::string path_;
   std::unique_ptr<Store> store_;
 };
+INSTANTIATE_TEST_SUITE_P(, DiscLargeBodyTest, testing::Bool(), DiscLayoutTest::name_of);
 
-TEST_F(DiscLargeBodyTest, IsReadWholeAlsoAfterACrash) {
+TEST_P(DiscLargeBodyTest, IsReadWholeAlsoAfterACrash) {
   const std::vector<std::size_t> sizes{kLarge - 1, kLarge, kLarge + 1};
   write(sizes);
   reopen(crash_copy(path_));
@@ -66,7 +67,7 @@ TEST_F(DiscLargeBodyTest, IsReadWholeAlsoAfterACrash) {
 }
 
 /// The body is larger than all write buffers together, so flushes must run before its entry exists.
-TEST_F(DiscLargeBodyTest, SurvivesFlushesBeforeItsEntryAndGoesWithIt) {
+TEST_P(DiscLargeBodyTest, SurvivesFlushesBeforeItsEntryAndGoesWithIt) {
   constexpr std::size_t kBytes = 72U << 20;
   store_->floors_loaded();
   write({kBytes});
@@ -80,7 +81,7 @@ TEST_F(DiscLargeBodyTest, SurvivesFlushesBeforeItsEntryAndGoesWithIt) {
 }
 
 /// The body fills a fraction of one write buffer, so nothing else would flush it.
-TEST_F(DiscLargeBodyTest, ALM_01_IsFlushedEarlyWhileMemoryIsShort) {
+TEST_P(DiscLargeBodyTest, ALM_01_IsFlushedEarlyWhileMemoryIsShort) {
   constexpr std::size_t kBytes = 9U << 20;
   store_.reset();
   DiscOptions options;
@@ -90,7 +91,7 @@ TEST_F(DiscLargeBodyTest, ALM_01_IsFlushedEarlyWhileMemoryIsShort) {
   auto opened = open_disc_store(options, log_);
   ASSERT_TRUE(opened);
   store_ = std::move(*opened);
-  share_bodies(*store_);
+  use_layout(*store_);
   write({kBytes});
   const auto flushed = [this] { return store_->stats().log_bytes_flushed; };
   for (int look = 0; look < 6'000 && flushed() < kLarge; ++look)
@@ -99,7 +100,7 @@ TEST_F(DiscLargeBodyTest, ALM_01_IsFlushedEarlyWhileMemoryIsShort) {
   EXPECT_TRUE(is_whole(1, kBytes));
 }
 
-TEST_F(DiscLargeBodyTest, PiecesWithoutAnEntryAreDroppedAfterACrash) {
+TEST_P(DiscLargeBodyTest, PiecesWithoutAnEntryAreDroppedAfterACrash) {
   write({kLarge});
   const std::string crashed = crash_copy(path_);
   const std::string log = last_wal(crashed);
@@ -116,7 +117,7 @@ TEST_F(DiscLargeBodyTest, PiecesWithoutAnEntryAreDroppedAfterACrash) {
   EXPECT_LT(table_bytes(), PieceWriter::kPieceBytes);
 }
 
-TEST_F(DiscLargeBodyTest, REP_1_DamageToOnePieceIsDamageToItsEntryAlone) {
+TEST_P(DiscLargeBodyTest, REP_1_DamageToOnePieceIsDamageToItsEntryAlone) {
   write({kLarge, kLarge + 1});
   ASSERT_TRUE(disc(*store_).flush_all());
   store_.reset();

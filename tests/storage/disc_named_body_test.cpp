@@ -7,7 +7,8 @@
 namespace warren::storage {
 namespace {
 
-class DiscNamedBodyTest : public DiscTest, public testing::WithParamInterface<std::size_t> {
+class DiscNamedBodyTest : public DiscTest,
+                          public testing::WithParamInterface<std::tuple<std::size_t, bool>> {
  protected:
   void SetUp() override { reopen(); }
   void TearDown() override { store_.reset(); }
@@ -16,6 +17,7 @@ class DiscNamedBodyTest : public DiscTest, public testing::WithParamInterface<st
     store_.reset();
     store_ = must_open(dir_.store());
     share_bodies(*store_);
+    if (std::get<1>(GetParam())) order_bodies_by_arrival(*store_);
     for (const GroupUid uid : consumed_) store_->set_floor(uid, {1, nullptr});
     store_->floors_loaded();
   }
@@ -47,7 +49,7 @@ class DiscNamedBodyTest : public DiscTest, public testing::WithParamInterface<st
   }
 
   static constexpr BodyName kName{'n'};
-  const std::string body_ = incompressible(GetParam());
+  const std::string body_ = incompressible(std::get<0>(GetParam()));
   std::vector<GroupUid> consumed_;
   std::unique_ptr<Store> store_;
 };
@@ -87,7 +89,9 @@ TEST_P(DiscNamedBodyTest, OtherBytesUnderTheSameNameAreStoredApart) {
 }
 
 INSTANTIATE_TEST_SUITE_P(WholeAndInPieces, DiscNamedBodyTest,
-                         testing::Values(std::size_t{50'000}, BatchEncoder::kLargeBodyBytes + 1));
+                         testing::Combine(testing::Values(std::size_t{50'000},
+                                                          BatchEncoder::kLargeBodyBytes + 1),
+                                          testing::Bool()));
 
 }  // namespace
 }  // namespace warren::storage

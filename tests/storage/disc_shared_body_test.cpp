@@ -10,7 +10,7 @@
 namespace warren::storage {
 namespace {
 
-class DiscSharedBodyTest : public DiscTest {
+class DiscSharedBodyTest : public DiscLayoutTest {
  protected:
   static constexpr GroupUid kQueues = 20;
   static constexpr std::uint64_t kMessages = 6, kBodyBytes = 50'000;
@@ -28,7 +28,7 @@ class DiscSharedBodyTest : public DiscTest {
     store_.reset();
     path_ = path;
     store_ = must_open(path);
-    share_bodies(*store_);
+    use_layout(*store_);
   }
   void fan_out(std::uint64_t index) {
     const auto bytes = std::make_shared<const std::string>(body(index));
@@ -75,8 +75,9 @@ class DiscSharedBodyTest : public DiscTest {
   std::string path_;
   std::unique_ptr<Store> store_;
 };
+INSTANTIATE_TEST_SUITE_P(, DiscSharedBodyTest, testing::Bool(), DiscLayoutTest::name_of);
 
-TEST_F(DiscSharedBodyTest, IsWrittenOnceAndReadWholeAlsoAfterACrash) {
+TEST_P(DiscSharedBodyTest, IsWrittenOnceAndReadWholeAlsoAfterACrash) {
   fill();
   EXPECT_LT(store_->stats().bytes_written, kAllBodies + kBodyBytes);
   expect_all_whole();
@@ -90,13 +91,13 @@ TEST_F(DiscSharedBodyTest, IsWrittenOnceAndReadWholeAlsoAfterACrash) {
   expect_all_whole(kMessages + 1);
 }
 
-TEST_F(DiscSharedBodyTest, IsNotSharedBeforeTheStoreIsToldTo) {
+TEST_P(DiscSharedBodyTest, IsNotSharedBeforeTheStoreIsToldTo) {
   store_ = must_open(dir_.store());
   fan_out(1);
   EXPECT_GT(store_->stats().bytes_written, kQueues * kBodyBytes);
 }
 
-TEST_F(DiscSharedBodyTest, NeverReachesATableWhenAllQueuesHaveConsumedIt) {
+TEST_P(DiscSharedBodyTest, NeverReachesATableWhenAllQueuesHaveConsumedIt) {
   fill();
   for (GroupUid uid = 2; uid <= kQueues; ++uid) consume(uid);
   consume(1, {4});
@@ -106,7 +107,7 @@ TEST_F(DiscSharedBodyTest, NeverReachesATableWhenAllQueuesHaveConsumedIt) {
   EXPECT_TRUE(is_whole(1, 4));
 }
 
-TEST_F(DiscSharedBodyTest, StaysUntilTheLastQueueHasDroppedIt) {
+TEST_P(DiscSharedBodyTest, StaysUntilTheLastQueueHasDroppedIt) {
   fill();
   ASSERT_TRUE(disc(*store_).flush_all());
   for (const GroupUid consumed : {kQueues / 2, kQueues - 1, kQueues}) {
@@ -117,7 +118,7 @@ TEST_F(DiscSharedBodyTest, StaysUntilTheLastQueueHasDroppedIt) {
   }
 }
 
-TEST_F(DiscSharedBodyTest, GoesWhenItsQueuesAreDeletedAndForgotten) {
+TEST_P(DiscSharedBodyTest, GoesWhenItsQueuesAreDeletedAndForgotten) {
   fill();
   ASSERT_TRUE(disc(*store_).flush_all());
   store_->floors_loaded();
@@ -130,7 +131,7 @@ TEST_F(DiscSharedBodyTest, GoesWhenItsQueuesAreDeletedAndForgotten) {
   EXPECT_EQ(bodies_after_reclaiming(), 0U);
 }
 
-TEST_F(DiscSharedBodyTest, REP_1_DamageToItIsDamageToEachOfItsEntries) {
+TEST_P(DiscSharedBodyTest, REP_1_DamageToItIsDamageToEachOfItsEntries) {
   fill();
   ASSERT_TRUE(disc(*store_).flush_all());
   store_.reset();
@@ -160,7 +161,7 @@ TEST_F(DiscSharedBodyTest, REP_1_DamageToItIsDamageToEachOfItsEntries) {
   EXPECT_EQ(broken_, 0);
 }
 
-TEST_F(DiscSharedBodyTest, REP_8_NoValuePassesForAReference) {
+TEST_P(DiscSharedBodyTest, REP_8_NoValuePassesForAReference) {
   fill();
   const auto value = std::make_shared<const std::string>(reference_prefix(1) + "head");
   for (std::size_t split = 0; split <= value->size(); ++split) {

@@ -21,6 +21,14 @@
 
 namespace warren::storage {
 
+/// A log entry whose value is a tail, as that of a message is.
+inline WriteBatch one_entry(GroupUid uid, std::uint64_t index, std::string body) {
+  const auto bytes = std::make_shared<const std::string>(std::move(body));
+  WriteBatch batch;
+  batch.put_shared(Keyspace::log, log_key(uid, index), "", *bytes, bytes);
+  return batch;
+}
+
 /// Keeps warnings and errors for a test to look at.
 class RecordingLogger final : public Logger {
  public:
@@ -99,6 +107,18 @@ class DiscTest : public testing::Test {
   rocksdb::Env* env_{nullptr};
   std::atomic<int> broken_{0};
   int copies_{0};
+};
+
+/// Runs a test with the bodies in the log's family, and with them in their own.
+class DiscLayoutTest : public DiscTest, public testing::WithParamInterface<bool> {
+ public:
+  static std::string name_of(const testing::TestParamInfo<bool>& layout) { return layout.param ? "BodyTables" : "LogTables"; }
+
+ protected:
+  static void use_layout(Store& store) {
+    share_bodies(store);
+    if (GetParam()) order_bodies_by_arrival(store);
+  }
 };
 
 }  // namespace warren::storage

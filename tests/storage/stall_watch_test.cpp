@@ -40,7 +40,7 @@ TEST(StallWatchTest, WarnsBeforeWritesAreDelayedAndUntilTheFlush) {
   int written = 0;
   for (; !watch->is_behind(); ++written) {
     ASSERT_TRUE(db->Put(undelayed, std::to_string(written), value).ok()) << written;
-    watch->note_written(*db, *db->DefaultColumnFamily(), value.size());
+    watch->note_written(*db, {db->DefaultColumnFamily()}, value.size());
   }
   EXPECT_GT(written, 64);  // four buffers are no reason for a warning
   EXPECT_TRUE(db->Put(undelayed, "next", value).ok());

@@ -6,11 +6,14 @@
 #include <chrono>
 #include <thread>
 
+#include "storage/disc/bodies/body_family.h"
+
 namespace warren::storage {
 namespace {
 
 bool flushes_full_log_buffers(const rocksdb::FlushJobInfo& info) {
-  return info.cf_name == "log" && info.flush_reason == rocksdb::FlushReason::kWriteBufferFull;
+  return BodyFamily::holds_log_rows(info.cf_name) &&
+         info.flush_reason == rocksdb::FlushReason::kWriteBufferFull;
 }
 
 /// RocksDB slows writes down when seven buffers of the log are full, and two or three more fill

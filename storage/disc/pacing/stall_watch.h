@@ -12,11 +12,16 @@ namespace warren::storage {
 
 class StallWatch final : public rocksdb::EventListener {
  public:
+  struct Families {
+    rocksdb::ColumnFamilyHandle* log{nullptr};
+    rocksdb::ColumnFamilyHandle* bodies{nullptr};  ///< may be null
+  };
+
   /// Whether flushes or compactions of the log are so far behind that writes should slow down.
   bool is_behind() const { return is_behind_.load(std::memory_order_relaxed); }
-  /// Only the writer calls it, after each write. `log` is the column family of the log.
-  void note_written(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& log, std::uint64_t bytes);
-  /// Call before the handle of the log's column family is destroyed.
+  /// Only the writer calls it, after each write.
+  void note_written(rocksdb::DB& db, Families families, std::uint64_t bytes);
+  /// Call before the handles of the families are destroyed.
   void stop();
 
   void OnFlushCompleted(rocksdb::DB* db, const rocksdb::FlushJobInfo&) override { measure(*db); }
@@ -27,9 +32,9 @@ class StallWatch final : public rocksdb::EventListener {
  private:
   void measure(rocksdb::DB& db);
 
-  std::mutex mutex_;                           // keeps an older result from replacing a newer one
-  rocksdb::ColumnFamilyHandle* log_{nullptr};  // under mutex_
-  std::uint64_t unmeasured_bytes_{0};          // the writer's own
+  std::mutex mutex_;                   // keeps an older result from replacing a newer one
+  Families families_;                  // under mutex_
+  std::uint64_t unmeasured_bytes_{0};  // the writer's own
   std::atomic<bool> is_behind_{false};
 };
 

@@ -10,6 +10,9 @@ namespace {
 using enum Stability;
 
 constexpr FeatureFlag kFlags[] = {
+#if !WARREN_TEST_EARLIER
+    {"body_tables", stable, ""},
+#endif
     {"classic_mirrored_queue_version", required, ""},
 #if !WARREN_TEST_EARLIER
     {"compared_replicas", stable, ""},

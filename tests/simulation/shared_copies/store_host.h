@@ -54,6 +54,7 @@ class StoreHost final : public replica::Transport, storage::Committer, broker::C
     if (!opened) throw Violation{"no-silent-shrink", opened.error().text};
     store_ = std::move(*opened);
     storage::share_bodies(*store_);
+    storage::order_bodies_by_arrival(*store_);
     node = std::make_unique<replica::ReplicaNode>(
         options, *store_, static_cast<Committer&>(*this), *this, clock_, logger_,
         [](const std::function<void()>& work) { work(); }, [] {},

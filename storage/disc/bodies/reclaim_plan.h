@@ -1,0 +1,41 @@
+#pragma once
+// Decides which table files of bodies are deleted, and which are rewritten. Pure.
+
+#include <cstdint>
+#include <span>
+#include <vector>
+
+namespace warren::storage {
+
+struct BodyFile {
+  std::uint64_t first{0}, last{0};  ///< the numbers of its bodies
+  std::uint64_t bytes{0};
+  std::uint64_t live_bytes{0};
+  std::uint64_t earlier_live_bytes{0};  ///< in the last regular round
+  bool is_exact{false};  ///< if it has no live bytes, all its bodies are certainly dead
+  bool is_busy{false};   ///< RocksDB is about to move or replace it
+};
+
+enum class ReclaimRound {
+  cheap,    ///< takes only the files in which hardly anything is live
+  regular,  ///< also takes the mostly dead files that are not being drained, and merges small ones
+  urgent,   ///< takes all mostly dead files
+};
+
+struct ReclaimStep {
+  std::uint64_t first{0}, last{0};
+  std::uint64_t live_bytes{0};
+  bool deletes{false};  ///< the files in this range are deleted unread instead of being compacted
+
+  bool operator==(const ReclaimStep&) const = default;
+};
+
+struct ReclaimPlan {
+  std::vector<ReclaimStep> steps;  ///< the deletions come first
+  bool has_deferred{false};        ///< a later round has work, even if no floor moves
+};
+
+/// Requires: `files` are all files of the family, ascending by `first`.
+ReclaimPlan plan_reclaiming(std::span<const BodyFile> files, ReclaimRound round);
+
+}  // namespace warren::storage

@@ -1,0 +1,81 @@
+#include "storage/disc/body_tables.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "base/bytes.h"
+
+namespace warren::storage {
+namespace {
+
+/// The bytes of a keeper's bodies that may still be read. The result is 0 only if none of them is
+/// live, and is all bytes if all of them are live.
+std::uint64_t live_body_bytes(const GroupRows& keeper, const FloorSnapshot::Group& group) {
+  if (group.retired) return 0;
+  if (group.floor.checkpoint < keeper.first) return keeper.bytes;
+  std::uint64_t entries = keeper.last - std::min(keeper.last, group.floor.checkpoint);
+  if (const auto& live = group.floor.live)
+    entries += static_cast<std::uint64_t>(std::ranges::upper_bound(*live, keeper.last) -
+                                          std::ranges::lower_bound(*live, keeper.first));
+  return entries >= keeper.count ? keeper.bytes : entries * (keeper.bytes / keeper.count + 1);
+}
+
+}  // namespace
+
+BodyTables::Table BodyTables::read_table(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& family,
+                                         const rocksdb::SstFileMetaData& file) {
+  Table table;
+  table.file.first = load_be<std::uint64_t>(file.smallestkey.data() + sizeof(GroupUid));
+  table.file.last = load_be<std::uint64_t>(file.largestkey.data() + sizeof(GroupUid));
+  const rocksdb::Range range(file.smallestkey, file.largestkey);
+  rocksdb::TablePropertiesCollection found;
+  if (!db.GetPropertiesOfTablesInRange(&family, &range, 1, &found).ok()) return table;
+  for (const auto& [path, properties] : found) {
+    const auto& collected = properties->user_collected_properties;
+    const auto keepers = collected.find(kKeepersProperty);
+    if (!path.ends_with(file.name) || keepers == collected.end()) continue;
+    table.keepers = decode_census(keepers->second).value_or(std::vector<GroupRows>());
+    table.has_exact_keepers = collected.contains(kExactKeepersProperty);
+  }
+  for (const GroupRows& keeper : table.keepers) table.file.bytes += keeper.bytes;
+  table.file.earlier_live_bytes = table.file.bytes;
+  return table;
+}
+
+void BodyTables::refresh(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& family) {
+  rocksdb::ColumnFamilyMetaData listed;
+  db.GetColumnFamilyMetaData(&family, &listed);
+  auto known = std::exchange(tables_, {});
+  for (const auto& level : listed.levels)
+    for (const auto& file : level.files) {
+      Table& table = tables_[file.file_number] = std::move(known[file.file_number]);
+      if (table.keepers.empty()) table = read_table(db, family, file);
+      table.file.is_busy = file.being_compacted || table.keepers.empty();
+      // RocksDB deletes no file of level 0 by its range.
+      table.file.is_exact = table.has_exact_keepers && level.level != 0;
+    }
+}
+
+ReclaimPlan BodyTables::plan(const FloorSnapshot& floors, const IsGone& is_gone,
+                             ReclaimRound round) {
+  std::map<GroupUid, bool> gone;
+  const auto live_bytes = [&](const GroupRows& keeper) {
+    if (const auto* group = floors.find(keeper.uid)) return live_body_bytes(keeper, *group);
+    const auto [answer, is_new] = gone.try_emplace(keeper.uid);
+    if (is_new) answer->second = is_gone(keeper.uid);
+    return answer->second ? 0 : keeper.bytes;
+  };
+  std::vector<BodyFile> files;
+  files.reserve(tables_.size());
+  for (auto& [number, table] : tables_) {
+    table.file.live_bytes = 0;
+    for (const GroupRows& keeper : table.keepers) table.file.live_bytes += live_bytes(keeper);
+    files.push_back(table.file);
+    if (round != ReclaimRound::cheap) table.file.earlier_live_bytes = table.file.live_bytes;
+  }
+  std::ranges::sort(files, {}, &BodyFile::first);
+  return plan_reclaiming(files, round);
+}
+
+}  // namespace warren::storage

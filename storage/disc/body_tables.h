@@ -1,0 +1,41 @@
+#pragma once
+// Keeps the census of each table file of bodies, and tells how much of each file is live.
+// Owner: Reclaimer.
+
+#include <rocksdb/db.h>
+#include <rocksdb/metadata.h>
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <vector>
+
+#include "storage/disc/bodies/reclaim_plan.h"
+#include "storage/disc/table_census.h"
+
+namespace warren::storage {
+
+class BodyTables {
+ public:
+  /// Tells whether a group without a floor has been deleted, rather than being new.
+  using IsGone = std::function<bool(GroupUid)>;
+
+  /// Lists the files of the family. Call it before the floors are taken, so that they are newer
+  /// than every file.
+  void refresh(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& family);
+  ReclaimPlan plan(const FloorSnapshot& floors, const IsGone& is_gone, ReclaimRound round);
+
+ private:
+  struct Table {
+    BodyFile file;
+    bool has_exact_keepers{false};
+    std::vector<GroupRows> keepers;  // empty if the census could not be read
+  };
+
+  static Table read_table(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& family,
+                          const rocksdb::SstFileMetaData& file);
+
+  std::map<std::uint64_t, Table> tables_;  // by file number
+};
+
+}  // namespace warren::storage
