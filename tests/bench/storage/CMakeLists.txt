@@ -1,6 +1,8 @@
-# By hand: build/bin/storage_bench --help
-add_executable(storage_bench EXCLUDE_FROM_ALL storage_bench.cpp)
-target_link_libraries(storage_bench PRIVATE warren_storage_disc warren_storage_journal)
-if(TARGET PkgConfig::JEMALLOC)
-  target_link_libraries(storage_bench PRIVATE PkgConfig::JEMALLOC)
-endif()
+# By hand: see README.md.
+foreach(bench storage_bench layout_bench)
+  add_executable(${bench} EXCLUDE_FROM_ALL ${bench}.cpp)
+  target_link_libraries(${bench} PRIVATE warren_storage_disc warren_storage_journal)
+  if(TARGET PkgConfig::JEMALLOC)
+    target_link_libraries(${bench} PRIVATE PkgConfig::JEMALLOC)
+  endif()
+endforeach()
