@@ -5,8 +5,8 @@
 #include <string_view>
 
 #include "base/bytes.h"
+#include "storage/disc/bodies/shared_body.h"
 #include "storage/disc/named_body_rows.h"
-#include "storage/disc/shared_body.h"
 
 namespace warren::storage {
 namespace {

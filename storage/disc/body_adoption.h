@@ -7,7 +7,7 @@
 
 #include "storage/api/named_bodies.h"
 #include "storage/disc/batch_encoder.h"
-#include "storage/disc/shared_body.h"
+#include "storage/disc/bodies/shared_body.h"
 
 namespace warren::storage {
 

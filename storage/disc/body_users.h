@@ -13,8 +13,8 @@
 
 #include "base/result.h"
 #include "storage/api/scrub.h"
+#include "storage/disc/bodies/shared_body.h"
 #include "storage/disc/floor_table.h"
-#include "storage/disc/shared_body.h"
 
 namespace warren::storage {
 

@@ -3,20 +3,8 @@
 // fails on purpose. Owner: the Store handed out.
 
 #include "storage/api/named_bodies.h"
-#include "storage/disc/bodies/body_family.h"
-#include "storage/disc/chain_check.h"
-#include "storage/disc/directory.h"
-#include "storage/disc/disc_store.h"
-#include "storage/disc/floor_table.h"
-#include "storage/disc/pacing/flush_delay.h"
-#include "storage/disc/log_files.h"
 #include "storage/disc/log_secret.h"
-#include "storage/disc/lost_ranges.h"
-#include "storage/disc/reclaimer.h"
-#include "storage/disc/safety_copies.h"
-#include "storage/disc/pacing/stall_watch.h"
-#include "storage/disc/table_scrub.h"
-#include "storage/disc/watch.h"
+#include "storage/disc/open_database.h"
 
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
@@ -34,56 +22,6 @@ namespace warren::storage {
 /// As `open_disc_store`, with RocksDB's files on `env` (null: the machine's).
 Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions options,
                                                   Logger& log);
-
-/// What stays alive while an iterator does, even after `close`.
-/// Invariant: members are destroyed from the bottom: handles before the database, the database
-/// before what its threads report to and before the lock.
-struct OpenDatabase {
-  OpenDatabase(DirectoryLock held, const DiscOptions& options, Logger& log)
-      : lock(std::move(held)), health(options.path, options.on_broken, log), room(options.room),
-        vital_group(options.vital_group),
-        lost(std::make_shared<LostRanges>(options.path)), copies(std::make_shared<SafetyCopies>(options, log)) {}
-  ~OpenDatabase();
-  OpenDatabase(const OpenDatabase&) = delete;
-  OpenDatabase& operator=(const OpenDatabase&) = delete;
-
-  DirectoryLock lock;
-  Health health;
-  const std::shared_ptr<Room> room;  // may be null
-  const std::optional<GroupUid> vital_group;
-  const std::shared_ptr<LostRanges> lost;
-  const std::shared_ptr<SafetyCopies> copies;
-  std::shared_ptr<TableScrub> scrub;
-  std::shared_ptr<FloorTable> floors = std::make_shared<FloorTable>();
-  const std::shared_ptr<BodyUsers> body_users = std::make_shared<BodyUsers>();
-  std::shared_ptr<Watch> watch;
-  ChainCheck chain;  // RocksDB keeps a pointer to it
-  std::shared_ptr<LogFiles> log_files;
-  std::shared_ptr<FlushDelay> flush_delay;
-  const std::shared_ptr<StallWatch> stall_watch = std::make_shared<StallWatch>();
-  std::unique_ptr<rocksdb::Env> env;
-  std::unique_ptr<rocksdb::DB> db;
-  std::unique_ptr<Reclaimer> reclaimer;
-  std::vector<rocksdb::ColumnFamilyHandle*> families;  // by keyspace, then the store's own
-  BodyFamily bodies;
-
-  rocksdb::ColumnFamilyHandle* own() const { return families.back(); }
-  rocksdb::ColumnFamilyHandle* log() const { return families[static_cast<std::size_t>(Keyspace::log)]; }
-  /// The family that takes new bodies.
-  rocksdb::ColumnFamilyHandle* body_family() const { return bodies.handle() != nullptr ? bodies.handle() : log(); }
-  /// RocksDB numbers all rows that it ever stored, so no body gets the number of another.
-  std::uint64_t next_body() const {
-    return db->GetLatestSequenceNumber() + 1 + (bodies.handle() != nullptr ? kFirstArrival : 0);
-  }
-  /// Does nothing on a full disc, where RocksDB would wait for room on behalf of all its threads.
-  Result<void> create_body_family();
-  /// As read_row(), but a row of a table file is not copied. Returns false if the key is absent.
-  Result<bool> pin_row(Keyspace space, std::string_view key, rocksdb::PinnableSlice& row);
-  /// A row as it is stored. Errors: as Store::get.
-  Result<std::optional<std::string>> read_row(Keyspace space, std::string_view key);
-  /// The value of the entry with this key; nothing when it is dead and its body has gone. Errors: the same.
-  Result<std::optional<std::string>> resolve(std::string_view key, const BodyReference& reference);
-};
 
 /// Thread safety and errors: as Store. A failed read breaks it, too, unless the damage can be
 /// confined to rows of groups (TableScrub).

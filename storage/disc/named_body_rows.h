@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "storage/api/named_bodies.h"
-#include "storage/disc/shared_body.h"
+#include "storage/disc/bodies/shared_body.h"
 
 namespace warren::storage {
 

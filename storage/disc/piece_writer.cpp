@@ -4,8 +4,8 @@
 #include <string>
 #include <thread>
 
+#include "storage/disc/bodies/shared_body.h"
 #include "storage/disc/disc_store_impl.h"
-#include "storage/disc/shared_body.h"
 
 namespace warren::storage {
 

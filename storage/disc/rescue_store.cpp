@@ -11,10 +11,10 @@
 #include <optional>
 
 #include "storage/disc/bodies/body_family.h"
+#include "storage/disc/bodies/shared_body.h"
 #include "storage/disc/directory.h"
 #include "storage/disc/lost_ranges.h"
 #include "storage/disc/safety_copies.h"
-#include "storage/disc/shared_body.h"
 #include "storage/disc/wal_salvage.h"
 
 namespace warren::storage {

@@ -4,7 +4,7 @@
 #include <random>
 #include <thread>
 
-#include "storage/disc/shared_body.h"
+#include "storage/disc/bodies/shared_body.h"
 #include "tests/storage/disc_support.h"
 
 namespace warren::storage {

@@ -1,4 +1,4 @@
-#include "storage/disc/shared_body.h"
+#include "storage/disc/bodies/shared_body.h"
 
 #include <algorithm>
 

@@ -1,0 +1,84 @@
+#include "storage/disc/open_database.h"
+
+#include <utility>
+
+namespace warren::storage {
+
+Error lost_row(const std::string& doing) {
+  return make_error(Errc::corruption, doing + ": a row was in a damaged block");
+}
+
+OpenDatabase::~OpenDatabase() {
+  if (db == nullptr) return;
+  scrub->stop();
+  reclaimer.reset();
+  stall_watch->stop();
+  for (auto* family : bodies.with(families)) db->DestroyColumnFamilyHandle(family);
+  families.clear();
+  if (db->Close().ok() && !health.broken()) copies->protect_manifest();
+}
+
+Result<std::optional<std::string>> OpenDatabase::read_row(Keyspace space, std::string_view key) {
+  std::string value;
+  rocksdb::PinnableSlice row(&value);
+  const auto found = pin_row(space, key, row);
+  if (!found) return found.error();
+  if (row.IsPinned()) value = row.ToStringView();
+  return *found ? std::optional(std::move(value)) : std::nullopt;
+}
+
+Result<bool> OpenDatabase::pin_row(Keyspace space, std::string_view key,
+                                   rocksdb::PinnableSlice& row) {
+  auto* family = space == Keyspace::log && is_arrival_key(key)
+                     ? body_family()
+                     : families[static_cast<std::size_t>(space)];
+  const auto read = [&] {
+    row.Reset();
+    return db->Get(rocksdb::ReadOptions(), family, key, &row);
+  };
+  auto status = read();
+  if (status.IsCorruption()) {
+    copies->restore_table_of(status);
+    status = read();  // in any case: another thread may have restored the file meanwhile
+  }
+  // Behind the read: a block is emptied only after its rows are known as lost.
+  if (lost->contains(space, key)) return lost_row("read");
+  if (status.ok() || status.IsNotFound()) return status.ok();
+  const bool of_group = space == Keyspace::log || space == Keyspace::queue_state;
+  if (of_group && scrub->confine_later(status)) return lost_row("read");
+  health.report("read", status);
+  return health.why();
+}
+
+Result<std::optional<std::string>> OpenDatabase::resolve(std::string_view key,
+                                                         const BodyReference& reference) {
+  if (reference.body == 0) return std::optional<std::string>(reference.head);
+  std::string whole;
+  for (std::uint32_t piece = 0; piece < reference.pieces; ++piece) {
+    const std::string body_key = log_key(kBodyGroup, reference.body + piece);
+    rocksdb::PinnableSlice row;
+    const auto found = pin_row(Keyspace::log, body_key, row);
+    if (!found) return found.error();
+    // A lost body is forgotten once its users are known as lost, which may have happened just now.
+    if (!*found && lost->contains(Keyspace::log, key)) return lost_row("read");
+    if (!*found) return std::optional<std::string>();
+    const auto body = decode_body(body_key, row.ToStringView());
+    if (!body) return make_error(Errc::corruption, "read: a shared body is malformed");
+    if (piece == 0) {
+      whole.reserve(reference.head.size() + body->bytes.size() * reference.pieces);
+      whole.append(reference.head);
+    }
+    whole.append(body->bytes);
+  }
+  return std::optional<std::string>(std::move(whole));
+}
+
+Result<void> OpenDatabase::create_body_family() {
+  if (room && room->is_short()) return {};
+  const auto status = bodies.create(*db);
+  if (status.ok()) return {};
+  health.report("create the family of bodies", status);
+  return health.why();
+}
+
+}  // namespace warren::storage
