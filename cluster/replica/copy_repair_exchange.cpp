@@ -268,7 +268,7 @@ void CopyRepair::rebuild(GroupUid uid, DamagedCopy& copy) {
   if (!former_.keep(uid, logs.front(), former, turn.batch)) discard_log(former.log_uid, turn);
   discard_log(former.staging_uid, turn);
   GroupRecord& record = copy.closed->record;
-  record.log_uid = copy.log_uid = node_.new_uid(turn.batch);
+  record.log_uid = copy.log_uid = node_.new_uid(uid, turn.batch);
   record.hard = {former.hard.term, former.hard.vote, 0};
   turn.batch.put(Keyspace::hard_state, group_key(uid), encode_record(record));
   copy.entries.clear();

@@ -62,7 +62,7 @@ struct GroupContext {
   std::shared_ptr<raft::Options> patient_raft;  ///< of groups whose followers do not wait
   GroupOptions options;
   /// A fresh local uid; its reservation joins the batch.
-  std::function<storage::GroupUid(storage::WriteBatch&)> new_uid;
+  std::function<storage::GroupUid(storage::GroupUid group, storage::WriteBatch&)> new_uid;
   /// Of the next read, all groups together. Begins elsewhere in each life of the process: the
   /// answer to a read of the former life must not be taken for that of a new one.
   std::uint64_t next_ticket{1};

@@ -102,7 +102,7 @@ Result<void> Group::stage(raft::ChunkOrder& order, Turn& turn) {
       context_.store.retire(uid);
       if (auto done = erase_rows(context_.store, uid, turn.batch); !done) return done;
     }
-    uid = context_.new_uid(turn.batch);
+    uid = context_.new_uid(uid_, turn.batch);
   }
   if (auto done = write_piece(chunk.body.bytes, chunk.body.owner, uid, rows); !done) {
     context_.logger.warning(LogArea::raft, "snapshot chunk refused group={} from={} reason={}",

@@ -7,6 +7,7 @@
 #include "cluster/replica/pacer.h"
 #include "cluster/replica/read_ahead_store.h"
 #include "cluster/replica/rollback_guard.h"
+#include "storage/api/scrub.h"
 
 #include <algorithm>
 #include <limits>
@@ -59,7 +60,7 @@ ReplicaNode::ReplicaNode(const ReplicaOptions& options, storage::Store& store,
   context_.raft = std::move(raft);
   context_.patient_raft = std::move(patient);
   context_.next_ticket = Prng(options.incarnation ^ options.self.value * 0x9E3779B97F4A7C15ULL).next();
-  context_.new_uid = [this](storage::WriteBatch& batch) { return new_uid(batch); };
+  context_.new_uid = [this](GroupUid group, storage::WriteBatch& batch) { return new_uid(group, batch); };
 }
 
 ReplicaNode::~ReplicaNode() { *alive_ = false; }
@@ -150,13 +151,13 @@ Result<void> ReplicaNode::found(GroupUid uid, const raft::Config& config,
   GroupRecord record;
   if (config.members().empty()) {
     // It may have been here before, and the log it had then goes only with time.
-    record.log_uid = new_uid(founded_);
+    record.log_uid = new_uid(uid, founded_);
     if (const auto promise = promises_.find(uid); promise != promises_.end())
       record.hard = raft::HardState{promise->second.term, promise->second.vote, 0};
   } else {
     // The keys that a damaged block may have held can include uids that were not in use yet.
     const bool among_lost = context_.repair != nullptr && !store_.get(Keyspace::queue_state, row_key(uid, ""));
-    record.log_uid = among_lost ? new_uid(founded_) : uid;
+    record.log_uid = among_lost ? new_uid(uid, founded_) : uid;
     record.base = raft::LogBase{1, 1, config, 1};
     record.hard = raft::HardState{1, raft::kNoNode, 1};
   }
@@ -400,11 +401,11 @@ void ReplicaNode::fail_stop(const Error& error) {
   on_fatal_(error);
 }
 
-GroupUid ReplicaNode::new_uid(storage::WriteBatch& batch) {
+GroupUid ReplicaNode::new_uid(GroupUid group, storage::WriteBatch& batch) {
   std::string value;
   ByteWriter(value).u64(++last_local_uid_);
   batch.put(Keyspace::hard_state, allocator_key(), std::move(value));
-  return last_local_uid_;
+  return group == kMetadataGroup ? last_local_uid_ | storage::kFirstVitalLog : last_local_uid_;
 }
 
 }  // namespace warren::replica

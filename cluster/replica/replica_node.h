@@ -179,7 +179,7 @@ class ReplicaNode {
   Result<void> load_promises();
   Result<void> sweep_orphans();
   void watch_disc();
-  storage::GroupUid new_uid(storage::WriteBatch& batch);
+  storage::GroupUid new_uid(storage::GroupUid group, storage::WriteBatch& batch);
 
   ReplicaOptions options_;
   storage::Store& store_;

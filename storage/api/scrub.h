@@ -10,6 +10,10 @@
 
 namespace warren::storage {
 
+/// A store with a vital group keeps safety copies of the logs from this uid on, too. The vital
+/// group takes such a uid when a snapshot replaces its log.
+inline constexpr GroupUid kFirstVitalLog = GroupUid{3} << 62;
+
 /// The keys in [from, to) of a keyspace. Reading one of them answers Errc::corruption.
 struct LostRows {
   Keyspace space{};

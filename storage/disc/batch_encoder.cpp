@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "base/bytes.h"
+#include "storage/api/scrub.h"
 #include "storage/disc/bodies/shared_body.h"
 #include "storage/disc/named_body_rows.h"
 
@@ -74,8 +75,10 @@ void BatchEncoder::collect_named(const std::function<bool(Body&)>& adopt) {
 }
 
 bool BatchEncoder::may_share_tail(const WriteBatch::Op& op) const {
-  return op.tail.size() >= kSharedBodyBytesMin && op.space == Keyspace::log &&
-         op.key.size() == 16 && load_be<GroupUid>(op.key.data()) != vital_group_;
+  if (op.tail.size() < kSharedBodyBytesMin || op.space != Keyspace::log || op.key.size() != 16)
+    return false;
+  const auto uid = load_be<GroupUid>(op.key.data());
+  return uid != vital_group_ && uid < kFirstVitalLog;
 }
 
 bool BatchEncoder::has_long_tail() const {

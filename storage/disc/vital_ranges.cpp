@@ -9,6 +9,7 @@
 #include <memory>
 #include <utility>
 
+#include "storage/api/scrub.h"
 #include "storage/disc/bodies/body_family.h"
 
 namespace warren::storage {
@@ -82,18 +83,23 @@ std::optional<std::vector<ByteRange>> vital_ranges(const std::string& table, Gro
     if (!file.VerifyChecksum().ok()) return std::nullopt;
     return std::vector<ByteRange>{{0, size}};
   }
-  reads.clear();
-  const std::string end = log_key(vital_group + 1, 0);
-  const rocksdb::Slice bound(end);
-  rocksdb::ReadOptions read;
-  read.iterate_upper_bound = &bound;
-  const std::unique_ptr<rocksdb::Iterator> rows(file.NewIterator(read));
-  rows->Seek(log_key(vital_group, 0));
-  if (!rows->Valid()) reads.clear();
-  while (rows->Valid()) rows->Next();
-  if (!rows->status().ok()) return std::nullopt;
-  reads.push_back({properties->data_size, size - properties->data_size});
-  return reads;
+  std::vector<ByteRange> vital;
+  for (const auto& [first, behind] :
+       {std::pair(vital_group, vital_group + 1), std::pair(kFirstVitalLog, ~GroupUid{0})}) {
+    reads.clear();
+    const std::string end = log_key(behind, 0);
+    const rocksdb::Slice bound(end);
+    rocksdb::ReadOptions read;
+    read.iterate_upper_bound = &bound;
+    const std::unique_ptr<rocksdb::Iterator> rows(file.NewIterator(read));
+    rows->Seek(log_key(first, 0));
+    if (!rows->Valid()) reads.clear();
+    while (rows->Valid()) rows->Next();
+    if (!rows->status().ok()) return std::nullopt;
+    vital.insert(vital.end(), reads.begin(), reads.end());
+  }
+  vital.push_back({properties->data_size, size - properties->data_size});
+  return vital;
 }
 
 bool is_sound_table(const std::string& table) {

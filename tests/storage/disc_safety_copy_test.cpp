@@ -78,6 +78,17 @@ TEST_F(DiscSafetyCopyTest, REP_1_EveryBitOutsideTheMessagesIsRestored) {
   }
 }
 
+TEST_F(DiscSafetyCopyTest, VitalLogThatReplacedTheFirstOneIsRestored) {
+  auto store = open_with_copies(dir_.store());
+  order_bodies_by_arrival(*store);
+  ASSERT_TRUE(store->write(one_entry(kFirstVitalLog + 5, 1, message()), Durability::synced));
+  store.reset();
+  for (const std::string& table : files(dir_.store(), ".sst")) flip(table, 10);
+  const auto row =
+      open_with_copies(dir_.store())->get(Keyspace::log, log_key(kFirstVitalLog + 5, 1));
+  EXPECT_TRUE(row && *row == message());
+}
+
 TEST_F(DiscSafetyCopyTest, REP_1_AReaderRestoresTheFileThatItNeeds) {
   const auto store = open_with_copies(dir_.store());
   fill(*store, "vote");
