@@ -39,6 +39,7 @@ class Census final : public rocksdb::TablePropertiesCollector {
     const auto index = load_be<std::uint64_t>(key.data() + 8);
     if (const auto body = decode_body(key.ToStringView(), value.ToStringView()))
       count_body(*body, key.size() + value.size());
+    if (const auto reference = decode_reference(value.ToStringView())) has_references_ |= reference->body >= kFirstArrival;
     if (groups_.empty() || groups_.back().uid != uid) groups_.push_back({uid, index, index, 0, 0});
     auto& group = groups_.back();
     group.last = index;
@@ -48,6 +49,7 @@ class Census final : public rocksdb::TablePropertiesCollector {
   }
   rocksdb::Status Finish(rocksdb::UserCollectedProperties* properties) override {
     (*properties)[kCensusProperty] = encode_census(sampled(groups_, kCensusGroupsMax));
+    if (has_references_) (*properties)[kReferencesProperty] = "1";
     std::vector<GroupRows> keepers;
     keepers.reserve(keepers_.size());
     for (const auto& [uid, rows] : keepers_) keepers.push_back(rows);
@@ -83,6 +85,7 @@ class Census final : public rocksdb::TablePropertiesCollector {
   const FloorTable& floors_;
   const BodyUsers& users_;
   std::optional<FloorSnapshot> snapshot_;  // taken at the first shared body
+  bool has_references_{false};
   bool has_sole_users_{true};
   std::map<GroupUid, GroupRows> keepers_;
   std::vector<GroupRows> groups_;

@@ -34,6 +34,8 @@ inline constexpr const char* kCensusProperty = "warren.groups";
 inline constexpr const char* kKeepersProperty = "warren.keepers";
 /// Present if the keepers are no sample, and each is the only user of its body and has been written.
 inline constexpr const char* kExactKeepersProperty = "warren.exact_keepers";
+/// Present if the file has an entry whose body is in the family of bodies.
+inline constexpr const char* kReferencesProperty = "warren.references";
 /// The limit below for the keepers in the family of bodies, where every file may have every group.
 inline constexpr std::size_t kArrivalKeepersMax = 512;
 /// The census of a file with more groups is a sample of about this many.

@@ -11,6 +11,7 @@
 
 #include "storage/api/scrub.h"
 #include "storage/disc/bodies/body_family.h"
+#include "storage/disc/table_census.h"
 
 namespace warren::storage {
 namespace {
@@ -83,6 +84,13 @@ std::optional<std::vector<ByteRange>> vital_ranges(const std::string& table, Gro
     if (!file.VerifyChecksum().ok()) return std::nullopt;
     return std::vector<ByteRange>{{0, size}};
   }
+  // One block of references stands for hundreds of messages. Every start compares the copies, so
+  // only small files get this protection.
+  constexpr std::uint64_t kCopiedReferenceBytes = 4 << 20;
+  if (size <= kCopiedReferenceBytes &&
+      properties->user_collected_properties.contains(kReferencesProperty) &&
+      file.VerifyChecksum().ok())
+    return std::vector<ByteRange>{{0, size}};
   std::vector<ByteRange> vital;
   for (const auto& [first, behind] :
        {std::pair(vital_group, vital_group + 1), std::pair(kFirstVitalLog, ~GroupUid{0})}) {

@@ -89,6 +89,16 @@ TEST_F(DiscSafetyCopyTest, VitalLogThatReplacedTheFirstOneIsRestored) {
   EXPECT_TRUE(row && *row == message());
 }
 
+TEST_F(DiscSafetyCopyTest, EntriesThatReferToTheirBodiesAreRestored) {
+  auto store = open_with_copies(dir_.store());
+  order_bodies_by_arrival(*store);
+  ASSERT_TRUE(store->write(one_entry(kQueue, 1, message()), Durability::synced));
+  store.reset();
+  for (const std::string& table : files(dir_.store(), ".sst")) flip(table, behind_messages(table));
+  const auto row = open_with_copies(dir_.store())->get(Keyspace::log, log_key(kQueue, 1));
+  EXPECT_TRUE(row && *row == message());
+}
+
 TEST_F(DiscSafetyCopyTest, REP_1_AReaderRestoresTheFileThatItNeeds) {
   const auto store = open_with_copies(dir_.store());
   fill(*store, "vote");
