@@ -178,18 +178,17 @@ void Pager::read_ahead() {
   std::size_t at_once = options_->read_ahead_bytes;
   if (saves_memory(log_, *budget_)) {
     const bool has_missed = !reading_.empty() && reading_.back().run_id >= boundary_;
-    if (!has_missed) return;
-    at_once /= 8;
+    if (!has_missed && !active_) return;
+    at_once = has_missed ? at_once / 8 : 0;
   }
   const std::size_t room = budget_->over() ? options_->resident_bytes_min
                                           : options_->resident_bytes_max / 2;
-  while (boundary_ < runs_.end_id()) {
-    if (reading_.size() >= options_->read_ahead_entries ||
-        reading_bytes_ >= at_once || resident_bytes_ + reading_bytes_ >= room)
-      return;
+  for (; boundary_ < runs_.end_id(); ++boundary_) {
+    if (resident_bytes_ + reading_bytes_ >= room) return;
     const Run& run = runs_.at(boundary_);
-    if (run.live != 0 && !run.block) request(boundary_);
-    ++boundary_;
+    if (run.live == 0 || run.block || run.reading) continue;
+    if (reading_.size() >= options_->read_ahead_entries || reading_bytes_ >= at_once) return;
+    request(boundary_);
   }
   boundary_ = kNone;  // everything is here or on its way
 }

@@ -230,6 +230,22 @@ TEST_P(QueueDurability, BacklogKeepsLittleInMemoryWhileOtherQueuesHoldMuch) {
   budget_.sub(kOthers);
 }
 
+TEST_P(QueueDurability, ConsumerThatHasCaughtUpIsServedFromMemoryAgain) {
+  constexpr std::size_t kOthers = 32 << 20;
+  const std::string body(2000, '.');
+  options_.read_ahead_bytes = 8192;  // one message exceeds an eighth of it
+  make(logged());
+  budget_.add(kOthers);
+  for (int i = 0; i < 3; ++i) publish({{body}}), run();
+  FakeSink& sink = consume(1, prefetch(3));
+  for (int i = 0; i < 10; ++i) run();
+  ASSERT_EQ(sink.got.size(), 3u);
+  const std::size_t before = budget_.used();
+  for (int i = 0; i < 3; ++i) publish({{body}}), run();
+  EXPECT_GE(budget_.used(), before + 3 * body.size());
+  budget_.sub(kOthers);
+}
+
 TEST_P(QueueDurability, UnackedBodiesLeaveMemoryToo) {
   options_.resident_bytes_max = 4096;
   make(logged());
