@@ -53,13 +53,15 @@ class Census final : public rocksdb::TablePropertiesCollector {
     std::vector<GroupRows> keepers;
     keepers.reserve(keepers_.size());
     for (const auto& [uid, rows] : keepers_) keepers.push_back(rows);
-    if (!keepers.empty()) {
-      const auto sample = sampled(keepers, groups_.front().first >= kFirstArrival ? kArrivalKeepersMax : kCensusGroupsMax);
-      (*properties)[kKeepersProperty] = encode_census(sample);
+    if (!keepers.empty() || !large_.empty()) {
+      auto sample = sampled(keepers, groups_.front().first >= kFirstArrival ? kArrivalKeepersMax : kCensusGroupsMax);
       if (has_sole_users_ && sample.size() == keepers.size()) (*properties)[kExactKeepersProperty] = "1";
+      sample.insert(sample.end(), large_.begin(), large_.end());
+      (*properties)[kKeepersProperty] = encode_census(sample);
     }
     groups_.clear();
     keepers_.clear();
+    large_.clear();
     return rocksdb::Status::OK();
   }
   rocksdb::UserCollectedProperties GetReadableProperties() const override { return {}; }
@@ -73,6 +75,10 @@ class Census final : public rocksdb::TablePropertiesCollector {
       if (!snapshot_) snapshot_ = floors_.snapshot();
       keeper = users_.keeper(body, *snapshot_).value_or(keeper);
     }
+    // Any live entry in a keeper's range passes for one of its bodies, so a large body has a range of its own.
+    constexpr std::uint64_t kListedBytesMin = 128 << 10;
+    if (body.number >= kFirstArrival && bytes >= kListedBytesMin)
+      return large_.push_back({keeper.uid, keeper.index, keeper.index, 1, bytes});
     GroupRows& rows =
         keepers_.try_emplace(keeper.uid, GroupRows{keeper.uid, keeper.index, keeper.index, 1, 0}).first->second;
     // The pieces of a body count as one entry, because they live and die with one entry.
@@ -88,6 +94,7 @@ class Census final : public rocksdb::TablePropertiesCollector {
   bool has_references_{false};
   bool has_sole_users_{true};
   std::map<GroupUid, GroupRows> keepers_;
+  std::vector<GroupRows> large_;
   std::vector<GroupRows> groups_;
 };
 

@@ -125,6 +125,22 @@ TEST_F(BodyTablesTest, OneOldMessagePinsOnlyItself) {
   EXPECT_TRUE(is_whole(1, 2));
 }
 
+TEST_F(BodyTablesTest, SmallWaitingMessagesDoNotPinTheLargeOnesBetweenThem) {
+  order_bodies_by_arrival(*store_);
+  std::vector<std::uint64_t> small;
+  for (int n = 0; n < 5; ++n) {
+    ASSERT_TRUE(store_->write(one_entry(1, ++last_, body(1, 1) + incompressible(200'000)),
+                              Durability::synced));
+    ASSERT_TRUE(
+        store_->write(one_entry(1, small.emplace_back(++last_), "small"), Durability::synced));
+  }
+  ASSERT_TRUE(disc(*store_).flush_all());
+  ASSERT_EQ(tables_with().size(), 1U);
+  consume(1, 1, small);
+  EXPECT_TRUE(reclaims_until([this] { return tables_with().empty(); }));
+  EXPECT_EQ(rows(*store_, Keyspace::log).size(), small.size());
+}
+
 TEST_F(BodyTablesTest, SlowQueueKeepsOnlyItsOwnBodiesAndFewFiles) {
   fill(16);
   consume(2, kQueues);
