@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "storage/api/log_keys.h"
 
 namespace warren::server {
 
@@ -37,8 +38,10 @@ Result<void> apply_readable(const storage::Store& store, const replica::GroupRec
       continue;
     }
     const raft::Index first = ++last;
-    const auto rows =
-        store.scan(storage::Keyspace::log, storage::log_key(record.log_uid, last + 1), end);
+    const std::string next = storage::log_key(record.log_uid, last + 1);
+    auto rows = store.scan(storage::Keyspace::log, next, end);
+    // In a rescue, a scan ends at a consumed entry whose body has gone.
+    if (rows && !(*rows)->valid()) rows = storage::scan_log_keys(store, next, end);
     if (!rows) return rows.error();
     if ((*rows)->valid() && (*rows)->key().size() == end.size())
       last = load_be<raft::Index>((*rows)->key().data() + sizeof(storage::GroupUid)) - 1;

@@ -42,8 +42,8 @@ rocksdb::Status empty_write_ahead_log(OpenDatabase& open) {
 class DiscIterator final : public Iterator {
  public:
   DiscIterator(std::shared_ptr<OpenDatabase> open, Keyspace space, std::string_view from,
-               std::string_view to)
-      : open_(std::move(open)), space_(space), passed_(from), to_(to), bound_(slice(to_)) {
+               std::string_view to, bool reads_bodies)
+      : open_(std::move(open)), space_(space), reads_bodies_(reads_bodies), passed_(from), to_(to), bound_(slice(to_)) {
     seek();
     settle();
     while (!takes_row()) step();
@@ -78,7 +78,7 @@ class DiscIterator final : public Iterator {
     if (space_ != Keyspace::log || !valid()) return true;
     if (decode_body(key(), view(at_->value()))) return false;
     const auto reference = decode_reference(view(at_->value()));
-    if (!reference) return true;
+    if (!reference || !reads_bodies_) return true;
     auto whole = open_->resolve(key(), *reference);
     if (whole) {
       resolved_ = std::move(*whole);
@@ -113,6 +113,7 @@ class DiscIterator final : public Iterator {
 
   std::shared_ptr<OpenDatabase> open_;
   const Keyspace space_;
+  const bool reads_bodies_;
   std::string passed_;  // all keys before it have been given
   std::string to_;
   rocksdb::Slice bound_;
@@ -281,7 +282,13 @@ Result<std::unique_ptr<Iterator>> DiscStore::scan(Keyspace space, std::string_vi
   auto open = usable();
   if (!open) return open.error();
   return std::unique_ptr<Iterator>(
-      std::make_unique<DiscIterator>(std::move(*open), space, from, to));
+      std::make_unique<DiscIterator>(std::move(*open), space, from, to, true));
+}
+
+Result<std::unique_ptr<Iterator>> DiscStore::scan_keys(std::string_view from, std::string_view to) const {
+  auto open = usable();
+  if (!open) return open.error();
+  return std::unique_ptr<Iterator>(std::make_unique<DiscIterator>(std::move(*open), Keyspace::log, from, to, false));
 }
 
 void DiscStore::set_floor(GroupUid uid, Floor floor) {

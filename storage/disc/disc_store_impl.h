@@ -2,6 +2,7 @@
 // The store itself, behind open_disc_store; also what tests need to open it on a file system that
 // fails on purpose. Owner: the Store handed out.
 
+#include "storage/api/log_keys.h"
 #include "storage/api/named_bodies.h"
 #include "storage/disc/log_secret.h"
 #include "storage/disc/open_database.h"
@@ -25,7 +26,7 @@ Result<std::unique_ptr<Store>> open_disc_store_on(rocksdb::Env* env, DiscOptions
 
 /// Thread safety and errors: as Store. A failed read breaks it, too, unless the damage can be
 /// confined to rows of groups (TableScrub).
-class DiscStore final : public Store, public BodySource {
+class DiscStore final : public Store, public BodySource, public LogKeys {
  public:
   DiscStore(std::shared_ptr<OpenDatabase> open, std::string path, Logger& log,
             std::uint64_t last_number, std::uint32_t last_check, const LogSecret& secret);
@@ -35,6 +36,7 @@ class DiscStore final : public Store, public BodySource {
   Result<std::optional<std::string>> get(Keyspace space, std::string_view key) const override;
   Result<std::unique_ptr<Iterator>> scan(Keyspace space, std::string_view from,
                                          std::string_view to) const override;
+  Result<std::unique_ptr<Iterator>> scan_keys(std::string_view from, std::string_view to) const override;
   void set_floor(GroupUid uid, Floor floor) override;
   void retire(GroupUid uid) override;
   void floors_loaded() override;

@@ -10,6 +10,7 @@
 #include <filesystem>
 #include <optional>
 
+#include "storage/api/log_keys.h"
 #include "storage/disc/bodies/body_family.h"
 #include "storage/disc/bodies/shared_body.h"
 #include "storage/disc/directory.h"
@@ -57,7 +58,7 @@ Error unreadable_rows(const rocksdb::Status& status) {
   return make_error(Errc::corruption, "read: " + status.ToString());
 }
 
-class RescueStore final : public Store {
+class RescueStore final : public Store, public LogKeys {
  public:
   RescueStore(DirectoryLock lock, std::string folder)
       : lock_(std::move(lock)), folder_(std::move(folder)) {}
@@ -75,7 +76,13 @@ class RescueStore final : public Store {
   }
   Result<std::optional<std::string>> get(Keyspace space, std::string_view key) const override;
   Result<std::unique_ptr<Iterator>> scan(Keyspace space, std::string_view from,
-                                         std::string_view to) const override;
+                                         std::string_view to) const override {
+    return open_iterator(space, from, to, true);
+  }
+  Result<std::unique_ptr<Iterator>> scan_keys(std::string_view from,
+                                              std::string_view to) const override {
+    return open_iterator(Keyspace::log, from, to, false);
+  }
   void set_floor(GroupUid, Floor) override {}
   void retire(GroupUid) override {}
   void floors_loaded() override {}
@@ -86,6 +93,8 @@ class RescueStore final : public Store {
   rocksdb::ColumnFamilyHandle* family(Keyspace space, std::string_view key = {}) const {
     return families_.at(rescued_family_of(space, key));
   }
+  Result<std::unique_ptr<Iterator>> open_iterator(Keyspace space, std::string_view from,
+                                                  std::string_view to, bool reads_values) const;
   Result<void> link_files(const std::string& path) const;
   rocksdb::Status open_database();
 
@@ -97,8 +106,8 @@ class RescueStore final : public Store {
 
 class RescueIterator final : public Iterator {
  public:
-  RescueIterator(const RescueStore& store, Keyspace space, std::string_view to)
-      : store_(store), space_(space), to_(to), bound_(to_) {}
+  RescueIterator(const RescueStore& store, Keyspace space, std::string_view to, bool reads_values)
+      : store_(store), space_(space), reads_values_(reads_values), to_(to), bound_(to_) {}
 
   void seek(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, std::string_view from) {
     rocksdb::ReadOptions read;
@@ -122,11 +131,13 @@ class RescueIterator final : public Iterator {
 
  private:
   void load() {
-    if (rows_->Valid()) value_ = store_.whole_value(space_, rows_->value().ToStringView());
+    if (rows_->Valid() && reads_values_)
+      value_ = store_.whole_value(space_, rows_->value().ToStringView());
   }
 
   const RescueStore& store_;
   const Keyspace space_;
+  const bool reads_values_;
   const std::string to_;
   const rocksdb::Slice bound_;
   std::unique_ptr<rocksdb::Iterator> rows_;
@@ -220,10 +231,11 @@ Result<std::optional<std::string>> RescueStore::get(Keyspace space, std::string_
   return std::optional<std::string>(std::move(*whole));
 }
 
-Result<std::unique_ptr<Iterator>> RescueStore::scan(Keyspace space, std::string_view from,
-                                                    std::string_view to) const {
+Result<std::unique_ptr<Iterator>> RescueStore::open_iterator(Keyspace space, std::string_view from,
+                                                             std::string_view to,
+                                                             bool reads_values) const {
   if (!db_) return make_error(Errc::io, "the store is closed");
-  auto rows = std::make_unique<RescueIterator>(*this, space, to);
+  auto rows = std::make_unique<RescueIterator>(*this, space, to, reads_values);
   const std::string after_bodies = log_key(kBodyGroup + 1, 0);
   rows->seek(*db_, family(space),
              space == Keyspace::log && from < after_bodies ? std::string_view(after_bodies) : from);

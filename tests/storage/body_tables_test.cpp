@@ -141,6 +141,24 @@ TEST_F(BodyTablesTest, SmallWaitingMessagesDoNotPinTheLargeOnesBetweenThem) {
   EXPECT_EQ(rows(*store_, Keyspace::log).size(), small.size());
 }
 
+TEST_F(BodyTablesTest, FirstKeyOfALogIsFoundWithoutItsBodyAlsoInARescue) {
+  order_bodies_by_arrival(*store_);
+  ASSERT_TRUE(store_->write(one_entry(1, ++last_, body(1, 1)), Durability::synced));
+  for (std::uint64_t index = 2; index < 6; ++index)
+    ASSERT_TRUE(store_->write(one_entry(1, index, "later"), Durability::synced));
+  ASSERT_TRUE(disc(*store_).flush_all());
+  consume(1, 1);
+  ASSERT_TRUE(reclaims_until([this] { return tables_with().empty(); }));
+  const auto first_key = [this] {
+    const auto keys = scan_log_keys(*store_, log_key(1, 0), "");
+    return std::string((*keys)->valid() ? (*keys)->key() : "");
+  };
+  EXPECT_EQ(first_key(), log_key(1, 1));
+  store_.reset();
+  store_ = open_for_rescue(path_, dir_.path()).value().store;
+  EXPECT_EQ(first_key(), log_key(1, 1));
+}
+
 TEST_F(BodyTablesTest, SlowQueueKeepsOnlyItsOwnBodiesAndFewFiles) {
   fill(16);
   consume(2, kQueues);

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "storage/api/log_keys.h"
 
 namespace warren::queue_logs {
 
@@ -236,7 +237,8 @@ Result<void> Journal::sweep_retired() {
   for (; (*states)->valid(); (*states)->next()) {
     if ((*states)->value() != kRetired || (*states)->key().size() != 8) continue;
     const auto uid = load_be<std::uint64_t>((*states)->key().data());
-    auto left = store_.scan(Keyspace::log, storage::log_key(uid, 0), storage::log_key(uid + 1, 0));
+    auto left =
+        storage::scan_log_keys(store_, storage::log_key(uid, 0), storage::log_key(uid + 1, 0));
     if (!left) return left.error();
     if (auto erased = erase_state(uid); !erased) return erased;
     if ((*left)->valid())
@@ -267,7 +269,7 @@ Result<void> Journal::retire_others(const std::function<bool(storage::GroupUid)>
   // A log without a checkpoint has no row: from one log to the next. Group 0 is no queue: it
   // holds the shared bodies, and a scan from there would read all of them.
   for (storage::GroupUid at = 1;;) {
-    auto entries = store_.scan(Keyspace::log, storage::log_key(at, 0), {});
+    auto entries = storage::scan_log_keys(store_, storage::log_key(at, 0), {});
     if (!entries) return entries.error();
     if (!(*entries)->valid()) {
       if (auto status = status_of_sweep(store_, **entries); !status) return status;
