@@ -192,6 +192,10 @@ Result<void> Group::drive_transfers(Turn& turn, Millis now) {
 Result<void> Group::read_pieces(raft::NodeId to, Transfer& transfer, Millis now) {
   const GroupOptions& options = context_.options;
   std::size_t window = std::min<std::size_t>(options.chunks_inflight, raft::kMaxChunksInFlight);
+  if (context_.patient_raft->yields_catch_up && !machine_->followers_wait()) {
+    const std::uint64_t bytes = raft::catch_up_window(context_.peers.round_trip_ms(to), core_->uncommitted_bytes());
+    window = std::min<std::size_t>(window, bytes / options.chunk_bytes + 1);
+  }
   const auto& config = core_->config();
   const auto stands_in = [&](raft::NodeId node) { return node != to && !context_.peers.suspected(node); };
   // A new copy may vote before it has anything. Nobody waits for it while the others are a majority.
