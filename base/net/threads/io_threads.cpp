@@ -63,6 +63,10 @@ void IoThreads::notify_owner(const std::shared_ptr<SocketPump>& pump) {
   tell_loop(news);
 }
 
+void IoThreads::end_write(const std::shared_ptr<SocketPump>& pump) {
+  for (const auto& reader : write_priority_.end_write(pump)) notify_owner(reader);
+}
+
 void IoThreads::tell_loop(IoThread::Batch& news) {
   if (mailbox_.put(news)) post_dispatch();
 }

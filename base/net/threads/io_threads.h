@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/net/threads/mailbox.h"
+#include "base/net/threads/write_priority.h"
 #include "base/result.h"
 
 namespace warren::net {
@@ -43,6 +44,7 @@ class IoThreads final : public boost::asio::io_context::service {
   IoThread& least_used() const;
   void notify_thread(IoThread& thread, const std::shared_ptr<SocketPump>& pump);
   void notify_owner(const std::shared_ptr<SocketPump>& pump);
+  void end_write(const std::shared_ptr<SocketPump>& pump);
   void send_notices();
   /// This method and the next may be called on any thread.
   void tell_loop(std::vector<std::shared_ptr<SocketPump>>& news);
@@ -54,6 +56,7 @@ class IoThreads final : public boost::asio::io_context::service {
   std::deque<std::shared_ptr<SocketPump>> ready_;  // taken from the mailbox
   std::vector<std::unique_ptr<IoThread>> threads_;
   bool will_send_notices_{false};
+  WritePriority<std::shared_ptr<SocketPump>> write_priority_;
 };
 
 }  // namespace warren::net

@@ -188,9 +188,9 @@ void SocketPump::write(Outcome& outcome) {
   const std::lock_guard guard(exchange.lock);
   if (has_report) output.reports.push_back({output.writing, waited});
   if (is_flushed) output.writing = 0;
-  output.is_blocked = is_blocked;
+  const bool was_blocked = std::exchange(output.is_blocked, is_blocked);
   output.failure = failure_;
-  if (!sent || *sent != 0 || output.is_flushed())
+  if (!sent || *sent != 0 || output.is_flushed() || is_blocked != was_blocked)
     outcome.has_news |= std::exchange(output.is_awaited, false);
   const bool was_refused = std::exchange(exchange.input.is_refused, answers > kAnswersMax);
   outcome.has_more |= (is_flushed && output.queued != 0) || (was_refused && answers <= kAnswersMax);

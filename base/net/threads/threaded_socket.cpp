@@ -122,8 +122,10 @@ void ThreadedSocket::when_sent(std::function<void()> then) {
   SocketExchange::Output& output = pump_->exchange.output;
   std::unique_lock guard(pump_->exchange.lock);
   const bool is_ready = output.is_flushed() || output.failure;
+  const bool waits_for_thread = !is_ready && !output.is_blocked;
   output.is_awaited = !is_ready;
   guard.unlock();
+  if (waits_for_thread) threads_.write_priority_.begin_write(pump_);
   if (is_ready) threads_.notify_owner(pump_);
 }
 
@@ -131,12 +133,16 @@ void ThreadedSocket::dispatch(SocketPump& pump) {
   SocketExchange& exchange = pump.exchange;
   exchange.is_posted_to_loop = false;
   if (exchange.owner == nullptr) return;
+  ThreadedSocket& self = *exchange.owner;
   std::unique_lock guard(exchange.lock);
-  const bool has_sent = exchange.owner->on_sent_ && !exchange.output.is_awaited;
-  const bool is_readable = exchange.owner->on_readable_ && !exchange.input.is_awaited;
+  const bool has_sent = self.on_sent_ && !exchange.output.is_awaited;
+  const bool is_readable = self.on_readable_ && !exchange.input.is_awaited;
+  const bool is_bulk = exchange.input.memory >= exchange.input.read_size / 2;
   guard.unlock();
-  if (is_readable) std::exchange(exchange.owner->on_readable_, nullptr)();
-  if (has_sent && exchange.owner != nullptr) std::exchange(exchange.owner->on_sent_, nullptr)();
+  if (has_sent) self.threads_.end_write(self.pump_);
+  if (is_readable && (!is_bulk || self.threads_.write_priority_.admits_bulk_read(self.pump_)))
+    std::exchange(self.on_readable_, nullptr)();
+  if (has_sent && exchange.owner != nullptr) std::exchange(self.on_sent_, nullptr)();
 }
 
 void ThreadedSocket::close() {
@@ -149,6 +155,8 @@ void ThreadedSocket::close() {
     const std::lock_guard guard(pump->exchange.lock);
     pump->exchange.is_closed = true;
   }
+  threads_.write_priority_.forget_reader(pump);
+  threads_.end_write(pump);
   thread_.sockets().erase(this);
   threads_.notify_thread(thread_, pump);
 }

@@ -63,7 +63,7 @@ class ThreadedSocket {
   /// Errors: io: an earlier write has failed.
   Result<> check_output() const;
   /// Calls `then` once, in a later handler, when more output has been sent, when none is left, or
-  /// when a write has failed.
+  /// when the socket has become full or has failed.
   void when_sent(std::function<void()> then);
 
   /// For socket options and poll() only.

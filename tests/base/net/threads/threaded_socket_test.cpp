@@ -128,6 +128,30 @@ TEST(MailboxTest, OnlyTheFirstBatchWakesASleepingConsumer) {
   EXPECT_TRUE(mailbox.put(third));
 }
 
+TEST(WritePriorityTest, ABulkReaderGetsOneReadForEachWriteThatEnds) {
+  WritePriority<char> priority;
+  EXPECT_TRUE(priority.admits_bulk_read('r'));
+  priority.begin_write('a');
+  priority.begin_write('b');
+  EXPECT_FALSE(priority.admits_bulk_read('r'));
+  EXPECT_TRUE(priority.end_write('c').empty());
+  EXPECT_EQ(priority.end_write('a'), std::vector{'r'});
+  EXPECT_TRUE(priority.admits_bulk_read('r'));
+  EXPECT_FALSE(priority.admits_bulk_read('r'));
+  priority.forget_reader('r');
+  EXPECT_TRUE(priority.end_write('b').empty());
+}
+
+TEST_F(ThreadedSocketTest, AFullSocketDoesNotHoldTheInputOfOthers) {
+  Pair &stuck = connect(), &active = connect();
+  const std::string bytes = pattern(1 << 20);
+  while (::send(stuck.socket->descriptor(), bytes.data(), bytes.size(), 0) > 0) continue;
+  stuck.output.append(bytes);
+  stuck.keep_writing();
+  active.keep_reading();
+  EXPECT_TRUE(until([&] { return active.remote_sends(bytes) && active.input == bytes; }));
+}
+
 TEST_F(ThreadedSocketTest, ManyConnectionsKeepTheirOrderInBothDirections) {
   ASSERT_TRUE(IoThreads::start(*io, 2));
   const BlockRef body = Block::copy_of(pattern(600'000));
