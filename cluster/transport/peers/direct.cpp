@@ -11,6 +11,7 @@
 
 #include "cluster/transport/auth/crypto.h"
 #include "cluster/transport/auth/direct_greeting.h"
+#include "cluster/transport/peers/lane_decoder.h"
 #include "cluster/transport/peers/peer_streams.h"
 #include "cluster/transport/sockets/send_backlog.h"
 
@@ -145,8 +146,26 @@ void DirectOut::wrote() {
     connection_.limit_backlog(stream_->pace().backlog_bytes());
 }
 
+/// Frames stay in their lanes while the socket is full, so a heartbeat can still overtake them.
+void DirectOut::write_to_thread(net::ThreadedSocket& socket) {
+  if (const Result<> sent = socket.check_output(); !sent)
+    return stream_->direct_broke(sent.error().text);
+  WritePace& pace = stream_->pace();
+  for (const net::WriteReport& report : socket.take_reports())
+    if (pace.wrote(report.bytes, report.waited)) connection_.limit_backlog(pace.backlog_bytes());
+  for (std::size_t written = 0; written < kTurnBytes && socket.has_room(pace.bytes());) {
+    Rope message;
+    if (!stream_->next_write(message)) return;
+    written += message.size();
+    socket.write(std::move(message));
+  }
+  waiting_ = true;
+  connection_.when_writable([self = shared_from_this()] { self->write(); });
+}
+
 void DirectOut::write() {
   waiting_ = false;
+  if (net::ThreadedSocket* socket = connection_.threaded()) return write_to_thread(*socket);
   for (std::size_t written = 0; stream_ != nullptr;) {
     if (written >= kTurnBytes) return write_soon();
     if (writing_bytes_ == 0) {
@@ -216,7 +235,7 @@ void DirectIn::start_tls(const std::shared_ptr<InStream>& stream) {
 }
 
 void DirectIn::attach(std::shared_ptr<InStream> stream, std::shared_ptr<net::TlsFilter> tls) {
-  connection_.establish(std::move(tls));
+  connection_.establish(std::move(tls), std::make_unique<LaneDecoder>());
   stream_ = std::move(stream);
   stream_->take_direct(shared_from_this());
 }
@@ -229,13 +248,22 @@ void DirectIn::read_on() {
   });
 }
 
+Result<> DirectIn::read_frames(std::vector<LaneFrame>& frames) {
+  if (connection_.threaded() == nullptr) {
+    core_->buffer.resize(kTurnBytes);
+    return connection_.read(core_->buffer,
+                            [&](std::string_view text) { return reader_.feed(text, frames); });
+  }
+  auto chunks = connection_.read_chunks();
+  if (!chunks) return chunks.error();
+  LaneDecoder::unpack(*chunks, frames);
+  return {};
+}
+
 void DirectIn::read() {
   if (stream_ == nullptr) return;
-  std::vector<char>& buffer = core_->buffer;
-  buffer.resize(kTurnBytes);
   std::vector<LaneFrame> frames;
-  const Result<> decoded =
-      connection_.read(buffer, [&](std::string_view text) { return reader_.feed(text, frames); });
+  const Result<> decoded = read_frames(frames);
   // Without a byte, the peer has either not written yet, or abandoned the connection for gRPC.
   if (!connection_.has_received()) return decoded ? read_on() : close();
   if (!decoded) return stream_->direct_broke(decoded.error().text);

@@ -42,6 +42,7 @@ class DirectOut final : public std::enable_shared_from_this<DirectOut> {
   void start_tls();
   void finish(bool taken, std::shared_ptr<net::TlsFilter> tls = nullptr);
   void write();
+  void write_to_thread(net::ThreadedSocket& socket);
   void wrote();
 
   std::shared_ptr<PeerNetCore> core_;
@@ -80,6 +81,7 @@ class DirectIn final : public std::enable_shared_from_this<DirectIn> {
   void start_tls(const std::shared_ptr<InStream>& stream);
   void attach(std::shared_ptr<InStream> stream, std::shared_ptr<net::TlsFilter> tls);
   void read();
+  Result<> read_frames(std::vector<LaneFrame>& frames);
 
   std::shared_ptr<PeerNetCore> core_;
   std::shared_ptr<InStream> stream_;

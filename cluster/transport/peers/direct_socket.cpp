@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <system_error>
 
+#include "base/net/threads/io_threads.h"
 #include "cluster/transport/sockets/send_backlog.h"
 
 namespace warren::transport {
@@ -42,9 +43,19 @@ Result<> decrypt_records(net::TlsFilter& tls, std::string_view ciphertext,
 
 }  // namespace
 
+void DirectSocket::establish(std::shared_ptr<net::TlsFilter> tls,
+                             std::unique_ptr<StreamCodec> codec) {
+  tls_ = std::move(tls);
+  net::IoThreads* threads = net::IoThreads::of(socket_.get_executor().context());
+  if (threads == nullptr || !socket_.is_open()) return;
+  threaded_ =
+      std::make_unique<net::ThreadedSocket>(*threads, socket_, std::move(tls_), std::move(codec));
+}
+
 void DirectSocket::close() {
   boost::system::error_code ignored;
   socket_.close(ignored);
+  threaded_.reset();
 }
 
 Result<> DirectSocket::begin_write(Rope& message) {
@@ -69,7 +80,9 @@ Result<bool> DirectSocket::flush() {
   return true;
 }
 
-void DirectSocket::limit_backlog(int bytes) { hold_back(socket_.native_handle(), bytes); }
+void DirectSocket::limit_backlog(int bytes) {
+  hold_back(threaded_ ? threaded_->descriptor() : socket_.native_handle(), bytes);
+}
 
 Result<> DirectSocket::read(std::span<char> buffer, const TakeText& take) {
   const ssize_t count = ::recv(socket_.native_handle(), buffer.data(), buffer.size(), MSG_DONTWAIT);
@@ -81,11 +94,20 @@ Result<> DirectSocket::read(std::span<char> buffer, const TakeText& take) {
   return tls_ ? decrypt_records(*tls_, bytes, take) : take(bytes);
 }
 
+Result<std::vector<InputChunk>> DirectSocket::read_chunks() {
+  auto chunks = threaded_->read();
+  if (chunks && !chunks->empty()) has_received_ = true;
+  return chunks;
+}
+
 void DirectSocket::when_writable(std::function<void()> then) {
+  if (threaded_) return threaded_->when_sent(std::move(then));
   wait(net::Socket::wait_write, std::move(then));
 }
 
 void DirectSocket::when_readable(std::function<void()> then) {
+  constexpr std::size_t kReadBytes = 256u << 10;
+  if (threaded_) return threaded_->when_readable(kReadBytes, std::move(then));
   wait(net::Socket::wait_read, std::move(then));
 }
 

@@ -7,8 +7,10 @@
 #include <span>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/net/socket.h"
+#include "base/net/threads/threaded_socket.h"
 #include "base/net/tls_filter.h"
 #include "base/result.h"
 #include "base/rope.h"
@@ -25,7 +27,10 @@ class DirectSocket {
   /// The greeting and the handshake use the socket itself, until establish() is called.
   net::Socket& socket() { return socket_; }
   /// `tls` is null on a connection in clear text.
-  void establish(std::shared_ptr<net::TlsFilter> tls) { tls_ = std::move(tls); }
+  /// If the loop has I/O threads, one of them takes the connection over, together with `codec`.
+  void establish(std::shared_ptr<net::TlsFilter> tls, std::unique_ptr<StreamCodec> codec = nullptr);
+  /// If this is not null, it replaces begin_write() and flush(), and read_chunks() replaces read().
+  net::ThreadedSocket* threaded() { return threaded_.get(); }
   /// The callbacks that are waiting are dropped.
   void close();
 
@@ -39,6 +44,7 @@ class DirectSocket {
 
   /// Receives at most once, into `buffer`, and gives the decrypted text to `take`.
   Result<> read(std::span<char> buffer, const TakeText& take);
+  Result<std::vector<InputChunk>> read_chunks();
   void when_readable(std::function<void()> then);
   bool has_received() const { return has_received_; }
 
@@ -47,6 +53,7 @@ class DirectSocket {
 
   net::Socket socket_;
   std::shared_ptr<net::TlsFilter> tls_;
+  std::unique_ptr<net::ThreadedSocket> threaded_;
   Rope outgoing_;
   std::size_t sent_{0};  ///< of outgoing_
   bool has_received_{false};

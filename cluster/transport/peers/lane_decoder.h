@@ -1,0 +1,39 @@
+#pragma once
+// Lets an I/O thread assemble the frames of a peer. Pure; private to cluster/transport.
+
+#include <cstdint>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/stream_codec.h"
+#include "cluster/transport/peers/lane_codec.h"
+
+namespace warren::transport {
+
+/// Makes one chunk of each frame. The kind of the chunk is the number of the lane plus one.
+class LaneDecoder final : public StreamCodec {
+ public:
+  Result<> decode(std::string_view bytes, std::vector<InputChunk>& chunks) override {
+    Result<> fed = reader_.feed(bytes, frames_);
+    for (LaneFrame& frame : frames_) {
+      const auto kind = static_cast<std::uint16_t>(static_cast<unsigned>(frame.lane) + 1);
+      chunks.push_back({.text = std::move(frame.bytes), .kind = kind});
+    }
+    frames_.clear();
+    return fed;
+  }
+
+  /// Moves the frames out of the chunks that decode() has made.
+  static void unpack(std::vector<InputChunk>& chunks, std::vector<LaneFrame>& frames) {
+    for (InputChunk& chunk : chunks)
+      if (chunk.kind != InputChunk::kData)
+        frames.push_back({static_cast<Lane>(chunk.kind - 1), std::move(chunk.text)});
+  }
+
+ private:
+  LaneReader reader_;
+  std::vector<LaneFrame> frames_;
+};
+
+}  // namespace warren::transport
