@@ -19,8 +19,9 @@ class Conversation {
   /// Sends one frame, which consists of both parts.
   using Send = std::function<void(std::string head, std::string bytes)>;
   using Serve = std::function<void(const std::string& method, Body request, Reply reply)>;
-  /// A peer that has more requests open than this breaks the protocol.
-  static constexpr std::size_t kOpenMax = 16;
+  /// A peer that has more requests open than this breaks the protocol. A primary that does not
+  /// offer `read_ahead` allows only 16.
+  static constexpr std::size_t kOpenMax = 32;
 
   /// `serve` is empty on the side that only asks.
   explicit Conversation(Send send, Serve serve = {})

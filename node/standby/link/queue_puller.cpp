@@ -41,6 +41,7 @@ void QueuePuller::follow(QueueUid original, const metadata::QueueDef& copy) {
 
 void QueuePuller::forget(QueueUid original) {
   if (const auto known = mirrors_.extract(original)) lag_ -= known.mapped().lag;
+  ahead_.discard(original);
   additions_.erase(original);
   removals_.erase(original);
   problems_.erase(original);
@@ -70,7 +71,8 @@ void QueuePuller::set_lag(Mirror& mirror, std::uint64_t end, std::uint64_t messa
 }
 
 bool QueuePuller::wants_read(QueueUid original, const Mirror& mirror) const {
-  return additions_.contains(original) || (removals_.contains(original) && !mirror.held);
+  return additions_.contains(original) || ahead_.has_reads(original) ||
+         (removals_.contains(original) && !mirror.held);
 }
 
 bool QueuePuller::may_apply(const Removals& removals) const {
@@ -169,16 +171,19 @@ void QueuePuller::ask_positions(const JobRef& job) {
 
 void QueuePuller::read(const JobRef& job) {
   std::erase_if(job->items, [this](const Item& item) { return mirror_of(item) == nullptr; });
+  if (job->items.size() == 1 && ahead_.has_reads(job->items.front().original))
+    return take_read_ahead(job);
   job->began = env_.steady_ms();
   json::array queues;
-  for (const Item& item : job->items) {
+  for (Item& item : job->items) {
     if (!item.reads) continue;
     Mirror& mirror = *mirror_of(item);
     mirror.noticed.reset();
+    item.live_from = mirror.live_from;
     queues.push_back(json::object{{"uid", item.original},
                                   {"from", mirror.next},
                                   {"live_from", mirror.live_from},
-                                  {"max_bytes", mirror.backlog ? kJobBytes : kJobBytes / 4}});
+                                  {"max_bytes", mirror.backlog ? kReadBytes : kReadBytes / 4}});
   }
   if (queues.empty()) return load(job, Body{});
   Body request;
@@ -187,6 +192,24 @@ void QueuePuller::read(const JobRef& job) {
                [this, alive = std::weak_ptr(alive_), job](const Result<Body>& answer) {
                  if (!alive.expired()) load(job, answer);
                });
+}
+
+/// If the slice does not continue the copy, the job makes an ordinary read instead.
+void QueuePuller::take_read_ahead(const JobRef& job) {
+  const auto on_answer = [this, alive = std::weak_ptr(alive_), job](ReadAhead::Read taken) {
+    if (alive.expired()) return;
+    Item& item = job->items.front();
+    const Mirror* mirror = mirror_of(item);
+    if (mirror == nullptr) return end_job();
+    if (!taken.begins_at(mirror->next)) {
+      ahead_.discard(item.original);
+      return read(job);
+    }
+    job->began = taken.asked;
+    item.live_from = taken.live_from;
+    load(job, std::move(taken.answer));
+  };
+  ahead_.take(job->items.front().original, on_answer);
 }
 
 void QueuePuller::load(const JobRef& job, const Result<Body>& answer) {
@@ -215,6 +238,8 @@ void QueuePuller::load(const JobRef& job, const Result<Body>& answer) {
       fail(item, prepared.error(), false);
       continue;
     }
+    if (item.reads && flag_in(answer->fields, "offers_read_ahead"))
+      ahead_.extend(item.original, *row, job->began, mirror->live_from);
     loads.push_back({item.copy, mirror->source, std::move(*prepared)});
     loading.push_back(&item);
   }
@@ -251,7 +276,9 @@ Result<std::string> QueuePuller::prepare(Item& item, Mirror& mirror, const json:
     const auto settled = item.applied && item.applied->ends_cycle
                              ? std::optional(item.applied->cycle_version)
                              : mirror.settled;
-    if (!mirror.held && (settled != item.version || mirror.live_from != 1 || slice->stream)) {
+    // A slice that was asked for ahead may describe a window that has been dealt with since.
+    const bool takes_window = !mirror.held && item.live_from == mirror.live_from;
+    if (takes_window && (settled != item.version || mirror.live_from != 1 || slice->stream)) {
       if (mirror.live_from == 1) {
         mirror.cycle_version = item.version;
         mirror.cycle_began = began;
@@ -278,14 +305,14 @@ void QueuePuller::finish(const Item& item, Mirror& mirror, const Loaded& loaded,
   copied_messages_ += item.count;
   copied_bytes_ += item.bytes;
   if (item.reads) {
-    mirror.backlog = item.more;
+    mirror.backlog = item.more || ahead_.has_reads(original);
     if (!item.more) {
       mirror.version = item.version;
       mirror.read_end = item.end;
     }
     set_lag(mirror, item.end, mirror.their_messages);
     if (item.more)
-      additions_.add(original, began);
+      additions_.add(original, std::min(began, listed_until_));
     else if (mirror.noticed.value_or(item.version) == item.version)
       additions_.erase(original);
     else
@@ -306,6 +333,7 @@ void QueuePuller::fail(Item& item, const Error& why, bool by_copy) {
   const QueueUid copy = std::exchange(item.copy, 0);
   if (mirror == nullptr) return;
   mirror->busy = false;
+  ahead_.discard(item.original);
   if (by_copy) {  // the outcome of a load is unknown, and its removals are gone
     mirror->next = 0;
     mirror->live_from = 1;

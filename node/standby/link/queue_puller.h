@@ -15,6 +15,7 @@
 
 #include "node/standby/link/conversation.h"
 #include "node/standby/link/frontier.h"
+#include "node/standby/link/read_ahead.h"
 #include "node/standby/link/removals.h"
 #include "node/standby/link/slice_loads.h"
 
@@ -35,7 +36,6 @@ class QueuePuller {
  public:
   static constexpr std::size_t kJobsMax = 8;
   static constexpr std::size_t kQueuesPerJob = 128;
-  static constexpr std::size_t kJobBytes = std::size_t{4} << 20;
   static constexpr Millis kHoldMs = 60'000;
 
   /// `diverged` is told of a local queue that cannot be continued and must be declared again.
@@ -78,7 +78,7 @@ class QueuePuller {
     std::uint64_t next{0};                 ///< the position to read from; 0 = ask the copy
     std::optional<std::uint64_t> version;  ///< whose messages the copy has
     std::optional<std::uint64_t> settled;  ///< whose removals the copy has
-    std::optional<std::uint64_t> noticed;  ///< reported since the last read began
+    std::optional<std::uint64_t> noticed;  ///< reported since the last `read` request
     std::uint64_t live_from{1};            ///< where the next window of removals begins
     std::uint64_t cycle_version{0};
     Millis cycle_began{0};
@@ -92,6 +92,7 @@ class QueuePuller {
     metadata::QueueUid original{0}, copy{0};
     bool reads{false}, more{false};
     std::uint64_t version{0}, end{0}, count{0}, bytes{0};
+    std::uint64_t live_from{1};  ///< as in the request
     std::unique_ptr<Removals> applied{};
   };
   struct Job {
@@ -110,6 +111,7 @@ class QueuePuller {
   bool start_job();
   void ask_positions(const JobRef& job);
   void read(const JobRef& job);
+  void take_read_ahead(const JobRef& job);
   void load(const JobRef& job, const Result<Body>& answer);
   Result<std::string> prepare(Item& item, Mirror& mirror, const json::object& row,
                               std::string_view bytes, Millis began);
@@ -121,6 +123,7 @@ class QueuePuller {
   Conversation& primary_;
   const std::function<void(metadata::QueueUid, const std::string&)> diverged_;
   std::map<metadata::QueueUid, Mirror> mirrors_;
+  ReadAhead ahead_{env_, primary_};
   Frontier additions_, removals_;
   std::deque<metadata::QueueUid> ready_;
   std::set<std::pair<Millis, metadata::QueueUid>> holding_;  ///< by Removals::received

@@ -83,6 +83,7 @@ void Responder::serve(const std::string& method, const Body& request, Reply repl
                       as_empty_answer(std::move(reply)));
   if (method == "changes") return changes(*peer_, request, std::move(reply));
   if (method == "read") return read(request, std::move(reply));
+  if (method == "read_ahead") return chains_.serve(request, std::move(reply));
   if (method == "freeze") return freeze(*peer_, std::move(reply));
   if (method == "hand_over") return hand_over(request, std::move(reply));
   if (method != "thaw")
@@ -149,9 +150,12 @@ void Responder::read(const Body& request, Reply reply) {
       item[key] = number_in(asked.get_object(), key);
     items.emplace_back(std::move(item));
   }
-  Body call{{{"leader", true}, {"max_bytes", QueuePuller::kJobBytes}}};
+  Body call{{{"leader", true}, {"max_bytes", kReadBytes}}};
   call.fields["queues"] = std::move(items);
-  env_.call("read_contents", std::move(call), std::move(reply));
+  env_.call("read_contents", std::move(call), [reply = std::move(reply)](Result<Body> slices) {
+    if (slices) slices->fields["offers_read_ahead"] = true;
+    reply(std::move(slices));
+  });
 }
 
 void Responder::freeze(const Hello& peer, Reply reply) {

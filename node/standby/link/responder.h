@@ -10,6 +10,7 @@
 
 #include "node/standby/link/definition_feed.h"
 #include "node/standby/link/peer_records.h"
+#include "node/standby/link/read_chains.h"
 #include "node/standby/link/roles.h"
 
 namespace warren::standby {
@@ -38,6 +39,9 @@ class Responder {
   SiteEnv& env_;
   const std::function<void(const Hello&, const json::object&)> heard_;
   DefinitionFeed feed_;
+  /// Each read passes the checks of serve() again, because the role may change while it waits.
+  ReadChains chains_{
+      [this](const Body& request, Reply reply) { serve("read", request, std::move(reply)); }};
   std::optional<Hello> peer_;
   std::uint64_t frozen_in_{0};  ///< the revision with which this connection stopped the clients
   KnownStandby recorded_;

@@ -264,6 +264,7 @@ class ModelSite final : public SiteEnv {
     out += bytes;
     return {{"size", bytes.size()},
             {"count", slice.stretches.size()},
+            {"next", slice.next},
             {"more", at != from.messages.end()},
             {"end", from.end},
             {"messages", from.messages.size()},

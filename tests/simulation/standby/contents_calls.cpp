@@ -72,14 +72,16 @@ class QueueCall : public std::enable_shared_from_this<QueueCall> {
     request.from = number_in(item, "from");
     request.live_from = number_in(item, "live_from");
     request.mirror = true;
-    if (Prng& prng = caller_.site.world.prng; prng.chance(1, 4))
-      request.max_bytes = 1 + prng.below(500);
+    request.max_bytes = number_in(item, "max_bytes");
+    if (Prng& prng = caller_.site.world.prng; prng.below(100) < caller_.site.short_slice_percent)
+      request.max_bytes = 1 + prng.below(prng.chance(1, 2) ? 500 : 50);
     read_.emplace(node_->contents(), def, request);
   }
 
   void begin_load(const metadata::QueueDef& def, const json::object& item, std::string_view bytes) {
     broker::LoadRequest request{number_in(item, "source"), true, std::nullopt};
     if (!bytes.empty()) request.slice = broker::decode_slice(bytes).value();
+    caller_.site.bytes_loaded += bytes.size();
     load_.emplace(node_->contents(), def, std::move(request));
   }
 
@@ -104,7 +106,9 @@ class QueueCall : public std::enable_shared_from_this<QueueCall> {
     }
     const broker::ReadOutcome read = read_->finish();
     answer_.bytes += read.slice;
+    caller_.site.bytes_read += read.slice.size();
     end_item(json::object{{"size", read.slice.size()},
+                          {"next", read.next},
                           {"more", read.more},
                           {"end", read.end},
                           {"count", read.count},

@@ -66,9 +66,22 @@ struct LinkEnv::Accepted {
                   }),
         conversation(
             [this](const std::string& head, const std::string& bytes) { end->send(head + bytes); },
-            [this](const std::string& method, const standby::Body& body, standby::Reply reply) {
-              responder.serve(method, body, std::move(reply));
+            [this, &env](const std::string& method, const standby::Body& body,
+                         standby::Reply reply) {
+              serve(env.node_.site, method, body, std::move(reply));
             }) {}
+
+  void serve(Site& site, const std::string& method, const standby::Body& body,
+             standby::Reply reply) {
+    if (method == "read_ahead") ++site.reads_ahead;
+    if (site.offers_read_ahead) return responder.serve(method, body, std::move(reply));
+    if (site.reads_ahead != 0)
+      throw Violation{"versions-mix", "the standby sends a request that was not offered"};
+    responder.serve(method, body, [reply = std::move(reply)](Result<standby::Body> answer) {
+      if (answer) answer->fields.erase("offers_read_ahead");
+      reply(std::move(answer));
+    });
+  }
 
   standby::Responder responder;
   standby::Conversation conversation;

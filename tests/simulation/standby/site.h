@@ -43,6 +43,10 @@ class Site {
   bool link_is_cut{false};  ///< nothing from the other cluster arrives
   bool can_dial{true};      ///< the names of the other cluster's nodes resolve
   Micros link_delay{10'000};
+  bool offers_read_ahead{true};                ///< false imitates a primary of an earlier version
+  std::uint64_t short_slice_percent{25};       ///< of the reads, which end after a few messages
+  std::size_t reads_ahead{0};                  ///< requests that this cluster has received
+  std::size_t bytes_read{0}, bytes_loaded{0};  ///< of slices
 
  private:
   struct Change {

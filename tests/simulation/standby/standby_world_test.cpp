@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <functional>
 #include <optional>
@@ -17,12 +18,19 @@ namespace {
 
 using metadata::SiteRole;
 
+/// In these runs, the faults meet reads that are in flight ahead of the loads.
+bool has_only_short_slices(std::uint64_t seed) { return seed % 3 == 0; }
+
 class TwoSites {
  public:
   TwoSites(World& world, std::uint64_t seed)
-      : world_(world),
-        a_(world, "a", seed % 4 == 2 ? 1 : 3),
-        b_(world, "b", seed % 4 == 3 ? 1 : 3) {
+      : TwoSites(world, seed % 4 == 2 ? 1 : 3, seed % 4 == 3 ? 1 : 3) {
+    a_.offers_read_ahead = seed % 5 != 0;
+    if (has_only_short_slices(seed)) a_.short_slice_percent = b_.short_slice_percent = 100;
+  }
+
+  TwoSites(World& world, int first_nodes, int second_nodes)
+      : world_(world), a_(world, "a", first_nodes), b_(world, "b", second_nodes) {
     a_.other = &b_;
     b_.other = &a_;
     a_.link_delay = b_.link_delay = world.prng.between(500, 60'000);
@@ -58,7 +66,37 @@ class TwoSites {
     settle();
   }
 
+  struct Peaks {
+    Millis lag_ms{0};
+    std::size_t bytes_in_flight{0};
+  };
+
+  /// One queue grows by 40,000 messages a second for four seconds, across a round trip of 100 ms.
+  Peaks grow_backlog(bool offers_read_ahead) {
+    a_.offers_read_ahead = offers_read_ahead;
+    a_.short_slice_percent = 0;
+    a_.link_delay = b_.link_delay = 50'000;
+    pass(1'000'000);
+    follow(b_);
+    settle();
+    clients_rest_ = true;
+    a_.bytes_read = b_.bytes_loaded = 0;
+    Peaks peaks;
+    ClusterNode &source = a_.nodes.front(), &copy = b_.nodes.front();
+    for (int step = 0; step < 800; ++step) {
+      source.run([&] { publish_bulk(source, "orders", 200); });
+      pass(5'000);
+      const auto current = standby::number_in(copy.link->driver().progress(), "current_until_ms");
+      peaks.lag_ms = std::max(peaks.lag_ms, copy.wall_ms() - static_cast<Millis>(current));
+      peaks.bytes_in_flight =
+          std::max(peaks.bytes_in_flight, a_.bytes_read - std::min(a_.bytes_read, b_.bytes_loaded));
+    }
+    if (offers_read_ahead) settle();
+    return peaks;
+  }
+
   const Promises& promises() const { return promises_; }
+  std::size_t reads_ahead() const { return a_.reads_ahead + b_.reads_ahead; }
 
  private:
   Site& primary() { return b_.role().role == SiteRole::primary ? b_ : a_; }
@@ -272,12 +310,28 @@ TEST(StandbySimulation, SwitchoversLoseNothingAndAPromotionOnlyWhatItReports) {
       TwoSites sites(world, seed);
       sites.run();
       EXPECT_GT(sites.promises().confirmed.size(), 50U) << "seed " << seed;
+      EXPECT_TRUE(!has_only_short_slices(seed) || sites.reads_ahead() > 0) << "seed " << seed;
     } catch (const Violation& violation) {
       ADD_FAILURE() << "seed " << seed << " broke " << violation.invariant << ": "
                     << violation.text;
     }
     for (const std::string& line : world.lines) fmt::print("{}\n", line);
   }
+}
+
+TEST(StandbySimulation, AStandbyKeepsUpWithAGrowingBacklogAcrossALongRoundTrip) {
+  World world(1);
+  const auto peaks = TwoSites(world, 1, 1).grow_backlog(true);
+  EXPECT_LT(peaks.lag_ms, 1500);
+  EXPECT_GT(peaks.bytes_in_flight, standby::kReadBytes);
+  EXPECT_LT(peaks.bytes_in_flight, 7 * standby::kReadBytes);
+}
+
+TEST(StandbySimulation, APrimaryWithoutReadAheadIsReadOneSliceAtATime) {
+  World world(1);
+  const auto peaks = TwoSites(world, 1, 1).grow_backlog(false);
+  EXPECT_GT(peaks.lag_ms, 3000);
+  EXPECT_LT(peaks.bytes_in_flight, standby::kReadBytes + 1024);
 }
 
 }  // namespace

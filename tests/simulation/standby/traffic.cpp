@@ -1,11 +1,24 @@
 #include "tests/simulation/standby/traffic.h"
 
-#include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "cluster/metadata/inert.h"
 
 namespace warren::simulation::sites {
+namespace {
+
+constexpr std::string_view kNoProperties("\0\0", 2);
+
+void append_message(Block& block, const std::string& body) {
+  broker::RecordHeader header{};
+  header.body_size = static_cast<std::uint32_t>(body.size());
+  header.flags = broker::kPersistent;
+  header.expiration_ms = broker::kNoExpiration;
+  body.copy(broker::append_record(block, header, "", "q", kNoProperties), body.size());
+}
+
+}  // namespace
 
 void declare_queues(Site& site) {
   for (const std::string_view name : kQueueNames) {
@@ -33,6 +46,22 @@ std::string Promises::missing(const std::set<std::string>& bodies) const {
   return "";
 }
 
+void publish_bulk(ClusterNode& node, const std::string& queue, std::uint32_t count) {
+  constexpr std::size_t kBodyBytes = 1024;
+  const broker::PublishBatchRef batch(new broker::PublishBatch(nullptr));
+  batch->block = Block::make(count * broker::record_bytes(0, 1, kNoProperties.size(), kBodyBytes));
+  std::vector<broker::RecordRef> records(count);
+  for (broker::RecordRef& record : records) {
+    record = {batch->count++, static_cast<std::uint32_t>(batch->block->size())};
+    std::string body = fmt::format("{}-{}", node.site.world.now(), batch->count);
+    body.resize(kBodyBytes);
+    append_message(*batch->block, body);
+  }
+  batch->expect();
+  node.broker->endpoint("/", queue)->publish(*batch, records);
+  batch->answered();
+}
+
 Client::Client(ClusterNode& node, Promises& promises)
     : node_(node),
       promises_(promises),
@@ -51,16 +80,11 @@ void Client::act() {
 }
 
 void Client::publish(broker::QueueEndpoint& queue) {
-  constexpr std::string_view kNoProperties("\0\0", 2);
   const std::uint64_t number = ++promises_.published;
   const std::string body = fmt::format("{}-{}", queue.def().name, number);
   const broker::PublishBatchRef batch(new broker::PublishBatch(this));
   batch->block = Block::make(broker::record_bytes(0, 1, kNoProperties.size(), body.size()));
-  broker::RecordHeader header{};
-  header.body_size = static_cast<std::uint32_t>(body.size());
-  header.flags = broker::kPersistent;
-  header.expiration_ms = broker::kNoExpiration;
-  std::ranges::copy(body, broker::append_record(*batch->block, header, "", "q", kNoProperties));
+  append_message(*batch->block, body);
   batch->count = 1;
   batch->first_seq = number;
   unconfirmed_.emplace(number, batch);

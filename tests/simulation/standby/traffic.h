@@ -28,6 +28,9 @@ struct Promises {
   std::string missing(const std::set<std::string>& bodies) const;
 };
 
+/// Publishes persistent messages of 1 KiB without asking for confirms.
+void publish_bulk(ClusterNode& node, const std::string& queue, std::uint32_t count);
+
 /// A connection with confirms. Owner: the node, which closes it when the cluster is passive.
 class Client final : public broker::Publisher {
  public:
