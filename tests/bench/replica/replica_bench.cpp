@@ -6,6 +6,7 @@
 #include "cluster/replica/replica_node.h"
 #include "storage/disc/disc_store.h"
 #include "storage/journal/thread_committer.h"
+#include "tests/bench/random_bodies.h"
 
 #include <fmt/format.h>
 
@@ -94,9 +95,14 @@ class Node final : public replica::Transport {
   void send(raft::NodeId, std::string) override {}
   std::size_t unsent_bytes(raft::NodeId) const override { return 0; }
 
-  void propose(GroupUid uid, const raft::Slice& body, std::size_t count) {
+  void propose(GroupUid uid, bench::RandomBodies& bodies, std::size_t count) {
+    std::vector<raft::Slice> values(count);
+    for (raft::Slice& value : values) {
+      const auto& body = bodies.next();
+      value = {body, *body};
+    }
     ++open_;
-    node_->propose(uid, node_->core(uid)->term(), std::vector<raft::Slice>(count, body), [this](Result<Index> at) {
+    node_->propose(uid, node_->core(uid)->term(), std::move(values), [this](Result<Index> at) {
       if (!at) std::_Exit(1);
       --open_;
     });
@@ -143,29 +149,28 @@ std::unique_ptr<storage::Store> open_fresh(const std::string& path, Logger& logg
   return std::move(*store);
 }
 
-double alone(const std::string& path, Logger& logger, std::size_t batch, const std::string& body, double seconds) {
+double alone(const std::string& path, Logger& logger, std::size_t batch, bench::RandomBodies& bodies, double seconds) {
   auto store = open_fresh(path, logger);
   store->floors_loaded();
   std::uint64_t index = 0;
   double begin = seconds_now();
   while (seconds_now() - begin < seconds) {
     storage::WriteBatch writes;
-    for (std::size_t i = 0; i < batch; ++i) writes.put(storage::Keyspace::log, storage::log_key(1, ++index), body);
+    for (std::size_t i = 0; i < batch; ++i) writes.put(storage::Keyspace::log, storage::log_key(1, ++index), *bodies.next());
     writes.put(storage::Keyspace::hard_state, "record", std::string(100, 'r'));
     if (!store->write(writes, storage::Durability::synced)) std::_Exit(1);
   }
   return static_cast<double>(index) / (seconds_now() - begin);
 }
 
-double through(const std::string& path, Logger& logger, std::size_t batch, const std::string& body, int window, double seconds) {
+double through(const std::string& path, Logger& logger, std::size_t batch, bench::RandomBodies& bodies, int window, double seconds) {
   auto store = open_fresh(path, logger);
   Node node(*store, logger, 1, 100);
-  raft::Slice slice = raft::Slice::of(body);
   std::uint64_t sent = 0;
   double begin = seconds_now();
   while (seconds_now() - begin < seconds) {
     while (node.open() < window) {
-      node.propose(1, slice, batch);
+      node.propose(1, bodies, batch);
       sent += batch;
     }
     node.turn(100);
@@ -176,12 +181,12 @@ double through(const std::string& path, Logger& logger, std::size_t batch, const
 
 void commit(const std::string& dir, std::size_t batch, std::size_t bytes, double seconds) {
   NullLogger logger;
-  std::string body(bytes, 'x');
+  bench::RandomBodies bodies(bytes);
   for (int round = 0; round < 3; ++round) {
-    double base = alone(dir + "/bench", logger, batch, body, seconds);
-    double one = through(dir + "/bench", logger, batch, body, 1, seconds);
-    double four = through(dir + "/bench", logger, batch, body, 4, seconds);
-    double again = alone(dir + "/bench", logger, batch, body, seconds);  // discs have moods
+    double base = alone(dir + "/bench", logger, batch, bodies, seconds);
+    double one = through(dir + "/bench", logger, batch, bodies, 1, seconds);
+    double four = through(dir + "/bench", logger, batch, bodies, 4, seconds);
+    double again = alone(dir + "/bench", logger, batch, bodies, seconds);  // discs have moods
     fmt::print("batch {} x {} B: store alone {:.0f}/s and {:.0f}/s, replica one batch open {:.0f}/s ({:.0f} % of the better), four open {:.0f}/s\n",
                batch, bytes, base, again, one, 100 * one / std::max(base, again), four);
   }
@@ -192,12 +197,12 @@ void tables(const std::string& dir, std::size_t groups, std::uint64_t mib) {
   NullLogger logger;
   auto store = open_fresh(dir + "/bench", logger);
   Node node(*store, logger, groups, 20);
-  raft::Slice body = raft::Slice::of(std::string(1024, 'x'));
+  bench::RandomBodies bodies(1024);
   std::uint64_t total = mib << 10;  // messages of a KiB
   double begin = seconds_now();
   for (std::uint64_t sent = 0; sent < total;) {
     while (node.open() < 256 && sent < total) {
-      node.propose(1 + sent / 4 % groups, body, 4);
+      node.propose(1 + sent / 4 % groups, bodies, 4);
       sent += 4;
     }
     node.turn(100);

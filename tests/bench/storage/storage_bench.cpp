@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "storage/disc/disc_store.h"
 #include "storage/journal/thread_committer.h"
+#include "tests/bench/random_bodies.h"
 
 #include <fmt/core.h>
 #include <rocksdb/db.h>
@@ -62,18 +63,18 @@ struct Meter {
   }
 };
 
-/// A batch whose values share one body, as a queue's blocks do.
-WriteBatch make_batch(const Plan& plan, std::uint64_t& index, const std::shared_ptr<std::string>& body) {
+/// A batch whose values are shared and not copied, as a queue's blocks are.
+WriteBatch make_batch(const Plan& plan, std::uint64_t& index, bench::RandomBodies& bodies) {
   WriteBatch batch;
   for (std::size_t i = 0; i < plan.per_sync; ++i) {
+    const auto& body = bodies.next();
     batch.put_shared(Keyspace::log, log_key(1, ++index), "head", *body, body);
   }
   return batch;
 }
 
 void run_store(const Plan& plan, Store& store) {
-  const auto body = std::make_shared<std::string>(plan.value_bytes, 'x');
-  for (std::size_t i = 0; i < body->size(); ++i) (*body)[i] = static_cast<char>(i * 2654435761u >> 13);
+  bench::RandomBodies bodies(plan.value_bytes);
   store.floors_loaded();
   std::uint64_t index = 0;
   // A consumer sixteen entries behind, and a checkpoint whenever the store asks for one.
@@ -95,7 +96,7 @@ void run_store(const Plan& plan, Store& store) {
     std::atomic<std::size_t> flying{0};
     while (bytes < plan.total_bytes) {
       while (flying.load() > 4u << 20) std::this_thread::sleep_for(std::chrono::microseconds(50));
-      auto batch = make_batch(plan, index, body);
+      auto batch = make_batch(plan, index, bodies);
       const std::size_t n = batch.bytes();
       flying += n;
       committer.submit(std::move(batch), Durability::synced, [&, n](Result<void>) { flying -= n; });
@@ -106,7 +107,7 @@ void run_store(const Plan& plan, Store& store) {
     fmt::print("submissions {} writes {} wakes {}\n", stats.submissions, stats.writes, stats.wakes);
   } else {
     while (bytes < plan.total_bytes) {
-      const auto batch = make_batch(plan, index, body);
+      const auto batch = make_batch(plan, index, bodies);
       const double began = now();
       if (auto written = store.write(batch, Durability::synced); !written) std::abort();
       meter.waits.push_back(now() - began);
@@ -124,7 +125,7 @@ void run_raw(const Plan& plan) {
   options.max_write_buffer_number = 4;
   rocksdb::DB* db = nullptr;
   if (!rocksdb::DB::Open(options, plan.dir, &db).ok()) std::abort();
-  const std::string body(plan.value_bytes, 'x');
+  bench::RandomBodies bodies(plan.value_bytes);
   rocksdb::WriteOptions sync;
   sync.sync = true;
   std::uint64_t index = 0;
@@ -132,11 +133,11 @@ void run_raw(const Plan& plan) {
   Meter meter;
   while (bytes < plan.total_bytes) {
     rocksdb::WriteBatch batch;
-    for (std::size_t i = 0; i < plan.per_sync; ++i) batch.Put(log_key(1, ++index), body);
+    for (std::size_t i = 0; i < plan.per_sync; ++i) batch.Put(log_key(1, ++index), *bodies.next());
     const double began = now();
     if (!db->Write(sync, &batch).ok()) std::abort();
     meter.waits.push_back(now() - began);
-    bytes += plan.per_sync * (body.size() + 16);
+    bytes += plan.per_sync * (plan.value_bytes + 16);
   }
   meter.print(plan, bytes, 0);
   delete db;
