@@ -31,6 +31,7 @@ class Pacer {
     PeerTable& peers;
     const Clock& clock;
     const raft::Options& raft;
+    const GroupContext& context;
     std::function<void(Group&)> touch;  ///< has the group's output carried out in a turn
     std::function<void()> wake;         ///< asks for a turn
   };
@@ -44,6 +45,10 @@ class Pacer {
   /// A node of an earlier release campaigns in every group whose leader is silent while the digests
   /// differ. Beside such nodes the audits, which are those heartbeats, run as fast as they can.
   void set_all_nodes_pace(bool all) { lines_.limit_audits(all); }
+  /// Sets raft::Options::yields_catch_up for all paced groups.
+  void set_catch_ups_yield(bool yield) const {
+    links_.context.patient_raft->yields_catch_up = yield;
+  }
   /// The groups that wait for this work or are at it. A group that has found a leader may be
   /// counted until its turn comes.
   std::size_t backlog(Work work) const { return lines_.size(work); }

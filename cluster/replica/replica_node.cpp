@@ -47,7 +47,8 @@ ReplicaNode::ReplicaNode(const ReplicaOptions& options, storage::Store& store,
       peers_(options.liveness),
       shared_(options.self),
       context_{store, peers_, logger, {}, {}, options.group, {}},
-      pacer_(std::make_unique<Pacer>(Pacer::Links{groups_, peers_, clock, options_.raft, [this](Group& group) { touch(group); },
+      pacer_(std::make_unique<Pacer>(Pacer::Links{groups_, peers_, clock, options_.raft, context_,
+                                                  [this](Group& group) { touch(group); },
                                                   [this] { this->wake(); }},
                                      options.pacing, options.seed)) {
   options_.raft.self = options.self;

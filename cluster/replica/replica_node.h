@@ -140,8 +140,6 @@ class ReplicaNode {
   StateMachine* machine(storage::GroupUid uid);
   std::vector<storage::GroupUid> groups() const;
   const PeerTable& peers() const { return peers_; }
-  /// Sets raft::Options::yields_catch_up for the groups of all queues.
-  void set_catch_ups_yield(bool yield) { context_.patient_raft->yields_catch_up = yield; }
   Pacer& pacer() { return *pacer_; }
   /// The disc has kept a sync waiting for so long that leaderships may soon be handed over.
   bool disc_stalls() const { return committer_.stalled_ms() >= options_.stall_transfer_ms / 2; }

@@ -190,7 +190,7 @@ void QueueGroups::before_turn() {
   members_->continue_step();
   witness_->turn();
   const bool is_contested = owner_ != nullptr && owner_->is_contested();
-  replica_->set_catch_ups_yield(is_contested);
+  replica_->pacer().set_catch_ups_yield(is_contested);
   ReadScheduler reads(*replica_, links_.turns, is_contested);
   for (const auto uid : std::exchange(busy_, {})) {
     const auto found = copies_.find(uid);
