@@ -5,4 +5,4 @@ metadata:
   name: broker
 spec:
   replicas: 3
-  image: localhost/warren:0.3.0  # as kustomization.yaml builds it, or in your registry
+  image: localhost/warren:0.4.0  # as kustomization.yaml builds it, or in your registry
