@@ -7,7 +7,7 @@ build_packages=(
   g++ cmake ninja-build pkg-config ccache mold
   libboost1.81-dev libboost-url1.81-dev libboost-json1.81-dev
   libgrpc++-dev protobuf-compiler-grpc protobuf-compiler libprotobuf-dev
-  librocksdb-dev libssl-dev zlib1g-dev libnghttp2-dev libpcre2-dev libspdlog-dev libfmt-dev libcli11-dev
+  librocksdb-dev libssl-dev zlib1g-dev libnghttp2-dev libpcre2-dev libspdlog-dev libfmt-dev
   libzstd-dev libwslay-dev libcurl4-openssl-dev libldap-dev libjemalloc-dev libgtest-dev libgmock-dev
 )
 
@@ -35,7 +35,6 @@ ldap.h openldap-devel
 pcre2.h pcre2-devel
 spdlog/spdlog.h spdlog-devel
 fmt/core.h fmt-devel
-CLI/CLI.hpp cli11-devel
 jemalloc/jemalloc.h jemalloc-devel
 gtest/gtest.h gtest-devel
 gmock/gmock.h gmock-devel'
