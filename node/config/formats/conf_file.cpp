@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cctype>
 
+#include "node/config/formats/spaces.h"
 #include "node/config/formats/values.h"
 
 namespace warren::config {
@@ -51,13 +52,13 @@ Result<std::string> substitute(std::string_view value, const std::string& where,
 /// The value of a line: unquoted up to a comment, or in single quotes.
 Result<std::string> value_of(std::string_view rest, const std::string& where,
                              std::vector<std::string>& notes) {
-  rest = trim(rest);
+  rest = trim_spaces(rest);
   if (rest.starts_with('\'')) {
     const std::size_t end = rest.find('\'', 1);
     if (end == std::string_view::npos) {
       return make_error(Errc::invalid_argument, where + ": the ' of the value is never closed");
     }
-    const std::string_view after = trim(rest.substr(end + 1));
+    const std::string_view after = trim_spaces(rest.substr(end + 1));
     if (!after.empty() && !after.starts_with('#')) {
       return make_error(Errc::invalid_argument,
                         fmt::format("{}: '{}' stands behind the closing '", where, after));
@@ -66,12 +67,12 @@ Result<std::string> value_of(std::string_view rest, const std::string& where,
   }
   const std::size_t hash = rest.find('#');
   if (hash != std::string_view::npos) {
-    if (hash > 0 && rest[hash - 1] != ' ' && rest[hash - 1] != '\t') {
+    if (hash > 0 && trim_spaces(rest.substr(0, hash)).size() == hash) {
       notes.push_back(where +
                       ": what follows the # is taken as a comment; put the value in single "
                       "quotes if it is part of it");
     }
-    rest = trim(rest.substr(0, hash));
+    rest = trim_spaces(rest.substr(0, hash));
   }
   return std::string{rest};
 }
@@ -82,7 +83,7 @@ Result<std::string> multi_line_value(std::string_view& text, int& number, const 
   while (!text.empty()) {
     ++number;
     const std::size_t cut = text.find('\n');
-    const std::string_view line = trim(text.substr(0, cut));
+    const std::string_view line = trim_spaces(text.substr(0, cut));
     text = cut == std::string_view::npos ? std::string_view{} : text.substr(cut + 1);
     if (line.ends_with("'''")) return std::string{trim(value.append(line.substr(0, line.size() - 3)))};
     value.append(line).push_back('\n');
@@ -99,7 +100,7 @@ Result<ConfText> parse_conf(std::string_view text, const std::string& file, cons
   while (!text.empty()) {
     ++number;
     const std::size_t cut = text.find('\n');
-    const std::string_view line = trim(text.substr(0, cut));
+    const std::string_view line = trim_spaces(text.substr(0, cut));
     text = cut == std::string_view::npos ? std::string_view{} : text.substr(cut + 1);
     if (line.empty() || line.starts_with('#')) continue;
     const std::string where = file + ":" + std::to_string(number);
@@ -108,16 +109,16 @@ Result<ConfText> parse_conf(std::string_view text, const std::string& file, cons
       return make_error(Errc::invalid_argument,
                         fmt::format("{}: '{}' is not of the form key = value", where, line));
     }
-    const std::string_view key = trim(line.substr(0, equals));
+    const std::string_view key = trim_spaces(line.substr(0, equals));
     if (key.empty() || !std::all_of(key.begin(), key.end(), key_char)) {
       return make_error(Errc::invalid_argument, fmt::format("{}: '{}' is not a key", where, key));
     }
     const int first_line = number;
-    auto value = trim(line.substr(equals + 1)) == "'''" ? multi_line_value(text, number, where)
-                                                        : value_of(line.substr(equals + 1), where, out.notes);
+    auto value = trim_spaces(line.substr(equals + 1)) == "'''" ? multi_line_value(text, number, where)
+                                                               : value_of(line.substr(equals + 1), where, out.notes);
     if (!value) return value.error();
     // The prefix of scopes is the one value that may be empty, written as ''.
-    const bool empty_prefix = key.ends_with(".scope_prefix") && trim(line.substr(equals + 1)).starts_with("''");
+    const bool empty_prefix = key.ends_with(".scope_prefix") && trim_spaces(line.substr(equals + 1)).starts_with("''");
     if (value.value().empty() && !empty_prefix) {
       return make_error(Errc::invalid_argument, fmt::format("{}: {} has no value", where, key));
     }

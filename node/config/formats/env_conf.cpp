@@ -3,6 +3,8 @@
 #include <cctype>
 #include <optional>
 
+#include "node/config/formats/spaces.h"
+
 namespace warren::config {
 
 namespace {
@@ -44,9 +46,11 @@ class Parser {
     if (c == '\n') ++line_;
     return c;
   }
+  std::size_t space_bytes() const { return leading_space_bytes(text_.substr(at_)); }
   void skip_blanks() {
-    while (!at_end() && (is_blank(peek()) || (peek() == '\\' && peek(1) == '\n'))) {
-      if (next() == '\\') next();
+    for (at_ += space_bytes(); peek() == '\\' && peek(1) == '\n'; at_ += space_bytes()) {
+      next();
+      next();
     }
   }
   void skip_line() {
@@ -107,9 +111,9 @@ class Parser {
     }
     for (const char* shell : {"if", "case", "for", "while", "until"})
       if (word == shell) return condition();
-    if (word == "export" && (is_blank(peek()) || peek() == '\n' || at_end())) return {};
+    if (word == "export" && (space_bytes() > 0 || peek() == '\n' || at_end())) return {};
     // `export NAME` of a name that was assigned before changes nothing here.
-    if (out_.values.contains(word) && (at_end() || is_blank(peek()) || peek() == '\n')) return {};
+    if (out_.values.contains(word) && (at_end() || space_bytes() > 0 || peek() == '\n')) return {};
     leave_out("only assignments are read, no command is run");
     return {};
   }
@@ -120,7 +124,9 @@ class Parser {
     while (!at_end()) {
       const char c = peek();
       if (is_blank(c) || c == '\n' || c == ';') break;
-      if (c == '\'') {
+      if (space_bytes() > 0) {
+        if (!take_unicode_spaces(value)) break;
+      } else if (c == '\'') {
         next();
         if (auto done = single_quoted(value); !done) return done.error();
       } else if (c == '"') {
@@ -147,6 +153,16 @@ class Parser {
       }
     }
     return value;
+  }
+
+  /// Drops Unicode spaces before a value and keeps those inside it. Returns false if they end it.
+  bool take_unicode_spaces(std::string& value) {
+    const std::string_view spaces = text_.substr(at_, space_bytes());
+    at_ += spaces.size();
+    if (at_end() || peek() == '\n' || peek() == ';' || peek() == '#') return false;
+    if (spaces.find_first_of(" \t") != std::string_view::npos) return false;
+    if (!value.empty()) value += spaces;
+    return true;
   }
 
   Result<void> single_quoted(std::string& value) {

@@ -7,6 +7,7 @@
 #include <optional>
 #include <vector>
 
+#include "node/config/formats/spaces.h"
 #include "node/config/formats/values.h"
 
 namespace warren::config {
@@ -114,8 +115,8 @@ void TermScanner::skip() {
       advance(rest_.find('\n'));
     else if (static_cast<unsigned char>(peek()) <= ' ')
       advance(1);
-    else if (rest_.starts_with("\xC2\xA0"))  // Erlang takes a no-break space as white space
-      advance(2);
+    else if (const std::size_t bytes = leading_space_bytes(rest_); bytes > 0)
+      advance(bytes);
     else
       return;
   }
