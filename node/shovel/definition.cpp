@@ -4,6 +4,8 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <cmath>
+#include <limits>
 
 #include "base/table_json.h"
 #include "node/message/text_properties.h"
@@ -32,6 +34,13 @@ std::optional<std::string> maybe_text(const json::value* value) {
 
 bool flag(const json::value* value) { return value != nullptr && value->get_bool(); }
 
+/// Rounds a number up, and returns the nearest value that `Int` can hold.
+template <class Int>
+Int saturated(const json::value& number) {
+  constexpr auto kHighest = static_cast<double>(std::numeric_limits<Int>::max());
+  return static_cast<Int>(std::clamp(std::ceil(number.to_number<double>()), 0.0, kHighest));
+}
+
 std::vector<Uri> uris(const json::value& value) {
   std::vector<Uri> out;
   const auto add = [&](const json::value& one) { out.push_back(*parse_uri(text(&one))); };
@@ -55,6 +64,7 @@ DeleteAfter delete_after(const json::value* value) {
   if (value == nullptr) return {};
   if (const auto* count = value->if_int64())
     return {Kind::count, static_cast<std::uint64_t>(*count)};
+  if (value->is_number()) return {Kind::count, std::numeric_limits<std::int64_t>::max()};
   return {*value == "queue-length" ? Kind::queue_length : Kind::never, 0};
 }
 
@@ -89,7 +99,7 @@ Result<void> read_source(const json::object& all, Source& out) {
   out.exchange_key = text(all.if_contains("src-exchange-key"));
   out.predeclared = flag(all.if_contains("src-predeclared"));
   if (const auto* count = first(all, {"src-prefetch-count", "prefetch-count"}))
-    out.prefetch = static_cast<std::uint16_t>(count->get_int64());
+    out.prefetch = saturated<std::uint16_t>(*count);
   out.delete_after = delete_after(first(all, {"src-delete-after", "delete-after"}));
   if (auto ok = read_table(all.if_contains("src-queue-args"), out.queue_arguments); !ok) return ok;
   return read_table(all.if_contains("src-consumer-args"), out.consumer_arguments);
@@ -136,7 +146,7 @@ Result<Definition> read_definition(std::string_view vhost, std::string_view name
   if (mode == "on-publish") out.ack_mode = AckMode::on_publish;
   if (mode == "no-ack") out.ack_mode = AckMode::no_ack;
   if (const auto* delay = all.if_contains("reconnect-delay"))
-    out.reconnect_delay_s = static_cast<std::uint32_t>(delay->get_int64());
+    out.reconnect_delay_s = saturated<std::uint32_t>(*delay);
   if (!all.contains("src-predeclared")) out.source.predeclared = defaults.predeclared;
   if (!all.contains("dest-predeclared")) out.destination.predeclared = defaults.predeclared;
   for (auto* end : {&out.source.uris, &out.destination.uris})

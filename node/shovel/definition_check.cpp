@@ -33,7 +33,9 @@ std::string protocol(std::string_view key, const json::value& value) {
 
 std::string delete_after(std::string_view key, const json::value& value) {
   const auto* count = value.if_int64();
-  if ((count != nullptr && *count >= 0) ||
+  // The JSON parser turns an integer of more than 64 bits into a double.
+  const bool is_huge = value.is_uint64() || (value.is_double() && value.get_double() >= 0x1p63);
+  if ((count != nullptr && *count >= 0) || is_huge ||
       (value.is_string() &&
        (value.get_string() == "never" || value.get_string() == "queue-length")))
     return {};
@@ -42,7 +44,7 @@ std::string delete_after(std::string_view key, const json::value& value) {
       key, shown(value));
 }
 
-constexpr std::array kTerms{Term{"reconnect-delay", checks::delay},
+constexpr std::array kTerms{Term{"reconnect-delay", checks::number},
                             Term{"ack-mode", checks::ack_mode},
                             Term{"src-protocol", protocol},
                             Term{"dest-protocol", protocol},
@@ -52,8 +54,8 @@ constexpr std::array kTerms{Term{"reconnect-delay", checks::delay},
                             Term{"src-queue", checks::name},
                             Term{"src-queue-args", object},
                             Term{"src-consumer-args", object},
-                            Term{"prefetch-count", checks::prefetch},
-                            Term{"src-prefetch-count", checks::prefetch},
+                            Term{"prefetch-count", checks::number},
+                            Term{"src-prefetch-count", checks::number},
                             Term{"delete-after", delete_after},
                             Term{"src-delete-after", delete_after},
                             Term{"src-predeclared", checks::boolean},

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cctype>
 #include <charconv>
+#include <limits>
 
 #include "base/uri.h"
 
@@ -20,6 +21,13 @@ template <class Int>
 bool read_number(std::string_view text, Int& out) {
   const auto [end, ec] = std::from_chars(text.data(), text.data() + text.size(), out);
   return ec == std::errc{} && end == text.data() + text.size();
+}
+
+/// Reads a number that is too large as the largest one.
+bool read_option_number(std::string_view text, std::uint32_t& out) {
+  if (text.empty() || text.find_first_not_of("0123456789") != std::string_view::npos) return false;
+  if (!read_number(text, out)) out = std::numeric_limits<std::uint32_t>::max();
+  return true;
 }
 
 Result<void> read_login(const UriParts& parts, Uri& uri) {
@@ -71,7 +79,7 @@ Result<void> read_options(std::string_view text, Uri& uri) {
        {"heartbeat", "connection_timeout", "channel_max", "frame_max", "depth"}) {
     std::uint32_t number = 0;
     const std::string given = uri.option(name);
-    if (!given.empty() && !read_number(given, number))
+    if (!given.empty() && !read_option_number(given, number))
       return wrong(fmt::format("option {} is not an integer", name));
   }
   return uri.tls ? check_tls_options(uri) : Result<void>();
@@ -92,7 +100,7 @@ std::string Uri::option(std::string_view name) const {
 std::uint32_t Uri::number(std::string_view name, std::uint32_t otherwise,
                           std::uint32_t most) const {
   std::uint32_t out = 0;
-  return read_number(option(name), out) ? std::min(out, most) : otherwise;
+  return read_option_number(option(name), out) ? std::min(out, most) : otherwise;
 }
 
 Result<Uri> parse_uri(std::string_view text, std::string_view default_vhost) {

@@ -54,9 +54,6 @@ TEST(Definition, BRG_01_faults_are_told_in_the_words_of_rabbitmq) {
 
 TEST(Definition, BRG_01_what_3_10_takes_and_cannot_do_is_refused) {
   EXPECT_THAT(faults("5"), ElementsAre(HasSubstr("JSON object")));
-  EXPECT_THAT(faults(with(R"("src-prefetch-count":-5)")),
-              ElementsAre(HasSubstr("from 0 to 65535")));
-  EXPECT_THAT(faults(with(R"("reconnect-delay":1.5)")), ElementsAre(HasSubstr("from 0 to 86400")));
   EXPECT_THAT(faults(with(R"("dest-queue-args":5)")), ElementsAre(HasSubstr("an object")));
   EXPECT_THAT(faults(with(R"("src-protocol":"amqp10")")),
               ElementsAre(HasSubstr("src-queue cannot be used"), HasSubstr("'src-address'")));
@@ -86,6 +83,27 @@ TEST(Definition, BRG_01_reads_all_terms_and_their_older_names) {
   EXPECT_EQ(read->destination.properties.app_id, "me");
   EXPECT_NE(read->destination.queue_arguments.find("x-queue-type"), nullptr);
   EXPECT_THAT(read->vhosts_here(), ElementsAre("/", "/"));
+}
+
+// RabbitMQ 4.2.5 moves messages with each of these values.
+TEST(Definition, a_number_outside_its_range_counts_as_the_nearest_one_inside) {
+  const auto read = [](const std::string& term) {
+    const auto definition = read_definition("v", "t", boost::json::parse(with(term)));
+    EXPECT_TRUE(definition) << term;
+    return definition ? *definition : Definition{};
+  };
+  EXPECT_EQ(read(R"("src-prefetch-count":100000)").source.prefetch, 65'535);
+  EXPECT_EQ(read(R"("src-prefetch-count":100000000000000000000)").source.prefetch, 65'535);
+  EXPECT_EQ(read(R"("src-prefetch-count":-5)").source.prefetch, 0);
+  EXPECT_EQ(read(R"("reconnect-delay":100000)").reconnect_delay_s, 100'000U);
+  EXPECT_EQ(read(R"("reconnect-delay":100000000000000000000)").reconnect_delay_s, UINT32_MAX);
+  EXPECT_EQ(read(R"("reconnect-delay":1.5)").reconnect_delay_s, 2U);
+  EXPECT_EQ(read(R"("reconnect-delay":-1)").reconnect_delay_s, 0U);
+  for (const std::string count : {"10000000000000000000", "10000000000000000000000"})
+    EXPECT_EQ(read(R"("src-delete-after":)" + count).source.delete_after.count, UINT64_MAX / 2);
+  const auto uri = parse_uri("amqp://h?heartbeat=99999999999");
+  ASSERT_TRUE(uri);
+  EXPECT_EQ(uri->number("heartbeat", 10, 100), 100U);
 }
 
 TEST(Uri, is_read_as_rabbitmq_reads_it) {
