@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/net/threads/read_budget.h"
 #include "node/net/socket_session.h"
 
 namespace warren::server {
@@ -42,12 +43,12 @@ void SocketSession::read_from_thread() {
   }
   std::size_t size = 0;
   for (const InputChunk& chunk : *chunks) size += chunk.bytes().size();
-  // TLS and frames take a part of a full read.
-  const bool full = size >= read_size_.get(shared_.read_max) * 3 / 4;
-  const auto began = full ? ReadSize::Clock::now() : ReadSize::Clock::time_point();
+  const auto scale =
+      static_cast<int>(net::reads_per_full_read(size, read_size_.get(shared_.read_max)));
+  const auto began = scale != 0 ? ReadSize::Clock::now() : ReadSize::Clock::time_point();
   for (const InputChunk& chunk : *chunks)
     if (!feed_chunk(chunk)) return;
-  if (full) read_size_.adapt(ReadSize::Clock::now() - began, shared_.read_max);
+  if (scale != 0) read_size_.adapt((ReadSize::Clock::now() - began) * scale, shared_.read_max);
   read_on(true);
 }
 

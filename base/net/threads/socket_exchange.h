@@ -24,11 +24,14 @@ struct SocketExchange {
     std::vector<InputChunk> chunks;
     std::size_t memory{0};     ///< of the chunks
     std::size_t read_size{0};  ///< 0 until the loop first asks for input
+    std::size_t last_read{0};  ///< the buffer size of the latest read, which may be reduced
     std::optional<Error> end;  ///< follows the chunks
     bool is_awaited{false};    ///< the loop wants a notice when input arrives
     bool is_reading{false};    ///< bytes may have left the socket that are not in `chunks` yet
     bool is_stalled{false};    ///< the thread needs a notice before it reads again
     bool is_refused{false};    ///< the peer does not take the answers to its input
+
+    bool is_bulk() const { return memory >= last_read / 2; }
   };
   struct Output {
     OutputBuffer bytes;

@@ -68,7 +68,9 @@ std::size_t SocketPump::begin_read() {
   if (!(is_readable_ || failure_) || input.end || input.is_refused) return 0;
   std::size_t size = input.memory < input.read_size * 3 / 2 ? input.read_size : 0;
   // The input of blocked publishers may fill the budget for a long time. Other connections go on.
-  if (buffers_.waiting_bytes > ReadBuffers::kWaitingMax) size = input.is_awaited ? size / 4 : 0;
+  if (!is_exempt_ && buffers_.waiting_bytes > ReadBuffers::kWaitingMax)
+    size = input.is_awaited ? size / kReducedReadDivisor : 0;
+  if (size != 0) input.last_read = size;
   input.is_stalled = size == 0;
   input.is_reading = size != 0;
   return size;

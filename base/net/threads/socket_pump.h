@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "base/net/threads/read_budget.h"
 #include "base/net/threads/socket_exchange.h"
 
 namespace warren::net {
@@ -69,6 +70,7 @@ class SocketPump {
   const int descriptor_;
   std::shared_ptr<TlsFilter> tls_;
   std::unique_ptr<StreamCodec> codec_;
+  const bool is_exempt_{dynamic_cast<BudgetExemptCodec*>(codec_.get()) != nullptr};
   ReadBuffers& buffers_;
   OutputBuffer plain_;          // the unsent part of the batch
   std::vector<Rope> messages_;  // own the bytes to which plain_ refers

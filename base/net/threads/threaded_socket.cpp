@@ -137,7 +137,7 @@ void ThreadedSocket::dispatch(SocketPump& pump) {
   std::unique_lock guard(exchange.lock);
   const bool has_sent = self.on_sent_ && !exchange.output.is_awaited;
   const bool is_readable = self.on_readable_ && !exchange.input.is_awaited;
-  const bool is_bulk = exchange.input.memory >= exchange.input.read_size / 2;
+  const bool is_bulk = exchange.input.is_bulk();
   guard.unlock();
   if (has_sent) self.threads_.end_write(self.pump_);
   if (is_readable && (!is_bulk || self.threads_.write_priority_.admits_bulk_read(self.pump_)))

@@ -6,13 +6,13 @@
 #include <utility>
 #include <vector>
 
-#include "base/stream_codec.h"
+#include "base/net/threads/read_budget.h"
 #include "cluster/transport/peers/lane_codec.h"
 
 namespace warren::transport {
 
 /// Makes one chunk of each frame. The kind of the chunk is the number of the lane plus one.
-class LaneDecoder final : public StreamCodec {
+class LaneDecoder final : public net::BudgetExemptCodec {
  public:
   Result<> decode(std::string_view bytes, std::vector<InputChunk>& chunks) override {
     Result<> fed = reader_.feed(bytes, frames_);

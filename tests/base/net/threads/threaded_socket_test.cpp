@@ -3,6 +3,7 @@
 #include "base/net/threads/threaded_socket.h"
 
 #include <gtest/gtest.h>
+#include <sys/epoll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -295,6 +296,40 @@ TEST_F(ThreadedSocketTest, TheEndOfTheLoopClosesItsSocketsAndDropsTheirCallbacks
   io.reset();
   EXPECT_TRUE(pair.remote_reads());
   EXPECT_EQ(captured.use_count(), 1);
+}
+
+/// Makes one read on a thread whose budget is used up.
+SocketExchange::Input read_over_budget(std::unique_ptr<StreamCodec> codec) {
+  std::array<int, 2> ends{};
+  EXPECT_EQ(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends.data()), 0);
+  EXPECT_GT(::send(ends[1], pattern(kReadSize).data(), kReadSize, 0), 0);
+  ReadBuffers buffers;
+  buffers.waiting_bytes = ReadBuffers::kWaitingMax + 1;
+  SocketPump pump(ends[0], nullptr, std::move(codec), buffers);
+  pump.exchange.input.read_size = kReadSize;
+  pump.exchange.input.is_awaited = true;
+  pump.note_events(EPOLLIN);
+  pump.step();
+  for (const int end : ends) ::close(end);
+  return std::move(pump.exchange.input);
+}
+
+TEST(ReadBudgetTest, AReducedReadThatFillsItsBufferCountsAsBulkAndAsFull) {
+  const auto input = read_over_budget(nullptr);
+  EXPECT_TRUE(input.is_bulk());
+  EXPECT_EQ(reads_per_full_read(input.chunks.at(0).bytes().size(), kReadSize), 4U);
+  EXPECT_EQ(reads_per_full_read(kReadSize - 100, kReadSize), 1U);
+  EXPECT_EQ(reads_per_full_read(100, kReadSize), 0U);
+}
+
+TEST(ReadBudgetTest, AnExemptConnectionIsReadAtItsFullSize) {
+  struct Exempt final : BudgetExemptCodec {
+    Result<> decode(std::string_view bytes, std::vector<InputChunk>& chunks) override {
+      chunks.push_back({Block::copy_of(bytes)});
+      return {};
+    }
+  };
+  EXPECT_EQ(read_over_budget(std::make_unique<Exempt>()).chunks.at(0).bytes().size(), kReadSize);
 }
 
 }  // namespace
