@@ -62,7 +62,9 @@ void PeerLink::send(Traffic traffic, Lane lane, Rope frame, const replica::Frame
   const std::lock_guard guard(lock_);
   // What is sent before the loop knows of a new pair was meant for the one before it.
   if (!up_ || pair_ != loop_pair_) return;
-  Outbox& outbox = outboxes_[carrier_index(traffic)];
+  const bool held = is_held(traffic, lane);
+  const Carrier carrier = held ? Carrier::direct : out_->carrier(traffic);
+  Outbox& outbox = outbox_of(carrier);
   const std::size_t unsent = outbox.unsent(lane);
   const bool full = unsent > core_->options.unsent_max_bytes + outbox.waiting.largest(lane);
   if (full || frame.size() > kFrameMaxBytes) {
@@ -72,21 +74,33 @@ void PeerLink::send(Traffic traffic, Lane lane, Rope frame, const replica::Frame
   }
   ++counts_.frames_sent;
   counts_.bytes_sent += frame.size();
-  counts_.bytes_sent_over[carrier_index(traffic)] += frame.size();
-  outbox.waiting.add(lane, std::move(frame), order);
-  pump(out_->carrier(traffic));
+  counts_.bytes_sent_over[static_cast<std::size_t>(carrier)] += frame.size();
+  const bool keeps_place = move_ && !held && order.kind == replica::FrameOrder::Kind::light;
+  static const replica::FrameOrder kFixed;
+  outbox.waiting.add(lane, std::move(frame), keeps_place ? kFixed : order);
+  if (held) return;
+  if (move_ && traffic == Traffic::queues) move_->note_queue_frame(lane);
+  pump(carrier);
 }
 
 void PeerLink::drop_unsent(Traffic traffic, Lane lane) {
   const std::lock_guard guard(lock_);
-  if (up_) outboxes_[carrier_index(traffic)].waiting.drop(lane);
+  if (!up_) return;
+  outboxes_[carrier_index(traffic)].waiting.drop(lane);
+  if (is_held(traffic, lane)) outbox_of(Carrier::direct).waiting.drop(lane);
+  if (move_) move_->note_drop(lane);
 }
 
 PeerLink::Unsent PeerLink::unsent(Traffic traffic, Lane lane) const {
   const std::lock_guard guard(lock_);
   if (!up_) return {0, unsent_on_both(lane), {}};
   const Outbox& outbox = outboxes_[carrier_index(traffic)];
-  return {outbox.unsent(lane), unsent_on_both(lane), outbox.waiting.bulk_groups(lane)};
+  Unsent unsent{outbox.unsent(lane), unsent_on_both(lane), outbox.waiting.bulk_groups(lane)};
+  if (is_held(traffic, lane)) {
+    unsent.bytes = unsent.bytes_on_both;
+    unsent.bulk_groups.add(outboxes_[static_cast<std::size_t>(Carrier::direct)].waiting.bulk_groups(lane));
+  }
+  return unsent;
 }
 
 bool PeerLink::up() const {
@@ -144,9 +158,18 @@ void PeerLink::keep_grpc_alive(Millis now) {
 }
 
 void PeerLink::move_to_direct() {
-  if (!up_ || !out_->has_spare() || !outboxes_[carrier_index(Traffic::queues)].waiting.empty()) return;
+  if (!up_ || !out_->has_spare()) return;
+  if (!move_) move_.emplace(outbox_of(Carrier::grpc).waiting);
+  if (!move_->is_drained()) return;
+  move_.reset();
   out_->use_spare();
   send_keepalive();
+  // This may be a thread of gRPC, and only the loop writes to a direct connection.
+  core_->post([self = shared_from_this(), pair = pair_] {
+    const std::lock_guard guard(self->lock_);
+    if (self->up_ && self->pair_ == pair && self->out_->carrier(Traffic::queues) == Carrier::direct)
+      self->pump(Carrier::direct);
+  });
   core_->log.info(LogArea::cluster, "queue traffic moved from gRPC to a direct connection: peer={}", peer_.node_name);
 }
 
@@ -396,6 +419,7 @@ void PeerLink::fall(const std::string& why) {
   out_ = nullptr;
   out_ready_ = false;
   outboxes_ = {};
+  move_.reset();
   backoff_ms_ = 0;
   dial_later();
 }
@@ -417,6 +441,10 @@ bool PeerLink::next_write(const OutStream* stream, Carrier carrier, Rope& messag
     message.clear();  // a keepalive is a message without bytes
   else if (outbox.writing)
     message = outbox.waiting.next(outbox.in_flight, std::move(message), most);
+  if (move_ && outbox.writing) {
+    move_->note_write(outbox.in_flight);
+    move_to_direct();
+  }
   return outbox.writing;
 }
 

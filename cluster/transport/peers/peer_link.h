@@ -11,6 +11,7 @@
 #include <string>
 
 #include "cluster/transport/auth/direct_greeting.h"
+#include "cluster/transport/peers/direct_move.h"
 #include "cluster/transport/peers/peer_core.h"
 #include "cluster/transport/peers/peer_streams.h"
 
@@ -84,8 +85,10 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   // Under the lock:
   std::size_t carrier_index(Traffic traffic) const { return static_cast<std::size_t>(out_->carrier(traffic)); }
   std::size_t unsent_on_both(Lane lane) const { return outboxes_[0].unsent(lane) + outboxes_[1].unsent(lane); }
+  Outbox& outbox_of(Carrier carrier) { return outboxes_[static_cast<std::size_t>(carrier)]; }
+  bool is_held(Traffic traffic, Lane lane) const { return move_ && traffic == Traffic::queues && move_->holds(lane); }
   void keep_grpc_alive(Millis now);
-  /// Gives the queue traffic to a direct connection that was made late, unless frames wait for gRPC.
+  /// Gives the queue traffic to a direct connection that was made late, once none of it waits for gRPC.
   void move_to_direct();
   void send_keepalive();
   void dial_now();
@@ -115,6 +118,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   std::shared_ptr<OutStream> out_;
   bool out_ready_{false};
   std::array<Outbox, kCarriers> outboxes_;  ///< empty unless the pair is up
+  std::optional<DirectMove> move_;          ///< set while a direct connection waits for its traffic
   Millis keepalive_at_{0};
   std::shared_ptr<InStream> in_;
   bool reading_{false};

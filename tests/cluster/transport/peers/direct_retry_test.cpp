@@ -1,4 +1,5 @@
 // A link whose direct connection failed tries it again, and moves to it without a break.
+#include "cluster/transport/peers/direct_move.h"
 #include "tests/cluster/transport/peers/peer_proxy.h"
 #include "tests/cluster/transport/peers/peer_world.h"
 
@@ -59,6 +60,44 @@ TEST_F(DirectRetry, ItSucceedsLongAfterAnIdleSessionWouldHaveExpired) {
   b->clock.advance(kDay);
   let_the_pause_pass();
   EXPECT_TRUE(await_move());
+}
+
+TEST_F(DirectRetry, ALinkWithAStandingBacklogMovesInOrder) {
+  constexpr std::size_t kBacklog = 24 << 20, kFramesMax = 4'000;
+  std::size_t sent = 0;
+  const auto fill = [&] {
+    while (a->net->lane(Lane::queues).unsent_bytes(b->number()) < kBacklog)
+      a->send(*b, Lane::queues, std::to_string(sent++) + std::string(50'000, ' '));
+  };
+  fill();
+  let_the_pause_pass();
+  loop.turn([&] {
+    if (is_direct() || sent > kFramesMax) return true;
+    fill();
+    return false;
+  });
+  ASSERT_TRUE(is_direct());
+  ASSERT_TRUE(loop.turn([&] { return b->frame_count == sent; }));
+  for (std::size_t i = 0; i < sent; ++i) ASSERT_EQ(std::stoul(*b->from(*a, Lane::queues)[i]), i);
+  EXPECT_TRUE(a->down_reasons.empty() && b->down_reasons.empty());
+}
+
+TEST(DirectMoveTest, OnlyALaneWithABacklogIsHeldAndLaterMetadataIsNotAwaited) {
+  LaneWriter grpc;
+  grpc.add(Lane::queues, Rope(std::string(kMessageBytes + 1, 'q')));
+  DirectMove move(grpc);
+  grpc.add(Lane::metadata, Rope(std::string(10 * kMessageBytes, 'm')));
+  while (!move.is_drained()) {
+    ASSERT_FALSE(move.holds(Lane::consensus));
+    grpc.add(Lane::consensus, Rope("vote"));
+    move.note_queue_frame(Lane::consensus);
+    std::array<std::size_t, kLanes> taken{};
+    grpc.next(taken);
+    move.note_write(taken);
+    ASSERT_TRUE(move.holds(Lane::queues));
+  }
+  EXPECT_EQ(grpc.bytes(Lane::queues), 0U);
+  EXPECT_GT(grpc.bytes(Lane::metadata), 0U);
 }
 
 }  // namespace
