@@ -10,6 +10,7 @@
 #include "cluster/transport/auth/crypto.h"
 #include "cluster/transport/auth/hello.h"
 #include "cluster/transport/calls/reply_reader.h"
+#include "cluster/transport/sockets/certificate_failure.h"
 #include "cluster/transport/sockets/encryption.h"
 #include "cluster/transport/sockets/grpc_wire.h"
 
@@ -112,6 +113,13 @@ Result<std::unique_ptr<ControlClient>> ControlClient::connect(const ControlTarge
   const Time deadline = in_ms(deadline_ms > 0 ? deadline_ms : kHandshakeDefaultMs);
   Error last;
   for (const std::string& address : *addresses) {
+    // The operator must still be able to stop the local node after a mistake in the settings.
+    if (const auto failure = certificate_failure(); failure && !is_own_address(address)) {
+      last = make_error(Errc::unavailable,
+                        fmt::format("this tool cannot verify the certificate of {}, so it does not connect: {}; "
+                                    "correct or unset RABBITMQ_CLUSTER_TLS_*", target.host, failure->text));
+      continue;
+    }
     last = {};
     for (const Wire kind : encryption_policy().wires(self.version_max)) {
       auto impl = std::make_unique<Impl>();

@@ -4,6 +4,7 @@
 #include <array>
 #include <mutex>
 
+#include "cluster/transport/sockets/certificate_failure.h"
 #include "cluster/transport/sockets/tls_files.h"
 
 namespace warren::transport {
@@ -12,6 +13,7 @@ namespace {
 struct SharedPolicy {
   std::mutex lock;
   EncryptionPolicy policy;
+  std::optional<Error> certificate_failure;
 };
 
 SharedPolicy& shared_policy() {
@@ -51,6 +53,11 @@ Result<EncryptionPolicy> read_policy(
                           .verifies_certificates = !files.empty() && verify != "false"};
 }
 
+bool wants_verification(const std::function<std::string(const std::string&)>& value_of) {
+  const std::string verify = value_of("RABBITMQ_CLUSTER_TLS_VERIFY");
+  return verify.empty() ? !tls_files(value_of).empty() : verify != "false";
+}
+
 }  // namespace
 
 Result<> configure_encryption(const std::function<std::string(const std::string&)>& value_of) {
@@ -59,7 +66,20 @@ Result<> configure_encryption(const std::function<std::string(const std::string&
                                    .verifies_certificates = !tls_in_use().empty()};
   const std::lock_guard guard(shared_policy().lock);
   shared_policy().policy = policy ? *policy : strictest;
-  return policy ? Result<>() : policy.error();
+  shared_policy().certificate_failure.reset();
+  if (policy) return {};
+  if (tls_in_use().empty() && wants_verification(value_of)) {
+    shared_policy().certificate_failure = policy.error();
+    // Only this host is called now, and its node may be of an earlier release.
+    if (const auto mode = parse_mode(value_of("RABBITMQ_CLUSTER_ENCRYPTION")))
+      shared_policy().policy.mode = *mode;
+  }
+  return policy.error();
+}
+
+std::optional<Error> certificate_failure() {
+  const std::lock_guard guard(shared_policy().lock);
+  return shared_policy().certificate_failure;
 }
 
 void set_cluster_facts(const std::vector<std::string>& flags, bool has_other_members) {
