@@ -158,6 +158,10 @@ void CallReactor::OnDone() {
 StreamSink::~StreamSink() { state_->fail(Errc::internal, "the node gave no answer to this call"); }
 
 bool StreamSink::row(const boost::json::object& row) {
+  if (const Result<> allowed = permission_ ? permission_() : Result<>(); !allowed) {
+    fail(allowed.error().code, allowed.error().text);
+    return false;
+  }
   if (columns_.empty()) return state_->add_row(boost::json::serialize(row));
   boost::json::object kept;
   for (const auto& cell : row) {

@@ -6,6 +6,7 @@
 
 #include <atomic>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -90,9 +91,13 @@ class CallReactor final : public grpc::ServerWriteReactor<control::v1::CallReply
 /// The node's side of the call: drops unwanted columns, turns JSON into bytes.
 class StreamSink final : public CallSink {
  public:
+  /// Is asked before each row, if it is set. An error ends the call.
+  using Permission = std::function<Result<>()>;
+
   StreamSink(std::shared_ptr<CallState> state, std::set<std::string, std::less<>> columns,
-             Actor caller = {})
-      : state_(std::move(state)), columns_(std::move(columns)), caller_(std::move(caller)) {}
+             Actor caller = {}, Permission permission = nullptr)
+      : state_(std::move(state)), columns_(std::move(columns)), caller_(std::move(caller)),
+        permission_(std::move(permission)) {}
   ~StreamSink() override;
   StreamSink(const StreamSink&) = delete;
   StreamSink& operator=(const StreamSink&) = delete;
@@ -113,6 +118,7 @@ class StreamSink final : public CallSink {
   std::shared_ptr<CallState> state_;
   std::set<std::string, std::less<>> columns_;
   const Actor caller_;
+  const Permission permission_;
 };
 
 }  // namespace warren::transport
