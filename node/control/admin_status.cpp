@@ -2,6 +2,7 @@
 
 #include "base/regular_file.h"
 #include "cluster/metadata/walk.h"
+#include "cluster/transport/sockets/renewal_status.h"
 #include "cluster/transport/sockets/tls_files.h"
 #include "node/app/maintenance.h"
 #include "node/config/formats/values.h"
@@ -281,6 +282,9 @@ void certificate_expiration(AdminCall& call) {
   const std::int64_t within = call.number("within", 4);
   if (days == 0 || within < 0 || within > 10'000)
     return call.sink->fail(Errc::invalid_argument, "--within needs a number, --unit days, weeks, months or years");
+  // After a rejected renewal, the files say nothing about the certificate in use.
+  if (const std::string why = transport::RenewalStatus::of_process().rejection(); !why.empty())
+    return call.sink->fail(Errc::unavailable, why);
   const auto& settings = call.node.settings();
   const std::set<std::string> files{settings.tls.cert_file, settings.http.tls_port ? settings.http.tls.cert_file : "",
                                     settings.http.metrics_tls_port ? settings.http.metrics_tls.cert_file : "",

@@ -18,6 +18,7 @@
 #include "cluster/transport/sockets/inter_node_acceptor.h"
 #include "cluster/transport/sockets/grpc_common.h"
 #include "cluster/transport/sockets/node_registry.h"
+#include "cluster/transport/sockets/renewal_status.h"
 #include "cluster/transport/sockets/tls.h"
 #include "proto/control.grpc.pb.h"
 
@@ -323,6 +324,7 @@ Result<std::uint16_t> ControlServer::start(ControlServerOptions options) {
   if (impl_->server == nullptr)
     return make_error(Errc::io, fmt::format("gRPC does not start on {}", where));
   impl_->port = *bound;
+  RenewalStatus::of_process().log_to(&impl_->log);
   impl_->door->start(std::move(acceptors), [modules = chosen.modules](int fd, std::string_view greeting) {
     return std::any_of(modules.begin(), modules.end(),
                        [&](const auto& module) { return module->take_direct(fd, greeting); });
@@ -332,6 +334,7 @@ Result<std::uint16_t> ControlServer::start(ControlServerOptions options) {
 
 void ControlServer::stop(Millis grace_ms) {
   if (impl_->server == nullptr) return;
+  RenewalStatus::of_process().log_to(nullptr);
   impl_->door->stop();
   impl_->server->Shutdown(std::chrono::system_clock::now() + std::chrono::milliseconds(grace_ms));
   impl_->server->Wait();

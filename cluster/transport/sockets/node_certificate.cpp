@@ -7,10 +7,12 @@
 #include <algorithm>
 #include <deque>
 #include <mutex>
+#include <optional>
 #include <utility>
 
 #include "base/assert.h"
 #include "base/regular_file.h"
+#include "cluster/transport/sockets/renewal_status.h"
 #include "cluster/transport/sockets/tls_files.h"
 
 namespace warren::transport {
@@ -26,6 +28,7 @@ struct ShownCertificates {
   std::mutex lock;
   std::shared_ptr<const NodeCertificate> current;
   std::deque<std::string> digests;
+  std::optional<NodeCertificate> rejected;  ///< the files whose rejection has been reported
 
   void replace(NodeCertificate next) {
     if (digests.size() == kDigestsKept) digests.pop_front();
@@ -56,6 +59,37 @@ NodeCertificate read_certificate_files(const TlsFiles& files) {
     return text ? std::move(*text) : std::string();
   };
   return {read(files.ca), read(files.certificate), read(files.key)};
+}
+
+OwnedCertificate first_certificate(std::string_view pem) {
+  const OwnedBio in(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())), &BIO_free);
+  return {in ? PEM_read_bio_X509_AUX(in.get(), nullptr, nullptr, nullptr) : nullptr, &X509_free};
+}
+
+std::string expiry_text(std::string_view pem) {
+  const OwnedCertificate certificate = first_certificate(pem);
+  const ASN1_TIME* const end = certificate ? X509_get0_notAfter(certificate.get()) : nullptr;
+  if (end == nullptr || ASN1_TIME_check(end) != 1) return "at an unknown time";
+  return pem_text([end](BIO* out) { return ASN1_TIME_print_ex(out, end, ASN1_DTFLGS_ISO8601); });
+}
+
+/// Rejected files are checked again each time, because a certificate may become valid later.
+void renew_certificate(ShownCertificates& shown, const TlsFiles& files) {
+  NodeCertificate read = read_certificate_files(files);
+  if (read != *shown.current) {
+    const Result<> usable = check_tls_files(files);
+    // The second reading shows that the check has seen these very files.
+    if (read != read_certificate_files(files)) return;
+    if (!usable) {
+      if (std::exchange(shown.rejected, read) == read) return;
+      return RenewalStatus::of_process().reject(
+          usable.error().text + "; the node keeps its previous certificate, which ends " +
+          expiry_text(shown.current->chain));
+    }
+    shown.replace(std::move(read));
+  }
+  shown.rejected.reset();
+  RenewalStatus::of_process().clear();
 }
 
 }  // namespace
@@ -93,10 +127,7 @@ std::shared_ptr<const NodeCertificate> node_certificate() {
   if (!shown.current) {
     shown.replace(files.empty() ? make_certificate() : read_certificate_files(files));
   } else if (!files.empty()) {
-    NodeCertificate read = read_certificate_files(files);
-    // The second reading shows that the check has seen these very files.
-    if (read != *shown.current && check_tls_files(files) && read == read_certificate_files(files))
-      shown.replace(std::move(read));
+    renew_certificate(shown, files);
   }
   return shown.current;
 }
@@ -108,10 +139,7 @@ bool is_own_certificate(const std::string& digest) {
 }
 
 std::string certificate_digest(std::string_view pem) {
-  const OwnedBio in(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())), &BIO_free);
-  const OwnedCertificate certificate(
-      in ? PEM_read_bio_X509_AUX(in.get(), nullptr, nullptr, nullptr) : nullptr, &X509_free);
-  return certificate_digest(certificate.get());
+  return certificate_digest(first_certificate(pem).get());
 }
 
 std::string certificate_digest(const x509_st* certificate) {
