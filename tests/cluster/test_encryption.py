@@ -131,3 +131,47 @@ def test_CLU_27_certificates_are_introduced_and_replaced_one_node_at_a_time(bed)
     pass_message(bed)
     use(bed, "n2", "ours")
     shows(bed.ctl("n2", "-n", "rabbit@n1", "status", code=69).text, "RABBITMQ_CLUSTER_TLS_")
+
+
+@case(2, joined=False, start=False, oracle=False)
+def test_CLU_27_a_rejected_renewal_is_logged_once_and_fails_the_check(bed):
+    for host in PAIR:
+        use(bed, host, "ours")
+    bed.start("n1")
+
+    def check_expiry(code):
+        return bed.ctl("n2", "-n", "rabbit@n1", "check_certificate_expiration", "--within", "1",
+                       "--unit", "days", tool="rabbitmq-diagnostics", code=code).text
+    for file, reason in (("host.pem", "is not the key"), ("host.key", "is not accepted by the CA")):
+        (bed["n1"].etc / file).write_text((authority("theirs") / file).read_text())
+        for _ in range(2):
+            shows(check_expiry(69), reason, r"previous certificate, which ends \d{4}-")
+        log_shows(bed, "n1", "certificate renewal rejected", reason)
+    use(bed, "n1", "ours")
+    check_expiry(0)
+    eq((bed["n1"].log / "rabbit@n1.log").read_text().count("certificate renewal rejected"), 2)
+
+
+@case(2, joined=False, start=False, oracle=False, table={"current": False, "earlier": True})
+def test_CLU_27_a_tool_with_unusable_certificates_calls_only_its_own_host(bed, earlier):
+    if earlier:
+        put(bed, FIRST, "n1")
+    bed.start("n1")
+    bed["n1"].bin = bed.bin
+    for host in PAIR:
+        use(bed, host, "ours", CONF.replace("host.key", "gone.key"))
+    shows(bed.ctl("n2", "-n", "rabbit@n1", "list_users", code=69).text, "does not connect.*gone.key")
+    shows(bed.ctl("n1", "list_users").text, "Warning.*gone.key")
+
+
+@case(2, joined=False, start=False, oracle=False)
+def test_CLU_27_a_tool_still_requires_encryption_when_another_setting_is_invalid(bed):
+    put(bed, FIRST, "n1")
+    bed.start("n1")
+    for conf, env, code in (("NODE_PORT=x\n", {}, 0),
+                            ("NODE_PORT=x\n", {"RABBITMQ_CLUSTER_ENCRYPTION": "required"}, 69),
+                            ("NODE_PORT=x\nCLUSTER_ENCRYPTION=required\n", {}, 69),
+                            ("CLUSTER_ENCRYPTION='required\n", {}, 69)):
+        (bed["n2"].etc / "rabbitmq-env.conf").write_text(conf)
+        shows(bed.ctl("n2", "-n", "rabbit@n1", "list_users", env=env, code=code).text,
+              "Warning", "TLS" if code else "guest")

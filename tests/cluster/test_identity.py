@@ -4,6 +4,7 @@ import json
 import shutil
 
 from harness import case, check, eq, shows, until, within
+from test_encryption import await_links
 from test_faults import ALL, Load
 from traffic import PERSISTENT, Publisher, drained, nothing_lost
 
@@ -225,6 +226,7 @@ def test_D12_the_cookie_is_changed_under_load(bed):
     check(bed["n1"].cookie.read_text() != old, "the cookie is the old one")
     bed["n2"].kill()  # what it proves anew, it proves with the new one
     bed.start("n2")
+    await_links(bed, "n2", n1="tls", n3="tls")
     load.check()
 
 
