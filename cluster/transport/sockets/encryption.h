@@ -14,7 +14,8 @@ namespace warren::transport {
 
 /// Reads RABBITMQ_CLUSTER_ENCRYPTION and RABBITMQ_CLUSTER_TLS_*. `value_of` returns "" for a
 /// variable that is not set. Requires: no connection has been made yet.
-/// Errors: invalid_argument, naming the variable or the file. Clear text is not used afterwards.
+/// Errors: invalid_argument, naming the variable or the file. No other host is then called in
+/// clear text, or without the verification that the settings ask for.
 Result<> configure_encryption(const std::function<std::string(const std::string&)>& value_of);
 
 /// A node calls this whenever its enabled feature flags or its members change.
