@@ -9,14 +9,12 @@
 #include <cstring>
 #include <exception>
 #include <iostream>
-#include <sstream>
 #include <thread>
 
 #include "cluster/transport/sockets/node_registry.h"
 #include "cluster/transport/sockets/encryption.h"
-#include "node/config/formats/env_conf.h"
-#include "node/config/formats/text_file.h"
 #include "node/config/node_env.h"
+#include "node/config/salvage_setting.h"
 #include "node/ctl/invocation/context.h"
 #include "node/ctl/output/terminal.h"
 
@@ -65,26 +63,6 @@ std::optional<std::string> environment(const std::string& name) {
   return value == nullptr ? std::nullopt : std::optional<std::string>(value);
 }
 
-/// Looks up one RABBITMQ_ variable although the settings as a whole are invalid. A malformed
-/// assignment is returned as it stands, so that it counts as a bad value and not as a missing one.
-std::string salvage_setting(const std::string& name) {
-  std::string value = environment(name).value_or("");
-  if (!value.empty()) return value;
-  std::string file = environment("RABBITMQ_CONF_ENV_FILE").value_or("");
-  if (file.empty()) file = "/etc/rabbitmq/rabbitmq-env.conf";
-  const auto text = config::read_text(config::os_files(), file);
-  const std::string bare = name.substr(name.find('_') + 1);
-  std::istringstream lines(text ? *text : "");
-  for (std::string line; std::getline(lines, line);) {
-    if (line.find(bare) == std::string::npos) continue;
-    const auto parsed = config::parse_env_conf(line, file, config::process_environment());
-    if (!parsed) return line;
-    for (const auto& [key, assigned] : parsed->values)
-      if (key == name || key == bare) value = assigned.value;
-  }
-  return value;
-}
-
 void use_encryption(Surroundings& world, const std::function<std::string(const std::string&)>& value_of) {
   if (const auto configured = transport::configure_encryption(value_of); !configured)
     world.err << "Warning: " << configured.error().text << "\n";
@@ -99,7 +77,7 @@ void use_settings(Surroundings& world) {
   auto settings = config::this_node_env();
   if (!settings) {
     world.err << "Warning: " << settings.error().text << "\n";
-    return use_encryption(world, salvage_setting);
+    return use_encryption(world, config::salvage_setting);
   }
   world.cookie_files = {settings->cookie_file};
   world.plugins_file = settings->enabled_plugins_file;
