@@ -75,11 +75,11 @@ void PeerLink::send(Traffic traffic, Lane lane, Rope frame, const replica::Frame
   ++counts_.frames_sent;
   counts_.bytes_sent += frame.size();
   counts_.bytes_sent_over[static_cast<std::size_t>(carrier)] += frame.size();
-  const bool keeps_place = move_ && !held && order.kind == replica::FrameOrder::Kind::light;
+  const bool keeps_place = moving() && !held && order.kind == replica::FrameOrder::Kind::light;
   static const replica::FrameOrder kFixed;
   outbox.waiting.add(lane, std::move(frame), keeps_place ? kFixed : order);
   if (held) return;
-  if (move_ && traffic == Traffic::queues) move_->note_queue_frame(lane);
+  if (moving() && traffic == Traffic::queues) moving()->note_queue_frame(lane);
   pump(carrier);
 }
 
@@ -88,7 +88,7 @@ void PeerLink::drop_unsent(Traffic traffic, Lane lane) {
   if (!up_) return;
   outboxes_[carrier_index(traffic)].waiting.drop(lane);
   if (is_held(traffic, lane)) outbox_of(Carrier::direct).waiting.drop(lane);
-  if (move_) move_->note_drop(lane);
+  if (moving()) moving()->note_drop(lane);
 }
 
 PeerLink::Unsent PeerLink::unsent(Traffic traffic, Lane lane) const {
@@ -159,9 +159,10 @@ void PeerLink::keep_grpc_alive(Millis now) {
 
 void PeerLink::move_to_direct() {
   if (!up_ || !out_->has_spare()) return;
-  if (!move_) move_.emplace(outbox_of(Carrier::grpc).waiting);
-  if (!move_->is_drained()) return;
-  move_.reset();
+  Outbox& old = outbox_of(Carrier::grpc);
+  if (!old.move) old.move = std::make_unique<DirectMove>(old.waiting);
+  if (!moving()->is_drained()) return;
+  old.move.reset();
   out_->use_spare();
   send_keepalive();
   // This may be a thread of gRPC, and only the loop writes to a direct connection.
@@ -419,7 +420,6 @@ void PeerLink::fall(const std::string& why) {
   out_ = nullptr;
   out_ready_ = false;
   outboxes_ = {};
-  move_.reset();
   backoff_ms_ = 0;
   dial_later();
 }
@@ -441,8 +441,8 @@ bool PeerLink::next_write(const OutStream* stream, Carrier carrier, Rope& messag
     message.clear();  // a keepalive is a message without bytes
   else if (outbox.writing)
     message = outbox.waiting.next(outbox.in_flight, std::move(message), most);
-  if (move_ && outbox.writing) {
-    move_->note_write(outbox.in_flight);
+  if (moving() && outbox.writing) {
+    moving()->note_write(outbox.in_flight);
     move_to_direct();
   }
   return outbox.writing;

@@ -77,6 +77,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
     std::array<std::size_t, kLanes> in_flight{};
     bool writing{false};
     bool keepalive_due{false};
+    std::unique_ptr<DirectMove> move;  ///< of gRPC, while a direct connection waits for its traffic
 
     bool empty() const { return waiting.empty() && !keepalive_due; }
     std::size_t unsent(Lane lane) const { return waiting.bytes(lane) + in_flight[static_cast<std::size_t>(lane)]; }
@@ -86,7 +87,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   std::size_t carrier_index(Traffic traffic) const { return static_cast<std::size_t>(out_->carrier(traffic)); }
   std::size_t unsent_on_both(Lane lane) const { return outboxes_[0].unsent(lane) + outboxes_[1].unsent(lane); }
   Outbox& outbox_of(Carrier carrier) { return outboxes_[static_cast<std::size_t>(carrier)]; }
-  bool is_held(Traffic traffic, Lane lane) const { return move_ && traffic == Traffic::queues && move_->holds(lane); }
+  DirectMove* moving() const { return outboxes_[static_cast<std::size_t>(Carrier::grpc)].move.get(); }
+  bool is_held(Traffic traffic, Lane lane) const { return moving() && traffic == Traffic::queues && moving()->holds(lane); }
   void keep_grpc_alive(Millis now);
   /// Gives the queue traffic to a direct connection that was made late, once none of it waits for gRPC.
   void move_to_direct();
@@ -118,7 +120,6 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   std::shared_ptr<OutStream> out_;
   bool out_ready_{false};
   std::array<Outbox, kCarriers> outboxes_;  ///< empty unless the pair is up
-  std::optional<DirectMove> move_;          ///< set while a direct connection waits for its traffic
   Millis keepalive_at_{0};
   std::shared_ptr<InStream> in_;
   bool reading_{false};
