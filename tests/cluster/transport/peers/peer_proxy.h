@@ -105,7 +105,11 @@ class TcpProxy {
     std::vector<char> buffer(64 << 10);
     while (!stop_) {
       std::vector<pollfd> fds{{wake_[0], POLLIN, 0}, {listener_, POLLIN, 0}};
-      for (const auto& [fd, other] : pairs_) fds.push_back({fd, POLLIN, 0});
+      for (const auto& [fd, other] : pairs_) {
+        // A connection whose receiver does not read must not hold up the others.
+        pollfd room{other, POLLOUT, 0};
+        fds.push_back(::poll(&room, 1, 0) == 0 ? room : pollfd{fd, POLLIN, 0});
+      }
       ::poll(fds.data(), fds.size(), -1);
       if ((fds[0].revents & POLLIN) != 0 && ::read(wake_[0], buffer.data(), 64) < 0) return;
       if (cut_.exchange(false)) {
@@ -117,7 +121,7 @@ class TcpProxy {
       }
       if ((fds[1].revents & POLLIN) != 0) accept_one();
       for (std::size_t i = 2; i < fds.size(); ++i) {
-        if (fds[i].revents == 0 || !pairs_.contains(fds[i].fd)) continue;
+        if (fds[i].revents == 0 || fds[i].events != POLLIN || !pairs_.contains(fds[i].fd)) continue;
         const ssize_t got = ::recv(fds[i].fd, buffer.data(), buffer.size(), 0);
         if (got > 0) {
           const std::lock_guard guard(lock_);
