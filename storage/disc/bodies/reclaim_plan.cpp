@@ -1,6 +1,7 @@
 #include "storage/disc/bodies/reclaim_plan.h"
 
 #include <algorithm>
+#include <functional>
 
 namespace warren::storage {
 namespace {
@@ -52,7 +53,7 @@ ReclaimPlan plan_reclaiming(std::span<const BodyFile> files, ReclaimRound round)
       plan.steps.push_back({file.first, file.last, file.live_bytes,
                             file.live_bytes == 0 && file.is_exact && is_alone});
   }
-  std::ranges::stable_partition(plan.steps, &ReclaimStep::deletes);
+  std::stable_partition(plan.steps.begin(), plan.steps.end(), std::mem_fn(&ReclaimStep::deletes));
   if (round != ReclaimRound::cheap) merge_small_files(files, plan.steps);
   return plan;
 }
