@@ -3,6 +3,7 @@
 #include "cluster/membership/duties.h"
 #include "cluster/membership/voter_choice.h"
 #include "node/app/app.h"
+#include "node/net/system_clock.h"
 #include "node/runtime/absence_watch.h"
 #include "node/runtime/kept_stores.h"
 #include "node/runtime/last_resort.h"
@@ -94,7 +95,7 @@ void ClusterService::open(const transport::PeerIdentity& self, const std::vector
     if (why.code == Errc::already_exists) end_copy(peer, why.text);
     if (why.code == Errc::conflict && why.text.find(transport::kPutBack) != std::string::npos) begin_new_run();
   };
-  net_ = std::make_unique<transport::PeerNet>(std::move(options), std::move(events), post, node_.loop(),
+  net_ = std::make_unique<transport::PeerNet>(std::move(options), std::move(events), post, kSystemClock,
                                               node_.log());
   absences_ = std::make_unique<AbsenceWatch>(node_, *net_);
   vote_hand_over_ = std::make_unique<VoteHandOver>(node_, *this, *net_, *peer_status_);
@@ -104,7 +105,7 @@ void ClusterService::open(const transport::PeerIdentity& self, const std::vector
   calls.cookies = cookies;
   calls.answer_max_bytes = std::size_t{1} << 30;  // read_contents returns the largest message whole
   calls.dial_deadline_ms = node_.settings().cluster.connect_timeout_ms;
-  caller_ = std::make_unique<transport::PeerCaller>(std::move(calls), post, node_.loop());
+  caller_ = std::make_unique<transport::PeerCaller>(std::move(calls), post, kSystemClock);
 }
 
 void ClusterService::stop() {

@@ -4,6 +4,7 @@
 #include "node/config/advanced.h"
 #include "node/config/plugins.h"
 #include "node/net/usable_cores.h"
+#include "node/net/system_clock.h"
 #include "node/runtime/full_disc.h"
 #include "node/runtime/advertised_addresses.h"
 #include "node/runtime/connection_counts.h"
@@ -146,7 +147,7 @@ Result<void> Node::prepare() {
 
   if (auto set_up = set_up_link_encryption(config_.env(), *log_); !set_up) return set_up;
   if (auto loaded = load_identity(); !loaded) return loaded;
-  control_.server = std::make_unique<transport::ControlServer>(*this, loop_, *log_);
+  control_.server = std::make_unique<transport::ControlServer>(*this, kSystemClock, *log_);
   transport::ControlServerOptions options;
   if (!settings_.cluster.dist_address.empty()) options.address = settings_.cluster.dist_address;
   options.port = settings_.cluster.dist_port;
