@@ -1,0 +1,437 @@
+# The description of each handler that routes.cpp names. deploy/reference/README.md explains the fields.
+# After a change, run deploy/reference/generate.
+
+handlers:
+  Cluster:
+    overview: {summary: "Shows the cluster's versions, totals, rates and listeners", query: [rates]}
+    get_version: {summary: Shows the RabbitMQ version that the cluster announces, returns: string}
+    get_cluster_name: {summary: Shows the cluster's name, returns: ClusterName}
+    put_cluster_name: {summary: Renames the cluster, body: ClusterName}
+    no_extensions: {summary: "Lists the extensions of the management page, of which there are none", returns: list}
+    list_deprecated_features: {summary: Lists the deprecated features, returns: list}
+    list_used_deprecated_features: {summary: Lists the deprecated features that are in use, returns: list}
+    list_feature_flags: {summary: Lists the feature flags and their states, returns: list}
+    enable_feature_flag: {summary: Enables a feature flag}
+    fault_tolerance: {summary: Shows how many nodes may fail or stop}
+    get_backup: {summary: Describes the last complete backup}
+    get_standby: {summary: Shows the cluster's role and the state of the link to its standby}
+    list_failovers: {summary: "Lists leader changes, newest first", returns: list, query: [since]}
+    search: {summary: Finds objects of all kinds by a part of their name, query: [q]}
+    live: {summary: Sends a view every second as server-sent events, returns: events, query: [view]}
+    reset_samples: {summary: Resets rates and samples}
+    get_definitions: {summary: Exports definitions, returns: Definitions, query: [download]}
+    post_definitions:
+      summary: Imports definitions
+      body: Definitions
+      forms: {multipart/form-data: DefinitionsFile}
+      query: [dry_run]
+      statuses: {200: The answer is the preview of a dry run.}
+
+  Nodes:
+    list_nodes: {summary: Lists the nodes, returns: list, query: [rates]}
+    get_node: {summary: Shows a node, query: [memory, rates]}
+    node_memory: {summary: Shows the parts of a node's memory in bytes}
+    node_memory_relative: {summary: Shows the parts of a node's memory in percent}
+    node_log: {summary: Shows the last 50 lines of a node's log}
+    get_effective_settings:
+      summary: Shows the node's settings in the form of `rabbitmq.conf`, without secret values
+      returns: text
+    drain_node: {summary: Puts a node into maintenance mode}
+    revive_node: {summary: Takes a node out of maintenance mode}
+    explain_stop: {summary: Explains whether a node may stop, returns: Explanation}
+    explain_zone: {summary: Explains whether all nodes of a zone may stop, returns: Explanation}
+
+  Health checks:
+    check_alive: {summary: Checks that the node can serve a virtual host, returns: Health}
+    check_node: {summary: Checks a node by its name, returns: Health}
+    check_alarms: {summary: Checks that no node has an alarm, returns: Health}
+    check_local_alarms: {summary: Checks that this node has no alarm, returns: Health}
+    check_port_listener: {summary: Checks that this node listens on a port, returns: Health}
+    check_protocol_listener: {summary: Checks that this node has a listener for a protocol, returns: Health}
+    check_passes: {summary: Checks that the broker runs on this node, returns: Health}
+    check_quorum_critical: {summary: Checks that no majority depends on this node, returns: Health}
+    check_mirror_sync_critical: {summary: Checks that no mirrored queue depends on this node, returns: Health}
+    check_in_service: {summary: Checks that this node is neither in maintenance mode nor paused, returns: Health}
+    check_ready: {summary: Checks that this node serves clients, returns: Health}
+    check_cluster_size: {summary: Checks that the cluster has reached its target size, returns: Health}
+    check_connection_limit: {summary: Checks that this node is below its connection limit, returns: Health}
+    check_metadata_has_data: {summary: Checks that the metadata is not empty, returns: Health}
+    check_elected_leaders: {summary: Checks that quorum queues have leaders, returns: Health}
+    check_certificates: {summary: Checks that no listener's certificate expires within a period, returns: Health}
+
+  Logins:
+    whoami: {summary: Shows the name and tags of the requesting user, returns: User}
+    log_in:
+      summary: Logs in and sets the session cookie
+      body: Login
+      forms: {application/x-www-form-urlencoded: Login}
+      returns: User
+      statuses: {401: The login was refused.}
+    log_out: {summary: Removes the session cookie}
+    auth_settings: {summary: "Shows the settings of single sign-on, without secrets"}
+    get_password_hash: {summary: Computes a salted hash for a user's `password_hash`}
+    list_auth_attempts: {summary: Counts a node's login attempts by protocol, returns: list}
+    list_auth_sources:
+      summary: Counts a node's login attempts by source
+      note: Sources are recorded after `rabbitmqctl enable_auth_attempt_source_tracking`.
+      returns: list
+    reset_auth_attempts: {summary: Resets a node's counts of login attempts}
+
+  Virtual hosts:
+    list_vhosts: {summary: Lists virtual hosts, returns: list, query: [rates]}
+    get_vhost: {summary: Shows a virtual host, query: [rates]}
+    put_vhost: {summary: Creates or changes a virtual host, body: VirtualHostSettings, returns: created or updated}
+    delete_vhost:
+      summary: Deletes a virtual host with everything in it
+      statuses: {412: The virtual host is protected from deletion.}
+    start_vhost: {summary: "Has no effect, because virtual hosts run wherever their nodes do"}
+    protect_vhost: {summary: Protects a virtual host from deletion}
+    unprotect_vhost: {summary: Allows a virtual host to be deleted}
+
+  Users and permissions:
+    list_users: {summary: Lists users, returns: list of User}
+    list_users_without_permissions: {summary: Lists the users that have no permissions, returns: list of User}
+    get_user: {summary: Shows a user, returns: User}
+    put_user: {summary: Creates or changes a user, body: UserSettings, returns: created or updated}
+    delete_user: {summary: Deletes a user}
+    delete_users: {summary: Deletes several users, body: UserNames}
+    list_permissions: {summary: Lists permissions, returns: list of Permissions}
+    get_permission: {summary: Shows a user's permissions in a virtual host, returns: Permissions}
+    put_permission: {summary: Sets a user's permissions in a virtual host, body: Permissions, returns: created or updated}
+    delete_permission: {summary: Revokes a user's permissions in a virtual host}
+    list_topic_permissions: {summary: Lists topic permissions, returns: list of TopicPermissions}
+    put_topic_permission:
+      summary: Sets a user's topic permissions for an exchange
+      body: TopicPermissions
+      returns: created or updated
+    delete_topic_permission: {summary: Removes a user's topic permissions}
+
+  Limits:
+    list_quotas: {summary: Lists every limit with its use, returns: list}
+    list_vhost_limits: {summary: Lists the limits of virtual hosts, returns: list}
+    put_vhost_limit: {summary: Sets a limit of a virtual host, body: Limit}
+    delete_vhost_limit: {summary: Removes a limit of a virtual host}
+    list_user_limits: {summary: Lists the limits of users, returns: list}
+    put_user_limit: {summary: Sets a limit of a user, body: Limit}
+    delete_user_limit: {summary: Removes a limit of a user}
+
+  Connections:
+    list_connections: {summary: Lists connections, returns: list, query: [rates]}
+    get_connection: {summary: Shows a connection, query: [rates]}
+    delete_connection: {summary: Closes a connection, query: [X-Reason]}
+    delete_user_connections: {summary: Closes all connections of a user, query: [X-Reason]}
+    connection_channels: {summary: Lists the channels of a connection, returns: list, query: [rates]}
+    connection_sessions: {summary: Lists the sessions of an AMQP 1.0 connection, returns: list}
+    list_channels: {summary: Lists channels, returns: list, query: [rates]}
+    get_channel: {summary: Shows a channel, query: [rates]}
+    list_consumers: {summary: Lists consumers, returns: list}
+
+  Exchanges:
+    list_exchanges: {summary: Lists exchanges, returns: list of Exchange, query: [rates]}
+    get_exchange: {summary: Shows an exchange, returns: Exchange, query: [rates]}
+    put_exchange: {summary: Declares an exchange, body: ExchangeSettings, returns: created or updated}
+    delete_exchange: {summary: Deletes an exchange, query: [if-unused]}
+    explain_route: {summary: Explains where an exchange would route a message, returns: Explanation, query: [key]}
+
+  Queues:
+    list_queues: {summary: Lists queues, returns: list of Queue, query: [rates]}
+    get_queue: {summary: Shows a queue, returns: Queue, query: [rates]}
+    put_queue: {summary: Declares a queue, body: QueueSettings, returns: created or updated}
+    delete_queue: {summary: Deletes a queue, query: [if-empty, if-unused]}
+    explain_queue: {summary: Explains why a queue's messages wait, returns: Explanation}
+
+  Bindings:
+    list_bindings: {summary: Lists bindings, returns: list of Binding}
+    queue_bindings: {summary: Lists the bindings that lead to a queue, returns: list of Binding}
+    exchange_source_bindings: {summary: Lists the bindings that lead from an exchange, returns: list of Binding}
+    exchange_destination_bindings: {summary: Lists the bindings that lead to an exchange, returns: list of Binding}
+    list_bindings_between: {summary: Lists the bindings between a source and a destination, returns: list of Binding}
+    post_binding: {summary: Creates a binding, body: BindingSettings, returns: created}
+    get_binding: {summary: Shows a binding, returns: Binding}
+    delete_binding: {summary: Deletes a binding}
+
+  Messages:
+    publish:
+      summary: Publishes a message
+      body: Publication
+      returns: Routed
+      statuses: {429: The user or the virtual host is over its rate limit.}
+    get_messages: {summary: Gets messages from a queue as a client would, body: GetOptions, returns: array of Message}
+    browse_messages:
+      summary: Shows a queue's messages without delivering them
+      returns: MessagePage
+      query: [from, limit, text, state, truncate, payload_from]
+    remove_messages: {summary: Removes chosen messages from a queue, body: MessageChoice, returns: object}
+    move_messages:
+      summary: Moves messages to another queue
+      body: Move
+      returns: object
+      statuses: {409: "The target refused a message, which stays in the queue with all later ones."}
+    purge_queue: {summary: Removes all ready messages from a queue}
+
+  Replicas:
+    quorum_queue_status: {summary: Lists a queue's replicas as `rabbitmq-queues quorum_status` does, returns: list}
+    add_copy: {summary: Adds a replica of a queue, body: NodeName}
+    delete_copy: {summary: Removes a replica of a queue, body: NodeName}
+    move_leader: {summary: Moves a durable queue's leader to a node, body: NodeName}
+    grow_replicas:
+      summary: Adds a replica on a node to each matching queue
+      body: Growth
+      statuses: {400: "The request is invalid, or the queue that the reason names could not be changed."}
+    shrink_replicas:
+      summary: Removes the replicas of all quorum queues from a node
+      statuses: {400: The queue that the reason names could not be changed.}
+    rebalance_queues: {summary: "Spreads the leaders evenly, and answers when that is done"}
+    queue_actions: {summary: "Has no effect, because replicas catch up by themselves", body: QueueAction}
+
+  Streams:
+    list_stream_connections: {summary: Lists the connections of the stream protocol, returns: list, query: [rates]}
+    list_stream_publishers: {summary: Lists the publishers of the stream protocol, returns: list}
+    list_stream_consumers: {summary: Lists the consumers of the stream protocol, returns: list}
+    put_super_stream: {summary: Creates a super stream, body: SuperStream}
+    get_stream_tracking: {summary: Shows a stream's stored offsets and its publishers' sequence numbers}
+
+  Policies and parameters:
+    list_policies: {summary: Lists policies, returns: list of Policy}
+    get_policy: {summary: Shows a policy, returns: Policy}
+    put_policy: {summary: Sets a policy, body: Policy, returns: created or updated}
+    delete_policy: {summary: Deletes a policy}
+    list_operator_policies: {summary: Lists operator policies, returns: list of Policy}
+    get_operator_policy: {summary: Shows an operator policy, returns: Policy}
+    put_operator_policy: {summary: Sets an operator policy, body: Policy, returns: created or updated}
+    delete_operator_policy: {summary: Deletes an operator policy}
+    list_parameters: {summary: Lists runtime parameters, returns: list of Parameter}
+    get_parameter: {summary: Shows a runtime parameter, returns: Parameter}
+    put_parameter:
+      summary: Sets a runtime parameter, such as a shovel or a federation upstream
+      body: Parameter
+      returns: created or updated
+    delete_parameter: {summary: Deletes a runtime parameter}
+    list_global_parameters: {summary: Lists global parameters, returns: list of Parameter}
+    get_global_parameter: {summary: Shows a global parameter, returns: Parameter}
+    put_global_parameter: {summary: Sets a global parameter, body: Parameter, returns: created or updated}
+    delete_global_parameter: {summary: Deletes a global parameter}
+
+  Shovels and federation:
+    list_shovels: {summary: Lists shovels and their states, returns: list}
+    get_shovel: {summary: Shows a shovel's state, returns: list}
+    restart_shovel: {summary: Restarts a shovel}
+    delete_shovel: {summary: Deletes a shovel}
+    list_federation_links: {summary: Lists federation links and their states, returns: list}
+    list_failed_federation_links: {summary: Lists the federation links that are down, returns: list}
+    get_federation_link: {summary: Shows a federation link}
+    restart_federation_link: {summary: Restarts a federation link}
+
+path:
+  component: The kind of parameter, such as `shovel` or `federation-upstream`.
+  destination: The queue (after `q`) or exchange (after `e`) that the binding leads to.
+  exchange: The name of a topic exchange.
+  id: The `id` of a federation link.
+  name: The name of the object. The default exchange is called `amq.default`.
+  node: The name of a node, such as `rabbit@n1`.
+  password: The password to hash.
+  pattern: A regular expression for the names of queues.
+  port: A TCP port.
+  props: The binding's `properties_key`, or its routing key if it has no arguments.
+  protocol: A protocol, such as `amqp` or `mqtt`.
+  queue: The name of a stream.
+  source: The exchange that the binding leads from.
+  unit: "`days`, `weeks`, `months` or `years`."
+  user: The name of a user.
+  vhost: The name of a virtual host. `/` is encoded as `%2F`.
+  within: The length of the period, in `unit`.
+  zone: The name of a zone.
+
+query_groups:
+  list: [columns, name, use_regex, sort, sort_reverse, pagination, page, page_size]
+  rates: [disable_stats, lengths_age, lengths_incr, msg_rates_age, msg_rates_incr, data_rates_age, data_rates_incr,
+          node_stats_age, node_stats_incr]
+
+query:
+  columns: string. The fields to return, separated by commas. A dot selects a nested field.
+  name: string. Keeps the rows whose name contains this text, ignoring case.
+  use_regex: boolean. Makes `name` a regular expression.
+  sort: string. The field to sort by.
+  sort_reverse: boolean. Reverses the order.
+  pagination: boolean. Returns a page instead of the whole list.
+  page: integer. The page to return, counted from 1.
+  page_size: integer. The number of rows on a page, at most 500.
+  disable_stats: boolean. Omits rates.
+  lengths_age: integer. Adds samples of queue lengths for this many seconds.
+  lengths_incr: integer. The seconds between samples of queue lengths.
+  msg_rates_age: integer. Adds samples of message counters for this many seconds.
+  msg_rates_incr: integer. The seconds between samples of message counters.
+  data_rates_age: integer. Adds samples of byte counters for this many seconds.
+  data_rates_incr: integer. The seconds between samples of byte counters.
+  node_stats_age: integer. Adds samples of a node's figures for this many seconds.
+  node_stats_incr: integer. The seconds between samples of a node's figures.
+  download: string. A file name under which a browser saves the answer.
+  dry_run: boolean. Reports what would change, and changes nothing.
+  from: string. The id of the first message, as given by `next`.
+  if-empty: boolean. Refuses to delete a queue that has messages.
+  if-unused: boolean. Refuses to delete a queue that has consumers, or an exchange that has bindings.
+  key: string. The routing key.
+  limit: integer. The number of messages, 100 by default and at most 1,000.
+  memory: boolean. Adds the parts of the node's memory.
+  payload_from: integer. The offset of the first payload byte to return.
+  q: required string. The text to search for, 1 to 255 bytes.
+  since: integer. The earliest time, in Unix milliseconds.
+  state: ready|unacked. Selects the messages that wait, or those that clients hold.
+  text: string. Searches the routing key, the properties and the first 64 KiB of the payload.
+  truncate: integer. The number of payload bytes to return, at most 128 KiB.
+  view: required string. `overview`, `nodes`, `queues`, `queues/{vhost}` or `queue/{vhost}/{name}`.
+  X-Reason: string. A header with the reason that the client is given.
+
+objects:
+  Binding:
+    vhost: required string. The virtual host.
+    source: required string. The exchange that the binding leads from.
+    destination: required string. The queue or exchange that it leads to.
+    destination_type: required queue|exchange. The kind of destination.
+    routing_key: required string. The binding key.
+    arguments: required object. The binding's arguments.
+    properties_key: required string. The binding's name in paths.
+  BindingSettings:
+    routing_key: string. The binding key, which is empty by default.
+    arguments: object. The binding's arguments.
+  ClusterName:
+    name: required string. The cluster's name.
+  Definitions:
+    vhosts: array of object. Virtual hosts.
+    users: array of object. Users, with their password hashes.
+    permissions: array of object. Permissions.
+    topic_permissions: array of object. Topic permissions.
+    parameters: array of object. Runtime parameters.
+    global_parameters: array of object. Global parameters.
+    policies: array of object. Policies.
+    exchanges: array of object. Exchanges.
+    queues: array of object. Queues.
+    bindings: array of object. Bindings.
+  DefinitionsFile:
+    file: required file. The definitions in JSON.
+  Error:
+    error: required string. The kind of error, such as `bad_request`.
+    reason: required string. The cause.
+  Exchange:
+    vhost: string. The virtual host.
+    name: string. The exchange's name.
+    type: string. The exchange's type.
+    durable: boolean. The exchange survives a restart.
+    arguments: object. The arguments of its declaration.
+    messages_delayed: integer. The number of messages that wait in an exchange of type `x-delayed-message`.
+  ExchangeSettings:
+    type: string. The exchange's type, `direct` by default.
+    durable: boolean. The exchange survives a restart. The default is true.
+    auto_delete: boolean. The exchange is deleted with its last binding.
+    internal: boolean. Clients cannot publish to the exchange.
+    arguments: object. Arguments such as `alternate-exchange`.
+  Explanation:
+    ok: required boolean. No obstacle was found.
+    text: required string. The explanation that `rabbitmqctl explain` prints.
+    reasons: array of any. The obstacles.
+    ruled_out: array of any. For a queue, the causes that do not apply.
+  GetOptions:
+    count: required integer. The number of messages. -1 gets all, up to 10,000 messages or 64 MiB.
+    ackmode: required ack_requeue_true|ack_requeue_false|reject_requeue_true|reject_requeue_false. The way to settle them.
+    encoding: required auto|base64. With `auto`, a payload of valid UTF-8 is returned as text.
+    truncate: integer. The number of payload bytes to return.
+  Growth:
+    vhost_pattern: required string. A regular expression for the virtual hosts.
+    queue_pattern: required string. A regular expression for the queues.
+    strategy: required all|even. With `even`, only queues with an even number of replicas grow.
+    membership: string. The same as the option `--membership` of `rabbitmq-queues grow`.
+  Health:
+    status: required ok|failed. The result of the check.
+    reason: string. The cause of a failure.
+  Limit:
+    value: required integer. The limit.
+  Login:
+    username: required string. The user's name.
+    password: required string. The user's password.
+  Message:
+    id: string. The message's id in its queue, when the queue is browsed.
+    exchange: required string. The exchange that the message was published to.
+    routing_key: required string. The routing key.
+    redelivered: required boolean. The message has been delivered before.
+    properties: required object or array of any. The AMQP properties. An empty array means none.
+    payload: required string. The body, or the requested part of it.
+    payload_encoding: required string|base64. The encoding of `payload`.
+    payload_bytes: required integer. The size of the whole body.
+  MessageChoice: &choice
+    ids: array of string. At most 1,000 ids. A request has either `ids` or `all`.
+    all: boolean. Chooses the messages that are in the queue when the request starts.
+  MessagePage:
+    messages: required array of Message. The messages, oldest first.
+    next: required nullable string. The value of `from` for the next page, or null at the end.
+  Move:
+    <<: *choice
+    target: required string. A queue in the same virtual host.
+  NodeName:
+    node: required string. The name of a node.
+  Page:
+    items: required array of object. The rows of this page.
+    item_count: required integer. The number of rows on this page.
+    page: required integer. The number of this page.
+    page_size: required integer. The number of rows on a full page.
+    page_count: required integer. The number of pages.
+    filtered_count: required integer. The number of rows that match `name`.
+    total_count: required integer. The number of all rows.
+  Parameter:
+    value: required any. The parameter's value.
+  Permissions:
+    configure: required string. A regular expression for the names that the user may declare and delete.
+    write: required string. A regular expression for the names that the user may write to.
+    read: required string. A regular expression for the names that the user may read from.
+  Policy:
+    pattern: required string. A regular expression for the names that the policy applies to.
+    definition: required object. The keys and their values, such as `max-length`.
+    priority: integer. The matching policy with the highest priority applies. The default is 0.
+    apply-to: string. The kind of object, such as `queues`, `exchanges` or `all`.
+  Publication:
+    routing_key: required string. The routing key.
+    payload: required string. The body.
+    payload_encoding: required string|base64. The encoding of `payload`.
+    properties: object. AMQP properties, such as `delivery_mode` and `headers`.
+  Queue:
+    vhost: string. The virtual host.
+    name: string. The queue's name.
+    type: string. The queue's type.
+    durable: boolean. The queue survives a restart.
+    arguments: object. The arguments of its declaration.
+    node: string. The node that serves the queue.
+    state: string. The queue's state. A queue that is `down` has no figures.
+    consumers: integer. The number of consumers.
+    messages: integer. The sum of ready and unacknowledged messages.
+    messages_ready: integer. The number of messages that wait for a consumer.
+    messages_unacknowledged: integer. The number of messages that clients hold.
+  QueueAction:
+    action: required sync|cancel_sync. The action.
+  QueueSettings:
+    durable: boolean. The queue survives a restart. The default is true.
+    auto_delete: boolean. The queue is deleted when its last consumer leaves.
+    arguments: object. Arguments such as `x-queue-type`.
+  Routed:
+    routed: required boolean. At least one queue has taken the message.
+  SuperStream:
+    partitions: integer. The number of partitions, 1 to 1,000. A request has either this or `binding-keys`.
+    binding-keys: string. One key for each partition, separated by commas.
+    arguments: object. Arguments of the streams, such as `x-max-age`.
+  TopicPermissions:
+    exchange: required string. A topic exchange.
+    write: required string. A regular expression for the routing keys that the user may publish with.
+    read: required string. A regular expression for the keys that the user may bind with.
+  User:
+    name: required string. The user's name.
+    tags: required array of string. The user's tags.
+  UserNames:
+    users: required array of string. The names of the users.
+  UserSettings:
+    tags: required string or array of string. The user's tags. A string separates them by commas.
+    password: string. The password. A request must not have both this and `password_hash`.
+    password_hash: string. The salted hash of the password, in Base64.
+    hashing_algorithm: string. The algorithm of `password_hash`, such as `rabbit_password_hashing_sha256`.
+  VirtualHostSettings:
+    description: string. A description for operators.
+    tags: string or array of string. The virtual host's tags. A string separates them by commas.
+    default_queue_type: string. The type of queues that are declared without one.
+    tracing: boolean. Turns the firehose on or off.
