@@ -94,7 +94,7 @@ def settle_one(bed, queue, bodies):
 
 
 @case(3, conf="warren.store_write_buffer = 1MiB\n", oracle=False, weight=20, on_disc=True)
-def test_REP_8_an_aged_cluster_comes_back_whole_after_a_power_failure(bed):
+def test_an_aged_cluster_comes_back_whole_after_a_power_failure(bed):
     wanted = age(bed)
     for _ in range(2):  # the second start reads what the first one has written
         bed.power_off("n1", "n2", "n3")

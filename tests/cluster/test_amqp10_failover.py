@@ -27,7 +27,7 @@ def durable(body):
 
 
 @case(oracle=False, weight=6)
-def test_A10_14_links_on_surviving_nodes_go_on_through_a_failover(bed):
+def test_links_on_surviving_nodes_go_on_through_a_failover(bed):
     """n1 leads the queue. The sender is at n2 and the receiver at n3, and neither link is detached."""
     amqp10(bed, "n1").sender("/queue/work", {"durable": 1})
     until(lambda: [len(row["online"]) for row in bed.rows("n2", "list_queues", "online")] == [3],
@@ -57,7 +57,7 @@ def proton(bed, name):
 
 
 @case(oracle=False, weight=6)
-def test_A10_24_proton_writes_and_filters_a_stream_through_a_failover(bed):
+def test_proton_writes_and_filters_a_stream_through_a_failover(bed):
     """More messages are skipped than the stream hands over at once, before and after its leader dies."""
     bed.channel("n1").queue_declare("log", durable=True, arguments={"x-queue-type": "stream"})
     until(lambda: [len(row["online"]) for row in bed.rows("n2", "list_queues", "online")] == [3],
@@ -84,7 +84,7 @@ def test_A10_24_proton_writes_and_filters_a_stream_through_a_failover(bed):
 
 
 @case(oracle=False, weight=8)
-def test_A10_15_annotations_of_modified_survive_a_failover_a_checkpoint_and_a_restart(bed):
+def test_annotations_of_modified_survive_a_failover_a_checkpoint_and_a_restart(bed):
     channel = bed.channel("n1", confirm=True)
     channel.queue_declare("q", durable=True, arguments={"x-queue-type": "quorum"})
     channel.basic_publish("", "q", "annotated")

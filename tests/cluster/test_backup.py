@@ -114,7 +114,7 @@ def last_backup(bed, host):
 
 
 @case(3, second_site=1, oracle=False, weight=12)
-def test_BAK_1_4_7_three_nodes_to_one_and_back(bed):
+def test_three_nodes_to_one_and_back(bed):
     fill_sample(bed, "n1")
     large = os.urandom(9 << 20)
     channel = bed.channel("n2", confirm=True)
@@ -195,7 +195,7 @@ def forwarding_to(queue, ttl=None):
 
 
 @case(3, second_site=1, oracle=False, weight=24)
-def test_BAK_2_moving_messages_are_saved_across_a_failover(bed):
+def test_moving_messages_are_saved_across_a_failover(bed):
     channel = bed.channel("n1")
     for queue, arguments in {"a-dead": None, "z-expiring": forwarding_to("a-dead", 200),
                              "a-shovelled": None, "z-outgoing": None, "bulk": None,
@@ -241,7 +241,7 @@ def test_BAK_2_moving_messages_are_saved_across_a_failover(bed):
 
 
 @case(1, oracle=False, weight=6)
-def test_BAK_4_an_interrupted_restore_goes_on_without_duplicates(bed):
+def test_an_interrupted_restore_goes_on_without_duplicates(bed):
     load(bed, "n1", "bulk", 2000, 8000)
     backup(bed, "n1", "create bulk.bak --pace 100")
     words = ("restore", f"{HOME}/bulk.bak", "--queue", "bulk", "--as", "again")
@@ -276,7 +276,7 @@ def test_BAK_4_an_interrupted_restore_goes_on_without_duplicates(bed):
 
 
 @case(1, oracle=False, weight=4)
-def test_BAK_2_times_offsets_and_odd_names_are_kept(bed):
+def test_times_offsets_and_odd_names_are_kept(bed):
     channel = bed.channel("n1", confirm=True)
     channel.queue_declare("log", durable=True, arguments={
         "x-queue-type": "stream", "x-stream-max-segment-size-bytes": 100, "x-max-length-bytes": 1000})
@@ -307,7 +307,7 @@ def test_BAK_2_times_offsets_and_odd_names_are_kept(bed):
 
 
 @case(1, oracle=False, weight=4)
-def test_BAK_3_bad_input_changes_nothing_and_the_kept_file_is_restored(bed):
+def test_bad_input_changes_nothing_and_the_kept_file_is_restored(bed):
     kept, home = KEPT_FILE.read_bytes(), bed["n1"].lib
     for content, text in ((b"", "is empty"), (b'{"users": []}', "not a Warren backup"),
                           (kept[:-1], f"cut short: it ends at byte {len(kept) - 1}"),
@@ -346,7 +346,7 @@ def test_BAK_3_bad_input_changes_nothing_and_the_kept_file_is_restored(bed):
 
 
 @case(2, second_site=1, oracle=False, weight=17)
-def test_BAK_6_a_stopped_node_and_a_kept_store_are_saved(bed):
+def test_a_stopped_node_and_a_kept_store_are_saved(bed):
     fill_sample(bed, "n1")
     bed.channel("n2").queue_declare("elsewhere", durable=True, arguments={"x-replicas": 1})
     folder = "mnesia/rabbit@n1"

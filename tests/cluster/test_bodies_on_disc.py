@@ -69,7 +69,7 @@ def test_a_shared_body_is_stored_once_and_goes_with_its_last_queue(bed):
 
 
 @case(weight=25, oracle=False, conf=CONF)
-def test_REP_3_shared_bodies_are_repaired_with_one_bit_on_each_node(bed):
+def test_shared_bodies_are_repaired_with_one_bit_on_each_node(bed):
     fan_out(bed)
     for name in ALL:
         scrub(bed, name)
@@ -87,7 +87,7 @@ def test_REP_3_shared_bodies_are_repaired_with_one_bit_on_each_node(bed):
 
 
 @case(weight=25, oracle=False, conf=CONF)
-def test_QUE_25_a_new_copy_gets_shared_bodies_and_every_disc_is_freed(bed):
+def test_a_new_copy_gets_shared_bodies_and_every_disc_is_freed(bed):
     """After a checkpoint a new copy starts from a snapshot. It then serves the queue alone."""
     fan_out(bed)
     moved = "quorum1"
@@ -112,7 +112,7 @@ def test_QUE_25_a_new_copy_gets_shared_bodies_and_every_disc_is_freed(bed):
 
 
 @case(1, weight=10, oracle=False)
-def test_REP_4_the_only_copy_of_a_shared_body_is_missed_in_each_queue(bed):
+def test_the_only_copy_of_a_shared_body_is_missed_in_each_queue(bed):
     fan_out(bed)
     scrub(bed, "n1")
     bed["n1"].stop()

@@ -25,7 +25,7 @@ def growth(bed, action):
 
 
 @case(oracle=False, weight=5)
-def test_CLU_01_a_declare_takes_grpc_and_a_publish_the_direct_connection(bed):
+def test_a_declare_takes_grpc_and_a_publish_the_direct_connection(bed):
     for host in bed:
         bed.ctl(host.name, "enable", "rabbitmq_prometheus", tool="rabbitmq-plugins")
     channel = bed.channel("n2", confirm=True)

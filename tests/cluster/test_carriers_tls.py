@@ -27,7 +27,7 @@ def read_packets(tap, into):
 
 @case(count=2, joined=False, start=False, oracle=False,
       table={kind: kind for kind in ("tls", "tls-certificates", "none")})
-def test_CLU_27_queue_traffic_on_the_direct_connection(bed, encryption):
+def test_queue_traffic_on_the_direct_connection(bed, encryption):
     """The case without TLS shows that the capture finds a body that is not encrypted."""
     for host in HOSTS:
         if encryption == "tls-certificates":

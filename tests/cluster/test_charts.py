@@ -60,7 +60,7 @@ def fill(bed, name, **arguments):
 
 
 @case(**OURS)
-def test_OBS_03_totals_stay_when_a_leader_moves(bed):
+def test_totals_stay_when_a_leader_moves(bed):
     empty = sampled(bed, 0)
     await_history_of(bed, "n2", empty)
     fill(bed, "n2")
@@ -78,7 +78,7 @@ def test_OBS_03_totals_stay_when_a_leader_moves(bed):
 
 
 @case(**OURS)
-def test_OBS_03_totals_are_unknown_while_a_queue_is_away(bed):
+def test_totals_are_unknown_while_a_queue_is_away(bed):
     ask(bed, "n1", "PUT", "vhosts/other", {}, code=201)
     fill(bed, "n3", **ONE_COPY)
     full = sampled(bed, 20)
@@ -97,7 +97,7 @@ def test_OBS_03_totals_are_unknown_while_a_queue_is_away(bed):
 
 
 @case(oracle=False)
-def test_OBS_03_failover_history_has_dates_for_people_and_numbers_for_programs(bed):
+def test_failover_history_has_dates_for_people_and_numbers_for_programs(bed):
     fill(bed, "n1")
     bed.await_complete("n2")
     bed.ctl("n1", "transfer_leadership", "orders", bed["n2"].node, tool="rabbitmq-queues")

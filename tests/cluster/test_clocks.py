@@ -24,7 +24,7 @@ def confirmed_and_stored(bed, name, bodies):
 @case(ram=("n3",), weight=10, oracle=False,
       table={"ahead_before_the_backup": (86_400, 0), "ahead_in_the_lost_run": (0, 3_600)},
       long={"ahead_before_the_backup"})
-def test_CLU_21_a_restored_node_is_a_new_run_whatever_its_clock_says(bed, shifts):
+def test_a_restored_node_is_a_new_run_whatever_its_clock_says(bed, shifts):
     """On a RAM node: nothing else would notice that its data is older."""
     bed.channel("n1").queue_declare("q", durable=True)
     restart(bed, "n3", shifts[0])
@@ -38,7 +38,7 @@ def test_CLU_21_a_restored_node_is_a_new_run_whatever_its_clock_says(bed, shifts
 
 
 @case(ram=("n3",), weight=10, oracle=False)
-def test_CLU_21_later_runs_of_a_node_are_known_after_a_restart_of_the_others(bed):
+def test_later_runs_of_a_node_are_known_after_a_restart_of_the_others(bed):
     bed.channel("n1").queue_declare("q", durable=True)
     put_back = copied(bed, "n3")
     restart(bed, "n3", 3_600)
@@ -50,7 +50,7 @@ def test_CLU_21_later_runs_of_a_node_are_known_after_a_restart_of_the_others(bed
 
 
 @case(weight=10, oracle=False)
-def test_QUE_11_a_message_lives_by_the_clock_of_the_queues_node(bed):
+def test_a_message_lives_by_the_clock_of_the_queues_node(bed):
     restart(bed, "n2", -3_600)
     restart(bed, "n3", 3_600)
     channel = bed.channel("n1")
@@ -63,7 +63,7 @@ def test_QUE_11_a_message_lives_by_the_clock_of_the_queues_node(bed):
 
 
 @case(weight=10, oracle=False)
-def test_DLY_06_a_delay_counts_by_the_clock_of_the_exchanges_node(bed):
+def test_a_delay_counts_by_the_clock_of_the_exchanges_node(bed):
     restart(bed, "n2", -3_600)
     restart(bed, "n3", 3_600)
     declare(bed, "n1")

@@ -20,7 +20,7 @@ def fill(channel, queue):
 
 
 @case(3, weight=8, oracle=False, conf="queue_leader_locator = client-local\n")
-def test_R4_3_priorities_and_the_active_consumer_survive_a_failover_and_a_restart(bed):
+def test_priorities_and_the_active_consumer_survive_a_failover_and_a_restart(bed):
     bed.ctl("n2", "set_compat_level", "4.2")
     for name in ALL:
         until(lambda name=name: version(bed, name) == "4.2.5", f"{name} has the new level")

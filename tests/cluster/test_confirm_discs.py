@@ -43,7 +43,7 @@ def is_refused(channel, queue, body):
 
 
 @case(2, start=False, weight=10, oracle=False)
-def test_DSC_1_two_disc_nodes_confirm_on_both_discs(bed):
+def test_two_disc_nodes_confirm_on_both_discs(bed):
     """A slow machine can only make the confirms later."""
     for host in bed:
         host.start(env=bed.slow_disc())
@@ -64,7 +64,7 @@ def test_DSC_1_two_disc_nodes_confirm_on_both_discs(bed):
 
 
 @case(2, weight=10, oracle=False, conf="warren.suspect_min = 3000\n")
-def test_DSC_1_the_first_confirm_of_a_new_queue_stands_on_both_discs(bed):
+def test_the_first_confirm_of_a_new_queue_stands_on_both_discs(bed):
     """Each message is a long word, which the second node's files must hold when it is confirmed."""
     def is_on_n2(body):
         for path in bed["n2"].folder.rglob("*"):
@@ -90,7 +90,7 @@ def test_DSC_1_the_first_confirm_of_a_new_queue_stands_on_both_discs(bed):
 
 
 @case(weight=15, oracle=False)
-def test_DSC_1_a_copy_that_is_back_votes_without_the_third(bed):
+def test_a_copy_that_is_back_votes_without_the_third(bed):
     """n1 can hand a queue over only to a voter."""
     declare(bed)
     until(lambda: bed.status("n1")["can_lose"]["queues"] == 1, "all vote", 60)
@@ -106,7 +106,7 @@ def test_DSC_1_a_copy_that_is_back_votes_without_the_third(bed):
 
 
 @case(weight=15, oracle=False, env=METRICS)
-def test_DSC_2_DSC_3_the_last_of_three_says_so_and_refuses_when_told(bed):
+def test_the_last_of_three_says_so_and_refuses_when_told(bed):
     def metric():
         text = bed.metrics("n1")
         return next(float(line.split()[1]) for line in text.splitlines()
@@ -136,7 +136,7 @@ def test_DSC_2_DSC_3_the_last_of_three_says_so_and_refuses_when_told(bed):
 
 
 @case(2, weight=8, oracle=False, conf="warren.min_confirm_discs = 2\n")
-def test_DSC_3_the_setting_holds_for_queues_that_are_to_have_copies(bed):
+def test_the_setting_holds_for_queues_that_are_to_have_copies(bed):
     channel = declare(bed, ("classic",))
     channel.queue_declare("single", durable=True, arguments={"x-replicas": 1})
     channel.queue_declare("transient")
@@ -162,7 +162,7 @@ def begin_to_replace_n3(bed, queue):
 
 
 @case(weight=40, oracle=False)
-def test_DSC_4_the_last_complete_copy_does_not_leave_while_the_new_one_is_filled(bed):
+def test_the_last_complete_copy_does_not_leave_while_the_new_one_is_filled(bed):
     begin_to_replace_n3(bed, "quorum")
     bed.ctl("n2", "stop_app")
     bed.ctl("n2", "reset")
@@ -174,7 +174,7 @@ def test_DSC_4_the_last_complete_copy_does_not_leave_while_the_new_one_is_filled
 
 
 @case(weight=25, oracle=False, table={kind: kind for kind in ("classic", "stream")})
-def test_DSC_4_the_survivor_finishes_the_new_copy(bed, queue):
+def test_the_survivor_finishes_the_new_copy(bed, queue):
     begin_to_replace_n3(bed, queue)
     bed["n1"].kill()
 
@@ -188,7 +188,7 @@ def test_DSC_4_the_survivor_finishes_the_new_copy(bed, queue):
 
 
 @case(2, weight=8, oracle=False)
-def test_DSC_4_a_survivor_without_a_vote_is_explained(bed):
+def test_a_survivor_without_a_vote_is_explained(bed):
     declare(bed, ("classic",))
     until_discs(bed, 2)
     bed.channel("n1", confirm=True).basic_publish("", "classic", "on both discs", PERSISTENT)

@@ -11,7 +11,7 @@ def backup(bed, host, line, code=0):
 
 
 @case(1, conf="warren.queues_memory = 2MiB\n", oracle=False)
-def test_BAK_1_a_lone_node_saves_transient_messages_also_from_pages(bed):
+def test_a_lone_node_saves_transient_messages_also_from_pages(bed):
     channel = bed.channel("n1", confirm=True)
     channel.queue_declare("mixed", durable=True)
     sent = [f"{n:05}".ljust(20_000, "x") for n in range(400)]
@@ -25,7 +25,7 @@ def test_BAK_1_a_lone_node_saves_transient_messages_also_from_pages(bed):
 
 
 @case(3, oracle=False, weight=20)
-def test_BAK_1_a_message_of_several_log_entries_passes_through_a_node_without_a_copy(bed):
+def test_a_message_of_several_log_entries_passes_through_a_node_without_a_copy(bed):
     large = os.urandom(70 << 20)
     channel = bed.channel("n1", confirm=True)
     channel.queue_declare("large", durable=True, arguments={"x-replicas": 1})

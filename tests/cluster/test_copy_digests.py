@@ -1,4 +1,4 @@
-"""Copies compare digests of their state: row REP-6."""
+"""Copies compare digests of their state."""
 
 import base64
 import json
@@ -27,7 +27,7 @@ def all_agree(bed):
 
 @case(weight=15, oracle=False, conf="warren.copy_compare_interval = 200\n",
       env={"RABBITMQ_ENABLED_PLUGINS": "rabbitmq_prometheus"})
-def test_REP_6_sound_copies_agree_also_after_a_restart(bed):
+def test_sound_copies_agree_also_after_a_restart(bed):
     channel = bed.channel("n1", confirm=True)
     for queue, arguments in KINDS.items():
         channel.queue_declare(queue, durable=True, arguments=arguments)
@@ -48,7 +48,7 @@ def test_REP_6_sound_copies_agree_also_after_a_restart(bed):
 
 @case(weight=20, oracle=False, conf="warren.copy_compare_interval = 200\nwarren.rebalance_after = infinity\n",
       env={"RABBITMQ_ENABLED_PLUGINS": "rabbitmq_prometheus"})
-def test_REP_6_a_copy_with_another_stored_state_is_logged_counted_and_rebuilt(bed):
+def test_a_copy_with_another_stored_state_is_logged_counted_and_rebuilt(bed):
     channel = bed.channel("n1")
     channel.queue_declare("q", durable=True, arguments=KINDS["quorum"])
     channel.tx_select()  # one log entry holds all four messages

@@ -62,7 +62,7 @@ def go_on_without(bed, queue: str) -> dict:
 
 
 @case(weight=20, oracle=False)
-def test_REP_3_one_bit_on_each_of_three_nodes(bed):
+def test_one_bit_on_each_of_three_nodes(bed):
     fill(bed, "q", TYPES["quorum"])
     for name in ALL:
         scrub(bed, name)
@@ -76,7 +76,7 @@ def test_REP_3_one_bit_on_each_of_three_nodes(bed):
 
 
 @case(weight=15, oracle=False)
-def test_REP_5_a_bit_that_nobody_reads_is_repaired(bed):
+def test_a_bit_that_nobody_reads_is_repaired(bed):
     fill(bed, "q")
     shows(scrub(bed, "n3"), "No damage was found")
     flip(bed, "n3", "q", 5)
@@ -90,7 +90,7 @@ def test_REP_5_a_bit_that_nobody_reads_is_repaired(bed):
 
 
 @case(1, weight=12, oracle=False, table=TYPES)
-def test_REP_4_a_single_node_goes_on_without_the_message(bed, arguments):
+def test_a_single_node_goes_on_without_the_message(bed, arguments):
     fill(bed, "hit", arguments)
     fill(bed, "other")
     scrub(bed, "n1")
@@ -117,7 +117,7 @@ def test_REP_4_a_single_node_goes_on_without_the_message(bed, arguments):
 
 
 @case(1, weight=10, oracle=False)
-def test_REP_4_a_stream_goes_on_without_the_message(bed):
+def test_a_stream_goes_on_without_the_message(bed):
     fill(bed, "s", {"x-queue-type": "stream"})
     scrub(bed, "n1")
     bed["n1"].stop()
@@ -136,7 +136,7 @@ def test_REP_4_a_stream_goes_on_without_the_message(bed):
 
 
 @case(weight=20, oracle=False)
-def test_REP_4_three_copies_lack_the_same_message(bed):
+def test_three_copies_lack_the_same_message(bed):
     fill(bed, "q", TYPES["quorum"])
     for name in ALL:
         scrub(bed, name)
@@ -154,7 +154,7 @@ def test_REP_4_three_copies_lack_the_same_message(bed):
 
 
 @case(1, weight=8, oracle=False)
-def test_REP_5_metrics_count_what_the_scrub_finds(bed):
+def test_metrics_count_what_the_scrub_finds(bed):
     def metrics() -> dict:
         with bed["n1"].network(), urllib.request.urlopen(METRICS, timeout=30) as page:
             lines = page.read().decode().splitlines()
@@ -173,7 +173,7 @@ def test_REP_5_metrics_count_what_the_scrub_finds(bed):
 
 
 @case(1, weight=10, oracle=False)
-def test_REP_1_a_node_starts_with_damage_at_the_head_of_a_log(bed):
+def test_a_node_starts_with_damage_at_the_head_of_a_log(bed):
     """Each start looks at the first entry of every log."""
     fill(bed, "hit")
     fill(bed, "other")

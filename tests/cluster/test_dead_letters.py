@@ -35,13 +35,13 @@ def stop_and_count(bed):
 
 @case(weight=20, oracle=False, table={"at_most_once": {}, "at_least_once": AT_LEAST_ONCE},
       long={"at_most_once"})
-def test_CLU_13_a_stop_neither_loses_nor_repeats_dead_letters(bed, arguments):
+def test_a_stop_neither_loses_nor_repeats_dead_letters(bed, arguments):
     expires_now(bed, "n3", arguments)
     stop_and_count(bed)
 
 
 @case(weight=3, oracle=False)
-def test_CLU_23_a_queue_that_stays_on_a_drained_node_keeps_its_limit(bed):
+def test_a_queue_that_stays_on_a_drained_node_keeps_its_limit(bed):
     arguments = {"x-max-length": 5, "x-dead-letter-exchange": "amq.fanout"}
     bed.channel("n1").queue_declare("q", arguments=arguments)
     channel = bed.channel("n2", confirm=True)
@@ -52,13 +52,13 @@ def test_CLU_23_a_queue_that_stays_on_a_drained_node_keeps_its_limit(bed):
 
 
 @case(1, weight=5, oracle=False)
-def test_CLU_13_the_stop_of_a_lone_node_loses_no_dead_letter(bed):
+def test_the_stop_of_a_lone_node_loses_no_dead_letter(bed):
     expires_now(bed, "n1", {})
     stop_and_count(bed)
 
 
 @case(1, weight=18, oracle=False)
-def test_DLX_07_a_crash_loses_no_dead_letter(bed):
+def test_a_crash_loses_no_dead_letter(bed):
     watcher = bed.channel("n1")
     expires_now(bed, "n1", {})
     until(lambda: watcher.queue_declare("dead", passive=True).method.message_count > 0,

@@ -37,7 +37,7 @@ def held(bed, name, exchange="later"):
 
 
 @case(3, weight=15, oracle=False)
-def test_DLY_06_a_killed_leader_loses_and_repeats_nothing(bed):
+def test_a_killed_leader_loses_and_repeats_nothing(bed):
     """Its node is killed while they wait: each message comes once, and none before its time."""
     declare(bed, "n1")
     channel = bed.channel("n2", confirm=True)
@@ -64,7 +64,7 @@ def test_DLY_06_a_killed_leader_loses_and_repeats_nothing(bed):
 
 @case(3, weight=25, oracle=False, table={"and_its_queues_leader": "n1", "alone": "n2"},
       long={"and_its_queues_leader"})
-def test_DLY_06_a_leader_killed_while_it_sends_repeats_nothing(bed, queue_leader):
+def test_a_leader_killed_while_it_sends_repeats_nothing(bed, queue_leader):
     """Its node is killed while thousands are on their way to their queue: each is in the queue once."""
     bed.channel(queue_leader).queue_declare("work", durable=True)
     declare(bed, "n1")
@@ -83,7 +83,7 @@ def test_DLY_06_a_leader_killed_while_it_sends_repeats_nothing(bed, queue_leader
 
 
 @case(1, weight=5, oracle=False)
-def test_DLY_08_what_became_due_while_nothing_ran_comes_at_the_start(bed):
+def test_what_became_due_while_nothing_ran_comes_at_the_start(bed):
     """In the order in which they were due; what is not due goes on waiting."""
     channel = declare(bed, "n1")
     publish(channel, "second", 4000)
@@ -107,7 +107,7 @@ def test_DLY_08_what_became_due_while_nothing_ran_comes_at_the_start(bed):
 
 
 @case(3, weight=10, oracle=False)
-def test_QUE_23_a_returned_message_waits_on_when_the_leader_dies(bed):
+def test_a_returned_message_waits_on_when_the_leader_dies(bed):
     """It is there once, after its time."""
     channel = bed.channel("n1", confirm=True)
     channel.queue_declare("jobs", durable=True, arguments={
@@ -134,7 +134,7 @@ def test_QUE_23_a_returned_message_waits_on_when_the_leader_dies(bed):
 
 
 @case(3, weight=10, oracle=False)
-def test_QUE_37_a_new_leader_knows_what_came_before(bed):
+def test_a_new_leader_knows_what_came_before(bed):
     """Of an exchange and of a queue: the same message once more, after the leader's death, goes nowhere."""
     channel = bed.channel("n1", confirm=True)
     channel.exchange_declare("once", "x-message-deduplication", durable=True, arguments={"x-cache-size": 100})

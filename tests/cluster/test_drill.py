@@ -94,7 +94,7 @@ def test_drill_kill_and_cut(bed):
 
 
 @case(**NOTHING, weight=12)
-def test_MQT_21_drill_with_mqtt_clients(bed):
+def test_drill_with_mqtt_clients(bed):
     """Each subscriber must get messages again after the fault, or the drill notes that it did not get on."""
     text = drill("--mqtt", "--queues", "classic", "--only", "kill", "--hold", "2", "--no-times",
                  "--bin", bed.bin)

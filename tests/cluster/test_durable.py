@@ -25,7 +25,7 @@ def may_stop(bed, name):
 
 
 @case(weight=18, oracle=False, table=STRIKES, long={"hangs"})
-def test_D4_clients_see_but_a_pause_when_the_queues_node(bed, strike):
+def test_clients_see_but_a_pause_when_the_queues_node(bed, strike):
     bed.channel("n1").queue_declare("q", durable=True)
     here, there = "n2", "n3"
     publisher, consumer = Publisher(bed, here, "q", pause=0.001), Consumer(bed, there, "q", prefetch=10)
@@ -41,7 +41,7 @@ def test_D4_clients_see_but_a_pause_when_the_queues_node(bed, strike):
 
 
 @case(weight=8, oracle=False)
-def test_D4_what_a_queue_does_goes_on_with_another_node(bed):
+def test_what_a_queue_does_goes_on_with_another_node(bed):
     """Priorities, dead letters, transient messages, the exclusive consumer."""
     channel = bed.channel("n2", confirm=True)
     channel.queue_declare("dead", durable=True)
@@ -70,7 +70,7 @@ def test_D4_what_a_queue_does_goes_on_with_another_node(bed):
 
 
 @case(4, names=("n1", "n2", "n3", "n4"), weight=10, oracle=False)
-def test_D4_a_node_that_has_just_started_leads(bed):
+def test_a_node_that_has_just_started_leads(bed):
     """It asks first what clients of the others hold: neither that nor what they acknowledged comes again."""
     bed.ctl("n1", "stop")
     bed["n1"].wait_gone()
@@ -94,7 +94,7 @@ def test_D4_a_node_that_has_just_started_leads(bed):
 
 
 @case(weight=8, joined=False, oracle=False)
-def test_D4_copies_come_with_the_nodes(bed):
+def test_copies_come_with_the_nodes(bed):
     """One node, one copy; with two either may die and the other's queues go on; with three any."""
     channel = bed.channel("n1", confirm=True)
     channel.queue_declare("q", durable=True)
@@ -135,7 +135,7 @@ def force_recover(bed):
 
 @case(2, conf="warren.force_boot_wait = 1000\n", weight=8, oracle=False,
       table={"force_boot": force_boot, "force_recover": force_recover})
-def test_D4_the_second_copy_goes_on_when_it_is_told_to(bed, tell):
+def test_the_second_copy_goes_on_when_it_is_told_to(bed, tell):
     """The node with the only vote is lost for good: the other has everything, and may be told to use it."""
     until(lambda: bed.running("n2") == {"n1", "n2"}, "both run")
     channel = bed.channel("n1", confirm=True)
@@ -159,7 +159,7 @@ def not_made_yet(bed):
 
 
 @case(2, weight=8, oracle=False, table={"is_seen": seen, "is_not_made_yet": not_made_yet})
-def test_D4_the_node_with_the_first_copy_stops_when_the_second(bed, second):
+def test_the_node_with_the_first_copy_stops_when_the_second(bed, second):
     """The queue has one copy for a moment. What is transient goes along, as at any hand-over."""
     until(lambda: bed.running("n2") == {"n1", "n2"}, "both run")
     channel = bed.channel("n1", confirm=True)
@@ -172,7 +172,7 @@ def test_D4_the_node_with_the_first_copy_stops_when_the_second(bed, second):
 
 
 @case(1, oracle=False, conf="warren.confirm_after = majority-memory\n")
-def test_D05_a_weaker_confirm_is_said_to_mean_a_majoritys_discs(bed):
+def test_a_weaker_confirm_is_said_to_mean_a_majoritys_discs(bed):
     bed.channel("n1").queue_declare("q", durable=True)
     check("= majority-memory means majority-disc" in bed["n1"].tail(20000), "the log says nothing")
     done = bed.ctl("n1", "set_policy", "weak", "^q$", '{"confirm-after":"leader"}')
@@ -182,7 +182,7 @@ def test_D05_a_weaker_confirm_is_said_to_mean_a_majoritys_discs(bed):
 
 
 @case(weight=10, oracle=False)
-def test_D05_confirms_wait_for_all_discs_where_a_policy_says_so(bed):
+def test_confirms_wait_for_all_discs_where_a_policy_says_so(bed):
     bed.ctl("n1", "set_policy", "careful", "^careful$", '{"confirm-after":"all-disc"}')
     channel = bed.channel("n1", confirm=True)
     for name in ("careful", "usual"):
@@ -211,7 +211,7 @@ def test_D05_confirms_wait_for_all_discs_where_a_policy_says_so(bed):
 
 
 @case(weight=10, oracle=False)
-def test_D05_a_message_may_ask_for_all_discs_itself(bed):
+def test_a_message_may_ask_for_all_discs_itself(bed):
     channel = bed.channel("n1", confirm=True)
     channel.queue_declare("q", durable=True, arguments={"x-message-deduplication": True})
     until(lambda: copies(bed, "n1", "q") == set(ALL) and leader(bed, "n1", "q") == "n1", "three copies")
@@ -239,7 +239,7 @@ def test_D05_a_message_may_ask_for_all_discs_itself(bed):
 
 
 @case(weight=10, oracle=False)
-def test_D05_who_waits_for_all_discs_holds_up_no_others(bed):
+def test_who_waits_for_all_discs_holds_up_no_others(bed):
     """Through the leader's node and through another one; memory for it is bounded."""
     bed.ctl("n1", "set_policy", "careful", "^careful$", '{"confirm-after":"all-disc"}')
     channel = bed.channel("n1")
@@ -271,7 +271,7 @@ def test_D05_who_waits_for_all_discs_holds_up_no_others(bed):
 
 
 @case(weight=12, oracle=False, table={"classic": "classic", "stream": "stream"})
-def test_D4_a_queue_declared_while_a_node_is_away_outlives_another(bed, kind):
+def test_a_queue_declared_while_a_node_is_away_outlives_another(bed, kind):
     """It has three votes from the beginning: a confirm means two discs, and any two nodes serve it."""
     bed["n3"].kill()
     until(lambda: bed.running("n1") == {"n1", "n2"}, "n3 is known to be away")
@@ -292,7 +292,7 @@ def test_D4_a_queue_declared_while_a_node_is_away_outlives_another(bed, kind):
 
 
 @case(3, joined=False, start=False, weight=12, oracle=False)
-def test_D1_a_leader_whose_disc_stands_still_hands_over(bed):
+def test_a_leader_whose_disc_stands_still_hands_over(bed):
     """Its syncs take 3 s: another node serves, and the history and the metric say why."""
     bed["n1"].start(env=bed.slow_disc())
     bed.start("n2", "n3")

@@ -39,7 +39,7 @@ def restart_with(bed, host, conf):
     "passes": ("passes", "is node rabbit@n1"),
     "decrypts": ("decrypts", "decrypts the connection"),
     "blocks TLS": ("blocks TLS", "blocks TLS")})
-def test_CLU_27_only_a_relay_that_reads_nothing_gets_a_call_through(bed, row):
+def test_only_a_relay_that_reads_nothing_gets_a_call_through(bed, row):
     """A tool and a node on n3 call n2, where the relay is. A proved session tells them that n1 answers."""
     mode, words = row
     bed.start("n1", "n3")
@@ -61,7 +61,7 @@ def earlier_programs(bed, real):
 
 
 @case(joined=False, start=False, oracle=False, weight=8, table={"made": False, "real": True}, long={"real"})
-def test_CLU_27_an_upgrade_encrypts_the_links_and_the_flag_ends_clear_text(bed, real):
+def test_an_upgrade_encrypts_the_links_and_the_flag_ends_clear_text(bed, real):
     """n2 is a new node that joins the earlier n1. n3 stays outside with the earlier programs."""
     earlier = bed["n1"].bin = bed["n3"].bin = earlier_programs(bed, real)
     bed.start(*ALL)
@@ -89,7 +89,7 @@ def test_CLU_27_an_upgrade_encrypts_the_links_and_the_flag_ends_clear_text(bed, 
 
 @case(2, joined=False, start=False, oracle=False, weight=5, table={"made": False, "real": True},
       long={"real"})
-def test_CLU_27_a_cluster_with_certificates_stays_encrypted_during_an_upgrade(bed, real):
+def test_a_cluster_with_certificates_stays_encrypted_during_an_upgrade(bed, real):
     bed["n1"].bin = bed["n2"].bin = earlier_programs(bed, real)
     for host in PAIR:
         use(bed, host, "ours")
@@ -103,7 +103,7 @@ def test_CLU_27_a_cluster_with_certificates_stays_encrypted_during_an_upgrade(be
 
 
 @case(2, oracle=False, weight=5)
-def test_CLU_27_encryption_is_turned_off_and_on_one_node_at_a_time(bed):
+def test_encryption_is_turned_off_and_on_one_node_at_a_time(bed):
     for host, mode, encryption in (("n1", "off", "tls"), ("n2", "off", "none"), ("n1", "on", "tls")):
         restart_with(bed, host, f"CLUSTER_ENCRYPTION={mode}\n")
         await_links(bed, "n1", n2=encryption)
@@ -113,7 +113,7 @@ def test_CLU_27_encryption_is_turned_off_and_on_one_node_at_a_time(bed):
 
 
 @case(2, oracle=False, weight=10)
-def test_CLU_27_certificates_are_introduced_and_replaced_one_node_at_a_time(bed):
+def test_certificates_are_introduced_and_replaced_one_node_at_a_time(bed):
     for conf, encryption in ((CONF + "CLUSTER_TLS_VERIFY=false\n", "tls"), (CONF, "tls-certificates")):
         for host in PAIR:
             use(bed, host, "ours", conf)
@@ -134,7 +134,7 @@ def test_CLU_27_certificates_are_introduced_and_replaced_one_node_at_a_time(bed)
 
 
 @case(2, joined=False, start=False, oracle=False)
-def test_CLU_27_a_rejected_renewal_is_logged_once_and_fails_the_check(bed):
+def test_a_rejected_renewal_is_logged_once_and_fails_the_check(bed):
     for host in PAIR:
         use(bed, host, "ours")
     bed.start("n1")
@@ -153,7 +153,7 @@ def test_CLU_27_a_rejected_renewal_is_logged_once_and_fails_the_check(bed):
 
 
 @case(2, joined=False, start=False, oracle=False, table={"current": False, "earlier": True})
-def test_CLU_27_a_tool_with_unusable_certificates_calls_only_its_own_host(bed, earlier):
+def test_a_tool_with_unusable_certificates_calls_only_its_own_host(bed, earlier):
     if earlier:
         put(bed, FIRST, "n1")
     bed.start("n1")
@@ -165,7 +165,7 @@ def test_CLU_27_a_tool_with_unusable_certificates_calls_only_its_own_host(bed, e
 
 
 @case(2, joined=False, start=False, oracle=False)
-def test_CLU_27_a_tool_still_requires_encryption_when_another_setting_is_invalid(bed):
+def test_a_tool_still_requires_encryption_when_another_setting_is_invalid(bed):
     put(bed, FIRST, "n1")
     bed.start("n1")
     for conf, env, code in (("NODE_PORT=x\n", {}, 0),

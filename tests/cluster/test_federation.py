@@ -55,7 +55,7 @@ def federate(bed, kind):
 
 
 @case(weight=10, oracle=False, table=STRIKES, long={"is_drained", "hangs", "is_cut_off"})
-def test_FED_8_an_exchange_link_moves_when_its_node(bed, strike):
+def test_an_exchange_link_moves_when_its_node(bed, strike):
     channel = bed.channel("n1")
     channel.exchange_declare("to", "fanout", durable=True)
     channel.queue_declare("to", durable=True, arguments=QUORUM)
@@ -65,14 +65,14 @@ def test_FED_8_an_exchange_link_moves_when_its_node(bed, strike):
 
 
 @case(weight=10, oracle=False, table=STRIKES, long={"is_drained", "hangs", "is_cut_off"})
-def test_FED_8_a_queue_link_moves_when_its_node(bed, strike):
+def test_a_queue_link_moves_when_its_node(bed, strike):
     bed.channel("n1").queue_declare("to", durable=True, arguments=QUORUM)
     federate(bed, "queues")
     link_moves(bed, strike, Publisher)
 
 
 @case(weight=8, oracle=False, env={"RABBITMQ_ENABLED_PLUGINS": "rabbitmq_prometheus"})
-def test_FED_6_a_link_that_no_node_runs_says_why(bed):
+def test_a_link_that_no_node_runs_says_why(bed):
     bed.channel("n1").queue_declare("to", durable=True, arguments={"x-replicas": 1})
     bed.ctl("n1", "set_parameter", "federation-upstream", "u", '{"uri": "amqp://", "queue": "from"}')
     federate(bed, "queues")
@@ -91,7 +91,7 @@ def test_FED_6_a_link_that_no_node_runs_says_why(bed):
 
 
 @case(1, second_site=1, oracle=False, weight=6, long=True)
-def test_FED_8_links_follow_a_switchover_to_the_standby(bed):
+def test_links_follow_a_switchover_to_the_standby(bed):
     bed.channel("n1").queue_declare("to", durable=True)
     bed.ctl("n1", "set_parameter", "federation-upstream", "u", '{"uri": "amqp://", "queue": "from"}')
     federate(bed, "queues")
@@ -108,7 +108,7 @@ def test_FED_8_links_follow_a_switchover_to_the_standby(bed):
 
 
 @case(1, second_site=1, oracle=False, weight=6)
-def test_FED_8_an_exchange_link_keeps_its_upstream_queue_across_a_switchover(bed):
+def test_an_exchange_link_keeps_its_upstream_queue_across_a_switchover(bed):
     channel = bed.channel("n1")
     channel.exchange_declare("to", "fanout", durable=True)
     bed.ctl("n1", "set_parameter", "federation-upstream", "u", '{"uri": "amqp://", "exchange": "from"}')

@@ -60,7 +60,7 @@ def all_get_on(publishers):
 
 
 @case(stage="upgrade", oracle=False, joined=False, start=False, weight=40)
-def test_CLU_26_first_release_forth_and_back_under_load(bed):
+def test_first_release_forth_and_back_under_load(bed):
     """Nodes of both releases are stopped, killed and go back; in the end all queues outlive a node."""
     first, today = begin_with_first_release(bed), bed.bin
     publishers = load(bed)
@@ -83,7 +83,7 @@ def test_CLU_26_first_release_forth_and_back_under_load(bed):
 
 
 @case(2, stage="upgrade", oracle=False, joined=False, start=False, weight=15)
-def test_CLU_25_first_release_tools_and_flags(bed):
+def test_first_release_tools_and_flags(bed):
     """The tools of each release work with the nodes of both. The flags wait for the last node,
     and end the way back."""
     first, today = begin_with_first_release(bed), bed.bin

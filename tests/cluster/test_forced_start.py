@@ -58,7 +58,7 @@ def logs(bed, name, text):
 
 
 @case(3, conf=LONG, weight=10, oracle=False)
-def test_FRC_1_force_boot_before_every_start_keeps_the_cluster(bed):
+def test_force_boot_before_every_start_keeps_the_cluster(bed):
     fill(bed, "n1", "q", ["once"])
     before = bed.status("n1")["cluster_id"]
     bed.power_off(*ALL)
@@ -74,7 +74,7 @@ def test_FRC_1_force_boot_before_every_start_keeps_the_cluster(bed):
 
 
 @case(3, conf=SHORT + "warren.kept_stores = 2\n", weight=20, oracle=False)
-def test_FRC_2_late_forced_nodes_join_the_successor_and_keep_their_stores(bed):
+def test_late_forced_nodes_join_the_successor_and_keep_their_stores(bed):
     fill(bed, "n1", "q", numbers(5))
     fill(bed, "n3", "s", ["read", "again"], {"x-queue-type": "stream", "x-replicas": 1})
     fill(bed, "n2", "only here", ["taken", "last copy"], {"x-replicas": 1})
@@ -104,7 +104,7 @@ def test_FRC_2_late_forced_nodes_join_the_successor_and_keep_their_stores(bed):
 
 
 @case(5, conf=SHORT, weight=30, oracle=False)
-def test_FRC_3_FRC_4_survivors_stay_and_the_dry_run_names_the_losses(bed):
+def test_survivors_stay_and_the_dry_run_names_the_losses(bed):
     fill(bed, "n4", "doomed", ["x"], {"x-replicas": 1})
     fill(bed, "n2", "single", ["kept"], {"x-replicas": 1})
     fill(bed, "n1", "q", numbers(5), {**QUORUM, "x-quorum-initial-group-size": 5})
@@ -137,7 +137,7 @@ def test_FRC_3_FRC_4_survivors_stay_and_the_dry_run_names_the_losses(bed):
 
 
 @case(4, ram=("n4",), conf=SHORT, weight=20, oracle=False)
-def test_FRC_3_two_nodes_go_on_without_the_one_that_has_their_votes(bed):
+def test_two_nodes_go_on_without_the_one_that_has_their_votes(bed):
     fill(bed, "n1", "q", numbers(5))
     settled(bed, "n1", "q")
     for name in ALL:
@@ -167,7 +167,7 @@ def advice_of(bed, name):
 
 
 @case(3, conf=SHORT, weight=10, oracle=False)
-def test_FRC_5_the_advice_on_a_running_disc_node_works(bed):
+def test_the_advice_on_a_running_disc_node_works(bed):
     fill(bed, "n1", "q", numbers(3))
     settled(bed, "n1", "q")
     bed.power_off("n2", "n3")
@@ -179,7 +179,7 @@ def test_FRC_5_the_advice_on_a_running_disc_node_works(bed):
 
 
 @case(2, ram=("n2",), weight=10, oracle=False)
-def test_FRC_5_FRC_6_a_ram_node_without_its_disc_node(bed):
+def test_a_ram_node_without_its_disc_node(bed):
     def declare():
         channel = bed.channel("n2")
         channel.exchange_declare("x", "topic", durable=True)
@@ -202,7 +202,7 @@ def test_FRC_5_FRC_6_a_ram_node_without_its_disc_node(bed):
 
 
 @case(2, conf=SHORT, weight=10, oracle=False)
-def test_FRC_5_stop_app_leaves_the_process_of_a_waiting_node(bed):
+def test_stop_app_leaves_the_process_of_a_waiting_node(bed):
     fill(bed, "n2", "q", ["kept"])
     bed.power_off("n1", "n2")
     bed.start("n2", wait=False)
@@ -220,7 +220,7 @@ def test_FRC_5_stop_app_leaves_the_process_of_a_waiting_node(bed):
            "cluster_formation.classic_config.nodes.1 = rabbit@n1\n"
            "cluster_formation.classic_config.nodes.2 = rabbit@n2\n"
            "cluster_formation.discovery_retry_limit = 100000\n")
-def test_FRC_5_stop_app_ends_the_search_for_peers(bed):
+def test_stop_app_ends_the_search_for_peers(bed):
     bed.start("n2", wait=False)
     until(lambda: bed.ctl("n2", "ping", code=None).returncode == 0, "n2 answers")
     bed.ctl("n2", "stop_app")
@@ -231,7 +231,7 @@ def test_FRC_5_stop_app_ends_the_search_for_peers(bed):
 
 
 @case(5, conf=SHORT, weight=30, oracle=False)
-def test_FRC_3_a_queue_recovered_in_a_lower_term_is_there_through_every_node(bed):
+def test_a_queue_recovered_in_a_lower_term_is_there_through_every_node(bed):
     fill(bed, "n1", "q", numbers(3))
     first, second, lagging = settled(bed, "n1", "q")
     other = next(name for name in FIVE if name not in (first, second, lagging))
@@ -251,7 +251,7 @@ def test_FRC_3_a_queue_recovered_in_a_lower_term_is_there_through_every_node(bed
 
 
 @case(3, weight=25, oracle=False)
-def test_REP_7_a_node_that_is_outvoted_by_an_old_copy_keeps_its_messages(bed):
+def test_a_node_that_is_outvoted_by_an_old_copy_keeps_its_messages(bed):
     fill(bed, "n1", "q", ["early"])
     settled(bed, "n1", "q")
     bed.power_off("n2", "n3")  # n3 hears of no later write, and cannot tell that the copy is old.

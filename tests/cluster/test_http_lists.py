@@ -1,4 +1,4 @@
-"""Lists of the management API whose rows come from several nodes: pages and sums (OBS-03)."""
+"""Lists of the management API whose rows come from several nodes: pages and sums."""
 
 from harness import case, eq, until
 from test_clients import ONE_COPY
@@ -6,7 +6,7 @@ from test_http import ALL, PLUGIN, get, queue_at
 
 
 @case(env=PLUGIN, oracle=False)
-def test_OBS_03_sorted_pages_of_queues_include_those_of_a_dead_node(bed):
+def test_sorted_pages_of_queues_include_those_of_a_dead_node(bed):
     for count, name in enumerate(ALL, 1):
         queue_at(bed, name, f"a.{name}", count, ONE_COPY)
         queue_at(bed, name, f"b.{name}", count + 3, ONE_COPY)
@@ -23,7 +23,7 @@ def test_OBS_03_sorted_pages_of_queues_include_those_of_a_dead_node(bed):
 
 
 @case(env=PLUGIN, oracle=False)
-def test_OBS_03_counters_of_an_exchange_are_summed_over_the_nodes(bed):
+def test_counters_of_an_exchange_are_summed_over_the_nodes(bed):
     for count, name in enumerate(ALL, 1):
         channel = bed.channel(name, confirm=True)
         for _ in range(count):

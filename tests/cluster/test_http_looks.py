@@ -5,7 +5,7 @@ from test_http import ALL, PLUGIN, ask, get, queue_at
 
 
 @case(env=PLUGIN, oracle=False)
-def test_OBS_03_failovers_of_every_node_the_newest_first(bed):
+def test_failovers_of_every_node_the_newest_first(bed):
     bed.channel("n1").queue_declare("q", durable=True, arguments={"x-queue-type": "quorum"})
 
     def place():
@@ -24,7 +24,7 @@ def test_OBS_03_failovers_of_every_node_the_newest_first(bed):
 
 
 @case(env=PLUGIN, oracle=False)
-def test_OBS_03_messages_of_a_queue_on_another_node(bed):
+def test_messages_of_a_queue_on_another_node(bed):
     """Looked at, moved between nodes, removed: whichever node is asked."""
     for name, queue in (("n1", "here"), ("n2", "there")):
         queue_at(bed, name, queue, 5 if queue == "here" else 0, {"x-queue-type": "quorum"})
@@ -40,7 +40,7 @@ def test_OBS_03_messages_of_a_queue_on_another_node(bed):
 
 
 @case(env=PLUGIN, oracle=False)
-def test_CLU_23_maintenance_over_http(bed):
+def test_maintenance_over_http(bed):
     node = bed["n2"].node
 
     def ready():
@@ -53,7 +53,7 @@ def test_CLU_23_maintenance_over_http(bed):
 
 
 @case(env=PLUGIN, oracle=False)
-def test_QUE_25_copies_over_http(bed):
+def test_copies_over_http(bed):
     bed.channel("n1").queue_declare("q", durable=True, arguments={"x-queue-type": "quorum"})
     path, node = "queues/quorum/%2F/q/replicas", bed["n3"].node
 

@@ -12,7 +12,7 @@ def row_of(bed, asked):
 
 
 @case(weight=12, oracle=False, table={"classic": None, "quorum": QUORUM})
-def test_QUE_35_a_pause_outlives_leaders_and_restarts(bed, arguments):
+def test_a_pause_outlives_leaders_and_restarts(bed, arguments):
     held = {"state": "paused", "messages": 5, "messages_ready": 5, "consumers": 1}
     bed.channel("n1").queue_declare("q", durable=True, arguments=arguments)
     until(lambda: may_stop(bed, "n1"), "all copies vote")
@@ -30,7 +30,7 @@ def test_QUE_35_a_pause_outlives_leaders_and_restarts(bed, arguments):
 
 
 @case(weight=8, oracle=False)
-def test_STR_14_an_age_that_was_set_later_holds_under_the_next_leader(bed):
+def test_an_age_that_was_set_later_holds_under_the_next_leader(bed):
     bed.channel("n1").queue_declare("q", durable=True,
                                     arguments={**STREAM, "x-stream-max-segment-size-bytes": 1})
     until(lambda: may_stop(bed, "n1"), "all copies vote")
@@ -44,7 +44,7 @@ def test_STR_14_an_age_that_was_set_later_holds_under_the_next_leader(bed):
 
 
 @case(weight=6, oracle=False)
-def test_POL_03_an_initial_size_leaves_streams_that_exist_alone(bed):
+def test_an_initial_size_leaves_streams_that_exist_alone(bed):
     channel = bed.channel("n1")
     channel.queue_declare("q", durable=True, arguments=STREAM)
     channel.queue_declare("later", durable=True)

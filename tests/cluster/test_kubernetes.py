@@ -24,7 +24,7 @@ def one_cluster(bed, names):
 
 
 @case(names=PODS, conf=SET, joined=False, start=False, weight=15, oracle=False)
-def test_K8S_1_pods_are_one_cluster(bed):
+def test_pods_are_one_cluster(bed):
     """Whoever comes first waits for the pod with number 0, also when that one has lost its volume."""
     for order in (PODS, PODS[::-1]):
         for name in order:
@@ -53,7 +53,7 @@ def test_K8S_1_pods_are_one_cluster(bed):
 
 
 @case(names=PODS, conf=SET, joined=False, start=False, long=True, weight=200, oracle=False)
-def test_K8S_1_every_order_of_first_starts(bed):
+def test_every_order_of_first_starts(bed):
     for order in list(itertools.permutations(PODS)) * 5:
         for name in order:
             bed.start(name, wait=False)
@@ -76,7 +76,7 @@ cluster_name = broker
 
 
 @case(names=PODS, conf=OPERATOR, joined=False, start=False, weight=25, oracle=False)
-def test_K8S_10_the_cluster_operators_commands(bed):
+def test_the_cluster_operators_commands(bed):
     """What RabbitMQ's cluster operator runs in each pod, from the first probe to the stop."""
     def whole(name):  # the start-up probe
         return bed.ctl(name, "eval", "rabbit_nodes:reached_target_cluster_size().").stdout.strip()
@@ -112,7 +112,7 @@ def hook(name):
 
 @case(names=PODS, conf=(MANIFESTS / "20-cluster.conf").read_text(), joined=False, start=False, long=True,
       weight=60, oracle=False)
-def test_K8S_7_a_rolling_restart_under_load(bed):
+def test_a_rolling_restart_under_load(bed):
     """As Kubernetes does it with our manifests: from the last pod to the first, each when the one before is
     ready. Nothing confirmed is lost, and a client reconnects only when its own pod goes."""
     bed.start(*PODS)
@@ -160,7 +160,7 @@ def apis(bed, names, **more):
 
 
 @case(names=NAMED, conf=settings(3), joined=False, start=False, weight=12, oracle=False)
-def test_K8S_3_the_api_names_the_pods(bed):
+def test_the_api_names_the_pods(bed):
     """Not ready yet, and one after the other: nobody founds a cluster before all are known."""
     found = apis(bed, NAMED)
     for api in found.values():
@@ -181,7 +181,7 @@ def test_K8S_3_the_api_names_the_pods(bed):
 
 
 @case(names=("w-a",), conf=settings(1), joined=False, start=False, weight=25, oracle=False)
-def test_K8S_3_an_api_that_fails(bed):
+def test_an_api_that_fails(bed):
     """Each fault is said with what to look at, and the node goes on asking."""
     api = apis(bed, ("w-a",))["w-a"]
     api.ready, api.token = ["w-a"], "another"
@@ -211,7 +211,7 @@ def test_K8S_3_an_api_that_fails(bed):
 
 
 @case(names=("w-a",), conf=settings(1, "::1"), joined=False, start=False, weight=5, oracle=False)
-def test_K8S_3_over_ipv6(bed):
+def test_a_pod_reaches_the_kubernetes_api_over_ipv6(bed):
     api = apis(bed, ("w-a",), address="::1")["w-a"]
     api.unready = ["w-a"]
     bed.start("w-a")

@@ -57,7 +57,7 @@ def lacking(bed, asked):
 
 
 @case(weight=20, oracle=False, env=PLUGIN, table={"classic": None, "quorum": QUORUM}, long={"quorum"})
-def test_CLU_24_a_rolling_restart_waits_for_the_node_that_is_back(bed, arguments):
+def test_a_rolling_restart_waits_for_the_node_that_is_back(bed, arguments):
     leave_behind(bed, "n3", ALL, arguments)
     behind = "queue 'q' in vhost '/'.* would have to wait: the copy on rabbit@n3 is behind"
     for name in ("n1", "n2"):  # n2 does not lead, and knows nothing of n3's copy
@@ -76,7 +76,7 @@ def test_CLU_24_a_rolling_restart_waits_for_the_node_that_is_back(bed, arguments
 
 
 @case(weight=8, oracle=False)
-def test_RQ_10_a_copy_that_its_leader_does_not_reach(bed):
+def test_a_copy_that_its_leader_does_not_reach(bed):
     """n2 hears both others, and yet the queue needs it."""
     bed.channel("n1").queue_declare("q", durable=True)
     until(lambda: may_stop(bed, "n2"), "all copies vote")
@@ -88,7 +88,7 @@ def test_RQ_10_a_copy_that_its_leader_does_not_reach(bed):
 
 
 @case(2, weight=20, oracle=False, env=PLUGIN)
-def test_RQ_16_the_only_mirror_is_behind(bed):
+def test_the_only_mirror_is_behind(bed):
     leave_behind(bed, "n2", ("n1", "n2"))
     alone = "only node rabbit@n1 has all messages of queue 'q' in vhost '/'"
     shows(bed.ctl("n1", "check_if_node_is_mirror_sync_critical", code=69, **QUEUES).text, alone)
@@ -103,7 +103,7 @@ def test_RQ_16_the_only_mirror_is_behind(bed):
 
 
 @case(weight=15, oracle=False)
-def test_RQ_16_sync_queue_answers_when_the_copies_have_everything(bed):
+def test_sync_queue_answers_when_the_copies_have_everything(bed):
     leave_behind(bed, "n3", ALL)
     bed.until_running(("n1", "n2"), set(ALL))
     eq(lacking(bed, "n1"), {"n3"})

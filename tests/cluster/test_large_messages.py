@@ -32,7 +32,7 @@ def table_mib(host):
 
 
 @case(1, weight=20, oracle=False, conf=CONF)
-def test_ALM_01_many_large_messages_at_once_pass_the_watermark_by_less_than_the_largest(bed):
+def test_many_large_messages_at_once_pass_the_watermark_by_less_than_the_largest(bed):
     """The messages together are twice the watermark, and all of them must be confirmed."""
     body = os.urandom(6 * MIB)
     channels = [bed.channel("n1", confirm=True, blocked_connection_timeout=None) for _ in range(64)]
@@ -50,7 +50,7 @@ def test_ALM_01_many_large_messages_at_once_pass_the_watermark_by_less_than_the_
 
 @case(3, weight=10, oracle=False, conf=("vm_memory_high_watermark.absolute = 128MiB\n"
                                         f"max_message_size = {46 * MIB}\n" + STEADY))
-def test_ALM_01_the_largest_message_takes_no_node_further_than_its_size_past_the_watermark(bed):
+def test_the_largest_message_takes_no_node_further_than_its_size_past_the_watermark(bed):
     """The bound also holds when a slow disc fills all eight write buffers."""
     channel = bed.channel("n1", confirm=True, blocked_connection_timeout=None)
     channel.queue_declare("q", durable=True, arguments={"x-queue-type": "quorum"})
@@ -64,7 +64,7 @@ def test_ALM_01_the_largest_message_takes_no_node_further_than_its_size_past_the
 
 
 @case(3, weight=15, oracle=False, conf="vm_memory_high_watermark.absolute = 160MiB\n" + STEADY)
-def test_ALM_01_a_message_of_several_log_entries_is_held_once(bed):
+def test_a_message_of_several_log_entries_is_held_once(bed):
     channel = bed.channel("n1", confirm=True, blocked_connection_timeout=None)
     channel.queue_declare("q", durable=True)
     body = os.urandom(120 * MIB)
@@ -79,7 +79,7 @@ def test_ALM_01_a_message_of_several_log_entries_is_held_once(bed):
 
 
 @case(3, weight=20, oracle=False, conf=large_bodies.configuration(50) + STEADY)
-def test_ALM_01_the_largest_message_of_each_protocol_stays_within_the_bound_on_each_node(bed):
+def test_the_largest_message_of_each_protocol_stays_within_the_bound_on_each_node(bed):
     """n2 forwards, n1 leads and n3 follows. The margin is for the store and for the frames."""
     large_bodies.prepare(bed)
     body = os.urandom(50 * MIB - large_bodies.HEADERS_BYTES)
@@ -102,7 +102,7 @@ def test_ALM_01_the_largest_message_of_each_protocol_stays_within_the_bound_on_e
 
 
 @case(1, weight=10, oracle=False, conf=large_bodies.configuration(80) + STEADY)
-def test_ALM_01_publishers_of_all_protocols_wait_for_memory(bed):
+def test_publishers_of_all_protocols_wait_for_memory(bed):
     """The messages together are more than the node may add."""
     large_bodies.prepare(bed)
     body = os.urandom(12 * MIB)

@@ -25,7 +25,7 @@ def status(bed, name):
 
 
 @case(**NOTHING, weight=20)
-def test_ZON_4_deploy_cluster_makes_zones_and_cuts_one_off(bed):
+def test_deploy_cluster_makes_zones_and_cuts_one_off(bed):
     cluster(bed, "up", "4", "--zones", "a,b,c", "--bin", bed.bin)
     until(lambda: {zone["name"]: zone["nodes"] for zone in status(bed, "n2")["can_lose"]["zones"]} == {
         "a": ["rabbit@n1", "rabbit@n4"], "b": ["rabbit@n2"], "c": ["rabbit@n3"]}, "the zones are known", 60)
@@ -37,7 +37,7 @@ def test_ZON_4_deploy_cluster_makes_zones_and_cuts_one_off(bed):
 
 
 @case(**NOTHING, weight=15)
-def test_WIT_1_deploy_cluster_makes_a_witness(bed):
+def test_deploy_cluster_makes_a_witness(bed):
     cluster(bed, "up", "3", "--witness", "n2", "--bin", bed.bin)
     eq(status(bed, "n1")["witness_nodes"], ["rabbit@n2"])
     cluster(bed, "kill", "n2")
@@ -47,7 +47,7 @@ def test_WIT_1_deploy_cluster_makes_a_witness(bed):
 
 
 @case(**NOTHING)
-def test_WIT_1_deploy_cluster_refuses_wrong_layouts(bed):
+def test_deploy_cluster_refuses_wrong_layouts(bed):
     for words, text in (("3 --witness n9", "--witness names no host: n9"),
                         ("3 --witness n1", "neither the first node"),
                         ("2 --witness n2", "an even number of disc nodes beside it, not 1"),
@@ -59,13 +59,13 @@ def test_WIT_1_deploy_cluster_refuses_wrong_layouts(bed):
 
 
 @case(**NOTHING, weight=40, long=True)
-def test_ZON_2_drill_cuts_a_zone_off(bed):
+def test_drill_cuts_a_zone_off(bed):
     text = drill("--only", "zone", "--hold", "3", "--no-times", "--bin", bed.bin)
     shows(text, r"^zone [abc] .* 0 +0.* 0 +ok$", r"^\d+ messages were confirmed; none was lost")
 
 
 @case(**NOTHING, weight=40)
-def test_WIT_3_drill_kills_and_pauses_a_data_node(bed):
+def test_drill_kills_and_pauses_a_data_node(bed):
     text = drill("--only", "witness-kill,witness-pause", "--hold", "3", "--no-times", "--bin", bed.bin)
     shows(text, r"^witness-kill n\d .* 0 +0.* 0 +ok$", r"^witness-pause n\d .* 0 +0.* 0 +ok$")
 
@@ -78,7 +78,7 @@ def install(host, files):
 
 
 @case(names=("broker1", "broker2", "witness"), joined=False, start=False, oracle=False, weight=20)
-def test_WIT_1_settings_of_the_compose_file_form_a_witnessed_pair(bed):
+def test_settings_of_the_compose_file_form_a_witnessed_pair(bed):
     """Each host gets the files that Compose mounts for the service of its name."""
     services = re.split(r"^  (\w+):\n(?=    <<)", (DEPLOY / "compose-witness.yaml").read_text(), flags=re.M)
     for name, text in zip(services[1::2], services[2::2]):
@@ -97,7 +97,7 @@ def test_WIT_1_settings_of_the_compose_file_form_a_witnessed_pair(bed):
 
 
 @case(names=("w-0", "w-1"), joined=False, start=False, oracle=False, weight=10)
-def test_ZON_1_kubernetes_manifests_tag_a_pod_with_its_zone(bed):
+def test_kubernetes_manifests_tag_a_pod_with_its_zone(bed):
     """The second pod runs where Kubernetes gives no zone, so its variable is empty."""
     folder = DEPLOY / "kubernetes"
     variable = re.search(r"name: (\w+)\n.*\n.*\n.*labels\['topology.kubernetes.io/zone'\]",

@@ -7,7 +7,7 @@ from traffic import PERSISTENT
 
 @case(4, weight=30, oracle=False, table={"reset": ("reset",), "ram": ("change_cluster_node_type", "ram")},
       long={"ram"})
-def test_CLU_08_the_only_voter_of_a_queue_does_not_leave(bed, command):
+def test_the_only_voter_of_a_queue_does_not_leave(bed, command):
     """The nodes of its other copies are stopped, and lack what was confirmed since."""
     channel = bed.channel("n1", confirm=True)
     channel.queue_declare("q", durable=True, arguments=QUORUM)
@@ -26,7 +26,7 @@ def test_CLU_08_the_only_voter_of_a_queue_does_not_leave(bed, command):
 
 
 @case(3, joined=False, weight=20, oracle=False)
-def test_CLU_08_the_first_node_leaves_its_queues_to_those_that_have_just_joined(bed):
+def test_the_first_node_leaves_its_queues_to_those_that_have_just_joined(bed):
     """It is refused for as long as they lack copies."""
     queues = [f"q{n}" for n in range(400)]
     channel = bed.channel("n1", confirm=True)

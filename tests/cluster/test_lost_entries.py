@@ -36,7 +36,7 @@ def copied(bed, name):
 
 
 @case(weight=15, oracle=False)
-def test_CLU_21_a_node_with_an_older_copy_of_its_data_comes_back_as_a_new_member(bed):
+def test_a_node_with_an_older_copy_of_its_data_comes_back_as_a_new_member(bed):
     bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)
     channel = bed.channel("n1", confirm=True)
     publish(channel, range(100))
@@ -56,7 +56,7 @@ def test_CLU_21_a_node_with_an_older_copy_of_its_data_comes_back_as_a_new_member
 
 
 @case(weight=20, oracle=False)
-def test_CLU_21_an_older_copy_is_noticed_whoever_leads(bed):
+def test_an_older_copy_is_noticed_whoever_leads(bed):
     """The node that leads knows nothing of what was acknowledged to the one before it."""
     bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)
     publish(bed.channel("n1", confirm=True), range(100))
@@ -76,7 +76,7 @@ def test_CLU_21_an_older_copy_is_noticed_whoever_leads(bed):
 
 
 @case(2, weight=10, oracle=False)
-def test_CLU_21_of_two_nodes_it_keeps_its_identity_and_gets_the_data_again(bed):
+def test_of_two_nodes_it_keeps_its_identity_and_gets_the_data_again(bed):
     """Nobody is elected without the vote of the other one, which has the data."""
     bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)
     publish(bed.channel("n1", confirm=True), range(100))

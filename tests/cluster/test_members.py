@@ -29,7 +29,7 @@ def tell(bed, asked, *words):
 
 
 @case(weight=10, table={"quorum": "quorum", "stream": "stream"})
-def test_QUE_24_leaders_of_new_queues_are_spread(bed, kind):
+def test_leaders_of_new_queues_are_spread(bed, kind):
     """By each of the three words for it."""
     channel = bed.channel("n1")
     for word in ("client-local", "balanced", "least-leaders", "random"):
@@ -44,7 +44,7 @@ def test_QUE_24_leaders_of_new_queues_are_spread(bed, kind):
 
 
 @case(weight=10, oracle=False)
-def test_CNS_26_and_RQ_09_a_consumer_keeps_what_it_holds_when_the_leader_moves(bed):
+def test_a_consumer_keeps_what_it_holds_when_the_leader_moves(bed):
     """Twice because somebody said so on any node, and once because the leader dies."""
     bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)
     until_copies(bed, ALL)
@@ -77,7 +77,7 @@ def test_CNS_26_and_RQ_09_a_consumer_keeps_what_it_holds_when_the_leader_moves(b
 
 
 @case(weight=8, oracle=False)
-def test_RQ_08_queues_of_one_type_are_spread(bed):
+def test_queues_of_one_type_are_spread(bed):
     """Whichever node is asked; the others stay."""
     for kind in ("stream", "classic"):
         for number in range(3):
@@ -99,7 +99,7 @@ def test_RQ_08_queues_of_one_type_are_spread(bed):
 
 
 @case(weight=10)
-def test_RQ_05_members_of_many_queues_are_added_and_removed(bed):
+def test_members_of_many_queues_are_added_and_removed(bed):
     names, third = ("a1", "a2", "b"), bed["n3"].node
     for name in names:
         bed.channel("n1").queue_declare(name, durable=True, arguments=QUORUM)
@@ -116,7 +116,7 @@ def test_RQ_05_members_of_many_queues_are_added_and_removed(bed):
 
 
 @case(4, weight=10, oracle=False)
-def test_RQ_05_queues_grow_to_a_number_of_members(bed):
+def test_queues_grow_to_a_number_of_members(bed):
     """On the nodes that have the fewest, and as far as there are nodes."""
     for name, size in (("one", 1), ("three", 3), ("other", 1)):
         bed.channel("n1").queue_declare(name, durable=True, arguments={
@@ -131,7 +131,7 @@ def test_RQ_05_queues_grow_to_a_number_of_members(bed):
 
 
 @case(weight=15, oracle=False)
-def test_RQ_06_a_new_member_votes_when_it_has_everything(bed):
+def test_a_new_member_votes_when_it_has_everything(bed):
     bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)
     until_copies(bed, ALL)
     bed.ctl("n1", "delete_member", "q", bed["n3"].node, tool="rabbitmq-queues")
@@ -147,7 +147,7 @@ def test_RQ_06_a_new_member_votes_when_it_has_everything(bed):
 
 
 @case(weight=8, oracle=False)
-def test_RQ_12_every_node_shows_how_far_each_member_is(bed):
+def test_every_node_shows_how_far_each_member_is(bed):
     bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)
     until_copies(bed, ALL)
     fill(bed, "n2", 0, 10)
@@ -169,7 +169,7 @@ def test_RQ_12_every_node_shows_how_far_each_member_is(bed):
 
 
 @case(joined=False, start=False, weight=12, oracle=False)
-def test_RQ_01_a_confirm_waits_for_the_discs_of_a_majority(bed):
+def test_a_confirm_waits_for_the_discs_of_a_majority(bed):
     """The leader's disc has the message; the syncs of both others take a while."""
     slow = [bed[name].folder / "run" / "slow-sync" for name in ("n2", "n3")]
     bed.start("n1")
@@ -194,7 +194,7 @@ def test_RQ_01_a_confirm_waits_for_the_discs_of_a_majority(bed):
 
 
 @case(1, weight=10, oracle=False)
-def test_RQ_14_a_backlog_waits_on_the_disc(bed):
+def test_a_backlog_waits_on_the_disc(bed):
     """500 MB of bodies, of which a few are in memory."""
     channel = bed.channel("n1")
     channel.queue_declare("q", durable=True, arguments=QUORUM)
@@ -209,7 +209,7 @@ def test_RQ_14_a_backlog_waits_on_the_disc(bed):
 
 
 @case(weight=15, oracle=False, env=PLUGIN)
-def test_RQ_03_without_a_majority_nothing_is_confirmed_and_consumers_wait(bed):
+def test_without_a_majority_nothing_is_confirmed_and_consumers_wait(bed):
     """The queue's state says so. All goes on with the next node."""
     bed.channel("n1").queue_declare("q", durable=True, arguments=QUORUM)
     until_copies(bed, ALL)
@@ -240,7 +240,7 @@ def test_RQ_03_without_a_majority_nothing_is_confirmed_and_consumers_wait(bed):
 
 
 @case(weight=10, oracle=False)
-def test_RQ_15_a_message_that_kills_its_consumers_is_given_up(bed):
+def test_a_message_that_kills_its_consumers_is_given_up(bed):
     """The next leader knows how often it was delivered."""
     channel = bed.channel("n2")
     channel.queue_declare("dead", durable=True)
@@ -265,7 +265,7 @@ def test_RQ_15_a_message_that_kills_its_consumers_is_given_up(bed):
 
 
 @case(weight=8, oracle=False)
-def test_OBS_09_and_D9_queues_that_nobody_answers_for(bed):
+def test_and_D9_queues_that_nobody_answers_for(bed):
     """One whose only node hangs, and since when; those with other members have a new leader."""
     bed.channel("n3").queue_declare("alone")
     bed.channel("n3").queue_declare("q", durable=True, arguments=QUORUM)

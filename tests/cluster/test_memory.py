@@ -16,7 +16,7 @@ def resident_mib(bed, name):
 
 
 @case(1, weight=30, oracle=False, conf="warren.queues_memory = 16MiB\nwarren.store_block_cache = 8MiB\n")
-def test_ALM_01_a_thousand_idle_queues_and_streams_keep_no_bodies(bed):
+def test_a_thousand_idle_queues_and_streams_keep_no_bodies(bed):
     """Each of them gets one message, 380 MiB in all. The streams' readers stay; the queues have none."""
     publisher, reader = bed.channel("n1", confirm=True), bed.channel("n1")
     reader.basic_qos(prefetch_count=10)

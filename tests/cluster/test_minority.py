@@ -33,7 +33,7 @@ def closed_by_broker(connection):
 
 
 @case(conf=PAUSE + QUICK, env=PLUGIN, oracle=False)
-def test_CLU_16_pause_minority_sends_clients_to_the_majority(bed):
+def test_pause_minority_sends_clients_to_the_majority(bed):
     channel = bed.channel("n3", confirm=True)
     channel.queue_declare("orders", durable=True)
     channel.basic_publish("", "orders", "held", PERSISTENT)
@@ -54,7 +54,7 @@ def test_CLU_16_pause_minority_sends_clients_to_the_majority(bed):
 
 
 @case(conf=PAUSE + QUICK, env=PLUGIN, oracle=False)
-def test_CLU_16_the_end_of_a_pause_opens_no_port_that_an_operator_closed(bed):
+def test_the_end_of_a_pause_opens_no_port_that_an_operator_closed(bed):
     bed.cut("n3")
     until(lambda: not takes_clients(bed, "n3"), "n3 pauses")
     shows(bed.ctl("n3", "resume_listeners").text, "minority")
@@ -68,7 +68,7 @@ def test_CLU_16_the_end_of_a_pause_opens_no_port_that_an_operator_closed(bed):
 
 
 @case(2, conf=PAUSE + QUICK, env=PLUGIN, oracle=False)
-def test_CLU_16_one_of_two_never_pauses(bed):
+def test_one_of_two_never_pauses(bed):
     channel = bed.channel("n1")
     channel.queue_declare("local")
     bed["n2"].kill()
@@ -81,7 +81,7 @@ def test_CLU_16_one_of_two_never_pauses(bed):
 
 
 @case(conf=QUICK, env=PLUGIN, oracle=False)
-def test_OBS_06_a_node_that_is_cut_off_is_not_ready_for_clients(bed):
+def test_a_node_that_is_cut_off_is_not_ready_for_clients(bed):
     checks = (READY, "aliveness-test/%2F")
     connection = bed.connect("n3")
     bed.cut("n3")
@@ -94,7 +94,7 @@ def test_OBS_06_a_node_that_is_cut_off_is_not_ready_for_clients(bed):
 
 
 @case(conf=QUICK, env=PLUGIN, oracle=False)
-def test_OBS_06_the_api_names_quorum_queues_without_a_leader(bed):
+def test_the_api_names_quorum_queues_without_a_leader(bed):
     path = "health/checks/quorum-queues-without-elected-leaders"
     bed.channel("n1").queue_declare("orders", durable=True, arguments={"x-queue-type": "quorum"})
     until(lambda: status(bed, "n3", f"{path}/all-vhosts") == 200, "the queue has a leader")
@@ -107,7 +107,7 @@ def test_OBS_06_the_api_names_quorum_queues_without_a_leader(bed):
 
 
 @case(1, conf="connection_max = 1\n", env=PLUGIN, oracle=False)
-def test_OBS_06_the_api_says_whether_the_node_has_room_for_a_connection(bed):
+def test_the_api_says_whether_the_node_has_room_for_a_connection(bed):
     path = "health/checks/below-node-connection-limit"
     get(bed, "n1", "health/checks/metadata-store/initialized/with-data")
     get(bed, "n1", path)
@@ -118,7 +118,7 @@ def test_OBS_06_the_api_says_whether_the_node_has_room_for_a_connection(bed):
 
 
 @case(2, env=PLUGIN, oracle=False)
-def test_CLU_20_the_api_knows_that_a_stopped_node_has_handed_its_vote_over(bed):
+def test_the_api_knows_that_a_stopped_node_has_handed_its_vote_over(bed):
     until(lambda: "survive no crash" in get(bed, "n1", "fault-tolerance")["text"], "both have a vote")
     bed.ctl("n2", "stop")
     bed["n2"].wait_gone()
@@ -128,7 +128,7 @@ def test_CLU_20_the_api_knows_that_a_stopped_node_has_handed_its_vote_over(bed):
 
 
 @case(oracle=False)
-def test_CLU_19_a_node_that_hung_routes_by_the_bindings_that_were_made_meanwhile(bed):
+def test_a_node_that_hung_routes_by_the_bindings_that_were_made_meanwhile(bed):
     here, there = bed.channel("n1"), bed.channel("n3")
     for queue in ("one", "two"):
         here.queue_declare(queue, durable=True)
@@ -142,7 +142,7 @@ def test_CLU_19_a_node_that_hung_routes_by_the_bindings_that_were_made_meanwhile
 
 
 @case(conf="warren.rebalance_after = 1000\n", weight=15, oracle=False)
-def test_CLU_16_one_broken_link_stops_no_client(bed):
+def test_one_broken_link_stops_no_client(bed):
     ends = {name: bed.channel(name, confirm=True) for name in ("n1", "n3")}
     queues = [f"{name}.{n}" for name in ends for n in range(8)]
     for queue in queues:
@@ -166,7 +166,7 @@ def test_CLU_16_one_broken_link_stops_no_client(bed):
 
 
 @case(start=False, weight=15, oracle=False)
-def test_CLU_16_a_broken_link_moves_no_leader_to_a_disc_that_stalls(bed):
+def test_a_broken_link_moves_no_leader_to_a_disc_that_stalls(bed):
     bed.start("n1", "n3")
     bed["n2"].start(env=bed.slow_disc())
     for name in ("n2", "n3"):

@@ -83,7 +83,7 @@ def retained(bed, host, *topic_filter):
 
 
 @case(oracle=False, weight=8, env=PLUGIN, table={"that leads its queue": "n1", "that leads none": "n3"})
-def test_MQT_21_a_session_is_resumed_after_the_death_of_a_node(bed, dies):
+def test_a_session_is_resumed_after_the_death_of_a_node(bed, dies):
     Device(bed, "n1", "sensor").subscribe("orders/#", 1).close()
     await_all_copies(bed)
     device, sender = Device(bed, dies, "sensor"), Device(bed, "n2", "sender", clean=True)
@@ -101,7 +101,7 @@ def test_MQT_21_a_session_is_resumed_after_the_death_of_a_node(bed, dies):
 
 
 @case(oracle=False, weight=15, env=PLUGIN)
-def test_MQT_13_22_wills_of_a_dead_node_go_out_once_unless_the_device_is_back(bed):
+def test_wills_of_a_dead_node_go_out_once_unless_the_device_is_back(bed):
     watcher = Device(bed, "n2", "watcher", clean=True).subscribe("wills", 1)
     moved = Device(bed, "n2", "moved", clean=True, will="taken over")
     Device(bed, "n3", "moved", clean=True)
@@ -121,7 +121,7 @@ def test_MQT_13_22_wills_of_a_dead_node_go_out_once_unless_the_device_is_back(be
 
 
 @case(oracle=False, weight=20, env=PLUGIN)
-def test_MQT_17_qos_2_gives_one_copy_when_the_node_dies_at_each_step(bed):
+def test_qos_2_gives_one_copy_when_the_node_dies_at_each_step(bed):
     Device(bed, "n3", "reader").subscribe("exact", 2).close()
 
     def kill_and_return(client_id):
@@ -161,7 +161,7 @@ def test_MQT_17_qos_2_gives_one_copy_when_the_node_dies_at_each_step(bed):
 
 
 @case(oracle=False, weight=10, env=PLUGIN)
-def test_MQT_19_retained_messages_survive_a_node_and_a_restart_of_all(bed):
+def test_retained_messages_survive_a_node_and_a_restart_of_all(bed):
     sender = Device(bed, "n1", "sender")
     for topic in ("r/a", "r/b.c", "r/d/e", "$x/y"):
         sender.publish(topic, topic, retain=True)
@@ -178,7 +178,7 @@ def test_MQT_19_retained_messages_survive_a_node_and_a_restart_of_all(bed):
 
 
 @case(oracle=False, weight=12, env=PLUGIN)
-def test_MQT_18_19_deliveries_in_flight_survive_a_node_and_a_restart_of_all(bed):
+def test_deliveries_in_flight_survive_a_node_and_a_restart_of_all(bed):
     sender, topics = Device(bed, "n2", "sender", clean=True), [f"r/{number:02}" for number in range(12)]
 
     def publish(topic, body, retain=False):
@@ -237,7 +237,7 @@ def has_all(bed, host):
 
 
 @case(1, second_site=1, oracle=False, weight=5, env=PLUGIN)
-def test_MQT_19_21_a_backup_has_sessions_and_retained_messages(bed):
+def test_a_backup_has_sessions_and_retained_messages(bed):
     fill(bed)
     bed.ctl("n1", "backup", "create", "/var/lib/rabbitmq/all.bak")
     (bed["s1"].lib / "all.bak").write_bytes((bed["n1"].lib / "all.bak").read_bytes())
@@ -246,7 +246,7 @@ def test_MQT_19_21_a_backup_has_sessions_and_retained_messages(bed):
 
 
 @case(1, second_site=1, oracle=False, weight=5, env=PLUGIN)
-def test_MQT_19_21_a_standby_has_sessions_and_retained_messages(bed):
+def test_a_standby_has_sessions_and_retained_messages(bed):
     fill(bed)
     Device(bed, "n1", "other", clean=True).publish("state/gone", "on", retain=True)
     sites.follow(bed["s1"], [bed["n1"]])

@@ -11,7 +11,7 @@ GRACE_S = 10
 
 
 @case(oracle=False, weight=30, env=PLUGIN, long=True, alone=True)
-def test_MQT_22_half_of_1000_devices_reconnect_and_the_others_leave_their_wills(bed):
+def test_half_of_1000_devices_reconnect_and_the_others_leave_their_wills(bed):
     """On a slow machine a device may come back too late. Its will may then be published, but only once."""
     most_files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (min(most_files, 65536), most_files))

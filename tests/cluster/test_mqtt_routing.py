@@ -30,7 +30,7 @@ def stores_mention(bed, text):
 
 
 @case(oracle=False, weight=8, env=PLUGIN)
-def test_MQT_13_39_a_clean_session_moves_between_nodes_without_the_disc(bed):
+def test_a_clean_session_moves_between_nodes_without_the_disc(bed):
     publishers, old = [connect(bed, host, f"from-{host}") for host in ALL], None
     for host in ALL * 2:
         new = connect(bed, host, "wanderer", {"a.b/+": 1, "plain": 0})
@@ -45,7 +45,7 @@ def test_MQT_13_39_a_clean_session_moves_between_nodes_without_the_disc(bed):
 
 
 @case(oracle=False, weight=10, env=PLUGIN)
-def test_MQT_18_19_members_on_three_nodes_get_each_message_once(bed):
+def test_members_on_three_nodes_get_each_message_once(bed):
     count, publisher = 3000, connect(bed, "n1", "publisher")
     members = [connect(bed, host, f"member-{host}", {"$share/g/work": 1}) for host in ALL]
     for first in range(0, count, 500):

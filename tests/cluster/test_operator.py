@@ -162,7 +162,7 @@ class Operator:
 
 
 @case(5, joined=False, weight=15, long=True, oracle=False, table={f"{n} nodes": n for n in (2, 3, 4, 5)})
-def test_CLU_13_an_operator_begins_with(bed, members):
+def test_an_operator_begins_with(bed, members):
     operator = Operator(bed, members, int(os.environ.get("WARREN_SEED") or random.randrange(1 << 32)))
     try:
         for _ in range(20):

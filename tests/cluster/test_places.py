@@ -15,7 +15,7 @@ def until_on(bed, wanted, asked="n2", queue="q"):
 
 
 @case(weight=12, oracle=False, table={"classic": {}, "quorum": QUORUM})
-def test_POL_01_a_policy_changes_the_copies_of_a_queue_that_exists(bed, arguments):
+def test_a_policy_changes_the_copies_of_a_queue_that_exists(bed, arguments):
     bed.channel("n1").queue_declare("q", durable=True, arguments=arguments)
     bed.channel("n1").queue_declare("asked", durable=True, arguments={**arguments, "x-replicas": 3})
     fill(bed, "n1", 0, 50)
@@ -34,7 +34,7 @@ def test_POL_01_a_policy_changes_the_copies_of_a_queue_that_exists(bed, argument
 
 
 @case(5, weight=12, oracle=False)
-def test_CLU_20_cluster_status_says_what_the_queues_can_lose(bed):
+def test_cluster_status_says_what_the_queues_can_lose(bed):
     """Every node tells the queues of all leaders."""
     def until_said(metadata, queues, words):
         def said():
@@ -58,7 +58,7 @@ def test_CLU_20_cluster_status_says_what_the_queues_can_lose(bed):
 
 @case(weight=10, oracle=False, table={
     "ha": {"ha-mode": "exactly", "ha-params": 2}, "replicas": {"replicas": 2}})
-def test_QUE_25_two_copies_outlive_either_node(bed, policy):
+def test_two_copies_outlive_either_node(bed, policy):
     bed.ctl("n1", "set_policy", "two", ".*", json.dumps(policy), "--apply-to", "queues")
     for name in ("n1", "n2"):
         bed.channel(name).queue_declare(name, durable=True)
@@ -70,7 +70,7 @@ def test_QUE_25_two_copies_outlive_either_node(bed, policy):
 
 
 @case(4, weight=20, oracle=False, conf="warren.replica_replace_after = 3000\nwarren.rebalance_after = 2000\n")
-def test_D6_a_node_that_was_away_for_long_gets_copies_and_leaders(bed):
+def test_a_node_that_was_away_for_long_gets_copies_and_leaders(bed):
     channel = bed.channel("n1")
     for i in range(40):
         channel.queue_declare(f"q{i}", durable=True)
@@ -91,7 +91,7 @@ def test_D6_a_node_that_was_away_for_long_gets_copies_and_leaders(bed):
 
 
 @case(5, weight=15, oracle=False)
-def test_POL_03_the_nodes_that_a_policy_names_have_the_copies(bed):
+def test_the_nodes_that_a_policy_names_have_the_copies(bed):
     """Also of a queue that exists, and whose leader is elsewhere."""
     named = ("n2", "n3", "n4")
     bed.channel("n5").queue_declare("old", durable=True)
@@ -107,7 +107,7 @@ def test_POL_03_the_nodes_that_a_policy_names_have_the_copies(bed):
 
 @case(weight=12, start=False, oracle=False,
       table={"classic": {}, "quorum": QUORUM, "stream": {"x-queue-type": "stream"}})
-def test_POL_22_queues_of_a_definitions_file_outlive_the_first_node(bed, arguments):
+def test_queues_of_a_definitions_file_outlive_the_first_node(bed, arguments):
     """They are there before any other node can join."""
     guest = {"name": "guest", "password": "guest", "tags": "administrator"}
     rights = {"user": "guest", "vhost": "/", "configure": ".*", "write": ".*", "read": ".*"}
@@ -126,7 +126,7 @@ def test_POL_22_queues_of_a_definitions_file_outlive_the_first_node(bed, argumen
 
 
 @case(weight=6, env=PLUGIN)
-def test_RQ_16_mirrors_and_which_have_everything(bed):
+def test_mirrors_and_which_have_everything(bed):
     """Scripts look there before they stop a node."""
     bed.ctl("n1", "set_policy", "ha", ".*", '{"ha-mode": "all"}', "--apply-to", "queues")
     bed.channel("n1").queue_declare("q", durable=True)

@@ -17,7 +17,7 @@ def put_programs(host, names):
 
 
 @case(weight=6, oracle=False)
-def test_D4_the_first_program_goes_on_when_its_node_dies(bed):
+def test_the_first_program_goes_on_when_its_node_dies(bed):
     bed.ctl("n1", "add_user", "kevin", "kevin")
     bed.ctl("n1", "set_permissions", "kevin", ".*", ".*", ".*")
     host = bed["n1"]

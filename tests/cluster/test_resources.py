@@ -48,7 +48,7 @@ def alarm(bed, name, resource="disk"):
 
 
 @case(1, joined=False, disc_mb=1200, weight=62, long=True, conf="warren.hold_runaway_queues = false\n")
-def test_ALM_02_the_disc_alarm_comes_in_time_and_goes(bed):
+def test_the_disc_alarm_comes_in_time_and_goes(bed):
     """With the default limit publishers stop in time, and the space comes back behind consumers."""
     before = free(bed["n1"])
     sent = 0
@@ -66,7 +66,7 @@ def test_ALM_02_the_disc_alarm_comes_in_time_and_goes(bed):
 
 
 @case(1, joined=False, disc_mb=1000, weight=30, oracle=False)
-def test_ALM_02_a_full_disc_ends_nothing(bed):
+def test_a_full_disc_ends_nothing(bed):
     """Another program fills the disc: consumers go on, a killed node starts again, and nothing is lost."""
     channel = bed.channel("n1", confirm=True)
     channel.queue_declare("kept", durable=True)
@@ -93,7 +93,7 @@ def test_ALM_02_a_full_disc_ends_nothing(bed):
 
 
 @case(3, disc_mb=700, weight=30, oracle=False)
-def test_ALM_02_who_has_no_room_leads_nothing(bed):
+def test_who_has_no_room_leads_nothing(bed):
     """One of three discs is full: its queues are led elsewhere, and every message is there."""
     channel = bed.channel("n1", confirm=True)
     channel.queue_declare("q", durable=True, arguments=QUORUM)
@@ -130,7 +130,7 @@ def test_the_reader_of_the_console_may_go(bed):
 
 @case(1, joined=False, start=False, weight=40, oracle=False,
       conf="vm_memory_high_watermark.absolute = 300MB\nwarren.hold_runaway_queues = false\n")
-def test_ALM_01_large_messages_stop_half_way(bed):
+def test_large_messages_stop_half_way(bed):
     """At the limit memory stops growing though 16 messages of 60 MB are on their way; the alarm clears
     behind them, also on a node that runs in the background."""
     bed["n1"].run("rabbitmq-server", "-detached")

@@ -5,7 +5,7 @@ from test_stream_protocol_nodes import PLUGIN, connect
 
 
 @case(oracle=False, weight=6, env=PLUGIN)
-def test_R4_11_restart_stream_elects_a_leader_and_keeps_the_clients(bed):
+def test_restart_stream_elects_a_leader_and_keeps_the_clients(bed):
     client = connect(bed, "n1")
     eq([client.create("s"), client.declare(0, "s"), client.subscribe(0, "s")], [1, 1, 1])
 

@@ -1,4 +1,4 @@
-"""Damage outside the messages does not cost a store (REP-1), and a damaged store can be exported (REP-7)."""
+"""Damage outside the messages does not cost a store, and a damaged store can be exported."""
 
 import json
 import random
@@ -31,7 +31,7 @@ def damage_every_file(host, chance):
 
 
 @case(1, weight=12, oracle=False)
-def test_REP_1_a_single_node_starts_with_a_flipped_bit_in_every_file(bed):
+def test_a_single_node_starts_with_a_flipped_bit_in_every_file(bed):
     fill(bed, "q", LARGE)
     for seed in range(4):
         bed["n1"].stop()
@@ -44,7 +44,7 @@ def test_REP_1_a_single_node_starts_with_a_flipped_bit_in_every_file(bed):
 
 
 @case(weight=15, oracle=False)
-def test_REP_1_a_cluster_starts_with_flipped_bits_on_every_node(bed):
+def test_a_cluster_starts_with_flipped_bits_on_every_node(bed):
     fill(bed, "q", LARGE)
     for name in ALL:
         bed[name].stop()
@@ -56,7 +56,7 @@ def test_REP_1_a_cluster_starts_with_flipped_bits_on_every_node(bed):
 
 
 @case(1, weight=8, oracle=False)
-def test_REP_5_the_scrub_restores_the_files_of_a_running_node(bed):
+def test_the_scrub_restores_the_files_of_a_running_node(bed):
     fill(bed, "q", LARGE)
     bed.ctl("n1", "scrub", tool="rabbitmq-diagnostics")
     tables = {path: path.read_bytes() for path in store_of(bed["n1"]).glob("*.sst")}
@@ -68,7 +68,7 @@ def test_REP_5_the_scrub_restores_the_files_of_a_running_node(bed):
 
 
 @case(1, weight=8, oracle=False)
-def test_REP_7_a_damaged_store_gives_its_other_messages_and_the_delayed_ones(bed):
+def test_a_damaged_store_gives_its_other_messages_and_the_delayed_ones(bed):
     fill(bed, "hit", LARGE)
     fill(bed, "other", ["whole"])
     channel = bed.channel("n1", confirm=True)

@@ -11,7 +11,7 @@ ONE_COPY = {**QUORUM, "x-quorum-initial-group-size": 1}
 
 
 @case(weight=8, oracle=False)
-def test_CLU_10_forget_names_the_queues_that_it_deletes(bed):
+def test_forget_names_the_queues_that_it_deletes(bed):
     bed.channel("n3").queue_declare("q", durable=True, arguments=ONE_COPY)
     until_copies(bed, ("n3",))
     bed["n3"].kill()
@@ -21,7 +21,7 @@ def test_CLU_10_forget_names_the_queues_that_it_deletes(bed):
 
 
 @case(weight=25, oracle=False)
-def test_RQ_05_a_copy_that_is_removed_counts_until_it_has_gone(bed):
+def test_a_copy_that_is_removed_counts_until_it_has_gone(bed):
     bed.channel("n1").queue_declare("q", durable=True, arguments=ONE_COPY)
     publish_backlog(bed)
     bed.rate(SLOW, "n2")
@@ -42,7 +42,7 @@ def test_RQ_05_a_copy_that_is_removed_counts_until_it_has_gone(bed):
 
 
 @case(joined=False, weight=8, oracle=False)
-def test_CLU_24_nobody_waits_for_copies_that_a_policy_does_not_want(bed):
+def test_nobody_waits_for_copies_that_a_policy_does_not_want(bed):
     bed.channel("n1").queue_declare("q", durable=True)
     bed.ctl("n1", "set_policy", "one", ".*", '{"replicas": 1}', "--apply-to", "queues")
     for name in ("n2", "n3"):
@@ -52,7 +52,7 @@ def test_CLU_24_nobody_waits_for_copies_that_a_policy_does_not_want(bed):
 
 
 @case(weight=8, oracle=False)
-def test_RQ_05_a_copy_stays_while_the_other_one_is_in_maintenance(bed):
+def test_a_copy_stays_while_the_other_one_is_in_maintenance(bed):
     bed.channel("n1").queue_declare("q", durable=True, arguments=ONE_COPY)
     bed.ctl("n2", "drain", **UPGRADE)
     bed.ctl("n1", "add_member", "q", bed["n2"].node, **QUEUES)
@@ -62,7 +62,7 @@ def test_RQ_05_a_copy_stays_while_the_other_one_is_in_maintenance(bed):
 
 
 @case(4, weight=8, oracle=False)
-def test_RQ_06_a_node_that_is_down_gets_no_copy(bed):
+def test_a_node_that_is_down_gets_no_copy(bed):
     bed.channel("n1").queue_declare("q", durable=True, arguments=ONE_COPY)
     bed["n4"].kill()
     bed.until_running(("n1",), set(ALL))
@@ -74,7 +74,7 @@ def test_RQ_06_a_node_that_is_down_gets_no_copy(bed):
 
 
 @case(weight=10, oracle=False)
-def test_POL_03_an_only_copy_moves_to_the_node_that_the_policy_names(bed):
+def test_an_only_copy_moves_to_the_node_that_the_policy_names(bed):
     def name_in_policy(name):
         policy = {"ha-mode": "nodes", "ha-params": [bed[name].node]}
         bed.ctl("n1", "set_policy", "there", ".*", json.dumps(policy), "--apply-to", "queues")
@@ -89,7 +89,7 @@ def test_POL_03_an_only_copy_moves_to_the_node_that_the_policy_names(bed):
 
 
 @case(2, weight=8, oracle=False)
-def test_CLU_23_a_node_may_be_switched_off_when_drain_has_answered(bed):
+def test_a_node_may_be_switched_off_when_drain_has_answered(bed):
     queues = [f"q{n}" for n in range(20)]
     channel = bed.channel("n1", confirm=True)
     for queue in queues:
@@ -103,7 +103,7 @@ def test_CLU_23_a_node_may_be_switched_off_when_drain_has_answered(bed):
 
 
 @case(2, weight=25, oracle=False)
-def test_CLU_23_drain_says_what_the_node_still_leads(bed):
+def test_drain_says_what_the_node_still_leads(bed):
     leave_behind(bed, "n2", ("n1", "n2"))
     until(lambda: "Warning:" in bed.ctl("n1", "drain", "-t", "2", **UPGRADE).stderr, "a warning")
     until(lambda: fails(bed, "n1", "await_online_quorum_plus_one", "-t", "2", saying="queue 'q'", **UPGRADE),
@@ -115,7 +115,7 @@ def test_CLU_23_drain_says_what_the_node_still_leads(bed):
 
 
 @case(weight=25, oracle=False)
-def test_RQ_09_transfer_leadership_says_whether_the_leader_moved(bed):
+def test_transfer_leadership_says_whether_the_leader_moved(bed):
     leave_behind(bed, "n3", ALL)
     bed.ctl("n2", "transfer_leadership", "q", bed["n3"].node, "-t", "2", code=69, **QUEUES)
     bed.ctl("n3", "check_if_new_quorum_queue_replicas_have_finished_initial_sync", code=69, **QUEUES)
@@ -129,7 +129,7 @@ def test_RQ_09_transfer_leadership_says_whether_the_leader_moved(bed):
 
 
 @case(weight=6, oracle=False)
-def test_RQ_09_post_upgrade_spreads_the_leaders(bed):
+def test_post_upgrade_spreads_the_leaders(bed):
     channel = bed.channel("n1")
     for n in range(6):
         channel.queue_declare(f"q{n}", durable=True)

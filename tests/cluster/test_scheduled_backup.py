@@ -9,7 +9,7 @@ OLD = [f"warren-2001010{day}T020000Z.bak" for day in (1, 2, 3)]
 
 
 @case(2, joined=False, start=False, oracle=False, weight=4)
-def test_BAK_7_scheduled_backup_deletes_old_files_only_after_a_good_one(bed):
+def test_scheduled_backup_deletes_old_files_only_after_a_good_one(bed):
     """The script runs on n2, which has no node, as the pod of the CronJob has none."""
     bed.start("n1")
     channel = bed.channel("n1", confirm=True)

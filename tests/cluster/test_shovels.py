@@ -26,7 +26,7 @@ def runner(bed, asked):
 
 
 @case(weight=12, oracle=False, table=STRIKES, long={"hangs", "stops"})
-def test_BRG_02_another_node_goes_on_when_the_one_that_runs_it(bed, strike):
+def test_another_node_goes_on_when_the_one_that_runs_it(bed, strike):
     for queue in ("from", "to"):
         bed.channel("n1").queue_declare(queue, durable=True, arguments={"x-queue-type": "quorum"})
     bed.ctl("n1", "set_parameter", "shovel", "s", json.dumps(VALUE))

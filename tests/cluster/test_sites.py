@@ -22,7 +22,7 @@ def leaves_through(host, other):
 
 
 @case(2, second_site=1, oracle=False, weight=5)
-def test_SBY_4_sites_are_separate_clusters_at_a_distance(bed):
+def test_sites_are_separate_clusters_at_a_distance(bed):
     eq([[host.name for host in site] for site in sites.both(bed.cluster)], [["n1", "n2"], ["s1"]])
     eq((bed.members("n1"), bed.members("s1")), ({"n1", "n2"}, {"s1"}))
     shows(bed.ctl("s1", "-n", "rabbit@n1", "ping", code=None).text, "cookie")
@@ -38,7 +38,7 @@ def test_SBY_4_sites_are_separate_clusters_at_a_distance(bed):
 
 
 @case(**NOTHING, weight=6)
-def test_SBY_1_deploy_cluster_makes_a_standby(bed):
+def test_deploy_cluster_makes_a_standby(bed):
     for words, text in (("1 --standby 0", "from 1 to 49"), ("1 --site-delay 5", "needs a second site"),
                         ("1 --standby 1 --site-delay -1", "from 0 to 60000"),
                         ("--names s1 --standby 1", "occurs twice")):
@@ -54,7 +54,7 @@ def test_SBY_1_deploy_cluster_makes_a_standby(bed):
 
 
 @case(**NOTHING)
-def test_SBY_6_drill_excuses_only_what_was_within_the_lag(bed):
+def test_drill_excuses_only_what_was_within_the_lag(bed):
     ledger = Ledger("drill")
     stream, page = ledger.stream("p"), ledger.turn()
     for _ in range(6):
@@ -69,6 +69,6 @@ def test_SBY_6_drill_excuses_only_what_was_within_the_lag(bed):
 
 
 @case(**NOTHING, weight=45)
-def test_SBY_6_SBY_7_drill_loses_a_site_and_switches_back(bed):
+def test_drill_loses_a_site_and_switches_back(bed):
     text = drill("--only", "site-loss,switchover", "--queues", "quorum", "--no-times", "--bin", bed.bin)
     shows(text, r"^site-loss .* ok$", r"^switchover .* - +0 +0.* 0 +ok$")

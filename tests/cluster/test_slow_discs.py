@@ -37,7 +37,7 @@ def nothing_lost_in_the_end(bed, publisher):
 
 
 @case(start=False, weight=15, oracle=False)
-def test_CLU_17_a_cluster_whose_discs_are_all_slow_keeps_its_leaders(bed):
+def test_a_cluster_whose_discs_are_all_slow_keeps_its_leaders(bed):
     publisher = publishing(bed)
     slow_down(bed, 600, "n3", "n2", "n1")  # the leader's last: else it has a reason to move
     publisher.wait_more(3)
@@ -49,7 +49,7 @@ def test_CLU_17_a_cluster_whose_discs_are_all_slow_keeps_its_leaders(bed):
 
 @case(start=False, weight=15, oracle=False, table={"all": (450, "n2", "n3"), "one_survivor": (900, "n2")},
       long={"all"})
-def test_CLU_17_nodes_with_slow_discs_elect_a_leader(bed, slow):
+def test_nodes_with_slow_discs_elect_a_leader(bed, slow):
     publisher = publishing(bed)
     slow_down(bed, *slow)
     publisher.wait_more(1)
@@ -60,7 +60,7 @@ def test_CLU_17_nodes_with_slow_discs_elect_a_leader(bed, slow):
 
 
 @case(4, start=False, weight=20, oracle=False)
-def test_CLU_17_no_node_stands_still_for_its_state_file(bed):
+def test_no_node_stands_still_for_its_state_file(bed):
     publisher = publishing(bed)
     slow_down(bed, 450, "n3", "n2", "n1")
     bed.ctl("n4", "stop_app")
@@ -71,7 +71,7 @@ def test_CLU_17_no_node_stands_still_for_its_state_file(bed):
 
 
 @case(start=False, weight=49, oracle=False)
-def test_CLU_24_nodes_with_slow_discs_hand_their_votes_over(bed):
+def test_nodes_with_slow_discs_hand_their_votes_over(bed):
     publisher = publishing(bed)
     slow_down(bed, 900, "n1", "n2", "n3")
     publisher.wait_more(2)
@@ -83,7 +83,7 @@ def test_CLU_24_nodes_with_slow_discs_hand_their_votes_over(bed):
 
 
 @case(start=False, weight=20, oracle=False)
-def test_QUE_06_an_auto_delete_queue_is_gone_before_cancel_ok_on_slow_discs(bed):
+def test_an_auto_delete_queue_is_gone_before_cancel_ok_on_slow_discs(bed):
     begin(bed)
     first, second = bed.channel("n2"), bed.channel("n3", confirm=True)
     first.queue_declare("q", durable=True, auto_delete=True)
@@ -97,7 +97,7 @@ def test_QUE_06_an_auto_delete_queue_is_gone_before_cancel_ok_on_slow_discs(bed)
 
 
 @case(start=False, weight=38, oracle=False, conf="warren.rebalance_after = 1000\n")
-def test_CLU_17_leaders_do_not_spread_to_a_slow_disc(bed):
+def test_leaders_do_not_spread_to_a_slow_disc(bed):
     begin(bed)
     slow_down(bed, 700, "n2")
     for n in range(12):

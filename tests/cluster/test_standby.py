@@ -1,4 +1,4 @@
-"""A standby cluster: SBY-1 to 8, and what its commands refuse."""
+"""A standby cluster: following, promotion, switchover, and what its commands refuse."""
 
 import json
 import socket
@@ -85,7 +85,7 @@ def read_stream(bed, host, stream, offset, count):
 
 
 @case(3, second_site=1, oracle=False, weight=7)
-def test_SBY_1_everything_is_copied_and_SBY_5_nothing_happens_by_itself(bed):
+def test_everything_is_copied_and_nothing_happens_by_itself(bed):
     bed.ctl("s1", "enable", "rabbitmq_management", "rabbitmq_event_exchange", tool="rabbitmq-plugins")
     bed.ctl("n1", "enable", "rabbitmq_event_exchange", tool="rabbitmq-plugins")
     bed.ctl("n1", "add_vhost", "other")
@@ -182,7 +182,7 @@ def test_SBY_1_everything_is_copied_and_SBY_5_nothing_happens_by_itself(bed):
 
 
 @case(3, second_site=3, oracle=False, weight=10)
-def test_SBY_3_each_node_dies_and_SBY_6_the_site_is_lost(bed):
+def test_each_node_dies_and_the_site_is_lost(bed):
     bed.channel("n1").queue_declare("orders", durable=True, arguments={"x-queue-type": "quorum"})
     follow(bed, "s2", PRIMARY)
     publishers = [Publisher(bed, host, "orders", pause=0.01) for host in ("n1", "n2")]
@@ -209,7 +209,7 @@ def test_SBY_3_each_node_dies_and_SBY_6_the_site_is_lost(bed):
 
 
 @case(3, second_site=1, oracle=False, weight=6)
-def test_SBY_7_switchover_there_and_back_under_load(bed):
+def test_switchover_there_and_back_under_load(bed):
     channel = bed.channel("n1", confirm=True)
     channel.queue_declare("orders", durable=True)
     channel.queue_declare("retry", durable=True, arguments={
@@ -244,7 +244,7 @@ def test_SBY_7_switchover_there_and_back_under_load(bed):
 
 
 @case(1, second_site=1, oracle=False, weight=5)
-def test_SBY_2_a_cut_link_and_SBY_8_a_former_primary(bed):
+def test_a_cut_link_and_a_former_primary(bed):
     channel = bed.channel("n1", confirm=True)
     channel.queue_declare("orders", durable=True)
     follow(bed, "s1", ("n1",))
@@ -327,7 +327,7 @@ def test_a_surviving_node_of_the_former_primary_takes_no_clients(bed):
 
 
 @case(1, second_site=1, oracle=False, weight=3)
-def test_SBY_1_bad_input_changes_nothing(bed):
+def test_bad_input_changes_nothing(bed):
     def port_is_open():
         with bed["s1"].network(), socket.socket() as probe:
             return probe.connect_ex((bed["n1"].address, PORT)) == 0

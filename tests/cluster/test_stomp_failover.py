@@ -19,7 +19,7 @@ def stomp(bed, name):
 
 
 @case(oracle=False, weight=6)
-def test_STO_13_subscribers_and_receipted_messages_survive_a_node(bed):
+def test_subscribers_and_receipted_messages_survive_a_node(bed):
     """n1 leads both queues. Its own subscriber comes back at n3, and the one at n2 only sees a pause."""
     for host in bed:
         bed.ctl(host.name, "enable", "rabbitmq_stomp", tool="rabbitmq-plugins")

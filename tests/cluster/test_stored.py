@@ -73,7 +73,7 @@ def all_is_there(bed, name="n1"):
 
 
 @case(1, start=False, weight=10, oracle=False, table=ENDS, on_disc=True)
-def test_CLU_26_what_the_first_release_stored_is_there(bed, end):
+def test_what_the_first_release_stored_is_there(bed, end):
     """At once, and when the queues' logs have become those of groups."""
     stored = unpack(bed, end)
     bed.start("n1")
@@ -149,17 +149,17 @@ FIRST_STARTS = {"the first start": False, "the first with all flags": True}
 
 
 @case(1, start=False, weight=25, oracle=False, table=FIRST_STARTS, long={"the first start"})
-def test_CLU_26_a_node_with_the_first_releases_data_is_killed_during(bed, flags):
+def test_a_node_with_the_first_releases_data_is_killed_during(bed, flags):
     killed_during_a_start(bed, flags, step=2)
 
 
 @case(1, start=False, weight=60, long=True, oracle=False, table=FIRST_STARTS)
-def test_CLU_26_a_node_with_the_first_releases_data_is_killed_everywhere_in(bed, flags):
+def test_a_node_with_the_first_releases_data_is_killed_everywhere_in(bed, flags):
     killed_during_a_start(bed, flags, step=1)
 
 
 @case(2, joined=False, start=False, weight=15, oracle=False)
-def test_CLU_26_queues_of_the_first_release_get_a_second_copy(bed):
+def test_queues_of_the_first_release_get_a_second_copy(bed):
     """Another node joins: it goes on with all messages when the first one stops."""
     unpack(bed, "killed")
     bed.start("n1", "n2")

@@ -34,7 +34,7 @@ def some_publisher_waits(bed):
 
 
 @case(oracle=False, weight=6, env=PLUGIN)
-def test_SPR_4_15_metadata_names_the_nodes_that_serve_and_lists_cover_all_nodes(bed):
+def test_metadata_names_the_nodes_that_serve_and_lists_cover_all_nodes(bed):
     clients = {name: connect(bed, name) for name in ("n1", "n2", "n3")}
     eq(clients["n1"].create("s"), 1)
 

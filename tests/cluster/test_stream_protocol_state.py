@@ -125,7 +125,7 @@ def read_with_amqp(bed, host, count):
 
 
 @case(oracle=False, weight=10, env=PLUGIN)
-def test_SPR_6_9_12_clients_go_on_after_the_death_of_the_leader(bed):
+def test_clients_go_on_after_the_death_of_the_leader(bed):
     group = {"single-active-consumer": "true", "name": "group"}
     Client(bed, "n1").create()
     until(lambda: all(bed.rows(host, "list_queues", "name") for host in ("n2", "n3")), "the stream")
@@ -178,7 +178,7 @@ def has_all(bed, host, offset):
 
 
 @case(1, second_site=1, oracle=False, weight=5, env=PLUGIN)
-def test_SPR_6_9_a_backup_has_entries_ids_and_offsets(bed):
+def test_a_backup_has_entries_ids_and_offsets(bed):
     fill(bed)
     bed.ctl("n1", "backup", "create", "/var/lib/rabbitmq/all.bak")
     (bed["s1"].lib / "all.bak").write_bytes((bed["n1"].lib / "all.bak").read_bytes())
@@ -187,7 +187,7 @@ def test_SPR_6_9_a_backup_has_entries_ids_and_offsets(bed):
 
 
 @case(1, second_site=1, oracle=False, weight=5, env=PLUGIN)
-def test_SPR_6_9_a_standby_has_entries_ids_and_offsets(bed):
+def test_a_standby_has_entries_ids_and_offsets(bed):
     client = fill(bed)
     sites.follow(bed["s1"], [bed["n1"]])
     bed.ctl("s1", "standby", "wait")

@@ -33,7 +33,7 @@ class Reader(Worker):
 
 
 @case(weight=10, oracle=False, table=STRIKES, long={"hangs", "is_cut_off", "has_its_app_stopped"})
-def test_STR_10_readers_go_on_when_the_leader(bed, strike):
+def test_readers_go_on_when_the_leader(bed, strike):
     bed.channel("n1").queue_declare("q", durable=True, arguments=STREAM)
     first = until(lambda: leader(bed, "n1"), "a leader")
     here, there = (name for name in ALL if name != first)
@@ -57,7 +57,7 @@ def ends(bed, asked):
 
 
 @case(weight=10, oracle=False)
-def test_STR_10_a_node_that_was_away_gets_what_it_lacks(bed):
+def test_a_node_that_was_away_gets_what_it_lacks(bed):
     """Also a copy that comes later has all of it, and reads it when it leads."""
     bed.channel("n1").queue_declare("q", durable=True, arguments=STREAM)
     channel = bed.channel("n1", confirm=True)
@@ -87,7 +87,7 @@ def test_STR_10_a_node_that_was_away_gets_what_it_lacks(bed):
 
 
 @case(2, weight=8, oracle=False)
-def test_STR_10_with_two_disc_nodes_the_second_copy_may_be_lost(bed):
+def test_with_two_disc_nodes_the_second_copy_may_be_lost(bed):
     """It has no vote, as that of a classic queue."""
     channel = bed.channel("n1", confirm=True)
     channel.queue_declare("q", durable=True, arguments=STREAM)

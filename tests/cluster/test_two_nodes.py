@@ -62,7 +62,7 @@ def everything(bed, name, tag):
 
 
 @case(2, weight=10, oracle=False, table={how: how for how in STOPS}, long={"SIGTERM"})
-def test_CLU_13_the_other_of_two_goes_on_whole(bed, how):
+def test_the_other_of_two_goes_on_whole(bed, how):
     """Whichever of them leads, one after the other is away for maintenance."""
     bed.channel("n1").queue_declare("copied", durable=True, arguments=QUORUM)
     until(lambda: voters(bed, "n1") == BOTH, "both vote")
@@ -78,7 +78,7 @@ def test_CLU_13_the_other_of_two_goes_on_whole(bed, how):
 
 
 @case(2, weight=8, oracle=False)
-def test_CLU_13_a_restart_of_both_leaves_no_gap(bed):
+def test_a_restart_of_both_leaves_no_gap(bed):
     """n1 stops as soon as n2 is back: it waits until n2 has its votes again."""
     bed.channel("n1").queue_declare("copied", durable=True, arguments=QUORUM)
     until(lambda: voters(bed, "n1") == BOTH, "both vote")
@@ -95,7 +95,7 @@ def test_CLU_13_a_restart_of_both_leaves_no_gap(bed):
 
 @case(3, weight=8, oracle=False, table={"together": 0, "one after the other": 0.08},
       long={"one after the other"})
-def test_CLU_13_two_of_three_stop(bed, gap):
+def test_two_of_three_stop(bed, gap):
     """The leader first; the second must neither take its leaderships nor count on its vote."""
     bed.channel("n1").queue_declare("copied", durable=True, arguments=QUORUM)
     until(lambda: voters(bed, "n1") == ALL, "all vote")
@@ -109,7 +109,7 @@ def test_CLU_13_two_of_three_stop(bed, gap):
 
 
 @case(3, weight=8, oracle=False)
-def test_CLU_23_a_node_in_maintenance_hands_its_votes_over_when_another_crashes(bed):
+def test_a_node_in_maintenance_hands_its_votes_over_when_another_crashes(bed):
     """Nobody needed them when it was drained."""
     bed.channel("n2").queue_declare("copied", durable=True, arguments=QUORUM)
     until(lambda: survives_a_loss(bed, "n2"), "all vote")
@@ -122,7 +122,7 @@ def test_CLU_23_a_node_in_maintenance_hands_its_votes_over_when_another_crashes(
 
 
 @case(2, weight=8, oracle=False)
-def test_CLU_13_a_stop_ends_though_the_other_hangs(bed):
+def test_a_stop_ends_though_the_other_hangs(bed):
     until(lambda: voters(bed, "n1") == BOTH, "both vote")
     bed["n1"].pause()
     bed.ctl("n2", "stop")
@@ -133,7 +133,7 @@ def test_CLU_13_a_stop_ends_though_the_other_hangs(bed):
 
 
 @case(2, weight=5, oracle=False)
-def test_CLU_10_the_other_of_two_is_forgotten(bed):
+def test_the_other_of_two_is_forgotten(bed):
     until(lambda: voters(bed, "n1") == BOTH, "both vote")
     bed.ctl("n2", "stop")
     bed["n2"].wait_gone(30)
@@ -142,7 +142,7 @@ def test_CLU_10_the_other_of_two_is_forgotten(bed):
 
 
 @case(2, weight=19, oracle=False)
-def test_CLU_14_who_stopped_first_waits_for_the_last(bed):
+def test_who_stopped_first_waits_for_the_last(bed):
     """Both are stopped, one behind the other. The first knows less: started alone it decides nothing."""
     until(lambda: voters(bed, "n1") == BOTH, "both vote")
     bed.ctl("n2", "stop")
@@ -162,7 +162,7 @@ def test_CLU_14_who_stopped_first_waits_for_the_last(bed):
 
 
 @case(3, weight=15, oracle=False)
-def test_CLU_13_the_last_of_three_goes_on_whole(bed):
+def test_the_last_of_three_goes_on_whole(bed):
     bed.channel("n1").queue_declare("copied", durable=True, arguments=QUORUM)
     until(lambda: voters(bed, "n1") == ALL, "all vote")
     for goes in ("n3", "n2"):
@@ -176,7 +176,7 @@ def test_CLU_13_the_last_of_three_goes_on_whole(bed):
 
 
 @case(3, weight=10, oracle=False)
-def test_CLU_13_the_last_of_three_knows_that_it_is_alone(bed):
+def test_the_last_of_three_knows_that_it_is_alone(bed):
     """The others are members of no group then. New queues wait for neither, also right after a start."""
     until(lambda: voters(bed, "n1") == ALL, "all vote")
     stop_in_order(bed, "n3", "n2")
@@ -197,7 +197,7 @@ def test_CLU_13_the_last_of_three_knows_that_it_is_alone(bed):
 
 
 @case(3, weight=10, oracle=False)
-def test_CLU_13_new_queues_of_the_last_node_go_on_with_the_first_that_is_back(bed):
+def test_new_queues_of_the_last_node_go_on_with_the_first_that_is_back(bed):
     """Their second copy may be meant for the node that stays away."""
     until(lambda: voters(bed, "n1") == ALL, "all vote")
     stop_in_order(bed, "n3", "n2")
@@ -217,7 +217,7 @@ def test_CLU_13_new_queues_of_the_last_node_go_on_with_the_first_that_is_back(be
 
 
 @case(2, weight=15, oracle=False)
-def test_C3_after_a_crash_one_command_lets_the_other_go_on(bed):
+def test_after_a_crash_one_command_lets_the_other_go_on(bed):
     """It serves what needs no change, says at once what is missing, goes on without a restart."""
     theirs = bed.channel("n2", confirm=True)
     theirs.queue_declare("theirs", durable=True)
@@ -246,7 +246,7 @@ def test_C3_after_a_crash_one_command_lets_the_other_go_on(bed):
 
 
 @case(2, weight=15, oracle=False)
-def test_C3_queues_of_the_lost_one_are_listed_until_they_are_recovered(bed):
+def test_queues_of_the_lost_one_are_listed_until_they_are_recovered(bed):
     """Classic queues have one vote, on the lost node: commands say that they are down, and what to do."""
     channel = bed.channel("n1", confirm=True)
     channel.queue_declare("q", durable=True)
@@ -271,7 +271,7 @@ def test_C3_queues_of_the_lost_one_are_listed_until_they_are_recovered(bed):
 
 
 @case(2, weight=15, oracle=False)
-def test_C3_cut_off_from_each_other_only_who_is_told_goes_on(bed):
+def test_cut_off_from_each_other_only_who_is_told_goes_on(bed):
     """The other half waits and follows when the network heals, without a restart."""
     until(lambda: voters(bed, "n1") == BOTH, "both vote")
     bed.cut("n2")
@@ -291,7 +291,7 @@ def test_C3_cut_off_from_each_other_only_who_is_told_goes_on(bed):
 
 
 @case(2, weight=15, oracle=False, conf="cluster_partition_handling = autoheal\nwarren.suspect_max = 1000\n")
-def test_CLU_16_autoheal_lets_the_survivor_of_two_go_on(bed):
+def test_autoheal_lets_the_survivor_of_two_go_on(bed):
     until(lambda: voters(bed, "n1") == BOTH, "both vote")
     bed["n2"].kill()
     until(lambda: bed.channel("n1").queue_declare("new", durable=True), "n1 goes on by itself")
@@ -301,7 +301,7 @@ def test_CLU_16_autoheal_lets_the_survivor_of_two_go_on(bed):
 
 
 @case(2, weight=25, oracle=False, conf="cluster_partition_handling = autoheal\nwarren.suspect_max = 1000\n")
-def test_CLU_16_autoheal_and_a_cut_make_two_clusters_that_are_never_mixed(bed):
+def test_autoheal_and_a_cut_make_two_clusters_that_are_never_mixed(bed):
     """The documented risk. Each says what to do; what the log names brings them together again."""
     until(lambda: voters(bed, "n1") == BOTH, "both vote")
     bed.cut("n2")
@@ -325,7 +325,7 @@ def test_CLU_16_autoheal_and_a_cut_make_two_clusters_that_are_never_mixed(bed):
 
 
 @case(3, weight=65, oracle=False)
-def test_CLU_08_nobody_leaves_so_that_the_others_stop(bed):
+def test_nobody_leaves_so_that_the_others_stop(bed):
     """n2 is down for a reboot: a queue's copy on n3 is needed, until n3 has handed its votes over."""
     bed.channel("n1").queue_declare("copied", durable=True, arguments=QUORUM)
     until(lambda: voters(bed, "n1") == ALL, "all vote")

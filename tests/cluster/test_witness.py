@@ -1,4 +1,4 @@
-"""Two data nodes and a witness: either data node may fail, and the other goes on by itself (WIT-1 to 7)."""
+"""Two data nodes and a witness: either data node may fail, and the other goes on by itself."""
 
 import signal
 import time
@@ -73,7 +73,7 @@ def listens(bed, name):
 
 
 @case(4, joined=False, oracle=False, weight=20)
-def test_WIT_1_a_witness_has_no_ports_and_no_copies_and_is_refused_where_it_is_useless(bed):
+def test_a_witness_has_no_ports_and_no_copies_and_is_refused_where_it_is_useless(bed):
     bed.ctl("n3", "stop_app")
     join = ("join_cluster", "--witness", "rabbit@n1")
     shows(bed.ctl("n3", *join, code=None).stderr, "Join a second disc node first")
@@ -96,7 +96,7 @@ def test_WIT_1_a_witness_has_no_ports_and_no_copies_and_is_refused_where_it_is_u
 
 
 @case(1, start=False, oracle=False, weight=3)
-def test_WIT_1_a_witness_is_refused_as_the_first_node(bed):
+def test_a_witness_is_refused_as_the_first_node(bed):
     conf = bed["n1"].etc / "rabbitmq.conf"
     usual = conf.read_text() if conf.exists() else ""
     conf.write_text(usual + "cluster_formation.node_type = witness\n")
@@ -114,7 +114,7 @@ def test_WIT_1_a_witness_is_refused_as_the_first_node(bed):
 
 
 @case(3, oracle=False, weight=20)
-def test_WIT_1_a_disc_node_becomes_a_witness_and_back(bed):
+def test_a_disc_node_becomes_a_witness_and_back(bed):
     publishers = load(bed, "n1", declare(bed, ("n1", "n3")))
     for kind, witnesses in (("witness", ["rabbit@n3"]), ("disc", [])):
         bed.ctl("n3", "stop_app")
@@ -130,7 +130,7 @@ def test_WIT_1_a_disc_node_becomes_a_witness_and_back(bed):
       conf="cluster_formation.peer_discovery_backend = classic_config\n"
            "cluster_formation.discovery_retry_limit = 100\n" +
       "".join(f"cluster_formation.classic_config.nodes.{n} = rabbit@n{n}\n" for n in (1, 2, 3)))
-def test_WIT_1_peer_discovery_waits_for_both_data_nodes(bed):
+def test_peer_discovery_waits_for_both_data_nodes(bed):
     with open(bed["n3"].etc / "rabbitmq.conf", "a") as conf:
         conf.write("cluster_formation.node_type = witness\n")
     bed.start("n3", wait=False)
@@ -143,7 +143,7 @@ def test_WIT_1_peer_discovery_waits_for_both_data_nodes(bed):
 
 @case(3, start=False, oracle=False, weight=20,
       conf="warren.suspect_max = 20000\n")
-def test_WIT_2_a_confirm_waits_for_both_discs(bed):
+def test_a_confirm_waits_for_both_discs(bed):
     for host in bed:
         host.start(env=bed.slow_disc())
     queues = form(bed)
@@ -175,7 +175,7 @@ FAULTS = {
 
 @case(3, joined=False, oracle=False, weight=25, table={fault: fault for fault in FAULTS},
       long={"freeze", "drain"})
-def test_WIT_3_and_5_either_data_node_fails_and_returns(bed, fault):
+def test_and_5_either_data_node_fails_and_returns(bed, fault):
     """The second failure shows that the returned node has what the other confirmed alone."""
     begin, end = FAULTS[fault]
     queues, done = form(bed), []
@@ -196,7 +196,7 @@ def test_WIT_3_and_5_either_data_node_fails_and_returns(bed, fault):
 
 
 @case(3, joined=False, oracle=False, weight=25)
-def test_WIT_4_a_node_that_is_out_waits_also_after_a_restart_of_all(bed):
+def test_a_node_that_is_out_waits_also_after_a_restart_of_all(bed):
     queues = form(bed)
     publishers = load(bed, "n1", queues)
     bed["n2"].kill()
@@ -219,7 +219,7 @@ def test_WIT_4_a_node_that_is_out_waits_also_after_a_restart_of_all(bed):
 
 
 @case(3, joined=False, oracle=False, weight=25)
-def test_WIT_4_force_recover_goes_on_with_the_node_that_is_out(bed):
+def test_force_recover_goes_on_with_the_node_that_is_out(bed):
     queues = form(bed)
     publishers = load(bed, "n2", queues)
     for publisher in publishers:
@@ -238,7 +238,7 @@ def test_WIT_4_force_recover_goes_on_with_the_node_that_is_out(bed):
 
 
 @case(3, joined=False, oracle=False, weight=20)
-def test_WIT_6_the_loss_of_the_witness_or_of_a_link_to_it_stops_nothing(bed):
+def test_the_loss_of_the_witness_or_of_a_link_to_it_stops_nothing(bed):
     queues = form(bed)
     publishers = load(bed, "n1", queues) + load(bed, "n2", queues)
     for name in DATA:
@@ -256,7 +256,7 @@ def test_WIT_6_the_loss_of_the_witness_or_of_a_link_to_it_stops_nothing(bed):
 
 @case(3, joined=False, oracle=False, weight=25, table={"both ways": False, "one way": True},
       long={"both ways"})
-def test_WIT_6_exactly_one_data_node_goes_on_when_they_lose_each_other(bed, one_way):
+def test_exactly_one_data_node_goes_on_when_they_lose_each_other(bed, one_way):
     queues = form(bed)
     publishers = {name: load(bed, name, queues) for name in DATA}
     bed.cut("n1", "n2", one_way=one_way)
@@ -273,7 +273,7 @@ def test_WIT_6_exactly_one_data_node_goes_on_when_they_lose_each_other(bed, one_
 
 
 @case(3, joined=False, oracle=False, weight=15)
-def test_WIT_5_copies_are_removed_and_added_while_both_are_in_sync(bed):
+def test_copies_are_removed_and_added_while_both_are_in_sync(bed):
     form(bed)
     publishers = load(bed, "n2", ["quorum.n1"])
     for command in ("delete_member", "add_member"):
@@ -287,7 +287,7 @@ def test_WIT_5_copies_are_removed_and_added_while_both_are_in_sync(bed):
 
 
 @case(5, start=False, oracle=False, weight=45)
-def test_WIT_7_two_zones_and_a_witness_survive_the_loss_of_either(bed):
+def test_two_zones_and_a_witness_survive_the_loss_of_either(bed):
     zones = {"a": ("n1", "n2"), "b": ("n3", "n4"), "c": ("n5",)}
     for zone, names in zones.items():
         for name in names:

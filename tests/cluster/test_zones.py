@@ -1,4 +1,4 @@
-"""Zones: copies and votes are spread over them, and the cluster survives the loss of one (ZON-1 to 5)."""
+"""Zones: copies and votes are spread over them, and the cluster survives the loss of one."""
 
 from harness import case, check, eq, shows, until
 from test_http import PLUGIN, ask, by_name, get, queue_at
@@ -40,7 +40,7 @@ def can_lose(bed, asked="n1"):
 
 
 @case(6, start=False, oracle=False, weight=40, env=PLUGIN)
-def test_ZON_2_each_of_three_zones_can_be_cut_off_under_load(bed):
+def test_each_of_three_zones_can_be_cut_off_under_load(bed):
     zones, hosts = "aabbcc", bed.test.hosts
     form(bed, zones)
     for number, name in enumerate(hosts):
@@ -74,7 +74,7 @@ def test_ZON_2_each_of_three_zones_can_be_cut_off_under_load(bed):
 
 
 @case(4, oracle=False, weight=25)
-def test_ZON_3_copies_and_votes_move_when_tags_are_added(bed):
+def test_copies_and_votes_move_when_tags_are_added(bed):
     zones = "aabc"
     check("zones" not in bed.status("n1")["can_lose"], "zones in a cluster without tags")
     for number in range(12):
@@ -98,7 +98,7 @@ def test_ZON_3_copies_and_votes_move_when_tags_are_added(bed):
 
 
 @case(4, start=False, oracle=False, weight=25, conf="warren.replica_replace_after = 3000\n")
-def test_ZON_3_copies_of_a_lost_zone_are_rebuilt_and_move_back(bed):
+def test_copies_of_a_lost_zone_are_rebuilt_and_move_back(bed):
     zones = "aabc"
     form(bed, zones)
     for number in range(4):
@@ -111,7 +111,7 @@ def test_ZON_3_copies_of_a_lost_zone_are_rebuilt_and_move_back(bed):
 
 
 @case(4, start=False, oracle=False, weight=15)
-def test_ZON_1_a_policy_or_an_argument_names_another_tag(bed):
+def test_a_policy_or_an_argument_names_another_tag(bed):
     racks = "xxyz"
     form(bed, racks, key="rack")
     for number in range(4):
@@ -129,7 +129,7 @@ def test_ZON_1_a_policy_or_an_argument_names_another_tag(bed):
 
 
 @case(4, start=False, oracle=False, weight=15, env=PLUGIN)
-def test_ZON_4_two_zones_cannot_lose_either(bed):
+def test_two_zones_cannot_lose_either(bed):
     form(bed, "aabb")
     until(lambda: len(bed.status("n1")["metadata_voters"]) == 4, "all vote")
     shows(bed.ctl("n1", "cluster_status").text, "the loss of zone a stops the cluster",
@@ -139,7 +139,7 @@ def test_ZON_4_two_zones_cannot_lose_either(bed):
 
 
 @case(9, start=False, oracle=False, weight=45)
-def test_ZON_5_seven_of_nine_nodes_vote(bed):
+def test_seven_of_nine_nodes_vote(bed):
     zones = "aaabbbccc"
     form(bed, zones)
 
@@ -156,7 +156,7 @@ def test_ZON_5_seven_of_nine_nodes_vote(bed):
 
 
 @case(start=False, oracle=False, weight=15, env=PLUGIN)
-def test_ZON_4_two_zones_of_one_node_are_advised_a_witness_and_then_survive(bed):
+def test_two_zones_of_one_node_are_advised_a_witness_and_then_survive(bed):
     for name, zone in zip(bed.test.hosts, "abc"):
         tag(bed, name, zone=zone)
     bed.start(*bed.test.hosts)
@@ -183,7 +183,7 @@ def test_ZON_4_two_zones_of_one_node_are_advised_a_witness_and_then_survive(bed)
 
 
 @case(5, start=False, oracle=False, weight=25)
-def test_ZON_4_existing_queues_of_two_zones_are_protected_by_a_witness_and_a_policy(bed):
+def test_existing_queues_of_two_zones_are_protected_by_a_witness_and_a_policy(bed):
     zones, data = "aabbc", bed.test.hosts[:4]
     for name, zone in zip(bed.test.hosts, zones):
         tag(bed, name, zone=zone)

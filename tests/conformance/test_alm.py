@@ -42,7 +42,7 @@ def _state(env, conn):
 
 
 @case(node="alarm")
-def test_ALM_01_memory_CON_27_blocked_and_unblocked(env):
+def test_a_memory_alarm_blocks_and_unblocks_publishers(env):
     """connection.blocked comes once, after a publish, and unblocked when the alarm clears."""
     ch, quiet = env.ch(), env.ch()
     q = ch.declare(exclusive=True).queue
@@ -62,7 +62,7 @@ def test_ALM_01_memory_CON_27_blocked_and_unblocked(env):
 
 
 @case(node="alarm")
-def test_ALM_02_disk_CON_27_reason(env):
+def test_a_disk_alarm_names_its_reason(env):
     ch = env.ch()
     with Alarm(env, "disk"):
         ch.publish("", "nowhere")
@@ -71,7 +71,7 @@ def test_ALM_02_disk_CON_27_reason(env):
 
 
 @case(node="alarm")
-def test_CON_27_both_reasons(env):
+def test_two_alarms_are_named_in_one_reason(env):
     """asked RabbitMQ 3.10.8: the words are `low on disk & memory`."""
     ch = env.ch()
     with Alarm(env, "memory", "disk") as alarm:
@@ -87,7 +87,7 @@ def test_CON_27_both_reasons(env):
 
 
 @case(node="alarm")
-def test_CON_27_publisher_stalls_consumers_go_on(env):
+def test_publisher_stalls_consumers_go_on(env):
     feeder, consumer = env.ch(), env.ch()
     q = feeder.declare(env.name()).queue
     for i in range(5):
@@ -110,7 +110,7 @@ def test_CON_27_publisher_stalls_consumers_go_on(env):
 
 
 @case(node="alarm")
-def test_ALM_01_a_client_that_goes_while_it_is_blocked(env):
+def test_a_client_that_goes_while_it_is_blocked(env):
     """Nobody reads from it, and half a message of its takes memory: the alarm could last for ever."""
     ch = env.ch()
     port = str(ch.conn.sock.getsockname()[1])
@@ -127,7 +127,7 @@ def test_ALM_01_a_client_that_goes_while_it_is_blocked(env):
 
 
 @case(node="alarm")
-def test_CON_27_only_with_the_capability(env):
+def test_only_with_the_capability(env):
     ch = env.ch(capabilities={})
     with Alarm(env, "disk"):
         ch.publish("", "nowhere")
@@ -138,7 +138,7 @@ def test_CON_27_only_with_the_capability(env):
 
 
 @case(node="alarm")
-def test_ALM_05_raised_and_cleared_by_hand(env):
+def test_raised_and_cleared_by_hand(env):
     """What test helpers of client libraries ask for through `eval`."""
     change = "rabbit_alarm:{}."
     alarm = "{resource_limit, %s, node()}"
@@ -156,7 +156,7 @@ def test_ALM_05_raised_and_cleared_by_hand(env):
 
 
 @case(node="alarm")
-def test_CON_09_changed_by_eval(env):
+def test_eval_changes_a_setting_for_new_connections(env):
     """The usual way to change a setting of RabbitMQ without a restart; it holds for new connections."""
     put = "application:set_env(rabbit, channel_max, %d)."
     env.undo(lambda: env.ctl("eval", put % 2047))
@@ -166,7 +166,7 @@ def test_CON_09_changed_by_eval(env):
 
 
 @case(node="alarm")
-def test_CON_14_not_monitored_while_blocked(env):
+def test_not_monitored_while_blocked(env):
     ch = env.ch(heartbeat=1)
     with Alarm(env, "disk"):
         ch.publish("", "nowhere")
@@ -182,7 +182,7 @@ def test_CON_14_not_monitored_while_blocked(env):
 
 
 @case(node="alarm")
-def test_CON_29_close_of_a_blocked_connection(env):
+def test_close_of_a_blocked_connection(env):
     ch = env.ch()
     with Alarm(env, "disk"):
         ch.publish("", "nowhere")
@@ -193,7 +193,7 @@ def test_CON_29_close_of_a_blocked_connection(env):
 
 
 @case(node="alarm")
-def test_ALM_05_visibility(env):
+def test_alarms_show_in_status_checks_and_log(env):
     seen = len(env.node.log_text())
     with Alarm(env, "memory", "disk"):
         text = env.ctl("cluster_status").out
@@ -217,20 +217,20 @@ def test_ALM_05_visibility(env):
 @case(node="alarm", table={"memory-text": ("set_vm_memory_high_watermark", "lots"),
                            "memory-negative": ("set_vm_memory_high_watermark", "-1"),
                            "disk-text": ("set_disk_free_limit", "lots")})
-def test_ALM_01_02_bad_limits(env, command):
+def test_invalid_alarm_limits_are_refused(env, command):
     done = env.ctl(*command, check=False)
     assert done.rc != 0, done
     eq(env.ctl("check_local_alarms", tool="rabbitmq-diagnostics").rc, 0)
 
 
 @case(node="alarm", table={"absolute": ("absolute", "100GB"), "relative": ("0.5",)})
-def test_ALM_01_watermark_forms(env, form):
+def test_every_form_of_the_watermark_is_accepted(env, form):
     env.ctl("set_vm_memory_high_watermark", *form)
     env.ctl("set_vm_memory_high_watermark", "0.6")
 
 
 @case(node="alarm", oracle=False, reason="3.10 lacks the units Ki to Pi")
-def test_ALM_02_the_tools_take_the_units_of_the_configuration(env):
+def test_the_tools_take_the_units_of_the_configuration(env):
     env.undo(lambda: env.ctl("set_disk_free_limit", "50MB"))
     for text, size in (("2Mi", 2 << 20), ("3M", 3 << 20), ("4K", 4096), ("6Mb", 6_000_000)):
         env.ctl("set_disk_free_limit", text)
@@ -238,7 +238,7 @@ def test_ALM_02_the_tools_take_the_units_of_the_configuration(env):
 
 
 @case(node="own", oracle=False, reason="it counts its own descriptors otherwise")
-def test_ALM_03_clients_leave_descriptors_to_others(env):
+def test_clients_leave_descriptors_to_others(env):
     """When they have taken theirs, the store still writes and the tools still get in."""
     node = env.suite.nodes.make("descriptors")
     node.start()

@@ -67,7 +67,7 @@ def listed(env, c):
 # -- the connection ------------------------------------------------------------------------------
 
 @rule()
-def test_A10_01_a_client_without_sasl_is_told_to_use_it(env):
+def test_a_client_without_sasl_is_told_to_use_it(env):
     c = connect(env)
     for byte in AMQP_HEADER:
         c.sock.sendall(bytes([byte]))
@@ -78,7 +78,7 @@ def test_A10_01_a_client_without_sasl_is_told_to_use_it(env):
              "amqplain": ("AMQPLAIN", amqp_wire.encode_table({"LOGIN": "guest", "PASSWORD": "guest"})[4:], 0),
              "anonymous": ("ANONYMOUS", b"", 0), "password": ("PLAIN", b"\0guest\0other", 1),
              "other-authzid": ("PLAIN", b"root\0guest\0guest", 1), "mechanism": ("CRAM-MD5", b"", 1)})
-def test_A10_01_login(env, row):
+def test_sasl_answers_each_login_with_its_outcome(env, row):
     mechanism, response, outcome = row
     c = connect(env)
     eq(c.log_in(mechanism=mechanism, response=response), outcome)
@@ -91,14 +91,14 @@ def test_A10_01_login(env, row):
 
 
 @rule()
-def test_A10_02_the_hostname_chooses_the_vhost(env):
+def test_the_hostname_chooses_the_vhost(env):
     vhost = env.vhost()
     eq(listed(env, client(env, vhost=vhost))["vhost"], vhost)
     eq(listed(env, client(env, hostname="broker.example"))["vhost"], "/")
 
 
 @rule()
-def test_A10_03_open_and_empty_frames(env):
+def test_open_and_empty_frames(env):
     c = client(env, idle_time_out=1000)
     opened = c.opened
     eq((opened.max_frame_size, opened.channel_max, opened.idle_time_out), (131072, 63, 30000))
@@ -129,7 +129,7 @@ def nested(depth):
              "channel-64": (frame(Composite("begin", next_outgoing_id=0, incoming_window=1,
                                             outgoing_window=1), 64),
                             "connection:framing-error")})
-def test_A10_04_a_bad_frame_closes_the_connection(env, row):
+def test_a_bad_frame_closes_the_connection(env, row):
     c = client(env)
     c.sock.sendall(row[0])
     eq(condition(c.expect("close")), row[1])
@@ -138,7 +138,7 @@ def test_A10_04_a_bad_frame_closes_the_connection(env, row):
 # -- sessions ------------------------------------------------------------------------------------
 
 @rule()
-def test_A10_04_a_bad_handle_ends_only_the_session(env):
+def test_a_bad_handle_ends_only_the_session(env):
     c = client(env)
     eq((c.begun.incoming_window, c.begun.handle_max), (400, 255))
     for act, wanted in ((lambda: c.attach(False, None, handle=256, wait=False), "connection:framing-error"),
@@ -152,7 +152,7 @@ def test_A10_04_a_bad_handle_ends_only_the_session(env):
 
 
 @rule()
-def test_A10_04_the_window_and_the_frame_size_of_the_client(env):
+def test_the_window_and_the_frame_size_of_the_client(env):
     large = bytes(range(256)) * 20
     _, _, address = filled(env, b"1", b"2", large, b"4")
     c = client(env, window=2, max_frame_size=512)
@@ -172,7 +172,7 @@ def test_A10_04_the_window_and_the_frame_size_of_the_client(env):
 
 
 @rule()
-def test_A10_04_a_message_in_several_transfers(env):
+def test_a_message_in_several_transfers(env):
     _, _, address = filled(env)
     c, body = client(env), bytes(range(251)) * 3000
     link = c.sender(address)
@@ -183,7 +183,7 @@ def test_A10_04_a_message_in_several_transfers(env):
 
 
 @rule()
-def test_A10_04_the_attach_frames_of_a_connection_are_bounded(env):
+def test_the_attach_frames_of_a_connection_are_bounded(env):
     c = client(env)
     for _ in range(70):
         c.attach(False, None, properties={"padding": bytes(125_000)}, wait=False)
@@ -193,7 +193,7 @@ def test_A10_04_the_attach_frames_of_a_connection_are_bounded(env):
 # -- addresses -----------------------------------------------------------------------------------
 
 @rule()
-def test_A10_05_addresses_of_version_2(env):
+def test_addresses_of_version_2(env):
     ch, c, queue, exchange = env.ch(), client(env), env.name("q /é"), env.name("x/")
     ch.declare(queue, durable=True)
     ch.exchange(exchange)
@@ -209,7 +209,7 @@ def test_A10_05_addresses_of_version_2(env):
 
 
 @rule()
-def test_A10_05_refused_addresses(env):
+def test_an_attach_to_a_wrong_address_is_refused(env):
     ch, c, internal = env.ch(), client(env), env.name("x")
     ch.exchange(internal, internal=True)
     private = ch.declare(exclusive=True).queue
@@ -227,7 +227,7 @@ def test_A10_05_refused_addresses(env):
 
 
 @rule()
-def test_A10_06_addresses_of_version_1(env):
+def test_addresses_of_version_1(env):
     c, queue, plain = client(env), env.name(), env.name()
     source = c.receiver(f"/queue/{queue}", terminus={"durable": 1})
     c.sender(plain)
@@ -247,7 +247,7 @@ def test_A10_06_addresses_of_version_1(env):
 
 
 @rule()
-def test_A10_07_a_missing_permission_ends_the_session(env):
+def test_a_missing_permission_ends_the_session(env):
     _, queue, address = filled(env)
     c = client(env, user=env.user("", "", ""), password="pw")
     for receiver, wanted in ((False, "access to exchange 'amq.default'"),
@@ -261,7 +261,7 @@ def test_A10_07_a_missing_permission_ends_the_session(env):
 
 
 @rule()
-def test_A10_07_a_receiver_that_loses_its_permission(env):
+def test_a_receiver_that_loses_its_permission(env):
     ch, queue, address = filled(env, b"m")
     user = env.user()
     c = client(env, user=user, password="pw")
@@ -274,7 +274,7 @@ def test_A10_07_a_receiver_that_loses_its_permission(env):
 # -- sending -------------------------------------------------------------------------------------
 
 @rule()
-def test_A10_08_credit_and_outcomes(env):
+def test_credit_and_outcomes(env):
     ch, queue, address = filled(env, arguments={"x-max-length": 90, "x-overflow": "reject-publish"})
     c = client(env)
     attached = c.attach(False, address, initial_delivery_count=2**32 - 5)
@@ -294,7 +294,7 @@ def test_A10_08_credit_and_outcomes(env):
 
 
 @rule()
-def test_A10_09_anonymous_relay(env):
+def test_the_anonymous_relay_routes_each_message_by_its_address(env):
     ch, queue, address = filled(env)
     c = client(env)
     link = c.sender(None)
@@ -311,7 +311,7 @@ def test_A10_09_anonymous_relay(env):
 
 
 @rule(table={"source": True, "target": False})
-def test_A10_10_a_dynamic_queue_goes_with_its_link(env, receiver):
+def test_a_dynamic_queue_goes_with_its_link(env, receiver):
     c = client(env)
     for leave in (c.detach, lambda _: c.send("end")):
         dynamic = {"dynamic": True, "capabilities": Array([Sym("temporary-queue")])}
@@ -326,7 +326,7 @@ def test_A10_10_a_dynamic_queue_goes_with_its_link(env, receiver):
 
 
 @rule()
-def test_A10_11_direct_reply_to(env):
+def test_direct_reply_to_works_over_amqp10(env):
     c, ch = client(env), env.ch()
     volatile = {"dynamic": True, "expiry_policy": "link-detach",
                 "capabilities": Array([Sym("rabbitmq:volatile-queue")])}
@@ -346,7 +346,7 @@ def test_A10_11_direct_reply_to(env):
 
 
 @rule()
-def test_A10_12_refused_messages_and_links(env):
+def test_refused_messages_and_links(env):
     ch, queue, address = filled(env)
     c = client(env)
     for payload, wanted in ((message(b"m", properties={"user_id": b"other"}), "unauthorized-access"),
@@ -362,14 +362,14 @@ def test_A10_12_refused_messages_and_links(env):
 
 
 @rule(node="short")
-def test_A10_12_the_size_limit_of_the_server(env):
+def test_the_size_limit_of_the_server(env):
     c = client(env)
     c.transfer(c.sender("/exchanges/amq.direct"), message(b"m" * 6000), piece=1000)
     eq(condition(c.expect("end")), "link:message-size-exceeded")
 
 
 @rule(node="alarm")
-def test_A10_08_an_alarm_closes_the_window_and_receivers_go_on(env):
+def test_an_alarm_closes_the_window_and_receivers_go_on(env):
     _, _, address = filled(env)
     c = client(env)
     link = c.sender(address)
@@ -386,7 +386,7 @@ def test_A10_08_an_alarm_closes_the_window_and_receivers_go_on(env):
 
 
 @rule(node="alarm")
-def test_A10_08_large_messages_in_an_alarm_do_not_stop_receivers(env):
+def test_large_messages_in_an_alarm_do_not_stop_receivers(env):
     _, _, address = filled(env, b"before")
     c = client(env)
     link = c.sender("/exchanges/amq.direct/nowhere")
@@ -405,7 +405,7 @@ def test_A10_08_large_messages_in_an_alarm_do_not_stop_receivers(env):
 
 
 @rule(node="alarm")
-def test_A10_08_the_window_closes_behind_an_admitted_message(env):
+def test_the_window_closes_behind_an_admitted_message(env):
     _, _, address = filled(env)
     c, idle = client(env), client(env)
     link = c.sender(address)
@@ -423,7 +423,7 @@ def test_A10_08_the_window_closes_behind_an_admitted_message(env):
 
 
 @rule(node="alarm", long=True)
-def test_A10_08_an_incomplete_message_cannot_sustain_a_memory_alarm(env):
+def test_an_incomplete_message_cannot_sustain_a_memory_alarm(env):
     c = client(env)
     link = c.sender(None)
     for _ in range(3):
@@ -441,7 +441,7 @@ KINDS = {"classic": "classic", "quorum": "quorum"}
 
 
 @rule(table=KINDS)
-def test_A10_13_settlement(env, kind):
+def test_deliveries_follow_the_settle_modes_of_their_link(env, kind):
     ch, queue, address = filled(env, b"1", b"2", b"3", b"4", kind=kind)
     c = client(env)
     link = c.receiver(address, 3)
@@ -458,7 +458,7 @@ def test_A10_13_settlement(env, kind):
 
 
 @rule()
-def test_A10_13_a_settled_message_that_was_cut_off_returns_to_its_queue(env):
+def test_a_settled_message_that_was_cut_off_returns_to_its_queue(env):
     ch, queue, address = filled(env, b"m" * 2000)
     c = client(env, window=1, max_frame_size=512)
     link = c.receiver(address, snd_settle_mode=SETTLED)
@@ -468,7 +468,7 @@ def test_A10_13_a_settled_message_that_was_cut_off_returns_to_its_queue(env):
 
 
 @rule(table=KINDS)
-def test_A10_14_credit_drain_and_echo(env, kind):
+def test_credit_drain_and_echo(env, kind):
     _, _, address = filled(env, *[b"m"] * 5, kind=kind)
     c = client(env)
     link = c.receiver(address, 2)
@@ -483,7 +483,7 @@ def test_A10_14_credit_drain_and_echo(env, kind):
 
 
 @rule()
-def test_A10_14_a_stream_keeps_to_the_credit_and_can_be_drained(env):
+def test_a_stream_keeps_to_the_credit_and_can_be_drained(env):
     _, _, address = filled(env, b"0", b"1", b"2", kind="stream")
     c = client(env)
     link = c.receiver(address, 2, {"filter": {"rabbitmq:stream-offset-spec": "first"}})
@@ -496,7 +496,7 @@ def test_A10_14_a_stream_keeps_to_the_credit_and_can_be_drained(env):
 
 
 @rule(table=KINDS)
-def test_A10_15_outcomes_of_the_receiver(env, kind):
+def test_outcomes_of_the_receiver(env, kind):
     ch, dead, _ = filled(env)
     _, _, address = filled(env, b"1", b"2", kind=kind,
                            arguments={"x-dead-letter-exchange": "", "x-dead-letter-routing-key": dead})
@@ -523,7 +523,7 @@ def test_A10_15_outcomes_of_the_receiver(env, kind):
 
 
 @rule(table=KINDS)
-def test_A10_15_a_quorum_queue_merges_the_annotations_of_modified(env, kind):
+def test_a_quorum_queue_merges_the_annotations_of_modified(env, kind):
     _, _, address = filled(env, kind=kind)
     c = client(env)
     c.publish(c.sender(address), message(b"m", annotations={"x-a": "sent", "x-b": "sent"}))
@@ -544,7 +544,7 @@ DEATHS = {"undeliverable": ("modified", {"undeliverable_here": True}, 1),
 
 
 @rule(table=DEATHS)
-def test_A10_15_a_dead_letter_has_the_annotations_and_the_failed_deliveries(env, arg):
+def test_a_dead_letter_has_the_annotations_and_the_failed_deliveries(env, arg):
     outcome, fields, failures = arg
     ch, dead, dead_address = filled(env)
     _, _, address = filled(env, b"m", kind="quorum", arguments={
@@ -563,7 +563,7 @@ def test_A10_15_a_dead_letter_has_the_annotations_and_the_failed_deliveries(env,
 
 
 @rule()
-def test_A10_17_priority_and_single_active_consumer(env):
+def test_priority_and_single_active_consumer(env):
     for arguments, properties in (({}, {"rabbitmq:priority": Int(5)}),
                                   ({"x-single-active-consumer": True}, None)):
         _, _, address = filled(env, arguments=arguments)
@@ -579,7 +579,7 @@ def test_A10_17_priority_and_single_active_consumer(env):
 
 
 @rule(table={**KINDS, "stream": "stream"})
-def test_A10_17_the_links_of_a_deleted_queue_are_detached(env, kind):
+def test_the_links_of_a_deleted_queue_are_detached(env, kind):
     ch, queue, address = filled(env, kind=kind)
     c = client(env)
     links = c.sender(address), c.receiver(address)
@@ -591,7 +591,7 @@ def test_A10_17_the_links_of_a_deleted_queue_are_detached(env, kind):
 # -- operators -----------------------------------------------------------------------------------
 
 @rule()
-def test_A10_26_listings_and_closing(env):
+def test_amqp10_connections_are_listed_and_can_be_closed(env):
     _, queue, address = filled(env, b"m")
     c = client(env, container_id="shop", properties={"connection_name": "till"})
     c.sender(address)
@@ -611,7 +611,7 @@ def test_A10_26_listings_and_closing(env):
 
 
 @rule()
-def test_A10_26_the_channel_limit_of_a_user_counts_sessions(env):
+def test_the_channel_limit_of_a_user_counts_sessions(env):
     user = env.user()
     env.ctl("set_user_limits", user, '{"max-channels": 1}')
     c = client(env, user=user, password="pw")
@@ -620,7 +620,7 @@ def test_A10_26_the_channel_limit_of_a_user_counts_sessions(env):
 
 
 @rule(node="websocket")
-def test_A10_26_metrics_name_the_protocol(env):
+def test_metrics_name_the_protocol(env):
     _, _, address = filled(env)
     c = client(env)
     c.publish(c.sender(address), message(b"m"))

@@ -14,7 +14,7 @@ from tokens import Issuer
 
 
 @rule(node="own")
-def test_A10_01_tls_and_the_login_by_certificate(env):
+def test_tls_and_the_login_by_certificate(env):
     node, port = tls_node(env, "tls10", "ssl_options.fail_if_no_peer_cert = false\n"
                           "ssl_cert_login_from = common_name\n")
     env.undo(node.stop)
@@ -39,7 +39,7 @@ def test_A10_01_tls_and_the_login_by_certificate(env):
 
 
 @rule()
-def test_A10_01_a_missing_initial_response_is_asked_for(env):
+def test_a_missing_initial_response_is_asked_for(env):
     c = connect(env)
     c.sock.sendall(b"AMQP\3\1\0\0")
     c.take(8)
@@ -50,7 +50,7 @@ def test_A10_01_a_missing_initial_response_is_asked_for(env):
 
 
 @rule(node="tokens")
-def test_A10_01_a_connection_lives_as_long_as_its_newest_token(env):
+def test_a_connection_lives_as_long_as_its_newest_token(env):
     issuer = Issuer(env.suite.nodes.folder)
     eq(connect(env).log_in("", issuer.token(lasts=-10)), 1)
     lasting = issuer.token()
@@ -70,7 +70,7 @@ def test_A10_01_a_connection_lives_as_long_as_its_newest_token(env):
 
 
 @rule(node="own")
-def test_A10_03_the_settings_for_limits_and_silence(env):
+def test_the_settings_for_limits_and_silence(env):
     node = env.suite.nodes.make("limits10", config="heartbeat = 2\nsession_max_per_connection = 2\n"
                                 "link_max_per_session = 3\nanonymous_login_user = none\n").start()
     env.undo(node.stop)
@@ -86,7 +86,7 @@ def test_A10_03_the_settings_for_limits_and_silence(env):
 
 
 @rule()
-def test_A10_26_the_connection_limits_of_a_vhost_and_of_a_user(env):
+def test_the_connection_limits_of_a_vhost_and_of_a_user(env):
     vhost, user = env.vhost(), env.user()
     env.ctl("set_vhost_limits", "-p", vhost, '{"max-connections": 1}')
     env.ctl("set_user_limits", user, '{"max-connections": 1}')
@@ -106,7 +106,7 @@ def test_A10_26_the_connection_limits_of_a_vhost_and_of_a_user(env):
 
 
 @rule(node="own")
-def test_A10_26_the_audit_log_and_maintenance(env):
+def test_the_audit_log_and_maintenance(env):
     audit = Audit(env)
     node = env.node = audit.node
     link = Management(env)

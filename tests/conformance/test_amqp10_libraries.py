@@ -26,7 +26,7 @@ def answer(link, payload):
                        "two-values": lambda asked: NULL_VALUE + asked + NULL_VALUE,
                        "header-last": lambda asked: asked + NULL_VALUE + encode(Composite("header")),
                        "two-properties": lambda asked: request("GET", "/queues/other") + asked + NULL_VALUE})
-def test_A10_18_the_sections_of_a_request_may_have_any_order(env, arrange):
+def test_the_sections_of_a_request_may_have_any_order(env, arrange):
     _, queue, address = filled(env, b"1", b"2")
     link = Management(env)
     eq(answer(link, arrange(request("GET", address))).value["name"], queue)
@@ -36,7 +36,7 @@ def test_A10_18_the_sections_of_a_request_may_have_any_order(env, arrange):
 
 
 @case(oracle=4)
-def test_A10_19_the_booleans_of_an_answer_have_two_bytes(env):
+def test_the_booleans_of_an_answer_have_two_bytes(env):
     link, queue = Management(env), env.name()
     nested = {"flag": True, "list": [False], "map": {"inner": True}}
     for method, value in (("PUT", {"exclusive": True, "arguments": nested}), ("GET", None)):
@@ -52,7 +52,7 @@ def test_A10_19_the_booleans_of_an_answer_have_two_bytes(env):
 
 
 @case(oracle=4)
-def test_A10_19_a_property_that_the_queue_type_lacks_is_a_bad_request(env):
+def test_a_property_that_the_queue_type_lacks_is_a_bad_request(env):
     link, path = Management(env), f"/queues/{env.name()}"
     for kind in ("quorum", "stream"):
         for wrong in ({"exclusive": True}, {"auto_delete": True}, {"durable": False}):
@@ -62,7 +62,7 @@ def test_A10_19_a_property_that_the_queue_type_lacks_is_a_bad_request(env):
 
 
 @case(oracle=4)
-def test_A10_21_of_two_destinations_the_queue_is_bound(env):
+def test_of_two_destinations_the_queue_is_bound(env):
     _, queue, _ = filled(env)
     link = Management(env)
     link.ask(204, "POST", "/bindings", {"source": "amq.direct", "destination_exchange": "",
@@ -71,7 +71,7 @@ def test_A10_21_of_two_destinations_the_queue_is_bound(env):
 
 
 @case(oracle=4)
-def test_A10_11_the_description_of_a_reply_queue(env):
+def test_the_description_of_a_reply_queue(env):
     volatile = {"dynamic": True, "expiry_policy": "link-detach",
                 "capabilities": Array([Sym("rabbitmq:volatile-queue")])}
     attached = client(env).attach(True, None, volatile, snd_settle_mode=SETTLED, rcv_settle_mode=SECOND)
@@ -82,7 +82,7 @@ def test_A10_11_the_description_of_a_reply_queue(env):
 
 
 @case(oracle=4)
-def test_A10_12_attach_names_the_settle_modes_of_the_client(env):
+def test_attach_names_the_settle_modes_of_the_client(env):
     _, _, address = filled(env, b"1")
     c = client(env)
     attached = c.attach(True, address, snd_settle_mode=SETTLED, rcv_settle_mode=SECOND)
@@ -99,7 +99,7 @@ def test_A10_12_attach_names_the_settle_modes_of_the_client(env):
 
 
 @case(oracle=4, table={"source": True, "target": False})
-def test_A10_10_a_dynamic_terminus_tells_its_lifetime(env, receiver):
+def test_a_dynamic_terminus_tells_its_lifetime(env, receiver):
     attached = client(env).attach(receiver, None, {"dynamic": True,
                                                    "capabilities": Array([Sym("temporary-queue")])})
     terminus = attached.source if receiver else attached.target
@@ -109,7 +109,7 @@ def test_A10_10_a_dynamic_terminus_tells_its_lifetime(env, receiver):
 
 
 @case(oracle=4)
-def test_A10_24_the_filters_in_the_answer_have_descriptors(env):
+def test_the_filters_in_the_answer_have_descriptors(env):
     _, _, address = filled(env, b"1", kind="stream")
     c, name = client(env), "rabbitmq:stream-offset-spec"
     eq(c.attach(True, address).source.filter, None)
@@ -117,7 +117,7 @@ def test_A10_24_the_filters_in_the_answer_have_descriptors(env):
 
 
 @case(oracle=4)
-def test_A10_13_the_sections_of_a_message_may_have_any_order(env):
+def test_the_sections_of_a_message_may_have_any_order(env):
     _, _, address = filled(env)
     c = client(env)
     sender, receiver = c.sender(address), c.receiver(address)
@@ -132,7 +132,7 @@ def test_A10_13_the_sections_of_a_message_may_have_any_order(env):
 
 
 @case(oracle=False, reason="RabbitMQ does not read the sections behind the body")
-def test_A10_12_a_user_id_behind_the_body_is_checked(env):
+def test_a_user_id_behind_the_body_is_checked(env):
     ch, queue, address = filled(env)
     c, forged = client(env), DATA + encode(Composite("properties", user_id=b"root"))
     c.transfer(c.sender(address), forged)
@@ -143,7 +143,7 @@ def test_A10_12_a_user_id_behind_the_body_is_checked(env):
 
 
 @case(oracle=False, reason="RabbitMQ declares a queue without a name")
-def test_A10_09_an_empty_target_address_is_the_anonymous_relay(env):
+def test_an_empty_target_address_is_the_anonymous_relay(env):
     _, _, address = filled(env)
     c = client(env)
     eq(c.publish(c.sender(""), message(b"m", properties={"to": address})).kind, "accepted")
@@ -151,7 +151,7 @@ def test_A10_09_an_empty_target_address_is_the_anonymous_relay(env):
 
 
 @case(oracle=4)
-def test_A10_09_a_message_to_an_internal_exchange_ends_only_its_link(env):
+def test_a_message_to_an_internal_exchange_ends_only_its_link(env):
     c, path = client(env), f"/exchanges/{env.name('x')}"
     Management(env).ask(204, "PUT", path, {"internal": True})
     c.transfer(c.sender(None), message(b"m", properties={"to": path}))
@@ -160,7 +160,7 @@ def test_A10_09_a_message_to_an_internal_exchange_ends_only_its_link(env):
 
 
 @case(oracle=4)
-def test_A10_04_a_link_and_a_session_may_be_closed_twice(env):
+def test_a_link_and_a_session_may_be_closed_twice(env):
     c = client(env)
     sender = c.sender(None)
     c.detach(sender)
@@ -173,7 +173,7 @@ def test_A10_04_a_link_and_a_session_may_be_closed_twice(env):
 
 
 @case(oracle=4)
-def test_A10_02_a_refused_virtual_host_gets_no_frame(env):
+def test_a_refused_virtual_host_gets_no_frame(env):
     refused, before = [], time.monotonic()
     for login, vhost in (((), env.name("none")), ((env.user(), "pw"), env.vhost())):
         c = connect(env)

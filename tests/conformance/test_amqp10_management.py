@@ -1,4 +1,4 @@
-"""A10-7, 18 to 21: the requests of the AMQP 1.0 address /management."""
+"""The requests of the AMQP 1.0 address /management."""
 
 from amqp10_wire import Array, Composite, Sym, UInt, ULong, connect, message
 from harness import case, count, eq, has, until
@@ -32,7 +32,7 @@ class Management:
 
 
 @case(**NEW)
-def test_A10_18_requests_are_answered_in_their_order(env):
+def test_requests_are_answered_in_their_order(env):
     link = Management(env, env.vhost())
     eq(link.first_flow.link_credit, 8)
     link.send("PUT", "/queues/q", {}, ULong(1))
@@ -49,7 +49,7 @@ def test_A10_18_requests_are_answered_in_their_order(env):
 
 
 @case(**NEW)
-def test_A10_19_queues_are_declared_and_described(env):
+def test_queues_are_declared_and_described(env):
     vhost = env.vhost()
     link, ch = Management(env, vhost), env.ch(vhost=vhost)
     wanted = {"arguments": {"x-max-length": 5, Sym("x-queue-type"): "quorum"}}
@@ -73,7 +73,7 @@ def test_A10_19_queues_are_declared_and_described(env):
 
 
 @case(**NEW)
-def test_A10_19_an_exclusive_queue_belongs_to_its_connection(env):
+def test_an_exclusive_queue_belongs_to_its_connection(env):
     vhost = env.vhost()
     owner, other = Management(env, vhost), Management(env, vhost)
     eq(owner.ask(201, "PUT", "/queues/q", {"exclusive": True})["arguments"], {"x-queue-type": "classic"})
@@ -84,7 +84,7 @@ def test_A10_19_an_exclusive_queue_belongs_to_its_connection(env):
 
 
 @case(**NEW)
-def test_A10_20_queues_are_purged_and_deleted(env):
+def test_queues_are_purged_and_deleted(env):
     vhost = env.vhost()
     link, ch = Management(env, vhost), env.ch(vhost=vhost)
     link.ask(201, "PUT", "/queues/q", {})
@@ -99,7 +99,7 @@ def test_A10_20_queues_are_purged_and_deleted(env):
 
 
 @case(**NEW)
-def test_A10_20_exchanges(env):
+def test_a_management_link_declares_and_deletes_exchanges(env):
     vhost = env.vhost()
     link = Management(env, vhost)
     wanted = {"type": "topic", "durable": False, "internal": True,
@@ -119,7 +119,7 @@ def test_A10_20_exchanges(env):
 
 
 @case(node="tokens", **NEW)
-def test_A10_20_a_token_is_renewed(env):
+def test_a_token_is_renewed(env):
     issuer, path = Issuer(env.suite.nodes.folder), f"/exchanges/{env.name('x')}"
     link = Management(env, user="tess", password=issuer.token("mq.read:*/*"))
     link.ask(204, "PUT", "/auth/tokens", issuer.token().encode())
@@ -131,7 +131,7 @@ def test_A10_20_a_token_is_renewed(env):
 @case(table={"queue": ("q", "destination_queue", "/queues/"),
              "exchange": ("e", "destination_exchange", "/exchanges/")},
       **NEW)
-def test_A10_21_bindings(env, row):
+def test_a_management_link_creates_lists_and_deletes_bindings(env, row):
     letter, destination, path = row
     vhost = env.vhost()
     link, ch = Management(env, vhost), env.ch(vhost=vhost)
@@ -160,7 +160,7 @@ def test_A10_21_bindings(env, row):
 
 @case(table={"declare": ("PUT", "/queues/q", {}), "purge": ("DELETE", "/queues/q/messages", None),
              "unbind": ("DELETE", "/bindings/src=amq.direct;dstq=q;key=;args=", None)}, **NEW)
-def test_A10_7_a_request_without_permission_ends_the_session(env, request):
+def test_a_request_without_permission_ends_the_session(env, request):
     link = Management(env, user=env.user("^$", "^$", "^$"), password="pw")
     link.send(*request)
     error = link.client.expect("end").error

@@ -1,4 +1,4 @@
-"""A10-13, 16, 22 to 25: the sections of AMQP 1.0 messages, their conversion, and the filters of streams."""
+"""The sections of AMQP 1.0 messages, their conversion, and the filters of streams."""
 
 import uuid
 
@@ -52,7 +52,7 @@ class Queue:
 
 
 @case(table={kind: kind for kind in ("classic", "quorum", "stream")}, **NEW)
-def test_A10_13_sections_arrive_byte_for_byte(env, kind):
+def test_sections_arrive_byte_for_byte(env, kind):
     queue = Queue(env, {"x-queue-type": kind})
     link = queue.client.receiver(queue.address, terminus={"filter": {OFFSET: "first"}})
     for body in ({"data": [b"one", b"", b"two" * 200]}, {"value": {"a": [ID, None]}},
@@ -74,7 +74,7 @@ def test_A10_13_sections_arrive_byte_for_byte(env, kind):
 
 
 @case(**NEW)
-def test_A10_16_a_dead_letter_tells_its_deaths(env):
+def test_a_dead_letter_tells_its_deaths(env):
     dead = Queue(env)
     queue = Queue(env, {"x-dead-letter-exchange": "", "x-dead-letter-routing-key": dead.name})
     queue.send(b"m", header={"ttl": 1}, properties={"subject": "kept"})
@@ -92,7 +92,7 @@ def test_A10_16_a_dead_letter_tells_its_deaths(env):
 
 
 @case(**NEW)
-def test_A10_22_to_amqp_0_9_1(env):
+def test_to_amqp_0_9_1(env):
     queue = Queue(env)
     queue.send([b"one", b"two"], header={"durable": True, "priority": 3, "ttl": 600_000},
                annotations={"x-basic-type": "t", "x-list": [Int(1), {"k": True}], "not-x": 1},
@@ -119,7 +119,7 @@ def test_A10_22_to_amqp_0_9_1(env):
 
 
 @case(**NEW)
-def test_A10_22_an_encoded_body_survives_amqp_0_9_1(env):
+def test_an_encoded_body_survives_amqp_0_9_1(env):
     queue = Queue(env)
     queue.send(value={"k": [1]})
     got = queue.get_091()
@@ -129,7 +129,7 @@ def test_A10_22_an_encoded_body_survives_amqp_0_9_1(env):
 
 
 @case(**NEW)
-def test_A10_22_annotations_and_application_properties_route(env):
+def test_annotations_and_application_properties_route(env):
     first, second = Queue(env), Queue(env)
     first.send(b"copied", annotations={"x-cc": [second.name]})
     eq([first.receive().annotations["x-cc"], untyped(second.get_091().headers)],
@@ -142,7 +142,7 @@ def test_A10_22_annotations_and_application_properties_route(env):
 
 
 @case(**NEW)
-def test_A10_23_from_amqp_0_9_1(env):
+def test_from_amqp_0_9_1(env):
     queue = Queue(env)
     queue.send_091(b"body", {
         "delivery_mode": 2, "priority": 9, "expiration": "600000", "message_id": ID.urn,
@@ -164,7 +164,7 @@ def test_A10_23_from_amqp_0_9_1(env):
 
 
 @rule()
-def test_A10_23_to_and_from_mqtt(site):
+def test_to_and_from_mqtt(site):
     mqtt, client = site.client(filters={"down": 0}), connect(site.env).start(site.vhost)
     link = client.receiver("/topic/up")
     mqtt.publish("up", "one", props={"user": [("k", "v")], "content_type": "a/b"})
@@ -177,7 +177,7 @@ def test_A10_23_to_and_from_mqtt(site):
 
 
 @case(**NEW)
-def test_A10_24_offsets_and_filter_values(env):
+def test_offsets_and_filter_values(env):
     stream = Queue(env, {"x-queue-type": "stream"})
     for body in (b"a", b"b", b"none", b"last"):
         stream.send(body, annotations=None if body == b"none" else {"x-stream-filter-value": body.decode()})
@@ -205,7 +205,7 @@ def _coloured_stream(env):
 
 
 @case(**NEW)
-def test_A10_24_property_filters(env):
+def test_property_filters_select_messages_of_a_stream(env):
     stream = _coloured_stream(env)
 
     def fields(**entries):
@@ -225,7 +225,7 @@ def test_A10_24_property_filters(env):
 
 
 @case(**NEW)
-def test_A10_25_sql_filter(env):
+def test_an_sql_filter_selects_messages_of_a_stream(env):
     stream = _coloured_stream(env)
     for sql, bodies in (("col = 'red' AND n > 0", "1"), ("p.subject LIKE 's%' OR n IN (3)", "1 2"),
                         ("h.priority = 4", "1 3 4"), ("col IS NULL OR n + 1 = 4", "2 4"),
@@ -235,7 +235,7 @@ def test_A10_25_sql_filter(env):
 
 
 @case(**NEW)
-def test_A10_25_a_pattern_that_searches_reads_the_stream_in_small_portions(env):
+def test_a_pattern_that_searches_reads_the_stream_in_small_portions(env):
     stream = Queue(env, {"x-queue-type": "stream"})
     for n in range(100):
         stream.ch.publish("", stream.name, b"%d" % n, {"headers": {"id": f"a-{n}-z"}})
@@ -248,7 +248,7 @@ def test_A10_25_a_pattern_that_searches_reads_the_stream_in_small_portions(env):
 
 
 @case(**NEW)
-def test_A10_25_messages_that_do_not_match_use_no_credit(env):
+def test_messages_that_do_not_match_use_no_credit(env):
     stream = Queue(env, {"x-queue-type": "stream"})
     for n in range(3000):
         stream.ch.publish("", stream.name, b"%d" % n, {"headers": {"n": n}})
@@ -261,7 +261,7 @@ def test_A10_25_messages_that_do_not_match_use_no_credit(env):
 
 
 @case(**NEW)
-def test_A10_25_other_queue_types_ignore_filters(env):
+def test_other_queue_types_ignore_filters(env):
     queue = Queue(env)
     queue.send(b"m")
     attached = queue.client.attach(True, queue.address, {"filter": {"sql-filter": Described(0x120, "FALSE")}})

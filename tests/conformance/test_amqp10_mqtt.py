@@ -42,7 +42,7 @@ class Peers:
 
 
 @case("plain_mqtt", oracle=4)
-def test_A10_23_a_service_answers_a_device(env):
+def test_a_service_answers_a_device(env):
     peers = Peers(env)
     for data, seen in ((b"\xff\0", b"\xff\0"), (b"text", b"text"), (b"", b""), (b"l" * 300, b"l" * 300),
                        (ID.urn.encode(), ID)):
@@ -54,7 +54,7 @@ def test_A10_23_a_service_answers_a_device(env):
 
 
 @case("plain_mqtt", oracle=4)
-def test_A10_23_a_device_answers_a_service(env):
+def test_a_device_answers_a_service(env):
     peers = Peers(env)
     for sent, data, returned in ((ID, ID.urn.encode(), ID), (b"\xff", b"\xff", b"\xff"),
                                  ("text", b"text", b"text"), (ULong(7), b"7", b"7")):
@@ -68,7 +68,7 @@ def test_A10_23_a_device_answers_a_service(env):
 
 
 @case("plain_mqtt", oracle=4)
-def test_A10_23_the_properties_of_an_mqtt_message(env):
+def test_the_properties_of_an_mqtt_message(env):
     peers, long = Peers(env), "l" * 256
     got = peers.up(content_type=long, format=1, expiry=3600, user=[
         ("b", "1"), ("CC", "2"), ("b", "3"), ("x-a", "4"), ("x-a", "5"), ("x-é", "6"), ("é", "7"),
@@ -80,7 +80,7 @@ def test_A10_23_the_properties_of_an_mqtt_message(env):
 
 
 @case("plain_mqtt", oracle=4)
-def test_A10_23_the_properties_of_an_amqp_message(env):
+def test_the_properties_of_an_amqp_message(env):
     peers, long = Peers(env), "l" * 256
     got = peers.down(header={"durable": True, "ttl": 3_600_000},
                      properties={"message_id": b"id", "content_type": long},
@@ -96,7 +96,7 @@ def test_A10_23_the_properties_of_an_amqp_message(env):
 
 
 @case("plain_mqtt", oracle=4)
-def test_A10_24_a_stream_filter_sees_the_converted_properties(env):
+def test_a_stream_filter_sees_the_converted_properties(env):
     peers = Peers(env, {"x-queue-type": "stream"})
     for topic in ("down/a", "down/b"):
         peers.up(response_topic=topic)
@@ -107,7 +107,7 @@ def test_A10_24_a_stream_filter_sees_the_converted_properties(env):
 
 
 @case("plain_mqtt", **OWN)
-def test_A10_23_the_time_to_live_and_the_headers_of_amqp_091_are_converted_too(env):
+def test_the_time_to_live_and_the_headers_of_amqp_091_are_converted_too(env):
     peers = Peers(env)
     got = peers.up(expiry=3600, response_topic="down/a")
     eq([got.header.ttl, got.annotations["x-reply-to-topic"]], [3_600_000, "down.a"])
@@ -116,7 +116,7 @@ def test_A10_23_the_time_to_live_and_the_headers_of_amqp_091_are_converted_too(e
 
 
 @case("plain_mqtt", **OWN)
-def test_A10_23_no_value_makes_an_invalid_packet(env):
+def test_no_value_makes_an_invalid_packet(env):
     peers = Peers(env)
     got = peers.down(properties={"reply_to": "/exchanges/amq.topic/a.%2B.%23",
                                  "correlation_id": b"c" * 70_000},
@@ -127,7 +127,7 @@ def test_A10_23_no_value_makes_an_invalid_packet(env):
 
 
 @case("own", oracle=False, reason="the rule for another MQTT exchange is Warren's own")
-def test_A10_23_a_dead_letter_is_answered_through_the_mqtt_exchange(env):
+def test_a_dead_letter_is_answered_through_the_mqtt_exchange(env):
     node = env.suite.nodes.make("mqtt10", plugins=("rabbitmq_management", "rabbitmq_mqtt"),
                                 config=f"mqtt.listeners.tcp.1 = {free_port()}\nmqtt.exchange = devices\n")
     env.undo(node.start().stop)

@@ -51,7 +51,7 @@ class Audit:
 
 
 @case(**OURS)
-def test_OBS_07_audit_of_the_tools(env):
+def test_audit_of_the_tools(env):
     audit = Audit(env, "log.default.level = error\n")
     eq({one["via"] for one in audit.boot}, {"boot"})
     shovel = json.dumps({"src-uri": f"amqp://eve:{SECRET}@127.0.0.1:{audit.node.port}", "src-queue": "a",
@@ -82,7 +82,7 @@ def test_OBS_07_audit_of_the_tools(env):
 
 
 @case(**OURS)
-def test_OBS_07_audit_of_the_http_api(env):
+def test_audit_of_the_http_api(env):
     audit = Audit(env)
     message = {"routing_key": "q", "payload": "x", "payload_encoding": "string", "properties": {}}
     audit.http("PUT", "users/eve", {"password": SECRET, "tags": "administrator", "dry_run": True})
@@ -104,7 +104,7 @@ def test_OBS_07_audit_of_the_http_api(env):
 
 
 @case(**OURS)
-def test_OBS_07_audit_of_an_import(env):
+def test_audit_of_an_import(env):
     audit = Audit(env)
     document = {"users": [{"name": "eve", "password_hash": HASH, "tags": "administrator"}],
                 "vhosts": [{"name": "shop"}], "permissions": [{"user": "eve", "vhost": "shop", **ALL}]}
@@ -122,7 +122,7 @@ def test_OBS_07_audit_of_an_import(env):
 
 
 @case(**OURS, table={"by_default": "info", "with_declares": "debug"})
-def test_OBS_07_audit_of_clients(env, level):
+def test_audit_of_clients(env, level):
     audit = Audit(env, f"log.audit.level = {level}\n")
     ch = env.ch(port=audit.node.port)
     ch.declare("q")
@@ -140,7 +140,7 @@ def test_OBS_07_audit_of_clients(env, level):
 
 
 @case(**OURS)
-def test_OBS_07_audit_is_in_the_log_by_default(env):
+def test_audit_is_in_the_log_by_default(env):
     node = started(env)
     node.ctl("add_vhost", "billing")
     until(lambda: "name=billing" in node.log_text(), "the line", 30)
@@ -148,7 +148,7 @@ def test_OBS_07_audit_is_in_the_log_by_default(env):
 
 
 @case(node="own", oracle=False, reason="RabbitMQ's events of a definitions import differ")
-def test_EXC_18_events_name_the_user(env):
+def test_events_name_the_user(env):
     node = started(env, "default_limits.vhosts.1.max_queues = 100\n")
     node.http("PUT", "/api/users/eve", {"password": "eve", "tags": "administrator"})
     node.http("PUT", "/api/permissions/%2F/eve", ALL)

@@ -1,4 +1,4 @@
-"""BRG and SHV: shovels, within a broker and between two."""
+"""Shovels, within a broker and between two."""
 
 import json
 
@@ -60,7 +60,7 @@ class Shovels:
 
 
 @case()
-def test_BRG_01_moves_messages_with_all_that_they_have(env):
+def test_moves_messages_with_all_that_they_have(env):
     shovels = Shovels(env)
     shovels.fill("a", range(50), headers={"k": 1}, message_id="m", priority=3)
     shovels.start("s", src_queue="a", dest_queue="b")
@@ -79,7 +79,7 @@ def test_BRG_01_moves_messages_with_all_that_they_have(env):
 
 
 @case()
-def test_SHV_1_moves_what_is_there_and_deletes_itself(env):
+def test_moves_what_is_there_and_deletes_itself(env):
     shovels = Shovels(env)
     shovels.fill("a", range(20))
     shovels.start("s", src_queue="a", dest_queue="b", src_delete_after="queue-length")
@@ -89,7 +89,7 @@ def test_SHV_1_moves_what_is_there_and_deletes_itself(env):
 
 
 @case(oracle=False, reason="3.10 takes more than it moves, and marks what stays as redelivered")
-def test_SHV_1_takes_no_more_than_it_moves(env):
+def test_takes_no_more_than_it_moves(env):
     shovels = Shovels(env)
     shovels.fill("a", range(30))
     shovels.start("s", src_queue="a", dest_queue="b", src_delete_after=12, src_prefetch_count=5)
@@ -99,7 +99,7 @@ def test_SHV_1_takes_no_more_than_it_moves(env):
 
 
 @case(table={"on_publish": "on-publish", "no_ack": "no-ack"})
-def test_BRG_01_other_ack_modes(env, mode):
+def test_a_shovel_moves_messages_in_the_other_ack_modes(env, mode):
     shovels = Shovels(env)
     shovels.fill("a", range(30))
     shovels.start("s", src_queue="a", dest_queue="b", ack_mode=mode)
@@ -108,7 +108,7 @@ def test_BRG_01_other_ack_modes(env, mode):
 
 
 @case()
-def test_BRG_01_reads_an_exchange_and_writes_to_one(env):
+def test_reads_an_exchange_and_writes_to_one(env):
     shovels = Shovels(env)
     shovels.ch.declare("end")
     shovels.ch.bind("end", "amq.direct", "there")
@@ -140,7 +140,7 @@ REFUSED = {
 
 
 @case(table=REFUSED)
-def test_BRG_01_wrong_values_are_refused_in_words(env, wrong):
+def test_wrong_values_are_refused_in_words(env, wrong):
     terms, text = wrong
     status, answer = Shovels(env).put("s", **terms)
     eq([status, answer["error"]], [400, "bad_request"])
@@ -149,7 +149,7 @@ def test_BRG_01_wrong_values_are_refused_in_words(env, wrong):
 
 
 @case()
-def test_BRG_05_status_restart_and_deletion_by_command(env):
+def test_status_restart_and_deletion_by_command(env):
     shovels = Shovels(env)
     value = {"src-uri": shovels.here, "src-queue": "a", "dest-uri": shovels.here, "dest-queue": "b"}
     env.ctl("set_parameter", "-p", shovels.vhost, "shovel", "s", json.dumps(value))
@@ -164,7 +164,7 @@ def test_BRG_05_status_restart_and_deletion_by_command(env):
 
 
 @case(oracle=False, reason="3.10.8 crashes while any shovel of the node is starting")
-def test_BRG_05_restart_and_delete(env):
+def test_a_shovel_can_be_restarted_and_deleted(env):
     shovels = Shovels(env)
     shovels.start("s", src_queue="a", dest_queue="b")
     shovels.runs("s")
@@ -179,7 +179,7 @@ def test_BRG_05_restart_and_delete(env):
 
 
 @case(**OURS)
-def test_SHV_5_says_why_it_does_not_run(env):
+def test_says_why_it_does_not_run(env):
     shovels = Shovels(env)
     shovels.start("login", src_queue="a", dest_queue="b",
                   src_uri=f"amqp://guest:hidden-word@127.0.0.1:{env.node.port}")
@@ -197,7 +197,7 @@ def test_SHV_5_says_why_it_does_not_run(env):
 
 
 @case(**OURS)
-def test_SHV_5_a_lost_destination_queue_loses_nothing(env):
+def test_a_lost_destination_queue_loses_nothing(env):
     shovels = Shovels(env)
     shovels.start("s", src_queue="a", dest_queue="b", reconnect_delay=1)
     shovels.runs("s")
@@ -210,7 +210,7 @@ def test_SHV_5_a_lost_destination_queue_loses_nothing(env):
 
 
 @case()
-def test_BRG_01_events(env):
+def test_a_shovel_reports_its_start_and_removal_as_events(env):
     shovels, events = Shovels(env), env.ch()
     queue = events.declare(exclusive=True).queue
     events.bind(queue, "amq.rabbitmq.event", "shovel.worker.#")
@@ -228,7 +228,7 @@ def test_BRG_01_events(env):
 
 
 @case(node="own", **OURS)
-def test_SHV_6_between_two_brokers_nothing_is_lost(env):
+def test_between_two_brokers_nothing_is_lost(env):
     """2,000 persistent messages with headers; the other broker is killed on the way."""
     one, other = (env.suite.nodes.make(f"shovel-{which}", plugins=("rabbitmq_management",)).start()
                   for which in ("one", "other"))
@@ -256,7 +256,7 @@ def test_SHV_6_between_two_brokers_nothing_is_lost(env):
 
 
 @case(**OURS)
-def test_BRG_01_over_tls(env):
+def test_a_shovel_connects_over_tls_or_says_why_not(env):
     """From a broker that has a certificate, as the user of the shovel's own one."""
     source, port = tls_node(env, "shovel-tls", "ssl_options.fail_if_no_peer_cert = false\n"
                                                "ssl_cert_login_from = common_name\n")

@@ -1,4 +1,4 @@
-"""R4: the compatibility level, and what differs between the levels 3.10 and 4.2."""
+"""The compatibility level, and what differs between the levels 3.10 and 4.2."""
 
 from harness import bodies, case, closes_channel, closes_connection, drain, eq, has, until
 from test_http import ask_or_none, rates_node
@@ -49,7 +49,7 @@ def deliveries_of_one(ch, queue, most=30):
 
 
 @case(**OURS)
-def test_R4_1_a_switch_changes_the_version_and_only_new_queues(env):
+def test_a_switch_changes_the_version_and_only_new_queues(env):
     node = node_at(env, "3.10")
     ch = channel_to(env, node)
     ch.confirm()
@@ -79,7 +79,7 @@ def test_R4_1_a_switch_changes_the_version_and_only_new_queues(env):
 
 
 @case(**OURS)
-def test_R4_2_and_8_delivery_limit_and_queue_type(env):
+def test_and_8_delivery_limit_and_queue_type(env):
     node = node_at(env, "4.2")
     ch = channel_to(env, node)
     ch.confirm()
@@ -97,7 +97,7 @@ def test_R4_2_and_8_delivery_limit_and_queue_type(env):
 
 
 @case(**OURS)
-def test_R4_3_two_high_messages_to_one_normal(env):
+def test_two_high_messages_to_one_normal(env):
     ch = channel_to(env, node_at(env, "4.2"))
     ch.confirm()
     for queue in ("fetched", "consumed", "older-high"):
@@ -112,7 +112,7 @@ def test_R4_3_two_high_messages_to_one_normal(env):
 
 
 @case(**OURS)
-def test_R4_3_a_consumer_of_higher_priority_takes_over_when_all_is_settled(env):
+def test_a_consumer_of_higher_priority_takes_over_when_all_is_settled(env):
     node = node_at(env, "4.2")
     ch, low, high = (channel_to(env, node) for _ in range(3))
     ch.confirm()
@@ -132,7 +132,7 @@ def test_R4_3_a_consumer_of_higher_priority_takes_over_when_all_is_settled(env):
 
 
 @case(table={"3.10": ("3.10", 2, 0), "4.2": ("4.2", 1, None)}, **OURS)
-def test_R4_7_and_13_headers_and_unknown_exchange_types(env, arg):
+def test_and_13_headers_and_unknown_exchange_types(env, arg):
     level, republished_count, first_delivery_count = arg
     ch = channel_to(env, node_at(env, level))
     ch.declare("q", durable=True, arguments={**QUORUM, **DEAD})
@@ -158,7 +158,7 @@ def test_R4_7_and_13_headers_and_unknown_exchange_types(env, arg):
 
 
 @case(oracle=False, reason="the oracle runs without the federation plugin")
-def test_FED_7_an_upstream_exchange_limits_hops_and_breaks_cycles(env):
+def test_an_upstream_exchange_limits_hops_and_breaks_cycles(env):
     ch, exchange = env.ch(), env.name("x")
     ch.confirm()
     ch.exchange(exchange, "x-federation-upstream", auto_delete=True,

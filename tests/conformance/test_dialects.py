@@ -33,7 +33,7 @@ def _until_body(ch, last):
              "large": ("x-message-deduplication", {"x-cache-size": 10 ** 9, "x-cache-ttl": 2 ** 62}, KEY),
              "argument": ("direct", {"x-message-deduplication": True}, KEY),
              "header": ("topic", {"x-message-deduplication": True, KEY: "id"}, "id")}, **NEWER)
-def test_QUE_37_every_form_of_a_deduplicating_exchange(env, row):
+def test_every_form_of_a_deduplicating_exchange(env, row):
     kind, arguments, header = row
     ch = _bound(env, kind, arguments)
     _send(ch, "first", {header: "a", "x-delay": HOUR})
@@ -47,13 +47,13 @@ def test_QUE_37_every_form_of_a_deduplicating_exchange(env, row):
              "ttl": {"x-message-deduplication": True, "x-cache-ttl": 0},
              "header": {"x-message-deduplication": True, KEY: 5},
              "switch": {"x-delayed-exchange": 1}}, **NEWER)
-def test_QUE_37_an_invalid_argument_of_an_exchange_is_refused(env, arguments):
+def test_an_invalid_argument_of_an_exchange_is_refused(env, arguments):
     with closes_channel(406, "PRECONDITION_FAILED - Invalid argument, 'x-"):
         env.ch().exchange(env.name("x"), "direct", arguments)
 
 
 @case(**NEWER)
-def test_DLY_01_an_argument_makes_an_exchange_delay(env):
+def test_an_argument_makes_an_exchange_delay(env):
     vhost = env.vhost()
     ch = _bound(env, "direct", {"x-delayed-exchange": True}, vhost)
     _send(ch, "late", {"x-delay": HOUR})
@@ -68,7 +68,7 @@ def test_DLY_01_an_argument_makes_an_exchange_delay(env):
 
 
 @case(**NEWER)
-def test_DLY_01_an_export_of_lavinmq(env):
+def test_an_export_of_lavinmq(env):
     vhost = env.vhost()
     exchange = {"name": "x", "type": "x-delayed-exchange", "arguments": {"x-delayed-type": "direct"}}
     eq(env.http("POST", f"/api/definitions/{vhost}", {"exchanges": [exchange]})[0], 204)
@@ -79,7 +79,7 @@ def test_DLY_01_an_export_of_lavinmq(env):
 
 
 @case(**NEWER)
-def test_DLY_01_the_field_delayed_of_lavinmqs_api(env):
+def test_the_field_delayed_of_lavinmqs_api(env):
     vhost = env.vhost()
     eq(env.http("PUT", f"/api/exchanges/{vhost}/x", {"type": "direct", "delayed": True})[0], 201)
     ch = _bound(env, "x-delayed-message", {"x-delayed-type": "direct"}, vhost)
@@ -89,7 +89,7 @@ def test_DLY_01_the_field_delayed_of_lavinmqs_api(env):
 
 
 @case(**NEWER)
-def test_QUE_37_the_switch_of_a_queue_may_be_text(env):
+def test_the_switch_of_a_queue_may_be_text(env):
     ch = env.ch(vhost=env.vhost())
     ch.confirm()
     for word, kept in (("true", 1), ("false", 2)):
@@ -100,7 +100,7 @@ def test_QUE_37_the_switch_of_a_queue_may_be_text(env):
 
 
 @case(node="own", **NEWER)
-def test_QUE_37_delay_and_deduplication_together_across_a_restart(env):
+def test_delay_and_deduplication_together_across_a_restart(env):
     env.node = env.suite.nodes.make(env.name("both")).start()
     env.undo(env.node.stop)
     both = {"x-delayed-exchange": True, "x-message-deduplication": True, "x-cache-size": 2, KEY: "id"}
@@ -121,7 +121,7 @@ def test_QUE_37_delay_and_deduplication_together_across_a_restart(env):
 
 
 @case(table={"classic": {}, "quorum": {"x-queue-type": "quorum"}}, **NEWER)
-def test_QUE_37_a_policy_turns_deduplication_of_a_queue_on_and_off(env, arguments):
+def test_a_policy_turns_deduplication_of_a_queue_on_and_off(env, arguments):
     vhost = env.vhost()
     ch = env.ch(vhost=vhost)
     ch.declare("q", {**arguments, KEY: "id"}, durable=True)
@@ -142,7 +142,7 @@ def test_QUE_37_a_policy_turns_deduplication_of_a_queue_on_and_off(env, argument
 
 
 @case(**NEWER)
-def test_QUE_37_a_policy_sets_the_cache_of_an_exchange(env):
+def test_a_policy_sets_the_cache_of_an_exchange(env):
     vhost = env.vhost()
     ch = _bound(env, "x-message-deduplication", {"x-cache-size": 100}, vhost)
     env.policy("^x$", {"x-cache-size": "1", "x-cache-persistence": "disk"}, vhost)
@@ -154,7 +154,7 @@ def test_QUE_37_a_policy_sets_the_cache_of_an_exchange(env):
 
 
 @case(**NEWER)
-def test_POL_03_the_leader_locator_suits_classic_queues(env):
+def test_the_leader_locator_suits_classic_queues(env):
     vhost = env.vhost()
     env.policy("^q$", {"queue-leader-locator": "balanced", "max-length": 1}, vhost,
                apply_to="classic_queues")
@@ -165,7 +165,7 @@ def test_POL_03_the_leader_locator_suits_classic_queues(env):
 
 
 @case(**NEWER)
-def test_POL_03_a_policy_is_not_passed_over_in_silence(env):
+def test_a_policy_is_not_passed_over_in_silence(env):
     vhost = env.vhost()
     done = env.ctl("set_policy", "-p", vhost, "--apply-to", "classic_queues", "p", "^q$", '{"max-age":"1h"}')
     has(done.out + done.err, "it applies to no queue, because classic queues do not support max-age")
@@ -175,7 +175,7 @@ def test_POL_03_a_policy_is_not_passed_over_in_silence(env):
 
 
 @case(**NEWER)
-def test_POL_01_many_changes_reach_every_one_of_many_queues(env):
+def test_many_changes_reach_every_one_of_many_queues(env):
     vhost = env.vhost()
     queues = [{"name": f"q{n:03}", "durable": False} for n in range(150)]
     eq(env.http("POST", f"/api/definitions/{vhost}", {"queues": queues})[0], 204)
@@ -192,7 +192,7 @@ def test_POL_01_many_changes_reach_every_one_of_many_queues(env):
 
 
 @case(**NEWER)
-def test_POL_08_an_export_of_rabbitmq_4_comes_back_whole(env):
+def test_an_export_of_rabbitmq_4_comes_back_whole(env):
     vhost = env.vhost()
     shared = {"pattern": "^nothing$", "priority": 0}
     policies = [{"vhost": vhost, "name": f"p{n}", "apply-to": "all", **shared, "definition": definition}
@@ -210,7 +210,7 @@ def test_POL_08_an_export_of_rabbitmq_4_comes_back_whole(env):
 
 
 @case(oracle=False, reason="the limits are our own")
-def test_POL_07_a_parameter_is_no_deeper_than_an_export_can_carry(env):
+def test_a_parameter_is_no_deeper_than_an_export_can_carry(env):
     name = env.name("deep")
     path = "/api/global-parameters/" + name
     eq([env.http("PUT", path, {"value": nested(levels)})[0] for levels in (65, 64)], [400, 201])

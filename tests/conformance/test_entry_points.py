@@ -27,7 +27,7 @@ def exported(env, vhost):
 
 
 @case(oracle=False, reason=OURS)
-def test_POL_07_the_deepest_arguments_pass_every_entry_point(env):
+def test_the_deepest_arguments_pass_every_entry_point(env):
     vhost, deep = env.vhost(), {"deep": nested(64)}
     ch = env.ch(vhost=vhost)
     ch.declare("q", deep, durable=True)
@@ -48,7 +48,7 @@ def test_POL_07_the_deepest_arguments_pass_every_entry_point(env):
 
 
 @case(oracle=False, reason=OURS)
-def test_OBS_03_the_deepest_header_passes_the_api(env):
+def test_the_deepest_header_passes_the_api(env):
     vhost = env.vhost()
     env.ch(vhost=vhost).declare("q")
 
@@ -63,7 +63,7 @@ def test_OBS_03_the_deepest_header_passes_the_api(env):
 
 
 @case(oracle=False, reason="3.10 makes the binding a second time")
-def test_POL_07_an_import_does_not_repeat_a_binding_of_a_client(env):
+def test_an_import_does_not_repeat_a_binding_of_a_client(env):
     vhost = env.vhost()
     ch = env.ch(vhost=vhost)
     ch.declare("q", durable=True)
@@ -74,7 +74,7 @@ def test_POL_07_an_import_does_not_repeat_a_binding_of_a_client(env):
 
 
 @case(oracle=False, reason="default queue types are 3.11")
-def test_POL_07_a_queue_keeps_its_type_when_the_default_changed(env):
+def test_a_queue_keeps_its_type_when_the_default_changed(env):
     vhost = env.vhost()
     env.ch(vhost=vhost).declare("q", durable=True)
     env.ctl("update_vhost_metadata", vhost, "--default-queue-type", "quorum")
@@ -86,7 +86,7 @@ def test_POL_07_a_queue_keeps_its_type_when_the_default_changed(env):
 
 
 @case(oracle=False, reason="3.10 takes only some of these forms")
-def test_POL_08_numbers_as_text_and_lists_for_empty_objects(env):
+def test_numbers_as_text_and_lists_for_empty_objects(env):
     vhost = env.vhost()
     eq(env.http("PUT", f"/api/queues/{vhost}/q", [])[0], 201)
     for name, value, kept in (("max-queues", "7", 7), ("max-connections", 2 ** 64 - 1, 2 ** 63 - 1)):

@@ -47,7 +47,7 @@ def two_exchanges(env):
 
 
 @case("websocket", oracle=False, reason=WHY)
-def test_R4_10_one_batch_with_several_exchanges(env):
+def test_one_batch_with_several_exchanges(env):
     site, channel = two_exchanges(env)
     channel.declare("full", {"x-max-length": 1, "x-overflow": "reject-publish"})
     channel.publish("one", "")
@@ -67,7 +67,7 @@ def test_R4_10_one_batch_with_several_exchanges(env):
 
 
 @case("websocket", oracle=False, reason=WHY)
-def test_R4_10_series_end_with_their_queue_or_exchange(env):
+def test_series_end_with_their_queue_or_exchange(env):
     site, channel = two_exchanges(env)
     channel.confirm()
     for exchange in ("one", "both"):
@@ -86,7 +86,7 @@ def test_R4_10_series_end_with_their_queue_or_exchange(env):
 
 
 @case("websocket", oracle=False, reason=WHY)
-def test_R4_10_a_transaction_counts_at_its_commit(env):
+def test_a_transaction_counts_at_its_commit(env):
     site, channel = two_exchanges(env)
     channel.call("tx.select")
     for ending in ("tx.rollback", "tx.commit"):
@@ -97,7 +97,7 @@ def test_R4_10_a_transaction_counts_at_its_commit(env):
 
 
 @case("websocket", oracle=False, reason=WHY)
-def test_R4_10_amqp10_stomp_and_mqtt_are_counted(env):
+def test_amqp10_stomp_and_mqtt_are_counted(env):
     site, channel = two_exchanges(env)
     channel.bind("b", "amq.topic", "#")
     amqp10 = amqp10_wire.connect(env).start(site.vhost)
@@ -114,7 +114,7 @@ def test_R4_10_amqp10_stomp_and_mqtt_are_counted(env):
 
 
 @case("stream", oracle=False, reason=WHY)
-def test_R4_10_the_stream_protocol_counts_under_the_default_exchange(env):
+def test_the_stream_protocol_counts_under_the_default_exchange(env):
     site = test_stream_protocol.Site(env, "tcp")
     site.filled("ab", "cde")
     eq([pairs(site), series(site, "exchange_messages_published_total"), confirmed(site)],

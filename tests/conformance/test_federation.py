@@ -1,4 +1,4 @@
-"""FED: federation between the virtual hosts of one broker, and between two brokers."""
+"""Federation between the virtual hosts of one broker, and between two brokers."""
 
 import json
 import urllib.request
@@ -106,7 +106,7 @@ def linked_pair(env, **keys):
 
 
 @case(**OURS)
-def test_FED_1_faulty_upstreams_sets_and_policies_are_refused(env):
+def test_faulty_upstreams_sets_and_policies_are_refused(env):
     site = Site(env)
     good = {"uri": "amqp://"}
     for value, named in (({}, "uri"), ({**good, "colour": 1}, "colour"), ({"uri": 5}, "uri"),
@@ -132,7 +132,7 @@ def test_FED_1_faulty_upstreams_sets_and_policies_are_refused(env):
 
 
 @case(**OURS)
-def test_FED_1_a_policymaker_reaches_only_permitted_vhosts(env):
+def test_a_policymaker_reaches_only_permitted_vhosts(env):
     site, other = Site(env), Site(env)
     login = dict(user=env.user(vhost=site.vhost, tags=("policymaker",)), password="pw")
     status, answer = site.put("u", {"uri": [site.uri, other.uri]}, **login)
@@ -143,7 +143,7 @@ def test_FED_1_a_policymaker_reaches_only_permitted_vhosts(env):
 
 
 @case(**OURS)
-def test_FED_1_an_imported_faulty_upstream_is_kept_and_its_links_say_why(env):
+def test_an_imported_faulty_upstream_is_kept_and_its_links_say_why(env):
     site = Site(env)
     path = env.node.folder / f"{site.vhost}.json"
     path.write_text(json.dumps({"parameters": [
@@ -157,7 +157,7 @@ def test_FED_1_an_imported_faulty_upstream_is_kept_and_its_links_say_why(env):
 
 
 @case(**OURS)
-def test_FED_1_links_follow_policies_sets_patterns_and_declarations(env):
+def test_links_follow_policies_sets_patterns_and_declarations(env):
     down, one, two = Site(env), Site(env), Site(env)
     down.upstream("east", one.uri)
     down.federate(".*", {"federation-upstream": "east"})
@@ -187,7 +187,7 @@ def test_FED_1_links_follow_policies_sets_patterns_and_declarations(env):
 
 
 @case(**OURS)
-def test_FED_2_what_an_exchange_link_declares_upstream(env):
+def test_what_an_exchange_link_declares_upstream(env):
     up, down = linked_pair(env, expires=600000, message_ttl=500000, max_hops=3)
     cluster = env.http("GET", "/api/cluster-name")[1]["name"]
     name = f"federation: fed -> {cluster}:{down.vhost}:fed"
@@ -207,7 +207,7 @@ def test_FED_2_what_an_exchange_link_declares_upstream(env):
 
 
 @case(**OURS)
-def test_FED_3_bindings_follow(env):
+def test_downstream_bindings_reach_the_upstream(env):
     up, down = linked_pair(env)
     (origin,) = up.bound()[0]["arguments"]["x-bound-from"]
     eq(sorted(origin), ["cluster-name", "exchange", "hops", "vhost"])
@@ -225,7 +225,7 @@ def test_FED_3_bindings_follow(env):
 
 
 @case(**OURS)
-def test_FED_3_a_link_starts_with_many_bindings(env):
+def test_a_link_starts_with_many_bindings(env):
     up, down = Site(env), Site(env)
     keys = [f"k{number}" for number in range(130)]
     down.ch.exchange("fed", "topic", durable=True)
@@ -239,7 +239,7 @@ def test_FED_3_a_link_starts_with_many_bindings(env):
 
 
 @case(**OURS)
-def test_FED_3_messages_wait_upstream_while_the_link_is_down(env):
+def test_messages_wait_upstream_while_the_link_is_down(env):
     up, down = Site(env), Site(env)
     user = env.user(vhost=up.vhost, password="right-secret")
     address = f"127.0.0.1:{env.node.port}/{up.vhost}"
@@ -266,7 +266,7 @@ def test_FED_3_messages_wait_upstream_while_the_link_is_down(env):
 
 
 @case(**OURS, table={mode: mode for mode in ("on-confirm", "on-publish", "no-ack")})
-def test_FED_4_messages_keep_their_properties_and_say_where_they_came_from(env, mode):
+def test_messages_keep_their_properties_and_say_where_they_came_from(env, mode):
     up, down = linked_pair(env, ack_mode=mode)
     up.publish("a.1", "m", headers={"k": 1}, message_id="id", user_id="guest")
     (got,) = down.receive(1)
@@ -279,7 +279,7 @@ def test_FED_4_messages_keep_their_properties_and_say_where_they_came_from(env, 
 
 
 @case(**OURS, table={"one_hop": 1, "two_hops": 2, "more_hops_than_sites": 5})
-def test_FED_4_a_ring_of_three(env, hops):
+def test_a_ring_of_three(env, hops):
     ring = [Site(env) for _ in range(3)]
     for at, site in enumerate(ring):
         site.subscribe("k", f"only{at}")
@@ -301,7 +301,7 @@ def test_FED_4_a_ring_of_three(env, hops):
 
 
 @case(**OURS, table={"classic": "classic", "quorum": "quorum"})
-def test_FED_5_a_queue_link_consumes_only_for_a_consumer(env, kind):
+def test_a_queue_link_consumes_only_for_a_consumer(env, kind):
     up, down = Site(env), Site(env)
     down.upstream("u", up.uri)
     down.federate()
@@ -332,7 +332,7 @@ def test_FED_5_a_queue_link_consumes_only_for_a_consumer(env, kind):
 
 
 @case(**OURS)
-def test_FED_5_queues_that_federate_each_other_do_not_feed_their_links(env):
+def test_queues_that_federate_each_other_do_not_feed_their_links(env):
     one, other = Site(env), Site(env)
     for site, peer in ((one, other), (other, one)):
         site.ch.declare("fed", durable=True)
@@ -349,7 +349,7 @@ def test_FED_5_queues_that_federate_each_other_do_not_feed_their_links(env):
 
 
 @case(**OURS)
-def test_FED_5_messages_come_to_rest_while_all_consumers_are_busy(env):
+def test_messages_come_to_rest_while_all_consumers_are_busy(env):
     sites = Site(env), Site(env)
     for site, peer in (sites, sites[::-1]):
         site.ch.declare("fed", durable=True)
@@ -376,7 +376,7 @@ def test_FED_5_messages_come_to_rest_while_all_consumers_are_busy(env):
 
 
 @case(**OURS)
-def test_FED_6_status_restart_and_events(env):
+def test_status_restart_and_events(env):
     events = env.ch()
     queue = events.declare(exclusive=True).queue
     events.bind(queue, "amq.rabbitmq.event", "federation.link.#")
@@ -421,7 +421,7 @@ def test_FED_6_status_restart_and_events(env):
 
 
 @case(**OURS)
-def test_FED_6_a_renamed_upstream_keeps_the_waiting_messages(env):
+def test_a_renamed_upstream_keeps_the_waiting_messages(env):
     up, down = linked_pair(env)
     down.ch.declare("full", {"x-max-length": 0, "x-overflow": "reject-publish"})
     down.ch.unbind("q", "fed", "a.*")
@@ -437,7 +437,7 @@ def test_FED_6_a_renamed_upstream_keeps_the_waiting_messages(env):
 
 
 @case(**OURS, lone="it starts two nodes of its own")
-def test_FED_7_between_two_brokers_across_restarts(env):
+def test_between_two_brokers_across_restarts(env):
     metrics = free_port()
     up = env.suite.nodes.make("fed-up", plugins=("rabbitmq_management",))
     down = env.suite.nodes.make(

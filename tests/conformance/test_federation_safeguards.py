@@ -1,4 +1,4 @@
-"""FED: changes that must not lose waiting messages, the rights of local links, and their limit."""
+"""Changes that must not lose waiting messages, the rights of local links, and their limit."""
 
 import resource
 import urllib.request
@@ -22,7 +22,7 @@ def put(node, path, body):
 
 
 @case(**OURS)
-def test_FED_6_another_address_of_the_upstream_keeps_the_waiting_messages(env):
+def test_another_address_of_the_upstream_keeps_the_waiting_messages(env):
     up, down = Site(env), Site(env)
     down.ch.exchange("fed", "topic", durable=True)
     down.ch.declare("full", {"x-max-length": 0, "x-overflow": "reject-publish"})
@@ -40,7 +40,7 @@ def test_FED_6_another_address_of_the_upstream_keeps_the_waiting_messages(env):
 
 
 @case(**OURS, lone="it renames a node of its own")
-def test_FED_6_a_new_cluster_name_leaves_the_former_queue_and_logs_that(env):
+def test_a_new_cluster_name_leaves_the_former_queue_and_logs_that(env):
     node = own_node(env, "fed-renamed", plugins=("rabbitmq_management",))
     put(node, "cluster-name", {"name": "before"})
     env.ch(port=node.port).exchange("fed", "fanout", durable=True)
@@ -57,7 +57,7 @@ def test_FED_6_a_new_cluster_name_leaves_the_former_queue_and_logs_that(env):
 
 
 @case(**OURS, table={"exclusive": "exclusive", "auto_delete": "auto_delete"})
-def test_FED_5_a_temporary_queue_gets_more_than_one_prefetch(env, flag):
+def test_a_temporary_queue_gets_more_than_one_prefetch(env, flag):
     up, down = Site(env), Site(env)
     up.ch.declare("from", durable=True)
     up.publish("from", *range(30), exchange="")
@@ -69,7 +69,7 @@ def test_FED_5_a_temporary_queue_gets_more_than_one_prefetch(env, flag):
 
 
 @case(**OURS)
-def test_FED_8_a_full_downstream_does_not_use_up_the_delivery_limit(env):
+def test_a_full_downstream_does_not_use_up_the_delivery_limit(env):
     up, down = Site(env), Site(env)
     down.upstream("u", up.uri, queue_type="quorum")
     limit = {"pattern": "^federation: ", "apply-to": "queues", "definition": {"delivery-limit": 2}}
@@ -87,7 +87,7 @@ def test_FED_8_a_full_downstream_does_not_use_up_the_delivery_limit(env):
 
 
 @case(**OURS)
-def test_FED_1_a_local_uri_gives_a_policymaker_no_further_rights(env):
+def test_a_local_uri_gives_a_policymaker_no_further_rights(env):
     site, other = Site(env), Site(env)
     user = env.user(vhost=site.vhost, tags=("policymaker",))
     env.allow(user, "^$", "^$", ".*", other.vhost)
@@ -101,7 +101,7 @@ def test_FED_1_a_local_uri_gives_a_policymaker_no_further_rights(env):
 
 
 @case(**OURS, lone="it lowers the limit of open files of a node of its own")
-def test_FED_6_links_beyond_the_limit_of_a_node_wait_and_say_why(env):
+def test_links_beyond_the_limit_of_a_node_wait_and_say_why(env):
     metrics = free_port()
     node = own_node(env, "fed-limit", plugins=("rabbitmq_management", "rabbitmq_prometheus"),
                     config=f"prometheus.tcp.port = {metrics}\nprometheus.tcp.ip = 127.0.0.1\n")

@@ -30,7 +30,7 @@ def ask(node, method, path, body=None, port=None, tls=False, **headers):
 
 
 @case(oracle=False, reason="3.10 lets the pages of any site do everything")
-def test_OBS_03_pages_of_other_sites_change_nothing(env):
+def test_pages_of_other_sites_change_nothing(env):
     name = env.name("evil")
     body = json.dumps({"password": "x", "tags": "administrator"})
     path = f"/api/users/{name}"
@@ -46,14 +46,14 @@ def test_OBS_03_pages_of_other_sites_change_nothing(env):
 
 
 @case(table={"curl": "application/x-www-form-urlencoded", "json": "application/json"})
-def test_OBS_03_tools_need_no_special_headers(env, kind):
+def test_tools_need_no_special_headers(env, kind):
     path = "/api/users/" + env.name("tool")
     eq(ask(env.node, "PUT", path, '{"password":"x","tags":""}', content_type=kind)[0], 201)
     eq(ask(env.node, "DELETE", path)[0], 204)
 
 
 @case(oracle=False, reason="3.10 reads the body first")
-def test_OBS_03_a_large_body_is_not_waited_for_without_a_tag(env):
+def test_a_large_body_is_not_waited_for_without_a_tag(env):
     name = env.name("plain")
     eq(ask(env.node, "PUT", f"/api/users/{name}", '{"password":"x","tags":""}')[0], 201)
     link = http.client.HTTPConnection("127.0.0.1", env.node.http_port, timeout=20)
@@ -67,7 +67,7 @@ def test_OBS_03_a_large_body_is_not_waited_for_without_a_tag(env):
 
 
 @case(oracle=False, reason="the number of places is our own")
-def test_OBS_03_one_address_cannot_take_all_places(env):
+def test_one_address_cannot_take_all_places(env):
     # Not from 127.0.0.1: the tests that run beside this one need their places.
     silent = [socket.create_connection(("127.0.0.1", env.node.http_port), source_address=("127.0.0.2", 0))
               for _ in range(300)]
@@ -88,7 +88,7 @@ def certificate(folder):
 
 
 @case(node="own", oracle=False, reason="the oracle's tool takes long, and has no such listing")
-def test_OBS_03_tls_alone_opens_no_plain_port(env):
+def test_tls_alone_opens_no_plain_port(env):
     node = env.suite.nodes.make(env.name("tls"))
     node.config_path.write_text(f"management.ssl.port = {node.http_port}\n" + certificate(node.folder))
     node.plugins_path.write_text("[rabbitmq_management].\n")
@@ -109,7 +109,7 @@ def test_OBS_03_tls_alone_opens_no_plain_port(env):
 
 
 @case(node="own", table={"one": "/rabbit", "two": "/tools/rabbit"})
-def test_OBS_03_path_prefix(env, prefix):
+def test_the_api_and_the_page_are_served_behind_a_path_prefix(env, prefix):
     node = env.suite.nodes.make(env.name("prefix"), config=f"management.path_prefix = {prefix}\n",
                                 plugins=("rabbitmq_management",)).start()
     env.undo(node.stop)
@@ -131,7 +131,7 @@ def get(node, path, **headers):
 
 
 @case(oracle=False, reason="3.10 shows figures seconds later")
-def test_OBS_03_a_page_of_many_queues_in_any_order(env):
+def test_a_page_of_many_queues_in_any_order(env):
     vhost = env.vhost()
     queues = [{"name": f"Q{n:04}", "durable": True, "auto_delete": False,
                "arguments": {"x-max-length": n + 1}} for n in range(1200)]
@@ -161,7 +161,7 @@ def test_OBS_03_a_page_of_many_queues_in_any_order(env):
 
 
 @case()
-def test_POL_01_a_policy_reaches_every_queue_of_many(env):
+def test_a_policy_reaches_every_queue_of_many(env):
     """Also with a pattern that takes very long to fail, as a hostile one does."""
     vhost = env.vhost()
     queues = [{"name": f"{'a' * 40}{n:03}!", "durable": False, "auto_delete": False, "arguments": {}}
@@ -184,7 +184,7 @@ def test_POL_01_a_policy_reaches_every_queue_of_many(env):
 
 
 @case()
-def test_OBS_03_idle_queues_say_since_when(env):
+def test_idle_queues_say_since_when(env):
     """asked RabbitMQ 3.10.8: classic queues, once they have done nothing for a while."""
     vhost, n = env.vhost(), env.name()
     env.ch(vhost=vhost).declare(n, durable=True)
@@ -198,7 +198,7 @@ def test_OBS_03_idle_queues_say_since_when(env):
 
 
 @case()
-def test_OBS_03_gzip_for_those_who_ask(env):
+def test_gzip_for_those_who_ask(env):
     link = http.client.HTTPConnection("127.0.0.1", env.node.http_port, timeout=20)
     link.request("GET", "/api/exchanges", headers={"authorization": KEY, "accept-encoding": "gzip"})
     answer = link.getresponse()
@@ -207,7 +207,7 @@ def test_OBS_03_gzip_for_those_who_ask(env):
 
 
 @case(oracle=False, reason="3.10 answers 500, or text that is no JSON")
-def test_OBS_03_names_with_any_byte(env):
+def test_names_with_any_byte(env):
     vhost, odd = env.vhost(), b"bad\xff\x1b[31m"
     ch = env.ch(vhost=vhost)
     ch.declare(odd, durable=True)
@@ -239,7 +239,7 @@ def ask_or_none(node):
 
 
 @case(node="own")
-def test_OBS_03_rates_everywhere(env):
+def test_every_rate_follows_the_flow_of_messages(env):
     """Each place where tools read a rate has one while messages flow, and 0.0 when they do not."""
     node = rates_node(env, "rates")
     ch = env.ch(port=node.port)
@@ -299,7 +299,7 @@ def metrics(port, path="/metrics"):
 
 
 @case(node="own", oracle=False, reason="3.10 forgets in its sums what is deleted")
-def test_OBS_04_metrics(env):
+def test_metrics_count_published_and_delivered_messages(env):
     from node import free_port
     port = free_port()
     node = rates_node(env, "metrics", ("rabbitmq_management", "rabbitmq_prometheus"),

@@ -1,4 +1,4 @@
-"""AUT-2 and AUT-3: the requests to an HTTP authentication backend, and the meaning of its answers."""
+"""The requests to an HTTP authentication backend, and the meaning of its answers."""
 
 import threading
 
@@ -30,7 +30,7 @@ def _start(env, name, settings="", secure=False):
 
 
 @case(node="own", table={"get": "GET", "post-with-tls": "POST"})
-def test_AUT_2_parameters_of_each_question(env, method):
+def test_parameters_of_each_question(env, method):
     settings = "auth_http.http_method = post\n" if method == "POST" else ""
     service = _start(env, f"asks{method.lower()}", settings, secure=method == "POST")
     ch = env.ch(user=AWKWARD, password=AWKWARD + "!")
@@ -53,7 +53,7 @@ def test_AUT_2_parameters_of_each_question(env, method):
 
 
 @case(node="own", oracle=False, reason="3.10.8 takes any text that begins with allow, and logs passwords")
-def test_AUT_3_only_allow_lets_a_client_in(env):
+def test_only_allow_lets_a_client_in(env):
     service = _start(env, "answers")
     refusals = ("deny", "DENY for a reason")
     for answer in (*refusals, "", "allowed users only", "<html>hidden-pw</html>",
@@ -77,7 +77,7 @@ def test_AUT_3_only_allow_lets_a_client_in(env):
 
 
 @case(node="own")
-def test_AUT_3_a_service_that_hangs_refuses_the_login(env):
+def test_a_service_that_hangs_refuses_the_login(env):
     service = _start(env, "waits", "auth_http.request_timeout = 300\n")
     released = threading.Event()
     env.undo(released.set)
@@ -89,7 +89,7 @@ def test_AUT_3_a_service_that_hangs_refuses_the_login(env):
 
 
 @case(node="own", oracle=False, reason="3.10.8 is not known to keep the two apart")
-def test_AUT_1_waiting_logins_do_not_delay_the_checks_of_a_connected_client(env):
+def test_waiting_logins_do_not_delay_the_checks_of_a_connected_client(env):
     service = _start(env, "crowded", "auth_http.request_timeout = 600000\n")
     ch = env.ch(user="u", password="pw")
     released = threading.Event()

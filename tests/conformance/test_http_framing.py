@@ -40,7 +40,7 @@ def _chunks(body, size=4000):
 
 
 @case()
-def test_OBS_03_many_small_chunked_requests_at_once(env):
+def test_many_small_chunked_requests_at_once(env):
     vhost, links = env.vhost(), [_connect(env) for _ in range(12)]
     for number, link in enumerate(links):
         head = f"PUT /api/queues/{vhost}/q{number} HTTP/1.1\r\n{LOGIN}{CHUNKED}\r\n"
@@ -52,14 +52,14 @@ def test_OBS_03_many_small_chunked_requests_at_once(env):
 
 
 @case()
-def test_OBS_03_a_login_may_come_in_chunks(env):
+def test_a_login_may_come_in_chunks(env):
     form = "Content-Type: application/x-www-form-urlencoded\r\n"
     head = f"POST /api/login HTTP/1.1\r\nHost: a\r\n{form}{CHUNKED}\r\n"
     eq(_exchange(env, head + _chunks("username=guest&password=guest", 7)).status, 200)
 
 
 @case(oracle=False, reason="the limit for clients without a login is our own")
-def test_OBS_03_a_growing_chunked_body_needs_a_login(env):
+def test_a_growing_chunked_body_needs_a_login(env):
     body = _chunks("{" + " " * 300_000 + "}")
     head = "POST /api/definitions HTTP/1.1\r\n"
     eq(_exchange(env, f"{head}{LOGIN}{CHUNKED}\r\n{body}").status, 204)
@@ -69,7 +69,7 @@ def test_OBS_03_a_growing_chunked_body_needs_a_login(env):
 
 
 @case(node="own", oracle=False, reason="3.10 has no such setting")
-def test_OBS_03_the_limit_of_a_body_is_a_setting(env):
+def test_the_limit_of_a_body_is_a_setting(env):
     node = env.suite.nodes.make(env.name("body"), plugins=("rabbitmq_management",),
                                 config="management.http.max_body_size = 11000000\n").start()
     env.undo(node.stop)
@@ -86,7 +86,7 @@ def test_OBS_03_the_limit_of_a_body_is_a_setting(env):
 
 
 @case()
-def test_OBS_03_http_1_0_is_told_that_the_connection_stays(env):
+def test_http_1_0_is_told_that_the_connection_stays(env):
     link = _connect(env)
     for _ in range(2):
         link.sendall(f"GET /api/whoami HTTP/1.0\r\n{LOGIN}Connection: keep-alive\r\n\r\n".encode())
@@ -94,7 +94,7 @@ def test_OBS_03_http_1_0_is_told_that_the_connection_stays(env):
 
 
 @case()
-def test_OBS_03_answers_have_a_date(env):
+def test_answers_have_a_date(env):
     before = int(time.time())
     date = _exchange(env, f"GET /api/whoami HTTP/1.1\r\n{LOGIN}\r\n").getheader("date")
     seconds = email.utils.parsedate_to_datetime(date).timestamp()
@@ -103,13 +103,13 @@ def test_OBS_03_answers_have_a_date(env):
 
 
 @case()
-def test_OBS_03_empty_lines_before_a_request_are_skipped(env):
+def test_empty_lines_before_a_request_are_skipped(env):
     eq(_exchange(env, f"\r\n\r\nGET /api/whoami HTTP/1.1\r\n{LOGIN}\r\n").status, 200)
 
 
 @case(table={"no-chunks": ("gzip", 400), "two": ("gzip, chunked", 501)},
       oracle=False, reason="3.10 answers both with 400")
-def test_OBS_03_other_transfer_codings_are_refused(env, row):
+def test_other_transfer_codings_are_refused(env, row):
     coding, status = row
     path = "/api/vhosts/" + env.name("v")
     request = f"PUT {path} HTTP/1.1\r\n{LOGIN}Transfer-Encoding: {coding}\r\n\r\n{_chunks('{}')}"

@@ -24,7 +24,7 @@ def log_in(node, user, password, **headers):
 
 
 @case(oracle=False, reason="3.10's cookie is the password itself")
-def test_OBS_03_a_page_logs_in_with_a_cookie(env):
+def test_a_page_logs_in_with_a_cookie(env):
     user = env.user(tags=("monitoring",))
     status, answer, cookie = log_in(env.node, user, "pw")
     eq((status, answer), (200, {"name": user, "tags": ["monitoring"]}))
@@ -38,7 +38,7 @@ def test_OBS_03_a_page_logs_in_with_a_cookie(env):
 
 
 @case(oracle=False, reason="3.10 says the same each time")
-def test_OBS_03_a_refused_login_says_why(env):
+def test_a_refused_login_says_why(env):
     user = env.user()
     has(log_in(env.node, user, "pw")[1]["reason"], "has no tag")
     status, answer, cookie = log_in(env.node, user, "wrong")
@@ -51,13 +51,13 @@ def test_OBS_03_a_refused_login_says_why(env):
 @case(table={"size": "reached-target-cluster-size", "service": "is-in-service",
              "ready": "ready-to-serve-clients"},
       oracle=False, reason="newer than 3.10")
-def test_OBS_03_probes_need_no_login(env, check):
+def test_probes_need_no_login(env, check):
     eq(ask(env.node, "GET", f"/api/health/checks/{check}", authorization=""), (200, '{"status":"ok"}'))
     eq(ask(env.node, "GET", "/api/health/checks/alarms", authorization="")[0], 401)
 
 
 @case()
-def test_OBS_03_paths_of_a_single_purpose(env):
+def test_paths_of_a_single_purpose(env):
     node = get(env.node, "/api/overview")["node"]
     rows = get(env.node, f"/api/auth/attempts/{node}")
     eq({"protocol", "auth_attempts", "auth_attempts_failed", "auth_attempts_succeeded"} <= set(rows[0]), True,
@@ -73,7 +73,7 @@ def test_OBS_03_paths_of_a_single_purpose(env):
 
 
 @case()
-def test_POL_08_definitions_as_a_form(env):
+def test_definitions_as_a_form(env):
     vhost, name = env.vhost(), env.name()
     document = json.dumps({"queues": [{"name": name, "durable": True, "auto_delete": False,
                                        "arguments": {}}]})
@@ -86,7 +86,7 @@ def test_POL_08_definitions_as_a_form(env):
 
 
 @case(node="own", oracle=False, reason="takes long there")
-def test_OBS_03_certificates_of_all_ports(env):
+def test_certificates_of_all_ports(env):
     node = env.suite.nodes.make(env.name("tls"), plugins=("rabbitmq_management", "rabbitmq_prometheus"))
     port = node.http_port + 1
     tls = certificate(node.folder)
@@ -121,7 +121,7 @@ def admin(env, script, *words, code=0):
 
 
 @case()
-def test_OBS_03_rabbitmqadmin_is_served_and_works(env):
+def test_rabbitmqadmin_is_served_and_works(env):
     status, text = ask(env.node, "GET", "/cli/rabbitmqadmin", authorization="")
     eq(status, 200)
     script = env.node.folder / env.name("admin.py")

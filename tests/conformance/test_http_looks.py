@@ -17,7 +17,7 @@ def as_user(user, password="pw"):
 
 
 @case(**OURS)
-def test_OBS_03_search_finds_what_the_user_may_see(env):
+def test_search_finds_what_the_user_may_see(env):
     word = env.name("needle")
     mine, other = env.vhost(), env.vhost()
     env.ch(vhost=mine).declare(f"in-the-{word.upper()}-stack")
@@ -36,7 +36,7 @@ def test_OBS_03_search_finds_what_the_user_may_see(env):
 
 
 @case(**OURS)
-def test_OBS_03_search_gives_the_best_fifty(env):
+def test_search_gives_the_best_fifty(env):
     vhost, word = env.vhost(), env.name("many")
     queues = [{"name": f"a{n:03}-{word}"} for n in range(60)] + [{"name": word}]
     eq(ask(env.node, "POST", f"/api/definitions/{vhost}", json.dumps({"queues": queues}))[0], 204)
@@ -45,7 +45,7 @@ def test_OBS_03_search_gives_the_best_fifty(env):
 
 
 @case(**OURS)
-def test_POL_08_a_dry_run_changes_nothing(env):
+def test_a_dry_run_changes_nothing(env):
     vhost, name = env.vhost(), env.name()
     document = json.dumps({"queues": [{"name": name}]})
     path = f"/api/definitions/{vhost}"
@@ -61,7 +61,7 @@ def test_POL_08_a_dry_run_changes_nothing(env):
 
 
 @case(**OURS)
-def test_RQ_10_explain_stop_over_http(env):
+def test_explain_stop_over_http(env):
     node = get(env.node, "/api/overview")["node"]
     said = get(env.node, f"/api/explain/stop/{node}")
     eq(set(said), {"ok", "text", "reasons"})
@@ -80,7 +80,7 @@ def messages(env, queue, query=""):
 
 
 @case(**OURS)
-def test_OBS_03_looking_takes_nothing(env):
+def test_looking_takes_nothing(env):
     """Beside a busy consumer: count, order, redelivered and delivery count stay as they were."""
     ch, queue = env.ch(), env.name()
     ch.declare(queue, durable=True, arguments={"x-queue-type": "quorum"})
@@ -108,7 +108,7 @@ def test_OBS_03_looking_takes_nothing(env):
 
 
 @case(**OURS)
-def test_OBS_03_messages_are_found_by_text(env):
+def test_messages_are_found_by_text(env):
     ch, queue = env.ch(), env.name()
     ch.declare(queue)
     ch.publish("", queue, b"An Apple", {"headers": {"color": "red"}})
@@ -127,7 +127,7 @@ def test_OBS_03_messages_are_found_by_text(env):
 
 
 @case(table={"classic": "classic", "quorum": "quorum"}, **OURS)
-def test_OBS_03_chosen_messages_move_or_go(env, kind):
+def test_chosen_messages_move_or_go(env, kind):
     ch, queue, target = env.ch(), env.name(), env.name("target")
     for name in (queue, target):
         ch.declare(name, durable=True, arguments={"x-queue-type": kind})
@@ -157,7 +157,7 @@ def test_OBS_03_chosen_messages_move_or_go(env, kind):
 
 
 @case(**OURS)
-def test_OBS_03_a_message_stays_when_the_target_refuses_it(env):
+def test_a_message_stays_when_the_target_refuses_it(env):
     ch, queue, target = env.ch(), env.name(), env.name("full")
     ch.declare(queue)
     ch.declare(target, arguments={"x-max-length": 2, "x-overflow": "reject-publish"})
@@ -171,7 +171,7 @@ def test_OBS_03_a_message_stays_when_the_target_refuses_it(env):
 
 
 @case(**OURS)
-def test_OBS_03_looking_needs_the_right_to_read(env):
+def test_looking_needs_the_right_to_read(env):
     ch, queue = env.ch(), env.name()
     ch.declare(queue)
     user = env.user(read="", tags=("monitoring",))
@@ -216,7 +216,7 @@ class Stream:
 
 
 @case(**OURS)
-def test_OBS_03_live_views_follow(env):
+def test_live_views_follow(env):
     ch, queue = env.ch(), env.name()
     ch.declare(queue)
     one = Stream(env, urllib.parse.quote(f"queue/%2F/{queue}", safe=""))
@@ -236,7 +236,7 @@ def test_OBS_03_live_views_follow(env):
 
 @case(table={"tag": ("set_user_tags",), "password": ("change_password", "other"), "user": ("delete_user",)},
       **OURS)
-def test_OBS_03_a_right_withdrawn_ends_the_live_view(env, change):
+def test_a_right_withdrawn_ends_the_live_view(env, change):
     user = env.user(tags=("monitoring",))
     stream = Stream(env, "nodes", **as_user(user))
     eq(stream.next()[0], "")
@@ -245,7 +245,7 @@ def test_OBS_03_a_right_withdrawn_ends_the_live_view(env, change):
 
 
 @case(node="own", **OURS)
-def test_OBS_03_live_views_have_64_places(env):
+def test_live_views_have_64_places(env):
     env.node = env.suite.nodes.make(env.name("live"), plugins=("rabbitmq_management",)).start()
     env.undo(env.node.stop)
     until(lambda: ask(env.node, "GET", "/api/whoami")[0] == 200, "the API")

@@ -4,7 +4,7 @@ from harness import case, eq
 
 
 @case(node="own", oracle=False, reason="message_interceptors.* are 4.x")
-def test_PUB_16_http_publish_has_interceptors_firehose_and_confirm_classes(env):
+def test_http_publish_has_interceptors_firehose_and_confirm_classes(env):
     node = env.suite.nodes.make("http-publish", plugins=("rabbitmq_management",), config=(
         "message_interceptors.incoming.set_header_routing_node.overwrite = true\n")).start()
 

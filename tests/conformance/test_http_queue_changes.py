@@ -4,7 +4,7 @@ from harness import case, eq
 
 
 @case(node="own", oracle=False, reason="RabbitMQ refuses if-empty and if-unused for quorum queues")
-def test_OBS_03_http_deletes_and_purges_with_conditions(env):
+def test_http_deletes_and_purges_with_conditions(env):
     node = env.suite.nodes.make("http-delete", plugins=("rabbitmq_management",)).start()
     for kind in ("classic", "quorum"):
         path = f"/api/queues/%2F/{kind}"

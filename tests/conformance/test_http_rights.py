@@ -22,14 +22,14 @@ IMPLIED = {"": set(), "management": {"management"}, "policymaker": {"management"
 
 
 @case(table={tag or "none": tag for tag in TAGS})
-def test_ACC_03_each_tag_sees_what_it_may(env, tag):
+def test_each_tag_sees_what_it_may(env, tag):
     user = env.user(tags=(tag,) if tag else ())
     eq({path: ask(env.node, "GET", f"/api/{path}", **as_user(user))[0] for path in LOOKS},
        {path: 200 if needed in IMPLIED[tag] else 401 for path, needed in LOOKS.items()})
 
 
 @case()
-def test_ACC_03_changes_need_more_than_looking(env):
+def test_changes_need_more_than_looking(env):
     vhost = env.vhost()
     body = json.dumps({"pattern": "x", "definition": {"max-length": 1}})
     for tag, status in (("management", 401), ("monitoring", 401), ("policymaker", 201)):
@@ -60,7 +60,7 @@ def test_only_an_administrator_writes_limits_and_operator_policies_as_parameters
 
 
 @case(oracle=False, reason="3.10 has no such views")
-def test_ACC_03_live_views_show_no_more_than_their_paths(env):
+def test_live_views_show_no_more_than_their_paths(env):
     mine, other = env.vhost(), env.vhost()
     env.ch(vhost=other).declare("secret")
     env.ch(vhost=mine).declare("open")
@@ -74,7 +74,7 @@ def test_ACC_03_live_views_show_no_more_than_their_paths(env):
 
 
 @case(oracle=False, reason="3.10 lets the pages of any site do everything")
-def test_OBS_03_other_sites_cannot_read(env):
+def test_other_sites_cannot_read(env):
     """A browser shows a page only answers that name its site."""
     link = http.client.HTTPConnection("127.0.0.1", env.node.http_port, timeout=20)
     link.request("GET", "/api/overview",

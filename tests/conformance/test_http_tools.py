@@ -28,7 +28,7 @@ def get_or_none(node, path):
 
 
 @case()
-def test_OBS_03_the_target_may_be_a_whole_url(env):
+def test_the_target_may_be_a_whole_url(env):
     """So asks every program that uses the Go library rabbit-hole, such as the Terraform provider."""
     whole = f"http://127.0.0.1:{env.node.http_port}"
     eq(ask(env.node, "GET", whole + "/api/vhosts/%2F?columns=name"), (200, '{"name":"/"}'))
@@ -41,7 +41,7 @@ def test_OBS_03_the_target_may_be_a_whole_url(env):
 
 
 @case()
-def test_OBS_03_the_default_exchange_may_be_an_empty_name(env):
+def test_the_default_exchange_may_be_an_empty_name(env):
     """So does pyrabbit, which puts the name as it is into the path."""
     queue = env.name()
     env.ch().declare(queue)
@@ -54,7 +54,7 @@ def test_OBS_03_the_default_exchange_may_be_an_empty_name(env):
 
 
 @case()
-def test_CLU_25_feature_flags_over_http(env):
+def test_feature_flags_over_http(env):
     rows = env.http("GET", "/api/feature-flags")[1]
     flags = {row["name"]: (row["state"], row["provided_by"]) for row in rows}
     eq(flags.get("quorum_queue"), ("enabled", "rabbit"), str(sorted(flags)))
@@ -63,7 +63,7 @@ def test_CLU_25_feature_flags_over_http(env):
 
 
 @case()
-def test_ACC_07_a_user_without_topic_permissions_is_not_found(env):
+def test_a_user_without_topic_permissions_is_not_found(env):
     """The Terraform provider takes an empty list for a fault and ends."""
     path = "/api/topic-permissions/%2F/" + env.user()
     eq([env.http(method, path)[0] for method in ("GET", "DELETE")], [404, 404])
@@ -74,7 +74,7 @@ def test_ACC_07_a_user_without_topic_permissions_is_not_found(env):
 
 @case(table={"number": {"password": 12345}, "null": {"password": None}, "tags": {"password": "x", "tags": 5},
              "both": {"password": "x", "password_hash": ""}, "hash": {"password_hash": None}})
-def test_ACC_03_a_user_that_could_not_log_in_is_refused(env, fields):
+def test_a_user_that_could_not_log_in_is_refused(env, fields):
     """Asked RabbitMQ 3.10.8: 500 for what is not text, 400 for the others."""
     path = "/api/users/" + env.name("u")
     status = env.http("PUT", path, {"tags": "management", **fields})[0]
@@ -83,7 +83,7 @@ def test_ACC_03_a_user_that_could_not_log_in_is_refused(env, fields):
 
 
 @case(table={"upper": "^ORDERS", "lower": "orders", "class": "^[O]rders-.*"})
-def test_OBS_03_patterns_of_lists_ignore_case(env, pattern):
+def test_patterns_of_lists_ignore_case(env, pattern):
     """KEDA's scaler finds its queues so: with all of these parameters, and the items of a page."""
     vhost = env.vhost()
     for queue in ("Orders-a", "orders-b", "other"):
@@ -96,7 +96,7 @@ def test_OBS_03_patterns_of_lists_ignore_case(env, pattern):
 
 
 @case()
-def test_OBS_03_exchange_types_with_plugins(env):
+def test_exchange_types_with_plugins(env):
     for path in ("overview", "nodes"):
         answer = env.http("GET", f"/api/{path}")[1]
         rows = (answer[0] if path == "nodes" else answer)["exchange_types"]
@@ -106,7 +106,7 @@ def test_OBS_03_exchange_types_with_plugins(env):
 
 
 @case()
-def test_OBS_03_the_old_health_check_names_a_node(env):
+def test_the_old_health_check_names_a_node(env):
     login = {"user": env.user(tags=("management",)), "password": "pw"}
     name = env.http("GET", "/api/overview")[1]["node"]
     eq(env.http("GET", "/api/healthchecks/node", **login), (200, {"status": "ok"}))
@@ -115,13 +115,13 @@ def test_OBS_03_the_old_health_check_names_a_node(env):
 
 
 @case(table={"upper": "AMQP", "version": "amqp091", "long": "AMQP0.9.1"})
-def test_OBS_03_protocols_by_all_their_names(env, name):
+def test_protocols_by_all_their_names(env, name):
     eq(env.http("GET", f"/api/health/checks/protocol-listener/{name}"),
        (200, {"status": "ok", "protocol": "amqp"}))
 
 
 @case()
-def test_ACC_03_monitors_see_sums_of_all_but_objects_of_their_own(env):
+def test_monitors_see_sums_of_all_but_objects_of_their_own(env):
     mine, other = env.vhost(), env.vhost()
     for vhost in (mine, other):
         env.ch(vhost=vhost).declare("q")
@@ -137,7 +137,7 @@ def test_ACC_03_monitors_see_sums_of_all_but_objects_of_their_own(env):
 
 
 @case()
-def test_ACC_14_limits_as_tools_set_and_clear_them(env):
+def test_limits_as_tools_set_and_clear_them(env):
     vhost, user = env.vhost(), env.user(tags=("management",))
     path = f"/api/vhost-limits/{vhost}"
     eq(env.http("GET", path), (200, []))
@@ -151,7 +151,7 @@ def test_ACC_14_limits_as_tools_set_and_clear_them(env):
 
 
 @case()
-def test_OBS_03_count_of_minus_one_gets_all(env):
+def test_count_of_minus_one_gets_all(env):
     ch, queue = env.ch(), env.name()
     ch.declare(queue)
     for number in range(5):
@@ -162,7 +162,7 @@ def test_OBS_03_count_of_minus_one_gets_all(env):
 
 
 @case()
-def test_OBS_03_where_a_new_binding_is(env):
+def test_where_a_new_binding_is(env):
     """The Terraform provider looks for the end of this header in the list of bindings."""
     queue = env.name()
     env.ch().declare(queue)
@@ -176,20 +176,20 @@ def test_OBS_03_where_a_new_binding_is(env):
 
 
 @case(oracle=False, reason="3.10 keeps the number, and no message has that key")
-def test_OBS_03_a_routing_key_is_text(env):
+def test_a_routing_key_is_text(env):
     queue = env.name()
     env.ch().declare(queue)
     eq(env.http("POST", f"/api/bindings/%2F/e/amq.topic/q/{queue}", {"routing_key": 5})[0], 400)
 
 
 @case()
-def test_OBS_03_who_fails_to_log_in(env):
+def test_who_fails_to_log_in(env):
     eq(env.http("GET", "/api/whoami", password="wrong"),
        (401, {"error": "not_authorized", "reason": "Login failed"}))
 
 
 @case(node="own")
-def test_BRG_01_a_shovel_by_its_name(env):
+def test_a_shovel_by_its_name(env):
     node = env.suite.nodes.make(env.name("shovel"), plugins=("rabbitmq_shovel_management",)).start()
     env.undo(node.stop)
     until(lambda: get_or_none(node, "/api/whoami"), "the API")
@@ -202,7 +202,7 @@ def test_BRG_01_a_shovel_by_its_name(env):
 
 
 @case()
-def test_OBS_03_every_part_of_the_memory(env):
+def test_every_part_of_the_memory(env):
     """Typed clients refuse an answer in which one is missing."""
     name = env.http("GET", "/api/overview")[1]["node"]
     memory = env.http("GET", f"/api/nodes/{name}/memory")[1]["memory"]
@@ -218,7 +218,7 @@ def test_OBS_03_every_part_of_the_memory(env):
 
 
 @case(oracle=False, reason="only later releases name it")
-def test_OBS_03_consumers_name_their_timeout(env):
+def test_consumers_name_their_timeout(env):
     """rabbitmqadmin of RabbitMQ 4 lists no consumers without it."""
     ch, queue = env.ch(), env.name()
     ch.declare(queue, arguments={"x-consumer-timeout": 120000})
@@ -228,7 +228,7 @@ def test_OBS_03_consumers_name_their_timeout(env):
 
 
 @case()
-def test_OBS_03_messages_over_http_count(env):
+def test_messages_over_http_count(env):
     vhost = env.vhost()
     env.ch(vhost=vhost).declare("q")
     for key in ("q", "nowhere"):
@@ -247,7 +247,7 @@ def test_OBS_03_messages_over_http_count(env):
 
 
 @case()
-def test_OBS_03_bindings_by_their_routing_key(env):
+def test_bindings_by_their_routing_key(env):
     """So asks Ansible's rabbitmq_binding; rabbitmqadmin quotes properties_key once more."""
     queue = env.name()
     env.ch().declare(queue)

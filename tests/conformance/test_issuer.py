@@ -1,4 +1,4 @@
-"""AUT-7, AUT-8: signing keys that come from the issuer, several providers, and shared secrets."""
+"""Signing keys that come from the issuer, several providers, and shared secrets."""
 
 import base64
 import hashlib
@@ -36,7 +36,7 @@ def _refused(env, node, token, code=403):
 
 
 @case(**OURS)
-def test_AUT_7_keys_follow_the_issuer_and_outlive_it(env):
+def test_keys_follow_the_issuer_and_outlive_it(env):
     issuer = _issuer(env)
     node = _node(env, issuer.config(), plugins=("rabbitmq_management", "rabbitmq_auth_backend_oauth2"))
     conn = env.conn(port=node.port, password=issuer.token(padding="x" * 5000))
@@ -67,7 +67,7 @@ def test_AUT_7_keys_follow_the_issuer_and_outlive_it(env):
 
 
 @case(**OURS)
-def test_AUT_7_a_node_starts_without_its_issuer_and_drops_withdrawn_keys(env):
+def test_a_node_starts_without_its_issuer_and_drops_withdrawn_keys(env):
     issuer = _issuer(env)
     released = threading.Event()
     env.undo(released.set)
@@ -114,7 +114,7 @@ def _proxy(env, issuer):
 
 
 @case(**OURS)
-def test_AUT_8_each_resource_server_has_its_provider(env):
+def test_each_resource_server_has_its_provider(env):
     prod, dev = _issuer(env), _issuer(env)
     dev.published = {"good": "other"}
     proxy = _proxy(env, dev)
@@ -141,7 +141,7 @@ def test_AUT_8_each_resource_server_has_its_provider(env):
 
 
 @case(**OURS)
-def test_AUT_8_keys_in_advanced_config(env):
+def test_keys_in_advanced_config(env):
     issuer = _issuer(env)
     public = json.dumps(json.dumps(issuer.web_key("other")))
     node = _node(env, BACKEND, advanced=f"""[{{rabbitmq_auth_backend_oauth2, [

@@ -10,7 +10,7 @@ SIZES = (1, 32 << 10, (256 << 10) - 1, 256 << 10, 131064 * 3, 131064 * 3 + 1, 5,
 
 
 @case(node="own")
-def test_PUB_11_large_bodies_over_tcp_and_tls_with_any_frame_size(env):
+def test_large_bodies_over_tcp_and_tls_with_any_frame_size(env):
     node, port = tls_node(env, "large", "ssl_options.fail_if_no_peer_cert = false\n", ("PLAIN",))
     context = ssl.create_default_context(cafile=str(node.folder / "ca.pem"))
     bodies = [random.Random(size).randbytes(size) for size in SIZES]

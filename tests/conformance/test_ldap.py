@@ -1,4 +1,4 @@
-"""AUT-5 and AUT-6: logins, permissions and tags from OpenLDAP's server."""
+"""Logins, permissions and tags from OpenLDAP's server."""
 
 import ssl
 import subprocess
@@ -46,7 +46,7 @@ def _logged(env, text):
 
 
 @case(**OURS)
-def test_AUT_5_bind_by_pattern_with_failover_and_reconnection(env):
+def test_bind_by_pattern_with_failover_and_reconnection(env):
     slapd = _slapd(env)
     broken = BrokenServer("127.0.0.2", slapd.port, b"HTTP/1.1 400 Bad Request\r\n\r\n" * 9)
     env.undo(broken.close)
@@ -73,7 +73,7 @@ def test_AUT_5_bind_by_pattern_with_failover_and_reconnection(env):
 
 
 @case(**OURS)
-def test_AUT_5_lookup_before_the_bind_with_starttls(env):
+def test_lookup_before_the_bind_with_starttls(env):
     slapd = _slapd(env)
     _start(env, slapd.port, f"""
         auth_ldap.use_starttls = true
@@ -114,7 +114,7 @@ def test_nested_groups_beyond_the_size_limit_of_the_server(env):
 @case(**OURS, table={"unknown-authority": ("sni = directory.test", "certificate verify failed"),
                      "other-name": ("cacertfile = {}/ca.pem", "IP address mismatch"),
                      "not-verified": ("verify = verify_none", None)})
-def test_AUT_5_certificate_of_the_server(env, how):
+def test_certificate_of_the_server(env, how):
     option, cause = how
     slapd = _slapd(env)
     _start(env, slapd.tls_port, BY_PATTERN + "auth_ldap.use_ssl = true\n"
@@ -128,7 +128,7 @@ def test_AUT_5_certificate_of_the_server(env, how):
 
 
 @case(**OURS)
-def test_AUT_5_client_certificate_with_an_encrypted_key(env):
+def test_client_certificate_with_an_encrypted_key(env):
     slapd = _slapd(env, "TLSVerifyClient demand\n")
     certify(slapd.folder, "client", "/CN=client")
     subprocess.run("openssl pkey -in client.key -aes128 -passout pass:key-pw -out locked.key".split(),
@@ -144,7 +144,7 @@ def test_AUT_5_client_certificate_with_an_encrypted_key(env):
 
 
 @case(**OURS)
-def test_AUT_5_a_server_that_hangs_refuses_the_login(env):
+def test_a_server_that_hangs_refuses_the_login(env):
     port = free_port()
     env.undo(BrokenServer("127.0.0.1", port).close)
     _start(env, port, "auth_ldap.timeout = 200\n")
@@ -153,7 +153,7 @@ def test_AUT_5_a_server_that_hangs_refuses_the_login(env):
 
 
 @case(**OURS)
-def test_AUT_5_a_login_survives_an_idle_connection_that_was_dropped_silently(env):
+def test_a_login_survives_an_idle_connection_that_was_dropped_silently(env):
     port = free_port()
     first_bind_succeeds = bytes.fromhex("300c 020101 6107 0a0100 0400 0400")
     server = BrokenServer("127.0.0.1", port, first_bind_succeeds)
@@ -166,7 +166,7 @@ def test_AUT_5_a_login_survives_an_idle_connection_that_was_dropped_silently(env
 
 
 @case(**OURS)
-def test_AUT_5_a_bad_server_holds_up_neither_other_clients_nor_the_stop(env):
+def test_a_bad_server_holds_up_neither_other_clients_nor_the_stop(env):
     port = free_port()
     broken = BrokenServer("127.0.0.1", port, b"\x30\x84\x7f\xff\xff\xff" + bytes(64))
     env.undo(broken.close)
@@ -188,7 +188,7 @@ def test_AUT_5_a_bad_server_holds_up_neither_other_clients_nor_the_stop(env):
 
 
 @case(**OURS)
-def test_AUT_5_mqtt_and_logins_with_a_certificate(env):
+def test_mqtt_and_logins_with_a_certificate(env):
     slapd = _slapd(env)
     folder, tls_port = slapd.folder / "clients", free_port()
     _start(env, slapd.port, BY_PATTERN + transports.listeners(folder, "mqtt", web=False) + f"""
@@ -231,7 +231,7 @@ def test_AUT_5_mqtt_and_logins_with_a_certificate(env):
 
 
 @case(**OURS)
-def test_AUT_6_queries_in_advanced_config(env):
+def test_queries_in_advanced_config(env):
     slapd = _slapd(env)
     _start(env, slapd.port, BY_PATTERN, advanced=f"""[{{rabbitmq_auth_backend_ldap, [
         {{group_lookup_base, "{GROUPS}"}},

@@ -1,4 +1,4 @@
-"""AUT-1 and AUT-4: chains of login backends, the cache, and backends that answer later in every protocol."""
+"""Chains of login backends, the cache, and backends that answer later in every protocol."""
 
 import http.client
 import threading
@@ -158,7 +158,7 @@ def _stream(site):
 
 
 @case(**NEW)
-def test_AUT_1_every_protocol_waits_for_the_backend(env):
+def test_every_protocol_waits_for_the_backend(env):
     site = Site(env, "later", protocols=True)
     _amqp091(site)
     _amqp10(site)
@@ -169,7 +169,7 @@ def test_AUT_1_every_protocol_waits_for_the_backend(env):
 
 
 @case(**NEW)
-def test_AUT_1_the_http_api_and_shovels_wait_for_the_backend(env):
+def test_the_http_api_and_shovels_wait_for_the_backend(env):
     site = Site(env, "laterhttp")
 
     def api(method, path, body=None):
@@ -202,7 +202,7 @@ def test_AUT_1_the_http_api_and_shovels_wait_for_the_backend(env):
 
 
 @case(**NEW)
-def test_AUT_1_a_backend_that_hangs_delays_only_its_own_clients(env):
+def test_a_backend_that_hangs_delays_only_its_own_clients(env):
     site = Site(env, "hangs", "auth_backends.1 = internal\nauth_backends.2 = http\n"
                               "auth_http.request_timeout = 600000\nhandshake_timeout = 2000\n")
     site.released.clear()
@@ -235,7 +235,7 @@ def test_AUT_1_a_backend_that_hangs_delays_only_its_own_clients(env):
 
 
 @case(**NEW)
-def test_AUT_1_a_failure_goes_on_to_the_next_backend_and_is_logged_once(env):
+def test_a_failure_goes_on_to_the_next_backend_and_is_logged_once(env):
     site = Site(env, "fails")
     conn = env.conn(**ANN)
     working, site.service.answer = site.service.answer, lambda _: (500, "")
@@ -309,7 +309,7 @@ def test_the_backend_is_asked_again_before_a_will_is_published(env):
         {rabbitmq_web_dispatch, [{auth_backends, [rabbit_auth_backend_internal]}]},
         {rabbitmq_auth_backend_cache,
          [{cached_backend, {rabbit_auth_backend_http, rabbit_auth_backend_internal}}, {cache_ttl, 0}]}].""")})
-def test_AUT_1_halves_and_a_chain_for_the_http_api(env, chosen):
+def test_halves_and_a_chain_for_the_http_api(env, chosen):
     site = Site(env, "halves" + ("conf" if chosen[0] else "terms"), chosen[0], advanced=chosen[1])
     with closes_connection(403, "ACCESS_REFUSED"):
         env.conn(**ANN)
@@ -325,7 +325,7 @@ def test_AUT_1_halves_and_a_chain_for_the_http_api(env, chosen):
 
 
 @case(**NEW)
-def test_AUT_1_a_new_token_waits_for_its_key_in_each_protocol(env):
+def test_a_new_token_waits_for_its_key_in_each_protocol(env):
     issuer, released = HttpsIssuer(env.suite.nodes.folder), threading.Event()
     folder = env.suite.nodes.folder / "renews-certificates"
     config = issuer.config() + transports.listeners(folder, "stream", web=False)
@@ -356,7 +356,7 @@ def test_AUT_1_a_new_token_waits_for_its_key_in_each_protocol(env):
 
 
 @case(**NEW)
-def test_AUT_4_the_cache_answers_for_later_connections(env):
+def test_the_cache_answers_for_later_connections(env):
     site = Site(env, "cached", "auth_backends.1 = internal\nauth_backends.2 = cache\n"
                                "auth_cache.cached_backend = http\nauth_cache.cache_ttl = 3600000\n")
     for expected in (["/user", "/vhost", "/resource"], []):
@@ -373,7 +373,7 @@ def test_AUT_4_the_cache_answers_for_later_connections(env):
 
 
 @case(**NEW)
-def test_AUT_3_a_grant_outlasts_a_new_channel_while_the_backend_fails(env):
+def test_a_grant_outlasts_a_new_channel_while_the_backend_fails(env):
     site = Site(env, "outage")
     conn = env.conn(**ANN)
     ch = conn.channel()
@@ -391,7 +391,7 @@ def test_AUT_3_a_grant_outlasts_a_new_channel_while_the_backend_fails(env):
 
 
 @case(**NEW)
-def test_AUT_1_only_lists_ask_about_all_vhosts_and_several_at_once(env):
+def test_only_lists_ask_about_all_vhosts_and_several_at_once(env):
     site = Site(env, "manyvhosts")
     names = [f"v{number:02}" for number in range(40)]
     definitions = {"vhosts": [{"name": name} for name in names + ["private"]]}
@@ -413,7 +413,7 @@ def test_AUT_1_only_lists_ask_about_all_vhosts_and_several_at_once(env):
 
 
 @case(**NEW)
-def test_AUT_1_a_new_token_replaces_the_tags_beside_a_remote_backend(env):
+def test_a_new_token_replaces_the_tags_beside_a_remote_backend(env):
     issuer = HttpsIssuer(env.suite.nodes.folder)
     env.undo(issuer.close)
     site = Site(env, "newtags", "auth_backends.1.authn = oauth2\nauth_backends.1.authz = http\n"

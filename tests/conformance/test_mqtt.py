@@ -13,7 +13,7 @@ from mqtt_wire import (CONNACK, CONNECT, DISCONNECT, PINGREQ, PUBACK, PUBLISH, P
 
 
 @rule(web=True)
-def test_MQT_2_connack_names_the_limits(site):
+def test_connack_names_the_limits(site):
     got = site.raw().connect("", props={"session_expiry": 1 << 30}, **site.login())
     eq(bool(got.props.pop("assigned_id")), True)
     eq(got.props, {"session_expiry": 86400, "receive_maximum": 1024, "packet_maximum": 16777216,
@@ -24,7 +24,7 @@ def test_MQT_2_connack_names_the_limits(site):
 
 
 @rule()
-def test_MQT_3_login(site):
+def test_connack_gives_the_result_of_a_login(site):
     stranger = site.user(allowed=False)
     for login, reasons in (({}, [0, 0]), ({"user": "guest", "password": "guest"}, [0, 0]),
                            ({"user": "guest", "password": "wrong"}, [4, 134]), ({"user": "guest"}, [4, 134]),
@@ -44,7 +44,7 @@ def restricted_user(site):
 
 
 @rule({"v4": 4, "v5": 5})
-def test_MQT_4_a_refused_topic_closes_the_connection(site, version):
+def test_a_refused_topic_closes_the_connection(site, version):
     user, own = restricted_user(site)
     client = site.client("me", version, user, {own + "#": 1})
     client.publish(own + "a")
@@ -59,7 +59,7 @@ def test_MQT_4_a_refused_topic_closes_the_connection(site, version):
 
 
 @rule()
-def test_MQT_4_a_session_is_not_discarded_without_the_right_to_its_queues(site):
+def test_a_session_is_not_discarded_without_the_right_to_its_queues(site):
     site.stored("c", filters={"t": 1}).disconnect()
     user = site.user(allowed=False)
     site.put(f"permissions/{site.vhost}/{user}", {"configure": "^$", "write": ".*", "read": ".*"})
@@ -68,7 +68,7 @@ def test_MQT_4_a_session_is_not_discarded_without_the_right_to_its_queues(site):
 
 
 @case("own", oracle=False, reason=WHY, table={way: way for way in transports.KEYS}, long={"ws", "tls", "wss"})
-def test_MQT_1_settings_and_MQT_15_alarms(env, way):
+def test_settings_and_alarms_apply_to_mqtt_clients(env, way):
     name, plugins = f"mqtt-settings-{way}", ("rabbitmq_management", "rabbitmq_mqtt", "rabbitmq_web_mqtt")
     node = env.suite.nodes.make(name, plugins=plugins, config=lambda folder: (
         transports.listeners(folder / name, "mqtt") + "mqtt.disconnect_on_unauthorized = false\n"
@@ -100,7 +100,7 @@ def test_MQT_1_settings_and_MQT_15_alarms(env, way):
 
 
 @rule()
-def test_MQT_5_queues_and_MQT_6_bindings(site):
+def test_mqtt_subscriptions_become_queues_and_bindings(site):
     clean = site.client("a", filters={"x/+": 0})
     clean.subscribe({"y/#": 1 | 4}, {"subscription_id": 7})
     site.client("b", 4, clean=False, filters={"x/+": 0, "y": 1})
@@ -128,7 +128,7 @@ def test_MQT_5_queues_and_MQT_6_bindings(site):
 
 
 @rule(web=True)
-def test_MQT_12_session_present_and_expiry(site):
+def test_session_present_and_expiry(site):
     first = site.stored("c")
     eq([first.connack.present, first.disconnect()], [False, []])
     second = site.stored("c", filters={"t": 1})
@@ -139,7 +139,7 @@ def test_MQT_12_session_present_and_expiry(site):
 
 
 @rule()
-def test_MQT_13_take_over_and_keep_alive(site):
+def test_take_over_and_keep_alive(site):
     old = site.client("c", filters={"t": 1})
     new = site.client("c", filters={"t": 1})
     closes(old, 142)
@@ -148,7 +148,7 @@ def test_MQT_13_take_over_and_keep_alive(site):
 
 
 @rule()
-def test_MQT_14_the_will_goes_out_unless_the_client_says_goodbye(site):
+def test_the_will_goes_out_unless_the_client_says_goodbye(site):
     watcher = site.client(filters={"will/+": 2})
 
     def client(name, **more):
@@ -165,7 +165,7 @@ def test_MQT_14_the_will_goes_out_unless_the_client_says_goodbye(site):
 
 
 @rule()
-def test_MQT_15_a_subscriber_that_does_not_read_loses_only_its_own_messages(site):
+def test_a_subscriber_that_does_not_read_loses_only_its_own_messages(site):
     def dropped():
         port = re.search(r"^prometheus\.tcp\.port = (\d+)", site.node.config_path.read_text(), re.M)[1]
         metrics = urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=60).read().decode()
@@ -182,7 +182,7 @@ def test_MQT_15_a_subscriber_that_does_not_read_loses_only_its_own_messages(site
 
 
 @rule(web=True)
-def test_MQT_16_a_connection_is_listed_and_can_be_closed(site):
+def test_a_connection_is_listed_and_can_be_closed(site):
     client = site.client("seen", keep_alive=600, props={"user": ("a", "b")})
     row, = until(lambda: site.get(f"vhosts/{site.vhost}/connections"), "the connection is listed", 30)
     eq([row[key] for key in ("protocol", "timeout", "channel_max", "frame_max", "client_properties")],
@@ -218,7 +218,7 @@ def bad_packets(client):
 
 
 @rule({"v4": 4, "v5": 5}, web=True)
-def test_MQT_23_bad_input_closes_that_connection_alone(site, version):
+def test_bad_input_closes_that_connection_alone(site, version):
     bystander = site.client(version=version, filters={"#": 2})
     for name, (data, reason) in bad_packets(bystander).items():
         client = site.client(version=version)
@@ -232,7 +232,7 @@ def test_MQT_23_bad_input_closes_that_connection_alone(site, version):
 
 
 @rule({"v4": 4, "v5": 5})
-def test_MQT_23_a_bad_connect_is_refused(site, version):
+def test_a_bad_connect_is_refused(site, version):
     connect = site.raw(version).connect_packet
     cases = [(connect("c", more_flags=1), 129), (connect("a\0"), 129), (connect("c", more_flags=8), 129),
              (connect("c", will={"topic": "", "payload": ""}), 130), (packet(PINGREQ), None),
@@ -251,7 +251,7 @@ def test_MQT_23_a_bad_connect_is_refused(site, version):
 
 
 @rule(web=True)
-def test_MQT_24_long_names_and_large_messages(site):
+def test_long_names_and_large_messages(site):
     amqp, longest = site.amqp(), "ä" * 32767 + "x"
     first = site.client("c" * 300, filters={longest: 1, "t/" * 150 + "+": 1})
     second = site.client("c" * 299 + "d", filters={longest[:-1] + "y": 1, "end": 1})
@@ -265,7 +265,7 @@ def test_MQT_24_long_names_and_large_messages(site):
 
 
 @rule()
-def test_MQT_24_more_than_the_receive_maximum(site):
+def test_more_than_the_receive_maximum(site):
     client = site.client()
     client.write(b"".join(client.publish_packet("t", qos=2, id=id) for id in range(1, 1025)))
     eq([client.expect(PUBREC).id for _ in range(1024)], list(range(1, 1025)))

@@ -28,7 +28,7 @@ def metric(site, name, label):
 
 
 @case("own", oracle=False, reason=WHY)
-def test_MQT_19_21_the_budgets_are_settings_and_metrics(env):
+def test_the_budgets_are_settings_and_metrics(env):
     site = start(env, "mqtt.retained_messages_max_bytes = 100000\nmqtt.sessions_max_bytes = 50000\n")
 
     def sizes(name="warren_mqtt_state_bytes"):
@@ -55,7 +55,7 @@ def test_MQT_19_21_the_budgets_are_settings_and_metrics(env):
 
 
 @case("own", oracle=False, reason=WHY, long=True)
-def test_MQT_19_100000_retained_messages_under_one_filter(env):
+def test_100000_retained_messages_under_one_filter(env):
     site, topics = start(env), [f"r/{number // 1000:02}/{number % 1000:03}" for number in range(100_000)]
     publisher = site.client()
     for first in range(0, len(topics), 1000):
@@ -82,7 +82,7 @@ def test_MQT_19_100000_retained_messages_under_one_filter(env):
 
 
 @case("own", oracle=False, reason=WHY, long=True, table={"1 KiB": 1 << 10, "1 MiB": 1 << 20})
-def test_MQT_15_a_gigabyte_for_a_reader_that_has_stopped(env, size):
+def test_a_gigabyte_for_a_reader_that_has_stopped(env, size):
     site, batch = start(env), (1 << 20) // size
 
     def peak_memory():

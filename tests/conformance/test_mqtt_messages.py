@@ -15,7 +15,7 @@ FORWARDED = {"format": 1, "content_type": "text/plain", "response_topic": "reply
 
 
 @rule()
-def test_MQT_7_to_amqp(site):
+def test_mqtt_messages_are_converted_to_amqp(site):
     amqp, client = site.amqp(), site.client()
     client.publish("a/b", "plain", qos=0)
     got = amqp.delivery()
@@ -32,7 +32,7 @@ def test_MQT_7_to_amqp(site):
 
 
 @rule()
-def test_MQT_8_from_amqp(site):
+def test_amqp_messages_are_converted_to_mqtt(site):
     amqp, client = site.amqp("none"), site.client(filters={"a/#": 2})
     headers = {"x-reply-to-topic": "reply.to", "text": "t", "number": 5, "truth": True,
                "void": Typed("V", None),
@@ -50,7 +50,7 @@ def test_MQT_8_from_amqp(site):
 
 
 @rule(web=True)
-def test_MQT_9_properties_pass_and_expiry_counts_down(site):
+def test_properties_pass_and_expiry_counts_down(site):
     publisher, old = site.client(), site.client(version=4, filters={"t": 1})
     site.stored("c", filters={"t": 1}).disconnect()
     publisher.publish("t", "brief", props={"expiry": 1})
@@ -63,7 +63,7 @@ def test_MQT_9_properties_pass_and_expiry_counts_down(site):
 
 
 @rule()
-def test_MQT_9_subscription_options(site):
+def test_mqtt_deliveries_follow_the_subscription_options(site):
     client, other = site.client(filters={"own/#": 1 | NO_LOCAL, "kept": 1 | AS_PUBLISHED,
                                          "end": 1}), site.client()
     client.publish("own/1")
@@ -84,7 +84,7 @@ def test_MQT_9_subscription_options(site):
 
 
 @rule()
-def test_MQT_9_aliases_and_the_clients_maximum_packet_size(site):
+def test_aliases_and_the_clients_maximum_packet_size(site):
     client = site.client(filters={"#": 1}, props={"alias_maximum": 1, "packet_maximum": 100})
     client.publish("large", bytes(100))
     for topic, props in (("a", {"alias": 16}), ("", {"alias": 16}), ("b", {})):
@@ -94,7 +94,7 @@ def test_MQT_9_aliases_and_the_clients_maximum_packet_size(site):
 
 
 @rule()
-def test_MQT_10_puback_is_a_confirm(site):
+def test_puback_is_a_confirm(site):
     amqp, client = site.amqp("none"), site.client()
     amqp.declare("full", durable=True, arguments={"x-max-length": 1, "x-overflow": "reject-publish"})
     amqp.bind("full", "amq.topic", "t")
@@ -108,7 +108,7 @@ def test_MQT_10_puback_is_a_confirm(site):
 
 
 @rule({"prefetch": (100, 10), "receive_maximum": (3, 3)}, web=True)
-def test_MQT_11_unacknowledged_messages_come_first_with_the_same_ids(site, limits):
+def test_unacknowledged_messages_come_first_with_the_same_ids(site, limits):
     props, window = {"session_expiry": 600, "receive_maximum": limits[0]}, limits[1]
     client, publisher = site.client("c", clean=False, props=props, filters={"t": 1}), site.client()
     for number in range(15):
@@ -123,7 +123,7 @@ def test_MQT_11_unacknowledged_messages_come_first_with_the_same_ids(site, limit
 
 
 @rule({"clean": False, "stored": True}, web=True)
-def test_MQT_17_a_repeated_publish_is_routed_once(site, stored):
+def test_a_repeated_publish_is_routed_once(site, stored):
     reader = site.client(filters={"#": 2})
     client = site.stored("c") if stored else site.client()
     for dup in (False, True):
@@ -138,7 +138,7 @@ def test_MQT_17_a_repeated_publish_is_routed_once(site, stored):
 
 
 @rule()
-def test_MQT_17_a_released_message_is_never_sent_again(site):
+def test_a_released_message_is_never_sent_again(site):
     client, publisher = site.stored("c", filters={"#": 2}), site.client()
     publisher.publish("once", qos=2)
     first = client.expect(PUBLISH)
@@ -155,7 +155,7 @@ def test_MQT_17_a_released_message_is_never_sent_again(site):
 
 
 @rule({"v4": 4, "v5": 5})
-def test_MQT_18_members_of_a_shared_subscription_take_turns(site, version):
+def test_members_of_a_shared_subscription_take_turns(site, version):
     publisher, shared = site.client(), {"$share/g/a.b/+": 1}
     publisher.publish("a.b/retained", retain=True)
     members = [site.client(version=version, filters=shared) for _ in range(2)]
@@ -174,7 +174,7 @@ def test_MQT_18_members_of_a_shared_subscription_take_turns(site, version):
 
 
 @rule()
-def test_MQT_18_a_stored_session_stays_a_member(site):
+def test_a_stored_session_stays_a_member(site):
     member = site.stored("c")
     eq([member.subscribe({"$share/g/t": 2}), member.disconnect()], [[2], []])
     site.client(filters={"$share/g/t": 1}).disconnect()
@@ -193,7 +193,7 @@ def test_a_resumed_session_that_subscribes_again_keeps_its_subscription(site, na
 
 
 @rule(web=True)
-def test_MQT_19_retained_messages_come_before_live_ones(site):
+def test_retained_messages_come_before_live_ones(site):
     publisher, topics = site.client(), [f"r/{number:03}" for number in range(300)]
     live = site.client(filters={"r/+": 1})
     publisher.write(b"".join(publisher.publish_packet(topic,
@@ -211,7 +211,7 @@ def test_MQT_19_retained_messages_come_before_live_ones(site):
 
 
 @rule()
-def test_MQT_19_the_read_permission_applies_to_each_retained_topic(site):
+def test_the_read_permission_applies_to_each_retained_topic(site):
     user, publisher = site.user(), site.client()
     site.put(f"topic-permissions/{site.vhost}/{user}",
              {"exchange": "amq.topic", "write": "", "read": "^r.[*b]$"})
@@ -227,7 +227,7 @@ MATCHES = {"a/+": ["a/", "a/*", "a/b", "a/b.c"], "a/b/c": ["a/b/c"], "a/*": ["a/
 
 
 @rule({"live": False, "retained": True}, web=True)
-def test_MQT_20_topics_match_by_mqtt_rules(site, retained):
+def test_topics_match_by_mqtt_rules(site, retained):
     def subscribers():
         return {name: site.client(version=4, filters={name: 1, "$end": 1}) for name in MATCHES}
 

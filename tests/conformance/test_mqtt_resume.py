@@ -11,7 +11,7 @@ def seen(got):
 
 
 @rule({"qos1": 1, "qos2": 2})
-def test_MQT_11_unacknowledged_retained_messages_come_again_with_their_packet_ids(site, qos):
+def test_unacknowledged_retained_messages_come_again_with_their_packet_ids(site, qos):
     publisher, topics = site.client(), [f"r/{number:02}" for number in range(25)]
     for topic in topics:
         publisher.publish(topic, qos=2, retain=True)
@@ -35,7 +35,7 @@ def test_MQT_11_unacknowledged_retained_messages_come_again_with_their_packet_id
 
 
 @rule()
-def test_MQT_17_a_released_retained_message_is_not_sent_again(site):
+def test_a_released_retained_message_is_not_sent_again(site):
     publisher = site.client()
     publisher.publish("r", qos=2, retain=True)
     client = site.stored("c", filters={"r": 2})
@@ -53,7 +53,7 @@ def test_MQT_17_a_released_retained_message_is_not_sent_again(site):
 
 
 @rule()
-def test_MQT_17_a_completed_message_that_its_queue_still_has_is_not_sent_again(site):
+def test_a_completed_message_that_its_queue_still_has_is_not_sent_again(site):
     publisher, topics = site.client(), [f"r/{number:02}" for number in range(30)]
     for topic in topics:
         publisher.publish(topic, retain=True)
@@ -72,7 +72,7 @@ def test_MQT_17_a_completed_message_that_its_queue_still_has_is_not_sent_again(s
 
 
 @rule()
-def test_MQT_19_a_retained_message_that_is_acknowledged_with_disconnect_stays_acknowledged(site):
+def test_a_retained_message_that_is_acknowledged_with_disconnect_stays_acknowledged(site):
     publisher = site.client()
     publisher.publish("r", retain=True)
     client = site.stored("c", filters={"r": 1})
@@ -83,7 +83,7 @@ def test_MQT_19_a_retained_message_that_is_acknowledged_with_disconnect_stays_ac
 
 
 @rule({"stored": True, "clean": False})
-def test_MQT_18_a_qos_2_message_stays_with_its_member(site, stored):
+def test_a_qos_2_message_stays_with_its_member(site, stored):
     publisher, shared = site.client(), {"$share/g/t": 2}
     member = site.stored("c", filters=shared) if stored else site.client(filters=shared)
     publisher.publish("t", "first", qos=2)
@@ -99,7 +99,7 @@ def test_MQT_18_a_qos_2_message_stays_with_its_member(site, stored):
 
 
 @rule()
-def test_MQT_18_a_returned_qos_2_message_that_was_sent_with_qos_1_goes_to_another_member(site):
+def test_a_returned_qos_2_message_that_was_sent_with_qos_1_goes_to_another_member(site):
     member = site.client(filters={"$share/g/t": 1})
     site.client().publish("t", qos=2)
     member.expect(PUBLISH)
@@ -109,7 +109,7 @@ def test_MQT_18_a_returned_qos_2_message_that_was_sent_with_qos_1_goes_to_anothe
 
 
 @rule()
-def test_MQT_18_a_group_ends_with_the_session_of_its_last_member(site):
+def test_a_group_ends_with_the_session_of_its_last_member(site):
     publisher = site.client()
     site.stored("stays", filters={"$share/g/#": 1}).disconnect()
     site.client("expires", clean=False, props={"session_expiry": 1}, filters={"$share/g/$a": 1}).disconnect()
@@ -122,7 +122,7 @@ def test_MQT_18_a_group_ends_with_the_session_of_its_last_member(site):
 
 
 @rule({"same_key": (None, "a/b.c"), "new_key": ("a.d", "a/d")})
-def test_MQT_20_a_dead_letter_keeps_its_topic_unless_it_gets_another_key(site, case):
+def test_a_dead_letter_keeps_its_topic_unless_it_gets_another_key(site, case):
     key, topic = case
     channel = site.env.ch(vhost=site.vhost, port=site.node.port)
     arguments = {"x-dead-letter-exchange": "amq.topic", **({"x-dead-letter-routing-key": key} if key else {})}

@@ -38,7 +38,7 @@ def listed(site):
 
 
 @case("own", oracle=False, reason=WHY)
-def test_MQT_3_STO_1_login_by_certificate(env):
+def test_login_by_certificate(env):
     node, device = start(env, "mqtt.ssl_cert_login = true\nstomp.ssl_cert_login = true\n"
                               "mqtt.allow_anonymous = false\n")
     transports.certify(node.folder, "stranger", "/CN=stranger")
@@ -78,7 +78,7 @@ def test_MQT_3_STO_1_login_by_certificate(env):
     "distinguished_name": ("distinguished_name", SUBJECT), "common_name": ("common_name", "device"),
     "uri": ("subject_alternative_name\nmqtt.ssl_cert_login_san_type = uri\nmqtt.ssl_cert_login_san_index = 1",
             "urn:b")})
-def test_MQT_1_the_client_id_must_be_that_of_the_certificate(env, chosen):
+def test_the_client_id_must_be_that_of_the_certificate(env, chosen):
     source, client_id = chosen
     node, device = start(env, f"mqtt.ssl_cert_client_id_from = {source}\n")
     site = Site(env, node=node)
@@ -93,7 +93,7 @@ def test_MQT_1_the_client_id_must_be_that_of_the_certificate(env, chosen):
 
 
 @case("own", oracle=False, reason=WHY)
-def test_MQT_13_STO_2_a_client_that_does_not_connect_is_closed(env):
+def test_a_client_that_does_not_connect_is_closed(env):
     node, _ = start(env, "".join(f"{name}.login_timeout = {LOGIN_TIMEOUT_S * 1000}\n"
                                  for name in ("mqtt", "stomp")) + "ssl_handshake_timeout = 5000\n")
     sites, silent = [Site(env, way, node) for way in transports.KEYS], {}

@@ -10,7 +10,7 @@ from test_rabbitmq4_names import WHY, make
 
 
 @case("own", oracle=False, reason=WHY)
-def test_A10_26_SPR_15_lists_and_consumer_events(env):
+def test_lists_and_consumer_events(env):
     port = nodes.free_port()
     node = make(env, f"stream.listeners.tcp.1 = {port}\n", ("rabbitmq_stream", "rabbitmq_event_exchange"))
     node.start()

@@ -1,4 +1,4 @@
-"""AUT-9: the node's part of logging in to the page through an issuer. tests/page has the browser's part."""
+"""The node's part of logging in to the page through an issuer. tests/page has the browser's part."""
 
 import hashlib
 import http.client
@@ -58,7 +58,7 @@ def check_relay(node, issuer):
 
 
 @case(node="own", oracle=False, reason="3.10 does not have these settings")
-def test_AUT_9_the_node_serves_the_login_and_keeps_the_client_secret(env):
+def test_the_node_serves_the_login_and_keeps_the_client_secret(env):
     issuer = LoginIssuer(env.suite.nodes.folder)
     env.undo(issuer.close)
     node = started(env, lambda node: web(node) + issuer.page_config())
@@ -85,7 +85,7 @@ def test_AUT_9_the_node_serves_the_login_and_keeps_the_client_secret(env):
 
 
 @case(node="own", oracle=False, reason="3.10 does not have these settings")
-def test_AUT_9_configured_endpoints_reach_the_page_and_only_a_portal_may_post_tokens(env):
+def test_configured_endpoints_reach_the_page_and_only_a_portal_may_post_tokens(env):
     issuer = LoginIssuer(env.suite.nodes.folder)
     env.undo(issuer.close)
     endpoints = {name: f"{issuer.url}/other-{name}" for name in ("authorization_endpoint", "token_endpoint")}

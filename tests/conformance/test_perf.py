@@ -9,7 +9,7 @@ from test_tls import tls_node
 
 
 @case(node="own", oracle=False, reason="RabbitMQ has no such program")
-def test_CON_35_perf_speaks_tls_and_verifies_the_broker(env):
+def test_perf_speaks_tls_and_verifies_the_broker(env):
     node, port = tls_node(env, "perftls", "ssl_options.fail_if_no_peer_cert = false\n")
 
     def perf(*words):
@@ -27,7 +27,7 @@ def test_CON_35_perf_speaks_tls_and_verifies_the_broker(env):
 
 
 @case(node="own", oracle=False, reason="RabbitMQ has no such program")
-def test_MQT_30_perf_speaks_mqtt(env):
+def test_perf_speaks_mqtt(env):
     port = free_port()
     node = env.suite.nodes.make(env.name("perfmqtt"), config=f"mqtt.listeners.tcp.1 = 127.0.0.1:{port}\n",
                                 plugins=("rabbitmq_mqtt",)).start()

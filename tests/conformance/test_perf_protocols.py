@@ -23,7 +23,7 @@ def counts(done):
 
 
 @case(**OURS)
-def test_A10_08_perf_speaks_amqp_1_0(env):
+def test_perf_speaks_amqp_1_0(env):
     uri = f"amqp10://guest:guest@127.0.0.1:{env.node.port}/{env.vhost()}"
     eq(counts(perf(env.node, uri, "-x 2 -y 2 -C 700 -q 50 --durable -f")), (1400, 1400))
     eq(counts(perf(env.node, uri, "-C 5 -s 300000 -a -u a/b")), (5, 5))
@@ -35,7 +35,7 @@ def test_A10_08_perf_speaks_amqp_1_0(env):
 
 
 @case(node="own", **OURS)
-def test_SPR_05_perf_speaks_the_stream_protocol(env):
+def test_perf_speaks_the_stream_protocol(env):
     port = free_port()
     node = env.suite.nodes.make(env.name("perfstream"), config=f"stream.listeners.tcp.1 = 127.0.0.1:{port}\n",
                                 plugins=("rabbitmq_stream",)).start()

@@ -16,7 +16,7 @@ def dead_target(ch, **args):
 # -- time ----------------------------------------------------------------------------------------
 
 @case(table={"classic": {}, "quorum": QQ})
-def test_QUE_11_message_ttl(env, extra):
+def test_messages_are_dead_lettered_in_order_after_their_ttl(env, extra):
     ch = env.ch()
     dead, args = dead_target(ch, **extra, **{"x-message-ttl": 300})
     q = ch.declare(env.name(), durable=True, arguments=args).queue
@@ -33,7 +33,7 @@ def test_QUE_11_message_ttl(env, extra):
 
 
 @case()
-def test_QUE_11_ttl_0_drops_unless_delivered_at_once(env):
+def test_ttl_0_drops_unless_delivered_at_once(env):
     ch = env.ch()
     q = ch.declare(exclusive=True, arguments={"x-message-ttl": 0}).queue
     ch.publish("", q, "lost")
@@ -46,12 +46,12 @@ def test_QUE_11_ttl_0_drops_unless_delivered_at_once(env):
 
 
 @case(table={"0": 0, "largest": Typed("l", 315360000000)})
-def test_QUE_11_ttl_bounds(env, value):
+def test_the_bounds_of_a_ttl_are_accepted(env, value):
     env.ch().declare(exclusive=True, arguments={"x-message-ttl": value})
 
 
 @case()
-def test_QUE_11_unacked_messages_do_not_expire_until_requeued(env):
+def test_unacked_messages_do_not_expire_until_requeued(env):
     ch = env.ch()
     dead, args = dead_target(ch, **{"x-message-ttl": 200})
     q = ch.declare(exclusive=True, arguments=args).queue
@@ -66,7 +66,7 @@ def test_QUE_11_unacked_messages_do_not_expire_until_requeued(env):
 
 
 @case(table={"message-lower": ("200", 60000), "queue-lower": ("60000", 200)})
-def test_QUE_12_the_lower_ttl_wins(env, arg):
+def test_the_lower_ttl_wins(env, arg):
     ch = env.ch()
     dead, args = dead_target(ch, **{"x-message-ttl": arg[1]})
     q = ch.declare(exclusive=True, arguments=args).queue
@@ -77,7 +77,7 @@ def test_QUE_12_the_lower_ttl_wins(env, arg):
 
 
 @case(table={"classic": {}, "quorum": QQ})
-def test_QUE_12_expired_in_the_middle_leaves_at_the_head(env, extra):
+def test_expired_in_the_middle_leaves_at_the_head(env, extra):
     ch = env.ch()
     dead, args = dead_target(ch, **extra)
     q = ch.declare(env.name(), durable=True, arguments=args).queue
@@ -95,7 +95,7 @@ def test_QUE_12_expired_in_the_middle_leaves_at_the_head(env, extra):
 
 
 @case(table={"classic": {}, "quorum": QQ})
-def test_QUE_11_get_counts_none_that_expired_behind_its_message(env, extra):
+def test_get_counts_none_that_expired_behind_its_message(env, extra):
     """asked RabbitMQ 3.10.8: `message_count` of basic.get-ok leaves them out."""
     ch = env.ch()
     q = ch.declare(env.name(), durable=True, arguments=extra).queue
@@ -112,7 +112,7 @@ def test_QUE_11_get_counts_none_that_expired_behind_its_message(env, extra):
 
 
 @case()
-def test_QUE_12_expiration_0(env):
+def test_a_message_with_expiration_0_is_not_kept(env):
     ch = env.ch()
     q = ch.declare(exclusive=True).queue
     ch.publish("", q, props={"expiration": "0"})
@@ -121,7 +121,7 @@ def test_QUE_12_expiration_0(env):
 
 
 @case(table={"classic": {}, "quorum": QQ})
-def test_QUE_13_expires_unused(env, extra):
+def test_an_unused_queue_expires(env, extra):
     ch, q = env.ch(), env.name()
     begin = time.monotonic()
     ch.declare(q, durable=True, arguments={"x-expires": 500, **extra})
@@ -131,7 +131,7 @@ def test_QUE_13_expires_unused(env, extra):
 
 
 @case()
-def test_QUE_13_get_and_redeclare_renew(env):
+def test_get_and_redeclare_renew(env):
     ch, q = env.ch(), env.name()
     ch.declare(q, arguments={"x-expires": 2000})
     for action in (lambda: ch.get(q), lambda: ch.declare(q, arguments={"x-expires": 2000}),
@@ -143,7 +143,7 @@ def test_QUE_13_get_and_redeclare_renew(env):
 
 
 @case()
-def test_QUE_13_consumer_keeps_it(env):
+def test_a_consumer_keeps_a_queue_from_expiring(env):
     ch, q = env.ch(), env.name()
     ch.declare(q, arguments={"x-expires": 2000})
     tag = ch.consume(q)
@@ -156,7 +156,7 @@ def test_QUE_13_consumer_keeps_it(env):
 # -- bounds and order ----------------------------------------------------------------------------
 
 @case()
-def test_QUE_14_max_length_drops_the_head(env):
+def test_max_length_drops_the_head(env):
     ch = env.ch()
     q = ch.declare(exclusive=True, arguments={"x-max-length": 10}).queue
     for i in range(15):
@@ -166,7 +166,7 @@ def test_QUE_14_max_length_drops_the_head(env):
 
 
 @case()
-def test_QUE_14_max_length_counts_ready_only(env):
+def test_max_length_counts_ready_only(env):
     ch = env.ch()
     q = ch.declare(exclusive=True, arguments={"x-max-length": 2}).queue
     for i in range(2):
@@ -182,7 +182,7 @@ def test_QUE_14_max_length_counts_ready_only(env):
 
 
 @case(table={"classic": ({}, ["0"], ["1", "2"]), "quorum": (QQ, [], ["0", "1", "2"])})
-def test_QUE_14_returned_messages_beyond_the_limit(env, arg):
+def test_returned_messages_beyond_the_limit(env, arg):
     """asked RabbitMQ 3.10.8: a classic queue drops them before a consumer gets them; quorum queues do not."""
     kind, dropped, again = arg
     ch, consumer = env.ch(), env.ch()
@@ -202,7 +202,7 @@ def test_QUE_14_returned_messages_beyond_the_limit(env, arg):
 
 
 @case()
-def test_QUE_14_max_length_bytes_counts_bodies(env):
+def test_max_length_bytes_counts_bodies(env):
     ch = env.ch()
     q = ch.declare(exclusive=True, arguments={"x-max-length-bytes": 1000}).queue
     for i in range(15):
@@ -212,7 +212,7 @@ def test_QUE_14_max_length_bytes_counts_bodies(env):
 
 
 @case(table={"count-first": (2, 1000, 2), "bytes-first": (100, 300, 3)})
-def test_QUE_14_first_limit_hit_applies(env, arg):
+def test_first_limit_hit_applies(env, arg):
     ch = env.ch()
     q = ch.declare(exclusive=True, arguments={"x-max-length": arg[0],
                                               "x-max-length-bytes": arg[1]}).queue
@@ -223,7 +223,7 @@ def test_QUE_14_first_limit_hit_applies(env, arg):
 
 
 @case()
-def test_QUE_14_max_length_0_keeps_nothing(env):
+def test_max_length_0_keeps_nothing(env):
     ch = env.ch()
     q = ch.declare(exclusive=True, arguments={"x-max-length": 0}).queue
     ch.publish("", q)
@@ -235,7 +235,7 @@ def test_QUE_14_max_length_0_keeps_nothing(env):
              "default": (None, "ack", ["1", "2", "3"], ["0"]),
              "reject-publish": ("reject-publish", "nack", ["0", "1", "2"], []),
              "reject-publish-dlx": ("reject-publish-dlx", "nack", ["0", "1", "2"], ["3"])})
-def test_QUE_15_overflow(env, arg):
+def test_a_full_queue_follows_its_overflow_mode(env, arg):
     mode, answer, kept, died = arg
     ch = env.ch()
     dead, args = dead_target(ch, **{"x-max-length": 3})
@@ -250,7 +250,7 @@ def test_QUE_15_overflow(env, arg):
 
 
 @case()
-def test_QUE_15_reject_publish_recovers(env):
+def test_reject_publish_recovers(env):
     ch = env.ch()
     q = ch.declare(exclusive=True, arguments={"x-max-length": 1, "x-overflow": "reject-publish"}).queue
     ch.confirm()
@@ -263,7 +263,7 @@ def test_QUE_15_reject_publish_recovers(env):
 @case(table={f"{kind}-{n}": (args, limit, "nack" if kind == "classic" else "ack")
              for kind, args in (("classic", {}), ("quorum", QQ))
              for n, limit in (("bytes", {"x-max-length-bytes": 3}), ("length-0", {"x-max-length": 0}))})
-def test_QUE_15_message_beyond_the_limit_by_itself(env, arg):
+def test_message_beyond_the_limit_by_itself(env, arg):
     """asked RabbitMQ 3.10.8: a classic queue refuses it also while a consumer waits for it."""
     kind, limit, answer = arg
     ch, consumer = env.ch(), env.ch()
@@ -279,7 +279,7 @@ def test_QUE_15_message_beyond_the_limit_by_itself(env, arg):
 
 
 @case()
-def test_QUE_15_drop_head_on_quorum(env):
+def test_drop_head_on_quorum(env):
     ch, q = env.ch(), env.name()
     ch.declare(q, durable=True, arguments={**QQ, "x-max-length": 3})
     ch.confirm()
@@ -292,7 +292,7 @@ def test_QUE_15_drop_head_on_quorum(env):
 
 
 @case()
-def test_QUE_16_priorities(env):
+def test_higher_priorities_are_delivered_first(env):
     ch = env.ch()
     q = ch.declare(exclusive=True, arguments={"x-max-priority": 10}).queue
     order = [3, 0, 9, 5, 9, 1, 200, 10, None, 3]
@@ -304,7 +304,7 @@ def test_QUE_16_priorities(env):
 
 
 @case()
-def test_QUE_16_requeued_keeps_its_level_and_place(env):
+def test_requeued_keeps_its_level_and_place(env):
     ch = env.ch()
     q = ch.declare(exclusive=True, arguments={"x-max-priority": 2}).queue
     for i, p in enumerate((1, 1, 2, 0)):
@@ -317,7 +317,7 @@ def test_QUE_16_requeued_keeps_its_level_and_place(env):
 
 
 @case(table={"1": 1, "255": 255})
-def test_QUE_16_bounds(env, n):
+def test_priorities_are_capped_at_the_maximum_of_the_queue(env, n):
     ch = env.ch()
     q = ch.declare(exclusive=True, arguments={"x-max-priority": n}).queue
     for p in (0, 1, 255):
@@ -327,7 +327,7 @@ def test_QUE_16_bounds(env, n):
 
 
 @case()
-def test_QUE_16_max_priority_0(env):
+def test_max_priority_0(env):
     """asked RabbitMQ 3.10.8: x-max-priority 0 is accepted (one level)."""
     env.ch().declare(exclusive=True, arguments={"x-max-priority": 0})
 
@@ -335,7 +335,7 @@ def test_QUE_16_max_priority_0(env):
 # -- delivery limit --------------------------------------------------------------------------------
 
 @case(table={"2": (2, 3), "0": (0, 1)})
-def test_QUE_22_delivery_limit(env, arg):
+def test_a_message_is_dead_lettered_after_its_delivery_limit(env, arg):
     """x-delivery-limit N allows N+1 attempts, then dead-letters with reason delivery_limit."""
     limit, attempts = arg
     ch = env.ch()
@@ -356,7 +356,7 @@ def test_QUE_22_delivery_limit(env, arg):
 
 
 @case()
-def test_QUE_22_no_limit_by_default(env):
+def test_no_limit_by_default(env):
     """3.10 column: without the argument there is no limit (4.x: 20)."""
     ch, q = env.ch(), env.name()
     ch.declare(q, durable=True, arguments=QQ)

@@ -51,7 +51,7 @@ def get(node, path, **more):
 
 
 @case("own", oracle=False, reason=WHY)
-def test_R4_4_5_plugins_and_keys_are_known(env):
+def test_plugins_and_keys_are_known(env):
     node = make(env, KEYS).start()
     with closes_channel(406, "PRECONDITION_FAILED - x-local-random exchange type is disabled"):
         env.ch(port=node.port).exchange("x", "x-local-random")
@@ -68,14 +68,14 @@ def test_R4_4_5_plugins_and_keys_are_known(env):
     "policy": ("default_policies.operator.a.max_length = many", "max_length"),
     "no_secret": ("default_user = encrypted:AAAA", "may be encrypted"),
     "encrypted": ("default_pass = encrypted:AAAA", "config_entry_decoder")})
-def test_R4_5_a_setting_that_cannot_work_stops_the_start(env, chosen):
+def test_a_setting_that_cannot_work_stops_the_start(env, chosen):
     node = make(env, chosen[0] + "\n").start(wait=False)
     until(lambda: node.process.poll() is not None, "the node stops")
     has(node.tail(), chosen[1])
 
 
 @case("own", oracle=False, reason=WHY)
-def test_R4_5_new_virtual_hosts_get_default_users_and_policies(env):
+def test_new_virtual_hosts_get_default_users_and_policies(env):
     node = make(env, DEFAULTS).start()
     node.ctl("add_vhost", "other")
     eq([user["name"] for user in get(node, "users")], ["guest"])
@@ -99,7 +99,7 @@ def test_R4_5_new_virtual_hosts_get_default_users_and_policies(env):
 
 
 @case("own", oracle=False, reason=WHY)
-def test_R4_11_an_encrypted_value_serves_as_a_password(env):
+def test_an_encrypted_value_serves_as_a_password(env):
     def tool(*args):
         return make(env).ctl(*args, "phrase", "--silent").out.strip()
 
@@ -113,7 +113,7 @@ def test_R4_11_an_encrypted_value_serves_as_a_password(env):
 
 
 @case("own", oracle=False, reason=WHY)
-def test_R4_6_9_11_commands_and_routes(env):
+def test_the_commands_and_routes_of_rabbitmq_4_are_served(env):
     node = make(env, "cluster_formation.target_cluster_size_hint = 2\n").start()
 
     def checks():
@@ -173,7 +173,7 @@ def test_R4_6_9_11_commands_and_routes(env):
 
 
 @case("own", oracle=False, reason=WHY)
-def test_R4_10_metrics(env):
+def test_the_metrics_of_rabbitmq_4_are_served(env):
     port = nodes.free_port()
     node = make(env, f"prometheus.tcp.port = {port}\n", ("rabbitmq_prometheus",)).start()
 

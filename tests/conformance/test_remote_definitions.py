@@ -38,7 +38,7 @@ def _refuses_to_start(node, cause):
 
 
 @case(**OURS)
-def test_POL_09_a_new_node_starts_only_with_the_definitions_of_its_server(env):
+def test_a_new_node_starts_only_with_the_definitions_of_its_server(env):
     node, service, settings = _prepare(env, "fetches", lambda _: DOCUMENT)
     node.config_path.write_text(settings)
     _refuses_to_start(node, "certificate verify failed")
@@ -62,7 +62,7 @@ def test_POL_09_a_new_node_starts_only_with_the_definitions_of_its_server(env):
 
 
 @case(**OURS)
-def test_POL_09_definitions_with_a_client_certificate_and_a_server_name(env):
+def test_definitions_with_a_client_certificate_and_a_server_name(env):
     node, service, settings = _prepare(env, "mutual", lambda _: DOCUMENT, "DNS:config.example", mutual=True)
     settings += "".join(f"definitions.tls.{key} = {node.folder / file}\n" for key, file in (
         ("cacertfile", "ca.pem"), ("certfile", "client.pem"), ("keyfile", "client.key")))
@@ -76,7 +76,7 @@ def test_POL_09_definitions_with_a_client_certificate_and_a_server_name(env):
 
 
 @case(**OURS)
-def test_POL_09_a_node_stops_while_its_server_hangs(env):
+def test_a_node_stops_while_its_server_hangs(env):
     released = threading.Event()
     env.undo(released.set)
     node, service, settings = _prepare(env, "hangs", lambda _: released.wait() and DOCUMENT)

@@ -16,7 +16,7 @@ def _ask(env, client, server):
 
 
 @case()
-def test_CNS_23_call_and_answer(env):
+def test_a_direct_reply_reaches_its_caller(env):
     client, server = env.ch(), env.ch()
     address = _ask(env, client, server)
     match(address, rf"^{REPLY}\..+")
@@ -26,13 +26,13 @@ def test_CNS_23_call_and_answer(env):
 
 
 @case()
-def test_CNS_23_needs_no_ack(env):
+def test_direct_reply_to_requires_no_ack(env):
     with closes_channel(406, "PRECONDITION_FAILED - reply consumer cannot acknowledge", (60, 20)):
         env.ch().consume(REPLY)
 
 
 @case()
-def test_CNS_23_second_consumer_on_the_channel(env):
+def test_second_consumer_on_the_channel(env):
     ch = env.ch()
     ch.consume(REPLY, no_ack=True)
     with closes_channel(406, "PRECONDITION_FAILED - reply consumer already set", (60, 20)):
@@ -40,7 +40,7 @@ def test_CNS_23_second_consumer_on_the_channel(env):
 
 
 @case()
-def test_CNS_23_publish_before_consuming(env):
+def test_publish_before_consuming(env):
     ch = env.ch()
     ch.publish("", "q", props={"reply_to": REPLY})
     with closes_channel(406, "PRECONDITION_FAILED - fast reply consumer does not exist", (60, 40)):
@@ -48,7 +48,7 @@ def test_CNS_23_publish_before_consuming(env):
 
 
 @case()
-def test_CNS_23_requester_gone_is_unroutable(env):
+def test_requester_gone_is_unroutable(env):
     client, server = env.ch(), env.ch()
     address = _ask(env, client, server)
     client.conn.close()
@@ -61,7 +61,7 @@ def test_CNS_23_requester_gone_is_unroutable(env):
 
 
 @case()
-def test_CNS_23_cancel_and_consume_again(env):
+def test_cancel_and_consume_again(env):
     ch = env.ch()
     tag = ch.consume(REPLY, no_ack=True)
     ch.cancel(tag)
@@ -69,7 +69,7 @@ def test_CNS_23_cancel_and_consume_again(env):
 
 
 @case()
-def test_CNS_24_declare_of_a_live_address(env):
+def test_declare_of_a_live_address(env):
     client, server = env.ch(), env.ch()
     address = _ask(env, client, server)
     for flags in (dict(passive=True), dict(passive=False)):
@@ -88,11 +88,11 @@ def test_CNS_24_declare_of_a_live_address(env):
 
 
 @case()
-def test_CNS_24_declare_of_the_bare_name(env):
+def test_declare_of_the_bare_name(env):
     eq(env.ch().declare(REPLY, passive=True).queue, REPLY)
 
 
 @case()
-def test_CNS_24_declare_of_a_made_up_address(env):
+def test_declare_of_a_made_up_address(env):
     with closes_channel(404, "NOT_FOUND - no queue", (50, 10)):
         env.ch().declare(REPLY + ".bogus", passive=True)

@@ -47,7 +47,7 @@ def speaks(port, version):
 
 
 @case(**OURS)
-def test_OBS_03_the_older_listener_has_tls_on_its_address_only(env):
+def test_the_older_listener_has_tls_on_its_address_only(env):
     def settings(node):
         tls = certificate(node.folder) + "management.ssl.versions.1 = tlsv1.3\n"
         return (web(node) + "management.listener.ssl = true\n"
@@ -60,7 +60,7 @@ def test_OBS_03_the_older_listener_has_tls_on_its_address_only(env):
 
 
 @case(**OURS)
-def test_OBS_03_the_api_and_the_metrics_refuse_what_the_settings_forbid(env):
+def test_the_api_and_the_metrics_refuse_what_the_settings_forbid(env):
     issuer, metrics = Issuer(env.suite.nodes.folder), free_port()
     node = started(env, lambda node: web(node) + issuer.config() + (
         "management.disable_basic_auth = true\nmanagement.path_prefix = /mq\n"
@@ -87,7 +87,7 @@ def test_OBS_03_the_api_and_the_metrics_refuse_what_the_settings_forbid(env):
 
 
 @case(**OURS)
-def test_QUE_07_deprecated_features_can_be_denied(env):
+def test_deprecated_features_can_be_denied(env):
     denied = ("transient_nonexcl_queues", "global_qos", "ram_node_type")
     node = started(env, lambda node: web(node) + "default_limits.vhosts.1.max_queues = 7\n"
                    + "".join(f"deprecated_features.permit.{name} = false\n" for name in denied))
@@ -129,7 +129,7 @@ STATIC = """[{rabbitmq_shovel, [{shovels, [
 
 
 @case(**OURS)
-def test_BRG_01_a_static_shovel_runs_while_the_plugin_is_enabled(env):
+def test_a_static_shovel_runs_while_the_plugin_is_enabled(env):
     node = started(env, web, ("rabbitmq_shovel_management",), STATIC)
 
     def states():
@@ -151,7 +151,7 @@ def test_BRG_01_a_static_shovel_runs_while_the_plugin_is_enabled(env):
 
 
 @case(oracle=False, reason="3.10 does not verify with cacertfile alone")
-def test_BRG_01_a_shovel_verifies_its_broker_or_says_that_it_does_not(env):
+def test_a_shovel_verifies_its_broker_or_says_that_it_does_not(env):
     source, port = tls_node(env, "shovel-trust", "")
     env.undo(source.stop)
     certificate(source.folder)  # cert.pem has not signed the broker's certificate

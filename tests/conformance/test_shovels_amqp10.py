@@ -1,4 +1,4 @@
-"""R4-12: shovels whose source or destination speaks AMQP 1.0."""
+"""Shovels whose source or destination speaks AMQP 1.0."""
 
 from harness import bodies, case, count, drain, eq, has, until
 from test_brg import PERSISTENT, Shovels
@@ -30,7 +30,7 @@ def left_in_source(shovels):
                      "both": ("amqp10", "amqp10", "on-confirm"),
                      "on-publish": ("amqp10", "amqp10", "on-publish"),
                      "no-ack": ("amqp10", "amqp10", "no-ack")})
-def test_R4_12_a_shovel_moves_messages_with_their_properties(env, how):
+def test_a_shovel_moves_messages_with_their_properties(env, how):
     source, destination, mode = how
     shovels = Shovels(env)
     sent = [str(number) for number in range(200)] + ["x" * 300_000]
@@ -48,7 +48,7 @@ def test_R4_12_a_shovel_moves_messages_with_their_properties(env, how):
 
 
 @case(**OURS)
-def test_R4_12_a_shovel_sets_sections_and_ends_after_its_count(env):
+def test_a_shovel_sets_sections_and_ends_after_its_count(env):
     shovels = Shovels(env)
     shovels.fill("a", range(10), headers={"kept": "old", "replaced": "old"}, message_id="m")
     shovels.start("s", src_delete_after=7, src_prefetch_count=3, dest_add_forward_headers=True,
@@ -65,7 +65,7 @@ def test_R4_12_a_shovel_sets_sections_and_ends_after_its_count(env):
 
 
 @case(**OURS)
-def test_R4_12_messages_that_the_destination_rejects_stay_in_the_source(env):
+def test_messages_that_the_destination_rejects_stay_in_the_source(env):
     shovels = Shovels(env)
     shovels.fill("a", range(6))
     shovels.ch.declare("full", {"x-max-length": 2, "x-overflow": "reject-publish"}, durable=True)
@@ -78,7 +78,7 @@ def test_R4_12_messages_that_the_destination_rejects_stay_in_the_source(env):
 
 
 @case(**OURS)
-def test_R4_12_a_shovel_says_why_it_does_not_run_and_starts_later(env):
+def test_a_shovel_says_why_it_does_not_run_and_starts_later(env):
     shovels = Shovels(env)
     shovels.start("login", **ends(shovels, "amqp10", "amqp091", login="guest:wrong"))
     shovels.start("s", reconnect_delay=1,
@@ -94,7 +94,7 @@ def test_R4_12_a_shovel_says_why_it_does_not_run_and_starts_later(env):
 
 
 @case(**OURS)
-def test_R4_12_a_message_that_is_too_large_stops_the_shovel_and_stays_in_the_source(env):
+def test_a_message_that_is_too_large_stops_the_shovel_and_stays_in_the_source(env):
     shovels = Shovels(env)
     small = started(env, lambda node: web(node) + "max_message_size = 5000\n")
     sent = ["before", "x" * 300_000, "behind"]
@@ -112,7 +112,7 @@ def test_R4_12_a_message_that_is_too_large_stops_the_shovel_and_stays_in_the_sou
 
 
 @case(**OURS)
-def test_R4_12_keys_that_do_not_fit_the_protocol_are_refused(env):
+def test_keys_that_do_not_fit_the_protocol_are_refused(env):
     shovels = Shovels(env)
     good = ends(shovels, "amqp10", "amqp10")
     for change, text in (({"src_queue": "a"}, "src-queue cannot be used with AMQP 1.0"),
@@ -135,7 +135,7 @@ STATIC = """[{rabbitmq_shovel, [{shovels, [{bridge, [
 
 
 @case(**OURS)
-def test_R4_12_a_static_shovel_of_another_node_speaks_amqp_1_0(env):
+def test_a_static_shovel_of_another_node_speaks_amqp_1_0(env):
     shovels = Shovels(env)
     uri = ends(shovels, "amqp10", "amqp10")["src_uri"]
     shovels.fill("a", ["parcel"])

@@ -56,7 +56,7 @@ def left_after(client, ch, queue):
 
 
 @rule({"none": (None, "1.0"), "old": ("1.0,1.1", "1.1"), "future": ("1.2,1.0,2.0", "1.2")})
-def test_STO_2_connected(env, new, versions):
+def test_stomp_negotiates_its_version(env, new, versions):
     client = new()
     client.send("STOMP", {"accept-version": versions[0]} if versions[0] else {})
     frame = client.expect("CONNECTED")
@@ -68,7 +68,7 @@ def test_STO_2_connected(env, new, versions):
 
 
 @rule(web=False)
-def test_STO_2_heart_beats(env, new):
+def test_stomp_heart_beats_are_negotiated_and_sent(env, new):
     client = new()
     client.send("CONNECT", {"accept-version": "1.2", "heart-beat": "500,2500"})
     eq(client.expect("CONNECTED")["heart-beat"], "2000,1000")
@@ -77,7 +77,7 @@ def test_STO_2_heart_beats(env, new):
 
 
 @rule()
-def test_STO_2_a_refused_connect_may_be_repeated(env, new):
+def test_a_refused_connect_may_be_repeated(env, new):
     client, vhost = new(), env.vhost()
     client.send("SEND", {"destination": "/queue/q"})
     client.error("Illegal command")
@@ -92,7 +92,7 @@ def test_STO_2_a_refused_connect_may_be_repeated(env, new):
 
 
 @rule(web=False)
-def test_STO_2_a_user_needs_its_password_and_its_permissions(env, new):
+def test_a_user_needs_its_password_and_its_permissions(env, new):
     user, client = env.user(write="^$"), new()
     for attempt in range(3):
         client.send("CONNECT", {"login": user})
@@ -103,7 +103,7 @@ def test_STO_2_a_user_needs_its_password_and_its_permissions(env, new):
 
 
 @rule()
-def test_STO_3_queue_destinations(env, new):
+def test_stomp_queue_destinations_map_to_queues(env, new):
     client, ch, name = new().connect(), env.ch(), env.name()
     client.call("SEND", {"destination": f"/queue/{name}%2Fx"}, "one")
     client.call("SEND", {"destination": f"{name}%2Fx"}, "two")
@@ -117,7 +117,7 @@ def test_STO_3_queue_destinations(env, new):
 
 
 @rule()
-def test_STO_4_topics_and_exchanges(env, new):
+def test_stomp_destinations_reach_topics_and_exchanges(env, new):
     vhost = env.vhost()
     client = new().connect(host=vhost)
     client.call("SUBSCRIBE", {"destination": "/topic/a.*", "id": "s"})
@@ -139,7 +139,7 @@ def test_STO_4_topics_and_exchanges(env, new):
 
 
 @rule()
-def test_STO_4_a_durable_subscription_outlives_its_connection(env, new):
+def test_a_durable_subscription_outlives_its_connection(env, new):
     vhost = env.vhost()
     durable = {"destination": "/topic/news", "id": "reader", "durable": "true", "auto-delete": "false"}
     client = new().connect(host=vhost)
@@ -156,7 +156,7 @@ def test_STO_4_a_durable_subscription_outlives_its_connection(env, new):
 
 
 @rule(web=False)
-def test_STO_5_headers_of_queues_and_consumers(env, new):
+def test_headers_of_queues_and_consumers(env, new):
     client, ch, name = new().connect(), env.ch(), env.name()
     arguments = {"x-message-ttl": 600000, "x-expires": 900000, "x-max-length": 5, "x-max-length-bytes": 999,
                  "x-max-priority": 3, "x-dead-letter-exchange": "dlx", "x-dead-letter-routing-key": "k"}
@@ -172,7 +172,7 @@ def test_STO_5_headers_of_queues_and_consumers(env, new):
 
 
 @rule(web=False)
-def test_STO_5_streams(env, new):
+def test_a_stomp_client_reads_a_stream_from_an_offset(env, new):
     client = new().connect()
     stream = {"destination": env.name(), "x-queue-type": "stream", "x-max-age": "1D"}
     for body in "abc":
@@ -186,7 +186,7 @@ def test_STO_5_streams(env, new):
 
 
 @rule()
-def test_STO_6_temporary_queues(env, new):
+def test_stomp_replies_arrive_through_temporary_queues(env, new):
     ch, queue = filled(env)
     asker, replier = new().connect(), new().connect()
     request = {"destination": queue, "reply-to": "/temp-queue/foo"}
@@ -212,7 +212,7 @@ AS_HEADERS = {"content-type": "a/b", "content-encoding": "gzip", "persistent": "
 
 
 @rule()
-def test_STO_7_headers_become_properties(env, new):
+def test_headers_become_properties(env, new):
     ch, queue = filled(env)
     new().connect().call("SEND", {"destination": queue, **AS_HEADERS, "own": "5"})
     props = untyped(ch.get(queue, no_ack=True).props)
@@ -221,7 +221,7 @@ def test_STO_7_headers_become_properties(env, new):
 
 @rule({"1.2": ("1.2", "\r\n", r"a\cb\n\r\\", "a:b\n\r\\"), "1.1": ("1.1", "\n", "a\\cb\\n\r", "a:b\n\r"),
        "1.0": ("1.0", "\n", r"C:\temp", r"C:\temp")}, web=False)
-def test_STO_7_escapes_and_line_ends(env, new, form):
+def test_escapes_and_line_ends(env, new, form):
     version, end, written, meant = form
     ch, queue = filled(env)
     client = new().connect(version)
@@ -239,7 +239,7 @@ def test_STO_7_escapes_and_line_ends(env, new, form):
 
 
 @rule()
-def test_STO_8_message_frames(env, new):
+def test_stomp_message_frames_carry_the_properties(env, new):
     ch, queue = filled(env)
     client, body = new().connect(), bytes(range(256)) * 800
     headers = {"text": "x", "number": -5, "flag": True, "table": {"a": 1}, "list": [1], "void": None,
@@ -256,7 +256,7 @@ def test_STO_8_message_frames(env, new):
 @rule({"auto": ("1.2", "auto", None, []), "client": ("1.2", "client", "id", ["c"]),
        "individual": ("1.2", "client-individual", "id", ["a", "c"]),
        "1.0": ("1.0", "client", "message-id", ["c"])}, web=False)
-def test_STO_9_acknowledging_the_second_of_three(env, new, form):
+def test_acknowledging_the_second_of_three(env, new, form):
     version, mode, header, left = form
     (ch, queue), (_, other) = filled(env, "a", "b", "c"), filled(env, "other")
     client = new().connect(version)
@@ -272,7 +272,7 @@ def test_STO_9_acknowledging_the_second_of_three(env, new, form):
 
 
 @rule()
-def test_STO_9_nack(env, new):
+def test_a_stomp_nack_requeues_or_drops_a_message(env, new):
     ch, queue = filled(env, "a")
     client = new().connect()
     client.call("SUBSCRIBE", {"destination": queue, "id": "s", "ack": "client-individual"})
@@ -284,7 +284,7 @@ def test_STO_9_nack(env, new):
 
 
 @rule()
-def test_STO_9_transactions(env, new):
+def test_a_stomp_transaction_takes_effect_only_on_commit(env, new):
     ch, queue = filled(env, "a", "b")
     client, target = new().connect(), env.name()
     client.call("SUBSCRIBE", {"destination": queue, "id": "s", "ack": "client-individual"})
@@ -300,7 +300,7 @@ def test_STO_9_transactions(env, new):
 
 
 @rule(web=False)
-def test_STO_9_a_commit_with_a_bad_frame_gets_no_receipt(env, new):
+def test_a_commit_with_a_bad_frame_gets_no_receipt(env, new):
     client = new().connect()
     client.call("BEGIN", {"transaction": "t"})
     client.send("SEND", {"destination": "/nowhere/a", "transaction": "t"})
@@ -309,7 +309,7 @@ def test_STO_9_a_commit_with_a_bad_frame_gets_no_receipt(env, new):
 
 
 @rule()
-def test_STO_10_a_flood_of_errors_is_answered_in_full(env, new):
+def test_a_flood_of_errors_is_answered_in_full(env, new):
     client = new()
     for message, frames in (("Illegal command", 500), ("Bad command", 2500)):
         client.write(b"A\n\n\0" * frames)
@@ -320,7 +320,7 @@ def test_STO_10_a_flood_of_errors_is_answered_in_full(env, new):
 
 
 @rule(web=False)
-def test_STO_9_a_transaction_larger_than_one_turn(env, new):
+def test_a_transaction_larger_than_one_turn(env, new):
     client, name = new().connect(), env.name()
     client.call("BEGIN", {"transaction": "t"})
     client.write(encode("SEND", {"destination": name, "transaction": "t"}, b"x" * 250_000) * 40)
@@ -329,7 +329,7 @@ def test_STO_9_a_transaction_larger_than_one_turn(env, new):
 
 
 @rule()
-def test_STO_9_the_receipt_of_disconnect_covers_earlier_messages(env, new):
+def test_the_receipt_of_disconnect_covers_earlier_messages(env, new):
     client, name = new().connect(), env.name()
     client.write(encode("SEND", {"destination": name, "persistent": "true"}, "m") * 500)
     client.call("DISCONNECT")
@@ -338,7 +338,7 @@ def test_STO_9_the_receipt_of_disconnect_covers_earlier_messages(env, new):
 
 
 @rule(web=False)
-def test_STO_9_an_alarm_holds_publishers_but_not_subscribers(env, new):
+def test_an_alarm_holds_publishers_but_not_subscribers(env, new):
     ch, queue = filled(env, "before")
     sender, reader = new().connect(), new().connect()
     env.undo(lambda: env.ctl("set_vm_memory_high_watermark", "0.4"))
@@ -355,7 +355,7 @@ def test_STO_9_an_alarm_holds_publishers_but_not_subscribers(env, new):
 
 
 @rule()
-def test_STO_10_errors_that_keep_the_connection(env, new):
+def test_errors_that_keep_the_connection(env, new):
     client = new().connect()
     for message, command, headers in (
             ("Bad command", "DANCE", {}), ("Bad command", "CONNECT", {}), ("Missing destination", "SEND", {}),
@@ -387,7 +387,7 @@ def test_STO_10_errors_that_keep_the_connection(env, new):
 
 
 @rule()
-def test_STO_10_errors_that_close(env, new):
+def test_fatal_stomp_errors_close_the_connection(env, new):
     ch, queue = filled(env, "a")
     client = new().connect()
     client.call("SUBSCRIBE", {"destination": queue, "id": "s", "ack": "client"})
@@ -417,7 +417,7 @@ SEND = b"SEND\ndestination:/topic/a\n"
        "headers": (SEND + b"h:1\n" * 256, "Frame too large"),
        "open transactions": (b"".join(encode("BEGIN", {"transaction": n}) for n in range(129)),
                              "Too many transactions")}, web=False)
-def test_STO_11_bad_input_is_answered_and_closes(env, new, bad):
+def test_bad_input_is_answered_and_closes(env, new, bad):
     client = new().connect()
     client.write(encode("SEND", {"destination": env.name(), "receipt": "earlier"}) + bad[0])
     eq(client.expect("RECEIPT")["receipt-id"], "earlier")
@@ -425,7 +425,7 @@ def test_STO_11_bad_input_is_answered_and_closes(env, new, bad):
 
 
 @rule()
-def test_STO_11_a_message_that_a_queue_refuses(env, new):
+def test_a_message_that_a_queue_refuses(env, new):
     client = new().connect()
     full = {"destination": env.name(), "x-max-length": 1, "x-overflow": "reject-publish"}
     client.write(encode("SEND", {**full, "receipt": "taken"})
@@ -435,7 +435,7 @@ def test_STO_11_a_message_that_a_queue_refuses(env, new):
 
 
 @rule()
-def test_STO_12_listings_and_closing_by_an_operator(env, new):
+def test_listings_and_closing_by_an_operator(env, new):
     vhost = env.vhost()
     client = new().connect(host=vhost)
     (shown,) = env.http("GET", f"/api/vhosts/{vhost}/connections")[1]
@@ -447,7 +447,7 @@ def test_STO_12_listings_and_closing_by_an_operator(env, new):
 
 
 @rule()
-def test_STO_13_frames_of_the_spring_relay(env, new):
+def test_frames_of_the_spring_relay(env, new):
     vhost = env.vhost()
     system, user = new(), new()
     for client in (system, user):
@@ -464,7 +464,7 @@ def test_STO_13_frames_of_the_spring_relay(env, new):
 
 
 @case("own", oracle=False, reason=WHY, table={way: way for way in transports.KEYS}, long={"ws", "tls", "wss"})
-def test_STO_1_settings_of_sessions(env, way):
+def test_settings_of_sessions(env, way):
     name = env.name("n")
     config = ("stomp.implicit_connect = true\n"
               "stomp.hide_server_info = true\nstomp.default_topic_exchange = amq.direct\n"
@@ -487,7 +487,7 @@ def test_STO_1_settings_of_sessions(env, way):
 
 
 @case("own", oracle=False, reason=WHY)
-def test_STO_1_tls_large_bodies_and_mqtt_user_properties(env):
+def test_tls_large_bodies_and_mqtt_user_properties(env):
     own = env.suite.nodes.make(env.name("n"), plugins=("rabbitmq_stomp", "rabbitmq_mqtt"))
     port, mqtt_port = nodes.free_port(), nodes.free_port()
     _certificates(own.folder)

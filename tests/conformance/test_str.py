@@ -1,4 +1,4 @@
-"""STR: streams over AMQP 0-9-1 (protocols, section 5)."""
+"""Streams over AMQP 0-9-1."""
 
 import json
 import time
@@ -38,7 +38,7 @@ def _numbers(got):
 
 
 @case()
-def test_STR_01_reading_removes_nothing(env):
+def test_reading_removes_nothing(env):
     q, ch = _stream(env)
     for _ in range(2):
         _, got = _read(env, q, "first", prefetch=100)
@@ -53,14 +53,14 @@ STARTS = {"first": ("first", range(10)), "last": ("last", [9]), "number": (4, ra
 
 
 @case(table=STARTS)
-def test_STR_02_readers_begin_where_they_say(env, start):
+def test_readers_begin_where_they_say(env, start):
     q, _ = _stream(env)
     _, got = _read(env, q, start[0], prefetch=100)
     eq(_numbers(got), list(start[1]))
 
 
 @case(table={"next": {"x-stream-offset": "next"}, "none": {}, "beyond": {"x-stream-offset": 10}})
-def test_STR_02_readers_of_new_messages(env, arguments):
+def test_readers_of_new_messages(env, arguments):
     q, ch = _stream(env)
     reader = env.ch()
     reader.qos(10)
@@ -71,7 +71,7 @@ def test_STR_02_readers_of_new_messages(env, arguments):
 
 
 @case(oracle=False, reason="3.10.8 ends the connection with 541")
-def test_STR_03_an_unreadable_offset_is_named(env):
+def test_an_unreadable_offset_is_named(env):
     q, _ = _stream(env, 0)
     ch = env.ch()
     ch.qos(10)
@@ -80,7 +80,7 @@ def test_STR_03_an_unreadable_offset_is_named(env):
 
 
 @case(table={"none": lambda ch: None, "channel-wide": lambda ch: ch.qos(10, global_=True)})
-def test_STR_04_a_reader_needs_a_prefetch_of_its_own(env, qos):
+def test_a_reader_needs_a_prefetch_of_its_own(env, qos):
     q, _ = _stream(env, 0)
     ch = env.ch()
     qos(ch)
@@ -89,7 +89,7 @@ def test_STR_04_a_reader_needs_a_prefetch_of_its_own(env, qos):
 
 
 @case()
-def test_STR_05_no_automatic_acknowledgement(env):
+def test_no_automatic_acknowledgement(env):
     q, _ = _stream(env, 0)
     ch = env.ch()
     ch.qos(10)
@@ -99,7 +99,7 @@ def test_STR_05_no_automatic_acknowledgement(env):
 
 @case(oracle=False, reason="RabbitMQ 3.10 closes the connection; 4.2 takes it for an acknowledgement",
       table={"nack": lambda ch, tag: ch.nack(tag), "reject": lambda ch, tag: ch.reject(tag, requeue=False)})
-def test_STR_05_a_rejection_makes_room(env, refuse):
+def test_a_rejection_makes_room(env, refuse):
     q, _ = _stream(env, 2)
     ch, got = _read(env, q, "first", prefetch=1)
     refuse(ch, got[0].delivery_tag)
@@ -107,7 +107,7 @@ def test_STR_05_a_rejection_makes_room(env, refuse):
 
 
 @case()
-def test_STR_06_an_acknowledgement_makes_room(env):
+def test_an_acknowledgement_makes_room(env):
     q, _ = _stream(env)
     ch, got = _read(env, q, "first", prefetch=3)
     eq(_numbers(got), [0, 1, 2])
@@ -119,14 +119,14 @@ def test_STR_06_an_acknowledgement_makes_room(env):
 
 
 @case(table={"get": lambda ch, q: ch.get(q), "purge": lambda ch, q: ch.purge(q)})
-def test_STR_08_not_for_streams(env, call):
+def test_a_stream_refuses_what_only_queues_support(env, call):
     q, _ = _stream(env, 1)
     with closes_connection(540, "NOT_IMPLEMENTED"):
         call(env.ch(), q)
 
 
 @case(oracle=False, reason="3.10.8 has segments of 500 MB whatever the limit, unless they are set")
-def test_STR_09_old_segments_go(env):
+def test_old_segments_go(env):
     q, ch = _stream(env, 0, {"x-max-length-bytes": 300_000, "x-stream-max-segment-size-bytes": 100_000})
     for _ in range(100):
         ch.publish("", q, b"x" * 10_000)
@@ -137,7 +137,7 @@ def test_STR_09_old_segments_go(env):
 
 
 @case()
-def test_STR_12_messages_come_back_as_published(env):
+def test_messages_come_back_as_published(env):
     q, ch = _stream(env, 0)
     props = {"content_type": "text/x", "correlation_id": "c", "headers": {"a": 1, "b": "x"}, "priority": 3}
     large = b"x" * 1_000_000
@@ -151,7 +151,7 @@ def test_STR_12_messages_come_back_as_published(env):
 
 
 @case(oracle=False, reason="3.10.8 has no filters")
-def test_STR_13_a_filter_is_applied_exactly(env):
+def test_a_filter_is_applied_exactly(env):
     q, ch = _stream(env, 0)
     for value in ("eu", "us", "eu", None):
         ch.publish_confirmed("", q, value or "none",
@@ -163,7 +163,7 @@ def test_STR_13_a_filter_is_applied_exactly(env):
 
 
 @case(oracle=False, reason="3.10.8 shows its table only")
-def test_STR_14_the_tool_shows_a_stream(env):
+def test_the_tool_shows_a_stream(env):
     q, _ = _stream(env, 3)
     _read(env, q, "next", quiet=0)
     shown = env.ctl("--silent", "--formatter", "json", "stream_status", q, tool="rabbitmq-streams").out
@@ -174,7 +174,7 @@ def test_STR_14_the_tool_shows_a_stream(env):
 
 
 @case(oracle=False, reason="3.10.8 looks at the age when a segment is full")
-def test_STR_14_an_age_can_be_set_later(env):
+def test_an_age_can_be_set_later(env):
     q, ch = _stream(env, 5, {"x-stream-max-segment-size-bytes": 1})
     env.ctl("set_stream_retention_policy", q, "1s", tool="rabbitmq-streams")
     until(lambda: count(ch, q) == 1, "the last segment alone")
@@ -184,7 +184,7 @@ def test_STR_14_an_age_can_be_set_later(env):
 
 
 @case(oracle=False, reason="3.10.8 has the command with the stream plugin only")
-def test_STR_14_a_super_stream_is_streams_behind_an_exchange(env):
+def test_a_super_stream_is_streams_behind_an_exchange(env):
     name, ch = env.name(), env.ch()
     env.ctl("add_super_stream", name, "--partitions", "2", tool="rabbitmq-streams")
     ch.confirm()
@@ -197,7 +197,7 @@ def test_STR_14_a_super_stream_is_streams_behind_an_exchange(env):
 
 
 @case()
-def test_STR_02_a_timestamp(env):
+def test_a_stream_is_read_from_a_timestamp(env):
     q, ch = _stream(env, 3)
     time.sleep(2.1)  # time is the subject
     begin = int(time.time())

@@ -68,7 +68,7 @@ def has_nothing_more(client):
 
 
 @rule(tls=True)
-def test_SPR_1_the_opening_sequence(site):
+def test_the_opening_sequence(site):
     client, port = site.client(), transports.port(site.node, "stream", site.way)
     eq([client.server["product"], client.server["version"], "PLAIN" in client.mechanisms, client.tune],
        ["RabbitMQ", "4.2.5", True, (1048576, 60)])
@@ -86,7 +86,7 @@ def test_SPR_1_the_opening_sequence(site):
 
 
 @rule()
-def test_SPR_2_command_versions_and_deliver_2(site):
+def test_command_versions_and_deliver_2(site):
     client = site.filled("ab", "c")
     code, versions = client.answer(wire.COMMAND_VERSIONS, struct.pack("!IHHH", 1, wire.DELIVER, 1, 2),
                                    lambda got: got.each(lambda: got.take("HHH")))
@@ -98,14 +98,14 @@ def test_SPR_2_command_versions_and_deliver_2(site):
 
 
 @rule()
-def test_SPR_2_a_silent_client_gets_heartbeats_and_is_closed(site):
+def test_a_silent_client_gets_heartbeats_and_is_closed(site):
     begin = time.monotonic()
     eq(set(site.client(heartbeat=1).last_keys()), {wire.HEARTBEAT})
     assert time.monotonic() - begin > 2
 
 
 @rule()
-def test_SPR_2_bad_input_closes_that_connection_alone(site):
+def test_bad_input_closes_that_connection_alone(site):
     bystander, head = site.filled(), struct.pack("!BI", 0, 1) + bytes(8)
     for name, data, code in (
             ("unknown key", frame(99), 13), ("version", frame(wire.CREATE, bytes(10), 7), 13),
@@ -135,7 +135,7 @@ def test_SPR_2_bad_input_closes_that_connection_alone(site):
 
 
 @rule()
-def test_SPR_3_create_and_delete(site):
+def test_stream_clients_create_and_delete_streams(site):
     client, given = site.client(), {"max-age": "7D", "max-length-bytes": "5000000", "colour": "red"}
     site.put(f"queues/{site.vhost}/classic", {"durable": True})
     eq([client.create("s", given), client.create("s", given), client.create("s")], [1, 5, 17])
@@ -149,7 +149,7 @@ def test_SPR_3_create_and_delete(site):
 
 
 @rule()
-def test_SPR_3_permissions(site):
+def test_stream_commands_check_permissions(site):
     site.filled("a")
     user = site.user()
     client = site.client(user)
@@ -172,7 +172,7 @@ def test_SPR_3_permissions(site):
 
 
 @rule(tls=True)
-def test_SPR_4_metadata(site):
+def test_metadata_tells_streams_from_other_names(site):
     own = ("127.0.0.1", transports.port(site.node, "stream", site.way))
     site.put(f"queues/{site.vhost}/classic", {"durable": True})
     eq(site.filled().metadata("s", "none", "classic"),
@@ -180,7 +180,7 @@ def test_SPR_4_metadata(site):
 
 
 @rule()
-def test_SPR_5_publishers(site):
+def test_only_declared_publishers_may_publish(site):
     client = site.filled()
     attempts = (0, "s"), (1, "s", "r"), (2, "s", "r"), (2, "s", "r" * 256), (2, "none"), (2, "s", "r" * 255)
     eq([client.declare(*arguments) for arguments in attempts], [17, 1, 17, 17, 2, 1])
@@ -194,7 +194,7 @@ def test_SPR_5_publishers(site):
 
 
 @rule(tls=True)
-def test_SPR_5_many_frames_in_any_pieces_to_a_reader_that_is_behind(site):
+def test_many_frames_in_any_pieces_to_a_reader_that_is_behind(site):
     client, reader = site.filled(), site.client()
     reader.subscribe(0, "s", credit=1000)
     for byte in frame(wire.PUBLISH, struct.pack("!BIQ", 0, 1, 0) + sized(message("0"))):
@@ -212,7 +212,7 @@ def test_SPR_5_many_frames_in_any_pieces_to_a_reader_that_is_behind(site):
 
 
 @rule()
-def test_SPR_6_deduplication(site):
+def test_a_repeated_publishing_id_is_stored_once(site):
     first, second = site.filled(), site.client()
     eq([first.declare(1, "s", "r"), second.declare(1, "s", "r")], [1, 1])
     eq(first.query(wire.QUERY_SEQUENCE, "r", "s"), (1, 0))
@@ -226,7 +226,7 @@ def test_SPR_6_deduplication(site):
 
 
 @rule()
-def test_SPR_6_no_message_overtakes_one_that_is_too_large(site):
+def test_no_message_overtakes_one_that_is_too_large(site):
     client = site.filled()
     eq(client.declare(1, "s", "r"), 1)
     client.send_entries(1, {1: sized(message("a")), 2: sized(bytes(900_001)), 3: sized(message("c"))})
@@ -256,7 +256,7 @@ def test_a_named_publisher_that_is_gone_gets_no_error_for_its_messages(site):
 
 
 @rule()
-def test_SPR_9_the_removal_of_references_is_logged_once(site):
+def test_the_removal_of_references_is_logged_once(site):
     client = site.filled()
     for number in range(10_101):
         client.store_offset(f"r{number}", "s", number)
@@ -267,7 +267,7 @@ def test_SPR_9_the_removal_of_references_is_logged_once(site):
 
 
 @rule()
-def test_SPR_9_a_disc_alarm_holds_stored_offsets(site):
+def test_a_disc_alarm_holds_stored_offsets(site):
     client, other, node = site.filled("a"), site.client(), site.node
     site.env.undo(lambda: node.ctl("set_disk_free_limit", "50MB"))
     node.ctl("set_disk_free_limit", "1000000GB")
@@ -280,7 +280,7 @@ def test_SPR_9_a_disc_alarm_holds_stored_offsets(site):
 
 
 @rule()
-def test_SPR_7_8_starts_and_credit(site):
+def test_starts_and_credit(site):
     before = int(time.time() * 1000) - 1000
     client = site.filled("ab", "cde", "f")
     client.subscribe(0, "s", credit=1)
@@ -304,7 +304,7 @@ def test_SPR_7_8_starts_and_credit(site):
 
 
 @rule()
-def test_SPR_9_offsets_and_statistics(site):
+def test_offsets_and_statistics(site):
     client, names = site.filled(), ("first_chunk_id", "last_chunk_id", "committed_chunk_id")
     eq([client.stats("s"), client.stats("none")], [(1, dict.fromkeys(names, -1)), (2, {})])
     eq([client.query(wire.QUERY_OFFSET, "r", name) for name in ("s", "none")], [(19, 0), (2, 0)])
@@ -324,7 +324,7 @@ def amqp_reader(site):
 
 
 @rule()
-def test_SPR_10_14_sub_entries_and_amqp_clients(site):
+def test_sub_entries_and_amqp_clients(site):
     client = site.filled()
     entries = {1: wire.sub_entry([message("a"), message("b")]),
                2: wire.sub_entry([message("c"), message("d")], 1, gzip.compress), 3: sized(b"e")}
@@ -343,7 +343,7 @@ def test_SPR_10_14_sub_entries_and_amqp_clients(site):
 
 
 @rule()
-def test_SPR_11_filters(site):
+def test_filter_values_select_chunks(site):
     client = site.filled("0")
     for value in ("red", "green", "blue"):
         client.publish(0, [value], filter_value=value)
@@ -357,7 +357,7 @@ def test_SPR_11_filters(site):
 
 
 @rule()
-def test_SPR_12_single_active_consumer(site):
+def test_single_active_consumer(site):
     first, second = site.filled("a", "b"), site.client()
     eq(first.subscribe(0, "s", properties={"single-active-consumer": "true"}), 17)
     eq([client.subscribe(4, "s", properties=ACTIVE) for client in (first, second)], [1, 1])
@@ -378,7 +378,7 @@ def test_SPR_12_single_active_consumer(site):
 
 
 @rule()
-def test_SPR_13_super_streams(site):
+def test_a_super_stream_is_created_and_its_partitions_are_shared(site):
     first, second, names = site.client(), site.client(), ["z", "s", "a"]
 
     def create(name, streams, keys):
@@ -414,7 +414,7 @@ def test_deleting_a_super_stream_needs_the_permissions_for_its_bindings(site):
 
 
 @rule()
-def test_SPR_14_a_deleted_stream_is_reported_once(site):
+def test_a_deleted_stream_is_reported_once(site):
     client, publisher = site.filled(), site.client()
     eq([client.subscribe(0, "s"), client.subscribe(1, "s"), publisher.declare(0, "s")], [1, 1, 1])
     other = site.client()
@@ -429,7 +429,7 @@ def test_SPR_14_a_deleted_stream_is_reported_once(site):
 
 
 @rule()
-def test_SPR_15_routes_commands_and_metrics(site):
+def test_routes_commands_and_metrics(site):
     client, vhost = site.filled(), site.vhost
     client.declare(3, "s", "writer")
     client.publish(3, "ab", 5)
@@ -466,7 +466,7 @@ def test_SPR_15_routes_commands_and_metrics(site):
 
 
 @rule()
-def test_R4_10_the_offset_lag_is_that_of_the_slowest_consumer(site):
+def test_the_offset_lag_is_that_of_the_slowest_consumer(site):
     client = site.filled("ab", "cd", "e")
     eq([client.subscribe(0, "s", credit=1), client.subscribe(1, "s", NEXT)], [1, 1])
     client.chunk()
@@ -482,7 +482,7 @@ def test_R4_10_the_offset_lag_is_that_of_the_slowest_consumer(site):
 
 
 @rule()
-def test_SPR_15_a_super_stream_through_the_api(site):
+def test_a_super_stream_through_the_api(site):
     site.put(f"stream/super-streams/{site.vhost}/x",
              {"binding-keys": "eu, us", "arguments": {"max-age": "1D"}})
     site.put(f"stream/super-streams/{site.vhost}/y", {"partitions": "1"})
@@ -496,7 +496,7 @@ def test_SPR_15_a_super_stream_through_the_api(site):
 
 
 @rule()
-def test_SPR_5_an_alarm_holds_publishers_but_not_readers(site):
+def test_an_alarm_holds_publishers_but_not_readers(site):
     client, reader, node = site.filled("a"), site.client(), site.node
     site.env.undo(lambda: node.ctl("set_vm_memory_high_watermark", "0.4"))
     node.ctl("set_vm_memory_high_watermark", "0")

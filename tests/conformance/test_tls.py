@@ -50,7 +50,7 @@ def tls_node(env, name, extra, mechanisms=("EXTERNAL", "PLAIN")):
 
 
 @case(node="own")
-def test_CON_35_tls_and_external_by_common_name(env):
+def test_tls_and_external_by_common_name(env):
     node, port = tls_node(env, "tls", "ssl_options.fail_if_no_peer_cert = false\n"
                           "ssl_cert_login_from = common_name\n")
     node.ctl("add_user", "client", "unused")
@@ -78,7 +78,7 @@ def test_CON_35_tls_and_external_by_common_name(env):
 
 
 @case(node="own")
-def test_CON_35_ciphers_and_renewed_certificates(env):
+def test_ciphers_and_renewed_certificates(env):
     """Only the suites that are named, also those of TLS 1.3; new files are used without a restart."""
     node, port = tls_node(env, "tlsnew", "ssl_options.fail_if_no_peer_cert = false\n"
                           "ssl_options.ciphers.1 = ECDHE-RSA-AES256-GCM-SHA384\n"
@@ -100,7 +100,7 @@ def test_CON_35_ciphers_and_renewed_certificates(env):
 
 
 @case(node="own")
-def test_CON_05_a_certificate_alone_does_not_offer_external(env):
+def test_a_certificate_alone_does_not_offer_external(env):
     """py-amqp, and so Celery, takes EXTERNAL wherever it is offered, though it has a password."""
     node, port = tls_node(env, "tlsplain", "", mechanisms=())
     wire = env.wire(port=port, host="localhost", tls=_context(node.folder, True))
@@ -109,7 +109,7 @@ def test_CON_05_a_certificate_alone_does_not_offer_external(env):
 
 
 @case(node="own")
-def test_CON_35_distinguished_name_and_required_certificate(env):
+def test_distinguished_name_and_required_certificate(env):
     node, port = tls_node(env, "tlsdn", "ssl_options.fail_if_no_peer_cert = true\n")
     node.ctl("add_user", "CN=client,O=Test", "unused")
     node.ctl("set_permissions", "CN=client,O=Test", ".*", ".*", ".*")

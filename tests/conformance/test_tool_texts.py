@@ -11,7 +11,7 @@ POLICY = {"pattern": "^nothing$", "definition": {"max-length": 1}}
              "monitor": (("management",), "GET", "/api/nodes", "Not monitor user"),
              "policy": (("management",), "PUT", "/api/policies/%2F/p",
                         "User not authorised to access object")})
-def test_ACC_03_a_missing_tag_is_named_as_in_rabbitmq(env, row):
+def test_a_missing_tag_is_named_as_in_rabbitmq(env, row):
     """Ansible's rabbitmq_user takes the first of these for proof that the password is right."""
     tags, method, path, reason = row
     body = POLICY if method == "PUT" else None
@@ -25,14 +25,14 @@ def test_ACC_03_a_missing_tag_is_named_as_in_rabbitmq(env, row):
              "operator": ("operator-policies/{}/p", {**POLICY, "definition": {"dead-letter-exchange": "x"}}),
              "component": ("parameters/no-such/{}/p", {"value": {}}),
              "limit": ("vhost-limits/{}/no-such", {"value": 1})})
-def test_POL_05_a_refusal_begins_with_validation_failed(env, row):
+def test_a_refusal_begins_with_validation_failed(env, row):
     status, answer = env.http("PUT", "/api/" + row[0].format(env.vhost()), row[1])
     eq((status, answer["error"]), (400, "bad_request"))
     match(answer["reason"], "^Validation failed\n\n(?!Validation).+\n$")
 
 
 @case()
-def test_OBS_03_what_is_missing_is_named_as_in_rabbitmq(env):
+def test_what_is_missing_is_named_as_in_rabbitmq(env):
     rights = {"configure": "", "write": "", "read": ""}
     for path in ("%2F/nobody", "nowhere/guest"):
         eq(env.http("PUT", "/api/permissions/" + path, rights),
@@ -45,7 +45,7 @@ def test_OBS_03_what_is_missing_is_named_as_in_rabbitmq(env):
 
 
 @case(oracle=False, reason="protection is 4.x")
-def test_ACC_15_a_protected_vhost_over_http(env):
+def test_a_protected_vhost_over_http(env):
     name = env.name("v")
     path = "/api/vhosts/" + name
     eq(env.http("PUT", path, {"protected_from_deletion": True})[0], 201)
@@ -61,7 +61,7 @@ def test_ACC_15_a_protected_vhost_over_http(env):
              "unfiltered": ("classic", "x-stream-match-unfiltered", True),
              "priority": ("stream", "x-priority", 1)},
       oracle=False, reason="3.10 has no stream filters")
-def test_CNS_28_a_consumer_argument_of_another_queue_type_is_refused(env, row):
+def test_a_consumer_argument_of_another_queue_type_is_refused(env, row):
     kind, name, value = row
     ch, queue = env.ch(), env.name()
     ch.declare(queue, durable=True, arguments={"x-queue-type": kind})
@@ -73,7 +73,7 @@ def test_CNS_28_a_consumer_argument_of_another_queue_type_is_refused(env, row):
 
 
 @case()
-def test_ACC_01_puppet_and_ansible_can_read_the_listings(env):
+def test_puppet_and_ansible_can_read_the_listings(env):
     """Both cut the lines of rabbitmqctl at tabs, and look for the version in its status."""
     vhost, user = env.vhost(), env.user(tags=("management", "monitoring"))
     env.policy("^a", {"max-length": 1}, vhost=vhost, priority=3, apply_to="queues")

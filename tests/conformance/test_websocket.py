@@ -61,7 +61,7 @@ def amqp_login(client):
 
 
 @case(node="websocket", **NEW)
-def test_WS_04_the_upgrade(env):
+def test_only_a_valid_websocket_upgrade_is_accepted(env):
     client = dial(env, "http/web-stomp", path="/ws?x=1", headers={
         "Origin": "https://other.example", "Sec-WebSocket-Protocol": "v10.stomp, v11.stomp, v12.stomp",
         "Sec-WebSocket-Extensions": "permessage-deflate"})
@@ -78,7 +78,7 @@ def test_WS_04_the_upgrade(env):
 
 
 @case(node="websocket", **NEW)
-def test_WS_04_bad_frames_close_with_their_code(env):
+def test_bad_frames_close_with_their_code(env):
     for code, data in ((1002, frame(TEXT, b"x", masked=False)), (1002, frame(0x40 | TEXT, b"x")),
                        (1002, frame(3, b"x")), (1002, frame(0, b"x")),
                        (1002, frame(TEXT, b"S", fin=False) + frame(TEXT, b"E")),
@@ -95,7 +95,7 @@ def test_WS_04_bad_frames_close_with_their_code(env):
 
 
 @case(node="websocket", **NEW)
-def test_WS_02_stomp_frames_span_and_share_messages(env):
+def test_stomp_frames_span_and_share_messages(env):
     queue = {"destination": "/queue/" + env.name("q")}
     subscribe = encode("SUBSCRIBE", {**queue, "id": 1})
     client = dial(env, "http/web-stomp", behind=frame(TEXT, CONNECT + subscribe))
@@ -113,7 +113,7 @@ def test_WS_02_stomp_frames_span_and_share_messages(env):
 
 
 @case(node="websocket", **NEW)
-def test_WS_04_input_before_a_close_frame_counts_and_a_slow_reader_gets_all(env):
+def test_input_before_a_close_frame_counts_and_a_slow_reader_gets_all(env):
     name, count = env.name("q"), 40
     queue = {"destination": f"/queue/{name}"}
     sender = stomp(env)
@@ -130,7 +130,7 @@ def test_WS_04_input_before_a_close_frame_counts_and_a_slow_reader_gets_all(env)
 
 
 @case(node="websocket", **NEW)
-def test_WS_03_http_credentials_log_a_stomp_client_in(env):
+def test_http_credentials_log_a_stomp_client_in(env):
     user = env.user()
     env.node.http("PUT", f"/api/permissions/%2F/{user}", dict.fromkeys(("configure", "write", "read"), ".*"))
     stomp(env, headers={"Authorization": "Basic " + base64.b64encode(f"{user}:pw".encode()).decode()})
@@ -138,7 +138,7 @@ def test_WS_03_http_credentials_log_a_stomp_client_in(env):
 
 
 @case(node="websocket", **NEW)
-def test_WS_05_the_management_port_carries_amqp_and_mqtt(env):
+def test_the_management_port_carries_amqp_and_mqtt(env):
     tune, close = (10, 30), (10, 50)
     for origin, answer in ((None, tune), ("http://localhost:8000", tune), ("https://other.example", close),
                            ("http://localhost.other.example", close), ("null", close)):
@@ -149,7 +149,7 @@ def test_WS_05_the_management_port_carries_amqp_and_mqtt(env):
 
 
 @case(node="websocket", **NEW)
-def test_MQT_16_connections_are_listed_and_counted_by_protocol(env):
+def test_connections_are_listed_and_counted_by_protocol(env):
     def totals():
         url = f"http://127.0.0.1:{ports(env.node)['http/prometheus']}/metrics"
         with urllib.request.urlopen(url) as answer:
@@ -176,7 +176,7 @@ def test_MQT_16_connections_are_listed_and_counted_by_protocol(env):
 
 
 @case(node="own", **NEW)
-def test_WS_03_ports_follow_plugins_settings_and_maintenance(env):
+def test_ports_follow_plugins_settings_and_maintenance(env):
     taken = socket.create_server(("127.0.0.1", 0))
     env.undo(taken.close)
     node = env.suite.nodes.make(env.name("ports"), plugins=("rabbitmq_management", "rabbitmq_mqtt"))

@@ -10,7 +10,7 @@ const browser = await chromium.launch({
 let passed = 0;
 let failed = 0;
 
-/** One test; its name begins with the row of the acceptance list that it belongs to. */
+/** Runs one test. */
 export async function test(name, act) {
   const began = Date.now();
   try {

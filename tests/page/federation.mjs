@@ -6,7 +6,7 @@ export async function federation({ page, url, open, unfold, button, agree, fault
   const ask = api(url);
   const row = (region, name) => page.getByRole("region", { name: region }).getByRole("row", { name });
 
-  await test("FED-1, FED-6: upstreams are added and deleted, and a link says why it does not run", async () => {
+  await test("upstreams are added and deleted, and a link says why it does not run", async () => {
     await ask("PUT", "/vhosts/east");
     await ask("PUT", "/permissions/east/guest", { configure: ".*", write: ".*", read: ".*" });
     await open("federation", "Federation");

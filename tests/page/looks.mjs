@@ -45,7 +45,7 @@ await test("row 5: a chart has no figures of the time before the node started", 
   assert.deepEqual(faults, []);
 });
 
-await test("BAK-7, SBY-4: the overview shows the last backup and the standby", async () => {
+await test("the overview shows the last backup and the standby", async () => {
   await open("", "Overview");
   await page.getByRole("definition").getByText("never", { exact: true }).waitFor();
   await page.getByRole("definition").getByText("none", { exact: true }).waitFor();

@@ -43,7 +43,7 @@ async function logOut() {
   await button("Log in to Production").waitFor();
 }
 
-await test("AUT-9: a link opens its page after the login at the issuer, and logging out ends that too", async () => {
+await test("a link opens its page after the login at the issuer, and logging out ends that too", async () => {
   await page.goto(`${url}#/exchanges`);
   await page.getByLabel("Password").waitFor();
   if (pictures) await page.screenshot({ path: `${pictures}/sso.png` });
@@ -62,7 +62,7 @@ await test("AUT-9: a link opens its page after the login at the issuer, and logg
   assert.equal(await stored(), null);
 });
 
-await test("AUT-9: the page says why a login failed", async () => {
+await test("the page says why a login failed", async () => {
   await logIn("Production", "Deny");
   await alert("Tess said no.");
   await logIn("Production", "Allow without tags");
@@ -75,7 +75,7 @@ await test("AUT-9: the page says why a login failed", async () => {
   assert.equal(await stored(), null);
 });
 
-await test("AUT-9: a client with a secret renews its token before the end, through the node", async () => {
+await test("a client with a secret renews its token before the end, through the node", async () => {
   await logIn("secret", "Allow briefly");
   await title("Overview").waitFor();
   await renewed((await stored()).tokens.access);
@@ -84,7 +84,7 @@ await test("AUT-9: a client with a secret renews its token before the end, throu
   await logOut();
 });
 
-await test("AUT-9: the session outlasts a token that expires in use, and an issuer that is down", async () => {
+await test("the session outlasts a token that expires in use, and an issuer that is down", async () => {
   await logIn("Production");
   await title("Overview").waitFor();
   const brief = await mint(2);
@@ -95,7 +95,7 @@ await test("AUT-9: the session outlasts a token that expires in use, and an issu
   await title("Queues").waitFor();
 });
 
-await test("AUT-9: the session ends when the issuer refuses to renew, or after login_session_timeout", async () => {
+await test("the session ends when the issuer refuses to renew, or after login_session_timeout", async () => {
   await reloadWith({ access: await mint(-600), refresh: "revoked" });
   await alert("The token has expired");
   await logIn("Production");
@@ -104,7 +104,7 @@ await test("AUT-9: the session ends when the issuer refuses to renew, or after l
   await alert("The session has ended");
 });
 
-await test("AUT-9: a portal posts a token, or a proxy adds one", async () => {
+await test("a portal posts a token, or a proxy adds one", async () => {
   await page.goto(`${issuer}/portal?to=${encodeURIComponent(`${url}login`)}`);
   await button("Open the broker").click();
   await page.getByRole("banner").getByText("paula").waitFor();

@@ -1,4 +1,4 @@
-// The traffic of large clusters (ZON-5). The shipped replica runs on every node with the metadata's
+// The traffic of large clusters. The shipped replica runs on every node with the metadata's
 // group, whose members the shipped rules choose. The test prints the figures of docs/benchmarks.md.
 
 #include <fmt/format.h>
@@ -111,7 +111,7 @@ class LargeCluster {
   std::map<std::uint64_t, metadata::MemberDef> members_;
 };
 
-TEST(LargeClusterTest, ZON_5_SevenNodesVoteAndTheTrafficOfANodeGrowsOnlyWithItsPeers) {
+TEST(LargeClusterTest, SevenNodesVoteAndTheTrafficOfANodeGrowsOnlyWithItsPeers) {
   constexpr std::size_t kChangeBytes = 200;
   for (const int size : {9, 25, 100}) {
     LargeCluster cluster(size);

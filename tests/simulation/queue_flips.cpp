@@ -96,7 +96,7 @@ bool Queues::Flips::is_beyond_repair(const Host& victim, const Original& entry) 
   });
 }
 
-/// Such a queue has to wait for an operator (REP-4). After it has waited for a while, the entry is
+/// Such a queue has to wait for an operator. After it has waited for a while, the entry is
 /// put back, so that the run can show that the cluster has lost nothing in the meantime.
 void Queues::Flips::undo_if_beyond_repair(Host& victim, const Original& entry, bool was_calm) {
   if (was_calm && is_beyond_repair(victim, entry)) {

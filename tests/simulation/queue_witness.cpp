@@ -133,7 +133,7 @@ bool Queues::Witness::inject(const Fault& fault) {
   lose(loss, victims, away);
   if (!sound) return true;
   sound_at_ = all_.disturbances_;
-  Micros within = loss == Loss::kill ? 1'000'000 : 2'000'000;  // WIT-3
+  Micros within = loss == Loss::kill ? 1'000'000 : 2'000'000;
   if (loss == Loss::isolation) within += isolation_stagger(victims.size(), away);
   if (loss == Loss::witness) expect_no_change(away);
   if (loss >= Loss::stop || away <= within) return true;

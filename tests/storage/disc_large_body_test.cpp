@@ -81,7 +81,7 @@ TEST_P(DiscLargeBodyTest, SurvivesFlushesBeforeItsEntryAndGoesWithIt) {
 }
 
 /// The body fills a fraction of one write buffer, so nothing else would flush it.
-TEST_P(DiscLargeBodyTest, ALM_01_IsFlushedEarlyWhileMemoryIsShort) {
+TEST_P(DiscLargeBodyTest, IsFlushedEarlyWhileMemoryIsShort) {
   constexpr std::size_t kBytes = 9U << 20;
   store_.reset();
   DiscOptions options;
@@ -117,7 +117,7 @@ TEST_P(DiscLargeBodyTest, PiecesWithoutAnEntryAreDroppedAfterACrash) {
   EXPECT_LT(table_bytes(), PieceWriter::kPieceBytes);
 }
 
-TEST_P(DiscLargeBodyTest, REP_1_DamageToOnePieceIsDamageToItsEntryAlone) {
+TEST_P(DiscLargeBodyTest, DamageToOnePieceIsDamageToItsEntryAlone) {
   write({kLarge, kLarge + 1});
   ASSERT_TRUE(disc(*store_).flush_all());
   store_.reset();

@@ -57,7 +57,7 @@ class DiscSafetyCopyTest : public DiscTest {
   }
 };
 
-TEST_F(DiscSafetyCopyTest, REP_1_EveryBitOutsideTheMessagesIsRestored) {
+TEST_F(DiscSafetyCopyTest, EveryBitOutsideTheMessagesIsRestored) {
   fill(*open_with_copies(dir_.store()), "vote");
   std::vector<std::string> damaged = files(dir_.store(), ".sst");
   ASSERT_GE(damaged.size(), 4U);
@@ -99,7 +99,7 @@ TEST_F(DiscSafetyCopyTest, EntriesThatReferToTheirBodiesAreRestored) {
   EXPECT_TRUE(row && *row == message());
 }
 
-TEST_F(DiscSafetyCopyTest, REP_1_AReaderRestoresTheFileThatItNeeds) {
+TEST_F(DiscSafetyCopyTest, AReaderRestoresTheFileThatItNeeds) {
   const auto store = open_with_copies(dir_.store());
   fill(*store, "vote");
   ASSERT_TRUE(disc(*store).flush_all());
@@ -114,7 +114,7 @@ TEST_F(DiscSafetyCopyTest, REP_1_AReaderRestoresTheFileThatItNeeds) {
   EXPECT_TRUE(scrub_of(*store)->lost().empty());
 }
 
-TEST_F(DiscSafetyCopyTest, REP_2_TheCopyOfAnotherTableBringsNoOtherVoteBack) {
+TEST_F(DiscSafetyCopyTest, TheCopyOfAnotherTableBringsNoOtherVoteBack) {
   const std::string other = dir_.path() + "/other";
   fill(*open_with_copies(other), "vote 1");
   fill(*open_with_copies(dir_.store()), "vote 2 of a later term");
@@ -123,7 +123,7 @@ TEST_F(DiscSafetyCopyTest, REP_2_TheCopyOfAnotherTableBringsNoOtherVoteBack) {
   EXPECT_TRUE(holds(*open_with_copies(dir_.store()), "vote 2 of a later term"));
 }
 
-TEST_F(DiscSafetyCopyTest, REP_1_ADamagedCopyChangesNothing) {
+TEST_F(DiscSafetyCopyTest, ADamagedCopyChangesNothing) {
   fill(*open_with_copies(dir_.store()), "vote");
   for (const std::string& copy : files(dir_.store(), ".copy")) flip(copy, 40);
   EXPECT_TRUE(holds(*open_with_copies(dir_.store()), "vote"));

@@ -76,7 +76,7 @@ class DiscScrubTest : public DiscTest {
   std::unique_ptr<Store> store_;
 };
 
-TEST_F(DiscScrubTest, REP_1_ADamagedBlockCostsOnlyItsRowsAlsoAfterARestart) {
+TEST_F(DiscScrubTest, ADamagedBlockCostsOnlyItsRowsAlsoAfterARestart) {
   fill();
   flip(body(1, 5));
   for (int start = 0; start < 2; ++start) {
@@ -91,7 +91,7 @@ TEST_F(DiscScrubTest, REP_1_ADamagedBlockCostsOnlyItsRowsAlsoAfterARestart) {
   EXPECT_EQ(files(dir_.store(), ".block").size(), 1U);
 }
 
-TEST_F(DiscScrubTest, REP_1_BlocksAtTheEndsOfLogsAndFilesSpareTheirNeighbours) {
+TEST_F(DiscScrubTest, BlocksAtTheEndsOfLogsAndFilesSpareTheirNeighbours) {
   fill();
   flip(body(1, 1));
   flip(body(1, kEntries));
@@ -104,7 +104,7 @@ TEST_F(DiscScrubTest, REP_1_BlocksAtTheEndsOfLogsAndFilesSpareTheirNeighbours) {
   EXPECT_EQ(scrub().state().faults, 4U);
 }
 
-TEST_F(DiscScrubTest, REP_1_BlocksOfAnySizeCanBeEmptied) {
+TEST_F(DiscScrubTest, BlocksOfAnySizeCanBeEmptied) {
   constexpr std::uint64_t kSizes = 260;  // across the two forms, and a whole period of the larger
   store_ = must_open(dir_.store());
   const std::string bytes = body(1, 1) + body(1, 2);
@@ -133,7 +133,7 @@ TEST_F(DiscScrubTest, REP_1_BlocksOfAnySizeCanBeEmptied) {
   EXPECT_EQ(broken_, 0);
 }
 
-TEST_F(DiscScrubTest, REP_3_ARowThatIsWrittenAgainIsReadable) {
+TEST_F(DiscScrubTest, ARowThatIsWrittenAgainIsReadable) {
   fill();
   flip(body(1, 5));
   flip(body(1, 6));
@@ -146,7 +146,7 @@ TEST_F(DiscScrubTest, REP_3_ARowThatIsWrittenAgainIsReadable) {
   EXPECT_TRUE(scrub().lost().empty());
 }
 
-TEST_F(DiscScrubTest, REP_1_ACompactionPassesADamagedBlockAndShowsNoOlderVersion) {
+TEST_F(DiscScrubTest, ACompactionPassesADamagedBlockAndShowsNoOlderVersion) {
   fill(0);
   fill(1);
   flip(body(2, 3, 1));
@@ -162,7 +162,7 @@ TEST_F(DiscScrubTest, REP_1_ACompactionPassesADamagedBlockAndShowsNoOlderVersion
   EXPECT_TRUE(scrub().lost().empty());
 }
 
-TEST_F(DiscScrubTest, REP_1_DamagedCheckpointRowsConcernTheirGroup) {
+TEST_F(DiscScrubTest, DamagedCheckpointRowsConcernTheirGroup) {
   fill(0, Keyspace::queue_state);
   flip(body(2, 4));
   EXPECT_EQ(scanned(2, Keyspace::queue_state), std::pair(std::uint64_t{3}, false));
@@ -170,7 +170,7 @@ TEST_F(DiscScrubTest, REP_1_DamagedCheckpointRowsConcernTheirGroup) {
   EXPECT_EQ(broken_, 0);
 }
 
-TEST_F(DiscScrubTest, REP_5_APassFindsWhatNobodyReadsAndIsRemembered) {
+TEST_F(DiscScrubTest, APassFindsWhatNobodyReadsAndIsRemembered) {
   fill();
   flip(body(2, 7));
   EXPECT_EQ(scrub().state().last_pass_ms, 0);
@@ -186,7 +186,7 @@ TEST_F(DiscScrubTest, REP_5_APassFindsWhatNobodyReadsAndIsRemembered) {
   EXPECT_EQ(scrub().state().faults, 0U) << "the block is no longer damaged";
 }
 
-TEST_F(DiscScrubTest, REP_5_PassesComeByThemselves) {
+TEST_F(DiscScrubTest, PassesComeByThemselves) {
   fill();
   flip(body(1, 2));
   store_.reset();
@@ -198,7 +198,7 @@ TEST_F(DiscScrubTest, REP_5_PassesComeByThemselves) {
   EXPECT_EQ(scrub().state().faults, 1U);
 }
 
-TEST_F(DiscScrubTest, REP_5_DamageToVotesIsReportedAndStopsNothingByItself) {
+TEST_F(DiscScrubTest, DamageToVotesIsReportedAndStopsNothingByItself) {
   fill(0, Keyspace::hard_state);
   flip(body(1, 2));
   run_pass();

@@ -131,7 +131,7 @@ TEST_P(DiscSharedBodyTest, GoesWhenItsQueuesAreDeletedAndForgotten) {
   EXPECT_EQ(bodies_after_reclaiming(), 0U);
 }
 
-TEST_P(DiscSharedBodyTest, REP_1_DamageToItIsDamageToEachOfItsEntries) {
+TEST_P(DiscSharedBodyTest, DamageToItIsDamageToEachOfItsEntries) {
   fill();
   ASSERT_TRUE(disc(*store_).flush_all());
   store_.reset();
@@ -161,7 +161,7 @@ TEST_P(DiscSharedBodyTest, REP_1_DamageToItIsDamageToEachOfItsEntries) {
   EXPECT_EQ(broken_, 0);
 }
 
-TEST_P(DiscSharedBodyTest, REP_8_NoValuePassesForAReference) {
+TEST_P(DiscSharedBodyTest, NoValuePassesForAReference) {
   fill();
   const auto value = std::make_shared<const std::string>(reference_prefix(1) + "head");
   for (std::size_t split = 0; split <= value->size(); ++split) {

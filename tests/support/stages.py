@@ -20,7 +20,9 @@ SEEDED = {"standby_simulation_test": "*", "shared_copies_test": "*Seeded*",
           "cluster_metadata_test": "*Model.random*", "broker_queue_test": "*AgreesWithTheDumbOne*",
           "broker_group_test": "GroupModel/*/0"}
 # These cluster tests take every protocol through failovers, and judge neither time nor memory.
-FAILOVERS = "C3_kill_9|A10_14|STO_13|MQT_21|SPR_6_9|short_lived_clients"
+FAILOVERS = ("kill_9_of_(each_node|all_at_once|a_ram_node)|links_on_surviving_nodes|drill_with_mqtt_clients|"
+             "a_session_is_resumed_after_the_death|receipted_messages_survive|has_entries_ids_and_offsets|"
+             "clients_go_on_after_the_death_of_the_leader|short_lived_clients")
 
 
 @dataclasses.dataclass

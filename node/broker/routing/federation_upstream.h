@@ -1,7 +1,7 @@
 #pragma once
 // The exchange type x-federation-upstream, which a downstream broker declares for its link. It
 // routes like a fanout exchange, but not the messages that have made too many hops or that have
-// already been in that downstream (FED-7).
+// already been in that downstream.
 
 #include <cstdint>
 #include <optional>

@@ -59,7 +59,7 @@ test("queues that lose their leader together are one event", () => {
   assert.deepEqual(order, ["c", "a"], "by the time at which they began");
 });
 
-test("ZON-4: the map groups the nodes by zone and says which zones can be lost", () => {
+test("the map groups the nodes by zone and says which zones can be lost", () => {
   const nodes = [
     node("a", { zone: "west" }),
     node("w"),
@@ -81,7 +81,7 @@ test("ZON-4: the map groups the nodes by zone and says which zones can be lost",
   assert.deepEqual(zoneLosses({ text: "" }), []);
 });
 
-test("WIT-1: the map does not show a witness as a node with queues", () => {
+test("the map does not show a witness as a node with queues", () => {
   assert.equal(role(node("w", { type: "witness", queues_led: 0 })), "witness: only votes");
   assert.equal(role(node("w", { type: "witness", running: false })), "witness: no answer");
   assert.equal(role(node("a", { queues_led: 2, queue_copies: 3 })), "leads 2, 3 copies");

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { settingsOf, shownUri, upstreamValue } from "../src/federation";
 
-test("FED-1: the URI of an upstream is shown without passwords", () => {
+test("the URI of an upstream is shown without passwords", () => {
   for (const [given, shown] of [
     ["amqp://", "amqp://"],
     ["amqp:///a", "amqp:///a"],
@@ -15,7 +15,7 @@ test("FED-1: the URI of an upstream is shown without passwords", () => {
     assert.equal(shownUri(given ?? ""), shown);
 });
 
-test("FED-1: a form becomes an upstream with numbers as numbers, and without its empty fields", () => {
+test("a form becomes an upstream with numbers as numbers, and without its empty fields", () => {
   const value = upstreamValue({
     name: "east",
     uri: " amqp://a  amqp://b ",

@@ -16,7 +16,7 @@ function offered(settings: AuthSettings, query = "") {
   return [...offer.servers.map((one) => one.id), ...(offer.passwords ? ["password"] : [])];
 }
 
-test("AUT-9: the login page offers the resource servers in order, and a link may choose", () => {
+test("the login page offers the resource servers in order, and a link may choose", () => {
   assert.deepEqual(offered({}), ["password"]);
   assert.deepEqual(offered(both), ["prod", "dev", "password"]);
   assert.deepEqual(offered(both, "preferred_auth_mechanism=oauth2:dev"), ["dev", "prod", "password"]);
@@ -27,6 +27,6 @@ test("AUT-9: the login page offers the resource servers in order, and a link may
   assert.deepEqual(offered(closed, "strict_auth_mechanism=basic"), ["prod", "dev"]);
 });
 
-test("AUT-9: a token is renewed a minute before its end, or halfway if it is short", () => {
+test("a token is renewed a minute before its end, or halfway if it is short", () => {
   assert.deepEqual([3600, 120, 10].map(renewalDelay), [3_540_000, 60_000, 5000]);
 });

@@ -17,7 +17,7 @@ const standby = (more: Partial<Standby>): Standby => ({
 const primary = (more: Partial<Standby>): Standby => ({ role: "primary", has_credential: true, ...more });
 const problems = (site: Standby) => siteFindings(undefined, site).map((one) => one.text);
 
-test("BAK-7: only a backup that is older than the alert allows is a problem", () => {
+test("only a backup that is older than the alert allows is a problem", () => {
   assert.equal(backupText({ last: null }), "never");
   assert.equal(backupText(backup(3)), "3 h ago: 1,200 messages, 2.0 KiB");
   assert.deepEqual(siteFindings({ last: null }, primary({ has_credential: false })), []);
@@ -25,7 +25,7 @@ test("BAK-7: only a backup that is older than the alert allows is a problem", ()
   assert.equal(siteFindings(backup(27), undefined)[0]?.text, "The last backup is 1 d 3 h old");
 });
 
-test("SBY-4: a standby shows its lag, and never shows an unknown lag as zero", () => {
+test("a standby shows its lag, and never shows an unknown lag as zero", () => {
   assert.equal(standbyText(standby({})), "this cluster follows east: 200 ms and 1 message behind");
   assert.match(standbyText(standby({ link: "copying", lag_seconds: null })), /first copy is not complete/);
   assert.deepEqual(problems(standby({})), []);
@@ -35,7 +35,7 @@ test("SBY-4: a standby shows its lag, and never shows an unknown lag as zero", (
   ]);
 });
 
-test("SBY-4: a primary reports a standby that is missing or far behind", () => {
+test("a primary reports a standby that is missing or far behind", () => {
   const west = { name: "west", connected: true, lag_seconds: 90, lag_messages: 5 };
   assert.equal(standbyText(primary({ has_credential: false })), "none");
   assert.deepEqual(problems(primary({ standbys: [west] })), ["west is 1 min 30 s and 5 messages behind"]);
@@ -44,6 +44,6 @@ test("SBY-4: a primary reports a standby that is missing or far behind", () => {
   ]);
 });
 
-test("SBY-8: a fenced cluster has an outage", () => {
+test("a fenced cluster has an outage", () => {
   assert.equal(siteFindings(undefined, standby({ role: "fenced" }))[0]?.outage, true);
 });

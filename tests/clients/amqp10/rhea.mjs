@@ -37,7 +37,7 @@ function receive(connection, options) {
 }
 
 for (const [name, way] of Object.entries({ tcp, web })) {
-  await test(`${way === web ? "A10-27 " : ""}messages over ${name}`, async () => {
+  await test(`messages over ${name}`, async () => {
     const connection = await connect(way);
     const bodies = [...Array(500).keys(), "x".repeat(300000)];
     await send(connection, `rhea-${name}`, bodies);

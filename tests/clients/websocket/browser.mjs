@@ -29,7 +29,7 @@ const browser = await chromium.launch({ executablePath: "/usr/bin/chromium", arg
 const page = await browser.newPage();
 await page.goto(`http://127.0.0.1:${site.address().port}/`);
 
-await test("WS-4 ws: no compression, ping and a clean close", async () => {
+await test("ws: no compression, ping and a clean close", async () => {
   const socket = new WebSocket(urls.stomp, ["v10.stomp", "v12.stomp"], { perMessageDeflate: true });
   await once(socket, "open");
   deepEqual([socket.protocol, socket.extensions], ["v12.stomp", ""]);
@@ -39,14 +39,14 @@ await test("WS-4 ws: no compression, ping and a clean close", async () => {
   equal((await once(socket, "close"))[0], 1000);
 });
 
-await test("WS-2 the program of docs/websocket.md", async () => {
+await test("the program of docs/websocket.md", async () => {
   const program = /```js\n(.*?)```/s.exec(read("../../../docs/websocket.md"))[1];
   const message = page.waitForEvent("console", (line) => line.text().startsWith("MESSAGE"));
   await page.addScriptTag({ content: program.replace("ws://localhost:15674/ws", urls.stomp) });
   ok((await message).text().includes("\n\nHello, world"));
 });
 
-await test("WS-1 WS-2 WS-5 a browser sends with MQTT and AMQP, and receives with every protocol", async () => {
+await test("a browser sends with MQTT and AMQP, and receives with every protocol", async () => {
   const received = await page.evaluate(async (urls) => {
     const got = { stomp: [], mqtt: [], managementMqtt: [], amqp: [] };
     let all;

@@ -193,14 +193,14 @@ bool has_text(const std::string& text, const char* part) {
   return text.find(part) != std::string::npos;
 }
 
-TEST(ForcedStartTest, CLU_14_NothingHappensUnasked) {
+TEST(ForcedStartTest, NothingHappensUnasked) {
   ForcedWorld world(3, kWait);
   world[1].start();
   world.run(3 * kWait);
   EXPECT_EQ(world[1].disc.cluster_id, forced_id(100));
 }
 
-TEST(ForcedStartTest, FRC_1_AForcedNodeWaitsBeforeItGoesOnAlone) {
+TEST(ForcedStartTest, AForcedNodeWaitsBeforeItGoesOnAlone) {
   ForcedWorld world(3, kWait);
   world.force(1);
   world.run(kWait);
@@ -211,7 +211,7 @@ TEST(ForcedStartTest, FRC_1_AForcedNodeWaitsBeforeItGoesOnAlone) {
   EXPECT_TRUE(has_text(world[1].log, "GOES ON ALONE, without rabbit@n2, rabbit@n3"));
 }
 
-TEST(ForcedStartTest, FRC_1_AMajorityThatComesInTimeIsNotForced) {
+TEST(ForcedStartTest, AMajorityThatComesInTimeIsNotForced) {
   ForcedWorld world(3, kWait);
   world.force(1);
   world.run(kWait - 5'000);
@@ -220,7 +220,7 @@ TEST(ForcedStartTest, FRC_1_AMajorityThatComesInTimeIsNotForced) {
   for (const std::size_t n : {1U, 2U}) EXPECT_EQ(world[n].disc.cluster_id, forced_id(100));
 }
 
-TEST(ForcedStartTest, FRC_2_LateNodesJoinTheSuccessorAndKeepTheirStores) {
+TEST(ForcedStartTest, LateNodesJoinTheSuccessorAndKeepTheirStores) {
   ForcedWorld world(3, kWait);
   world.force(1);
   world.run(60'000);
@@ -236,7 +236,7 @@ TEST(ForcedStartTest, FRC_2_LateNodesJoinTheSuccessorAndKeepTheirStores) {
   }
 }
 
-TEST(ForcedStartTest, FRC_2_ANodeWaitsForASuccessorWhoseBrokerIsStopped) {
+TEST(ForcedStartTest, ANodeWaitsForASuccessorWhoseBrokerIsStopped) {
   ForcedWorld world(3, kWait);
   world.force(1);
   world.run(60'000);
@@ -249,7 +249,7 @@ TEST(ForcedStartTest, FRC_2_ANodeWaitsForASuccessorWhoseBrokerIsStopped) {
   EXPECT_EQ(world[2].disc.cluster_id, world[1].disc.cluster_id);
 }
 
-TEST(ForcedStartTest, FRC_2_ForcedNodesThatReachEachOtherFormOneCluster) {
+TEST(ForcedStartTest, ForcedNodesThatReachEachOtherFormOneCluster) {
   for (unsigned seed = 1; seed <= 60; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     ForcedWorld world(7, 0, seed);
@@ -292,7 +292,7 @@ TEST(ForcedStartTest, SurvivorsThatAreKilledAtAnyStepAllEndInASuccessor) {
   }
 }
 
-TEST(ForcedStartTest, FRC_3_TheSurvivorWithTheNewestMetadataTakesOver) {
+TEST(ForcedStartTest, TheSurvivorWithTheNewestMetadataTakesOver) {
   ForcedWorld world(5, kWait);
   world[2].copy.end = {1, 11};
   world[2].start();
@@ -304,7 +304,7 @@ TEST(ForcedStartTest, FRC_3_TheSurvivorWithTheNewestMetadataTakesOver) {
   for (const std::size_t n : {1U, 2U}) EXPECT_EQ(world[n].disc.members.size(), 2U);
 }
 
-TEST(ForcedStartTest, CLU_10_ForgettingOfflineWaitsOnlyForNodesThatWereNotNamed) {
+TEST(ForcedStartTest, ForgettingOfflineWaitsOnlyForNodesThatWereNotNamed) {
   ForcedWorld world(5, kWait);
   world[1].disc.forget = {"rabbit@n3", "rabbit@n4", "rabbit@n5"};
   world[1].start();
@@ -316,7 +316,7 @@ TEST(ForcedStartTest, CLU_10_ForgettingOfflineWaitsOnlyForNodesThatWereNotNamed)
   EXPECT_EQ(world[1].disc.members.size(), 2U);
 }
 
-TEST(AdviceTest, FRC_5_OnlyCommandsThatWorkOnTheNodeAreAdvised) {
+TEST(AdviceTest, OnlyCommandsThatWorkOnTheNodeAreAdvised) {
   const std::string waiting = way_out({"n1"});
   EXPECT_TRUE(has_text(waiting, "-n n1 force_boot") && !has_text(waiting, "go_on_alone"));
   const std::string serving = way_out({"n1", false, true, true});
@@ -331,7 +331,7 @@ TEST(AdviceTest, FRC_5_OnlyCommandsThatWorkOnTheNodeAreAdvised) {
   EXPECT_FALSE(has_text(way_out({"n1", false, false}), "force_boot"));
 }
 
-TEST(AdviceTest, FRC_5_QueuesAreRecoveredOnlyWhileTheMetadataHasAMajority) {
+TEST(AdviceTest, QueuesAreRecoveredOnlyWhileTheMetadataHasAMajority) {
   const Situation minority{"n1", false, true, true};
   EXPECT_EQ(way_out_for_queues(minority, {"n2"}), way_out(minority));
   EXPECT_EQ(way_out_for_queues(minority, {}), way_out(minority));

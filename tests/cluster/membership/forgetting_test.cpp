@@ -55,7 +55,7 @@ class Forgetting : public testing::Test {
   metadata::Catalogue catalogue_;
 };
 
-TEST_F(Forgetting, CLU10_queues_that_go_on_or_are_elsewhere_cost_nothing) {
+TEST_F(Forgetting, queues_that_go_on_or_are_elsewhere_cost_nothing) {
   declare("led", {1, 2, 3});
   declare("transient", {1}, false);
   const ForgetImpact found = costs({{declare("elsewhere", {2, 3}), 0}}, true);
@@ -64,7 +64,7 @@ TEST_F(Forgetting, CLU10_queues_that_go_on_or_are_elsewhere_cost_nothing) {
   EXPECT_THAT(found.warnings, IsEmpty());
 }
 
-TEST_F(Forgetting, CLU10_a_member_that_can_start_is_kept_for_a_queue_without_another_leader) {
+TEST_F(Forgetting, a_member_that_can_start_is_kept_for_a_queue_without_another_leader) {
   const auto uid = declare("q", {1, 2});
   const auto refused = HasSubstr("no leader for queue 'q' in vhost '/'");
   EXPECT_THAT(costs({{uid, 0}}, true).refusal, refused);
@@ -74,7 +74,7 @@ TEST_F(Forgetting, CLU10_a_member_that_can_start_is_kept_for_a_queue_without_ano
   EXPECT_THAT(costs({{uid, 0}}, true).refusal, refused) << "its copy has not gone yet";
 }
 
-TEST_F(Forgetting, CLU10_a_member_that_is_gone_is_forgotten_with_warnings) {
+TEST_F(Forgetting, a_member_that_is_gone_is_forgotten_with_warnings) {
   const auto a = declare("a", {1, 2}), b = declare("b", {1, 2, 3}), only = declare("only", {1});
   const ForgetImpact found = costs({{a, 0}, {b, 0}, {only, 0}}, false);
   EXPECT_THAT(found.refusal, IsEmpty());

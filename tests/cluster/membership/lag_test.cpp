@@ -33,7 +33,7 @@ struct Group {
   }
 };
 
-TEST(Lag, CLU24_a_voter_that_is_behind_does_not_count) {
+TEST(Lag, a_voter_that_is_behind_does_not_count) {
   EXPECT_EQ((Group{.voters = {1, 2, 3}}).awaited(Need::majority, 2), 0U);
   const Group three{.voters = {1, 2, 3}, .behind = {3}};
   EXPECT_EQ(three.awaited(Need::majority, 1), 3U);
@@ -41,11 +41,11 @@ TEST(Lag, CLU24_a_voter_that_is_behind_does_not_count) {
   EXPECT_EQ((Group{.voters = {1, 2, 3, 4, 5}, .behind = {3}}).awaited(Need::majority, 2), 0U);
 }
 
-TEST(Lag, CLU24_a_voter_that_its_leader_does_not_hear_does_not_count) {
+TEST(Lag, a_voter_that_its_leader_does_not_hear_does_not_count) {
   EXPECT_EQ((Group{.voters = {1, 2, 3}, .away = {3}}).awaited(Need::majority, 2), 3U);
 }
 
-TEST(Lag, CLU24_a_node_that_is_behind_may_go_but_makes_no_plus_one) {
+TEST(Lag, a_node_that_is_behind_may_go_but_makes_no_plus_one) {
   for (const Group& group : {Group{.voters = {1, 2, 3}, .behind = {3}},
                              Group{.voters = {1}, .learners = {3}, .behind = {3}}}) {
     EXPECT_EQ(group.awaited(Need::majority, 3), 0U);
@@ -54,14 +54,14 @@ TEST(Lag, CLU24_a_node_that_is_behind_may_go_but_makes_no_plus_one) {
   EXPECT_EQ((Group{.voters = {1, 2, 3}, .behind = {3}}).awaited(Need::plus_one, 2), 3U);
 }
 
-TEST(Lag, CLU24_the_only_voter_waits_for_a_copy_that_runs) {
+TEST(Lag, the_only_voter_waits_for_a_copy_that_runs) {
   EXPECT_EQ((Group{.voters = {1}, .learners = {2}}).awaited(Need::majority, 1), 0U);
   EXPECT_EQ((Group{.voters = {1}, .learners = {2}, .behind = {2}}).awaited(Need::majority, 1), 2U);
   EXPECT_EQ((Group{.voters = {1}, .learners = {2}, .away = {2}}).awaited(Need::majority, 1), 0U);
   EXPECT_EQ((Group{.voters = {1}, .learners = {2}, .planned = {3}}).awaited(Need::majority, 1), 3U);
 }
 
-TEST(Lag, CLU24_a_new_copy_makes_no_plus_one_before_its_vote_is_committed) {
+TEST(Lag, a_new_copy_makes_no_plus_one_before_its_vote_is_committed) {
   const auto awaits = [](const Ids& voters, const Ids& learners, bool changing, const Ids& plan) {
     return awaits_vote(raft::NodeId(4), raft::make_config(nodes(voters), nodes(learners)), changing,
                        nodes(plan));
@@ -80,7 +80,7 @@ TEST(Lag, the_own_copy_is_judged_without_the_others) {
   EXPECT_EQ(group.awaited(Need::own_copy, 3), 3U);
 }
 
-TEST(Lag, CLU24_a_group_without_the_node_does_not_need_it) {
+TEST(Lag, a_group_without_the_node_does_not_need_it) {
   const Group group{.voters = {1, 2, 3}, .behind = {3, 4}};
   EXPECT_EQ(group.awaited(Need::majority, 4), 0U);
   EXPECT_EQ(group.awaited(Need::plus_one, 4), 0U);
@@ -93,7 +93,7 @@ TEST(Lag, a_copy_that_can_catch_up_is_named_before_one_that_is_away) {
             3U);
 }
 
-TEST(Lag, RQ16_one_other_copy_is_enough_and_it_needs_no_vote) {
+TEST(Lag, one_other_copy_is_enough_and_it_needs_no_vote) {
   EXPECT_EQ((Group{.voters = {1}}).awaited(Need::other_copy, 1), 0U);
   EXPECT_EQ((Group{.voters = {1}, .learners = {2}}).awaited(Need::other_copy, 1), 0U);
   EXPECT_EQ((Group{.voters = {1, 2, 3}, .behind = {3}}).awaited(Need::other_copy, 1), 0U);
@@ -102,7 +102,7 @@ TEST(Lag, RQ16_one_other_copy_is_enough_and_it_needs_no_vote) {
   EXPECT_EQ((Group{.voters = {1}, .planned = {2}}).awaited(Need::other_copy, 1), 2U);
 }
 
-TEST(Lag, RQ16_all_copies_are_those_on_nodes_that_run) {
+TEST(Lag, all_copies_are_those_on_nodes_that_run) {
   EXPECT_EQ((Group{.voters = {1, 2, 3}, .behind = {3}}).awaited(Need::all_copies, 1), 3U);
   EXPECT_EQ((Group{.voters = {1, 2, 3}, .behind = {3}, .away = {3}}).awaited(Need::all_copies, 1),
             0U);

@@ -47,7 +47,7 @@ TEST(QueueLossesTest, AQueueThatNoLeaderHasCountedCanLoseNone) {
   EXPECT_EQ(losses.least(5, 1).text, "; 1 queue can lose none");
 }
 
-TEST(QueueLossesTest, DSC_2_QueuesOnOneDiscAreAddedUpOverTheLeaders) {
+TEST(QueueLossesTest, QueuesOnOneDiscAreAddedUpOverTheLeaders) {
   QueueLosses leader, all;
   leader.add_on_one_disc(1);
   all.add(leader.to_json());

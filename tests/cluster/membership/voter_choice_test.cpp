@@ -53,7 +53,7 @@ struct ZonedCluster {
   std::size_t fewest{SIZE_MAX};  ///< voters in any step
 };
 
-TEST(VoterChoice, ZON_2_NoZoneHasHalfOfTheVotesIfThatCanBeAvoided) {
+TEST(VoterChoice, NoZoneHasHalfOfTheVotesIfThatCanBeAvoided) {
   for (const auto& [zones, voters] : {std::pair("aabbcc", "aabbcc"),
                                       {"aaabbcc", "aaabbcc"},
                                       {"aabc", "abc"},
@@ -69,7 +69,7 @@ TEST(VoterChoice, ZON_2_NoZoneHasHalfOfTheVotesIfThatCanBeAvoided) {
   }
 }
 
-TEST(VoterChoice, ZON_5_AtMostSevenNodesVoteAndTheOthersLearn) {
+TEST(VoterChoice, AtMostSevenNodesVoteAndTheOthersLearn) {
   for (const auto& [zones, voters] : {std::pair("aaabbbccc", "aaabbcc"),
                                       {"-------------------------", "-------"},
                                       {"aaaaaaabbbbbbb", "aaaabbb"}}) {
@@ -80,14 +80,14 @@ TEST(VoterChoice, ZON_5_AtMostSevenNodesVoteAndTheOthersLearn) {
   }
 }
 
-TEST(VoterChoice, ZON_5_TheMembershipOfAHundredNodesCanBeStored) {
+TEST(VoterChoice, TheMembershipOfAHundredNodesCanBeStored) {
   ZonedCluster cluster(std::string(100, '-'));
   cluster.settle();
   EXPECT_EQ(cluster.config.learners.size(), 93U);
   EXPECT_EQ(raft::decode_config(raft::encode_config(cluster.config)).value(), cluster.config);
 }
 
-TEST(VoterChoice, ZON_5_ANodeBeyondTheLimitIsRefused) {
+TEST(VoterChoice, ANodeBeyondTheLimitIsRefused) {
   metadata::Catalogue catalogue;
   const auto grow_to = [&](std::uint64_t count) {
     for (std::uint64_t id = catalogue.members().size() + 1; id <= count; ++id) {
@@ -103,7 +103,7 @@ TEST(VoterChoice, ZON_5_ANodeBeyondTheLimitIsRefused) {
   grow_to(128);
 }
 
-TEST(VoterChoice, ZON_3_VotesMoveWhenTagsAreAddedAndNeverFallBelowTheirNumber) {
+TEST(VoterChoice, VotesMoveWhenTagsAreAddedAndNeverFallBelowTheirNumber) {
   ZonedCluster cluster("---------");
   cluster.settle();
   cluster.set_zones("aaaabbbcc");

@@ -25,7 +25,7 @@ std::vector<std::string_view> compared_on(QueueType type) {
 }
 
 // Members of the first release use these lists. Comparing any other argument needs a feature flag.
-TEST(ArgumentTable, QUE08_what_the_first_release_compares) {
+TEST(ArgumentTable, what_the_first_release_compares) {
   EXPECT_THAT(
       compared_on(QueueType::classic),
       testing::ElementsAre("x-expires", "x-message-ttl", "x-dead-letter-exchange",
@@ -45,7 +45,7 @@ TEST(ArgumentTable, QUE08_what_the_first_release_compares) {
                                    "x-queue-leader-locator"));
 }
 
-TEST(ArgumentTable, QUE08_a_later_argument_is_compared_once_its_flag_is_enabled) {
+TEST(ArgumentTable, a_later_argument_is_compared_once_its_flag_is_enabled) {
   const QueueArgument row{.name = "x-new",
                           .types = kEvery,
                           .values = {},
@@ -59,7 +59,7 @@ TEST(ArgumentTable, QUE08_a_later_argument_is_compared_once_its_flag_is_enabled)
   EXPECT_FALSE(is_compared(row, QueueType::stream, cluster));
 }
 
-TEST(ArgumentTable, QUE25_the_number_of_copies_is_compared_once_all_members_do) {
+TEST(ArgumentTable, the_number_of_copies_is_compared_once_all_members_do) {
   QueueDef three, five;
   three.arguments.set("x-replicas", std::int32_t{3});
   five.arguments.set("x-replicas", std::int32_t{5});

@@ -68,7 +68,7 @@ TEST_F(DelaysTest, NeedsItsExchange) {
   EXPECT_FALSE(node.must(DeclareQueue{delay_of(delayed("x"))}).changed) << "once more";
 }
 
-TEST_F(DelaysTest, DLY_09_GoesWithItsExchangeInEveryWay) {
+TEST_F(DelaysTest, GoesWithItsExchangeInEveryWay) {
   const QueueUid first = uid();
   EXPECT_TRUE(ends(node.must(DeleteExchange{"/", "x"}), first));
   check();

@@ -12,7 +12,7 @@ MemberDef tagged(std::uint64_t id, std::string name, decltype(MemberDef::tags) t
   return def;
 }
 
-TEST(NodeTags, ZON_1_TheZoneIsTheTagZoneOrElseAz) {
+TEST(NodeTags, TheZoneIsTheTagZoneOrElseAz) {
   EXPECT_EQ(zone_of(tagged(1, "n", {{"az", "b"}, {"zone", "a"}})), "a");
   EXPECT_EQ(zone_of(tagged(1, "n", {{"az", "b"}, {"rack", "r"}})), "b");
   EXPECT_EQ(zone_of(tagged(1, "n", {{"rack", "r"}})), "");

@@ -37,14 +37,14 @@ class WitnessTest : public testing::Test {
   Node node;
 };
 
-TEST_F(WitnessTest, WIT_5_BothNodesAreOutUntilEachHasCheckedTheOther) {
+TEST_F(WitnessTest, BothNodesAreOutUntilEachHasCheckedTheOther) {
   EXPECT_TRUE(out(1) && out(2) && !out(9));
   EXPECT_EQ(node.fails(MarkMember{1, 2, kUncheckedToken, false}), Errc::conflict);
   check(1, 2);
   EXPECT_TRUE(!out(1) && out(2));
 }
 
-TEST_F(WitnessTest, WIT_4_ANodeThatIsOutCannotMarkTheOther) {
+TEST_F(WitnessTest, ANodeThatIsOutCannotMarkTheOther) {
   check_both();
   node.must(MarkMember{2, 1, 5, true});
   EXPECT_EQ(node.fails(MarkMember{1, 2, 6, true}), Errc::conflict);
@@ -52,7 +52,7 @@ TEST_F(WitnessTest, WIT_4_ANodeThatIsOutCannotMarkTheOther) {
   EXPECT_FALSE(out(1));
 }
 
-TEST_F(WitnessTest, WIT_5_ALateProposalDoesNotRemoveANewerMark) {
+TEST_F(WitnessTest, ALateProposalDoesNotRemoveANewerMark) {
   check_both();
   node.must(MarkMember{2, 1, 5, true});
   node.must(MarkMember{2, 1, 6, true});
@@ -60,7 +60,7 @@ TEST_F(WitnessTest, WIT_5_ALateProposalDoesNotRemoveANewerMark) {
   EXPECT_TRUE(out(2));
 }
 
-TEST_F(WitnessTest, WIT_5_ARenamedNodeKeepsItsMark) {
+TEST_F(WitnessTest, ARenamedNodeKeepsItsMark) {
   check(1, 2);
   PutMember renamed = witness_test_member(2);
   renamed.def.name = "rabbit@other";
@@ -68,13 +68,13 @@ TEST_F(WitnessTest, WIT_5_ARenamedNodeKeepsItsMark) {
   EXPECT_TRUE(!out(1) && out(2));
 }
 
-TEST_F(WitnessTest, WIT_4_TheMarksOfARemovedNodeGoWithIt) {
+TEST_F(WitnessTest, TheMarksOfARemovedNodeGoWithIt) {
   node.must(RemoveMember{1});
   EXPECT_FALSE(out(2));
   EXPECT_EQ(node.fails(RemoveMember{2}), Errc::conflict);  // A witness is no disc node.
 }
 
-TEST_F(WitnessTest, WIT_7_AJoinConcernsOnlyTheNewPairsAndARemovalAll) {
+TEST_F(WitnessTest, AJoinConcernsOnlyTheNewPairsAndARemovalAll) {
   check_both();
   node.must(witness_test_member(3));
   EXPECT_TRUE(node.catalogue.find_member(1)->out_for(3));
@@ -84,7 +84,7 @@ TEST_F(WitnessTest, WIT_7_AJoinConcernsOnlyTheNewPairsAndARemovalAll) {
   EXPECT_TRUE(node.catalogue.find_member(1)->out_for(2));
 }
 
-TEST_F(WitnessTest, WIT_5_ANodeWhoseCopyIsAddedAgainIsOutUntilItIsChecked) {
+TEST_F(WitnessTest, ANodeWhoseCopyIsAddedAgainIsOutUntilItIsChecked) {
   check_both();
   node.must(PutVhost{{.name = "/"}});
   QueueDef def = queue("q", true);
@@ -100,7 +100,7 @@ TEST_F(WitnessTest, WIT_5_ANodeWhoseCopyIsAddedAgainIsOutUntilItIsChecked) {
   EXPECT_TRUE(out(2) && !out(1));
 }
 
-TEST_F(WitnessTest, WIT_3_NoNodeIsMarkedWithoutAWitness) {
+TEST_F(WitnessTest, NoNodeIsMarkedWithoutAWitness) {
   check_both();
   node.must(RemoveMember{9});
   EXPECT_FALSE(out(1) || out(2));

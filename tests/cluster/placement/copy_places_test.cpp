@@ -38,21 +38,21 @@ std::vector<std::uint64_t> founders(metadata::QueueType type, std::vector<CopyPl
 using Nodes = std::vector<std::uint64_t>;
 constexpr auto kClassic = metadata::QueueType::classic, kQuorum = metadata::QueueType::quorum;
 
-TEST(CopyPlacesTest, D4_ANodeThatIsAwayFoundsAGroupWhileTheOthersAreAMajority) {
+TEST(CopyPlacesTest, ANodeThatIsAwayFoundsAGroupWhileTheOthersAreAMajority) {
   for (const auto type : {kClassic, kQuorum}) {
     EXPECT_EQ(founders(type, {{1}, {2, 0, true}, {3}}), (Nodes{1, 3, 2}));
     EXPECT_EQ(founders(type, {{1}, {2, 0, true}, {3, 5}, {4, 4}}), (Nodes{1, 4, 3}));
   }
 }
 
-TEST(CopyPlacesTest, CLU13_ANewQueueWaitsForNoNodeThatHasHandedItsVotesOver) {
+TEST(CopyPlacesTest, ANewQueueWaitsForNoNodeThatHasHandedItsVotesOver) {
   for (const auto type : {kClassic, kQuorum}) {
     EXPECT_EQ(founders(type, {{1}, {2, 0, true}, {3, 0, true}}), Nodes{1});
     EXPECT_EQ(founders(type, {{1}, {2, 0, true}}), Nodes{1});
   }
 }
 
-TEST(CopyPlacesTest, D4_AQueueThatIsDeclaredWithoutAMajorityHasAllVotes) {
+TEST(CopyPlacesTest, AQueueThatIsDeclaredWithoutAMajorityHasAllVotes) {
   for (const auto type : {kClassic, kQuorum})
     EXPECT_EQ(founders(type, {{1}, {2, 0, true}, {3, 0, true}}, false), (Nodes{1, 2, 3}));
 }
@@ -62,7 +62,7 @@ TEST(CopyPlacesTest, OfTwoCopiesBothFoundOnlyAQuorumQueue) {
   EXPECT_EQ(founders(kQuorum, {{1}, {2}}), (Nodes{1, 2}));
 }
 
-TEST(CopyPlacesTest, QUE25_OneTooManyGoesButNeverTheLeaders) {
+TEST(CopyPlacesTest, OneTooManyGoesButNeverTheLeaders) {
   CopyPlan plan{1, {{1, 9}, {2, 5}, {3, 7}}};
   EXPECT_EQ(next_change(queue_on({1, 2, 3}), plan, 1), CopyChange{.remove = 3});
   EXPECT_EQ(next_change(queue_on({1}), plan, 1), std::nullopt);
@@ -80,7 +80,7 @@ TEST(CopyPlacesTest, ALostCopyIsReplacedWhenThereIsANodeForIt) {
   EXPECT_EQ(next_change(queue_on({1, 2, 3}), plan, 1), (CopyChange{4, 2}));
 }
 
-TEST(CopyPlacesTest, D6_ACopyThatIsAwayHoldsUpNoOtherThatIsMissing) {
+TEST(CopyPlacesTest, ACopyThatIsAwayHoldsUpNoOtherThatIsMissing) {
   EXPECT_TRUE(cannot_wait(queue_on({1, 2}), {3, {{1}, {2, 0, true}, {3}}}));
   EXPECT_FALSE(cannot_wait(queue_on({1, 2}), {3, {{1}, {2}, {3}}})) << "one after the other";
   EXPECT_FALSE(cannot_wait(queue_on({1, 2}), {3, {{1}, {2, 0, true}, {3, 0, true}}}));
@@ -88,7 +88,7 @@ TEST(CopyPlacesTest, D6_ACopyThatIsAwayHoldsUpNoOtherThatIsMissing) {
   EXPECT_TRUE(cannot_wait(queue_on({1, 2, 3}), {3, {{1}, {2, 0, true, true}, {3}, {4}}}));
 }
 
-TEST(CopyPlacesTest, POL03_TheNodesThatThePolicyNamesGetTheCopies) {
+TEST(CopyPlacesTest, TheNodesThatThePolicyNamesGetTheCopies) {
   CopyPlan plan{3, {{1, 9}, {2, 9}, {3, 9}, {4, 1}, {5, 1}}};
   for (const std::size_t named : {1, 2}) plan.places[named].named = true;
   EXPECT_EQ(next_change(queue_on({1}), plan, 1), CopyChange{.add = 2});
@@ -104,7 +104,7 @@ TEST(CopyPlacesTest, POL03_TheNodesThatThePolicyNamesGetTheCopies) {
   EXPECT_EQ(next_change(queue_on({1, 2, 3}), plan, 3), std::nullopt) << "until it is back";
 }
 
-TEST(CopyPlacesTest, POL03_AnOnlyCopyMovesToTheNodeThatThePolicyNames) {
+TEST(CopyPlacesTest, AnOnlyCopyMovesToTheNodeThatThePolicyNames) {
   CopyPlan plan{1, {{1}, {2}, {3, 0, false, false, true}}};
   EXPECT_EQ(next_change(queue_on({1}), plan, 1), CopyChange{.add = 3});
   EXPECT_EQ(next_change(queue_on({1, 3}), plan, 1), CopyChange{.remove = 1});
@@ -114,7 +114,7 @@ TEST(CopyPlacesTest, POL03_AnOnlyCopyMovesToTheNodeThatThePolicyNames) {
   EXPECT_EQ(next_change(queue_on({1}), plan, 1), std::nullopt) << "until it is back";
 }
 
-TEST(CopyPlacesTest, POL03_ALeaderWhoseCopyIsToGoHandsOverFirst) {
+TEST(CopyPlacesTest, ALeaderWhoseCopyIsToGoHandsOverFirst) {
   CopyPlan plan{1, {{1}, {2}, {3, 0, false, false, true}}};
   EXPECT_EQ(next_change(queue_on({1, 2, 3}), plan, 1), CopyChange{.lead = 3});
   EXPECT_EQ(next_change(queue_on({1, 2, 3}), plan, 3), CopyChange{.remove = 2});
@@ -126,7 +126,7 @@ TEST(CopyPlacesTest, POL03_ALeaderWhoseCopyIsToGoHandsOverFirst) {
       << "the leader's may stay";
 }
 
-TEST(CopyPlacesTest, D06_MovesAtTheSameTimeDoNotTurnTheDifferenceRound) {
+TEST(CopyPlacesTest, MovesAtTheSameTimeDoNotTurnTheDifferenceRound) {
   for (std::size_t queues = 5; queues <= 80; ++queues) {
     CopyPlan plan{3, {{1, queues}, {2, queues}, {3, queues}, {4, 0}}};
     std::vector<metadata::QueueDef> all(queues, queue_on({1, 2, 3}));
@@ -149,7 +149,7 @@ TEST(CopyPlacesTest, D06_MovesAtTheSameTimeDoNotTurnTheDifferenceRound) {
   }
 }
 
-TEST(CopyPlacesTest, D06_ANodeThatIsBackGetsItsShareAndNothingGoesToAndFro) {
+TEST(CopyPlacesTest, ANodeThatIsBackGetsItsShareAndNothingGoesToAndFro) {
   constexpr std::size_t kNodes = 4, kQueues = 40;
   CopyPlan plan{3, {{1}, {2}, {3}, {4}}};
   std::vector<metadata::QueueDef> queues(kQueues, queue_on({1, 2, 3}));

@@ -48,7 +48,7 @@ TEST(RecoveryPlanTest, NothingIsLostWhileAnotherCopyHasALeader) {
       << "an election";
 }
 
-TEST(RecoveryPlanTest, FRC_3_ADamagedCopyIsNamedWhereTheQueueNeedsIt) {
+TEST(RecoveryPlanTest, ADamagedCopyIsNamedWhereTheQueueNeedsIt) {
   CopyReport damaged = copy("b", 3, 9);
   damaged.voters = 0;
   for (const CopyReport& sound : {copy("a", 3, 8), copy("a", 3, 9, false)}) {

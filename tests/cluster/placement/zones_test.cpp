@@ -45,7 +45,7 @@ void carry_out(const CopyChange& change, metadata::QueueDef& def, CopyPlan& plan
   ++plan.places[change.add - 1].copies;
 }
 
-TEST(Zones, ZON_2_ANewQueueIsSpreadOverTheZones) {
+TEST(Zones, ANewQueueIsSpreadOverTheZones) {
   for (const auto& [zones, copies, wanted] : {std::tuple("aabbcc", 3U, "abc"),
                                               {"aaaabbc", 3U, "abc"},
                                               {"aaabbcc", 5U, "aabbc"},
@@ -56,13 +56,13 @@ TEST(Zones, ZON_2_ANewQueueIsSpreadOverTheZones) {
   }
 }
 
-TEST(Zones, ZON_2_TheZoneCountsMoreThanTheLoad) {
+TEST(Zones, TheZoneCountsMoreThanTheLoad) {
   CopyPlan plan = plan_in("aabbc");
   plan.places[4].copies = 1000;
   EXPECT_EQ(zones_of(first_copies(quorum_queue_on({1}), plan, true), plan), "abc");
 }
 
-TEST(Zones, ZON_3_EveryPlacementBecomesEvenAndThenStays) {
+TEST(Zones, EveryPlacementBecomesEvenAndThenStays) {
   for (unsigned set = 0; set < 1U << 7; ++set) {
     std::vector<std::uint64_t> replicas;
     for (unsigned node = 0; node < 7; ++node)
@@ -82,7 +82,7 @@ TEST(Zones, ZON_3_EveryPlacementBecomesEvenAndThenStays) {
   }
 }
 
-TEST(Zones, ZON_3_NothingMovesWithoutABetterPlace) {
+TEST(Zones, NothingMovesWithoutABetterPlace) {
   EXPECT_EQ(zone_change(quorum_queue_on({1, 2, 3}), plan_in("------"), 1), std::nullopt);
   EXPECT_EQ(zone_change(quorum_queue_on({1, 2, 3}), plan_in("aabb"), 1), std::nullopt);
   CopyPlan plan = plan_in("aabc");
@@ -96,14 +96,14 @@ TEST(Zones, ZON_3_NothingMovesWithoutABetterPlace) {
   EXPECT_EQ(zone_change(quorum_queue_on({1, 2, 3}), plan, 1), std::nullopt) << "ha-mode nodes";
 }
 
-TEST(Zones, ZON_3_ALostReplicaIsRebuiltInItsZone) {
+TEST(Zones, ALostReplicaIsRebuiltInItsZone) {
   CopyPlan plan = plan_in("aabbcc");
   plan.places[4].away = plan.places[4].lost = true;
   plan.places[5].copies = 1000;
   EXPECT_EQ(next_change(quorum_queue_on({1, 3, 5}), plan, 1), (CopyChange{6, 5}));
 }
 
-TEST(Zones, ZON_3_TheReplicasOfALostZoneAreSharedByTheOthers) {
+TEST(Zones, TheReplicasOfALostZoneAreSharedByTheOthers) {
   CopyPlan plan = plan_in("aabbcc");
   for (const std::size_t i : {4U, 5U}) plan.places[i].away = plan.places[i].lost = true;
   std::multiset<std::string> results;
@@ -116,13 +116,13 @@ TEST(Zones, ZON_3_TheReplicasOfALostZoneAreSharedByTheOthers) {
   EXPECT_EQ(results.count("abb"), 5U);
 }
 
-TEST(Zones, ZON_3_ASurplusReplicaLeavesTheFullestZone) {
+TEST(Zones, ASurplusReplicaLeavesTheFullestZone) {
   CopyPlan plan = plan_in("aabc");
   plan.places[3].copies = 1000;
   EXPECT_EQ(next_change(quorum_queue_on({1, 2, 3, 4}), plan, 1), CopyChange{.remove = 2});
 }
 
-TEST(Zones, ZON_3_RebalancingStaysWithinTheZones) {
+TEST(Zones, RebalancingStaysWithinTheZones) {
   CopyPlan plan = plan_in("aabbc");
   for (const auto& [i, copies] : {std::pair(0U, 50U), {2U, 90U}, {3U, 10U}, {4U, 100U}})
     plan.places[i].copies = copies;
@@ -130,7 +130,7 @@ TEST(Zones, ZON_3_RebalancingStaysWithinTheZones) {
   EXPECT_EQ(evening_change(quorum_queue_on({1, 4, 5}), plan, 1), std::nullopt);
 }
 
-TEST(Zones, ZON_4_TheSummaryNamesTheLossesThatStopSomething) {
+TEST(Zones, TheSummaryNamesTheLossesThatStopSomething) {
   using raft::NodeId;
   const placement::Zones zones{
       {"a", {NodeId(1), NodeId(2)}}, {"b", {NodeId(3), NodeId(4)}}, {"c", {NodeId(5)}}};

@@ -36,7 +36,7 @@ TEST(LostEntriesTest, AVoterGetsThemAgainAndIsNamed) {
 
 /// Else the member would acknowledge entries that it does not have, and the leader would take it
 /// for the one that lost some.
-TEST(LostEntriesTest, REP_7_AMemberKeepsCommittedEntriesThatTheOthersLost) {
+TEST(LostEntriesTest, AMemberKeepsCommittedEntriesThatTheOthersLost) {
   Lab lab(3);
   lab.elect(1);
   lab.run(300);

@@ -92,7 +92,7 @@ class LoginChainTest : public testing::Test {
   Millis now{1};
 };
 
-TEST_F(LoginChainTest, AUT1_a_failure_passes_the_login_to_the_next_backend) {
+TEST_F(LoginChainTest, a_failure_passes_the_login_to_the_next_backend) {
   use({{{remote}}, {}});
   begin("local", std::nullopt);
   EXPECT_TRUE(is_pending(who.error()));
@@ -108,7 +108,7 @@ TEST_F(LoginChainTest, AUT1_a_failure_passes_the_login_to_the_next_backend) {
   EXPECT_EQ(who.error().code, Errc::unavailable);
 }
 
-TEST_F(LoginChainTest, AUT1_both_halves_must_accept_and_their_tags_add_up) {
+TEST_F(LoginChainTest, both_halves_must_accept_and_their_tags_add_up) {
   use({{{remote}, Backend{}}});
   log_in("ann");
   EXPECT_FALSE(who);
@@ -128,7 +128,7 @@ TEST_F(LoginChainTest, AUT1_both_halves_must_accept_and_their_tags_add_up) {
   EXPECT_EQ(access->tags(*who), (std::vector<std::string>{"monitoring", "management"}));
 }
 
-TEST_F(LoginChainTest, AUT1_a_token_expires_even_if_the_permissions_are_internal) {
+TEST_F(LoginChainTest, a_token_expires_even_if_the_permissions_are_internal) {
   TokenLogin token;
   token.expires_s = 7;
   remote->token = std::make_shared<TokenLogin>(token);
@@ -146,7 +146,7 @@ TEST_F(LoginChainTest, AUT1_a_token_expires_even_if_the_permissions_are_internal
   EXPECT_EQ(who->expires_s(), 9);
 }
 
-TEST_F(LoginChainTest, AUT1_limits_to_localhost) {
+TEST_F(LoginChainTest, limits_to_localhost) {
   use({{{nullptr, true}}});
   begin("local", std::nullopt, false);
   EXPECT_FALSE(who);
@@ -160,7 +160,7 @@ TEST_F(LoginChainTest, AUT1_limits_to_localhost) {
   EXPECT_EQ(who.error().code, Errc::permission_denied);
 }
 
-TEST_F(LoginChainTest, AUT1_a_connection_forgets_refusals_and_keeps_grants) {
+TEST_F(LoginChainTest, a_connection_forgets_refusals_and_keeps_grants) {
   use({{{remote}}});
   log_in("ann");
   remote->down = true;
@@ -175,7 +175,7 @@ TEST_F(LoginChainTest, AUT1_a_connection_forgets_refusals_and_keeps_grants) {
   EXPECT_EQ(enter(), 1);
 }
 
-TEST_F(LoginChainTest, AUT1_waiting_logins_are_bounded_and_a_cause_is_reported_once) {
+TEST_F(LoginChainTest, waiting_logins_are_bounded_and_a_cause_is_reported_once) {
   std::vector<std::string> reports;
   use({{{std::make_shared<BoundedBackend>(
       remote, BoundedBackend::Links{"held", [this] { return now; },
@@ -200,7 +200,7 @@ TEST_F(LoginChainTest, AUT1_waiting_logins_are_bounded_and_a_cause_is_reported_o
   EXPECT_EQ(who.error().text, "the broker on this node is stopped");
 }
 
-TEST_F(LoginChainTest, AUT4_answers_last_until_their_time_ends_or_the_cache_is_cleared) {
+TEST_F(LoginChainTest, answers_last_until_their_time_ends_or_the_cache_is_cleared) {
   use_cache({1000});
   const auto connect = [this] {
     const int logins = log_in("ann");
@@ -225,7 +225,7 @@ TEST_F(LoginChainTest, AUT4_answers_last_until_their_time_ends_or_the_cache_is_c
   EXPECT_EQ(log_in("bob"), 1) << "the answer is older than the clearing";
 }
 
-TEST_F(LoginChainTest, AUT4_refusals_may_be_kept_and_failures_never_are) {
+TEST_F(LoginChainTest, refusals_may_be_kept_and_failures_never_are) {
   use_cache({1000, true});
   EXPECT_EQ(log_in("ann", std::nullopt), 1);
   EXPECT_EQ(log_in("ann", ""), 1) << "an empty password differs from none";
@@ -242,7 +242,7 @@ TEST_F(LoginChainTest, AUT4_refusals_may_be_kept_and_failures_never_are) {
   EXPECT_FALSE(access->require_vhost(*who, "v"));
 }
 
-TEST_F(LoginChainTest, AUT4_the_oldest_answer_makes_room) {
+TEST_F(LoginChainTest, the_oldest_answer_makes_room) {
   use_cache({1000, false, 2});
   for (const char* user : {"a", "b", "c"}) EXPECT_EQ(log_in(user), 1);
   EXPECT_EQ(log_in("c"), 0);

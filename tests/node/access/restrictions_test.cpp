@@ -38,7 +38,7 @@ class RestrictionsTest : public ::testing::Test {
   Restrictions restrictions;
 };
 
-TEST_F(RestrictionsTest, QUE07_a_denied_transient_queue_is_refused_unless_it_exists) {
+TEST_F(RestrictionsTest, a_denied_transient_queue_is_refused_unless_it_exists) {
   EXPECT_TRUE(allows(queue(false, false)));
   restrictions.denied_features = {"transient_nonexcl_queues"};
   EXPECT_FALSE(allows(queue(false, false)));
@@ -90,7 +90,7 @@ TEST_F(RestrictionsTest, OnlyNewVhostsGetDefaultLimits) {
   EXPECT_EQ(limit(2), std::nullopt);
 }
 
-TEST_F(RestrictionsTest, CON05_the_password_of_anonymous_logins_is_checked_if_it_is_set) {
+TEST_F(RestrictionsTest, the_password_of_anonymous_logins_is_checked_if_it_is_set) {
   metadata::PutUser put;
   put.def.name = "nobody";
   put.def.hashing_algorithm = "rabbit_password_hashing_sha256";

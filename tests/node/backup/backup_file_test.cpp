@@ -93,7 +93,7 @@ ContentsSlice slice_at(std::string_view file, SectionPlace place, std::string& r
   return decode_messages(frames.next().value().content, &records).value().slice;
 }
 
-TEST(BackupFile, BAK_3_EverythingThatIsWrittenIsReadAgain) {
+TEST(BackupFile, EverythingThatIsWrittenIsReadAgain) {
   for (const std::string& body : {std::string("three"), std::string(2 * kFrameBytesMax + 1, 'x')}) {
     const std::string file = small_backup(body);
     EXPECT_LT(file.size(), 2'000U) << "the file is compressed";
@@ -112,7 +112,7 @@ TEST(BackupFile, BAK_3_EverythingThatIsWrittenIsReadAgain) {
   }
 }
 
-TEST(BackupFile, BAK_3_EveryCutIsRefusedWithItsPlace) {
+TEST(BackupFile, EveryCutIsRefusedWithItsPlace) {
   const std::string file = small_backup();
   EXPECT_THAT(summary_of("").error().text, HasSubstr("empty"));
   for (std::size_t size = 1; size < file.size(); ++size) {
@@ -123,7 +123,7 @@ TEST(BackupFile, BAK_3_EveryCutIsRefusedWithItsPlace) {
   EXPECT_THAT(summary_of(file + "x").error().text, HasSubstr("follows the end record"));
 }
 
-TEST(BackupFile, BAK_3_EveryChangedByteIsRefusedWithItsPlace) {
+TEST(BackupFile, EveryChangedByteIsRefusedWithItsPlace) {
   const std::string file = small_backup();
   for (std::size_t at = 0; at < file.size(); ++at) {
     std::string changed = file;
@@ -134,14 +134,14 @@ TEST(BackupFile, BAK_3_EveryChangedByteIsRefusedWithItsPlace) {
   }
 }
 
-TEST(BackupFile, BAK_3_AWholeFrameThatIsMissingIsNoticed) {
+TEST(BackupFile, AWholeFrameThatIsMissingIsNoticed) {
   std::string file = small_backup();
   const std::size_t offset = summary_of(file).value().queues[1].parts.at(0).place.offset;
   file.erase(offset, kFrameHeaderBytes + load_be<std::uint32_t>(file.data() + offset + 4));
   EXPECT_THAT(summary_of(file).error().text, HasSubstr("at byte " + std::to_string(offset) + ":"));
 }
 
-TEST(BackupFile, BAK_3_ANewerVersionIsNamed) {
+TEST(BackupFile, ANewerVersionIsNamed) {
   std::string file = small_backup();
   store_be<std::uint32_t>(file.data() + 8, 2);
   store_be(file.data() + 12, crc32c(0, std::string_view(file).substr(0, 12)));
@@ -149,7 +149,7 @@ TEST(BackupFile, BAK_3_ANewerVersionIsNamed) {
   EXPECT_THAT(summary_of(file).error().text, HasSubstr("format version 2"));
 }
 
-TEST(BackupFile, BAK_3_AnUnknownSectionIsSkippedOnlyIfItIsOptional) {
+TEST(BackupFile, AnUnknownSectionIsSkippedOnlyIfItIsOptional) {
   for (const bool optional : {true, false}) {
     std::string file;
     FrameWriter frames(sink_into(file));
@@ -166,7 +166,7 @@ TEST(BackupFile, BAK_3_AnUnknownSectionIsSkippedOnlyIfItIsOptional) {
 }
 
 // tests/cluster/test_backup.py restores the same file and compares every message.
-TEST(BackupFile, BAK_3_TheKeptFileOfVersion1IsRead) {
+TEST(BackupFile, TheKeptFileOfVersion1IsRead) {
   std::ifstream in(WARREN_KEPT_BACKUP, std::ios::binary);
   const std::string file(std::istreambuf_iterator<char>(in), {});
   std::map<std::string, std::uint64_t> messages;

@@ -40,7 +40,7 @@ std::vector<std::string> forwarded_to(const QueueName& source) {
   return names;
 }
 
-TEST(Forwarding, BAK_2_FollowsDeadLettersShovelsAndDelays) {
+TEST(Forwarding, FollowsDeadLettersShovelsAndDelays) {
   EXPECT_THAT(forwarded_to({"/", "work"}), ElementsAre("/ retry"));
   EXPECT_THAT(forwarded_to({"/", "retry"}), ElementsAre("/ work"));
   EXPECT_THAT(forwarded_to({"/", "by-policy"}), ElementsAre("/ delayed later", "/ parked"));
@@ -49,7 +49,7 @@ TEST(Forwarding, BAK_2_FollowsDeadLettersShovelsAndDelays) {
   EXPECT_THAT(forwarded_to({"/", "parked"}), ElementsAre());
 }
 
-TEST(Forwarding, BAK_2_FollowsFederationBetweenVirtualHosts) {
+TEST(Forwarding, FollowsFederationBetweenVirtualHosts) {
   const auto definitions = boost::json::parse(R"({
     "queues": [{"vhost": "up", "name": "jobs"}, {"vhost": "down", "name": "jobs"},
                {"vhost": "down", "name": "news"}, {"vhost": "up", "name": "other"}],
@@ -67,7 +67,7 @@ TEST(Forwarding, BAK_2_FollowsFederationBetweenVirtualHosts) {
   EXPECT_TRUE(forwarding.targets_of({"down", "jobs"}).empty());
 }
 
-TEST(ReadOrder, BAK_2_AChainIsReadOnceFromItsSource) {
+TEST(ReadOrder, AChainIsReadOnceFromItsSource) {
   ReadOrder order;
   order.update({{"/", "a"}, {"/", "b"}, {"/", "c"}}, [](const QueueName& queue) {
     return queue.name == "a" ? std::set<QueueName>{}
@@ -83,7 +83,7 @@ TEST(ReadOrder, BAK_2_AChainIsReadOnceFromItsSource) {
 
 // One message moves along random routes between any two readings. It must be seen, or the backup
 // must say that it may lack it.
-TEST(ReadOrder, BAK_2_NoMovingMessageEscapes) {
+TEST(ReadOrder, NoMovingMessageEscapes) {
   int unsettled = 0;
   for (unsigned seed = 1; seed <= 400; ++seed) {
     std::mt19937 random(seed);
@@ -114,7 +114,7 @@ TEST(ReadOrder, BAK_2_NoMovingMessageEscapes) {
   EXPECT_LT(unsettled, 200);
 }
 
-TEST(ReadOrder, BAK_2_ARouteThatAppearsLaterIsFollowed) {
+TEST(ReadOrder, ARouteThatAppearsLaterIsFollowed) {
   const auto small = [](const QueueName&) { return false; };
   const std::vector<QueueName> queues{{"/", "source"}, {"/", "target"}};
   ReadOrder order;

@@ -47,14 +47,14 @@ std::vector<std::string> planned(const RestoreRequest& request, std::string_view
 constexpr std::string_view kLiveShop =
     R"({"users": [{"name": "ann"}], "vhosts": [{"name": "shop"}]})";
 
-TEST(RestorePlan, BAK_4_ACompleteRestoreHasEverythingAndShovelsLast) {
+TEST(RestorePlan, ACompleteRestoreHasEverythingAndShovelsLast) {
   EXPECT_THAT(planned({}, kLiveShop),
               testing::IsSupersetOf({"users /ann", "global_parameters /global", "queues other/late",
                                      "policies shop/limit", "then shovels"}));
   EXPECT_THAT(planned({}, kLiveShop), testing::Not(testing::Contains("parameters shop/out")));
 }
 
-TEST(RestorePlan, BAK_4_FederationStartsAfterTheMessagesAreLoaded) {
+TEST(RestorePlan, FederationStartsAfterTheMessagesAreLoaded) {
   BackupSummary backup = shop_backup();
   const json::value upstream =
       parse_object(R"({"vhost": "shop", "component": "federation-upstream", "name": "origin"})");
@@ -64,7 +64,7 @@ TEST(RestorePlan, BAK_4_FederationStartsAfterTheMessagesAreLoaded) {
   EXPECT_TRUE(list_field(plan.definitions, "parameters").empty());
 }
 
-TEST(RestorePlan, BAK_4_OneQueueChangesNothingElseInALiveVhost) {
+TEST(RestorePlan, OneQueueChangesNothingElseInALiveVhost) {
   EXPECT_THAT(planned({.queue = "orders"}, kLiveShop),
               ElementsAre("queues shop/orders", "exchanges shop/in", "bindings shop/"));
   EXPECT_THAT(planned({.queue = "orders", .new_name = "beside"}, kLiveShop),
@@ -72,14 +72,14 @@ TEST(RestorePlan, BAK_4_OneQueueChangesNothingElseInALiveVhost) {
   EXPECT_THAT(planned({.queue = "dead$"}, kLiveShop), ElementsAre("queues shop/orders.dead"));
 }
 
-TEST(RestorePlan, BAK_4_ANewVhostGetsThePermissionsAndPoliciesButNoShovels) {
+TEST(RestorePlan, ANewVhostGetsThePermissionsAndPoliciesButNoShovels) {
   EXPECT_THAT(planned({.vhost = "shop", .new_vhost = "copy"}, kLiveShop),
               ElementsAre("vhosts /copy", "permissions copy/", "policies copy/limit",
                           "queues copy/orders", "queues copy/orders.dead", "exchanges copy/in",
                           "exchanges copy/unused", "bindings copy/"));
 }
 
-TEST(RestorePlan, BAK_4_ASelectionThatDoesNotFitIsRefused) {
+TEST(RestorePlan, ASelectionThatDoesNotFitIsRefused) {
   const auto refusal = [](const RestoreRequest& request) {
     return plan_restore(shop_backup(), request, nullptr).error().text;
   };

@@ -53,7 +53,7 @@ QueueDef queue(QueueType type) {
   return def;
 }
 
-TEST(ArgumentTable, QUE09_declares_check_every_row) {
+TEST(ArgumentTable, declares_check_every_row) {
   for (const QueueArgument& row : metadata::queue_arguments()) {
     for (const QueueType type : kTypes) {
       SCOPED_TRACE(std::string(row.name) + " on " + metadata::queue_type_name(type));
@@ -68,7 +68,7 @@ TEST(ArgumentTable, QUE09_declares_check_every_row) {
   }
 }
 
-TEST(ArgumentTable, POL03_policies_have_every_key) {
+TEST(ArgumentTable, policies_have_every_key) {
   for (const QueueArgument& row : metadata::queue_arguments()) {
     if (row.policy.name.empty()) continue;
     SCOPED_TRACE(row.policy.name);
@@ -105,7 +105,7 @@ auto outcome(const QueueArgument& row, QueueType type, const Sample* argument,
                     queue_locator(def, policies));
 }
 
-TEST(ArgumentTable, POL04_argument_and_policy_count_as_the_row_says) {
+TEST(ArgumentTable, argument_and_policy_count_as_the_row_says) {
   for (const QueueArgument& row : metadata::queue_arguments()) {
     if (row.policy.name.empty()) continue;
     const auto [low, high] = samples(row.policy.values);

@@ -58,7 +58,7 @@ class DelayedExchangeTest : public BrokerTest {
   TestClient& client;
 };
 
-TEST_F(DelayedExchangeTest, DLY_01_TheInnerTypeMustExist) {
+TEST_F(DelayedExchangeTest, TheInnerTypeMustExist) {
   for (const FieldTable& wrong :
        {FieldTable{}, type_argument("nope"), type_argument("x-delayed-message")}) {
     EXPECT_EQ(declare_delayed("x", wrong), 406);
@@ -69,7 +69,7 @@ TEST_F(DelayedExchangeTest, DLY_01_TheInnerTypeMustExist) {
   EXPECT_EQ(declare_delayed("x", type_argument("fanout")), 406);
 }
 
-TEST_F(DelayedExchangeTest, DLY_04_AMessageIsRoutedWhenItIsDue) {
+TEST_F(DelayedExchangeTest, AMessageIsRoutedWhenItIsDue) {
   ASSERT_EQ(declare_delayed("x", type_argument("topic")), 0);
   for (const char* queue : {"before", "after"}) declare(client, queue);
   bind(client, "before", "x", "a.*");
@@ -99,7 +99,7 @@ TEST_F(DelayedExchangeTest, DLY_04_AMessageIsRoutedWhenItIsDue) {
       << "dropped";
 }
 
-TEST_F(DelayedExchangeTest, DLY_05_TheHeaderIsNegatedAndASecondExchangeDoesNotDelayAgain) {
+TEST_F(DelayedExchangeTest, TheHeaderIsNegatedAndASecondExchangeDoesNotDelayAgain) {
   ASSERT_EQ(declare_delayed("x", type_argument("fanout")), 0);
   ASSERT_EQ(declare_delayed("y", type_argument("fanout")), 0);
   declare(client, "q");
@@ -120,7 +120,7 @@ TEST_F(DelayedExchangeTest, DLY_05_TheHeaderIsNegatedAndASecondExchangeDoesNotDe
   EXPECT_EQ(properties->headers->size(), 1U) << "no x-death: it did not die";
 }
 
-TEST_F(DelayedExchangeTest, DLY_06_TheConfirmComesWhenTheMessageIsSafe) {
+TEST_F(DelayedExchangeTest, TheConfirmComesWhenTheMessageIsSafe) {
   ASSERT_EQ(declare_delayed("x", type_argument("fanout")), 0);
   declare(client, "q");
   bind(client, "q", "x", "");
@@ -136,7 +136,7 @@ TEST_F(DelayedExchangeTest, DLY_06_TheConfirmComesWhenTheMessageIsSafe) {
   EXPECT_EQ(answers[0].id(), amqp::BasicAck::kId);
 }
 
-TEST_F(DelayedExchangeTest, DLY_07_MandatoryReturnsOnlyWhatGoesNowhereNow) {
+TEST_F(DelayedExchangeTest, MandatoryReturnsOnlyWhatGoesNowhereNow) {
   ASSERT_EQ(declare_delayed("x", type_argument("direct")), 0);
   declare(client, "q");
   bind(client, "q", "x", "there");
@@ -154,7 +154,7 @@ TEST_F(DelayedExchangeTest, DLY_07_MandatoryReturnsOnlyWhatGoesNowhereNow) {
 
 // ---- de-duplication -----------------------------------------------------------------------------
 
-TEST_F(DelayedExchangeTest, QUE_37_AnExchangePassesEachKeyOnOnce) {
+TEST_F(DelayedExchangeTest, AnExchangePassesEachKeyOnOnce) {
   FieldTable arguments;
   arguments.set("x-cache-size", FieldValue(std::int32_t{2}));
   arguments.set("x-cache-ttl", FieldValue(std::int32_t{60'000}));
@@ -190,7 +190,7 @@ TEST_F(DelayedExchangeTest, QUE_37_AnExchangePassesEachKeyOnOnce) {
   EXPECT_EQ(bodies_in("q"), Bodies{"after its time"});
 }
 
-TEST_F(DelayedExchangeTest, QUE_37_AQueueHoldsEachKeyOnce) {
+TEST_F(DelayedExchangeTest, AQueueHoldsEachKeyOnce) {
   FieldTable arguments;
   arguments.set("x-message-deduplication", FieldValue(true));
   declare(client, "q", true, arguments);
@@ -242,7 +242,7 @@ TEST_F(DelayedExchangeTest, HidesItsQueueFromClients) {
   EXPECT_EQ(broker_->queues().queue(delay->uid)->stats().ready, 0U);
 }
 
-TEST_F(DelayedExchangeTest, DLY_09_TheMessagesEndWithTheExchange) {
+TEST_F(DelayedExchangeTest, TheMessagesEndWithTheExchange) {
   ASSERT_EQ(declare_delayed("x", type_argument("fanout"), true), 0);
   declare(client, "q");
   bind(client, "q", "x", "");

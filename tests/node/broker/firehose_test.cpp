@@ -8,7 +8,7 @@ namespace {
 
 using FirehoseTest = BrokerTest;
 
-TEST_F(FirehoseTest, OBS_02_CopyOfDeliveryFromQueueWithLongNameIsWhole) {
+TEST_F(FirehoseTest, CopyOfDeliveryFromQueueWithLongNameIsWhole) {
   TestClient& client = connect();
   const std::string name(255, 'q');
   declare(client, name);

@@ -18,7 +18,7 @@ struct LargeBodyAdmissionTest : ::testing::Test {
   LargeBodyAdmission admission;
 };
 
-TEST_F(LargeBodyAdmissionTest, ALM_01_BodiesThatDoNotFitWaitInOrder) {
+TEST_F(LargeBodyAdmissionTest, BodiesThatDoNotFitWaitInOrder) {
   for (std::uint64_t client = 1; client <= 24; ++client) EXPECT_EQ(ask(client, 16), client <= 2);
   EXPECT_FALSE(ask(25, 2)) << "it fits, but others came first";
   EXPECT_TRUE(ask(26, 1)) << "a small body never waits";
@@ -30,7 +30,7 @@ TEST_F(LargeBodyAdmissionTest, ALM_01_BodiesThatDoNotFitWaitInOrder) {
   EXPECT_FALSE(ask(5, 16));
 }
 
-TEST_F(LargeBodyAdmissionTest, ALM_01_OneBodyIsAdmittedWhateverItsSize) {
+TEST_F(LargeBodyAdmissionTest, OneBodyIsAdmittedWhateverItsSize) {
   EXPECT_TRUE(ask(1, 128));
   EXPECT_FALSE(ask(2, 128));
   EXPECT_FALSE(admission.is_waiting(1));
@@ -40,7 +40,7 @@ TEST_F(LargeBodyAdmissionTest, ALM_01_OneBodyIsAdmittedWhateverItsSize) {
   EXPECT_EQ(admission.admit(0), Clients{2});
 }
 
-TEST_F(LargeBodyAdmissionTest, ALM_01_ASlowClientContinuesWithoutHoldingOthersUp) {
+TEST_F(LargeBodyAdmissionTest, ASlowClientContinuesWithoutHoldingOthersUp) {
   EXPECT_TRUE(ask(1, 40));
   EXPECT_FALSE(ask(2, 40));
   EXPECT_TRUE(ask(1, 39, 1, kPatience));
@@ -52,21 +52,21 @@ TEST_F(LargeBodyAdmissionTest, ALM_01_ASlowClientContinuesWithoutHoldingOthersUp
   EXPECT_FALSE(ask(3, 40)) << "the second client keeps its reservation";
 }
 
-TEST_F(LargeBodyAdmissionTest, ALM_01_AClientThatTheNodeHoldsIsNotSlow) {
+TEST_F(LargeBodyAdmissionTest, AClientThatTheNodeHoldsIsNotSlow) {
   EXPECT_TRUE(ask(1, 40));
   EXPECT_FALSE(ask(2, 40));
   admission.excuse_delay(10 * kPatience);
   EXPECT_EQ(admission.admit(11 * kPatience), Clients{});
 }
 
-TEST_F(LargeBodyAdmissionTest, ALM_01_OtherMessagesDoNotKeepAnAbandonedReservation) {
+TEST_F(LargeBodyAdmissionTest, OtherMessagesDoNotKeepAnAbandonedReservation) {
   EXPECT_TRUE(ask(1, 40));
   EXPECT_FALSE(ask(2, 40));
   EXPECT_TRUE(ask(1, 1, 80));
   EXPECT_EQ(admission.admit(0), Clients{2});
 }
 
-TEST_F(LargeBodyAdmissionTest, ALM_01_BodiesWaitWhileTheirSumExceedsTheLimit) {
+TEST_F(LargeBodyAdmissionTest, BodiesWaitWhileTheirSumExceedsTheLimit) {
   admission.set_limit(20 << 20);
   EXPECT_TRUE(ask(1, 16));
   EXPECT_FALSE(ask(2, 8));
@@ -75,7 +75,7 @@ TEST_F(LargeBodyAdmissionTest, ALM_01_BodiesWaitWhileTheirSumExceedsTheLimit) {
   EXPECT_EQ(admission.admit(0), Clients{2});
 }
 
-TEST_F(LargeBodyAdmissionTest, ALM_01_ABodyAboveTheLimitIsAdmittedAloneOnceTheNodeHasSettled) {
+TEST_F(LargeBodyAdmissionTest, ABodyAboveTheLimitIsAdmittedAloneOnceTheNodeHasSettled) {
   constexpr Millis kSettle = LargeBodyAdmission::kSettleMs;
   admission.set_limit(0);
   EXPECT_FALSE(ask(1, 16));
@@ -88,7 +88,7 @@ TEST_F(LargeBodyAdmissionTest, ALM_01_ABodyAboveTheLimitIsAdmittedAloneOnceTheNo
   EXPECT_EQ(admission.admit(2 * kSettle + 500), Clients{2});
 }
 
-TEST_F(LargeBodyAdmissionTest, ALM_01_ASlowBodyThatNoAlarmStopsCountsUntilItsClientIsSilent) {
+TEST_F(LargeBodyAdmissionTest, ASlowBodyThatNoAlarmStopsCountsUntilItsClientIsSilent) {
   constexpr Millis kSilence = LargeBodyAdmission::kSilenceMs;
   admission.set_limit(20 << 20);
   EXPECT_TRUE(admission.may_send(1, 16 << 20, 0, 0, InAlarm::continues));

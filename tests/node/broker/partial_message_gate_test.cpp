@@ -18,7 +18,7 @@ struct PartialMessageGateTest : ::testing::Test {
   PartialMessageGate turns;
 };
 
-TEST_F(PartialMessageGateTest, ALM_01_NothingComesWhileOthersHaveTheMemory) {
+TEST_F(PartialMessageGateTest, NothingComesWhileOthersHaveTheMemory) {
   EXPECT_FALSE(ask(1, 50, 10));
   turns.look(51, kMost);
   EXPECT_FALSE(ask(1, 50, 10)) << "its end would not clear the alarm";
@@ -26,7 +26,7 @@ TEST_F(PartialMessageGateTest, ALM_01_NothingComesWhileOthersHaveTheMemory) {
   EXPECT_TRUE(ask(1, 50, 10));
 }
 
-TEST_F(PartialMessageGateTest, ALM_01_OneAtATimeAndTheOneThatLacksLeastFirst) {
+TEST_F(PartialMessageGateTest, OneAtATimeAndTheOneThatLacksLeastFirst) {
   for (const std::uint64_t session : {1, 2, 3})
     EXPECT_FALSE(ask(session, 50, session == 2 ? 5 : 20));
   turns.look(60, kMost);
@@ -38,7 +38,7 @@ TEST_F(PartialMessageGateTest, ALM_01_OneAtATimeAndTheOneThatLacksLeastFirst) {
   EXPECT_TRUE(ask(1, 50, 20));
 }
 
-TEST_F(PartialMessageGateTest, ALM_01_SeveralClientsDoNotAddUp) {
+TEST_F(PartialMessageGateTest, SeveralClientsDoNotAddUp) {
   for (std::uint64_t session = 1; session <= 9; ++session) EXPECT_FALSE(ask(session, 500, 40));
   std::uint64_t finished = 0;
   const auto finish_one = [&] {
@@ -60,7 +60,7 @@ TEST_F(PartialMessageGateTest, ALM_01_SeveralClientsDoNotAddUp) {
   EXPECT_TRUE(finish_one());
 }
 
-TEST_F(PartialMessageGateTest, ALM_01_WhoSendsNothingOrOnlyPartsComesLast) {
+TEST_F(PartialMessageGateTest, WhoSendsNothingOrOnlyPartsComesLast) {
   EXPECT_FALSE(ask(1, 50, 1));
   EXPECT_FALSE(ask(2, 50, 90));
   turns.look(60, kMost);

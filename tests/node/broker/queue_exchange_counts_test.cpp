@@ -7,7 +7,7 @@
 namespace warren::broker {
 namespace {
 
-TEST(QueueExchangeCounts, R4_10_AFullTableTakesNewPairsOnlyAfterADeletion) {
+TEST(QueueExchangeCounts, AFullTableTakesNewPairsOnlyAfterADeletion) {
   QueueExchangeCounts table(2);
   const auto exchange = std::make_shared<ExchangeCounts>();
   for (const metadata::QueueUid queue : {1U, 2U, 3U, 1U}) table.add(queue, exchange, 5);
@@ -22,7 +22,7 @@ TEST(QueueExchangeCounts, R4_10_AFullTableTakesNewPairsOnlyAfterADeletion) {
   EXPECT_EQ(table.uncounted(), 5U);
 }
 
-TEST(QueueExchangeCounts, R4_10_ALateBatchDoesNotBringADeletedExchangeBack) {
+TEST(QueueExchangeCounts, ALateBatchDoesNotBringADeletedExchangeBack) {
   QueueExchangeCounts table;
   const auto deleted = std::make_shared<ExchangeCounts>();
   const auto kept = std::make_shared<ExchangeCounts>();

@@ -17,7 +17,7 @@ class OAuthSettingsTest : public ConfigFixture {
   }
 };
 
-TEST_F(OAuthSettingsTest, AUT7_TheDiscoveryAddressIsBuiltFromItsParts) {
+TEST_F(OAuthSettingsTest, TheDiscoveryAddressIsBuiltFromItsParts) {
   const auto url_with = [this](const std::string& lines) {
     return settings_of("auth_oauth2.issuer = https://h/realm/\n" + lines)
         .providers[""]
@@ -30,7 +30,7 @@ TEST_F(OAuthSettingsTest, AUT7_TheDiscoveryAddressIsBuiltFromItsParts) {
             "https://h/realm/meta?a=1%20%26&b=2");
 }
 
-TEST_F(OAuthSettingsTest, AUT7_SettingsThatCannotWorkStopTheStart) {
+TEST_F(OAuthSettingsTest, SettingsThatCannotWorkStopTheStart) {
   const std::string issuer = "auth_oauth2.issuer = https://h\n";
   for (const auto& [lines, cause] : std::vector<std::pair<std::string, std::string>>{
            {"auth_oauth2.issuer = http://h\n", "rabbitmq.conf:1: auth_oauth2.issuer"},
@@ -49,14 +49,14 @@ TEST_F(OAuthSettingsTest, AUT7_SettingsThatCannotWorkStopTheStart) {
   }
 }
 
-TEST_F(OAuthSettingsTest, AUT7_WithKeyFilesAnIssuerWithoutTlsIsNotAsked) {
+TEST_F(OAuthSettingsTest, WithKeyFilesAnIssuerWithoutTlsIsNotAsked) {
   EXPECT_FALSE(settings_of("auth_oauth2.issuer = http://h\nauth_oauth2.signing_keys.k = /k\n"
                            "auth_oauth2.https.crl_check = true\n")
                    .providers[""]
                    .fetches_keys());
 }
 
-TEST_F(OAuthSettingsTest, AUT7_TheOptionsOfRequestsAreReadAlsoWithKeyFiles) {
+TEST_F(OAuthSettingsTest, TheOptionsOfRequestsAreReadAlsoWithKeyFiles) {
   const OAuthProviderSettings provider =
       settings_of(
           "auth_oauth2.signing_keys.k = /k\nauth_oauth2.https.cacertfile = /ca\n"
@@ -66,13 +66,13 @@ TEST_F(OAuthSettingsTest, AUT7_TheOptionsOfRequestsAreReadAlsoWithKeyFiles) {
   EXPECT_EQ(provider.proxy, "http://[::1]:80");
 }
 
-TEST_F(OAuthSettingsTest, AUT8_AProviderThatNobodyUsesDoesNotStopTheStart) {
+TEST_F(OAuthSettingsTest, AProviderThatNobodyUsesDoesNotStopTheStart) {
   EXPECT_FALSE(settings_of("auth_oauth2.signing_keys.k = /k\n"
                            "auth_oauth2.oauth_providers.a.issuer = http://h\n")
                    .uses_provider("a"));
 }
 
-TEST_F(OAuthSettingsTest, AUT9_OlderNamesOfThePagesSettingsStillStart) {
+TEST_F(OAuthSettingsTest, OlderNamesOfThePagesSettingsStillStart) {
   const PageLoginSettings page = make_page_login_settings(
       with("auth_backends.1 = oauth2\nauth_oauth2.issuer = https://h\n"
            "auth_oauth2.resource_servers.1.id = a\nmanagement.oauth_enabled = true\n"
@@ -83,7 +83,7 @@ TEST_F(OAuthSettingsTest, AUT9_OlderNamesOfThePagesSettingsStillStart) {
   EXPECT_EQ(page.servers[0].scopes, "openid x");
 }
 
-TEST_F(OAuthSettingsTest, AUT8_BothFilesDescribeTheSameProviders) {
+TEST_F(OAuthSettingsTest, BothFilesDescribeTheSameProviders) {
   const OAuthSettings from_keys = settings_of(
       "auth_oauth2.jwks_url = https://h/keys\nauth_oauth2.https.peer_verification = verify_none\n"
       "auth_oauth2.resource_servers.a.oauth_provider_id = b\n"

@@ -1,4 +1,4 @@
-// AUT-9: which logins through an issuer the management page offers.
+// Which logins through an issuer the management page offers.
 
 #include "node/config/page_login_settings.h"
 

@@ -99,7 +99,7 @@ TEST_F(ProtectionTest, TlsBetweenNodesMustBeSetUpInEveryVariable) {
   EXPECT_TRUE(contains(refused(), "advanced.config"));
 }
 
-TEST_F(ProtectionTest, OBS_03_TheOlderListenerKeysGiveTlsAndAddress) {
+TEST_F(ProtectionTest, TheOlderListenerKeysGiveTlsAndAddress) {
   const std::string listener = "management.listener.ssl = true\nmanagement.listener.ip = ::1\n";
   auto http = make_settings(with(listener + kWithCertificate +
                                  "ssl_options.versions.1 = tlsv1.3\n"
@@ -150,7 +150,7 @@ TEST_F(ProtectionTest, DenialsInAdvancedConfigWork) {
                                                                        {"versions", "tlsv1.3"}}));
 }
 
-TEST_F(ProtectionTest, ACC12_BothFilesDescribeTheSameResourceServers) {
+TEST_F(ProtectionTest, BothFilesDescribeTheSameResourceServers) {
   const auto from_keys = make_protection_settings(with(
       kWithTokens +
       "auth_oauth2.scope_prefix = ''\nauth_oauth2.additional_scopes_key = roles\n"

@@ -18,14 +18,14 @@ class ProtocolSettingsTest : public ConfigFixture {
   }
 };
 
-TEST_F(ProtocolSettingsTest, MQT_1_DefaultPorts) {
+TEST_F(ProtocolSettingsTest, DefaultPorts) {
   const auto all = of("");
   EXPECT_EQ(shown(all.mqtt.ports) + shown(all.stomp.ports) + shown(all.web_mqtt.ports) +
                 shown(all.web_stomp.ports),
             ":1883 :61613 :15675 :15674 ");
 }
 
-TEST_F(ProtocolSettingsTest, WS_3_TlsKeepsThePlainPortAndInheritsVerification) {
+TEST_F(ProtocolSettingsTest, TlsKeepsThePlainPortAndInheritsVerification) {
   const auto all = of(
       "ssl_options.certfile = /c\nssl_options.keyfile = /k\nssl_options.cacertfile = /a\n"
       "ssl_options.verify = verify_peer\nweb_mqtt.ssl.ip = 127.0.0.1\n"
@@ -42,7 +42,7 @@ TEST_F(ProtocolSettingsTest, AWebPortWithItsOwnCertificateAcceptsTwoIntermediate
   EXPECT_EQ(of(own + "web_mqtt.ssl.depth = 5\n").web_mqtt.ports.tls.depth, 5);
 }
 
-TEST_F(ProtocolSettingsTest, MQT_1_KeysOfOtherVersions) {
+TEST_F(ProtocolSettingsTest, KeysOfOtherVersions) {
   EXPECT_EQ(of("mqtt.subscription_ttl = 1500\n").mqtt.max_session_expiry_s, 2);
   EXPECT_EQ(of("mqtt.subscription_ttl = undefined\n").mqtt.max_session_expiry_s, kInfinity);
   EXPECT_FALSE(of("anonymous_login_user = none\n").mqtt.allow_anonymous);
@@ -51,7 +51,7 @@ TEST_F(ProtocolSettingsTest, MQT_1_KeysOfOtherVersions) {
       with("mqtt.sparkplug = true\nweb_stomp.cowboy_opts.max_headers = 9\n").warnings().size(), 3U);
 }
 
-TEST_F(ProtocolSettingsTest, MQT_1_ErlangTermsHaveTheSameEffect) {
+TEST_F(ProtocolSettingsTest, ErlangTermsHaveTheSameEffect) {
   files.add("/etc/rabbitmq/advanced.config", R"([
     {rabbitmq_mqtt, [{allow_anonymous, false}, {tcp_listeners, [{"127.0.0.1", 1884}, 1885]}]},
     {rabbitmq_stomp, [{default_user, [{login, "u"}, {passcode, "p"}]}, {tcp_listeners, []}]},
@@ -63,7 +63,7 @@ TEST_F(ProtocolSettingsTest, MQT_1_ErlangTermsHaveTheSameEffect) {
   EXPECT_EQ(shown(all.web_mqtt.ports), "127.0.0.1:9001 ");
 }
 
-TEST_F(ProtocolSettingsTest, WS_3_UnsupportedTlsOptionOfAnEnabledPluginStopsTheStart) {
+TEST_F(ProtocolSettingsTest, UnsupportedTlsOptionOfAnEnabledPluginStopsTheStart) {
   files.add("/etc/rabbitmq/enabled_plugins", "[rabbitmq_web_mqtt].");
   EXPECT_TRUE(contains(refusal("web_mqtt.ssl.crl_check = peer\n"), "web_mqtt.ssl.cacertfile"));
   EXPECT_TRUE(contains(refusal("web_mqtt.ssl.fail_if_no_peer_cert = true\n"), "verify_peer"));

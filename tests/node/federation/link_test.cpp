@@ -47,7 +47,7 @@ class ExchangeLinkTest : public ::testing::Test, public LinkRig {
   }
 };
 
-TEST_F(ExchangeLinkTest, FED2_DeclaresItsQueueAndExchanges) {
+TEST_F(ExchangeLinkTest, DeclaresItsQueueAndExchanges) {
   settings.message_ttl_ms = 5;
   start();
   EXPECT_EQ(state(), State::running);
@@ -61,7 +61,7 @@ TEST_F(ExchangeLinkTest, FED2_DeclaresItsQueueAndExchanges) {
   EXPECT_TRUE(has_consumer);
 }
 
-TEST_F(ExchangeLinkTest, FED2_TheQueueNameLeavesOutWhatIsEqual) {
+TEST_F(ExchangeLinkTest, TheQueueNameLeavesOutWhatIsEqual) {
   federated.vhost = "a";
   start();
   settings.exchange = "other";
@@ -71,7 +71,7 @@ TEST_F(ExchangeLinkTest, FED2_TheQueueNameLeavesOutWhatIsEqual) {
               ElementsAre(Key("federation: other -> here:x"), Key("federation: x -> here")));
 }
 
-TEST_F(ExchangeLinkTest, FED2_FallsBackToFanout) {
+TEST_F(ExchangeLinkTest, FallsBackToFanout) {
   for (const int code : {406, 503}) {
     exchanges.clear();
     type_refusal = code;
@@ -83,13 +83,13 @@ TEST_F(ExchangeLinkTest, FED2_FallsBackToFanout) {
   }
 }
 
-TEST_F(ExchangeLinkTest, FED2_ANameThatIsTooLongIsAnError) {
+TEST_F(ExchangeLinkTest, ANameThatIsTooLongIsAnError) {
   federated.name = std::string(130, 'x');
   start();
   EXPECT_THAT(link->status().reason, HasSubstr("longer than 255 bytes"));
 }
 
-TEST_F(ExchangeLinkTest, FED2_AQueueWithOtherArgumentsIsKeptWithAWarning) {
+TEST_F(ExchangeLinkTest, AQueueWithOtherArgumentsIsKeptWithAWarning) {
   queue_arguments[kLinkQueue] = "";
   start();
   EXPECT_EQ(state(), State::running);
@@ -102,7 +102,7 @@ TEST_F(ExchangeLinkTest, FED2_AQueueWithOtherArgumentsIsKeptWithAWarning) {
   EXPECT_NE(queue_arguments[kLinkQueue], "");
 }
 
-TEST_F(ExchangeLinkTest, FED3_BindingsFollowAndAreCounted) {
+TEST_F(ExchangeLinkTest, BindingsFollowAndAreCounted) {
   start();
   link->add_binding({"k", table_of({{"p", "1"}, {"q", "2"}})});
   link->add_binding({"k", table_of({{"q", "2"}, {"p", "1"}})});
@@ -124,7 +124,7 @@ TEST_F(ExchangeLinkTest, FED3_BindingsFollowAndAreCounted) {
   EXPECT_THAT(exchanges[kB].bindings, IsEmpty());
 }
 
-TEST_F(ExchangeLinkTest, FED3_BindingsStopAtTheirLastHopAndInCycles) {
+TEST_F(ExchangeLinkTest, BindingsStopAtTheirLastHopAndInCycles) {
   settings.max_hops = 5;
   start();
   const auto from = [](const FieldTable& hop) {
@@ -140,7 +140,7 @@ TEST_F(ExchangeLinkTest, FED3_BindingsStopAtTheirLastHopAndInCycles) {
             2);
 }
 
-TEST_F(ExchangeLinkTest, FED3_ManyBindingsTravelInBatches) {
+TEST_F(ExchangeLinkTest, ManyBindingsTravelInBatches) {
   make();
   for (int i = 0; i < 200; ++i) link->add_binding({std::to_string(i), {}});
   start();
@@ -151,7 +151,7 @@ TEST_F(ExchangeLinkTest, FED3_ManyBindingsTravelInBatches) {
 }
 
 // Two attempts in a row are cut at different points.
-TEST(ExchangeLinkSwitchTest, FED3_NoInterruptionLeavesABindingOut) {
+TEST(ExchangeLinkSwitchTest, NoInterruptionLeavesABindingOut) {
   constexpr int kMoreThanAllSteps = 24;
   const std::vector<Binding> kept{{"1", {}}, {"2", {}}};
   for (int first = 8; first < 22; ++first)
@@ -180,7 +180,7 @@ TEST(ExchangeLinkSwitchTest, FED3_NoInterruptionLeavesABindingOut) {
     }
 }
 
-TEST_F(ExchangeLinkTest, FED3_AReconnectWaitsAndBuildsTheOtherSuffix) {
+TEST_F(ExchangeLinkTest, AReconnectWaitsAndBuildsTheOtherSuffix) {
   start();
   cut();
   EXPECT_EQ(link->status().reason, "upstream amqp://one/a: the connection was reset");
@@ -193,7 +193,7 @@ TEST_F(ExchangeLinkTest, FED3_AReconnectWaitsAndBuildsTheOtherSuffix) {
   EXPECT_THAT(exchanges[kA].bindings, ElementsAre(Key("meanwhile")));
 }
 
-TEST_F(ExchangeLinkTest, FED3_NoticesADeletedExchange) {
+TEST_F(ExchangeLinkTest, NoticesADeletedExchange) {
   settings.uris = {*shovel::parse_uri("amqp://one/a?heartbeat=0")};
   start();
   tick(30'000);
@@ -213,7 +213,7 @@ TEST_F(ExchangeLinkTest, TriesItsUrisInOrder) {
   EXPECT_EQ(link->uri().host, "two");
 }
 
-TEST_F(ExchangeLinkTest, FED4_KeepsThePropertiesExceptTheUser) {
+TEST_F(ExchangeLinkTest, KeepsThePropertiesExceptTheUser) {
   amqp::BasicProperties sent;
   sent.content_type = "text/plain";
   sent.content_encoding = "";
@@ -241,7 +241,7 @@ TEST_F(ExchangeLinkTest, FED4_KeepsThePropertiesExceptTheUser) {
   }
 }
 
-TEST_F(ExchangeLinkTest, FED4_DropsMessagesThatHaveTravelledFarEnough) {
+TEST_F(ExchangeLinkTest, DropsMessagesThatHaveTravelledFarEnough) {
   settings.max_hops = 2;
   start();
   deliver(1, with_headers(table_of({{"x-received-from", FieldArray{visit("c", "v")}}})));
@@ -359,7 +359,7 @@ TEST_F(ExchangeLinkTest, FinishWaitsForConfirmsAndKeepsTheQueue) {
   EXPECT_TRUE(queue_arguments.contains(kLinkQueue));
 }
 
-TEST_F(ExchangeLinkTest, FED6_CleansUpEvenIfNoConfirmComes) {
+TEST_F(ExchangeLinkTest, CleansUpEvenIfNoConfirmComes) {
   start();
   deliver(1);
   link->finish(true, now);
@@ -369,7 +369,7 @@ TEST_F(ExchangeLinkTest, FED6_CleansUpEvenIfNoConfirmComes) {
   EXPECT_THAT(exchanges, ElementsAre(Key("x")));
 }
 
-TEST_F(ExchangeLinkTest, FED6_ReportsAFailedCleanUp) {
+TEST_F(ExchangeLinkTest, ReportsAFailedCleanUp) {
   start();
   cut();
   unreachable = {"one"};
@@ -379,7 +379,7 @@ TEST_F(ExchangeLinkTest, FED6_ReportsAFailedCleanUp) {
   EXPECT_EQ(outcome, "upstream amqp://one/a: connection refused");
 }
 
-TEST_F(ExchangeLinkTest, FED6_CleanupModeNeverKeepsEverything) {
+TEST_F(ExchangeLinkTest, CleanupModeNeverKeepsEverything) {
   settings.keeps_resources = true;
   start();
   link->finish(true, now);
@@ -401,7 +401,7 @@ class QueueLinkTest : public ExchangeLinkTest {
   }
 };
 
-TEST_F(QueueLinkTest, FED5_ConsumesOnlyWhileTheQueueHasAConsumer) {
+TEST_F(QueueLinkTest, ConsumesOnlyWhileTheQueueHasAConsumer) {
   start();
   EXPECT_EQ(state(), State::running);
   EXPECT_TRUE(queue_arguments.contains("q"));
@@ -419,7 +419,7 @@ TEST_F(QueueLinkTest, FED5_ConsumesOnlyWhileTheQueueHasAConsumer) {
   EXPECT_TRUE(down().published.at(0).mandatory);
 }
 
-TEST_F(QueueLinkTest, FED5_PausesOnlyIfTheConsumersFallBehind) {
+TEST_F(QueueLinkTest, PausesOnlyIfTheConsumersFallBehind) {
   start();
   demand(true);
   down().queues["q"] = 4;
@@ -436,7 +436,7 @@ TEST_F(QueueLinkTest, FED5_PausesOnlyIfTheConsumersFallBehind) {
   EXPECT_TRUE(has_consumer);
 }
 
-TEST_F(QueueLinkTest, FED5_PausesAnAutoDeleteQueueWithoutCancelling) {
+TEST_F(QueueLinkTest, PausesAnAutoDeleteQueueWithoutCancelling) {
   federated.auto_delete = true;
   start();
   demand(true);
@@ -451,7 +451,7 @@ TEST_F(QueueLinkTest, FED5_PausesAnAutoDeleteQueueWithoutCancelling) {
   EXPECT_THAT(up().acks, ElementsAre("1+"));
 }
 
-TEST_F(QueueLinkTest, FED5_AnAutoDeleteQueueAlsoPausesAfterARefusal) {
+TEST_F(QueueLinkTest, AnAutoDeleteQueueAlsoPausesAfterARefusal) {
   federated.auto_delete = true;
   start();
   demand(true);
@@ -467,7 +467,7 @@ TEST_F(QueueLinkTest, FED5_AnAutoDeleteQueueAlsoPausesAfterARefusal) {
   EXPECT_THAT(up().acks, testing::Contains("2"));
 }
 
-TEST_F(QueueLinkTest, FED5_WaitsForAnAlarmOfTheDownstreamToClear) {
+TEST_F(QueueLinkTest, WaitsForAnAlarmOfTheDownstreamToClear) {
   start();
   demand(true);
   deliver(1);
@@ -479,7 +479,7 @@ TEST_F(QueueLinkTest, FED5_WaitsForAnAlarmOfTheDownstreamToClear) {
   EXPECT_EQ(state(), State::running);
 }
 
-TEST_F(QueueLinkTest, FED5_AnExclusiveQueueGetsOnePrefetchEachTimeItIsEmpty) {
+TEST_F(QueueLinkTest, AnExclusiveQueueGetsOnePrefetchEachTimeItIsEmpty) {
   federated.exclusive = true;
   start();
   demand(true);
@@ -490,7 +490,7 @@ TEST_F(QueueLinkTest, FED5_AnExclusiveQueueGetsOnePrefetchEachTimeItIsEmpty) {
   EXPECT_TRUE(has_consumer);
 }
 
-TEST_F(QueueLinkTest, FED5_APausedLinkReturnsWhatItCannotDeliver) {
+TEST_F(QueueLinkTest, APausedLinkReturnsWhatItCannotDeliver) {
   settings.uris = {*shovel::parse_uri("amqp://one/a?heartbeat=0")};
   start();
   demand(true);
@@ -503,7 +503,7 @@ TEST_F(QueueLinkTest, FED5_APausedLinkReturnsWhatItCannotDeliver) {
   EXPECT_THAT(up().acks, ElementsAre("-1", "-2"));
 }
 
-TEST_F(QueueLinkTest, FED5_RecordsTheOriginOnceAndCountsVisits) {
+TEST_F(QueueLinkTest, RecordsTheOriginOnceAndCountsVisits) {
   start();
   demand(true);
   deliver(1, with_headers(table_of({{"CC", FieldArray{"other"}}, {"BCC", FieldArray{"other"}}})));

@@ -10,7 +10,7 @@ namespace {
 
 using boost::json::parse;
 
-TEST(UpstreamTest, FED1_HasTheDefaultsOfRabbitMq) {
+TEST(UpstreamTest, HasTheDefaultsOfRabbitMq) {
   const auto read = read_upstream("up", parse(R"({"uri": ["amqp://h", "amqps://h/v"]})"), {"own"});
   ASSERT_TRUE(read);
   EXPECT_EQ(read->uris.at(0).vhost, "own");
@@ -22,7 +22,7 @@ TEST(UpstreamTest, FED1_HasTheDefaultsOfRabbitMq) {
   EXPECT_EQ(read->ack_mode, AckMode::on_confirm);
 }
 
-TEST(UpstreamTest, FED1_TheEntryOfASetTakesPrecedence) {
+TEST(UpstreamTest, TheEntryOfASetTakesPrecedence) {
   const auto entry = parse(R"({"upstream": "up", "exchange": "mine", "ack-mode": "no-ack"})");
   const auto read = read_upstream("up", parse(R"({"uri": "amqps://h?verify=verify_none",
       "exchange": "x", "queue": "q", "expires": 9, "message-ttl": 0, "max-hops": 3,
@@ -41,7 +41,7 @@ TEST(UpstreamTest, FED1_TheEntryOfASetTakesPrecedence) {
   EXPECT_TRUE(read->trust_user_id && read->keeps_resources);
 }
 
-TEST(UpstreamTest, FED1_NamesEachFaultWithoutAPassword) {
+TEST(UpstreamTest, NamesEachFaultWithoutAPassword) {
   for (const auto& [value, fault] : std::initializer_list<std::pair<const char*, const char*>>{
            {"[]", "JSON object"},
            {"{}", "Key \"uri\" not found"},

@@ -6,14 +6,14 @@
 namespace warren::broker {
 namespace {
 
-TEST(ReturnCountsTest, A10_15_WithoutFailedDeliveriesTheNumberIsThePlainCount) {
+TEST(ReturnCountsTest, WithoutFailedDeliveriesTheNumberIsThePlainCount) {
   for (const std::uint32_t returns : {0U, 1U, 70'000U, 2'000'000'000U}) {
     EXPECT_EQ((ReturnCounts{returns, 0}.encode()), returns);
     EXPECT_EQ(ReturnCounts::decode(returns), (ReturnCounts{returns, 0}));
   }
 }
 
-TEST(ReturnCountsTest, A10_15_NeitherCountOverflowsIntoTheOther) {
+TEST(ReturnCountsTest, NeitherCountOverflowsIntoTheOther) {
   EXPECT_EQ(ReturnCounts::decode(ReturnCounts{5, 3}.encode()), (ReturnCounts{5, 3}));
   EXPECT_EQ(ReturnCounts::decode(ReturnCounts{70'000, 1}.encode()), (ReturnCounts{65'535, 1}));
   EXPECT_EQ(ReturnCounts::decode(ReturnCounts{40'000, 40'000}.encode()),

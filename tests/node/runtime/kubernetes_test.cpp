@@ -7,7 +7,7 @@
 namespace warren::server {
 namespace {
 
-TEST(KubernetesEndpoints, K8S_3_ThePodsOfADeploymentHaveNoHostName) {
+TEST(KubernetesEndpoints, ThePodsOfADeploymentHaveNoHostName) {
   constexpr const char* kEndpoints = R"({"subsets":[{"notReadyAddresses":[
       {"ip":"10.1.2.3","targetRef":{"kind":"Pod","name":"mq-5d8f7-x2k9b"}}]}]})";
   const auto host = [&](const config::KubernetesSettings& settings) {

@@ -24,7 +24,7 @@ std::string with(const std::string& more) {
          (more.empty() ? "" : "," + more) + "}";
 }
 
-TEST(Definition, BRG_01_faults_are_told_in_the_words_of_rabbitmq) {
+TEST(Definition, faults_are_told_in_the_words_of_rabbitmq) {
   EXPECT_THAT(faults(with("")), IsEmpty());
   EXPECT_THAT(faults("{}"),
               ElementsAre("Must specify 'src-exchange' or 'src-queue'",
@@ -52,7 +52,7 @@ TEST(Definition, BRG_01_faults_are_told_in_the_words_of_rabbitmq) {
               ElementsAre(R"(Unrecognised terms [{<<"bogus">>,1}] in dest-publish-properties)"));
 }
 
-TEST(Definition, BRG_01_what_3_10_takes_and_cannot_do_is_refused) {
+TEST(Definition, what_3_10_takes_and_cannot_do_is_refused) {
   EXPECT_THAT(faults("5"), ElementsAre(HasSubstr("JSON object")));
   EXPECT_THAT(faults(with(R"("dest-queue-args":5)")), ElementsAre(HasSubstr("an object")));
   EXPECT_THAT(faults(with(R"("src-protocol":"amqp10")")),
@@ -66,7 +66,7 @@ TEST(Definition, BRG_01_what_3_10_takes_and_cannot_do_is_refused) {
       ElementsAre(HasSubstr("means this cluster")));
 }
 
-TEST(Definition, BRG_01_reads_all_terms_and_their_older_names) {
+TEST(Definition, reads_all_terms_and_their_older_names) {
   auto read = read_definition(
       "v", "t",
       boost::json::parse(with(

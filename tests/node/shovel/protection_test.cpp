@@ -16,7 +16,7 @@ boost::json::value shovel_with(const std::string& terms) {
                             terms + "}");
 }
 
-TEST(ShovelProtection, BRG_01_a_file_of_authorities_turns_verification_on) {
+TEST(ShovelProtection, a_file_of_authorities_turns_verification_on) {
   for (const char* text : {"amqps://h?cacertfile=/ca", "amqps://h?verify=verify_peer"})
     EXPECT_TRUE(parse_uri(text)->verifies_peer()) << text;
   for (const char* text :
@@ -24,7 +24,7 @@ TEST(ShovelProtection, BRG_01_a_file_of_authorities_turns_verification_on) {
     EXPECT_FALSE(parse_uri(text)->verifies_peer()) << text;
 }
 
-TEST(ShovelProtection, BRG_01_a_misspelt_check_and_a_port_without_a_host_are_refused) {
+TEST(ShovelProtection, a_misspelt_check_and_a_port_without_a_host_are_refused) {
   for (const char* text : {"amqps://h?verify=verify-peer", "amqps://h?verify=true",
                            "amqps://h?verify", "amqps://h?verfy=peer", "amqps://h?Verify=peer",
                            "amqps://h?check=verify_peer", "amqps://h?ca_cert_file=/ca",
@@ -32,7 +32,7 @@ TEST(ShovelProtection, BRG_01_a_misspelt_check_and_a_port_without_a_host_are_ref
     EXPECT_FALSE(parse_uri(text)) << text;
 }
 
-TEST(ShovelProtection, BRG_01_no_fault_shows_a_password) {
+TEST(ShovelProtection, no_fault_shows_a_password) {
   for (const char* terms :
        {R"("src_uri":"amqp://u:HUSH@h")", R"("src-uri":"amqp://u:HUSH/x@h")",
         R"("src-uri":"amqp://u:1/HUSH/x@h")", R"("src-uri":"amqp://u:1?HUSH@h")",
@@ -46,7 +46,7 @@ TEST(ShovelProtection, BRG_01_no_fault_shows_a_password) {
   }
 }
 
-TEST(ShovelProtection, BRG_01_the_settings_fill_in_what_a_definition_leaves_out) {
+TEST(ShovelProtection, the_settings_fill_in_what_a_definition_leaves_out) {
   const Defaults defaults{true, {{"cacertfile", "/ca"}}};
   const auto read = read_definition("/", "s", shovel_with(R"("src-predeclared":false)"), defaults);
   ASSERT_TRUE(read);
@@ -55,7 +55,7 @@ TEST(ShovelProtection, BRG_01_the_settings_fill_in_what_a_definition_leaves_out)
   EXPECT_TRUE(read->destination.uris[0].verifies_peer());
 }
 
-TEST(ShovelProtection, BRG_01_an_empty_list_stands_for_an_empty_object) {
+TEST(ShovelProtection, an_empty_list_stands_for_an_empty_object) {
   for (const char* name : {"src-queue-args", "src-consumer-args", "dest-queue-args",
                            "publish-properties", "dest-publish-properties"}) {
     const std::string key = std::string(1, '"').append(name).append("\":");
@@ -64,7 +64,7 @@ TEST(ShovelProtection, BRG_01_an_empty_list_stands_for_an_empty_object) {
   }
 }
 
-TEST(ShovelProtection, BRG_01_only_a_static_shovel_has_declarations) {
+TEST(ShovelProtection, only_a_static_shovel_has_declarations) {
   const auto value =
       shovel_with(R"("src-declarations":[{"method":"queue.declare","queue":"a","durable":true}])");
   EXPECT_FALSE(read_definition("/", "s", value));

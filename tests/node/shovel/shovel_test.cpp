@@ -88,7 +88,7 @@ class Bench : public ShovelHost {
   bool is_finished{false};
 };
 
-TEST(Shovel, SHV_01_acknowledges_what_is_confirmed_and_no_more) {
+TEST(Shovel, acknowledges_what_is_confirmed_and_no_more) {
   Bench bench;
   bench.start();
   EXPECT_EQ(bench.shovel->status().state, State::running);
@@ -111,7 +111,7 @@ TEST(Shovel, SHV_01_acknowledges_what_is_confirmed_and_no_more) {
   EXPECT_EQ(bench.shovel->status().pending, 0U);
 }
 
-TEST(Shovel, SHV_01_other_modes_acknowledge_earlier) {
+TEST(Shovel, other_modes_acknowledge_earlier) {
   Bench on_publish(R"(,"ack-mode":"on-publish")");
   on_publish.start();
   on_publish.deliver(1, 2);
@@ -125,7 +125,7 @@ TEST(Shovel, SHV_01_other_modes_acknowledge_earlier) {
   EXPECT_EQ(no_ack.destination.published.size(), 2U);
 }
 
-TEST(Shovel, SHV_01_moves_what_is_there_and_ends) {
+TEST(Shovel, moves_what_is_there_and_ends) {
   Bench bench(R"(,"src-delete-after":"queue-length","src-prefetch-count":3)");
   bench.source.queues["a"] = 5;
   bench.start();
@@ -141,7 +141,7 @@ TEST(Shovel, SHV_01_moves_what_is_there_and_ends) {
   EXPECT_THAT(bench.source.log, ::testing::Contains("close"));
 }
 
-TEST(Shovel, SHV_01_an_empty_queue_ends_at_once_and_a_shorter_one_soon) {
+TEST(Shovel, an_empty_queue_ends_at_once_and_a_shorter_one_soon) {
   Bench empty(R"(,"src-delete-after":"queue-length")");
   empty.start();
   EXPECT_TRUE(empty.is_finished);
@@ -158,7 +158,7 @@ TEST(Shovel, SHV_01_an_empty_queue_ends_at_once_and_a_shorter_one_soon) {
   EXPECT_THAT(shorter.source.acks, ElementsAre("2+"));
 }
 
-TEST(Shovel, SHV_01_without_acknowledgements_nothing_that_was_taken_is_left_out) {
+TEST(Shovel, without_acknowledgements_nothing_that_was_taken_is_left_out) {
   Bench bench(R"(,"src-delete-after":"queue-length","ack-mode":"no-ack")");
   bench.source.queues["a"] = 2;
   bench.start();
@@ -170,7 +170,7 @@ TEST(Shovel, SHV_01_without_acknowledgements_nothing_that_was_taken_is_left_out)
   EXPECT_TRUE(bench.is_finished);
 }
 
-TEST(Shovel, SHV_05_says_why_it_does_not_run_and_tries_all_uris_again) {
+TEST(Shovel, says_why_it_does_not_run_and_tries_all_uris_again) {
   Bench bench;
   bench.refuses = {"one", "two"};
   bench.start();
@@ -184,7 +184,7 @@ TEST(Shovel, SHV_05_says_why_it_does_not_run_and_tries_all_uris_again) {
   EXPECT_EQ(bench.shovel->uri_of(End::source).host, "two");
 }
 
-TEST(Shovel, SHV_05_a_refused_login_is_the_reason) {
+TEST(Shovel, a_refused_login_is_the_reason) {
   Bench bench(R"(,"reconnect-delay":0)");
   bench.destination.refuses_login = "ACCESS_REFUSED - no";
   bench.start();
@@ -194,7 +194,7 @@ TEST(Shovel, SHV_05_a_refused_login_is_the_reason) {
   EXPECT_EQ(bench.shovel->status().state, State::terminated) << "0 = it does not try again";
 }
 
-TEST(Shovel, SHV_04_what_was_not_acknowledged_is_moved_again_after_a_failure) {
+TEST(Shovel, what_was_not_acknowledged_is_moved_again_after_a_failure) {
   Bench bench;
   bench.start();
   bench.deliver(1, 3);
@@ -209,7 +209,7 @@ TEST(Shovel, SHV_04_what_was_not_acknowledged_is_moved_again_after_a_failure) {
   EXPECT_EQ(bench.destination.published.size(), 5U);
 }
 
-TEST(Shovel, SHV_01_refused_messages_go_back_after_a_while) {
+TEST(Shovel, refused_messages_go_back_after_a_while) {
   Bench bench;
   bench.start();
   bench.deliver(1, 3);
@@ -220,7 +220,7 @@ TEST(Shovel, SHV_01_refused_messages_go_back_after_a_while) {
   EXPECT_EQ(bench.shovel->status().refused, 1U);
 }
 
-TEST(Shovel, SHV_05_a_destination_queue_that_goes_stops_it) {
+TEST(Shovel, a_destination_queue_that_goes_stops_it) {
   Bench bench;
   bench.start();
   bench.deliver(1, 1);
@@ -233,13 +233,13 @@ TEST(Shovel, SHV_05_a_destination_queue_that_goes_stops_it) {
   EXPECT_THAT(bench.source.acks, IsEmpty());
 }
 
-TEST(Shovel, BRG_01_a_predeclared_queue_must_be_there) {
+TEST(Shovel, a_predeclared_queue_must_be_there) {
   Bench bench(R"(,"dest-predeclared":true)");
   bench.start();
   EXPECT_EQ(bench.shovel->status().reason, "destination amqp://three: NOT_FOUND - no such queue");
 }
 
-TEST(Shovel, BRG_01_an_exchange_is_read_through_a_queue_of_its_own) {
+TEST(Shovel, an_exchange_is_read_through_a_queue_of_its_own) {
   FakeServer server;
   Bench bench;
   const auto value = boost::json::parse(
@@ -254,7 +254,7 @@ TEST(Shovel, BRG_01_an_exchange_is_read_through_a_queue_of_its_own) {
   EXPECT_EQ(bench.destination.published[0].key, "key");
 }
 
-TEST(Shovel, BRG_01_properties_stay_or_are_set_and_headers_say_where_it_came_from) {
+TEST(Shovel, properties_stay_or_are_set_and_headers_say_where_it_came_from) {
   amqp::BasicProperties before;
   before.message_id = "m";
   before.headers.emplace().set("k", FieldValue(std::int32_t{1}));

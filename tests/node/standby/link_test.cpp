@@ -148,7 +148,7 @@ void expect_equal_sites(Sites& sites) {
 class StandbyLinkSeeds : public testing::TestWithParam<unsigned> {};
 INSTANTIATE_TEST_SUITE_P(Seeds, StandbyLinkSeeds, testing::Range(0U, 12U));
 
-TEST_P(StandbyLinkSeeds, SBY_3_TheCopyBecomesEqualAfterCutsFailoversAndLostAnswers) {
+TEST_P(StandbyLinkSeeds, TheCopyBecomesEqualAfterCutsFailoversAndLostAnswers) {
   Sites sites(GetParam());
   sites.a.fault_percent = sites.b.fault_percent = 3;
   sites.run(10'000, [&] {
@@ -165,7 +165,7 @@ TEST_P(StandbyLinkSeeds, SBY_3_TheCopyBecomesEqualAfterCutsFailoversAndLostAnswe
   EXPECT_EQ(sites.b.catalogue().check_invariants(), std::nullopt);
 }
 
-TEST_P(StandbyLinkSeeds, SBY_6_TheStandbyAlwaysHasWhatItClaimsAlsoOfMessagesThatMove) {
+TEST_P(StandbyLinkSeeds, TheStandbyAlwaysHasWhatItClaimsAlsoOfMessagesThatMove) {
   Sites sites(GetParam());
   sites.a.fault_percent = 3;
   sites.run(6000, [&] {
@@ -186,7 +186,7 @@ TEST_P(StandbyLinkSeeds, SBY_6_TheStandbyAlwaysHasWhatItClaimsAlsoOfMessagesThat
   EXPECT_FALSE(sites.b.site().fencing);
 }
 
-TEST_P(StandbyLinkSeeds, SBY_7_ADisturbedSwitchoverLeavesOnePrimaryWithEveryMessage) {
+TEST_P(StandbyLinkSeeds, ADisturbedSwitchoverLeavesOnePrimaryWithEveryMessage) {
   Sites sites(GetParam());
   const auto step = [&] {
     sites.work();
@@ -203,7 +203,7 @@ TEST_P(StandbyLinkSeeds, SBY_7_ADisturbedSwitchoverLeavesOnePrimaryWithEveryMess
   expect_equal_sites(sites);
 }
 
-TEST(StandbyLink, SBY_7_TheNextGreetingCompletesASwitchoverWhoseLastAnswerWasLost) {
+TEST(StandbyLink, TheNextGreetingCompletesASwitchoverWhoseLastAnswerWasLost) {
   Sites sites(1);
   sites.a.cut_after = "hand_over";
   sites.run(500, [&] { sites.work(); });
@@ -216,7 +216,7 @@ TEST(StandbyLink, SBY_7_TheNextGreetingCompletesASwitchoverWhoseLastAnswerWasLos
   sites.expect_kept(sites.b, sites.time.now());
 }
 
-TEST(StandbyLink, SBY_7_APrimaryWhoseStandbyFallsSilentServesItsClientsAgain) {
+TEST(StandbyLink, APrimaryWhoseStandbyFallsSilentServesItsClientsAgain) {
   Sites sites(1);
   sites.switch_to_b();
   for (int n = 0; n < 100 && !sites.a.site().passive(); ++n) sites.run(25);
@@ -229,7 +229,7 @@ TEST(StandbyLink, SBY_7_APrimaryWhoseStandbyFallsSilentServesItsClientsAgain) {
   EXPECT_THAT(sites.answer->error().text, testing::HasSubstr("roles have not changed"));
 }
 
-TEST(StandbyLink, SBY_4_TheLagStaysBelowASecondWithARoundTripOf100Ms) {
+TEST(StandbyLink, TheLagStaysBelowASecondWithARoundTripOf100Ms) {
   Sites sites(1);
   sites.run(5000, [&] {
     sites.work();
@@ -237,7 +237,7 @@ TEST(StandbyLink, SBY_4_TheLagStaysBelowASecondWithARoundTripOf100Ms) {
   });
 }
 
-TEST(StandbyLink, SBY_2_AQueueThatLostTheEndOfItsLogIsCopiedAnew) {
+TEST(StandbyLink, AQueueThatLostTheEndOfItsLogIsCopiedAnew) {
   Sites sites(1);
   for (const char* body : {"one", "two", "three"}) sites.a.queue("in").publish(body);
   sites.run(1500);
@@ -249,7 +249,7 @@ TEST(StandbyLink, SBY_2_AQueueThatLostTheEndOfItsLogIsCopiedAnew) {
   EXPECT_EQ(text_in(sites.b.driver->progress(), "link"), "following");
 }
 
-TEST(StandbyLink, SBY_8_APromotedClusterNeverFollowsItsOutdatedPrimary) {
+TEST(StandbyLink, APromotedClusterNeverFollowsItsOutdatedPrimary) {
   Sites sites(1);
   metadata::ClusterDef promoted_b = sites.b.catalogue().cluster();
   promoted_b.site = promoted(promoted_b.site, true);

@@ -31,7 +31,7 @@ class BitFlips : public testing::Test {
   int published{0};
 };
 
-TEST_F(BitFlips, REP_1_AnEntryThatTheLeaderCannotReadIsFetched) {
+TEST_F(BitFlips, AnEntryThatTheLeaderCannotReadIsFetched) {
   cluster.checkpoint();
   restart_all();
   const int leader = cluster.leader();
@@ -44,7 +44,7 @@ TEST_F(BitFlips, REP_1_AnEntryThatTheLeaderCannotReadIsFetched) {
   EXPECT_EQ(counts(leader).entries_repaired, 1U);
 }
 
-TEST_F(BitFlips, REP_3_ThreeCopiesThatCannotBeOpenedRepairEachOther) {
+TEST_F(BitFlips, ThreeCopiesThatCannotBeOpenedRepairEachOther) {
   for (int n = 1; n <= 3; ++n)
     ASSERT_TRUE(cluster.rot_entry(n, message(2 * static_cast<std::size_t>(n))));
   ASSERT_TRUE(cluster.rot_entry(1, message(4)));  // which leaves one good copy
@@ -54,7 +54,7 @@ TEST_F(BitFlips, REP_3_ThreeCopiesThatCannotBeOpenedRepairEachOther) {
   for (int n = 1; n <= 3; ++n) EXPECT_EQ(counts(n).copies_rebuilt, 0U);
 }
 
-TEST_F(BitFlips, REP_1_ACopyWithoutItsCheckpointIsRebuiltAndNobodyBlamesItsNode) {
+TEST_F(BitFlips, ACopyWithoutItsCheckpointIsRebuiltAndNobodyBlamesItsNode) {
   cluster.checkpoint();
   const int hit = follower();
   ASSERT_TRUE(cluster.rot_rows(hit));
@@ -128,7 +128,7 @@ TEST_F(InterruptedRebuild, TheFormerLogOutlivesAnEmptyCopyThatTookOver) {
   EXPECT_FALSE(host().store.get(Keyspace::log, storage::log_key(kGroup, messages.front())).value());
 }
 
-TEST_F(BitFlips, REP_3_TheLogThatARebuiltCopyGaveUpStillHelpsTheLeader) {
+TEST_F(BitFlips, TheLogThatARebuiltCopyGaveUpStillHelpsTheLeader) {
   cluster.checkpoint();
   restart_all();
   const int hit = follower();
@@ -144,7 +144,7 @@ TEST_F(BitFlips, REP_3_TheLogThatARebuiltCopyGaveUpStillHelpsTheLeader) {
   EXPECT_EQ(cluster.verdict(), "");
 }
 
-TEST_F(BitFlips, REP_2_ARebuiltCopyKeepsItsVoteAndElectsNoShorterLog) {
+TEST_F(BitFlips, ARebuiltCopyKeepsItsVoteAndElectsNoShorterLog) {
   cluster.checkpoint();
   const int leader = cluster.leader();
   const int hit = follower();
@@ -168,7 +168,7 @@ TEST_F(BitFlips, REP_2_ARebuiltCopyKeepsItsVoteAndElectsNoShorterLog) {
   EXPECT_EQ(cluster.verdict(), "");
 }
 
-TEST_F(BitFlips, REP_1_ADamagedCopyElectsTheOnlyOtherOneThatRuns) {
+TEST_F(BitFlips, ADamagedCopyElectsTheOnlyOtherOneThatRuns) {
   cluster.checkpoint();
   const int hit = follower();
   const int good = follower(2);
@@ -179,7 +179,7 @@ TEST_F(BitFlips, REP_1_ADamagedCopyElectsTheOnlyOtherOneThatRuns) {
   EXPECT_EQ(cluster.leader(), good);
 }
 
-TEST_F(BitFlips, REP_5_ALeaderWhoseCheckpointTheScrubFindsDamagedHandsOverAndIsRebuilt) {
+TEST_F(BitFlips, ALeaderWhoseCheckpointTheScrubFindsDamagedHandsOverAndIsRebuilt) {
   cluster.checkpoint();
   const int hit = cluster.leader();
   ASSERT_TRUE(cluster.rot_rows(hit));
@@ -190,7 +190,7 @@ TEST_F(BitFlips, REP_5_ALeaderWhoseCheckpointTheScrubFindsDamagedHandsOverAndIsR
   EXPECT_EQ(cluster.blames, 0);
 }
 
-TEST_F(BitFlips, REP_4_AMessageWithoutAGoodCopyIsReportedUntilItIsRemoved) {
+TEST_F(BitFlips, AMessageWithoutAGoodCopyIsReportedUntilItIsRemoved) {
   cluster.checkpoint();
   const Index lost = message(3);
   for (int n = 1; n <= 3; ++n) ASSERT_TRUE(cluster.rot_entry(n, lost));
@@ -206,7 +206,7 @@ TEST_F(BitFlips, REP_4_AMessageWithoutAGoodCopyIsReportedUntilItIsRemoved) {
   EXPECT_EQ(cluster.verdict(), "");
 }
 
-TEST_F(BitFlips, REP_4_CopiesThatWereNotAskedAreNamedAndAskedLater) {
+TEST_F(BitFlips, CopiesThatWereNotAskedAreNamedAndAskedLater) {
   cluster.checkpoint();
   cluster.may_ask = false;
   const int hit = follower();
@@ -219,7 +219,7 @@ TEST_F(BitFlips, REP_4_CopiesThatWereNotAskedAreNamedAndAskedLater) {
   EXPECT_EQ(cluster.verdict(), "");
 }
 
-TEST_F(BitFlips, REP_1_AClosedCopyGoesWithItsQueue) {
+TEST_F(BitFlips, AClosedCopyGoesWithItsQueue) {
   ASSERT_TRUE(cluster.rot_entry(1, message(3)));
   cluster.isolated = 1;
   cluster.start(1);
@@ -230,7 +230,7 @@ TEST_F(BitFlips, REP_1_AClosedCopyGoesWithItsQueue) {
   EXPECT_FALSE(cluster.host(1).repair->report(kGroup));
 }
 
-TEST_F(BitFlips, REP_1_AGroupThatIsFoundedAmongLostKeysOpensAfterARestart) {
+TEST_F(BitFlips, AGroupThatIsFoundedAmongLostKeysOpensAfterARestart) {
   constexpr storage::GroupUid kLater = 9;
   storage::WriteBatch batch;
   batch.put(Keyspace::queue_state, replica::row_key(kLater, ""), "stands for a damaged block");
@@ -243,7 +243,7 @@ TEST_F(BitFlips, REP_1_AGroupThatIsFoundedAmongLostKeysOpensAfterARestart) {
   EXPECT_NE(cluster.host(1).node->core(kLater), nullptr);
 }
 
-TEST_F(BitFlips, REP_4_MembersThatHaveLeftTheClusterAreNotWaitedFor) {
+TEST_F(BitFlips, MembersThatHaveLeftTheClusterAreNotWaitedFor) {
   ASSERT_TRUE(cluster.rot_entry(1, message(3)));
   cluster.crash(2);
   cluster.crash(3);
@@ -256,7 +256,7 @@ TEST_F(BitFlips, REP_4_MembersThatHaveLeftTheClusterAreNotWaitedFor) {
   EXPECT_TRUE(report->silent.empty());
 }
 
-TEST_F(BitFlips, REP_7_ADamagedCopyThatIsMovedAwayKeepsItsLogUntilTheQueueIsDeleted) {
+TEST_F(BitFlips, ADamagedCopyThatIsMovedAwayKeepsItsLogUntilTheQueueIsDeleted) {
   ASSERT_TRUE(cluster.rot_entry(1, message(3)));
   const auto has_log = [this] {
     return cluster.host(1)
@@ -347,12 +347,12 @@ std::string run_with_bit_flips(std::uint64_t seed) {
 
 constexpr std::uint64_t kSeeds = 40;
 
-TEST(BitFlipRuns, REP_3_NoMessageIsLostWhileOneGoodCopyExists) {
+TEST(BitFlipRuns, NoMessageIsLostWhileOneGoodCopyExists) {
   for (std::uint64_t seed = 1; seed <= kSeeds; ++seed)
     EXPECT_EQ(run_with_bit_flips(seed), "") << "seed " << seed;
 }
 
-TEST(BitFlipRuns, REP_2_TheMutantThatVotesForLostEntriesIsNoticed) {
+TEST(BitFlipRuns, TheMutantThatVotesForLostEntriesIsNoticed) {
   raft::active_mutant = 90;
   std::string verdict;
   for (std::uint64_t seed = 1; seed <= kSeeds && verdict.empty(); ++seed)

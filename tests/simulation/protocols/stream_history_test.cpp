@@ -30,7 +30,7 @@ TEST(StreamHistoryTest, ARecordHasOneOffsetInItsPublishersOrder) {
   EXPECT_EQ(invariant_broken_by_reading(6, "x"), "delivered-was-published");
 }
 
-TEST(StreamHistoryTest, SPR_6_NoRecordIsStoredWithoutItsPublishersEarlierOnes) {
+TEST(StreamHistoryTest, NoRecordIsStoredWithoutItsPublishersEarlierOnes) {
   StreamHistory history("stream", false);
   for (const char* each : {"a", "b", "c"}) history.published("writer", each, false);
   history.published("other", "x", false);

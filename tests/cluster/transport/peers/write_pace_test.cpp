@@ -20,7 +20,7 @@ TEST(WritePace, FastLinksGetLargeWrites) {
   EXPECT_EQ(pace.bytes(), kMessageBytes);
 }
 
-TEST(WritePace, CLU28_AWriteHoldsASlowLinkForAMomentAtMost) {
+TEST(WritePace, AWriteHoldsASlowLinkForAMomentAtMost) {
   WritePace pace;
   write(pace, 100'000, 10);
   write(pace, 1'000, 1);  // 8 Mbit/s from now on

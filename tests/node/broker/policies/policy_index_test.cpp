@@ -52,7 +52,7 @@ class PolicyIndexTest : public testing::Test {
   PolicyIndex index_{log_};
 };
 
-TEST(RequiredText, POL01_the_longest_run_that_every_match_contains) {
+TEST(RequiredText, the_longest_run_that_every_match_contains) {
   const std::pair<const char*, const char*> cases[] = {{"^tenant7\\.", "tenant7."},
                                                        {".*\\.dead$", ".dead"},
                                                        {"^(?!amq\\.)jobs", "jobs"},
@@ -71,7 +71,7 @@ TEST(RequiredText, POL01_the_longest_run_that_every_match_contains) {
   for (const auto& [pattern, text] : cases) EXPECT_EQ(required_text(pattern), text) << pattern;
 }
 
-TEST_F(PolicyIndexTest, POL01_it_chooses_as_trying_every_policy_would) {
+TEST_F(PolicyIndexTest, it_chooses_as_trying_every_policy_would) {
   const std::vector<std::string> parts{
       "a", "b", "ab",    "ba",   "\\.", ".",   "*",     "?",    "+",   "|",    "^",     "$",
       "(", ")", "(?!a)", "(?i)", "A",   "{0}", "{1,2}", "[^a]", "\\w", "[a|]", "\\x61", "(a|b)"};
@@ -97,7 +97,7 @@ TEST_F(PolicyIndexTest, POL01_it_chooses_as_trying_every_policy_would) {
   EXPECT_GT(matches, 500);
 }
 
-TEST_F(PolicyIndexTest, POL01_a_name_is_compared_with_few_of_many_policies) {
+TEST_F(PolicyIndexTest, a_name_is_compared_with_few_of_many_policies) {
   for (int i = 0; i < 1500; ++i) {
     put(fmt::format("p{}", i), fmt::format("^tenant{}\\.", i));
     ASSERT_EQ(chosen(fmt::format("tenant{}.jobs", i)), fmt::format("p{}", i));
@@ -106,7 +106,7 @@ TEST_F(PolicyIndexTest, POL01_a_name_is_compared_with_few_of_many_policies) {
   EXPECT_EQ(index_.comparisons(), 1500U);
 }
 
-TEST_F(PolicyIndexTest, POL01_the_policies_of_a_deleted_vhost_are_forgotten) {
+TEST_F(PolicyIndexTest, the_policies_of_a_deleted_vhost_are_forgotten) {
   put("old", "^q");
   EXPECT_EQ(chosen("q"), "old");
   change(metadata::DeleteVhost{"/"});
@@ -116,7 +116,7 @@ TEST_F(PolicyIndexTest, POL01_the_policies_of_a_deleted_vhost_are_forgotten) {
   EXPECT_EQ(chosen("r"), "new");
 }
 
-TEST_F(PolicyIndexTest, POL03_the_log_hears_once_of_a_policy_that_is_passed_over) {
+TEST_F(PolicyIndexTest, the_log_hears_once_of_a_policy_that_is_passed_over) {
   put("high", "^a", 9);
   put("limit", ".*", 5, R"({"max-length":1,"delivery-limit":3})");
   EXPECT_EQ(chosen("a"), "high");
@@ -130,7 +130,7 @@ TEST_F(PolicyIndexTest, POL03_the_log_hears_once_of_a_policy_that_is_passed_over
                 "or to any other classic queue: that type does not support delivery-limit"});
 }
 
-TEST_F(PolicyIndexTest, POL03_new_keys_and_arguments_wait_for_their_feature_flag) {
+TEST_F(PolicyIndexTest, new_keys_and_arguments_wait_for_their_feature_flag) {
   const auto policy = [](const char* definition, bool is_operator = false) {
     return metadata::PutPolicy{{"/", "p", ".*", "all", definition, 0, is_operator}};
   };
@@ -150,7 +150,7 @@ TEST_F(PolicyIndexTest, POL03_new_keys_and_arguments_wait_for_their_feature_flag
   for (const auto& command : commands) EXPECT_TRUE(check_admission(command, catalogue_));
 }
 
-TEST_F(PolicyIndexTest, POL07_one_object_has_a_limit_of_size) {
+TEST_F(PolicyIndexTest, one_object_has_a_limit_of_size) {
   metadata::PutParameter parameter{{"", "", "large", std::string(kObjectBytesMax + 1, '1')}};
   const auto refused = check_admission(parameter, catalogue_);
   ASSERT_FALSE(refused);

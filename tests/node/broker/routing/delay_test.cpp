@@ -18,7 +18,7 @@ std::uint32_t delay(T value) {
   return delay_of(headers.encode());
 }
 
-TEST(Delay, DLY_02_IsReadFromEveryKindOfNumber) {
+TEST(Delay, IsReadFromEveryKindOfNumber) {
   EXPECT_EQ(delay(std::int8_t{5}), 5U);
   EXPECT_EQ(delay(std::uint8_t{200}), 200U);
   EXPECT_EQ(delay(std::int16_t{5'000}), 5'000U);
@@ -29,7 +29,7 @@ TEST(Delay, DLY_02_IsReadFromEveryKindOfNumber) {
   EXPECT_EQ(delay(std::string("2500")), 2'500U);
 }
 
-TEST(Delay, DLY_02_WhatCannotBeWaitedForIsNoDelay) {
+TEST(Delay, WhatCannotBeWaitedForIsNoDelay) {
   EXPECT_EQ(delay_of(""), 0U);
   EXPECT_EQ(delay(std::int32_t{0}), 0U);
   EXPECT_EQ(delay(std::int32_t{-5'000}), 0U);

@@ -146,7 +146,7 @@ TEST_F(ErlangSyntaxTest, TheSettingsOfKollaAnsibleStartTheNode) {
   EXPECT_EQ(s.http.port, 15673);
 }
 
-TEST_F(ErlangSyntaxTest, BRG_01_StaticShovelsInBothForms) {
+TEST_F(ErlangSyntaxTest, StaticShovelsInBothForms) {
   files.add(kAdvancedPath, R"([{rabbitmq_shovel, [{topology, [{predeclared, true}]},
     {defaults, [{prefetch_count, 7}]}, {shovels, [
     {'a.b', [{source, [{protocol, amqp091}, {uris, ["amqp://"]}, {queue, <<"q">>},
@@ -177,7 +177,7 @@ TEST_F(ErlangSyntaxTest, BRG_01_StaticShovelsInBothForms) {
   EXPECT_TRUE(contains(refused(), "two shovels named 'a'"));
 }
 
-TEST_F(ErlangSyntaxTest, K8S_3_TheNodesOwnNameGivesTheAddressType) {
+TEST_F(ErlangSyntaxTest, TheNodesOwnNameGivesTheAddressType) {
   const auto kubernetes = [&](const std::string& name) {
     env["RABBITMQ_NODENAME"] = name;
     const Config config = with(

@@ -1,4 +1,4 @@
-// AUT-5 and AUT-6: the settings of the LDAP backend, and its decisions with a directory in memory.
+// The settings of the LDAP backend, and its decisions with a directory in memory.
 
 #include <algorithm>
 #include <chrono>
@@ -79,7 +79,7 @@ class LdapTest : public config::ConfigFixture {
   MemoryDirectory directory;
 };
 
-TEST_F(LdapTest, AUT_6_EachKindOfQuery) {
+TEST_F(LdapTest, EachKindOfQuery) {
   const std::vector<std::pair<std::string, std::string>> all{
       {"{constant, true}.", "yes"},
       {"{constant, false} % a comment", "no"},
@@ -123,7 +123,7 @@ TEST_F(LdapTest, AUT_6_EachKindOfQuery) {
   for (const auto& [query, expected] : all) EXPECT_EQ(verdict(query), expected) << query;
 }
 
-TEST_F(LdapTest, AUT_6_ValuesCannotChangeTheMeaningOfAPattern) {
+TEST_F(LdapTest, ValuesCannotChangeTheMeaningOfAPattern) {
   EXPECT_EQ(fill_dn("cn=${username},o=p", variables_of_user(" a,o=b+\\\n ")),
             R"(cn=\ a\,o\=b\+\\\0a\ ,o=p)");
   EXPECT_EQ(fill_dn("${username}", variables_of_user("CORP\\a,b")), "CORP\\a,b");
@@ -135,7 +135,7 @@ TEST_F(LdapTest, AUT_6_ValuesCannotChangeTheMeaningOfAPattern) {
   EXPECT_NE(comparable_dn("cn=a\\,o\\=p"), comparable_dn("cn=a,o=p"));
 }
 
-TEST_F(LdapTest, AUT_5_OrderOfBindsAndSearches) {
+TEST_F(LdapTest, OrderOfBindsAndSearches) {
   const std::string lookup =
       "auth_ldap.user_dn_pattern = ${username}@x\nauth_ldap.dn_lookup_attribute = mail\n"
       "auth_ldap.dn_lookup_base = o=p\n";
@@ -195,7 +195,7 @@ TEST_F(LdapTest, NestedGroupsAreFoundWhenTheServerWithholdsTheGroupsOfAUser) {
   EXPECT_EQ(verdict(R"({'not', {in_group_nested, "cn=crowd,o=g"}})"), "failure");
 }
 
-TEST_F(LdapTest, AUT_5_ALoginWithoutAPasswordNeedsAnotherAccount) {
+TEST_F(LdapTest, ALoginWithoutAPasswordNeedsAnotherAccount) {
   EXPECT_FALSE(log_in(settings(""), directory, {"ann"}));
   const auto user = log_in(settings("auth_ldap.other_bind = anon\n"
                                     "auth_ldap.user_dn_pattern = cn=${username},o=p\n"
@@ -212,7 +212,7 @@ TEST_F(LdapTest, AUT_5_ALoginWithoutAPasswordNeedsAnotherAccount) {
   EXPECT_EQ(broken.error().code, Errc::unavailable);
 }
 
-TEST_F(LdapTest, AUT_5_ALoginWithoutAPasswordNeedsAnEntry) {
+TEST_F(LdapTest, ALoginWithoutAPasswordNeedsAnEntry) {
   const auto given = settings("auth_ldap.other_bind = anon\n");
   EXPECT_TRUE(log_in(given, directory, {"cn=ann,o=p"}));
   for (const auto& [name, code] : std::map<std::string, Errc>{{"cn=none", Errc::unauthenticated},
@@ -224,7 +224,7 @@ TEST_F(LdapTest, AUT_5_ALoginWithoutAPasswordNeedsAnEntry) {
   }
 }
 
-TEST_F(LdapTest, AUT_5_SlowLoginsAndSlowChecksDoNotHoldUpEachOther) {
+TEST_F(LdapTest, SlowLoginsAndSlowChecksDoNotHoldUpEachOther) {
   using enum WorkerPool::Kind;
   const auto given = std::make_shared<const config::LdapSettings>(
       settings("auth_ldap.connection_pool_size = 4\nauth_ldap.timeout = infinity\n"));
@@ -255,7 +255,7 @@ TEST_F(LdapTest, AUT_5_SlowLoginsAndSlowChecksDoNotHoldUpEachOther) {
   }
 }
 
-TEST_F(LdapTest, AUT_6_AdvancedConfigOverridesTheMainFile) {
+TEST_F(LdapTest, AdvancedConfigOverridesTheMainFile) {
   files.add("/etc/rabbitmq/advanced.config", R"([{rabbitmq_auth_backend_ldap, [
     {servers, ["a", {10,0,0,1}]}, {port, 636}, {use_ssl, true}, {timeout, infinity}, {pool_size, 3},
     {ssl_options, [{cacertfile, "/ca"}, {versions, ['tlsv1.3']}, {server_name_indication, "n"}]},
@@ -274,7 +274,7 @@ TEST_F(LdapTest, AUT_6_AdvancedConfigOverridesTheMainFile) {
   for (const auto& entry : loaded().entries()) EXPECT_FALSE(contains(entry.shown(), "hidden-pw"));
 }
 
-TEST_F(LdapTest, AUT_6_WrongSettingsStopTheStartOnlyIfTheBackendIsUsed) {
+TEST_F(LdapTest, WrongSettingsStopTheStartOnlyIfTheBackendIsUsed) {
   const std::vector<std::pair<std::string, std::string>> all{
       {"queries.vhost_access = {in_grup, \"a\"}", "in_grup"},
       {"queries.topic_access = {'or', [{constant, maybe}]}", "{constant,maybe}"},

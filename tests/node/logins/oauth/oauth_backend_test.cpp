@@ -117,7 +117,7 @@ class OAuthBackendTest : public ::testing::Test, public outbound::HttpClient, pu
   std::shared_ptr<access::RemoteBackend> backend;
 };
 
-TEST_F(OAuthBackendTest, AUT7_EveryRotationIsFollowedAtOnce) {
+TEST_F(OAuthBackendTest, EveryRotationIsFollowedAtOnce) {
   start_with({"k0"});
   for (int round = 1; round < 3 * IssuerKeys::kFetchBurst; ++round) {
     const std::string id = "k" + std::to_string(round);
@@ -130,7 +130,7 @@ TEST_F(OAuthBackendTest, AUT7_EveryRotationIsFollowedAtOnce) {
   EXPECT_TRUE(asked.empty());
 }
 
-TEST_F(OAuthBackendTest, AUT7_UnknownKeysAreFetchedAtABoundedRate) {
+TEST_F(OAuthBackendTest, UnknownKeysAreFetchedAtABoundedRate) {
   start_with({"a"});
   const auto fetches_of_a_flood = [this] {
     int fetches = 0;
@@ -148,7 +148,7 @@ TEST_F(OAuthBackendTest, AUT7_UnknownKeysAreFetchedAtABoundedRate) {
   EXPECT_EQ(fetches_of_a_flood(), IssuerKeys::kFetchBurst);
 }
 
-TEST_F(OAuthBackendTest, AUT7_AFetchThatIsOlderThanTheTokenIsRepeated) {
+TEST_F(OAuthBackendTest, AFetchThatIsOlderThanTheTokenIsRepeated) {
   start_with({"a"});
   fire_timer();
   const Outcome outcome = login(signed_by("b"));
@@ -158,7 +158,7 @@ TEST_F(OAuthBackendTest, AUT7_AFetchThatIsOlderThanTheTokenIsRepeated) {
   EXPECT_EQ(state(outcome), "accepted");
 }
 
-TEST_F(OAuthBackendTest, AUT7_KnownKeysOutliveFailuresAndEachCauseIsLoggedOnce) {
+TEST_F(OAuthBackendTest, KnownKeysOutliveFailuresAndEachCauseIsLoggedOnce) {
   settings.providers[""].jwks_uri = "https://issuer/direct?secret=1";
   start();
   answer(key_set({"a"}));
@@ -177,7 +177,7 @@ TEST_F(OAuthBackendTest, AUT7_KnownKeysOutliveFailuresAndEachCauseIsLoggedOnce) 
   EXPECT_EQ(warnings[0].find("secret"), std::string::npos);
 }
 
-TEST_F(OAuthBackendTest, AUT7_TheRefreshDropsAWithdrawnKeyAndFindsAMovedKeySet) {
+TEST_F(OAuthBackendTest, TheRefreshDropsAWithdrawnKeyAndFindsAMovedKeySet) {
   start_with({"a"});
   EXPECT_EQ(fire_timer(), settings.key_refresh_ms);
   answer("", 404);
@@ -189,7 +189,7 @@ TEST_F(OAuthBackendTest, AUT7_TheRefreshDropsAWithdrawnKeyAndFindsAMovedKeySet) 
   EXPECT_EQ(state(withdrawn), "refused");
 }
 
-TEST_F(OAuthBackendTest, AUT7_KeysAreNeverFetchedWithoutTls) {
+TEST_F(OAuthBackendTest, KeysAreNeverFetchedWithoutTls) {
   start();
   const Outcome outcome = login(signed_by("a"));
   answer(R"({"jwks_uri":"http://issuer/keys"})");
@@ -197,7 +197,7 @@ TEST_F(OAuthBackendTest, AUT7_KeysAreNeverFetchedWithoutTls) {
   EXPECT_EQ(state(outcome), "failed");
 }
 
-TEST_F(OAuthBackendTest, AUT7_OnlyTokensThatNeedAKeyWaitAndTheirNumberIsBounded) {
+TEST_F(OAuthBackendTest, OnlyTokensThatNeedAKeyWaitAndTheirNumberIsBounded) {
   settings.providers[""].signing_keys["own"] = secret_key("own");
   start();
   EXPECT_EQ(state_of("password"), "refused");
@@ -210,7 +210,7 @@ TEST_F(OAuthBackendTest, AUT7_OnlyTokensThatNeedAKeyWaitAndTheirNumberIsBounded)
   EXPECT_NE(state_of(token), "waits");
 }
 
-TEST_F(OAuthBackendTest, AUT7_ATokenThatExpiresWhileItWaitsIsRefused) {
+TEST_F(OAuthBackendTest, ATokenThatExpiresWhileItWaitsIsRefused) {
   start_with({});
   const std::string expiry = std::to_string(clock.wall_ms() / 1000 + 2);
   const Outcome outcome = login(signed_by("a", R"({"aud":"mq","exp":)" + expiry + "}"));
@@ -219,7 +219,7 @@ TEST_F(OAuthBackendTest, AUT7_ATokenThatExpiresWhileItWaitsIsRefused) {
   EXPECT_EQ(state(outcome), "refused");
 }
 
-TEST_F(OAuthBackendTest, AUT7_ADestroyedBackendAnswersNobody) {
+TEST_F(OAuthBackendTest, ADestroyedBackendAnswersNobody) {
   start_with({});
   backend->authenticate({.user = "", .password = signed_by("a")},
                         [this](const Result<access::RemoteUser>&) { backend.reset(); });
@@ -230,7 +230,7 @@ TEST_F(OAuthBackendTest, AUT7_ADestroyedBackendAnswersNobody) {
   EXPECT_TRUE(asked.empty());
 }
 
-TEST_F(OAuthBackendTest, AUT8_APublishedSecretCountsOnlyIfItsAlgorithmIsNamed) {
+TEST_F(OAuthBackendTest, APublishedSecretCountsOnlyIfItsAlgorithmIsNamed) {
   settings.providers[""].algorithms.clear();
   settings.providers[""].signing_keys["own"] = secret_key("own");
   start_with({"a"});
@@ -238,7 +238,7 @@ TEST_F(OAuthBackendTest, AUT8_APublishedSecretCountsOnlyIfItsAlgorithmIsNamed) {
   EXPECT_EQ(state_of(signed_by("own")), "accepted");
 }
 
-TEST_F(OAuthBackendTest, AUT7_OddKeysDoNotSpoilTheSet) {
+TEST_F(OAuthBackendTest, OddKeysDoNotSpoilTheSet) {
   settings.providers[""].default_key = "a";
   start();
   answer(kMetadata);
@@ -248,7 +248,7 @@ TEST_F(OAuthBackendTest, AUT7_OddKeysDoNotSpoilTheSet) {
   EXPECT_EQ(state_of(signed_by("b")), "refused");
 }
 
-TEST_F(OAuthBackendTest, AUT8_EachResourceServerTakesOnlyTheKeysOfItsProvider) {
+TEST_F(OAuthBackendTest, EachResourceServerTakesOnlyTheKeysOfItsProvider) {
   settings.resource_server_id.clear();
   for (const char* id : {"dev", "prod"}) {
     config::ResourceServerSettings& server = settings.resource_servers.emplace_back();
@@ -264,7 +264,7 @@ TEST_F(OAuthBackendTest, AUT8_EachResourceServerTakesOnlyTheKeysOfItsProvider) {
   EXPECT_EQ(state_of(signed_by("prod", "{}")), "refused");
 }
 
-TEST_F(OAuthBackendTest, AUT8_AuthorizationDetailsGivePermissionsAndTags) {
+TEST_F(OAuthBackendTest, AuthorizationDetailsGivePermissionsAndTags) {
   settings.resource_server_type = "rabbitmq";
   start_with({"a"});
   const Outcome outcome = login(signed_by("a", R"({"aud":"mq","authorization_details":[7,
@@ -315,7 +315,7 @@ void expect_verifies(const std::string& members, const char* algorithm,
   EXPECT_FALSE(key->verifies("HS256", "text", signature)) << members;
 }
 
-TEST(JsonWebKeyTest, AUT7_EveryTypeOfPublicKeyVerifies) {
+TEST(JsonWebKeyTest, EveryTypeOfPublicKeyVerifies) {
   const Key rsa = rsa_key();
   const std::string by_rsa = sign(rsa, EVP_sha256(), "text");
   expect_verifies(R"("kty":"RSA")" + number_member(rsa, "n", "n") + R"(,"e":"AQAB")", "RS256",
@@ -340,7 +340,7 @@ TEST(JsonWebKeyTest, AUT7_EveryTypeOfPublicKeyVerifies) {
                   sign(edwards, nullptr, "text"));
 }
 
-TEST(JsonWebKeyTest, AUT7_BrokenAndWeakKeysAreRefused) {
+TEST(JsonWebKeyTest, BrokenAndWeakKeysAreRefused) {
   for (const char* text :
        {"", "{", "{}", R"({"kty":7})", R"({"kty":"oct"})", R"({"kty":"oct","k":"?"})",
         R"({"kty":"MAC","value":""})", R"({"kty":"RSA"})", R"({"kty":"RSA","n":"AQAB","e":"AQAB"})",

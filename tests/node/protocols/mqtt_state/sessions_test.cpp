@@ -7,7 +7,7 @@ namespace {
 
 using MqttStateTest = StateCluster;
 
-TEST_F(MqttStateTest, MQT_39_ACleanSessionWritesNothingAndIsStillTakenOver) {
+TEST_F(MqttStateTest, ACleanSessionWritesNothingAndIsStillTakenOver) {
   const std::size_t commands = history_.size();
   const auto first = connect(2, {"/", "a"}), other = connect(2, {"/", "b"});
   const auto second = connect(3, {"/", "a"});
@@ -16,7 +16,7 @@ TEST_F(MqttStateTest, MQT_39_ACleanSessionWritesNothingAndIsStillTakenOver) {
   EXPECT_EQ(history_.size(), commands);
 }
 
-TEST_F(MqttStateTest, MQT_13_OfTwoSimultaneousConnectionsOneStays) {
+TEST_F(MqttStateTest, OfTwoSimultaneousConnectionsOneStays) {
   for (const Connect& both : {Connect{"/", "clean"}, persistent("kept")}) {
     const auto one = dial(2, both), other = dial(3, both);
     run(4'000);
@@ -24,7 +24,7 @@ TEST_F(MqttStateTest, MQT_13_OfTwoSimultaneousConnectionsOneStays) {
   }
 }
 
-TEST_F(MqttStateTest, MQT_12_ASessionIsPresentUntilItExpiresWithItsQueues) {
+TEST_F(MqttStateTest, ASessionIsPresentUntilItExpiresWithItsQueues) {
   Connect wish = persistent("a", 5);
   wish.queues = {"own"};
   EXPECT_FALSE(present(connect(2, wish)));
@@ -42,7 +42,7 @@ TEST_F(MqttStateTest, MQT_12_ASessionIsPresentUntilItExpiresWithItsQueues) {
   EXPECT_FALSE(present(connect(2, wish)));
 }
 
-TEST_F(MqttStateTest, MQT_12_AnImportedQueueIsASessionAndACleanStartDeletesIt) {
+TEST_F(MqttStateTest, AnImportedQueueIsASessionAndACleanStartDeletesIt) {
   Connect wish = persistent("a");
   wish.queues = {"own"};
   queue_on(1, "own");
@@ -110,7 +110,7 @@ TEST_F(MqttStateTest, AWaitingDisconnectCancelsTheWillOfAConnectionThatIsTakenOv
   EXPECT_EQ(published(), Bodies{});
 }
 
-TEST_F(MqttStateTest, MQT_14_AWillFollowsALossAndATakeOverButNoDisconnect) {
+TEST_F(MqttStateTest, AWillFollowsALossAndATakeOverButNoDisconnect) {
   connect(2, with_will({"/", "a"}, "lost"))->handle.close(Ending::with_will);
   EXPECT_EQ(published(), Bodies{"lost"});
   const auto old = connect(2, with_will({"/", "a"}, "taken over"));
@@ -124,7 +124,7 @@ TEST_F(MqttStateTest, MQT_14_AWillFollowsALossAndATakeOverButNoDisconnect) {
   EXPECT_EQ(entries(), 0);
 }
 
-TEST_F(MqttStateTest, MQT_14_ADelayedWillWaitsForItsDelayOrTheEndOfItsSession) {
+TEST_F(MqttStateTest, ADelayedWillWaitsForItsDelayOrTheEndOfItsSession) {
   for (const char* id : {"delay", "resumed", "discarded"})
     connect(2, with_will(persistent(id), id, 6)).reset();
   connect(2, with_will(persistent("expiry", 2), "expiry", 6)).reset();
@@ -138,7 +138,7 @@ TEST_F(MqttStateTest, MQT_14_ADelayedWillWaitsForItsDelayOrTheEndOfItsSession) {
   EXPECT_EQ(published(), Bodies{"delay"});
 }
 
-TEST_F(MqttStateTest, MQT_22_TheWillsOfADeadNodeGoOutOnceUnlessTheClientIsBack) {
+TEST_F(MqttStateTest, TheWillsOfADeadNodeGoOutOnceUnlessTheClientIsBack) {
   Connect gone = with_will({"/", "gone"}, "gone");
   gone.will->message.retain = true;
   const auto a = connect(2, gone), b = connect(2, with_will({"/", "back"}, "back"));
@@ -154,7 +154,7 @@ TEST_F(MqttStateTest, MQT_22_TheWillsOfADeadNodeGoOutOnceUnlessTheClientIsBack) 
   EXPECT_EQ(published(), Bodies{});
 }
 
-TEST_F(MqttStateTest, MQT_22_ANodeThatRestartsQuicklySendsTheWillsOfItsEarlierRun) {
+TEST_F(MqttStateTest, ANodeThatRestartsQuicklySendsTheWillsOfItsEarlierRun) {
   const auto device = connect(2, with_will({"/", "a"}, "gone"));
   crash(2);
   start(2);
@@ -187,7 +187,7 @@ TEST_F(MqttStateTest, AStoredWillIsCheckedAgainstItsUserWhenItIsDue) {
   EXPECT_EQ(published(), Bodies{"kept-delayed"});
 }
 
-TEST_F(MqttStateTest, MQT_14_ADisconnectWithoutAMajorityIsCommittedLater) {
+TEST_F(MqttStateTest, ADisconnectWithoutAMajorityIsCommittedLater) {
   const auto device = connect(2, with_will({"/", "a"}, "never"));
   node(2).env->majority = false;
   device->handle.close(Ending::without_will);
@@ -198,7 +198,7 @@ TEST_F(MqttStateTest, MQT_14_ADisconnectWithoutAMajorityIsCommittedLater) {
   EXPECT_EQ(entries(), 0);
 }
 
-TEST_F(MqttStateTest, MQT_17_AReleasedDeliveryIsKnownOnAnotherNodeUntilItIsComplete) {
+TEST_F(MqttStateTest, AReleasedDeliveryIsKnownOnAnotherNodeUntilItIsComplete) {
   const auto first = connect(2, persistent("a"));
   const Released delivery{7, broker(1).endpoint("/", "out")->def().uid, 99};
   first->handle.note_released(delivery, [](const Result<void>& noted) { EXPECT_TRUE(noted); });
@@ -212,7 +212,7 @@ TEST_F(MqttStateTest, MQT_17_AReleasedDeliveryIsKnownOnAnotherNodeUntilItIsCompl
   EXPECT_TRUE(second->handle.released().empty());
 }
 
-TEST_F(MqttStateTest, MQT_17_ARefusedMessageIsSentAgainOnlyToTheQueueThatRefusedIt) {
+TEST_F(MqttStateTest, ARefusedMessageIsSentAgainOnlyToTheQueueThatRefusedIt) {
   FieldTable full;
   full.set("x-max-length", FieldValue(std::int64_t{1}));
   full.set("x-overflow", FieldValue(std::string("reject-publish")));
@@ -234,7 +234,7 @@ TEST_F(MqttStateTest, MQT_17_ARefusedMessageIsSentAgainOnlyToTheQueueThatRefused
   EXPECT_EQ(published(), (Bodies{"m", "m"}));
 }
 
-TEST_F(MqttStateTest, MQT_19_RetainedMessagesAreFoundByWildcardsClearedAndExpired) {
+TEST_F(MqttStateTest, RetainedMessagesAreFoundByWildcardsClearedAndExpired) {
   const auto keep = [&](const StoredMessage& kept) {
     retain(broker(2), "/", kept, [](const Result<void>& result) { EXPECT_TRUE(result); });
     settle();
@@ -255,7 +255,7 @@ TEST_F(MqttStateTest, MQT_19_RetainedMessagesAreFoundByWildcardsClearedAndExpire
   EXPECT_EQ(entries(), 7);
 }
 
-TEST_F(MqttStateTest, MQT_19_TheBudgetRefusesGrowthButNoReplacement) {
+TEST_F(MqttStateTest, TheBudgetRefusesGrowthButNoReplacement) {
   metadata::Catalogue catalogue = broker(1).catalogue();
   const auto change_of = [](const char* key, std::size_t bytes) {
     return Change{.vhost = "/",

@@ -111,7 +111,7 @@ class MqttSimulation : public StateCluster, public ::testing::WithParamInterface
   int wills_{0};
 };
 
-TEST_P(MqttSimulation, MQT_17_21_22_NothingIsLostOrRepeatedWhateverCrashes) {
+TEST_P(MqttSimulation, NothingIsLostOrRepeatedWhateverCrashes) {
   for (int n = 0; n < 4'000; ++n) step();
   ASSERT_NO_FATAL_FAILURE(finish());
 

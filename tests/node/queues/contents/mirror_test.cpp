@@ -30,7 +30,7 @@ class MirrorTest : public ::testing::Test {
   Site mirror_{metadata::QueueType::quorum, passive_settings({})};
 };
 
-TEST_F(MirrorTest, SBY_1_AcknowledgementsAndDeliveryCountsAreFollowed) {
+TEST_F(MirrorTest, AcknowledgementsAndDeliveryCountsAreFollowed) {
   source_.publish(numbered(6));
   source_.consume(5);
   source_.settle({2});
@@ -44,10 +44,10 @@ TEST_F(MirrorTest, SBY_1_AcknowledgementsAndDeliveryCountsAreFollowed) {
   const FakeSink& sink = mirror_.consume();
   ASSERT_EQ(sink.bodies(), (Bodies{"3", "5", "6", "later"}));
   EXPECT_EQ(sink.got[0].delivery_count, 1U);
-  for (const Got& got : sink.got) EXPECT_TRUE(got.redelivered) << "SBY-6";
+  for (const Got& got : sink.got) EXPECT_TRUE(got.redelivered);
 }
 
-TEST_F(MirrorTest, SBY_3_ASliceThatOverlapsAnUnansweredLoadRemovesWhatHasGoneSince) {
+TEST_F(MirrorTest, ASliceThatOverlapsAnUnansweredLoadRemovesWhatHasGoneSince) {
   source_.publish(numbered(3));
   ASSERT_TRUE(mirror_.load(source_.slice({.mirror = true}).slice, true));
   source_.consume(2);
@@ -56,7 +56,7 @@ TEST_F(MirrorTest, SBY_3_ASliceThatOverlapsAnUnansweredLoadRemovesWhatHasGoneSin
   EXPECT_EQ(mirror_.bodies(), (Bodies{"1", "3"}));
 }
 
-TEST_F(MirrorTest, SBY_1_MoreGapsThanOneSliceListsAreFollowedInSeveral) {
+TEST_F(MirrorTest, MoreGapsThanOneSliceListsAreFollowedInSeveral) {
   constexpr int kCount = 2 * SliceReader::kWindowRanges + 100;
   source_.publish(numbered(kCount));
   expect_in_step();
@@ -68,7 +68,7 @@ TEST_F(MirrorTest, SBY_1_MoreGapsThanOneSliceListsAreFollowedInSeveral) {
   expect_in_step();
 }
 
-TEST_F(MirrorTest, SBY_1_APurgeIsFollowedWithoutReadingTheMessages) {
+TEST_F(MirrorTest, APurgeIsFollowedWithoutReadingTheMessages) {
   source_.publish(numbered(3'000));
   expect_in_step();
   source_.queue->purge([](Asked<std::uint64_t>) {});
@@ -77,7 +77,7 @@ TEST_F(MirrorTest, SBY_1_APurgeIsFollowedWithoutReadingTheMessages) {
   expect_in_step();
 }
 
-TEST_F(MirrorTest, SBY_2_ASourceThatGaveAPositionAgainIsNoticed) {
+TEST_F(MirrorTest, ASourceThatGaveAPositionAgainIsNoticed) {
   Site survivor;
   lose_all_but_the_first(survivor);
   EXPECT_EQ(mirror_.follow(survivor).error().code, Errc::conflict) << "it ends earlier";
@@ -88,7 +88,7 @@ TEST_F(MirrorTest, SBY_2_ASourceThatGaveAPositionAgainIsNoticed) {
   EXPECT_EQ(mirror_.bodies(), (Bodies{"kept", "lost"})) << "nothing has been changed";
 }
 
-TEST_F(MirrorTest, SBY_2_ASourceWhoseRemovedMessagesAreBackIsNoticed) {
+TEST_F(MirrorTest, ASourceWhoseRemovedMessagesAreBackIsNoticed) {
   Site survivor;
   for (Site* site : {&source_, &survivor}) site->publish(numbered(3));
   source_.consume(1);
@@ -97,7 +97,7 @@ TEST_F(MirrorTest, SBY_2_ASourceWhoseRemovedMessagesAreBackIsNoticed) {
   EXPECT_EQ(mirror_.follow(survivor).error().code, Errc::conflict);
 }
 
-TEST_F(MirrorTest, SBY_8_AQueueWithOtherMessagesOrAnActiveOneIsNoMirror) {
+TEST_F(MirrorTest, AQueueWithOtherMessagesOrAnActiveOneIsNoMirror) {
   source_.publish({{"a"}});
   Site active;
   EXPECT_EQ(active.follow(source_).error().code, Errc::unavailable);
@@ -107,7 +107,7 @@ TEST_F(MirrorTest, SBY_8_AQueueWithOtherMessagesOrAnActiveOneIsNoMirror) {
   EXPECT_EQ(mirror_.follow(source_).error().code, Errc::conflict);
 }
 
-TEST_F(MirrorTest, SBY_5_NothingLeavesAPassiveQueueUntilItIsPromoted) {
+TEST_F(MirrorTest, NothingLeavesAPassiveQueueUntilItIsPromoted) {
   QueueSettings settings;
   settings.max_length = 2;
   settings.expires_ms = 100;
@@ -130,7 +130,7 @@ TEST_F(MirrorTest, SBY_5_NothingLeavesAPassiveQueueUntilItIsPromoted) {
 
 class PassiveQueueTest : public QueueTest {};
 
-TEST_F(PassiveQueueTest, SBY_7_AnAutoDeleteQueueOutlivesTheConsumersThatASwitchoverEnds) {
+TEST_F(PassiveQueueTest, AnAutoDeleteQueueOutlivesTheConsumersThatASwitchoverEnds) {
   def_.auto_delete = true;
   make(durable);
   consume(1);
@@ -140,7 +140,7 @@ TEST_F(PassiveQueueTest, SBY_7_AnAutoDeleteQueueOutlivesTheConsumersThatASwitcho
   EXPECT_FALSE(queue_->life_is_over());
 }
 
-TEST_F(MirrorTest, SBY_5_DelayedMessagesAreReleasedOnlyAfterThePromotion) {
+TEST_F(MirrorTest, DelayedMessagesAreReleasedOnlyAfterThePromotion) {
   QueueSettings settings;
   settings.delays = true;
   Site delay(metadata::QueueType::quorum, passive_settings(settings));
@@ -156,7 +156,7 @@ TEST_F(MirrorTest, SBY_5_DelayedMessagesAreReleasedOnlyAfterThePromotion) {
   EXPECT_EQ(delay.host.kept[0].body, "due");
 }
 
-TEST_F(MirrorTest, SBY_2_AStreamFollowsRetentionAlsoWhenItWasFarBehind) {
+TEST_F(MirrorTest, AStreamFollowsRetentionAlsoWhenItWasFarBehind) {
   QueueSettings limited;
   limited.retention = {-1, 100, 50};
   Site stream(metadata::QueueType::stream, limited);

@@ -7,7 +7,7 @@ namespace {
 
 using metadata::QueueType;
 
-TEST(RestoreTest, BAK_2_OrderPrioritiesAndDeliveryCountsAreKept) {
+TEST(RestoreTest, OrderPrioritiesAndDeliveryCountsAreKept) {
   QueueSettings settings;
   settings.max_priority = 5;
   Site source(QueueType::quorum, settings), target(QueueType::quorum, settings);
@@ -24,14 +24,14 @@ TEST(RestoreTest, BAK_2_OrderPrioritiesAndDeliveryCountsAreKept) {
   EXPECT_TRUE(sink.got[1].redelivered && sink.got[2].redelivered);
 }
 
-TEST(RestoreTest, BAK_2_AMessageThatWasNeverDeliveredIsNotMarked) {
+TEST(RestoreTest, AMessageThatWasNeverDeliveredIsNotMarked) {
   Site source, target;
   source.publish({{"a"}});
   ASSERT_TRUE(target.load(source.slice().slice));
   EXPECT_FALSE(target.consume().got.at(0).redelivered);
 }
 
-TEST(RestoreTest, BAK_2_ExpiryAndDueTimesCountFromTheFirstArrival) {
+TEST(RestoreTest, ExpiryAndDueTimesCountFromTheFirstArrival) {
   QueueSettings delaying;
   delaying.delays = true;
   Site source, queue, delay(QueueType::quorum, delaying);
@@ -47,7 +47,7 @@ TEST(RestoreTest, BAK_2_ExpiryAndDueTimesCountFromTheFirstArrival) {
   EXPECT_EQ(delay.host.kept[0].body, "soon");
 }
 
-TEST(RestoreTest, BAK_2_ARetryWaitsOnAndADeadLetterIsSentAgain) {
+TEST(RestoreTest, ARetryWaitsOnAndADeadLetterIsSentAgain) {
   QueueSettings settings;
   settings.retry = RetryWait{1'000, 1'000};
   settings.dead_letter_exchange = "dead";
@@ -66,7 +66,7 @@ TEST(RestoreTest, BAK_2_ARetryWaitsOnAndADeadLetterIsSentAgain) {
   EXPECT_EQ(sink.bodies(), Bodies{"retried"});
 }
 
-TEST(RestoreTest, BAK_4_ALoadThatALeaderLeftHalfDoneGoesOnWithoutDuplicates) {
+TEST(RestoreTest, ALoadThatALeaderLeftHalfDoneGoesOnWithoutDuplicates) {
   const std::string large(200 << 10, 'x');
   Site source, target;
   source.publish({{"1" + large}, {"2" + large}, {"3" + large}});
@@ -84,7 +84,7 @@ TEST(RestoreTest, BAK_4_ALoadThatALeaderLeftHalfDoneGoesOnWithoutDuplicates) {
   EXPECT_EQ(target.load(slice, false, 2)->added, 3U) << "another source is loaded anew";
 }
 
-TEST(RestoreTest, BAK_4_ASliceThatComesEarlyIsNotLoaded) {
+TEST(RestoreTest, ASliceThatComesEarlyIsNotLoaded) {
   Site source, target;
   source.publish({{"a"}, {"b"}, {"c"}});
   const ReadOutcome first = source.slice({.max_bytes = 1});
@@ -97,7 +97,7 @@ TEST(RestoreTest, BAK_4_ASliceThatComesEarlyIsNotLoaded) {
   EXPECT_EQ(target.bodies(), (Bodies{"a", "b", "c"}));
 }
 
-TEST(RestoreTest, BAK_2_AStreamKeepsItsOffsetsUnlessTheTargetHasMessages) {
+TEST(RestoreTest, AStreamKeepsItsOffsetsUnlessTheTargetHasMessages) {
   QueueSettings limited;
   limited.retention = {-1, 100, 50};
   Site source(QueueType::stream, limited), empty(QueueType::stream), used(QueueType::stream);
@@ -163,7 +163,7 @@ class ServedContentsTest : public QueueTest {
   }
 };
 
-TEST_F(ServedContentsTest, BAK_1_ALoneNodesTransientMessagesAreInABackupButNotInAMirror) {
+TEST_F(ServedContentsTest, ALoneNodesTransientMessagesAreInABackupButNotInAMirror) {
   make(durable);
   publish({Message{"a"}, Message{"transient", false}, Message{"b"}});
   run();
@@ -172,7 +172,7 @@ TEST_F(ServedContentsTest, BAK_1_ALoneNodesTransientMessagesAreInABackupButNotIn
   EXPECT_EQ(read(true), (Bodies{"a", "b"}));
 }
 
-TEST_F(ServedContentsTest, BAK_1_AQueueInTheJournalIsReadAndLoaded) {
+TEST_F(ServedContentsTest, AQueueInTheJournalIsReadAndLoaded) {
   make(journal);
   publish({"acked", "held", "ready"});
   restart();

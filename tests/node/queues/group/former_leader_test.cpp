@@ -20,7 +20,7 @@ class FormerLeaderTest : public GroupTest {
   }
 };
 
-TEST_F(FormerLeaderTest, QUE13_AnEmptyGetWaitsWhileAnotherMemberMayLead) {
+TEST_F(FormerLeaderTest, AnEmptyGetWaitsWhileAnotherMemberMayLead) {
   declare_expiring(metadata::QueueType::quorum);
   auto& client = client_on(1);
   queue_.in_doubt = true;
@@ -35,7 +35,7 @@ TEST_F(FormerLeaderTest, QUE13_AnEmptyGetWaitsWhileAnotherMemberMayLead) {
   EXPECT_EQ(answers.front().id(), amqp::BasicGetEmpty::kId);
 }
 
-TEST_F(FormerLeaderTest, QUE13_TheNextLeaderAllowsForDeclaresThatTheFormerOneAnswers) {
+TEST_F(FormerLeaderTest, TheNextLeaderAllowsForDeclaresThatTheFormerOneAnswers) {
   declare_expiring(metadata::QueueType::classic);
   elect(2);
   run();
@@ -43,7 +43,7 @@ TEST_F(FormerLeaderTest, QUE13_TheNextLeaderAllowsForDeclaresThatTheFormerOneAns
   EXPECT_FALSE(exists_after(2'000));
 }
 
-TEST_F(FormerLeaderTest, QUE13_TheFirstLeaderLetsTheQueueExpireInTime) {
+TEST_F(FormerLeaderTest, TheFirstLeaderLetsTheQueueExpireInTime) {
   declare_expiring(metadata::QueueType::classic);
   EXPECT_TRUE(exists_after(1'500));
   EXPECT_FALSE(exists_after(1'000));

@@ -57,7 +57,7 @@ class NextLeaderTest : public GroupTest {
 };
 
 /// The publisher's node leads next, so its publishes come before the consumer of the other node.
-TEST_F(NextLeaderTest, QUE14_ALimitDropsNothingThatAConsumerComesBackFor) {
+TEST_F(NextLeaderTest, ALimitDropsNothingThatAConsumerComesBackFor) {
   begin({{"x-max-length", FieldValue(std::int64_t{1})}});
   auto& consumer = waiting_consumer();
   auto& publisher = client_on(1);
@@ -68,7 +68,7 @@ TEST_F(NextLeaderTest, QUE14_ALimitDropsNothingThatAConsumerComesBackFor) {
   EXPECT_EQ(bodies(consumer.receive()), (Bodies{"a", "b", "c"}));
 }
 
-TEST_F(NextLeaderTest, QUE12_AMessageThatMayNotWaitReachesAConsumerThatComesBack) {
+TEST_F(NextLeaderTest, AMessageThatMayNotWaitReachesAConsumerThatComesBack) {
   begin({{"x-message-ttl", FieldValue(std::int64_t{0})}}, metadata::QueueType::classic);
   auto& consumer = waiting_consumer();
   auto& publisher = client_on(1);
@@ -79,7 +79,7 @@ TEST_F(NextLeaderTest, QUE12_AMessageThatMayNotWaitReachesAConsumerThatComesBack
   EXPECT_EQ(bodies(consumer.receive()), Bodies{"a"});
 }
 
-TEST_F(NextLeaderTest, QUE14_TheLimitHoldsAgainWhenAConsumerDoesNotComeBack) {
+TEST_F(NextLeaderTest, TheLimitHoldsAgainWhenAConsumerDoesNotComeBack) {
   begin({{"x-max-length", FieldValue(std::int64_t{1})}});
   waiting_consumer();
   auto& publisher = client_on(1);
@@ -96,7 +96,7 @@ TEST_F(NextLeaderTest, QUE14_TheLimitHoldsAgainWhenAConsumerDoesNotComeBack) {
   EXPECT_EQ(stats().counters.dropped[DeathReason::maxlen], 2U);
 }
 
-TEST_F(NextLeaderTest, QUE06_AnAutoDeleteQueueEndsWhenItsConsumerLeftWhileNobodyLed) {
+TEST_F(NextLeaderTest, AnAutoDeleteQueueEndsWhenItsConsumerLeftWhileNobodyLed) {
   begin_auto_delete();
   auto& consumer = client_on(3);
   consume(consumer, "q", "tag");
@@ -110,7 +110,7 @@ TEST_F(NextLeaderTest, QUE06_AnAutoDeleteQueueEndsWhenItsConsumerLeftWhileNobody
   EXPECT_FALSE(exists());
 }
 
-TEST_F(NextLeaderTest, QUE06_AnAutoDeleteQueueStaysWithItsConsumer) {
+TEST_F(NextLeaderTest, AnAutoDeleteQueueStaysWithItsConsumer) {
   begin_auto_delete();
   consume(client_on(3), "q", "tag");
   run();
@@ -120,7 +120,7 @@ TEST_F(NextLeaderTest, QUE06_AnAutoDeleteQueueStaysWithItsConsumer) {
   EXPECT_TRUE(exists());
 }
 
-TEST_F(NextLeaderTest, QUE06_AnAutoDeleteQueueStaysWhileItsConsumersNodeIsLate) {
+TEST_F(NextLeaderTest, AnAutoDeleteQueueStaysWhileItsConsumersNodeIsLate) {
   begin_auto_delete();
   consume(client_on(3), "q", "stays");
   auto& former = client_on(1);
@@ -141,7 +141,7 @@ TEST_F(NextLeaderTest, QUE06_AnAutoDeleteQueueStaysWhileItsConsumersNodeIsLate) 
   EXPECT_TRUE(exists());
 }
 
-TEST_F(NextLeaderTest, QUE06_AnAutoDeleteQueueStaysThatNeverHadAConsumer) {
+TEST_F(NextLeaderTest, AnAutoDeleteQueueStaysThatNeverHadAConsumer) {
   begin_auto_delete();
   elect(1);
   run();
@@ -149,7 +149,7 @@ TEST_F(NextLeaderTest, QUE06_AnAutoDeleteQueueStaysThatNeverHadAConsumer) {
   EXPECT_TRUE(exists());
 }
 
-TEST_F(NextLeaderTest, QUE22_AReturnWhileNobodyLeadsIsCounted) {
+TEST_F(NextLeaderTest, AReturnWhileNobodyLeadsIsCounted) {
   begin({{"x-delivery-limit", FieldValue(std::int64_t{0})}});
   auto& client = client_on(3);
   consume(client, "q", "tag");
@@ -165,7 +165,7 @@ TEST_F(NextLeaderTest, QUE22_AReturnWhileNobodyLeadsIsCounted) {
   EXPECT_EQ(stats().unacked + stats().ready, 0U);
 }
 
-TEST_F(NextLeaderTest, QUE21_ADeadLetterThatIsKeptIsNotDeliveredAgain) {
+TEST_F(NextLeaderTest, ADeadLetterThatIsKeptIsNotDeliveredAgain) {
   begin({{"x-dead-letter-exchange", FieldValue(std::string())},
          {"x-dead-letter-routing-key", FieldValue(std::string("dead"))},
          {"x-dead-letter-strategy", FieldValue(std::string("at-least-once"))},
@@ -191,7 +191,7 @@ TEST_F(NextLeaderTest, QUE21_ADeadLetterThatIsKeptIsNotDeliveredAgain) {
   EXPECT_EQ(stats().unacked + stats().ready, 0U);
 }
 
-TEST_F(NextLeaderTest, QUE21_ALeaderInDoubtSendsNoKeptDeadLetter) {
+TEST_F(NextLeaderTest, ALeaderInDoubtSendsNoKeptDeadLetter) {
   queue_on(2, "dead");
   begin({{"x-dead-letter-exchange", FieldValue(std::string())},
          {"x-dead-letter-routing-key", FieldValue(std::string("dead"))},
@@ -209,7 +209,7 @@ TEST_F(NextLeaderTest, QUE21_ALeaderInDoubtSendsNoKeptDeadLetter) {
   EXPECT_EQ(ready_on(2, "dead"), 1U);
 }
 
-TEST_F(NextLeaderTest, QUE14_ARefusedMessageIsADeadLetterOfOneLeaderAlone) {
+TEST_F(NextLeaderTest, ARefusedMessageIsADeadLetterOfOneLeaderAlone) {
   queue_on(2, "dead");
   begin({{"x-dead-letter-exchange", FieldValue(std::string())},
          {"x-dead-letter-routing-key", FieldValue(std::string("dead"))},
@@ -230,7 +230,7 @@ TEST_F(NextLeaderTest, QUE14_ARefusedMessageIsADeadLetterOfOneLeaderAlone) {
 }
 
 /// The newcomer's node leads next, so its calls come before the consumer of the other node.
-TEST_F(NextLeaderTest, CNS03_AnExclusiveNewcomerPutsNoConsumerOut) {
+TEST_F(NextLeaderTest, AnExclusiveNewcomerPutsNoConsumerOut) {
   begin({}, metadata::QueueType::classic);
   auto& consumer = waiting_consumer();
   auto& newcomer = client_on(1);
@@ -247,7 +247,7 @@ TEST_F(NextLeaderTest, CNS03_AnExclusiveNewcomerPutsNoConsumerOut) {
   EXPECT_EQ(bodies(consumer.receive()), Bodies{"a"});
 }
 
-TEST_F(NextLeaderTest, CNS03_AnExclusiveNewcomerGetsAQueueWithoutConsumers) {
+TEST_F(NextLeaderTest, AnExclusiveNewcomerGetsAQueueWithoutConsumers) {
   begin({}, metadata::QueueType::classic);
   auto& newcomer = client_on(3);
   lose_leader();
@@ -257,7 +257,7 @@ TEST_F(NextLeaderTest, CNS03_AnExclusiveNewcomerGetsAQueueWithoutConsumers) {
   EXPECT_EQ(newcomer.receive().at(0).id(), amqp::BasicConsumeOk::kId);
 }
 
-TEST_F(NextLeaderTest, QUE01_DeclareCountsConsumersThatAreToComeBack) {
+TEST_F(NextLeaderTest, DeclareCountsConsumersThatAreToComeBack) {
   begin({});
   waiting_consumer();
   auto& asker = client_on(1);
@@ -271,7 +271,7 @@ TEST_F(NextLeaderTest, QUE01_DeclareCountsConsumersThatAreToComeBack) {
   EXPECT_EQ(asker.receive().at(0).frame.as<amqp::QueueDeclareOk>().consumer_count, 1U);
 }
 
-TEST_F(NextLeaderTest, QUE30_ADeleteIfEmptyWaitsForTheNextLeader) {
+TEST_F(NextLeaderTest, ADeleteIfEmptyWaitsForTheNextLeader) {
   begin({}, metadata::QueueType::classic);
   auto& client = client_on(3);
   amqp::QueueDelete if_empty;
@@ -287,7 +287,7 @@ TEST_F(NextLeaderTest, QUE30_ADeleteIfEmptyWaitsForTheNextLeader) {
   EXPECT_FALSE(exists());
 }
 
-TEST_F(NextLeaderTest, DLY06_AWithdrawnMessageDoesNotReachTheNextLeader) {
+TEST_F(NextLeaderTest, AWithdrawnMessageDoesNotReachTheNextLeader) {
   begin({});
   auto& publisher = client_on(1);
   lose_leader();

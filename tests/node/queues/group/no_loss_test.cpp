@@ -37,7 +37,7 @@ class NoLossTest : public GroupTest {
   }
 };
 
-TEST_F(NoLossTest, DLX07_AnExpiredMessageOutlivesALeaderThatDiesWithItsDeadLetter) {
+TEST_F(NoLossTest, AnExpiredMessageOutlivesALeaderThatDiesWithItsDeadLetter) {
   queue_on(1, "dead");
   begin(with("x-message-ttl", 100));
   publish(client_on(3), "q", "a");
@@ -51,7 +51,7 @@ TEST_F(NoLossTest, DLX07_AnExpiredMessageOutlivesALeaderThatDiesWithItsDeadLette
   EXPECT_EQ(stats().ready + stats().unacked, 0U);
 }
 
-TEST_F(NoLossTest, DLX07_ARejectedMessageOutlivesItsLeaderAndIsNotDeliveredAgain) {
+TEST_F(NoLossTest, ARejectedMessageOutlivesItsLeaderAndIsNotDeliveredAgain) {
   queue_on(1, "dead");
   begin({});
   auto& client = client_on(3);
@@ -69,7 +69,7 @@ TEST_F(NoLossTest, DLX07_ARejectedMessageOutlivesItsLeaderAndIsNotDeliveredAgain
   EXPECT_EQ(stats().ready + stats().unacked, 0U);
 }
 
-TEST_F(NoLossTest, DLX07_ADeadLetterWaitsForADurableTargetThatIsDown) {
+TEST_F(NoLossTest, ADeadLetterWaitsForADurableTargetThatIsDown) {
   queue_on(1, "dead");
   begin(with("x-max-length", 1));
   kill(1);
@@ -89,7 +89,7 @@ TEST_F(NoLossTest, DLX07_ADeadLetterWaitsForADurableTargetThatIsDown) {
   EXPECT_EQ(stats().counters.died(), 2U);
 }
 
-TEST_F(NoLossTest, DLX07_ADeadLetterThatItsTargetRefusesIsDropped) {
+TEST_F(NoLossTest, ADeadLetterThatItsTargetRefusesIsDropped) {
   FieldTable full = with("x-max-length", 1);
   full.set("x-overflow", FieldValue(std::string("reject-publish")));
   queue_on(1, "dead", true, std::move(full));

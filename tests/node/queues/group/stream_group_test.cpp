@@ -45,7 +45,7 @@ class StreamGroupTest : public GroupTest {
   std::string pairs_;
 };
 
-TEST_F(StreamGroupTest, STR_10_readers_go_on_without_gap_or_repeat) {
+TEST_F(StreamGroupTest, readers_go_on_without_gap_or_repeat) {
   auto& publisher = client_on(1);
   auto& reader = client_on(3);
   auto& late = client_on(1);
@@ -65,7 +65,7 @@ TEST_F(StreamGroupTest, STR_10_readers_go_on_without_gap_or_repeat) {
   EXPECT_EQ(offsets(late), (Numbers{3, 4}));
 }
 
-TEST_F(StreamGroupTest, STR_10_a_reader_that_waits_for_new_messages_misses_none) {
+TEST_F(StreamGroupTest, a_reader_that_waits_for_new_messages_misses_none) {
   auto& publisher = client_on(1);
   publish(publisher, "q", "old");
   run();
@@ -77,7 +77,7 @@ TEST_F(StreamGroupTest, STR_10_a_reader_that_waits_for_new_messages_misses_none)
   EXPECT_EQ(offsets(reader), Numbers{1});
 }
 
-TEST_F(StreamGroupTest, STR_10_a_reader_of_an_empty_stream_misses_none) {
+TEST_F(StreamGroupTest, a_reader_of_an_empty_stream_misses_none) {
   auto& publisher = client_on(1);
   auto& reader = client_on(3);
   read(reader, "last");
@@ -93,7 +93,7 @@ TEST_F(StreamGroupTest, STR_10_a_reader_of_an_empty_stream_misses_none) {
   EXPECT_EQ(offsets(reader), (Numbers{0, 1}));
 }
 
-TEST_F(StreamGroupTest, STR_10_a_new_leader_knows_what_readers_hold) {
+TEST_F(StreamGroupTest, a_new_leader_knows_what_readers_hold) {
   auto& publisher = client_on(1);
   auto& reader = client_on(3);
   read(reader, "first", 2);
@@ -108,7 +108,7 @@ TEST_F(StreamGroupTest, STR_10_a_new_leader_knows_what_readers_hold) {
   EXPECT_EQ(offsets(reader), Numbers{2});
 }
 
-TEST_F(StreamGroupTest, STR_04_a_reader_needs_a_prefetch_of_its_own) {
+TEST_F(StreamGroupTest, a_reader_needs_a_prefetch_of_its_own) {
   auto& client = client_on(1);
   auto answer = ask(client, consume_method("first", false));
   ASSERT_EQ(answer.id(), amqp::ChannelClose::kId);
@@ -120,7 +120,7 @@ TEST_F(StreamGroupTest, STR_04_a_reader_needs_a_prefetch_of_its_own) {
   EXPECT_EQ(answer.frame.as<amqp::ChannelClose>().reply_code, 406);
 }
 
-TEST_F(StreamGroupTest, STR_03_an_unreadable_offset_ends_the_channel_only) {
+TEST_F(StreamGroupTest, an_unreadable_offset_ends_the_channel_only) {
   auto& client = client_on(1);
   ask(client, amqp::BasicQos{0, 5, false});
   const auto answer = ask(client, consume_method("bogus", false));
@@ -130,7 +130,7 @@ TEST_F(StreamGroupTest, STR_03_an_unreadable_offset_ends_the_channel_only) {
   EXPECT_NE(close.reply_text.find("'bogus'"), std::string_view::npos);
 }
 
-TEST_F(StreamGroupTest, STR_05_automatic_acknowledgement_is_refused_and_a_nack_acknowledges) {
+TEST_F(StreamGroupTest, automatic_acknowledgement_is_refused_and_a_nack_acknowledges) {
   auto& automatic = client_on(1);
   ask(automatic, amqp::BasicQos{0, 5, false});
   auto answer = ask(automatic, consume_method("first", true));

@@ -98,7 +98,7 @@ TEST_F(AdoptTest, TransientMessagesOfTheJournalEnd) {
   EXPECT_FALSE(adopt()) << "it has a group";
 }
 
-TEST_F(AdoptTest, CLU26_AnEntryThatNoNodeCouldReceiveKeepsTheLogOutOfAGroup) {
+TEST_F(AdoptTest, AnEntryThatNoNodeCouldReceiveKeepsTheLogOutOfAGroup) {
   const auto fits = [this] { return fits_a_group(store_, kQueue).value(); };
   const auto checkpoint = [this] {
     queue_->checkpoint();

@@ -33,7 +33,7 @@ struct AllCopiesTest : testing::Test, broker::Publisher {
 
 using Numbers = std::vector<std::uint64_t>;
 
-TEST_F(AllCopiesTest, D05_WhatTheSlowestCopyHasIsAnswered) {
+TEST_F(AllCopiesTest, WhatTheSlowestCopyHasIsAnswered) {
   for (const broker::LogIndex index : {3, 3, 5}) publish(index, true);
   waiting.reached(2, true);
   EXPECT_EQ(settled, Numbers{});
@@ -45,7 +45,7 @@ TEST_F(AllCopiesTest, D05_WhatTheSlowestCopyHasIsAnswered) {
   EXPECT_TRUE(waiting.empty());
 }
 
-TEST_F(AllCopiesTest, D05_APolicyThatEndsLetsGoOnlyWhatNoMessageWished) {
+TEST_F(AllCopiesTest, APolicyThatEndsLetsGoOnlyWhatNoMessageWished) {
   publish(3, false);
   publish(4, true);
   waiting.reached(0, false);
@@ -54,7 +54,7 @@ TEST_F(AllCopiesTest, D05_APolicyThatEndsLetsGoOnlyWhatNoMessageWished) {
   EXPECT_EQ(settled, (Numbers{3, 4}));
 }
 
-TEST_F(AllCopiesTest, D05_WithAnotherLeaderNobodyKnowsWhatBecameOfThem) {
+TEST_F(AllCopiesTest, WithAnotherLeaderNobodyKnowsWhatBecameOfThem) {
   const auto batch = publish(3, true);
   waiting.end();
   EXPECT_EQ(settled, Numbers{3});
@@ -75,21 +75,21 @@ PublishBatchRef batch_of(const std::vector<int>& flags, std::vector<broker::Reco
   return batch;
 }
 
-TEST_F(AllCopiesTest, D05_ASingleMessageOfABatchCanWishIt) {
+TEST_F(AllCopiesTest, ASingleMessageOfABatchCanWishIt) {
   std::vector<broker::RecordRef> records;
   const auto batch = batch_of({0, broker::kAllCopies}, records);
   EXPECT_TRUE(AllCopies::wished(*batch, records));
   EXPECT_FALSE(AllCopies::wished(*batch, std::span(records).first(1)));
 }
 
-TEST_F(AllCopiesTest, D05_DeadLettersAreToldFromOthers) {
+TEST_F(AllCopiesTest, DeadLettersAreToldFromOthers) {
   std::vector<broker::RecordRef> records;
   const auto batch = batch_of({broker::kDeadLettered, 0}, records);
   EXPECT_TRUE(AllCopies::are_dead(*batch, std::span(records).first(1)));
   EXPECT_FALSE(AllCopies::are_dead(*batch, records));
 }
 
-TEST_F(AllCopiesTest, D05_WhatWaitsIsCounted) {
+TEST_F(AllCopiesTest, WhatWaitsIsCounted) {
   std::vector<broker::RecordRef> records;
   const auto batch = batch_of({0, 0, 0}, records);
   batch->expect();

@@ -119,7 +119,7 @@ class ConfirmDiscsTest : public ::testing::Test, public GroupsOwner, public brok
   Answers answers_;
 };
 
-TEST_F(ConfirmDiscsTest, DSC_1_AConfirmWaitsForTheCopyWithoutAVote) {
+TEST_F(ConfirmDiscsTest, AConfirmWaitsForTheCopyWithoutAVote) {
   begin(2);
   EXPECT_EQ(discs_now(), 2U);
   stalled = {2};
@@ -130,7 +130,7 @@ TEST_F(ConfirmDiscsTest, DSC_1_AConfirmWaitsForTheCopyWithoutAVote) {
   EXPECT_EQ(discs->queues_on_one_disc(), 0U);
 }
 
-TEST_F(ConfirmDiscsTest, DSC_1_ANewQueueWaitsForItsSecondCopy) {
+TEST_F(ConfirmDiscsTest, ANewQueueWaitsForItsSecondCopy) {
   begin(2, {}, false);
   constexpr std::size_t kBurst = 100;  // more than a new copy may lag and still be in sync
   for (std::size_t i = 0; i < kBurst; ++i) publish();
@@ -145,7 +145,7 @@ TEST_F(ConfirmDiscsTest, DSC_1_ANewQueueWaitsForItsSecondCopy) {
   EXPECT_EQ(answers(), Answers(kBurst, "ack"));
 }
 
-TEST_F(ConfirmDiscsTest, DSC_1_ANewQueueGoesOnWhenTheSecondNodeFails) {
+TEST_F(ConfirmDiscsTest, ANewQueueGoesOnWhenTheSecondNodeFails) {
   begin(2, {}, false);
   publish();
   EXPECT_EQ(answers(), Answers{});
@@ -154,7 +154,7 @@ TEST_F(ConfirmDiscsTest, DSC_1_ANewQueueGoesOnWhenTheSecondNodeFails) {
   EXPECT_EQ(answers(), Answers{"ack"});
 }
 
-TEST_F(ConfirmDiscsTest, DSC_1_ASecondCopyThatNeverComesHoldsANewQueueUpOnce) {
+TEST_F(ConfirmDiscsTest, ASecondCopyThatNeverComesHoldsANewQueueUpOnce) {
   begin(2, {}, false);
   publish();
   pass(kPatience - 100);
@@ -164,7 +164,7 @@ TEST_F(ConfirmDiscsTest, DSC_1_ASecondCopyThatNeverComesHoldsANewQueueUpOnce) {
   EXPECT_EQ(answers(), Answers(2, "ack"));
 }
 
-TEST_F(ConfirmDiscsTest, DSC_1_EitherOfTwoOtherCopiesIsEnough) {
+TEST_F(ConfirmDiscsTest, EitherOfTwoOtherCopiesIsEnough) {
   begin(3);
   stalled = {2};
   publish();
@@ -178,7 +178,7 @@ TEST_F(ConfirmDiscsTest, DSC_1_EitherOfTwoOtherCopiesIsEnough) {
   EXPECT_EQ(answers(), Answers{"ack"});
 }
 
-TEST_F(ConfirmDiscsTest, DSC_1_ANewLeaderWaitsForACopyThatHasNotAnsweredYet) {
+TEST_F(ConfirmDiscsTest, ANewLeaderWaitsForACopyThatHasNotAnsweredYet) {
   begin(2);
   stalled = {2};
   nodes.replica(1).nominate(kUid);
@@ -192,7 +192,7 @@ TEST_F(ConfirmDiscsTest, DSC_1_ANewLeaderWaitsForACopyThatHasNotAnsweredYet) {
   EXPECT_EQ(answers(), Answers{"ack"});
 }
 
-TEST_F(ConfirmDiscsTest, DSC_2_TheQueueGoesOnWithoutANodeThatIsDownAndSaysSo) {
+TEST_F(ConfirmDiscsTest, TheQueueGoesOnWithoutANodeThatIsDownAndSaysSo) {
   begin(2);
   stalled = {2};
   publish();
@@ -214,7 +214,7 @@ TEST_F(ConfirmDiscsTest, DSC_2_TheQueueGoesOnWithoutANodeThatIsDownAndSaysSo) {
   EXPECT_EQ(answers(), Answers{});
 }
 
-TEST_F(ConfirmDiscsTest, DSC_2_AStalledDiscHoldsTheQueueUpOnce) {
+TEST_F(ConfirmDiscsTest, AStalledDiscHoldsTheQueueUpOnce) {
   begin(2);
   stalled = {2};
   publish();
@@ -229,7 +229,7 @@ TEST_F(ConfirmDiscsTest, DSC_2_AStalledDiscHoldsTheQueueUpOnce) {
   EXPECT_EQ(discs_now(), 2U);
 }
 
-TEST_F(ConfirmDiscsTest, DSC_1_ANodeThatStopsIsWaitedForOnlyBriefly) {
+TEST_F(ConfirmDiscsTest, ANodeThatStopsIsWaitedForOnlyBriefly) {
   begin(2);
   stopping = 2;
   stalled = {2};
@@ -239,7 +239,7 @@ TEST_F(ConfirmDiscsTest, DSC_1_ANodeThatStopsIsWaitedForOnlyBriefly) {
   EXPECT_EQ(answers(), Answers{"ack"});
 }
 
-TEST_F(ConfirmDiscsTest, DSC_1_TheNextLeaderGetsWhatWaited) {
+TEST_F(ConfirmDiscsTest, TheNextLeaderGetsWhatWaited) {
   begin(2);
   stalled = {2};
   publish();
@@ -248,7 +248,7 @@ TEST_F(ConfirmDiscsTest, DSC_1_TheNextLeaderGetsWhatWaited) {
   EXPECT_FALSE(discs->waits());
 }
 
-TEST_F(ConfirmDiscsTest, DSC_2_AQueueWithOneCopyIsNotCounted) {
+TEST_F(ConfirmDiscsTest, AQueueWithOneCopyIsNotCounted) {
   begin(1, {.least_discs = 2}, false);
   pass(kPatience);
   EXPECT_TRUE(publish()) << "the setting asks for no more copies than the queue is to have";
@@ -256,7 +256,7 @@ TEST_F(ConfirmDiscsTest, DSC_2_AQueueWithOneCopyIsNotCounted) {
   EXPECT_EQ(discs->queues_on_one_disc(), 0U);
 }
 
-TEST_F(ConfirmDiscsTest, DSC_3_TooFewDiscsRefuseWhatWaitsAndWhatComes) {
+TEST_F(ConfirmDiscsTest, TooFewDiscsRefuseWhatWaitsAndWhatComes) {
   begin(2, {.least_discs = 2});
   stalled = {2};
   ASSERT_TRUE(publish());
@@ -270,7 +270,7 @@ TEST_F(ConfirmDiscsTest, DSC_3_TooFewDiscsRefuseWhatWaitsAndWhatComes) {
   EXPECT_EQ(answers(), Answers{"ack"});
 }
 
-TEST_F(ConfirmDiscsTest, DSC_3_APolicyGoesBeforeTheSetting) {
+TEST_F(ConfirmDiscsTest, APolicyGoesBeforeTheSetting) {
   policy = 3;
   begin(3, {.least_discs = 2});
   EXPECT_EQ(discs_now(), 3U);
@@ -284,7 +284,7 @@ TEST_F(ConfirmDiscsTest, DSC_3_APolicyGoesBeforeTheSetting) {
   EXPECT_EQ(discs_now(), 2U);
 }
 
-TEST_F(ConfirmDiscsTest, DSC_3_TheFirstPublishOfANewQueueWaitsForItsSecondCopy) {
+TEST_F(ConfirmDiscsTest, TheFirstPublishOfANewQueueWaitsForItsSecondCopy) {
   policy = 2;
   begin(2, {}, false);
   ASSERT_TRUE(publish());

@@ -37,7 +37,7 @@ TEST(RecordDigestTest, EveryPieceOfALargeRecordCounts) {
   EXPECT_EQ(digest(), 0U);
 }
 
-TEST(CopyVerdictTest, REP_6_OnlyAMajorityAtTheSameEntryOutvotesACopy) {
+TEST(CopyVerdictTest, OnlyAMajorityAtTheSameEntryOutvotesACopy) {
   const std::vector<StateDigest> good{{9, 2, 100}}, bad{{9, 2, 666}}, later{{10, 2, 101}};
   EXPECT_EQ(judge_copy(good, {good, bad}, 3), CopyVerdict::agrees);
   EXPECT_EQ(judge_copy(bad, {good, good}, 3), CopyVerdict::outvoted);
@@ -163,7 +163,7 @@ class CopyAuditTest : public ::testing::Test, public broker::CopyOwner {
   int leader{0}, follower{0};
 };
 
-TEST_F(CopyAuditTest, REP_6_ACopyAtRestAgreesWithOneThatIsAwake) {
+TEST_F(CopyAuditTest, ACopyAtRestAgreesWithOneThatIsAwake) {
   enqueue(2);
   remove(1);
   remove(2);
@@ -177,7 +177,7 @@ TEST_F(CopyAuditTest, REP_6_ACopyAtRestAgreesWithOneThatIsAwake) {
   EXPECT_EQ(copy_on(follower).copy.ledger(), nullptr) << "it rests on";
 }
 
-TEST_F(CopyAuditTest, REP_6_AFollowerThatDropsOneRemovalIsOutvotedAndRebuilt) {
+TEST_F(CopyAuditTest, AFollowerThatDropsOneRemovalIsOutvotedAndRebuilt) {
   enqueue(20);
   remove(3);
   nodes.run(300);
@@ -211,7 +211,7 @@ TEST_F(CopyAuditTest, REP_6_AFollowerThatDropsOneRemovalIsOutvotedAndRebuilt) {
   EXPECT_TRUE(nodes.replica(leader).lost_entries().empty());
 }
 
-TEST_F(CopyAuditTest, REP_7_TheMessagesThatOnlyTheOutvotedCopyHoldsCanBeSaved) {
+TEST_F(CopyAuditTest, TheMessagesThatOnlyTheOutvotedCopyHoldsCanBeSaved) {
   enqueue(20);
   remove(3);
   copy_on(follower).drops = core().log().last_index() + 1;
@@ -233,7 +233,7 @@ TEST_F(CopyAuditTest, REP_7_TheMessagesThatOnlyTheOutvotedCopyHoldsCanBeSaved) {
             Errc::corruption);
 }
 
-TEST_F(CopyAuditTest, REP_6_CopiesAtDifferentIndexesAreComparedAtAnEarlierOne) {
+TEST_F(CopyAuditTest, CopiesAtDifferentIndexesAreComparedAtAnEarlierOne) {
   enqueue(5);
   copy_on(follower).drops = core().log().last_index() + 1;
   remove(2);

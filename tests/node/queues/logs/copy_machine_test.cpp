@@ -61,7 +61,7 @@ class CopyMachineTest : public testing::Test, public broker::CopyOwner {
   StoredRows stored_;
 };
 
-TEST_F(CopyMachineTest, REP_8_AnEmptyStreamIsCheckpointedAsAStream) {
+TEST_F(CopyMachineTest, AnEmptyStreamIsCheckpointedAsAStream) {
   auto copy = make();
   copy->declare(metadata::QueueType::stream);
   copy->checkpoint(stored_);
@@ -70,7 +70,7 @@ TEST_F(CopyMachineTest, REP_8_AnEmptyStreamIsCheckpointedAsAStream) {
   EXPECT_EQ(stored_.first_letters(), "s");
 }
 
-TEST_F(CopyMachineTest, REP_8_AStreamErasesTheHeadRowFromTheTimeBeforeItsKindWasKnown) {
+TEST_F(CopyMachineTest, AStreamErasesTheHeadRowFromTheTimeBeforeItsKindWasKnown) {
   make()->checkpoint(stored_);
   ASSERT_EQ(stored_.first_letters(), "h");
   auto copy = reopen();
@@ -80,7 +80,7 @@ TEST_F(CopyMachineTest, REP_8_AStreamErasesTheHeadRowFromTheTimeBeforeItsKindWas
   EXPECT_EQ(reopen()->messages(), 3U);
 }
 
-TEST_F(CopyMachineTest, REP_8_AStoreWithBothHeadRowsOpensWhole) {
+TEST_F(CopyMachineTest, AStoreWithBothHeadRowsOpensWhole) {
   for (const bool has_messages : {false, true}) {
     stored_.rows.clear();
     make()->checkpoint(stored_);
@@ -97,7 +97,7 @@ TEST_F(CopyMachineTest, REP_8_AStoreWithBothHeadRowsOpensWhole) {
   }
 }
 
-TEST_F(CopyMachineTest, REP_8_ASnapshotOfAnEmptyQueueLeavesAStreamAStream) {
+TEST_F(CopyMachineTest, ASnapshotOfAnEmptyQueueLeavesAStreamAStream) {
   make()->checkpoint(stored_);
   auto copy = make();
   copy->declare(metadata::QueueType::stream);

@@ -137,7 +137,7 @@ TEST_F(GroupMembersTest, ACopyOfADurableQueueVotesWhenThereAreThree) {
   EXPECT_EQ(core.config(), make_config({NodeId(1)}, {NodeId(2)}));
 }
 
-TEST_F(GroupMembersTest, DSC_1_ACopyThatIsUpToDateVotesWithoutTheThird) {
+TEST_F(GroupMembersTest, ACopyThatIsUpToDateVotesWithoutTheThird) {
   declare({1, 2, 3}, metadata::QueueType::classic);
   nodes.found(kQueue, 1);
   ASSERT_TRUE(nodes.replica(2).join(kQueue, std::make_unique<ListMachine>()));
@@ -180,7 +180,7 @@ class EarlyVoteTest : public GroupMembersTest {
   bool narrow{true};
 };
 
-TEST_F(EarlyVoteTest, DSC_4_TheSurvivorFinishesTheNewCopy) {
+TEST_F(EarlyVoteTest, TheSurvivorFinishesTheNewCopy) {
   dead = static_cast<std::uint64_t>(leader);
   nodes.run(3'000);
   narrow = false;
@@ -191,7 +191,7 @@ TEST_F(EarlyVoteTest, DSC_4_TheSurvivorFinishesTheNewCopy) {
   EXPECT_EQ(nodes.machine(3, kQueue).items.size(), 201U);
 }
 
-TEST_F(EarlyVoteTest, DSC_4_ACompleteCopyGoesOnlyWhenTheNewOneIsComplete) {
+TEST_F(EarlyVoteTest, ACompleteCopyGoesOnlyWhenTheNewOneIsComplete) {
   const NodeId self(static_cast<std::uint64_t>(leader)), other(3 - self.value);
   put(metadata::ChangeReplica{kQueue, other.value, metadata::ChangeReplica::What::remove});
   look();
@@ -279,7 +279,7 @@ TEST_F(GroupMembersTest, ACopyThatIsAwayForTooLongIsMadeAnewElsewhere) {
   EXPECT_EQ(broker.catalogue().find_queue(kQueue)->copies, 3U);
 }
 
-TEST_F(GroupMembersTest, QUE25_APolicyTakesCopiesAwayAndBringsThemBack) {
+TEST_F(GroupMembersTest, APolicyTakesCopiesAwayAndBringsThemBack) {
   declare({1, 2, 3}, metadata::QueueType::classic);
   nodes.found(kQueue, 3);
   nodes.run(3'000);
@@ -308,7 +308,7 @@ TEST_F(GroupMembersTest, QUE25_APolicyTakesCopiesAwayAndBringsThemBack) {
     EXPECT_EQ(nodes.machine(node, kQueue).items.size(), 11u) << node;
 }
 
-TEST_F(GroupMembersTest, D06_ACopyThatMovesGoesWhenTheNewOneHasEverything) {
+TEST_F(GroupMembersTest, ACopyThatMovesGoesWhenTheNewOneHasEverything) {
   declare({1, 2});
   nodes.found(kQueue, 2);
   nodes.run(3'000);

@@ -203,7 +203,7 @@ class PurgeTest : public CopyTest {
   std::optional<Asked<std::uint64_t>> answer_;
 };
 
-TEST_F(PurgeTest, QUE31_ManyMessagesGoInSteps) {
+TEST_F(PurgeTest, ManyMessagesGoInSteps) {
   EXPECT_EQ(queue_->stats().ready, 0U) << "whatever memory they still take";
   publish({{"later"}});
   queue_->check_invariants();
@@ -233,7 +233,7 @@ TEST_F(PurgeTest, QUE31_ManyMessagesGoInSteps) {
   EXPECT_EQ(here_.machine.live().size(), 2U);
 }
 
-TEST_F(PurgeTest, QUE31_WhatTheGroupHasNotAgreedOnComesBack) {
+TEST_F(PurgeTest, WhatTheGroupHasNotAgreedOnComesBack) {
   publish({{"later"}});
   settle(5, {2});
   queue_->pump();
@@ -276,7 +276,7 @@ TEST_F(CopyTest, ALeaderThatFallsWhileManyRemovalsAreReplayedKeepsTheRest) {
   queue_->check_invariants();
 }
 
-TEST_F(PurgeTest, QUE31_ALeaderThatFallsInTheMiddleEndsItAsAFollower) {
+TEST_F(PurgeTest, ALeaderThatFallsInTheMiddleEndsItAsAFollower) {
   settle(5, {2});
   queue_->pump();
   const raft::Slice record = raft::Slice::of(std::string(group_->waiting.front()));
@@ -295,7 +295,7 @@ TEST_F(PurgeTest, QUE31_ALeaderThatFallsInTheMiddleEndsItAsAFollower) {
   queue_->check_invariants();
 }
 
-TEST_F(CopyTest, DLX07_AMessageStaysUntilItsDeadLetterHasArrived) {
+TEST_F(CopyTest, AMessageStaysUntilItsDeadLetterHasArrived) {
   host_.awaits = true;
   settings_.dead_letter_exchange = "dlx";
   settings_.message_ttl_ms = 0;
@@ -318,7 +318,7 @@ TEST_F(CopyTest, DLX07_AMessageStaysUntilItsDeadLetterHasArrived) {
   EXPECT_EQ(host_.kept.front().reason, DeathReason::expired);
 }
 
-TEST_F(CopyTest, DLX07_ManyKeptDeadLettersAreNotCountedAsReadyBytesByTheNextLeader) {
+TEST_F(CopyTest, ManyKeptDeadLettersAreNotCountedAsReadyBytesByTheNextLeader) {
   constexpr Position kKept = 5'000;  // more than one step of a take-over
   settings_.dead_letter_exchange = "dlx";
   settings_.dead_letter_at_least_once = true;
@@ -387,7 +387,7 @@ class TransferTest : public CopyTest {
   static constexpr MessageSource kFirst{70, 1, 1000}, kSecond{70, 2, 1000};
 };
 
-TEST_F(TransferTest, DLY_06_WhatAFormerLeaderSentIsInTheQueueOnce) {
+TEST_F(TransferTest, WhatAFormerLeaderSentIsInTheQueueOnce) {
   lead(2);
   arrive(kFirst);
   arrive(kFirst);
@@ -408,7 +408,7 @@ TEST_F(TransferTest, DLY_06_WhatAFormerLeaderSentIsInTheQueueOnce) {
   expect_equal();
 }
 
-TEST_F(TransferTest, DLY_06_ACheckpointKeepsWhatCame) {
+TEST_F(TransferTest, ACheckpointKeepsWhatCame) {
   lead(2);
   arrive(kFirst);
   commit();
@@ -497,7 +497,7 @@ TEST_F(ClassicCopyTest, TheOnlyCopyAmongSeveralNodesDeliversWhatItsDiscHas) {
   EXPECT_EQ(sink.bodies(), (std::vector<std::string>{"a", "b"}));
 }
 
-TEST_F(ClassicCopyTest, QUE14_AConsumerThatWaitsGetsWhatTheLengthWouldDrop) {
+TEST_F(ClassicCopyTest, AConsumerThatWaitsGetsWhatTheLengthWouldDrop) {
   settings_.max_length = 2;
   lead(1);
   FakeSink& sink = consume(5, prefetch(3));
@@ -509,7 +509,7 @@ TEST_F(ClassicCopyTest, QUE14_AConsumerThatWaitsGetsWhatTheLengthWouldDrop) {
   EXPECT_EQ(queue_->stats().ready, 2U) << "nobody waits for the others";
 }
 
-TEST_F(ClassicCopyTest, QUE12_AConsumerThatWaitsGetsWhatMayNotWait) {
+TEST_F(ClassicCopyTest, AConsumerThatWaitsGetsWhatMayNotWait) {
   settings_.message_ttl_ms = 0;
   lead(1);
   FakeSink& sink = consume(5, prefetch(1));
@@ -520,7 +520,7 @@ TEST_F(ClassicCopyTest, QUE12_AConsumerThatWaitsGetsWhatMayNotWait) {
   EXPECT_EQ(queue_->stats().ready, 0U);
 }
 
-TEST_F(ClassicCopyTest, QUE31_PurgedTransientMessagesGoInStepsToo) {
+TEST_F(ClassicCopyTest, PurgedTransientMessagesGoInStepsToo) {
   options_.removals_per_turn = 5;
   lead_alone(1);
   for (int i = 0; i < 40; ++i) publish({{"a", i % 4 == 0}});
@@ -542,7 +542,7 @@ TEST_F(ClassicCopyTest, QUE31_PurgedTransientMessagesGoInStepsToo) {
 }
 
 /// No record of it asks for a turn.
-TEST_F(ClassicCopyTest, DLX01_ARejectedTransientMessageIsDeadLetteredThoughNothingElseHappens) {
+TEST_F(ClassicCopyTest, ARejectedTransientMessageIsDeadLetteredThoughNothingElseHappens) {
   settings_.dead_letter_exchange = "dlx";
   lead_alone(1);
   publish({{"a", false}});

@@ -26,7 +26,7 @@ class DelaysTest : public QueueTest {
   }
 };
 
-TEST_F(DelaysTest, DLY_03_MessagesLeaveInTheOrderInWhichTheyAreDue) {
+TEST_F(DelaysTest, MessagesLeaveInTheOrderInWhichTheyAreDue) {
   delay("late", 5'000);
   delay("early", 1'000);
   delay("also early", 1'000);
@@ -41,7 +41,7 @@ TEST_F(DelaysTest, DLY_03_MessagesLeaveInTheOrderInWhichTheyAreDue) {
   EXPECT_EQ(ready() + unacked(), 0u);
 }
 
-TEST_F(DelaysTest, DLY_08_AfterARestartWhatIsOverdueLeavesInOrder) {
+TEST_F(DelaysTest, AfterARestartWhatIsOverdueLeavesInOrder) {
   for (int i = 0; i < 100; ++i)
     delay(std::to_string(i).c_str(), static_cast<std::uint64_t>(1'000 - i));
   delay("not yet", 10'000);
@@ -62,7 +62,7 @@ TEST_F(DelaysTest, DLY_08_AfterARestartWhatIsOverdueLeavesInOrder) {
   EXPECT_EQ(sent(), Bodies{"not yet"});
 }
 
-TEST_F(DelaysTest, DLY_06_ALossBeforeTheAnswerSendsAgain) {
+TEST_F(DelaysTest, ALossBeforeTheAnswerSendsAgain) {
   delay("a", 10);
   sync();
   advance(10);

@@ -25,7 +25,7 @@ class DuplicatesTest : public QueueTest {
   }
 };
 
-TEST_F(DuplicatesTest, QUE_37_AKeyIsInTheQueueOnce) {
+TEST_F(DuplicatesTest, AKeyIsInTheQueueOnce) {
   begin();
   publish({Message{"a", true, 1}, Message{"a again", true, 1}, Message{"b", true, 2},
            Message{"no key"}, Message{"no key"}});
@@ -65,7 +65,7 @@ TEST_F(DuplicatesTest, ADuplicateIsConfirmedWithItsOriginal) {
   EXPECT_TRUE(publisher_.rejected[2].empty());
 }
 
-TEST_F(DuplicatesTest, QUE_37_ARestartForgetsNoKey) {
+TEST_F(DuplicatesTest, ARestartForgetsNoKey) {
   begin();
   publish({Message{"a", true, 1}});
   sync();
@@ -90,7 +90,7 @@ TEST_F(DuplicatesTest, HeldUpPublishesAreAnsweredWhenTheQueueEnds) {
   EXPECT_TRUE(publisher_.is_settled(5));
 }
 
-TEST_F(DuplicatesTest, QUE_37_AnExchangeRemembersKeysOfMessagesThatHaveGone) {
+TEST_F(DuplicatesTest, AnExchangeRemembersKeysOfMessagesThatHaveGone) {
   begin(2);
   publish({Message{"a", true, 1}});
   run();

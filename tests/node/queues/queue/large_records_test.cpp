@@ -90,7 +90,7 @@ TEST_F(LargeRecordsTest, ThePiecesOfALargeMessageAreNotCopiedOnTheLeader) {
   }
 }
 
-TEST_F(LargeRecordsTest, ALM_01_AReplicaKeepsNeitherTheBodyNorThePiecesOfALargeMessage) {
+TEST_F(LargeRecordsTest, AReplicaKeepsNeitherTheBodyNorThePiecesOfALargeMessage) {
   for (const std::size_t props_bytes : {2, 20'000}) {
     const std::string props(props_bytes, '\0');
     const NativeSection native{NativeFormat::mqtt, "behind the body"};

@@ -128,7 +128,7 @@ void check_against(const ReadyIndex& index, const std::set<Place>& waiting, Prng
   ASSERT_EQ(index.nth(n).first, std::next(waiting.begin(), static_cast<long>(n) - 1)->second);
 }
 
-TEST(ReadyIndexTest, CNS15_WhatCameBackGoesBeforeWhatAnotherLeaderHad) {
+TEST(ReadyIndexTest, WhatCameBackGoesBeforeWhatAnotherLeaderHad) {
   ReadyIndex index(1, true);
   index.recover(0, {1, 4});
   index.push(0, 4, 7);

@@ -28,7 +28,7 @@ TEST(RetryWaitTest, GrowsWithEachFailureUpToTheMaximum) {
   EXPECT_EQ((RetryWait{1'000, 10}).after(1), 10);
 }
 
-TEST_F(RetriesTest, QUE_23_AReturnedMessageComesAgainLaterEachTime) {
+TEST_F(RetriesTest, AReturnedMessageComesAgainLaterEachTime) {
   for (const auto type : {metadata::QueueType::quorum, metadata::QueueType::classic}) {
     begin(1'000, 2'500, type);
     FakeSink& sink = consume(1);
@@ -53,7 +53,7 @@ TEST_F(RetriesTest, QUE_23_AReturnedMessageComesAgainLaterEachTime) {
   }
 }
 
-TEST_F(RetriesTest, QUE_23_OthersAreDeliveredMeanwhile) {
+TEST_F(RetriesTest, OthersAreDeliveredMeanwhile) {
   begin(1'000, 1'000);
   FakeSink& sink = consume(1, prefetch(1));
   publish({"a", "b"});
@@ -62,7 +62,7 @@ TEST_F(RetriesTest, QUE_23_OthersAreDeliveredMeanwhile) {
   EXPECT_EQ(sink.bodies(), (Bodies{"a", "b"}));
 }
 
-TEST_F(RetriesTest, QUE_23_TheTimeSurvivesACrash) {
+TEST_F(RetriesTest, TheTimeSurvivesACrash) {
   begin(1'000, 10'000);
   consume(1);
   publish({"a", "b"});
@@ -81,7 +81,7 @@ TEST_F(RetriesTest, QUE_23_TheTimeSurvivesACrash) {
   EXPECT_EQ(get(), "b");
 }
 
-TEST_F(RetriesTest, QUE_14_RestingMessagesCountAndCanBePurged) {
+TEST_F(RetriesTest, RestingMessagesCountAndCanBePurged) {
   begin(1'000, 1'000);
   FakeSink& sink = consume(1);
   publish({"a"});

@@ -16,7 +16,7 @@ ReturnedMessages returns_of_each_form() {
   return {{1, {2, 0}}, {2, {1, kLater}}, {3, {failed, kLater}}, {4, {1, 0, "pairs"}}, {5, dead}};
 }
 
-TEST(ReturnsCodecTest, A10_15_HeadersAndFailedDeliveriesSurviveTheLogAndACheckpoint) {
+TEST(ReturnsCodecTest, HeadersAndFailedDeliveriesSurviveTheLogAndACheckpoint) {
   const ReturnedMessages all = returns_of_each_form();
   const auto record = decode_returned(encode_returned(all));
   ASSERT_TRUE(record.has_value());
@@ -30,7 +30,7 @@ TEST(ReturnsCodecTest, A10_15_HeadersAndFailedDeliveriesSurviveTheLogAndACheckpo
   EXPECT_TRUE(rows->at(0).counts == all);
 }
 
-TEST(ReturnsCodecTest, A10_15_CutOrOversizedHeadersAreDamage) {
+TEST(ReturnsCodecTest, CutOrOversizedHeadersAreDamage) {
   const std::string record = encode_returned(returns_of_each_form());
   for (std::size_t size = 2; size < record.size(); ++size)
     EXPECT_FALSE(decode_returned(record.substr(0, size)).has_value()) << size;
@@ -38,7 +38,7 @@ TEST(ReturnsCodecTest, A10_15_CutOrOversizedHeadersAreDamage) {
   EXPECT_FALSE(decode_returned(encode_returned({{1, oversized}})).has_value());
 }
 
-TEST(ReturnsCodecTest, A10_15_AFullQueueKeepsHeadersButTakesNoneForFurtherMessages) {
+TEST(ReturnsCodecTest, AFullQueueKeepsHeadersButTakesNoneForFurtherMessages) {
   const auto kept = [](const char* earlier, const char* now, std::size_t returned) {
     Returns returns{2, 0, now};
     returns.keep_headers_of({1, 0, earlier}, returned);

@@ -8,7 +8,7 @@ namespace {
 
 using Bodies = std::vector<std::string>;
 
-TEST_F(StreamTest, STR_01_reading_removes_nothing) {
+TEST_F(StreamTest, reading_removes_nothing) {
   publish({"a", "b"});
   publish({"c"});
   run();
@@ -17,7 +17,7 @@ TEST_F(StreamTest, STR_01_reading_removes_nothing) {
   EXPECT_EQ(queue_->depth().ready, 3U);
 }
 
-TEST_F(StreamTest, STR_02_readers_begin_where_they_say) {
+TEST_F(StreamTest, readers_begin_where_they_say) {
   host_.clock.advance(10'000'000);
   publish({"a", "b"});
   run();
@@ -37,7 +37,7 @@ TEST_F(StreamTest, STR_02_readers_begin_where_they_say) {
 }
 
 /// The client read an exact clock, and then published; the node's was some milliseconds behind.
-TEST_F(StreamTest, STR_02_all_since_now_holds_what_comes_next) {
+TEST_F(StreamTest, all_since_now_holds_what_comes_next) {
   host_.clock.advance(10'000'000 - host_.clock.wall_ms() % 1000 - 4);
   publish({"next"});
   run();
@@ -45,7 +45,7 @@ TEST_F(StreamTest, STR_02_all_since_now_holds_what_comes_next) {
   EXPECT_EQ(read({FieldTimestamp{now}}), std::vector<std::string>{"next"});
 }
 
-TEST_F(StreamTest, STR_02_a_reader_beyond_the_end_waits_for_its_message) {
+TEST_F(StreamTest, a_reader_beyond_the_end_waits_for_its_message) {
   publish({"a"});
   run();
   FakeSink sink;
@@ -55,7 +55,7 @@ TEST_F(StreamTest, STR_02_a_reader_beyond_the_end_waits_for_its_message) {
   EXPECT_EQ(sink.positions(), std::vector<Position>{3});
 }
 
-TEST_F(StreamTest, STR_06_an_acknowledgement_gives_credit_in_any_order) {
+TEST_F(StreamTest, an_acknowledgement_gives_credit_in_any_order) {
   publish({"a", "b", "c", "d", "e"});
   FakeSink sink;
   ASSERT_EQ(queue_->subscribe(spec(1, "first", 3), sink), QueueError::none);
@@ -68,7 +68,7 @@ TEST_F(StreamTest, STR_06_an_acknowledgement_gives_credit_in_any_order) {
   EXPECT_EQ(sink.bodies(), (Bodies{"a", "b", "c", "d"}));
 }
 
-TEST_F(StreamTest, STR_09_whole_segments_go_and_never_the_last) {
+TEST_F(StreamTest, whole_segments_go_and_never_the_last) {
   settings({-1, 3'000, 1'000});
   const std::string body(500, 'x');
   for (int i = 0; i < 40; ++i) publish({body});
@@ -82,7 +82,7 @@ TEST_F(StreamTest, STR_09_whole_segments_go_and_never_the_last) {
   EXPECT_GT(machine_.index()->messages(), 0U);
 }
 
-TEST_F(StreamTest, STR_09_old_segments_go_by_age_without_new_messages) {
+TEST_F(StreamTest, old_segments_go_by_age_without_new_messages) {
   settings({5'000, -1, 100});
   for (int i = 0; i < 5; ++i) publish({std::string(200, 'x')});
   run();
@@ -93,7 +93,7 @@ TEST_F(StreamTest, STR_09_old_segments_go_by_age_without_new_messages) {
   EXPECT_EQ(machine_.index()->messages(), 1U);
 }
 
-TEST_F(StreamTest, STR_09_the_largest_age_drops_nothing) {
+TEST_F(StreamTest, the_largest_age_drops_nothing) {
   for (const std::int64_t age : {*parse_max_age_ms("292471208Y"), std::int64_t{INT64_MAX}}) {
     settings({age, -1, 100});
     for (int i = 0; i < 5; ++i) publish({std::string(200, 'x')});
@@ -145,7 +145,7 @@ TEST_F(StreamTest, AnIdleStreamKeepsNoChunkAndItsReaderGoesOn) {
 }
 
 /// Each value against each message would be billions of comparisons.
-TEST_F(StreamTest, STR_13_many_filter_values_are_searched) {
+TEST_F(StreamTest, many_filter_values_are_searched) {
   constexpr int kValues = 100'000;
   FieldArray values;
   for (int i = kValues; i > 0; --i) values.emplace_back(std::to_string(2 * i));
@@ -161,7 +161,7 @@ TEST_F(StreamTest, STR_13_many_filter_values_are_searched) {
   }
 }
 
-TEST_F(StreamTest, STR_09_a_reader_behind_goes_on_at_the_new_start) {
+TEST_F(StreamTest, a_reader_behind_goes_on_at_the_new_start) {
   settings({-1, -1, 100});
   for (int i = 0; i < 10; ++i) publish({std::string(200, static_cast<char>('a' + i))});
   FakeSink sink;
@@ -175,7 +175,7 @@ TEST_F(StreamTest, STR_09_a_reader_behind_goes_on_at_the_new_start) {
   EXPECT_EQ(sink.positions(), (std::vector<Position>{1, 10}));
 }
 
-TEST_F(StreamTest, STR_10_nothing_is_read_that_the_group_has_not) {
+TEST_F(StreamTest, nothing_is_read_that_the_group_has_not) {
   FakeSink sink;
   ASSERT_EQ(queue_->subscribe(spec(1, "first"), sink), QueueError::none);
   publish({"a"});
@@ -223,7 +223,7 @@ TEST_F(StreamTest, AReaderIsToldWhenItHasReachedTheEndOfTheMomentOfItsQuestion) 
                                         {1, QueueError::home_down}}));
 }
 
-TEST_F(StreamTest, STR_10_the_next_leader_goes_on_with_the_same_numbers) {
+TEST_F(StreamTest, the_next_leader_goes_on_with_the_same_numbers) {
   publish({"a", "b"});
   run();
   publish({"lost"});
@@ -237,7 +237,7 @@ TEST_F(StreamTest, STR_10_the_next_leader_goes_on_with_the_same_numbers) {
   EXPECT_EQ(sink.positions(), std::vector<Position>{3});
 }
 
-TEST_F(StreamTest, STR_11_readers_of_history_get_a_share_while_messages_come) {
+TEST_F(StreamTest, readers_of_history_get_a_share_while_messages_come) {
   const std::string body(60'000, 'x');
   for (int i = 0; i < 400; ++i) publish({body});
   run();
@@ -272,7 +272,7 @@ TEST_F(StreamTest, ALookNeedsNoReader) {
 }
 
 /// A new leader of the exchange's queue resends every message whose removal it has not seen.
-TEST_F(StreamTest, DLY_06_a_delayed_message_comes_once) {
+TEST_F(StreamTest, a_delayed_message_comes_once) {
   publish_held_back(1);
   publish_held_back(1);
   run();
@@ -290,7 +290,7 @@ TEST_F(StreamTest, DLY_06_a_delayed_message_comes_once) {
   EXPECT_EQ(publisher_.settled.size(), 4U);
 }
 
-TEST_F(StreamTest, STR_13_a_filter_is_applied_exactly) {
+TEST_F(StreamTest, a_filter_is_applied_exactly) {
   StreamFilter filter{{"eu", "us"}, false};
   FieldTable headers;
   headers.set("x-stream-filter-value", FieldValue("eu"));
@@ -304,7 +304,7 @@ TEST_F(StreamTest, STR_13_a_filter_is_applied_exactly) {
   EXPECT_TRUE(filter.passes(amqp::encode_properties({})));
 }
 
-TEST_F(StreamTest, STR_03_an_unreadable_start_is_refused_by_value) {
+TEST_F(StreamTest, an_unreadable_start_is_refused_by_value) {
   FieldTable arguments;
   for (const FieldValue& bad : {FieldValue("bogus"), FieldValue("1w"), FieldValue(true)}) {
     arguments.set("x-stream-offset", bad);
@@ -362,7 +362,7 @@ TEST(StreamCodec, DamagedRecordsAreRefused) {
   EXPECT_FALSE(decode_cut(encode_cut(0)));
 }
 
-TEST_F(StreamTest, STR_09_a_limit_that_came_while_nobody_led_needs_no_publish) {
+TEST_F(StreamTest, a_limit_that_came_while_nobody_led_needs_no_publish) {
   settings({.segment_bytes = 1});
   for (const char* body : {"a", "b", "c"}) publish({body});
   run();

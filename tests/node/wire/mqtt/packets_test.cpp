@@ -27,7 +27,7 @@ TEST(MqttWireTest, EveryLengthIsDecodedOnlyWhenItIsComplete) {
   }
 }
 
-TEST(MqttWireTest, MQT_23_StringsAreWellFormedUtf8) {
+TEST(MqttWireTest, StringsAreWellFormedUtf8) {
   for (const char* good : {"", "a", "\xC2\x80", "\xE0\xA0\x80", "\xEF\xBB\xBF", "\xF4\x8F\xBF\xBF"})
     EXPECT_TRUE(valid_string(good)) << good;
   for (const char* bad : {"\x80", "\xC1\xBF", "\xC2", "\xE0\x9F\xBF", "\xED\xA0\x80",
@@ -35,7 +35,7 @@ TEST(MqttWireTest, MQT_23_StringsAreWellFormedUtf8) {
     EXPECT_FALSE(valid_string(bad)) << bad;
 }
 
-TEST(MqttWireTest, MQT_20_FiltersMatchByLevels) {
+TEST(MqttWireTest, FiltersMatchByLevels) {
   for (const char* filter : {"a/b.c", "a/+", "+/+", "a/#", "a/b.c/#", "#"})
     EXPECT_TRUE(matches(filter, "a/b.c")) << filter;
   for (const char* filter : {"a", "+", "a/b/c", "a/*", "a/+/+", "a/b.c/"})
@@ -44,7 +44,7 @@ TEST(MqttWireTest, MQT_20_FiltersMatchByLevels) {
   EXPECT_TRUE(matches("+/+", "/"));
 }
 
-TEST(MqttWireTest, MQT_24_ATextIsCutBetweenCharacters) {
+TEST(MqttWireTest, ATextIsCutBetweenCharacters) {
   EXPECT_EQ(cut_text("a\xC3\xA4z", 2), "a");
   EXPECT_EQ(cut_text("a\xC3\xA4z", 3), "a\xC3\xA4");
 }

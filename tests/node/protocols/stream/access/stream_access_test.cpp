@@ -173,7 +173,7 @@ class StreamAccess : public StreamTest {
 using Offsets = std::vector<std::uint64_t>;
 using Roles = std::vector<bool>;
 
-TEST_F(StreamAccess, SPR_5_AFrameIsConfirmedOnlyAfterItsCommit) {
+TEST_F(StreamAccess, AFrameIsConfirmedOnlyAfterItsCommit) {
   StreamHandle handle(link());
   send(handle, "", {1, 1});
   for (const auto& work : std::exchange(later_, {})) work();
@@ -183,7 +183,7 @@ TEST_F(StreamAccess, SPR_5_AFrameIsConfirmedOnlyAfterItsCommit) {
   EXPECT_EQ(read("first"), (Texts{"1", "1"}));
 }
 
-TEST_F(StreamAccess, SPR_6_IdsThatAreNotAboveTheHighestAreConfirmedAndDropped) {
+TEST_F(StreamAccess, IdsThatAreNotAboveTheHighestAreConfirmedAndDropped) {
   {
     StreamHandle handle(link());
     send(handle, "p", {0, 1, 1, 2});
@@ -200,7 +200,7 @@ TEST_F(StreamAccess, SPR_6_IdsThatAreNotAboveTheHighestAreConfirmedAndDropped) {
   EXPECT_TRUE(facts("other").sequences.empty());
 }
 
-TEST_F(StreamAccess, SPR_6_AnIdThatALostLeaderDidNotCommitCanBeStoredAgain) {
+TEST_F(StreamAccess, AnIdThatALostLeaderDidNotCommitCanBeStoredAgain) {
   {
     StreamHandle handle(link());
     send(handle, "p", {1});
@@ -210,7 +210,7 @@ TEST_F(StreamAccess, SPR_6_AnIdThatALostLeaderDidNotCommitCanBeStoredAgain) {
   EXPECT_EQ(read("first"), Texts{"1"});
 }
 
-TEST_F(StreamAccess, SPR_6_NoFrameOvertakesOneThatNeverReachedTheLeader) {
+TEST_F(StreamAccess, NoFrameOvertakesOneThatNeverReachedTheLeader) {
   EXPECT_FALSE(stores_after(0, {1})) << "0 is a publishing id like any other";
   send("p", {0});
   EXPECT_FALSE(stores_after(1, {2}));
@@ -223,7 +223,7 @@ TEST_F(StreamAccess, SPR_6_NoFrameOvertakesOneThatNeverReachedTheLeader) {
   EXPECT_EQ(read("first"), (Texts{"0", "1", "2", "9", "10"}));
 }
 
-TEST_F(StreamAccess, SPR_6_NoFrameOvertakesOneThatWasLostWithItsLeader) {
+TEST_F(StreamAccess, NoFrameOvertakesOneThatWasLostWithItsLeader) {
   {
     StreamHandle handle(link());
     send(handle, "p", {1});
@@ -414,7 +414,7 @@ TEST_F(HeldPacks, ALongBacklogIsSentInPortions) {
   EXPECT_EQ(confirmed_, all);
 }
 
-TEST(EntryPackFormat, SPR_6_ThePredecessorIsOptionalAndLeavesTheFilterValuesWhole) {
+TEST(EntryPackFormat, ThePredecessorIsOptionalAndLeavesTheFilterValuesWhole) {
   const std::string bytes = simple_entry("x");
   const PublishedEntry one{8, "red", bytes, 1};
   for (const auto predecessor : {std::optional<std::uint64_t>(), std::optional<std::uint64_t>(7)}) {
@@ -427,7 +427,7 @@ TEST(EntryPackFormat, SPR_6_ThePredecessorIsOptionalAndLeavesTheFilterValuesWhol
   }
 }
 
-TEST_F(StreamAccess, SPR_5_AHugeFrameBecomesSeveralChunksWithOneConfirm) {
+TEST_F(StreamAccess, AHugeFrameBecomesSeveralChunksWithOneConfirm) {
   send("p", [] {
     std::vector<std::uint64_t> ids(kPackEntriesMax + 2);
     std::iota(ids.begin(), ids.end(), 0);
@@ -437,7 +437,7 @@ TEST_F(StreamAccess, SPR_5_AHugeFrameBecomesSeveralChunksWithOneConfirm) {
   EXPECT_EQ(subscribe(At::first).offsets(), (Offsets{0, kPackEntriesMax}));
 }
 
-TEST_F(StreamAccess, SPR_6_SPR_9_TrackingOutlivesRetentionAndACheckpoint) {
+TEST_F(StreamAccess, TrackingOutlivesRetentionAndACheckpoint) {
   settings({-1, 0, 1});
   StreamHandle handle(link());
   send("p", {41});
@@ -460,7 +460,7 @@ TEST_F(StreamAccess, SPR_6_SPR_9_TrackingOutlivesRetentionAndACheckpoint) {
   EXPECT_EQ(restored.sequences().find("p"), 41U);
 }
 
-TEST(TrackedNumbersBound, SPR_9_TheReferencesWrittenLongestAgoAreDropped) {
+TEST(TrackedNumbersBound, TheReferencesWrittenLongestAgoAreDropped) {
   TrackedNumbers numbers('o');
   for (std::uint64_t n = 0; n < TrackedNumbers::kMost; ++n) numbers.set(std::to_string(n), n, n);
   EXPECT_EQ(numbers.set("0", 5, TrackedNumbers::kMost), 0U);
@@ -471,7 +471,7 @@ TEST(TrackedNumbersBound, SPR_9_TheReferencesWrittenLongestAgoAreDropped) {
   EXPECT_EQ(numbers.find("1"), std::nullopt);
 }
 
-TEST_F(StreamAccess, SPR_7_AChunkIsTheFrameAsItCame) {
+TEST_F(StreamAccess, AChunkIsTheFrameAsItCame) {
   send("p", {1, 2});
   send("p", {2, 3, 4});
   const auto& chunks = subscribe(At::first).chunks;
@@ -487,7 +487,7 @@ TEST_F(StreamAccess, SPR_7_AChunkIsTheFrameAsItCame) {
   }
 }
 
-TEST_F(StreamAccess, SPR_8_SPR_9_ReadersBeginWithAWholeChunk) {
+TEST_F(StreamAccess, ReadersBeginWithAWholeChunk) {
   EXPECT_EQ(facts("x").first_chunk_id, -1);
   send("", {1, 2, 3});
   host_.clock.advance(500);
@@ -506,7 +506,7 @@ TEST_F(StreamAccess, SPR_8_SPR_9_ReadersBeginWithAWholeChunk) {
   for (const Subscriber* each : later) EXPECT_EQ(each->offsets(), Offsets{5});
 }
 
-TEST_F(StreamAccess, SPR_8_SPR_14_CreditCountsChunksAndADeletionEndsTheReader) {
+TEST_F(StreamAccess, CreditCountsChunksAndADeletionEndsTheReader) {
   for (int n = 0; n < 3; ++n) send("", {1, 2});
   ReadOptions options;
   options.from.at = At::first;
@@ -520,7 +520,7 @@ TEST_F(StreamAccess, SPR_8_SPR_14_CreditCountsChunksAndADeletionEndsTheReader) {
   EXPECT_TRUE(one.ended);
 }
 
-TEST_F(StreamAccess, SPR_10_OtherProtocolsGetSubEntriesUnpackedOrAreTold) {
+TEST_F(StreamAccess, OtherProtocolsGetSubEntriesUnpackedOrAreTold) {
   const Texts entries{sub_entry({"a", "b"}, 0), sub_entry({"c", "d"}, 1), sub_entry({"e", "f"}, 4),
                       simple_entry("g")};
   StreamHandle handle(link());
@@ -543,7 +543,7 @@ TEST_F(StreamAccess, SPR_10_OtherProtocolsGetSubEntriesUnpackedOrAreTold) {
   EXPECT_EQ(sink.positions(), (std::vector<Position>{4, 5, 7}));
 }
 
-TEST_F(StreamAccess, SPR_11_FiltersSelectWholeChunks) {
+TEST_F(StreamAccess, FiltersSelectWholeChunks) {
   send("", {1}, "red");
   send("", {2}, "blue");
   send("", {3});
@@ -556,7 +556,7 @@ TEST_F(StreamAccess, SPR_11_FiltersSelectWholeChunks) {
   EXPECT_EQ(subscribe(options).offsets(), (Offsets{1, 2, 3}));
 }
 
-TEST_F(StreamAccess, SPR_12_TheNextMemberIsActiveOnlyAfterTheFirstHasLeft) {
+TEST_F(StreamAccess, TheNextMemberIsActiveOnlyAfterTheFirstHasLeft) {
   Member &first = join(), &second = join();
   EXPECT_EQ(first.roles, Roles{true});
   EXPECT_EQ(second.roles, Roles{});
@@ -565,7 +565,7 @@ TEST_F(StreamAccess, SPR_12_TheNextMemberIsActiveOnlyAfterTheFirstHasLeft) {
   EXPECT_EQ(second.roles, Roles{true});
 }
 
-TEST_F(StreamAccess, SPR_13_APartitionMovesOnlyAfterItsMemberHasSteppedDown) {
+TEST_F(StreamAccess, APartitionMovesOnlyAfterItsMemberHasSteppedDown) {
   Member &first = join(1), &second = join(1);
   EXPECT_EQ(first.roles, (Roles{true, false}));
   EXPECT_EQ(second.roles, Roles{});
@@ -577,7 +577,7 @@ TEST_F(StreamAccess, SPR_13_APartitionMovesOnlyAfterItsMemberHasSteppedDown) {
   EXPECT_EQ(first.roles, (Roles{true, false, true}));
 }
 
-TEST_F(StreamAccess, SPR_12_ANewLeaderWaitsForTheActiveMember) {
+TEST_F(StreamAccess, ANewLeaderWaitsForTheActiveMember) {
   constexpr HolderId kActive = 7;
   ASSERT_TRUE(queue_->take_over({{kActive, kNoticePositions + 1, 0}}, {}));
   const Member& other = join();
@@ -589,7 +589,7 @@ TEST_F(StreamAccess, SPR_12_ANewLeaderWaitsForTheActiveMember) {
   EXPECT_EQ(other.roles, Roles{true});
 }
 
-TEST_F(StreamAccess, SPR_6_APackPassesThroughABackupWithItsPositionsAndIds) {
+TEST_F(StreamAccess, APackPassesThroughABackupWithItsPositionsAndIds) {
   const std::string entry = sub_entry({"a", "b", "c"}, 0);
   const PublishedEntry published{8, {}, entry, 3};
   const BlockRef pack = make_pack("p", {&published, 1}, 1);

@@ -31,7 +31,7 @@ std::string sql_result(const std::string& expression, const std::string& text = 
   return negation && negation->matches(message, 1000) ? "false" : "unknown";
 }
 
-TEST(Amqp10Sql, A10_25_TrueExpressions) {
+TEST(Amqp10Sql, TrueExpressions) {
   for (const char* expression : {"b",
                                  "s = 'a_c' AND n < 0",
                                  "a.n = -3.0",
@@ -58,7 +58,7 @@ TEST(Amqp10Sql, A10_25_TrueExpressions) {
     EXPECT_EQ(sql_result(expression), "true") << expression;
 }
 
-TEST(Amqp10Sql, A10_25_FalseAndUnknownExpressions) {
+TEST(Amqp10Sql, FalseAndUnknownExpressions) {
   for (const char* expression : {"s = 1", "b = 1", "s > 1", "b > FALSE", "missing AND FALSE",
                                  "n NOT IN (-3)", "s LIKE 'a_'", "s LIKE '%b%'", "S IS NOT NULL"})
     EXPECT_EQ(sql_result(expression), "false") << expression;
@@ -67,7 +67,7 @@ TEST(Amqp10Sql, A10_25_FalseAndUnknownExpressions) {
     EXPECT_EQ(sql_result(expression), "unknown") << expression;
 }
 
-TEST(Amqp10Sql, A10_25_InvalidExpressions) {
+TEST(Amqp10Sql, InvalidExpressions) {
   for (const char* expression : {"",
                                  "n =",
                                  "(b",
@@ -97,7 +97,7 @@ TEST(Amqp10Sql, A10_25_InvalidExpressions) {
   EXPECT_EQ(sql_result("b" + std::string(4096, ' ')), "invalid");
 }
 
-TEST(Amqp10Sql, A10_25_AnOverflowGivesNoWrongNumber) {
+TEST(Amqp10Sql, AnOverflowGivesNoWrongNumber) {
   EXPECT_EQ(sql_result("(p.message_id - 1 + 1) % 10 = 5"), "true");
   EXPECT_EQ(sql_result("p.message_id * p.message_id > p.message_id"), "true");
   EXPECT_EQ(sql_result("(p.message_id + 2) % 2 = 0"), "unknown");

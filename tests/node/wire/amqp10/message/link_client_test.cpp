@@ -26,7 +26,7 @@ struct EndRecorder final : LinkClient::Handler {
   std::string reason;
 };
 
-TEST(Amqp10LinkClient, R4_12_OnlyARejectionForTheSizeEndsTheLink) {
+TEST(Amqp10LinkClient, OnlyARejectionForTheSizeEndsTheLink) {
   LinkClient::Options options;
   options.mechanism.clear();
   options.sends = true;

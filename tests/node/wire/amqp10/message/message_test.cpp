@@ -14,7 +14,7 @@ namespace {
 
 std::string unhex(const std::string& hex) { return from_hex(hex).value_or("not hex"); }
 
-TEST(Amqp10Message, A10_13_EveryFormOfBodyIsDeliveredByteForByte) {
+TEST(Amqp10Message, EveryFormOfBodyIsDeliveredByteForByte) {
   for (const char* hex :
        {"005375a000", "005375a00161", "005375b00000000161", "005375a00161005375a000005375a0026263",
         "00800000000000000075a00161", "005377a10161", "00537740", "00537540", "0053764500537645",
@@ -43,7 +43,7 @@ TEST(Amqp10Message, AHeaderAndOneDataSectionNeedNoNativeSection) {
   EXPECT_EQ(in.body()[0].data(), &payload.back());
 }
 
-TEST(Amqp10Message, A10_12_MalformedMessagesAreRefused) {
+TEST(Amqp10Message, MalformedMessagesAreRefused) {
   for (const char* hex : {"", "00537045", "a00161", "005375a10161", "005375a00261",
                           "0053774000537740", "005375a00000537740", "005375a00000537045005375a000",
                           "005370c00301a100005375a000", "005374c1020240005375a000", "00537945"}) {
@@ -54,7 +54,7 @@ TEST(Amqp10Message, A10_12_MalformedMessagesAreRefused) {
   }
 }
 
-TEST(Amqp10Message, A10_13_TheBrokersAnnotationsReplaceThoseOfThePublisher) {
+TEST(Amqp10Message, TheBrokersAnnotationsReplaceThoseOfThePublisher) {
   std::string payload;
   Writer w(payload);
   const auto map = w.described(kMessageAnnotationsSection).begin_map();
@@ -75,7 +75,7 @@ TEST(Amqp10Message, A10_13_TheBrokersAnnotationsReplaceThoseOfThePublisher) {
   EXPECT_EQ(annotations.find("mine").as_integer(), 1);
 }
 
-TEST(Amqp10Message, A10_23_ABodyThatOnlyClaimsToBeEncodedIsSentAsData) {
+TEST(Amqp10Message, ABodyThatOnlyClaimsToBeEncodedIsSentAsData) {
   amqp::BasicProperties basic;
   basic.type = "amqp-1.0";
   for (const std::string& body : {std::string("text"), unhex("00537045005375a000")}) {

@@ -64,7 +64,7 @@ TEST(Amqp10Types, ElementsOfArraysAreReadAndCopied) {
   EXPECT_EQ(to_hex(copy), "a30161");
 }
 
-TEST(Amqp10Types, A10_23_BytesThatAreNotUtf8AreReplacedInTextsOnly) {
+TEST(Amqp10Types, BytesThatAreNotUtf8AreReplacedInTextsOnly) {
   // A stray byte, a valid sequence, an overlong one, a surrogate, and one that is cut off.
   const std::string_view text = "a\xff-\xc3\xa9-\xc0\x80-\xed\xa0\x80-\xe2\x82";
   const std::string mended =

@@ -1,0 +1,38 @@
+"""Finds citations that a reader cannot follow: row ids, and documents that are not in the repository."""
+
+import pathlib
+import re
+
+from added import TOP, git
+
+STANDARDS = r"(?!(?:AES|BSD|CRC|FNV|GPL|ISO|MPL|SHA|TLS|UTF)[-_\d])"
+AREA = rf"{STANDARDS}(?:[A-Z]{{3}}|A10|K8S|R4|RQ|WS)"
+ID_IN_TEXT = re.compile(rf"\b{AREA}-\d\d?\b")
+ID_IN_TEST_NAME = re.compile(rf"(?:def test_|TEST\w*\(\w+,\s*)(?:(?:\w+_)?{AREA}_?|[CD])\d\d?_")
+DOCUMENT = re.compile(r"(?<![\w-])\w[\w-]*\.md\b")
+PUBLIC_DOCUMENTS = {"PROTOCOL-HTTP2.md"}  # gRPC's specification
+# This file has examples, and npm writes the other one.
+EXEMPT = ("tests/lint/citations.py", "package-lock.json")
+
+
+def find(text, documents):
+    found = [*ID_IN_TEXT.finditer(text), *ID_IN_TEST_NAME.finditer(text)]
+    if ".md" in text:
+        found += [name for name in DOCUMENT.finditer(text) if name[0] not in documents]
+    return [(text.count("\n", 0, match.start()) + 1, match[0]) for match in found]
+
+
+def check(names):
+    """One line for each such citation in these files."""
+    paths = git("ls-files", "--cached", "--others", "--exclude-standard", "*.md").stdout.splitlines()
+    documents = {pathlib.Path(path).name for path in paths} | PUBLIC_DOCUMENTS
+    texts = ((name, (TOP / name).read_text(errors="replace")) for name in names if not name.endswith(EXEMPT))
+    return [f"{name}:{line}: {cited}" for name, text in texts if "\0" not in text
+            for line, cited in find(text, documents)]
+
+
+def judges_examples_right():
+    wrong = ("// (FED-7)", "def test_A10_14_links", "def test_a_cut_and_SBY_8_more", "TEST(Lag, CLU24_a)",
+             "TEST_F(Places,\n       D4_ANode)", "see features.md")
+    right = ("UTF-8 and CRC-32", "TEST(Text, UTF8_is_checked)", "old.test_CLU_16_cut(bed)", "docs/backup.md")
+    return all(bool(find(text, {"backup.md"})) == (text in wrong) for text in wrong + right)
