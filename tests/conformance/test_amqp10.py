@@ -11,7 +11,7 @@ import transports
 from amqp10_wire import (AMQP_HEADER, SASL_HEADER, Array, Composite, Int, Raw, Sym, connect,
                          encode, frame, message)
 from harness import case, count, eq, has, match, until, until_count
-from test_alm import Alarm
+from test_alarms import Alarm
 
 SETTLED = 1
 

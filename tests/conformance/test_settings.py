@@ -5,7 +5,7 @@ import ssl
 
 from harness import case, closes_connection, eq, has, until
 from node import free_port
-from test_brg import Shovels, ready
+from test_shovels import Shovels, ready
 from test_http import ask, certificate
 from test_tls import tls_node
 from tokens import Issuer

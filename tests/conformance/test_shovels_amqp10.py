@@ -1,7 +1,7 @@
 """Shovels whose source or destination speaks AMQP 1.0."""
 
 from harness import bodies, case, count, drain, eq, has, until
-from test_brg import PERSISTENT, Shovels
+from test_shovels import PERSISTENT, Shovels
 from test_settings import started, web
 
 OURS = {"oracle": False, "reason": "3.10 needs a plugin for AMQP 1.0, and has other addresses"}
