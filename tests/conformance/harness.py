@@ -42,6 +42,7 @@ def case(node="main", oracle=True, reason="", table=None, lone="", long=False):
     assert oracle or reason
 
     def register(function):
+        assert function.__module__.startswith("test_"), f"the runner would not select {function.__name__}"
         for suffix, arg in (table or {None: None}).items():
             name = function.__name__ + ("" if suffix is None else f"[{suffix}]")
             args = () if table is None else (arg,)

@@ -75,6 +75,7 @@ def rule(table=None, web=False, long=False):
             way, argument = chosen
             function(Site(env, way), *([argument] if table else []))
         test.__name__, test.__doc__ = function.__name__, function.__doc__
+        test.__module__ = function.__module__
         return case("mqtt", oracle=False, reason=WHY, table=cases, long=True if long else long_cases)(test)
     return register
 
