@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "node/broker/definitions/admission.h"
+#include "node/control/metadata_leader.h"
 #include "node/standby/service/standby_service.h"
 
 namespace warren::server {
@@ -13,55 +14,10 @@ namespace {
 
 namespace json = boost::json;
 
-constexpr Millis kStandbyCommandMs = 300'000;
-constexpr Millis kStandbyElectionMs = 5000, kStandbyLookMs = 100;
-
 StandbyService::Answer standby_answer_to(const AdminCall& call) {
   return [sink = call.sink](const Result<json::object>& result) {
     result ? sink->done(*result) : sink->fail(result.error().code, result.error().text);
   };
-}
-
-/// Null while no other node is known to lead the metadata.
-const metadata::MemberDef* other_metadata_leader(const AdminCall& call) {
-  const MetadataGroup& group = *call.app->group();
-  if (group.leader() == group.self() || group.suspected(group.leader())) return nullptr;
-  return call.broker().catalogue().find_member(group.leader().value);
-}
-
-void ask_metadata_leader(const AdminCall& call, const std::string& leader,
-                         const std::string& method, Millis limit,
-                         std::function<void(const Result<transport::CallAnswer>&)> then) {
-  json::object args = call.args;
-  args["forwarded"] = true;
-  call.node.cluster().ask_members(
-      {leader}, method, args, limit,
-      [then = std::move(then)](const std::vector<transport::NodeAnswer>& answers) {
-        then(answers.at(0).answer);
-      });
-}
-
-using StandbyCommand = void (*)(const AdminCall&);
-
-/// The link runs on the metadata's leader, so the command runs there. It waits for an election.
-void run_on_metadata_leader(const AdminCall& call, const std::string& method, StandbyCommand run,
-                            Millis waited) {
-  if (!call.goes_on()) return;
-  if (call.app->group()->leads()) return run(call);
-  if (const auto* leader = other_metadata_leader(call);
-      leader != nullptr && !call.flag("forwarded"))
-    return ask_metadata_leader(call, leader->name, method, call.within(kStandbyCommandMs),
-                               [sink = call.sink](const Result<transport::CallAnswer>& answer) {
-                                 answer ? sink->done(answer->result)
-                                        : sink->fail(answer.error().code, answer.error().text);
-                               });
-  if (waited >= kStandbyElectionMs)
-    return call.sink->fail(
-        Errc::unavailable,
-        "this cluster has no leader; start a majority of its disc nodes, and see "
-        "'rabbitmqctl cluster_status'");
-  later(call.node, call.sink, kStandbyLookMs,
-        [=] { run_on_metadata_leader(call, method, run, waited + kStandbyLookMs); });
 }
 
 /// The leader's figures are the most recent. This node's own are the fallback.
@@ -87,10 +43,9 @@ void standby_status(AdminCall& call) {
 }  // namespace
 
 void add_standby_methods(AdminTable& table) {
-  const auto on_leader = [&table](const std::string& method, StandbyCommand run) {
-    table[method] = {Needs::app, [method, run](AdminCall& call) {
-                       run_on_metadata_leader(call, method, run, 0);
-                     }};
+  const auto on_leader = [&table](const std::string& method, LeaderCommand run) {
+    table[method] = {Needs::app,
+                     [method, run](AdminCall& call) { run_on_metadata_leader(call, method, run); }};
   };
   on_leader("standby_follow", [](const AdminCall& call) {
     call.node.standby->follow(call.args, standby_answer_to(call));
@@ -99,7 +54,7 @@ void add_standby_methods(AdminTable& table) {
     call.node.standby->promote(call.args, standby_answer_to(call));
   });
   on_leader("standby_switchover", [](const AdminCall& call) {
-    call.node.standby->switchover(call.args, call.within(kStandbyCommandMs),
+    call.node.standby->switchover(call.args, call.within(kLeaderCommandMs),
                                   standby_answer_to(call));
   });
   on_leader("standby_detach",

@@ -14,6 +14,7 @@ namespace json = boost::json;
 std::string text_at(const json::value& object, std::string_view key);
 std::int64_t number_at(const json::value& object, std::string_view key);
 const json::value* find_at(const json::value& object, std::string_view key);
+const json::array& items_at(const json::value& object, std::string_view key);
 /// "Memory alarm on node rabbit@n1"
 std::string alarm_line(const json::value& alarm);
 /// "[Node: x, interface: ]Interface: [::], port: 5672, protocol: amqp, purpose: AMQP 0-9-1"

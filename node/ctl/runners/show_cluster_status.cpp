@@ -243,6 +243,12 @@ std::string text_at(const json::value& object, std::string_view key) {
   return value == nullptr || value->is_null() ? std::string() : string_of(*value);
 }
 
+const json::array& items_at(const json::value& object, std::string_view key) {
+  static const json::array kNone;
+  const json::value* value = find_at(object, key);
+  return value != nullptr && value->is_array() ? value->get_array() : kNone;
+}
+
 std::int64_t number_at(const json::value& object, std::string_view key) {
   const json::value* value = find_at(object, key);
   if (value == nullptr) return 0;

@@ -35,12 +35,6 @@ bool is_true_at(const json::value& object, std::string_view key) {
   return value != nullptr && *value == true;
 }
 
-const json::array& items_at(const json::value& object, std::string_view key) {
-  static const json::array kNone;
-  const json::value* value = find_at(object, key);
-  return value != nullptr && value->is_array() ? value->get_array() : kNone;
-}
-
 // ---- what the actions print ---------------------------------------------------------------------
 
 void show_standbys_of_primary(std::ostream& out, const json::value& status) {

@@ -13,11 +13,11 @@
 #include <string>
 #include <vector>
 
+#include "node/cluster_access/slice_loads.h"
 #include "node/standby/link/conversation.h"
 #include "node/standby/link/frontier.h"
 #include "node/standby/link/read_ahead.h"
 #include "node/standby/link/removals.h"
-#include "node/standby/link/slice_loads.h"
 
 namespace warren::standby {
 

@@ -9,23 +9,15 @@
 #include <string_view>
 #include <vector>
 
-#include "base/clock.h"
-#include "base/log.h"
 #include "base/result.h"
 #include "cluster/metadata/catalogue.h"
+#include "node/cluster_access/cluster_access.h"
 #include "node/standby/link/credential.h"
 
 namespace warren::standby {
 
 namespace json = boost::json;
-
-/// A request or an answer. Message bodies travel in `bytes`, so that they are never escaped.
-struct Body {
-  json::object fields;
-  std::string bytes{};
-};
-using Reply = std::function<void(Result<Body>)>;
-using Done = std::function<void(Result<void>)>;
+using namespace cluster_access;
 
 /// One connection to another cluster, which carries whole frames. Its destruction closes it.
 class Channel {
@@ -40,18 +32,12 @@ class Channel {
 };
 
 /// Owner: the loop's thread. No callback is made from inside the call that it was given to.
-class SiteEnv : public Clock {
+class SiteEnv : public ClusterAccess {
  public:
-  virtual const metadata::Catalogue& catalogue() const = 0;
   /// Changes whenever the catalogue may have changed.
   virtual std::uint64_t catalogue_version() const = 0;
   /// False while this node hears no majority, so that its catalogue may be outdated.
   virtual bool in_majority() const = 0;
-  /// Commits the commands in order until one fails. No limit of the node applies to them.
-  virtual void propose(std::vector<metadata::Command> commands,
-                       std::function<void(std::vector<Result<void>>)> done) = 0;
-  /// Calls list_contents, read_contents or load_contents on this node.
-  virtual void call(const std::string& method, Body request, Reply reply) = 0;
   /// Answers when every node has applied this revision of the role and has closed its clients,
   /// and no message is on its way from one queue to another. The answer's field `transient` counts
   /// the messages that exist only in memory, and so cannot be copied.
@@ -65,31 +51,13 @@ class SiteEnv : public Clock {
                                         Channel::Events events) = 0;
   /// Where the nodes of this cluster probably listen, as host:port.
   virtual std::vector<std::string> own_addresses() const = 0;
-  /// Runs `step` between turns until it returns false.
-  virtual void in_slices(std::function<bool()> step) = 0;
-  virtual Logger& log() = 0;
 };
 
 /// Commits the next revision of the cluster's role. Errors: conflict, if `site` was not made from
 /// the current revision; those of the metadata group.
 void change_site(SiteEnv& env, metadata::SiteDef site, Done done);
 
-/// Commits the commands, if there are any. `done` gets the first error. It is called at once if
-/// there are no commands.
-void commit_all(SiteEnv& env, std::vector<metadata::Command> commands, Done done);
-
 /// A command that fails unless the role is still `site`. It may raise `complete_until_ms`.
 metadata::Command site_command(metadata::SiteDef site);
-
-// A field that is missing or has another type counts as 0, false or empty.
-std::uint64_t number_in(const json::object& object, std::string_view key);
-bool flag_in(const json::object& object, std::string_view key);
-std::string text_in(const json::object& object, std::string_view key);
-std::vector<std::string> texts_in(const json::object& object, std::string_view key);
-const json::array& array_in(const json::object& object, std::string_view key);
-json::array to_json_array(const std::vector<std::string>& texts);
-
-/// The failure that an answer describes with the fields `error` and `text`, if it has them.
-Result<void> failure_in(const json::object& object);
 
 }  // namespace warren::standby

@@ -1,14 +1,11 @@
 #include "node/standby/service/node_site.h"
 
 #include <algorithm>
-#include <atomic>
-#include <boost/asio/steady_timer.hpp>
-#include <chrono>
 
-#include "cluster/transport/calls/call_args.h"
 #include "node/bridges/bridges.h"
 #include "node/net/client_ports.h"
 #include "node/runtime/node.h"
+#include "node/runtime/own_call.h"
 #include "node/standby/link/fitness.h"
 #include "node/standby/service/link_socket.h"
 
@@ -19,45 +16,6 @@ namespace json = boost::json;
 
 constexpr Millis kContentsCallMs = 15'000, kContentsListMs = 3000;
 constexpr Millis kQuietWithinMs = 10'000;
-
-/// Receives the answer of a control method that this node calls on itself.
-class OwnCallSink final : public transport::CallSink {
- public:
-  OwnCallSink(Loop& loop, Millis deadline, standby::Reply reply)
-      : loop_(loop), deadline_(deadline), reply_(std::move(reply)) {}
-
-  bool row(const json::object&) override { return true; }
-  void done(const json::value& result) override {
-    standby::Body body;
-    if (result.is_object())
-      for (const auto& [key, value] : result.get_object()) {
-        if (key == transport::kRawBytesKey && value.is_string())
-          body.bytes = std::string_view(value.get_string());
-        else
-          body.fields[key] = value;
-      }
-    end(std::move(body));
-  }
-  void fail(Errc code, std::string text) override { end(make_error(code, std::move(text))); }
-  bool closed() const override { return ended_; }
-  Millis deadline_ms() const override { return deadline_; }
-  const transport::PeerIdentity& peer() const override { return nobody_; }
-
- private:
-  void end(Result<standby::Body> answer) {
-    if (ended_.exchange(true)) return;
-    loop_.post([&loop = loop_, reply = std::move(reply_), answer = std::move(answer)]() mutable {
-      loop.refresh();
-      reply(std::move(answer));
-    });
-  }
-
-  Loop& loop_;
-  const Millis deadline_;
-  standby::Reply reply_;
-  std::atomic<bool> ended_{false};
-  const transport::PeerIdentity nobody_{};
-};
 
 class DialledChannel final : public standby::Channel {
  public:
@@ -156,21 +114,8 @@ void NodeSite::propose(std::vector<metadata::Command> commands,
 }
 
 void NodeSite::call(const std::string& method, standby::Body request, standby::Reply reply) {
-  if (!request.bytes.empty()) request.fields[transport::kRawBytesKey] = request.bytes;
   const Millis limit = method == "list_contents" ? kContentsListMs : kContentsCallMs;
-  const auto timer = std::make_shared<boost::asio::steady_timer>(
-      node_.loop().io(), std::chrono::milliseconds(2 * limit));
-  const auto sink = std::make_shared<OwnCallSink>(
-      node_.loop(), limit,
-      [weak = std::weak_ptr(timer),
-       reply = guarded(std::move(reply))](Result<standby::Body> answer) mutable {
-        if (const auto waiting = weak.lock()) waiting->cancel();
-        reply(std::move(answer));
-      });
-  timer->async_wait([timer, sink](const boost::system::error_code& cancelled) {
-    if (!cancelled) sink->fail(Errc::timeout, "no answer in time");
-  });
-  node_.call(method, std::move(request.fields), sink);
+  call_own_node(node_, method, std::move(request), limit, guarded(std::move(reply)));
 }
 
 std::unique_ptr<standby::Channel> NodeSite::dial(const standby::Address& address,

@@ -1,4 +1,4 @@
-#include "node/standby/link/slice_loads.h"
+#include "node/cluster_access/slice_loads.h"
 
 #include <algorithm>
 #include <memory>
@@ -6,7 +6,7 @@
 
 #include "node/message/contents_slice.h"
 
-namespace warren::standby {
+namespace warren::cluster_access {
 namespace {
 
 Result<Loaded> loaded_from(const Result<Body>& answer, std::size_t index) {
@@ -26,7 +26,7 @@ json::object load_item(const SliceLoad& load, std::size_t size) {
 
 /// Keeps itself alive until its last call is answered.
 struct LoadRun : std::enable_shared_from_this<LoadRun> {
-  SiteEnv* env{nullptr};
+  ClusterAccess* env{nullptr};
   std::vector<SliceLoad> loads;
   std::function<void(std::vector<Result<Loaded>>)> done;
   std::vector<Result<Loaded>> results;
@@ -78,7 +78,7 @@ struct LoadRun : std::enable_shared_from_this<LoadRun> {
 
 }  // namespace
 
-void load_slices(SiteEnv& env, std::vector<SliceLoad> loads,
+void load_slices(ClusterAccess& env, std::vector<SliceLoad> loads,
                  std::function<void(std::vector<Result<Loaded>>)> done) {
   const auto run = std::make_shared<LoadRun>();
   run->env = &env;
@@ -87,4 +87,4 @@ void load_slices(SiteEnv& env, std::vector<SliceLoad> loads,
   run->go_on();
 }
 
-}  // namespace warren::standby
+}  // namespace warren::cluster_access

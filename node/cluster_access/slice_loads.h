@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "node/standby/link/site_env.h"
+#include "node/cluster_access/cluster_access.h"
 
-namespace warren::standby {
+namespace warren::cluster_access {
 
 struct SliceLoad {
   metadata::QueueUid queue{0};
@@ -23,7 +23,7 @@ struct Loaded {
 };
 
 /// `done` gets one result for each load, in order. Requires: `loads` is not empty.
-void load_slices(SiteEnv& env, std::vector<SliceLoad> loads,
+void load_slices(ClusterAccess& env, std::vector<SliceLoad> loads,
                  std::function<void(std::vector<Result<Loaded>>)> done);
 
-}  // namespace warren::standby
+}  // namespace warren::cluster_access

@@ -1,0 +1,57 @@
+#pragma once
+// The interface through which pure, long-running work reads and changes its own cluster.
+
+#include <boost/json/object.hpp>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/result.h"
+#include "cluster/metadata/catalogue.h"
+
+namespace warren::cluster_access {
+
+namespace json = boost::json;
+
+/// A request or an answer. Message bodies travel in `bytes`, so that they are never escaped.
+struct Body {
+  json::object fields;
+  std::string bytes{};
+};
+using Reply = std::function<void(Result<Body>)>;
+using Done = std::function<void(Result<void>)>;
+
+/// Owner: the loop's thread. No callback is made from inside the call that it was given to.
+class ClusterAccess : public Clock {
+ public:
+  virtual const metadata::Catalogue& catalogue() const = 0;
+  /// Commits the commands in order until one fails. No limit of the node applies to them.
+  virtual void propose(std::vector<metadata::Command> commands,
+                       std::function<void(std::vector<Result<void>>)> done) = 0;
+  /// Calls a control method on this node.
+  virtual void call(const std::string& method, Body request, Reply reply) = 0;
+  /// Runs `step` between turns until it returns false.
+  virtual void in_slices(std::function<bool()> step) = 0;
+  virtual Logger& log() = 0;
+};
+
+/// Commits the commands, if there are any. `done` gets the first error. It is called at once if
+/// there are no commands.
+void commit_all(ClusterAccess& env, std::vector<metadata::Command> commands, Done done);
+
+// A field that is missing or has another type counts as 0, false or empty.
+std::uint64_t number_in(const json::object& object, std::string_view key);
+bool flag_in(const json::object& object, std::string_view key);
+std::string text_in(const json::object& object, std::string_view key);
+std::vector<std::string> texts_in(const json::object& object, std::string_view key);
+const json::array& array_in(const json::object& object, std::string_view key);
+json::array to_json_array(const std::vector<std::string>& texts);
+
+/// The failure that an answer describes with the fields `error` and `text`, if it has them.
+Result<void> failure_in(const json::object& object);
+
+}  // namespace warren::cluster_access
