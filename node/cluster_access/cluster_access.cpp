@@ -37,6 +37,17 @@ const json::array& array_in(const json::object& object, std::string_view key) {
   return value != nullptr && value->is_array() ? value->get_array() : kNone;
 }
 
+const json::object& object_of(const json::value& value) {
+  static const json::object kNone;
+  return value.is_object() ? value.get_object() : kNone;
+}
+
+const json::object& object_in(const json::object& object, std::string_view key) {
+  static const json::value kNull;
+  const json::value* value = object.if_contains(key);
+  return object_of(value != nullptr ? *value : kNull);
+}
+
 std::vector<std::string> texts_in(const json::object& object, std::string_view key) {
   std::vector<std::string> texts;
   for (const json::value& item : array_in(object, key))

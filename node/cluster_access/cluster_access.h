@@ -32,7 +32,8 @@ class ClusterAccess : public Clock {
   /// Commits the commands in order until one fails. No limit of the node applies to them.
   virtual void propose(std::vector<metadata::Command> commands,
                        std::function<void(std::vector<Result<void>>)> done) = 0;
-  /// Calls a control method on this node.
+  /// Calls a control method on this node. Its rows are in the field `rows` of the answer, and a
+  /// result that it gives as text is in `bytes`.
   virtual void call(const std::string& method, Body request, Reply reply) = 0;
   /// Runs `step` between turns until it returns false.
   virtual void in_slices(std::function<bool()> step) = 0;
@@ -49,6 +50,8 @@ bool flag_in(const json::object& object, std::string_view key);
 std::string text_in(const json::object& object, std::string_view key);
 std::vector<std::string> texts_in(const json::object& object, std::string_view key);
 const json::array& array_in(const json::object& object, std::string_view key);
+const json::object& object_in(const json::object& object, std::string_view key);
+const json::object& object_of(const json::value& value);
 json::array to_json_array(const std::vector<std::string>& texts);
 
 /// The failure that an answer describes with the fields `error` and `text`, if it has them.

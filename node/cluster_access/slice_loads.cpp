@@ -21,7 +21,10 @@ Result<Loaded> loaded_from(const Result<Body>& answer, std::size_t index) {
 }
 
 json::object load_item(const SliceLoad& load, std::size_t size) {
-  return {{"uid", load.queue}, {"source", load.source}, {"mirror", true}, {"size", size}};
+  return {{"uid", load.queue},
+          {"source", load.source},
+          {load.mirror ? "mirror" : "transient", true},
+          {"size", size}};
 }
 
 /// Keeps itself alive until its last call is answered.

@@ -15,6 +15,7 @@ struct SliceLoad {
   metadata::QueueUid queue{0};
   std::uint64_t source{0};
   std::string slice{};  ///< encoded; empty to ask how far the queue has got
+  bool mirror{true};    ///< otherwise the messages are appended, even to a transient queue
 };
 
 struct Loaded {

@@ -19,7 +19,14 @@ class OwnCallSink final : public transport::CallSink {
   OwnCallSink(Loop& loop, Millis deadline, cluster_access::Reply reply)
       : loop_(loop), deadline_(deadline), reply_(std::move(reply)) {}
 
-  bool row(const json::object&) override { return true; }
+  bool row(const json::object& row) override {
+    rows_.emplace_back(row);
+    return true;
+  }
+  bool done_text(std::string& result) override {
+    end(cluster_access::Body{{}, std::move(result)});
+    return true;
+  }
   void done(const json::value& result) override {
     cluster_access::Body body;
     if (result.is_object())
@@ -29,6 +36,7 @@ class OwnCallSink final : public transport::CallSink {
         else
           body.fields[key] = value;
       }
+    if (!rows_.empty()) body.fields["rows"] = std::move(rows_);
     end(std::move(body));
   }
   void fail(Errc code, std::string text) override { end(make_error(code, std::move(text))); }
@@ -48,6 +56,7 @@ class OwnCallSink final : public transport::CallSink {
   Loop& loop_;
   const Millis deadline_;
   cluster_access::Reply reply_;
+  json::array rows_;
   std::atomic<bool> ended_{false};
   const transport::PeerIdentity nobody_{};
 };

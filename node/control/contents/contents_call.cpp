@@ -132,7 +132,9 @@ void ContentsCall::route(bool up_to_date) {
                                               "this node cannot reach the metadata's leader"));
       continue;
     }
-    if (!broker::has_stored_contents(*def)) {
+    const bool allows_transient =
+        method_ == std::string_view("load_contents") && transport::flag_arg(item.args, "transient");
+    if (!broker::has_stored_contents(*def) && !allows_transient) {
       item.result = failed_item(make_error(
           Errc::unsupported,
           fmt::format("queue '{}' in vhost '{}' is not durable", def->name, def->vhost)));

@@ -117,6 +117,7 @@ class LoadContents final : public ContentsCall {
                                 transport::flag_arg(item.args, "mirror"), std::nullopt};
     if (request.source == 0) return make_error(Errc::invalid_argument, "'source' is missing");
     request.protects = !request.mirror && transport::flag_arg(item.args, "protects");
+    request.allows_transient = !request.mirror && transport::flag_arg(item.args, "transient");
     if (item.args.contains("unused_at"))
       request.unused_at = unsigned_arg(item.args, "unused_at", 0);
     std::string_view bytes = item.input;

@@ -28,7 +28,7 @@ QueueLoader::QueueLoader(Queue& queue, LoadRequest request)
 Result<ContentsStep> QueueLoader::check_queue() {
   if (queue_.over() || queue_.closed_)
     return make_error(Errc::unavailable, "the queue has another leader, or is being deleted");
-  if (state_.ledger.log() == nullptr)
+  if (state_.ledger.log() == nullptr && !request_.allows_transient)
     return make_error(Errc::unsupported, "messages can be loaded only into a durable queue");
   return queue_.take_over_ ? ContentsStep::waits : ContentsStep::done;
 }
@@ -206,8 +206,10 @@ Result<std::size_t> QueueLoader::add_record(SliceWalk& walk) {
       protects_messages(state_.counters().publish) &&
       queue_.dispatcher_.departures_.over_length(loaded.records.size(), scan.bodies.bytes))
     return would_remove_messages();
+  const Origin origin = Producers::of_load(request_.source, loaded.source_next);
+  if (log() == nullptr) (void)ledger.repeats().producers().logged(origin);
   ledger.append(*loaded.batch, loaded.records, scan, make_ready(loaded, first), loaded.delivered,
-                Producers::of_load(request_.source, loaded.source_next), loaded.counts);
+                origin, loaded.counts);
   state_.ready_bytes += scan.bodies.bytes;
   const Tally& kept = state_.all_kept ? scan.bodies : scan.persistent;
   state_.persistent.add(kept.count, kept.bytes);

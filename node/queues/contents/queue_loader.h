@@ -32,7 +32,7 @@ class QueueLoader final : public SliceLoader {
   Result<void> check_mirror() override;
   Result<ContentsStep> follow_removals(ContentsSource& own) override;
   Result<std::size_t> add_record(SliceWalk& walk) override;
-  QueueLog& log() override { return *state_.ledger.log(); }
+  QueueLog* log() override { return state_.ledger.log(); }
   std::uint64_t confirm(PublishBatch& batch, std::span<const RecordRef> records) override;
 
   void list_gone();

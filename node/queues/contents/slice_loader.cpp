@@ -135,7 +135,7 @@ Result<ContentsStep> SliceLoader::add(bool may_add) {
   walk_->skip_below(loaded());  // another load of the same slice may run at the same time
   if (!walk_->at_end() && !may_add)
     return make_error(Errc::exhausted, "a resource alarm is in effect");
-  if (!walk_->at_end() && !log().takes(*receipt_, kReceiptRecords))
+  if (!walk_->at_end() && log() != nullptr && !log()->takes(*receipt_, kReceiptRecords))
     return make_error(Errc::unavailable, "the queue has fewer discs than min-confirm-discs");
   std::size_t bytes = 0;
   for (int n = 0; !walk_->at_end(); ++n) {

@@ -28,6 +28,7 @@ struct LoadRequest {
   /// LoadOutcome::published at a time when the queue had no messages but those of the source. Until
   /// a client publishes again, the limit removes only those, so the load may exceed it.
   std::optional<std::uint64_t> unused_at{};
+  bool allows_transient{false};  ///< the queue need not be durable
 };
 
 struct LoadOutcome {
@@ -96,7 +97,8 @@ class SliceLoader {
   virtual Result<ContentsStep> follow_removals(ContentsSource& own) = 0;
   /// Appends one log record with messages from `walk`, and advances it. Returns their bytes.
   virtual Result<std::size_t> add_record(SliceWalk& walk) = 0;
-  virtual QueueLog& log() = 0;
+  /// Null for a transient queue.
+  virtual QueueLog* log() = 0;
   /// Answers the batch when the whole log is durable. Returns the number of messages in the queue.
   virtual std::uint64_t confirm(PublishBatch& batch, std::span<const RecordRef> records) = 0;
 

@@ -21,7 +21,7 @@ class StreamLoader final : public SliceLoader {
   Result<void> check_mirror() override;
   Result<ContentsStep> follow_removals(ContentsSource& own) override;
   Result<std::size_t> add_record(SliceWalk& walk) override;
-  QueueLog& log() override { return stream_.log_; }
+  QueueLog* log() override { return &stream_.log_; }
   std::uint64_t confirm(PublishBatch& batch, std::span<const RecordRef> records) override;
 
   void follow_retention();
