@@ -241,6 +241,7 @@ void Client::channel_method(amqp::MethodId id, std::string_view arguments) {
     return;
   }
   if (begin_content(id, arguments)) return;
+  if (id == amqp::BasicGetEmpty::kId) return handler_.on_empty();
   if (id == amqp::BasicAck::kId) {
     amqp::BasicAck ack;
     if (!decode(arguments, ack)) return fail_unexpected("basic.ack");
@@ -293,13 +294,18 @@ void Client::publish(const amqp::BasicPublish& to, std::string_view properties,
 // ---- contents -----------------------------------------------------------------------------------
 
 bool Client::begin_content(amqp::MethodId id, std::string_view arguments) {
+  const auto take = [&](auto method) {
+    if (!decode(arguments, method)) return false;
+    content_.tag = method.delivery_tag;
+    content_.redelivered = method.redelivered;
+    content_.exchange = method.exchange;
+    content_.routing_key = method.routing_key;
+    return true;
+  };
   if (id == amqp::BasicDeliver::kId) {
-    amqp::BasicDeliver deliver;
-    if (!decode(arguments, deliver)) return fail_unexpected("basic.deliver"), true;
-    content_.tag = deliver.delivery_tag;
-    content_.redelivered = deliver.redelivered;
-    content_.exchange = deliver.exchange;
-    content_.routing_key = deliver.routing_key;
+    if (!take(amqp::BasicDeliver{})) return fail_unexpected("basic.deliver"), true;
+  } else if (id == amqp::BasicGetOk::kId) {
+    if (!take(amqp::BasicGetOk{})) return fail_unexpected("basic.get-ok"), true;
   } else if (id == amqp::BasicReturn::kId) {
     amqp::BasicReturn back;
     if (!decode(arguments, back)) return fail_unexpected("basic.return"), true;

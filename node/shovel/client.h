@@ -49,6 +49,8 @@ class ClientHandler {
   /// The channel is open: calls may begin.
   virtual void on_open() = 0;
   virtual void on_delivery(const Incoming& message) = 0;
+  /// A basic.get has found no message. A message that it finds goes to on_delivery().
+  virtual void on_empty() {}
   /// The server has confirmed or rejected the publish with this number, or with `multiple` all
   /// publishes up to it.
   virtual void on_confirm(std::uint64_t number, bool multiple, bool accepted) = 0;
