@@ -16,7 +16,7 @@
 namespace warren::outbound {
 
 struct HttpRequest {
-  enum class Method : bool { get, post };
+  enum class Method : unsigned char { get, post, put, remove };
   Method method{Method::get};
   std::string url;                   ///< http or https
   std::vector<std::string> headers;  ///< each in the form "Name: value"

@@ -63,7 +63,10 @@ Transfer::Transfer(HttpRequest request) : request_(std::move(request)) {
     set(CURLOPT_MAXREDIRS, kRedirectsMax);
     set(CURLOPT_REDIR_PROTOCOLS_STR, request_.url.starts_with("http:") ? "http,https" : "https");
   }
-  if (request_.method == HttpRequest::Method::post) {
+  if (request_.method == HttpRequest::Method::put) set(CURLOPT_CUSTOMREQUEST, "PUT");
+  if (request_.method == HttpRequest::Method::remove) {
+    set(CURLOPT_CUSTOMREQUEST, "DELETE");
+  } else if (request_.method != HttpRequest::Method::get) {
     set(CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(request_.body.size()));
     set(CURLOPT_POSTFIELDS, request_.body.data());
     append(headers_, "Expect:");
