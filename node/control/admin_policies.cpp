@@ -4,6 +4,7 @@
 #include "cluster/transport/calls/packed_text.h"
 #include "node/broker/attribution.h"
 #include "node/broker/definitions/definitions.h"
+#include "node/broker/definitions/migration_record.h"
 #include "node/broker/definitions/federation_checks.h"
 #include "node/broker/definitions/queue_limits.h"
 #include "node/broker/policies/policy_definition.h"
@@ -137,7 +138,7 @@ void list_parameters(AdminCall& call) {
 void list_global_parameters(AdminCall& call) {
   call.sink->row({{"name", "cluster_name"}, {"value", json::serialize(json::value(call.broker().options().cluster_name))}});
   for (const auto& p : call.broker().catalogue().parameters())
-    if (p.vhost.empty() && p.component.empty() && p.name != "cluster_name")
+    if (p.vhost.empty() && p.component.empty() && p.name != "cluster_name" && !broker::is_migration_record(p.name))
       call.sink->row({{"name", p.name}, {"value", p.value}});
   done(call);
 }
@@ -219,6 +220,7 @@ void import_definitions(const AdminCall& call, std::function<std::string()> text
   options.left_out = std::make_shared<std::vector<std::string>>();
   options.password_hashing = call.node.settings().access.password_hashing;
   options.default_queue_type = call.broker().options().default_queue_type;
+  if (call.flag("skip_refused")) options.refused = std::make_shared<std::vector<std::string>>();
   if (call.flag("skip_if_unchanged")) options.source = "import_definitions";
   options.random = [](std::span<std::uint8_t> into) {
     for (std::size_t got = 0; got < into.size();)
@@ -241,6 +243,10 @@ void import_definitions(const AdminCall& call, std::function<std::string()> text
       if (dry_run) {
         json::object answer = preview(*commands, catalogue, with_limits);
         if (!options.left_out->empty()) answer["warnings"] = strings_json(*options.left_out);
+        if (options.refused && *commands) {
+          answer["refused"] = strings_json(*options.refused);
+          answer["without_effect"] = strings_json(broker::without_effect(**commands));
+        }
         return std::function<void()>([call, answer = std::move(answer)] { call.sink->done(answer); });
       }
       auto idle = *commands ? broker::without_effect(**commands) : std::vector<std::string>();

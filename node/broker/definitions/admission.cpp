@@ -11,6 +11,7 @@
 #include "node/access/limit_names.h"
 #include "node/broker/definitions/json_values.h"
 #include "node/broker/definitions/last_backup.h"
+#include "node/broker/definitions/migration_record.h"
 #include "node/broker/definitions/standby_record.h"
 #include "node/broker/policies/policy_definition.h"
 #include "node/broker/routing/delay.h"
@@ -58,7 +59,12 @@ class Admission {
     return {};
   }
 
+  Result<void> operator()(const metadata::DeleteParameter& drop) const {
+    return check_not_reserved(drop.vhost, drop.name);
+  }
+
   Result<void> operator()(const metadata::PutParameter& put) const {
+    if (auto free = check_not_reserved(put.def.vhost, put.def.name); !free) return free;
     if (put.def.value.size() > kObjectBytesMax) return too_large("parameter", put.def.name);
     const auto value = parse_json(put.def.value);
     if (!value || json_depth(*value) <= kValueDepthMax) return {};
@@ -105,6 +111,11 @@ class Admission {
     return make_error(
         Errc::invalid_argument,
         fmt::format("'{}' is inert, which needs the feature flag {}", name, metadata::kInertFlag));
+  }
+  static Result<void> check_not_reserved(std::string_view vhost, std::string_view name) {
+    if (!vhost.empty() || !is_migration_record(name)) return {};
+    return make_error(Errc::invalid_argument,
+                      fmt::format("the name '{}' is reserved for 'rabbitmqctl migrate'", name));
   }
   static Error needs_flag(const std::string& what) {
     return make_error(Errc::invalid_argument,
@@ -156,7 +167,7 @@ bool is_local_parameter(std::string_view vhost, std::string_view name) {
   return vhost.empty() &&
          (name == "cluster_name" || name == "cluster_tags" || name == "internal_cluster_id" ||
           name == "imported_definition_hash_value" || is_backup_record(name) ||
-          is_standby_record(name));
+          is_standby_record(name) || is_migration_record(name));
 }
 
 Result<void> check_admission(const metadata::Command& command,

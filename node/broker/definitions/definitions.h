@@ -88,6 +88,8 @@ struct ImportOptions {
   /// Gets warnings about the compatibility level, and about bindings that were left out because one of their ends does
   /// not exist. It may be null.
   std::shared_ptr<std::vector<std::string>> left_out;
+  /// If set, an object that cannot be imported is described here, and the import goes on without it.
+  std::shared_ptr<std::vector<std::string>> refused;
   bool keeps_level{false};  ///< even an empty cluster does not take the document's compatibility level
 };
 

@@ -9,6 +9,7 @@
 #include "node/broker/definitions/definitions.h"
 #include "node/broker/definitions/json_values.h"
 #include "node/broker/definitions/last_backup.h"
+#include "node/broker/definitions/migration_record.h"
 #include "node/broker/definitions/standby_record.h"
 
 namespace warren::broker {
@@ -202,7 +203,8 @@ void DefinitionsExport::plan() {
         [this] {
           auto all = catalogue_.parameters();
           std::erase_if(all, [](const auto& def) {
-            return !def.vhost.empty() || is_backup_record(def.name) || is_standby_record(def.name);
+            return !def.vhost.empty() || is_backup_record(def.name) ||
+                   is_standby_record(def.name) || is_migration_record(def.name);
           });
           return all;
         },

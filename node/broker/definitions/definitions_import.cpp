@@ -110,6 +110,10 @@ class Importer {
         return make_error(Errc::invalid_argument, what + " is not an object");
       Fields fields(*object, std::move(what));
       if (auto ok = (this->*take)(fields); !ok) {
+        if (options_.refused) {
+          options_.refused->push_back(ok.error().text);
+          continue;
+        }
         fault_ = {key, i};
         return ok;
       }

@@ -16,21 +16,6 @@ std::string_view header_text(const boost::json::object& document, std::string_vi
   return value != nullptr && value->is_string() ? std::string_view(value->get_string()) : "";
 }
 
-std::optional<CompatLevel> level_of_document(const boost::json::object& document) {
-  for (const char* key : {"rabbitmq_version", "rabbit_version"}) {
-    const std::string_view version = header_text(document, key);
-    unsigned major = 0;
-    const char* const end = version.data() + version.size();
-    const auto [behind, error] = std::from_chars(version.data(), end, major);
-    if (error != std::errc()) continue;
-    if (major < 4) return CompatLevel::v3_10;
-    unsigned minor = 0;
-    if (behind != end) std::from_chars(behind + 1, end, minor);
-    return major == 4 && minor < 3 ? CompatLevel::v4_2 : CompatLevel::v4_3;
-  }
-  return std::nullopt;
-}
-
 /// A new cluster has users and one virtual host with the predeclared exchanges.
 bool is_unused_cluster(const metadata::Catalogue& catalogue) {
   if (catalogue.vhosts().empty()) return true;
@@ -48,6 +33,21 @@ const char* difference(CompatLevel source, CompatLevel own) {
 }
 
 }  // namespace
+
+std::optional<CompatLevel> level_of_document(const boost::json::object& document) {
+  for (const char* key : {"rabbitmq_version", "rabbit_version"}) {
+    const std::string_view version = header_text(document, key);
+    unsigned major = 0;
+    const char* const end = version.data() + version.size();
+    const auto [behind, error] = std::from_chars(version.data(), end, major);
+    if (error != std::errc()) continue;
+    if (major < 4) return CompatLevel::v3_10;
+    unsigned minor = 0;
+    if (behind != end) std::from_chars(behind + 1, end, minor);
+    return major == 4 && minor < 3 ? CompatLevel::v4_2 : CompatLevel::v4_3;
+  }
+  return std::nullopt;
+}
 
 ImportedLevel imported_level(const boost::json::object& document,
                              const metadata::Catalogue& catalogue, bool may_change) {

@@ -22,4 +22,7 @@ struct ImportedLevel {
 ImportedLevel imported_level(const boost::json::object& document,
                              const metadata::Catalogue& catalogue, bool may_change);
 
+/// The level of the broker that has exported the document; nothing if it names no version.
+std::optional<metadata::CompatLevel> level_of_document(const boost::json::object& document);
+
 }  // namespace warren::broker
