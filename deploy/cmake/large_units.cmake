@@ -8,7 +8,7 @@ cmake_dependent_option(WARREN_LARGE_UNITS "Compile the upper layers and the test
 set(WARREN_LARGE_UNIT_FILES 24)
 # The rooms with the heaviest headers. Lower rooms keep small units, because tests and tools link only parts of them.
 set(WARREN_LARGE_UNIT_FOLDERS
-    "^(cluster/transport|node/(app|bridges|broker|clients|control|ctl|http|net|protocols|runtime|stats))(/|$)")
+    "^(cluster/transport|node/(app|bridges|broker|clients|control|ctl|http|migration|net|protocols|runtime|stats))(/|$)")
 
 # defined_names(<variable> <source>): the types, functions and variables that a source defines outside classes.
 # clang-format does not indent inside a namespace, so each of them begins in the first column.

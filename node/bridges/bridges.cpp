@@ -7,10 +7,10 @@ namespace warren::server {
 
 Bridges::Bridges(Shovels::Links shovel_host, FederationLinks::Host federation_host,
                  SocketShared& sockets)
-    : broker_(sockets.broker),
+    : sockets_(sockets),
       shovels_(std::move(shovel_host), sockets),
       federation_(std::move(federation_host), sockets) {
-  broker_.on_effect([this](const metadata::Effect& effect) {
+  sockets_.broker.on_effect([this](const metadata::Effect& effect) {
     if (std::holds_alternative<metadata::ParametersChanged>(effect) ||
         std::holds_alternative<metadata::VhostDeleted>(effect))
       shovels_.want_review();
@@ -18,7 +18,10 @@ Bridges::Bridges(Shovels::Links shovel_host, FederationLinks::Host federation_ho
   });
 }
 
-Bridges::~Bridges() { broker_.on_effect({}); }
+Bridges::~Bridges() {
+  if (const auto closing = std::exchange(closing_, {})) closing();
+  sockets_.broker.on_effect({});
+}
 
 void Bridges::open(const TlsDefaults& tls) {
   shovels_.open();
@@ -26,6 +29,7 @@ void Bridges::open(const TlsDefaults& tls) {
 }
 
 void Bridges::close() {
+  if (const auto closing = std::exchange(closing_, {})) closing();
   federation_.close();
   shovels_.close();
 }

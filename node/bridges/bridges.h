@@ -19,16 +19,20 @@ class Bridges {
   /// amqps URIs of upstreams.
   void open(const TlsDefaults& tls);
   void close();
+  /// Sets the function that close() calls once, for another user of sockets().
+  void on_close(std::function<void()> closing) { closing_ = std::move(closing); }
   /// Checks whether this member leads. Called about 20 times a second in a cluster.
   void look();
   /// Call twice a second.
   void tick();
 
+  SocketShared& sockets() { return sockets_; }
   Shovels& shovels() { return shovels_; }
   FederationLinks& federation() { return federation_; }
 
  private:
-  broker::Broker& broker_;
+  SocketShared& sockets_;
+  std::function<void()> closing_;
   Shovels shovels_;
   FederationLinks federation_;
 };

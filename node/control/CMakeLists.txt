@@ -1,3 +1,4 @@
-warren_room(warren_control DEPS warren_stats warren_contents warren_standby FOLDERS backup checks contents federation rebalance repair standby
+warren_room(warren_control DEPS warren_stats warren_contents warren_standby warren_migration
+            FOLDERS backup checks contents federation leader migration rebalance repair standby
             TOGETHER ALONE admin_lifecycle.cpp admin_list.cpp admin_policies.cpp admin_recover.cpp admin_replicas.cpp
             admin_status.cpp)

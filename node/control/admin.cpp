@@ -15,6 +15,7 @@
 #include "node/control/cluster_listing.h"
 #include "node/control/rebalance/admin_rebalance.h"
 #include "node/control/federation/admin_federation.h"
+#include "node/control/migration/admin_migration.h"
 #include "node/control/standby/admin_standby.h"
 
 namespace warren::server {
@@ -97,6 +98,7 @@ const AdminTable& admin_methods() {
     add_backup_methods(all);
     add_mqtt_state_methods(all);
     add_stream_client_methods(all);
+    add_migration_methods(all);
     add_standby_methods(all);
     return all;
   }();

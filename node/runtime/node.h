@@ -24,6 +24,7 @@ namespace warren::server {
 class CopyComparison;
 class PartitionWatch;
 class Sampler;
+class MigrationService;
 class StandbyService;
 
 /// What of the app is started: all of it, or only the member of the cluster, without clients.
@@ -106,6 +107,7 @@ class Node final : public transport::Handler {
   };
   std::vector<PluginListener> plugin_listeners;  ///< kept by the hook; for listings
   std::shared_ptr<Sampler> sampler;              ///< while a plugin shows rates; else null
+  std::shared_ptr<MigrationService> migration;   ///< set before run()
   std::shared_ptr<StandbyService> standby;       ///< set before run()
   void stop_app(std::function<void()> done);
   /// Ends the process in good order.

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "node/broker/definitions/admission.h"
-#include "node/control/metadata_leader.h"
+#include "node/control/leader/metadata_leader.h"
 #include "node/standby/service/standby_service.h"
 
 namespace warren::server {

@@ -1,5 +1,6 @@
 // Membership, replicas, maintenance.
 #include "node/ctl/invocation/command.h"
+#include "node/ctl/migrate/migrate_command.h"
 #include "node/ctl/runners/last_resort.h"
 #include "node/ctl/runners/runners.h"
 #include "node/ctl/runners/standby.h"
@@ -116,6 +117,14 @@ const Command kTable[] = {
      .flags = kTimeout300 | kApp,
      .banner = "Will wait for at least {count} nodes to join the cluster of {node}. Timeout: "
                "{timeout_s} seconds."},
+    {.name = "migrate",
+     .group = Group::cluster,
+     .summary = "Moves a running RabbitMQ into this cluster. Steps: plan <address>, rehearse <address>, discard, "
+                "start <address>, status, finish, back",
+     .arguments = "step addresses*",
+     .options = "username=str,u password-file=str cacertfile=str certfile=str keyfile=str ports=str force!",
+     .flags = kApp,
+     .run = run_migrate},
     {.name = "standby",
      .group = Group::cluster,
      .summary = "Runs a standby cluster. Actions: credential (on the primary), follow <address>..., status, wait, "

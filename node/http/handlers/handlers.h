@@ -82,6 +82,7 @@ void list_failovers(const CallRef&);
 
 // sites.cpp
 void get_backup(const CallRef&);
+void get_migration(const CallRef&);
 void get_standby(const CallRef&);
 
 // topology.cpp

@@ -70,6 +70,7 @@ const std::vector<Route>& all_routes() {
       {"GET", "/fault-tolerance", kMonitors, fault_tolerance},
       {"GET", "/backup", kMonitors, get_backup},
       {"GET", "/standby", kMonitors, get_standby},
+      {"GET", "/migration", kMonitors, get_migration},
       {"GET", "/failovers", kAny, list_failovers},
       {"GET", "/search", kAny, search},
       {"GET", "/live", kAny, live},

@@ -14,6 +14,7 @@ handlers:
     enable_feature_flag: {summary: Enables a feature flag}
     fault_tolerance: {summary: Shows how many nodes may fail or stop}
     get_backup: {summary: Describes the last complete backup}
+    get_migration: {summary: "Shows the progress of a migration from RabbitMQ, or its final account"}
     get_standby: {summary: Shows the cluster's role and the state of the link to its standby}
     list_failovers: {summary: "Lists leader changes, newest first", returns: list, query: [since]}
     search: {summary: Finds objects of all kinds by a part of their name, query: [q]}

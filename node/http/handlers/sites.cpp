@@ -1,4 +1,4 @@
-// The routes for the last backup and for the standby cluster.
+// The routes for the last backup, the standby cluster and a migration.
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -22,11 +22,18 @@ void get_backup(const CallRef& call) {
                                               {"bytes", last->bytes}}}});
 }
 
-void get_standby(const CallRef& call) {
-  call->attempt("standby_status", {}, [call](const Call::Outcome& came) {
+namespace {
+
+void answer_with_status(const CallRef& call, const char* method) {
+  call->attempt(method, {}, [call](const Call::Outcome& came) {
     if (came.error) return call->fail(*came.error);
     call->ok(came.result.as_object());
   });
 }
+
+}  // namespace
+
+void get_migration(const CallRef& call) { answer_with_status(call, "migrate_status"); }
+void get_standby(const CallRef& call) { answer_with_status(call, "standby_status"); }
 
 }  // namespace warren::http

@@ -37,6 +37,7 @@ constexpr FeatureFlag kFlags[] = {
     {"local_owners", stable, ""},
     {"message_deduplication", stable, ""},
     {"message_restore", stable, ""},
+    {"migration", stable, ""},
     {"min_confirm_discs", stable, ""},
     {"on_trial", experimental, "what the later release tries"},
     {"mqtt", stable, ""},

@@ -1,4 +1,4 @@
-#include "node/control/metadata_leader.h"
+#include "node/control/leader/metadata_leader.h"
 
 #include <utility>
 #include <vector>

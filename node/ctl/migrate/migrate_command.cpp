@@ -1,0 +1,177 @@
+#include "node/ctl/migrate/migrate_command.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <fstream>
+#include <ostream>
+
+#include "base/text.h"
+#include "base/uri.h"
+#include "node/ctl/backup/cluster_link.h"
+#include "node/ctl/migrate/migrate_output.h"
+#include "node/ctl/runners/show.h"
+
+namespace warren::ctl {
+namespace {
+
+struct MigrateStep {
+  std::string_view name;
+  bool takes_source, takes_force;
+  std::string_view advice;
+};
+
+constexpr MigrateStep kMigrateSteps[] = {
+    {"plan", true, false, "Nothing was changed."},
+    {"rehearse", true, false,
+     "The definitions are copied, and the streams follow. 'rabbitmqctl migrate discard' removes "
+     "the result."},
+    {"discard", false, true, "The rehearsal is discarded."},
+    {"start", true, true,
+     "The migration runs. Clients may change over; 'rabbitmqctl migrate status' shows the "
+     "progress."},
+    {"status", false, false, ""},
+    {"finish", false, true, ""},
+    {"back", true, false, ""},
+};
+
+std::string migrate_usage_problem(const MigrateStep& step, const Invocation& invocation) {
+  const bool has_address = !invocation.text("addresses").empty();
+  if (has_address && !step.takes_source) return "too many arguments.";
+  for (const OptionSpec& option : options_of(*invocation.command))
+    if (invocation.args.contains(option.key()) &&
+        !(option.name == "force" ? step.takes_force : has_address))
+      return fmt::format("'migrate {}' has no option --{}{}.", step.name, option.name,
+                         step.takes_source && option.name != "force" ? " without an address" : "");
+  return {};
+}
+
+/// Moves a user name from the addresses to the argument `username`.
+Result<void> take_user_from_addresses(json::object& args) {
+  std::string user;
+  if (json::value* addresses = args.if_contains("addresses"))
+    for (json::value& address : addresses->as_array()) {
+      std::string text(address.as_string());
+      const std::size_t scheme = text.find("://"), at = text.rfind('@');
+      const std::size_t from = scheme == std::string::npos ? 0 : scheme + 3;
+      if (at == std::string::npos || at < from) continue;
+      user = text.substr(from, at - from);
+      if (user.find(':') != std::string::npos)
+        return make_error(Errc::invalid_argument,
+                          "other users of this host can see a password in the address; type it at "
+                          "the prompt, or use --password-file");
+      address = text.erase(from, at + 1 - from);
+    }
+  if (!user.empty()) args["username"] = percent_decode(user).value_or(user);
+  return {};
+}
+
+Result<std::string> read_old_password(Context& context, const std::string& path) {
+  constexpr std::size_t kBytesMax = 4096;
+  std::string password;
+  if (path.empty() || path == "-") {
+    password =
+        context.world.read_password(context.world.in_is_tty ? "Password on the old broker: " : "");
+  } else {
+    std::ifstream file(path);
+    if (!file) return make_error(Errc::invalid_argument, "cannot read the file of --password-file");
+    password.resize(kBytesMax);
+    password.resize(static_cast<std::size_t>(file.get(password.data(), kBytesMax).gcount()));
+  }
+  if (password.starts_with("\xEF\xBB\xBF")) password.erase(0, 3);
+  if (password.ends_with('\r')) password.pop_back();
+  if (password.empty() || !is_utf8(password) || password.find('\0') != std::string::npos)
+    return make_error(
+        Errc::invalid_argument,
+        "the password must be the first line of standard input or of --password-file, in UTF-8");
+  return password;
+}
+
+Result<void> add_old_login(Context& context, const Invocation& invocation, json::object& args) {
+  if (!args.contains("username"))
+    return make_error(Errc::invalid_argument,
+                      "name an administrator of the old broker with --username");
+  const auto password = read_old_password(context, invocation.text("password_file"));
+  if (!password) return password.error();
+  args["password"] = *password;
+  for (const char* key : {"cacertfile", "certfile", "keyfile"})
+    if (!invocation.text(key).empty())
+      args[key] = std::filesystem::absolute(invocation.text(key)).string();
+  return {};
+}
+
+/// Returns the status when the migration has ended, or has been held up for some seconds.
+Result<json::value> await_migration(Context& context, const Invocation& invocation) {
+  constexpr long kLookMs = 200;
+  constexpr Millis kHeldUpMs = 12'000;
+  Progress progress(context.world, invocation);
+  ClusterLink link(context, invocation, progress);
+  (void)link.catalogue();  // learns the members to fall back on
+  std::int64_t least_left = INT64_MAX;
+  for (Millis advanced_at = 0;; context.world.sleep_ms(kLookMs)) {
+    auto status = link.call("migrate_status", {});
+    if (!status || has_migration_ended(*status)) return status;
+    const std::int64_t left = number_at(*status, "left");
+    const bool is_held = !items_at(*status, "obstacles").empty();
+    if (!is_held || left < least_left) advanced_at = progress.elapsed_ms();
+    const json::value* checked = find_at(*status, "checked");
+    if (is_held && ((checked != nullptr && *checked == true) || !text_at(*status, "error").empty()))
+      least_left = std::min(least_left, left);
+    const Millis limit = timeout_of(invocation);
+    if ((limit != 0 && progress.elapsed_ms() > limit) ||
+        (!invocation.flag("force") && progress.elapsed_ms() - advanced_at > kHeldUpMs))
+      return status;
+    if (progress.due()) progress.note(migration_totals(*status));
+  }
+}
+
+/// A return that waits only for its clients is a success.
+int follow_migration(Context& context, const Invocation& invocation, bool must_end) {
+  const auto status = await_migration(context, invocation);
+  if (!status) return print_error(context, invocation, status.error());
+  if (!print_formatted(context, invocation, *status))
+    show_migration_status(context.world.out, *status);
+  if (has_migration_ended(*status)) return kExitOk;
+  context.world.err << "The cluster goes on, and ends the migration when nothing is left.\n";
+  return must_end || items_at(*status, "obstacles").empty() || number_at(*status, "left") != 0 ||
+                 !text_at(*status, "error").empty()
+             ? kExitTempFail
+             : kExitOk;
+}
+
+}  // namespace
+
+int run_migrate(Context& context, const Invocation& invocation) {
+  json::object args = call_args(invocation);
+  // This check comes first, because the other errors repeat the command line.
+  if (const auto taken = take_user_from_addresses(args); !taken) {
+    context.world.err << "Error:\n" << taken.error().text << "\n";
+    return kExitUsage;
+  }
+  const std::string name = invocation.text("step");
+  const auto* step = std::ranges::find(kMigrateSteps, name, &MigrateStep::name);
+  const std::string problem =
+      step == std::end(kMigrateSteps)
+          ? "the step must be plan, rehearse, discard, start, status, finish or back."
+          : migrate_usage_problem(*step, invocation);
+  if (!problem.empty())
+    return usage_error(context, invocation, "Error (argument validation): " + problem);
+  if (!invocation.text("addresses").empty())
+    if (const auto added = add_old_login(context, invocation, args); !added)
+      return print_error(context, invocation, added.error());
+  args["name"] = name;
+  if (const int failed = connect(context, invocation); failed != kExitOk) return failed;
+  const Outcome outcome = ask_method(
+      context, invocation, name == "status" ? "migrate_status" : "migrate", std::move(args));
+  if (outcome.exit != kExitOk) return outcome.exit;
+  if (name == "finish" || name == "back")
+    return follow_migration(context, invocation, name == "finish");
+  if (print_formatted(context, invocation, outcome.result)) return kExitOk;
+  if (name == "status") show_migration_status(context.world.out, outcome.result);
+  if (step->takes_source) show_migration_plan(context.world.out, outcome.result);
+  if (!step->advice.empty()) context.world.out << step->advice << "\n";
+  return kExitOk;
+}
+
+}  // namespace warren::ctl

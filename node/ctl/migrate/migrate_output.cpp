@@ -1,0 +1,105 @@
+#include "node/ctl/migrate/migrate_output.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <ostream>
+
+#include "base/text.h"
+#include "node/ctl/backup/progress.h"
+#include "node/ctl/output/format.h"
+#include "node/ctl/runners/show.h"
+
+namespace warren::ctl {
+namespace {
+
+std::uint64_t amount_at(const json::value& object, std::string_view key) {
+  return static_cast<std::uint64_t>(number_at(object, key));
+}
+
+void show_sentences(std::ostream& out, std::string_view title, const json::array& sentences,
+                    std::string_view if_none = {}) {
+  if (sentences.empty() && !if_none.empty()) out << "\n" << if_none << "\n";
+  if (!sentences.empty()) out << "\n" << title << ":\n";
+  for (const json::value& sentence : sentences)
+    out << "  - " << one_line(plain_text(sentence)) << "\n";
+}
+
+void show_migration_rows(std::ostream& out, const json::array& rows, std::string_view names,
+                         std::uint64_t total = 0) {
+  if (rows.empty()) return;
+  const std::vector<Column> columns = columns_of(names);
+  const auto table = make_formatter("pretty_table", out, columns, {});
+  for (const json::value& row : rows) table->row(row.as_object());
+  table->end();
+  if (total > rows.size()) out << fmt::format("and {} more\n", total - rows.size());
+}
+
+}  // namespace
+
+bool has_migration_ended(const json::value& status) {
+  const std::string phase = text_at(status, "phase");
+  return phase == "finished" || phase == "returned";
+}
+
+std::string migration_totals(const json::value& status) {
+  return fmt::format(
+      "Messages: {} left, {} moved here, {} sent to the old broker, {} possible duplicates",
+      amount_at(status, "left"), amount_at(status, "moved"), amount_at(status, "returned"),
+      amount_at(status, "duplicates"));
+}
+
+void show_migration_plan(std::ostream& out, const json::value& plan) {
+  out << fmt::format("Old broker: {}, RabbitMQ {}, with {}\nCompatibility level: {}\nDefinitions:",
+                     text_at(plan, "source"), text_at(plan, "version"),
+                     count_text(amount_at(plan, "client_count"), "client"), text_at(plan, "level"));
+  const char* separator = " ";
+  for (const auto& section : plan.at("definitions").as_object()) {
+    std::string noun(section.key());
+    std::ranges::replace(noun, '_', ' ');
+    out << std::exchange(separator, ", ") << noun << " " << section.value();
+  }
+  out << fmt::format("\nMessages: {}\nRoom: about {} for each copy; {} are free\n",
+                     amount_at(plan, "messages"), size_text(amount_at(plan, "needed_bytes")),
+                     size_text(amount_at(plan, "free_bytes")));
+  show_migration_rows(out, items_at(plan, "queues"), "vhost name type messages bytes consumers");
+  show_sentences(out, "Problems that stop 'start' unless --force is given",
+                 items_at(plan, "blockers"));
+  show_sentences(out, "Data that cannot move", items_at(plan, "left_behind"));
+  show_sentences(out, "Differences", items_at(plan, "differences"));
+  out << "\n";
+}
+
+void show_migration_status(std::ostream& out, const json::value& status) {
+  if (text_at(status, "phase") == "none") {
+    out << "No migration has been started.\n";
+    return;
+  }
+  out << fmt::format("Migration from {}: {}\nBegan: {}\n{}\n", text_at(status, "source"),
+                     text_at(status, "phase"), utc_text(amount_at(status, "began_ms")),
+                     migration_totals(status));
+  if (const json::value* checked = find_at(status, "checked");
+      checked != nullptr && *checked == false)
+    out << "Not all queues have been counted yet.\n";
+  if (const std::string error = text_at(status, "error"); !error.empty())
+    out << "Error: " << error << "\n";
+  const bool ended = has_migration_ended(status);
+  show_migration_rows(out, items_at(status, "queues"),
+                      ended ? "vhost name type left moved returned duplicates"
+                            : "vhost name type state left moved returned duplicates old_consumers",
+                      amount_at(status, "queue_count"));
+  if (ended) {
+    show_sentences(out, "Started in this cluster", items_at(status, "bridges"));
+    show_sentences(out, "Differences in the definitions", items_at(status, "differences"),
+                   "No difference in the definitions was found.");
+    show_sentences(out, "Left behind", items_at(status, "left_behind"), "Nothing was left behind.");
+  } else {
+    out << fmt::format("\nClients of the old broker: {}\n", amount_at(status, "client_count"));
+    show_migration_rows(out, items_at(status, "clients"), "connection name user vhost protocol",
+                        amount_at(status, "client_count"));
+    show_sentences(out, "Before the migration can end", items_at(status, "obstacles"));
+  }
+  show_sentences(out, "Warnings", items_at(status, "cautions"));
+}
+
+}  // namespace warren::ctl

@@ -1,0 +1,3 @@
+foreach(room core queues definitions steps service)
+  add_subdirectory(${room})
+endforeach()

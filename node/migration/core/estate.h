@@ -1,0 +1,66 @@
+#pragma once
+// The objects and clients of the old broker, as its HTTP API has shown them. Pure.
+
+#include <compare>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "node/migration/core/old_broker.h"
+
+namespace warren::migration {
+
+struct ObjectName {
+  std::string vhost, name;
+  auto operator<=>(const ObjectName&) const = default;
+};
+/// "queue 'a' in vhost '/'"
+std::string describe(std::string_view kind, const ObjectName& object);
+
+/// Decides which part of the migration looks after a queue.
+enum class QueueKind : std::uint8_t { ordinary, stream, mqtt, exclusive, own };
+QueueKind queue_kind(std::string_view name, std::string_view type, bool exclusive);
+QueueKind queue_kind(const metadata::QueueDef& queue);
+
+/// The figures are statistics, which are some seconds old or missing.
+struct OldQueue {
+  QueueKind kind{QueueKind::ordinary};
+  std::string type;
+  bool auto_delete{false};
+  json::object arguments, policy;
+  std::uint64_t messages{0}, bytes{0};
+  std::uint64_t dead_letters{0};       ///< that it keeps because their target has not taken them
+  std::uint64_t gets{0};               ///< calls of basic.get so far
+  std::vector<std::string> consumers;  ///< the names of their connections
+};
+
+struct OldClient {
+  std::string connection, label, user, vhost, protocol;
+};
+std::string describe(const OldClient& client);
+
+struct Estate {
+  Millis asked_at{0};  ///< the steady time of the first request
+  std::string version, cluster_id, cluster_name;
+  json::object overview, definitions;
+  std::set<std::string> plugins;
+  std::vector<std::string> stopped_nodes;
+  std::map<ObjectName, OldQueue> queues;
+  std::map<ObjectName, std::uint64_t> delayed;  ///< the delayed exchanges, with their messages
+  /// Neither the migration's connections nor those of the broker's own shovels and links.
+  std::vector<OldClient> clients;
+  std::set<std::string> vhosts;
+  std::vector<std::string> closed_vhosts;  ///< in which the login lacks some permission
+};
+using EstateRef = std::shared_ptr<const Estate>;
+
+/// Reads the estate through `old`, which logs in as `user`. It changes nothing. `done` may be
+/// called after `old` is gone.
+void survey(Env& env, OldBroker& old, std::string user,
+            std::function<void(Result<EstateRef>)> done);
+
+}  // namespace warren::migration

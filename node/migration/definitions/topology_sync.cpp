@@ -1,0 +1,163 @@
+#include "node/migration/definitions/topology_sync.h"
+
+#include <fmt/format.h>
+
+#include <boost/json/serialize.hpp>
+#include <utility>
+
+namespace warren::migration {
+
+namespace {
+
+constexpr std::size_t kCopiedPerPass = 200;
+
+bool is_topology(std::string_view section) {
+  return section == "vhosts" || section == "exchanges" || section == "queues" ||
+         section == "bindings";
+}
+
+/// The queue that the object is, or that it leads to. Its name is empty for other objects.
+ObjectName queue_of(const Definition& definition) {
+  const json::object& row = definition.value;
+  const bool binds_queue = text_in(row, "destination_type") == "queue";
+  return {text_in(row, "vhost"), definition.section == "queues" ? text_in(row, "name")
+                                 : binds_queue                  ? text_in(row, "destination")
+                                                                : ""};
+}
+
+}  // namespace
+
+void TopologySync::tick() {
+  if (busy_ || context_.stopping || context_.record.phase == Phase::rehearsing ||
+      compared_ == context_.estate->asked_at)
+    return;
+  busy_ = true;
+  compared_ = context_.estate->asked_at;
+  compare_with_cluster(
+      context_.env, context_.estate, lifetime_.guard([this](Result<ComparisonRef> comparison) {
+        comparison ? reconcile(std::move(*comparison)) : end_pass(comparison.error());
+      }));
+}
+
+void TopologySync::forget_deletions() {
+  shared_before_.clear();
+  release_in_background(context_.env, std::move(last_));
+}
+
+void TopologySync::reconcile(ComparisonRef comparison) {
+  std::set<std::string> shared;
+  for (const auto* lone : {&comparison->only_old, &comparison->only_here})
+    for (const Definition& definition : *lone)
+      if (shared_before_.contains(definition.identity) ||
+          (last_ && last_->on_both.contains(definition.identity)))
+        shared.insert(definition.identity);
+  shared_before_ = std::move(shared);
+  release_in_background(context_.env, std::exchange(last_, std::move(comparison)));
+
+  for (Definition& definition : choose(last_->only_here, Side::here)) {
+    definition.value.erase("compat_level");
+    requests_.emplace_back(
+        definition.identity,
+        ApiRequest{HttpMethod::post, "definitions", json::serialize(document_of({definition}))});
+  }
+  const std::vector<Definition> arriving = context_.record.phase == Phase::returning
+                                               ? std::vector<Definition>()
+                                               : choose(last_->only_old, Side::old);
+  has_copied_ = !requests_.empty();
+  if (arriving.empty()) return send_next();
+  import_here(context_.env, import_text(arriving, *context_.estate), Import::apply,
+              lifetime_.guard([this, arriving](const Result<Body>& result) {
+                if (!result) return end_pass(result.error());
+                for (const Definition& definition : arriving)
+                  shared_before_.insert(definition.identity);
+                send_next();
+              }));
+}
+
+/// `lone` has the objects that only `side` has.
+std::vector<Definition> TopologySync::choose(const std::vector<Definition>& lone, Side side) {
+  std::vector<Definition> chosen;
+  std::set<ObjectName> revived;
+  for (const Definition& definition : lone) {
+    if (!is_topology(definition.section) || refused_.contains(definition.identity) ||
+        (side == Side::here && !belongs_on_old(definition)))
+      continue;
+    if (shared_before_.contains(definition.identity)) {
+      if (definition.section == "queues" && revives(definition, side))
+        revived.insert(queue_of(definition));
+      // An auto-delete exchange goes with its last binding, without any client's wish.
+      const bool is_needed = definition.section == "exchanges"
+                                 ? flag_in(definition.value, "auto_delete")
+                                 : revived.contains(queue_of(definition));
+      if (!is_needed) continue;
+      shared_before_.erase(definition.identity);
+    }
+    if (chosen.size() < kCopiedPerPass) chosen.push_back(definition);
+  }
+  return chosen;
+}
+
+/// This cluster may have other tenants. RabbitMQ lets nobody declare a queue that begins with amq.
+bool TopologySync::belongs_on_old(const Definition& definition) const {
+  const ObjectName queue = queue_of(definition);
+  if (!context_.estate->vhosts.contains(queue.vhost)) return false;
+  if (queue.name.empty() || context_.estate->queues.contains(queue)) return true;
+  const metadata::QueueDef* def = context_.env.catalogue().find_queue(queue.vhost, queue.name);
+  return def != nullptr && def->uid >= context_.record.first_uid && !queue.name.starts_with("amq.");
+}
+
+/// The queue is gone from the other side. An auto-delete queue has then lost its last consumer
+/// there, and ends on this side too unless it has one here.
+bool TopologySync::revives(const Definition& queue, Side side) {
+  const ObjectName name = queue_of(queue);
+  const QueueMove* move = queues_.find(name);
+  if (move == nullptr) return false;
+  const Sample& sample = move->sample(side);
+  if (sample.consumers != 0) return true;
+  if (!flag_in(queue.value, "auto_delete") || !move->has_had_consumers()) return sample.ready != 0;
+  if (side == Side::old)
+    requests_.emplace_back(
+        "", ApiRequest{HttpMethod::remove,
+                       api_path({"queues", name.vhost, name.name}) + "?if-unused=true"});
+  else
+    context_.env.call("delete_queue",
+                      {{{"vhost", name.vhost}, {"name", name.name}, {"if_unused", true}}},
+                      [](const Result<Body>&) {});
+  return false;
+}
+
+/// The objects go one by one, because the old broker abandons a document at its first refusal.
+void TopologySync::send_next() {
+  if (requests_.empty()) return end_pass({});
+  context_.old.send(requests_.front().second,
+                    lifetime_.guard([this](const Result<std::string>& answer) {
+                      if (!answer && answer.error().code == Errc::unavailable)
+                        return end_pass(answer.error());
+                      const std::string& identity = requests_.front().first;
+                      if (answer)
+                        shared_before_.insert(identity);
+                      else if (!identity.empty() && refused_.size() < kCopiedPerPass)
+                        refused_[identity] = answer.error().text;
+                      requests_.pop_front();
+                      send_next();
+                    }));
+}
+
+void TopologySync::end_pass(const Result<void>& result) {
+  busy_ = false;
+  requests_.clear();
+  error_ = result ? "" : result.error().text;
+  if (result && (!has_copied_ || context_.record.phase != Phase::returning))
+    complete_since_ = compared_;
+}
+
+void TopologySync::report(Report& report) const {
+  if (context_.record.phase == Phase::rehearsing) return;
+  if (busy_) ++report.busy;
+  if (complete_since_ < report.since) ++report.unchecked;
+  if (!error_.empty()) report.obstacles.add("new definitions cannot be copied: " + error_);
+  for (const auto& [identity, reason] : refused_)
+    report.warnings.add(fmt::format("the old broker has refused the {}: {}", identity, reason));
+}
+
+}  // namespace warren::migration

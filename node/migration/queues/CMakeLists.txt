@@ -1,0 +1,1 @@
+warren_room(warren_migration_queues DEPS warren_migration_core TOGETHER)

@@ -1,0 +1,114 @@
+#pragma once
+// A lane moves the messages of one queue in one direction. This base takes them from their broker.
+// Pure.
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "node/migration/core/amqp_link.h"
+#include "node/migration/core/part.h"
+#include "node/migration/queues/repeat_detector.h"
+
+namespace warren::migration {
+
+inline constexpr std::uint16_t kPrefetchMax = 1000;
+
+/// The state of a queue that outlives its lanes.
+struct Tally {
+  Counts counts;
+  RepeatDetector repeats;
+  std::uint64_t source{0};  ///< names this node's loads in the queue's log
+};
+
+struct LaneOptions {
+  ObjectName queue;
+  Side from{Side::old};
+  std::uint16_t prefetch{kPrefetchMax};
+  /// Takes messages with basic.get, because the end of a consumer would delete the queue.
+  bool polls{false};
+  /// The lane ends at once unless the old broker's queue has a consumer.
+  bool needs_old_consumer{false};
+};
+
+/// Invariant: a message is acknowledged only after the other broker has confirmed it.
+class Lane {
+ public:
+  virtual ~Lane() = default;
+  Lane(const Lane&) = delete;
+  Lane& operator=(const Lane&) = delete;
+
+  void tick();
+  /// Takes no further messages, and ends when those that it holds have moved.
+  void stop() { stops_ = true; }
+  bool has_ended() const { return step_ == Step::ended && !awaits_answer(); }
+
+  Side from() const { return options_.from; }
+  /// The lane's share in the consumer count on that side; nothing while it changes.
+  std::optional<std::uint32_t> consumers_on(Side side) const;
+  /// The messages that it has taken and not acknowledged.
+  std::uint64_t held() const { return taken_ - acknowledged_; }
+  bool has_moved_any() const { return acknowledged_ != 0; }
+  Millis age_ms() const { return context_.env.steady_ms() - began_at_; }
+  Millis idle_ms() const { return context_.env.steady_ms() - active_at_; }
+  /// The reason why it waits or has failed.
+  const std::string& error() const { return error_; }
+  /// Another attempt would fail on the same message.
+  bool is_hopeless() const { return hopeless_; }
+
+ protected:
+  Lane(Context& context, LaneOptions options, Tally& tally);
+
+  /// No other lane of this queue has a connection to the old broker. Call begin_taking() next.
+  virtual void on_locked() = 0;
+  virtual void on_message(const shovel::Incoming& message) = 0;
+  virtual void on_confirm(std::uint64_t /*number*/, bool /*multiple*/, bool /*accepted*/) {}
+  /// Sends whatever is due. Called after each input and on each tick.
+  virtual void advance() = 0;
+  virtual bool has_room() const = 0;
+  virtual bool awaits_answer() const { return false; }
+
+  void begin_taking();
+  /// Acknowledges `count` messages: the one with `tag`, or with `multiple` all up to it.
+  void acknowledge(std::uint64_t tag, std::uint32_t count, bool multiple);
+  /// Closes the connections, which returns the held messages to their queue.
+  void fail(std::string why, bool hopeless = false);
+  bool is_running() const { return step_ < Step::closing; }
+  bool is_stopping() const { return stops_; }
+  AmqpLink& origin() { return here_ ? *here_ : *old_; }
+
+  Context& context_;
+  const LaneOptions options_;
+  Tally& tally_;
+  std::unique_ptr<AmqpLink> old_;
+  std::string error_;
+
+ private:
+  enum class Step : std::uint8_t {
+    preparing,
+    subscribing,
+    taking,
+    cancelling,
+    draining,
+    closing,
+    ended
+  };
+
+  std::unique_ptr<AmqpLink> open(Side side, std::function<void()> opened);
+  void lock();
+  void subscribe();
+  void poll();
+  void wind_down();
+  void close();
+
+  std::unique_ptr<AmqpLink> here_;  ///< only if the messages come from this cluster
+  Step step_{Step::preparing};
+  bool stops_{false}, hopeless_{false};
+  bool asking_{false}, found_empty_{false};  ///< of basic.get
+  std::uint64_t taken_{0}, acknowledged_{0};
+  const Millis began_at_;
+  Millis active_at_;
+};
+
+}  // namespace warren::migration

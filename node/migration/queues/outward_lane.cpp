@@ -1,0 +1,113 @@
+#include "node/migration/queues/outward_lane.h"
+
+#include <utility>
+
+#include "node/message/properties.h"
+#include "node/migration/queues/arrival.h"
+
+namespace warren::migration {
+
+namespace {
+
+/// Any other exchange, or a CC header, could route the message to further queues again.
+bool fits_default_exchange(const shovel::Incoming& message, std::string_view queue) {
+  amqp::PropertiesScan scan;
+  return message.exchange.empty() && message.routing_key == queue &&
+         amqp::scan_properties(message.properties, scan) && !scan.has_extra_keys;
+}
+
+}  // namespace
+
+/// The consumer that was seen before the lock may have been an earlier lane.
+void OutwardLane::on_locked() {
+  amqp::QueueDeclare look;
+  look.queue = options_.queue.name;
+  look.passive = true;
+  old_->client().call<amqp::QueueDeclareOk>(look, [this](const amqp::QueueDeclareOk& queue) {
+    if (options_.needs_old_consumer && queue.consumer_count == 0) return stop();
+    old_->client().call<amqp::ConfirmSelectOk>(amqp::ConfirmSelect{},
+                                               [this](const auto&) { begin_taking(); });
+  });
+}
+
+bool OutwardLane::has_room() const {
+  constexpr std::size_t kHeldBytesMax = 2 << 20;
+  return bytes_ < kHeldBytesMax;
+}
+
+void OutwardLane::on_message(const shovel::Incoming& message) {
+  const std::string& queue = options_.queue.name;
+  Message kept{
+      message.tag,
+      fits_default_exchange(message, queue) ? "" : return_exchange(queue, message.exchange),
+      std::string(message.routing_key),
+      std::string(message.properties),
+      message.keep ? message.keep : Block::copy_of(message.body),
+      RepeatDetector::fingerprint(message)};
+  if (tally_.repeats.may_be_repeat(kept.fingerprint, message.redelivered))
+    ++tally_.counts.duplicates;
+  bytes_ += kept.bytes();
+  waiting_.emplace(message.tag, std::move(kept));
+}
+
+void OutwardLane::advance() {
+  constexpr Millis kPatienceMs = 5000;
+  if (!is_running()) return;
+  if (old_->is_blocked()) error_ = "the old broker has blocked publishing";
+  if (is_stopping() && !error_.empty() && idle_ms() > kPatienceMs) return fail(error_);
+  while (!waiting_.empty() && old_->can_call()) {
+    if (retry_at_ != 0 && (!unconfirmed_.empty() || context_.env.steady_ms() < retry_at_)) break;
+    const std::string& exchange = waiting_.begin()->second.exchange;
+    exchanges_.contains(exchange) ? publish_first() : declare_exchange(exchange);
+  }
+  old_->flush();
+  origin().flush();
+}
+
+void OutwardLane::declare_exchange(const std::string& name) {
+  amqp::ExchangeDeclare declare;
+  declare.exchange = name;
+  declare.type = "fanout";
+  declare.auto_delete = true;
+  old_->client().call<amqp::ExchangeDeclareOk>(declare, [this, name](const auto&) {
+    amqp::QueueBind bind;
+    bind.queue = options_.queue.name;
+    bind.exchange = name;
+    old_->client().call<amqp::QueueBindOk>(bind,
+                                           [this, name](const auto&) { exchanges_.insert(name); });
+  });
+}
+
+void OutwardLane::publish_first() {
+  auto entry = waiting_.extract(waiting_.begin());
+  const Message& message = entry.mapped();
+  old_->client().publish({0, message.exchange, message.routing_key, true, false},
+                         message.properties, message.body->bytes(), message.body);
+  if (!old_->client().too_large().empty()) return fail(old_->client().too_large(), true);
+  tally_.repeats.note_sent(message.fingerprint);
+  entry.key() = ++published_;
+  unconfirmed_.insert(std::move(entry));
+}
+
+/// A refused message is kept for another attempt, because a return to its queue would count towards
+/// its delivery limit.
+void OutwardLane::on_confirm(std::uint64_t number, bool multiple, bool accepted) {
+  constexpr Millis kRetryMs = 250;
+  auto at = multiple ? unconfirmed_.begin() : unconfirmed_.lower_bound(number);
+  for (; at != unconfirmed_.end() && at->first <= number; at = unconfirmed_.erase(at)) {
+    Message& message = at->second;
+    const std::uint64_t tag = message.tag;
+    if (accepted) {
+      bytes_ -= message.bytes();
+      ++tally_.counts.returned;
+      acknowledge(tag, 1, false);
+    } else {
+      waiting_.emplace(tag, std::move(message));
+    }
+  }
+  if (!accepted) retry_at_ = context_.env.steady_ms() + kRetryMs;
+  error_ =
+      accepted ? "" : "the queue of the old broker refuses messages, perhaps because it is full";
+}
+
+}  // namespace warren::migration

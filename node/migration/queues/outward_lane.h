@@ -1,0 +1,45 @@
+#pragma once
+// Moves a queue's messages from this cluster to the queue of the same name on the old broker. Pure.
+
+#include <deque>
+#include <map>
+#include <set>
+#include <string>
+
+#include "node/migration/queues/lane.h"
+
+namespace warren::migration {
+
+class OutwardLane final : public Lane {
+ public:
+  OutwardLane(Context& context, LaneOptions options, Tally& tally)
+      : Lane(context, std::move(options), tally) {}
+
+ private:
+  struct Message {
+    std::uint64_t tag{0};
+    std::string exchange, routing_key, properties;
+    BlockRef body;
+    std::uint32_t fingerprint{0};
+    std::size_t bytes() const { return properties.size() + body->size(); }
+  };
+
+  void on_locked() override;
+  void on_message(const shovel::Incoming& message) override;
+  void on_confirm(std::uint64_t number, bool multiple, bool accepted) override;
+  void advance() override;
+  bool has_room() const override;
+
+  void declare_exchange(const std::string& name);
+  void publish_first();
+
+  std::map<std::uint64_t, Message> waiting_;      ///< by delivery tag
+  std::map<std::uint64_t, Message> unconfirmed_;  ///< by the number of the publish
+  std::set<std::string> exchanges_{""};           ///< that lead to the queue
+  std::uint64_t published_{0};
+  std::size_t bytes_{0};
+  /// Set once the queue has refused a message. They then go one at a time, to keep their order.
+  Millis retry_at_{0};
+};
+
+}  // namespace warren::migration

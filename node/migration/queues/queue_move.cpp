@@ -1,0 +1,217 @@
+#include "node/migration/queues/queue_move.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "node/migration/queues/inward_lane.h"
+#include "node/migration/queues/outward_lane.h"
+
+namespace warren::migration {
+
+namespace {
+
+/// A consumer of the old broker that restarts within this time finds its backlog in order.
+constexpr Millis kConsumerGraceMs = 5000;
+/// The old broker reports basic.get only in its statistics, which are some seconds late.
+constexpr Millis kPollerGraceMs = 15'000;
+constexpr Millis kLaneIdleMs = 500, kBusyLaneIdleMs = 10'000, kLaneTurnMs = 3000,
+                 kLaneRetryMs = 500;
+constexpr Millis kAcknowledgementsSafeMs = 30'000;
+/// Each such lane has raised the delivery counts of its messages.
+constexpr unsigned kFruitlessLanesMax = 5;
+/// A consumer of the old broker is supplied only while fewer messages than this wait for it.
+constexpr std::uint32_t kSupplyMax = 1000;
+constexpr std::uint64_t kPrefetchBytes = 32 << 20;
+
+Side other(Side side) { return side == Side::old ? Side::here : Side::old; }
+
+}  // namespace
+
+const metadata::QueueDef* QueueMove::definition() const {
+  return context_.env.catalogue().find_queue(name_.vhost, name_.name);
+}
+
+const OldQueue* QueueMove::statistics() const {
+  const auto found = context_.estate->queues.find(name_);
+  return found == context_.estate->queues.end() ? nullptr : &found->second;
+}
+
+std::uint64_t QueueMove::average_bytes() const {
+  const OldQueue* old = statistics();
+  return old == nullptr || old->messages == 0 ? 1 : 1 + old->bytes / old->messages;
+}
+
+Side QueueMove::emptied_side() const {
+  return context_.record.phase == Phase::returning ? Side::here : Side::old;
+}
+
+// ---- observing ----------------------------------------------------------------------------------
+
+void QueueMove::observe(Side side, Sample sample) {
+  Sample& kept = side == Side::old ? old_ : here_;
+  const auto own = lane_ ? lane_->consumers_on(side) : 0;
+  const bool settled = sample.asked_at > lane_changed_at_ &&
+                       (!lane_ || lane_->consumers_on(lane_->from()) == lane_consumers_);
+  sample.consumers =
+      own && settled ? sample.consumers - std::min(sample.consumers, *own) : kept.consumers;
+  kept = std::move(sample);
+  has_had_consumers_ |= kept.consumers != 0;
+  if (side == Side::old) note_old_use();
+  if (const auto* def = definition(); def != nullptr && side == Side::here)
+    settings_ = context_.env.settings_of(*def);
+  if (side != emptied_side() || lane_ || !kept.error.empty() || kept.ready != 0 || !settled) return;
+  if (!wanted_origin() || this->sample(*wanted_origin()).ready == 0) retry();
+  if (lane_changed_at_ != 0 && kept.consumers == 0 &&
+      kept.asked_at - lane_changed_at_ > kAcknowledgementsSafeMs)
+    tally.repeats.forget();
+}
+
+void QueueMove::note_old_use() {
+  if (old_.consumers != 0) consumed_on_old_at_ = old_.asked_at;
+  const OldQueue* old = statistics();
+  if (old == nullptr || old->auto_delete) return;  // the lanes of such a queue poll it themselves
+  // A count of 0 may only mean that the statistics are not ready.
+  if (old_gets_ && old->gets > *old_gets_) polled_on_old_at_ = old_.asked_at;
+  if (old->gets != 0) old_gets_ = old->gets;
+}
+
+bool QueueMove::is_polled_on_old() const {
+  return polled_on_old_at_ != 0 && context_.env.steady_ms() - polled_on_old_at_ < kPollerGraceMs;
+}
+
+// ---- deciding -----------------------------------------------------------------------------------
+
+std::optional<Side> QueueMove::wanted_origin() const {
+  if (context_.stopping || !old_.exists || !here_.exists) return std::nullopt;
+  if (context_.record.phase == Phase::returning) return Side::here;
+  if (context_.record.phase == Phase::finishing || here_.consumers != 0) return Side::old;
+  if (old_.consumers != 0 || is_polled_on_old()) return Side::here;
+  const bool may_return =
+      consumed_on_old_at_ != 0 && context_.env.steady_ms() - consumed_on_old_at_ < kConsumerGraceMs;
+  return may_return ? std::nullopt : std::optional(Side::old);
+}
+
+/// A queue that refuses publishers at its limit must not be filled beyond it from the other side.
+bool QueueMove::is_full(Side side) const {
+  const std::int64_t ready = sample(side).ready;
+  if (side == Side::old && context_.record.phase == Phase::moving && ready >= kSupplyMax)
+    return true;
+  return settings_.overflow != broker::Overflow::drop_head && settings_.max_length &&
+         ready >= *settings_.max_length;
+}
+
+bool QueueMove::wants_lane() const {
+  const auto from = wanted_origin();
+  return from && !lane_ && sample(*from).ready != 0 && sample(*from).asked_at > lane_changed_at_ &&
+         !is_full(other(*from)) && fruitless_lanes_ < kFruitlessLanesMax &&
+         context_.env.steady_ms() >= retry_at_ && definition() != nullptr;
+}
+
+std::size_t QueueMove::lane_weight() const { return 1 + (average_bytes() >> 20); }
+
+// ---- the lane -----------------------------------------------------------------------------------
+
+void QueueMove::open_lane() {
+  const metadata::QueueDef& def = *definition();
+  const OldQueue* old = statistics();
+  LaneOptions options{name_, *wanted_origin()};
+  options.prefetch = static_cast<std::uint16_t>(
+      std::clamp<std::uint64_t>(kPrefetchBytes / average_bytes(), 2, kPrefetchMax));
+  options.polls = def.auto_delete || (old != nullptr && old->auto_delete);
+  options.needs_old_consumer = context_.record.phase == Phase::moving && !is_polled_on_old();
+  if (options.from == Side::old)
+    lane_ = std::make_unique<InwardLane>(context_, std::move(options), tally, def);
+  else
+    lane_ = std::make_unique<OutwardLane>(context_, std::move(options), tally);
+}
+
+bool QueueMove::tick_lane(bool contested) {
+  const Side to = other(lane_->from());
+  const bool feeds_consumers = sample(to).consumers != 0;
+  // A quorum queue does not count the consumers that wait behind its single active one.
+  const bool may_hide_consumers = settings_.single_active && !feeds_consumers;
+  const bool is_idle = lane_->held() == 0 && sample(lane_->from()).ready == 0 &&
+                       lane_->idle_ms() > (contested         ? 0
+                                           : feeds_consumers ? kBusyLaneIdleMs
+                                                             : kLaneIdleMs);
+  const bool had_its_turn = (contested || may_hide_consumers) && lane_->age_ms() > kLaneTurnMs;
+  const bool is_stuck = !lane_->error().empty() && lane_->held() != 0;
+  if (wanted_origin() != lane_->from() || (!is_stuck && (is_full(to) || is_idle || had_its_turn)))
+    lane_->stop();
+  lane_->tick();
+  const auto consumers = lane_->consumers_on(lane_->from());
+  if (std::exchange(lane_consumers_, consumers) != consumers)
+    lane_changed_at_ = context_.env.steady_ms();
+  if (lane_->has_moved_any()) error_.clear();
+  if (lane_->has_ended()) end_lane();
+  return has_lane();
+}
+
+void QueueMove::end_lane() {
+  const std::unique_ptr<Lane> lane = std::move(lane_);
+  lane_changed_at_ = context_.env.steady_ms();
+  lane_consumers_ = 0;
+  if (lane->has_moved_any()) fruitless_lanes_ = 0;
+  if (lane->error().empty()) return;
+  if (std::exchange(error_, lane->error()) != lane->error())
+    context_.env.log().warning(LogArea::general, "migration: {}: {}", describe("queue", name_),
+                               error_);
+  tally.repeats.note_fault();
+  if (lane->held() != 0 && !lane->has_moved_any()) ++fruitless_lanes_;
+  if (lane->is_hopeless()) fruitless_lanes_ = kFruitlessLanesMax;
+  retry_at_ = lane_changed_at_ + (kLaneRetryMs << fruitless_lanes_);
+  if (fruitless_lanes_ == kFruitlessLanesMax)
+    error_ += "; remove the cause, and repeat the command";
+}
+
+void QueueMove::retry() {
+  fruitless_lanes_ = 0;
+  retry_at_ = 0;
+  error_.clear();
+}
+
+// ---- reporting ----------------------------------------------------------------------------------
+
+std::string_view QueueMove::state() const {
+  if (old_.asked_at == 0 || here_.asked_at == 0) return "unknown";
+  if (context_.record.phase == Phase::moving && wanted_origin() == Side::here)
+    return "consumed on old";
+  if (lane_ && lane_->held() != 0) return "moving";
+  if (sample(emptied_side()).ready == 0) return "up to date";
+  return lane_ ? "moving" : "waiting";
+}
+
+std::string QueueMove::obstacle(std::uint64_t left) const {
+  const Side side = emptied_side();
+  const char* const where = side == Side::old ? "on the old broker" : "in this cluster";
+  // Until `finish` has stopped them, these may be the old broker's own shovels.
+  if (sample(side).consumers != 0)
+    return context_.record.phase == Phase::moving ? "" : fmt::format("has consumers {}", where);
+  if (left == 0) return {};
+  const char* const why = !sample(other(side)).exists ? ", and does not exist on the other side"
+                          : is_full(other(side))      ? ", and is full on the other side"
+                                                      : "";
+  return fmt::format("has {} messages {}{}", left, where, why);
+}
+
+void QueueMove::report(Report& report) const {
+  const Sample& emptied = sample(emptied_side());
+  Counts counts = tally.counts;
+  counts.left = emptied.ready + (lane_ && lane_->from() == emptied_side() ? lane_->held() : 0);
+  std::string_view error = lane_ && !lane_->error().empty() ? lane_->error() : error_;
+  for (const Sample* side : {&here_, &old_})
+    if (!side->error.empty()) error = side->error;
+  const metadata::QueueDef* def = definition();
+  report.add({name_, def == nullptr ? "" : metadata::queue_type_name(def->type),
+              error.empty() ? state() : "error", error, counts});
+  if (lane_) ++report.busy;
+  if (emptied.asked_at < report.since) ++report.unchecked;
+  if (!error.empty())
+    report.obstacles.add(fmt::format("{}: {}", describe("queue", name_), error));
+  else if (const std::string text = obstacle(emptied.ready); !text.empty())
+    report.obstacles.add(fmt::format("{} {}", describe("queue", name_), text));
+}
+
+}  // namespace warren::migration

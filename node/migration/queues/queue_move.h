@@ -1,0 +1,72 @@
+#pragma once
+// Decides in which direction the messages of one queue move, and runs its lane. Pure.
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "node/migration/queues/lane.h"
+
+namespace warren::migration {
+
+/// The answer of one broker to a passive declaration.
+struct Sample {
+  Millis asked_at{0};  ///< 0 = none yet
+  bool exists{false};
+  std::uint32_t ready{0}, consumers{0};
+  std::string error{};  ///< set if the broker could not tell
+};
+
+class QueueMove {
+ public:
+  QueueMove(Context& context, ObjectName name) : context_(context), name_(std::move(name)) {}
+
+  void observe(Side side, Sample sample);
+  /// The side from which messages should move now.
+  std::optional<Side> wanted_origin() const;
+  bool wants_lane() const;
+  /// The share of the budget of lanes that a lane of this queue takes.
+  std::size_t lane_weight() const;
+  /// Requires: wants_lane().
+  void open_lane();
+  /// Returns false when the lane has ended. With `contested`, other queues wait for a lane.
+  bool tick_lane(bool contested);
+  bool has_lane() const { return lane_ != nullptr; }
+  void retry();
+  void report(Report& report) const;
+
+  /// Its consumers do not include the lane.
+  const Sample& sample(Side side) const { return side == Side::old ? old_ : here_; }
+  bool has_had_consumers() const { return has_had_consumers_; }
+
+  Tally tally;
+
+ private:
+  const metadata::QueueDef* definition() const;
+  const OldQueue* statistics() const;
+  std::uint64_t average_bytes() const;
+  Side emptied_side() const;
+  bool is_polled_on_old() const;
+  bool is_full(Side side) const;
+  void note_old_use();
+  void end_lane();
+  std::string_view state() const;
+  std::string obstacle(std::uint64_t left) const;
+
+  Context& context_;
+  const ObjectName name_;
+  Sample old_, here_;
+  broker::QueueSettings settings_;
+  std::unique_ptr<Lane> lane_;
+  Millis lane_changed_at_{0};  ///< when the lane's consumer last came or went
+  std::optional<std::uint32_t> lane_consumers_{0};
+  Millis consumed_on_old_at_{0}, polled_on_old_at_{0};
+  std::optional<std::uint64_t> old_gets_;
+  bool has_had_consumers_{false};
+  Millis retry_at_{0};
+  unsigned fruitless_lanes_{0};  ///< in a row, that took messages and moved none
+  std::string error_;
+};
+
+}  // namespace warren::migration

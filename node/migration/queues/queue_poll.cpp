@@ -1,0 +1,94 @@
+#include "node/migration/queues/queue_poll.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace warren::migration {
+
+bool is_migrated(const metadata::QueueDef& queue, const Record& record) {
+  return queue.uid >= record.first_uid && queue_kind(queue) == QueueKind::ordinary;
+}
+
+QueuePoll::QueuePoll(Context& context, Side side, std::string vhost, Observer observer)
+    : context_(context),
+      side_(side),
+      observer_(std::move(observer)),
+      cursor_{std::move(vhost), ""} {}
+
+void QueuePoll::tick() {
+  if (link_) link_->tick();
+  if (link_ && link_->has_ended()) {
+    failure_ = link_->error();
+    link_.reset();
+    cursor_.name.clear();
+    round_at_ = 0;
+  }
+  advance();
+}
+
+/// Walks over the queues of both brokers.
+bool QueuePoll::go_to_next_queue() {
+  const std::string* next = nullptr;
+  const auto& old = context_.estate->queues;
+  for (auto at = old.upper_bound(cursor_);
+       next == nullptr && at != old.end() && at->first.vhost == cursor_.vhost; ++at)
+    if (at->second.kind == QueueKind::ordinary) next = &at->first.name;
+  if (const metadata::Vhost* vhost = context_.env.catalogue().find_vhost(cursor_.vhost))
+    for (auto at = vhost->queues.upper_bound(cursor_.name);
+         at != vhost->queues.end() && (next == nullptr || at->first < *next); ++at)
+      if (is_migrated(*at->second, context_.record)) next = &at->first;
+  cursor_.name = next == nullptr ? "" : *next;
+  return next != nullptr;
+}
+
+bool QueuePoll::is_listed() const {
+  if (side_ == Side::old) return context_.estate->queues.contains(cursor_);
+  return context_.env.catalogue().find_queue(cursor_.vhost, cursor_.name) != nullptr;
+}
+
+/// The pause after a round leaves three quarters of the time to other work.
+void QueuePoll::advance() {
+  constexpr Millis kPauseMinMs = 200, kPauseMaxMs = 10'000, kFailurePauseMs = 1000;
+  constexpr int kUnaskedPerStep = 200;
+  const Millis now = context_.env.steady_ms();
+  if (now < round_at_ || (link_ && !link_->can_call())) return;
+  if (cursor_.name.empty()) round_began_ = now;
+  for (int step = 0; step < kUnaskedPerStep; ++step) {
+    if (!go_to_next_queue()) {
+      complete_since_ = round_began_;
+      round_at_ =
+          now + (failure_.empty() ? std::clamp(3 * (now - round_began_), kPauseMinMs, kPauseMaxMs)
+                                  : kFailurePauseMs);
+      return failure_.clear();
+    }
+    if (is_listed() && failure_.empty()) return ask();
+    observer_(cursor_, {.asked_at = now, .error = failure_});
+  }
+}
+
+void QueuePoll::ask() {
+  if (!link_) {
+    link_ = std::make_unique<AmqpLink>(context_.env, context_.old, side_, cursor_.vhost, "counts",
+                                       AmqpLink::Events{[this] { ask(); }});
+    return;
+  }
+  amqp::QueueDeclare look;
+  look.queue = cursor_.name;
+  look.passive = true;
+  const Millis now = context_.env.steady_ms();
+  link_->client().call<amqp::QueueDeclareOk>(
+      look,
+      [this, now](const amqp::QueueDeclareOk& queue) {
+        observer_(cursor_, {now, true, queue.message_count, queue.consumer_count});
+        advance();
+      },
+      [this, now](std::uint16_t, const std::string& text) {
+        // A queue whose node is down has the same code as one that was deleted.
+        observer_(cursor_,
+                  {.asked_at = now, .error = text.starts_with("NOT_FOUND - no queue") ? "" : text});
+        advance();
+      });
+  link_->flush();
+}
+
+}  // namespace warren::migration

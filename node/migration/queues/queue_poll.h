@@ -1,0 +1,42 @@
+#pragma once
+// Asks one broker about the queues of a virtual host, round after round. A passive declaration
+// gives exact counts, while the statistics of the HTTP API are late. It also keeps the queue from
+// expiring while its clients use the other broker. Pure.
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "node/migration/queues/queue_move.h"
+
+namespace warren::migration {
+
+/// Whether a queue of this cluster takes part even if the old broker lacks it.
+bool is_migrated(const metadata::QueueDef& queue, const Record& record);
+
+class QueuePoll {
+ public:
+  using Observer = std::function<void(const ObjectName&, Sample)>;
+
+  QueuePoll(Context& context, Side side, std::string vhost, Observer observer);
+  void tick();
+  /// The time at which the last complete round began.
+  Millis complete_since() const { return complete_since_; }
+
+ private:
+  bool go_to_next_queue();
+  bool is_listed() const;
+  void advance();
+  void ask();
+
+  Context& context_;
+  const Side side_;
+  const Observer observer_;
+  std::unique_ptr<AmqpLink> link_;
+  ObjectName cursor_;
+  std::string failure_;  ///< of the link; it answers for all queues of this round
+  Millis round_at_{0}, round_began_{0}, complete_since_{0};
+};
+
+}  // namespace warren::migration

@@ -1,0 +1,35 @@
+#pragma once
+// Recognises the messages that a broker delivers again because a fault has lost their
+// acknowledgements. Such messages are only counted, because equal messages may be distinct. Pure.
+
+#include <cstdint>
+#include <vector>
+
+#include "node/shovel/client.h"
+
+namespace warren::migration {
+
+class RepeatDetector {
+ public:
+  static std::uint32_t fingerprint(const shovel::Incoming& message);
+
+  /// The message has been sent to the other broker.
+  void note_sent(std::uint32_t fingerprint);
+  /// The remembered messages may come again.
+  void note_fault();
+  /// Another node may have sent up to `count` messages, of which nothing is known.
+  void note_take_over(std::size_t count) { unknown_ = count; }
+  /// The queue has been empty for so long that all acknowledgements are safe.
+  void forget() { *this = {}; }
+
+  /// Call once for each delivery. It errs only towards true.
+  bool may_be_repeat(std::uint32_t fingerprint, bool redelivered);
+
+ private:
+  std::vector<std::uint32_t> sent_;  ///< a ring
+  std::size_t oldest_{0};
+  std::vector<std::uint32_t> suspects_;  ///< `sent_` at the last fault
+  std::size_t cursor_{0}, misses_{0}, unknown_{0};
+};
+
+}  // namespace warren::migration

@@ -1,0 +1,1 @@
+warren_room(warren_migration_steps DEPS warren_migration_definitions warren_config TOGETHER)

@@ -1,0 +1,166 @@
+#include "node/migration/steps/driver.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "node/broker/definitions/admission.h"
+#include "node/broker/definitions/migration_record.h"
+#include "node/message/contents_slice.h"
+#include "node/migration/steps/ending.h"
+#include "node/migration/steps/opening.h"
+#include "node/migration/steps/rehearsal.h"
+
+namespace warren::migration {
+
+namespace {
+
+/// Checks that nothing is left, and only then begins the phase `finishing`.
+class Finish final : public Command {
+ public:
+  Finish(Migration& migration, bool force, Answer answer)
+      : Command(std::move(answer)),
+        migration_(migration),
+        force_(force),
+        since_(migration.context().env.steady_ms()) {
+    migration.survey_soon();
+  }
+
+  void tick() override {
+    // The old broker lists a closed connection for up to five seconds.
+    constexpr Millis kPatienceMs = 7000, kCheckWithinMs = 120'000, kCheckEveryMs = 200;
+    Context& context = migration_.context();
+    const Millis waited = context.env.steady_ms() - since_;
+    if (stores_ || waited < check_after_) return;
+    check_after_ = waited + kCheckEveryMs;
+    const Report report = migration_.report(since_);
+    if (force_ || context.record.phase != Phase::moving || report.is_clear()) {
+      Record record = context.record;
+      if (record.phase == Phase::moving) record.phase = Phase::finishing;
+      record.forced = force_;
+      stores_ = true;
+      commit_all(context.env, {put_record(record)}, then([this] { end(json::object()); }));
+    } else if (waited > kPatienceMs && !report.obstacles.empty()) {
+      end(make_error(Errc::conflict, "the migration goes on, because something is left:" +
+                                         report.obstacles.lines()));
+    } else if (waited > kCheckWithinMs) {
+      end(make_error(Errc::timeout,
+                     "the migration goes on, because not all queues could be checked"));
+    }
+  }
+
+ private:
+  Migration& migration_;
+  const bool force_;
+  const Millis since_;
+  Millis check_after_{0};
+  bool stores_{false};
+};
+
+/// Empty if the step may follow this state.
+std::string_view refusal_of_step(const std::string& step, const Record& record, bool has_queues) {
+  const bool rehearses = record.phase == Phase::rehearsing;
+  if (step == "discard") return rehearses ? "" : "there is no rehearsal to discard";
+  if (step == "rehearse")
+    return rehearses || (!record.is_active() && !has_queues)
+               ? ""
+               : "a rehearsal needs a cluster without queues and without a migration, because "
+                 "discarding it deletes all queues";
+  if (rehearses) return "this cluster holds a rehearsal; run 'rabbitmqctl migrate discard' first";
+  if (step == "start")
+    return record.phase == Phase::finishing
+               ? "the migration is finishing; see 'rabbitmqctl migrate status'"
+               : "";
+  if (step != "finish" && step != "back") return "there is no such step";
+  if (record.phase == Phase::none || (step == "finish" && !record.is_active()))
+    return "no migration is running";
+  return step == "back" || record.imported
+             ? ""
+             : "the start was interrupted; repeat it, or use 'rabbitmqctl migrate back'";
+}
+
+}  // namespace
+
+Driver::Driver(Env& env) : env_(env) { reload(false); }
+
+/// A proposal of this node or of its predecessor may have been committed without an answer, so the
+/// catalogue decides what runs.
+void Driver::reload(bool after_command) {
+  constexpr Millis kReloadMs = 1000;
+  reload_at_ = env_.steady_ms() + kReloadMs;
+  if (migration_ && migration_->is_closing() && !migration_->has_ended()) return;
+  const Record before = std::exchange(record_, stored_record(env_.catalogue()));
+  const bool changed = before.phase != record_.phase || before.forced != record_.forced;
+  if (changed && (record_.is_active() || before.is_active()))
+    env_.log().info(LogArea::general, "migration: phase={} source={}", phase_name(record_.phase),
+                    record_.cluster_name);
+  if (!record_.is_active() || !record_.imported || before.id != record_.id) migration_.reset();
+  if (migration_ && (changed || after_command)) migration_->follow(record_);
+  if (!migration_ && record_.is_active() && record_.imported)
+    migration_ = std::make_unique<Migration>(env_, record_);
+}
+
+void Driver::tick() {
+  if (command_ && !command_->has_ended()) command_->tick();
+  if (command_ && command_->has_ended()) {
+    command_.reset();
+    reload(command_changes_);
+  }
+  if (migration_) migration_->tick(!command_);
+  if (!command_ && (env_.steady_ms() >= reload_at_ || (migration_ && migration_->has_ended())))
+    reload(false);
+}
+
+Result<void> Driver::check(const std::string& step) const {
+  if (command_ || (migration_ && migration_->is_closing()))
+    return make_error(Errc::conflict, "another step of the migration is running");
+  if (step == "plan") return {};
+  for (const std::string_view flag : {broker::kMigrationFlag, broker::kMessageRestoreFlag})
+    if (!env_.catalogue().has_flag(flag))
+      return make_error(Errc::unavailable,
+                        fmt::format("this needs the feature flag {}; upgrade all nodes, and run "
+                                    "'rabbitmqctl enable_feature_flag all'",
+                                    flag));
+  const std::string_view refusal =
+      refusal_of_step(step, record_, env_.catalogue().queue_count() != 0);
+  if (!refusal.empty()) return make_error(Errc::conflict, std::string(refusal));
+  return {};
+}
+
+void Driver::command(const std::string& step, json::object args, const Answer& answer) {
+  reload_at_ = 0;
+  tick();
+  if (auto allowed = check(step); !allowed) return answer(allowed.error());
+  const bool force = flag_in(args, "force");
+  command_changes_ = step != "plan";
+  if (step == "discard") {
+    migration_.reset();
+    command_ = std::make_unique<Discard>(env_, record_, force, answer);
+  } else if (step == "finish") {
+    command_ = std::make_unique<Finish>(*migration_, force, answer);
+  } else {
+    const Phase goal = step == "start"      ? Phase::moving
+                       : step == "rehearse" ? Phase::rehearsing
+                       : step == "back"     ? Phase::returning
+                                            : Phase::none;
+    command_ = std::make_unique<Opening>(env_, record_, goal, std::move(args), answer);
+  }
+}
+
+json::object Driver::status() {
+  if (command_ && command_->has_ended()) tick();
+  json::object status;
+  if (migration_)
+    status = migration_->status();
+  else if (!record_.is_active())
+    status = stored_note(env_.catalogue(), kAccountNote);
+  else if (!command_)
+    status["error"] = "the last step was interrupted; repeat it";
+  status["phase"] = phase_name(record_.phase);
+  if (record_.phase == Phase::none) return status;
+  status["source"] = record_.cluster_name;
+  status["began_ms"] = record_.began_ms;
+  return status;
+}
+
+}  // namespace warren::migration

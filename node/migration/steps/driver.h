@@ -1,0 +1,36 @@
+#pragma once
+// The work of the metadata's leader: it runs the stored migration, and takes the commands. Pure.
+
+#include <memory>
+#include <string>
+
+#include "node/migration/steps/command.h"
+#include "node/migration/steps/migration.h"
+
+namespace warren::migration {
+
+/// It exists only while its node leads.
+class Driver {
+ public:
+  explicit Driver(Env& env);
+
+  /// Call about 20 times a second while is_busy().
+  void tick();
+  bool is_busy() const { return command_ || migration_; }
+  /// `step` is plan, rehearse, discard, start, finish or back.
+  void command(const std::string& step, json::object args, const Answer& answer);
+  json::object status();
+
+ private:
+  Result<void> check(const std::string& step) const;
+  void reload(bool after_command);
+
+  Env& env_;
+  Record record_;
+  std::unique_ptr<Migration> migration_;
+  std::unique_ptr<Command> command_;  ///< may refer to `migration_`
+  bool command_changes_{false};
+  Millis reload_at_{0};
+};
+
+}  // namespace warren::migration

@@ -1,0 +1,256 @@
+#include "node/migration/steps/opening.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/json/serialize.hpp>
+#include <utility>
+
+#include "node/access/passwords.h"
+#include "node/broker/routing/stable_hash.h"
+#include "node/migration/steps/rehearsal.h"
+#include "node/migration/steps/source.h"
+
+namespace warren::migration {
+
+namespace {
+
+/// A new cluster's user must not add a well-known login to an estate that has removed it.
+bool has_stray_guest(const metadata::Catalogue& catalogue, const Estate& estate) {
+  const metadata::UserDef* guest = catalogue.find_user("guest");
+  return guest != nullptr &&
+         access::verify_password(guest->hashing_algorithm, guest->password_hash, "guest") &&
+         std::ranges::none_of(array_in(estate.definitions, "users"), [](const json::value& row) {
+           return text_in(object_of(row), "name") == "guest";
+         });
+}
+
+/// Catalogue::next_uid() differs between the nodes, so a later queue may get a lower number.
+metadata::QueueUid highest_uid(const metadata::Catalogue& catalogue) {
+  metadata::QueueUid highest = 0;
+  for (const auto& [name, vhost] : catalogue.vhosts())
+    vhost.each_queue([&](const metadata::QueueDef& queue) {
+      highest = std::max(highest, queue.own ? 0 : queue.uid);
+    });
+  return highest;
+}
+
+}  // namespace
+
+Opening::Opening(Env& env, Record stored, Phase goal, json::object args, Answer answer)
+    : Command(std::move(answer)),
+      env_(env),
+      stored_(std::move(stored)),
+      goal_(goal),
+      args_(std::move(args)),
+      record_(stored_) {
+  if (!stored_.is_active() || !array_in(args_, "addresses").empty()) {
+    auto source = source_of(args_);
+    if (!source) {
+      end(source.error());
+      return;
+    }
+    record_.source = std::move(*source);
+  }
+  if (!stored_.is_active()) record_.options.clear();
+  for (const auto& option : object_in(args_, "options"))
+    record_.options[option.key()] = option.value();
+  survey(env_, old_, record_.source.user, then([this](EstateRef estate) {
+           estate_ = std::move(estate);
+           on_surveyed();
+         }));
+}
+
+// ---- checks -------------------------------------------------------------------------------------
+
+void Opening::on_surveyed() {
+  if (auto same = check_identity(); !same) return end(same.error());
+  if (!old_.offers("amqp"))
+    if (auto found = add_listeners(record_.source, *estate_, text_in(args_, "ports"), findings_);
+        !found)
+      return end(found.error());
+  probe();
+}
+
+Result<void> Opening::check_identity() const {
+  if (text_in(estate_->overview, "product_name") == "Warren" &&
+      env_.catalogue().find_member(text_in(estate_->overview, "node")) != nullptr)
+    return make_error(Errc::invalid_argument,
+                      "the address is that of this cluster, and not of the old broker");
+  const bool continues = goal_ == Phase::returning || (goal_ != Phase::none && stored_.is_active());
+  if (continues && estate_->cluster_id != stored_.cluster_id)
+    return make_error(
+        Errc::conflict,
+        fmt::format("the migration is from '{}', and this address is that of another broker",
+                    stored_.cluster_name));
+  return {};
+}
+
+void Opening::probe() {
+  ++probes_;
+  probe_ = std::make_unique<AmqpLink>(env_, old_, Side::old,
+                                      estate_->vhosts.empty() ? "/" : *estate_->vhosts.begin(),
+                                      "check", AmqpLink::Events{});
+}
+
+/// A broker that refuses the virtual host has been reached too, and has named its cluster.
+void Opening::tick() {
+  if (!probe_) return;
+  probe_->tick();
+  if (!probe_->is_open() && !probe_->has_ended()) return;
+  const std::unique_ptr<AmqpLink> link = std::move(probe_);
+  const bool reached = link->is_open() || link->error().find("NOT_ALLOWED") != std::string::npos;
+  if (!reached && probes_ < record_.source.addresses.at("amqp").size()) return probe();
+  if (!reached || link->client().cluster_name() != estate_->cluster_name)
+    return end(
+        make_error(Errc::unavailable,
+                   fmt::format("the old broker cannot be reached with AMQP ({}); if its ports are "
+                               "mapped, name them with --ports",
+                               reached ? "another broker answers at its port" : link->error())));
+  goal_ == Phase::returning ? create_user() : assess();
+}
+
+bool Opening::takes_level() const {
+  const metadata::Catalogue& catalogue = env_.catalogue();
+  return catalogue.queue_count() == 0 && !catalogue.cluster().level_chosen &&
+         level_of(*estate_) != catalogue.cluster().level &&
+         level_of(*estate_) <= highest_level(catalogue.cluster());
+}
+
+void Opening::assess() {
+  target_.capacity = env_.capacity();
+  target_.level = takes_level() ? level_of(*estate_) : env_.catalogue().cluster().level;
+  if (env_.catalogue().queue_count() == 0 && has_stray_guest(env_.catalogue(), *estate_))
+    findings_.differences.add("the user 'guest' is deleted here, because the old broker has none");
+  const auto on_compared = then([this](ComparisonRef comparison) {
+    target_.comparison = std::move(comparison);
+    compute(
+        env_,
+        [estate = estate_, record = record_, target = std::move(target_), findings = findings_] {
+          return make_plan(*estate, record, target, findings);
+        },
+        lifetime_.guard([this](json::object plan) {
+          plan_ = std::move(plan);
+          decide();
+        }));
+  });
+  const auto on_tried = then([this, on_compared](Body answer) {
+    if (!flag_in(answer.fields, "ok"))
+      return end(make_error(Errc::invalid_argument, text_in(answer.fields, "fault")));
+    target_.dry_run = std::move(answer.fields);
+    compare_with_cluster(env_, estate_, on_compared);
+  });
+  compute(
+      env_,
+      [estate = estate_] { return import_text(movable_definitions(estate->definitions), *estate); },
+      lifetime_.guard([this, on_tried](const std::string& document) {
+        import_here(env_, document, Import::dry_run, on_tried);
+      }));
+}
+
+void Opening::decide() {
+  if (goal_ == Phase::none) return end(std::move(plan_));
+  Sentences blockers;
+  for (std::string& text : texts_in(plan_, "blockers")) blockers.add(std::move(text));
+  if (goal_ == Phase::moving && !blockers.empty() && !flag_in(args_, "force"))
+    return end(make_error(Errc::conflict,
+                          "nothing was changed. Remove these causes, or accept them with --force:" +
+                              blockers.lines()));
+  create_user();
+}
+
+// ---- the login ----------------------------------------------------------------------------------
+
+/// An own user has all permissions, may publish messages with any user_id, and keeps the operator's
+/// password out of the store.
+void Opening::create_user() {
+  if (record_.source.own_user ||
+      (goal_ == Phase::rehearsing && estate_->closed_vhosts.empty() && !stored_.source.own_user))
+    return store_record();
+  Source login = record_.source;
+  login.own_user = true;
+  login.user = fmt::format(
+      "{}{:08x}", kOwnPrefix,
+      static_cast<std::uint32_t>(broker::routing::stable_hash(env_.catalogue().cluster().id)));
+  login.password = stored_.source.own_user
+                       ? stored_.source.password
+                       : fmt::format("Wm-{:016x}{:016X}", env_.random(), env_.random());
+  std::vector<ApiRequest> requests =
+      grants(login.user, {estate_->vhosts.begin(), estate_->vhosts.end()});
+  requests.insert(requests.begin(),
+                  {HttpMethod::put, api_path({"users", login.user}),
+                   json::serialize(json::object{{"password", login.password},
+                                                {"tags", "administrator,impersonator"}})});
+  old_.send_all(std::move(requests), lifetime_.guard([this, login](const Result<void>& result) {
+    !result&& result.error().code == Errc::unavailable ? end(result.error()) : use_user(login);
+  }));
+}
+
+/// A broker that asks only a directory about logins does not accept its own users.
+void Opening::use_user(const Source& login) {
+  const Source given = std::exchange(record_.source, login);
+  old_.send({HttpMethod::get, "whoami"},
+            lifetime_.guard([this, given](const Result<std::string>& answer) {
+              if (answer) return store_record();
+              if (answer.error().code == Errc::unavailable) return end(answer.error());
+              const std::string unusable = std::exchange(record_.source, given).user;
+              plan_["warnings"] = to_json_array(
+                  {"the old broker accepts no new user, so your login is stored until the "
+                   "migration ends; it needs all permissions and the tag impersonator"});
+              old_.send_all({{HttpMethod::remove, api_path({"users", unusable})}},
+                            then([this] { store_record(); }));
+            }));
+}
+
+// ---- changing this cluster ----------------------------------------------------------------------
+
+void Opening::store_record() {
+  const metadata::Catalogue& catalogue = env_.catalogue();
+  record_.phase = goal_;
+  record_.forced = false;
+  if (goal_ == Phase::returning) return complete();
+  if (stored_.is_active()) return import_definitions();
+  std::vector<metadata::Command> commands;
+  // A second attempt after `back` goes on from the queues and streams of the first one.
+  if (stored_.phase == Phase::none || stored_.cluster_id != estate_->cluster_id ||
+      catalogue.queue_count() == 0) {
+    commands = delete_notes(catalogue);
+    record_.id = env_.random() >> 1;
+    record_.first_uid = 1 + highest_uid(catalogue);
+  }
+  record_.began_ms = env_.wall_ms();
+  record_.imported = false;
+  record_.cluster_id = estate_->cluster_id;
+  record_.cluster_name = estate_->cluster_name;
+  if (goal_ == Phase::rehearsing) commands.push_back(put_baseline(catalogue));
+  commands.push_back(put_record(record_));
+  commit_all(env_, std::move(commands), then([this] { import_definitions(); }));
+}
+
+void Opening::import_definitions() {
+  std::vector<metadata::Command> commands;
+  if (takes_level()) {
+    metadata::PutCluster put;
+    put.def.choose_level(level_of(*estate_));
+    commands.emplace_back(std::move(put));
+  }
+  if (env_.catalogue().queue_count() == 0 && has_stray_guest(env_.catalogue(), *estate_))
+    commands.emplace_back(metadata::DeleteUser{"guest"});
+  const auto without_bridges = [estate = estate_] {
+    std::vector<Definition> definitions = movable_definitions(estate->definitions);
+    std::erase_if(definitions, is_bridge);
+    return import_text(std::move(definitions), *estate);
+  };
+  commit_all(env_, std::move(commands), then([this, without_bridges] {
+               compute(env_, without_bridges, lifetime_.guard([this](const std::string& document) {
+                 import_here(env_, document, Import::apply, then([this] { complete(); }));
+               }));
+             }));
+}
+
+void Opening::complete() {
+  record_.imported = true;
+  commit_all(env_, {put_record(record_)}, then([this] { end(std::move(plan_)); }));
+}
+
+}  // namespace warren::migration

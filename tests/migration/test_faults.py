@@ -1,0 +1,96 @@
+"""Nodes of either broker die while messages move."""
+
+import signal
+
+from applications import QUORUM, Publisher, fill, numbers_in
+from bed import long_test
+from harness import eq, has, until
+
+BACKLOG = 15_000
+QUEUES = {"classic": {}, "quorum": QUORUM}
+
+
+def fill_backlog(broker, count=BACKLOG, queues=QUEUES):
+    channel = broker.channel()
+    with channel.connection:
+        for name, arguments in queues.items():
+            channel.queue_declare(name, durable=True, arguments=arguments)
+            fill(channel, name, range(count))
+
+
+def test_a_kill_on_each_side_loses_nothing_and_duplicates_are_counted(bed):
+    members = bed.three_nodes()
+    fill_backlog(bed.old)
+    publishers = {name: Publisher(bed, bed.old, "", name, BACKLOG) for name in QUEUES}
+    bed.migrate("start")
+    until(lambda: bed.new.ready("quorum"), "the first messages")
+    leader = bed.kill_leader()
+    before = bed.new.ready("quorum")
+    until(lambda: bed.new.ready("quorum") > before, "the next leader's first messages")
+    bed.old.kill9()
+    has(bed.await_status(lambda s: s["error"], "the error")["obstacles"][-1], "the old broker does not answer")
+    leader.start()
+    bed.old.start()
+    for publisher in publishers.values():
+        confirmed = len(publisher.confirmed)
+        until(lambda: len(publisher.confirmed) > confirmed + 5, "publishes after the restart")
+        publisher.stop()
+    bed.await_status(lambda s: not s["obstacles"], "the last messages")
+    account = bed.answer("finish")
+    for node in members:
+        node.kill9()
+    for node in members:
+        node.start(wait=False)
+    bed.new.wait_ready()
+    eq(bed.answer("status"), account, "the account after a restart of all nodes")
+    arrived = {name: numbers_in(bed.new, name) for name in QUEUES}
+    for name, numbers in arrived.items():
+        first_copies = list(dict.fromkeys(numbers))
+        assert first_copies == sorted(first_copies), f"{name} is out of order"
+        eq({*range(BACKLOG), *publishers[name].confirmed} - set(numbers), set(), f"lost from {name}")
+    eq(account["moved"], sum(map(len, arrived.values())))
+    duplicates = sum(len(numbers) - len(set(numbers)) for numbers in arrived.values())
+    assert duplicates <= account["duplicates"] <= duplicates + 2 * 1000, (duplicates, account["duplicates"])
+
+
+def test_an_alarm_and_a_restart_only_delay_the_messages(bed):
+    fill_backlog(bed.old, 100, {"limited": {**QUORUM, "x-delivery-limit": 1}})
+    bed.new.ctl("set_vm_memory_high_watermark", "0")
+    bed.migrate("start")
+    eq(bed.await_status(lambda s: "no messages are added" in str(s["obstacles"]), "the alarm")["moved"], 0)
+    bed.new.stop()
+    bed.new.start()
+    bed.await_moved(100)
+    eq(numbers_in(bed.new, "limited"), list(range(100)))
+
+
+@long_test
+def test_the_messages_that_a_frozen_leader_holds_are_not_overtaken(bed):
+    frozen, survivor, _ = bed.three_nodes()
+    fill_backlog(bed.old, 60_000, {"classic": {}})
+    bed.migrate("start")
+    until(lambda: frozen.ready("classic"), "the first messages")
+    frozen.process.send_signal(signal.SIGSTOP)
+    bed.new = survivor
+    eq(bed.await_moved(60_000)["returned"], 0)
+    frozen.process.send_signal(signal.SIGCONT)
+    bed.migrate("finish")
+    assert list(dict.fromkeys(numbers_in(survivor, "classic"))) == list(range(60_000))
+
+
+@long_test
+def test_the_migration_goes_on_through_another_node_of_the_old_cluster(bed):
+    bed.old, *others = (bed.rabbitmq(f"old{n}", plugins=("rabbitmq_management",)) for n in range(3))
+    for node in others:
+        for words in (("stop_app",), ("join_cluster", bed.old.name), ("start_app",)):
+            node.ctl(*words, timeout=300)
+    fill_backlog(bed.old, 100)
+    bed.migrate("start")
+    bed.await_moved(200)
+    bed.old.kill9()
+    publisher = Publisher(bed, others[0], "", "quorum", 100)
+    bed.await_status(lambda s: s["moved"] > 220, "messages through another node")
+    publisher.stop()
+    has(bed.migrate("finish", code=70), f"the old node {bed.old.name} is down")
+    has(bed.migrate("finish", "--force").partition("Left behind")[2], "queue 'classic'")
+    assert {*range(100), *publisher.confirmed} <= set(numbers_in(bed.new, "quorum"))

@@ -1,0 +1,161 @@
+"""The operator's steps: their effects on both brokers, and their refusals."""
+
+import json
+import re
+
+import node as nodes
+import transports
+from applications import Consumer, fill, numbers_in
+from bed import long_test
+from brokers import PASSWORD, USER
+from harness import eq, has, until
+
+SHOVEL = {"src-uri": "amqp://", "src-queue": "from", "dest-uri": "amqp://", "dest-queue": "to"}
+
+
+def declare(broker, queue, count=0, vhost="/", **more):
+    channel = broker.channel(vhost)
+    with channel.connection:
+        channel.queue_declare(queue, durable=True, **more)
+        fill(channel, queue, range(count))
+
+
+def definitions_of(node):
+    exported = json.loads(node.ctl("export_definitions", "-").out)
+    return {key: value for key, value in exported.items() if isinstance(value, list)}
+
+
+def test_the_commands_of_the_manual_move_a_queue_in_and_back(bed):
+    declare(bed.old, "orders", 5)
+    page = (nodes.ROOT / "docs" / "migration.md").read_text().replace("http://old:15672", bed.old.url)
+    for command in re.findall(r"^rabbitmqctl migrate (.*)", page.partition("## What a message keeps")[0], re.M):
+        output = bed.migrate(*command.split(), login=False)
+    has(output, "5 moved here, 5 sent to the old broker")
+    eq(numbers_in(bed.old, "orders"), list(range(5)))
+
+
+def test_a_plan_changes_nothing_and_names_what_does_not_fit(bed):
+    declare(bed.old, "orders", 7, arguments={"x-message-ttl": 600_000})
+    declare(bed.old, "odd", arguments={"x-replicas": "many"})
+    bed.new = bed.warren("new", plugins=("rabbitmq_management",))
+    before = bed.old.api("GET", "definitions"), definitions_of(bed.new)
+    plan = until(lambda: (p := bed.answer("plan"))["messages"] == 7 and "no statistics" not in str(p) and p,
+                 "the old broker's statistics", pause=0.5)
+    eq((plan["level"], plan["definitions"]["queues"]), ("3.10" if bed.old.major == 3 else "4.2", 2))
+    for words in ("Warren refuses the queue 'odd'", "queue 'orders' in vhost '/' has a time to live",
+                  "rabbitmq-plugins enable rabbitmq_mqtt", "the user 'guest' is deleted"):
+        has(bed.migrate("plan"), words)
+    has(bed.migrate("start", code=70), "nothing was changed")
+    eq((bed.old.api("GET", "definitions"), definitions_of(bed.new)), before)
+    declare(bed.old, "odd", 3, arguments={"x-replicas": "many"})
+    bed.migrate("start", "--force")
+    bed.await_status(lambda s: s["moved"] == 7, "the other queue")
+    account = bed.answer("finish", "--force")
+    has(account["left_behind"][0], "queue 'odd' in vhost '/' has 3 messages on the old broker")
+    has(account["differences"], "queue 'odd' in vhost '/' exists only on the old broker")
+
+
+def test_a_rehearsal_takes_nothing_and_can_be_discarded(bed):
+    declare(bed.old, "orders", 5)
+    bed.old.api("PUT", "vhosts/shop", {})
+    bed.old.api("PUT", "parameters/shovel/%2F/s", {"value": SHOVEL})
+    before = definitions_of(bed.new)
+    bed.migrate("rehearse")
+    bed.await_status(lambda s: s["phase"] == "rehearsing", "the rehearsal")
+    declare(bed.new, "orders", 2)
+    consumer = Consumer(bed, bed.new, "orders")
+    until(lambda: consumer.numbers == [0, 1], "the trial's messages")
+    eq(bed.new.api("GET", "shovels"), [])
+    has(bed.migrate("start", code=70), "migrate discard")
+    has(bed.migrate("discard", code=70), "1 clients are connected")
+    consumer.stop()
+    bed.migrate("discard")
+    eq((definitions_of(bed.new), bed.old.ready("orders")), (before, 5))
+    bed.migrate("start")
+    bed.await_moved(5)
+    has(bed.migrate("discard", code=70), "no rehearsal")
+    has(bed.migrate("rehearse", code=70), "a cluster without queues")
+
+
+def test_a_shovel_runs_on_one_broker_through_finish_and_back(bed):
+    def shovels():
+        return [[row["name"] for row in side.api("GET", "parameters/shovel")] for side in (bed.old, bed.new)]
+    for queue in ("from", "to"):
+        declare(bed.old, queue)
+    bed.old.api("PUT", "parameters/shovel/%2F/s", {"value": SHOVEL})
+    bed.migrate("start")
+    declare(bed.new, "from", 3)
+    until(lambda: bed.new.ready("to") == 3, "the old broker's shovel")
+    eq(shovels(), [["s"], []])
+    has(bed.migrate("finish"), "Started in this cluster:\n  - shovel 's'")
+    eq(shovels(), [[], ["s"]])
+    declare(bed.new, "from", 2)
+    until(lambda: bed.new.ready("to") == 5, "this cluster's shovel")
+    bed.migrate("back", login=True)
+    eq((shovels(), numbers_in(bed.old, "to")), ([["s"], []], [0, 1, 2, 0, 1]))
+
+
+def test_definitions_move_whole_and_the_password_is_kept_nowhere(bed):
+    old = bed.old
+    old.api("PUT", "vhosts/closed", {})
+    declare(old, "q", 4, "closed")
+    old.api("PUT", "users/app", {"password": "pw", "tags": "policymaker"})
+    old.api("PUT", "permissions/closed/app", {"configure": "^q", "write": "", "read": ".*"})
+    old.api("PUT", "topic-permissions/closed/app", {"exchange": "amq.topic", "write": "a", "read": "b"})
+    old.api("PUT", "vhost-limits/closed/max-queues", {"value": 1})
+    for kind in ("policies", "operator-policies"):
+        old.api("PUT", f"{kind}/closed/p", {"pattern": "q", "definition": {"max-length": 9}, "apply-to": "queues"})
+    old.api("DELETE", f"permissions/closed/{USER}")
+    bed.migrate("start")
+    bed.await_moved(4)
+    eq([user["name"] for user in bed.new.api("GET", "users")], [USER, "app"])
+    eq(bed.new.api("GET", "overview")["rabbitmq_version"][0], str(old.major))
+    assert "migration" not in str([bed.new.api("GET", "global-parameters"), definitions_of(bed.new)])
+    for method in ("PUT", "DELETE"):
+        eq(bed.new.http(method, "/api/global-parameters/warren_migration_state", {"value": 1}, USER, PASSWORD)[0], 400)
+    eq(bed.new.http("GET", "/api/migration", None, "app", "pw")[0], 401)
+    eq(bed.answer("finish")["differences"], [])
+    eq([user["name"] for user in old.api("GET", "users")], [USER, "app"])
+    bed.new.stop()
+    eq([path for path in bed.new.folder.rglob("*") if path.is_file() and PASSWORD.encode() in path.read_bytes()], [])
+
+
+def test_mistakes_are_refused_in_words(bed):
+    def refusal(*words, password=PASSWORD):
+        done = bed.new.ctl("migrate", *words, stdin=password, check=False)
+        assert done.rc != 0 and "hunter2" not in done.out + done.err, done
+        return done.err
+    url, unused = bed.old.url, nodes.free_port()
+    has(refusal("start", url.replace("//", "//admin:hunter2@")), "--password-file")
+    has(refusal("start", url, "-u", USER, password="hunter2"), "must be that of an administrator")
+    has(refusal("start", url), "--username")
+    has(refusal("start", f"amqp://127.0.0.1:{bed.old.port}", "-u", USER), "HTTP API")
+    has(refusal("start", f"127.0.0.1:{unused}", "-u", USER), "no connection")
+    has(refusal("start", url, "-u", USER, "--ports", f"amqp={unused}"), "cannot be reached with AMQP")
+    has(refusal("start", url, "-u", USER, "--ports", "amqp=70000"), "--ports is a list")
+    has(refusal("start", f"guest@127.0.0.1:{bed.new.http_port}", password="guest"), "that of this cluster")
+    has(refusal("status", "--force"), "has no option --force")
+    for step in ("finish", "back"):
+        has(refusal(step), "no migration is running")
+    has(bed.migrate("status"), "No migration")
+    (bed.folder / "password").write_text(PASSWORD + "\r\n")
+    has(bed.migrate("plan", url + "/#/queues", "-u", USER, "--password-file", bed.folder / "password", login=False),
+        "Nothing was changed")
+
+
+@long_test
+def test_tls_is_used_and_the_certificate_is_checked(bed):
+    folder, https = bed.folder / "certificates", nodes.free_port()
+    config = transports.listeners(folder) + (
+        f"listeners.ssl.1 = 127.0.0.1:{nodes.free_port()}\nmanagement.ssl.ip = 127.0.0.1\n"
+        f"management.ssl.port = {https}\nmanagement.ssl.certfile = {folder}/server.pem\n"
+        f"management.ssl.keyfile = {folder}/server.key\n")
+    bed.old = bed.rabbitmq("secure", config=config, plugins=("rabbitmq_management",))
+    bed.old.url = f"https://localhost:{https}"
+    declare(bed.old, "q", 10)
+    has(bed.migrate("start", code=69), "certificate verify failed")
+    bed.migrate("start", "--cacertfile", folder / "ca.pem")
+    bed.await_moved(10)
+    until(lambda: {row.get("ssl") for row in bed.old.api("GET", "connections")} == {True}, "connections with TLS")
+    bed.old.kill9()
+    has(bed.migrate("finish", "--force"), "the old broker does not answer")
