@@ -1,0 +1,81 @@
+#pragma once
+// The ids of messages, and the base of the calls that work on the messages of a queue at its
+// leader.
+
+#include <fmt/format.h>
+
+#include <charconv>
+
+#include "node/control/admin.h"
+
+namespace warren::server {
+
+/// A message's id for clients. It includes the queue's uid, so it is not valid for a later queue of
+/// the same name.
+inline std::string id_of(metadata::QueueUid uid, broker::Position p) {
+  return fmt::format("{}-{}", uid, p);
+}
+
+/// Parses an id into a position. Returns 0 for an id of another queue, and nothing for a malformed
+/// id.
+inline std::optional<broker::Position> position_of(std::string_view id, metadata::QueueUid uid) {
+  const auto cut = id.find('-');
+  std::uint64_t of = 0, p = 0;
+  const auto whole = [](std::string_view text, std::uint64_t& out) {
+    const auto [end, ec] = std::from_chars(text.data(), text.data() + text.size(), out);
+    return ec == std::errc{} && end == text.data() + text.size();
+  };
+  if (cut == std::string_view::npos || !whole(id.substr(0, cut), of) ||
+      !whole(id.substr(cut + 1), p) || p == 0)
+    return std::nullopt;
+  return of == uid ? p : 0;
+}
+
+/// Runs the steps of a call between turns of the loop until the time is up.
+class QueueWork : public std::enable_shared_from_this<QueueWork> {
+ public:
+  QueueWork(const AdminCall& call, metadata::QueueUid uid, const char* cause)
+      : QueueWork(call, uid, cause, call.node.settings().cluster.status_timeout_ms) {}
+  /// `most` is the longest time that the caller waits for the answer.
+  QueueWork(const AdminCall& call, metadata::QueueUid uid, const char* cause, Millis most)
+      : call_(call),
+        uid_(uid),
+        cause_(cause),
+        until_(call.node.loop().steady_ms() + call.within(most) * 7 / 10) {}
+  virtual ~QueueWork() = default;
+  QueueWork(const QueueWork&) = delete;
+  QueueWork& operator=(const QueueWork&) = delete;
+
+  void go_on() {
+    call_.node.loop().background_tasks().add(cause_, [self = shared_from_this()] {
+      if (self->call_.sink->closed() || !self->call_.goes_on()) return false;
+      self->call_.node.loop().want_turn();
+      const auto queue = self->call_.broker().queues().served(self->uid_);
+      if (queue) return self->step(*queue);
+      self->call_.sink->fail(Errc::not_found, "the queue has been deleted or moved");
+      return false;
+    });
+  }
+
+ protected:
+  /// Does a small part of the work. After it returns false, go_on() is called if there is more.
+  virtual bool step(broker::ServedQueue& queue) = 0;
+
+  bool time_is_over() const { return call_.node.loop().steady_ms() >= until_; }
+  /// Waits for a body to be read from disc.
+  bool wait_for_it() {
+    later(call_.node, call_.sink, kReadingPause, [self = shared_from_this()] { self->go_on(); });
+    return false;
+  }
+
+  const AdminCall call_;
+  const metadata::QueueUid uid_;
+
+ private:
+  static constexpr Millis kReadingPause = 2;
+
+  const char* cause_;
+  Millis until_{0};
+};
+
+}  // namespace warren::server
