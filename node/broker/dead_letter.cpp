@@ -82,6 +82,7 @@ FieldTable record_death(FieldArray& deaths, const DyingMessage& dying,
   if (same != deaths.end()) {
     death = *same->as_table();
     deaths.erase(same);
+    death.erase(kSentBackField);
     const FieldValue* count = death.find("count");
     death.set("count", (count == nullptr ? 0 : count->as_int().value_or(0)) + std::int64_t{1});
     return death;
@@ -171,6 +172,7 @@ QueueNames read_deaths(std::string_view properties, bool until_rejection) {
     const FieldTable* death = entry.as_table();
     if (death == nullptr) continue;
     if (until_rejection && has_text(*death, "reason", "rejected")) break;
+    if (until_rejection && death->find(kSentBackField) != nullptr) continue;
     if (const FieldValue* queue = death->find("queue"); queue != nullptr && queue->as_string())
       queues.emplace(queue->as_string().value_or(""));
   }

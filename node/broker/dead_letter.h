@@ -19,6 +19,10 @@ namespace warren::broker {
 /// "rejected", "expired", "maxlen", "delivery_limit" (DLX-01).
 const char* death_reason_name(DeathReason reason);
 
+/// Marks an entry of x-death after which an operator has sent the message back. Such a death is no
+/// part of a cycle. The next death in that queue for that reason removes the mark.
+inline constexpr const char* kSentBackField = "sent-back";
+
 struct DyingMessage {
   MessageView message;
   std::string_view queue;         ///< name of the queue it dies in

@@ -7,6 +7,7 @@
 #include "node/control/admin_copies.h"
 #include "node/control/message_row.h"
 #include "node/control/messages/queue_work.h"
+#include "node/control/messages/send_back.h"
 #include "node/message/copy_record.h"
 
 namespace warren::server {
@@ -304,6 +305,7 @@ void move_messages(AdminCall& call) {
 void add_message_methods(AdminTable& table) {
   table["browse_messages"] = reading(Needs::app_and_vhost, browse_messages);
   table["move_messages"] = {Needs::app_and_vhost, move_messages};
+  add_dead_letter_methods(table);
 }
 
 }  // namespace warren::server

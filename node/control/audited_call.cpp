@@ -30,12 +30,13 @@ constexpr std::string_view kAuditedArguments[] = {
     "username", "vhost", "into_vhost", "name", "queue", "component", "exchange", "connection", "pid",
     "node", "node_type", "pairs", "tags", "configure", "write", "read", "pattern", "definition",
     "priority", "apply_to", "description", "default_queue_type", "limit", "policy", "target",
-    "vhost_pattern", "queue_pattern", "strategy", "count", "partitions", "global", "offline",
+    "vhost_pattern", "queue_pattern", "strategy", "count", "partitions", "global", "offline", "ids",
     "relative", "absolute", "mem_relative", "resource", "active", "level", "category", "enabled",
     "backup_id", "backup_file", "message_count", "file_bytes", "complete", "reason", "filter",
     "addresses", "discard_data", "rotate", "revoke", "link_id"};
 // clang-format on
-constexpr std::string_view kAuditedResults[] = {"purged", "messages", "moved", "closed", "cleared"};
+constexpr std::string_view kAuditedResults[] = {"purged",  "messages", "moved", "closed",
+                                                "cleared", "sent",     "kept",  "finished"};
 
 void add_audited_value(AuditLine& line, std::string_view key, const json::value* value) {
   if (value == nullptr || value->is_null()) return;

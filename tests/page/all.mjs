@@ -2,12 +2,14 @@
 //   node all.mjs URL AMQP_PORT [FOLDER FOR PICTURES]
 import { end } from "./browser.mjs";
 import { day } from "./day.mjs";
+import { deadLetters } from "./dead_letters.mjs";
 import { everybody } from "./everybody.mjs";
 import { many } from "./many.mjs";
 import { why } from "./why.mjs";
 
 const [url, port, pictures] = process.argv.slice(2);
 await day(url);
+await deadLetters(url, pictures);
 await why(url, port);
 await everybody(url, pictures);
 await many(url);

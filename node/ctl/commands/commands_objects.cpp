@@ -1,6 +1,7 @@
 // Listings of queues, exchanges, connections and the commands on them.
 #include "node/ctl/invocation/command.h"
 #include "node/ctl/runners/runners.h"
+#include "node/ctl/runners/send_back.h"
 
 namespace warren::ctl {
 namespace {
@@ -164,6 +165,23 @@ const Command kTable[] = {
      .arguments = "name",
      .flags = kApp | kVhost | kCheck,
      .banner = "Purging queue '{name}' in vhost '{vhost}' ..."},
+    {.name = "list_dead_letters",
+     .group = Group::queues,
+     .summary = "Lists the ready messages of a queue, with the queues in which they died",
+     .arguments = "name",
+     .options = "limit=int from=str",
+     .flags = kApp | kVhost | kRows | kFixed,
+     .banner = "Listing dead letters in queue '{name}' in vhost '{vhost}' ...",
+     .columns = "id queue reason count=number exchange routing_key payload_bytes=number",
+     .default_columns = "id queue reason count exchange routing_key payload_bytes"},
+    {.name = "send_back_dead_letters",
+     .group = Group::queues,
+     .summary = "Sends dead letters back to the queues in which they died",
+     .arguments = "name ids*",
+     .options = "all! dry-run!",
+     .flags = kApp | kVhost,
+     .banner = "Examining dead letters in queue '{name}' in vhost '{vhost}' ...",
+     .run = run_send_back},
     {.name = "pause_queue",
      .group = Group::queues,
      .summary = "Pauses the deliveries of a queue; its consumers stay",

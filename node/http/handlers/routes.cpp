@@ -2,6 +2,7 @@
 
 #include "node/http/server/routes.h"
 
+#include "node/http/handlers/dead_letters.h"
 #include "node/http/handlers/federation.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/handlers/stream_clients.h"
@@ -117,6 +118,7 @@ const std::vector<Route>& all_routes() {
       {"GET", "/queues/:vhost/:name/messages", kAny, browse_messages},
       {"DELETE", "/queues/:vhost/:name/messages", kAny, remove_messages},
       {"POST", "/queues/:vhost/:name/move", kAny, move_messages},
+      {"POST", "/queues/:vhost/:name/send-back", kAny, send_back_messages},
       {"POST", "/queues/:vhost/:name/actions", kAdmin, queue_actions},
 
       {"POST", "/rebalance/queues", kAdmin, rebalance_queues},

@@ -168,6 +168,11 @@ handlers:
       body: Move
       returns: object
       statuses: {409: "The target refused a message, which stays in the queue with all later ones."}
+    send_back_messages:
+      summary: Sends dead letters back to the queues in which they died
+      body: SendBack
+      returns: SendBackReport
+      statuses: {503: "The queue is unavailable, or the work was interrupted."}
     purge_queue: {summary: Removes all ready messages from a queue}
 
   Replicas:
@@ -413,6 +418,17 @@ objects:
     arguments: object. Arguments such as `x-queue-type`.
   Routed:
     routed: required boolean. At least one queue has taken the message.
+  SendBack:
+    <<: *choice
+    dry_run: boolean. Reports what would happen, and changes nothing.
+    progress: boolean. Answers in `application/x-ndjson`, with a report on each line.
+  SendBackReport:
+    sent: required integer. The number of messages that went back.
+    kept: required integer. The number of messages that could not go back.
+    missing: required integer. The number of selected messages that were not ready in the queue.
+    total: required integer. The number of selected messages.
+    queues: required array of object. The `messages` for each `queue` and `outcome`, with a `description`.
+    finished: boolean. Whether all selected messages were examined.
   SuperStream:
     partitions: integer. The number of partitions, 1 to 1,000. A request has either this or `binding-keys`.
     binding-keys: string. One key for each partition, separated by commas.

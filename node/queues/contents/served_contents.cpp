@@ -26,6 +26,38 @@ std::uint64_t ServedContents::journal_version(const Queue& queue) {
   return queue.ledger_.last_index_ + queue.ledger_.durable_;
 }
 
+MessageView ServedContents::open_first(Queue& queue, std::span<const Position> positions) {
+  Ledger& ledger = queue.ledger_;
+  if (ledger.failed()) return {};
+  Cursor cursor;
+  if (const Run* run = ledger.open(cursor, positions.front()))
+    return MessageView(run->block->data() + run->base + cursor.offset);
+  std::uint64_t previous = ~std::uint64_t{0};
+  std::size_t bytes = 0;
+  for (const Position p : positions) {
+    const std::uint64_t id = ledger.runs().find(p, ledger.runs().valid(previous) ? previous : 0);
+    if (!ledger.runs().valid(id) || std::exchange(previous, id) == id) continue;
+    const Run& run = ledger.runs().at(id);
+    bytes += run.bytes;
+    if (bytes > ledger.options().read_ahead_bytes) break;
+    if (run.live != 0 && !run.block) ledger.pager().request(id);
+  }
+  return {};
+}
+
+void ServedContents::free_bodies(Queue& queue, std::span<const Position> positions) {
+  if (!can_read(queue)) return;
+  Ledger& ledger = queue.ledger_;
+  std::uint64_t id = 0;
+  for (const Position p : positions) {
+    id = ledger.runs().find(p, ledger.runs().valid(id) ? id : 0);
+    if (!ledger.runs().valid(id) || ledger.runs().at(id).live == 0) continue;
+    Run& run = ledger.runs().at(id);
+    ledger.pager().cool(run, ledger.durable_);
+    if (run.block && run.paged != 0) ledger.pager().looked_at(id);  // a queue without a log
+  }
+}
+
 ContentsSummary ServedContents::summary() {
   const Ledger& ledger = queue_.ledger_;
   ContentsSummary summary{false, 1, ledger.next(), ledger.watermark(), ledger.logged_tally().count};

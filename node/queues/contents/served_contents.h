@@ -3,6 +3,7 @@
 // the journal of the first release, and of transient messages that a lone node does not log.
 
 #include <cstdint>
+#include <span>
 #include <vector>
 
 #include "node/queues/contents/contents_source.h"
@@ -28,6 +29,12 @@ class ServedContents final : public ContentsSource {
   static bool has_unlogged(const Queue& queue);
   /// A number that changes with the durable state of a queue in the journal.
   static std::uint64_t journal_version(const Queue& queue);
+  /// Returns the message at the first position, which is valid until the queue is called again. If
+  /// it is not in memory, returns an empty view and begins to read it and the following ones.
+  /// Requires: the first message is ready; free_bodies() follows.
+  static MessageView open_first(Queue& queue, std::span<const Position> positions);
+  /// Drops these messages from memory, as far as they can be read again.
+  static void free_bodies(Queue& queue, std::span<const Position> positions);
 
   ContentsSummary summary() override;
   Range live_from(Position from) override;

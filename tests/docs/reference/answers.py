@@ -28,6 +28,7 @@ BODIES = {
                             "dest-queue": "b"}},
     "Policy": {"definition": {"max-length": 10}},
     "QueueSettings": {"arguments": {"x-queue-type": "quorum"}},
+    "SendBack": {"all": True},
     "SuperStream": {"partitions": 1},
 }
 # These operations need a second node or an upstream, so only their refusals are compared.

@@ -2,11 +2,13 @@
 
 import { useEffect, useState } from "preact/hooks";
 import { get } from "../api";
+import { otherHeaders } from "../dead_letters";
 import { count, NONE, time, value } from "../format";
 import type { Message } from "../model";
 import { Facts } from "../parts/basics";
 import { Payload } from "../parts/payload";
 import { PublishForm } from "../parts/publish";
+import { DeathHistory } from "./dead_letters";
 
 export interface Looked {
   messages: Message[];
@@ -46,6 +48,7 @@ export function OpenedMessage(props: { address: string; vhost: string; message: 
   };
   return (
     <>
+      <DeathHistory vhost={props.vhost} headers={headers} />
       <Facts
         of={[
           ["Exchange", whole.exchange || "(default exchange)"],
@@ -57,8 +60,8 @@ export function OpenedMessage(props: { address: string; vhost: string; message: 
           ]),
         ]}
       />
-      {headers && Object.keys(headers).length > 0 && (
-        <Facts of={Object.entries(headers).map(([name, one]) => [`header ${name}`, value(one)])} />
+      {otherHeaders(headers).length > 0 && (
+        <Facts of={otherHeaders(headers).map(([name, one]) => [`header ${name}`, value(one)])} />
       )}
       <Payload message={whole} />
       <p class="buttons">

@@ -11,6 +11,7 @@ import { confirm } from "../parts/confirm";
 import { Cells, type Column } from "../parts/table";
 import { refine, route } from "../router";
 import { settings } from "../settings";
+import { deathColumn, isDeadLetter, SendBackButton } from "./dead_letters";
 import { GetMessages } from "./get_messages";
 import { FIRST_BYTES, type Looked, OpenedMessage } from "./message";
 import { MoveForm } from "./move";
@@ -103,6 +104,8 @@ function List(props: { address: string; queue: Queue }) {
   };
   const ids = choice.chosen.map((one) => one.id);
   const columns = columnsFor(unacked, opened, setOpened);
+  const hasDeadLetters = looked?.messages.some(isDeadLetter);
+  if (hasDeadLetters) columns.splice(1, 0, deathColumn);
   const shown = unacked ? columns : [choice.column, ...columns];
   return (
     <>
@@ -126,6 +129,7 @@ function List(props: { address: string; queue: Queue }) {
         <button type="button" onClick={again}>
           Look again
         </button>
+        {hasDeadLetters && !unacked && !text && <SendBackButton queue={queue} done={again} />}
         {at > 0 && <span class="faint">as of {time(at)}, the oldest first</span>}
       </p>
       {failure && <p class="trouble">{failure.message}</p>}
@@ -133,6 +137,7 @@ function List(props: { address: string; queue: Queue }) {
         <div class="chosen">
           <p class="buttons">
             {count(ids.length)} chosen:{" "}
+            {choice.chosen.some(isDeadLetter) && <SendBackButton queue={queue} ids={ids} done={again} />}
             <button type="button" aria-expanded={moving} onClick={() => setMoving(!moving)}>
               Move…
             </button>

@@ -1,0 +1,17 @@
+#pragma once
+// The two calls that the leader of a dead-letter queue answers. Any other node passes them on.
+
+#include "node/control/admin.h"
+
+namespace warren::server {
+
+/// The most messages that are sent back at once. A target remembers more than these, so it
+/// recognises a batch that a new leader repeats.
+inline constexpr std::size_t kDeadLetterBatch = 256;
+
+/// Lists ready messages with their last deaths, and leaves them untouched.
+void list_dead_letters(AdminCall& call);
+/// Sends the named messages back, and answers when the removals are durable. It may be repeated.
+void send_back_batch(AdminCall& call);
+
+}  // namespace warren::server

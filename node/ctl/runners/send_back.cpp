@@ -1,0 +1,65 @@
+#include "node/ctl/runners/send_back.h"
+
+#include <fmt/format.h>
+
+#include <ostream>
+
+#include "base/json_text.h"
+#include "node/ctl/invocation/context.h"
+#include "node/ctl/runners/show.h"
+
+namespace warren::ctl {
+namespace {
+
+std::string send_back_figures(const json::value& report, bool dry_run) {
+  const std::int64_t total = number_at(report, "total");
+  return fmt::format("{} {} of {} {}; {} kept, {} missing",
+                     dry_run ? "Would send back" : "Sent back", number_at(report, "sent"), total,
+                     total == 1 ? "message" : "messages", number_at(report, "kept"),
+                     number_at(report, "missing"));
+}
+
+void show_send_back_report(std::ostream& out, const json::value& report, bool dry_run) {
+  out << send_back_figures(report, dry_run) << "\n";
+  const json::value* rows = find_at(report, "queues");
+  if (rows == nullptr || !rows->is_array()) return;
+  for (const json::value& row : rows->get_array()) {
+    // A publisher may have chosen the name, so its control characters are escaped.
+    const std::string name = text_at(row, "queue"), outcome = text_at(row, "outcome");
+    const std::string queue = name.empty() ? "other queues" : json_text(json::value(name));
+    out << "  " << number_at(row, "messages");
+    if (outcome == "sent")
+      out << " to " << queue << "\n";
+    else
+      out << (outcome == "no_history" ? "" : " from " + queue)
+          << " kept: " << text_at(row, "description") << "\n";
+  }
+}
+
+}  // namespace
+
+int run_send_back(Context& context, const Invocation& invocation) {
+  if (invocation.flag("all") != invocation.text("ids").empty())
+    return usage_error(context, invocation,
+                       "Error: give either --all or message ids, which list_dead_letters shows");
+  if (const int code = connect(context, invocation); code != kExitOk) return code;
+  json::object args = call_args(invocation);
+  if (invocation.flag("all")) args.erase("ids");
+  const bool dry_run = invocation.flag("dry_run");
+  const bool quiet = invocation.globals.quiet || invocation.globals.silent;
+  constexpr int kReportsPerLine = 4;  // the node reports twice a second
+  int reports = 0;
+  const Outcome outcome = ask(context, invocation, std::move(args), [&](const json::object& row) {
+    if (!quiet && ++reports % kReportsPerLine == 0)
+      context.world.err << send_back_figures(row, dry_run) + " ...\n";
+  });
+  if (outcome.exit != kExitOk) return outcome.exit;
+  if (!print_formatted(context, invocation, outcome.result))
+    show_send_back_report(context.world.out, outcome.result, dry_run);
+  if (const std::string reason = text_at(outcome.result, "reason"); !reason.empty())
+    return print_error(context, invocation, make_error(Errc::cancelled, "interrupted: " + reason));
+  const bool lacks_named = !invocation.flag("all") && number_at(outcome.result, "missing") != 0;
+  return number_at(outcome.result, "kept") != 0 || lacks_named ? kExitUnavailable : kExitOk;
+}
+
+}  // namespace warren::ctl

@@ -1,0 +1,37 @@
+"""Dead letters are sent back between the queues of other nodes, while one of those nodes fails."""
+
+import concurrent.futures
+
+import pika
+from harness import case, check, eq, until
+from test_http import PLUGIN, ask, get, queue_at
+
+MANY = 10_000
+DIED = pika.BasicProperties(delivery_mode=2, headers={
+    "x-death": [{"queue": "work", "reason": "rejected", "exchange": "", "routing-keys": ["work"]}]})
+
+
+@case(env=PLUGIN, oracle=False, table={"source": "n1", "target": "n2"})
+def test_sending_back_goes_on_after_the_failure_of_a_leader(bed, victim):
+    for name, queue in (("n1", "dead"), ("n2", "work")):
+        queue_at(bed, name, queue, 0, {"x-queue-type": "quorum", "x-max-length": 2 * MANY})
+        eq(get(bed, name, f"queues/%2F/{queue}")["node"], bed[name].node)
+    bed.await_copies("n3")
+    channel = bed.channel("n3")
+
+    def length(queue):
+        return channel.queue_declare(queue, passive=True).method.message_count
+    for number in range(MANY):
+        channel.basic_publish("", "dead", str(number), DIED)
+    until(lambda: length("dead") == MANY, "all dead letters")
+    bed.delay(5, victim)
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        request = pool.submit(ask, bed, "n3", "POST", "queues/%2F/dead/send-back", {"all": True})
+        until(lambda: length("work") > 0, "the first messages", pause=0.001)
+        check(not request.done(), "the request still runs")
+        bed[victim].kill()
+        report = request.result().json
+    eq((report["sent"] + report["missing"], report["kept"]), (MANY, 0), report)
+    eq((length("dead"), length("work")), (0, MANY))
+    for number, (_, _, body) in zip(range(MANY), channel.consume("work", True, inactivity_timeout=30)):
+        eq(body, str(number).encode())
