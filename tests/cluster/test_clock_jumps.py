@@ -23,9 +23,10 @@ NODES = {"start": False, "oracle": False, "weight": 12,
          "conf": "collect_statistics_interval = 1000\nwarren.rebalance_after = infinity\n"}
 
 
-def start_cluster(bed):
+def start_cluster(bed, **shifts):
     for host in bed:
-        host.start(env={"RABBITMQ_ENABLED_PLUGINS": visits.PLUGINS, **shift_clock(bed, host.name, 0)})
+        clock = shift_clock(bed, host.name, shifts.get(host.name, 0))
+        host.start(env={"RABBITMQ_ENABLED_PLUGINS": visits.PLUGINS, **clock})
         bed.ctl(host.name, "await_startup")
     for name in ALL[1:]:
         bed.join(name, "n1")
@@ -137,18 +138,22 @@ def test_an_old_fence_closes_no_publisher_after_the_clock_jumps_back(bed):
     later.subscribe().reads(0, 16)
 
 
-@case(**NODES, table={"ahead on the founder": ("n1", HOURS), "back on the device's node": ("n2", -HOURS)})
-def test_an_offline_mqtt_session_keeps_its_messages_when_the_clock_jumps(bed, change):
+@case(**NODES, table={"it jumps ahead on the founder": ("n1", 0, HOURS),
+                      "it jumps back on the device's node": ("n2", 0, -HOURS),
+                      "the founder starts ahead": ("n1", HOURS, HOURS),
+                      "the device's node starts behind": ("n2", -HOURS, -HOURS)})
+def test_an_offline_mqtt_session_keeps_its_messages_when_a_clock_is_wrong(bed, shifts):
     def connect(name):
         with bed[name].network():
             device = visits.mqtt_wire.Client(socket.create_connection(("127.0.0.1", 1883)))
         bed.on_end(device.shut)
         device.connect("device", clean=False, props={"session_expiry": 3600})
         return device
-    start_cluster(bed)
+    wrong, at_start, later = shifts
+    start_cluster(bed, **{wrong: at_start})
     device = connect("n2")
     device.subscribe({"orders": 1})
-    jump(bed, *change)
+    jump(bed, wrong, later)
     device.disconnect()
     Device(bed, "n3", "sender", clean=True).publish("orders", "kept")
     time.sleep(3)  # The leader of the metadata looks for expired sessions meanwhile.

@@ -67,6 +67,7 @@ std::string encode(const SessionRecord& session) {
   }
   if (has_later_fields) out.u64(session.stamp);
   if (session.had_queues.has_value()) out.u8(*session.had_queues ? 1 : 0);
+  if (session.offline_revision != 0) out.u64(session.offline_revision);
   return value;
 }
 
@@ -90,6 +91,7 @@ std::optional<SessionRecord> decode_session(std::string_view value) {
   }
   if (in.ok() && in.remaining() > 0) session.stamp = in.u64();
   if (in.ok() && in.remaining() > 0) session.had_queues = in.u8() != 0;
+  if (in.ok() && in.remaining() > 0) session.offline_revision = in.u64();
   return in.ok() ? std::optional(std::move(session)) : std::nullopt;
 }
 

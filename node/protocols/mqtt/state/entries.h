@@ -43,13 +43,16 @@ struct SessionRecord {
   std::vector<std::string> queues{};
   std::optional<Will> will{};
   // The following fields count only while the client is not connected.
-  std::uint64_t ends_ms{0};  ///< the wall time at which the session ends
+  std::uint64_t ends_ms{0};  ///< the wall time at which the session is expected to end
   std::uint64_t will_ms{0};  ///< the wall time at which the will is due
   bool node_left{false};     ///< any new connection of the client cancels the will
   /// The stamp of the last connection. It is 0 if an older release has written the entry.
   std::uint64_t stamp{0};
   /// Whether one of `queues` existed when the entry was written. Older releases do not write it.
   std::optional<bool> had_queues{};
+  /// The revision with which the session went offline; 0 = that of the entry. Older releases leave
+  /// it out, which starts the expiry interval again. Requires: `had_queues` is set.
+  std::uint64_t offline_revision{0};
 };
 
 /// The value of an entry in the outbox.

@@ -1,6 +1,7 @@
 #include "node/protocols/mqtt/state/session_ends.h"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include "node/broker/broker.h"
@@ -8,23 +9,47 @@
 
 namespace warren::broker::mqtt_state {
 
-SessionEnds::SessionEnds(Broker& broker, Outbox& outbox)
-    : broker_(broker), outbox_(outbox), doubt_(broker.env()) {}
+namespace {
 
-bool SessionEnds::has_ended(const Entry& entry, const SessionRecord& session,
-                            std::uint64_t wall_ms) {
-  // The entry of a discarded session remains only for a will that is due later.
-  if (entry.due_ms > session.ends_ms) return true;
-  const Millis ahead_ms = session.expiry_s == 0 ? 0 : doubt_.measure().ahead_ms;
-  return std::cmp_less_equal(session.ends_ms, static_cast<Millis>(wall_ms) - ahead_ms);
+/// An entry that is due so long before its timer gets a new time, so that no pass finds it again.
+constexpr Millis kPostponedFromMs = 60'000;
+
+/// The entry of a discarded session remains only for a will that is due later.
+bool is_discarded(const Entry& entry, const SessionRecord& session) {
+  return entry.due_ms > session.ends_ms;
+}
+
+std::uint64_t offline_revision_of(const Entry& entry, const SessionRecord& session) {
+  return session.offline_revision != 0 ? session.offline_revision : entry.revision;
+}
+
+}  // namespace
+
+SessionEnds::SessionEnds(Broker& broker, Outbox& outbox)
+    : broker_(broker), outbox_(outbox), timers_(broker.env()) {}
+
+Millis SessionEnds::time_left(const Entry& entry, const SessionRecord& session) {
+  if (session.ends_ms == SessionRecord::kNever) return std::numeric_limits<Millis>::max();
+  const Millis offline_ms =
+      entry.holder == 0 ? timers_.read(offline_revision_of(entry, session)) : 0;
+  return Millis{1'000} * session.expiry_s - offline_ms;
+}
+
+bool SessionEnds::has_ended(const Entry& entry, const SessionRecord& session, Millis ago_ms) {
+  return is_discarded(entry, session) || time_left(entry, session) <= -ago_ms;
+}
+
+bool SessionEnds::has_expired(const Entry& entry) {
+  if (entry.holder != 0 || entry.due_ms == 0) return false;
+  const auto session = decode_session(entry.value);
+  return session && !is_discarded(entry, *session) && time_left(entry, *session) <= 0;
 }
 
 bool SessionEnds::is_due_too_early(const Entry& entry) {
-  if (doubt_.measure().ahead_ms == 0) return false;
   const auto session = decode_session(entry.value);
   const auto now = static_cast<std::uint64_t>(broker_.wall_ms());
   if (!session || (session->will && session->will_ms <= now)) return false;
-  return !has_ended(entry, *session, now);
+  return !has_ended(entry, *session) && time_left(entry, *session) < kPostponedFromMs;
 }
 
 void SessionEnds::disconnect(const Entry& entry, Ending ending,
@@ -39,8 +64,6 @@ void SessionEnds::disconnect(const Entry& entry, Ending ending,
   if (ending == Ending::without_will) session.will.reset();
   if (session.will) session.will_ms = std::min(after(session.will->delay_s), session.ends_ms);
   if (session.will && checks_will && session.will_ms > now) session.will_ms += kWillCheckMs;
-  if (session.expiry_s != 0 && session.expiry_s != kNeverExpires)
-    session.ends_ms += static_cast<std::uint64_t>(doubt_.measure().behind_ms);
   session.node_left = ending == Ending::node_leaves;
   if (session.node_left)
     session.will_ms = std::max(session.will_ms, now + static_cast<std::uint64_t>(grace_ms));
@@ -62,17 +85,24 @@ void SessionEnds::store(const Entry& entry, SessionRecord session, Done done) {
   const auto now = static_cast<std::uint64_t>(broker_.wall_ms());
   SessionChange next{{.vhost = entry.vhost, .expect = {{entry.key, entry.revision}}}};
   const bool has_lost_all = deleted_.has_lost_all(entry, session);
-  if (has_lost_all) {
-    session.ends_ms = std::min(session.ends_ms, now);
-    if (!session.node_left) session.will_ms = std::min(session.will_ms, now);
-  }
+  if (has_lost_all && !session.node_left) session.will_ms = std::min(session.will_ms, now);
   if (session.will && session.will_ms <= now) {
     if (may_publish_will(broker_, entry, *session.will))
       next.will_key = outbox_.add(next.change, session.will->message);
     session.will.reset();
   }
-  const bool ended = has_lost_all || has_ended(entry, session, now);
-  if (ended) discard(next, entry.key.substr(1), std::exchange(session.queues, {}));
+  const std::uint64_t revision = new_revision(broker_);
+  const bool ended = has_lost_all || has_ended(entry, session);
+  if (ended) {
+    session.ends_ms = std::min(session.ends_ms, now);
+    discard(next, entry.key.substr(1), std::exchange(session.queues, {}));
+  } else if (entry.holder != 0) {
+    timers_.read(revision);  // The other nodes start their timers when they find the new entry.
+  } else {
+    session.offline_revision = offline_revision_of(entry, session);
+    if (session.ends_ms <= now)
+      session.ends_ms = now + static_cast<std::uint64_t>(time_left(entry, session));
+  }
   session.had_queues = has_lasting_queue(broker_, entry.vhost, session.queues);
   std::uint64_t due = ended ? SessionRecord::kNever : session.ends_ms;
   if (session.will) due = std::min(due, session.will_ms);
@@ -80,7 +110,7 @@ void SessionEnds::store(const Entry& entry, SessionRecord session, Done done) {
     next.change.erase.push_back(entry.key);
   else
     next.change.put.push_back({.key = entry.key,
-                               .revision = new_revision(broker_),
+                               .revision = revision,
                                .due_ms = due == SessionRecord::kNever ? 0 : due,
                                .value = encode(session)});
   commit(std::move(next), std::move(done));

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "node/protocols/mqtt/state/change_line.h"
-#include "node/protocols/mqtt/state/clock_doubt.h"
 #include "node/protocols/mqtt/state/deleted_queues.h"
 #include "node/protocols/mqtt/state/entries.h"
+#include "node/protocols/mqtt/state/offline_timers.h"
 #include "node/protocols/mqtt/state/outbox.h"
 
 namespace warren::broker::mqtt_state {
@@ -36,10 +36,11 @@ class SessionEnds {
 
   SessionEnds(Broker& broker, Outbox& outbox);
 
-  void tick() { doubt_.measure(); }
-  /// Whether a session without a connection has ended by `wall_ms`, even if the clock is ahead.
-  bool has_ended(const Entry& entry, const SessionRecord& session, std::uint64_t wall_ms);
-  /// Whether a session is due only because the clock has jumped ahead.
+  /// Whether a session without a connection had ended `ago_ms` before now.
+  bool has_ended(const Entry& entry, const SessionRecord& session, Millis ago_ms = 0);
+  /// Whether a session has expired and is not yet discarded. Starts its timer if it is offline.
+  bool has_expired(const Entry& entry);
+  /// Whether an entry is due shortly before its session's timer, and should just wait for that.
   bool is_due_too_early(const Entry& entry);
 
   /// Ends the connection that holds `entry`. `grace_ms` is the least delay of Ending::node_leaves.
@@ -57,15 +58,18 @@ class SessionEnds {
   /// `is_wanted` is that of ChangeLine::Job.
   void commit(SessionChange change, Done done, std::function<bool()> is_wanted = {});
   DeletedQueues& deleted_queues() { return deleted_; }
+  OfflineTimers& timers() { return timers_; }
 
  private:
+  /// Returns the rest of the expiry interval, which is negative after its end.
+  Millis time_left(const Entry& entry, const SessionRecord& session);
   void store(const Entry& entry, SessionRecord session, Done done);
 
   Broker& broker_;
   Outbox& outbox_;
   ChangeLine line_{broker_};
   DeletedQueues deleted_{broker_};
-  ClockDoubt doubt_;
+  OfflineTimers timers_;
 };
 
 }  // namespace warren::broker::mqtt_state

@@ -1,6 +1,7 @@
 #include "node/protocols/mqtt/state/sessions.h"
 
 #include <algorithm>
+#include <limits>
 #include <tuple>
 
 #include "node/broker/broker.h"
@@ -74,7 +75,6 @@ Sessions::~Sessions() {
 }
 
 void Sessions::tick() {
-  ends_.tick();
   if (broker_.catalogue().cluster().site.passive()) return;
   for (const std::uint64_t revision : std::exchange(failed_closes_, {})) give_up(revision);
   for (const auto& connection : std::exchange(waiting_, {})) go_on(connection);
@@ -240,7 +240,8 @@ void Sessions::claim(const std::shared_ptr<Connection>& connection, const Entry*
   // sessions are held, it may also have waited before that, and counts as being in time.
   const bool excused = entry != nullptr && entry->due_ms != 0 &&
                        returning_.holds_all(broker_.wall_ms() - static_cast<Millis>(entry->due_ms));
-  const Millis waited_ms = broker_.steady_ms() - connection->opened_ms;
+  const Millis waited_ms =
+      excused ? std::numeric_limits<Millis>::max() : broker_.steady_ms() - connection->opened_ms;
   const auto arrived = excused ? 0 : static_cast<std::uint64_t>(broker_.wall_ms() - waited_ms);
   const auto former = entry == nullptr ? std::nullopt : decode_session(entry->value);
   const bool held = entry != nullptr && entry->holder != 0;
@@ -248,7 +249,7 @@ void Sessions::claim(const std::shared_ptr<Connection>& connection, const Entry*
   const bool has_queue = has_lasting_queue(broker_, connect.vhost, connect.queues);
   const bool lasts = !former ? has_queue
                      : held  ? former->expiry_s > 0
-                             : !ends_.has_ended(*entry, *former, arrived);
+                             : !ends_.has_ended(*entry, *former, waited_ms);
   opening.present = lasts && !connect.clean_start &&
                     !(former && ends_.deleted_queues().has_lost_all(*entry, *former));
 

@@ -14,6 +14,8 @@ constexpr std::size_t kChangesAtOnce = 2'000;
 /// A node checks its own entries and connections this often, and less often if they are many.
 constexpr Millis kOwnCheckMs = 3'000;
 constexpr std::size_t kOwnCheckedPerMs = 10;
+/// Each full step of a round over the sessions' timers delays the next round by this much.
+constexpr Millis kRoundMsPerStep = 3;
 /// A new leader may still suspect nodes from which it was cut off itself.
 constexpr Millis kLeaderSettlesMs = 2'000;
 
@@ -33,7 +35,9 @@ void Sweeper::tick() {
   const Millis interval =
       std::max(kOwnCheckMs, static_cast<Millis>(sessions_.connection_count() / kOwnCheckedPerMs));
   Pass pass{{}, leads_since_.has_value(), !own_checked_ms_ || now - *own_checked_ms_ >= interval};
-  if (!pass.leads && !pass.own) return;
+  pass.reads_timers = now >= next_round_ms_;
+  if (!pass.leads && !pass.own && !pass.reads_timers) return;
+  if (pass.reads_timers) next_round_ms_ = now;
   if (pass.own) own_checked_ms_ = now;
   for (const auto& [name, vhost] : broker_.catalogue().vhosts())
     if (!vhost.client_state.by_due().empty() || !vhost.client_state.by_holder().empty())
@@ -48,17 +52,28 @@ bool Sweeper::step() {
   if (pass.checks_deleted_queues && step_deleted_queues()) return true;
   pass.checks_deleted_queues = false;
   if (pass.vhosts.empty()) {
+    if (pass.reads_timers && ends_.timers().drop_unread(4 * kSweptPerStep)) return true;
+    pass.reads_timers = false;
     if (pass.own && sessions_.check_connections(4 * kSweptPerStep)) return true;
     pass_.reset();
     return false;
   }
   const metadata::ClientState* state = state_of(broker_.catalogue(), pass.vhosts.back());
-  const bool due = pass.stage == Stage::due;
-  if (state != nullptr && (due ? step_due(*state) : step_held(*state))) return true;
-  if (!due) pass.vhosts.pop_back();
-  pass.stage = due ? Stage::held : Stage::due;
+  if (state != nullptr && step_stage(*state)) return true;
+  if (pass.stage == Stage::offline) {
+    pass.vhosts.pop_back();
+    pass.stage = Stage::due;
+  } else {
+    pass.stage = pass.stage == Stage::due ? Stage::held : Stage::offline;
+  }
   pass.cursor.reset();
   return true;
+}
+
+bool Sweeper::step_stage(const metadata::ClientState& state) {
+  if (pass_->stage == Stage::due) return step_due(state);
+  if (pass_->stage == Stage::held) return step_held(state);
+  return pass_->reads_timers && step_offline(state);
 }
 
 bool Sweeper::step_deleted_queues() {
@@ -117,6 +132,24 @@ bool Sweeper::step_held(const metadata::ClientState& state) {
     else if (!own || !sessions_.holds(entry))
       take_over(entry, own || !is_listed ? kWillGraceMs : 0);
   }
+  return true;
+}
+
+/// Every node runs the timers, so that a new leader need not start them again. The leader also
+/// ends the sessions whose entries are not due because some wall clock is wrong.
+bool Sweeper::step_offline(const metadata::ClientState& state) {
+  Cursor& cursor = pass_->cursor;
+  for (std::size_t n = 0; n < kSweptPerStep; ++n) {
+    const auto at = cursor ? state.upper_bound(cursor->second) : state.lower_bound(session_key(""));
+    if (at == state.end() || at->first.front() != kSession) return false;
+    cursor.emplace(0, at->first);
+    const Entry& entry = at->second;
+    if (!ends_.has_expired(entry) || !pass_->leads || changing_.size() >= kChangesAtOnce ||
+        sessions_.returning().holds(entry))
+      continue;
+    if (SessionEnds::Done done = begin_change(entry)) ends_.advance(entry, std::move(done));
+  }
+  next_round_ms_ += kRoundMsPerStep;
   return true;
 }
 
