@@ -2,6 +2,7 @@
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <ctime>
 #include <utility>
@@ -41,9 +42,10 @@ json::object row_of(const metadata::ParameterDef& parameter, State state, const 
           {"termination_reason", why}};
 }
 
-/// Names the URIs whose broker is not authenticated although they ask for TLS. Empty if none does.
-std::string tls_warning(const shovel::Definition& definition) {
-  std::string out;
+/// Names the ignored parts of a definition, and the URIs whose broker is not authenticated although
+/// they ask for TLS.
+std::string warning_about(const shovel::Definition& definition) {
+  std::string out = fmt::format("{}", fmt::join(definition.warnings, "; "));
   for (const auto* uris : {&definition.source.uris, &definition.destination.uris})
     for (const shovel::Uri& uri : *uris) {
       const bool has_tls_options =
@@ -135,6 +137,9 @@ void ShovelRun::tell() const {
              parameter_.name, parameter_.vhost, place(definition.source),
              shovel_->uri_of(End::source).shown, place(definition.destination),
              shovel_->uri_of(End::destination).shown);
+    for (const std::string& warning : definition.warnings)
+      log.warning(LogArea::general, "shovel '{}' in vhost '{}' {}", parameter_.name,
+                  parameter_.vhost, warning);
   } else {
     const auto delay = shovel_ ? shovel_->definition().reconnect_delay_s : 0;
     log.warning(LogArea::general, "shovel '{}' in vhost '{}' does not run: {}{}", parameter_.name,
@@ -179,7 +184,7 @@ json::object ShovelRun::row() const {
   if (to.queue) row["destination_queue"] = *to.queue;
   if (to.exchange) row["destination_exchange"] = *to.exchange;
   if (to.exchange_key) row["destination_exchange_key"] = *to.exchange_key;
-  if (const std::string warning = tls_warning(definition); !warning.empty())
+  if (const std::string warning = warning_about(definition); !warning.empty())
     row["warning"] = warning;
   row["forwarded"] = status.forwarded;
   row["pending"] = status.pending;

@@ -4,6 +4,7 @@
 
 #include "node/bridges/bridges.h"
 #include "node/broker/attribution.h"
+#include "node/broker/definitions/protected_shovels.h"
 #include "node/control/admin.h"
 #include "node/control/row_mergers.h"
 
@@ -52,6 +53,12 @@ void restart_shovel(AdminCall& call) {
 
 void delete_shovel(AdminCall& call) {
   const std::string name = call.text("name");
+  if (!call.flag("force") &&
+      broker::is_protected_shovel(call.broker().catalogue(), call.vhost(), name))
+    return call.sink->fail(Errc::conflict,
+                           fmt::format("Cannot delete protected shovel '{}' in virtual host '{}'. "
+                                       "Delete it with --force, or clear its parameter.",
+                                       name, call.vhost()));
   metadata::DeleteParameter command{call.vhost(), std::string(shovel::kComponent), name};
   broker::apply_as(call.broker(), call.sink->caller().for_events(), command,
                    [sink = call.sink, none = not_found(call)](const Result<void>& result) {

@@ -20,15 +20,6 @@ namespace checks = shovel::checks;
 
 namespace {
 
-std::string check_range(std::string_view key, const json::value& value, std::int64_t least,
-                        std::int64_t most) {
-  if (!value.is_number()) return checks::number(key, value);
-  const auto* number = value.if_int64();
-  if (number != nullptr && *number >= least && *number <= most) return {};
-  return fmt::format("{} should be a number from {} to {}, actually was {}", key, least, most,
-                     checks::shown(value));
-}
-
 std::string check_choice(std::string_view key, const json::value& value,
                          std::initializer_list<const char*> choices) {
   if (std::ranges::any_of(choices, [&](const char* choice) { return value == choice; })) return {};
@@ -36,16 +27,6 @@ std::string check_choice(std::string_view key, const json::value& value,
                      fmt::join(choices, R"(">>,<<")"), checks::shown(value));
 }
 
-/// A binding carries its hops as a 16-bit integer.
-std::string check_hops(std::string_view key, const json::value& value) {
-  return check_range(key, value, 0, std::numeric_limits<std::int16_t>::max());
-}
-std::string check_expires(std::string_view key, const json::value& value) {
-  return check_range(key, value, 1, amqp::kExpirationMsMax);
-}
-std::string check_ttl(std::string_view key, const json::value& value) {
-  return check_range(key, value, 0, amqp::kExpirationMsMax);
-}
 std::string check_cleanup_mode(std::string_view key, const json::value& value) {
   return check_choice(key, value, {"default", "never"});
 }
@@ -64,11 +45,11 @@ void check_upstream_terms(std::string_view where, const checks::Term& first,
                          Term{"exchange", checks::name},
                          Term{"queue", checks::name},
                          Term{"consumer-tag", checks::name},
-                         Term{"prefetch-count", checks::prefetch},
-                         Term{"reconnect-delay", checks::delay},
-                         Term{"max-hops", check_hops},
-                         Term{"expires", check_expires},
-                         Term{"message-ttl", check_ttl},
+                         Term{"prefetch-count", checks::number},
+                         Term{"reconnect-delay", checks::number},
+                         Term{"max-hops", checks::number},
+                         Term{"expires", checks::number},
+                         Term{"message-ttl", checks::number},
                          Term{"trust-user-id", checks::boolean},
                          Term{"ack-mode", checks::ack_mode},
                          Term{"resource-cleanup-mode", check_cleanup_mode},
@@ -102,9 +83,10 @@ class UpstreamKeys {
     return value == nullptr ? std::nullopt
                             : std::optional<std::string>(value->get_string().c_str());
   }
-  std::optional<std::int64_t> number(std::string_view key) const {
+  std::optional<std::int64_t> number(std::string_view key, std::int64_t least,
+                                     std::int64_t most) const {
     const json::value* value = find(key);
-    return value == nullptr ? std::nullopt : std::optional(value->get_int64());
+    return value == nullptr ? std::nullopt : std::optional(checks::saturated(*value, least, most));
   }
 
  private:
@@ -159,16 +141,22 @@ Result<Upstream> read_upstream(std::string_view name, const json::value& value,
   out.uris = std::move(*uris);
   if (keys.text("ack-mode") == "on-publish") out.ack_mode = AckMode::on_publish;
   if (keys.text("ack-mode") == "no-ack") out.ack_mode = AckMode::no_ack;
-  out.prefetch = static_cast<std::uint16_t>(keys.number("prefetch-count").value_or(out.prefetch));
+  out.prefetch = static_cast<std::uint16_t>(
+      keys.number("prefetch-count", 0, UINT16_MAX).value_or(out.prefetch));
   // The value 0 means "no limit" in AMQP. A link takes the highest limit instead.
   if (out.prefetch == 0) out.prefetch = std::numeric_limits<std::uint16_t>::max();
-  out.reconnect_delay_s =
-      static_cast<std::uint32_t>(keys.number("reconnect-delay").value_or(out.reconnect_delay_s));
+  out.reconnect_delay_s = static_cast<std::uint32_t>(
+      keys.number("reconnect-delay", 0, UINT32_MAX).value_or(out.reconnect_delay_s));
   if (const json::value* trust = keys.find("trust-user-id")) out.trust_user_id = trust->get_bool();
   out.exchange = keys.text("exchange");
-  out.max_hops = keys.number("max-hops").value_or(out.max_hops);
-  out.expires_ms = keys.number("expires");
-  out.message_ttl_ms = keys.number("message-ttl");
+  // A binding carries its hops as a 16-bit integer. With a negative number, RabbitMQ still
+  // forwards.
+  if (const auto hops = keys.number("max-hops", -1, INT16_MAX); hops && *hops >= 0)
+    out.max_hops = *hops;
+  // A time that is too short is left for the upstream to refuse. The nearest valid one would drop
+  // messages.
+  out.expires_ms = keys.number("expires", INT64_MIN, amqp::kExpirationMsMax);
+  out.message_ttl_ms = keys.number("message-ttl", INT64_MIN, amqp::kExpirationMsMax);
   out.queue_type = keys.text("queue-type");
   out.ha_policy = keys.text("ha-policy");
   out.keeps_resources = keys.text("resource-cleanup-mode") == "never";

@@ -78,8 +78,10 @@ Result<SectionChanges> read_section_changes(const boost::json::object& definitio
       const std::string_view name(entry.key());
       const auto* field = std::find_if(kSectionProperties.begin(), kSectionProperties.end(),
                                        [&](const auto& one) { return one.first == name; });
-      if (field == kSectionProperties.end())
-        return fault("dest-properties", name, "is not a property of AMQP 1.0");
+      if (field == kSectionProperties.end()) {
+        out.unknown_properties.emplace_back(name);
+        continue;
+      }
       std::string& encoded =
           out.properties[static_cast<std::size_t>(field - kSectionProperties.begin())];
       encoded = encode_section_property(field->second, entry.value());

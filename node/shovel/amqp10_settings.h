@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "base/result.h"
 
@@ -16,6 +17,7 @@ struct SectionChanges {
   using Entries = std::map<std::string, std::string, std::less<>>;
   std::map<std::size_t, std::string> properties;  ///< by their position in the section
   Entries application_properties, message_annotations;
+  std::vector<std::string> unknown_properties;
 };
 
 /// Reads dest-properties, dest-application-properties and dest-message-annotations.

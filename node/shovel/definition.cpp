@@ -4,11 +4,11 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <cmath>
 #include <limits>
 
 #include "base/table_json.h"
 #include "node/message/text_properties.h"
+#include "node/shovel/value_checks.h"
 
 namespace warren::shovel {
 
@@ -33,13 +33,6 @@ std::optional<std::string> maybe_text(const json::value* value) {
 }
 
 bool flag(const json::value* value) { return value != nullptr && value->get_bool(); }
-
-/// Rounds a number up, and returns the nearest value that `Int` can hold.
-template <class Int>
-Int saturated(const json::value& number) {
-  constexpr auto kHighest = static_cast<double>(std::numeric_limits<Int>::max());
-  return static_cast<Int>(std::clamp(std::ceil(number.to_number<double>()), 0.0, kHighest));
-}
 
 std::vector<Uri> uris(const json::value& value) {
   std::vector<Uri> out;
@@ -99,7 +92,7 @@ Result<void> read_source(const json::object& all, Source& out) {
   out.exchange_key = text(all.if_contains("src-exchange-key"));
   out.predeclared = flag(all.if_contains("src-predeclared"));
   if (const auto* count = first(all, {"src-prefetch-count", "prefetch-count"}))
-    out.prefetch = saturated<std::uint16_t>(*count);
+    out.prefetch = static_cast<std::uint16_t>(checks::saturated(*count, 0, UINT16_MAX));
   out.delete_after = delete_after(first(all, {"src-delete-after", "delete-after"}));
   if (auto ok = read_table(all.if_contains("src-queue-args"), out.queue_arguments); !ok) return ok;
   return read_table(all.if_contains("src-consumer-args"), out.consumer_arguments);
@@ -119,6 +112,27 @@ Result<void> read_destination(const json::object& all, Destination& out) {
   out.timestamp_header = flag(first(all, {"dest-add-timestamp-header", "add-timestamp-header"}));
   out.properties = properties(first(all, {"dest-publish-properties", "publish-properties"}));
   return read_table(all.if_contains("dest-queue-args"), out.queue_arguments);
+}
+
+/// Removes the parts of an end's URIs that its protocol ignores.
+void fit_to_protocol(const json::object& all, std::string_view end, std::vector<Uri>& uris,
+                     std::vector<std::string>& warnings) {
+  const std::string protocol = text(all.if_contains(fmt::format("{}-protocol", end)));
+  for (Uri& uri : uris) {
+    if (protocol == "local" && !uri.is_here()) {
+      warnings.push_back(
+          fmt::format("ignores the host of {0}-uri, because {0}-protocol is local", end));
+      uri.host.clear();
+      uri.tls = false;
+    }
+    const std::string sasl = uri.option("sasl");
+    if (protocol == "amqp10" && !sasl.empty() && sasl != "plain" && sasl != "anon" &&
+        sasl != "external" && sasl != "none") {
+      warnings.push_back(fmt::format(
+          "ignores the option sasl of {}-uri, which is not plain, anon, external or none", end));
+      uri.options.erase("sasl");
+    }
+  }
 }
 
 }  // namespace
@@ -142,11 +156,16 @@ Result<Definition> read_definition(std::string_view vhost, std::string_view name
   out.name = name;
   if (auto ok = read_source(all, out.source); !ok) return ok.error();
   if (auto ok = read_destination(all, out.destination); !ok) return ok.error();
+  fit_to_protocol(all, "src", out.source.uris, out.warnings);
+  fit_to_protocol(all, "dest", out.destination.uris, out.warnings);
+  for (const std::string& property : out.destination.sections.unknown_properties)
+    out.warnings.push_back(fmt::format(
+        "ignores '{}' in dest-properties, which is not a property of AMQP 1.0", property));
   const std::string mode = text(all.if_contains("ack-mode"));
   if (mode == "on-publish") out.ack_mode = AckMode::on_publish;
   if (mode == "no-ack") out.ack_mode = AckMode::no_ack;
   if (const auto* delay = all.if_contains("reconnect-delay"))
-    out.reconnect_delay_s = saturated<std::uint32_t>(*delay);
+    out.reconnect_delay_s = static_cast<std::uint32_t>(checks::saturated(*delay, 0, UINT32_MAX));
   if (!all.contains("src-predeclared")) out.source.predeclared = defaults.predeclared;
   if (!all.contains("dest-predeclared")) out.destination.predeclared = defaults.predeclared;
   for (auto* end : {&out.source.uris, &out.destination.uris})

@@ -1,6 +1,6 @@
 #pragma once
 // The definition of a shovel: the value of a runtime parameter of component `shovel`, validated as
-// in RabbitMQ 3.10. Pure.
+// in RabbitMQ. Pure.
 
 #include <boost/json/value.hpp>
 #include <cstdint>
@@ -67,6 +67,7 @@ struct Definition {
   Destination destination;
   AckMode ack_mode{AckMode::on_confirm};
   std::uint32_t reconnect_delay_s{5};  ///< 0 = never reconnect
+  std::vector<std::string> warnings;   ///< about the parts that are ignored, as in RabbitMQ
 
   /// The vhosts of this cluster that the shovel uses through URIs without a host.
   std::vector<std::string> vhosts_here() const;

@@ -1,4 +1,4 @@
-// Validates the value of a shovel with the rules and error texts of RabbitMQ 3.10.
+// Validates the value of a shovel with the rules and error texts of RabbitMQ.
 
 #include <fmt/format.h>
 
@@ -44,7 +44,9 @@ std::string delete_after(std::string_view key, const json::value& value) {
       key, shown(value));
 }
 
-constexpr std::array kTerms{Term{"reconnect-delay", checks::number},
+constexpr std::array kTerms{Term{"internal", checks::boolean},
+                            Term{"internal_owner", object},
+                            Term{"reconnect-delay", checks::number},
                             Term{"ack-mode", checks::ack_mode},
                             Term{"src-protocol", protocol},
                             Term{"dest-protocol", protocol},
@@ -141,28 +143,16 @@ void check_together(const json::object& all, std::vector<std::string>& faults) {
     faults.emplace_back("Cannot specify 'dest-exchange' and 'dest-queue'");
 }
 
-/// `local` allows no host, and `amqp10` needs one.
-void check_local(const json::object& all, std::vector<std::string>& faults) {
+/// An end that speaks AMQP 1.0 needs a host.
+void check_hosts(const json::object& all, std::vector<std::string>& faults) {
   for (const std::string_view end : {"src", "dest"}) {
-    const auto* protocol = all.if_contains(fmt::format("{}-protocol", end));
-    if (protocol == nullptr || *protocol == "amqp091") continue;
+    if (!speaks_amqp10(all, end)) continue;
     const std::string key = fmt::format("{}-uri", end);
     const auto& value = all.at(key);
     const json::array one{value};
-    for (const auto& item : value.is_array() ? value.get_array() : one) {
-      const auto uri = parse_uri(item.get_string());
-      if (!uri) continue;
-      if (*protocol == "local" && !uri->is_here())
-        faults.push_back(
-            fmt::format("{} has a host, and {}-protocol local means this cluster", key, end));
-      if (*protocol != "amqp10") continue;
-      if (uri->is_here())
+    for (const auto& item : value.is_array() ? value.get_array() : one)
+      if (const auto uri = parse_uri(item.get_string()); uri && uri->is_here())
         faults.push_back(fmt::format("{} needs a host for AMQP 1.0, such as localhost", key));
-      if (const std::string sasl = uri->option("sasl"); !sasl.empty() && sasl != "plain" &&
-                                                        sasl != "anon" && sasl != "external" &&
-                                                        sasl != "none")
-        faults.push_back(fmt::format("{}: option sasl is plain, anon, external or none", key));
-    }
   }
 }
 
@@ -178,7 +168,7 @@ std::vector<std::string> faults_of(std::string_view name, const json::value& val
   for (const char* key : {"publish-properties", "dest-publish-properties"})
     if (const auto* given = all->if_contains(key); given != nullptr && given->is_object())
       check_terms(key, kProperties, given->get_object(), faults);
-  if (faults.empty()) check_local(*all, faults);
+  if (faults.empty()) check_hosts(*all, faults);
   return faults;
 }
 

@@ -25,12 +25,14 @@ bool read_number(std::string_view text, Int& out) {
 
 /// Reads a number that is too large as the largest one.
 bool read_option_number(std::string_view text, std::uint32_t& out) {
+  if (text.starts_with('+')) text.remove_prefix(1);
   if (text.empty() || text.find_first_not_of("0123456789") != std::string_view::npos) return false;
   if (!read_number(text, out)) out = std::numeric_limits<std::uint32_t>::max();
   return true;
 }
 
 Result<void> read_login(const UriParts& parts, Uri& uri) {
+  if (parts.user && parts.user->empty() && !parts.password && !parts.host.empty()) return {};
   if (parts.user) uri.user = percent_decode(*parts.user);
   if (parts.password) uri.password = percent_decode(*parts.password);
   if ((parts.user && !uri.user) || (parts.password && !uri.password))
@@ -69,12 +71,34 @@ Result<void> check_tls_options(const Uri& uri) {
   return {};
 }
 
+/// RabbitMQ decodes no option, so a text that is not percent-encoded counts as it is written.
+std::string decoded_or_literal(std::string_view text) {
+  return percent_decode(text).value_or(std::string(text));
+}
+
+Result<void> read_option(std::string_view text, Uri& uri) {
+  if (text.empty()) return {};
+  const auto equals = text.find('=');
+  const std::string name = decoded_or_literal(text.substr(0, equals));
+  // The '?' may be part of a password, whose beginning would then be shown as the host.
+  if (name.find('@') != std::string::npos) return wrong("an option is not percent-encoded");
+  std::string value =
+      equals == std::string_view::npos ? "" : decoded_or_literal(text.substr(equals + 1));
+  // Several mechanisms are alternatives, and a login by certificate needs TLS.
+  if (name == "auth_mechanism" && value == "external" && !uri.tls && uri.options.contains(name))
+    return {};
+  uri.options[name] = std::move(value);
+  return {};
+}
+
 Result<void> read_options(std::string_view text, Uri& uri) {
-  auto options = query_parameters(text, Plus::literal);
-  const auto hides_login = [](const auto& one) { return one.name.find('@') != std::string::npos; };
-  if (!options || std::ranges::any_of(*options, hides_login))
-    return wrong("an option is not percent-encoded");
-  for (auto& [name, value] : *options) uri.options[std::move(name)] = value.value_or("");
+  while (!text.empty()) {
+    const std::string_view option = text.substr(0, text.find('&'));
+    if (auto ok = read_option(option, uri); !ok) return ok;
+    text.remove_prefix(std::min(text.size(), option.size() + 1));
+  }
+  if (uri.is_here()) return {};  // The numbers apply only to sockets.
+  if (!uri.tls) uri.options.erase("depth");
   for (const char* name :
        {"heartbeat", "connection_timeout", "channel_max", "frame_max", "depth"}) {
     std::uint32_t number = 0;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
+#include <cmath>
 
 #include "base/json_text.h"
 #include "node/shovel/uri.h"
@@ -15,7 +16,6 @@ namespace json = boost::json;
 
 namespace {
 
-constexpr std::int64_t kPrefetchMax = 65'535;
 constexpr std::size_t kNameMax = 255;
 
 std::string_view view(const json::string& text) { return {text.data(), text.size()}; }
@@ -48,26 +48,16 @@ std::string shown(const json::value& value, std::string_view key) {
   return json_text(value);
 }
 
+std::int64_t saturated(const json::value& number, std::int64_t least, std::int64_t most) {
+  const auto given = number.to_number<double>();
+  return static_cast<std::int64_t>(std::clamp(given < 0 ? std::floor(given) : std::ceil(given),
+                                              static_cast<double>(least),
+                                              static_cast<double>(most)));
+}
+
 std::string number(std::string_view key, const json::value& value) {
   if (value.is_number()) return {};
   return fmt::format("{} should be a number, actually was {}", key, shown(value));
-}
-
-std::string prefetch(std::string_view key, const json::value& value) {
-  const auto* count = value.if_int64();
-  if (count != nullptr && *count >= 0 && *count <= kPrefetchMax) return {};
-  if (!value.is_number()) return number(key, value);
-  return fmt::format("{} should be a number from 0 to {}, actually was {}", key, kPrefetchMax,
-                     shown(value));
-}
-
-std::string delay(std::string_view key, const json::value& value) {
-  constexpr std::int64_t kMost = 86'400;
-  const auto* seconds = value.if_int64();
-  if (seconds != nullptr && *seconds >= 0 && *seconds <= kMost) return {};
-  if (!value.is_number()) return number(key, value);
-  return fmt::format("{} should be a number of seconds from 0 to {}, actually was {}", key, kMost,
-                     shown(value));
 }
 
 std::string text(std::string_view key, const json::value& value) {

@@ -3,6 +3,7 @@
 // upstreams share them. Each check returns its fault, or "" if the value is valid. Pure.
 
 #include <boost/json/fwd.hpp>
+#include <cstdint>
 #include <span>
 #include <string>
 #include <string_view>
@@ -13,9 +14,11 @@ namespace warren::shovel::checks {
 /// Returns a value as RabbitMQ's texts show it, unless it or its key suggests a password.
 std::string shown(const boost::json::value& value, std::string_view key = {});
 
+/// Rounds away from zero, and returns the nearest value in a range whose ends a double holds
+/// exactly.
+std::int64_t saturated(const boost::json::value& number, std::int64_t least, std::int64_t most);
+
 std::string number(std::string_view key, const boost::json::value& value);
-std::string prefetch(std::string_view key, const boost::json::value& value);
-std::string delay(std::string_view key, const boost::json::value& value);
 std::string text(std::string_view key, const boost::json::value& value);
 /// Accepts a text of at most 255 bytes.
 std::string name(std::string_view key, const boost::json::value& value);

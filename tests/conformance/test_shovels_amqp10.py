@@ -117,10 +117,8 @@ def test_keys_that_do_not_fit_the_protocol_are_refused(env):
     good = ends(shovels, "amqp10", "amqp10")
     for change, text in (({"src_queue": "a"}, "src-queue cannot be used with AMQP 1.0"),
                          ({"src_uri": "amqp://"}, "needs a host"),
-                         ({"src_uri": "amqp://localhost?sasl=none2"}, "option sasl"),
                          ({"src_delete_after": "queue-length"}, "cannot be queue-length"),
                          ({"dest_protocol": "amqp091"}, "dest-address needs dest-protocol amqp10"),
-                         ({"dest_properties": {"colour": "red"}}, "is not a property"),
                          ({"dest_properties": {"creation_time": "now"}}, "wrong type"),
                          ({"dest_application_properties": {"k": []}}, "should be a string")):
         status, answer = shovels.put("s", **{**good, **change})

@@ -214,6 +214,7 @@ const Command kTable[] = {
      .group = Group::parameters,
      .summary = "Deletes a shovel; messages stay where they are",
      .arguments = "name",
+     .options = "force!",
      .flags = kApp | kVhost | kCheck,
      .banner = "Deleting shovel {name} in vhost {vhost}"},
     {.name = "federation_status",

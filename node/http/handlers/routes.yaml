@@ -222,7 +222,7 @@ handlers:
     list_shovels: {summary: Lists shovels and their states, returns: list}
     get_shovel: {summary: Shows a shovel's state, returns: list}
     restart_shovel: {summary: Restarts a shovel}
-    delete_shovel: {summary: Deletes a shovel}
+    delete_shovel: {summary: Deletes a shovel, statuses: {405: "The key `internal` protects the shovel."}}
     list_federation_links: {summary: Lists federation links and their states, returns: list}
     list_failed_federation_links: {summary: Lists the federation links that are down, returns: list}
     get_federation_link: {summary: Shows a federation link}

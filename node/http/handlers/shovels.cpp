@@ -3,6 +3,7 @@
 #include <array>
 #include <utility>
 
+#include "node/broker/definitions/protected_shovels.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/lists/rows.h"
 
@@ -69,7 +70,11 @@ void get_shovel(const CallRef& call) {
 }
 
 void delete_shovel(const CallRef& call) {
-  if (is_shovel(call)) delete_parameter(call);
+  if (!is_shovel(call)) return;
+  if (broker::is_protected_shovel(call->broker().catalogue(), call->at("vhost"), call->at("name")))
+    return call->fail(405, "method_not_allowed",
+                      "The shovel is protected. Delete its parameter instead.");
+  delete_parameter(call);
 }
 
 void restart_shovel(const CallRef& call) {

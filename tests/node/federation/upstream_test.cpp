@@ -48,7 +48,7 @@ TEST(UpstreamTest, NamesEachFaultWithoutAPassword) {
            {R"({"uri": "http://u:hush@h"})", "not a valid URI"},
            {R"({"uri": "amqp://", "url": "amqp://u:hush@h"})", "Unrecognised terms"},
            {R"({"uri": "amqp://", "max-hops": "1"})", "max-hops should be a number"},
-           {R"({"uri": "amqp://", "expires": 0})", "expires should be a number from 1"},
+           {R"({"uri": "amqp://", "expires": null})", "expires should be a number"},
            {R"({"uri": "amqp://", "queue-type": "stream"})", R"([<<"classic">>,<<"quorum">>])"}}) {
     const auto read = read_upstream("up", parse(value), {"/"});
     ASSERT_FALSE(read) << value;
@@ -58,6 +58,25 @@ TEST(UpstreamTest, NamesEachFaultWithoutAPassword) {
   EXPECT_EQ(upstream_set_faults("s", parse(R"([{"upstream": "a"}])")).size(), 0U);
   EXPECT_EQ(upstream_set_faults("s", parse(R"([{}, 1])")).size(), 2U);
   EXPECT_EQ(upstream_set_faults("s", parse("{}")).size(), 1U);
+}
+
+// RabbitMQ 4.2.5 accepts any number, and runs links with most of them.
+TEST(UpstreamTest, AcceptsNumbersOutsideTheirRanges) {
+  const auto read = [](const char* number) {
+    boost::json::object value{{"uri", "amqp://"}};
+    for (const char* key :
+         {"prefetch-count", "reconnect-delay", "max-hops", "expires", "message-ttl"})
+      value[key] = parse(number);
+    const auto got = read_upstream("up", value, {"/"});
+    if (!got) return std::vector<std::int64_t>();
+    return std::vector<std::int64_t>{got->prefetch, got->reconnect_delay_s, got->max_hops,
+                                     got->expires_ms.value_or(0), got->message_ttl_ms.value_or(0)};
+  };
+  using ::testing::ElementsAre;
+  EXPECT_THAT(read("1.5"), ElementsAre(2, 2, 2, 2, 2));
+  EXPECT_THAT(read("-0.5"), ElementsAre(65'535, 0, 1, -1, -1));
+  EXPECT_THAT(read("1e22"),
+              ElementsAre(65'535, UINT32_MAX, 32'767, 315'360'000'000, 315'360'000'000));
 }
 
 }  // namespace

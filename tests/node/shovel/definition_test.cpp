@@ -60,10 +60,16 @@ TEST(Definition, what_3_10_takes_and_cannot_do_is_refused) {
   EXPECT_THAT(
       faults(R"({"src-uri":"amqp://h","dest-uri":[],"src-queue":"a","src-protocol":"local"})"),
       ElementsAre("dest-uri names no URI"));
-  EXPECT_THAT(
-      faults(
-          R"({"src-uri":"amqp://h","dest-uri":"amqp://","src-queue":"a","src-protocol":"local"})"),
-      ElementsAre(HasSubstr("means this cluster")));
+}
+
+TEST(Definition, a_local_end_is_in_this_cluster_whatever_its_host) {
+  const auto read = read_definition(
+      "v", "t",
+      boost::json::parse(
+          R"({"src-uri":"amqps://h/a","dest-uri":"amqp://h/b","src-queue":"a","src-protocol":"local"})"));
+  ASSERT_TRUE(read);
+  EXPECT_THAT(read->vhosts_here(), ElementsAre("a"));  // The author's rights are checked there.
+  EXPECT_THAT(read->warnings, ElementsAre(HasSubstr("host of src-uri")));
 }
 
 TEST(Definition, reads_all_terms_and_their_older_names) {

@@ -37,5 +37,18 @@ TEST(LenientUri, AnAddressMayHaveAZone) {
   EXPECT_EQ(uri->port, 5673);
 }
 
+TEST(LenientUri, TheFormsThatRabbitMqRunsAreRead) {
+  const auto uri = parse_uri(
+      "amqp://@h?heartbeat=+5&depth=x&&password=50%off&keyfile=a%20b&"
+      "auth_mechanism=plain&auth_mechanism=external");
+  ASSERT_TRUE(uri);
+  EXPECT_FALSE(uri->user);
+  EXPECT_EQ(uri->number("heartbeat", 10, 100), 5U);
+  EXPECT_EQ(uri->option("password"), "50%off");
+  EXPECT_EQ(uri->option("keyfile"), "a b");
+  EXPECT_EQ(uri->option("auth_mechanism"), "plain");
+  EXPECT_TRUE(parse_uri("amqp://?heartbeat=x"));
+}
+
 }  // namespace
 }  // namespace warren::shovel

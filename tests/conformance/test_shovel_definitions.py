@@ -1,0 +1,39 @@
+"""Unusual definitions of shovels that RabbitMQ 4.2.5 runs."""
+
+from harness import case, eq, has
+from test_shovels import Shovels
+from test_shovels_amqp10 import ends
+
+OURS = {"oracle": False, "reason": "3.10 has neither protected nor local shovels"}
+
+
+@case(**OURS)
+def test_an_internal_shovel_runs_and_is_deleted_only_by_force(env):
+    shovels = Shovels(env)
+    shovels.fill("a", range(3))
+    value = {"src-uri": shovels.here, "dest-uri": shovels.here, "src-queue": "a", "dest-queue": "b",
+             "internal": True, "internal_owner": {"virtual_host": "/", "kind": "queue", "name": "a"}}
+    for name in ("s", "t"):
+        eq(env.http("PUT", f"{shovels.path}/{name}", {"value": value})[0], 201)
+    shovels.arrived("b", 3)
+    eq(env.http("DELETE", f"/api/shovels/vhost/{shovels.vhost}/s")[0], 405)
+    refused = env.node.ctl("delete_shovel", "-p", shovels.vhost, "s", check=False)
+    has(refused.err, "Cannot delete protected shovel 's'")
+    eq(refused.rc, 69)
+    env.node.ctl("delete_shovel", "-p", shovels.vhost, "s", "--force")
+    eq(env.http("DELETE", f"{shovels.path}/t")[0], 204)
+    eq(env.http("GET", shovels.path)[1], [])
+
+
+@case(**OURS)
+def test_a_shovel_runs_and_names_the_parts_that_it_ignores(env):
+    shovels = Shovels(env)
+    terms = ends(shovels, "local", "amqp10")
+    terms["dest_uri"] += "?sasl=other"
+    shovels.fill("a", range(3))
+    # The node's port has no TLS, so a connection to it would fail.
+    shovels.start("s", **terms, src_uri=f"amqps://127.0.0.1:{env.node.port}/{shovels.vhost}",
+                  dest_properties={"colour": "red"})
+    shovels.arrived("b", 3)
+    for part in ("the host of src-uri", "the option sasl of dest-uri", "'colour' in dest-properties"):
+        has(shovels.runs("s")["warning"], f"ignores {part}")
