@@ -1,6 +1,7 @@
 // What the catalogue's changes do to the queues and routers of this node.
 
 #include "node/broker/broker.h"
+#include "node/broker/obeyed_settings.h"
 #include "node/broker/owners/local_owners.h"
 #include "node/broker/quotas/quotas.h"
 #include "node/broker/routing/mqtt_bindings.h"
@@ -15,15 +16,6 @@ namespace warren::broker {
 namespace {
 
 constexpr std::size_t kPoliciesAtOnce = 100;  // objects that get their settings in one turn
-
-/// Whether an MQTT session decides when the queue is deleted. A queue that was imported has none until its client
-/// connects. The session's key is that of node/protocols/mqtt/state/entries.h.
-bool ends_with_session(const metadata::QueueDef& def, const metadata::Catalogue& catalogue) {
-  const metadata::Vhost* vhost = catalogue.find_vhost(def.vhost);
-  if (vhost == nullptr || !routing::is_mqtt_session_queue(def)) return false;
-  const std::size_t prefix = std::string_view(routing::kMqttQueuePrefix).size(), suffix = std::string_view("qos1").size();
-  return vhost->client_state.find("s" + def.name.substr(prefix, def.name.size() - prefix - suffix)) != nullptr;
-}
 
 }  // namespace
 
@@ -235,27 +227,14 @@ QueueSettings Broker::settings_for(const metadata::QueueDef& kept) const {
   // A queue keeps its definition as it was when the queue was made.
   const metadata::QueueDef* const listed = catalogue_.find_queue(kept.uid);
   const metadata::QueueDef& def = listed != nullptr ? *listed : kept;
-  QueueSettings settings = def.delays ? QueueSettings() : effective_settings(def, policies_for(def));
-  settings.delays = def.delays;
-  settings.paused = def.paused;
-  // A client may change the expiry of its session, which deletes these queues. So only a policy counts for them.
-  if (settings.expires_ms && ends_with_session(def, catalogue_)) {
-    metadata::QueueDef without_arguments = def;
-    without_arguments.arguments = {};
-    settings.expires_ms = effective_settings(without_arguments, policies_for(def)).expires_ms;
-  }
+  QueueSettings settings = obeyed_settings(*this, def, def.delays ? AppliedPolicies{} : policies_for(def));
   if (def.delays) settings.remembers = holding_.cache_size(def);
-  settings.deduplicates = settings.remembers != 0 || (settings.deduplicates && catalogue_.has_flag("message_deduplication"));
-  if (!delays_messages()) settings.retry.reset();  // an older member could not read when a message may go again
-  settings.marks_dead = settings.dead_letter_exchange && delays_messages();  // which stands in the same place
-  if (metadata::is_inert(def, catalogue_)) settings = inert_settings(std::move(settings));
-  return catalogue_.cluster().site.passive() ? passive_settings(std::move(settings)) : settings;
+  settings.deduplicates |= settings.remembers != 0;
+  return settings;
 }
 
 Millis Broker::consumer_timeout(const metadata::QueueDef& def) const {
-  // From level 4.3 on, the node's limit applies only to quorum queues.
-  const bool has_default = def.type == metadata::QueueType::quorum || catalogue_.cluster().level < metadata::CompatLevel::v4_3;
-  return settings_for(def).consumer_timeout_ms.value_or(has_default ? options_.consumer_timeout_ms : 0);
+  return obeyed_consumer_timeout(*this, def, settings_for(def));
 }
 
 std::optional<std::string> Broker::alternate_for(const metadata::ExchangeDef& def) const {

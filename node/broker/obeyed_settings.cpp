@@ -1,0 +1,57 @@
+#include "node/broker/obeyed_settings.h"
+
+#include <string_view>
+#include <utility>
+
+#include "cluster/metadata/inert.h"
+#include "node/broker/broker.h"
+#include "node/broker/routing/mqtt_bindings.h"
+
+namespace warren::broker {
+
+namespace {
+
+/// Whether an MQTT session decides when the queue is deleted. A queue that was imported has none
+/// until its client connects. The session's key is that of node/protocols/mqtt/state/entries.h.
+bool ends_with_session(const metadata::QueueDef& def, const metadata::Catalogue& catalogue) {
+  const metadata::Vhost* vhost = catalogue.find_vhost(def.vhost);
+  if (vhost == nullptr || !routing::is_mqtt_session_queue(def)) return false;
+  const std::size_t prefix = std::string_view(routing::kMqttQueuePrefix).size(),
+                    suffix = std::string_view("qos1").size();
+  return vhost->client_state.find(
+             "s" + def.name.substr(prefix, def.name.size() - prefix - suffix)) != nullptr;
+}
+
+}  // namespace
+
+QueueSettings obeyed_settings(const Broker& broker, const metadata::QueueDef& def,
+                              const AppliedPolicies& policies) {
+  const metadata::Catalogue& catalogue = broker.catalogue();
+  QueueSettings settings = def.delays ? QueueSettings() : effective_settings(def, policies);
+  settings.delays = def.delays;
+  settings.paused = def.paused;
+  // A client may change the expiry of its session, which deletes these queues. So only a policy
+  // counts for them.
+  if (settings.expires_ms && ends_with_session(def, catalogue)) {
+    metadata::QueueDef without_arguments = def;
+    without_arguments.arguments = {};
+    settings.expires_ms = effective_settings(without_arguments, policies).expires_ms;
+  }
+  settings.deduplicates = settings.deduplicates && catalogue.has_flag("message_deduplication");
+  // An older member could read neither the time of a retry nor the mark of a dead letter.
+  if (!broker.delays_messages()) settings.retry.reset();
+  settings.marks_dead = settings.dead_letter_exchange && broker.delays_messages();
+  if (metadata::is_inert(def, catalogue)) settings = inert_settings(std::move(settings));
+  return catalogue.cluster().site.passive() ? passive_settings(std::move(settings)) : settings;
+}
+
+Millis obeyed_consumer_timeout(const Broker& broker, const metadata::QueueDef& def,
+                               const QueueSettings& settings) {
+  // From level 4.3 on, the node's limit applies only to quorum queues.
+  const bool has_default = def.type == metadata::QueueType::quorum ||
+                           broker.catalogue().cluster().level < metadata::CompatLevel::v4_3;
+  return settings.consumer_timeout_ms.value_or(has_default ? broker.options().consumer_timeout_ms
+                                                           : 0);
+}
+
+}  // namespace warren::broker
