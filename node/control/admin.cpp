@@ -17,6 +17,8 @@
 #include "node/control/federation/admin_federation.h"
 #include "node/control/migration/admin_migration.h"
 #include "node/control/standby/admin_standby.h"
+#include "node/control/views/queue_problems.h"
+#include "node/control/views/stream_positions.h"
 
 namespace warren::server {
 
@@ -76,6 +78,8 @@ const AdminTable& admin_methods() {
     add_list_methods(all);
     add_exchange_methods(all);
     add_queue_methods(all);
+    add_queue_problem_methods(all);
+    add_stream_position_methods(all);
     add_access_methods(all);
     add_policy_methods(all);
     add_status_methods(all);

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
@@ -9,9 +10,11 @@
 #include <vector>
 
 #include "base/encoding.h"
+#include "node/broker/routing/mqtt_bindings.h"
 #include "node/protocols/mqtt/state/entries.h"
 #include "node/protocols/mqtt/state/retained.h"
 #include "node/protocols/mqtt/state/saved_state.h"
+#include "node/protocols/mqtt/state/sessions.h"
 #include "node/wire/mqtt/topic.h"
 
 namespace warren::server {
@@ -34,10 +37,18 @@ std::optional<state::RetainedWalk> retained_walk_of(const AdminCall& call) {
   return std::nullopt;
 }
 
+/// The first key of a list that goes on behind the argument `after`.
+std::string first_mqtt_key(const AdminCall& call, char kind) {
+  const std::string after = call.text("after");
+  return after.empty() ? std::string(1, kind) : kind + after + '\0';
+}
+
 void list_retained_messages(AdminCall& call) {
-  const auto found = retained_walk_of(call);
+  auto found = retained_walk_of(call);
   if (!found) return;
-  call.in_slices("list_retained_messages", [walk = *found](const AdminCall& step) mutable {
+  found->go_to(std::max(found->cursor(), first_mqtt_key(call, state::kRetained)));
+  auto left = call.number("limit", INT64_MAX);
+  call.in_slices("list_retained_messages", [walk = *found, left](const AdminCall& step) mutable {
     const auto show = [&](std::string_view topic, broker::MessageView message) {
       boost::json::object row{{"topic", topic},
                               {"payload_bytes", message.body_size()},
@@ -46,9 +57,10 @@ void list_retained_messages(AdminCall& call) {
       if (message.expiration_ms() != broker::kNoExpiration)
         row["expires_at"] = message.timestamp_ms() + message.expiration_ms();
       step.sink->row(row);
-      return true;
+      return --left > 0;
     };
-    return walk.some(step.broker().catalogue(), step.broker().wall_ms(), kMqttEntriesPerStep, show);
+    return left > 0 &&
+           walk.some(step.broker().catalogue(), step.broker().wall_ms(), kMqttEntriesPerStep, show);
   });
 }
 
@@ -88,22 +100,51 @@ boost::json::object mqtt_session_row(const AdminCall& call, const state::Entry& 
                           {"will_topic", session.will ? session.will->message.topic : ""}};
   if (entry.holder == 0 && session.ends_ms != state::SessionRecord::kNever)
     row["expires_at"] = session.ends_ms;
+  if (!call.flag("with_queues")) return row;
+  boost::json::array& queues = row["queues"].emplace_array();
+  for (const std::string& name : session.queues)
+    if (call.broker().catalogue().find_queue(entry.vhost, name) != nullptr)
+      queues.emplace_back(name);
   return row;
 }
 
 void list_mqtt_sessions(AdminCall& call) {
-  call.in_slices("list_mqtt_sessions",
-                 [from = std::string(1, state::kSession)](const AdminCall& step) mutable {
-                   const auto* entries = state::state_of(step.broker().catalogue(), step.vhost());
-                   if (entries == nullptr) return false;
-                   auto at = entries->lower_bound(from);
-                   for (std::size_t n = 0; n < kMqttEntriesPerStep; ++n, ++at) {
-                     if (at == entries->end() || at->first.front() != state::kSession) return false;
-                     step.sink->row(mqtt_session_row(step, at->second));
-                     from = at->first + '\0';
-                   }
-                   return true;
-                 });
+  auto step = [from = first_mqtt_key(call, state::kSession), left = call.number("limit", INT64_MAX),
+               part = call.text("contains"),
+               offline = call.flag("offline")](const AdminCall& now) mutable {
+    const auto* entries = state::state_of(now.broker().catalogue(), now.vhost());
+    if (entries == nullptr) return false;
+    auto at = entries->lower_bound(from);
+    for (std::size_t n = 0; n < kMqttEntriesPerStep; ++n, ++at) {
+      if (left <= 0 || at == entries->end() || at->first.front() != state::kSession) return false;
+      from = at->first + '\0';
+      if ((offline && at->second.holder != 0) || at->first.find(part, 1) == std::string::npos)
+        continue;
+      now.sink->row(mqtt_session_row(now, at->second));
+      --left;
+    }
+    return true;
+  };
+  call.in_slices("list_mqtt_sessions", std::move(step));
+}
+
+void delete_mqtt_session(AdminCall& call) {
+  const std::string id = call.text("client_id");
+  const auto* entry = state::find_entry(call.broker(), call.vhost(), state::session_key(id));
+  if (entry == nullptr)
+    return call.sink->fail(Errc::not_found,
+                           fmt::format("no MQTT session '{}' in vhost '{}'", id, call.vhost()));
+  if (entry->holder != 0)
+    return call.sink->fail(
+        Errc::conflict,
+        fmt::format("MQTT client '{}' is connected; close its connection first", id));
+  state::sessions_of(call.broker()).expire(*entry, [sink = call.sink](const Result<void>& result) {
+    if (result) return sink->done(boost::json::object{});
+    const Error& error = result.error();
+    sink->fail(error.code, error.code == Errc::conflict
+                               ? "the session has changed meanwhile, and was not deleted"
+                               : error.text);
+  });
 }
 
 // ---- backups ------------------------------------------------------------------------------------
@@ -152,9 +193,19 @@ void load_mqtt_state(AdminCall& call) {
 
 }  // namespace
 
+std::vector<std::string> mqtt_session_queues(const broker::Broker& broker, const std::string& vhost,
+                                             const std::string& client_id) {
+  if (const auto* entry = state::find_entry(broker, vhost, state::session_key(client_id)))
+    if (auto session = state::decode_session(entry->value); session && !session->queues.empty())
+      return std::move(session->queues);
+  const std::string stem = std::string(broker::routing::kMqttQueuePrefix) + client_id;
+  return {stem + "qos0", stem + "qos1"};
+}
+
 void add_mqtt_state_methods(AdminTable& table) {
   table["list_retained_messages"] = reading(Needs::app_and_vhost, list_retained_messages);
   table["list_mqtt_sessions"] = reading(Needs::app_and_vhost, list_mqtt_sessions);
+  table["delete_mqtt_session"] = {Needs::app_and_vhost, delete_mqtt_session};
   table["clear_retained_messages"] = {Needs::app_and_vhost, clear_retained_messages};
   table["read_mqtt_state"] = reading(Needs::app, read_mqtt_state, Awaits::catalogue);
   table["load_mqtt_state"] = {Needs::app, load_mqtt_state};

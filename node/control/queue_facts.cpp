@@ -39,19 +39,6 @@ ConsumerFacts facts_of(const AdminCall& call, const broker::ConsumerInfo& info) 
   return out;
 }
 
-/// Which length limit keeps messages out now.
-std::string reached_limit(const broker::QueueSettings& settings, const broker::QueueStats& stats) {
-  if (settings.overflow == broker::Overflow::drop_head) return {};
-  const auto reached = [](const std::optional<std::int64_t>& limit, std::uint64_t now) {
-    return limit && *limit >= 0 && now >= static_cast<std::uint64_t>(*limit);
-  };
-  if (reached(settings.max_length, stats.ready))
-    return fmt::format("max-length {}", *settings.max_length);
-  if (reached(settings.max_length_bytes, stats.ready_bytes))
-    return fmt::format("max-length-bytes {}", *settings.max_length_bytes);
-  return {};
-}
-
 std::vector<std::string> copies_behind(const AdminCall& call, const metadata::QueueDef& def) {
   std::vector<std::string> out;
   for (const auto& [node, lag] : copy_lags(call, def))
@@ -76,6 +63,18 @@ std::string hold_text(const broker::PublishHolds& holds, metadata::QueueUid queu
 }
 
 }  // namespace
+
+std::string reached_limit(const broker::QueueSettings& settings, const broker::QueueStats& stats) {
+  if (settings.overflow == broker::Overflow::drop_head) return {};
+  const auto reached = [](const std::optional<std::int64_t>& limit, std::uint64_t now) {
+    return limit && *limit >= 0 && now >= static_cast<std::uint64_t>(*limit);
+  };
+  if (reached(settings.max_length, stats.ready))
+    return fmt::format("max-length {}", *settings.max_length);
+  if (reached(settings.max_length_bytes, stats.ready_bytes))
+    return fmt::format("max-length-bytes {}", *settings.max_length_bytes);
+  return {};
+}
 
 QueueFacts facts_of(const AdminCall& call, const broker::ServedQueue& queue) {
   auto& broker = call.broker();

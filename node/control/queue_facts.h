@@ -8,4 +8,7 @@ namespace warren::server {
 
 QueueFacts facts_of(const AdminCall& call, const broker::ServedQueue& queue);
 
+/// The length limit that keeps messages out; empty if there is none.
+std::string reached_limit(const broker::QueueSettings& settings, const broker::QueueStats& stats);
+
 }  // namespace warren::server

@@ -5,7 +5,10 @@
 #include "node/http/handlers/dead_letters.h"
 #include "node/http/handlers/federation.h"
 #include "node/http/handlers/handlers.h"
+#include "node/http/handlers/mqtt_state.h"
+#include "node/http/handlers/problems.h"
 #include "node/http/handlers/stream_clients.h"
+#include "node/http/handlers/stream_offsets.h"
 
 namespace warren::http {
 
@@ -73,6 +76,8 @@ const std::vector<Route>& all_routes() {
       {"GET", "/standby", kMonitors, get_standby},
       {"GET", "/migration", kMonitors, get_migration},
       {"GET", "/failovers", kAny, list_failovers},
+      {"GET", "/problems", kAny, get_problems},
+      {"GET", "/problems/:vhost", kAny, get_problems},
       {"GET", "/search", kAny, search},
       {"GET", "/live", kAny, live},
 
@@ -201,6 +206,14 @@ const std::vector<Route>& all_routes() {
       {"GET", "/stream/consumers/:vhost", kAny, list_stream_consumers},
       {"PUT", "/stream/super-streams/:vhost/:name", kAny, put_super_stream},
       {"GET", "/stream/:vhost/:queue/tracking", kAny, get_stream_tracking},
+      {"GET", "/queues/:vhost/:name/offsets", kAny, get_stream_offsets},
+      {"GET", "/queues/:vhost/:name/stored-offsets", kAny, list_stored_offsets},
+      {"GET", "/queues/:vhost/:name/readers", kAny, list_stream_readers},
+
+      {"GET", "/mqtt/sessions/:vhost", kAny, list_mqtt_sessions},
+      {"DELETE", "/mqtt/sessions/:vhost/:client_id", kAny, delete_mqtt_session},
+      {"GET", "/mqtt/retained/:vhost", kAny, list_retained_messages},
+      {"DELETE", "/mqtt/retained/:vhost", kAny, clear_retained_messages},
 
       {"GET", "/shovels", kMonitors, list_shovels},
       {"GET", "/shovels/:vhost", kMonitors, list_shovels},

@@ -17,6 +17,7 @@ handlers:
     get_migration: {summary: "Shows the progress of a migration from RabbitMQ, or its final account"}
     get_standby: {summary: Shows the cluster's role and the state of the link to its standby}
     list_failovers: {summary: "Lists leader changes, newest first", returns: list, query: [since]}
+    get_problems: {summary: "Counts the queues, shovels, links and limits that need attention", returns: list}
     search: {summary: Finds objects of all kinds by a part of their name, query: [q]}
     live: {summary: Sends a view every second as server-sent events, returns: events, query: [view]}
     reset_samples: {summary: Resets rates and samples}
@@ -196,6 +197,19 @@ handlers:
     list_stream_consumers: {summary: Lists the consumers of the stream protocol, returns: list}
     put_super_stream: {summary: Creates a super stream, body: SuperStream}
     get_stream_tracking: {summary: Shows a stream's stored offsets and its publishers' sequence numbers}
+    get_stream_offsets: {summary: "Shows a stream's first, last and next offset"}
+    list_stored_offsets: {summary: Lists a stream's stored offsets with their lag, returns: list}
+    list_stream_readers: {summary: Lists a stream's readers of all protocols with their lag, returns: list}
+
+  MQTT:
+    list_mqtt_sessions: {summary: Lists the stored MQTT sessions, query: [contains, offline, after, page_size]}
+    delete_mqtt_session: {summary: "Deletes the session of an offline client, with its waiting messages"}
+    list_retained_messages: {summary: Lists the retained messages, query: [filter, after, page_size]}
+    clear_retained_messages:
+      summary: Clears the retained messages that match a topic filter
+      note: A request without `filter` is refused.
+      query: [filter]
+      returns: object
 
   Policies and parameters:
     list_policies: {summary: Lists policies, returns: list of Policy}
@@ -229,6 +243,7 @@ handlers:
     restart_federation_link: {summary: Restarts a federation link}
 
 path:
+  client_id: The id of an MQTT client.
   component: The kind of parameter, such as `shovel` or `federation-upstream`.
   destination: The queue (after `q`) or exchange (after `e`) that the binding leads to.
   exchange: The name of a topic exchange.
@@ -271,14 +286,18 @@ query:
   data_rates_incr: integer. The seconds between samples of byte counters.
   node_stats_age: integer. Adds samples of a node's figures for this many seconds.
   node_stats_incr: integer. The seconds between samples of a node's figures.
+  after: string. The value of `next` in the previous page.
+  contains: string. Keeps the sessions whose client id contains this text.
   download: string. A file name under which a browser saves the answer.
   dry_run: boolean. Reports what would change, and changes nothing.
+  filter: string. An MQTT topic filter.
   from: string. The id of the first message, as given by `next`.
   if-empty: boolean. Refuses to delete a queue that has messages.
   if-unused: boolean. Refuses to delete a queue that has consumers, or an exchange that has bindings.
   key: string. The routing key.
   limit: integer. The number of messages, 100 by default and at most 1,000.
   memory: boolean. Adds the parts of the node's memory.
+  offline: boolean. Omits the sessions of connected clients.
   payload_from: integer. The offset of the first payload byte to return.
   q: required string. The text to search for, 1 to 255 bytes.
   since: integer. The earliest time, in Unix milliseconds.
@@ -404,6 +423,7 @@ objects:
     type: string. The queue's type.
     durable: boolean. The queue survives a restart.
     arguments: object. The arguments of its declaration.
+    effective_settings: array of object. The value and source of each setting. Lists of queues omit it.
     node: string. The node that serves the queue.
     state: string. The queue's state. A queue that is `down` has no figures.
     consumers: integer. The number of consumers.

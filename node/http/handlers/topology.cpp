@@ -3,6 +3,7 @@
 #include "node/broker/definitions/definitions.h"
 #include "node/http/handlers/api_caller.h"
 #include "node/control/admin.h"
+#include "node/control/views/setting_sources.h"
 #include "node/http/handlers/handlers.h"
 #include "node/http/lists/listing.h"
 #include "node/http/lists/rows.h"
@@ -60,6 +61,8 @@ void get_queue(const CallRef& call) {
                  for (const auto& consumer : consumers)
                    if (consumer.is_object()) details.push_back(consumer_json(consumer.get_object()));
                  row["consumer_details"] = std::move(details);
+                 if (const auto* def = call->broker().catalogue().find_queue(call->at("vhost"), call->at("name")))
+                   row["effective_settings"] = server::setting_sources(call->app(), *def);
                  row["incoming"] = json::array{};
                  row["deliveries"] = json::array{};
                  call->ok(row);

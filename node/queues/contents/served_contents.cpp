@@ -22,6 +22,10 @@ bool ServedContents::has_unlogged(const Queue& queue) {
   return queue.ledger_.copy_ && queue.ledger_.copy_->unlogged;
 }
 
+bool ServedContents::has_refused_dead_letters(Queue& queue) {
+  return queue.dispatcher_.dead_letters().next_retry() != kNeverDue;
+}
+
 std::uint64_t ServedContents::journal_version(const Queue& queue) {
   return queue.ledger_.last_index_ + queue.ledger_.durable_;
 }

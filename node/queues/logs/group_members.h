@@ -65,6 +65,10 @@ class GroupMembers {
   };
   explicit GroupMembers(Links links) : links_(std::move(links)) {}
 
+  /// The number of replicas that the queue gets if there are enough nodes.
+  std::uint32_t planned_count(const metadata::QueueDef& def) const {
+    return links_.plan(def).copies;
+  }
   /// Schedules a check of this group's membership.
   void look_at(metadata::QueueUid uid) { unsettled_.insert(uid); }
   /// Schedules a check of all queues with a local replica, spread over several steps.

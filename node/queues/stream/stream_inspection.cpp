@@ -1,7 +1,7 @@
 // StreamQueue: what operators and readers ask about it, and the operations that it refuses.
-#include <algorithm>
+#include "node/queues/stream/stream_inspection.h"
 
-#include "node/queues/stream/stream_queue.h"
+#include <algorithm>
 
 namespace warren::broker {
 
@@ -70,6 +70,22 @@ std::vector<ConsumerInfo> StreamQueue::consumers() const {
     if (reader.sink != nullptr)
       out.push_back({reader.spec, true, "up", static_cast<std::uint32_t>(reader.held.size())});
   return out;
+}
+
+std::optional<StreamInspection::ReaderPlace> StreamInspection::reader_from(HolderId from) const {
+  const auto found = std::find_if(stream_.readers_.lower_bound(from), stream_.readers_.end(),
+                                  [](const auto& one) { return one.second.sink != nullptr; });
+  if (found == stream_.readers_.end()) return std::nullopt;
+  const auto& reader = found->second;
+  ReaderPlace place{&reader.spec, std::nullopt, reader.held.size()};
+  const LogIndex entry = reader.entry != 0 ? reader.entry : index().following(reader.through);
+  if (!reader.walk.at_end())
+    place.next = reader.walk.next();
+  else if (entry == 0)
+    place.next = std::max(reader.wanted, index().next());
+  else if (reader.wanted > 1 || (reader.since == 0 && entry <= index().first_entry()))
+    place.next = std::max(reader.wanted, index().first());
+  return place;
 }
 
 }  // namespace warren::broker

@@ -74,6 +74,7 @@ class StreamQueue final : public ServedQueue {
   void check_invariants() const;
 
  private:
+  friend class StreamInspection;
   friend class StreamLoader;  // node/queues/contents
 
   struct Reader {

@@ -31,8 +31,8 @@ BODIES = {
     "SendBack": {"all": True},
     "SuperStream": {"partitions": 1},
 }
-# These operations need a second node or an upstream, so only their refusals are compared.
-MAY_BE_REFUSED = re.compile(r"/replicas/|/federation-links/vhost/")
+# These operations need a second node, an upstream or a device, so only their refusals are compared.
+MAY_BE_REFUSED = re.compile(r"/replicas/|/federation-links/vhost/|{client_id}")
 TOO_WEAK = {"management": "none", "monitoring": "policymaker", "policymaker": "monitoring",
             "administrator": "monitoring,policymaker"}
 
@@ -98,12 +98,14 @@ class Client:
             values["name"] = "max-connections"
         elif "/super-streams/" in path:
             values["name"] = "super"
+        elif path.endswith(("offsets", "/readers")):
+            values["name"] = "super-0"
         elif "/feature-flags/" in path:
             values["name"] = "quotas"
         elif re.search(r"/(connections|channels)/.*{name}", path):
             values["name"] = self.connect() + (" (1)" if path.startswith("/channels") else "")
         query = {item["name"]: values.get(item["name"], "x") for item in resolved(operation["parameters"])
-                 if item["in"] == "query" and item["required"]}
+                 if item["in"] == "query" and (item["required"] or item["name"] == "filter")}
         path = re.sub(r"{(\w+)}", lambda name: urllib.parse.quote(values.get(name[1], "x"), ""), path)
         return f"{path}?{urllib.parse.urlencode(query)}"
 

@@ -66,6 +66,12 @@ class Sessions final : public ClientStateKeeper {
   void displace_owner(std::uint64_t stamp) override;
   void on_queue_deleted(const metadata::QueueDef& queue) override;
 
+  /// Ends a session at once, as if it had expired: its queues are deleted, and a waiting will goes
+  /// out. Requires: the entry has no holder. Errors: conflict, if the client connects meanwhile.
+  void expire(const Entry& entry, SessionEnds::Done done) {
+    ends_.disconnect(entry, Ending::with_will, 0, 0, std::move(done));
+  }
+
   // For SessionHandle.
   void open(const std::shared_ptr<Connection>& connection);
   void close(Connection& connection, Ending ending, std::optional<std::uint32_t> expiry_s);

@@ -1,0 +1,97 @@
+#include "node/http/handlers/mqtt_state.h"
+
+#include <charconv>
+#include <span>
+#include <string>
+#include <utility>
+
+#include "node/clients/topic_rights.h"
+#include "node/control/admin_mqtt_state.h"
+#include "node/http/handlers/handlers.h"
+#include "node/http/lists/rows.h"
+#include "node/message/mqtt_topic.h"
+
+namespace warren::http {
+
+namespace json = boost::json;
+
+namespace {
+
+/// Answers with the rows that follow the request's `after` in the order of the column `key`. A page
+/// costs the same however many entries come before it.
+void answer_mqtt_page(const CallRef& call, Call::Question question, const char* key) {
+  constexpr std::size_t kUsualRows = 100, kMostRows = 500;
+  std::size_t limit = kUsualRows;
+  if (const std::string text = call->request.parameter("page_size"); !text.empty()) {
+    const char* const end = text.data() + text.size();
+    const auto read = std::from_chars(text.data(), end, limit);
+    if (read.ec != std::errc() || read.ptr != end || limit == 0 || limit > kMostRows)
+      return call->fail(400, "bad_request", "page_size must be a number from 1 to 500");
+  }
+  question.args["vhost"] = call->at("vhost");
+  question.args["after"] = call->request.parameter("after");
+  question.args["limit"] = limit + 1;
+  call->gather(question, [call, key, limit](json::array rows) {
+    json::value next;
+    if (rows.size() > limit) {
+      rows.resize(limit);
+      next = rows.back().as_object().at(key);
+    }
+    for (json::value& row : rows)
+      for (auto& column : row.as_object())
+        if (column.value() == "") column.value() = nullptr;
+    call->ok(json::object{{"items", std::move(rows)}, {"next", std::move(next)}});
+  });
+}
+
+std::string mqtt_exchange_of(const CallRef& call) {
+  return call->node.config().get_string("mqtt.exchange");
+}
+
+}  // namespace
+
+void list_mqtt_sessions(const CallRef& call) {
+  const json::object args{{"contains", call->request.parameter("contains")},
+                          {"offline", call->request.flag("offline")},
+                          {"with_queues", true}};
+  answer_mqtt_page(call, {"list_mqtt_sessions", args}, "client_id");
+}
+
+void delete_mqtt_session(const CallRef& call) {
+  const std::string vhost = call->at("vhost"), client_id = call->at("client_id");
+  for (const std::string& queue : server::mqtt_session_queues(call->broker(), vhost, client_id))
+    if (!permitted(call, access::Permission::configure, access::ResourceKind::queue, queue)) return;
+  call->run("delete_mqtt_session", {{"vhost", vhost}, {"client_id", client_id}},
+            [call] { call->no_content(); });
+}
+
+/// The user needs the permissions of a subscription with the same filter.
+void list_retained_messages(const CallRef& call) {
+  const std::string exchange = mqtt_exchange_of(call), filter = call->request.parameter("filter");
+  if (!permitted(call, access::Permission::read, access::ResourceKind::exchange, exchange)) return;
+  const auto allowed = call->broker().access().require_topic(
+      call->user, call->at("vhost"), exchange,
+      ::warren::mqtt::to_routing_key(filter.empty() ? "#" : filter), access::Permission::read);
+  if (!allowed) return call->fail(allowed.error());
+  json::object args;
+  if (!filter.empty()) args["filter"] = filter;
+  answer_mqtt_page(call, {"list_retained_messages", args}, "topic");
+}
+
+/// The user must be allowed to publish to the topic, and with a wildcard to every topic.
+void clear_retained_messages(const CallRef& call) {
+  const std::string vhost = call->at("vhost"), exchange = mqtt_exchange_of(call);
+  const std::string filter = call->request.parameter("filter");
+  if (filter.empty()) return call->fail(400, "bad_request", "the parameter filter is missing");
+  if (!permitted(call, access::Permission::write, access::ResourceKind::exchange, exchange)) return;
+  const std::string key = ::warren::mqtt::to_routing_key(filter);
+  const std::string_view whole(key);
+  const auto allowed =
+      filter.find_first_of("+#") == std::string::npos
+          ? broker::may_publish(call->broker(), {call->user}, vhost, exchange, {&whole, 1})
+          : broker::may_forward_topics(call->broker(), {call->user}, vhost, exchange, std::nullopt);
+  if (!allowed) return call->fail(allowed.error());
+  call->pass_on("clear_retained_messages", {{"vhost", vhost}, {"filter", filter}});
+}
+
+}  // namespace warren::http
