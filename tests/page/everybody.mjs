@@ -16,6 +16,7 @@ const PAGES = {
   queues: "Queues",
   "queues/%2F/q.orders": "Queue q.orders",
   "queues/%2F/q.orders/messages": "Messages in q.orders",
+  mqtt: "MQTT",
   nodes: "Nodes",
   failovers: "Failovers",
   users: "Users",
@@ -187,13 +188,14 @@ const quoted = (text) => text.replaceAll("\\", "\\\\").replaceAll('"', '\\"');
 
 /** What each tag shows in the menu. */
 const MENUS = {
-  management: ["Overview", "Connections", "Channels", "Exchanges", "Queues", "Failovers", "Policies"],
+  management: ["Overview", "Connections", "Channels", "Exchanges", "Queues", "MQTT", "Failovers", "Policies"],
   monitoring: [
     "Overview",
     "Connections",
     "Channels",
     "Exchanges",
     "Queues",
+    "MQTT",
     "Nodes",
     "Failovers",
     "Policies",

@@ -19,6 +19,7 @@ const entries: Entry[] = [
   { title: "Channels", to: ["channels"], key: "h", tag: "management", vhost: true },
   { title: "Exchanges", to: ["exchanges"], key: "e", tag: "management", vhost: true },
   { title: "Queues", to: ["queues"], key: "q", tag: "management", vhost: true },
+  { title: "MQTT", to: ["mqtt"], key: "t", tag: "management", vhost: true },
   { title: "Nodes", to: ["nodes"], key: "n", tag: "monitoring" },
   { title: "Failovers", to: ["failovers"], key: "f", tag: "management" },
   { title: "Users", to: ["users"], key: "u", tag: "administrator" },

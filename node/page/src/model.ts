@@ -83,6 +83,20 @@ export interface Copy {
   lag_ms?: number;
 }
 
+export interface SettingSource {
+  value: unknown;
+  source: string;
+  /** The name of the argument or of the policy's key. */
+  key?: string;
+  policy?: string;
+}
+
+export interface Setting extends SettingSource {
+  name: string;
+  /** The values that were given and do not apply. */
+  unused: SettingSource[];
+}
+
 export interface Queue {
   name: string;
   vhost: string;
@@ -101,7 +115,7 @@ export interface Queue {
   compat_level?: string;
   policy?: string;
   operator_policy?: string;
-  effective_policy_definition?: Record<string, unknown>;
+  effective_settings?: Setting[];
   consumers?: number;
   messages?: number;
   messages_details?: Rate;

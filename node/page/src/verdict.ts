@@ -84,7 +84,7 @@ function recovery(tolerance: Tolerance | undefined, unavailable: number): Findin
 
 /**
  * `listed` may name a queue twice. `unavailable`: how many queues serve nobody, listed or not.
- * `recovering`: those queues are only waiting for their elections.
+ * `recovering`: those queues are only waiting for their elections. `problems` rank above growing queues.
  */
 export function verdict(
   nodes: Node[],
@@ -92,6 +92,7 @@ export function verdict(
   tolerance?: Tolerance,
   unavailable = 0,
   recovering = false,
+  problems: Finding[] = [],
 ): Finding[] {
   const queues = [
     ...new Map(listed.map((queue) => [JSON.stringify([queue.vhost, queue.name]), queue])).values(),
@@ -110,9 +111,11 @@ export function verdict(
       });
     if (node.mem_alarm) add("is short of memory: publishers wait");
     if (node.disk_free_alarm) add("is short of disc space: publishers wait");
+    if (node.fd_total && (node.fd_used ?? 0) > 0.8 * node.fd_total) add("is running out of file descriptors");
     if (node.partitions?.length) add(`does not reach ${node.partitions.join(", ")}`);
     if (node.being_drained) add("is in maintenance: it takes no clients");
   }
+  found.push(...problems);
   for (const queue of queues.filter((one) => !isAway(one)).sort((a, b) => growth(b) - growth(a))) {
     const grows = `holds ${count(queue.messages)} ${queue.messages === 1 ? "message" : "messages"}, grows by ${rate(growth(queue))}/s`;
     if (lacksConsumer(queue) && growth(queue) > 0) found.push(about(queue, `${grows} and has no consumer`));

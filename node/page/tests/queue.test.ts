@@ -3,7 +3,6 @@ import test from "node:test";
 import { readArguments, writeArguments } from "../src/arguments";
 import type { Policy, Queue } from "../src/model";
 import { type Draft, effect } from "../src/policy_effect";
-import { settings } from "../src/settings";
 
 const queue: Queue = { name: "q", vhost: "/", type: "classic", policy: "limits" };
 
@@ -11,21 +10,6 @@ test("arguments are read as they are written", () => {
   const all = { "x-max-length": 10, a: "text", b: true, c: "7", d: ["x"], e: { f: 1.5 }, g: "a=b", h: "" };
   assert.deepEqual(readArguments(writeArguments(all)), all);
   assert.throws(() => readArguments("nothing"), /not of the form name=value/);
-});
-
-test("of a limit that both a policy and an argument set the lower one counts", () => {
-  const found = settings({
-    ...queue,
-    arguments: { "x-max-length": 100, "x-overflow": "reject-publish" },
-    effective_policy_definition: { "max-length": 50, overflow: "drop-head" },
-  });
-  assert.deepEqual(
-    found.filter((one) => !one.beaten).map((one) => [one.name, one.value, one.from]),
-    [
-      ["max-length", 50, "policy limits"],
-      ["overflow", "reject-publish", "argument"],
-    ],
-  );
 });
 
 test("a policy shows what it would change before it is saved", () => {

@@ -10,7 +10,6 @@ import { useChoice } from "../parts/choose";
 import { confirm } from "../parts/confirm";
 import { Cells, type Column } from "../parts/table";
 import { refine, route } from "../router";
-import { settings } from "../settings";
 import { deathColumn, isDeadLetter, SendBackButton } from "./dead_letters";
 import { GetMessages } from "./get_messages";
 import { FIRST_BYTES, type Looked, OpenedMessage } from "./message";
@@ -106,7 +105,7 @@ function List(props: { address: string; queue: Queue }) {
   const columns = columnsFor(unacked, opened, setOpened);
   const hasDeadLetters = looked?.messages.some(isDeadLetter);
   if (hasDeadLetters) columns.splice(1, 0, deathColumn);
-  const shown = unacked ? columns : [choice.column, ...columns];
+  const shown = unacked || queue.type === "stream" ? columns : [choice.column, ...columns];
   return (
     <>
       <p class="buttons">
@@ -217,7 +216,9 @@ export function MessagesPage({ names: [vhost = "", name = ""] }: PageProps) {
   const address = `/queues${path(vhost, name)}`;
   const live = useLive<Queue>(address, 3000);
   const queue = live.data;
-  const lost = queue && settings(queue).find((one) => one.name === "dead-letter-exchange" && !one.beaten);
+  const lost = queue?.effective_settings?.find(
+    (one) => one.name === "dead-letter-exchange" && one.value !== null,
+  );
   return (
     <>
       <h1>

@@ -20,10 +20,11 @@ import { Facts, Fold, Link, Trouble } from "../parts/basics";
 import { MessageCharts } from "../parts/message_charts";
 import { RangeChoice, samplesQuery } from "../parts/range";
 import { Table } from "../parts/table";
+import { type Problem, problemFindings } from "../problems";
 import { vhost } from "../router";
 import { may } from "../session";
 import { type Backup, backupText, type Standby, siteFindings, standbyText } from "../sites";
-import { heldFinding, type Tolerance, verdict } from "../verdict";
+import { type Finding, heldFinding, type Tolerance, verdict } from "../verdict";
 import { nodeColumns } from "./node_columns";
 
 const SHOWN =
@@ -51,26 +52,64 @@ function useSites(): Sites {
   return { backup: backup.data, standby: standby.data };
 }
 
+/** A line keeps its element while its figures change. Two names may differ only in their digits. */
+const keyOf = (one: Finding, at: number) => `${at} ${one.to.join("/")}`;
+
+function Findings({ found }: { found: Finding[] }) {
+  return (
+    <ul aria-live="polite">
+      {found.map((one, at) => (
+        <li key={keyOf(one, at)} class={one.outage ? "outage" : undefined}>
+          {one.text} <Link to={one.to}>{one.action}</Link>
+        </li>
+      ))}
+    </ul>
+  );
+}
+
 function Verdict(props: {
   nodes: Node[] | undefined;
   queues: Queue[] | undefined;
   gaps: Gaps | undefined;
   held: HeldQueue[] | undefined;
   sites: Sites;
+  /** Messages a second that reach no queue and are not returned to their publishers. */
+  dropped: number;
 }) {
   const { nodes, queues, sites } = props;
   const troubled = nodes && (props.gaps?.recovering || nodes.some((node) => !node.running));
   const tolerance = useLive<Tolerance>(troubled ? "/fault-tolerance" : null);
+  const problems = useLive<Problem[]>(`/problems${vhost.value ? path(vhost.value) : ""}`, 3000);
   if ((!nodes && may("monitoring")) || !queues) return <p class="verdict faint">Looking …</p>;
   const found = [
     ...(props.held ?? []).filter((one) => !vhost.value || one.vhost === vhost.value).map(heldFinding),
-    ...verdict(nodes ?? [], queues, tolerance.data, props.gaps?.unavailable_queues, props.gaps?.recovering),
+    ...verdict(
+      nodes ?? [],
+      queues,
+      tolerance.data,
+      props.gaps?.unavailable_queues,
+      props.gaps?.recovering,
+      problemFindings(problems.data ?? []),
+    ),
     ...siteFindings(sites.backup, sites.standby),
   ].sort((a, b) => Number(b.outage ?? false) - Number(a.outage ?? false));
   const outage = found[0]?.outage;
   // Users who may not see the nodes hear of absent ones from the totals.
   for (const name of nodes ? [] : (props.gaps?.absent_nodes ?? []))
     found.push({ text: `${name} does not answer`, to: ["queues"], action: "open queues" });
+  if (props.dropped > 0)
+    found.push({
+      text: `${rate(props.dropped)} messages/s reach no queue and are dropped`,
+      to: ["exchanges"],
+      action: "open exchanges",
+    });
+  // A node of an earlier release behind the same load balancer does not have the route.
+  if (found.length === 0 && (problems.error ? problems.error.status !== 404 : !problems.data))
+    return (
+      <p class="verdict faint">
+        {problems.error ? `The cluster's health is unknown. ${problems.error.message}` : "Looking …"}
+      </p>
+    );
   if (found.length === 0 && sites.standby?.role === "standby")
     return <p class="verdict good">● This cluster is a standby. It refuses clients until it is promoted.</p>;
   if (found.length === 0)
@@ -80,17 +119,12 @@ function Verdict(props: {
       <h2>
         {outage ? "✖ Outage:" : "▲"} {found.length} {found.length === 1 ? "thing needs" : "things need"} you
       </h2>
-      <ul aria-live="polite">
-        {found.slice(0, MOST).map((one) => (
-          <li
-            key={one.to.join("/") + one.text.replace(/[\d.,]+/g, "")}
-            class={one.outage ? "outage" : undefined}
-          >
-            {one.text} <Link to={one.to}>{one.action}</Link>
-          </li>
-        ))}
-      </ul>
-      {found.length > MOST && <p>and {count(found.length - MOST)} more</p>}
+      <Findings found={found.slice(0, MOST)} />
+      {found.length > MOST && (
+        <Fold title={`and ${count(found.length - MOST)} more`}>
+          <Findings found={found.slice(MOST)} />
+        </Fold>
+      )}
     </section>
   );
 }
@@ -218,6 +252,7 @@ export function Overview() {
     `${vhost.value ? `/vhosts${path(vhost.value)}` : "/overview"}?${samplesQuery()}`,
     1000,
   );
+  const newest = useMoving(all.data?.message_stats, all.at, `${vhost.value} ${all.data?.absent_nodes}`);
   const whole = useLive<Totals>(vhost.value ? "/overview?columns=held_queues" : null, 3000);
   return (
     <>
@@ -230,7 +265,14 @@ export function Overview() {
         gaps={all.data}
         held={(vhost.value ? whole : all).data?.held_queues}
         sites={sites}
+        dropped={newest("drop_unroutable") ?? 0}
       />
+      {sites.backup?.last === null && sites.standby?.role === "primary" && (
+        <p class="faint">
+          This cluster has never been backed up. <code>rabbitmqctl backup create FILE</code> saves its
+          definitions and messages.
+        </p>
+      )}
       <Movement all={all} />
       <Growing queues={growing} />
       {may("monitoring") && (

@@ -3,7 +3,7 @@
 import { useState } from "preact/hooks";
 import { path, post, remove } from "../api";
 import { readArguments } from "../arguments";
-import { bytes, count, duration, value, visible } from "../format";
+import { bytes, count, duration, visible } from "../format";
 import { useLive } from "../live";
 import type { Binding, Exchange, Explanation, Node, Queue, Stats } from "../model";
 import { Facts, Field, Fold, Form, Link, Missing, queueTone, State, Trouble } from "../parts/basics";
@@ -11,17 +11,17 @@ import { confirm } from "../parts/confirm";
 import { MessageCharts } from "../parts/message_charts";
 import { PublishForm } from "../parts/publish";
 import { RangeChoice, samplesQuery } from "../parts/range";
-import { Table } from "../parts/table";
 import { purge, removeQueues } from "../queue_actions";
 import { go, href } from "../router";
 import { may } from "../session";
-import { settings } from "../settings";
 import { shell } from "../shell";
 import { isAway } from "../verdict";
 import { Bindings } from "./bindings";
 import { Consumers } from "./consumers";
 import { MoveForm } from "./move";
 import type { PageProps } from "./props";
+import { QueueSettings } from "./queue_settings";
+import { StreamOffsets } from "./stream_offsets";
 
 function Why(props: { address: string; away: boolean }) {
   const why = useLive<Explanation>(`/explain/queue${props.address}`, 2000).data;
@@ -173,30 +173,6 @@ function BindForm(props: { vhost: string; queue: string; done: () => void }) {
   );
 }
 
-function Settings(props: { queue: Queue }) {
-  return (
-    <Table
-      caption="Settings and where each comes from"
-      columns={[
-        { id: "setting", title: "Setting", cell: (one) => visible(one.name) },
-        {
-          id: "value",
-          title: "Value",
-          cell: (one) => (one.beaten ? <s>{value(one.value)}</s> : value(one.value)),
-        },
-        {
-          id: "source",
-          title: "From",
-          cell: (one) => (one.beaten ? `${one.from}; without effect beside the other` : one.from),
-        },
-      ]}
-      rows={settings(props.queue)}
-      id={(one) => `${one.name} ${one.from}`}
-      empty="Neither arguments nor a policy: the defaults."
-    />
-  );
-}
-
 function Charts(props: { queue: Queue; at: number }) {
   const { queue } = props;
   return (
@@ -236,12 +212,16 @@ export function QueuePage({ names: [vhost = "", name = ""] }: PageProps) {
             <button type="button" aria-expanded={tool === "publish"} onClick={use("publish")}>
               Publish…
             </button>
-            <button type="button" aria-expanded={tool === "move"} onClick={use("move")}>
-              Move…
-            </button>
-            <button type="button" onClick={() => purge([queue], live.again)}>
-              Purge…
-            </button>
+            {queue.type !== "stream" && (
+              <>
+                <button type="button" aria-expanded={tool === "move"} onClick={use("move")}>
+                  Move…
+                </button>
+                <button type="button" onClick={() => purge([queue], live.again)}>
+                  Purge…
+                </button>
+              </>
+            )}
             <button type="button" class="danger" onClick={() => removeQueues([queue], () => go(["queues"]))}>
               Delete…
             </button>
@@ -269,6 +249,7 @@ export function QueuePage({ names: [vhost = "", name = ""] }: PageProps) {
               ...(queue.auto_delete ? ([["Auto delete", "yes"]] as [string, string][]) : []),
             ]}
           />
+          {queue.type === "stream" && <StreamOffsets address={`/queues${address}`} />}
           <h2>Copies</h2>
           <Copies queue={queue} done={live.again} />
           <h2>Consumers</h2>
@@ -283,7 +264,7 @@ export function QueuePage({ names: [vhost = "", name = ""] }: PageProps) {
       {queue && (
         <>
           <h2>What it obeys</h2>
-          <Settings queue={queue} />
+          <QueueSettings settings={queue.effective_settings} />
         </>
       )}
     </>

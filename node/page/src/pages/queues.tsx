@@ -97,7 +97,7 @@ export function Queues({ names: [named] }: PageProps) {
   const asked = new URLSearchParams({
     sort: order.column,
     sort_reverse: String(order.reverse),
-    columns: `vhost,messages,consumers,${columns.shown.map((one) => one.needs).join()}`,
+    columns: `vhost,type,messages,consumers,${columns.shown.map((one) => one.needs).join()}`,
   });
   if (columns.shown.some((one) => one.needs === "messages_details")) {
     asked.set("lengths_age", "600");
@@ -144,9 +144,11 @@ export function Queues({ names: [named] }: PageProps) {
         <div class="chosen">
           <p class="buttons">
             {count(choice.chosen.length)} chosen:{" "}
-            <button type="button" onClick={() => purge(choice.chosen, done)}>
-              Purge…
-            </button>
+            {choice.chosen.every((one) => one.type !== "stream") && (
+              <button type="button" onClick={() => purge(choice.chosen, done)}>
+                Purge…
+              </button>
+            )}
             <button type="button" class="danger" onClick={() => removeQueues(choice.chosen, done)}>
               Delete…
             </button>

@@ -10,6 +10,7 @@ import { Exchanges } from "./exchanges";
 import { Failovers } from "./failovers";
 import { Federation } from "./federation";
 import { MessagesPage } from "./messages";
+import { Mqtt } from "./mqtt";
 import { NodePage, Nodes } from "./nodes";
 import { Policies } from "./policies";
 import type { PageProps } from "./props";
@@ -31,6 +32,7 @@ const pages: Record<string, Page[]> = {
   channels: [Channels, ChannelPage],
   exchanges: [Exchanges, Exchanges, ExchangePage],
   queues: [Queues, Queues, QueuePage, MessagesPage],
+  mqtt: [Mqtt],
   nodes: [Nodes, NodePage],
   failovers: [Failovers],
   users: [Users, UserPage],

@@ -1,0 +1,220 @@
+/** The MQTT sessions and the retained messages of one virtual host. */
+
+import { useState } from "preact/hooks";
+import { get, path, remove } from "../api";
+import { bytes, count, NONE, time, total, visible } from "../format";
+import { useLive } from "../live";
+import type { Queue } from "../model";
+import { Link, State, Trouble } from "../parts/basics";
+import { confirm } from "../parts/confirm";
+import { type Column, Filter, Table } from "../parts/table";
+import { refine, route } from "../router";
+import { shell } from "../shell";
+import { likelyVhost, useVhosts } from "./choices";
+
+interface MqttSession {
+  client_id: string;
+  connected: boolean;
+  expires_at: number | null;
+  will_topic: string | null;
+  queues: string[];
+}
+
+interface Retained {
+  topic: string;
+  payload_bytes: number;
+  published_at: number;
+  expires_at: number | null;
+}
+
+/** One page of a list, and the buttons that turn it. Another query begins at the first page. */
+function usePages<T>(address: string, query: Record<string, string>) {
+  const list = `${address}?${new URLSearchParams({ ...query, page_size: "25" })}`;
+  const [turned, setTurned] = useState({ list, starts: [] as string[] });
+  const starts = turned.list === list ? turned.starts : [];
+  const live = useLive<{ items: T[]; next: string | null }>(
+    `${list}&after=${encodeURIComponent(starts.at(-1) ?? "")}`,
+    5000,
+  );
+  const next = live.data?.next;
+  const buttons = (next || starts.length > 0) && (
+    <p class="buttons">
+      <button
+        type="button"
+        disabled={starts.length === 0}
+        onClick={() => setTurned({ list, starts: starts.slice(0, -1) })}
+      >
+        Previous
+      </button>
+      Page {starts.length + 1}
+      <button
+        type="button"
+        disabled={!next}
+        onClick={() => next && setTurned({ list, starts: [...starts, next] })}
+      >
+        Next
+      </button>
+    </p>
+  );
+  return { live, buttons };
+}
+
+const expiry = (at: number | null) => (at === null ? "never" : time(at));
+
+async function deleteSession(vhost: string, session: MqttSession, done: () => void): Promise<void> {
+  const length = (name: string) =>
+    get<Queue>(`/queues${path(vhost, name)}?columns=messages`).then(
+      (queue) => queue.messages,
+      () => undefined,
+    );
+  const waiting = total([0, ...(await Promise.all(session.queues.map(length)))]);
+  const messages = `${waiting === undefined ? "all" : count(waiting)} waiting ${waiting === 1 ? "message" : "messages"}`;
+  confirm({
+    what: `Delete the session of ${visible(session.client_id)}`,
+    about: `Its subscriptions and ${messages} are lost.${session.will_topic ? " Its will is published." : ""}`,
+    ...(waiting === 0 ? {} : { name: session.client_id }),
+    command: shell("rabbitmqctl", "delete_mqtt_session", "-p", vhost, session.client_id),
+    go: async () => {
+      await remove(`/mqtt/sessions${path(vhost, session.client_id)}`);
+      done();
+    },
+  });
+}
+
+function Sessions({ vhost }: { vhost: string }) {
+  const { query } = route.value;
+  const all = query.has("connected");
+  const { live, buttons } = usePages<MqttSession>(`/mqtt/sessions${path(vhost)}`, {
+    contains: query.get("name") ?? "",
+    offline: String(!all),
+  });
+  const columns: Column<MqttSession>[] = [
+    { id: "client", title: "Client id", cell: (one) => visible(one.client_id) },
+    {
+      id: "state",
+      title: "State",
+      cell: (one) =>
+        one.connected ? <State tone="good">connected</State> : <State tone="idle">offline</State>,
+    },
+    { id: "expires", title: "Expires", cell: (one) => (one.connected ? NONE : expiry(one.expires_at)) },
+    { id: "will", title: "Will", cell: (one) => visible(one.will_topic ?? ""), wide: true },
+    {
+      id: "queues",
+      title: "Queues",
+      cell: (one) =>
+        one.queues.map((name) => (
+          <div key={name}>
+            <Link to={["queues", vhost, name]}>{name}</Link>
+          </div>
+        )),
+      wide: true,
+    },
+    {
+      id: "act",
+      title: "Action",
+      cell: (one) =>
+        !one.connected && (
+          <button type="button" class="danger" onClick={() => deleteSession(vhost, one, live.again)}>
+            Delete…
+          </button>
+        ),
+    },
+  ];
+  return (
+    <section aria-label="Sessions">
+      <h2>Sessions</h2>
+      <p class="buttons">
+        <Filter label="Client id contains" />
+        <label>
+          <input type="checkbox" checked={all} onChange={() => refine({ connected: all ? null : "true" })} />{" "}
+          Also connected clients
+        </label>
+      </p>
+      <Trouble error={live.error} at={live.at} />
+      <Table
+        caption="Sessions"
+        columns={columns}
+        rows={live.data?.items}
+        id={(one) => one.client_id}
+        empty="There is no such session."
+      />
+      {buttons}
+    </section>
+  );
+}
+
+function RetainedMessages({ vhost }: { vhost: string }) {
+  const address = `/mqtt/retained${path(vhost)}`;
+  const filter = route.value.query.get("topic") ?? "";
+  const { live, buttons } = usePages<Retained>(address, { filter });
+  const clear = (what: string, topics: string) => () =>
+    confirm({
+      what: `Clear ${what} ${visible(topics)}`,
+      name: topics,
+      command: shell("rabbitmqctl", "clear_retained_messages", "-p", vhost, topics),
+      go: async () => {
+        await remove(`${address}?filter=${encodeURIComponent(topics)}`);
+        live.again();
+      },
+    });
+  const columns: Column<Retained>[] = [
+    { id: "topic", title: "Topic", cell: (one) => visible(one.topic) },
+    { id: "size", title: "Size", cell: (one) => bytes(one.payload_bytes), number: true },
+    { id: "published", title: "Published", cell: (one) => time(one.published_at), wide: true },
+    { id: "expires", title: "Expires", cell: (one) => expiry(one.expires_at), wide: true },
+    {
+      id: "act",
+      title: "Action",
+      cell: (one) => (
+        <button type="button" class="danger" onClick={clear("the retained message of", one.topic)}>
+          Clear…
+        </button>
+      ),
+    },
+  ];
+  return (
+    <section aria-label="Retained messages">
+      <h2>Retained messages</h2>
+      <p class="buttons">
+        <input
+          type="search"
+          class="filter"
+          aria-label="Topic filter"
+          placeholder="Topic filter, as sensors/#"
+          value={filter}
+          onInput={(event) => refine({ topic: event.currentTarget.value })}
+        />
+        <button
+          type="button"
+          class="danger"
+          disabled={!filter || !live.data?.items.length}
+          onClick={clear("all retained messages that match", filter)}
+        >
+          Clear all that match…
+        </button>
+      </p>
+      <Trouble error={live.error} at={live.at} />
+      <Table
+        caption="Retained messages"
+        columns={columns}
+        rows={live.data?.items}
+        id={(one) => one.topic}
+        empty="There is no such message."
+      />
+      {buttons}
+    </section>
+  );
+}
+
+export function Mqtt() {
+  const vhost = likelyVhost(useVhosts());
+  return (
+    <>
+      <h1>
+        MQTT <small>in {visible(vhost)}</small>
+      </h1>
+      <Sessions vhost={vhost} />
+      <RetainedMessages vhost={vhost} />
+    </>
+  );
+}

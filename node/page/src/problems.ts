@@ -1,0 +1,64 @@
+/** The answer of `/api/problems` as findings of the overview. */
+
+import { count, visible } from "./format";
+import type { Finding } from "./verdict";
+
+export interface Problem {
+  kind: string;
+  count: number;
+  examples: { vhost: string; name: string; reason: string }[];
+}
+
+/** For each kind: its page, the text for one object, and the text for several. The worst comes first. */
+const KINDS: Record<string, [page: string, one: string, several: string]> = {
+  too_few_discs: ["queues", "% has too few copies", "queues refuse messages for lack of copies"],
+  dead_letters_dropped: ["queues", "% loses its dead letters", "queues lose their dead letters"],
+  dead_letters_kept: [
+    "queues",
+    "% cannot deliver its dead letters",
+    "queues cannot deliver their dead letters",
+  ],
+  shovel_terminated: ["shovels", "Shovel % is terminated", "shovels are terminated"],
+  federation_link_error: [
+    "federation",
+    "The federation link of % has failed",
+    "federation links have failed",
+  ],
+  queue_full: ["queues", "% is full and refuses messages", "queues are full and refuse messages"],
+  limit_reached: ["limits", "The limit % is reached", "limits are reached"],
+  shovel_blocked: ["shovels", "Shovel % is blocked by its destination", "shovels are blocked"],
+  shovel_starting: ["shovels", "Shovel % is not connected yet", "shovels are not connected yet"],
+  federation_link_starting: [
+    "federation",
+    "The federation link of % is not connected yet",
+    "federation links are not connected yet",
+  ],
+  one_disc: ["queues", "% confirms on one disc only", "queues confirm on one disc only"],
+  queue_paused: ["queues", "% is paused", "queues are paused"],
+};
+
+/** More objects of one kind than this share a line, so that they do not hide the other kinds. */
+const NAMED = 3;
+
+const titleOf = (one: Problem["examples"][number]) => `${visible(one.name)} (${visible(one.vhost)})`;
+
+function findingsOf({ kind, count: all, examples }: Problem): Finding[] {
+  const [page, one, several] = KINDS[kind] ?? ["queues", `%: ${kind}`, `times ${kind}`];
+  const list = { to: [page], action: `open ${page}` };
+  if (all > NAMED)
+    return [
+      {
+        ...list,
+        text: `${count(all)} ${several}, such as ${examples.slice(0, NAMED).map(titleOf).join(", ")}`,
+      },
+    ];
+  return examples.map((example) => ({
+    ...(page === "queues" ? { to: [page, example.vhost, example.name], action: "open queue" } : list),
+    text: one.replace("%", () => titleOf(example)) + (example.reason && `: ${visible(example.reason)}`),
+  }));
+}
+
+export function problemFindings(problems: Problem[]): Finding[] {
+  const rank = (problem: Problem) => Object.keys(KINDS).indexOf(problem.kind);
+  return [...problems].sort((a, b) => rank(a) - rank(b)).flatMap(findingsOf);
+}
