@@ -84,6 +84,7 @@ void ClusterNode::assemble() {
   broker::BrokerOptions options;
   options.self = id.value;
   options.node_name = "rabbit@" + name;
+  options.cluster_name = site.name;
   broker = std::make_unique<broker::Broker>(*this, options);
   broker->begin_boot();
   broker->pipes().start(life, *pipes_);
@@ -108,6 +109,7 @@ queue_logs::CopyPlan ClusterNode::copy_plan(const metadata::QueueDef& def) const
 void ClusterNode::stop(bool silent) {
   if (!up()) return;
   site.world.trace("{} stops", name);
+  if (site.on_stop) site.on_stop(*this, silent);
   client.reset();
   link.reset();
   ++life;

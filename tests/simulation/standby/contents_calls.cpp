@@ -20,6 +20,8 @@ standby::Body list_served_queues(ClusterNode& caller) {
       const auto summary = source ? (*source)->summary() : broker::ContentsSummary{};
       rows.emplace_back(
           json::object{{"uid", uid},
+                       {"vhost", queue->def().vhost},
+                       {"name", queue->def().name},
                        {"version", broker::contents_version(node.contents(), queue->def())},
                        {"end", summary.end},
                        {"messages", summary.messages}});
@@ -79,7 +81,8 @@ class QueueCall : public std::enable_shared_from_this<QueueCall> {
   }
 
   void begin_load(const metadata::QueueDef& def, const json::object& item, std::string_view bytes) {
-    broker::LoadRequest request{number_in(item, "source"), true, std::nullopt};
+    mirrors_ = standby::flag_in(item, "mirror");
+    broker::LoadRequest request{number_in(item, "source"), mirrors_, std::nullopt};
     if (!bytes.empty()) request.slice = broker::decode_slice(bytes).value();
     caller_.site.bytes_loaded += bytes.size();
     load_.emplace(node_->contents(), def, std::move(request));
@@ -93,7 +96,8 @@ class QueueCall : public std::enable_shared_from_this<QueueCall> {
   void step() {
     if (node_->life != node_life_ || caller_.site.world.now() > until_)
       return end_item(make_error(Errc::timeout, "the queue's leader has not answered"));
-    if (load_ && !load_->appended() && node_->role().role != metadata::SiteRole::standby)
+    if (load_ && mirrors_ && !load_->appended() &&
+        node_->role().role != metadata::SiteRole::standby)
       return end_item(make_error(Errc::unavailable, "this cluster is not a standby"));
     Result<ContentsStep> stepped = ContentsStep::more;
     node_->run([&] { stepped = load_ ? load_->step() : read_->step(); });
@@ -137,6 +141,7 @@ class QueueCall : public std::enable_shared_from_this<QueueCall> {
   ClusterNode* node_{nullptr};  ///< where the current item runs
   std::uint64_t node_life_{0};
   Micros until_{0};
+  bool mirrors_{false};
   std::optional<broker::ReadJob> read_;
   std::optional<broker::LoadJob> load_;
 };
@@ -153,7 +158,7 @@ void call_contents(ClusterNode& caller, const std::string& method, standby::Body
       ->begin_next();
 }
 
-std::optional<Bodies> bodies_of(Site& site, const std::string& queue) {
+bool visit_messages(Site& site, const std::string& queue, const MessageVisitor& visit) {
   const metadata::QueueDef* def = site.catalogue().find_queue("/", queue);
   for (ClusterNode& node : site.nodes) {
     if (def == nullptr || !node.up() || !node.broker->queues().served(def->uid)) continue;
@@ -167,12 +172,20 @@ std::optional<Bodies> bodies_of(Site& site, const std::string& queue) {
     if (!stepped || *stepped != ContentsStep::done) continue;
     const std::string bytes = reader.finish().slice;
     const broker::ContentsSlice slice = broker::decode_slice(bytes).value();
-    Bodies bodies;
     for (broker::SliceWalk walk(slice); !walk.at_end(); walk.advance())
-      bodies.emplace(walk.position(), walk.message().body());
-    return bodies;
+      visit(walk.position(), walk.message());
+    return true;
   }
-  return std::nullopt;
+  return false;
+}
+
+std::optional<Bodies> bodies_of(Site& site, const std::string& queue) {
+  Bodies bodies;
+  const auto keep = [&bodies](broker::Position position, const broker::MessageView& message) {
+    bodies.emplace(position, message.body());
+  };
+  if (!visit_messages(site, queue, keep)) return std::nullopt;
+  return bodies;
 }
 
 }  // namespace warren::simulation::sites

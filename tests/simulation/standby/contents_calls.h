@@ -15,6 +15,11 @@ namespace warren::simulation::sites {
 void call_contents(ClusterNode& caller, const std::string& method, standby::Body request,
                    standby::Reply reply);
 
+using MessageVisitor = std::function<void(broker::Position, const broker::MessageView&)>;
+/// For checkers: visits the messages of a queue on its leader. Returns false if they cannot be read
+/// now.
+bool visit_messages(Site& site, const std::string& queue, const MessageVisitor& visit);
+
 using Bodies = std::map<broker::Position, std::string>;
 /// For checkers: the messages of a queue on its leader, or nothing if they cannot be read now.
 std::optional<Bodies> bodies_of(Site& site, const std::string& queue);

@@ -102,9 +102,10 @@ void Site::propose(ClusterNode& node, std::vector<metadata::Command> commands, P
 void Site::append(Change change) {
   const metadata::SiteRole before = role().role;
   for (metadata::Command& command : change.commands) {
-    if (auto* declare = std::get_if<metadata::DeclareQueue>(&command)) {
+    auto* declare = std::get_if<metadata::DeclareQueue>(&command);
+    if (declare != nullptr) declare->def.uid = catalogue_.next_uid();
+    if (declare != nullptr && !declare->def.exclusive) {
       metadata::QueueDef& def = declare->def;
-      def.uid = catalogue_.next_uid();
       def.copies = static_cast<std::uint32_t>(nodes.size());
       const std::uint64_t first = world.prng.below(nodes.size());
       for (std::uint64_t n = 0; n < nodes.size(); ++n)

@@ -39,6 +39,8 @@ class Site {
   std::deque<ClusterNode> nodes;
   Network network;
   Lanes lanes;
+  /// Called while the process of a node that stops still exists. It may be empty.
+  std::function<void(ClusterNode&, bool silent)> on_stop;
   Site* other{nullptr};
   bool link_is_cut{false};  ///< nothing from the other cluster arrives
   bool can_dial{true};      ///< the names of the other cluster's nodes resolve

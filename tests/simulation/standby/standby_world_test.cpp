@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <functional>
 #include <optional>
 #include <set>
@@ -11,6 +10,7 @@
 
 #include "tests/simulation/standby/contents_calls.h"
 #include "tests/simulation/standby/link_env.h"
+#include "tests/simulation/standby/seeds.h"
 #include "tests/simulation/standby/traffic.h"
 
 namespace warren::simulation::sites {
@@ -294,29 +294,13 @@ class TwoSites {
   bool clients_rest_{false}, is_activated_{false};
 };
 
-std::uint64_t number_from_environment(const char* name, std::uint64_t otherwise) {
-  const char* text = std::getenv(name);
-  return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
-}
-
 TEST(StandbySimulation, SwitchoversLoseNothingAndAPromotionOnlyWhatItReports) {
-  const std::uint64_t first = number_from_environment("WARREN_SEED", 1);
-  const std::uint64_t count =
-      number_from_environment("WARREN_SEED_COUNT", std::getenv("WARREN_LONG") ? 600 : 12);
-  for (std::uint64_t seed = first; seed < first + count; ++seed) {
-    World world(seed);
-    world.tracing = number_from_environment("WARREN_TRACE", 0) != 0;
-    try {
-      TwoSites sites(world, seed);
-      sites.run();
-      EXPECT_GT(sites.promises().confirmed.size(), 50U) << "seed " << seed;
-      EXPECT_TRUE(!has_only_short_slices(seed) || sites.reads_ahead() > 0) << "seed " << seed;
-    } catch (const Violation& violation) {
-      ADD_FAILURE() << "seed " << seed << " broke " << violation.invariant << ": "
-                    << violation.text;
-    }
-    for (const std::string& line : world.lines) fmt::print("{}\n", line);
-  }
+  run_seeds(12, 600, [](World& world, std::uint64_t seed) {
+    TwoSites sites(world, seed);
+    sites.run();
+    EXPECT_GT(sites.promises().confirmed.size(), 50U) << "seed " << seed;
+    EXPECT_TRUE(!has_only_short_slices(seed) || sites.reads_ahead() > 0) << "seed " << seed;
+  });
 }
 
 TEST(StandbySimulation, AStandbyKeepsUpWithAGrowingBacklogAcrossALongRoundTrip) {
