@@ -23,12 +23,14 @@ AmqpLink::~AmqpLink() {
 }
 
 void AmqpLink::tick() {
-  constexpr Millis kTickMs = 500;
+  constexpr Millis kTickMs = 500, kOpenWithinMs = 20'000;
   if (ended_) return;
   if (const Millis now = env_.steady_ms(); now >= tick_at_) {
     tick_at_ = now + kTickMs;
     link_->tick();
     if (client_) client_->on_tick(now, reads() && !blocked_);
+    // No heartbeats are agreed yet, and the client itself would wait for over a minute.
+    if (!was_open_ && now - began_at_ > kOpenWithinMs) on_end("the handshake has timed out");
   }
   if (client_ && !client_->output().empty()) flush();
 }

@@ -72,6 +72,7 @@ class AmqpLink final : private server::LinkUser, private shovel::ClientHandler {
   shovel::Uri uri_;
   std::optional<shovel::Client> client_;
   std::shared_ptr<server::ShovelLink> link_;
+  const Millis began_at_{env_.steady_ms()};
   Millis tick_at_{0};
   bool was_open_{false}, blocked_{false}, ended_{false};
   std::string error_;
