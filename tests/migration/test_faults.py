@@ -50,7 +50,8 @@ def test_a_kill_on_each_side_loses_nothing_and_duplicates_are_counted(bed):
         eq({*range(BACKLOG), *publishers[name].confirmed} - set(numbers), set(), f"lost from {name}")
     eq(account["moved"], sum(map(len, arrived.values())))
     duplicates = sum(len(numbers) - len(set(numbers)) for numbers in arrived.values())
-    assert duplicates <= account["duplicates"] <= duplicates + 2 * 1000, (duplicates, account["duplicates"])
+    in_doubt = 2 * len(QUEUES) * 1000  # Each of the two kills counts a prefetch window of each queue.
+    assert duplicates <= account["duplicates"] <= duplicates + in_doubt, (duplicates, account["duplicates"])
 
 
 def test_an_alarm_and_a_restart_only_delay_the_messages(bed):

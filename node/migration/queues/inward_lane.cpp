@@ -46,6 +46,8 @@ void InwardLane::advance() {
   }
   std::vector<SliceLoad> loads{{uid_, tally_.source, {}, false}};
   if (!asks_position_) {
+    if (!first_is_sent_ && !tally_.bound.admit(Side::old, batches_.front().messages.count()))
+      return;
     loads.front().slice = batches_.front().messages.encode(next_);
     first_is_sent_ = true;
   }
@@ -88,7 +90,7 @@ void InwardLane::complete_first() {
   const Batch& batch = batches_.front();
   next_ += batch.messages.count();
   tally_.counts.moved += batch.messages.count();
-  tally_.counts.duplicates += batch.repeats;
+  tally_.bound.note_repeats(Side::old, batch.repeats);
   for (const std::uint32_t fingerprint : batch.fingerprints) tally_.repeats.note_sent(fingerprint);
   acknowledge(batch.messages.last_tag(), batch.messages.count(), true);
   batches_.pop_front();

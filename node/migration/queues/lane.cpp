@@ -17,6 +17,11 @@ constexpr std::string_view kLaneConsumerTag = "warren.migration";
 
 }  // namespace
 
+ObjectName lock_of(const ObjectName& queue) {
+  return {queue.vhost,
+          fmt::format("{}lock.{:016x}", kOwnPrefix, broker::routing::stable_hash(queue.name))};
+}
+
 Lane::Lane(Context& context, LaneOptions options, Tally& tally)
     : context_(context),
       options_(std::move(options)),
@@ -55,8 +60,7 @@ std::unique_ptr<AmqpLink> Lane::open(Side side, std::function<void()> opened) {
 /// The connection of a node that has lost its power holds messages until its heartbeats time out.
 /// Its exclusive queue keeps the next lane from overtaking them.
 void Lane::lock() {
-  const std::string name =
-      fmt::format("{}lock.{:016x}", kOwnPrefix, broker::routing::stable_hash(options_.queue.name));
+  const std::string name = lock_of(options_.queue).name;
   FieldTable classic;
   classic.set("x-queue-type", "classic");
   const std::string arguments = classic.encode();
@@ -140,7 +144,9 @@ void Lane::tick() {
   advance();
   poll();
   if (stops_) wind_down();
-  if (step_ == Step::closing && (all_ended || idle_ms() > kCloseWithinMs)) step_ = Step::ended;
+  if (step_ != Step::closing || (!all_ended && idle_ms() <= kCloseWithinMs)) return;
+  if (!all_ended) fail("a broker has not answered connection.close");
+  step_ = Step::ended;
 }
 
 void Lane::wind_down() {

@@ -9,17 +9,29 @@
 
 #include "node/migration/core/amqp_link.h"
 #include "node/migration/core/part.h"
+#include "node/migration/queues/duplicate_bound.h"
 #include "node/migration/queues/repeat_detector.h"
 
 namespace warren::migration {
 
-inline constexpr std::uint16_t kPrefetchMax = 1000;
+/// The exclusive queue that a lane of `queue` has on the old broker.
+ObjectName lock_of(const ObjectName& queue);
 
 /// The state of a queue that outlives its lanes.
 struct Tally {
-  Counts counts;
+  Counts counts;  ///< of this leader, without the duplicates
+  std::uint64_t moved_by_others{0};
+  DuplicateBound bound;
   RepeatDetector repeats;
   std::uint64_t source{0};  ///< names this node's loads in the queue's log
+
+  Counts total() const {
+    return {0, counts.moved + moved_by_others, counts.returned, bound.duplicates()};
+  }
+  void note_fault(Side side) {
+    bound.note_fault(side);
+    repeats.note_fault();
+  }
 };
 
 struct LaneOptions {

@@ -45,8 +45,9 @@ void OutwardLane::on_message(const shovel::Incoming& message) {
       message.keep ? message.keep : Block::copy_of(message.body),
       RepeatDetector::fingerprint(message)};
   if (tally_.repeats.may_be_repeat(kept.fingerprint, message.redelivered))
-    ++tally_.counts.duplicates;
+    tally_.bound.note_repeats(Side::here, 1);
   bytes_ += kept.bytes();
+  ++unadmitted_;
   waiting_.emplace(message.tag, std::move(kept));
 }
 
@@ -55,7 +56,8 @@ void OutwardLane::advance() {
   if (!is_running()) return;
   if (old_->is_blocked()) error_ = "the old broker has blocked publishing";
   if (is_stopping() && !error_.empty() && idle_ms() > kPatienceMs) return fail(error_);
-  while (!waiting_.empty() && old_->can_call()) {
+  if (unadmitted_ != 0 && tally_.bound.admit(Side::here, unadmitted_)) unadmitted_ = 0;
+  while (waiting_.size() > unadmitted_ && old_->can_call()) {
     if (retry_at_ != 0 && (!unconfirmed_.empty() || context_.env.steady_ms() < retry_at_)) break;
     const std::string& exchange = waiting_.begin()->second.exchange;
     exchanges_.contains(exchange) ? publish_first() : declare_exchange(exchange);

@@ -37,6 +37,8 @@ class OutwardLane final : public Lane {
   std::map<std::uint64_t, Message> unconfirmed_;  ///< by the number of the publish
   std::set<std::string> exchanges_{""};           ///< that lead to the queue
   std::uint64_t published_{0};
+  std::uint32_t unadmitted_{
+      0};  ///< the last ones of `waiting_`, which the tally does not cover yet
   std::size_t bytes_{0};
   /// Set once the queue has refused a message. They then go one at a time, to keep their order.
   Millis retry_at_{0};

@@ -50,6 +50,8 @@ Side QueueMove::emptied_side() const {
 // ---- observing ----------------------------------------------------------------------------------
 
 void QueueMove::observe(Side side, Sample sample) {
+  note_health(side, sample);
+  if (side == Side::old) look_for_stale_lane();
   Sample& kept = side == Side::old ? old_ : here_;
   const auto own = lane_ ? lane_->consumers_on(side) : 0;
   const bool settled = sample.asked_at > lane_changed_at_ &&
@@ -66,6 +68,26 @@ void QueueMove::observe(Side side, Sample sample) {
   if (lane_changed_at_ != 0 && kept.consumers == 0 &&
       kept.asked_at - lane_changed_at_ > kAcknowledgementsSafeMs)
     tally.repeats.forget();
+}
+
+/// A node that fails may lose acknowledgements of a lane that has ended, or that uses another node.
+void QueueMove::note_health(Side side, const Sample& next) {
+  constexpr Millis kLivelyMs = 1000;
+  const std::size_t stopped = context_.estate->stopped_nodes.size();
+  if (std::exchange(stopped_nodes_, stopped) < stopped) tally.note_fault(Side::old);
+  if (!next.error.empty()) {
+    if (sample(side).error.empty()) tally.note_fault(side);
+  } else if (!lane_ || lane_->from() != side) {
+    tally.bound.note_healthy(side, next.asked_at, 0);
+  } else if (lane_->idle_ms() < kLivelyMs && lane_->error().empty()) {
+    tally.bound.note_healthy(side, next.asked_at, lane_->held());
+  }
+}
+
+void QueueMove::look_for_stale_lane() {
+  const Estate& estate = *context_.estate;
+  if (!lane_ && estate.asked_at > lane_changed_at_)
+    has_stale_lane_ = estate.queues.contains(lock_of(name_));
 }
 
 void QueueMove::note_old_use() {
@@ -144,7 +166,10 @@ bool QueueMove::tick_lane(bool contested) {
   const auto consumers = lane_->consumers_on(lane_->from());
   if (std::exchange(lane_consumers_, consumers) != consumers)
     lane_changed_at_ = context_.env.steady_ms();
-  if (lane_->has_moved_any()) error_.clear();
+  if (lane_->has_moved_any()) {
+    error_.clear();
+    has_stale_lane_ = false;
+  }
   if (lane_->has_ended()) end_lane();
   return has_lane();
 }
@@ -158,7 +183,8 @@ void QueueMove::end_lane() {
   if (std::exchange(error_, lane->error()) != lane->error())
     context_.env.log().warning(LogArea::general, "migration: {}: {}", describe("queue", name_),
                                error_);
-  tally.repeats.note_fault();
+  if (lane->held() != 0 || lane->has_moved_any()) tally.note_fault(lane->from());
+  has_stale_lane_ = true;
   if (lane->held() != 0 && !lane->has_moved_any()) ++fruitless_lanes_;
   if (lane->is_hopeless()) fruitless_lanes_ = kFruitlessLanesMax;
   retry_at_ = lane_changed_at_ + (kLaneRetryMs << fruitless_lanes_);
@@ -189,7 +215,8 @@ std::string QueueMove::obstacle(std::uint64_t left) const {
   // Until `finish` has stopped them, these may be the old broker's own shovels.
   if (sample(side).consumers != 0)
     return context_.record.phase == Phase::moving ? "" : fmt::format("has consumers {}", where);
-  if (left == 0) return {};
+  if (left == 0)
+    return has_stale_lane_ ? "waits for an earlier connection of the migration to end" : "";
   const char* const why = !sample(other(side)).exists ? ", and does not exist on the other side"
                           : is_full(other(side))      ? ", and is full on the other side"
                                                       : "";
@@ -198,7 +225,7 @@ std::string QueueMove::obstacle(std::uint64_t left) const {
 
 void QueueMove::report(Report& report) const {
   const Sample& emptied = sample(emptied_side());
-  Counts counts = tally.counts;
+  Counts counts = tally.total();
   counts.left = emptied.ready + (lane_ && lane_->from() == emptied_side() ? lane_->held() : 0);
   std::string_view error = lane_ && !lane_->error().empty() ? lane_->error() : error_;
   for (const Sample* side : {&here_, &old_})

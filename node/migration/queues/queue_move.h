@@ -49,6 +49,8 @@ class QueueMove {
   Side emptied_side() const;
   bool is_polled_on_old() const;
   bool is_full(Side side) const;
+  void note_health(Side side, const Sample& next);
+  void look_for_stale_lane();
   void note_old_use();
   void end_lane();
   std::string_view state() const;
@@ -64,6 +66,9 @@ class QueueMove {
   Millis consumed_on_old_at_{0}, polled_on_old_at_{0};
   std::optional<std::uint64_t> old_gets_;
   bool has_had_consumers_{false};
+  /// A lane that has failed, or that of another leader, may hold messages that no sample counts.
+  bool has_stale_lane_{false};
+  std::size_t stopped_nodes_{0};  ///< of the old broker
   Millis retry_at_{0};
   unsigned fruitless_lanes_{0};  ///< in a row, that took messages and moved none
   std::string error_;

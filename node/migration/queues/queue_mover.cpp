@@ -8,32 +8,20 @@ namespace warren::migration {
 
 namespace {
 
-constexpr std::string_view kTotalsNote = "queues";
 /// Each unit stands for a connection and about 3 MiB.
 constexpr std::size_t kLaneBudget = 64;
-constexpr std::size_t kSourcesMax = 64;
 
 }  // namespace
 
-QueueMover::QueueMover(Context& context)
-    : context_(context), stored_(stored_note(context.env.catalogue(), kTotalsNote)) {
-  for (const json::value& source : array_in(stored_, "sources"))
-    sources_.push_back(source.to_number<std::uint64_t>());
-  if (sources_.size() == kSourcesMax) sources_.erase(sources_.begin());
-  sources_.push_back((context.env.random() >> 1) | 1);
-  earlier_ = {0, number_in(stored_, "moved_into_deleted"), number_in(stored_, "returned"),
-              number_in(stored_, "duplicates")};
-}
-
 void QueueMover::tick() {
   if (context_.record.phase == Phase::rehearsing) return;
-  store_totals();
-  if (!source_is_stored_) return;
+  if (!std::exchange(was_stopping_, context_.stopping) && context_.stopping) recount_all();
   follow_vhosts();
   for (auto& [key, poll] : polls_) poll.tick();
   recount_next();
   run_lanes();
   drop_vanished();
+  store_totals();
 }
 
 void QueueMover::follow_vhosts() {
@@ -52,15 +40,18 @@ void QueueMover::follow_vhosts() {
 void QueueMover::observe(Side side, const ObjectName& name, Sample sample) {
   const auto [at, is_new] = queues_.try_emplace(name, context_, name);
   QueueMove& queue = at->second;
-  queue.tally.source = sources_.back();
-  if (is_new && sources_.size() > 1) {
-    queue.tally.repeats.note_take_over(kPrefetchMax);
-    to_recount_.push_back(name);
-  }
-  // A broker that has crashed may have lost acknowledgements of a lane that has already ended.
-  if (!sample.error.empty() && queue.sample(side).error.empty()) queue.tally.repeats.note_fault();
+  queue.tally.source = stored_.source();
+  if (is_new && !stored_.other_sources().empty()) to_recount_.push_back(name);
   queue.observe(side, std::move(sample));
   if (queue.wants_lane() && is_waiting_.insert(name).second) waiting_.push_back(name);
+}
+
+/// A deposed leader may have loaded messages after the first count.
+void QueueMover::recount_all() {
+  stored_.refresh();
+  to_recount_.clear();
+  if (stored_.other_sources().empty()) return;
+  for (const auto& [name, queue] : queues_) to_recount_.push_back(name);
 }
 
 /// Each queue's log has the exact number of messages that a source has loaded.
@@ -71,8 +62,8 @@ void QueueMover::recount_next() {
   const metadata::QueueDef* def = context_.env.catalogue().find_queue(name.vhost, name.name);
   if (def == nullptr) return;
   std::vector<SliceLoad> questions;
-  for (std::size_t i = 0; i + 1 < sources_.size(); ++i)
-    questions.push_back({def->uid, sources_[i], {}, false});
+  for (const std::uint64_t source : stored_.other_sources())
+    questions.push_back({def->uid, source, {}, false});
   recounting_ = true;
   load_slices(context_.env, std::move(questions),
               lifetime_.guard([this, name](const std::vector<Result<Loaded>>& answers) {
@@ -83,7 +74,7 @@ void QueueMover::recount_next() {
                   moved += answer->next - 1;
                 }
                 if (const auto queue = queues_.find(name); queue != queues_.end())
-                  queue->second.tally.counts.moved += moved;
+                  queue->second.tally.moved_by_others = moved;
                 recount_next();
               }));
 }
@@ -121,7 +112,7 @@ void QueueMover::drop_vanished() {
       ++at;
       continue;
     }
-    earlier_ += at->second.tally.counts;
+    deleted_ += at->second.tally.total();
     at = queues_.erase(at);
   }
   if (at == queues_.end()) sweep_ = {};
@@ -129,30 +120,33 @@ void QueueMover::drop_vanished() {
 
 void QueueMover::store_totals() {
   constexpr Millis kEveryMs = 1000;
-  if (storing_ || context_.env.steady_ms() < store_at_) return;
+  const bool is_final = context_.stopping && running_.empty();
+  const bool is_urgent =
+      is_final != is_final_stored_ || std::ranges::any_of(running_, [](const auto& lane) {
+        return lane.first->tally.bound.waits();
+      });
+  if (stored_.is_storing() || (!is_urgent && context_.env.steady_ms() < store_at_)) return;
   store_at_ = context_.env.steady_ms() + kEveryMs;
-  Counts totals = earlier_;
-  for (const auto& [name, queue] : queues_) totals += queue.tally.counts;
-  json::object note{{"sources", json::array(sources_.begin(), sources_.end())},
-                    {"moved_into_deleted", earlier_.moved},
-                    {"returned", totals.returned},
-                    {"duplicates", totals.duplicates}};
-  if (note == stored_) return;
-  storing_ = true;
-  commit_all(context_.env, {put_note(kTotalsNote, note)},
-             lifetime_.guard([this, note](const Result<void>& result) {
-               storing_ = false;
-               if (!result) return;
-               stored_ = note;
-               source_is_stored_ = true;
-             }));
+  is_final_stored_ = false;
+  Counts totals = deleted_;
+  for (auto& [name, queue] : queues_) {
+    if (is_final) queue.tally.bound.settle();
+    totals.returned += queue.tally.counts.returned;
+    totals.duplicates += queue.tally.bound.propose_ceiling();
+  }
+  stored_.store(totals, [this, is_final] {
+    is_final_stored_ = is_final;
+    for (const auto& [queue, weight] : running_) queue->tally.bound.note_ceiling_stored();
+  });
 }
 
 void QueueMover::report(Report& report) const {
   if (context_.record.phase == Phase::rehearsing) return;
-  report.totals += earlier_;
-  if (followed_ != context_.estate->asked_at || recounting_ || !to_recount_.empty())
-    ++report.unchecked;
+  report.totals += deleted_;
+  report.totals += stored_.of_others();
+  const bool recounts = recounting_ || !to_recount_.empty();
+  if (context_.stopping && (recounts || !is_final_stored_)) ++report.busy;
+  if (followed_ != context_.estate->asked_at || recounts) ++report.unchecked;
   for (const auto& [key, poll] : polls_)
     if (poll.complete_since() < report.since) ++report.unchecked;
   for (const auto& [name, queue] : queues_) queue.report(report);

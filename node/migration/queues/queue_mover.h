@@ -9,12 +9,13 @@
 #include <vector>
 
 #include "node/migration/queues/queue_poll.h"
+#include "node/migration/queues/stored_totals.h"
 
 namespace warren::migration {
 
 class QueueMover final : public Part {
  public:
-  explicit QueueMover(Context& context);
+  explicit QueueMover(Context& context) : context_(context) {}
 
   void tick() override;
   void report(Report& report) const override;
@@ -25,6 +26,7 @@ class QueueMover final : public Part {
  private:
   void follow_vhosts();
   void observe(Side side, const ObjectName& name, Sample sample);
+  void recount_all();
   void recount_next();
   void run_lanes();
   void drop_vanished();
@@ -39,14 +41,12 @@ class QueueMover final : public Part {
   std::vector<std::pair<QueueMove*, std::size_t>> running_;  ///< with the weights of their lanes
   ObjectName sweep_;
 
-  /// One for each node that has run the migration, and this node's last. A deposed leader's loads
-  /// can therefore never take the positions of its successor's.
-  std::vector<std::uint64_t> sources_;
-  std::deque<ObjectName> to_recount_;  ///< whose loads from earlier sources are not counted yet
-  Counts earlier_;                     ///< of earlier nodes and of deleted queues
-  json::object stored_;
+  StoredTotals stored_{context_.env};
+  std::deque<ObjectName> to_recount_;  ///< whose loads by other leaders are not counted yet
+  Counts deleted_;                     ///< of the queues that have vanished under this leader
   Millis store_at_{0};
-  bool recounting_{false}, storing_{false}, source_is_stored_{false};
+  bool recounting_{false}, was_stopping_{false};
+  bool is_final_stored_{false};  ///< the totals were stored while stopping, after the last lane
   Lifetime lifetime_;
 };
 

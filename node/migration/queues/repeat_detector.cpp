@@ -42,9 +42,7 @@ bool RepeatDetector::may_be_repeat(std::uint32_t fingerprint, bool redelivered) 
     return true;
   }
   if (++misses_ == kMissesMax) suspects_ = std::vector<std::uint32_t>();
-  if (unknown_ == 0) return false;
-  --unknown_;
-  return true;
+  return false;
 }
 
 }  // namespace warren::migration

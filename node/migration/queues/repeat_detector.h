@@ -17,19 +17,17 @@ class RepeatDetector {
   void note_sent(std::uint32_t fingerprint);
   /// The remembered messages may come again.
   void note_fault();
-  /// Another node may have sent up to `count` messages, of which nothing is known.
-  void note_take_over(std::size_t count) { unknown_ = count; }
   /// The queue has been empty for so long that all acknowledgements are safe.
   void forget() { *this = {}; }
 
-  /// Call once for each delivery. It errs only towards true.
+  /// Call once for each delivery.
   bool may_be_repeat(std::uint32_t fingerprint, bool redelivered);
 
  private:
   std::vector<std::uint32_t> sent_;  ///< a ring
   std::size_t oldest_{0};
   std::vector<std::uint32_t> suspects_;  ///< `sent_` at the last fault
-  std::size_t cursor_{0}, misses_{0}, unknown_{0};
+  std::size_t cursor_{0}, misses_{0};
 };
 
 }  // namespace warren::migration
