@@ -16,7 +16,7 @@ WORLDS = (("--all", 0, 10), ("--all", 1, 10), ("--store disc", 0, 1),
           ("--amqp10 --holds", 0, 1))
 SHARE_S = 30
 # The test programs that take their first seed from WARREN_SEED, and their random tests.
-SEEDED = {"standby_simulation_test": "*", "shared_copies_test": "*Seeded*",
+SEEDED = {"standby_simulation_test": "*", "migration_simulation_test": "*", "shared_copies_test": "*Seeded*",
           "cluster_metadata_test": "*Model.random*", "broker_queue_test": "*AgreesWithTheDumbOne*",
           "broker_group_test": "GroupModel/*/0"}
 # These cluster tests take every protocol through failovers, and judge neither time nor memory.

@@ -1,0 +1,70 @@
+#include "node/migration/steps/plan.h"
+
+#include <gmock/gmock.h>
+
+namespace warren::migration {
+namespace {
+
+using ::testing::Contains;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+class PlanTest : public ::testing::Test {
+ protected:
+  static constexpr std::uint64_t kMiB = 1 << 20;
+
+  std::vector<std::string> planned(const char* list) const {
+    return texts_in(make_plan(estate_, {}, target_, {}), list);
+  }
+  void set_queue(const char* type, std::uint64_t messages, std::uint64_t bytes_each) {
+    OldQueue& queue = estate_.queues[{"/", "q"}];
+    queue.type = type;
+    queue.messages = messages;
+    queue.bytes = messages * bytes_each;
+  }
+
+  Estate estate_;
+  Target target_{{{}, 1024 * kMiB, 16 * kMiB},
+                 metadata::CompatLevel::v3_10,
+                 {},
+                 std::make_shared<Comparison>()};
+};
+
+TEST_F(PlanTest, TheMessagesOfADelayedExchangeAreNamedAsLeftBehind) {
+  EXPECT_THAT(planned("left_behind"), IsEmpty());
+  estate_.delayed[{"/", "later"}] = 12;
+  EXPECT_THAT(planned("left_behind"),
+              ElementsAre(HasSubstr("'later' in vhost '/' holds 12 messages")));
+}
+
+TEST_F(PlanTest, UnknownAndDisabledPluginsAreNamed) {
+  estate_.plugins = {"rabbitmq_home_made", "rabbitmq_stomp"};
+  const auto asks_for_stomp = Contains(HasSubstr("rabbitmq-plugins enable rabbitmq_stomp"));
+  EXPECT_THAT(planned("differences"), Contains(HasSubstr("rabbitmq_home_made does not exist")));
+  EXPECT_THAT(planned("differences"), asks_for_stomp);
+  target_.capacity.plugins = {"rabbitmq_stomp"};
+  EXPECT_THAT(planned("differences"), ::testing::Not(asks_for_stomp));
+}
+
+TEST_F(PlanTest, LargeMessagesBlockOnlyAQuorumQueueThatCannotTakeThem) {
+  set_queue("classic", 2, 60 * kMiB);
+  EXPECT_THAT(planned("blockers"), IsEmpty());
+  EXPECT_THAT(planned("differences"), Contains(HasSubstr("max_message_size")));
+  set_queue("quorum", 2, 60 * kMiB);
+  EXPECT_THAT(planned("blockers"), ElementsAre(HasSubstr("a quorum queue takes")));
+  set_queue("quorum", 30, 2 * kMiB);
+  EXPECT_THAT(planned("blockers"), IsEmpty());
+  EXPECT_THAT(planned("differences"), Contains(HasSubstr("has large messages")));
+}
+
+TEST_F(PlanTest, TheDiscNeedsRoomForTheBodiesAndTheirRecords) {
+  set_queue("classic", 1000, 100);
+  target_.capacity.free_bytes = 300'000;
+  EXPECT_THAT(planned("blockers"), IsEmpty());
+  --target_.capacity.free_bytes;
+  EXPECT_THAT(planned("blockers"), ElementsAre(HasSubstr("needs about 300000 bytes")));
+}
+
+}  // namespace
+}  // namespace warren::migration

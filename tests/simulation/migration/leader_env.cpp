@@ -1,0 +1,109 @@
+#include "tests/simulation/migration/leader_env.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/uri.h"
+#include "node/broker/definitions/definitions.h"
+#include "tests/simulation/migration/management_api.h"
+#include "tests/simulation/standby/contents_calls.h"
+
+namespace warren::simulation::sites {
+namespace {
+
+using migration::Body;
+using migration::Reply;
+
+Error lost_answer() { return make_error(Errc::timeout, "the answer was lost"); }
+
+}  // namespace
+
+void LeaderEnv::soon(std::function<void()> work) {
+  node_.after(node_.site.world.prng.between(100, 5'000), lifetime_.guard(std::move(work)));
+}
+
+ClusterNode& LeaderEnv::old_node(std::string_view host) {
+  return *std::ranges::find(old_.site.nodes, host, &ClusterNode::name);
+}
+
+void LeaderEnv::propose(std::vector<metadata::Command> commands, Proposed done) {
+  node_.propose(std::move(commands),
+                lifetime_.guard([this, done = std::move(done)](std::vector<Result<void>> results) {
+                  if (loses_answer()) results.assign(results.size(), lost_answer());
+                  done(std::move(results));
+                }));
+}
+
+void LeaderEnv::call(const std::string& method, Body request, Reply reply) {
+  soon([this, method, request = std::move(request),
+        reply = Reply(lifetime_.guard(std::move(reply)))] {
+    if (method == "load_contents") return load(request, reply);
+    if (method.ends_with("_contents")) return call_contents(node_, method, request, reply);
+    if (method == "import_definitions") return import_definitions(request.fields, reply);
+    Body answer;
+    if (method == "export_definitions")
+      answer.bytes = broker::export_definitions(catalogue(), {});
+    else if (method == "list_connections")
+      answer.fields["rows"] = here_.applications();
+    else
+      return reply(make_error(Errc::unsupported, "the simulator lacks the method " + method));
+    reply(std::move(answer));
+  });
+}
+
+/// A load that has timed out runs before its repetition, after it, or never.
+void LeaderEnv::load(const Body& request, const Reply& reply) {
+  for (const auto& item : migration::array_in(request.fields, "queues"))
+    history_.note_source(migration::number_in(item.as_object(), "source"));
+  if (!loses_answer()) return call_contents(node_, "load_contents", request, reply);
+  if (Prng& prng = node_.site.world.prng; prng.chance(2, 3))
+    node_.after(prng.between(0, 600'000), [&node = node_, request] {
+      call_contents(node, "load_contents", request, [](const Result<Body>&) {});
+    });
+  reply(lost_answer());
+}
+
+void LeaderEnv::import_definitions(const boost::json::object& args, const Reply& reply) {
+  auto commands =
+      broker::import_definitions(migration::text_in(args, "definitions"), catalogue(), {});
+  if (!commands) return reply(commands.error());
+  if (migration::flag_in(args, "dry_run")) commands->clear();
+  migration::commit_all(*this, std::move(*commands), [reply](const Result<void>& result) {
+    if (!result) return reply(result.error());
+    Body answer;
+    answer.fields["ok"] = true;
+    reply(std::move(answer));
+  });
+}
+
+void LeaderEnv::in_slices(std::function<bool()> step) {
+  soon([this, step = std::move(step)] {
+    if (step()) in_slices(step);
+  });
+}
+
+std::shared_ptr<server::ShovelLink> LeaderEnv::connect(server::LinkUser& user,
+                                                       const shovel::Uri& uri, const std::string&) {
+  return uri.is_here() ? here_.connect(user, &node_, node_)
+                       : old_.connect(user, &node_, old_node(uri.host));
+}
+
+void LeaderEnv::http(outbound::HttpRequest request, outbound::HttpDone done) {
+  soon([this, request = std::move(request), done = std::move(done)] {
+    const ClusterNode& server = old_node(split_uri(request.url)->host);
+    if (!server.up()) return done(make_error(Errc::unavailable, "the connection was refused"));
+    const outbound::HttpResponse response = serve_api(old_, server, request);
+    if (request.method == migration::HttpMethod::get) return soon([=] { done(response); });
+    if (loses_answer()) return done(lost_answer());
+    constexpr Micros kAppliedEverywhere = 40'000;
+    node_.after(kAppliedEverywhere, lifetime_.guard([=] { done(response); }));
+  });
+}
+
+void LeaderEnv::in_background(std::function<std::function<void()>()> work) { soon(work()); }
+
+broker::QueueSettings LeaderEnv::settings_of(const metadata::QueueDef& queue) {
+  return broker::effective_settings(queue, node_.broker->policies_for(queue));
+}
+
+}  // namespace warren::simulation::sites

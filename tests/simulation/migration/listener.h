@@ -1,0 +1,39 @@
+#pragma once
+// The AMQP 0-9-1 port of a simulated cluster: sockets that lead to the shipped sessions.
+
+#include <boost/json/array.hpp>
+#include <memory>
+#include <vector>
+
+#include "node/bridges/shovel_link.h"
+#include "tests/simulation/standby/site.h"
+
+namespace warren::simulation::sites {
+
+class Listener {
+ public:
+  explicit Listener(Site& of);
+
+  /// `from` is the node of a migration, or null for an application.
+  std::shared_ptr<server::ShovelLink> connect(server::LinkUser& user, ClusterNode* from,
+                                              ClusterNode& to);
+  /// Call when a node of either cluster stops. With `silent`, its peers are not told.
+  void note_stop(const ClusterNode& node, bool silent);
+  /// Breaks about half of the migration's connections, and drops their bytes in flight.
+  void break_some(bool silent);
+  /// The connections of applications, as rows of a listing.
+  boost::json::array applications() const;
+
+  Site& site;
+
+ private:
+  class Socket;
+
+  void tick();
+  void delete_orphaned_queues(const ClusterNode& node);
+
+  std::vector<std::shared_ptr<Socket>> sockets_;
+  std::uint16_t last_port_{0};
+};
+
+}  // namespace warren::simulation::sites

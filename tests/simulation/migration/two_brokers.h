@@ -1,0 +1,51 @@
+#pragma once
+// The old broker and the new cluster, with the migration on the leader, and their faults.
+
+#include <map>
+
+#include "tests/simulation/migration/history.h"
+#include "tests/simulation/migration/leader_env.h"
+
+namespace warren::simulation::sites {
+
+/// The kinds of faults in a run.
+struct FaultMix {
+  bool answers{false}, connections{false}, old_nodes{false}, new_nodes{false};
+  /// A lost answer alone excuses neither a duplicate nor a change of order.
+  bool can_duplicate() const { return connections || old_nodes || new_nodes; }
+};
+
+class TwoBrokers {
+ public:
+  TwoBrokers(World& world, int old_nodes, int new_nodes, FaultMix mix);
+  ~TwoBrokers();
+
+  /// The driver of the metadata's current leader, or null.
+  migration::Driver* driver();
+  /// Faults happen for this long, and then all nodes run again.
+  void disturb_for(Micros length) { calm_at_ = world_.now() + length; }
+  /// Writes checkpoints, and then cuts the power of both clusters.
+  void restart_all();
+
+  const FaultMix faults;
+  Site old_site, new_site;
+  Listener old_port{old_site}, new_port{new_site};
+  History history{old_site, new_site};
+
+ private:
+  struct Lead {
+    std::unique_ptr<LeaderEnv> env;
+    Micros ends_at{0};  ///< a deposed leader runs until then
+  };
+
+  void tick();
+  void run_migration(ClusterNode& node);
+  void strike();
+  void strike_node(Site& site);
+
+  World& world_;
+  std::map<const ClusterNode*, Lead> leads_;
+  Micros calm_at_{0};
+};
+
+}  // namespace warren::simulation::sites
