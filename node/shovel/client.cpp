@@ -300,6 +300,8 @@ bool Client::begin_content(amqp::MethodId id, std::string_view arguments) {
     content_.redelivered = method.redelivered;
     content_.exchange = method.exchange;
     content_.routing_key = method.routing_key;
+    content_.consumer_tag.clear();
+    if constexpr (requires { method.consumer_tag; }) content_.consumer_tag = method.consumer_tag;
     return true;
   };
   if (id == amqp::BasicDeliver::kId) {
@@ -356,7 +358,7 @@ void Client::end_content() {
   const BlockRef body = std::move(content_.body);
   handler_.on_delivery({content_.tag, content_.exchange, content_.routing_key, content_.properties,
                         body ? body->bytes() : std::string_view(content_.text), body, std::nullopt,
-                        content_.redelivered});
+                        content_.redelivered, content_.consumer_tag});
 }
 
 }  // namespace warren::shovel

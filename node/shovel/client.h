@@ -41,6 +41,7 @@ struct Incoming {
   /// The whole message from a source in AMQP 1.0. Only `tag` is set beside it.
   std::optional<std::string_view> sections{};
   bool redelivered{false};
+  std::string_view consumer_tag{};  ///< empty after basic.get
 };
 
 class ClientHandler {
@@ -154,7 +155,7 @@ class Client final : public Endpoint {
     amqp::MethodId method{0};  ///< 0 = none
     bool has_header{false}, redelivered{false};
     std::uint64_t tag{0}, size{0};
-    std::string exchange, routing_key, properties, text;
+    std::string exchange, routing_key, consumer_tag, properties, text;
     BlockRef body;
   } content_;
 };
