@@ -1,3 +1,3 @@
-foreach(room core queues definitions steps service)
+foreach(room core queues relay definitions steps service)
   add_subdirectory(${room})
 endforeach()

@@ -48,6 +48,7 @@ OldQueue queue_in(const json::object& row) {
   queue.type = text_in(row, "type");
   queue.kind = queue_kind(text_in(row, "name"), queue.type, flag_in(row, "exclusive"));
   queue.auto_delete = flag_in(row, "auto_delete");
+  queue.exclusive = flag_in(row, "exclusive");
   queue.arguments = object_in(row, "arguments");
   queue.policy = object_in(row, "effective_policy_definition");
   queue.messages = number_in(row, "messages");

@@ -30,7 +30,7 @@ QueueKind queue_kind(const metadata::QueueDef& queue);
 struct OldQueue {
   QueueKind kind{QueueKind::ordinary};
   std::string type;
-  bool auto_delete{false};
+  bool auto_delete{false}, exclusive{false};
   json::object arguments, policy;
   std::uint64_t messages{0}, bytes{0};
   std::uint64_t dead_letters{0};       ///< that it keeps because their target has not taken them

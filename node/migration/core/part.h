@@ -10,6 +10,8 @@
 
 namespace warren::migration {
 
+class ReplyAddresses;
+
 /// Owner: the running migration. It outlives the parts.
 struct Context {
   Env& env;
@@ -19,6 +21,7 @@ struct Context {
   /// The migration is about to end. Parts complete their work in flight, remove their own objects
   /// and begin nothing. It becomes false again if an obstacle appears.
   bool stopping{false};
+  ReplyAddresses* replies{nullptr};  ///< set while the part that relays replies exists
 };
 
 /// A list of sentences that keeps the first ones, and counts the others.

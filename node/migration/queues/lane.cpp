@@ -45,13 +45,13 @@ std::unique_ptr<AmqpLink> Lane::open(Side side, std::function<void()> opened) {
       asking_ = false;
       ++taken_;
       active_at_ = context_.env.steady_ms();
-      on_message(message);
+      gate_.add(message);
     };
     events.empty = [this] {
       asking_ = false;
       found_empty_ = true;
     };
-    events.reads = [this] { return !is_running() || has_room(); };
+    events.reads = [this] { return !is_running() || (has_room() && gate_.has_room()); };
   }
   return std::make_unique<AmqpLink>(context_.env, context_.old, side, options_.queue.vhost,
                                     "queue " + options_.queue.name, std::move(events));
@@ -141,6 +141,7 @@ void Lane::tick() {
     all_ended &= link->has_ended();
   }
   found_empty_ = false;
+  if (is_running()) gate_.tick();
   advance();
   poll();
   if (stops_) wind_down();

@@ -9,6 +9,7 @@
 
 #include "node/migration/core/amqp_link.h"
 #include "node/migration/core/part.h"
+#include "node/migration/core/reply_gate.h"
 #include "node/migration/queues/duplicate_bound.h"
 #include "node/migration/queues/repeat_detector.h"
 
@@ -121,6 +122,8 @@ class Lane {
   std::uint64_t taken_{0}, acknowledged_{0};
   const Millis began_at_;
   Millis active_at_;
+  ReplyGate gate_{context_, options_.from, options_.queue.vhost,
+                  [this](const shovel::Incoming& message) { on_message(message); }};
 };
 
 }  // namespace warren::migration

@@ -7,6 +7,7 @@
 
 #include "base/uri.h"
 #include "node/config/plugins.h"
+#include "node/migration/relay/relay.h"
 #include "node/queues/queue/queue_api.h"
 
 namespace warren::migration {
@@ -149,6 +150,7 @@ json::object make_plan(const Estate& estate, const Record& record, const Target&
                        Findings findings) {
   check_definitions(estate, target, findings);
   check_plugins(estate, target.capacity, findings);
+  check_temporary_queues(estate, findings);
   check_bridges(estate, record.source, findings);
   find_left_behind(estate, findings);
   for (const std::string& node : estate.stopped_nodes)
