@@ -51,6 +51,7 @@ def test_messages_arrive_as_the_old_broker_would_have_delivered_them(bed):
     assert any(message.get("headers", {}).get("x-delivery-count") for message in expected["quorum"])
     bed.migrate("start")
     account = bed.await_moved(14 * len(KINDS)) and bed.answer("finish")
+    has(account["left_behind"].pop(), "cannot list its retained MQTT messages")
     eq([account[key] for key in ("phase", "moved", "duplicates", "left_behind", "differences")],
        ["finished", 14 * len(KINDS), 0, [], []])
     for kind, messages in expected.items():

@@ -88,6 +88,18 @@ Result<std::string> read_old_password(Context& context, const std::string& path)
   return password;
 }
 
+Result<void> add_retained_topics(const std::string& path, json::object& args) {
+  constexpr std::size_t kBytesMax = 1 << 20;
+  std::ifstream file(path);
+  std::string text(kBytesMax + 1, '\0');
+  text.resize(static_cast<std::size_t>(file.read(text.data(), kBytesMax + 1).gcount()));
+  if (!file.eof() || file.bad() || !is_utf8(text))
+    return make_error(Errc::invalid_argument,
+                      "--retained-topics needs a readable file of at most 1 MiB in UTF-8");
+  args.emplace("options", json::object()).first->value().as_object()["retained_topics"] = text;
+  return {};
+}
+
 Result<void> add_old_login(Context& context, const Invocation& invocation, json::object& args) {
   if (!args.contains("username"))
     return make_error(Errc::invalid_argument,
@@ -159,6 +171,9 @@ int run_migrate(Context& context, const Invocation& invocation) {
     return usage_error(context, invocation, "Error (argument validation): " + problem);
   if (!invocation.text("addresses").empty())
     if (const auto added = add_old_login(context, invocation, args); !added)
+      return print_error(context, invocation, added.error());
+  if (args.contains("retained_topics"))
+    if (const auto added = add_retained_topics(invocation.text("retained_topics"), args); !added)
       return print_error(context, invocation, added.error());
   args["name"] = name;
   if (const int failed = connect(context, invocation); failed != kExitOk) return failed;

@@ -23,6 +23,7 @@ struct Capacity {
   std::vector<std::string> plugins;
   std::uint64_t free_bytes{0};  ///< on disc, above the limit of the alarm
   std::uint64_t max_message_size{0};
+  std::uint64_t retained_bytes{0};  ///< the budget of retained MQTT messages
 };
 
 /// Owner: the loop's thread. No callback is made from inside the call that it was given to.

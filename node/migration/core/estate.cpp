@@ -49,6 +49,8 @@ OldQueue queue_in(const json::object& row) {
   queue.kind = queue_kind(text_in(row, "name"), queue.type, flag_in(row, "exclusive"));
   queue.auto_delete = flag_in(row, "auto_delete");
   queue.exclusive = flag_in(row, "exclusive");
+  queue.of_session = text_in(row, "name").starts_with("mqtt-subscription-") && !queue.auto_delete &&
+                     !flag_in(row, "exclusive");
   queue.arguments = object_in(row, "arguments");
   queue.policy = object_in(row, "effective_policy_definition");
   queue.messages = number_in(row, "messages");
@@ -172,7 +174,8 @@ std::string describe(const OldClient& client) {
 }
 
 QueueKind queue_kind(std::string_view name, std::string_view type, bool exclusive) {
-  if (name.starts_with(kOwnPrefix)) return QueueKind::own;
+  if (name.starts_with(kOwnPrefix) || name.starts_with("mqtt-subscription-warren.migration."))
+    return QueueKind::own;
   if (name.starts_with("mqtt-subscription-") || name.starts_with("mqtt-will-"))
     return QueueKind::mqtt;
   if (exclusive) return QueueKind::exclusive;

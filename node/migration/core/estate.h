@@ -31,6 +31,7 @@ struct OldQueue {
   QueueKind kind{QueueKind::ordinary};
   std::string type;
   bool auto_delete{false}, exclusive{false};
+  bool of_session{false};  ///< it belongs to a persistent MQTT session
   json::object arguments, policy;
   std::uint64_t messages{0}, bytes{0};
   std::uint64_t dead_letters{0};       ///< that it keeps because their target has not taken them

@@ -22,6 +22,8 @@ struct Context {
   /// and begin nothing. It becomes false again if an obstacle appears.
   bool stopping{false};
   ReplyAddresses* replies{nullptr};  ///< set while the part that relays replies exists
+  /// Takes the routing keys of moving messages that may be MQTT topics. It may be empty.
+  std::function<void(const std::string& vhost, std::string_view key)> on_topic{};
 };
 
 /// A list of sentences that keeps the first ones, and counts the others.

@@ -73,7 +73,7 @@ bool is_movable(std::string_view section, const json::object& row, bool federate
   for (const std::string& named : {name, text_in(row, "user"), text_in(row, "source")})
     if (named.starts_with(kOwnPrefix)) return false;
   if (section == "queues" || section == "bindings")
-    return queue_kind(name, "", false) != QueueKind::mqtt;
+    return queue_kind(name, "", false) == QueueKind::ordinary;
   if (section == "exchanges") return !name.empty() && !name.starts_with("amq.");
   if (section != "global_parameters") return true;
   // The links of two clusters with one name would compete for the same upstream queues.

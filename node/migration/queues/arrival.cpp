@@ -9,6 +9,7 @@
 #include "node/message/properties.h"
 #include "node/message/return_counts.h"
 #include "node/migration/core/record.h"
+#include "node/migration/mqtt/session_queues.h"
 
 namespace warren::migration {
 
@@ -119,9 +120,14 @@ Result<void> ArrivalBatch::add(const shovel::Incoming& message, const ArrivalRul
       rules.ttl_ms ? static_cast<std::uint64_t>(*rules.ttl_ms) : broker::kNoExpiration;
   header.timestamp_ms = static_cast<std::uint64_t>(
       arrival_time(history.arrived_ms, std::min(header.expiration_ms, queue_ttl), wall_ms));
-  const BlockRef head = Block::make(front);
-  broker::append_record(*head, header, exchange, message.routing_key, properties, 0);
-  records_.append(head->bytes()).append(message.body);
+  if (rules.of_session) {
+    records_ += session_record(message, exchange, rules.from_mqtt_proxy,
+                               std::min(header.expiration_ms, queue_ttl), wall_ms);
+  } else {
+    const BlockRef head = Block::make(front);
+    broker::append_record(*head, header, exchange, message.routing_key, properties, 0);
+    records_.append(head->bytes()).append(message.body);
+  }
 
   if (history.deliveries != 0)
     returned_.push_back({count_, broker::ReturnCounts{history.deliveries, 0}.encode()});

@@ -22,6 +22,7 @@ struct ArrivalRules {
   bool counts_deliveries{false};
   std::optional<std::int64_t> ttl_ms;
   std::size_t record_bytes_max{SIZE_MAX};
+  bool of_session{false}, from_mqtt_proxy{false};
 };
 
 class ArrivalBatch {

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "node/migration/mqtt/session_queues.h"
 #include "node/queues/queue/queue_api.h"
 
 namespace warren::migration {
@@ -10,6 +11,8 @@ InwardLane::InwardLane(Context& context, LaneOptions options, Tally& tally,
                        const metadata::QueueDef& target)
     : Lane(context, std::move(options), tally), uid_(target.uid) {
   rules_.ttl_ms = context.env.settings_of(target).message_ttl_ms;
+  rules_.of_session = is_session_queue(target);
+  rules_.from_mqtt_proxy = has_mqtt_proxy(*context.estate);
   rules_.counts_deliveries = target.type == metadata::QueueType::quorum;
   if (target.type != metadata::QueueType::classic)
     rules_.record_bytes_max = broker::kCopiedRecordMax;
@@ -24,6 +27,8 @@ bool InwardLane::has_room() const {
 
 void InwardLane::on_message(const shovel::Incoming& message) {
   if (!unfit_.empty()) return;
+  if (context_.on_topic && (rules_.of_session || message.exchange == "amq.topic"))
+    context_.on_topic(options_.queue.vhost, message.routing_key);
   if (batches_.size() == (first_is_sent_ ? 1 : 0) || !batches_.back().messages.takes(message))
     batches_.emplace_back();
   Batch& batch = batches_.back();

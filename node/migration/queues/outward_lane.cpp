@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "node/message/properties.h"
+#include "node/migration/mqtt/session_queues.h"
 #include "node/migration/queues/arrival.h"
 
 namespace warren::migration {
@@ -46,6 +47,8 @@ void OutwardLane::on_message(const shovel::Incoming& message) {
       RepeatDetector::fingerprint(message)};
   if (tally_.repeats.may_be_repeat(kept.fingerprint, message.redelivered))
     tally_.bound.note_repeats(Side::here, 1);
+  if (queue_kind(queue, "", false) == QueueKind::mqtt && has_mqtt_proxy(*context_.estate))
+    kept.properties = properties_for_proxy(message.properties);
   bytes_ += kept.bytes();
   ++unadmitted_;
   waiting_.emplace(message.tag, std::move(kept));

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/migration/mqtt/session_queues.h"
 #include "node/migration/queues/inward_lane.h"
 #include "node/migration/queues/outward_lane.h"
 
@@ -44,6 +45,7 @@ std::uint64_t QueueMove::average_bytes() const {
 }
 
 Side QueueMove::emptied_side() const {
+  if (needs_stand_in(name_.name, *context_.estate)) return Side::old;
   return context_.record.phase == Phase::returning ? Side::here : Side::old;
 }
 
@@ -107,6 +109,7 @@ bool QueueMove::is_polled_on_old() const {
 
 std::optional<Side> QueueMove::wanted_origin() const {
   if (context_.stopping || !old_.exists || !here_.exists) return std::nullopt;
+  if (needs_stand_in(name_.name, *context_.estate)) return Side::old;
   if (context_.record.phase == Phase::returning) return Side::here;
   if (context_.record.phase == Phase::finishing || here_.consumers != 0) return Side::old;
   if (old_.consumers != 0 || is_polled_on_old()) return Side::here;
@@ -128,7 +131,8 @@ bool QueueMove::wants_lane() const {
   const auto from = wanted_origin();
   return from && !lane_ && sample(*from).ready != 0 && sample(*from).asked_at > lane_changed_at_ &&
          !is_full(other(*from)) && fruitless_lanes_ < kFruitlessLanesMax &&
-         context_.env.steady_ms() >= retry_at_ && definition() != nullptr;
+         context_.env.steady_ms() >= retry_at_ && definition() != nullptr &&
+         (queue_kind(*definition()) != QueueKind::mqtt || is_paired(context_, *definition()));
 }
 
 std::size_t QueueMove::lane_weight() const { return 1 + (average_bytes() >> 20); }
@@ -143,6 +147,7 @@ void QueueMove::open_lane() {
       std::clamp<std::uint64_t>(kPrefetchBytes / average_bytes(), 2, kPrefetchMax));
   options.polls = def.auto_delete || (old != nullptr && old->auto_delete);
   options.needs_old_consumer = context_.record.phase == Phase::moving && !is_polled_on_old();
+  if (options.from == Side::old) options.queue = name_on_old(name_, *context_.estate);
   if (options.from == Side::old)
     lane_ = std::make_unique<InwardLane>(context_, std::move(options), tally, def);
   else

@@ -106,7 +106,8 @@ void QueueMover::drop_vanished() {
     const auto old = estate.queues.find(sweep_);
     const metadata::QueueDef* here = context_.env.catalogue().find_queue(sweep_.vhost, sweep_.name);
     if (at->second.has_lane() ||
-        (old != estate.queues.end() && old->second.kind == QueueKind::ordinary) ||
+        (old != estate.queues.end() &&
+         (old->second.kind == QueueKind::ordinary || old->second.of_session)) ||
         (here != nullptr && estate.vhosts.contains(sweep_.vhost) &&
          is_migrated(*here, context_.record))) {
       ++at;

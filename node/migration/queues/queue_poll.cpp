@@ -3,10 +3,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/migration/mqtt/session_queues.h"
+
 namespace warren::migration {
 
 bool is_migrated(const metadata::QueueDef& queue, const Record& record) {
-  return queue.uid >= record.first_uid && queue_kind(queue) == QueueKind::ordinary;
+  return queue.uid >= record.first_uid &&
+         (queue_kind(queue) == QueueKind::ordinary || is_session_queue(queue));
 }
 
 QueuePoll::QueuePoll(Context& context, Side side, std::string vhost, Observer observer)
@@ -32,7 +35,7 @@ bool QueuePoll::go_to_next_queue() {
   const auto& old = context_.estate->queues;
   for (auto at = old.upper_bound(cursor_);
        next == nullptr && at != old.end() && at->first.vhost == cursor_.vhost; ++at)
-    if (at->second.kind == QueueKind::ordinary) next = &at->first.name;
+    if (at->second.kind == QueueKind::ordinary || at->second.of_session) next = &at->first.name;
   if (const metadata::Vhost* vhost = context_.env.catalogue().find_vhost(cursor_.vhost))
     for (auto at = vhost->queues.upper_bound(cursor_.name);
          at != vhost->queues.end() && (next == nullptr || at->first < *next); ++at)
@@ -41,9 +44,15 @@ bool QueuePoll::go_to_next_queue() {
   return next != nullptr;
 }
 
+/// The queue of a clean MQTT session may have the name of a persistent one on the other side.
 bool QueuePoll::is_listed() const {
-  if (side_ == Side::old) return context_.estate->queues.contains(cursor_);
-  return context_.env.catalogue().find_queue(cursor_.vhost, cursor_.name) != nullptr;
+  if (side_ == Side::old) {
+    const auto old = context_.estate->queues.find(name_on_old(cursor_, *context_.estate));
+    return old != context_.estate->queues.end() &&
+           (old->second.kind != QueueKind::mqtt || old->second.of_session);
+  }
+  const auto* here = context_.env.catalogue().find_queue(cursor_.vhost, cursor_.name);
+  return here != nullptr && (queue_kind(*here) != QueueKind::mqtt || is_session_queue(*here));
 }
 
 /// The pause after a round leaves three quarters of the time to other work.
@@ -72,8 +81,9 @@ void QueuePoll::ask() {
                                        AmqpLink::Events{[this] { ask(); }});
     return;
   }
+  const ObjectName asked = side_ == Side::old ? name_on_old(cursor_, *context_.estate) : cursor_;
   amqp::QueueDeclare look;
-  look.queue = cursor_.name;
+  look.queue = asked.name;
   look.passive = true;
   const Millis now = context_.env.steady_ms();
   link_->client().call<amqp::QueueDeclareOk>(

@@ -8,6 +8,7 @@
 #include "node/bridges/bridges.h"
 #include "node/migration/steps/driver.h"
 #include "node/outbound/curl_client.h"
+#include "node/protocols/mqtt/state/budgets.h"
 #include "node/runtime/node.h"
 #include "node/runtime/own_call.h"
 
@@ -66,7 +67,8 @@ class MigrationEnv final : public migration::Env {
     const ResourceMonitor& monitor = app_.monitor();
     return {node_.running_plugins(),
             monitor.disk_free() - std::min(monitor.disk_free(), monitor.disk_limit()),
-            app_.broker().options().max_message_size};
+            app_.broker().options().max_message_size,
+            broker::mqtt_state::budgets_of(app_.broker()).retained};
   }
   std::uint64_t random() override {
     std::array<char, sizeof(std::uint64_t)> bytes{};

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "node/migration/definitions/topology_sync.h"
+#include "node/migration/mqtt/mqtt_mover.h"
 #include "node/migration/relay/relay.h"
 #include "node/migration/steps/ending.h"
 #include "node/migration/steps/source.h"
@@ -42,6 +43,7 @@ void Migration::make_parts() {
   parts_.push_back(std::move(queues));
   parts_.push_back(std::move(topology));
   parts_.push_back(std::make_unique<Relay>(context_));
+  parts_.push_back(std::make_unique<MqttMover>(context_));
 }
 
 void Migration::follow(Record record) {

@@ -8,6 +8,7 @@
 
 #include "node/access/passwords.h"
 #include "node/broker/routing/stable_hash.h"
+#include "node/migration/mqtt/old_mqtt.h"
 #include "node/migration/steps/rehearsal.h"
 #include "node/migration/steps/source.h"
 
@@ -236,9 +237,14 @@ void Opening::import_definitions() {
   }
   if (env_.catalogue().queue_count() == 0 && has_stray_guest(env_.catalogue(), *estate_))
     commands.emplace_back(metadata::DeleteUser{"guest"});
-  const auto without_bridges = [estate = estate_] {
+  const auto without_bridges = [estate = estate_, is_first = !record_.imported] {
     std::vector<Definition> definitions = movable_definitions(estate->definitions);
     std::erase_if(definitions, is_bridge);
+    // A later import would bring back the MQTT sessions that their clients have discarded here.
+    for (const std::string_view section : {"queues", "bindings"})
+      for (const json::value& row : array_in(estate->definitions, section))
+        if (is_first && defines_session(object_of(row), *estate))
+          definitions.push_back({section, "", object_of(row)});
     return import_text(std::move(definitions), *estate);
   };
   commit_all(env_, std::move(commands), then([this, without_bridges] {

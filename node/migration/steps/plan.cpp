@@ -7,6 +7,7 @@
 
 #include "base/uri.h"
 #include "node/config/plugins.h"
+#include "node/migration/mqtt/old_mqtt.h"
 #include "node/migration/relay/relay.h"
 #include "node/queues/queue/queue_api.h"
 
@@ -142,6 +143,7 @@ void find_left_behind(const Estate& estate, Findings& findings) {
           fmt::format("{} has {} messages, which only its own connection can read",
                       describe("exclusive queue", name), queue.messages));
   }
+  find_mqtt_left_behind(estate, findings);
   if (estate.plugins.contains("rabbitmq_message_deduplication"))
     findings.left_behind.add("the caches of deduplicating exchanges cannot be read");
 }
@@ -151,6 +153,7 @@ json::object make_plan(const Estate& estate, const Record& record, const Target&
   check_definitions(estate, target, findings);
   check_plugins(estate, target.capacity, findings);
   check_temporary_queues(estate, findings);
+  check_mqtt(estate, record, findings);
   check_bridges(estate, record.source, findings);
   find_left_behind(estate, findings);
   for (const std::string& node : estate.stopped_nodes)
