@@ -242,7 +242,8 @@ void QueueMove::report(Report& report) const {
   if (emptied.asked_at < report.since) ++report.unchecked;
   if (!error.empty())
     report.obstacles.add(fmt::format("{}: {}", describe("queue", name_), error));
-  else if (const std::string text = obstacle(emptied.ready); !text.empty())
+  else if (const std::string text = obstacle(emptied.ready);
+           !text.empty() && emptied.asked_at >= report.since)
     report.obstacles.add(fmt::format("{} {}", describe("queue", name_), text));
 }
 
