@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "node/message/properties.h"
+#include "node/protocols/stream/access/legacy_entry.h"
 #include "node/queues/stream/pack_messages.h"
 #include "node/wire/amqp10/message/incoming.h"
 #include "node/wire/amqp10/message/outgoing.h"
@@ -13,26 +14,42 @@ namespace warren::stream_protocol {
 
 namespace {
 
-BlockRef record_of_entry(std::string_view entry, std::string_view stream, Millis ms) {
-  thread_local amqp10::IncomingMessage message;
+/// RabbitMQ keeps the exchange and the routing key of a stream's message in annotations.
+std::string_view annotated_name(const amqp10::IncomingMessage& message, std::string_view key,
+                                std::string_view otherwise) {
+  const auto name = message.sections().message_annotations.find(key).as_text();
+  return name && name->size() <= broker::kMaxNameBytes ? *name : otherwise;
+}
+
+BlockRef record_with(const amqp10::IncomingMessage& message, std::string_view props,
+                     const broker::NativeSection* native, std::string_view stream, Millis ms) {
   amqp::PropertiesScan scan;
-  if (!message.parse(entry, amqp10::Carrier::stream_entry) ||
-      !amqp::scan_properties(message.props(), scan))
-    return nullptr;
-  const broker::NativeSection* const native = message.native();
+  if (!amqp::scan_properties(props, scan)) return nullptr;
+  const std::string_view exchange = annotated_name(message, "x-exchange", "");
+  const std::string_view key = annotated_name(message, "x-routing-key", stream);
   broker::RecordHeader header{};
   header.body_size = static_cast<std::uint32_t>(message.body_size());
   header.flags = static_cast<std::uint8_t>(broker::kPersistent |
                                            (scan.headers.empty() ? 0 : broker::kHasHeaders));
   header.timestamp_ms = static_cast<std::uint64_t>(ms);
   header.expiration_ms = broker::kNoExpiration;
-  BlockRef block =
-      Block::make(broker::record_bytes(0, stream.size(), message.props().size(), header.body_size) +
-                  (native != nullptr ? broker::native_bytes(*native) : 0));
-  char* at = broker::append_record(*block, header, "", stream, message.props());
+  BlockRef block = Block::make(
+      broker::record_bytes(exchange.size(), key.size(), props.size(), header.body_size) +
+      (native != nullptr ? broker::native_bytes(*native) : 0));
+  char* at = broker::append_record(*block, header, exchange, key, props);
   for (const std::string_view piece : message.body()) at += piece.copy(at, piece.size());
   if (native != nullptr) broker::append_native(*block, block->data(), *native);
   return block;
+}
+
+BlockRef record_of_entry(std::string_view entry, std::string_view stream, Millis ms) {
+  thread_local amqp10::IncomingMessage message;
+  if (!message.parse(entry, amqp10::Carrier::stream_entry)) return nullptr;
+  BlockRef block = record_with(message, message.props(), message.native(), stream, ms);
+  if (!block || !is_legacy_entry(message.sections())) return block;
+  const std::string props =
+      legacy_properties(message.sections(), broker::MessageView(block->data()));
+  return record_with(message, props, nullptr, stream, ms);
 }
 
 }  // namespace
