@@ -1,4 +1,5 @@
 // The control methods read_contents and load_contents, which a backup, a restore and a standby use.
+// A migration uses follow_stream too.
 
 #include <fmt/format.h>
 
@@ -12,6 +13,7 @@
 #include "node/control/contents/contents_call.h"
 #include "node/control/contents/contents_listing.h"
 #include "node/control/contents/slice_uploads.h"
+#include "node/queues/contents/follow_job.h"
 
 namespace warren::server {
 
@@ -83,6 +85,11 @@ class ReadContents final : public ContentsCall {
   std::map<std::size_t, broker::ReadJob> jobs_;
 };
 
+SliceUploads::Part upload_part(const json::object& args) {
+  return {unsigned_arg(args, "upload", 0), unsigned_arg(args, "total", 0),
+          unsigned_arg(args, "offset", 0)};
+}
+
 class LoadContents final : public ContentsCall {
  public:
   LoadContents(AdminCall call, std::shared_ptr<SliceUploads> uploads)
@@ -122,11 +129,7 @@ class LoadContents final : public ContentsCall {
       request.unused_at = unsigned_arg(item.args, "unused_at", 0);
     std::string_view bytes = item.input;
     if (item.args.contains("upload")) {
-      auto whole =
-          uploads_->add(call_.node,
-                        {unsigned_arg(item.args, "upload", 0), unsigned_arg(item.args, "total", 0),
-                         unsigned_arg(item.args, "offset", 0)},
-                        bytes);
+      auto whole = uploads_->add(call_.node, upload_part(item.args), bytes);
       if (!whole) return whole.error();
       if (whole->empty()) return {};
       bytes = load.uploaded = std::move(*whole);
@@ -169,6 +172,45 @@ class LoadContents final : public ContentsCall {
   std::map<std::size_t, Load> loads_;
 };
 
+class FollowStream final : public ContentsCall {
+ public:
+  FollowStream(AdminCall call, std::shared_ptr<SliceUploads> uploads)
+      : ContentsCall(std::move(call), "follow_stream", kPatienceMs), uploads_(std::move(uploads)) {}
+
+ private:
+  static constexpr Millis kPatienceMs = 10'000;
+
+  Result<ContentsStep> begin(std::size_t number, Item& item) {
+    const bool in_parts = item.args.contains("upload");
+    const auto whole = in_parts ? uploads_->add(call_.node, upload_part(item.args), item.input)
+                                : Result<std::string>(std::string());
+    if (!whole) return whole.error();
+    if (in_parts && whole->empty()) {
+      item.result = json::object{{"staged", true}};
+      return ContentsStep::done;
+    }
+    auto request = broker::decode_follow_request(in_parts ? std::string_view(*whole) : item.input);
+    if (!request) return make_error(Errc::invalid_argument, "the request is malformed");
+    jobs_.try_emplace(number, contents_host(*call_.app), item.def.uid, std::move(*request));
+    return ContentsStep::more;
+  }
+
+  Result<ContentsStep> step(std::size_t number, Item& item) override {
+    if (const metadata::SiteDef& site = call_.broker().catalogue().cluster().site; site.passive())
+      return make_error(Errc::permission_denied, metadata::site_refusal(site));
+    const auto job = jobs_.find(number);
+    if (job == jobs_.end()) return begin(number, item);
+    auto stepped = job->second.step(call_.broker().alarms().list().empty());
+    if (!stepped || *stepped != ContentsStep::done) return stepped;
+    item.output = broker::encode_follow_answer(job->second.answer());
+    item.result = json::object{{"size", item.output.size()}};
+    return stepped;
+  }
+
+  const std::shared_ptr<SliceUploads> uploads_;
+  std::map<std::size_t, broker::FollowJob> jobs_;
+};
+
 }  // namespace
 
 void add_contents_methods(AdminTable& table) {
@@ -176,6 +218,10 @@ void add_contents_methods(AdminTable& table) {
   table["read_contents"] = reading(Needs::app, [](AdminCall& call) {
     std::make_shared<ReadContents>(std::move(call))->start();
   });
+  table["follow_stream"] =
+      reading(Needs::app, [uploads = std::make_shared<SliceUploads>()](AdminCall& call) {
+        std::make_shared<FollowStream>(std::move(call), uploads)->start();
+      });
   // A restore is audited once, when it begins, and not for each of its thousands of calls.
   table["load_contents"] =
       reading(Needs::app, [uploads = std::make_shared<SliceUploads>()](AdminCall& call) {

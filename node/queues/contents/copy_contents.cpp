@@ -131,6 +131,11 @@ std::unique_ptr<ContentsSource> copy_contents(queue_logs::CopyMachine& copy, boo
   return std::make_unique<LedgerContents>(copy.queue(), std::move(fetch));
 }
 
+std::unique_ptr<ContentsSource> stream_contents(std::shared_ptr<const StreamIndex> index,
+                                                FetchEntry fetch) {
+  return std::make_unique<StreamContents>(std::move(index), std::move(fetch));
+}
+
 Result<StoredRun> logged_run(LogIndex index, const FetchEntry& fetch) {
   auto record = fetch(index);
   if (record) record = whole_record(index, std::move(*record), fetch);

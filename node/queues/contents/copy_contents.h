@@ -21,4 +21,9 @@ std::unique_ptr<ContentsSource> copy_contents(queue_logs::CopyMachine& copy, boo
 /// Errors: corruption, and those of `fetch`.
 Result<StoredRun> logged_run(LogIndex index, const FetchEntry& fetch);
 
+class StreamIndex;
+/// The chunks of one index, which may be that of a stream's outbox.
+std::unique_ptr<ContentsSource> stream_contents(std::shared_ptr<const StreamIndex> index,
+                                                FetchEntry fetch);
+
 }  // namespace warren::broker

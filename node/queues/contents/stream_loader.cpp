@@ -14,6 +14,8 @@ StreamLoader::StreamLoader(StreamQueue& stream, LoadRequest request)
 Result<ContentsStep> StreamLoader::check_queue() {
   if (stream_.over() || stream_.closed_)
     return make_error(Errc::unavailable, "the stream has another leader, or is being deleted");
+  if (stream_.follows())
+    return make_error(Errc::conflict, "the stream takes part in a migration; finish that first");
   return ContentsStep::done;
 }
 
@@ -72,12 +74,12 @@ Result<std::size_t> StreamLoader::add_record(SliceWalk& walk) {
   const MessageView first = walk.message();
   Chunk chunk{stream_.next_ == loaded() ? walk.position() : stream_.next_,
               static_cast<std::uint32_t>(source_next - walk.position()),
-              std::max(stream_.last_ms_, stretch.wall_ms)};
+              std::max(stream_.newest_.chunk_ms, stretch.wall_ms)};
   const bool protects = protects_messages(stream_.counters_.publish);
   chunk.segment =
       (!protects && stretch.begins_segment && walk.position() == stretch.first) ||
-      (!request_.mirror &&
-       stream_.segment_bytes_ >= static_cast<std::uint64_t>(stream_.retention_.segment_bytes));
+      (!request_.mirror && stream_.newest_.segment_bytes >=
+                               static_cast<std::uint64_t>(stream_.retention_.segment_bytes));
   chunk.origin = Producers::of_load(request_.source, source_next);
   chunk.held_back = chunk.count == 1 && (first.flags() & kHasSource) != 0;
   std::size_t bytes = 0;
@@ -94,9 +96,12 @@ Result<std::size_t> StreamLoader::add_record(SliceWalk& walk) {
   stream_.last_ = stream_.log_.append(std::move(head), block->bytes(), block);
   (void)stream_.taken_.producers.logged(chunk.origin);
   if (chunk.held_back) stream_.taken_.transfers.note(first);
+  // The cache takes every entry after its first new chunk for a new one too.
+  if (stream_.cache_.is_new(stream_.last_))
+    stream_.cache_.append(stream_.last_, {chunk.first, chunk.count, chunk.ms, block, 0});
   stream_.next_ = chunk.end();
-  stream_.last_ms_ = chunk.ms;
-  stream_.segment_bytes_ = (chunk.segment ? 0 : stream_.segment_bytes_) + bytes;
+  stream_.newest_.chunk_ms = chunk.ms;
+  stream_.newest_.segment_bytes = (chunk.segment ? 0 : stream_.newest_.segment_bytes) + bytes;
   outcome_.added += chunk.count;
   return bytes;
 }

@@ -20,7 +20,7 @@ std::optional<broker::Chunk> chunk_at(raft::Index entry, const broker::FetchEntr
   const auto record = fetch(entry);
   if (!record) return std::nullopt;
   const auto chunk = broker::decode_chunk(record->bytes);
-  return chunk ? std::optional(*chunk) : std::nullopt;
+  return chunk && !chunk->in_outbox ? std::optional(*chunk) : std::nullopt;
 }
 
 }  // namespace

@@ -9,6 +9,7 @@
 #include "node/queues/logs/group_members.h"
 #include "node/queues/logs/led_log.h"
 #include "node/queues/logs/witness_failover.h"
+#include "node/queues/stream/stream_queue.h"
 
 namespace warren::queue_logs {
 
@@ -139,6 +140,9 @@ std::optional<broker::QueueStores::LedLog> QueueGroups::lead_log(metadata::Queue
 
 void QueueGroups::attach(metadata::QueueUid uid,
                          const std::shared_ptr<broker::ServedQueue>& queue) {
+  if (auto* stream = dynamic_cast<broker::StreamQueue*>(queue.get()))
+    broker::StreamFollower::of(*stream).watch_migration(
+        [this] { return !owner_ || broker::is_migration_running(owner_->catalogue()); });
   copies_.at(uid).log->queue = queue;
 }
 

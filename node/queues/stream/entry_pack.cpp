@@ -169,6 +169,30 @@ BlockRef pack_above(const EntryPack& pack, std::uint64_t stored, Millis ms) {
   return make_carrier(NativeFormat::stream_entries, section_of(rest), rest.data, ms);
 }
 
+BlockRef pack_after(const EntryPack& pack, std::uint64_t skip, Millis ms) {
+  EntryPack rest = pack;
+  for (std::string_view data = pack.data; rest.entries > 1; rest.data = data) {
+    const auto entry = take_entry(data);
+    if (!entry || entry->records > skip) break;
+    skip -= entry->records;
+    rest.records -= entry->records;
+    if (!rest.ids.empty()) rest.ids.remove_prefix(sizeof(std::uint64_t));
+    --rest.entries;
+  }
+  rest.crc = crc_of_entries(rest.data);
+  return make_carrier(NativeFormat::stream_entries, section_of(rest), rest.data, ms);
+}
+
+BlockRef make_unlisted_pack(std::string_view data, std::uint16_t entries, std::uint32_t records,
+                            Millis ms) {
+  EntryPack pack;
+  pack.records = records;
+  pack.entries = entries;
+  pack.crc = crc_of_entries(data);
+  pack.any_value = true;
+  return make_carrier(NativeFormat::stream_entries, section_of(pack), data, ms);
+}
+
 BlockRef without_predecessor(const BlockRef& block) {
   const MessageView record(block->data());
   auto pack = read_pack(record);

@@ -55,6 +55,12 @@ BlockRef make_pack(std::string_view reference, std::span<const PublishedEntry> e
 /// Returns a block with a pack of the entries whose ids are above `stored`; null if there are none.
 /// Requires: the pack has a reference.
 BlockRef pack_above(const EntryPack& pack, std::uint64_t stored, Millis ms);
+/// Returns a block with the pack without those entries that lie within its first `skip` records.
+/// Requires: skip < pack.records.
+BlockRef pack_after(const EntryPack& pack, std::uint64_t skip, Millis ms);
+/// Returns a block with a pack of entries whose filter values are unknown. It passes every filter.
+BlockRef make_unlisted_pack(std::string_view data, std::uint16_t entries, std::uint32_t records,
+                            Millis ms);
 /// Returns the pack of this block without its predecessor. It is the same block if there is none.
 BlockRef without_predecessor(const BlockRef& block);
 /// Returns the pack of this block with this fence limit. It is the same block if it has that limit.

@@ -11,8 +11,9 @@ std::optional<std::uint64_t> PackIntake::highest_id(std::string_view reference,
                                                     const StreamIndex& index) {
   std::erase_if(appended_, [&](const auto& each) { return each.second.end <= index.next(); });
   const auto appended = appended_.find(reference);
-  if (appended != appended_.end()) return appended->second.id;
-  return index.sequences().find(reference);
+  const auto committed = index.sequences().find(reference);
+  if (appended == appended_.end()) return committed;
+  return std::max(appended->second.id, committed.value_or(0));  // a migration may have raised it
 }
 
 std::uint64_t PackIntake::newest_fence(std::string_view reference, const StreamIndex& index) {

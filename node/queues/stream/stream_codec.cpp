@@ -11,7 +11,8 @@ namespace {
 
 constexpr std::size_t kHead = 2;  // version and kind
 constexpr Position kPositionLimit = Position{1} << 48;
-enum ChunkFlags : std::uint8_t { kSegment = 1, kHeldBack = 2 };
+enum ChunkFlags : std::uint8_t { kSegment = 1, kHeldBack = 2, kInOutbox = 4, kHasStep = 8 };
+constexpr char kFollowKind = 67;
 /// The format of the messages after the header.
 constexpr std::uint8_t kRecords = 0;
 
@@ -32,6 +33,7 @@ StreamRecord stream_record(std::string_view record) {
   if (record[1] == static_cast<char>(Tracked::offset)) return StreamRecord::offset;
   if (record[1] == static_cast<char>(Tracked::sequence)) return StreamRecord::sequence;
   if (record[1] == static_cast<char>(Tracked::fence)) return StreamRecord::fence;
+  if (record[1] == kFollowKind) return StreamRecord::follow;
   return record[1] == static_cast<char>(codec::Kind::cut) ? StreamRecord::cut : StreamRecord::none;
 }
 
@@ -39,11 +41,13 @@ std::string encode_chunk(const Chunk& chunk) {
   std::string out = head_of(codec::Kind::chunk);
   out.push_back(static_cast<char>(kRecords));
   out.push_back(
-      static_cast<char>((chunk.segment ? kSegment : 0) | (chunk.held_back ? kHeldBack : 0)));
+      static_cast<char>((chunk.segment ? kSegment : 0) | (chunk.held_back ? kHeldBack : 0) |
+                        (chunk.in_outbox ? kInOutbox : 0) | (chunk.step.empty() ? 0 : kHasStep)));
   for (const std::uint64_t v :
        {chunk.first, std::uint64_t{chunk.count}, static_cast<std::uint64_t>(chunk.ms),
         chunk.origin.member, chunk.origin.incarnation, chunk.origin.sequence, chunk.refused})
     put_varint(out, v);
+  if (!chunk.step.empty()) ByteWriter(out).str32(chunk.step);
   return out;
 }
 
@@ -52,7 +56,8 @@ Result<Chunk> decode_chunk(std::string_view record) {
   ByteReader in(record.substr(kHead));
   const std::uint8_t format = in.u8();
   const std::uint8_t flags = in.u8();
-  if (in.ok() && (format != kRecords || (flags & ~(kSegment | kHeldBack)) != 0))
+  if (in.ok() &&
+      (format != kRecords || (flags & ~(kSegment | kHeldBack | kInOutbox | kHasStep)) != 0))
     return make_error(Errc::unsupported, "stream log: a chunk in a form of a later release");
   Chunk chunk;
   chunk.segment = (flags & kSegment) != 0;
@@ -62,6 +67,8 @@ Result<Chunk> decode_chunk(std::string_view record) {
   const std::uint64_t ms = take_varint(in);
   chunk.origin = {take_varint(in), take_varint(in), take_varint(in)};
   chunk.refused = take_varint(in);
+  chunk.in_outbox = (flags & kInOutbox) != 0;
+  if ((flags & kHasStep) != 0) chunk.step = in.str32();
   if (!in.ok() || chunk.first == 0 || chunk.first >= kPositionLimit || count == 0 ||
       count > UINT32_MAX || ms >> 48 != 0)
     return damaged("chunk");
@@ -89,6 +96,12 @@ Result<Position> decode_cut(std::string_view record) {
   if (!in.ok() || !in.at_end() || first == 0 || first >= kPositionLimit) return damaged("cut");
   return first;
 }
+
+std::string encode_follow_record(std::string_view step) {
+  return std::string{static_cast<char>(codec::kVersion), kFollowKind}.append(step);
+}
+
+std::string_view step_of_follow_record(std::string_view record) { return record.substr(kHead); }
 
 std::string encode_tracking(const StoredOffset& stored, Tracked what) {
   return std::string{static_cast<char>(codec::kVersion), static_cast<char>(what)} +

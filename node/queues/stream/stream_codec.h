@@ -23,6 +23,8 @@ struct Chunk {
   std::uint64_t refused{0};   ///< the highest sequence number refused from that node
   bool held_back{false};      ///< one message, which has a MessageSource
   std::size_t head_bytes{0};  ///< as decoded
+  bool in_outbox{false};      ///< its positions are those of the outbox, and no reader sees it
+  std::string_view step{};    ///< the encoded FollowStep that has added it, if any
   Position end() const { return first + count; }
 };
 
@@ -46,7 +48,11 @@ std::string encode_tracking(const StoredOffset& stored, Tracked what = Tracked::
 /// The reference points into `record`. Errors: corruption.
 Result<StoredOffset> decode_tracking(std::string_view record);
 
-enum class StreamRecord : std::uint8_t { none, chunk, cut, offset, sequence, fence };
+/// The record of an encoded FollowStep that adds no messages, and the step of such a record.
+std::string encode_follow_record(std::string_view step);
+std::string_view step_of_follow_record(std::string_view record);
+
+enum class StreamRecord : std::uint8_t { none, chunk, cut, offset, sequence, fence, follow };
 /// Classifies a log record. `none` means that it is not a stream record.
 StreamRecord stream_record(std::string_view record);
 

@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "node/queues/queue/varint.h"
+#include "node/queues/stream/follow_index.h"
 
 namespace warren::broker {
 
@@ -31,6 +32,8 @@ Error damaged() { return make_error(Errc::corruption, "stream checkpoint: damage
 // ---- what the records say -----------------------------------------------------------------------
 
 void StreamIndex::add(LogIndex entry, const Chunk& chunk, std::size_t bytes) {
+  if (chunk.origin.sequence != 0) producers_.replay(chunk.origin, chunk.refused);
+  if (chunk.in_outbox) return follow().add_to_outbox(entry, chunk, bytes);
   const bool begins =
       blocks_.empty() || chunk.segment || blocks_.back().last_entry() + 1 != entry ||
       blocks_.back().entries >= kBlockEntries || blocks_.back().bytes >= kBlockBytes;
@@ -46,7 +49,11 @@ void StreamIndex::add(LogIndex entry, const Chunk& chunk, std::size_t bytes) {
   last_first_ = chunk.first;
   next_ = chunk.end();
   dirty_.insert((front_ + blocks_.size() - 1) >> kRowBits);
-  if (chunk.origin.sequence != 0) producers_.replay(chunk.origin, chunk.refused);
+}
+
+FollowIndex& StreamIndex::follow() {
+  if (!follow_) follow_ = std::make_shared<FollowIndex>();
+  return *follow_;
 }
 
 void StreamIndex::cut(Position first) {
@@ -106,7 +113,7 @@ std::size_t StreamIndex::mean_entry_bytes(LogIndex entry) const {
 std::size_t StreamIndex::memory_bytes() const {
   return sizeof *this + blocks_.size() * sizeof(Block) + segments_.size() * sizeof(Segment) +
          transfers_.memory_bytes() + offsets_.memory_bytes() + sequences_.memory_bytes() +
-         fences_.memory_bytes();
+         fences_.memory_bytes() + (follow_ ? follow_->outbox().memory_bytes() : 0);
 }
 
 // ---- checkpoints --------------------------------------------------------------------------------
@@ -142,6 +149,7 @@ StreamIndex::Rows StreamIndex::changed_rows() {
   offsets_.add_changed_rows(rows);
   sequences_.add_changed_rows(rows);
   fences_.add_changed_rows(rows);
+  if (follow_) follow_->add_changed_rows(rows);
   for (const std::uint64_t row : std::exchange(dirty_, {})) {
     std::string key(1, kBlocks);
     ByteWriter(key).u64(row);
@@ -157,6 +165,7 @@ Result<void> StreamIndex::restore(std::string_view key, std::string_view value) 
   if (offsets_.owns(key)) return offsets_.restore(key, value);
   if (sequences_.owns(key)) return sequences_.restore(key, value);
   if (fences_.owns(key)) return fences_.restore(key, value);
+  if (FollowIndex::owns(key)) return follow().restore(key, value);
   ByteReader in(value);
   if (in.u8() != kVersion)
     return make_error(Errc::unsupported, "stream checkpoint: a row of an unknown version");

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -18,6 +19,8 @@
 #include "node/queues/stream/tracked_numbers.h"
 
 namespace warren::broker {
+
+class FollowIndex;
 
 /// Invariants: 1. blocks ascend in index, position and time, and hold every message of
 /// [first, next); 2. the entries of a block follow each other in the log without a gap; 3. segments
@@ -71,6 +74,9 @@ class StreamIndex {
   /// The wall time at which a client has last asked for the publishing id of each reference.
   const TrackedNumbers& fences() const { return fences_; }
   TrackedNumbers& fences() { return fences_; }
+  /// Null unless the stream has taken part in a migration.
+  const FollowIndex* find_follow() const { return follow_.get(); }
+  FollowIndex& follow();
 
   /// Returns the checkpoint rows that have changed since the previous call.
   Rows changed_rows();
@@ -110,6 +116,7 @@ class StreamIndex {
   Producers producers_;
   Transfers transfers_;
   TrackedNumbers offsets_{'o'}, sequences_{'w'}, fences_{'f'};
+  std::shared_ptr<FollowIndex> follow_;
   std::set<std::uint64_t> dirty_;  ///< rows of blocks
 };
 

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "base/assert.h"
+
 namespace warren::broker {
 
 void StreamQueue::get(HolderId holder, bool, std::function<void(const GetResult&)> done) {
@@ -70,6 +72,20 @@ std::vector<ConsumerInfo> StreamQueue::consumers() const {
     if (reader.sink != nullptr)
       out.push_back({reader.spec, true, "up", static_cast<std::uint32_t>(reader.held.size())});
   return out;
+}
+
+void StreamQueue::set_paused(bool paused) {
+  paused_ = paused;
+  want_pump();
+}
+
+void StreamQueue::check_invariants() const {
+  index_->check_invariants();
+  for (const auto& [holder, reader] : readers_) {
+    reader.held.check_invariants();
+    WARREN_ASSERT(reader.spec.prefetch == 0 || reader.sink == nullptr ||
+                  reader.held.size() <= reader.spec.prefetch);
+  }
 }
 
 std::optional<StreamInspection::ReaderPlace> StreamInspection::reader_from(HolderId from) const {

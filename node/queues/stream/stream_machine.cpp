@@ -1,6 +1,9 @@
 #include "node/queues/stream/stream_machine.h"
 
+#include <algorithm>
+
 #include "node/queues/stream/entry_pack.h"
+#include "node/queues/stream/follow_index.h"
 
 namespace warren::broker {
 
@@ -16,6 +19,7 @@ void StreamMachine::apply(const replica::Command& command) {
     const auto first = decode_cut(record);
     return first ? index_->cut(*first) : unreadable_(first.error());
   }
+  if (kind == StreamRecord::follow) return follow(step_of_follow_record(record), command.index);
   if (kind != StreamRecord::none && kind != StreamRecord::chunk) {
     const auto stored = decode_tracking(record);
     if (!stored) return unreadable_(stored.error());
@@ -26,6 +30,7 @@ void StreamMachine::apply(const replica::Command& command) {
   const std::string_view messages =
       body.tail.empty() ? record.substr(chunk->head_bytes) : body.tail;
   index_->add(command.index, *chunk, messages.size());
+  if (!chunk->step.empty()) return follow(chunk->step, command.index);
   if (MessageView::valid(messages))
     if (const auto pack = read_pack(MessageView(messages.data())); pack && !pack->reference.empty())
       track(StreamRecord::sequence, pack->reference, pack->id(pack->entries - 1U), command.index);
@@ -33,6 +38,20 @@ void StreamMachine::apply(const replica::Command& command) {
   if (!MessageView::valid(messages))
     return unreadable_(make_error(Errc::corruption, "stream log: a message is not whole"));
   index_->came(MessageView(messages.data()));
+}
+
+void StreamMachine::follow(std::string_view step, LogIndex entry) {
+  const auto decoded = decode_step(step);
+  if (!decoded) return unreadable_(make_error(Errc::corruption, "stream log: damaged step"));
+  index_->follow().apply(entry, *decoded, *index_);
+}
+
+raft::Index StreamMachine::live_from() const {
+  const LogIndex first = index_->first_entry();
+  const FollowIndex* migrated = index_->find_follow();
+  if (migrated == nullptr || migrated->waiting() == 0) return first == 0 ? kNone : first;
+  const LogIndex waiting = migrated->outbox().first_entry();
+  return first == 0 ? waiting : std::min(first, waiting);
 }
 
 void StreamMachine::track(StreamRecord kind, std::string_view reference,

@@ -27,15 +27,13 @@ class StreamMachine final : public replica::StateMachine {
   void apply(const replica::Command& command) override;
   void checkpoint(replica::RowSink& rows) override;
   std::vector<raft::Index> live() const override { return {}; }
-  raft::Index live_from() const override {
-    const LogIndex first = index_->first_entry();
-    return first == 0 ? kNone : first;
-  }
+  raft::Index live_from() const override;
   Result<void> restore(const replica::RowSource& rows, raft::Index index) override;
 
   const std::shared_ptr<StreamIndex>& index() const { return index_; }
 
  private:
+  void follow(std::string_view step, LogIndex entry);
   void track(StreamRecord kind, std::string_view reference, std::optional<std::uint64_t> value,
              LogIndex entry);
 

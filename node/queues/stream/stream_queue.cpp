@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/assert.h"
 #include "node/queues/queue/ledger.h"
 
 namespace warren::broker {
@@ -37,9 +36,10 @@ StreamQueue::StreamQueue(metadata::QueueDef def, const QueueSettings& settings, 
       idle_since_(host.wall_ms()) {
   paused_ = settings.paused;
   requests_.queries.note_fence(host.steady_ms());
+  if (index_->find_follow() != nullptr && StreamFollower::of(*this).has_outgoing()) want_timer();
   if (index_->segments().empty()) return;
-  segment_bytes_ = index_->segments().back().bytes;
-  last_ms_ = index_->segments().back().last_ms;
+  newest_.segment_bytes = index_->segments().back().bytes;
+  newest_.chunk_ms = index_->segments().back().last_ms;
   // A limit may have been set while the stream had no leader.
   retention_.max_length_bytes >= 0 ? host_.want_timer(*this, host_.steady_ms() + 1) : want_timer();
 }
@@ -70,6 +70,7 @@ bool StreamQueue::came_again(const PublishBatch& batch, std::span<const RecordRe
 }
 
 void StreamQueue::append(PublishBatch& batch, std::span<const RecordRef> records) {
+  const bool to_outbox = follows();
   auto own =
       taken_.packs.admit(MessageView(batch.block->data() + records.front().offset), *index_, next_);
   if (own && own->refused) {
@@ -90,22 +91,30 @@ void StreamQueue::append(PublishBatch& batch, std::span<const RecordRef> records
     kept.block = copy_records(*batch.block, records, scan.record_bytes);
     kept.from = 0;
   }
-  last_ms_ = kept.ms = std::max(last_ms_, host_.wall_ms());
+  kept.ms = host_.wall_ms();
   Chunk chunk{kept.first, kept.count, kept.ms};
-  chunk.segment = segment_bytes_ >= static_cast<std::uint64_t>(retention_.segment_bytes);
-  if (chunk.segment) segment_bytes_ = 0;
-  segment_bytes_ += scan.record_bytes;
   chunk.origin = batch.origin;
   chunk.held_back = scan.source && records.size() == 1;
   if (chunk.held_back) taken_.transfers.note(MessageView(kept.block->data() + kept.from));
   if (batch.origin.sequence != 0) chunk.refused = taken_.producers.logged(batch.origin);
-  last_ = log_.append(encode_chunk(chunk), {kept.block->data() + kept.from, scan.record_bytes},
-                      kept.block);
-  next_ += kept.count;
-  budget_.published(scan.record_bytes);
   counters_.publish += kept.count;
-  if (!readers_.empty()) cache_.append(last_, std::move(kept));
+  if (to_outbox)
+    follower_->add_to_outbox(chunk, std::move(kept), scan.record_bytes);
+  else
+    log_chunk(chunk, std::move(kept), scan.record_bytes);
   answer_at(last_, batch, records);
+}
+
+/// Of `kept`, only the place of the records is used.
+void StreamQueue::log_chunk(Chunk chunk, CachedChunk kept, std::size_t bytes) {
+  newest_.chunk_ms = chunk.ms = std::max(newest_.chunk_ms, chunk.ms);
+  chunk.segment = newest_.segment_bytes >= static_cast<std::uint64_t>(retention_.segment_bytes);
+  newest_.segment_bytes = (chunk.segment ? 0 : newest_.segment_bytes) + bytes;
+  last_ = log_.append(encode_chunk(chunk), {kept.block->data() + kept.from, bytes}, kept.block);
+  next_ = chunk.end();
+  budget_.published(bytes);
+  if (!readers_.empty())
+    cache_.append(last_, {chunk.first, chunk.count, chunk.ms, std::move(kept.block), kept.from});
 }
 
 void StreamQueue::answer_at(LogIndex entry, PublishBatch& batch,
@@ -126,6 +135,7 @@ void StreamQueue::on_durable(LogIndex up_to) {
     batch->answered();
   }
   if (!readers_.empty() || requests_.wait()) want_pump();
+  if (follower_) follower_->advance();
   drop_old();
   want_timer();  // this may have been the last publish
 }
@@ -139,6 +149,7 @@ Millis StreamQueue::ms_until_too_old(const StreamIndex::Segment& segment) const 
 
 /// Applies retention. Only whole segments are dropped, and never the last one.
 void StreamQueue::drop_old() {
+  if (follower_ && follower_->suspends_retention()) return;
   const auto& segments = index_->segments();
   std::uint64_t bytes = index_->bytes();
   std::size_t gone = 0;
@@ -179,7 +190,9 @@ QueueError StreamQueue::subscribe(ConsumerSpec spec, ConsumerSink& sink) {
     want_pump();
     return QueueError::none;
   }
-  const auto start = spec.stream_protocol ? parse_chunk_start(spec.arguments, next_ - 1)
+  // An offset beyond the end of a stream that is being copied may exist on the old broker.
+  const std::uint64_t end = follows() ? kNoticePositions : next_ - 1;
+  const auto start = spec.stream_protocol ? parse_chunk_start(spec.arguments, end)
                                           : parse_stream_start(spec.arguments);
   const auto filter = parse_stream_filter(spec.arguments);
   // The channel has already validated the arguments.
@@ -311,7 +324,8 @@ void StreamQueue::ask_log(LogIndex entry) {
 }
 
 void StreamQueue::on_read(LogIndex entry, BlockRef block, Result<void> result) {
-  if (over() || asked_.erase(entry) == 0) return;
+  if (over() || (follower_ && follower_->on_read(entry, result ? block : BlockRef()))) return;
+  if (asked_.erase(entry) == 0) return;
   const auto chunk = result ? decode_for_reader(block->bytes()) : Result<Chunk>(result.error());
   // Retention may have dropped it meanwhile.
   if (!chunk) {
@@ -420,6 +434,8 @@ void StreamQueue::want_timer() {
   if (budget_.awaited()) return host_.want_timer(*this, now + 1);
   if (requests_.groups.has_work() && requests_.groups.waits_until() > now)
     return host_.want_timer(*this, requests_.groups.waits_until());
+  if (follower_ && follower_->has_outgoing())
+    return host_.want_timer(*this, now + StreamFollower::kCheckMs);
   if (retention_.max_age_ms < 0 || index_->segments().size() < 2) return;
   const Millis due = ms_until_too_old(index_->segments().front());
   constexpr Millis kSoon = 100, kLate = 60'000;
@@ -429,6 +445,7 @@ void StreamQueue::want_timer() {
 void StreamQueue::on_timer() {
   if (over()) return;
   if (budget_.refill() || requests_.wait()) want_pump();
+  if (follower_) follower_->advance();
   drop_old();
   want_timer();
 }
@@ -449,11 +466,6 @@ void StreamQueue::shrink_if_idle() {
     reader.entry = reader.through;
     reader.walk = {};
   }
-}
-
-void StreamQueue::set_paused(bool paused) {
-  paused_ = paused;
-  want_pump();
 }
 
 // ---- the end ------------------------------------------------------------------------------------
@@ -480,15 +492,6 @@ void StreamQueue::on_deleted() {
 
 void StreamQueue::on_deposed() {
   if (!over()) end(QueueError::home_down);
-}
-
-void StreamQueue::check_invariants() const {
-  index_->check_invariants();
-  for (const auto& [holder, reader] : readers_) {
-    reader.held.check_invariants();
-    WARREN_ASSERT(reader.spec.prefetch == 0 || reader.sink == nullptr ||
-                  reader.held.size() <= reader.spec.prefetch);
-  }
 }
 
 }  // namespace warren::broker

@@ -19,6 +19,7 @@
 #include "node/queues/stream/end_waiters.h"
 #include "node/queues/stream/pack_intake.h"
 #include "node/queues/stream/read_budget.h"
+#include "node/queues/stream/stream_follower.h"
 #include "node/queues/stream/stream_index.h"
 #include "node/queues/stream/stream_queries.h"
 #include "node/queues/stream/stream_start.h"
@@ -75,6 +76,7 @@ class StreamQueue final : public ServedQueue {
 
  private:
   friend class StreamInspection;
+  friend class StreamFollower;
   friend class StreamLoader;  // node/queues/contents
 
   struct Reader {
@@ -102,6 +104,10 @@ class StreamQueue final : public ServedQueue {
     EndWaiters ends;
     bool wait() const { return !queries.empty() || groups.has_work() || !ends.empty(); }
   };
+  struct Newest {
+    Millis chunk_ms{0};
+    std::uint64_t segment_bytes{0};
+  };
   struct Pump {
     bool wanted{false};
     HolderId first{0};  ///< the reader that is served first
@@ -114,6 +120,8 @@ class StreamQueue final : public ServedQueue {
 
   void shrink_if_idle() override;
   void append(PublishBatch& batch, std::span<const RecordRef> records);
+  void log_chunk(Chunk chunk, CachedChunk kept, std::size_t bytes);
+  bool follows() { return follower_ && follower_->follows(); }
   bool came_again(const PublishBatch& batch, std::span<const RecordRef> records) const;
   void answer_at(LogIndex entry, PublishBatch& batch, std::span<const RecordRef> records);
   void place(Reader& reader, const StreamStart& start);
@@ -147,10 +155,9 @@ class StreamQueue final : public ServedQueue {
   Requests requests_;
   Pump pump_;
 
-  Position next_;                   ///< the position of the next published message
-  Millis last_ms_{0};               ///< of the newest chunk
-  std::uint64_t segment_bytes_{0};  ///< of the newest segment
-  Position cut_{0};                 ///< the position of the last proposed cut
+  Position next_;  ///< the position of the next published message
+  Newest newest_;
+  Position cut_{0};  ///< the position of the last proposed cut
   LogIndex last_{0}, durable_{0};
   ChunkRing<Waiting, 4> waiting_;
   std::set<LogIndex> asked_;  ///< outstanding reads from the log
@@ -161,6 +168,7 @@ class StreamQueue final : public ServedQueue {
   bool failed_{false};                 ///< the log could not be read
   QueueCounters counters_;
   Millis idle_since_;
+  std::unique_ptr<StreamFollower> follower_;  ///< may be null
 };
 
 }  // namespace warren::broker
