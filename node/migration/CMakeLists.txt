@@ -1,3 +1,3 @@
-foreach(room core mqtt queues relay definitions steps service)
+foreach(room core mqtt queues relay streams definitions steps service)
   add_subdirectory(${room})
 endforeach()

@@ -122,7 +122,8 @@ const Command kTable[] = {
      .summary = "Moves a running RabbitMQ into this cluster. Steps: plan <address>, rehearse <address>, discard, "
                 "start <address>, status, finish, back",
      .arguments = "step addresses*",
-     .options = "username=str,u password-file=str cacertfile=str certfile=str keyfile=str ports=str retained-topics=str force!",
+     .options = "username=str,u password-file=str cacertfile=str certfile=str keyfile=str ports=str "
+                "retained-topics=str stream-names=str force!",
      .flags = kApp,
      .run = run_migrate},
     {.name = "standby",

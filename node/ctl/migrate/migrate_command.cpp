@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <fstream>
 #include <ostream>
+#include <sstream>
 
 #include "base/text.h"
 #include "base/uri.h"
@@ -113,6 +114,23 @@ Result<void> add_old_login(Context& context, const Invocation& invocation, json:
   return {};
 }
 
+Result<void> add_stream_names(const Invocation& invocation, json::object& args) {
+  constexpr std::size_t kNamesMax = 1000, kNameBytesMax = 255;
+  if (!invocation.args.contains("stream_names")) return {};
+  json::array names;
+  std::istringstream list(invocation.text("stream_names") + ",");
+  for (std::string name; std::getline(list, name, ',');) {
+    if (name.empty() || name.size() > kNameBytesMax || names.size() == kNamesMax)
+      return make_error(
+          Errc::invalid_argument,
+          "--stream-names takes up to 1000 names of 1 to 255 bytes, with commas between them");
+    names.emplace_back(name);
+  }
+  args.emplace("options", json::object()).first->value().as_object()["stream_names"] =
+      std::move(names);
+  return {};
+}
+
 /// Returns the status when the migration has ended, or has been held up for some seconds.
 Result<json::value> await_migration(Context& context, const Invocation& invocation) {
   constexpr long kLookMs = 200;
@@ -175,6 +193,8 @@ int run_migrate(Context& context, const Invocation& invocation) {
   if (args.contains("retained_topics"))
     if (const auto added = add_retained_topics(invocation.text("retained_topics"), args); !added)
       return print_error(context, invocation, added.error());
+  if (const auto added = add_stream_names(invocation, args); !added)
+    return print_error(context, invocation, added.error());
   args["name"] = name;
   if (const int failed = connect(context, invocation); failed != kExitOk) return failed;
   const Outcome outcome = ask_method(

@@ -52,7 +52,9 @@ metadata::Command put_record(const Record& record) {
   const Source& source = record.source;
   json::object addresses;
   for (const auto& [protocol, urls] : source.addresses) addresses[protocol] = to_json_array(urls);
-  return put_note(kRecordNote, {{"phase", phase_name(record.phase)},
+  // Streams read the first field (broker::is_migration_running).
+  return put_note(kRecordNote, {{"running", record.is_active()},
+                                {"phase", phase_name(record.phase)},
                                 {"id", record.id},
                                 {"began_ms", record.began_ms},
                                 {"imported", record.imported},

@@ -11,6 +11,7 @@
 #include "node/migration/relay/relay.h"
 #include "node/migration/steps/ending.h"
 #include "node/migration/steps/source.h"
+#include "node/migration/streams/stream_mover.h"
 
 namespace warren::migration {
 
@@ -40,6 +41,7 @@ void Migration::make_parts() {
   auto queues = std::make_unique<QueueMover>(context_);
   auto topology = std::make_unique<TopologySync>(context_, *queues);
   topology_ = topology.get();
+  parts_.push_back(std::make_unique<StreamMover>(context_));
   parts_.push_back(std::move(queues));
   parts_.push_back(std::move(topology));
   parts_.push_back(std::make_unique<Relay>(context_));

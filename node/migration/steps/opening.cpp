@@ -11,6 +11,7 @@
 #include "node/migration/mqtt/old_mqtt.h"
 #include "node/migration/steps/rehearsal.h"
 #include "node/migration/steps/source.h"
+#include "node/migration/streams/follow_call.h"
 
 namespace warren::migration {
 
@@ -249,7 +250,10 @@ void Opening::import_definitions() {
   };
   commit_all(env_, std::move(commands), then([this, without_bridges] {
                compute(env_, without_bridges, lifetime_.guard([this](const std::string& document) {
-                 import_here(env_, document, Import::apply, then([this] { complete(); }));
+                 import_here(env_, document, Import::apply, then([this] {
+                               begin_following(env_, *estate_, record_,
+                                               then([this] { complete(); }));
+                             }));
                }));
              }));
 }

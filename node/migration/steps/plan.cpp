@@ -9,6 +9,7 @@
 #include "node/config/plugins.h"
 #include "node/migration/mqtt/old_mqtt.h"
 #include "node/migration/relay/relay.h"
+#include "node/migration/streams/stream_plan.h"
 #include "node/queues/queue/queue_api.h"
 
 namespace warren::migration {
@@ -154,6 +155,7 @@ json::object make_plan(const Estate& estate, const Record& record, const Target&
   check_plugins(estate, target.capacity, findings);
   check_temporary_queues(estate, findings);
   check_mqtt(estate, record, findings);
+  check_streams(estate, record, findings);
   check_bridges(estate, record.source, findings);
   find_left_behind(estate, findings);
   for (const std::string& node : estate.stopped_nodes)

@@ -1,0 +1,173 @@
+#include "node/migration/streams/stream_merge.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "node/queues/stream/entry_pack.h"
+
+namespace warren::migration {
+
+using broker::FollowStep;
+
+namespace {
+
+Publication publication_of(const Outgoing& message, const std::string& reference,
+                           std::uint64_t id) {
+  return {reference, id, message.entry.empty() ? message.record : message.entry,
+          message.filter_value};
+}
+
+}  // namespace
+
+StreamMerge::StreamMerge(std::string stream, std::string reference, StreamDialect dialect)
+    : name_(std::move(stream)),
+      reference_(std::move(reference)),
+      second_reference_(reference_ + ".again"),
+      dialect_(dialect) {}
+
+void StreamMerge::on_answer(broker::FollowAnswer answer) {
+  stream_ = std::move(answer);
+  request_ = {stream_.state.version};
+  if (!std::exchange(has_asked_, false) || !stream_.state.follows) return;
+  outgoing_ = outgoing_of(stream_, name_, dialect_);
+  stream_.outgoing.clear();
+  // Retention or a repair has removed these messages here.
+  const auto [first, end] = stream_.first_outgoing();
+  const std::uint64_t missing =
+      outgoing_.empty() ? end - first : outgoing_.front().number - stream_.state.first_outgoing;
+  if (missing != 0) add_step({FollowStep::Kind::copy, missing});
+}
+
+broker::FollowRequest StreamMerge::take_request(bool sends) {
+  request_.wants_outgoing = has_asked_ = sends && outgoing_.empty();
+  return std::exchange(request_, {});
+}
+
+void StreamMerge::add_step(FollowStep step, std::string records) {
+  stream_.state.apply(step);
+  if (!records.empty()) stream_.next = step.here_first + step.count;
+  request_.changes.push_back({std::move(step), std::move(records)});
+}
+
+void StreamMerge::add_references(NamedNumbers& publishers) const {
+  if (!outgoing_.empty()) publishers[second_reference_];
+  for (const Outgoing& message : outgoing_)
+    publishers[message.reference.empty() ? reference_ : message.reference];
+}
+
+void StreamMerge::note_ids(const NamedNumbers& publishers) { ids_ = publishers; }
+
+bool StreamMerge::has_id(const std::string& reference, std::uint64_t id) const {
+  const auto last = ids_.find(reference);
+  return last != ids_.end() && id <= last->second;
+}
+
+bool StreamMerge::is_sent(const Outgoing& message) const {
+  return (message.reference.empty() ? has_id(reference_, message.number)
+                                    : has_id(message.reference, message.id)) ||
+         has_id(second_reference_, message.number);
+}
+
+bool StreamMerge::is_echo(std::string_view data) const {
+  if (!awaits_echo()) return false;
+  const Outgoing& first = outgoing_.front();
+  if (dialect_ != StreamDialect::amqp) return data == first.entry;
+  const broker::MessageView got(data.data()), sent(first.record.data());
+  return got.body() == sent.body() && got.routing_key() == sent.routing_key();
+}
+
+bool StreamMerge::contradicts(const OldChunk& chunk) const {
+  const broker::FollowState& state = stream_.state;
+  return dialect_ != StreamDialect::amqp && chunk.first < state.old_next &&
+         (chunk.first + chunk.count < state.old_next || chunk.ms != state.old_ms);
+}
+
+void StreamMerge::add_chunk(const OldChunk& chunk) {
+  // After a rewind, only the times tell which chunks are new.
+  if (stream_.state.old_next == 1 && chunk.ms <= stream_.state.old_ms) return;
+  Run run;
+  FollowStep place{.count = 1, .old_first = chunk.first, .ms = chunk.ms};
+  for (std::string_view rest = chunk.data; !rest.empty(); place.old_first += place.count) {
+    const char* const first = rest.data();
+    if (dialect_ == StreamDialect::amqp)
+      rest.remove_prefix(broker::MessageView(first).record_size());
+    else
+      place.count = broker::take_entry(rest)->records;
+    if (place.old_first >= stream_.state.old_next) add_message(run, {first, rest.data()}, place);
+  }
+  end_run(run);
+}
+
+/// An echo is replaced by its original record, which the conversions have not touched.
+void StreamMerge::add_message(Run& run, std::string_view data, const FollowStep& place) {
+  constexpr std::size_t kRunBytesMax = 1 << 20;
+  Run::Kind kind = dialect_ == StreamDialect::amqp ? Run::Kind::records : Run::Kind::entries;
+  const Outgoing* original = is_echo(data) ? &outgoing_.front() : nullptr;
+  if (original != nullptr && !stream_.state.own.empty()) {
+    kind = Run::Kind::own;
+    data = {};
+  } else if (original != nullptr && !original->record.empty()) {
+    kind = Run::Kind::records;
+    data = original->record;
+  }
+  if (kind != run.kind || (original != nullptr) != (run.step.number != 0) ||
+      run.data.size() + data.size() > kRunBytesMax || run.entries == broker::kPackEntriesMax)
+    end_run(run);
+  if (run.entries == 0) run = {kind, {.old_first = place.old_first, .ms = place.ms}};
+  ++run.entries;
+  run.step.count += place.count;
+  run.data.append(data);
+  if (original == nullptr) return;
+  run.step.number += original->count;
+  outgoing_.pop_front();
+}
+
+void StreamMerge::end_run(Run& run) {
+  if (run.entries == 0) return;
+  FollowStep& step = run.step;
+  step.here_first = run.kind == Run::Kind::own ? stream_.state.own.front().first
+                                               : std::max(stream_.next, step.old_first);
+  if (run.kind == Run::Kind::entries)
+    run.data =
+        broker::make_unlisted_pack(run.data, run.entries, static_cast<std::uint32_t>(step.count),
+                                   static_cast<Millis>(step.ms))
+            ->bytes();
+  add_step(std::move(step), std::move(run.data));
+  run = {};
+}
+
+/// A named publisher's messages keep its name and ids, since nothing else sets an id on RabbitMQ.
+std::vector<Publication> StreamMerge::offer() {
+  std::vector<Publication> publications;
+  FollowStep step{FollowStep::Kind::offer};
+  for (const Outgoing& message : outgoing_) {
+    if (is_sent(message)) break;
+    publications.push_back(message.reference.empty()
+                               ? publication_of(message, reference_, message.number)
+                               : publication_of(message, message.reference, message.id));
+    step.number = message.number + message.count;
+    if (message.number < stream_.state.offered_below) step.count += message.count;
+  }
+  if (dialect_ == StreamDialect::amqp && !publications.empty()) add_step(step);
+  return publications;
+}
+
+/// Either a publisher has used the same ids on both brokers, or the old stream's retention has
+/// removed the echo. Only retention can do so a second time, and it has the last word.
+std::vector<Publication> StreamMerge::offer_again() {
+  std::vector<Publication> publications;
+  FollowStep removed, step{FollowStep::Kind::offer};
+  for (; !outgoing_.empty() && has_id(second_reference_, outgoing_.front().number);
+       outgoing_.pop_front())
+    removed.number += outgoing_.front().count;
+  if (removed.number != 0) add_step(removed);
+  for (const Outgoing& message : outgoing_) {
+    if (!is_sent(message)) break;
+    publications.push_back(publication_of(message, second_reference_, message.number));
+    step.count += message.count;
+  }
+  if (step.count != 0) add_step(step);
+  return publications;
+}
+
+}  // namespace warren::migration
