@@ -3,6 +3,7 @@
 import { path } from "../api";
 import { count, rate, visible } from "../format";
 import { type Live, useLive } from "../live";
+import { isActive, type Migration, migrationFindings } from "../migration";
 import {
   countOf,
   type Gaps,
@@ -44,12 +45,14 @@ const MOST = 8;
 interface Sites {
   backup: Backup | undefined;
   standby: Standby | undefined;
+  migration: Migration | undefined;
 }
 
 function useSites(): Sites {
   const backup = useLive<Backup>(may("monitoring") ? "/backup" : null, 5000);
   const standby = useLive<Standby>(may("monitoring") ? "/standby" : null, 2000);
-  return { backup: backup.data, standby: standby.data };
+  const migration = useLive<Migration>(may("monitoring") ? "/migration" : null, 3000);
+  return { backup: backup.data, standby: standby.data, migration: migration.data };
 }
 
 /** A line keeps its element while its figures change. Two names may differ only in their digits. */
@@ -92,6 +95,7 @@ function Verdict(props: {
       problemFindings(problems.data ?? []),
     ),
     ...siteFindings(sites.backup, sites.standby),
+    ...migrationFindings(sites.migration),
   ].sort((a, b) => Number(b.outage ?? false) - Number(a.outage ?? false));
   const outage = found[0]?.outage;
   // Users who may not see the nodes hear of absent ones from the totals.
@@ -271,6 +275,12 @@ export function Overview() {
         <p class="faint">
           This cluster has never been backed up. <code>rabbitmqctl backup create FILE</code> saves its
           definitions and messages.
+        </p>
+      )}
+      {isActive(sites.migration) && (
+        <p>
+          A migration from {sites.migration?.source} is {sites.migration?.phase}, with{" "}
+          {count(sites.migration?.left)} messages left. <Link to={["migration"]}>open migration</Link>
         </p>
       )}
       <Movement all={all} />

@@ -10,6 +10,7 @@ import { Exchanges } from "./exchanges";
 import { Failovers } from "./failovers";
 import { Federation } from "./federation";
 import { MessagesPage } from "./messages";
+import { MigrationPage } from "./migration";
 import { Mqtt } from "./mqtt";
 import { NodePage, Nodes } from "./nodes";
 import { Policies } from "./policies";
@@ -41,6 +42,7 @@ const pages: Record<string, Page[]> = {
   shovels: [Shovels],
   federation: [Federation],
   "federation-upstreams": [Federation],
+  migration: [MigrationPage],
   limits: [Limits],
   definitions: [Definitions],
 };
