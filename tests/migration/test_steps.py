@@ -5,7 +5,7 @@ import re
 
 import node as nodes
 import transports
-from applications import Consumer, fill, numbers_in
+from applications import Consumer, Publisher, fill, numbers_in
 from bed import long_test
 from brokers import PASSWORD, USER
 from harness import eq, has, until
@@ -93,6 +93,42 @@ def test_a_shovel_runs_on_one_broker_through_finish_and_back(bed):
     until(lambda: bed.new.ready("to") == 5, "this cluster's shovel")
     bed.migrate("back", login=True)
     eq((shovels(), numbers_in(bed.old, "to")), ([["s"], []], [0, 1, 2, 0, 1]))
+
+
+def test_a_busy_federated_exchange_changes_over_without_a_gap(bed):
+    upstream = bed.warren("upstream", config=f"default_user = {USER}\ndefault_pass = {PASSWORD}\n")
+    upstream.api("PUT", "users/link", {"password": "link", "tags": ""})
+    upstream.api("PUT", "permissions/%2F/link", dict.fromkeys(("configure", "write", "read"), ".*"))
+    declare(bed.old, "q")
+    bed.old.api("POST", "bindings/%2F/e/amq.fanout/q/q", {})
+    bed.old.api("PUT", "parameters/federation-upstream/%2F/up",
+                {"value": {"uri": f"amqp://link:link@127.0.0.1:{upstream.port}"}})
+    bed.old.api("PUT", "policies/%2F/f", {"pattern": "^amq.fanout$", "definition": {"federation-upstream": "up"}})
+    publisher = Publisher(bed, upstream, "amq.fanout", "")
+    until(lambda: bed.old.ready("q"), "the old link")
+    bed.migrate("start")
+    eq(bed.new.api("GET", "federation-links"), [])
+    has(bed.migrate("finish"), "federated during 'finish' arrive twice")
+    consumer, later = Consumer(bed, bed.new, "q"), publisher.next + 10
+    until(lambda: later in consumer.numbers, "the new link")
+    eq(set(range(consumer.numbers[0], later)) - set(consumer.numbers), set())
+
+
+def test_a_start_neither_mixes_queues_nor_undoes_later_changes(bed):
+    bed.new = bed.warren("new", config=f"default_user = {USER}\ndefault_pass = {PASSWORD}\n")
+    for side in (bed.old, bed.new):
+        declare(side, "q", 1)
+    has(bed.migrate("start", code=70), "queue 'q' in vhost '/' already has messages here")
+    bed.old.api("PUT", "users/app", {"password": "leaked", "tags": ""})
+    bed.migrate("start", "--force")
+    bed.new.ctl("change_password", "app", "rotated")
+    bed.old.api("PUT", "users/late", {"password": "pw", "tags": ""})
+    bed.migrate("start", login=False)
+    for user, password in (("app", "rotated"), ("late", "pw")):
+        bed.new.ctl("authenticate_user", user, password)
+    bed.new.api("PUT", "vhosts/new", {})
+    declare(bed.new, "q", 2, "new")
+    has(bed.migrate("back"), "queue 'q' in vhost 'new' keeps 2 messages here")
 
 
 def test_definitions_move_whole_and_the_password_is_kept_nowhere(bed):

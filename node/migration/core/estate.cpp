@@ -19,7 +19,8 @@ enum Page : std::uint8_t {
   kQueues,
   kExchanges,
   kConnections,
-  kConsumers
+  kConsumers,
+  kShovels
 };
 constexpr std::array kPagePaths{
     "overview",
@@ -31,7 +32,8 @@ constexpr std::array kPagePaths{
     "exchanges?columns=vhost,name,type,messages_delayed",
     "connections?columns=name,type,user,vhost,protocol,client_properties.connection_name,client_"
     "properties.client_id",
-    "consumers?columns=queue,channel_details.connection_name"};
+    "consumers?columns=queue,channel_details.connection_name",
+    "shovels"};
 
 ObjectName name_in(const json::object& row) {
   return {text_in(row, "vhost"), text_in(row, "name")};
@@ -129,6 +131,9 @@ Result<EstateRef> estate_of(const std::vector<std::string>& texts, const std::st
     if (text_in(row, "type") == "x-delayed-message")
       estate->delayed[name_in(row)] = number_in(row, "messages_delayed");
   });
+  each_row(pages[kShovels], [&](const json::object& row) {
+    if (text_in(row, "type") == "static") estate->static_shovels.push_back(text_in(row, "name"));
+  });
   read_clients(*estate, pages[kConnections], pages[kConsumers]);
   return EstateRef(estate);
 }
@@ -152,10 +157,8 @@ struct Survey : std::enable_shared_from_this<Survey> {
           std::move(done));
     old->send({HttpMethod::get, kPagePaths[texts.size()]},
               [self = shared_from_this()](Result<std::string> text) {
-                // A broker whose statistics are disabled refuses to list its consumers.
-                if (!text && (self->texts.size() != kConsumers ||
-                              text.error().code != Errc::invalid_argument))
-                  return self->done(text.error());
+                // The last lists need statistics or a plugin.
+                if (!text && (self->texts.size() < kConsumers)) return self->done(text.error());
                 self->texts.push_back(text ? std::move(*text) : "[]");
                 self->go_on();
               });

@@ -49,7 +49,7 @@ struct Estate {
   std::string version, cluster_id, cluster_name;
   json::object overview, definitions;
   std::set<std::string> plugins;
-  std::vector<std::string> stopped_nodes;
+  std::vector<std::string> stopped_nodes, static_shovels;
   std::map<ObjectName, OldQueue> queues;
   std::map<ObjectName, std::uint64_t> delayed;  ///< the delayed exchanges, with their messages
   /// Neither the migration's connections nor those of the broker's own shovels and links.

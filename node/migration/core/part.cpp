@@ -43,6 +43,7 @@ Counts& Counts::operator+=(const Counts& more) {
 void Report::add(const Row& row) {
   const Counts& counts = row.counts;
   ++row_count;
+  if (!row.error.empty()) ++failed_rows;
   totals += counts;
   json::array& rows = counts.left != 0 || !row.error.empty() ? open_rows_ : settled_rows_;
   if (estate_ == nullptr || rows.size() == kRowsMax) return;

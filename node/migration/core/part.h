@@ -73,7 +73,7 @@ class Report {
 
   const Millis since;
   Counts totals;
-  std::size_t row_count{0};
+  std::size_t row_count{0}, failed_rows{0};
   Sentences obstacles;  ///< each keeps the migration from ending
   Sentences warnings;
   Sentences left_behind;     ///< for the final account

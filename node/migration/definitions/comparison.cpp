@@ -94,11 +94,14 @@ bool is_bridge(const Definition& definition) {
   return component == "shovel" || component.starts_with("federation-upstream");
 }
 
+bool has_upstreams(const json::object& document) {
+  return std::ranges::any_of(array_in(document, "parameters"), [](const json::value& row) {
+    return text_in(object_of(row), "component") == "federation-upstream";
+  });
+}
+
 std::vector<Definition> movable_definitions(const json::object& document) {
-  const bool federates =
-      std::ranges::any_of(array_in(document, "parameters"), [](const json::value& row) {
-        return text_in(object_of(row), "component") == "federation-upstream";
-      });
+  const bool federates = has_upstreams(document);
   std::vector<Definition> all;
   for (const Section& section : kSections)
     for (const json::value& item : array_in(document, section.key))

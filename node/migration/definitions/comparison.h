@@ -21,6 +21,7 @@ struct Definition {
 
 /// Shovels and federation upstreams. They are imported last, because they start at once.
 bool is_bridge(const Definition& definition);
+bool has_upstreams(const json::object& document);
 /// Leaves out the migration's own objects, and those that a part moves in another form.
 std::vector<Definition> movable_definitions(const json::object& document);
 json::object document_of(const std::vector<Definition>& definitions);

@@ -39,9 +39,14 @@ void TopologySync::tick() {
       }));
 }
 
-void TopologySync::forget_deletions() {
-  shared_before_.clear();
-  release_in_background(context_.env, std::move(last_));
+/// A binding is transient if one of its ends is.
+bool TopologySync::is_transient(const Definition& definition) const {
+  if (definition.section != "bindings") return !flag_in(definition.value, "durable");
+  const metadata::Catalogue& catalogue = context_.env.catalogue();
+  const ObjectName name = queue_of(definition);
+  const auto* source = catalogue.find_exchange(name.vhost, text_in(definition.value, "source"));
+  const auto* queue = catalogue.find_queue(name.vhost, name.name);
+  return (source != nullptr && !source->durable) || (queue != nullptr && !queue->durable);
 }
 
 void TopologySync::reconcile(ComparisonRef comparison) {
@@ -51,6 +56,9 @@ void TopologySync::reconcile(ComparisonRef comparison) {
       if (shared_before_.contains(definition.identity) ||
           (last_ && last_->on_both.contains(definition.identity)))
         shared.insert(definition.identity);
+  if (std::exchange(restarted_, false))
+    for (const Definition& definition : comparison->only_here)
+      if (is_transient(definition)) shared.erase(definition.identity);
   shared_before_ = std::move(shared);
   release_in_background(context_.env, std::exchange(last_, std::move(comparison)));
 

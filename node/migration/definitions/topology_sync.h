@@ -23,12 +23,13 @@ class TopologySync final : public Part {
   void report(Report& report) const override;
   void retry() override { refused_.clear(); }
   /// The old broker may have restarted, and lost its transient objects.
-  void forget_deletions();
+  void note_restart() { restarted_ = true; }
 
  private:
   void reconcile(ComparisonRef comparison);
   std::vector<Definition> choose(const std::vector<Definition>& lone, Side side);
   bool belongs_on_old(const Definition& definition) const;
+  bool is_transient(const Definition& definition) const;
   bool revives(const Definition& queue, Side side);
   void send_next();
   void end_pass(const Result<void>& result);
@@ -40,7 +41,7 @@ class TopologySync final : public Part {
   std::map<std::string, std::string> refused_;  ///< by the old broker: identity and reason
   std::deque<std::pair<std::string, ApiRequest>> requests_;
   Millis compared_{0}, complete_since_{0};  ///< times of estates
-  bool busy_{false}, has_copied_{false};
+  bool busy_{false}, has_copied_{false}, restarted_{false};
   std::string error_;
   Lifetime lifetime_;
 };

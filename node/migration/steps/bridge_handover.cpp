@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/json_text.h"
+#include "node/shovel/definition.h"
 
 namespace warren::migration {
 
@@ -17,6 +18,13 @@ std::vector<Definition> bridges_among(json::array parameters) {
   std::vector<Definition> definitions = movable_definitions(document);
   std::erase_if(definitions, [](const Definition& definition) { return !is_bridge(definition); });
   return definitions;
+}
+
+/// Such a shovel stays on the old broker, and the account names it.
+bool is_faulty_shovel(const Definition& bridge) {
+  const json::object& row = bridge.value;
+  return text_in(row, "component") == "shovel" &&
+         !shovel::faults_of(text_in(row, "name"), object_in(row, "value")).empty();
 }
 
 ApiRequest about_parameter(HttpMethod method, const json::object& row) {
@@ -50,9 +58,16 @@ std::vector<Definition> BridgeHandover::taken_definitions() const {
   return definitions;
 }
 
+std::set<std::string> BridgeHandover::running_here() const {
+  std::set<std::string> names;
+  for (Definition& bridge : taken_definitions()) names.insert(std::move(bridge.identity));
+  return names;
+}
+
 void BridgeHandover::take_over(const Done& done) {
-  const std::vector<Definition> bridges =
+  std::vector<Definition> bridges =
       bridges_among(array_in(context_.estate->definitions, "parameters"));
+  std::erase_if(bridges, is_faulty_shovel);
   if (bridges.empty()) return done({});
   std::set<std::string> names = taken();
   for (const Definition& bridge : bridges) names.insert(bridge.identity);

@@ -17,6 +17,8 @@ class BridgeHandover {
   void give_back(const Done& done);
   /// The identities of the definitions that were taken over.
   std::set<std::string> taken() const;
+  /// Those of them that this cluster has accepted.
+  std::set<std::string> running_here() const;
 
  private:
   std::vector<Definition> taken_definitions() const;

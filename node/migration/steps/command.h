@@ -20,10 +20,13 @@ class Command {
 
   virtual void tick() {}
   bool has_ended() const { return !answer_; }
+  bool has_succeeded() const { return succeeded_; }
 
  protected:
   void end(Result<json::object> result) {
-    if (answer_) std::exchange(answer_, nullptr)(std::move(result));
+    if (!answer_) return;
+    succeeded_ = result.has_value();
+    std::exchange(answer_, nullptr)(std::move(result));
   }
   /// Makes a callback that ends the command on an error, and otherwise gives the value to `next`.
   template <class Next>
@@ -41,6 +44,7 @@ class Command {
 
  private:
   Answer answer_;
+  bool succeeded_{false};
 };
 
 }  // namespace warren::migration

@@ -57,6 +57,18 @@ class Finish final : public Command {
   bool stores_{false};
 };
 
+/// Ends a migration whose start was interrupted, without asking the old broker.
+class Abandon final : public Command {
+ public:
+  Abandon(Env& env, Record record, Answer answer) : Command(std::move(answer)) {
+    json::object account;
+    account["left_behind"] = to_json_array({"all messages, because the start was interrupted"});
+    account["differences"] = to_json_array({"the definitions may be incomplete"});
+    commit_all(env, closing_commands(std::move(record), std::move(account)),
+               then([this] { end(json::object()); }));
+  }
+};
+
 /// Empty if the step may follow this state.
 std::string_view refusal_of_step(const std::string& step, const Record& record, bool has_queues) {
   const bool rehearses = record.phase == Phase::rehearsing;
@@ -74,9 +86,7 @@ std::string_view refusal_of_step(const std::string& step, const Record& record, 
   if (step != "finish" && step != "back") return "there is no such step";
   if (record.phase == Phase::none || (step == "finish" && !record.is_active()))
     return "no migration is running";
-  return step == "back" || record.imported
-             ? ""
-             : "the start was interrupted; repeat it, or use 'rabbitmqctl migrate back'";
+  return "";
 }
 
 }  // namespace
@@ -85,7 +95,7 @@ Driver::Driver(Env& env) : env_(env) { reload(false); }
 
 /// A proposal of this node or of its predecessor may have been committed without an answer, so the
 /// catalogue decides what runs.
-void Driver::reload(bool after_command) {
+void Driver::reload(bool retry) {
   constexpr Millis kReloadMs = 1000;
   reload_at_ = env_.steady_ms() + kReloadMs;
   if (migration_ && migration_->is_closing() && !migration_->has_ended()) return;
@@ -95,7 +105,8 @@ void Driver::reload(bool after_command) {
     env_.log().info(LogArea::general, "migration: phase={} source={}", phase_name(record_.phase),
                     record_.cluster_name);
   if (!record_.is_active() || !record_.imported || before.id != record_.id) migration_.reset();
-  if (migration_ && (changed || after_command)) migration_->follow(record_);
+  if (migration_ && (changed || retry)) migration_->follow(record_);
+  if (migration_ && retry) migration_->retry();
   if (!migration_ && record_.is_active() && record_.imported)
     migration_ = std::make_unique<Migration>(env_, record_);
 }
@@ -103,8 +114,9 @@ void Driver::reload(bool after_command) {
 void Driver::tick() {
   if (command_ && !command_->has_ended()) command_->tick();
   if (command_ && command_->has_ended()) {
+    const bool retry = command_retries_ && command_->has_succeeded();
     command_.reset();
-    reload(command_changes_);
+    reload(retry);
   }
   if (migration_) migration_->tick(!command_);
   if (!command_ && (env_.steady_ms() >= reload_at_ || (migration_ && migration_->has_ended())))
@@ -132,10 +144,15 @@ void Driver::command(const std::string& step, json::object args, const Answer& a
   tick();
   if (auto allowed = check(step); !allowed) return answer(allowed.error());
   const bool force = flag_in(args, "force");
-  command_changes_ = step != "plan";
+  command_retries_ = step != "plan" && step != "finish";
   if (step == "discard") {
     migration_.reset();
     command_ = std::make_unique<Discard>(env_, record_, force, answer);
+  } else if (step == "finish" && !migration_) {
+    if (!force)
+      return answer(make_error(Errc::conflict,
+                               "the start was interrupted; repeat it, or give it up with --force"));
+    command_ = std::make_unique<Abandon>(env_, record_, answer);
   } else if (step == "finish") {
     command_ = std::make_unique<Finish>(*migration_, force, answer);
   } else {

@@ -23,13 +23,13 @@ class Driver {
 
  private:
   Result<void> check(const std::string& step) const;
-  void reload(bool after_command);
+  void reload(bool retry);
 
   Env& env_;
   Record record_;
   std::unique_ptr<Migration> migration_;
   std::unique_ptr<Command> command_;  ///< may refer to `migration_`
-  bool command_changes_{false};
+  bool command_retries_{false};  ///< its success lets the parts try again what they have given up
   Millis reload_at_{0};
 };
 

@@ -32,6 +32,15 @@ void list_clients_here(Env& env, std::function<void(Result<std::vector<OldClient
            });
 }
 
+std::vector<metadata::Command> closing_commands(Record record, json::object account) {
+  account["cautions"] = to_json_array({fmt::format(
+      "delete the user and the exchanges of the old broker whose names begin with '{}'",
+      kOwnPrefix)});
+  record.phase = record.phase == Phase::returning ? Phase::returned : Phase::finished;
+  record.source = {};
+  return {put_note(kAccountNote, account), put_record(record)};
+}
+
 Ending::Ending(Migration& migration)
     : migration_(migration), context_(migration.context()), since_(context_.env.steady_ms()) {}
 
@@ -88,28 +97,58 @@ void Ending::look_here() {
         for (const OldClient& client : clients ? *clients : std::vector<OldClient>())
           if (context_.estate->vhosts.contains(client.vhost))
             found.add(describe(client) + " uses this cluster");
-        context_.env.call(
-            "list_contents", {},
-            lifetime_.guard([this, asked_at, found](const Result<Body>& answer) {
-              looks_ = false;
-              if (!answer) return;
-              obstacles_here_ = found.all();
-              looked_here_at_ = asked_at;
-              for (const json::value& item : array_in(answer->fields, "queues"))
-                if (const json::object& row = object_of(item);
-                    flag_in(row, "delays") && number_in(row, "messages") != 0 &&
-                    context_.estate->vhosts.contains(text_in(row, "vhost")))
-                  obstacles_here_.push_back(fmt::format(
-                      "{} holds {} messages in this cluster",
-                      describe("delayed exchange", {text_in(row, "vhost"), text_in(row, "name")}),
-                      number_in(row, "messages")));
-            }));
+        context_.env.call("list_contents", {},
+                          lifetime_.guard([this, asked_at, found](const Result<Body>& answer) {
+                            looks_ = false;
+                            if (!answer) return;
+                            obstacles_here_ = found.all();
+                            looked_here_at_ = asked_at;
+                            note_contents(array_in(answer->fields, "queues"));
+                          }));
+      }));
+}
+
+void Ending::note_contents(const json::array& queues) {
+  staying_here_ = {};
+  for (const json::value& item : queues) {
+    const json::object& row = object_of(item);
+    const ObjectName name{text_in(row, "vhost"), text_in(row, "name")};
+    const std::uint64_t messages = number_in(row, "messages");
+    if (messages == 0) continue;
+    if (!context_.estate->vhosts.contains(name.vhost))
+      staying_here_.add(
+          fmt::format("{} keeps {} messages here, because the old broker lacks that vhost",
+                      describe("queue", name), messages));
+    else if (flag_in(row, "delays"))
+      obstacles_here_.push_back(fmt::format("{} holds {} messages in this cluster",
+                                            describe("delayed exchange", name), messages));
+  }
+}
+
+/// Federated messages come only through the old broker until this cluster's own links run.
+void Ending::look_at_links() {
+  if (std::exchange(looks_, true)) return;
+  context_.env.call(
+      "list_federation_links", {},
+      lifetime_.guard([this, asked_at = context_.env.steady_ms()](const Result<Body>& answer) {
+        looks_ = false;
+        if (!answer) return;
+        Sentences found;
+        for (const json::value& item : array_in(answer->fields, "rows"))
+          if (const json::object& row = object_of(item); text_in(row, "status") != "running")
+            found.add(
+                fmt::format("a link to {} does not run here yet: {}",
+                            describe("upstream", {text_in(row, "vhost"), text_in(row, "upstream")}),
+                            text_in(row, row.contains("error") ? "error" : "status")));
+        obstacles_here_ = found.all();
+        looked_here_at_ = asked_at;
       }));
 }
 
 void Ending::report(Report& report) const {
   if (!error_.empty()) report.obstacles.add(error_);
-  if (returns() && looked_here_at_ < report.since) ++report.unchecked;
+  for (std::string& text : staying_here_.all()) report.left_behind.add(std::move(text));
+  if ((returns() || federates_) && looked_here_at_ < report.since) ++report.unchecked;
   for (const std::string& obstacle : obstacles_here_) report.obstacles.add(obstacle);
 }
 
@@ -117,6 +156,8 @@ void Ending::report(Report& report) const {
 /// reach for one that it has already seen.
 void Ending::drain() {
   if (returns()) look_here();
+  federates_ = !returns() && context_.estate && has_upstreams(context_.estate->definitions);
+  if (federates_) look_at_links();
   const Report state = migration_.report(since_);
   if (!state.obstacles.empty()) clear_passes_ = 0;
   if (state.is_clear()) return enter(++clear_passes_ < 2 ? Step::drain : Step::stop);
@@ -127,7 +168,10 @@ void Ending::drain() {
 void Ending::stop() {
   const Report state = migration_.report(0);
   const bool forced = context_.record.forced;
-  if (!state.obstacles.empty() && !forced) return enter(Step::drain);
+  // The old broker's links go on filling its queues, with messages that our own links get too.
+  const bool has_only_copies = federates_ && clear_passes_ >= 2 && state.failed_rows == 0 &&
+                               context_.estate->clients.empty();
+  if (!state.obstacles.empty() && !forced && !has_only_copies) return enter(Step::drain);
   if (state.busy != 0 && !(forced && context_.env.steady_ms() - since_ > kForcedStepMs)) return;
   for (const Sentences* list : {&state.obstacles, &state.left_behind})
     for (std::string& sentence : list->all()) left_behind_.add(std::move(sentence));
@@ -158,20 +202,13 @@ void Ending::close() {
   Findings findings{{}, left_behind_, {}};
   if (context_.estate && !returns()) find_left_behind(*context_.estate, findings);
   json::object account = migration_.summary();
-  const std::set<std::string> bridges = bridges_.taken();
+  const std::set<std::string> bridges = bridges_.running_here();
   account["ended_ms"] = context_.env.wall_ms();
   account["left_behind"] = to_json_array(findings.left_behind.all());
   account["differences"] = to_json_array(differences_.all());
   account["bridges"] = to_json_array({bridges.begin(), bridges.end()});
-  json::object unclean = account;
-  unclean["cautions"] = to_json_array({fmt::format(
-      "delete the user and the exchanges of the old broker whose names begin with '{}'",
-      kOwnPrefix)});
-  Record closed = context_.record;
-  closed.phase = returns() ? Phase::returned : Phase::finished;
-  closed.source = {};
   waits_ = true;
-  commit_all(context_.env, {put_note(kAccountNote, unclean), put_record(closed)},
+  commit_all(context_.env, closing_commands(context_.record, account),
              lifetime_.guard([this, account](const Result<void>& stored) {
                waits_ = stored.has_value();
                if (stored) clean_old_broker(account);

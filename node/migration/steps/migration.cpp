@@ -53,6 +53,9 @@ void Migration::follow(Record record) {
   context_.record = std::move(record);
   followed_at_ = context_.env.steady_ms();
   survey_soon();
+}
+
+void Migration::retry() {
   for (const auto& part : parts_) part->retry();
 }
 
@@ -93,7 +96,7 @@ void Migration::on_surveyed(Result<EstateRef> estate) {
     if (std::exchange(survey_error_, estate.error().text).empty())
       context_.env.log().warning(LogArea::general, "migration: the old broker does not answer: {}",
                                  survey_error_);
-    if (topology_ != nullptr) topology_->forget_deletions();
+    if (topology_ != nullptr) topology_->note_restart();
     return;
   }
   survey_error_.clear();
@@ -120,7 +123,11 @@ void Migration::report_old_broker(Report& report) const {
       report.obstacles.add(
           fmt::format("{} holds {} messages", describe("delayed exchange", name), messages));
   for (const auto& [name, queue] : context_.estate->queues)
-    if (queue.dead_letters != 0)
+    // The backlog of a shovel from an exchange ends with that shovel.
+    if (queue.kind == QueueKind::exclusive && queue.messages != 0)
+      report.obstacles.add(
+          fmt::format("{} has {} messages", describe("exclusive queue", name), queue.messages));
+    else if (queue.dead_letters != 0)
       report.obstacles.add(
           fmt::format("{} keeps {} dead letters", describe("queue", name), queue.dead_letters));
 }

@@ -21,6 +21,7 @@ class Migration {
   void tick(bool may_end);
   /// A command has stored this record.
   void follow(Record record);
+  void retry();
   void survey_soon() { survey_at_ = 0; }
   bool is_closing() const;
   bool has_ended() const;

@@ -109,7 +109,26 @@ void Opening::tick() {
                    fmt::format("the old broker cannot be reached with AMQP ({}); if its ports are "
                                "mapped, name them with --ports",
                                reached ? "another broker answers at its port" : link->error())));
-  goal_ == Phase::returning ? create_user() : assess();
+  goal_ == Phase::returning ? create_user() : check_shared_queues();
+}
+
+void Opening::check_shared_queues() {
+  if (env_.catalogue().queue_count() == 0 ||
+      (stored_.phase != Phase::none && stored_.cluster_id == estate_->cluster_id))
+    return assess();
+  env_.call(
+      "list_contents", {}, then([this](const Body& answer) {
+        for (const json::value& item : array_in(answer.fields, "queues")) {
+          const json::object& row = object_of(item);
+          const ObjectName name{text_in(row, "vhost"), text_in(row, "name")};
+          if (number_in(row, "messages") != 0 && !flag_in(row, "delays") &&
+              estate_->queues.contains(name))
+            findings_.blockers.add(
+                describe("queue", name) +
+                " already has messages here, which would be mixed with those of the old broker");
+        }
+        assess();
+      }));
 }
 
 bool Opening::takes_level() const {
@@ -121,6 +140,7 @@ bool Opening::takes_level() const {
 
 void Opening::assess() {
   target_.capacity = env_.capacity();
+  target_.keeps_existing = stored_.is_active() && stored_.imported;
   target_.level = takes_level() ? level_of(*estate_) : env_.catalogue().cluster().level;
   if (env_.catalogue().queue_count() == 0 && has_stray_guest(env_.catalogue(), *estate_))
     findings_.differences.add("the user 'guest' is deleted here, because the old broker has none");
@@ -128,7 +148,7 @@ void Opening::assess() {
     target_.comparison = std::move(comparison);
     compute(
         env_,
-        [estate = estate_, record = record_, target = std::move(target_), findings = findings_] {
+        [estate = estate_, record = record_, target = target_, findings = findings_] {
           return make_plan(*estate, record, target, findings);
         },
         lifetime_.guard([this](json::object plan) {
@@ -238,13 +258,15 @@ void Opening::import_definitions() {
   }
   if (env_.catalogue().queue_count() == 0 && has_stray_guest(env_.catalogue(), *estate_))
     commands.emplace_back(metadata::DeleteUser{"guest"});
-  const auto without_bridges = [estate = estate_, is_first = !record_.imported] {
-    std::vector<Definition> definitions = movable_definitions(estate->definitions);
+  const auto without_bridges = [estate = estate_, target = target_] {
+    std::vector<Definition> definitions = target.keeps_existing
+                                              ? target.comparison->only_old
+                                              : movable_definitions(estate->definitions);
     std::erase_if(definitions, is_bridge);
     // A later import would bring back the MQTT sessions that their clients have discarded here.
     for (const std::string_view section : {"queues", "bindings"})
       for (const json::value& row : array_in(estate->definitions, section))
-        if (is_first && defines_session(object_of(row), *estate))
+        if (!target.keeps_existing && defines_session(object_of(row), *estate))
           definitions.push_back({section, "", object_of(row)});
     return import_text(std::move(definitions), *estate);
   };

@@ -22,6 +22,7 @@ class Opening final : public Command {
   void on_surveyed();
   Result<void> check_identity() const;
   void probe();
+  void check_shared_queues();
   void assess();
   void decide();
   void create_user();

@@ -109,7 +109,9 @@ void check_definitions(const Estate& estate, const Target& target, Findings& fin
     for (std::string& text : texts_in(target.dry_run, key))
       findings.differences.add(std::move(text));
   for (const Definition& definition : target.comparison->differing) {
-    if (definition.section == "queues" || definition.section == "exchanges")
+    if (target.keeps_existing)
+      findings.differences.add(definition.identity + " differs between the brokers");
+    else if (definition.section == "queues" || definition.section == "exchanges")
       findings.blockers.add(definition.identity +
                             " exists here with other properties, which it would keep");
     else
@@ -145,6 +147,15 @@ void find_left_behind(const Estate& estate, Findings& findings) {
                       describe("exclusive queue", name), queue.messages));
   }
   find_mqtt_left_behind(estate, findings);
+  for (const std::string& name : estate.static_shovels)
+    findings.left_behind.add(fmt::format(
+        "the static shovel '{}' runs until the old broker stops; copy it from advanced.config",
+        name));
+  if (has_upstreams(estate.definitions))
+    findings.left_behind.add(
+        "a federated exchange of the old broker has its own queue on each upstream, whose backlog "
+        "at 'finish' does not move; messages that are federated during 'finish' arrive twice, and "
+        "are not counted");
   if (estate.plugins.contains("rabbitmq_message_deduplication"))
     findings.left_behind.add("the caches of deduplicating exchanges cannot be read");
 }
@@ -157,6 +168,10 @@ json::object make_plan(const Estate& estate, const Record& record, const Target&
   check_mqtt(estate, record, findings);
   check_streams(estate, record, findings);
   check_bridges(estate, record.source, findings);
+  if (level_of(estate) != metadata::CompatLevel::v3_10)
+    findings.differences.add(
+        "a broken connection of the migration counts towards the default delivery limit of quorum "
+        "queues");
   find_left_behind(estate, findings);
   for (const std::string& node : estate.stopped_nodes)
     findings.differences.add(

@@ -11,6 +11,7 @@ struct Target {
   metadata::CompatLevel level{};  ///< that it has once the definitions are imported
   json::object dry_run;           ///< the result of the import's dry run
   ComparisonRef comparison;
+  bool keeps_existing{false};  ///< a repeated step only adds definitions
 };
 
 /// Names the data that stays on the old broker.

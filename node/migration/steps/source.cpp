@@ -66,10 +66,11 @@ Result<Source> source_of(const json::object& args) {
                 text_in(args, "keyfile")};
   for (const std::string& given : texts_in(args, "addresses")) {
     const bool is_bare = given.find("://") == std::string::npos;
-    const std::string text = is_bare ? "http://" + given : given;
+    const std::string text =
+        !is_bare ? given : (source.ca_file.empty() ? "http://" : "https://") + given;
     const UriParts parts = split_uri(text).value_or(UriParts{});
     const bool tls = parts.scheme == "https";
-    const std::uint16_t usual_port = is_bare ? 15672 : tls ? 443 : 80;
+    const std::uint16_t usual_port = is_bare ? (tls ? 15671 : 15672) : tls ? 443 : 80;
     const std::uint16_t port = parts.port.empty() ? usual_port : port_of(parts.port);
     if ((!tls && parts.scheme != "http") || parts.host.empty() || port == 0 || parts.user)
       return make_error(
