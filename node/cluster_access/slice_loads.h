@@ -18,6 +18,9 @@ struct SliceLoad {
   bool mirror{true};    ///< otherwise the messages are appended, even to a transient queue
 };
 
+/// A load that fails with this text has ended, and adds nothing later.
+inline constexpr std::string_view kAlarmRefusal = "no messages are added";
+
 struct Loaded {
   std::uint64_t next{0};      ///< the first position of the source that the queue lacks
   std::uint64_t messages{0};  ///< in the queue

@@ -28,7 +28,7 @@ def test_a_kill_on_each_side_loses_nothing_and_duplicates_are_counted(bed):
     before = bed.new.ready("quorum")
     until(lambda: bed.new.ready("quorum") > before, "the next leader's first messages")
     bed.old.kill9()
-    has(bed.await_status(lambda s: s["error"], "the error")["obstacles"][-1], "the old broker does not answer")
+    bed.await_status(lambda s: "the old broker does not answer" in str(s["obstacles"]), "the error")
     leader.start()
     bed.old.start()
     for publisher in publishers.values():
@@ -63,6 +63,18 @@ def test_an_alarm_and_a_restart_only_delay_the_messages(bed):
     bed.new.start()
     bed.await_moved(100)
     eq(numbers_in(bed.new, "limited"), list(range(100)))
+
+
+def test_back_empties_a_cluster_whose_alarm_has_stopped_the_messages(bed):
+    fill_backlog(bed.old, 10, {"q": {}})
+    publisher = Publisher(bed, bed.old, "", "q", 10)
+    bed.migrate("start")
+    bed.await_status(lambda s: s["moved"] > 20, "a running lane")
+    bed.new.ctl("set_disk_free_limit", "100000GB")
+    bed.await_status(lambda s: "no messages are added" in str(s["obstacles"]), "the alarm")
+    eq(bed.answer("back")["phase"], "returned")
+    publisher.stop()
+    eq(sorted(numbers_in(bed.old, "q")), [*range(10), *publisher.confirmed])
 
 
 @long_test

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "cluster/transport/calls/call_args.h"
+#include "node/cluster_access/slice_loads.h"
 #include "node/control/contents/contents_call.h"
 #include "node/control/contents/contents_listing.h"
 #include "node/control/contents/slice_uploads.h"
@@ -158,7 +159,7 @@ class LoadContents final : public ContentsCall {
     auto stepped = load.job->step(alarms.list().empty());
     if (!stepped && stepped.error().code == Errc::exhausted)
       return make_error(Errc::unavailable,
-                        fmt::format("no messages are added while a node is {}",
+                        fmt::format("{} while a node is {}", cluster_access::kAlarmRefusal,
                                     alarms.any() ? alarms.reason() : "short of disc or memory"));
     if (!stepped || *stepped != ContentsStep::done) return stepped;
     const broker::LoadOutcome& loaded = load.job->outcome();

@@ -39,6 +39,8 @@ class Env : public ClusterAccess {
   virtual void in_background(std::function<std::function<void()>()> work) = 0;
   virtual broker::QueueSettings settings_of(const metadata::QueueDef& queue) = 0;
   virtual Capacity capacity() = 0;
+  /// Whether a resource alarm keeps this cluster from taking messages.
+  virtual bool has_alarm() const { return false; }
   /// An unpredictable number.
   virtual std::uint64_t random() = 0;
 };

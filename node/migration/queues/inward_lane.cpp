@@ -74,6 +74,8 @@ void InwardLane::on_loaded(const Result<Loaded>& loaded) {
   }
   if (!loaded) {
     if (is_running()) error_ = loaded.error().text;
+    if (!asks_position_ && loaded.error().text.find(kAlarmRefusal) == std::string::npos)
+      first_is_in_doubt_ = true;
     asks_position_ = true;
     retry_at_ = context_.env.steady_ms() + kRetryMs;
     return;
@@ -84,6 +86,11 @@ void InwardLane::on_loaded(const Result<Loaded>& loaded) {
     next_ = loaded->next;
     if (is_running()) error_.clear();
     begin_taking();
+  } else if (is_stopping() && !first_is_in_doubt_) {
+    // The alarm may end only when the messages that have filled this cluster go back.
+    tally_.counts.moved += loaded->next - std::min(next_, loaded->next);
+    first_is_sent_ = false;
+    return fail("a resource alarm has stopped the messages");
   } else {
     next_ = std::min(next_, loaded->next);  // a forced recovery may have cut the queue's log
   }
@@ -99,7 +106,7 @@ void InwardLane::complete_first() {
   for (const std::uint32_t fingerprint : batch.fingerprints) tally_.repeats.note_sent(fingerprint);
   acknowledge(batch.messages.last_tag(), batch.messages.count(), true);
   batches_.pop_front();
-  first_is_sent_ = false;
+  first_is_sent_ = first_is_in_doubt_ = false;
   if (is_running()) error_.clear();
 }
 

@@ -41,6 +41,7 @@ class InwardLane final : public Lane {
   std::uint64_t next_{0};  ///< the position of the first batch; 0 until the queue has told it
   bool locked_{false}, loading_{false}, first_is_sent_{false};
   bool asks_position_{true};
+  bool first_is_in_doubt_{false};  ///< one of its loads may still be running
   Millis retry_at_{0};
   std::string unfit_;  ///< describes the message after the last batch, if it cannot move
   Lifetime lifetime_;

@@ -17,6 +17,8 @@ namespace {
 constexpr Millis kConsumerGraceMs = 5000;
 /// The old broker reports basic.get only in its statistics, which are some seconds late.
 constexpr Millis kPollerGraceMs = 15'000;
+/// Fewer rises of that count are taken for an operator who looks at the messages.
+constexpr unsigned kPollsOfConsumer = 3;
 constexpr Millis kLaneIdleMs = 500, kBusyLaneIdleMs = 10'000, kLaneTurnMs = 3000,
                  kLaneRetryMs = 500;
 constexpr Millis kAcknowledgementsSafeMs = 30'000;
@@ -89,7 +91,8 @@ void QueueMove::note_health(Side side, const Sample& next) {
 void QueueMove::look_for_stale_lane() {
   const Estate& estate = *context_.estate;
   if (!lane_ && estate.asked_at > lane_changed_at_)
-    has_stale_lane_ = estate.queues.contains(lock_of(name_));
+    has_stale_lane_ = estate.queues.contains(lock_of(name_)) ||
+                      estate.queues.contains(lock_of(name_on_old(name_, estate)));
 }
 
 void QueueMove::note_old_use() {
@@ -97,12 +100,16 @@ void QueueMove::note_old_use() {
   const OldQueue* old = statistics();
   if (old == nullptr || old->auto_delete) return;  // the lanes of such a queue poll it themselves
   // A count of 0 may only mean that the statistics are not ready.
-  if (old_gets_ && old->gets > *old_gets_) polled_on_old_at_ = old_.asked_at;
+  if (old_gets_ && old->gets > *old_gets_)
+    polls_seen_ = old_.asked_at - std::exchange(polled_on_old_at_, old_.asked_at) < kPollerGraceMs
+                      ? polls_seen_ + 1
+                      : 1;
   if (old->gets != 0) old_gets_ = old->gets;
 }
 
 bool QueueMove::is_polled_on_old() const {
-  return polled_on_old_at_ != 0 && context_.env.steady_ms() - polled_on_old_at_ < kPollerGraceMs;
+  return polls_seen_ >= kPollsOfConsumer &&
+         context_.env.steady_ms() - polled_on_old_at_ < kPollerGraceMs;
 }
 
 // ---- deciding -----------------------------------------------------------------------------------
@@ -123,14 +130,20 @@ bool QueueMove::is_full(Side side) const {
   const std::int64_t ready = sample(side).ready;
   if (side == Side::old && context_.record.phase == Phase::moving && ready >= kSupplyMax)
     return true;
-  return settings_.overflow != broker::Overflow::drop_head && settings_.max_length &&
-         ready >= *settings_.max_length;
+  const std::int64_t bytes = ready * static_cast<std::int64_t>(average_bytes() - 1);
+  return settings_.overflow != broker::Overflow::drop_head &&
+         (ready >= settings_.max_length.value_or(INT64_MAX) ||
+          bytes >= settings_.max_length_bytes.value_or(INT64_MAX));
+}
+
+bool QueueMove::waits_for_alarm() const {
+  return old_.ready != 0 && wanted_origin() == Side::old && context_.env.has_alarm();
 }
 
 bool QueueMove::wants_lane() const {
   const auto from = wanted_origin();
   return from && !lane_ && sample(*from).ready != 0 && sample(*from).asked_at > lane_changed_at_ &&
-         !is_full(other(*from)) && fruitless_lanes_ < kFruitlessLanesMax &&
+         !is_full(other(*from)) && !waits_for_alarm() && fruitless_lanes_ < kFruitlessLanesMax &&
          context_.env.steady_ms() >= retry_at_ && definition() != nullptr &&
          (queue_kind(*definition()) != QueueKind::mqtt || is_paired(context_, *definition()));
 }
@@ -145,6 +158,7 @@ void QueueMove::open_lane() {
   LaneOptions options{name_, *wanted_origin()};
   options.prefetch = static_cast<std::uint16_t>(
       std::clamp<std::uint64_t>(kPrefetchBytes / average_bytes(), 2, kPrefetchMax));
+  if (is_wary_) options.prefetch = 1;
   options.polls = def.auto_delete || (old != nullptr && old->auto_delete);
   options.needs_old_consumer = context_.record.phase == Phase::moving && !is_polled_on_old();
   if (options.from == Side::old) options.queue = name_on_old(name_, *context_.estate);
@@ -163,7 +177,8 @@ bool QueueMove::tick_lane(bool contested) {
                        lane_->idle_ms() > (contested         ? 0
                                            : feeds_consumers ? kBusyLaneIdleMs
                                                              : kLaneIdleMs);
-  const bool had_its_turn = (contested || may_hide_consumers) && lane_->age_ms() > kLaneTurnMs;
+  const bool had_its_turn =
+      (contested || may_hide_consumers || is_wary_) && lane_->age_ms() > kLaneTurnMs;
   const bool is_stuck = !lane_->error().empty() && lane_->held() != 0;
   if (wanted_origin() != lane_->from() || (!is_stuck && (is_full(to) || is_idle || had_its_turn)))
     lane_->stop();
@@ -184,6 +199,7 @@ void QueueMove::end_lane() {
   lane_changed_at_ = context_.env.steady_ms();
   lane_consumers_ = 0;
   if (lane->has_moved_any()) fruitless_lanes_ = 0;
+  is_wary_ = lane->is_hopeless() || (is_wary_ && !lane->has_moved_any());
   if (lane->error().empty()) return;
   if (std::exchange(error_, lane->error()) != lane->error())
     context_.env.log().warning(LogArea::general, "migration: {}: {}", describe("queue", name_),
@@ -233,6 +249,7 @@ void QueueMove::report(Report& report) const {
   Counts counts = tally.total();
   counts.left = emptied.ready + (lane_ && lane_->from() == emptied_side() ? lane_->held() : 0);
   std::string_view error = lane_ && !lane_->error().empty() ? lane_->error() : error_;
+  if (waits_for_alarm()) error = "no messages are added while this cluster has a resource alarm";
   for (const Sample* side : {&here_, &old_})
     if (!side->error.empty()) error = side->error;
   const metadata::QueueDef* def = definition();

@@ -49,6 +49,7 @@ class QueueMove {
   Side emptied_side() const;
   bool is_polled_on_old() const;
   bool is_full(Side side) const;
+  bool waits_for_alarm() const;
   void note_health(Side side, const Sample& next);
   void look_for_stale_lane();
   void note_old_use();
@@ -65,7 +66,9 @@ class QueueMove {
   std::optional<std::uint32_t> lane_consumers_{0};
   Millis consumed_on_old_at_{0}, polled_on_old_at_{0};
   std::optional<std::uint64_t> old_gets_;
+  unsigned polls_seen_{0};  ///< rises of `old_gets_` without a long pause
   bool has_had_consumers_{false};
+  bool is_wary_{false};  ///< a message could not move, so the next lane takes no others with it
   /// A lane that has failed, or that of another leader, may hold messages that no sample counts.
   bool has_stale_lane_{false};
   std::size_t stopped_nodes_{0};  ///< of the old broker

@@ -81,9 +81,11 @@ void QueueMover::recount_next() {
 
 void QueueMover::run_lanes() {
   constexpr int kOpenedPerTick = 8;
+  // The lanes that wait for the end of an alarm must leave room for those that lead outwards.
+  const std::size_t budget = context_.env.has_alarm() ? 2 * kLaneBudget : kLaneBudget;
   std::size_t used = 0;
   for (const auto& [queue, weight] : running_) used += weight;
-  for (int opened = 0; !waiting_.empty() && used < kLaneBudget && opened < kOpenedPerTick;
+  for (int opened = 0; !waiting_.empty() && used < budget && opened < kOpenedPerTick;
        waiting_.pop_front()) {
     is_waiting_.erase(waiting_.front());
     const auto queue = queues_.find(waiting_.front());
@@ -92,7 +94,7 @@ void QueueMover::run_lanes() {
     used += running_.emplace_back(&queue->second, queue->second.lane_weight()).second;
     ++opened;
   }
-  const bool contested = !waiting_.empty() && used >= kLaneBudget;
+  const bool contested = !waiting_.empty() && used >= budget;
   std::erase_if(running_,
                 [contested](const auto& lane) { return !lane.first->tick_lane(contested); });
 }

@@ -21,10 +21,14 @@ QueuePoll::QueuePoll(Context& context, Side side, std::string vhost, Observer ob
 void QueuePoll::tick() {
   if (link_) link_->tick();
   if (link_ && link_->has_ended()) {
-    failure_ = link_->error();
-    link_.reset();
-    cursor_.name.clear();
+    std::string error = std::exchange(link_, nullptr)->error();
     round_at_ = 0;
+    // One queue that hangs must not stop the others. If the broker is gone, the next link fails
+    // too.
+    if (std::exchange(is_asking_, false))
+      return observer_(cursor_, {.asked_at = context_.env.steady_ms(), .error = std::move(error)});
+    failure_ = std::move(error);
+    cursor_.name.clear();
   }
   advance();
 }
@@ -61,6 +65,7 @@ void QueuePoll::advance() {
   constexpr int kUnaskedPerStep = 200;
   const Millis now = context_.env.steady_ms();
   if (now < round_at_ || (link_ && !link_->can_call())) return;
+  is_asking_ = false;
   if (cursor_.name.empty()) round_began_ = now;
   for (int step = 0; step < kUnaskedPerStep; ++step) {
     if (!go_to_next_queue()) {
@@ -82,6 +87,7 @@ void QueuePoll::ask() {
     return;
   }
   const ObjectName asked = side_ == Side::old ? name_on_old(cursor_, *context_.estate) : cursor_;
+  is_asking_ = true;
   amqp::QueueDeclare look;
   look.queue = asked.name;
   look.passive = true;

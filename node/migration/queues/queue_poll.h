@@ -36,6 +36,7 @@ class QueuePoll {
   std::unique_ptr<AmqpLink> link_;
   ObjectName cursor_;
   std::string failure_;  ///< of the link; it answers for all queues of this round
+  bool is_asking_{false};
   Millis round_at_{0}, round_began_{0}, complete_since_{0};
 };
 

@@ -70,6 +70,7 @@ class MigrationEnv final : public migration::Env {
             app_.broker().options().max_message_size,
             broker::mqtt_state::budgets_of(app_.broker()).retained};
   }
+  bool has_alarm() const override { return !app_.broker().alarms().list().empty(); }
   std::uint64_t random() override {
     std::array<char, sizeof(std::uint64_t)> bytes{};
     app_.random(bytes);
