@@ -208,6 +208,23 @@ def stomp_subscriber(port):
     return session
 
 
+def test_a_stand_in_that_drops_messages_is_named_even_after_a_restart(bed):
+    bed.old.api("PUT", "policies/%2F/small", {"pattern": STAND_IN, "definition": {"max-length": 1}})
+    bed.migrate("start")
+    subscriber = Client(bed.new, ("amq.fanout",))
+    await_bindings(bed.old, 1)
+    until(lambda: "warren.migration.overflow" in str(bed.old.api("GET", "queues?columns=name")), "the watch")
+    bed.new.ctl("set_vm_memory_high_watermark", "0")
+    publish(bed.old, *[("amq.fanout", "", b"m")] * 1500)
+    bed.await_status(lambda s: "have missed messages" in str(s["cautions"]), "the warning")
+    subscriber.close()
+    bed.new.ctl("set_vm_memory_high_watermark", "0.4")
+    until(lambda: not bed.old.api("GET", "queues"), "the end of the relay's queues")
+    bed.new.stop()
+    bed.new.start()
+    has(bed.migrate("finish"), "have missed messages")
+
+
 @long_test
 def test_stomp_topics_cross_during_a_move_and_a_return_and_the_limits_are_reported(bed):
     plugins = ("rabbitmq_management", "rabbitmq_stomp", "rabbitmq_consistent_hash_exchange")

@@ -68,9 +68,7 @@ void TopologySync::reconcile(ComparisonRef comparison) {
         definition.identity,
         ApiRequest{HttpMethod::post, "definitions", json::serialize(document_of({definition}))});
   }
-  const std::vector<Definition> arriving = context_.record.phase == Phase::returning
-                                               ? std::vector<Definition>()
-                                               : choose(last_->only_old, Side::old);
+  const std::vector<Definition> arriving = choose(last_->only_old, Side::old);
   has_copied_ = !requests_.empty();
   if (arriving.empty()) return send_next();
   import_here(context_.env, import_text(arriving, *context_.estate), Import::apply,

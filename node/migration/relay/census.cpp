@@ -19,7 +19,6 @@ using BoundQueues = std::map<ObjectName, std::vector<metadata::BindingDef>>;
 /// Walks over this cluster's queues in short steps.
 struct CatalogueWalk {
   BoundQueues found;
-  std::set<ObjectName> names;  ///< of all queues
   ObjectName cursor;
 
   /// Returns false at the end.
@@ -31,7 +30,6 @@ struct CatalogueWalk {
       int seen = 0;
       for (auto at = vhost->queues.upper_bound(cursor.name); at != vhost->queues.end(); ++at) {
         cursor = {*name, at->first};
-        names.insert(names.end(), cursor);
         if (at->first.starts_with(kStandInPrefix) || is_temporary(*at->second, estate))
           found[cursor] = catalogue.bindings_to(*name, at->first, true);
         if (++seen == kQueuesPerStep) return true;
@@ -42,16 +40,10 @@ struct CatalogueWalk {
   }
 };
 
-/// A return copies no new queue to this cluster, so it relays auto-delete queues too. RabbitMQ uses
-/// them for STOMP topics.
-BoundQueues bound_queues_in(const Estate& estate, const json::array& bindings,
-                            const std::set<ObjectName>& here, Phase phase) {
+BoundQueues bound_queues_in(const Estate& estate, const json::array& bindings) {
   BoundQueues found;
   for (const auto& [name, queue] : estate.queues)
-    if (name.name.starts_with(kStandInPrefix) || is_temporary(queue) ||
-        (phase == Phase::returning && queue.kind == QueueKind::ordinary && queue.auto_delete &&
-         !here.contains(name)))
-      found.try_emplace(name);
+    if (name.name.starts_with(kStandInPrefix) || is_temporary(queue)) found.try_emplace(name);
   for (const json::value& item : bindings) {
     const json::object& row = object_of(item);
     const auto queue = found.find({text_in(row, "vhost"), text_in(row, "destination")});
@@ -143,11 +135,11 @@ class CensusBuilder {
 };
 
 Result<Census> census_of(const Estate& estate, const std::string& old_bindings,
-                         const CatalogueWalk& here, Phase phase) {
+                         const CatalogueWalk& here) {
   const auto list = broker::parse_json(old_bindings);
   if (!list || !list->is_array())
     return make_error(Errc::invalid_argument, "the old broker's list of bindings is malformed");
-  const BoundQueues old = bound_queues_in(estate, list->get_array(), here.names, phase);
+  const BoundQueues old = bound_queues_in(estate, list->get_array());
   CensusBuilder builder(estate);
   builder.compare(Side::old, old, here.found);
   builder.compare(Side::here, here.found, old);
@@ -173,20 +165,20 @@ void take_census(Context& context, const Lifetime& lifetime,
                  std::function<void(Result<Census>)> done) {
   context.old.send(
       {HttpMethod::get, "bindings"},
-      lifetime.guard([&env = context.env, estate = context.estate, phase = context.record.phase,
+      lifetime.guard([&env = context.env, estate = context.estate,
                       done = lifetime.guard(std::move(done))](Result<std::string> answer) {
         if (!answer) return done(answer.error());
-        env.in_slices([&env, estate, phase, done, text = std::move(*answer),
-                       walk = CatalogueWalk()]() mutable {
-          if (walk.step(env.catalogue(), *estate)) return true;
-          compute(
-              env,
-              [estate, phase, list = std::move(text), here = std::move(walk)]() mutable {
-                return census_of(*estate, std::exchange(list, {}), std::exchange(here, {}), phase);
-              },
-              done);
-          return false;
-        });
+        env.in_slices(
+            [&env, estate, done, text = std::move(*answer), walk = CatalogueWalk()]() mutable {
+              if (walk.step(env.catalogue(), *estate)) return true;
+              compute(
+                  env,
+                  [estate, list = std::move(text), here = std::move(walk)]() mutable {
+                    return census_of(*estate, std::exchange(list, {}), std::exchange(here, {}));
+                  },
+                  done);
+              return false;
+            });
       }));
 }
 

@@ -10,6 +10,7 @@ namespace {
 
 /// Each has up to four connections and about 3 MiB.
 constexpr std::size_t kRoutesMax = 128;
+constexpr std::string_view kRelayNote = "relay";
 constexpr Millis kRouteRetryMs = 1000, kRouteErrorShownMs = 5000;
 
 }  // namespace
@@ -34,11 +35,30 @@ void check_temporary_queues(const Estate& estate, Findings& findings) {
 
 Relay::Relay(Context& context) : context_(context), account_{context.env} {
   context.replies = this;
+  stored_ = stored_note(context.env.catalogue(), kRelayNote);
+  for (std::string& loss : texts_in(stored_, "losses")) account_.losses.insert(std::move(loss));
+  account_.duplicates = number_in(stored_, "duplicates");
+}
+
+void Relay::store_account() {
+  if (storing_ || (array_in(stored_, "losses").size() == account_.losses.size() &&
+                   number_in(stored_, "duplicates") == account_.duplicates))
+    return;
+  storing_ = true;
+  const json::object note{
+      {"losses", to_json_array({account_.losses.begin(), account_.losses.end()})},
+      {"duplicates", account_.duplicates}};
+  commit_all(context_.env, {put_note(kRelayNote, note)},
+             lifetime_.guard([this, note](const Result<void>& result) {
+               storing_ = false;
+               if (result) stored_ = note;
+             }));
 }
 
 void Relay::tick() {
   constexpr int kTasksPerTick = 300;
   if (context_.record.phase == Phase::rehearsing) return;
+  store_account();
   renew_census();
   for (int n = 0; n < kTasksPerTick && !tasks_.empty(); ++n, tasks_.pop_front()) {
     StandInTask& task = tasks_.front();

@@ -34,6 +34,7 @@ class Relay final : public Part, private ReplyAddresses {
   /// Null if the budget has no room.
   Route* route_for(Side home, const std::string& vhost);
   void renew_census();
+  void store_account();
   /// Returns false if the route is no longer needed.
   bool tick_route(const std::string& vhost, Route& route);
 
@@ -42,7 +43,8 @@ class Relay final : public Part, private ReplyAddresses {
   std::map<std::pair<std::string, Side>, Route> routes_;
   std::deque<StandInTask> tasks_;
   Millis counted_{0};  ///< identifies the estate of the last census
-  bool counting_{false}, has_census_{false};
+  json::object stored_;
+  bool storing_{false}, counting_{false}, has_census_{false};
   std::string error_;
   Lifetime lifetime_;
 };

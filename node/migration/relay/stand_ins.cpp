@@ -10,17 +10,20 @@ namespace warren::migration {
 
 namespace {
 
-/// The expiry removes a stand-in that a forced end has left. The last three arguments keep a policy
-/// from refusing publishers, or from filling a queue of dead letters.
-std::string stand_in_arguments() {
+/// Keeps the last message that a stand-in has dropped, as the sign of a loss.
+constexpr const char* kOverflowQueue = "warren.migration.overflow";
+
+/// The expiry removes a queue that a forced end has left. The last three arguments also keep a
+/// policy from refusing publishers, or from filling a queue of dead letters.
+std::string bounded_queue_arguments(std::int32_t length, const char* dropped_to) {
   FieldTable arguments;
   arguments.set("x-queue-type", "classic");
   arguments.set("x-expires", std::int32_t{600'000});
-  arguments.set("x-max-length", std::int32_t{100'000});
+  arguments.set("x-max-length", length);
   arguments.set("x-max-length-bytes", std::int32_t{128 << 20});
   arguments.set("x-overflow", "drop-head");
   arguments.set("x-dead-letter-exchange", "");
-  arguments.set("x-dead-letter-routing-key", "warren.migration.nowhere");
+  arguments.set("x-dead-letter-routing-key", dropped_to);
   return arguments.encode();
 }
 
@@ -51,6 +54,7 @@ std::string StandIns::error() const {
 bool StandIns::is_unused() const {
   constexpr Millis kLingerMs = 10'000;
   return step_ == Step::done && tasks_.empty() && consumed_.empty() && forwarder_.is_idle() &&
+         !has_overflow_queue_ &&
          (context_.stopping || context_.env.steady_ms() - used_at_ > kLingerMs);
 }
 
@@ -105,7 +109,33 @@ void StandIns::advance() {
     waits_ = true;
     run_step();
   }
+  if (!waits_ && control_.can_call()) watch_overflow();
   control_.flush();
+}
+
+void StandIns::watch_overflow() {
+  constexpr Millis kEveryMs = 5000;
+  const bool is_needed = !consumed_.empty();
+  if (is_needed ? context_.env.steady_ms() < watch_at_ : !has_overflow_queue_) return;
+  watch_at_ = is_needed ? context_.env.steady_ms() + kEveryMs : 0;
+  const auto judge = [this, is_needed](const auto& answer) {
+    has_overflow_queue_ = is_needed;
+    if (answer.message_count != 0)
+      account_.note(
+          fmt::format("temporary queues in vhost '{}' have missed messages that waited in too "
+                      "great a number, or for too long",
+                      vhost_));
+  };
+  const auto refused = [this](std::uint16_t, const std::string&) { has_overflow_queue_ = false; };
+  if (!is_needed)
+    return control_.client().call<amqp::QueueDeleteOk>(amqp::QueueDelete{0, kOverflowQueue}, judge,
+                                                       refused);
+  const std::string arguments = bounded_queue_arguments(1, "warren.migration.nowhere");
+  amqp::QueueDeclare method;
+  method.queue = kOverflowQueue;
+  method.durable = true;
+  method.arguments.pairs = arguments;
+  control_.client().call<amqp::QueueDeclareOk>(method, judge, refused);
 }
 
 /// The tasks of a census take turns, because the next census may come before all are done.
@@ -201,7 +231,7 @@ void StandIns::declare(const std::string& queue) {
   if (queue.size() > broker::kMaxNameBytes) return give_up("its name is too long");
   if (consumed_.size() >= kStandInsMax)
     return give_up(fmt::format("{} others are served already", kStandInsMax));
-  const std::string arguments = stand_in_arguments();
+  const std::string arguments = bounded_queue_arguments(100'000, kOverflowQueue);
   amqp::QueueDeclare method;
   method.queue = queue;
   method.durable = true;

@@ -38,6 +38,7 @@ class StandIns {
   bool begin_task();
   /// A step ends with go_to(), at once or after its answer.
   void run_step();
+  void watch_overflow();
   void probe();
   void on_probed(bool is_alive);
   void declare(const std::string& queue);
@@ -67,7 +68,8 @@ class StandIns {
   std::set<std::string> consumed_;
   std::set<std::string> plain_;  ///< addresses that were recently found to get no stand-in
   std::deque<std::pair<Millis, std::string>> plain_by_age_;
-  Millis used_at_;
+  Millis used_at_, watch_at_{0};
+  bool has_overflow_queue_{false};
 };
 
 }  // namespace warren::migration
