@@ -29,7 +29,8 @@ def take_all(broker, queue, vhost="/"):
         deliveries = channel.consume(queue, auto_ack=True, inactivity_timeout=60)
         for _, (method, properties, body) in zip(range(count), deliveries):
             fields = {name: value for name, value in vars(properties).items() if value is not None}
-            taken.append({"exchange": method.exchange, "key": method.routing_key, "redelivered": method.redelivered,
+            taken.append({"exchange": method.exchange, "key": method.routing_key,
+                          "redelivered": method.redelivered,
                           "body": body, **fields})
     return taken
 

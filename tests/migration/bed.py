@@ -24,7 +24,8 @@ class Workshop:
         self.rabbit = RabbitMQ("old", folder, programs, self.epmd_port)
 
     def __enter__(self):
-        self.epmd = subprocess.Popen([self.programs[1] / "epmd", "-address", "127.0.0.1", "-port", str(self.epmd_port)])
+        self.epmd = subprocess.Popen([self.programs[1] / "epmd", "-address", "127.0.0.1", "-port",
+                                      str(self.epmd_port)])
 
     def __exit__(self, *_):
         if self.rabbit.process and not self.rabbit.died():
@@ -60,7 +61,8 @@ class Bed:
         return self.nodes[-1].start()
 
     def rabbitmq(self, name, **settings):
-        self.nodes.append(RabbitMQ(name, self.folder, self.workshop.programs, self.workshop.epmd_port, **settings))
+        self.nodes.append(RabbitMQ(name, self.folder, self.workshop.programs, self.workshop.epmd_port,
+                                   **settings))
         return self.nodes[-1].start()
 
     def three_nodes(self):
@@ -100,7 +102,9 @@ class Bed:
         return self.await_status(lambda s: s["moved"] >= count and s["left"] == 0, f"{count} moved messages")
 
     def describe(self):
-        return "".join(self.new.ctl("migrate", "status", check=False)[1:])[:4000] if "new" in vars(self) else ""
+        if "new" not in vars(self):
+            return ""
+        return "".join(self.new.ctl("migrate", "status", check=False)[1:])[:4000]
 
     def close(self):
         self.undo.close()

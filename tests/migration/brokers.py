@@ -17,10 +17,11 @@ QUIET_ERLANG = "+S 1:1 +sbwt none +sbwtdcpu none +sbwtdio none -kernel inet_dist
 
 
 def debian_rabbitmq(cache):
-    """The folder of the programs. Installing the package would start a service, and take Warren's command names."""
+    """The folder of the programs. An installed package would start a service and take our commands."""
     if not (cache / "usr").exists():
         cache.mkdir(parents=True, exist_ok=True)
-        subprocess.run(["apt-get", "-q", "download", "rabbitmq-server"], cwd=cache, check=True, capture_output=True)
+        subprocess.run(["apt-get", "-q", "download", "rabbitmq-server"], cwd=cache, check=True,
+                       capture_output=True)
         subprocess.run(["dpkg-deb", "-x", max(cache.glob("*.deb")), cache], check=True)
     return next(cache.glob("usr/lib/rabbitmq/lib/rabbitmq_server-*/sbin"))
 
@@ -37,7 +38,8 @@ class Broker(nodes.Node):
         if "rabbitmq_mqtt" in plugins:
             config += f"mqtt.listeners.tcp.1 = 127.0.0.1:{self.mqtt_port}\n"
         if "rabbitmq_stream" in str(plugins):
-            config += f"stream.listeners.tcp.1 = 127.0.0.1:{self.stream_port}\nstream.advertised_host = localhost\n"
+            config += f"stream.listeners.tcp.1 = 127.0.0.1:{self.stream_port}\n"
+            config += "stream.advertised_host = localhost\n"
         super().__init__(kind, name, folder, "collect_statistics_interval = 500\n" + config, plugins, **more)
 
     def api(self, method, path, body=None):
@@ -58,12 +60,13 @@ class Broker(nodes.Node):
 
 
 class RabbitMQ(Broker):
-    """`programs` has the folder of the scripts, and that of its Erlang. Nodes of one cluster share `epmd_port`."""
+    """`programs` has the folders of the scripts and of Erlang. Nodes of one cluster share `epmd_port`."""
 
     def __init__(self, name, folder, programs, epmd_port, config="", plugins=PLUGINS):
         sbin, erlang = programs
         env = {"PATH": f"{erlang}:{os.environ['PATH']}", "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": QUIET_ERLANG}
-        super().__init__("oracle", name, folder, f"default_user = {USER}\ndefault_pass = {PASSWORD}\n{config}",
+        super().__init__("oracle", name, folder,
+                         f"default_user = {USER}\ndefault_pass = {PASSWORD}\n{config}",
                          plugins, bin_dir=sbin, env=env, epmd_port=epmd_port)
         self.url = f"http://127.0.0.1:{self.http_port}"
 

@@ -39,10 +39,12 @@ def fill_each_kind(old):
         channel.basic_publish("events", "", b"bare")
         channel.basic_publish("", "dies", b"dead letter")
         for name in names:
-            until(lambda: channel.queue_declare(name, passive=True).method.message_count == 14, "the dead letter")
+            until(lambda: channel.queue_declare(name, passive=True).method.message_count == 14,
+                  "the dead letter")
             for _ in range(0 if name.startswith("single") else 2):
                 channel.basic_nack(channel.basic_get(name)[0].delivery_tag)
-                until(lambda: channel.queue_declare(name, passive=True).method.message_count == 14, "the return")
+                until(lambda: channel.queue_declare(name, passive=True).method.message_count == 14,
+                      "the return")
     return {kind: take_all(old, kind + " twin") for kind in KINDS}
 
 
@@ -122,11 +124,13 @@ def test_publishers_and_consumers_change_over_in_either_order(bed):
         for name in names:
             channel.queue_declare(name, durable=True)
             channel.queue_bind(name, "amq.topic", name + ".*")
-    pairs = [(Publisher(bed, bed.old, "amq.topic", name + ".key"), Consumer(bed, bed.old, name)) for name in names]
+    pairs = [(Publisher(bed, bed.old, "amq.topic", name + ".key"), Consumer(bed, bed.old, name))
+             for name in names]
     for pair in pairs:
         await_flow(*pair)
     bed.migrate("start")
-    status = bed.await_status(lambda s: {c["name"] for c in s["clients"]} == {a.name for p in pairs for a in p}
+    status = bed.await_status(lambda s: {c["name"] for c in s["clients"]}
+                              == {a.name for p in pairs for a in p}
                               and all(row["old_consumers"] for row in s["queues"]), "the clients")
     eq(status["moved"], 0, "messages that were taken from consumers of the old broker")
     for step in range(2):
@@ -134,7 +138,8 @@ def test_publishers_and_consumers_change_over_in_either_order(bed):
             pair[(index + step) % 2].broker = bed.new
             await_flow(*pair)
         if step == 0:
-            has(bed.migrate("finish", code=70), "(consumer of publisher first) of user 'admin' uses the old broker")
+            has(bed.migrate("finish", code=70),
+                "(consumer of publisher first) of user 'admin' uses the old broker")
     eq(bed.answer("finish")["duplicates"], 0)
     for publisher, consumer in pairs:
         publisher.stop()

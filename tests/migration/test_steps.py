@@ -28,7 +28,8 @@ def definitions_of(node):
 def test_the_commands_of_the_manual_move_a_queue_in_and_back(bed):
     declare(bed.old, "orders", 5)
     page = (nodes.ROOT / "docs" / "migration.md").read_text().replace("http://old:15672", bed.old.url)
-    for command in re.findall(r"^rabbitmqctl migrate (.*)", page.partition("## What a message keeps")[0], re.M):
+    for command in re.findall(r"^rabbitmqctl migrate (.*)", page.partition("## What a message keeps")[0],
+                              re.M):
         output = bed.migrate(*command.split(), login=False)
     has(output, "5 moved here, 5 sent to the old broker")
     eq(numbers_in(bed.old, "orders"), list(range(5)))
@@ -103,7 +104,8 @@ def test_a_busy_federated_exchange_changes_over_without_a_gap(bed):
     bed.old.api("POST", "bindings/%2F/e/amq.fanout/q/q", {})
     bed.old.api("PUT", "parameters/federation-upstream/%2F/up",
                 {"value": {"uri": f"amqp://link:link@127.0.0.1:{upstream.port}"}})
-    bed.old.api("PUT", "policies/%2F/f", {"pattern": "^amq.fanout$", "definition": {"federation-upstream": "up"}})
+    bed.old.api("PUT", "policies/%2F/f",
+                {"pattern": "^amq.fanout$", "definition": {"federation-upstream": "up"}})
     publisher = Publisher(bed, upstream, "amq.fanout", "")
     until(lambda: bed.old.ready("q"), "the old link")
     bed.migrate("start")
@@ -140,7 +142,8 @@ def test_definitions_move_whole_and_the_password_is_kept_nowhere(bed):
     old.api("PUT", "topic-permissions/closed/app", {"exchange": "amq.topic", "write": "a", "read": "b"})
     old.api("PUT", "vhost-limits/closed/max-queues", {"value": 1})
     for kind in ("policies", "operator-policies"):
-        old.api("PUT", f"{kind}/closed/p", {"pattern": "q", "definition": {"max-length": 9}, "apply-to": "queues"})
+        old.api("PUT", f"{kind}/closed/p",
+                {"pattern": "q", "definition": {"max-length": 9}, "apply-to": "queues"})
     old.api("DELETE", f"permissions/closed/{USER}")
     bed.migrate("start")
     bed.await_moved(4)
@@ -148,12 +151,14 @@ def test_definitions_move_whole_and_the_password_is_kept_nowhere(bed):
     eq(bed.new.api("GET", "overview")["rabbitmq_version"][0], str(old.major))
     assert "migration" not in str([bed.new.api("GET", "global-parameters"), definitions_of(bed.new)])
     for method in ("PUT", "DELETE"):
-        eq(bed.new.http(method, "/api/global-parameters/warren_migration_state", {"value": 1}, USER, PASSWORD)[0], 400)
+        eq(bed.new.http(method, "/api/global-parameters/warren_migration_state", {"value": 1}, USER,
+                        PASSWORD)[0], 400)
     eq(bed.new.http("GET", "/api/migration", None, "app", "pw")[0], 401)
     eq(bed.answer("finish")["differences"], [])
     eq([user["name"] for user in old.api("GET", "users")], [USER, "app"])
     bed.new.stop()
-    eq([path for path in bed.new.folder.rglob("*") if path.is_file() and PASSWORD.encode() in path.read_bytes()], [])
+    eq([path for path in bed.new.folder.rglob("*")
+        if path.is_file() and PASSWORD.encode() in path.read_bytes()], [])
 
 
 def test_mistakes_are_refused_in_words(bed):
@@ -175,7 +180,8 @@ def test_mistakes_are_refused_in_words(bed):
         has(refusal(step), "no migration is running")
     has(bed.migrate("status"), "No migration")
     (bed.folder / "password").write_text(PASSWORD + "\r\n")
-    has(bed.migrate("plan", url + "/#/queues", "-u", USER, "--password-file", bed.folder / "password", login=False),
+    has(bed.migrate("plan", url + "/#/queues", "-u", USER, "--password-file", bed.folder / "password",
+                    login=False),
         "Nothing was changed")
 
 
@@ -192,6 +198,7 @@ def test_tls_is_used_and_the_certificate_is_checked(bed):
     has(bed.migrate("start", code=69), "certificate verify failed")
     bed.migrate("start", "--cacertfile", folder / "ca.pem")
     bed.await_moved(10)
-    until(lambda: {row.get("ssl") for row in bed.old.api("GET", "connections")} == {True}, "connections with TLS")
+    until(lambda: {row.get("ssl") for row in bed.old.api("GET", "connections")} == {True},
+          "connections with TLS")
     bed.old.kill9()
     has(bed.migrate("finish", "--force"), "the old broker does not answer")

@@ -9,7 +9,8 @@ import node
 
 @contextlib.contextmanager
 def running(folder):
-    old, new = (node.Node("warren", name, folder, plugins=("rabbitmq_management",)) for name in ("old", "new"))
+    old, new = (node.Node("warren", name, folder, plugins=("rabbitmq_management",))
+                for name in ("old", "new"))
     with contextlib.ExitStack() as stack:
         for broker in (old, new):
             stack.callback(broker.start().stop)
