@@ -1,5 +1,6 @@
 """Nodes of either broker die while messages move."""
 
+import itertools
 import signal
 
 from applications import QUORUM, Publisher, fill, numbers_in
@@ -46,7 +47,8 @@ def test_a_kill_on_each_side_loses_nothing_and_duplicates_are_counted(bed):
     arrived = {name: numbers_in(bed.new, name) for name in QUEUES}
     for name, numbers in arrived.items():
         first_copies = list(dict.fromkeys(numbers))
-        assert first_copies == sorted(first_copies), f"{name} is out of order"
+        steps = [pair for pair in itertools.pairwise([-1, *first_copies]) if pair[1] != pair[0] + 1]
+        assert first_copies == sorted(first_copies), f"{name} is out of order: {steps[:20]}"
         eq({*range(BACKLOG), *publishers[name].confirmed} - set(numbers), set(), f"lost from {name}")
     eq(account["moved"], sum(map(len, arrived.values())))
     duplicates = sum(len(numbers) - len(set(numbers)) for numbers in arrived.values())

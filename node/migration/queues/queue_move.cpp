@@ -79,6 +79,12 @@ void QueueMove::note_health(Side side, const Sample& next) {
   constexpr Millis kLivelyMs = 1000;
   const std::size_t stopped = context_.estate->stopped_nodes.size();
   if (std::exchange(stopped_nodes_, stopped) < stopped) tally.note_fault(Side::old);
+  // A quorum queue that has restarted answers before its election. Only after that does it take
+  // back
+  // the messages of a former lane, which a new one would overtake.
+  constexpr Millis kElectionMs = 3000;
+  if (side == Side::old && !old_.error.empty())
+    old_settled_at_ = context_.env.steady_ms() + kElectionMs;
   if (!next.error.empty()) {
     if (sample(side).error.empty()) tally.note_fault(side);
   } else if (!lane_ || lane_->from() != side) {
@@ -144,7 +150,8 @@ bool QueueMove::wants_lane() const {
   const auto from = wanted_origin();
   return from && !lane_ && sample(*from).ready != 0 && sample(*from).asked_at > lane_changed_at_ &&
          !is_full(other(*from)) && !waits_for_alarm() && fruitless_lanes_ < kFruitlessLanesMax &&
-         context_.env.steady_ms() >= retry_at_ && definition() != nullptr &&
+         context_.env.steady_ms() >= retry_at_ && old_.asked_at >= old_settled_at_ &&
+         definition() != nullptr &&
          (queue_kind(*definition()) != QueueKind::mqtt || is_paired(context_, *definition()));
 }
 

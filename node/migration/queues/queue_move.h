@@ -73,6 +73,7 @@ class QueueMove {
   bool has_stale_lane_{false};
   std::size_t stopped_nodes_{0};  ///< of the old broker
   Millis retry_at_{0};
+  Millis old_settled_at_{0};     ///< no lane opens on an earlier count
   unsigned fruitless_lanes_{0};  ///< in a row, that took messages and moved none
   std::string error_;
 };
