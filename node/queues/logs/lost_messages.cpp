@@ -6,6 +6,7 @@
 #include "node/message/message.h"
 #include "node/queues/queue/log_codec.h"
 #include "node/queues/queue/varint.h"
+#include "node/queues/stream/follow_index.h"
 #include "node/queues/stream/stream_codec.h"
 
 namespace warren::queue_logs {
@@ -21,6 +22,14 @@ std::optional<broker::Chunk> chunk_at(raft::Index entry, const broker::FetchEntr
   if (!record) return std::nullopt;
   const auto chunk = broker::decode_chunk(record->bytes);
   return chunk && !chunk->in_outbox ? std::optional(*chunk) : std::nullopt;
+}
+
+/// The messages of an outbox have no offsets by which they could be counted.
+bool touches_outbox(const broker::StreamIndex& stream, raft::Index first, raft::Index last) {
+  const broker::FollowIndex* follow = stream.find_follow();
+  if (follow == nullptr || follow->waiting() == 0) return false;
+  const raft::Index entry = follow->outbox().following(first - 1);
+  return entry != 0 && entry <= last;
 }
 
 }  // namespace
@@ -62,6 +71,7 @@ std::vector<LostMessages> lost_in_stream(const broker::StreamIndex& stream,
       end = chunk ? chunk->first : 0;
     }
     LostMessages& messages = lost.emplace_back(LostMessages{first});
+    if (touches_outbox(stream, first, entries[at])) continue;
     if (from) messages.position = *from - 1;
     if (from && end != 0) messages.count = end - *from;
   }

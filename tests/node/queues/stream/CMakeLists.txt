@@ -1,1 +1,1 @@
-warren_test(stream_test DEPS warren_stream)
+warren_test(stream_test DEPS warren_queue_logs)

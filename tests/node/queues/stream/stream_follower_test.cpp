@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "node/queues/logs/lost_messages.h"
 #include "tests/node/queues/stream/stream_fixture.h"
 
 namespace warren::broker::test {
@@ -43,6 +44,20 @@ TEST_F(StreamFollowerTest, ACheckpointKeepsTheOutbox) {
   EXPECT_TRUE(restored.follow().state().follows);
   EXPECT_EQ(restored.follow().waiting(), 2U);
   EXPECT_EQ(restored.follow().outbox().first_entry(), 2U);
+}
+
+TEST_F(StreamFollowerTest, ARepairDoesNotTakeALostEntryOfTheOutboxForEmpty) {
+  ASSERT_TRUE(take({FollowStep::Kind::end}, 0));
+  publish({"a"});
+  ASSERT_TRUE(take({FollowStep::Kind::begin, 7}, 0));
+  publish({"b", "c"});
+  commit();
+  const auto lost = queue_logs::lost_in_stream(
+      *machine_.index(), std::vector<raft::Index>{committed_}, [this](raft::Index entry) {
+        return Result<raft::Slice>(raft::Slice::of(log_.records[entry - 1]));
+      });
+  ASSERT_EQ(lost.size(), 1U);
+  EXPECT_FALSE(lost.front().count);
 }
 
 TEST(FollowStateTest, ATranslatedOffsetSkipsNoMessageWhenTheOrdersDiffer) {
