@@ -77,12 +77,14 @@ std::deque<Outgoing> outgoing_of(const broker::FollowAnswer& answer, std::string
   std::deque<Outgoing> all;
   for (const broker::FollowAnswer::Records& chunk : answer.outgoing) {
     std::vector<Outgoing> messages;
+    Millis ms = 0;
     for (std::string_view rest = chunk.bytes; broker::MessageView::valid(rest);) {
       const broker::MessageView record(rest.data());
       if (const auto pack = broker::read_pack(record))
         add_pack(*pack, stream, dialect, messages);
       else
         messages.push_back(outgoing_record(record, dialect));
+      ms = static_cast<Millis>(record.timestamp_ms());
       rest.remove_prefix(record.record_size());
     }
     broker::Position next = chunk.first;
@@ -90,6 +92,7 @@ std::deque<Outgoing> outgoing_of(const broker::FollowAnswer& answer, std::string
       const broker::Position position = std::max(from, std::exchange(next, next + message.count));
       if (next <= from) continue;
       message.count = static_cast<std::uint32_t>(next - position);
+      message.ms = ms;
       message.number = answer.state.first_outgoing + (position - from);
       if (!all.empty() && all.back().number + all.back().count != message.number) return all;
       all.push_back(std::move(message));

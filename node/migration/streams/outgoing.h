@@ -26,6 +26,7 @@ struct Outgoing {
   std::string filter_value{};
   std::string reference{};  ///< of the client's publisher, if it has a name
   std::uint64_t id{0};
+  Millis ms{0};  ///< when it was published
 };
 
 /// The messages of the answer from the first outgoing one on, up to the first gap among them.

@@ -174,14 +174,26 @@ void StreamLane::list_names() {
 /// and declared again. A lane therefore begins with the last chunk that was copied.
 bool StreamLane::must_read_anew(const OldChunks& read) {
   const bool is_first = std::exchange(reading_, Reading::onwards) == Reading::at_last_copied;
-  if (read.chunks.empty())
-    return is_first && dialect_ != StreamDialect::amqp && merge_.stream().state.old_next > 1;
+  const Position old_next = merge_.stream().state.old_next;
+  // Unless retention has removed that chunk, a stored offset may have taken its place.
+  if (read.chunks.empty() || read.chunks.front().first >= old_next)
+    return is_first && dialect_ != StreamDialect::amqp && old_next > 1;
   if (!merge_.contradicts(read.chunks.front())) return false;
   merge_.add_step({FollowStep::Kind::rewind});
   return true;
 }
 
+/// AMQP shows no times, so the new messages of a shortened stream cannot be told from copied ones.
+void StreamLane::check_length(const OldChunks& read) {
+  const Position old_next = merge_.stream().state.old_next;
+  has_reached_copy_ |=
+      old_next == 1 ||
+      (!read.chunks.empty() && read.chunks.back().first + read.chunks.back().count >= old_next);
+  progress_.was_shortened |= read.reaches_end && !has_reached_copy_;
+}
+
 void StreamLane::on_read(OldChunks read) {
+  if (dialect_ == StreamDialect::amqp) check_length(read);
   if (must_read_anew(read)) {
     old_->seek(1);
     return store();

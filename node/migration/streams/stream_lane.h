@@ -20,8 +20,9 @@ struct StreamProgress {
   bool is_behind{false};  ///< the old stream has more messages
   bool has_ended{false};  ///< the stream does not follow, and need not
   bool has_too_many_names{false};
-  Millis checked_at{-1};  ///< the steady time before which everything has moved
-  Millis list_at{0};      ///< when the old broker is next asked for all names of the stream
+  bool was_shortened{false};  ///< AMQP has not delivered the last copied message again
+  Millis checked_at{-1};      ///< the steady time before which everything has moved
+  Millis list_at{0};          ///< when the old broker is next asked for all names of the stream
   std::string error{};
   TrackedNames revealed{};  ///< names that the stream has not stored yet
   std::size_t address{0};
@@ -56,6 +57,7 @@ class StreamLane {
   void list_names();
   void on_read(OldChunks read);
   bool must_read_anew(const OldChunks& read);
+  void check_length(const OldChunks& read);
   TrackedNames client_names() const;
   void merge(const OldChunks& read, const TrackedNames& numbers);
   void take_numbers(const TrackedNames& numbers);
@@ -72,7 +74,7 @@ class StreamLane {
   std::unique_ptr<OldStream> old_;
   Round round_;
   enum class Reading : std::uint8_t { not_yet, at_last_copied, onwards } reading_{Reading::not_yet};
-  bool is_waiting_{true}, has_ended_{false}, yields_{false};
+  bool is_waiting_{true}, has_ended_{false}, yields_{false}, has_reached_copy_{false};
   Millis round_at_{0}, numbers_at_{0}, busy_at_{0};
   std::optional<Millis> echo_missing_since_;
   Lifetime lifetime_;

@@ -152,15 +152,29 @@ std::vector<Publication> StreamMerge::offer() {
   return publications;
 }
 
-/// Either a publisher has used the same ids on both brokers, or the old stream's retention has
-/// removed the echo. Only retention can do so a second time, and it has the last word.
+/// The message becomes part of the stream without a position in the old one.
+void StreamMerge::keep_without_echo(const Outgoing& message) {
+  FollowStep step{FollowStep::Kind::copy, message.count};
+  if (!stream_.state.own.empty()) return add_step(step);
+  std::string records = message.record;
+  if (std::string_view entry = message.entry; records.empty())
+    records =
+        broker::make_unlisted_pack(message.entry, 1, broker::take_entry(entry)->records, message.ms)
+            ->bytes();
+  step.count = broker::MessageView(records.data()).positions();
+  step.here_first = stream_.next;
+  step.ms = static_cast<std::uint64_t>(message.ms);
+  add_step(step, std::move(records));
+}
+
+/// A publisher may have used the same ids on both brokers. If the second echo is missing too, the
+/// old stream has dropped it or was replaced, and a third attempt would not help.
 std::vector<Publication> StreamMerge::offer_again() {
   std::vector<Publication> publications;
-  FollowStep removed, step{FollowStep::Kind::offer};
+  FollowStep step{FollowStep::Kind::offer};
   for (; !outgoing_.empty() && has_id(second_reference_, outgoing_.front().number);
        outgoing_.pop_front())
-    removed.number += outgoing_.front().count;
-  if (removed.number != 0) add_step(removed);
+    keep_without_echo(outgoing_.front());
   for (const Outgoing& message : outgoing_) {
     if (!is_sent(message)) break;
     publications.push_back(publication_of(message, second_reference_, message.number));

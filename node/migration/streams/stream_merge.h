@@ -52,6 +52,7 @@ class StreamMerge {
   bool is_echo(std::string_view data) const;
   void add_message(Run& run, std::string_view data, const broker::FollowStep& place);
   void end_run(Run& run);
+  void keep_without_echo(const Outgoing& message);
 
   const std::string name_, reference_, second_reference_;
   const StreamDialect dialect_;

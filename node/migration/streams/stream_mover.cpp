@@ -184,6 +184,12 @@ void StreamMover::report_stream(const ObjectName& name, const Stream& stream,
         fmt::format("has other offsets on each broker from offset {} on; stored offsets are "
                     "translated, but not those that an application keeps",
                     progress.differs_from - 1));
+  if (returns && progress.differs_from == 1)
+    caution("keeps only here any messages that the old stream had and has lost");
+  if (progress.was_shortened)
+    caution(
+        "seems to have been replaced or shortened on the old broker; new messages at offsets that "
+        "were copied before do not move");
   if (progress.has_too_many_names)
     caution(
         fmt::format("has more than {} names of readers or of publishers, and the numbers of the "

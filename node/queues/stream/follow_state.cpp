@@ -68,6 +68,7 @@ void FollowState::apply(const FollowStep& step) {
     case Kind::copy:
       settle(step.number);
       if (step.count == 0) return;
+      if (step.old_first == 0) return note_difference(here.first);  // kept without an echo
       (step.number == 0 ? copied : returned) += step.count;
       old_next = step.old_first + step.count;
       old_ms = step.ms;
