@@ -17,6 +17,7 @@
 #include "node/queues/logs/copy_machine.h"
 #include "node/queues/logs/journal.h"
 #include "node/queues/logs/lost_messages.h"
+#include "node/queues/stream/follow_index.h"
 #include "node/queues/stream/pack_messages.h"
 
 namespace warren::server {
@@ -190,7 +191,12 @@ Result<void> each_stored_slice(const storage::Store& store, const metadata::Queu
     return Result<raft::Slice>(raft::Slice::of(queue_logs::empty_record(true)));
   });
   if (auto visited = visit_slices(*source, max_bytes, visit, copy.gaps); !visited) return visited;
-  return replayed ? copy.gaps.outcome() : replayed;
+  if (auto whole = replayed ? copy.gaps.outcome() : replayed; !whole) return whole;
+  const broker::FollowIndex* follow = stream ? copy.machine.stream()->find_follow() : nullptr;
+  if (follow == nullptr || follow->waiting() == 0) return {};
+  return make_error(Errc::unavailable,
+                    std::to_string(follow->waiting()) +
+                        " of its messages wait for the old broker of a migration");
 }
 
 namespace {

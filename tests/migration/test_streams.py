@@ -7,6 +7,7 @@ import threading
 
 import pika
 
+import node as nodes
 import stream_wire as wire
 from bed import long_test
 from brokers import PASSWORD, USER
@@ -151,6 +152,13 @@ def test_amqp_readers_of_both_brokers_see_the_same_messages(bed):
     bed.migrate("start")
     publish(bed.new, ("amq.topic", "c.d", b"new", PROPERTIES))
     eq(deliveries(bed.new, 3), deliveries(bed.old, 3))
+    with Client(bed.old) as client:
+        client.declare(1, "s")
+        pairs = b"\xa3\x0ax-exchange\xa1\x01e\xa3\x0dx-routing-key\xa1\x01k"
+        annotated = b"\0Sr\xc1" + bytes([len(pairs) + 1, 4]) + pairs + wire.message("annotated")
+        client.send_entries(1, {1: wire.sized(annotated)})
+        client.confirms(1)
+    eq([deliveries(broker, 4)[-1][:2] for broker in (bed.old, bed.new)], [("e", "k")] * 2)
     if bed.old.major >= 4:
         write(bed.new, ["red"], filter_value="red")
         with Client(bed.old) as reader:
@@ -267,6 +275,83 @@ def test_reused_ids_and_a_replaced_old_stream_lose_nothing(bed):
     account = finish(bed)
     eq(account["duplicates"], 2)
     has(str(account["left_behind"]), "has other offsets")
+
+
+@long_test
+def test_a_replaced_old_stream_is_noticed_when_a_stored_offset_lies_at_the_end_of_the_copy(bed):
+    create(bed.old, "s")
+    write(bed.old, ["a", "b"])
+    bed.migrate("start")
+    bed.await_moved(2)
+    bed.new.kill9()
+    bed.old.api("DELETE", "queues/%2F/s")
+    create(bed.old, "s")
+    write(bed.old, ["c"])
+    store(bed.old, "reader", 0)
+    write(bed.old, ["d"])
+    eq([entry[0] for entry in entries(bed.old, "d")], [0, 2])
+    bed.new.start()
+    eq(bodies(entries(bed.new, "d")), list("abcd"))
+    has(str(go_back(bed)["left_behind"]), "keeps only here")
+
+
+@long_test
+def test_a_replaced_old_stream_without_the_plugin_loses_no_message_that_was_confirmed_here(bed):
+    bed.old = bed.rabbitmq("plain", plugins=("rabbitmq_management",))
+    publish(bed.old, *(("", "s", body) for body in series("o", 5)))
+    bed.migrate("start")
+    bed.await_moved(5)
+    bed.new.kill9()
+    bed.old.api("DELETE", "queues/%2F/s")
+    publish(bed.old)
+    bed.new.start()
+    publish(bed.new, ("", "s", b"confirmed"))
+    eq(deliveries(bed.new, 6)[-1][-1], b"confirmed")
+    has(str(finish(bed)["left_behind"]), "replaced or shortened")
+
+
+@long_test
+def test_backups_warn_of_waiting_messages_and_keep_the_offsets_of_the_others(bed):
+    def back_up(name, *words):
+        return bed.new.ctl("backup", "create", str(bed.folder / name), *words).err
+    create(bed.old, "s")
+    write(bed.old, ["a"])
+    store(bed.old, "takes an offset", 0)
+    write(bed.old, ["b"])
+    bed.migrate("start")
+    bed.await_moved(2)
+    assert "Warning" not in back_up("idle")
+    bed.old.kill9()
+    write(bed.new, ["c"])
+    has(back_up("running"), "wait for the old broker")
+    bed.new.stop()
+    data = bed.new.folder / "data" / bed.new.name
+    has(back_up("stopped", "--data-dir", str(data)), "1 of its messages wait")
+    bed.new.start()
+    bed.migrate("finish", "--force")
+    found = entries(bed.new, "c")
+    assert "Warning" not in back_up("finished")
+    bed.new.ctl("backup", "restore", str(bed.folder / "finished"), "--queue", "s", "--as", "t")
+    eq(entries(bed.new, "c", "t"), found)
+
+
+@long_test
+def test_a_switchover_is_refused_until_the_migration_has_ended(bed):
+    ports = nodes.free_port(), nodes.free_port()
+    bed.new, standby = (bed.warren(name, config=f"warren.standby.port = {port}\n")
+                        for name, port in zip(("new", "standby"), ports))
+    standby.ctl("standby", "follow", f"127.0.0.1:{ports[0]}", "--credential-file", "-",
+                stdin=bed.new.ctl("standby", "credential").out)
+    create(bed.old, "s")
+    write(bed.old, ["a"])
+    store(bed.old, "takes an offset", 0)
+    bed.migrate("start")
+    write(bed.new, ["b"])
+    has(standby.ctl("standby", "switchover", check=False).err, "runs a migration")
+    finish(bed)
+    found = entries(bed.new, "b")
+    standby.ctl("standby", "switchover")
+    eq(entries(standby, "b"), found)
 
 
 @long_test

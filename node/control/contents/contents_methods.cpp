@@ -15,6 +15,8 @@
 #include "node/control/contents/contents_listing.h"
 #include "node/control/contents/slice_uploads.h"
 #include "node/queues/contents/follow_job.h"
+#include "node/queues/logs/copy_machine.h"
+#include "node/queues/stream/follow_index.h"
 
 namespace warren::server {
 
@@ -38,6 +40,17 @@ class ReadContents final : public ContentsCall {
 
   bool tries_as_follower(const Item& item) const override {
     return !call_.flag("leader") && call_.app->group()->replica().core(item.def.uid) != nullptr;
+  }
+
+  /// Whether a stream's outbox has messages, or may have had some when `end` was determined.
+  bool has_pending_messages(const metadata::QueueDef& def, broker::Position end) const {
+    if (def.type != metadata::QueueType::stream) return false;
+    queue_logs::CopyMachine* copy = contents_host(*call_.app).copy(def.uid);
+    if (copy == nullptr || !copy->is_stream()) return false;
+    const auto stream = copy->stream();
+    const broker::FollowIndex* follow = stream->find_follow();
+    return follow != nullptr &&
+           (follow->waiting() != 0 || (follow->state().follows && stream->next() > end));
   }
 
   /// Another node gets a part of the call's budget that follows the number of its items.
@@ -64,15 +77,17 @@ class ReadContents final : public ContentsCall {
     auto stepped = job->second.step(std::max<std::uint64_t>(room_, has_read_ ? 0 : 1));
     if (!stepped || *stepped != ContentsStep::done) return stepped;
     broker::ReadOutcome read = job->second.finish();
-    item.result = json::object{{"uid", item.def.uid},
-                               {"size", read.slice.size()},
-                               {"next", read.next},
-                               {"more", read.more},
-                               {"end", read.end},
-                               {"count", read.count},
-                               {"messages", read.messages},
-                               {"version", job->second.version()},
-                               {"live_next", read.live_next}};
+    json::object result{{"uid", item.def.uid},
+                        {"size", read.slice.size()},
+                        {"next", read.next},
+                        {"more", read.more},
+                        {"end", read.end},
+                        {"count", read.count},
+                        {"messages", read.messages},
+                        {"version", job->second.version()},
+                        {"live_next", read.live_next}};
+    if (has_pending_messages(item.def, read.end)) result["migrating"] = true;
+    item.result = std::move(result);
     room_ -= std::min<std::uint64_t>(room_, read.slice.size());
     has_read_ |= read.count != 0;
     item.output = std::move(read.slice);

@@ -207,6 +207,9 @@ Result<> ClusterReader::read(std::vector<Visit>& visits) {
 Result<> ClusterReader::take(Visit& visit, const json::value& item, std::string_view bytes) {
   Queue& queue = *visit.queue;
   const bool more = backup::flag_field(item, "more");
+  if (visit.until == 0 && backup::flag_field(item, "migrating"))
+    writer_.mark_incomplete(queue.number.value_or(0),
+                            "its newest messages wait for the old broker of a migration");
   if (!bytes.empty()) {
     const auto slice = broker::decode_slice(bytes);
     if (!slice) return about_queue(queue.saved.id, slice.error());

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "node/queues/stream/stream_follower.h"
 #include "node/standby/link/credential.h"
 #include "node/standby/link/queue_puller.h"
 
@@ -162,6 +163,9 @@ void Responder::freeze(const Hello& peer, Reply reply) {
   SiteDef site = env_.catalogue().cluster().site;
   if (site.role != SiteRole::primary)
     return reply(make_error(Errc::conflict, "another switchover is under way"));
+  // A standby has neither the state of a migration nor the outboxes of its streams.
+  if (broker::is_migration_running(env_.catalogue()))
+    return reply(make_error(Errc::conflict, "the primary runs a migration; end that first"));
   site.role = SiteRole::handing_over;
   if (site.peer_id != peer.id) {
     site.addresses.clear();
