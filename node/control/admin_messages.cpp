@@ -6,6 +6,7 @@
 #include "node/control/admin.h"
 #include "node/control/admin_copies.h"
 #include "node/control/message_row.h"
+#include "node/control/messages/arrival.h"
 #include "node/control/messages/queue_work.h"
 #include "node/control/messages/send_back.h"
 #include "node/message/copy_record.h"
@@ -131,20 +132,6 @@ class Move final : public QueueWork {
   }
 
  private:
-  /// Receives the target queue's answer for one message. If the broker stops first, the message is
-  /// still in the source queue.
-  class Arrival final : public broker::Publisher {
-   public:
-    Arrival(std::shared_ptr<Move> move, Position p) : move_(std::move(move)), position_(p) {}
-    void on_settled(broker::PublishBatch& batch) override {
-      move_->arrived(position_, batch.rejected.empty() && !batch.lost);
-    }
-
-   private:
-    const std::shared_ptr<Move> move_;
-    const Position position_;
-  };
-
   bool step(broker::ServedQueue& served) override {
     auto* const queue = dynamic_cast<broker::Queue*>(&served);
     return queue == nullptr ? refuse_stream() : step(*queue);
@@ -187,8 +174,11 @@ class Move final : public QueueWork {
   }
 
   void send(broker::QueueEndpoint& target, const broker::Delivery& delivery) {
-    broker::PublishBatchRef batch(new broker::PublishBatch(std::make_shared<Arrival>(
-        std::static_pointer_cast<Move>(shared_from_this()), delivery.position)));
+    const auto done = [this, self = shared_from_this(), p = delivery.position](Arrival arrival) {
+      arrived(p, arrival == Arrival::stored);
+    };
+    broker::PublishBatchRef batch(
+        new broker::PublishBatch(std::make_shared<ArrivalCheck>(call_, target.def().uid, done)));
     // The message's time to live begins anew.
     const auto now = static_cast<std::uint64_t>(call_.broker().wall_ms());
     batch->block = broker::copy_record(delivery.message, {.timestamp_ms = now});

@@ -35,3 +35,30 @@ def test_sending_back_goes_on_after_the_failure_of_a_leader(bed, victim):
     eq((length("dead"), length("work")), (0, MANY))
     for number, (_, _, body) in zip(range(MANY), channel.consume("work", True, inactivity_timeout=30)):
         eq(body, str(number).encode())
+
+
+@case(env=PLUGIN, oracle=False, table={
+    "move_deleted": "move deleted", "move_killed": "move killed",
+    "back_deleted": "send-back deleted", "back_killed": "send-back killed"})
+def test_a_message_stays_if_its_temporary_target_ends_before_it_arrives(bed, scenario):
+    route, end = scenario.split()
+    source, target = queue_at(bed, "n3", "dead"), bed.channel("n2")
+    target.queue_declare("work", auto_delete=True)
+    source.basic_publish("", "dead", "m", DIED)
+    source.queue_declare("work", passive=True)
+
+    def length():
+        return source.queue_declare("dead", passive=True).method.message_count
+    body = {"all": True, "target": "work"} if route == "move" else {"all": True}
+    bed.cut("n3", "n2")
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        request = pool.submit(ask, bed, "n3", "POST", f"queues/%2F/dead/{route}", body, code=None)
+        until(lambda: length() == 0 or request.done(), "the message in flight", pause=0.001)
+        if end == "killed":
+            bed["n2"].kill()
+        else:
+            target.queue_delete("work")
+        bed.heal()
+        report = request.result().json
+    check(not report.get("sent") and not report.get("moved"), report)
+    until(lambda: length() == 1, "the message in its old place")

@@ -168,6 +168,18 @@ def test_a_forged_history_gives_no_further_permission(env):
 
 
 @case(**OURS)
+def test_only_an_administrator_sends_back_to_an_exclusive_queue_or_as_an_internal_exchange(env):
+    at = Letters(env)
+    at.queue("work")
+    at.ch.declare("private", exclusive=True)
+    at.put("queue", history("private"))
+    at.put("exchange", history("work", exchange="amq.rabbitmq.trace"))
+    user = env.user(vhost=at.vhost, tags=("management",))
+    eq(outcomes(at.send_back(who=user)), {("private", "forbidden"): 1, ("work", "forbidden"): 1})
+    eq(at.send_back()["sent"], 2)
+
+
+@case(**OURS)
 def test_bad_requests_to_send_back_are_refused_and_the_report_is_bounded(env):
     at = Letters(env)
     for number in range(150):

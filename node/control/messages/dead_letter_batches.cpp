@@ -5,6 +5,7 @@
 #include <span>
 
 #include "node/broker/definitions/admission.h"
+#include "node/control/messages/arrival.h"
 #include "node/control/messages/last_death.h"
 #include "node/control/messages/queue_work.h"
 #include "node/control/messages/send_back_report.h"
@@ -117,17 +118,15 @@ class LetterSending final : public LetterWork {
   using LetterWork::LetterWork;
 
  private:
-  class Confirmation final : public broker::Publisher {
-   public:
-    Confirmation(std::shared_ptr<LetterSending> work, std::size_t index, metadata::QueueUid target)
-        : work_(std::move(work)), index_(index), target_(target) {}
-    void on_settled(broker::PublishBatch& batch) override { work_->settle(index_, target_, batch); }
-
-   private:
-    const std::shared_ptr<LetterSending> work_;
-    const std::size_t index_;
-    const metadata::QueueUid target_;
-  };
+  static LetterOutcome outcome_of(Arrival arrival) {
+    switch (arrival) {
+      case Arrival::stored: return LetterOutcome::sent;
+      case Arrival::refused: return LetterOutcome::refused;
+      case Arrival::queue_gone: return LetterOutcome::no_queue;
+      case Arrival::unreachable: break;
+    }
+    return LetterOutcome::unreachable;
+  }
 
   bool visit(broker::Queue& queue, const broker::MessageView& message) override {
     broker::Broker& broker = call_.broker();
@@ -151,8 +150,12 @@ class LetterSending final : public LetterWork {
   }
 
   void publish(broker::QueueEndpoint& target, BlockRef block) {
-    const broker::PublishBatchRef batch(new broker::PublishBatch(std::make_shared<Confirmation>(
-        std::static_pointer_cast<LetterSending>(shared_from_this()), at_, target.def().uid)));
+    const metadata::QueueUid uid = target.def().uid;
+    const auto done = [this, self = shared_from_this(), index = at_, uid](Arrival arrival) {
+      settle(index, uid, arrival);
+    };
+    const broker::PublishBatchRef batch(
+        new broker::PublishBatch(std::make_shared<ArrivalCheck>(call_, uid, done)));
     call_.broker().flow().count_bytes(block->size());
     batch->block = std::move(block);
     batch->count = 1;
@@ -164,16 +167,12 @@ class LetterSending final : public LetterWork {
     batch->answered();
   }
 
-  void settle(std::size_t index, metadata::QueueUid target, const broker::PublishBatch& batch) {
+  void settle(std::size_t index, metadata::QueueUid target, Arrival arrival) {
     --unconfirmed_;
     const auto queue = call_.app_runs() ? queue_.lock() : nullptr;
     if (!queue) return;
-    // A queue that is deleted confirms the publishes that it has not stored.
-    const bool exists = call_.broker().catalogue().find_queue(target) != nullptr;
-    const bool stored = exists && batch.rejected.empty() && !batch.lost;
-    outcomes_[index] = stored   ? LetterOutcome::sent
-                       : exists ? LetterOutcome::refused
-                                : LetterOutcome::no_queue;
+    const bool stored = arrival == Arrival::stored;
+    outcomes_[index] = outcome_of(arrival);
     if (!stored) refusing_.insert(target);
     queue->settle(holder_, {&positions_[index], 1},
                   stored ? broker::Settle::ack : broker::Settle::unseen);

@@ -7,6 +7,7 @@
 #include "cluster/transport/calls/call_args.h"
 #include "node/broker/definitions/admission.h"
 #include "node/broker/publish_holds.h"
+#include "node/clients/rights.h"
 #include "node/clients/topic_rights.h"
 #include "node/control/messages/dead_letter_batches.h"
 #include "node/control/messages/queue_work.h"
@@ -72,6 +73,15 @@ Result<void> may_send_back(const AdminCall& call, const access::Identity& user,
   if (may)
     may = rights.require(user, vhost, Permission::write, ResourceKind::exchange, letter.exchange);
   if (!may) return may;
+  if (!rights.has_tag(user, "administrator")) {
+    const auto& catalogue = call.broker().catalogue();
+    const auto* exchange = catalogue.find_exchange(vhost, letter.exchange);
+    if (exchange != nullptr && exchange->internal)
+      return make_error(Errc::permission_denied, "the exchange is internal");
+    if (const auto* queue = catalogue.find_queue(vhost, letter.queue))
+      may = broker::may_use_queue(call.broker(), {user}, *queue);
+    if (!may) return may;
+  }
   return broker::may_forward_topics(call.broker(), {user}, vhost, letter.exchange,
                                     letter.routing_key);
 }
@@ -233,7 +243,8 @@ class SendBack : public std::enable_shared_from_this<SendBack> {
         const LetterOutcome outcome = outcome_named(name.get_string());
         const std::string& target = chosen_.front().queue;
         report_.add(target, outcome);
-        if (outcome == LetterOutcome::refused) give_up(target, outcome);
+        if (outcome == LetterOutcome::refused || outcome == LetterOutcome::unreachable)
+          give_up(target, outcome);
         if (outcome == LetterOutcome::unconfirmed) give_up(target, LetterOutcome::unreachable);
         chosen_.pop_front();
       }
