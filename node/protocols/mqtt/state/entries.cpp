@@ -67,7 +67,10 @@ std::string encode(const SessionRecord& session) {
   }
   if (has_later_fields) out.u64(session.stamp);
   if (session.had_queues.has_value()) out.u8(*session.had_queues ? 1 : 0);
-  if (session.offline_revision != 0) out.u64(session.offline_revision);
+  if (session.offline_revision != 0) {
+    out.u64(session.offline_revision);
+    out.u32(session.offline_s);
+  }
   return value;
 }
 
@@ -92,6 +95,7 @@ std::optional<SessionRecord> decode_session(std::string_view value) {
   if (in.ok() && in.remaining() > 0) session.stamp = in.u64();
   if (in.ok() && in.remaining() > 0) session.had_queues = in.u8() != 0;
   if (in.ok() && in.remaining() > 0) session.offline_revision = in.u64();
+  if (in.ok() && in.remaining() > 0) session.offline_s = in.u32();
   return in.ok() ? std::optional(std::move(session)) : std::nullopt;
 }
 

@@ -53,6 +53,8 @@ struct SessionRecord {
   /// The revision with which the session went offline; 0 = that of the entry. Older releases leave
   /// it out, which starts the expiry interval again. Requires: `had_queues` is set.
   std::uint64_t offline_revision{0};
+  /// The session has been offline for at least this long. Stored only with `offline_revision`.
+  std::uint32_t offline_s{0};
 };
 
 /// The value of an entry in the outbox.

@@ -1,11 +1,15 @@
 #include "node/protocols/mqtt/state/offline_timers.h"
 
+#include <algorithm>
+
 namespace warren::broker::mqtt_state {
 
-Millis OfflineTimers::read(std::uint64_t revision) {
+Millis OfflineTimers::read(std::uint64_t revision, Millis least_ms) {
   const Millis now = clock_.steady_ms();
   read_.insert(unread_.extract(revision));
-  return now - read_.try_emplace(revision, now).first->second;
+  Millis& start = read_.try_emplace(revision, now).first->second;
+  start = std::min(start, now - least_ms);
+  return now - start;
 }
 
 bool OfflineTimers::drop_unread(std::size_t most) {

@@ -17,8 +17,9 @@ class OfflineTimers {
  public:
   explicit OfflineTimers(const Clock& clock) : clock_(clock) {}
 
-  /// Returns the time since the first call with this revision.
-  Millis read(std::uint64_t revision);
+  /// Returns the time since the first call with this revision. A timer that shows less than
+  /// `least_ms` is first set forward to that.
+  Millis read(std::uint64_t revision, Millis least_ms = 0);
   /// Drops up to `most` unread timers. Returns false when none is left, and begins a new round.
   bool drop_unread(std::size_t most);
 

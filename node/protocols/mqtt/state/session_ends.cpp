@@ -14,6 +14,12 @@ namespace {
 /// An entry that is due so long before its timer gets a new time, so that no pass finds it again.
 constexpr Millis kPostponedFromMs = 60'000;
 
+/// How much offline time may pass before it is stored, and thus how much a restart can forget.
+Millis saving_period(const SessionRecord& session) {
+  constexpr Millis kHourMs = 3'600'000;
+  return std::clamp(Millis{1'000} * session.expiry_s / 8, kHourMs, 12 * kHourMs);
+}
+
 /// The entry of a discarded session remains only for a will that is due later.
 bool is_discarded(const Entry& entry, const SessionRecord& session) {
   return entry.due_ms > session.ends_ms;
@@ -28,21 +34,29 @@ std::uint64_t offline_revision_of(const Entry& entry, const SessionRecord& sessi
 SessionEnds::SessionEnds(Broker& broker, Outbox& outbox)
     : broker_(broker), outbox_(outbox), timers_(broker.env()) {}
 
+Millis SessionEnds::time_offline(const Entry& entry, const SessionRecord& session) {
+  if (entry.holder != 0) return 0;
+  return timers_.read(offline_revision_of(entry, session), Millis{1'000} * session.offline_s);
+}
+
 Millis SessionEnds::time_left(const Entry& entry, const SessionRecord& session) {
   if (session.ends_ms == SessionRecord::kNever) return std::numeric_limits<Millis>::max();
-  const Millis offline_ms =
-      entry.holder == 0 ? timers_.read(offline_revision_of(entry, session)) : 0;
-  return Millis{1'000} * session.expiry_s - offline_ms;
+  return Millis{1'000} * session.expiry_s - time_offline(entry, session);
 }
 
 bool SessionEnds::has_ended(const Entry& entry, const SessionRecord& session, Millis ago_ms) {
   return is_discarded(entry, session) || time_left(entry, session) <= -ago_ms;
 }
 
-bool SessionEnds::has_expired(const Entry& entry) {
-  if (entry.holder != 0 || entry.due_ms == 0) return false;
+SessionEnds::Timer SessionEnds::check_timer(const Entry& entry) {
+  if (entry.holder != 0 || entry.due_ms == 0) return Timer::nothing_due;
   const auto session = decode_session(entry.value);
-  return session && !is_discarded(entry, *session) && time_left(entry, *session) <= 0;
+  if (!session || is_discarded(entry, *session) || session->ends_ms == SessionRecord::kNever)
+    return Timer::nothing_due;
+  const Millis offline_ms = time_offline(entry, *session);
+  if (offline_ms >= Millis{1'000} * session->expiry_s) return Timer::expired;
+  const Millis unsaved_ms = offline_ms - Millis{1'000} * session->offline_s;
+  return unsaved_ms >= saving_period(*session) ? Timer::should_be_saved : Timer::nothing_due;
 }
 
 bool SessionEnds::is_due_too_early(const Entry& entry) {
@@ -100,6 +114,7 @@ void SessionEnds::store(const Entry& entry, SessionRecord session, Done done) {
     timers_.read(revision);  // The other nodes start their timers when they find the new entry.
   } else {
     session.offline_revision = offline_revision_of(entry, session);
+    session.offline_s = static_cast<std::uint32_t>(time_offline(entry, session) / 1'000);
     if (session.ends_ms <= now)
       session.ends_ms = now + static_cast<std::uint64_t>(time_left(entry, session));
   }

@@ -38,8 +38,9 @@ class SessionEnds {
 
   /// Whether a session without a connection had ended `ago_ms` before now.
   bool has_ended(const Entry& entry, const SessionRecord& session, Millis ago_ms = 0);
-  /// Whether a session has expired and is not yet discarded. Starts its timer if it is offline.
-  bool has_expired(const Entry& entry);
+  enum class Timer : std::uint8_t { nothing_due, should_be_saved, expired };
+  /// Tells whether a session's timer calls for advance(). Starts it if the session is offline.
+  Timer check_timer(const Entry& entry);
   /// Whether an entry is due shortly before its session's timer, and should just wait for that.
   bool is_due_too_early(const Entry& entry);
 
@@ -61,6 +62,7 @@ class SessionEnds {
   OfflineTimers& timers() { return timers_; }
 
  private:
+  Millis time_offline(const Entry& entry, const SessionRecord& session);
   /// Returns the rest of the expiry interval, which is negative after its end.
   Millis time_left(const Entry& entry, const SessionRecord& session);
   void store(const Entry& entry, SessionRecord session, Done done);

@@ -136,17 +136,22 @@ bool Sweeper::step_held(const metadata::ClientState& state) {
 }
 
 /// Every node runs the timers, so that a new leader need not start them again. The leader also
-/// ends the sessions whose entries are not due because some wall clock is wrong.
+/// ends the sessions whose entries are not due because some wall clock is wrong. It saves at most
+/// one timer in a step, which spreads the writes for sessions that went offline together.
 bool Sweeper::step_offline(const metadata::ClientState& state) {
+  using Timer = SessionEnds::Timer;
+  bool may_save = changing_.size() < kChangesAtOnce / 2;
   Cursor& cursor = pass_->cursor;
   for (std::size_t n = 0; n < kSweptPerStep; ++n) {
     const auto at = cursor ? state.upper_bound(cursor->second) : state.lower_bound(session_key(""));
     if (at == state.end() || at->first.front() != kSession) return false;
     cursor.emplace(0, at->first);
     const Entry& entry = at->second;
-    if (!ends_.has_expired(entry) || !pass_->leads || changing_.size() >= kChangesAtOnce ||
+    const Timer timer = ends_.check_timer(entry);
+    if (timer == Timer::nothing_due || !pass_->leads || changing_.size() >= kChangesAtOnce ||
         sessions_.returning().holds(entry))
       continue;
+    if (timer == Timer::should_be_saved && !std::exchange(may_save, false)) continue;
     if (SessionEnds::Done done = begin_change(entry)) ends_.advance(entry, std::move(done));
   }
   next_round_ms_ += kRoundMsPerStep;

@@ -17,6 +17,12 @@ class SessionExpiryTest : public StateCluster {
     connect(id, std::move(wish)).reset();
     settle();
   }
+  void pass_hours(int hours) {
+    for (; hours > 0; --hours) {
+      for (Node& each : nodes_) each.env->clock.advance(3'597'000);
+      run(3'000);  // A late tick holds all changes for a moment.
+    }
+  }
   void expect_end_after(Millis ms) {
     run(ms - 500);
     EXPECT_EQ(entries(), 1);
@@ -56,6 +62,20 @@ TEST_F(SessionExpiryTest, ARestartOfAllNodesBeginsTheIntervalAgainWithOneChange)
   run(150'000);
   EXPECT_EQ(history_.size(), commands + 1);
   expect_end_after(50'000);
+}
+
+TEST_F(SessionExpiryTest, ASessionExpiresWithFewChangesAlthoughAllNodesRestartEveryWeek) {
+  leave(2, persistent("a", 14 * 86'400));
+  const std::size_t commands = history_.size();
+  for (const int hours : {7 * 24, 7 * 24 - 1}) {
+    pass_hours(hours);
+    for (const MemberId id : {1, 2, 3}) restart_with_shift(id, 0);
+    run(1'000);
+  }
+  EXPECT_EQ(entries(), 1);
+  EXPECT_LE(history_.size(), commands + 28);
+  pass_hours(26);
+  EXPECT_EQ(entries(), 0);
 }
 
 TEST_F(SessionExpiryTest, ANodeThatDoesNotLeadKnowsThatASessionHasExpired) {
