@@ -14,14 +14,14 @@ PROPERTIES = {"content_type": "text/x", "response_topic": "re/ply", "correlation
               "user": [("a", "1")]}
 
 
-def connect(bed, broker, name=None, present=None, clean=False, vhost="/", version=None):
+def connect(bed, broker, name=None, present=None, clean=False, vhost="/", version=None, expiry=5000):
     """The session is persistent if `present` says what CONNACK must say."""
     client = mqtt_wire.Client(socket.create_connection(("127.0.0.1", broker.mqtt_port)),
                               version or (4 if bed.old.major == 3 else 5))
     bed.undo.callback(client.shut)
     answer = client.connect(name or uuid.uuid4().hex, clean=clean or present is None,
                             user=f"{vhost}:{USER}", password=PASSWORD,
-                            props={} if present is None else {"session_expiry": 5000})
+                            props={} if present is None else {"session_expiry": expiry})
     eq((answer.reason, answer.present), (0, bool(present)), f"CONNACK of {name}")
     return client
 
@@ -148,6 +148,44 @@ def test_messages_follow_each_device_and_its_changes_are_kept(bed):
     for client in (device, reset):
         client.ping()
         eq(client.early, [])
+
+
+def test_moved_messages_outlive_their_old_queue_unless_a_clean_start_is_seen(bed):
+    old, new = bed.old, bed.new
+    quiet = ["quiet"] * (old.major > 3)
+    leave_session(bed, old, "lost", {"lost": 1, **dict.fromkeys(quiet, 0)})
+    for name in ("empty", "clean"):
+        leave_session(bed, old, name, {name: 1})
+    for topic in ("lost", "clean"):
+        publish(bed, old, topic, 1)
+    bed.migrate("start")
+    bed.await_moved(2)
+    new.stop()
+    for queue in ["lostqos1", "emptyqos1"] + ["lostqos0"] * len(quiet):
+        old.api("DELETE", f"queues/%2F/mqtt-subscription-{queue}")
+    connect(bed, old, "clean").subscribe({"other": 1})
+    new.start()
+    await_keys(old, ["lost", "other", *quiet])
+    await_keys(new, ["lost", "other", *quiet])
+    publish(bed, old, "lost", 2)
+    eq(received(connect(bed, new, "lost", present=True), 2), [("lost", "1", 1), ("lost", "2", 1)])
+
+
+@long_test
+def test_an_offline_session_expires_only_after_finish(bed):
+    expiry = 4
+    leave_session(bed, bed.old, "pump", {"set": 1})
+    publish(bed, bed.old, "set", 0)
+    bed.migrate("start")
+    pump = connect(bed, bed.new, "pump", present=True, version=5, expiry=expiry)
+    received(pump, 1)
+    pump.disconnect()
+    publish(bed, bed.old, "set", 1, 2)
+    time.sleep(2.5 * expiry)
+    eq(bed.new.ready("mqtt-subscription-pumpqos1"), 2)
+    await_keys(bed.old, ["set"])
+    bed.migrate("finish")
+    await_keys(bed.new, [])
 
 
 def test_retained_messages_are_found_followed_and_returned(bed):

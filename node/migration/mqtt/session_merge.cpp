@@ -31,6 +31,11 @@ std::int64_t expiry_ms_of(const metadata::QueueDef& queue) {
   return value == nullptr ? 0 : value->as_int().value_or(0);
 }
 
+/// The part of the expiry interval that has passed. Requires: the session is offline and expires.
+Millis elapsed_ms(const broker::mqtt_state::SessionRecord& session, Millis wall_ms) {
+  return wall_ms + Millis{1000} * session.expiry_s - static_cast<Millis>(session.ends_ms);
+}
+
 /// RabbitMQ removes a subscription only if its arguments have exactly these types and this order.
 FieldTable binding_arguments_on_old(const metadata::BindingDef& binding, const Estate& estate) {
   FieldTable arguments = binding.arguments;
@@ -154,20 +159,34 @@ class SessionMerge {
         (was_paired_ && !estate_.stopped_nodes.empty()))
       return;
     if (was_paired_) {
-      if (session_ == nullptr && !has_stand_in() && number_in(mark_, "uid") == queue_->uid) {
-        changes_.here.emplace_back(metadata::ChangeClientState{
-            name_.vhost, {{broker::mqtt_state::session_key(client_), 0}}});
-        changes_.here.emplace_back(metadata::DeleteQueues{{queue_->uid}});
-      }
+      if (session_ == nullptr && !has_stand_in() && number_in(mark_, "uid") == queue_->uid)
+        is_taken ? discard_here() : discard_here_if_empty();
       return set_mark({});
     }
     if (is_taken || queue_->uid < context_.record.first_uid ||
         (has_stand_in() && context_.record.phase != Phase::moving))
       return;
+    // A connected client may be about to declare the queue itself, with other properties.
+    if (is_client_on_old_ && session_ == nullptr && !has_stand_in() && !returns()) return;
     const Bindings here = bindings_here();
     call(Kind::declare);
     changes_.on_old.back().binding.arguments = queue_arguments_on_old(here);
     merge_bindings(here, {}, {});
+  }
+
+  /// The queue of a clean session has taken the name on the old broker.
+  void discard_here() {
+    changes_.here.emplace_back(
+        metadata::ChangeClientState{name_.vhost, {{broker::mqtt_state::session_key(client_), 0}}});
+    changes_.here.emplace_back(metadata::DeleteQueues{{queue_->uid}});
+  }
+
+  /// The old queue may have been lost with its node. A session that stays is paired anew.
+  void discard_here_if_empty() {
+    changes_.vanished.push_back(queue_->uid);
+    const auto* other = context_.env.catalogue().find_queue(
+        name_.vhost, broker::mqtt_session_queue(client_, name_.name.ends_with("qos0")));
+    if (other != nullptr) changes_.vanished.push_back(other->uid);
   }
 
   /// The proxy refuses a client whose queue has other arguments than its own settings give. Later
@@ -244,9 +263,9 @@ class SessionMerge {
     // The old broker's list may still have a connection whose client has come here since.
     constexpr Millis kListedLateMs = 90'000;
     const Millis expiry_ms = Millis{1000} * session->expiry_s;
-    const Millis offline_ms =
-        context_.env.wall_ms() + expiry_ms - static_cast<Millis>(session->ends_ms);
-    if (was_paired_ && offline_ms < std::min(kListedLateMs, expiry_ms / 2)) return;
+    if (was_paired_ &&
+        elapsed_ms(*session, context_.env.wall_ms()) < std::min(kListedLateMs, expiry_ms / 4))
+      return;
     changes_.here.emplace_back(
         metadata::ChangeClientState{name_.vhost,
                                     {{session_->key, session_->revision}},
@@ -282,6 +301,33 @@ class SessionMerge {
 
 SessionChanges merge_session(const Context& context, const OldMqtt& old, const ObjectName& queue) {
   return SessionMerge(context, old, queue).decide();
+}
+
+std::optional<metadata::ChangeClientState> postpone_expiry(const Context& context,
+                                                           const metadata::QueueDef& queue) {
+  namespace state = broker::mqtt_state;
+  constexpr Millis kElapsedAtFinishMaxMs = 60'000;
+  const auto* entry =
+      client_entry(context, queue.vhost, state::session_key(client_of_queue(queue.name)));
+  if (context.stopping || entry == nullptr || entry->holder != 0) return std::nullopt;
+  auto session = state::decode_session(entry->value);
+  // An entry that is due after its end remains only for its will.
+  if (!session || session->expiry_s == 0 || session->ends_ms == state::SessionRecord::kNever ||
+      entry->due_ms > session->ends_ms)
+    return std::nullopt;
+  const Millis now = context.env.wall_ms(), expiry_ms = Millis{1000} * session->expiry_s;
+  const Millis allowed_ms = context.record.phase == Phase::finishing
+                                ? std::min(expiry_ms / 3, kElapsedAtFinishMaxMs)
+                                : expiry_ms / 3;
+  if (elapsed_ms(*session, now) < allowed_ms || !is_paired(context, queue)) return std::nullopt;
+  session->ends_ms = static_cast<std::uint64_t>(now + expiry_ms);
+  session->offline_revision = 0;
+  metadata::ChangeClientState change{queue.vhost, {{entry->key, entry->revision}}};
+  change.put.push_back(
+      {queue.vhost, entry->key, context.env.random() | 1, 0,
+       session->will ? std::min(session->will_ms, session->ends_ms) : session->ends_ms,
+       state::encode(*session)});
+  return change;
 }
 
 }  // namespace warren::migration

@@ -20,6 +20,9 @@ struct SessionCall {
 /// The changes are made in the order of the fields. After a failure, the merge is decided anew.
 struct SessionChanges {
   std::vector<SessionCall> on_old;
+  /// The queues of a session that the old broker no longer has. If all are empty, the merged queue
+  /// is deleted here.
+  std::vector<metadata::QueueUid> vanished;
   std::vector<metadata::Command> here;
   json::object queue;    ///< the definition of a queue to declare here
   json::object session;  ///< the session to register here, as a backup has it
@@ -32,5 +35,10 @@ struct SessionChanges {
 
 /// Requires: `old` was read after the last change of this queue on the old broker.
 SessionChanges merge_session(const Context& context, const OldMqtt& old, const ObjectName& queue);
+
+/// Starts the expiry interval of a paired offline session again when a part of it has passed,
+/// because its client may be using the old broker unobserved.
+std::optional<metadata::ChangeClientState> postpone_expiry(const Context& context,
+                                                           const metadata::QueueDef& queue);
 
 }  // namespace warren::migration

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "node/broker/routing/mqtt_bindings.h"
+#include "node/cluster_access/slice_loads.h"
 #include "node/migration/mqtt/marks.h"
 #include "node/migration/mqtt/session_queues.h"
 
@@ -47,6 +48,7 @@ bool SessionSync::step() {
   if (jobs_ >= kJobsMax) return false;
   if (go_to_next_queue()) {
     visit();
+    keep_alive();
     return true;
   }
   const auto vhost = old_->estate->vhosts.upper_bound(cursor_.vhost);
@@ -92,8 +94,19 @@ void SessionSync::visit() {
   Job job{cursor_, merge_session(context_, *old_, cursor_)};
   if (job.changes.empty()) return;
   ++jobs_;
+  if (!job.changes.vanished.empty()) return delete_if_empty(job);
   if (job.changes.on_old.empty()) return change_here(job);
   calling_.push_back(std::move(job));
+}
+
+/// The change fails if the entry has changed meanwhile, and the next round then looks again.
+void SessionSync::keep_alive() {
+  const auto* queue = context_.env.catalogue().find_queue(cursor_.vhost, cursor_.name);
+  auto change = queue == nullptr ? std::nullopt : postpone_expiry(context_, *queue);
+  if (!change) return;
+  ++jobs_;
+  commit_all(context_.env, {std::move(*change)},
+             lifetime_.guard([this](const Result<void>&) { --jobs_; }));
 }
 
 void SessionSync::end_round() {
@@ -166,6 +179,33 @@ void SessionSync::end_calls(const Result<void>& result) {
   calling_.pop_front();
   if (result || job.calls_done != 0) changed_at_[job.queue] = context_.env.steady_ms();
   result ? change_here(job) : end_job(job.queue, result);
+}
+
+void SessionSync::delete_if_empty(const Job& job) {
+  round_.since = last_.since;  // a session that stays is paired in the next round
+  std::vector<SliceLoad> questions;
+  questions.reserve(job.changes.vanished.size());
+  for (const metadata::QueueUid uid : job.changes.vanished)
+    questions.push_back({uid, 1, {}, false});
+  const Reply on_deleted = lifetime_.guard([this, job](const Result<Body>& answer) {
+    if (!answer && answer.error().code == Errc::unavailable)
+      return end_job(job.queue, answer.error());
+    change_here(job);
+  });
+  load_slices(context_.env, std::move(questions),
+              lifetime_.guard([this, job, on_deleted](const std::vector<Result<Loaded>>& answers) {
+                for (const Result<Loaded>& answer : answers) {
+                  if (!answer && answer.error().code != Errc::not_found)
+                    return end_job(job.queue, answer.error());
+                  if (answer && answer->messages != 0) return change_here(job);
+                }
+                context_.env.call("delete_queue",
+                                  {{{"vhost", job.queue.vhost},
+                                    {"name", job.queue.name},
+                                    {"if_unused", true},
+                                    {"if_empty", true}}},
+                                  on_deleted);
+              }));
 }
 
 void SessionSync::change_here(const Job& job) {

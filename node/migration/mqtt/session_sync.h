@@ -35,11 +35,13 @@ class SessionSync {
   bool step();
   bool go_to_next_queue();
   void visit();
+  void keep_alive();
   void end_round();
   void call_old();
   template <class Ok, class Method>
   void send(const Method& method);
   void end_calls(const Result<void>& result);
+  void delete_if_empty(const Job& job);
   void change_here(const Job& job);
   void end_job(const ObjectName& queue, const Result<void>& result);
 
