@@ -1,8 +1,8 @@
 """Subscribers and requesters whose queues end with their connections."""
 
 import itertools
+import json
 
-import paho.mqtt.client as mqtt
 import pika
 import stomp
 
@@ -11,6 +11,7 @@ from applications import PERSISTENT, Application, take_all
 from bed import long_test
 from brokers import PASSWORD, USER
 from harness import eq, has, until
+from test_mqtt import connect, received
 
 STAND_IN = "warren.migration.relay."
 DIRECT_REPLY = "amq.rabbitmq.reply-to"
@@ -95,6 +96,7 @@ def test_subscribers_get_each_message_of_either_broker_once(bed):
                 ("amq.match", "", {"x-match": "all", "n": 7, "any": None})]
     old = Client(bed.old, *bindings)
     until(lambda: "1 temporary queues" in bed.migrate("plan"), "the finding")
+    has(str(bed.answer("plan")), "its reply is dropped")
     bed.migrate("start")
     clients = old, Client(bed.new, *bindings), Client(bed.new, *bindings, exclusive=False)
     await_bindings(bed.new, 3)
@@ -146,31 +148,55 @@ def test_the_first_reply_reaches_a_requester_on_the_other_broker(bed):
         server.stop()
     until(lambda: not own_objects(bed.old) + own_objects(bed.new), "the stand-ins to go")
     eq([message["reply_to"] for message in take_all(bed.new, "backlog")], lasting)
+    has(str(finish(bed)["left_behind"]), "its reply is dropped")
 
 
 def test_clean_mqtt_sessions_hear_the_other_broker(bed):
-    def connect(broker, qos):
-        client, got = mqtt.Client(f"{broker.kind}{qos}"), []
-        client.username_pw_set(USER, PASSWORD)
-        client.on_connect = lambda *_: client.subscribe([("room/+", qos), ("taken", qos)])
-        client.on_message = lambda _, __, message: got.append((message.topic, message.payload, message.qos))
-        client.connect("127.0.0.1", broker.mqtt_port)
-        client.loop_start()
-        bed.undo.callback(client.disconnect)
-        return client, qos, got
-
     declare(bed.old, "taken")
     bed.migrate("start")
-    devices = [connect(broker, qos) for broker in (bed.old, bed.new) for qos in (0, 1)]
+    devices = [(connect(bed, broker, version=4), qos) for broker in (bed.old, bed.new) for qos in (0, 1)]
+    for device, qos in devices:
+        device.subscribe({"room/+": qos, "taken": qos})
     for broker in (bed.old, bed.new):
         await_bindings(broker, 4)
-    sent = []
-    for (client, _, _), topic in itertools.product(devices[::2], ("taken", "room/1")):
-        sent.append((topic, b"%d" % len(sent)))
-        client.publish(*sent[-1], qos=1)
-        for _, qos, got in devices:
-            until(lambda: len(got) >= len(sent), f"{sent[-1]} at QoS {qos}")
-            eq(got, [(*message, qos) for message in sent])
+    for n, ((sender, _), topic) in enumerate(itertools.product(devices[::2], ("taken", "room/1"))):
+        sender.publish(topic, str(n))
+        for device, qos in devices:
+            eq(received(device, 1), [(topic, str(n), qos)])
+
+
+def test_a_request_waits_for_the_copy_of_its_new_reply_queue(bed):
+    declare(bed.old, "on-old", "on-new")
+    bed.migrate("start")
+    for broker, far, service in ((bed.old, bed.new, "on-new"), (bed.new, bed.old, "on-old")):
+        server = Echo(bed, far, service)
+        await_bindings(broker, 1)
+        client = Client(broker, queue="replies-" + service, exclusive=False)
+        client.ask(service, b"first", "amq.direct")
+        eq([body for _, _, body in client.take_through(b"first")], [b"first"])
+        server.stop()
+
+
+@long_test
+def test_a_temporary_queue_on_a_dead_node_delays_no_other_subscriber(bed):
+    members = bed.three_nodes()
+    bed.migrate("start")
+    rows = json.loads(bed.new.ctl("metadata_store_status", "--formatter", "json").out)
+    followers = [row["Node Name"] for row in rows if row["Raft State"] != "leader"]
+    victim = next(node for node in members[1:] if node.name in followers)
+    channel, served = victim.channel(), Client(bed.new, ("amq.fanout",))
+    stranded = channel.queue_declare("", durable=True, arguments={"x-replicas": 1}).method.queue
+    channel.queue_bind(stranded, "amq.fanout")
+    await_bindings(bed.old, 2)
+    victim.kill9()
+    bodies = [b"%10000d" % n for n in range(400)] + [b"last"]
+    publish(bed.old, *(("amq.fanout", "", body) for body in bodies))
+    assert [body for _, _, body in served.take_through(b"last")] == bodies
+    assert bed.old.ready(STAND_IN + stranded) > 0, "the other queue's messages still wait"
+    bed.await_status(lambda s: "are waiting" in str(s["obstacles"]), "the delay in the status")
+    victim.start()
+    until(lambda: bed.new.ready(stranded) == len(bodies), "the delayed messages")
+    eq(finish(bed)["duplicates"], 0)
 
 
 def test_stand_ins_keep_their_messages_through_a_kill_on_each_side(bed):

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 namespace warren::migration {
@@ -15,17 +16,16 @@ void RelayAccount::note(const std::string& sentence) {
 }
 
 Forwarder::Forwarder(Context& context, Side home, const std::string& vhost, RelayAccount& account)
-    : home_(home),
+    : context_(context),
+      home_(home),
       vhost_(vhost),
       account_(account),
       gate_(context, far_side(home), vhost, std::bind_front(&Forwarder::forward, this)),
-      loads_(context.env, vhost, std::bind_front(&Forwarder::settle, this)),
       publishes_(context, home, vhost, std::bind_front(&Forwarder::settle, this)),
       link_(context.env, context.old, far_side(home), vhost, "relay", events()) {}
 
 AmqpLink::Events Forwarder::events() {
   constexpr std::uint16_t kPrefetch = 200;
-  constexpr std::size_t kHeldBytesMax = 1 << 20;
   return {.open =
               [this] {
                 link_.client().call<amqp::BasicQosOk>(amqp::BasicQos{0, kPrefetch, false},
@@ -33,7 +33,36 @@ AmqpLink::Events Forwarder::events() {
               },
           .delivery = [this](const shovel::Incoming& message) { gate_.add(message); },
           .after_input = [this] { advance(); },
-          .reads = [this] { return bytes_ < kHeldBytesMax && gate_.has_room(); }};
+          .reads = [this] { return has_room(); }};
+}
+
+/// The messages for a node that is down have a budget of their own, so that the others can pass.
+bool Forwarder::has_room() const {
+  constexpr std::size_t kHeldBytesMax = 1 << 20, kStalledBytesMax = 16 << 20;
+  std::size_t stalled = 0;
+  if (!context_.env.has_alarm())
+    for (const auto& [member, outlet] : loads_) stalled += outlet.stalled_bytes();
+  return bytes_ < kHeldBytesMax + std::min(stalled, kStalledBytesMax) && gate_.has_room();
+}
+
+/// Replicated queues depend on no single member, and share one outlet.
+LoadOutlet& Forwarder::outlet_for(const std::string& address) {
+  const metadata::QueueDef* queue = context_.env.catalogue().find_queue(vhost_, address);
+  const std::uint64_t member = queue == nullptr || queue->moves() ? 0 : queue->home;
+  return loads_.try_emplace(member, context_.env, vhost_, std::bind_front(&Forwarder::settle, this))
+      .first->second;
+}
+
+/// An error interrupts all subscribers, so a delay is one only when it keeps the relay from ending.
+std::string Forwarder::error() const {
+  if (link_.has_ended()) return link_.error();
+  return publishes_.error().empty() && context_.stopping ? delay() : publishes_.error();
+}
+
+std::string Forwarder::delay() const {
+  for (const auto& [member, outlet] : loads_)
+    if (!outlet.error().empty()) return outlet.error();
+  return "";
 }
 
 void Forwarder::tick() {
@@ -45,7 +74,7 @@ void Forwarder::tick() {
 }
 
 void Forwarder::advance() {
-  loads_.advance();
+  for (auto& [member, outlet] : loads_) outlet.advance();
   publishes_.advance();
 }
 
@@ -73,10 +102,9 @@ void Forwarder::forward(const shovel::Incoming& message) {
     kept.routing_key = kept.consumer_tag;
   if (kept.redelivered) ++account_.duplicates;
   bytes_ += kept.bytes();
-  if (home_ == Side::here && !is_direct)
-    loads_.add(std::move(kept));
-  else
-    publishes_.add(std::move(kept));
+  if (home_ == Side::old || is_direct) return publishes_.add(std::move(kept));
+  LoadOutlet& outlet = outlet_for(kept.consumer_tag);
+  outlet.add(std::move(kept));
 }
 
 void Forwarder::settle(const KeptDelivery& message, std::string_view refusal) {

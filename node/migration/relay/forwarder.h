@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <set>
 #include <string>
 
@@ -33,23 +34,25 @@ class Forwarder {
 
   bool is_idle() const { return bytes_ == 0 && gate_.empty(); }
   /// The forwarder is of no further use once it has an error.
-  const std::string& error() const {
-    if (link_.has_ended()) return link_.error();
-    return loads_.error().empty() ? publishes_.error() : loads_.error();
-  }
+  std::string error() const;
+  /// The reason why some queues have taken no messages for a while, or nothing.
+  std::string delay() const;
 
  private:
   AmqpLink::Events events();
   void forward(const shovel::Incoming& message);
   void settle(const KeptDelivery& message, std::string_view refusal);
   void advance();
+  bool has_room() const;
+  LoadOutlet& outlet_for(const std::string& address);
 
+  Context& context_;
   const Side home_;
   const std::string vhost_;
   RelayAccount& account_;
   std::size_t bytes_{0};  ///< in the outlets
   ReplyGate gate_;
-  LoadOutlet loads_;
+  std::map<std::uint64_t, LoadOutlet> loads_;  ///< by the member that has the queues
   PublishOutlet publishes_;
   AmqpLink link_;
 };

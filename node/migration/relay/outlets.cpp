@@ -22,6 +22,21 @@ LoadOutlet::LoadOutlet(Env& env, std::string vhost, Settled settled)
       settled_(std::move(settled)),
       source_((env.random() >> 1) | 1) {}
 
+void LoadOutlet::add(KeptDelivery message) {
+  bytes_ += message.bytes();
+  waiting_.push_back(std::move(message));
+}
+
+void LoadOutlet::settle(const KeptDelivery& message, std::string_view refusal) {
+  bytes_ -= message.bytes();
+  settled_(message, refusal);
+}
+
+std::size_t LoadOutlet::stalled_bytes() const {
+  constexpr Millis kOverdueMs = 500;
+  return !batches_.empty() && env_.steady_ms() - made_at_ > kOverdueMs ? bytes_ : 0;
+}
+
 void LoadOutlet::advance() {
   if (loading_ || env_.steady_ms() < retry_at_) return;
   if (batches_.empty()) make_batches();
@@ -44,13 +59,13 @@ void LoadOutlet::make_batches() {
     KeptDelivery& message = waiting_.front();
     const metadata::QueueDef* queue = env_.catalogue().find_queue(vhost_, message.consumer_tag);
     if (queue == nullptr) {
-      settled_(message, "");
+      settle(message, "");
       continue;
     }
     ArrivalBatch& arrival = arrivals[queue->uid];
     if (!arrival.takes(message.view())) break;
     if (const auto added = arrival.add(message.view(), {}, env_.wall_ms()); !added)
-      settled_(message, added.error().text);
+      settle(message, added.error().text);
     else
       batches_[queue->uid].messages.push_back(std::move(message));
   }
@@ -69,6 +84,7 @@ void LoadOutlet::make_batches() {
 void LoadOutlet::on_loaded(const std::vector<Result<Loaded>>& results) {
   constexpr Millis kRetryMs = 200, kPatienceMs = 10'000;
   loading_ = false;
+  error_.clear();
   auto batch = batches_.begin();
   for (const Result<Loaded>& result : results) {
     if (!result && env_.catalogue().find_queue(batch->first) != nullptr) {
@@ -77,7 +93,7 @@ void LoadOutlet::on_loaded(const std::vector<Result<Loaded>>& results) {
       ++batch;
       continue;
     }
-    for (const KeptDelivery& message : batch->second.messages) settled_(message, "");
+    for (const KeptDelivery& message : batch->second.messages) settle(message, "");
     batch = batches_.erase(batch);
   }
   advance();

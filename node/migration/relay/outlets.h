@@ -19,14 +19,17 @@ namespace warren::migration {
 /// gone.
 using Settled = std::function<void(const KeptDelivery&, std::string_view refusal)>;
 
-/// Serves the queues of this cluster. A load keeps the exchange and the routing key.
+/// Serves queues of this cluster, which all wait if one of them fails. A load keeps the exchange
+/// and the routing key.
 class LoadOutlet {
  public:
   LoadOutlet(Env& env, std::string vhost, Settled settled);
 
-  void add(KeptDelivery message) { waiting_.push_back(std::move(message)); }
+  void add(KeptDelivery message);
   void advance();
-  /// Set when loads have failed for some time.
+  /// The bytes of all its messages if a load is overdue, and otherwise 0.
+  std::size_t stalled_bytes() const;
+  /// Set while loads have been failing for some time.
   const std::string& error() const { return error_; }
 
  private:
@@ -35,6 +38,7 @@ class LoadOutlet {
     std::vector<KeptDelivery> messages;
   };
 
+  void settle(const KeptDelivery& message, std::string_view refusal);
   void make_batches();
   void on_loaded(const std::vector<Result<Loaded>>& results);
 
@@ -46,6 +50,7 @@ class LoadOutlet {
   std::map<metadata::QueueUid, Batch> batches_;  ///< each is repeated until it succeeds
   std::map<metadata::QueueUid, std::uint64_t> loaded_;
   metadata::QueueUid swept_{0};
+  std::size_t bytes_{0};
   bool loading_{false};
   Millis made_at_{0}, retry_at_{0};  ///< of the batches
   std::string error_;

@@ -8,24 +8,28 @@ namespace warren::migration {
 
 namespace {
 
-/// Each has up to four connections and about 3 MiB.
+/// Each has up to four connections and about 3 MiB, and 16 MiB more while a node is down.
 constexpr std::size_t kRoutesMax = 128;
 constexpr std::string_view kRelayNote = "relay";
 constexpr Millis kRouteRetryMs = 1000, kRouteErrorShownMs = 5000;
+constexpr const char* kLateReplies =
+    "a request that changes brokers gets another reply_to if its reply queue is temporary; its "
+    "reply is dropped if it is sent after the requester has changed over, or after the migration "
+    "has ended";
 
 }  // namespace
 
 void check_temporary_queues(const Estate& estate, Findings& findings) {
   const auto count = std::ranges::count_if(
       estate.queues, [](const auto& queue) { return is_temporary(queue.second); });
+  // Any client may use direct reply-to, which needs no queue.
+  if (count != 0 || !estate.clients.empty()) findings.differences.add(kLateReplies);
   if (count == 0) return;
   findings.differences.add(fmt::format(
       "{} temporary queues get the messages of the other broker from a few seconds after they are "
       "bound, except those of hash and random exchanges; on the old broker, such messages lose the "
       "name of their exchange",
       count));
-  findings.differences.add(
-      "a request that changes brokers gets another reply_to if its reply queue is temporary");
   if (std::cmp_greater(count, kStandInsMax) || estate.vhosts.size() > kRoutesMax / 2)
     findings.differences.add(
         fmt::format("at most {} temporary queues in each of {} virtual hosts get the messages of "
@@ -129,12 +133,35 @@ std::optional<std::string> Relay::translate(Side from, const ObjectName& address
   const bool is_listed =
       is_known && (from == Side::old ? is_temporary(old->second) : is_temporary(*here, estate));
   const bool awaits_copy = here == nullptr && name.starts_with("amq.gen");
-  if (context_.stopping || (is_known && !is_listed && !awaits_copy)) return name;
+  if (context_.stopping) return name;
+  if (is_known && !is_listed && !awaits_copy) return await_copy(from, address);
   const Route* route = route_for(from, address.vhost);
   if (route == nullptr) return name;
   const auto relays = route->stand_ins ? route->stand_ins->relays(name, is_listed) : std::nullopt;
   if (!relays) return std::nullopt;
-  return *relays ? stand_in_name(name) : name;
+  if (*relays) {
+    account_.note(kLateReplies);
+    return stand_in_name(name);
+  }
+  if (route->stand_ins->is_lasting_queue(name)) return await_copy(from, address);
+  awaited_since_.erase(address);
+  return name;
+}
+
+/// A queue that is never copied delays only its first requests.
+std::optional<std::string> Relay::await_copy(Side from, const ObjectName& queue) {
+  constexpr Millis kPatienceMs = 25'000;
+  if (from == Side::old ? context_.env.catalogue().find_queue(queue.vhost, queue.name) != nullptr
+                        : context_.estate->queues.contains(queue)) {
+    awaited_since_.erase(queue);
+    return queue.name;
+  }
+  if (awaited_since_.size() > kStandInsMax) awaited_since_.erase(awaited_since_.begin());
+  const Millis now = context_.env.steady_ms();
+  if (now - awaited_since_.try_emplace(queue, now).first->second < kPatienceMs) return std::nullopt;
+  account_.note(describe("queue", queue) +
+                " may have missed replies, because the other broker had no copy of it");
+  return queue.name;
 }
 
 void Relay::report(Report& report) const {
@@ -152,6 +179,9 @@ void Relay::report(Report& report) const {
       (route.stand_ins ? report.warnings : report.obstacles).add(route.error);
     if (!route.stand_ins) continue;
     ++report.busy;
+    if (const std::string delay = route.stand_ins->delay(); !delay.empty())
+      report.obstacles.add(fmt::format(
+          "messages for temporary queues in vhost '{}' are waiting: {}", key.first, delay));
     ObjectName name{key.first, ""};
     for (const std::string& address : route.stand_ins->addresses()) {
       name.name = address;

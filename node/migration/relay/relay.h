@@ -31,6 +31,8 @@ class Relay final : public Part, private ReplyAddresses {
   };
 
   std::optional<std::string> translate(Side from, const ObjectName& address) override;
+  /// The unchanged name of a queue that is not temporary; nothing while its copy is expected.
+  std::optional<std::string> await_copy(Side from, const ObjectName& queue);
   /// Null if the budget has no room.
   Route* route_for(Side home, const std::string& vhost);
   void renew_census();
@@ -42,7 +44,8 @@ class Relay final : public Part, private ReplyAddresses {
   RelayAccount account_;
   std::map<std::pair<std::string, Side>, Route> routes_;
   std::deque<StandInTask> tasks_;
-  Millis counted_{0};  ///< identifies the estate of the last census
+  std::map<ObjectName, Millis> awaited_since_;  ///< reply queues without a copy
+  Millis counted_{0};                           ///< identifies the estate of the last census
   json::object stored_;
   bool storing_{false}, counting_{false}, has_census_{false};
   std::string error_;

@@ -81,8 +81,10 @@ void StandIns::tick() {
   constexpr Millis kPlainMs = 5000;
   for (;
        !plain_by_age_.empty() && context_.env.steady_ms() - plain_by_age_.front().first > kPlainMs;
-       plain_by_age_.pop_front())
+       plain_by_age_.pop_front()) {
     plain_.erase(plain_by_age_.front().second);
+    lasting_.erase(plain_by_age_.front().second);
+  }
   forwarder_.tick();
   control_.tick();
   if (probe_) probe_->tick();
@@ -152,6 +154,7 @@ bool StandIns::begin_task() {
     turn_ = next->first;
   }
   task_ = std::move(tasks_.extract(next).mapped());
+  has_left_ = false;
   task_.has_stand_in |= consumed_.contains(address());
   used_at_ = context_.env.steady_ms();
   step_ = !context_.stopping              ? Step::probe
@@ -169,7 +172,7 @@ void StandIns::call(const Method& method, Step next) {
         // A new exchange is copied within seconds, and the next census repeats the binding.
         if (step_ == Step::bind && code == static_cast<std::uint16_t>(amqp::ReplyCode::not_found))
           return go_to(Step::bind);
-        step_ == Step::remove ? go_to(Step::done) : give_up(text);
+        give_up(text);
       });
 }
 
@@ -197,7 +200,7 @@ void StandIns::run_step() {
         go_to(Step::remove);
         advance();
       });
-    case Step::remove: return call<amqp::QueueDeleteOk>(amqp::QueueDelete{0, queue}, Step::done);
+    case Step::remove: return remove(queue);
     case Step::done: return go_to(Step::done);
   }
 }
@@ -214,6 +217,7 @@ void StandIns::probe() {
       [this](const amqp::QueueDeclareOk& queue) {
         on_probed(is_direct_reply(address()) ? queue.consumer_count != 0
                                              : address().starts_with("amq.gen"));
+        if (!is_direct_reply(address()) && plain_.contains(address())) lasting_.insert(address());
       },
       [this](std::uint16_t code, const std::string&) {
         on_probed(code == static_cast<std::uint16_t>(amqp::ReplyCode::resource_locked));
@@ -223,6 +227,7 @@ void StandIns::probe() {
 
 void StandIns::on_probed(bool is_alive) {
   if (is_alive) return go_to(consumed_.contains(address()) ? Step::bind : Step::declare);
+  has_left_ = true;
   if (!task_.has_stand_in) remember_plain();
   go_to(task_.has_stand_in ? Step::cancel : Step::done);
 }
@@ -251,6 +256,19 @@ void StandIns::bind(const std::string& queue) {
     call<amqp::QueueBindOk>(amqp::QueueBind{0, queue, exchange, key, false, {arguments}},
                             Step::bind);
   bindings.pop_back();
+}
+
+void StandIns::remove(const std::string& queue) {
+  control_.client().call<amqp::QueueDeleteOk>(
+      amqp::QueueDelete{0, queue},
+      [this](const amqp::QueueDeleteOk& answer) {
+        if (answer.message_count != 0 && !has_left_)
+          account_.note(fmt::format(
+              "{} has missed {} messages that reached the other broker while the migration ended",
+              describe("queue", task_.address), answer.message_count));
+        go_to(Step::done);
+      },
+      [this](std::uint16_t, const std::string&) { go_to(Step::done); });
 }
 
 void StandIns::give_up(std::string_view reason) {

@@ -23,12 +23,15 @@ class StandIns {
   void add(StandInTask task);
   /// Whether replies to the address go through a stand-in; nothing while that is being arranged.
   std::optional<bool> relays(const std::string& name, bool is_listed);
+  /// Whether the broker has recently shown the address to be a queue that is not temporary.
+  bool is_lasting_queue(const std::string& name) const { return lasting_.contains(name); }
 
   /// The addresses whose stand-ins have their consumer.
   const std::set<std::string>& addresses() const { return consumed_; }
   bool is_unused() const;
   /// The object is of no further use once it has an error.
   std::string error() const;
+  std::string delay() const { return forwarder_.delay(); }
 
  private:
   enum class Step : std::uint8_t { probe, declare, consume, bind, drain, cancel, remove, done };
@@ -43,6 +46,7 @@ class StandIns {
   void on_probed(bool is_alive);
   void declare(const std::string& queue);
   void bind(const std::string& queue);
+  void remove(const std::string& queue);
   void give_up(std::string_view reason);
   void remember_plain();
   /// Goes on with `next` after the answer, and ends the task after a refusal.
@@ -63,10 +67,12 @@ class StandIns {
   std::string turn_;                   ///< the last of the other tasks
   StandInTask task_;
   Step step_{Step::done};
-  bool waits_{false};   ///< for the answer to a step
-  bool pauses_{false};  ///< until the next tick
+  bool waits_{false};     ///< for the answer to a step
+  bool pauses_{false};    ///< until the next tick
+  bool has_left_{false};  ///< the client of the task is known to be gone
   std::set<std::string> consumed_;
-  std::set<std::string> plain_;  ///< addresses that were recently found to get no stand-in
+  std::set<std::string> plain_;    ///< addresses that were recently found to get no stand-in
+  std::set<std::string> lasting_;  ///< those of them that exist
   std::deque<std::pair<Millis, std::string>> plain_by_age_;
   Millis used_at_, watch_at_{0};
   bool has_overflow_queue_{false};
