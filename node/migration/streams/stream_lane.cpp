@@ -232,7 +232,9 @@ void StreamLane::merge(const OldChunks& read, const TrackedNames& numbers) {
       read.reaches_end || (state.first_outgoing != settled && !merge_.awaits_echo() &&
                            state.copied == copied && dialect_ == StreamDialect::amqp);
   if (is_at_end || state.copied != copied) progress_.is_behind = !is_at_end;
-  round_.is_complete = is_at_end && round_.has_numbers;
+  // AMQP never shows the end of a busy stream, and a return needs only the echoes.
+  const bool needs_end = !returns() || dialect_ != StreamDialect::amqp;
+  round_.is_complete = (is_at_end || !needs_end) && round_.has_numbers;
   if (round_.has_numbers) take_numbers(numbers);
   if (round_.has_numbers && returns()) return_offsets(numbers.readers);
 
