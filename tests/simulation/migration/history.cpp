@@ -41,7 +41,7 @@ bool History::read_queues() {
   for (Message& message : messages_) message.queued = 0;
   for (Site* site : {&old_, &here_})
     for (const auto& entry : site->catalogue().find_vhost("/")->queues) {
-      if (entry.second->exclusive) continue;
+      if (entry.second->exclusive || entry.first == kStream) continue;
       const std::string& queue = entry.first;
       auto& contents = contents_[site][queue];
       const bool is_read =
@@ -58,8 +58,9 @@ bool History::read_queues() {
 
 void History::check_nothing_lost() const {
   for (std::size_t number = 0; number < messages_.size(); ++number)
-    if (const Message& message = messages_[number];
-        message.is_confirmed && message.consumed.empty() && message.queued == 0)
+    if (const Message& message = messages_[number]; message.is_confirmed &&
+                                                    message.consumed.empty() &&
+                                                    message.queued == 0 && message.queue != kStream)
       throw Violation{"confirmed-is-kept",
                       fmt::format("{} has lost message {}", message.queue, number)};
 }
@@ -101,7 +102,7 @@ void History::check_moved(const boost::json::object& account,
   for (const auto& row : migration::array_in(account, "queues"))
     moved[migration::text_in(row.as_object(), "name")] =
         migration::number_in(row.as_object(), "moved");
-  std::uint64_t total = 0;
+  std::uint64_t total = moved[kStream];
   for (const auto& [queue, contents] : contents_.at(&here_)) {
     const std::uint64_t arrived = untouched.contains(queue) ? contents.size() : loaded_into(queue);
     total += arrived;
@@ -136,8 +137,12 @@ void History::check_duplicates(std::uint64_t reported, bool had_faults) const {
   if (reported < duplicates) throw Violation{"duplicates-are-counted", text};
 }
 
-std::size_t History::confirmed() const {
-  return static_cast<std::size_t>(std::ranges::count(messages_, true, &Message::is_confirmed));
+std::vector<std::size_t> History::confirmed_in(const std::string& queue) const {
+  std::vector<std::size_t> numbers;
+  for (std::size_t number = 0; number < messages_.size(); ++number)
+    if (messages_[number].is_confirmed && messages_[number].queue == queue)
+      numbers.push_back(number);
+  return numbers;
 }
 
 }  // namespace warren::simulation::sites

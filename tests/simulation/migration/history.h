@@ -11,6 +11,12 @@
 
 namespace warren::simulation::sites {
 
+inline constexpr const char* kStream = "events";
+/// Offsets, each with the number of its message.
+using StreamMessages = std::vector<std::pair<std::uint64_t, std::size_t>>;
+
+class Application;
+
 struct Route {
   std::string exchange, key;
 };
@@ -42,7 +48,10 @@ class History {
   void check_moved(const boost::json::object& account,
                    const std::set<std::string>& untouched) const;
   void check_duplicates(std::uint64_t reported, bool had_faults) const;
-  std::size_t confirmed() const;
+  std::vector<std::size_t> confirmed_in(const std::string& queue) const;
+
+  /// The messages that each reader of the stream has got from each broker.
+  std::map<std::pair<const Application*, const Site*>, StreamMessages> readings;
 
  private:
   struct Message {

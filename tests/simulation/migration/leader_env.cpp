@@ -37,7 +37,7 @@ void LeaderEnv::propose(std::vector<metadata::Command> commands, Proposed done) 
 void LeaderEnv::call(const std::string& method, Body request, Reply reply) {
   soon([this, method, request = std::move(request),
         reply = Reply(lifetime_.guard(std::move(reply)))] {
-    if (method == "load_contents") return load(request, reply);
+    if (method == "load_contents" || method == "follow_stream") return load(method, request, reply);
     if (method.ends_with("_contents")) return call_contents(node_, method, request, reply);
     if (method == "import_definitions") return import_definitions(request.fields, reply);
     Body answer;
@@ -52,13 +52,14 @@ void LeaderEnv::call(const std::string& method, Body request, Reply reply) {
 }
 
 /// A load that has timed out runs before its repetition, after it, or never.
-void LeaderEnv::load(const Body& request, const Reply& reply) {
+void LeaderEnv::load(const std::string& method, const Body& request, const Reply& reply) {
   for (const auto& item : migration::array_in(request.fields, "queues"))
-    history_.note_source(migration::number_in(item.as_object(), "source"));
-  if (!loses_answer()) return call_contents(node_, "load_contents", request, reply);
+    if (item.as_object().contains("source"))
+      history_.note_source(migration::number_in(item.as_object(), "source"));
+  if (!loses_answer()) return call_contents(node_, method, request, reply);
   if (Prng& prng = node_.site.world.prng; prng.chance(2, 3))
-    node_.after(prng.between(0, 600'000), [&node = node_, request] {
-      call_contents(node, "load_contents", request, [](const Result<Body>&) {});
+    node_.after(prng.between(0, 600'000), [&node = node_, method, request] {
+      call_contents(node, method, request, [](const Result<Body>&) {});
     });
   reply(lost_answer());
 }
@@ -84,8 +85,8 @@ void LeaderEnv::in_slices(std::function<bool()> step) {
 
 std::shared_ptr<server::ShovelLink> LeaderEnv::connect(server::LinkUser& user,
                                                        const shovel::Uri& uri, const std::string&) {
-  return uri.is_here() ? here_.connect(user, &node_, node_)
-                       : old_.connect(user, &node_, old_node(uri.host));
+  return uri.is_here() ? here_.connect(user, &node_, node_, Port::amqp)
+                       : old_.connect(user, &node_, old_node(uri.host), Port{uri.port});
 }
 
 void LeaderEnv::http(outbound::HttpRequest request, outbound::HttpDone done) {

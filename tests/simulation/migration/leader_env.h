@@ -39,7 +39,8 @@ class LeaderEnv final : public migration::Env {
   bool loses_answer() { return loses_answers && random() % 5 == 0; }
   void soon(std::function<void()> work);
   ClusterNode& old_node(std::string_view host);
-  void load(const migration::Body& request, const migration::Reply& reply);
+  void load(const std::string& method, const migration::Body& request,
+            const migration::Reply& reply);
   void import_definitions(const boost::json::object& args, const migration::Reply& reply);
 
   ClusterNode& node_;

@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "node/protocols/amqp091/session.h"
+#include "node/protocols/stream/access/entry_conversion.h"
+#include "node/protocols/stream/stream_protocol.h"
 
 namespace warren::simulation::sites {
 namespace {
@@ -30,14 +32,13 @@ class Listener::Socket final : public server::ShovelLink,
         user_(&user),
         delay_(client == &server ? 10 : world_.prng.between(200, 15'000)) {}
 
-  void open(std::uint16_t port) {
+  void open(Port port, std::uint16_t peer_port) {
     if (!to.up()) return hang_up();
     broker::PeerInfo peer;
     peer.peer_host = peer.host = "127.0.0.1";
-    peer.peer_port = port;
+    peer.peer_port = peer_port;
     peer.loopback = true;
-    session = std::make_unique<broker::Session>(*to.broker, *this, std::move(peer),
-                                                amqp::ConnectionLimits{});
+    session = make_session(port, std::move(peer));
     at_client([this] { user_->on_connected(); });
   }
   /// Ends the connection on both sides, without the bytes in flight.
@@ -78,6 +79,16 @@ class Listener::Socket final : public server::ShovelLink,
   bool is_mute{false};                        ///< nothing arrives in either direction
 
  private:
+  std::unique_ptr<broker::Protocol> make_session(Port port, broker::PeerInfo peer) {
+    if (port == Port::amqp)
+      return std::make_unique<broker::Session>(*to.broker, *this, std::move(peer),
+                                               amqp::ConnectionLimits{});
+    stream_options_.address_of = [&site = to.site, port](std::uint64_t member, bool) {
+      return broker::StreamAddress{site.nodes[member - 1].name, static_cast<std::uint16_t>(port)};
+    };
+    stream_options_.advertised = *stream_options_.address_of(to.id.value, false);
+    return broker::make_stream_session(*to.broker, *this, std::move(peer), stream_options_);
+  }
   void at_client(std::function<void()> work) {
     world_.after(delay_, [self = shared_from_this(), work = std::move(work)] {
       if (self->user_ != nullptr && !self->is_mute) work();
@@ -110,18 +121,23 @@ class Listener::Socket final : public server::ShovelLink,
   }
 
   World& world_;
+  broker::StreamProtocolOptions stream_options_;
   server::LinkUser* user_;  ///< null once it gets no more callbacks
   const Micros delay_;
   std::string input_, unread_;  ///< of the session and of the user
   bool input_ended_{false};
 };
 
-Listener::Listener(Site& of) : site(of) { tick(); }
+Listener::Listener(Site& of) : site(of) {
+  stream_protocol::install_entry_decoder();
+  site.defers_slices = true;
+  tick();
+}
 
 std::shared_ptr<server::ShovelLink> Listener::connect(server::LinkUser& user, ClusterNode* from,
-                                                      ClusterNode& to) {
+                                                      ClusterNode& to, Port port) {
   sockets_.push_back(std::make_shared<Socket>(user, from, to));
-  sockets_.back()->open(++last_port_);
+  sockets_.back()->open(port, ++last_port_);
   return sockets_.back();
 }
 

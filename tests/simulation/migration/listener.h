@@ -1,5 +1,5 @@
 #pragma once
-// The AMQP 0-9-1 port of a simulated cluster: sockets that lead to the shipped sessions.
+// The client ports of a simulated cluster: sockets that lead to the shipped sessions.
 
 #include <boost/json/array.hpp>
 #include <memory>
@@ -10,13 +10,15 @@
 
 namespace warren::simulation::sites {
 
+enum class Port : std::uint16_t { amqp = 5672, stream = 5552 };
+
 class Listener {
  public:
   explicit Listener(Site& of);
 
   /// `from` is the node of a migration, or null for an application.
   std::shared_ptr<server::ShovelLink> connect(server::LinkUser& user, ClusterNode* from,
-                                              ClusterNode& to);
+                                              ClusterNode& to, Port port);
   /// Call when a node of either cluster stops. With `silent`, its peers are not told.
   void note_stop(const ClusterNode& node, bool silent);
   /// Breaks about half of the migration's connections, and drops their bytes in flight.
@@ -25,6 +27,8 @@ class Listener {
   boost::json::array applications() const;
 
   Site& site;
+  std::string version{"3.10.8"};  ///< of RabbitMQ, as the HTTP API names it
+  bool offers_streams{true};      ///< whether the HTTP API names the port of the stream protocol
 
  private:
   class Socket;

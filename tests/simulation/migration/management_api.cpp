@@ -23,13 +23,16 @@ Path path_of(const std::string& url) {
   return path;
 }
 
-json::object overview_of(const ClusterNode& node) {
+json::object overview_of(const Listener& listener, const ClusterNode& node) {
+  std::map<std::string, Port> ports{{"amqp", Port::amqp}, {"http", Port{15672}}};
+  if (listener.offers_streams) ports["stream"] = Port::stream;
   json::array listeners;
   for (const ClusterNode& member : node.site.nodes)
-    for (const auto& [protocol, port] : {std::pair("amqp", 5672), std::pair("http", 15672)})
-      listeners.push_back(
-          json::object{{"node", "rabbit@" + member.name}, {"protocol", protocol}, {"port", port}});
-  return {{"rabbitmq_version", "3.10.8"},
+    for (const auto& [protocol, port] : ports)
+      listeners.push_back(json::object{{"node", "rabbit@" + member.name},
+                                       {"protocol", protocol},
+                                       {"port", static_cast<int>(port)}});
+  return {{"rabbitmq_version", listener.version},
           {"cluster_name", node.site.name},
           {"node", "rabbit@" + node.name},
           {"listeners", std::move(listeners)}};
@@ -38,7 +41,7 @@ json::object overview_of(const ClusterNode& node) {
 outbound::HttpResponse read_page(const Listener& listener, const ClusterNode& node,
                                  const std::string& page) {
   const Site& site = node.site;
-  if (page == "overview") return {200, json::serialize(overview_of(node))};
+  if (page == "overview") return {200, json::serialize(overview_of(listener, node))};
   if (page == "definitions") return {200, broker::export_definitions(site.catalogue(), {})};
   if (page == "whoami") return {200, "{}"};
   json::array rows;

@@ -5,9 +5,12 @@
 
 #include <boost/json/serialize.hpp>
 #include <deque>
+#include <memory>
 
 #include "tests/simulation/migration/application.h"
 #include "tests/simulation/migration/management_api.h"
+#include "tests/simulation/migration/named_publisher.h"
+#include "tests/simulation/migration/stream_copies.h"
 #include "tests/simulation/migration/two_brokers.h"
 #include "tests/simulation/standby/seeds.h"
 
@@ -41,6 +44,10 @@ class MigrationRun {
     declare(old_.site, "backlog", "quorum");
     declare(old_.site, "polled", "classic", true);
     add_busy_queue(old_.site, "orders", "quorum");
+    add_busy_queue(old_.site, kStream, "stream");
+    if (seed % 4 < 2) old_.version = "4.2.5";
+    old_.offers_streams = prng_.chance(2, 3);
+    if (old_.offers_streams) add_application<NamedPublisher>(old_);
   }
 
   void run() {
@@ -56,7 +63,9 @@ class MigrationRun {
     go_back();
     start();
     finish();
-    EXPECT_GT(history_.confirmed(), 100U);
+    for (const char* queue : {"backlog", kStream})
+      EXPECT_GE(history_.confirmed_in(queue).size(), 100U);
+    EXPECT_FALSE(history_.readings.empty());
   }
 
  private:
@@ -85,47 +94,52 @@ class MigrationRun {
                                               queue, type, auto_delete)));
   }
 
+  template <class Kind, class... Args>
+  void add_application(Listener& listener, Args... args) {
+    applications_.emplace_back(std::make_unique<Kind>(world_, history_, args...))->use(&listener);
+  }
+
   void add_busy_queue(Site& site, const char* queue, const char* type) {
     declare(site, queue, type);
     for (const Role role : {Role::publisher, Role::consumer, Role::consumer})
-      applications_.emplace_back(world_, history_, role, queue)
-          .use(&site == &old_.site ? &old_ : &new_);
+      add_application<Application>(&site == &old_.site ? old_ : new_, role, queue);
   }
 
   void fill_backlogs() {
     pass(kSecond);
-    for (Application* filler : {&backlog_, &polled_}) filler->use(&old_);
+    for (Application* filler : {&backlog_, &polled_, &events_}) filler->use(&old_);
     pass(kSecond);
     // Unlike a quorum queue of RabbitMQ, its stand-in can lose more acknowledgements than a lane's
     // prefetch count.
     const bool is_large = prng_.chance(1, 3) && !brokers_.faults.old_nodes;
     backlog_.publish(prng_.between(100, is_large ? 3000 : 300));
+    events_.publish(prng_.between(100, 300));
     polled_.publish(prng_.between(10, 150));
     pass(kSecond);
-    for (Application* filler : {&backlog_, &polled_}) filler->use(nullptr);
+    for (Application* filler : {&backlog_, &polled_, &events_}) filler->use(nullptr);
   }
 
   void roam() {
     disturb();
-    for (int change = 0; change < 16; ++change) {
+    for (int change = 0; change < 32; ++change) {
       Listener* const choices[] = {&old_, &new_, nullptr};
-      applications_[prng_.below(applications_.size())].use(choices[prng_.below(3)]);
-      pass(prng_.between(0, kSecond));
+      applications_[prng_.below(applications_.size())]->use(choices[prng_.below(3)]);
+      pass(prng_.between(0, kSecond / 2));
     }
   }
 
   /// Each application changes over at a time of its own, while the operator goes on.
   void change_over(Listener& from, Listener& to) {
-    for (Application& application : applications_) {
-      if (prng_.chance(1, 2)) application.use(&from);
-      world_.after(prng_.between(0, 2 * kSecond), [&application, &to] { application.use(&to); });
+    for (const auto& application : applications_) {
+      if (prng_.chance(1, 2)) application->use(&from);
+      world_.after(prng_.between(0, 2 * kSecond), [&application, &to] { application->use(&to); });
     }
     pass(kSecond / 2);
   }
 
   void rest(Micros time) {
     brokers_.disturb_for(0);
-    for (Application& application : applications_) application.use(nullptr);
+    for (const auto& application : applications_) application->use(nullptr);
     pass(time);
   }
 
@@ -139,9 +153,11 @@ class MigrationRun {
 
   /// Repeats the command until the catalogue has one of the phases.
   void command(const std::string& step, Phase running, Phase ended) {
+    const json::object options{{"stream_names", migration::to_json_array({NamedPublisher::kName})}};
     const json::object args{{"addresses", migration::to_json_array({"old1"})},
                             {"username", "guest"},
-                            {"password", "guest"}};
+                            {"password", "guest"},
+                            {"options", options}};
     const auto waits = std::make_shared<bool>(false);
     await(step, [&] {
       if (*waits) return false;
@@ -183,14 +199,16 @@ class MigrationRun {
     brokers_.disturb_for(0);
     pass(2 * kSecond);
     rest(3 * kSecond);
-    await("the account",
-          [this] { return status().contains("ended_ms") && history_.read_queues(); });
+    await("the account", [this] {
+      return status().contains("ended_ms") && history_.read_queues() && stream_.read();
+    });
     const json::object account = status();
     world_.trace("{}", json::serialize(account));
     const bool had_faults = brokers_.faults.can_duplicate();
     history_.check_nothing_lost();
     history_.check_empty(emptied);
-    history_.check_duplicates(migration::number_in(account, "duplicates"), had_faults);
+    const std::uint64_t in_stream = stream_.check(account, filled, had_faults);
+    history_.check_duplicates(migration::number_in(account, "duplicates") - in_stream, had_faults);
     history_.check_moved(account, untouched_);
     if (had_faults) return;
     for (const std::string& queue : ordered_) history_.check_order(filled, queue);
@@ -203,7 +221,9 @@ class MigrationRun {
   History& history_{brokers_.history};
   Application backlog_{world_, history_, Role::publisher, "backlog"};
   Application polled_{world_, history_, Role::publisher, "polled"};
-  std::deque<Application> applications_;
+  Application events_{world_, history_, Role::publisher, kStream};
+  StreamCopies stream_{old_.site, new_.site, history_};
+  std::deque<std::unique_ptr<RoamingClient>> applications_;
   std::set<std::string> untouched_{"backlog", "polled"}, ordered_{untouched_};
 };
 

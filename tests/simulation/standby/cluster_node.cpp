@@ -52,6 +52,7 @@ void ClusterNode::start() {
   ++life;
   require_success(disc_.open());
   assemble();
+  if (site.on_start) site.on_start(*this);
   require_success(
       replica->load([this](storage::GroupUid uid) { return groups->make_machine(uid); }));
   applied = 0;
@@ -172,6 +173,13 @@ void ClusterNode::random(std::span<char> into) {
 
 void ClusterNode::propose(std::vector<metadata::Command> commands, Proposed done) {
   site.propose(*this, std::move(commands), std::move(done));
+}
+
+void ClusterNode::in_slices(std::string_view cause, std::function<bool()> step) {
+  if (!site.defers_slices) return BrokerEnv::in_slices(cause, std::move(step));
+  after(5, [this, step = std::move(step)]() mutable {
+    if (step()) in_slices({}, std::move(step));
+  });
 }
 
 Millis ClusterNode::dead_for_ms(std::uint64_t member) const {

@@ -46,6 +46,7 @@ class ClusterNode final : public broker::BrokerEnv, private Logger {
   Millis dead_for_ms(std::uint64_t member) const override;
   broker::QueueStores& stores() override { return *stores_; }
   void want_turn() override { turn_due_ = true; }
+  void in_slices(std::string_view cause, std::function<bool()> step) override;
   Logger& log() override { return *this; }
 
   Site& site;

@@ -3,6 +3,8 @@
 #include <memory>
 #include <utility>
 
+#include "node/queues/contents/follow_job.h"
+
 namespace warren::simulation::sites {
 namespace {
 
@@ -36,10 +38,10 @@ standby::Body list_served_queues(ClusterNode& caller) {
 /// Reads or loads the queues of one call, one after the other.
 class QueueCall : public std::enable_shared_from_this<QueueCall> {
  public:
-  QueueCall(ClusterNode& caller, bool loads, standby::Body request, standby::Reply reply)
+  QueueCall(ClusterNode& caller, std::string method, standby::Body request, standby::Reply reply)
       : caller_(caller),
         caller_life_(caller.life),
-        loads_(loads),
+        method_(std::move(method)),
         request_(std::move(request)),
         reply_(std::move(reply)),
         rest_(request_.bytes) {}
@@ -64,7 +66,12 @@ class QueueCall : public std::enable_shared_from_this<QueueCall> {
       return end_item(make_error(Errc::unavailable, "the queue's leader does not answer"));
     node_life_ = node_->life;
     until_ = caller_.site.world.now() + 3'000'000;
-    loads_ ? begin_load(*def, item, bytes) : begin_read(*def, item);
+    if (method_ == "follow_stream")
+      follow_.emplace(node_->contents(), uid, broker::decode_follow_request(bytes).value());
+    else if (method_ == "load_contents")
+      begin_load(*def, item, bytes);
+    else
+      begin_read(*def, item);
     step_soon();
   }
 
@@ -100,9 +107,16 @@ class QueueCall : public std::enable_shared_from_this<QueueCall> {
         node_->role().role != metadata::SiteRole::standby)
       return end_item(make_error(Errc::unavailable, "this cluster is not a standby"));
     Result<ContentsStep> stepped = ContentsStep::more;
-    node_->run([&] { stepped = load_ ? load_->step() : read_->step(); });
+    node_->run([&] {
+      stepped = follow_ ? follow_->step(true) : load_ ? load_->step() : read_->step();
+    });
     if (!stepped) return end_item(stepped.error());
     if (*stepped != ContentsStep::done) return step_soon();
+    if (follow_) {
+      const std::string bytes = broker::encode_follow_answer(follow_->answer());
+      answer_.bytes += bytes;
+      return end_item(json::object{{"size", bytes.size()}});
+    }
     if (load_) {
       const broker::LoadOutcome& loaded = load_->outcome();
       return end_item(
@@ -127,12 +141,13 @@ class QueueCall : public std::enable_shared_from_this<QueueCall> {
             : json::object{{"error", errc_name(row.error().code)}, {"text", row.error().text}});
     read_.reset();
     load_.reset();
+    follow_.reset();
     begin_next();
   }
 
   ClusterNode& caller_;
   const std::uint64_t caller_life_;
-  const bool loads_;
+  const std::string method_;
   const standby::Body request_;
   const standby::Reply reply_;
   std::string_view rest_;  ///< the slices of the items that have not begun
@@ -144,6 +159,7 @@ class QueueCall : public std::enable_shared_from_this<QueueCall> {
   bool mirrors_{false};
   std::optional<broker::ReadJob> read_;
   std::optional<broker::LoadJob> load_;
+  std::optional<broker::FollowJob> follow_;
 };
 
 }  // namespace
@@ -153,9 +169,7 @@ void call_contents(ClusterNode& caller, const std::string& method, standby::Body
   if (method == "list_contents")
     return caller.after(1'000,
                         [&caller, reply = std::move(reply)] { reply(list_served_queues(caller)); });
-  std::make_shared<QueueCall>(caller, method == "load_contents", std::move(request),
-                              std::move(reply))
-      ->begin_next();
+  std::make_shared<QueueCall>(caller, method, std::move(request), std::move(reply))->begin_next();
 }
 
 bool visit_messages(Site& site, const std::string& queue, const MessageVisitor& visit) {

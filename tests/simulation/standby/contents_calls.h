@@ -1,5 +1,6 @@
 #pragma once
-// The control methods list_contents, read_contents and load_contents in a simulated cluster.
+// The control methods list_contents, read_contents, load_contents and follow_stream in a simulated
+// cluster.
 
 #include <cstdint>
 #include <map>

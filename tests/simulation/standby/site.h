@@ -39,8 +39,11 @@ class Site {
   std::deque<ClusterNode> nodes;
   Network network;
   Lanes lanes;
+  /// Called when a node that starts has its broker, but no catalogue yet. It may be empty.
+  std::function<void(ClusterNode&)> on_start;
   /// Called while the process of a node that stops still exists. It may be empty.
   std::function<void(ClusterNode&, bool silent)> on_stop;
+  bool defers_slices{false};  ///< sessions rely on sliced work coming between turns
   Site* other{nullptr};
   bool link_is_cut{false};  ///< nothing from the other cluster arrives
   bool can_dial{true};      ///< the names of the other cluster's nodes resolve
