@@ -9,7 +9,7 @@ import { type Column, Table } from "../parts/table";
 const COUNTS: [keyof Counts, string][] = [
   ["left", "Left"],
   ["moved", "Moved here"],
-  ["returned", "Sent to the old broker"],
+  ["returned", "Sent to old"],
   ["duplicates", "Possible duplicates"],
 ];
 
@@ -49,7 +49,7 @@ const queueColumns: Column<MovingQueue>[] = [
   ),
   {
     id: "consumers",
-    title: "Consumers on the old broker",
+    title: "Old consumers",
     cell: (one) => one.old_consumers.join(", ") || NONE,
     wide: true,
   },
