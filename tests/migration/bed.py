@@ -15,6 +15,12 @@ def long_test(test):
     return test
 
 
+def losses_in(account):
+    """The data that was left behind, without the remarks that every account of this broker has."""
+    general = ("the old broker cannot list its retained", "if AMQP 1.0 clients")
+    return [text for text in account["left_behind"] if not text.startswith(general)]
+
+
 class Workshop:
     """Keeps one RabbitMQ for the tests that run one after the other, because its start takes seconds."""
 

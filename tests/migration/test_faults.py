@@ -100,11 +100,12 @@ def test_the_migration_goes_on_through_another_node_of_the_old_cluster(bed):
         for words in (("stop_app",), ("join_cluster", bed.old.name), ("start_app",)):
             node.ctl(*words, timeout=300)
     fill_backlog(bed.old, 100)
+    bed.migrate("plan", "--ports", f"amqp={others[0].port}")  # as behind a load balancer
     bed.migrate("start")
     bed.await_moved(200)
     bed.old.kill9()
     publisher = Publisher(bed, others[0], "", "quorum", 100)
-    bed.await_status(lambda s: s["moved"] > 220, "messages through another node")
+    eq(bed.await_status(lambda s: s["moved"] > 220, "messages through another node")["returned"], 0)
     publisher.stop()
     has(bed.migrate("finish", code=70), f"the old node {bed.old.name} is down")
     has(bed.migrate("finish", "--force").partition("Left behind")[2], "queue 'classic'")

@@ -7,7 +7,7 @@ import time
 import pika
 
 from applications import PERSISTENT, QUORUM, Consumer, Publisher, fill, numbers_in, take_all
-from bed import long_test
+from bed import long_test, losses_in
 from brokers import USER
 from harness import eq, has, until
 
@@ -53,9 +53,9 @@ def test_messages_arrive_as_the_old_broker_would_have_delivered_them(bed):
     assert any(message.get("headers", {}).get("x-delivery-count") for message in expected["quorum"])
     bed.migrate("start")
     account = bed.await_moved(14 * len(KINDS)) and bed.answer("finish")
-    has(account["left_behind"].pop(), "cannot list its retained MQTT messages")
-    eq([account[key] for key in ("phase", "moved", "duplicates", "left_behind", "differences")],
-       ["finished", 14 * len(KINDS), 0, [], []])
+    eq(losses_in(account), [])
+    eq([account[key] for key in ("phase", "moved", "duplicates", "differences")],
+       ["finished", 14 * len(KINDS), 0, []])
     for kind, messages in expected.items():
         eq(bed.old.ready(kind), 0, kind)
         for got, wanted in zip(take_all(bed.new, kind), messages, strict=True):

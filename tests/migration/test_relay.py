@@ -8,7 +8,7 @@ import stomp
 
 import node as nodes
 from applications import PERSISTENT, Application, take_all
-from bed import long_test
+from bed import long_test, losses_in
 from brokers import PASSWORD, USER
 from harness import eq, has, until
 from test_mqtt import connect, received
@@ -123,7 +123,7 @@ def test_subscribers_get_each_message_of_either_broker_once(bed):
     await_bindings(bed.old, 2)
     old.close()
     until(lambda: not own_objects(bed.new), "the stand-in to go")
-    eq([text for text in finish(bed)["left_behind"] if "cannot list its retained" not in text], [])
+    eq(losses_in(finish(bed)), [])
     eq((bed.new.ready("audit"), bed.new.ready("bystander")), (2 * (len(sent) - 1), 0))
 
 

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -26,7 +27,8 @@ constexpr std::array kPagePaths{
     "overview",
     "definitions",
     "nodes?columns=name,running,enabled_plugins",
-    "queues?columns=vhost,name,type,exclusive,auto_delete,arguments,effective_policy_definition,"
+    "queues?columns=vhost,name,type,node,exclusive,auto_delete,arguments,effective_policy_"
+    "definition,"
     "messages,message_bytes,messages_dlx,message_stats.get,message_stats.get_no_ack,message_stats."
     "get_empty",
     "exchanges?columns=vhost,name,type,messages_delayed",
@@ -48,6 +50,7 @@ void each_row(const json::value& list, Visit visit) {
 OldQueue queue_in(const json::object& row) {
   OldQueue queue;
   queue.type = text_in(row, "type");
+  queue.node = text_in(row, "node");
   queue.kind = queue_kind(text_in(row, "name"), queue.type, flag_in(row, "exclusive"));
   queue.auto_delete = flag_in(row, "auto_delete");
   queue.exclusive = flag_in(row, "exclusive");
@@ -187,6 +190,12 @@ QueueKind queue_kind(std::string_view name, std::string_view type, bool exclusiv
 
 QueueKind queue_kind(const metadata::QueueDef& queue) {
   return queue_kind(queue.name, metadata::queue_type_name(queue.type), queue.exclusive);
+}
+
+bool Estate::is_unreachable(const ObjectName& queue) const {
+  const auto found = stopped_nodes.empty() ? queues.end() : queues.find(queue);
+  return found != queues.end() && found->second.type == "classic" &&
+         std::ranges::count(stopped_nodes, found->second.node) != 0;
 }
 
 void survey(Env& env, OldBroker& old, std::string user,

@@ -29,7 +29,7 @@ QueueKind queue_kind(const metadata::QueueDef& queue);
 /// The figures are statistics, which are some seconds old or missing.
 struct OldQueue {
   QueueKind kind{QueueKind::ordinary};
-  std::string type;
+  std::string type, node;
   bool auto_delete{false}, exclusive{false};
   bool of_session{false};  ///< it belongs to a persistent MQTT session
   json::object arguments, policy;
@@ -45,6 +45,9 @@ struct OldClient {
 std::string describe(const OldClient& client);
 
 struct Estate {
+  /// Whether this is a classic queue whose node is down.
+  bool is_unreachable(const ObjectName& queue) const;
+
   Millis asked_at{0};  ///< the steady time of the first request
   std::string version, cluster_id, cluster_name;
   json::object overview, definitions;

@@ -17,9 +17,12 @@ constexpr std::string_view kLaneConsumerTag = "warren.migration";
 
 }  // namespace
 
-ObjectName lock_of(const ObjectName& queue) {
-  return {queue.vhost,
-          fmt::format("{}lock.{:016x}", kOwnPrefix, broker::routing::stable_hash(queue.name))};
+/// RabbitMQ 4 keeps the exclusive queues of a stopped node, although their connections have ended.
+ObjectName lock_of(const ObjectName& queue, const Estate& estate) {
+  ObjectName lock{queue.vhost, fmt::format("{}lock.{:016x}", kOwnPrefix,
+                                           broker::routing::stable_hash(queue.name))};
+  while (estate.is_unreachable(lock)) lock.name += '+';
+  return lock;
 }
 
 Lane::Lane(Context& context, LaneOptions options, Tally& tally)
@@ -60,7 +63,7 @@ std::unique_ptr<AmqpLink> Lane::open(Side side, std::function<void()> opened) {
 /// The connection of a node that has lost its power holds messages until its heartbeats time out.
 /// Its exclusive queue keeps the next lane from overtaking them.
 void Lane::lock() {
-  const std::string name = lock_of(options_.queue).name;
+  const std::string name = lock_of(options_.queue, *context_.estate).name;
   FieldTable classic;
   classic.set("x-queue-type", "classic");
   const std::string arguments = classic.encode();

@@ -16,7 +16,7 @@
 namespace warren::migration {
 
 /// The exclusive queue that a lane of `queue` has on the old broker.
-ObjectName lock_of(const ObjectName& queue);
+ObjectName lock_of(const ObjectName& queue, const Estate& estate);
 
 /// The state of a queue that outlives its lanes.
 struct Tally {

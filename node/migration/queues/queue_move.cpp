@@ -62,6 +62,10 @@ void QueueMove::observe(Side side, Sample sample) {
                        (!lane_ || lane_->consumers_on(lane_->from()) == lane_consumers_);
   sample.consumers =
       own && settled ? sample.consumers - std::min(sample.consumers, *own) : kept.consumers;
+  // A quorum queue of RabbitMQ 4 goes on counting the consumers of a stopped node.
+  if (const OldQueue* old = side == Side::old && stopped_nodes_ != 0 ? statistics() : nullptr;
+      old != nullptr && old->type == "quorum" && old->consumers.empty())
+    sample.consumers = 0;
   kept = std::move(sample);
   has_had_consumers_ |= kept.consumers != 0;
   if (side == Side::old) note_old_use();
@@ -97,8 +101,8 @@ void QueueMove::note_health(Side side, const Sample& next) {
 void QueueMove::look_for_stale_lane() {
   const Estate& estate = *context_.estate;
   if (!lane_ && estate.asked_at > lane_changed_at_)
-    has_stale_lane_ = estate.queues.contains(lock_of(name_)) ||
-                      estate.queues.contains(lock_of(name_on_old(name_, estate)));
+    has_stale_lane_ = estate.queues.contains(lock_of(name_, estate)) ||
+                      estate.queues.contains(lock_of(name_on_old(name_, estate), estate));
 }
 
 void QueueMove::note_old_use() {

@@ -20,12 +20,15 @@ QueuePoll::QueuePoll(Context& context, Side side, std::string vhost, Observer ob
 
 void QueuePoll::tick() {
   if (link_) link_->tick();
-  if (link_ && link_->has_ended()) {
-    std::string error = std::exchange(link_, nullptr)->error();
+  constexpr Millis kAnswerMs = 10'000;
+  const bool hangs = asked_at_ != 0 && context_.env.steady_ms() - asked_at_ > kAnswerMs;
+  if (link_ && (link_->has_ended() || hangs)) {
+    std::string error = hangs ? "the queue does not answer" : link_->error();
+    link_.reset();
     round_at_ = 0;
     // One queue that hangs must not stop the others. If the broker is gone, the next link fails
     // too.
-    if (std::exchange(is_asking_, false))
+    if (std::exchange(asked_at_, 0) != 0)
       return observer_(cursor_, {.asked_at = context_.env.steady_ms(), .error = std::move(error)});
     failure_ = std::move(error);
     cursor_.name.clear();
@@ -59,13 +62,19 @@ bool QueuePoll::is_listed() const {
   return here != nullptr && (queue_kind(*here) != QueueKind::mqtt || is_session_queue(*here));
 }
 
+/// RabbitMQ 4 takes a minute to refuse a question about such a queue.
+bool QueuePoll::is_on_stopped_node() const {
+  const Estate& estate = *context_.estate;
+  return side_ == Side::old && estate.is_unreachable(name_on_old(cursor_, estate));
+}
+
 /// The pause after a round leaves three quarters of the time to other work.
 void QueuePoll::advance() {
   constexpr Millis kPauseMinMs = 200, kPauseMaxMs = 10'000, kFailurePauseMs = 1000;
   constexpr int kUnaskedPerStep = 200;
   const Millis now = context_.env.steady_ms();
   if (now < round_at_ || (link_ && !link_->can_call())) return;
-  is_asking_ = false;
+  asked_at_ = 0;
   if (cursor_.name.empty()) round_began_ = now;
   for (int step = 0; step < kUnaskedPerStep; ++step) {
     if (!go_to_next_queue()) {
@@ -75,8 +84,9 @@ void QueuePoll::advance() {
                                   : kFailurePauseMs);
       return failure_.clear();
     }
-    if (is_listed() && failure_.empty()) return ask();
-    observer_(cursor_, {.asked_at = now, .error = failure_});
+    const std::string error = is_on_stopped_node() ? "its node is down" : failure_;
+    if (is_listed() && error.empty()) return ask();
+    observer_(cursor_, {.asked_at = now, .error = error});
   }
 }
 
@@ -87,7 +97,7 @@ void QueuePoll::ask() {
     return;
   }
   const ObjectName asked = side_ == Side::old ? name_on_old(cursor_, *context_.estate) : cursor_;
-  is_asking_ = true;
+  asked_at_ = context_.env.steady_ms();
   amqp::QueueDeclare look;
   look.queue = asked.name;
   look.passive = true;

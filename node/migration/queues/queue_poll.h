@@ -27,6 +27,7 @@ class QueuePoll {
  private:
   bool go_to_next_queue();
   bool is_listed() const;
+  bool is_on_stopped_node() const;
   void advance();
   void ask();
 
@@ -36,7 +37,7 @@ class QueuePoll {
   std::unique_ptr<AmqpLink> link_;
   ObjectName cursor_;
   std::string failure_;  ///< of the link; it answers for all queues of this round
-  bool is_asking_{false};
+  Millis asked_at_{0};   ///< 0 while no question is open
   Millis round_at_{0}, round_began_{0}, complete_since_{0};
 };
 

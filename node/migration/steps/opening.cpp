@@ -27,6 +27,16 @@ bool has_stray_guest(const metadata::Catalogue& catalogue, const Estate& estate)
          });
 }
 
+/// Unless an operator has named the cluster, each node uses its own name with the host's domain.
+bool is_name_of(const std::string& cluster_name, const Estate& estate) {
+  return cluster_name == estate.cluster_name ||
+         std::ranges::any_of(array_in(estate.overview, "listeners"), [&](const json::value& row) {
+           const std::string node = text_in(object_of(row), "node");
+           return node != text_in(estate.overview, "node") &&
+                  cluster_name.starts_with(node.substr(0, node.find('@') + 1));
+         });
+}
+
 /// Catalogue::next_uid() differs between the nodes, so a later queue may get a lower number.
 metadata::QueueUid highest_uid(const metadata::Catalogue& catalogue) {
   metadata::QueueUid highest = 0;
@@ -103,7 +113,7 @@ void Opening::tick() {
   const std::unique_ptr<AmqpLink> link = std::move(probe_);
   const bool reached = link->is_open() || link->error().find("NOT_ALLOWED") != std::string::npos;
   if (!reached && probes_ < record_.source.addresses.at("amqp").size()) return probe();
-  if (!reached || link->client().cluster_name() != estate_->cluster_name)
+  if (!reached || !is_name_of(link->client().cluster_name(), *estate_))
     return end(
         make_error(Errc::unavailable,
                    fmt::format("the old broker cannot be reached with AMQP ({}); if its ports are "

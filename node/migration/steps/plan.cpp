@@ -151,6 +151,10 @@ void find_left_behind(const Estate& estate, Findings& findings) {
     findings.left_behind.add(fmt::format(
         "the static shovel '{}' runs until the old broker stops; copy it from advanced.config",
         name));
+  if (level_of(estate) != metadata::CompatLevel::v3_10)
+    findings.left_behind.add(
+        "if AMQP 1.0 clients have published to queues, their messages move without the fields that "
+        "AMQP 0-9-1 lacks, such as the subject");
   if (has_upstreams(estate.definitions))
     findings.left_behind.add(
         "a federated exchange of the old broker has its own queue on each upstream, whose backlog "
@@ -176,12 +180,6 @@ json::object make_plan(const Estate& estate, const Record& record, const Target&
   for (const std::string& node : estate.stopped_nodes)
     findings.differences.add(
         fmt::format("the old node {} is down, and its classic queues move when it returns", node));
-  if (std::ranges::any_of(estate.clients, [](const OldClient& client) {
-        return client.protocol.starts_with("AMQP 1");
-      }))
-    findings.differences.add(
-        "the queued messages of AMQP 1.0 clients move as the old broker converts them for AMQP "
-        "0-9-1");
 
   json::object counts;
   for (const Definition& definition : movable_definitions(estate.definitions)) {
