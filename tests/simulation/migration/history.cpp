@@ -18,8 +18,9 @@ void History::note_consumed(std::size_t message, const Site& site) {
 
 Route History::route_of(std::size_t message) const {
   const std::string& queue = messages_[message].queue;
-  return message % 3 == 0 ? Route{"", queue}
-                          : Route{"work", fmt::format("{}.{}", queue, message % 7)};
+  const std::string key = fmt::format("{}.{}", queue, message % 7);
+  if (queue.starts_with("mqtt-")) return {"amq.topic", key};
+  return message % 3 == 0 ? Route{"", queue} : Route{"work", key};
 }
 
 std::size_t History::identify(const Site& site, const std::string& queue, std::string_view body,
@@ -102,7 +103,7 @@ void History::check_moved(const boost::json::object& account,
   for (const auto& row : migration::array_in(account, "queues"))
     moved[migration::text_in(row.as_object(), "name")] =
         migration::number_in(row.as_object(), "moved");
-  std::uint64_t total = moved[kStream];
+  std::uint64_t total = moved[kStream] + moved["(retained messages)"];
   for (const auto& [queue, contents] : contents_.at(&here_)) {
     const std::uint64_t arrived = untouched.contains(queue) ? contents.size() : loaded_into(queue);
     total += arrived;

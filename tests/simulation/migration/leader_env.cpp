@@ -5,6 +5,7 @@
 
 #include "base/uri.h"
 #include "node/broker/definitions/definitions.h"
+#include "node/protocols/mqtt/state/saved_state.h"
 #include "tests/simulation/migration/management_api.h"
 #include "tests/simulation/standby/contents_calls.h"
 
@@ -40,6 +41,7 @@ void LeaderEnv::call(const std::string& method, Body request, Reply reply) {
     if (method == "load_contents" || method == "follow_stream") return load(method, request, reply);
     if (method.ends_with("_contents")) return call_contents(node_, method, request, reply);
     if (method == "import_definitions") return import_definitions(request.fields, reply);
+    if (method == "load_mqtt_state") return load_session(request.fields, reply);
     Body answer;
     if (method == "export_definitions")
       answer.bytes = broker::export_definitions(catalogue(), {});
@@ -62,6 +64,16 @@ void LeaderEnv::load(const std::string& method, const Body& request, const Reply
       call_contents(node, method, request, [](const Result<Body>&) {});
     });
   reply(lost_answer());
+}
+
+void LeaderEnv::load_session(const boost::json::object& args, const Reply& reply) {
+  const auto change =
+      broker::mqtt_state::restoring_change(*node_.broker, args.at("entries").at(0).as_object());
+  if (!change) return reply(change.error());
+  if (change->put.empty()) return reply(Body());
+  migration::commit_all(*this, {*change}, [reply](const Result<void>& result) {
+    result ? reply(Body()) : reply(make_error(Errc::unavailable, result.error().text));
+  });
 }
 
 void LeaderEnv::import_definitions(const boost::json::object& args, const Reply& reply) {

@@ -29,7 +29,7 @@ class LeaderEnv final : public migration::Env {
   void http(outbound::HttpRequest request, outbound::HttpDone done) override;
   void in_background(std::function<std::function<void()>()> work) override;
   broker::QueueSettings settings_of(const metadata::QueueDef& queue) override;
-  migration::Capacity capacity() override { return {{}, 1 << 30, 1 << 20}; }
+  migration::Capacity capacity() override { return {{}, 1 << 30, 1 << 20, 1 << 20}; }
   std::uint64_t random() override { return node_.site.world.prng.next(); }
 
   /// Some loads, proposals and requests fail although they take effect.
@@ -41,6 +41,7 @@ class LeaderEnv final : public migration::Env {
   ClusterNode& old_node(std::string_view host);
   void load(const std::string& method, const migration::Body& request,
             const migration::Reply& reply);
+  void load_session(const boost::json::object& args, const migration::Reply& reply);
   void import_definitions(const boost::json::object& args, const migration::Reply& reply);
 
   ClusterNode& node_;

@@ -3,7 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/table_json.h"
 #include "node/protocols/amqp091/session.h"
+#include "node/protocols/mqtt/mqtt.h"
+#include "node/protocols/mqtt/state/sessions.h"
 #include "node/protocols/stream/access/entry_conversion.h"
 #include "node/protocols/stream/stream_protocol.h"
 
@@ -80,6 +83,9 @@ class Listener::Socket final : public server::ShovelLink,
 
  private:
   std::unique_ptr<broker::Protocol> make_session(Port port, broker::PeerInfo peer) {
+    static const broker::MqttOptions kMqttOptions;
+    if (port == Port::mqtt)
+      return broker::make_mqtt_session(*to.broker, *this, std::move(peer), kMqttOptions);
     if (port == Port::amqp)
       return std::make_unique<broker::Session>(*to.broker, *this, std::move(peer),
                                                amqp::ConnectionLimits{});
@@ -130,6 +136,11 @@ class Listener::Socket final : public server::ShovelLink,
 
 Listener::Listener(Site& of) : site(of) {
   stream_protocol::install_entry_decoder();
+  broker::install_mqtt_converter();
+  site.on_start = [](ClusterNode& node) {
+    broker::mqtt_state::install_sessions(*node.broker,
+                                         [&node] { return node.site.leader() == &node; });
+  };
   site.defers_slices = true;
   tick();
 }
@@ -181,13 +192,18 @@ void Listener::break_some(bool silent) {
 
 boost::json::array Listener::applications() const {
   boost::json::array rows;
-  for (const auto& socket : sockets_)
-    if (socket->session && socket->from == nullptr)
-      rows.push_back(boost::json::object{{"name", "to " + socket->to.name},
-                                         {"user", "guest"},
-                                         {"vhost", "/"},
-                                         {"protocol", "AMQP 0-9-1"},
-                                         {"peer_port", 1}});
+  for (const auto& socket : sockets_) {
+    if (!socket->session || socket->from != nullptr) continue;
+    const boost::json::object details =
+        table_to_json(dynamic_cast<broker::Client&>(*socket->session).details());
+    rows.push_back(boost::json::object{
+        {"name", "to " + socket->to.name},
+        {"user", "guest"},
+        {"vhost", "/"},
+        {"protocol", details.contains("client_id") ? "MQTT 3.1.1" : "AMQP 0-9-1"},
+        {"client_properties", details},
+        {"peer_port", 1}});
+  }
   return rows;
 }
 

@@ -10,7 +10,7 @@
 
 namespace warren::simulation::sites {
 
-enum class Port : std::uint16_t { amqp = 5672, stream = 5552 };
+enum class Port : std::uint16_t { amqp = 5672, stream = 5552, mqtt = 1883 };
 
 class Listener {
  public:

@@ -5,6 +5,7 @@
 #include <boost/json/serialize.hpp>
 #include <sstream>
 
+#include "base/table_json.h"
 #include "base/uri.h"
 #include "node/broker/definitions/definitions.h"
 
@@ -24,7 +25,8 @@ Path path_of(const std::string& url) {
 }
 
 json::object overview_of(const Listener& listener, const ClusterNode& node) {
-  std::map<std::string, Port> ports{{"amqp", Port::amqp}, {"http", Port{15672}}};
+  std::map<std::string, Port> ports{
+      {"amqp", Port::amqp}, {"mqtt", Port::mqtt}, {"http", Port{15672}}};
   if (listener.offers_streams) ports["stream"] = Port::stream;
   json::array listeners;
   for (const ClusterNode& member : node.site.nodes)
@@ -54,6 +56,7 @@ outbound::HttpResponse read_page(const Listener& listener, const ClusterNode& no
       rows.push_back(json::object{{"vhost", "/"},
                                   {"name", name},
                                   {"type", metadata::queue_type_name(queue->type)},
+                                  {"arguments", table_to_json(queue->arguments)},
                                   {"exclusive", queue->exclusive},
                                   {"auto_delete", queue->auto_delete}});
   } else if (page == "exchanges" || page == "bindings") {

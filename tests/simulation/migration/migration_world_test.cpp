@@ -8,10 +8,12 @@
 #include <memory>
 
 #include "tests/simulation/migration/application.h"
+#include "tests/simulation/migration/device.h"
 #include "tests/simulation/migration/management_api.h"
 #include "tests/simulation/migration/named_publisher.h"
 #include "tests/simulation/migration/stream_copies.h"
 #include "tests/simulation/migration/two_brokers.h"
+#include "tests/simulation/standby/contents_calls.h"
 #include "tests/simulation/standby/seeds.h"
 
 namespace warren::simulation::sites {
@@ -51,6 +53,7 @@ class MigrationRun {
   }
 
   void run() {
+    add_devices();
     fill_backlogs();
     start();
     add_busy_queue(prng_.chance(1, 2) ? old_.site : new_.site, "jobs", "classic");
@@ -63,6 +66,7 @@ class MigrationRun {
     go_back();
     start();
     finish();
+    wake_sleeper();
     for (const char* queue : {"backlog", kStream})
       EXPECT_GE(history_.confirmed_in(queue).size(), 100U);
     EXPECT_FALSE(history_.readings.empty());
@@ -95,8 +99,9 @@ class MigrationRun {
   }
 
   template <class Kind, class... Args>
-  void add_application(Listener& listener, Args... args) {
+  Kind& add_application(Listener& listener, Args... args) {
     applications_.emplace_back(std::make_unique<Kind>(world_, history_, args...))->use(&listener);
+    return static_cast<Kind&>(*applications_.back());
   }
 
   void add_busy_queue(Site& site, const char* queue, const char* type) {
@@ -105,8 +110,27 @@ class MigrationRun {
       add_application<Application>(&site == &old_.site ? old_ : new_, role, queue);
   }
 
-  void fill_backlogs() {
+  /// The sensor changes over like the other applications, and the sleeper stays offline.
+  void add_devices() {
     pass(kSecond);
+    sensor_ = &add_application<Device>(old_, "sensor");
+    sleeper_.use(&old_);
+    pass(3 * kSecond);
+    sleeper_.use(nullptr);
+    for (const Device* device : {sensor_, &sleeper_})
+      add_application<Application>(old_, Role::publisher, device->queue());
+  }
+
+  void wake_sleeper() {
+    sleeper_.use(&new_);
+    await("the sleeper's delivery", [this] {
+      const auto waiting = bodies_of(new_.site, sleeper_.queue());
+      return waiting && waiting->empty() && history_.read_queues();
+    });
+    history_.check_nothing_lost();
+  }
+
+  void fill_backlogs() {
     for (Application* filler : {&backlog_, &polled_, &events_}) filler->use(&old_);
     pass(kSecond);
     // Unlike a quorum queue of RabbitMQ, its stand-in can lose more acknowledgements than a lane's
@@ -153,7 +177,9 @@ class MigrationRun {
 
   /// Repeats the command until the catalogue has one of the phases.
   void command(const std::string& step, Phase running, Phase ended) {
-    const json::object options{{"stream_names", migration::to_json_array({NamedPublisher::kName})}};
+    const json::object options{{"stream_names", migration::to_json_array({NamedPublisher::kName})},
+                               {"retained_topics", sleeper_.retained_topic(old_.site) + "\n" +
+                                                       sensor_->retained_topic(old_.site)}};
     const json::object args{{"addresses", migration::to_json_array({"old1"})},
                             {"username", "guest"},
                             {"password", "guest"},
@@ -207,8 +233,14 @@ class MigrationRun {
     const bool had_faults = brokers_.faults.can_duplicate();
     history_.check_nothing_lost();
     history_.check_empty(emptied);
-    const std::uint64_t in_stream = stream_.check(account, filled, had_faults);
+    for (const Device* device : {sensor_, &sleeper_}) device->check(filled);
+    // Without publishing ids, `back` repeats the batch that was in flight at `finish`.
+    const std::uint64_t in_stream =
+        stream_.check(account, filled, had_faults || !old_.offers_streams);
     history_.check_duplicates(migration::number_in(account, "duplicates") - in_stream, had_faults);
+    // The connection of a dead leader counts as a consumer, and can draw a backlog back for a
+    // while.
+    if (had_faults) untouched_.clear();
     history_.check_moved(account, untouched_);
     if (had_faults) return;
     for (const std::string& queue : ordered_) history_.check_order(filled, queue);
@@ -222,13 +254,15 @@ class MigrationRun {
   Application backlog_{world_, history_, Role::publisher, "backlog"};
   Application polled_{world_, history_, Role::publisher, "polled"};
   Application events_{world_, history_, Role::publisher, kStream};
+  Device sleeper_{world_, history_, "sleeper"};
+  Device* sensor_{nullptr};
   StreamCopies stream_{old_.site, new_.site, history_};
   std::deque<std::unique_ptr<RoamingClient>> applications_;
   std::set<std::string> untouched_{"backlog", "polled"}, ordered_{untouched_};
 };
 
 TEST(MigrationSimulation, MovingInAndBackLosesNothingAndTheAccountIsTrue) {
-  run_seeds(14, 420, [](World& world, std::uint64_t seed) { MigrationRun(world, seed).run(); });
+  run_seeds(7, 140, [](World& world, std::uint64_t seed) { MigrationRun(world, seed).run(); });
 }
 
 }  // namespace

@@ -25,7 +25,7 @@ class StreamCopies {
   Site &old_, &here_;
   const History& history_;
   std::map<const Site*, StreamMessages> copies_, checked_;
-  std::uint64_t equal_below_{UINT64_MAX};  ///< the old stream's end at the first `finish`
+  std::uint64_t equal_below_{UINT64_MAX};  ///< the end of the copy at the first `finish`
 };
 
 }  // namespace warren::simulation::sites
