@@ -16,6 +16,7 @@ namespace warren::migration {
 
 struct ObjectName {
   std::string vhost, name;
+  // NOLINTNEXTLINE(modernize-use-nullptr): the generated comparison has a literal 0.
   auto operator<=>(const ObjectName&) const = default;
 };
 /// "queue 'a' in vhost '/'"

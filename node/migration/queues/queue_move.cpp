@@ -98,8 +98,16 @@ void QueueMove::note_health(Side side, const Sample& next) {
   }
 }
 
+/// The consumer of a broken lane can outlast its lock, and must not draw the backlog back.
+bool QueueMove::doubts_old_consumers() const {
+  const OldQueue* old = statistics();
+  return context_.env.steady_ms() < doubt_until_ && (old == nullptr || old->consumers.empty());
+}
+
 void QueueMove::look_for_stale_lane() {
   const Estate& estate = *context_.estate;
+  constexpr Millis kDoubtMs = 20'000;
+  if (has_stale_lane_) doubt_until_ = context_.env.steady_ms() + kDoubtMs;
   if (!lane_ && estate.asked_at > lane_changed_at_)
     has_stale_lane_ = estate.queues.contains(lock_of(name_, estate)) ||
                       estate.queues.contains(lock_of(name_on_old(name_, estate), estate));
@@ -129,9 +137,10 @@ std::optional<Side> QueueMove::wanted_origin() const {
   if (needs_stand_in(name_.name, *context_.estate)) return Side::old;
   if (context_.record.phase == Phase::returning) return Side::here;
   if (context_.record.phase == Phase::finishing || here_.consumers != 0) return Side::old;
-  if (old_.consumers != 0 || is_polled_on_old()) return Side::here;
+  if ((old_.consumers != 0 && !doubts_old_consumers()) || is_polled_on_old()) return Side::here;
   const bool may_return =
-      consumed_on_old_at_ != 0 && context_.env.steady_ms() - consumed_on_old_at_ < kConsumerGraceMs;
+      old_.consumers != 0 || (consumed_on_old_at_ != 0 &&
+                              context_.env.steady_ms() - consumed_on_old_at_ < kConsumerGraceMs);
   return may_return ? std::nullopt : std::optional(Side::old);
 }
 

@@ -48,6 +48,7 @@ class QueueMove {
   std::uint64_t average_bytes() const;
   Side emptied_side() const;
   bool is_polled_on_old() const;
+  bool doubts_old_consumers() const;
   bool is_full(Side side) const;
   bool waits_for_alarm() const;
   void note_health(Side side, const Sample& next);
@@ -73,6 +74,7 @@ class QueueMove {
   bool has_stale_lane_{false};
   std::size_t stopped_nodes_{0};  ///< of the old broker
   Millis retry_at_{0};
+  Millis doubt_until_{0};
   Millis old_settled_at_{0};     ///< no lane opens on an earlier count
   unsigned fruitless_lanes_{0};  ///< in a row, that took messages and moved none
   std::string error_;

@@ -50,6 +50,7 @@ StreamLane::StreamLane(Context& context, ObjectName name, StreamProgress& progre
 
 bool StreamLane::tick(bool yields) {
   yields_ = yields;
+  has_ended_ |= context_.stopping && progress_.outgoing == 0;
   if (!old_ || has_ended_) return !has_ended_;
   old_->tick();
   if (!old_->error().empty()) end(old_->error());
@@ -132,6 +133,8 @@ void StreamLane::end_round() {
   const bool is_settled = round_.is_complete && progress_.outgoing == 0;
   has_ended_ |=
       yields_ && (is_settled || (now - opened_at_ > kStreamTurnMs && !echo_missing_since_));
+  // A message whose echo is not awaited would get another offset here, and could be sent again.
+  has_ended_ |= context_.stopping && round_.publications.empty() && !merge_.awaits_echo();
   is_waiting_ = false;
   if (round_.is_busy || progress_.outgoing != 0) busy_at_ = now;
   round_at_ = now - busy_at_ < kStreamTurnMs ? now : now + kIdleRoundMs;
@@ -245,7 +248,10 @@ void StreamLane::merge(const OldChunks& read, const TrackedNames& numbers) {
   const bool is_overdue = read.reaches_end && echo_missing_since_ &&
                           round_.began_at - *echo_missing_since_ > kEchoWithinMs;
   if (is_overdue) echo_missing_since_.reset();
-  round_.publications = is_overdue ? merge_.offer_again() : merge_.offer();
+  if (is_overdue)
+    round_.publications = merge_.offer_again();
+  else if (!context_.stopping)
+    round_.publications = merge_.offer();
   round_.is_busy = !read.chunks.empty() || !round_.publications.empty();
   store();
 }

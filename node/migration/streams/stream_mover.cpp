@@ -35,8 +35,7 @@ RevealedNames names_in_clients(const std::string& text) {
 }  // namespace
 
 void StreamMover::tick() {
-  if (context_.stopping) return lanes_.clear();
-  follow_estate();
+  if (!context_.stopping) follow_estate();
   const bool is_contested = streams_.size() > kStreamLanesMax;
   for (auto lane = lanes_.begin(); lane != lanes_.end();) {
     if (lane->second.tick(is_contested)) {
@@ -51,7 +50,7 @@ void StreamMover::tick() {
                                                                          : 0);
     lane = lanes_.erase(lane);
   }
-  open_lanes();
+  if (!context_.stopping) open_lanes();
 }
 
 void StreamMover::follow_estate() {
@@ -131,6 +130,7 @@ void StreamMover::report(Report& report) const {
   if (followed_ != context_.estate->asked_at) ++report.unchecked;
   const bool returns = context_.record.phase == Phase::returning;
   const std::size_t rows = report.row_count;
+  report.busy += lanes_.size();
   for (const auto& [name, stream] : streams_)
     if (stream.is_on_old)
       report_stream(name, stream, report);

@@ -234,13 +234,8 @@ class MigrationRun {
     history_.check_nothing_lost();
     history_.check_empty(emptied);
     for (const Device* device : {sensor_, &sleeper_}) device->check(filled);
-    // Without publishing ids, `back` repeats the batch that was in flight at `finish`.
-    const std::uint64_t in_stream =
-        stream_.check(account, filled, had_faults || !old_.offers_streams);
+    const std::uint64_t in_stream = stream_.check(account, filled, had_faults);
     history_.check_duplicates(migration::number_in(account, "duplicates") - in_stream, had_faults);
-    // The connection of a dead leader counts as a consumer, and can draw a backlog back for a
-    // while.
-    if (had_faults) untouched_.clear();
     history_.check_moved(account, untouched_);
     if (had_faults) return;
     for (const std::string& queue : ordered_) history_.check_order(filled, queue);

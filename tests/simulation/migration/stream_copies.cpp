@@ -33,16 +33,13 @@ std::uint64_t StreamCopies::check(const boost::json::object& account, const Site
   for (const auto& item : migration::array_in(account, "queues"))
     if (migration::text_in(item.as_object(), "name") == kStream) row = item.as_object();
   const std::uint64_t reported = migration::number_in(row, "duplicates");
-  // The old stream may go on with messages whose echoes `finish` has not awaited.
-  const std::uint64_t copied =
-      migration::number_in(row, "moved") + migration::number_in(row, "returned");
   check_messages(filled, may_duplicate ? reported : 0);
   check_offsets(account);
   for (const auto& [site, earlier] : checked_) check_prefix(*site, earlier, "offsets-are-kept");
   for (const auto& [reader, seen] : history_.readings)
     check_prefix(*reader.second, seen, "readers-miss-nothing");
   checked_ = copies_;
-  if (&filled == &here_) equal_below_ = std::min(equal_below_, copied);
+  if (&filled == &here_) equal_below_ = std::min(equal_below_, copies_.at(&old_).size());
   return reported;
 }
 
