@@ -16,7 +16,8 @@ namespace warren::migration {
 namespace {
 
 constexpr std::size_t kReturnPrefixBytes = kOwnPrefix.size() + 17;  // with the hash and a dot
-constexpr std::size_t kBatchBytes = 512 << 10;
+/// A batch is a part of the prefetch window, so that the old broker works during its load.
+constexpr std::size_t kBatchBytes = 1 << 20, kBatchMessages = 250;
 constexpr std::string_view kDeaths = "x-death", kDeliveryCount = "x-delivery-count",
                            kArrivalStamp = "timestamp_in_ms";
 
@@ -86,7 +87,8 @@ std::string return_exchange(std::string_view queue, std::string_view exchange) {
 }
 
 bool ArrivalBatch::takes(const shovel::Incoming& message) const {
-  return bytes() < kBatchBytes && (!message.redelivered || redelivered_ == count_);
+  return bytes() < kBatchBytes && count_ < kBatchMessages &&
+         (!message.redelivered || redelivered_ == count_);
 }
 
 Result<void> ArrivalBatch::add(const shovel::Incoming& message, const ArrivalRules& rules,

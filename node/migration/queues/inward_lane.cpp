@@ -19,7 +19,7 @@ InwardLane::InwardLane(Context& context, LaneOptions options, Tally& tally,
 }
 
 bool InwardLane::has_room() const {
-  constexpr std::size_t kHeldBytesMax = 1 << 20;
+  constexpr std::size_t kHeldBytesMax = 2 << 20;
   std::size_t bytes = 0;
   for (const Batch& batch : batches_) bytes += batch.messages.bytes();
   return bytes < kHeldBytesMax;

@@ -8,7 +8,7 @@ namespace warren::migration {
 
 namespace {
 
-/// Each unit stands for a connection and about 3 MiB.
+/// Each unit stands for a connection and about 5 MiB.
 constexpr std::size_t kLaneBudget = 64;
 
 }  // namespace
