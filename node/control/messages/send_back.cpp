@@ -107,7 +107,7 @@ class SendBack : public std::enable_shared_from_this<SendBack> {
   static constexpr Millis kRetryPause = 200, kRetryingMax = 30'000;
   static constexpr Millis kMeasuringMax = 10'000, kProgressEvery = 500;
 
-  /// What a target takes before it reaches a length limit.
+  /// The room that a target has below its length limits.
   struct Room {
     std::int64_t messages{INT64_MAX}, bytes{INT64_MAX};
     bool used{false};  ///< since it was measured
