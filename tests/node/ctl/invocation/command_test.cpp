@@ -624,6 +624,8 @@ TEST(TableTest, EveryRowOfTheCommandTableIsWellFormed) {
       // These two do more than check the line: they say what would be lost.
       if ((command->name == "force_recover" || command->name == "force_boot") && option.name == "dry-run") continue;
       if (command->name == "repair_queue" && option.name == "dry-run") continue;
+      // Its dry run shows the queues to which the messages would go.
+      if (command->name == "send_back_dead_letters" && option.name == "dry-run") continue;
       // Without --vhost a backup has all vhosts, not "/", and its dry run shows a plan.
       if (command->name == "backup" && (option.name == "vhost" || option.name == "dry-run")) continue;
       for (const GlobalOption& global : global_options())
