@@ -17,11 +17,10 @@ permissions:
 jobs:
   tests:
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ inputs.stage && 360 || 120 }}
     container:
       image: debian:12
-      # The cluster tests create namespaces, and most suites keep their data in /dev/shm.
-      options: --privileged --init --shm-size=8g
+      # The cluster tests create namespaces, and most suites keep their data in /dev/shm if 8 GiB are free there.
+      options: --privileged --init --shm-size=12g
     env:
       CCACHE_DIR: /var/cache/ccache
       CCACHE_MAXSIZE: 1G
@@ -45,6 +44,8 @@ jobs:
             ccache-${{ inputs.stage || 'ordinary' }}-
             ccache-ordinary-
       - name: Build and test
+        # A job that reaches its own limit of six hours is cancelled, and would upload no logs.
+        timeout-minutes: ${{ inputs.stage && 345 || 120 }}
         run: .ci/run ${STAGE:+--stage "$STAGE"}
       - uses: actions/upload-artifact@v4
         if: failure()
@@ -53,3 +54,4 @@ jobs:
           path: |
             build*/*.log
             build/test-logs
+            build-fuzz/failures
