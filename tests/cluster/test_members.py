@@ -265,7 +265,7 @@ def test_a_message_that_kills_its_consumers_is_given_up(bed):
 
 
 @case(weight=8, oracle=False)
-def test_and_D9_queues_that_nobody_answers_for(bed):
+def test_a_queue_whose_only_node_hangs_is_listed_as_unresponsive(bed):
     """One whose only node hangs, and since when; those with other members have a new leader."""
     bed.channel("n3").queue_declare("alone")
     bed.channel("n3").queue_declare("q", durable=True, arguments=QUORUM)

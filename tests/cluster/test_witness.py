@@ -175,7 +175,7 @@ FAULTS = {
 
 @case(3, joined=False, oracle=False, weight=25, table={fault: fault for fault in FAULTS},
       long={"freeze", "drain"})
-def test_and_5_either_data_node_fails_and_returns(bed, fault):
+def test_either_data_node_fails_and_returns(bed, fault):
     """The second failure shows that the returned node has what the other confirmed alone."""
     begin, end = FAULTS[fault]
     queues, done = form(bed), []

@@ -79,7 +79,7 @@ def test_a_switch_changes_the_version_and_only_new_queues(env):
 
 
 @case(**OURS)
-def test_and_8_delivery_limit_and_queue_type(env):
+def test_level_4_2_has_a_default_delivery_limit_and_names_the_queue_type(env):
     node = node_at(env, "4.2")
     ch = channel_to(env, node)
     ch.confirm()
@@ -132,7 +132,7 @@ def test_a_consumer_of_higher_priority_takes_over_when_all_is_settled(env):
 
 
 @case(table={"3.10": ("3.10", 2, 0), "4.2": ("4.2", 1, None)}, **OURS)
-def test_and_13_headers_and_unknown_exchange_types(env, arg):
+def test_the_level_decides_death_counts_and_the_error_for_an_unknown_exchange_type(env, arg):
     level, republished_count, first_delivery_count = arg
     ch = channel_to(env, node_at(env, level))
     ch.declare("q", durable=True, arguments={**QUORUM, **DEAD})
