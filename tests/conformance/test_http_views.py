@@ -5,7 +5,7 @@ import node as nodes
 import stomp_wire
 import stream_wire
 import transports
-from harness import case, eq, until
+from harness import case, eq, until, until_count
 from test_rabbitmq4_names import get, make
 
 OURS = dict(oracle=False, reason="RabbitMQ does not have these answers")
@@ -71,6 +71,32 @@ def test_problems_are_reported_until_they_are_solved(env):
     channel.delete("full")
     env.ctl("resume_queue", "-p", vhost, "paused")
     until(lambda: not problems(env.node, f"problems/{vhost}"), "their end")
+
+
+@case(**OURS)
+def test_dead_letters_whose_key_matches_no_binding_are_a_problem(env):
+    vhost = env.vhost()
+    channel = env.ch(vhost=vhost)
+    channel.confirm()
+    channel.exchange("dlx", "direct")
+    channel.declare("dead")
+    channel.bind("dead", "dlx", "right")
+    # A queue has its dead letter routing key, its binding, and the key of its message.
+    for name, (fixed, binding, key) in {
+            "fixed": ("wrong", None, "fixed"), "named": (None, None, "named"),
+            "bound": (None, ("amq.direct", "wrong"), "wrong"), "right": (None, None, "right"),
+            "fixed_right": ("right", None, "fixed_right"), "pattern": (None, ("amq.topic", "*"), "right"),
+            "bound_right": (None, ("amq.direct", "right"), "right")}.items():
+        channel.declare(name, {"x-message-ttl": 0, "x-dead-letter-exchange": "dlx",
+                               **({"x-dead-letter-routing-key": fixed} if fixed else {})})
+        if binding:
+            channel.bind(name, *binding)
+        channel.publish_confirmed(binding[0] if binding else "", key)
+    until_count(channel, "dead", 4)
+    until(lambda: problems(env.node, f"problems/{vhost}") == {
+        "dead_letters_dropped": ["bound", "fixed", "named"]}, "the problems")
+    channel.bind("dead", "dlx", "wrong")
+    eq(problems(env.node, f"problems/{vhost}"), {"dead_letters_dropped": ["named"]})
 
 
 @case(**OURS)

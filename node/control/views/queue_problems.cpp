@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "cluster/metadata/walk.h"
 #include "node/control/copy_reasons.h"
@@ -18,23 +19,58 @@ namespace warren::server {
 
 namespace {
 
-/// Says why no dead letter of the queue can arrive, whatever its key is; empty if one can.
-std::string missing_dead_letter_route(const broker::Broker& broker, const std::string& vhost,
+/// The routing keys of the messages that are published to a queue: the keys of its bindings, or its
+/// name if it has none. Returns no key if there are many, or if a binding takes other keys too.
+std::vector<std::string> arrival_keys(const metadata::Catalogue& catalogue,
+                                      const metadata::QueueDef& def) {
+  constexpr std::size_t kKeysMax = 8;
+  std::vector<std::string> keys;
+  const auto& bindings = catalogue.find_vhost(def.vhost)->by_destination;
+  for (auto at = bindings.lower_bound(metadata::BindingByDestination{def.name, true, "", "", ""});
+       at != bindings.end() && at->destination == def.name; ++at) {
+    const metadata::ExchangeDef* source = catalogue.find_exchange(def.vhost, at->source);
+    if (source == nullptr || keys.size() == kKeysMax) return {};
+    const bool is_pattern = at->routing_key.find_first_of("*#") != std::string::npos;
+    if (source->type != "direct" && (source->type != "topic" || is_pattern)) return {};
+    keys.push_back(at->routing_key);
+  }
+  if (keys.empty()) keys.push_back(def.name);
+  return keys;
+}
+
+/// False also if the route depends on more than the key, or takes long to compute.
+bool reaches_no_queue(broker::routing::VhostRouter& router, const std::string& exchange,
+                      const std::string& key) {
+  constexpr std::size_t kStepsMax = 256;
+  if (router.depends_on_headers(exchange)) return false;
+  std::vector<metadata::QueueUid> queues;
+  broker::routing::RouteCost cost{0, kStepsMax};
+  router.route(exchange, key, {}, {}, queues, {}, broker::routing::Hold::all, {}, &cost);
+  return queues.empty() && !cost.exceeded();
+}
+
+/// Says why the queue's dead letters cannot arrive; empty if some of them can.
+std::string missing_dead_letter_route(broker::Broker& broker, const metadata::QueueDef& def,
                                       const std::string& name,
                                       const std::optional<std::string>& key) {
   const metadata::Catalogue& catalogue = broker.catalogue();
   if (name.empty())
-    return key && catalogue.find_queue(vhost, *key) == nullptr
+    return key && catalogue.find_queue(def.vhost, *key) == nullptr
                ? fmt::format("queue '{}' does not exist", *key)
                : "";
-  const metadata::ExchangeDef* exchange = catalogue.find_exchange(vhost, name);
+  const metadata::ExchangeDef* exchange = catalogue.find_exchange(def.vhost, name);
   if (exchange == nullptr) return fmt::format("exchange '{}' does not exist", name);
-  const auto& bindings = catalogue.find_vhost(vhost)->bindings;
+  const auto& bindings = catalogue.find_vhost(def.vhost)->bindings;
   const auto first = bindings.lower_bound(metadata::BindingKey{name, "", false, "", ""});
-  if ((first != bindings.end() && first->first.source == name) ||
-      broker::effective_alternate_exchange(*exchange, broker.policies_for(*exchange)))
-    return {};
-  return fmt::format("exchange '{}' has no bindings", name);
+  if ((first == bindings.end() || first->first.source != name) &&
+      !broker::effective_alternate_exchange(*exchange, broker.policies_for(*exchange)))
+    return fmt::format("exchange '{}' has no bindings", name);
+  broker::VhostRuntime* vhost = broker.vhost(def.vhost);
+  const auto keys = key ? std::vector{*key} : arrival_keys(catalogue, def);
+  if (vhost == nullptr || keys.empty()) return {};
+  for (const std::string& one : keys)
+    if (!reaches_no_queue(vhost->router, name, one)) return {};
+  return fmt::format("exchange '{}' routes the key '{}' to no queue", name, keys.front());
 }
 
 /// Goes through the queues that this node serves.
@@ -78,16 +114,19 @@ class QueueProblemWalk {
   void check_dead_letters(const metadata::QueueDef& def, broker::Queue& queue) {
     const broker::QueueSettings& settings = queue.settings();
     if (!settings.dead_letter_exchange) return;
+    const bool keeps = broker::ServedContents::has_refused_dead_letters(queue);
+    const bool may_have_dropped =
+        !settings.dead_letter_at_least_once && queue.stats().counters.dead_lettered.sum() != 0;
+    if (!keeps && !may_have_dropped) return;
     const std::string& exchange = *settings.dead_letter_exchange;
-    std::string why = missing_dead_letter_route(call_.broker(), def.vhost, exchange,
-                                                settings.dead_letter_routing_key);
-    if (broker::ServedContents::has_refused_dead_letters(queue)) {
+    std::string why =
+        missing_dead_letter_route(call_.broker(), def, exchange, settings.dead_letter_routing_key);
+    if (keeps) {
       if (why.empty())
         why = fmt::format("exchange '{}' routes them to no queue, or to one that refuses them",
                           exchange);
       report(def, "dead_letters_kept", fmt::format("{} ({} waiting)", why, queue.dead_letters()));
-    } else if (!why.empty() && !settings.dead_letter_at_least_once &&
-               queue.stats().counters.dead_lettered.sum() != 0) {
+    } else if (!why.empty()) {
       report(def, "dead_letters_dropped", why);
     }
   }
