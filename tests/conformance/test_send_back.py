@@ -1,5 +1,6 @@
 """Dead letters go back to the queues in which they died."""
 
+import concurrent.futures
 import json
 
 from harness import bodies, case, count, drain, eq, has, until, until_count, untyped
@@ -122,6 +123,19 @@ def test_messages_that_die_again_at_once_go_back_once_and_are_no_cycle(env, kind
     eq(bodies(got), [str(number) for number in range(many)])
     headers = untyped(got[0].props["headers"])
     eq((headers["x-sent-back-count"], "sent-back" in headers["x-death"][0]), (2, False))
+
+
+@case(**OURS)
+def test_two_requests_at_once_send_each_message_once_and_account_for_all(env):
+    at, many = Letters(env), 3000
+    at.queue("work")
+    for number in range(many):
+        at.ch.publish("", "dead", str(number), history("work"))
+    until_count(at.ch, "dead", many)
+    with concurrent.futures.ThreadPoolExecutor(2) as pool:
+        reports = list(pool.map(lambda _: at.send_back(), range(2)))
+    eq([one["sent"] + one["missing"] for one in reports], [one["total"] for one in reports])
+    eq([sum(one["sent"] for one in reports), count(at.ch, "work"), count(at.ch, "dead")], [many, many, 0])
 
 
 @case(**OURS)

@@ -286,11 +286,23 @@ class SendBack : public std::enable_shared_from_this<SendBack> {
     if (sending_)
       for (const ListedLetter& letter : chosen_)
         report_.add(letter.queue, LetterOutcome::unconfirmed);
+    if (interruption.empty()) balance();
     json::object result = figures();
     result["finished"] = interruption.empty();
     if (!interruption.empty()) result["reason"] = interruption;
     call_.sink->done(result);
     return false;
+  }
+
+  /// With `all`, a message that leaves before its batch is listed is never seen, and one that a
+  /// consumer returns meanwhile was not in the total.
+  void balance() {
+    const json::object counts = report_.to_json();
+    std::int64_t seen = 0;
+    for (const char* name : {"sent", "kept", "missing"})
+      seen += counts.at(name).to_number<std::int64_t>();
+    total_ = std::max(total_, seen);
+    report_.add({}, LetterOutcome::missing, static_cast<std::uint64_t>(total_ - seen));
   }
 
   json::object figures() const {
