@@ -51,6 +51,20 @@ await test("the overview warns of a failed link, a terminated shovel and undeliv
   await picture("attention");
 });
 
+await test("the warning of lost dead letters is repeated on the queue's page", async () => {
+  await ask("PUT", "/queues/%2F/lossy", {
+    arguments: { "x-message-ttl": 0, "x-dead-letter-exchange": "retry" },
+  });
+  await ask("POST", "/exchanges/%2F/amq.default/publish", {
+    routing_key: "lossy",
+    payload: "m",
+    payload_encoding: "string",
+    properties: {},
+  });
+  await page.getByRole("listitem").filter({ hasText: "lossy (/) loses" }).getByRole("link").click();
+  await page.getByText("This queue loses its dead letters: exchange 'retry' does not exist").waitFor();
+});
+
 await test("a stream shows its offsets, its lag and the policy that it obeys, and offers no purge", async () => {
   await ask("PUT", "/policies/%2F/short", { pattern: "^events$", definition: { "max-age": "1h" } });
   await open("queues/%2F/events", "Queue events");

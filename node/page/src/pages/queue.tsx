@@ -11,6 +11,7 @@ import { confirm } from "../parts/confirm";
 import { MessageCharts } from "../parts/message_charts";
 import { PublishForm } from "../parts/publish";
 import { RangeChoice, samplesQuery } from "../parts/range";
+import type { Problem } from "../problems";
 import { purge, removeQueues } from "../queue_actions";
 import { go, href } from "../router";
 import { may } from "../session";
@@ -39,6 +40,18 @@ function Why(props: { address: string; away: boolean }) {
       {(why.ruled_out?.length ?? 0) > 0 && <p class="faint">Not the reason: {why.ruled_out?.join("; ")}.</p>}
     </section>
   );
+}
+
+/** The overview links here when the queue loses its dead letters, which does not make it slow. */
+function LostDeadLetters({ queue }: { queue: Queue }) {
+  const hasExchange = queue.effective_settings?.some(
+    (one) => one.name === "dead-letter-exchange" && one.value !== null,
+  );
+  const problems = useLive<Problem[]>(hasExchange ? `/problems${path(queue.vhost)}` : null, 5000).data;
+  const loss = problems
+    ?.find((one) => one.kind === "dead_letters_dropped")
+    ?.examples.find((one) => one.name === queue.name);
+  return loss ? <p class="warn">▲ This queue loses its dead letters: {visible(loss.reason)}</p> : null;
 }
 
 interface Place {
@@ -231,6 +244,7 @@ export function QueuePage({ names: [vhost = "", name = ""] }: PageProps) {
           )}
           {tool === "move" && <MoveForm from={[queue]} done={live.again} />}
           {queue.held && <p class="warn">▲ Publishers are held back: {visible(queue.held)}</p>}
+          <LostDeadLetters queue={queue} />
           <Why address={address} away={isAway(queue)} />
           <Charts queue={queue} at={live.at} />
           <Facts
