@@ -86,6 +86,12 @@ await test("a stream shows its offsets, its lag and the policy that it obeys, an
   assert.equal(await button("Purge…").count(), 0);
 });
 
+await test("a stream's messages are listed without the form for basic.get, which a stream refuses", async () => {
+  await open("queues/%2F/events/messages", /Messages in/);
+  await page.getByRole("table", { name: "Messages" }).waitFor();
+  assert.equal(await page.getByText("Get messages as a client does").count(), 0);
+});
+
 await test("an offline MQTT session is deleted after its loss has been named", async () => {
   await open("mqtt", "MQTT");
   await row("Sessions", "valve").waitFor();

@@ -239,9 +239,11 @@ export function MessagesPage({ names: [vhost = "", name = ""] }: PageProps) {
       </p>
       <Trouble error={live.error} at={live.at} />
       {queue && <List address={address} queue={queue} />}
-      <Fold title="Get messages as a client does">
-        <GetMessages address={address} done={live.again} />
-      </Fold>
+      {queue?.type !== "stream" && (
+        <Fold title="Get messages as a client does">
+          <GetMessages address={address} done={live.again} />
+        </Fold>
+      )}
     </>
   );
 }
