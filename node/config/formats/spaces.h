@@ -6,6 +6,8 @@
 #include <cstddef>
 #include <string_view>
 
+#include "base/text.h"
+
 namespace warren::config {
 
 /// The blanks of ASCII, Unicode's spaces, and the marks that have no width. The line feed is not
@@ -27,11 +29,24 @@ inline std::size_t leading_space_bytes(std::string_view text) {
   return size - text.size();
 }
 
+/// The no-break space of a file that was saved as Windows-1252 or Latin-1.
+inline constexpr char kLatin1Space = '\xA0';
+
+/// That byte can also be the last one of a character in UTF-8.
+inline bool ends_with_latin1_space(std::string_view text) {
+  if (!text.ends_with(kLatin1Space)) return false;
+  for (std::size_t bytes = 2; bytes <= 4 && bytes <= text.size(); ++bytes)
+    if (utf8_length(text.substr(text.size() - bytes)) == bytes) return false;
+  return true;
+}
+
 /// Removes the spaces at both ends of the text.
 inline std::string_view trim_spaces(std::string_view text) {
-  text.remove_prefix(leading_space_bytes(text));
   for (std::size_t before = 0; before != text.size();) {
     before = text.size();
+    text.remove_prefix(leading_space_bytes(text));
+    if (text.starts_with(kLatin1Space)) text.remove_prefix(1);
+    if (ends_with_latin1_space(text)) text.remove_suffix(1);
     for (const std::string_view space : kSpaces)
       if (text.ends_with(space)) text.remove_suffix(space.size());
   }

@@ -53,5 +53,15 @@ INSTANTIATE_TEST_SUITE_P(Unicode, PastedSpaces,
                          ::testing::Values("\u00A0", "\u2009", "\u200B", "\u202F", "\u3000",
                                            "\uFEFF"));
 
+TEST(PastedSpacesInLatin1, AreIgnoredAroundKeysAndValues) {
+  const auto conf =
+      parse_conf("\xA0x\xA0=\xA0 \xA0p\xE4ss\xA0\ny = \u00E0\xA0\nz = \u2820", "f", {});
+  ASSERT_TRUE(conf) << conf.error().text;
+  EXPECT_EQ(conf->lines.at(0).key, "x");
+  EXPECT_EQ(conf->lines.at(0).value, "p\xE4ss");
+  EXPECT_EQ(conf->lines.at(1).value, "\u00E0");
+  EXPECT_EQ(conf->lines.at(2).value, "\u2820");
+}
+
 }  // namespace
 }  // namespace warren::config
