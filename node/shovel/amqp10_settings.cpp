@@ -5,7 +5,9 @@
 #include <algorithm>
 #include <array>
 #include <boost/json/value.hpp>
+#include <charconv>
 #include <cstdint>
+#include <optional>
 #include <string_view>
 #include <utility>
 
@@ -46,6 +48,16 @@ std::string encode_simple_value(const boost::json::value& value) {
   return out;
 }
 
+/// RabbitMQ accepts only texts as values, so a number may be written as one.
+std::optional<std::int64_t> property_number(const boost::json::value& value) {
+  if (const auto* number = value.if_int64()) return *number;
+  const auto* text = value.if_string();
+  if (text == nullptr) return std::nullopt;
+  std::int64_t number = 0;
+  const auto [end, error] = std::from_chars(text->begin(), text->end(), number);
+  return error == std::errc{} && end == text->end() ? std::optional(number) : std::nullopt;
+}
+
 std::string encode_section_property(Type type, const boost::json::value& value) {
   std::string out;
   amqp10::Writer w(out);
@@ -54,7 +66,8 @@ std::string encode_section_property(Type type, const boost::json::value& value) 
     if (type == Type::string) w.string(text);
     if (type == Type::binary) w.binary(text);
     if (type == Type::symbol) w.symbol(text);
-  } else if (const auto* number = value.if_int64(); number != nullptr && *number >= 0) {
+  }
+  if (const auto number = property_number(value); number && *number >= 0) {
     if (type == Type::timestamp) w.timestamp(*number);
     if (type == Type::uint && *number <= UINT32_MAX) w.uint(static_cast<std::uint32_t>(*number));
   }
@@ -78,14 +91,15 @@ Result<SectionChanges> read_section_changes(const boost::json::object& definitio
       const std::string_view name(entry.key());
       const auto* field = std::find_if(kSectionProperties.begin(), kSectionProperties.end(),
                                        [&](const auto& one) { return one.first == name; });
-      if (field == kSectionProperties.end()) {
+      const bool is_known = field != kSectionProperties.end();
+      std::string encoded = is_known ? encode_section_property(field->second, entry.value()) : "";
+      if (!encoded.empty())
+        out.properties[static_cast<std::size_t>(field - kSectionProperties.begin())] =
+            std::move(encoded);
+      else if (!is_known || entry.value().is_string())  // RabbitMQ runs such a shovel.
         out.unknown_properties.emplace_back(name);
-        continue;
-      }
-      std::string& encoded =
-          out.properties[static_cast<std::size_t>(field - kSectionProperties.begin())];
-      encoded = encode_section_property(field->second, entry.value());
-      if (encoded.empty()) return fault("dest-properties", name, "has a value of the wrong type");
+      else
+        return fault("dest-properties", name, "has a value of the wrong type");
     }
   for (const auto& [key, entries] :
        {std::pair{"dest-application-properties", &out.application_properties},

@@ -160,7 +160,8 @@ Result<Definition> read_definition(std::string_view vhost, std::string_view name
   fit_to_protocol(all, "dest", out.destination.uris, out.warnings);
   for (const std::string& property : out.destination.sections.unknown_properties)
     out.warnings.push_back(fmt::format(
-        "ignores '{}' in dest-properties, which is not a property of AMQP 1.0", property));
+        "ignores '{}' in dest-properties, because AMQP 1.0 has no such property or value",
+        property));
   const std::string mode = text(all.if_contains("ack-mode"));
   if (mode == "on-publish") out.ack_mode = AckMode::on_publish;
   if (mode == "no-ack") out.ack_mode = AckMode::no_ack;

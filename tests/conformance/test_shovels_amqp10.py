@@ -119,7 +119,7 @@ def test_keys_that_do_not_fit_the_protocol_are_refused(env):
                          ({"src_uri": "amqp://"}, "needs a host"),
                          ({"src_delete_after": "queue-length"}, "cannot be queue-length"),
                          ({"dest_protocol": "amqp091"}, "dest-address needs dest-protocol amqp10"),
-                         ({"dest_properties": {"creation_time": "now"}}, "wrong type"),
+                         ({"dest_properties": {"creation_time": True}}, "wrong type"),
                          ({"dest_application_properties": {"k": []}}, "should be a string")):
         status, answer = shovels.put("s", **{**good, **change})
         eq(status, 400, text)

@@ -72,6 +72,26 @@ TEST(Definition, a_local_end_is_in_this_cluster_whatever_its_host) {
   EXPECT_THAT(read->warnings, ElementsAre(HasSubstr("host of src-uri")));
 }
 
+TEST(Definition, a_number_in_dest_properties_may_be_a_text_and_an_invalid_one_is_named) {
+  const auto read = [](const std::string& properties) {
+    const auto definition = read_definition(
+        "v", "t",
+        boost::json::parse(R"({"src-uri":"amqp://","src-queue":"a","dest-uri":"amqp://h",)"
+                           R"("dest-protocol":"amqp10","dest-address":"b","dest-properties":)" +
+                           properties + "}"));
+    EXPECT_TRUE(definition) << properties;
+    return definition ? *definition : Definition{};
+  };
+  const auto as_texts = read(R"({"creation_time":"1000","group_sequence":"7"})");
+  EXPECT_EQ(as_texts.destination.sections.properties.size(), 2U);
+  EXPECT_EQ(as_texts.destination.sections.properties,
+            read(R"({"creation_time":1000,"group_sequence":7})").destination.sections.properties);
+  const auto invalid = read(R"({"creation_time":"now","group_sequence":"4294967296"})");
+  EXPECT_TRUE(invalid.destination.sections.properties.empty());
+  EXPECT_THAT(invalid.warnings,
+              ElementsAre(HasSubstr("'creation_time'"), HasSubstr("'group_sequence'")));
+}
+
 TEST(Definition, reads_all_terms_and_their_older_names) {
   auto read = read_definition(
       "v", "t",
