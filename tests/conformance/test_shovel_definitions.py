@@ -37,3 +37,9 @@ def test_a_shovel_runs_and_names_the_parts_that_it_ignores(env):
     shovels.arrived("b", 3)
     for part in ("the host of src-uri", "the option sasl of dest-uri", "'colour' in dest-properties"):
         has(shovels.runs("s")["warning"], f"ignores {part}")
+
+
+@case(**OURS)
+def test_the_tool_gives_the_heading_of_a_refused_definition_once(env):
+    refused = env.node.ctl("set_parameter", "shovel", "s", '{"src-uri": "amqp://"}', check=False)
+    has(refused.err, "Error:\nValidation failed\n\nMust specify 'src-exchange' or 'src-queue'")

@@ -22,7 +22,7 @@ std::string usual_words(const Invocation& invocation, const Error& error) {
   if (kept_by_name && command.starts_with("clear_") && missing)
     return "Error:\nParameter does not exist";
   if (kept_by_name && command.starts_with("set_") && error.code == Errc::invalid_argument &&
-      !error.text.starts_with("JSON "))
+      !error.text.starts_with("JSON ") && !error.text.starts_with("Validation failed"))
     return "Error:\nValidation failed\n";
   return "Error:";
 }
