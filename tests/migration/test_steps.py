@@ -185,6 +185,18 @@ def test_mistakes_are_refused_in_words(bed):
         "Nothing was changed")
 
 
+def test_a_discard_gives_the_cluster_its_name_back(bed):
+    def names():
+        return bed.new.ctl("list_global_parameters").out, definitions_of(bed.new)["global_parameters"]
+    bed.undo.callback(bed.old.api, "DELETE", "global-parameters/cluster_name")
+    bed.old.api("PUT", "cluster-name", {"name": "production"})
+    before = names()
+    bed.migrate("rehearse")
+    has(names()[0], "production")
+    bed.migrate("discard")
+    eq(names(), before)
+
+
 @long_test
 def test_tls_is_used_and_the_certificate_is_checked(bed):
     folder, https = bed.folder / "certificates", nodes.free_port()

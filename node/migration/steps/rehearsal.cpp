@@ -19,10 +19,14 @@ constexpr std::string_view kBaselineNote = "baseline";
 /// The last command comes first.
 std::vector<metadata::Command> deletions_in(const metadata::Catalogue& catalogue) {
   std::vector<metadata::Command> commands;
+  if (std::string name = text_in(stored_note(catalogue, kBaselineNote), "cluster_name");
+      !name.empty())
+    commands.emplace_back(metadata::PutCluster{{"", std::move(name)}});
   for (const auto& [name, user] : catalogue.users())
     commands.emplace_back(metadata::DeleteUser{name});
   for (const metadata::ParameterDef& parameter : catalogue.parameters())
-    if (parameter.vhost.empty() && !broker::is_local_parameter("", parameter.name))
+    if (parameter.vhost.empty() &&
+        (parameter.name == "cluster_name" || !broker::is_local_parameter("", parameter.name)))
       commands.emplace_back(metadata::DeleteParameter{"", "", parameter.name});
   for (const auto& [name, vhost] : catalogue.vhosts()) {
     metadata::VhostDef unprotected = vhost.def;
@@ -36,7 +40,8 @@ std::vector<metadata::Command> deletions_in(const metadata::Catalogue& catalogue
 }  // namespace
 
 metadata::Command put_baseline(const metadata::Catalogue& catalogue) {
-  return put_note(kBaselineNote, {{"definitions", broker::export_definitions(catalogue, {})}});
+  return put_note(kBaselineNote, {{"definitions", broker::export_definitions(catalogue, {})},
+                                  {"cluster_name", catalogue.cluster().name}});
 }
 
 Discard::Discard(Env& env, Record record, bool force, Answer answer)
