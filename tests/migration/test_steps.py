@@ -4,6 +4,8 @@ import json
 import re
 
 import node as nodes
+import stream_wire
+import test_streams as streams
 import transports
 from applications import Consumer, Publisher, fill, numbers_in
 from bed import long_test
@@ -185,6 +187,19 @@ def test_mistakes_are_refused_in_words(bed):
         "Nothing was changed")
 
 
+def test_a_password_behind_the_address_is_not_taken_for_a_second_address(bed):
+    output = bed.migrate("plan", "hunter2", code=64)
+    has(output, "each further address must begin with http://")
+    assert "hunter2" not in output, output
+
+
+def test_a_list_of_topics_may_have_any_line_ends_and_a_last_space_is_reported(bed):
+    (bed.folder / "topics").write_bytes(b"\xef\xbb\xbfa/#\rb/#\r\nc \n")
+    output = bed.migrate("start", "--retained-topics", bed.folder / "topics", code=70)
+    for words in ("the topic 'a/#'", "the topic 'b/#'", "ends with a space"):
+        has(output, words)
+
+
 def test_a_discard_gives_the_cluster_its_name_back(bed):
     def names():
         return bed.new.ctl("list_global_parameters").out, definitions_of(bed.new)["global_parameters"]
@@ -195,6 +210,15 @@ def test_a_discard_gives_the_cluster_its_name_back(bed):
     has(names()[0], "production")
     bed.migrate("discard")
     eq(names(), before)
+
+
+def test_spaces_around_stream_names_are_ignored(bed):
+    has(bed.migrate("plan", "--stream-names", "a, ,b", code=65), "1 to 255 bytes")
+    streams.create(bed.old, "s")
+    streams.write(bed.old, ["first"], reference="writer", first_id=7)
+    bed.migrate("rehearse", "--stream-names", "other, writer ")
+    bed.await_status(lambda s: [row["state"] for row in s["queues"]] == ["copied"], "the copy")
+    eq(streams.number(bed.new, stream_wire.QUERY_SEQUENCE, "writer"), 7)
 
 
 @long_test

@@ -48,13 +48,18 @@ std::string migrate_usage_problem(const MigrateStep& step, const Invocation& inv
   return {};
 }
 
-/// Moves a user name from the addresses to the argument `username`.
+/// Moves a user name from the addresses to the argument `username`. A stray word may be the
+/// password, which must not be looked up as a host, stored or quoted.
 Result<void> take_user_from_addresses(json::object& args) {
   std::string user;
   if (json::value* addresses = args.if_contains("addresses"))
     for (json::value& address : addresses->as_array()) {
       std::string text(address.as_string());
       const std::size_t scheme = text.find("://"), at = text.rfind('@');
+      if (scheme == std::string::npos && &address != addresses->as_array().data())
+        return make_error(Errc::invalid_argument,
+                          "each further address must begin with http:// or https://; type the "
+                          "password at the prompt, or use --password-file");
       const std::size_t from = scheme == std::string::npos ? 0 : scheme + 3;
       if (at == std::string::npos || at < from) continue;
       user = text.substr(from, at - from);
@@ -89,7 +94,7 @@ Result<std::string> read_old_password(Context& context, const std::string& path)
   return password;
 }
 
-Result<void> add_retained_topics(const std::string& path, json::object& args) {
+Result<void> add_retained_topics(const std::string& path, json::object& args, std::ostream& err) {
   constexpr std::size_t kBytesMax = 1 << 20;
   std::ifstream file(path);
   std::string text(kBytesMax + 1, '\0');
@@ -97,6 +102,9 @@ Result<void> add_retained_topics(const std::string& path, json::object& args) {
   if (!file.eof() || file.bad() || !is_utf8(text))
     return make_error(Errc::invalid_argument,
                       "--retained-topics needs a readable file of at most 1 MiB in UTF-8");
+  std::ranges::replace(text, '\r', '\n');
+  if (text.ends_with(' ') || text.find(" \n") != std::string::npos)
+    err << "Warning: a line of --retained-topics ends with a space, which is part of its topic\n";
   args.emplace("options", json::object()).first->value().as_object()["retained_topics"] = text;
   return {};
 }
@@ -120,6 +128,8 @@ Result<void> add_stream_names(const Invocation& invocation, json::object& args) 
   json::array names;
   std::istringstream list(invocation.text("stream_names") + ",");
   for (std::string name; std::getline(list, name, ',');) {
+    name.erase(0, name.find_first_not_of(' '));
+    name.erase(name.find_last_not_of(' ') + 1);
     if (name.empty() || name.size() > kNameBytesMax || names.size() == kNamesMax)
       return make_error(
           Errc::invalid_argument,
@@ -191,7 +201,9 @@ int run_migrate(Context& context, const Invocation& invocation) {
     if (const auto added = add_old_login(context, invocation, args); !added)
       return print_error(context, invocation, added.error());
   if (args.contains("retained_topics"))
-    if (const auto added = add_retained_topics(invocation.text("retained_topics"), args); !added)
+    if (const auto added =
+            add_retained_topics(invocation.text("retained_topics"), args, context.world.err);
+        !added)
       return print_error(context, invocation, added.error());
   if (const auto added = add_stream_names(invocation, args); !added)
     return print_error(context, invocation, added.error());
