@@ -193,6 +193,12 @@ def test_a_password_behind_the_address_is_not_taken_for_a_second_address(bed):
     assert "hunter2" not in output, output
 
 
+def test_a_wrong_port_path_or_password_gets_advice(bed):
+    for url, code in ((f"http://127.0.0.1:{bed.old.port}", 69), (bed.old.url + "/wrong", 65)):
+        has(bed.migrate("plan", url, "-u", USER, login=False, code=code), "usually http://HOST:15672")
+    has(bed.migrate("plan", bed.old.url, "-u", "nobody", login=False, code=65), "the password must be right")
+
+
 def test_a_list_of_topics_may_have_any_line_ends_and_a_last_space_is_reported(bed):
     (bed.folder / "topics").write_bytes(b"\xef\xbb\xbfa/#\rb/#\r\nc \n")
     output = bed.migrate("start", "--retained-topics", bed.folder / "topics", code=70)
@@ -210,6 +216,15 @@ def test_a_discard_gives_the_cluster_its_name_back(bed):
     has(names()[0], "production")
     bed.migrate("discard")
     eq(names(), before)
+
+
+def test_the_status_says_that_its_counts_are_incomplete_while_the_old_broker_refuses(bed):
+    bed.migrate("start")
+    bed.await_status(lambda s: not s["error"], "the first counts")
+    user, = (row["name"] for row in bed.old.api("GET", "users") if row["name"] != USER)
+    bed.old.api("PUT", f"users/{user}", {"password": "changed", "tags": ""})
+    bed.await_status(lambda s: s["error"], "the error")
+    has(bed.migrate("status"), "Not all queues have been counted")
 
 
 def test_spaces_around_stream_names_are_ignored(bed):

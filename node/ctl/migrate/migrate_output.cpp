@@ -79,7 +79,7 @@ void show_migration_status(std::ostream& out, const json::value& status) {
                      text_at(status, "phase"), utc_text(amount_at(status, "began_ms")),
                      migration_totals(status));
   if (const json::value* checked = find_at(status, "checked");
-      checked != nullptr && *checked == false)
+      checked != nullptr && (*checked == false || !text_at(status, "error").empty()))
     out << "Not all queues have been counted yet.\n";
   if (const std::string error = text_at(status, "error"); !error.empty())
     out << "Error: " << error << "\n";

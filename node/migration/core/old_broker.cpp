@@ -24,7 +24,9 @@ Error refusal_of(const std::string& url, const outbound::HttpResponse& response)
                     : response.status < 500  ? Errc::invalid_argument
                                              : Errc::unavailable;
   const char* advice =
-      code == Errc::unauthenticated ? "; the login must be that of an administrator" : "";
+      code == Errc::unauthenticated
+          ? "; the password must be right, and the login must be that of an administrator"
+          : "";
   return make_error(
       code, fmt::format("{} has answered {} {}{}", outbound::shown_url(url), response.status,
                         printable(response.body.substr(0, kQuoted)), advice));

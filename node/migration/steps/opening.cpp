@@ -37,6 +37,18 @@ bool is_name_of(const std::string& cluster_name, const Estate& estate) {
          });
 }
 
+/// The port of a client protocol, or a wrong scheme, gives an error that only the HTTP library
+/// understands.
+Error with_advice_on_address(Error error) {
+  const bool is_about_tls_files = error.text.find("certificate") != std::string::npos ||
+                                  error.text.find("key file") != std::string::npos;
+  if ((error.code == Errc::unavailable && !is_about_tls_files) || error.code == Errc::not_found)
+    error.text +=
+        "; check that the old broker's management plugin runs at this address, which is usually "
+        "http://HOST:15672 or https://HOST:15671";
+  return error;
+}
+
 /// Catalogue::next_uid() differs between the nodes, so a later queue may get a lower number.
 metadata::QueueUid highest_uid(const metadata::Catalogue& catalogue) {
   metadata::QueueUid highest = 0;
@@ -67,10 +79,11 @@ Opening::Opening(Env& env, Record stored, Phase goal, json::object args, Answer 
   if (!stored_.is_active()) record_.options.clear();
   for (const auto& option : object_in(args_, "options"))
     record_.options[option.key()] = option.value();
-  survey(env_, old_, record_.source.user, then([this](EstateRef estate) {
-           estate_ = std::move(estate);
-           on_surveyed();
-         }));
+  survey(env_, old_, record_.source.user, lifetime_.guard([this](Result<EstateRef> estate) {
+    if (!estate) return end(with_advice_on_address(estate.error()));
+    estate_ = std::move(*estate);
+    on_surveyed();
+  }));
 }
 
 // ---- checks -------------------------------------------------------------------------------------
