@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <boost/json/serialize.hpp>
 
 #include "base/uri.h"
 #include "node/config/plugins.h"
@@ -80,6 +79,19 @@ void check_queue(const ObjectName& name, const OldQueue& queue, const Capacity& 
         about("has an active consumer on each broker while its consumers use both"));
 }
 
+/// An address without a host means the broker on which the shovel runs.
+std::set<std::string> hosts_of_shovel(const json::object& shovel) {
+  std::set<std::string> hosts;
+  for (const char* key : {"src-uri", "dest-uri"}) {
+    std::vector<std::string> uris = texts_in(shovel, key);
+    uris.push_back(text_in(shovel, key));
+    for (const std::string& uri : uris)
+      if (const auto parts = split_uri(uri); parts && !parts->host.empty())
+        hosts.emplace(parts->host);
+  }
+  return hosts;
+}
+
 void check_bridges(const Estate& estate, const Source& source, Findings& findings) {
   for (const json::value& item : array_in(estate.definitions, "parameters")) {
     const json::object& row = object_of(item);
@@ -90,15 +102,16 @@ void check_bridges(const Estate& estate, const Source& source, Findings& finding
           name +
           " gets new upstream queues at 'finish', and this cluster keeps its own cluster name");
     if (component != "shovel") continue;
-    const std::string value = json::serialize(object_in(row, "value"));
-    const auto names_old = [&](const std::string& url) {
-      const std::string host(split_uri(url)->host);
-      return value.find("@" + host) != std::string::npos ||
-             value.find("//" + host) != std::string::npos;
-    };
-    if (std::ranges::any_of(source.addresses.at("amqp"), names_old))
+    for (const std::string& host : hosts_of_shovel(object_in(row, "value"))) {
+      const auto is_there = [&](const std::string& url) { return split_uri(url)->host == host; };
       findings.differences.add(
-          name + " names a host of the old broker, and will still connect there after 'finish'");
+          std::ranges::any_of(source.addresses.at("amqp"), is_there)
+              ? name +
+                    " names a host of the old broker, and will still connect there after 'finish'"
+              : fmt::format("{} will still connect to '{}' after 'finish'; change it then if that "
+                            "name leads to the old broker",
+                            name, host));
+    }
   }
 }
 

@@ -2,6 +2,8 @@
 
 #include <gmock/gmock.h>
 
+#include <boost/json/parse.hpp>
+
 namespace warren::migration {
 namespace {
 
@@ -45,6 +47,21 @@ TEST_F(PlanTest, UnknownAndDisabledPluginsAreNamed) {
   EXPECT_THAT(planned("differences"), asks_for_stomp);
   target_.capacity.plugins = {"rabbitmq_stomp"};
   EXPECT_THAT(planned("differences"), ::testing::Not(asks_for_stomp));
+}
+
+TEST_F(PlanTest, EachHostThatAShovelNamesMayBeTheOldBroker) {
+  constexpr const char* kDefinitions = R"({"parameters": [
+      {"component": "shovel", "vhost": "/", "name": "local",
+       "value": {"src-uri": "amqp://", "dest-uri": "amqp:///shop"}},
+      {"component": "shovel", "vhost": "/", "name": "far",
+       "value": {"src-uri": ["amqp://u:secret@balancer"], "dest-uri": "amqp://old"}}]})";
+  estate_.definitions = json::parse(kDefinitions).as_object();
+  estate_.plugins = {"rabbitmq_shovel"};
+  Record record;
+  record.source.addresses["amqp"] = {"amqp://old:5672"};
+  EXPECT_THAT(texts_in(make_plan(estate_, record, target_, {}), "differences"),
+              ElementsAre(HasSubstr("'far' in vhost '/' will still connect to 'balancer' after"),
+                          HasSubstr("'far' in vhost '/' names a host of the old broker")));
 }
 
 TEST_F(PlanTest, LargeMessagesBlockOnlyAQuorumQueueThatCannotTakeThem) {
