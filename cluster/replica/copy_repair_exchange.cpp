@@ -40,6 +40,10 @@ bool is_followed_by(const LogSurvey& survey, Index index, raft::Term term) {
   return index <= survey.end.index;
 }
 
+bool covers(const ReadableLog& log, const ReadableLog& former) {
+  return log.committed >= former.committed && log.last >= former.last;
+}
+
 }  // namespace
 
 void CopyRepair::send(raft::NodeId to, GroupUid uid, decltype(RepairFrame::payload) payload) {
@@ -263,7 +267,9 @@ void CopyRepair::rebuild(GroupUid uid, DamagedCopy& copy) {
   if (WARREN_MUTANT(90)) promise.end = {};
   turn.batch.put(Keyspace::hard_state, promise_key(uid), encode_promise(promise));
   // A preserved log belongs to a history that an operator gave up. The current log matters more.
-  if (const auto old = former_.all().find(uid); old != former_.all().end() && old->second.last == 0)
+  // It also does if it has reached the end of a former log that no sweep has released yet.
+  if (const auto old = former_.all().find(uid);
+      old != former_.all().end() && (old->second.last == 0 || covers(logs.front(), old->second)))
     discard_log(former_.release(uid, turn.batch), turn);
   if (!former_.keep(uid, logs.front(), former, turn.batch)) discard_log(former.log_uid, turn);
   discard_log(former.staging_uid, turn);

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <cstdlib>
+
 #include "cluster/raft/mutant.h"
 #include "cluster/replica/takeover.h"
 #include "tests/simulation/bit_flips/rotting_cluster.h"
@@ -348,7 +350,16 @@ std::string run_with_bit_flips(std::uint64_t seed) {
 constexpr std::uint64_t kSeeds = 40;
 
 TEST(BitFlipRuns, NoMessageIsLostWhileOneGoodCopyExists) {
-  for (std::uint64_t seed = 1; seed <= kSeeds; ++seed)
+  const char* first = std::getenv("WARREN_SEED");
+  const char* count = std::getenv("WARREN_SEED_COUNT");
+  const std::uint64_t begin = first == nullptr ? 1 : std::stoull(first);
+  const std::uint64_t end = begin + (count == nullptr ? kSeeds : std::stoull(count));
+  for (std::uint64_t seed = begin; seed < end; ++seed)
+    EXPECT_EQ(run_with_bit_flips(seed), "") << "seed " << seed;
+}
+
+TEST(BitFlipRuns, ASecondRebuildSoonAfterTheFirstKeepsTheLastGoodCopyOfAnEntry) {
+  for (const std::uint64_t seed : {734'120'730, 734'120'831})
     EXPECT_EQ(run_with_bit_flips(seed), "") << "seed " << seed;
 }
 
