@@ -27,13 +27,19 @@ build_jobs() {
   echo $((cores < memory ? cores : memory))
 }
 
+build_settings() { grep -s '^WARREN_' "$build_dir/CMakeCache.txt" || true; }
+
 configure() {
   mkdir -p "$build_dir"
-  local log=$build_dir/configure.log
+  local log=$build_dir/configure.log before
+  before=$(build_settings)
   if ! cmake -S "$top" -B "$build_dir" -G Ninja "$@" >"$log" 2>&1; then
     tail -n 30 "$log" >&2
     fail "cmake could not configure the build (whole log: $log)"
   fi
+  # Other settings compile the precompiled headers again. ccache takes an old one for an input of its
+  # successor, and would then miss that header and every file that uses it.
+  [ "$(build_settings)" = "$before" ] || find "$build_dir/CMakeFiles" -name '*.gch' -delete
 }
 
 # build target...: quiet; says how much there is to do, then a line every quarter of a minute.
