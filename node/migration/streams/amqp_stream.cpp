@@ -124,7 +124,9 @@ void AmqpStream::publish(std::span<const Publication> publications, std::functio
                   std::move(events));
 }
 
+/// The writer may have ended since the last tick, which then reports it.
 void AmqpStream::send_records() {
+  if (!writer_->is_open()) return;
   for (; !unsent_.empty() && error_.empty(); unsent_.pop_front()) {
     const broker::MessageView record(unsent_.front().data());
     const std::string properties = broker::basic_properties(record);
