@@ -9,6 +9,7 @@ import pika
 
 import node as nodes
 import stream_wire as wire
+from applications import Publisher
 from bed import long_test
 from brokers import PASSWORD, USER
 from harness import eq, has, until
@@ -391,6 +392,19 @@ def test_streams_keep_their_offsets_without_the_stream_plugin(bed):
     eq(go_back(bed, login=True)["duplicates"], 0)
     publish(bed.old, ("", "s", b"last"))
     eq([got[-1] for got in deliveries(bed.old, 2504)[2500:]], [b"new", b"entry", b"after", b"last"])
+
+
+@long_test
+def test_a_rehearsal_ends_its_copy_of_a_busy_stream_without_the_stream_plugin(bed):
+    bed.old = bed.rabbitmq("plain", plugins=("rabbitmq_management",))
+    publish(bed.old, *(("", "s", body) for body in series("o", 2500)))
+    Publisher(bed, bed.old, "", "s")
+    bed.migrate("rehearse")
+    copied = bed.await_status(lambda s: [row["state"] for row in s["queues"]] == ["copied"],
+                              "the end of the copy", timeout=30)["moved"]
+    assert copied > 2500, copied
+    publish(bed.new, ("", "s", b"tried"))
+    eq(deliveries(bed.new, copied + 1)[-1][-1], b"tried")
 
 
 @long_test

@@ -14,6 +14,13 @@ constexpr std::uint16_t kStreamPrefetch = 2000;
 /// AMQP does not tell a reader that it has reached the end.
 constexpr Millis kQuietAtEndMs = 1000;
 
+/// -1 if the message has none.
+std::int64_t offset_in(const Result<amqp::BasicProperties>& basic) {
+  const FieldValue* header =
+      basic && basic->headers ? basic->headers->find(kOffsetHeader) : nullptr;
+  return header != nullptr ? header->as_int().value_or(-1) : -1;
+}
+
 }  // namespace
 
 AmqpStream::AmqpStream(Context& context, ObjectName name, NamedNumbers& confirmed)
@@ -22,7 +29,21 @@ AmqpStream::AmqpStream(Context& context, ObjectName name, NamedNumbers& confirme
       confirmed_(confirmed),
       reader_(context.env, context.old, Side::old, name_.vhost, "stream " + name_.name,
               {.delivery = [this](const shovel::Incoming& message) { on_delivery(message); },
-               .reads = [this] { return !is_full(); }}) {}
+               .reads = [this] { return !is_full(); }}) {
+  if (context.record.phase == Phase::rehearsing) watch_tail();
+}
+
+/// A busy stream is never quiet, so a rehearsal copies it up to the next message that it gets.
+void AmqpStream::watch_tail() {
+  AmqpLink::Events events;
+  events.open = [this] { subscribe(*tail_, FieldValue("next"), 1, [] {}); };
+  events.delivery = [this](const shovel::Incoming& message) {
+    const std::int64_t offset = offset_in(amqp::decode_properties(message.properties));
+    if (offset >= 0) last_wanted_ = static_cast<Position>(offset) + 1;
+  };
+  tail_.emplace(context_.env, context_.old, Side::old, name_.vhost, "stream " + name_.name,
+                std::move(events));
+}
 
 bool AmqpStream::is_full() const {
   constexpr std::size_t kHeldBytesMax = 1 << 20;
@@ -32,6 +53,9 @@ bool AmqpStream::is_full() const {
 void AmqpStream::tick() {
   reader_.tick();
   if (writer_) writer_->tick();
+  if (last_wanted_) tail_.reset();
+  if (tail_) tail_->tick();
+  if (tail_ && tail_->has_ended()) error_ = tail_->error();
   if (reader_.has_ended()) error_ = reader_.error();
   if (writer_ && writer_->has_ended()) error_ = writer_->error();
   if (writer_ && writer_->is_blocked()) error_ = "the old broker has blocked publishing";
@@ -39,26 +63,29 @@ void AmqpStream::tick() {
 }
 
 void AmqpStream::seek(Position position) {
+  subscribe(reader_, FieldValue(static_cast<std::int64_t>(position - 1)), kStreamPrefetch,
+            [this] { delivered_at_ = context_.env.steady_ms(); });
+}
+
+void AmqpStream::subscribe(AmqpLink& link, const FieldValue& offset, std::uint16_t prefetch,
+                           const std::function<void()>& done) {
   amqp::BasicQos qos;
-  qos.prefetch_count = kStreamPrefetch;
-  reader_.client().call<amqp::BasicQosOk>(qos, [this, position](const auto&) {
+  qos.prefetch_count = prefetch;
+  link.client().call<amqp::BasicQosOk>(qos, [this, &link, offset, done](const auto&) {
     FieldTable start;
-    start.set(std::string(kOffsetHeader), FieldValue(static_cast<std::int64_t>(position - 1)));
+    start.set(std::string(kOffsetHeader), offset);
     const std::string arguments = start.encode();
     amqp::BasicConsume consume;
     consume.queue = name_.name;
     consume.arguments.pairs = arguments;
-    reader_.client().call<amqp::BasicConsumeOk>(
-        consume, [this](const auto&) { delivered_at_ = context_.env.steady_ms(); });
+    link.client().call<amqp::BasicConsumeOk>(consume, [done](const auto&) { done(); });
   });
-  reader_.flush();
+  link.flush();
 }
 
 void AmqpStream::on_delivery(const shovel::Incoming& message) {
   auto basic = amqp::decode_properties(message.properties);
-  const FieldValue* header =
-      basic && basic->headers ? basic->headers->find(kOffsetHeader) : nullptr;
-  const std::int64_t offset = header != nullptr ? header->as_int().value_or(-1) : -1;
+  const std::int64_t offset = offset_in(basic);
   if (offset < 0) {
     error_ = "the old broker has sent a message without an offset";
     return;
@@ -81,6 +108,7 @@ void AmqpStream::on_delivery(const shovel::Incoming& message) {
   chunks_.back().data.append(head->bytes()).append(message.body);
   chunk_bytes_ += head->size() + message.body.size();
   last_tag_ = message.tag;
+  last_read_ = position;
 }
 
 void AmqpStream::read(std::function<void(OldChunks)> done) {
@@ -97,7 +125,9 @@ void AmqpStream::read(std::function<void(OldChunks)> done) {
     }
     chunk_bytes_ = 0;
     reader_.flush();
-    done({std::exchange(chunks_, {}), probed_at_ - delivered_at_ >= kQuietAtEndMs});
+    const bool has_all_wanted = last_wanted_ && last_read_ >= *last_wanted_;
+    done({std::exchange(chunks_, {}),
+          has_all_wanted || probed_at_ - delivered_at_ >= kQuietAtEndMs});
   };
 }
 

@@ -29,6 +29,9 @@ class AmqpStream final : public OldStream {
 
  private:
   bool is_full() const;
+  void watch_tail();
+  void subscribe(AmqpLink& link, const FieldValue& offset, std::uint16_t prefetch,
+                 const std::function<void()>& done);
   void on_delivery(const shovel::Incoming& message);
   void on_confirm(std::uint64_t number, bool multiple, bool accepted);
   void send_records();
@@ -46,6 +49,9 @@ class AmqpStream final : public OldStream {
   /// No message has come between these times, at the second of which the broker was responsive.
   Millis delivered_at_{0}, probed_at_{0};
   AmqpLink reader_;
+  Position last_read_{0};
+  std::optional<Position> last_wanted_;  ///< by a rehearsal
+  std::optional<AmqpLink> tail_;         ///< finds that position
 
   std::deque<std::string> unsent_;
   std::set<std::uint64_t> unconfirmed_;
