@@ -182,6 +182,41 @@ def test_a_full_queue_of_the_old_broker_costs_no_returning_message(bed):
     eq(sorted(consumer.numbers), list(range(100)))
 
 
+def go_back_to_a_queue_that_makes_dead_letters(bed, limit):
+    """Each broker has four messages of one byte, and the old one has room for only one more."""
+    channel = bed.old.channel()
+    with channel.connection:
+        channel.queue_declare("dead", durable=True)
+        channel.queue_declare("q", durable=True, arguments={
+            limit: 5, "x-overflow": "reject-publish-dlx", "x-dead-letter-exchange": "",
+            "x-dead-letter-routing-key": "dead"})
+    bed.migrate("start")
+    bed.migrate("finish")
+    for broker, numbers in ((bed.old, range(4)), (bed.new, range(4, 8))):
+        channel = broker.channel()
+        with channel.connection:
+            channel.confirm_delivery()
+            for number in numbers:
+                channel.basic_publish("", "q", b"%d" % number, PERSISTENT)
+    bed.migrate("back", "--timeout", "1", login=True, code=75)
+    bed.await_status(lambda s: s["returned"] == 1 and "full" in str(s["obstacles"]), "the full queue")
+    consumer = Consumer(bed, bed.old, "q")
+    account = bed.await_status(lambda s: s["phase"] == "returned", "the end")
+    until(lambda: len(consumer.numbers) >= 8, "all messages")
+    eq(consumer.numbers, list(range(8)))
+    return account
+
+
+def test_a_return_to_a_full_queue_makes_no_dead_letters(bed):
+    go_back_to_a_queue_that_makes_dead_letters(bed, "x-max-length")
+    eq(bed.old.ready("dead"), 0)
+
+
+def test_dead_letters_that_a_limit_of_bytes_makes_of_returning_messages_are_counted(bed):
+    account = go_back_to_a_queue_that_makes_dead_letters(bed, "x-max-length-bytes")
+    assert 0 < bed.old.ready("dead") <= account["duplicates"], (bed.old.ready("dead"), account)
+
+
 @long_test
 def test_a_thousand_queues_and_large_messages_share_the_lanes(bed):
     channel = bed.old.channel()

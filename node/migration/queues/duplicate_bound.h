@@ -22,6 +22,8 @@ class DuplicateBound {
   void note_fault(Side side);
   /// The broker has delivered these messages again. They count unless a fault has counted them.
   void note_repeats(Side from, std::uint32_t count);
+  /// The old broker has made a dead letter of a message that is sent again.
+  void note_dead_copy() { ++duplicates_; }
   /// The broker works at this time, and a lane still holds `held` of its messages.
   void note_healthy(Side side, Millis now, std::uint64_t held);
   /// No message is in doubt any longer.

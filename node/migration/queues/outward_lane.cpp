@@ -1,5 +1,6 @@
 #include "node/migration/queues/outward_lane.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "node/message/properties.h"
@@ -9,6 +10,8 @@
 namespace warren::migration {
 
 namespace {
+
+constexpr Millis kRefusedRetryMs = 250;
 
 /// Any other exchange, or a CC header, could route the message to further queues again.
 bool fits_default_exchange(const shovel::Incoming& message, std::string_view queue) {
@@ -62,11 +65,43 @@ void OutwardLane::advance() {
   if (unadmitted_ != 0 && tally_.bound.admit(Side::here, unadmitted_)) unadmitted_ = 0;
   while (waiting_.size() > unadmitted_ && old_->can_call()) {
     if (retry_at_ != 0 && (!unconfirmed_.empty() || context_.env.steady_ms() < retry_at_)) break;
+    if (room_ == 0 && dead_lettering_limit()) {
+      ask_for_room();
+      break;
+    }
     const std::string& exchange = waiting_.begin()->second.exchange;
     exchanges_.contains(exchange) ? publish_first() : declare_exchange(exchange);
   }
   old_->flush();
   origin().flush();
+}
+
+std::optional<std::uint64_t> OutwardLane::dead_lettering_limit() const {
+  const auto found = context_.estate->queues.find(options_.queue);
+  if (found == context_.estate->queues.end()) return std::nullopt;
+  const json::object &arguments = found->second.arguments, &policy = found->second.policy;
+  if (found->second.type != "classic" ||
+      (text_in(arguments, "x-overflow") != "reject-publish-dlx" &&
+       text_in(policy, "overflow") != "reject-publish-dlx"))
+    return std::nullopt;
+  const auto limit_in = [](const json::object& settings, std::string_view key) {
+    return settings.contains(key) ? number_in(settings, key) : UINT64_MAX;
+  };
+  return std::min(limit_in(arguments, "x-max-length"), limit_in(policy, "max-length"));
+}
+
+void OutwardLane::ask_for_room() {
+  if (!unconfirmed_.empty() || context_.env.steady_ms() < ask_at_) return;
+  amqp::QueueDeclare look;
+  look.queue = options_.queue.name;
+  look.passive = true;
+  old_->client().call<amqp::QueueDeclareOk>(look, [this](const amqp::QueueDeclareOk& queue) {
+    const std::uint64_t limit = dead_lettering_limit().value_or(UINT64_MAX);
+    room_ = limit - std::min<std::uint64_t>(limit, queue.message_count);
+    if (room_ != 0) return;
+    ask_at_ = context_.env.steady_ms() + kRefusedRetryMs;
+    error_ = "the queue of the old broker is full";
+  });
 }
 
 void OutwardLane::declare_exchange(const std::string& name) {
@@ -90,14 +125,16 @@ void OutwardLane::publish_first() {
                          message.properties, message.body->bytes(), message.body);
   if (!old_->client().too_large().empty()) return fail(old_->client().too_large(), true);
   tally_.repeats.note_sent(message.fingerprint);
+  if (room_ != 0) --room_;
   entry.key() = ++published_;
   unconfirmed_.insert(std::move(entry));
 }
 
 /// A refused message is kept for another attempt, because a return to its queue would count towards
-/// its delivery limit.
+/// its delivery limit. A refusal that makes a dead letter is a duplicate, so its pauses grow.
 void OutwardLane::on_confirm(std::uint64_t number, bool multiple, bool accepted) {
-  constexpr Millis kRetryMs = 250;
+  constexpr unsigned kDoublingsMax = 8;
+  const bool makes_dead_letters = !accepted && dead_lettering_limit();
   auto at = multiple ? unconfirmed_.begin() : unconfirmed_.lower_bound(number);
   for (; at != unconfirmed_.end() && at->first <= number; at = unconfirmed_.erase(at)) {
     Message& message = at->second;
@@ -107,10 +144,18 @@ void OutwardLane::on_confirm(std::uint64_t number, bool multiple, bool accepted)
       ++tally_.counts.returned;
       acknowledge(tag, 1, false);
     } else {
+      if (makes_dead_letters) tally_.bound.note_dead_copy();
       waiting_.emplace(tag, std::move(message));
     }
   }
-  if (!accepted) retry_at_ = context_.env.steady_ms() + kRetryMs;
+  if (!makes_dead_letters)
+    dead_copies_ = 0;
+  else if (unconfirmed_.empty())
+    dead_copies_ = std::min(dead_copies_ + 1, kDoublingsMax);
+  if (!accepted) {
+    retry_at_ = context_.env.steady_ms() + (kRefusedRetryMs << dead_copies_);
+    room_ = 0;
+  }
   error_ =
       accepted ? "" : "the queue of the old broker refuses messages, perhaps because it is full";
 }

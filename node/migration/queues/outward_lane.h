@@ -30,6 +30,9 @@ class OutwardLane final : public Lane {
   void advance() override;
   bool has_room() const override;
 
+  /// The old queue's limit of messages if it makes dead letters of those that it refuses.
+  std::optional<std::uint64_t> dead_lettering_limit() const;
+  void ask_for_room();
   void declare_exchange(const std::string& name);
   void publish_first();
 
@@ -42,6 +45,9 @@ class OutwardLane final : public Lane {
   std::size_t bytes_{0};
   /// Set once the queue has refused a message. They then go one at a time, to keep their order.
   Millis retry_at_{0};
+  unsigned dead_copies_{0};  ///< attempts in a row that have made dead letters
+  std::uint64_t room_{0};    ///< below dead_lettering_limit()
+  Millis ask_at_{0};
 };
 
 }  // namespace warren::migration
