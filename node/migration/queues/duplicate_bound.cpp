@@ -50,6 +50,11 @@ void DuplicateBound::note_healthy(Side side, Millis now, std::uint64_t held) {
   healthy.recent = held;
 }
 
+bool DuplicateBound::is_at_rest() const {
+  return std::ranges::all_of(
+      origins_, [](const Origin& side) { return side.recent + side.older + side.waiting == 0; });
+}
+
 /// The headroom lets a steady flow go on without waiting for the catalogue.
 std::uint64_t DuplicateBound::propose_ceiling() {
   proposed_ = duplicates_;

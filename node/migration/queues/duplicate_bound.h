@@ -31,6 +31,8 @@ class DuplicateBound {
 
   std::uint64_t duplicates() const { return duplicates_; }
   bool waits() const { return origins_[0].waiting + origins_[1].waiting != 0; }
+  /// Whether the ceiling equals the duplicates, and stays so until a message is admitted.
+  bool is_at_rest() const;
   /// Returns the ceiling to store. A lower one applies at once, and a higher one when it is stored.
   std::uint64_t propose_ceiling();
   void note_ceiling_stored() { ceiling_ = proposed_; }

@@ -22,6 +22,13 @@ void QueueMover::tick() {
   run_lanes();
   drop_vanished();
   store_totals();
+  digest_.tick(polled_since());
+}
+
+Millis QueueMover::polled_since() const {
+  Millis since = followed_;
+  for (const auto& [key, poll] : polls_) since = std::min(since, poll.complete_since());
+  return since;
 }
 
 void QueueMover::follow_vhosts() {
@@ -90,6 +97,7 @@ void QueueMover::run_lanes() {
     is_waiting_.erase(waiting_.front());
     const auto queue = queues_.find(waiting_.front());
     if (queue == queues_.end() || !queue->second.wants_lane()) continue;
+    wake(queue->first, queue->second);
     queue->second.open_lane();
     used += running_.emplace_back(&queue->second, queue->second.lane_weight()).second;
     ++opened;
@@ -115,10 +123,18 @@ void QueueMover::drop_vanished() {
       ++at;
       continue;
     }
+    wake(sweep_, at->second);
+    awake_.erase(sweep_);
     deleted_ += at->second.tally.total();
     at = queues_.erase(at);
   }
   if (at == queues_.end()) sweep_ = {};
+}
+
+void QueueMover::wake(const ObjectName& name, QueueMove& queue) {
+  if (!awake_.emplace(name, &queue).second) return;
+  resting_.returned -= queue.tally.counts.returned;
+  resting_.duplicates -= queue.tally.bound.duplicates();
 }
 
 void QueueMover::store_totals() {
@@ -132,11 +148,14 @@ void QueueMover::store_totals() {
   store_at_ = context_.env.steady_ms() + kEveryMs;
   is_final_stored_ = false;
   Counts totals = deleted_;
-  for (auto& [name, queue] : queues_) {
-    if (is_final) queue.tally.bound.settle();
-    totals.returned += queue.tally.counts.returned;
-    totals.duplicates += queue.tally.bound.propose_ceiling();
+  for (auto at = awake_.begin(); at != awake_.end();) {
+    Tally& tally = at->second->tally;
+    if (is_final) tally.bound.settle();
+    const bool rests = !at->second->has_lane() && tally.bound.is_at_rest();
+    (rests ? resting_ : totals) += {0, 0, tally.counts.returned, tally.bound.propose_ceiling()};
+    at = rests ? awake_.erase(at) : std::next(at);
   }
+  totals += resting_;
   stored_.store(totals, [this, is_final] {
     is_final_stored_ = is_final;
     for (const auto& [queue, weight] : running_) queue->tally.bound.note_ceiling_stored();
@@ -152,6 +171,8 @@ void QueueMover::report(Report& report) const {
   if (followed_ != context_.estate->asked_at || recounts) ++report.unchecked;
   for (const auto& [key, poll] : polls_)
     if (poll.complete_since() < report.since) ++report.unchecked;
+  // The last check and the account must not rest on a digest that is some seconds old.
+  if (digest_.is_ready() && !context_.stopping) return digest_.report(report);
   for (const auto& [name, queue] : queues_) queue.report(report);
 }
 

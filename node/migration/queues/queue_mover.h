@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "node/migration/queues/queue_digest.h"
 #include "node/migration/queues/queue_poll.h"
 #include "node/migration/queues/stored_totals.h"
 
@@ -30,7 +31,10 @@ class QueueMover final : public Part {
   void recount_next();
   void run_lanes();
   void drop_vanished();
+  void wake(const ObjectName& name, QueueMove& queue);
   void store_totals();
+  /// The time at which the oldest of the last complete rounds began.
+  Millis polled_since() const;
 
   Context& context_;
   std::map<ObjectName, QueueMove> queues_;
@@ -40,10 +44,14 @@ class QueueMover final : public Part {
   std::set<ObjectName> is_waiting_;
   std::vector<std::pair<QueueMove*, std::size_t>> running_;  ///< with the weights of their lanes
   ObjectName sweep_;
+  QueueDigest digest_{queues_};
 
   StoredTotals stored_{context_.env};
   std::deque<ObjectName> to_recount_;  ///< whose loads by other leaders are not counted yet
   Counts deleted_;                     ///< of the queues that have vanished under this leader
+  /// The queues with a lane or with messages in doubt. Only their totals can change.
+  std::map<ObjectName, QueueMove*> awake_;
+  Counts resting_;  ///< the returned messages and the duplicates of all other queues
   Millis store_at_{0};
   bool recounting_{false}, was_stopping_{false};
   bool is_final_stored_{false};  ///< the totals were stored while stopping, after the last lane
