@@ -236,6 +236,28 @@ def test_spaces_around_stream_names_are_ignored(bed):
     eq(streams.number(bed.new, stream_wire.QUERY_SEQUENCE, "writer"), 7)
 
 
+def test_a_start_does_not_reset_the_retry_count_of_a_consumer_on_the_old_broker(bed):
+    def reject_next():
+        method, properties, _ = next(deliveries)
+        channel.basic_reject(method.delivery_tag, requeue=False)
+        deaths = (properties.headers or {}).get("x-death", [])
+        return method.exchange, max((death["count"] for death in deaths), default=0)
+    declare(bed.old, "retry", arguments={"x-message-ttl": 2000, "x-dead-letter-exchange": "amq.direct"})
+    declare(bed.old, "work", 1, arguments={"x-dead-letter-exchange": "amq.fanout"})
+    channel = bed.old.channel()
+    with channel.connection:
+        channel.queue_bind("retry", "amq.fanout")
+        channel.queue_bind("work", "amq.direct", "work")
+        deliveries = channel.consume("work", inactivity_timeout=60)
+        reject_next()
+        until(lambda: bed.old.api("GET", "consumers") and bed.old.api("GET", "connections"), "statistics")
+        bed.migrate("start")
+        eq([reject_next() for _ in range(4)], [("amq.direct", count) for count in (1, 2, 3, 4)])
+    bed.await_moved(1)
+    bed.migrate("finish")
+    until(lambda: bed.new.ready("work") == 1, "the last retry")
+
+
 @long_test
 def test_tls_is_used_and_the_certificate_is_checked(bed):
     folder, https = bed.folder / "certificates", nodes.free_port()

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "node/broker/definitions/json_values.h"
+#include "node/migration/core/retry_cycles.h"
 
 namespace warren::migration {
 
@@ -138,6 +139,7 @@ Result<EstateRef> estate_of(const std::vector<std::string>& texts, const std::st
     if (text_in(row, "type") == "static") estate->static_shovels.push_back(text_in(row, "name"));
   });
   read_clients(*estate, pages[kConnections], pages[kConsumers]);
+  mark_retry_queues(*estate);
   return EstateRef(estate);
 }
 

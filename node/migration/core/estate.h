@@ -33,6 +33,8 @@ struct OldQueue {
   std::string type, node;
   bool auto_delete{false}, exclusive{false};
   bool of_session{false};  ///< it belongs to a persistent MQTT session
+  /// It gets the dead letters of a queue with consumers, and its own lead back to such a queue.
+  bool holds_retries{false};
   json::object arguments, policy;
   std::uint64_t messages{0}, bytes{0};
   std::uint64_t dead_letters{0};       ///< that it keeps because their target has not taken them

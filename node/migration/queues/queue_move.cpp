@@ -138,6 +138,8 @@ std::optional<Side> QueueMove::wanted_origin() const {
   if (context_.record.phase == Phase::returning) return Side::here;
   if (context_.record.phase == Phase::finishing || here_.consumers != 0) return Side::old;
   if ((old_.consumers != 0 && !doubts_old_consumers()) || is_polled_on_old()) return Side::here;
+  // RabbitMQ 4 ignores the x-death of a publish, so a returned retry would count from 1 again.
+  if (const OldQueue* old = statistics(); old != nullptr && old->holds_retries) return std::nullopt;
   const bool may_return =
       old_.consumers != 0 || (consumed_on_old_at_ != 0 &&
                               context_.env.steady_ms() - consumed_on_old_at_ < kConsumerGraceMs);
