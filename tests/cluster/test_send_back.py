@@ -7,6 +7,7 @@ from harness import case, check, eq, until
 from test_http import PLUGIN, ask, get, queue_at
 
 MANY = 10_000
+BATCH = 256
 DIED = pika.BasicProperties(delivery_mode=2, headers={
     "x-death": [{"queue": "work", "reason": "rejected", "exchange": "", "routing-keys": ["work"]}]})
 
@@ -31,7 +32,8 @@ def test_sending_back_goes_on_after_the_failure_of_a_leader(bed, victim):
         check(not request.done(), "the request still runs")
         bed[victim].kill()
         report = request.result().json
-    eq((report["sent"] + report["missing"], report["kept"]), (MANY, 0), report)
+    eq((report["total"], report["kept"]), (MANY, 0), report)
+    check(report["sent"] >= MANY - BATCH, "only a batch whose answer was lost counts as missing", report)
     eq((length("dead"), length("work")), (0, MANY))
     for number, (_, _, body) in zip(range(MANY), channel.consume("work", True, inactivity_timeout=30)):
         eq(body, str(number).encode())
