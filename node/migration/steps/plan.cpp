@@ -185,6 +185,12 @@ json::object make_plan(const Estate& estate, const Record& record, const Target&
   check_mqtt(estate, record, findings);
   check_streams(estate, record, findings);
   check_bridges(estate, record.source, findings);
+  if (std::ranges::any_of(estate.queues, [](const auto& entry) {
+        return entry.second.kind == QueueKind::ordinary && entry.second.messages != 0;
+      }))
+    findings.differences.add(
+        "the expiration of a waiting message begins anew if the old broker does not reveal its "
+        "age");
   if (level_of(estate) != metadata::CompatLevel::v3_10)
     findings.differences.add(
         "a broken connection of the migration counts towards the default delivery limit of quorum "

@@ -40,6 +40,13 @@ TEST_F(PlanTest, TheMessagesOfADelayedExchangeAreNamedAsLeftBehind) {
               ElementsAre(HasSubstr("'later' in vhost '/' holds 12 messages")));
 }
 
+TEST_F(PlanTest, WaitingMessagesMayHaveAnExpirationOfTheirOwn) {
+  set_queue("classic", 0, 0);
+  EXPECT_THAT(planned("differences"), IsEmpty());
+  set_queue("classic", 1, 10);
+  EXPECT_THAT(planned("differences"), ElementsAre(HasSubstr("expiration of a waiting message")));
+}
+
 TEST_F(PlanTest, UnknownAndDisabledPluginsAreNamed) {
   estate_.plugins = {"rabbitmq_home_made", "rabbitmq_stomp"};
   const auto asks_for_stomp = Contains(HasSubstr("rabbitmq-plugins enable rabbitmq_stomp"));
