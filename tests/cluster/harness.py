@@ -64,7 +64,7 @@ def case(count=3, *, names=None, joined=True, start=True, ram=(), conf="", cooki
     start         nodes run when the test begins
     conf, env     text of rabbitmq.conf and environment of every node
     long          only with --long; a set of suffixes keeps only those entries of the table for it
-    stage         only with `--stage` and this name
+    stage         only with `--stage` and this name; {suffix: name} puts only those entries into a stage
     on_disc       its files are on a real file system, also where those of other tests are in memory
     alone, weight it measures time and runs by itself; its seconds, roughly
     oracle        False when RabbitMQ 3.10 cannot or does not do this
@@ -82,6 +82,8 @@ def case(count=3, *, names=None, joined=True, start=True, ram=(), conf="", cooki
         for suffix, arg in (table or {None: None}).items():
             name = function.__name__ + ("" if suffix is None else f"[{suffix}]")
             own = {**settings, "long": suffix in long} if isinstance(long, set) else settings
+            if isinstance(stage, dict):
+                own = {**own, "stage": stage.get(suffix, "")}
             TESTS.append(Test(function, name, () if table is None else (arg,), own))
         return function
     return register

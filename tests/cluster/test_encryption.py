@@ -60,7 +60,8 @@ def earlier_programs(bed, real):
     return bed["n1"].bin
 
 
-@case(joined=False, start=False, oracle=False, weight=8, table={"made": False, "real": True}, long={"real"})
+@case(joined=False, start=False, oracle=False, weight=8, table={"made": False, "real": True},
+      stage={"real": "upgrade"})
 def test_an_upgrade_encrypts_the_links_and_the_flag_ends_clear_text(bed, real):
     """n2 is a new node that joins the earlier n1. n3 stays outside with the earlier programs."""
     earlier = bed["n1"].bin = bed["n3"].bin = earlier_programs(bed, real)
@@ -88,7 +89,7 @@ def test_an_upgrade_encrypts_the_links_and_the_flag_ends_clear_text(bed, real):
 
 
 @case(2, joined=False, start=False, oracle=False, weight=5, table={"made": False, "real": True},
-      long={"real"})
+      stage={"real": "upgrade"})
 def test_a_cluster_with_certificates_stays_encrypted_during_an_upgrade(bed, real):
     bed["n1"].bin = bed["n2"].bin = earlier_programs(bed, real)
     for host in PAIR:
