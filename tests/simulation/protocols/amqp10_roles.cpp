@@ -76,6 +76,8 @@ void Amqp10Sender::work() {
     order(1, static_cast<std::uint8_t>(world_.prng.below(10)));
   if (orders_.empty()) return;
   const std::uint8_t priority = orders_.front();
+  // The check of priorities needs all messages of one order in the queue before those of the next.
+  if (!busy_ && !unsettled_.empty() && unsettled_.begin()->second.priority != priority) return;
   orders_.pop_front();
   const std::string body = fmt::format("{}-{}-p{}", queue_.name, queue_.sent.size(), priority);
   queue_.sent.insert(body);
@@ -89,7 +91,8 @@ void Amqp10Sender::work() {
 }
 
 void Amqp10Sender::connection_ended() {
-  for (const auto& [id, message] : std::exchange(unsettled_, {})) order(1, message.priority);
+  for (const auto& [id, message] : std::exchange(unsettled_, {}))
+    orders_.push_front(message.priority);
 }
 
 void Amqp10Sender::on_outcome(std::uint32_t id, Outcome outcome) {
@@ -98,7 +101,7 @@ void Amqp10Sender::on_outcome(std::uint32_t id, Outcome outcome) {
   const Message& message = settled.mapped();
   say("gets the outcome {:x} for {}", static_cast<int>(outcome), message.body);
   count(outcome == Outcome::accepted ? "accepted messages" : "refused messages");
-  if (outcome != Outcome::accepted) return order(1, message.priority);
+  if (outcome != Outcome::accepted) return orders_.push_front(message.priority);
   queue_.accepted.insert(message.body);
 }
 
