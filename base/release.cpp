@@ -36,6 +36,7 @@ constexpr FeatureFlag kFlags[] = {
     {"named_bodies", stable, "a copy that is filled or repaired gets a body once, however many queues share it"},
     {"native_messages", stable, "a message may keep the encoding of the protocol that it was published with"},
     {"node_zones", stable, "copies of queues and votes on the metadata are spread over the zones of the nodes"},
+    {"offset_origins", stable, "a stored offset that a node repeats to a new leader does not replace a newer one"},
     {"paced_recovery", stable, "idle queues send few heartbeats of their own while leaders change"},
     {"paused_queues", stable, "a paused durable queue stays paused when its leader changes or its nodes restart"},
     {"publisher_fences", stable, "a stream stores no late message of a publisher whose last id has been queried since"},

@@ -63,7 +63,7 @@ def test_CLU_25_flags_of_one_release(bed):
         "connection_queues", "copy_digests", "copy_repair", "data_stamps", "delayed_messages",
         "encrypted_links", "extended_arguments", "inert_queues", "local_owners",
         "message_deduplication", "message_restore", "migration", "min_confirm_discs", "mqtt",
-        "named_bodies", "native_messages", "node_zones",
+        "named_bodies", "native_messages", "node_zones", "offset_origins",
         "paced_recovery", "paused_queues", "publisher_fences", "quotas",
         "replicated_classic_queues", "replicated_queues", "replicated_streams", "shared_bodies",
         "standby", "stream_protocol", "witness"])

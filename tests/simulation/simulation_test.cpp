@@ -248,6 +248,19 @@ TEST(SimulationTest, SPR_6_to_12_SequencesOffsetsAndGroupsOfStreamsOutliveFaults
                 "filtered ranges", "trimmed ranges", "oversized entries"});
 }
 
+/// A node repeats a StoreOffset after its client has stored newer offsets through another node.
+/// The leader is the same in the first run, and has lost and regained its office in the second.
+TEST(SimulationTest, ARepeatedStoreOffsetDoesNotReplaceANewerOffset) {
+  for (const std::uint64_t seed : {38'051'003U, 38'051'068U}) {
+    RunOptions options;
+    options.scene = Scene::streams;
+    options.seed = seed;
+    options.plan = plan_for(options.seed, options.chaos_ms, options.scene);
+    const RunResult result = run_once(options);
+    EXPECT_FALSE(result.failed) << story(options, result) << " --streams";
+  }
+}
+
 TEST(SimulationTest, A10_8_A10_15_R4_2_R4_3_LinksAndQueuesOfLevel4OutliveFaults) {
   run_protocol(Scene::amqp10, 6, "--amqp10",
                {"accepted messages", "transfers", "dead letters", "annotated transfers", "kept counts", "ranked backlogs",

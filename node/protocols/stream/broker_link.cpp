@@ -17,8 +17,12 @@ StreamLink link_to(broker::Broker& broker, std::shared_ptr<broker::QueueEndpoint
       return false;
     });
   };
-  return {std::move(stream), &broker.env(), [&broker] { return broker.next_holder(); }, later,
-          [&broker] { return broker.catalogue().has_flag(kPublisherFencesFlag); }};
+  return {std::move(stream),
+          &broker.env(),
+          [&broker] { return broker.next_holder(); },
+          later,
+          [&broker] { return broker.catalogue().has_flag(kPublisherFencesFlag); },
+          [&broker] { return broker.catalogue().has_flag(kOffsetOriginsFlag); }};
 }
 
 }  // namespace warren::stream_protocol

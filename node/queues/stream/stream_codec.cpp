@@ -4,6 +4,7 @@
 
 #include "node/queues/queue/log_codec.h"
 #include "node/queues/queue/varint.h"
+#include "node/queues/stream/offset_origin.h"
 
 namespace warren::broker {
 
@@ -31,6 +32,7 @@ StreamRecord stream_record(std::string_view record) {
     return StreamRecord::none;
   if (record[1] == static_cast<char>(codec::Kind::chunk)) return StreamRecord::chunk;
   if (record[1] == static_cast<char>(Tracked::offset)) return StreamRecord::offset;
+  if (record[1] == kOffsetOriginKind) return StreamRecord::offset;
   if (record[1] == static_cast<char>(Tracked::sequence)) return StreamRecord::sequence;
   if (record[1] == static_cast<char>(Tracked::fence)) return StreamRecord::fence;
   if (record[1] == kFollowKind) return StreamRecord::follow;

@@ -33,6 +33,7 @@ Error damaged() { return make_error(Errc::corruption, "stream checkpoint: damage
 
 void StreamIndex::add(LogIndex entry, const Chunk& chunk, std::size_t bytes) {
   if (chunk.origin.sequence != 0) producers_.replay(chunk.origin, chunk.refused);
+  if (chunk.count == 0) return;  // A stored offset has an origin, but no messages.
   if (chunk.in_outbox) return follow().add_to_outbox(entry, chunk, bytes);
   const bool begins =
       blocks_.empty() || chunk.segment || blocks_.back().last_entry() + 1 != entry ||

@@ -4,6 +4,7 @@
 
 #include "node/queues/stream/entry_pack.h"
 #include "node/queues/stream/follow_index.h"
+#include "node/queues/stream/offset_origin.h"
 
 namespace warren::broker {
 
@@ -13,7 +14,13 @@ void StreamMachine::apply(const replica::Command& command) {
     const auto head = decode_chunk(body.bytes);
     if (!head || head->head_bytes != body.bytes.size()) body = body.joined();
   }
-  const std::string_view record = body.bytes;
+  std::string_view record = body.bytes;
+  if (has_offset_origin(record)) {
+    const auto sent = decode_offset_origin(record);
+    if (!sent) return unreadable_(sent.error());
+    index_->add(command.index, {.origin = sent->origin, .refused = sent->refused}, 0);
+    record = sent->record;
+  }
   const StreamRecord kind = stream_record(record);
   if (kind == StreamRecord::cut) {
     const auto first = decode_cut(record);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "node/queues/queue/ledger.h"
+#include "node/queues/stream/offset_origin.h"
 
 namespace warren::broker {
 
@@ -71,14 +72,15 @@ bool StreamQueue::came_again(const PublishBatch& batch, std::span<const RecordRe
 
 void StreamQueue::append(PublishBatch& batch, std::span<const RecordRef> records) {
   const bool to_outbox = follows();
-  auto own =
-      taken_.packs.admit(MessageView(batch.block->data() + records.front().offset), *index_, next_);
+  const MessageView head(batch.block->data() + records.front().offset);
+  auto own = taken_.packs.admit(head, *index_, next_);
   if (own && own->refused) {
     if (batch.origin.sequence != 0) taken_.producers.refused(batch.origin);
     batch.reject(records.front().number);
     return batch.answered();
   }
-  if (own && !own->log_record.empty()) last_ = log_.append(std::move(own->log_record), {}, nullptr);
+  if (own && !own->log_record.empty())
+    last_ = log_.append(take_offset(own->log_record, head, batch.origin, taken_.producers), {}, {});
   if (own && own->positions == 0) return answer_at(last_, batch, records);
   Scan scan = scan_records(*batch.block, records);
   CachedChunk kept{next_, own ? own->positions : static_cast<std::uint32_t>(records.size()), 0,

@@ -44,6 +44,7 @@ constexpr FeatureFlag kFlags[] = {
     {"named_bodies", stable, ""},
     {"native_messages", stable, ""},
     {"node_zones", stable, ""},
+    {"offset_origins", stable, ""},
     {"paced_recovery", stable, ""},
     {"paused_queues", stable, ""},
     {"publisher_fences", stable, ""},

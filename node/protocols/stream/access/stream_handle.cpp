@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "node/protocols/stream/access/unconfirmed_packs.h"
+#include "node/queues/stream/offset_origin.h"
 
 namespace warren::stream_protocol {
 
@@ -290,8 +291,10 @@ std::size_t StreamHandle::held_bytes() const {
 
 void StreamHandle::store_offset(std::string_view reference, std::optional<std::uint64_t> offset,
                                 std::function<void(bool)> done) {
+  const auto& has_origins = state_->link.has_offset_origins;
+  const std::string_view body = has_origins && has_origins() ? broker::kLogOrigin : "";
   state_->send(broker::make_carrier(broker::kOffsetRequest,
-                                    broker::encode_offset({reference, offset}), {}, 0),
+                                    broker::encode_offset({reference, offset}), body, 0),
                true, std::move(done));
 }
 

@@ -14,6 +14,7 @@ namespace warren::stream_protocol {
 /// The feature flag without which no class of this folder may be used.
 inline constexpr std::string_view kStreamProtocolFlag = "stream_protocol";
 inline constexpr std::string_view kPublisherFencesFlag = "publisher_fences";
+inline constexpr std::string_view kOffsetOriginsFlag = "offset_origins";
 
 struct StreamLink {
   std::shared_ptr<broker::QueueEndpoint> queue;  ///< requires: broker::is_stream(queue->def())
@@ -23,6 +24,8 @@ struct StreamLink {
   std::function<void(std::function<void()>)> later;
   /// Whether kPublisherFencesFlag is enabled. An empty function means that it is not.
   std::function<bool()> has_fences{};
+  /// The same for kOffsetOriginsFlag.
+  std::function<bool()> has_offset_origins{};
 };
 
 }  // namespace warren::stream_protocol

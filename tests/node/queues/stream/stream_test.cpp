@@ -1,6 +1,8 @@
 // Stream readers and retention.
 
 #include "node/message/properties.h"
+#include "node/queues/stream/entry_pack.h"
+#include "node/queues/stream/offset_origin.h"
 #include "tests/node/queues/stream/stream_fixture.h"
 
 namespace warren::broker::test {
@@ -360,6 +362,55 @@ TEST(StreamCodec, DamagedRecordsAreRefused) {
   EXPECT_EQ(decode_chunk(later).error().code, Errc::unsupported);
   EXPECT_EQ(*decode_cut(encode_cut(9)), 9U);
   EXPECT_FALSE(decode_cut(encode_cut(0)));
+}
+
+class RepeatedOffsetTest : public StreamTest {
+ protected:
+  /// The node attaches, and sends its first request.
+  void store(std::uint64_t node, std::uint64_t offset, std::string_view body) {
+    queue_->expect_from(node, 1, 1);
+    const PublishBatchRef batch(new PublishBatch(&publisher_));
+    batch->block = make_carrier(kOffsetRequest, encode_offset({"reader", offset}), body, 0);
+    batch->first_seq = ++sequence_;
+    batch->count = 1;
+    batch->origin = {node, 1, 1};
+    batch->expect();
+    const RecordRef record{0, 0};
+    queue_->publish(*batch, {&record, 1});
+    batch->answered();
+    run();
+    EXPECT_TRUE(publisher_.is_settled(sequence_));
+    EXPECT_TRUE(publisher_.rejected[sequence_].empty());
+  }
+  std::uint64_t stored() { return machine_.index()->offsets().find("reader").value_or(0); }
+};
+
+TEST_F(RepeatedOffsetTest, ANewLeaderKeepsTheNewerOffset) {
+  store(1, 10, kLogOrigin);
+  store(2, 20, kLogOrigin);
+  lead();
+  store(1, 10, kLogOrigin);
+  EXPECT_EQ(stored(), 20U);
+  store(3, 5, kLogOrigin);
+  EXPECT_EQ(stored(), 5U) << "a client may store a lower offset";
+}
+
+TEST_F(RepeatedOffsetTest, WithoutTheFlagTheSameLeaderKeepsTheNewerOffsetInTheOldFormat) {
+  store(1, 10, "");
+  store(2, 20, "");
+  store(1, 10, "");
+  EXPECT_EQ(log_.records,
+            (Bodies{encode_tracking({"reader", 10}), encode_tracking({"reader", 20})}));
+}
+
+TEST_F(RepeatedOffsetTest, ATruncatedOriginIsRefused) {
+  store(1, 10, kLogOrigin);
+  const std::string good = log_.records.at(0);
+  const std::string plain = encode_tracking({"reader", 10});
+  ASSERT_TRUE(decode_offset_origin(good));
+  EXPECT_EQ(decode_offset_origin(good)->record, plain);
+  for (std::size_t n = 0; n < good.size() - plain.size() + 2; ++n)
+    EXPECT_FALSE(decode_offset_origin(good.substr(0, n))) << n;
 }
 
 TEST_F(StreamTest, a_limit_that_came_while_nobody_led_needs_no_publish) {
