@@ -87,8 +87,10 @@ bool caught_up(const raft::Core& leader, raft::NodeId learner) {
   constexpr raft::Index kMayLack = 64;
   constexpr std::uint64_t kMayLackBytes = 1ULL << 20;
   const raft::Progress* progress = leader.progress(learner);
-  if (progress == nullptr || progress->lost() != 0 || progress->match() == 0 || progress->match() < leader.log().base_index())
+  if (progress == nullptr || progress->match() == 0 || progress->match() < leader.log().base_index())
     return false;
+  // A member that has lost entries may keep its identity. It counts again once it has all of them.
+  if (progress->match() < progress->lost()) return false;
   const raft::Index has = progress->match(), wanted = leader.commit_index();
   if (has + 1 >= wanted) return true;
   if (has + kMayLack < wanted) return false;

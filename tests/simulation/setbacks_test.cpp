@@ -43,6 +43,12 @@ TEST(RestoredDiscTest, TwoZonesAndAWitnessLoseNoConfirmedMessage) {
   run_setbacks(Scene::witness, Setback::restores, 4, "--witness --restores", 4, 6);
 }
 
+/// In these runs a leader sees a voter lose entries, later takes its vote away, and keeps its term.
+TEST(RestoredDiscTest, ARefilledNodeGetsItsVotesBackFromTheSameLeader) {
+  for (const std::uint64_t seed : {38050690U, 38050784U, 38050790U, 38050886U})
+    run_setbacks(Scene::witness, Setback::restores, 1, "--witness --restores", seed);
+}
+
 TEST(RestoredDiscTest, ThreeZonesLoseNoConfirmedMessage) {
   run_setbacks(Scene::zones, Setback::restores, 2, "--zones --restores", 2, 2);
 }

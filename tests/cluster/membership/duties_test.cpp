@@ -91,6 +91,26 @@ TEST(DutiesTest, ALearnerThatLacksMegabytesGetsNoVote) {
   EXPECT_FALSE(caught_up(lab.core(1), raft::NodeId(4)));
 }
 
+TEST(DutiesTest, AMemberThatLostEntriesIsCaughtUpOnceItHasThemAgain) {
+  raft::testing::Lab lab(3);
+  lab.elect(1);
+  ASSERT_TRUE(lab.propose(1, "x"));
+  lab.run(300);
+  const raft::NodeId restored(3);
+  const raft::Index last = lab.core(1).log().last_index();
+  lab.at(3).durable.erase(last);
+  lab.at(3).durable_hard.commit = last - 1;
+  lab.crash(3);
+  lab.at(3).disc_holds = true;
+  lab.core(1).peer_restarted(restored);
+  lab.run(200);
+  ASSERT_EQ(lab.core(1).progress(restored)->lost(), last);
+  EXPECT_FALSE(caught_up(lab.core(1), restored));
+  lab.at(3).disc_holds = false;
+  lab.run(300);
+  EXPECT_TRUE(caught_up(lab.core(1), restored));
+}
+
 TEST(DutiesTest, QueuesThatLiveOnlyThereArePeoplesDecision) {
   auto catalogue = catalogue_of({member(1), member(2)});
   ASSERT_TRUE(catalogue.apply(metadata::PutVhost{{.name = "/"}}).has_value());
