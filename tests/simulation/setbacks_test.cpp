@@ -53,6 +53,17 @@ TEST(RestoredDiscTest, ThreeZonesLoseNoConfirmedMessage) {
   run_setbacks(Scene::zones, Setback::restores, 2, "--zones --restores", 2, 2);
 }
 
+/// The survivor hears the other node again, but its own messages do not arrive there.
+TEST(OneWayLinkTest, ANodeThatAcknowledgesNothingDoesNotGetItsVotesBack) {
+  RunOptions options;
+  options.seed = 38'051'592;
+  options.scene = Scene::witness;
+  options.plan = plan_for(options.seed, options.chaos_ms, options.scene);
+  const RunResult result = run_once(options);
+  EXPECT_FALSE(result.failed) << result.violation.invariant << ": " << result.violation.text;
+  EXPECT_GT(result.went_alone, 0U);
+}
+
 TEST(ForcedBootTest, QueuesGoOnWithAllThatTheSurvivorsHave) {
   run_setbacks(Scene::damaged_queues, Setback::forced_boots, 8, "--damaged-queues --forced-boots");
 }

@@ -210,6 +210,10 @@ bool GroupMembers::is_settled(QueueUid uid) {
     step = membership::next_step(members, core->config(), links_.self, [&](raft::NodeId node) {
       membership::Reachability there = look(node);
       there.caught_up = there.caught_up && !alone;  // is not promoted automatically
+      // A node that is heard may not hear this one. It gets its vote back only after it has
+      // acknowledged the loss of that vote, or the group would wait for it again.
+      if (witnessed && !core->config().is_voter(node) && lacks_membership(*core, node))
+        there.caught_up = false;
       return there;
     });
   if (!step) step = give_early_vote(members, *def, *core, look);
