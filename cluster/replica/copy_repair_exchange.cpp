@@ -7,6 +7,7 @@
 #include "cluster/replica/body_exchange.h"
 #include "cluster/replica/copy_repair.h"
 #include "cluster/replica/pacer.h"
+#include "cluster/replica/repair_anchor.h"
 #include "cluster/replica/replica_node.h"
 
 namespace warren::replica {
@@ -18,6 +19,7 @@ using storage::Keyspace;
 namespace {
 
 constexpr Millis kRepairAskMs = 500;
+constexpr Millis kAnchorAfterMs = 1'000;
 
 Index committed_in(const GroupRecord& record) {
   return std::max(record.hard.commit, record.base.index);
@@ -38,6 +40,34 @@ bool is_followed_by(const LogSurvey& survey, Index index, raft::Term term) {
   if (hole == survey.holes.end() || hole->second.most != term) return false;
   while (survey.holes.contains(index)) ++index;
   return index <= survey.end.index;
+}
+
+/// Groups those `indexes` whose terms are unknown by the first readable entry behind them.
+std::vector<EntryRequest> anchored_requests(const LogSurvey& survey,
+                                            const std::vector<Index>& indexes) {
+  std::vector<EntryRequest> requests;
+  Index anchor = 0;
+  for (const Index index : indexes) {
+    auto hole = survey.holes.find(index);
+    if (hole == survey.holes.end() || hole->second.least == hole->second.most) continue;
+    const bool is_new = index > anchor;
+    if (is_new)
+      for (anchor = index; hole != survey.holes.end() && hole->first == anchor; ++hole) ++anchor;
+    if (anchor > survey.end.index) break;
+    if (is_new || requests.back().indexes.size() == kRepairIndexesMax)
+      requests.push_back({{anchor | kAnchorBit}});
+    requests.back().indexes.push_back(index);
+  }
+  return requests;
+}
+
+/// The index up to which the answer's entries are those of the closed copy; 0 if it proves nothing.
+Index proven_by_anchor(const storage::Store& store, const ClosedCopy& copy,
+                       const EntryCopy& anchor) {
+  const Index index = anchor.index & ~kAnchorBit;
+  if (!anchor.entry || index > copy.survey.end.index || copy.survey.holes.contains(index)) return 0;
+  const auto own = read_entry(store, copy.record.log_uid, index, copy.record.bare_to);
+  return own && own->term == anchor.entry->term ? index : 0;
 }
 
 bool covers(const ReadableLog& log, const ReadableLog& former) {
@@ -74,8 +104,13 @@ void CopyRepair::ask(GroupUid uid, DamagedCopy& copy, Millis now) {
     request.indexes.push_back((at++)->first);
   }
   if (!links_.may_ask()) return;
+  // A plain request usually suffices, and an anchor makes the members send the entries again.
+  const auto anchored = copy.closed && now - copy.since_ms >= kAnchorAfterMs
+                            ? anchored_requests(copy.closed->survey, request.indexes)
+                            : std::vector<EntryRequest>();
   for (const raft::NodeId member : copy.others) {
     if (!request.indexes.empty()) send(member, uid, request);
+    for (const EntryRequest& each : anchored) send(member, uid, each);
     if (copy.wants_rebuild) send(member, uid, RebuildRequest{});
   }
 }
@@ -124,6 +159,7 @@ std::vector<ReadableLog> CopyRepair::readable_logs(GroupUid uid) const {
 
 /// Two entries of one index are the same when both are committed, or when their terms are equal. A
 /// leader never replaces its own entries, so the term of a later entry of this log proves it too.
+/// So does an anchor (see repair_anchor.h).
 void CopyRepair::on_entries(raft::NodeId peer, GroupUid uid, const EntryAnswer& answer) {
   const auto found = copies_.find(uid);
   const Group* group = node_.find(uid);
@@ -145,15 +181,21 @@ void CopyRepair::on_entries(raft::NodeId peer, GroupUid uid, const EntryAnswer& 
     const auto later = read_entry(node_.store_, copy.log_uid, next, group->record().bare_to);
     return later && later->term == term;
   };
+  const bool anchored = !answer.copies.empty() && is_anchor(answer.copies.front().index);
+  const Index proven = anchored && copy.closed
+                           ? proven_by_anchor(node_.store_, *copy.closed, answer.copies.front())
+                           : 0;
   std::vector<raft::Entry> good;
   for (const EntryCopy& theirs : answer.copies) {
     const auto ours = copy.entries.find(theirs.index);
     if (ours == copy.entries.end()) continue;
     const auto term = own_term(copy, group, theirs.index);
     if (!theirs.entry) {
-      if (!ours->second.lacked_by(peer)) ours->second.lacking.push_back(peer);
+      // An answer with an anchor speaks for only one of the member's logs.
+      if (!anchored && !ours->second.lacked_by(peer)) ours->second.lacking.push_back(peer);
     } else if ((theirs.committed && theirs.index <= committed) || term == theirs.entry->term ||
-               (!term && has_later_entry_of(theirs.entry->term, theirs.index))) {
+               (!term &&
+                (theirs.index < proven || has_later_entry_of(theirs.entry->term, theirs.index)))) {
       good.push_back(*theirs.entry);
       good.back().term = term.value_or(theirs.entry->term);
     }

@@ -1,11 +1,28 @@
 #include "cluster/replica/repair_source.h"
 
+#include "cluster/replica/repair_anchor.h"
+
 namespace warren::replica {
 namespace {
 
 constexpr std::size_t kRepairAnswerBytes = 1U << 20;
 /// Long enough for a member that restarts between its request and the leader's next message.
 constexpr Millis kRebuildAnnouncedMs = 600'000;
+
+/// Narrows `logs` to the first one that can read the anchor, or to none.
+EntryCopy find_anchor(const storage::Store& store, raft::Index anchor,
+                      std::span<const ReadableLog>& logs) {
+  const raft::Index index = anchor & ~kAnchorBit;
+  for (; !logs.empty(); logs = logs.subspan(1)) {
+    const ReadableLog& log = logs.front();
+    if (index > log.last) continue;
+    const auto entry = read_entry(store, log.log_uid, index, log.bare_to);
+    if (!entry) continue;
+    logs = logs.first(1);
+    return {anchor, raft::Entry{anchor, entry->term, raft::EntryKind::noop, {}}, false};
+  }
+  return {anchor, std::nullopt, false};
+}
 
 }  // namespace
 
@@ -15,6 +32,10 @@ EntryAnswer RepairSource::entries(const EntryRequest& request, std::span<const R
   std::size_t bytes = 0;
   for (const raft::Index index : request.indexes) {
     if (bytes >= kRepairAnswerBytes) break;
+    if (answer.copies.empty() && is_anchor(index)) {
+      answer.copies.push_back(find_anchor(store_, index, logs));
+      continue;
+    }
     EntryCopy& copy = answer.copies.emplace_back();
     copy.index = index;
     for (const ReadableLog& log : logs) {

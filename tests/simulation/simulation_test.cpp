@@ -189,6 +189,15 @@ TEST(SimulationTest, REP_3_REP_6_CopiesWithFlippedBitsOrADroppedRemovalAreRepair
   run_seeds({.scene = Scene::flipped_bits}, 12, "--flipped-bits", {&RunResult::acks, &RunResult::repaired, &RunResult::outvoted});
 }
 
+/// Two of three copies cannot be opened, and the third is too far behind to lead. Each unreadable
+/// entry is the only one of its term, and no disc has recorded that it is committed.
+TEST(SimulationTest, ClosedCopiesRepairEntriesWhoseTermsTheyCannotTell) {
+  RunResult sum;
+  run_round({.scene = Scene::flipped_bits}, 38'050'710, 1, "--flipped-bits", sum);
+  EXPECT_FALSE(sum.failed);
+  EXPECT_GT(sum.repaired, 0U);
+}
+
 TEST(SimulationTest, WIT_2_to_6_EitherOfTwoDataNodesGoesOnWithAWitnessAndNeverBoth) {
   run_seeds({.scene = Scene::witness}, 24, "--witness", {&RunResult::acks, &RunResult::went_alone, &RunResult::stopped});
 }

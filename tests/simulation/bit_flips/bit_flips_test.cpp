@@ -5,6 +5,7 @@
 #include <cstdlib>
 
 #include "cluster/raft/mutant.h"
+#include "cluster/replica/repair_anchor.h"
 #include "cluster/replica/takeover.h"
 #include "tests/simulation/bit_flips/rotting_cluster.h"
 
@@ -54,6 +55,78 @@ TEST_F(BitFlips, ThreeCopiesThatCannotBeOpenedRepairEachOther) {
   restart_all();
   EXPECT_EQ(cluster.verdict(), "");
   for (int n = 1; n <= 3; ++n) EXPECT_EQ(counts(n).copies_rebuilt, 0U);
+}
+
+TEST_F(BitFlips, TwoClosedCopiesRepairEntriesOfUnknownTermsWithoutALeader) {
+  for (int term = 0; term < 3; ++term) restart_all();  // each term has one entry
+  const Index last = cluster.core(1)->log().last_index();
+  cluster.crash(3);
+  for (int n = 1; n <= 2; ++n) {
+    cluster.crash(n);
+    replica::GroupRecord record = cluster.record(n);
+    record.hard.commit = record.base.index;  // the stored commit index is only a hint
+    storage::WriteBatch batch;
+    batch.put(Keyspace::hard_state, replica::group_key(kGroup), replica::encode_record(record));
+    ASSERT_TRUE(cluster.host(n).store.write(batch, storage::Durability::synced));
+    ASSERT_TRUE(cluster.rot_entry(n, last - static_cast<Index>(n)));
+    cluster.start(n);
+  }
+  cluster.run(400);
+  ASSERT_EQ(counts(1).entries_repaired + counts(2).entries_repaired, 0U) << "no anchor was needed";
+  cluster.run(5'000);
+  for (int n = 1; n <= 2; ++n) EXPECT_EQ(counts(n).entries_repaired, 1U);
+  cluster.start(3);
+  cluster.run(5'000);
+  EXPECT_EQ(cluster.verdict(), "");
+}
+
+TEST_F(BitFlips, AnEntryOfUnknownTermIsTakenOnlyFromALogWithTheSameAnchor) {
+  restart_all();
+  const raft::LogEnd hole = cluster.core(1)->log().end();  // the only entry of its term
+  restart_all();
+  const raft::LogEnd anchor = cluster.core(1)->log().end();
+  ASSERT_GT(anchor.term, hole.term);
+  cluster.isolated = 1;
+  ASSERT_TRUE(cluster.rot_entry(1, hole.index));
+  cluster.start(1);
+  const auto repaired_by = [&](Index index, std::optional<raft::Term> term) {
+    replica::EntryAnswer answer{
+        {{index | replica::kAnchorBit, std::nullopt, false},
+         {hole.index, raft::Entry{hole.index, hole.term, raft::EntryKind::noop, {}}, false}}};
+    if (term) answer.copies.front().entry = raft::Entry{index, *term, raft::EntryKind::noop, {}};
+    const auto bytes = std::make_shared<const std::string>(replica::encode_repair_frame(
+        {replica::ReplicaOptions().cluster, NodeId(1), kGroup, answer}));
+    EXPECT_TRUE(cluster.host(1).repair->on_frame(NodeId(2), bytes));
+    return counts(1).entries_repaired;
+  };
+  EXPECT_EQ(repaired_by(anchor.index, std::nullopt), 0U) << "the answer of an older version";
+  EXPECT_EQ(repaired_by(anchor.index, anchor.term + 1), 0U) << "another history";
+  const raft::Term before = cluster.core(2)->log().term(hole.index - 1).value();
+  EXPECT_EQ(repaired_by(hole.index - 1, before), 0U) << "an anchor before the entry";
+  EXPECT_EQ(repaired_by(anchor.index, anchor.term), 1U);
+  cluster.isolated = 0;
+  cluster.run(5'000);
+  EXPECT_EQ(cluster.verdict(), "");
+}
+
+TEST(RepairSources, AnAnswerWithAnAnchorComesFromOneLog) {
+  RottingStore store;
+  storage::WriteBatch batch;
+  replica::put_entry(batch, 1, {2, 3, raft::EntryKind::noop, {}});
+  replica::put_entry(batch, 2, {2, 4, raft::EntryKind::noop, {}});
+  replica::put_entry(batch, 1, {3, 5, raft::EntryKind::noop, {}});
+  ASSERT_TRUE(store.write(batch, storage::Durability::synced));
+  const std::vector<replica::ReadableLog> logs{{1, 0, 1, 3}, {2, 0, 1, 2}};
+  const auto terms = [&](std::vector<Index> indexes) {
+    const auto answer = replica::RepairSource(store).entries({std::move(indexes)}, logs, nullptr);
+    std::vector<raft::Term> found;
+    found.reserve(answer.copies.size());
+    for (const auto& copy : answer.copies) found.push_back(copy.entry ? copy.entry->term : 0);
+    return found;
+  };
+  EXPECT_EQ(terms({2, 3}), (std::vector<raft::Term>{4, 5}));
+  EXPECT_EQ(terms({3 | replica::kAnchorBit, 2}), (std::vector<raft::Term>{5, 3}));
+  EXPECT_EQ(terms({4 | replica::kAnchorBit, 2}), (std::vector<raft::Term>{0, 0}));
 }
 
 TEST_F(BitFlips, ACopyWithoutItsCheckpointIsRebuiltAndNobodyBlamesItsNode) {
