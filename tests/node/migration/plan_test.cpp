@@ -41,6 +41,7 @@ TEST_F(PlanTest, TheMessagesOfADelayedExchangeAreNamedAsLeftBehind) {
 }
 
 TEST_F(PlanTest, WaitingMessagesMayHaveAnExpirationOfTheirOwn) {
+  estate_.plugins = {"rabbitmq_shovel"};
   set_queue("classic", 0, 0);
   EXPECT_THAT(planned("differences"), IsEmpty());
   set_queue("classic", 1, 10);
