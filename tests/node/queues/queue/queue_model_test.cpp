@@ -33,6 +33,7 @@ struct ModelMessage {
   HolderId holder{0};
   bool delivered{false};      ///< ever
   bool returned{false};
+  bool guessed{false};  ///< its death was inferred from the queue's figures
   std::uint64_t return_order{0};
   std::uint32_t failures{0};
   LogIndex enqueued{0};       ///< 0 = not logged
@@ -111,6 +112,7 @@ class Model : public Publisher, public QueueHost {
       EXPECT_TRUE(rejecting_.erase(m->id)) << "nobody rejected it";
     } else {
       EXPECT_EQ(m->at, At::ready);
+      withdraw_guess(m->body.size());
       if (reason == DeathReason::expired) {
         if (gets_ > 0 && m != head(m->level)) {  // behind the one that a get takes
           got_ = head(m->level);
@@ -237,11 +239,22 @@ class Model : public Publisher, public QueueHost {
     ModelMessage* m = head(level);
     const bool due = m != nullptr && (level < 0 || clock_.wall_ms() >= m->expires_at);
     if (due && m->body.size() <= bytes && dies_unseen(m)) {
-      if (find_unseen_deaths(level, messages - 1, bytes - m->body.size())) return true;
+      m->guessed = find_unseen_deaths(level, messages - 1, bytes - m->body.size());
+      if (m->guessed) return true;
       m->at = At::ready;
       rejecting_.erase(m->id);
     }
     return level >= 0 && find_unseen_deaths(level - 1, messages, bytes);
+  }
+  /// Dead letters arrive in order. If one overtakes a guessed death of its own size, the guess was wrong.
+  void withdraw_guess(std::size_t bytes) {
+    for (auto& [id, m] : messages_) {
+      if (m.at != At::held || !m.guessed || m.body.size() != bytes) continue;
+      m.at = At::ready;
+      m.guessed = false;
+      rejecting_.erase(id);
+      return;
+    }
   }
   void note_unseen_deaths() {
     QueueStats unseen = queue_->stats();
@@ -515,7 +528,7 @@ class Model : public Publisher, public QueueHost {
       }
       m.at = At::ready;
       m.gone_low = m.gone_high = 0;
-      m.returned = false;
+      m.returned = m.guessed = false;
       ++it;
     }
     told_durable_ = durable;
