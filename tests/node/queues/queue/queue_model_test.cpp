@@ -24,6 +24,7 @@ enum class At { ready, held, gone };
 
 struct ModelMessage {
   int id{0};
+  Position position{0};
   std::string body;
   unsigned level{0};
   bool persistent{false};
@@ -33,7 +34,6 @@ struct ModelMessage {
   HolderId holder{0};
   bool delivered{false};      ///< ever
   bool returned{false};
-  bool guessed{false};  ///< its death was inferred from the queue's figures
   std::uint64_t return_order{0};
   std::uint32_t failures{0};
   LogIndex enqueued{0};       ///< 0 = not logged
@@ -112,7 +112,6 @@ class Model : public Publisher, public QueueHost {
       EXPECT_TRUE(rejecting_.erase(m->id)) << "nobody rejected it";
     } else {
       EXPECT_EQ(m->at, At::ready);
-      withdraw_guess(m->body.size());
       if (reason == DeathReason::expired) {
         if (gets_ > 0 && m != head(m->level)) {  // behind the one that a get takes
           got_ = head(m->level);
@@ -225,43 +224,24 @@ class Model : public Publisher, public QueueHost {
   }
 
   /// A copy sends its dead letters in order. While one waits for its body, those behind it have left the
-  /// ready messages without a word to the host. False when this message has no reason to die.
+  /// ready messages without a word to the host.
+  bool hides_deaths() const { return shape_.durable && !shape_.journal && shape_.limits; }
+  /// False when this message has no reason to die.
   bool dies_unseen(ModelMessage* m) {
-    if (!shape_.durable || shape_.journal || !shape_.limits || m == nullptr) return false;
+    if (!hides_deaths() || m == nullptr) return false;
     if (clock_.wall_ms() < m->expires_at && (m != head() || count(At::ready) <= 40)) return false;
     m->at = At::held;
     rejecting_.insert(m->id);
     return true;
   }
-  /// Finds the messages by their number and size: expired heads of the levels up to `level`, then the excess.
-  bool find_unseen_deaths(int level, std::uint64_t messages, std::uint64_t bytes) {
-    if (messages == 0) return bytes == 0;
-    ModelMessage* m = head(level);
-    const bool due = m != nullptr && (level < 0 || clock_.wall_ms() >= m->expires_at);
-    if (due && m->body.size() <= bytes && dies_unseen(m)) {
-      m->guessed = find_unseen_deaths(level, messages - 1, bytes - m->body.size());
-      if (m->guessed) return true;
-      m->at = At::ready;
-      rejecting_.erase(m->id);
-    }
-    return level >= 0 && find_unseen_deaths(level - 1, messages, bytes);
-  }
-  /// Dead letters arrive in order. If one overtakes a guessed death of its own size, the guess was wrong.
-  void withdraw_guess(std::size_t bytes) {
-    for (auto& [id, m] : messages_) {
-      if (m.at != At::held || !m.guessed || m.body.size() != bytes) continue;
-      m.at = At::ready;
-      m.guessed = false;
-      rejecting_.erase(id);
-      return;
-    }
-  }
+  /// The queue says which heads have left it, and the model judges whether they had a reason.
   void note_unseen_deaths() {
-    QueueStats unseen = queue_->stats();
-    if (unseen.unacked <= count(At::held)) return;
-    for (const auto& [id, m] : messages_)
-      if (m.at == At::held) unseen.unacked_bytes -= m.body.size();
-    find_unseen_deaths(shape_.max_priority, unseen.unacked - count(At::held), unseen.unacked_bytes);
+    const auto has_died = [&](ModelMessage* m) {
+      return m != nullptr && queue_->browser().next_ready(m->position) != m->position && dies_unseen(m);
+    };
+    // The first head is the highest, so the excess is judged while the most messages are ready.
+    for (int level = shape_.max_priority; level >= 0 && queue_->stats().unacked > count(At::held);)
+      level = has_died(head(level)) ? shape_.max_priority : level - 1;
   }
 
   void step() {
@@ -358,6 +338,7 @@ class Model : public Publisher, public QueueHost {
     const LogIndex before = log_.last;
     confirms_[seq] = 0;
     if (!mine.empty()) {
+      Position position = queue_->next_position();
       queue_->publish(*batch, mine);
       const bool logged = log_.last > before;
       bool any = false;
@@ -365,6 +346,7 @@ class Model : public Publisher, public QueueHost {
         const Message& message = in[ref.number];
         ModelMessage m;
         m.id = next_id_ + static_cast<int>(ref.number);
+        m.position = position++;
         m.body = message.body;
         m.persistent = message.persistent;
         any |= message.persistent || shape_.quorum;
@@ -460,12 +442,15 @@ class Model : public Publisher, public QueueHost {
     struct Purge {
       std::optional<std::uint64_t> expected, removed;
     };
+    if (hides_deaths()) {  // After the purge, the queue could no longer say which heads have expired.
+      queue_->browser().peek(0, {});
+      note_unseen_deaths();
+    }
     const auto purge = std::make_shared<Purge>();  // answered now, or when the log has it
     queue_->purge([purge](Asked<std::uint64_t> n) {
       purge->removed = n.value;
       if (purge->expected) EXPECT_EQ(n.value, *purge->expected);
     });
-    note_unseen_deaths();
     purge->expected = count(At::ready);  // consumers were served first
     if (purge->removed) EXPECT_EQ(*purge->removed, *purge->expected);
     for (auto& [id, m] : messages_)
@@ -528,7 +513,7 @@ class Model : public Publisher, public QueueHost {
       }
       m.at = At::ready;
       m.gone_low = m.gone_high = 0;
-      m.returned = m.guessed = false;
+      m.returned = false;
       ++it;
     }
     told_durable_ = durable;
@@ -694,6 +679,10 @@ TEST_P(QueueModel, AgreesWithTheDumbOne) {
     written += model.written_pages();
   }
   if (GetParam().small_memory && !GetParam().quorum) EXPECT_GT(written, 0) << "nothing was paged out";
+}
+
+TEST(QueueModelSeeds, SeveralLevelsExpireBehindAnUnreadDeadLetter) {
+  Model(Shape{"priorities_limits", true, false, 3, true, true}, 38050678).play(600);
 }
 
 INSTANTIATE_TEST_SUITE_P(
