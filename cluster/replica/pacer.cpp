@@ -329,7 +329,10 @@ void Pacer::act(Group& group, Place& place, Millis now) {
   group.tick(now);
   const bool soon = group.busy() || pacing.nominations != 0;
   place.retry_at = soon ? now + kSoonMs : std::max(core.deadline(), now + kSoonMs);
-  if (pacing.work != Work::refill) place.retry_at += queueing_ms();
+  if (pacing.work == Work::refill) return;
+  // A lone leader has no deadline, but its place must expire like any other.
+  if (place.retry_at == kNever) place.retry_at = now + lines_.patience_ms(pacing.work);
+  place.retry_at += queueing_ms();
 }
 
 /// The timer of an admitted group is due. While other groups wait, an answer is more likely queued
