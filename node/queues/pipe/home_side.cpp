@@ -466,7 +466,7 @@ void HomeSide::on_open(std::uint64_t slot) {
     forget_publisher();
     incarnation_ = link_.peer_incarnation();
   }
-  announcing_.emplace();
+  announcing_ = Announcing{};
   announce_some();
 }
 
