@@ -194,6 +194,11 @@ QueueKind queue_kind(const metadata::QueueDef& queue) {
   return queue_kind(queue.name, metadata::queue_type_name(queue.type), queue.exclusive);
 }
 
+const json::value* OldQueue::setting(const std::string& key) const {
+  const json::value* argument = arguments.if_contains("x-" + key);
+  return argument != nullptr ? argument : policy.if_contains(key);
+}
+
 bool Estate::is_unreachable(const ObjectName& queue) const {
   const auto found = stopped_nodes.empty() ? queues.end() : queues.find(queue);
   return found != queues.end() && found->second.type == "classic" &&

@@ -29,6 +29,9 @@ QueueKind queue_kind(const metadata::QueueDef& queue);
 
 /// The figures are statistics, which are some seconds old or missing.
 struct OldQueue {
+  /// The argument "x-" + `key`, or else that key of the policy. Null if neither is set.
+  const json::value* setting(const std::string& key) const;
+
   QueueKind kind{QueueKind::ordinary};
   std::string type, node;
   bool auto_delete{false}, exclusive{false};

@@ -12,9 +12,9 @@ using RouteStop = std::pair<bool, ObjectName>;
 using RouteSteps = std::multimap<RouteStop, RouteStop>;
 
 std::optional<std::string> text_setting_of(const OldQueue& queue, const std::string& key) {
-  if (queue.arguments.contains("x-" + key)) return text_in(queue.arguments, "x-" + key);
-  if (queue.policy.contains(key)) return text_in(queue.policy, key);
-  return std::nullopt;
+  const json::value* value = queue.setting(key);
+  if (value == nullptr || !value->is_string()) return std::nullopt;
+  return std::string(value->get_string());
 }
 
 RouteSteps dead_letter_routes(const Estate& estate) {

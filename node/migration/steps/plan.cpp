@@ -18,11 +18,6 @@ namespace {
 /// An estimate of a record's header, names and properties.
 constexpr std::uint64_t kBytesBesideBody = 200;
 
-const json::value* setting_of(const OldQueue& queue, const std::string& key) {
-  const json::value* argument = queue.arguments.if_contains("x-" + key);
-  return argument != nullptr ? argument : queue.policy.if_contains(key);
-}
-
 void check_plugins(const Estate& estate, const Capacity& capacity, Findings& findings) {
   constexpr std::string_view kWithListener[] = {
       "rabbitmq_management", "rabbitmq_mqtt",     "rabbitmq_prometheus", "rabbitmq_stomp",
@@ -66,12 +61,11 @@ void check_queue(const ObjectName& name, const OldQueue& queue, const Capacity& 
     findings.differences.add(about(fmt::format(
         "has messages of {} bytes; they move, but max_message_size lets publishers send only {}",
         average, capacity.max_message_size)));
-  if (setting_of(queue, "message-ttl") != nullptr)
+  if (queue.setting("message-ttl") != nullptr)
     findings.differences.add(
         about("has a time to live, which begins anew for messages whose age the old broker does "
               "not reveal"));
-  if (const json::value* limit = setting_of(queue, "delivery-limit");
-      limit != nullptr && *limit != -1)
+  if (const json::value* limit = queue.setting("delivery-limit"); limit != nullptr && *limit != -1)
     findings.differences.add(about(
         "has a delivery limit, and a broken connection of the migration counts as a delivery"));
   if (flag_in(queue.arguments, "x-single-active-consumer"))
