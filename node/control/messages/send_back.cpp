@@ -297,10 +297,7 @@ class SendBack : public std::enable_shared_from_this<SendBack> {
   /// With `all`, a message that leaves before its batch is listed is never seen, and one that a
   /// consumer returns meanwhile was not in the total.
   void balance() {
-    const json::object counts = report_.to_json();
-    std::int64_t seen = 0;
-    for (const char* name : {"sent", "kept", "missing"})
-      seen += counts.at(name).to_number<std::int64_t>();
+    const auto seen = static_cast<std::int64_t>(report_.counted());
     total_ = std::max(total_, seen);
     report_.add({}, LetterOutcome::missing, static_cast<std::uint64_t>(total_ - seen));
   }

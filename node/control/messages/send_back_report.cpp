@@ -45,6 +45,12 @@ void SendBackReport::add(const std::string& queue, LetterOutcome outcome, std::u
   rows_[key] += messages;
 }
 
+std::uint64_t SendBackReport::counted() const {
+  std::uint64_t sum = missing_;
+  for (const auto& [key, messages] : rows_) sum += messages;
+  return sum;
+}
+
 boost::json::object SendBackReport::to_json() const {
   std::uint64_t sent = 0, kept = 0;
   boost::json::array queues;

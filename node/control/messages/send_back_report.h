@@ -34,6 +34,8 @@ class SendBackReport {
   static constexpr std::size_t kRowsMax = 100;
 
   void add(const std::string& queue, LetterOutcome outcome, std::uint64_t messages = 1);
+  /// The number of messages that have any outcome.
+  std::uint64_t counted() const;
   /// Shape: {sent, kept, missing, queues: [{queue, outcome, messages, description}]}.
   boost::json::object to_json() const;
 
