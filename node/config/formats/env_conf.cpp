@@ -1,5 +1,6 @@
 #include "node/config/formats/env_conf.h"
 
+#include <algorithm>
 #include <cctype>
 #include <optional>
 
@@ -138,7 +139,7 @@ class Parser {
         if (peek() == '\n') {
           next();
         } else {
-          value.push_back(next());
+          take_character(value);
         }
       } else if (c == '$') {
         dollar(value);
@@ -149,10 +150,17 @@ class Parser {
         next();
         value += lookup("HOME");
       } else {
-        value.push_back(next());
+        take_character(value);
       }
     }
     return value;
+  }
+
+  /// Takes all bytes of a character at once, because a later byte alone can look like a space.
+  void take_character(std::string& value) {
+    const std::size_t bytes = std::max<std::size_t>(1, utf8_length(text_.substr(at_)));
+    value += text_.substr(at_, bytes);
+    at_ += bytes;
   }
 
   /// Drops Unicode spaces before a value and keeps those inside it. Returns false if they end it.

@@ -18,21 +18,23 @@ inline constexpr auto kSpaces = std::to_array<std::string_view>(
      "\u200A", "\u200B", "\u200C", "\u200D", "\u200E", "\u200F", "\u2028", "\u2029",
      "\u202F", "\u205F", "\u2060", "\u3000", "\uFEFF"});
 
+/// The no-break space of a file that was saved as Windows-1252 or Latin-1.
+inline constexpr char kLatin1Space = '\xA0';
+
 /// Returns the number of bytes that the spaces at the start of the text take.
+/// Requires: the text does not begin in the middle of a character.
 inline std::size_t leading_space_bytes(std::string_view text) {
   const std::size_t size = text.size();
   for (std::size_t before = 0; before != text.size();) {
     before = text.size();
+    if (text.starts_with(kLatin1Space)) text.remove_prefix(1);
     for (const std::string_view space : kSpaces)
       if (text.starts_with(space)) text.remove_prefix(space.size());
   }
   return size - text.size();
 }
 
-/// The no-break space of a file that was saved as Windows-1252 or Latin-1.
-inline constexpr char kLatin1Space = '\xA0';
-
-/// That byte can also be the last one of a character in UTF-8.
+/// The byte kLatin1Space can also be the last one of a character in UTF-8.
 inline bool ends_with_latin1_space(std::string_view text) {
   if (!text.ends_with(kLatin1Space)) return false;
   for (std::size_t bytes = 2; bytes <= 4 && bytes <= text.size(); ++bytes)
@@ -45,7 +47,6 @@ inline std::string_view trim_spaces(std::string_view text) {
   for (std::size_t before = 0; before != text.size();) {
     before = text.size();
     text.remove_prefix(leading_space_bytes(text));
-    if (text.starts_with(kLatin1Space)) text.remove_prefix(1);
     if (ends_with_latin1_space(text)) text.remove_suffix(1);
     for (const std::string_view space : kSpaces)
       if (text.ends_with(space)) text.remove_suffix(space.size());

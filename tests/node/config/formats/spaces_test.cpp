@@ -52,6 +52,7 @@ TEST_P(PastedSpaces, SeparateErlangTerms) { EXPECT_TRUE(parse_term(pasted("^[{a,
 INSTANTIATE_TEST_SUITE_P(Unicode, PastedSpaces,
                          ::testing::Values("\u00A0", "\u2009", "\u200B", "\u202F", "\u3000",
                                            "\uFEFF"));
+INSTANTIATE_TEST_SUITE_P(Latin1, PastedSpaces, ::testing::Values("\xA0"));
 
 TEST(PastedSpacesInLatin1, AreIgnoredAroundKeysAndValues) {
   const auto conf =
@@ -61,6 +62,14 @@ TEST(PastedSpacesInLatin1, AreIgnoredAroundKeysAndValues) {
   EXPECT_EQ(conf->lines.at(0).value, "p\xE4ss");
   EXPECT_EQ(conf->lines.at(1).value, "\u00E0");
   EXPECT_EQ(conf->lines.at(2).value, "\u2820");
+}
+
+TEST(PastedSpacesInLatin1, AreNotSeenInCharactersOfShellAssignments) {
+  const auto conf = parse_env_conf("A=\u00E0\nB=\u2820\xA0\nC=\\\u00E0", "f", {});
+  ASSERT_TRUE(conf) << conf.error().text;
+  EXPECT_EQ(conf->values.at("A").value, "\u00E0");
+  EXPECT_EQ(conf->values.at("B").value, "\u2820");
+  EXPECT_EQ(conf->values.at("C").value, "\u00E0");
 }
 
 }  // namespace
