@@ -156,6 +156,21 @@ def test_clients_go_on_after_the_death_of_the_leader(bed):
     eq(read_with_amqp(bed, "n1", 210), [("", "events", number) for number in range(210)])
 
 
+@case(2, oracle=False, weight=5, env=PLUGIN)
+def test_offsets_for_an_unavailable_stream_are_reported_once(bed):
+    Client(bed, "n1").call(13, text("events") + table({"queue-leader-locator": "client-local",
+                                                       "initial-cluster-size": "1"}))
+    until(lambda: bed.rows("n2", "list_queues", "name"), "the stream")
+    client = Client(bed, "n2")
+    client.store_offset(1)
+    bed["n1"].kill()
+    for offset in (2, 3):
+        client.send(10, text("reader") + text("events") + struct.pack(">Q", offset))
+    line = "no offset was stored for stream 'events': the stream is unavailable"
+    until(lambda: line in bed["n2"].tail(200000), "the warning", 60)
+    eq(bed["n2"].tail(200000).count(line), 1)
+
+
 def fill(bed):
     client = Client(bed, "n1").create().declare_publisher()
     client.publish(range(5))

@@ -1,6 +1,7 @@
 #include "node/protocols/stream/queries.h"
 
 #include <string>
+#include <utility>
 
 #include "base/text.h"
 
@@ -44,20 +45,30 @@ void Queries::store_offset() {
     const Command& command = context_.command();
     if (stream && is_reference(command.text)) {
       ++open_;
-      context_.handle_of(stream).store_offset(command.text, command.offset.value, [this](bool) {
-        --open_;
-        context_.session.touch();
-      });
-    } else {  // This command has no response, so only the log can tell.
-      context_.broker().log().warning(
-          LogArea::connection, "stream connection {}: no offset was stored for stream '{}': {}",
-          context_.session.name(), printable(command.name.substr(0, broker::kMaxNameBytes)),
-          stream                         ? "the reference must have 1 to 255 bytes"
-          : code == Code::access_refused ? "the user has no read permission"
-                                         : "the stream was not found");
+      context_.handle_of(stream).store_offset(command.text, command.offset.value,
+                                              [this, name = std::string(command.name)](
+                                                  bool stored) { on_offset_answer(name, stored); });
+    } else {
+      warn_of_lost_offset(command.name, stream ? "the reference must have 1 to 255 bytes"
+                                        : code == Code::access_refused
+                                            ? "the user has no read permission"
+                                            : "the stream was not found");
     }
     context_.end_command();
   });
+}
+
+void Queries::on_offset_answer(std::string_view stream, bool stored) {
+  --open_;
+  if (!std::exchange(offsets_refused_, !stored) && !stored)
+    warn_of_lost_offset(stream, "the stream is unavailable");
+  context_.session.touch();
+}
+
+void Queries::warn_of_lost_offset(std::string_view stream, std::string_view reason) {
+  context_.broker().log().warning(
+      LogArea::connection, "stream connection {}: no offset was stored for stream '{}': {}",
+      context_.session.name(), printable(stream.substr(0, broker::kMaxNameBytes)), reason);
 }
 
 void Queries::ask() {

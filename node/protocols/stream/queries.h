@@ -3,6 +3,7 @@
 // an answer is awaited.
 
 #include <cstddef>
+#include <string_view>
 
 #include "node/protocols/stream/context.h"
 
@@ -24,8 +25,13 @@ class Queries {
  private:
   static constexpr std::size_t kOpenMax = 256;
 
+  void on_offset_answer(std::string_view stream, bool stored);
+  /// StoreOffset has no response, so only the log can tell.
+  void warn_of_lost_offset(std::string_view stream, std::string_view reason);
+
   Context& context_;
   std::size_t open_{0};
+  bool offsets_refused_{false};  ///< the last one was; an outage is logged once
 };
 
 }  // namespace warren::stream_protocol
