@@ -10,6 +10,7 @@
 #include "node/queues/queue/log_codec.h"
 #include "node/message/message.h"
 #include "node/queues/queue/transfers.h"
+#include "node/queues/stream/offset_origin.h"
 #include "node/queues/stream/stream_index.h"
 
 #include <filesystem>
@@ -188,6 +189,10 @@ void streams() {
   chunk.segment = true;
   seed("stream_log", "chunk", std::string(1, '\0') + encode_chunk(chunk));
   seed("stream_log", "cut", std::string(1, '\0') + encode_cut(5));
+  const std::string offset = encode_tracking({"reader", 7});
+  seed("stream_log", "offset", std::string(1, '\0') + offset);
+  const std::string origin{'\0', codec::kVersion, kOffsetOriginKind, 1, 2, 3, 0};
+  seed("stream_log", "offset_with_origin", origin + offset);
   StreamIndex index;
   index.add(3, chunk, 100);
   std::string rows(1, '\1');

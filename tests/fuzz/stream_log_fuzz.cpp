@@ -1,5 +1,6 @@
 // A stream's log on disc: its records, and the rows of a checkpoint.
 
+#include "node/queues/stream/offset_origin.h"
 #include "node/queues/stream/stream_index.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -11,6 +12,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     if (const auto first = decode_cut(record)) {
       const auto again = decode_cut(encode_cut(*first));
       FUZZ_CHECK(again && *again == *first);
+    }
+    const auto sent = decode_offset_origin(record);
+    if (const auto stored = decode_tracking(sent ? sent->record : record)) {
+      const std::string plain = encode_tracking(*stored);
+      const auto again = decode_tracking(plain);
+      FUZZ_CHECK(again && again->reference == stored->reference && again->offset == stored->offset);
     }
     const auto chunk = decode_chunk(record);
     if (!chunk) return 0;
