@@ -45,7 +45,7 @@ pkg_check_modules(PCRE2 REQUIRED IMPORTED_TARGET libpcre2-8)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 pkg_check_modules(LDAP REQUIRED IMPORTED_TARGET ldap)
-if(NOT WARREN_SANITIZE_THREADS)  # The sanitizer has its own allocator.
+if(NOT (WARREN_SANITIZE OR WARREN_SANITIZE_THREADS OR WARREN_FUZZ))  # A sanitizer has its own allocator.
   pkg_check_modules(JEMALLOC IMPORTED_TARGET jemalloc)
 endif()
 

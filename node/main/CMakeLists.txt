@@ -4,7 +4,7 @@ if(TARGET warren_perf)
   target_compile_definitions(warren PRIVATE WARREN_WITH_PERF)
 endif()
 # The server gives memory back after a backlog; other allocators keep it (docs of the build).
-if(TARGET PkgConfig::JEMALLOC AND NOT WARREN_SANITIZE AND NOT WARREN_FUZZ)
+if(TARGET PkgConfig::JEMALLOC)
   target_link_libraries(warren PRIVATE PkgConfig::JEMALLOC)
 endif()
 add_custom_command(TARGET warren POST_BUILD

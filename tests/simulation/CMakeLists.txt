@@ -29,7 +29,7 @@ add_executable(warren-simulate-mutants simulate_main.cpp)
 target_link_libraries(warren-simulate-mutants PRIVATE warren_simulation_mutants)
 warren_test(simulation_test FOLDERS protocols DEPS warren_simulation warren_storage_memory)
 # A fifth of a run is allocation.
-if(TARGET PkgConfig::JEMALLOC AND NOT WARREN_SANITIZE)
+if(TARGET PkgConfig::JEMALLOC)
   foreach(program warren-simulate warren-simulate-mutants simulation_test)
     target_link_libraries(${program} PRIVATE PkgConfig::JEMALLOC)
   endforeach()

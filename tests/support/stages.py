@@ -24,6 +24,9 @@ FAILOVERS = ("kill_9_of_(each_node|all_at_once|a_ram_node)|links_on_surviving_no
              "a_session_is_resumed_after_the_death|receipted_messages_survive|has_entries_ids_and_offsets|"
              "clients_go_on_after_the_death_of_the_leader|short_lived_clients")
 
+# The sanitizers of Debian 12 cannot place their shadow memory if addresses are too random.
+FIXED_ADDRESSES = ("/usr/bin/setarch", "-R")
+
 
 @dataclasses.dataclass
 class Job:
@@ -38,34 +41,35 @@ class Job:
         return any(pathlib.Path(word).name == "run" for word in self.command)
 
 
-def sanitized(kind, build, options, more_env, more_commands):
+def sanitized(kind, build, programs, options, more_env, more_commands):
     """`options` maps the variable of each sanitizer to its settings."""
-    nodes = ["--bin", f"{build}-{kind}/bin", "--jobs", "2"]
+    nodes = ["--bin", programs, "--jobs", "2"]
     commands = {"conformance": [TESTS / "conformance/run", *nodes],
                 "three_nodes": [TESTS / "conformance/three_nodes/run", *nodes],
                 "failovers": [TESTS / "cluster/run", *nodes, "-k", FAILOVERS], **more_commands}
     for name, command in commands.items():
         reports = build / "test-logs" / f"{kind}_{name}_reports"
         env = {variable: f"{text}:log_path={reports}/report" for variable, text in options.items()}
-        # The sanitizers of g++ 12 cannot place their shadow memory if addresses are too random.
-        yield Job(f"{kind}/{name}", ["/usr/bin/setarch", "-R", *command], {**env, **more_env}, reports)
+        yield Job(f"{kind}/{name}", [*FIXED_ADDRESSES, *command], {**env, **more_env}, reports)
 
 
 def asan(build):
     options = {"ASAN_OPTIONS": "detect_leaks=0:quarantine_size_mb=32", "UBSAN_OPTIONS": "print_stacktrace=1"}
-    simulation = [f"{build}-asan/bin/warren-simulate", "--all", "--count", "960", "--seconds", "300"]
-    return sanitized("asan", build, options, {}, {"simulation": simulation})
+    programs = f"{build}-fuzz/bin"
+    simulation = [f"{programs}/warren-simulate", "--all", "--count", "960", "--seconds", "300"]
+    return sanitized("asan", build, programs, options, {}, {"simulation": simulation})
 
 
 def tsan(build):
     # A finding fails the job through its report, so the tools can keep their own exit codes.
     options = f"suppressions={TESTS}/support/tsan.supp:history_size=4:report_thread_leaks=0:exitcode=0"
     options += ":atexit_sleep_ms=0"  # Each call of a tool would otherwise take a second longer.
-    return sanitized("tsan", build, {"TSAN_OPTIONS": options}, {"WARREN_TEST_IO_THREADS": "2"}, {})
+    return sanitized("tsan", build, f"{build}-tsan/bin", {"TSAN_OPTIONS": options},
+                     {"WARREN_TEST_IO_THREADS": "2"}, {})
 
 
 def fuzz(_build):
-    yield Job("fuzz", [TESTS / "fuzz/run", "--long", "--no-build"])
+    yield Job("fuzz", [*FIXED_ADDRESSES, TESTS / "fuzz/run", "--long", "--no-build"])
 
 
 def seeds(build):

@@ -5,6 +5,6 @@ target_link_libraries(warren_crowd PUBLIC warren_broker warren_queue_logs warren
 add_executable(warren-simulate-crowd crowd_main.cpp)
 target_link_libraries(warren-simulate-crowd PRIVATE warren_crowd)
 warren_test(crowd_test DEPS warren_crowd)
-if(TARGET PkgConfig::JEMALLOC AND NOT WARREN_SANITIZE)
+if(TARGET PkgConfig::JEMALLOC)
   target_link_libraries(warren_crowd PUBLIC PkgConfig::JEMALLOC)
 endif()
