@@ -203,8 +203,8 @@ TEST(SimulationTest, WIT_2_to_6_EitherOfTwoDataNodesGoesOnWithAWitnessAndNeverBo
 }
 
 /// Seed 39 rebuilds the copy of a node that returns, and seed 159 that of the node that went on
-/// alone. In seed 155 the only complete copy is beyond repair, and its partner must stay out. In
-/// seeds 375 and 467 the partner has the damaged entry, but does not know that it is committed.
+/// alone. In seed 375 the only complete copy is beyond repair, and its partner must stay
+/// out. The other seeds once broke the record of the witness, or the repair of a committed entry.
 TEST(SimulationTest, WIT_5_REP_2_ADamagedCopyKeepsTheRecordOfTheWitnessTrue) {
   RunResult sum;
   for (const std::uint64_t seed : {39U, 119U, 155U, 159U, 263U, 375U, 467U})
