@@ -64,6 +64,8 @@ def tsan(build):
     # A finding fails the job through its report, so the tools can keep their own exit codes.
     options = f"suppressions={TESTS}/support/tsan.supp:history_size=4:report_thread_leaks=0:exitcode=0"
     options += ":atexit_sleep_ms=0"  # Each call of a tool would otherwise take a second longer.
+    # The list of racy addresses is searched linearly, and the suppressed races inside gRPC fill it.
+    options += ":suppress_equal_addresses=0"
     return sanitized("tsan", build, f"{build}-tsan/bin", {"TSAN_OPTIONS": options},
                      {"WARREN_TEST_IO_THREADS": "2"}, {})
 
