@@ -8,6 +8,7 @@ One Connection belongs to one thread.  Reading is done only while somebody waits
 """
 
 import collections
+import os
 import socket
 import struct
 import time
@@ -15,7 +16,7 @@ import time
 HEADER = b"AMQP\x00\x00\x09\x01"
 METHOD, CONTENT_HEADER, BODY, HEARTBEAT = 1, 2, 3, 8
 END = b"\xce"
-DEFAULT_TIMEOUT = 10.0
+DEFAULT_TIMEOUT = float(os.environ.get("WARREN_TEST_REPLY_SECONDS", 10))
 
 
 class WireError(Exception):

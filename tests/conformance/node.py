@@ -200,7 +200,7 @@ class Node:
             data = json.dumps(body).encode()
             request.add_header("content-type", "application/json")
         try:
-            with urllib.request.urlopen(request, data, timeout=20) as response:
+            with urllib.request.urlopen(request, data, timeout=2 * amqp_wire.DEFAULT_TIMEOUT) as response:
                 status, raw = response.status, response.read()
         except urllib.error.HTTPError as error:
             status, raw = error.code, error.read()
