@@ -66,6 +66,7 @@ Result<Frame> decode_frame(const std::shared_ptr<const std::string>& bytes) {
     frame.heartbeat = Heartbeat{sent, in.u64()};
     if (flags & kHasDisc) frame.heartbeat->disc_ms = in.u32();
   }
+  if ((flags & kHasDisc) && (!frame.heartbeat || frame.heartbeat->disc_ms == 0)) in.fail();
   if (flags & kHasReply) {
     Millis sent = in.i64();
     frame.reply = HeartbeatReply{sent, in.u64()};

@@ -50,6 +50,19 @@ TEST(FrameTest, AHeartbeatWithoutTheDiscsTimeIsAsInTheFirstRelease) {
   EXPECT_EQ(bytes.size(), 56U);
 }
 
+TEST(FrameTest, TheFlagOfTheDiscsTimeNeedsAHeartbeatWithSuchATime) {
+  Frame frame;
+  std::string bytes = encode_frame(frame).flat();
+  bytes[3] = 4;
+  EXPECT_FALSE(decode(bytes));
+
+  frame.heartbeat = Heartbeat{100, 7, 1};
+  bytes = encode_frame(frame).flat();
+  ASSERT_TRUE(decode(bytes));
+  bytes.replace(52, 4, 4, '\0');
+  EXPECT_FALSE(decode(bytes));
+}
+
 TEST(FrameTest, AForeignVersionSaysSo) {
   std::string bytes = encode_frame(sample()).flat();
   bytes[2] = 99;
