@@ -62,6 +62,7 @@ json::object retention(std::string_view rates_mode) {
 json::array held_queue_rows(const CallRef& call) {
   constexpr std::size_t kRowsMax = 100;
   auto all = call->broker().alarms().holds().list();
+  // clang 14 cannot compile the result type of std::ranges::stable_partition.
   std::stable_partition(all.begin(), all.end(), [](const auto& held) { return held.publishers.count != 0; });
   json::array rows;
   for (const auto& held : all) {

@@ -31,7 +31,8 @@ class Queries {
 
   Context& context_;
   std::size_t open_{0};
-  bool offsets_refused_{false};  ///< the last one was; an outage is logged once
+  /// Whether the latest answered offset was refused. Only the first refusal in a row is logged.
+  bool offsets_refused_{false};
 };
 
 }  // namespace warren::stream_protocol

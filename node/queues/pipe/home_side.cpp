@@ -466,7 +466,7 @@ void HomeSide::on_open(std::uint64_t slot) {
     forget_publisher();
     incarnation_ = link_.peer_incarnation();
   }
-  announcing_ = Announcing{};
+  announcing_ = Announcing{};  // clang 14 refuses emplace() for this nested type.
   announce_some();
 }
 
