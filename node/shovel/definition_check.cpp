@@ -52,7 +52,7 @@ constexpr std::array kTerms{Term{"internal", checks::boolean},
                             Term{"dest-protocol", protocol},
                             Term{"src-uri", checks::uris, true},
                             Term{"src-exchange", checks::name},
-                            Term{"src-exchange-key", checks::name},
+                            Term{"src-exchange-key", checks::text},
                             Term{"src-queue", checks::name},
                             Term{"src-queue-args", object},
                             Term{"src-consumer-args", object},
@@ -63,7 +63,7 @@ constexpr std::array kTerms{Term{"internal", checks::boolean},
                             Term{"src-predeclared", checks::boolean},
                             Term{"dest-uri", checks::uris, true},
                             Term{"dest-exchange", checks::name},
-                            Term{"dest-exchange-key", checks::name},
+                            Term{"dest-exchange-key", checks::text},
                             Term{"dest-queue", checks::name},
                             Term{"dest-queue-args", object},
                             Term{"add-forward-headers", checks::boolean},
@@ -143,6 +143,18 @@ void check_together(const json::object& all, std::vector<std::string>& faults) {
     faults.emplace_back("Cannot specify 'dest-exchange' and 'dest-queue'");
 }
 
+/// A routing key must fit a frame, unless its end names a queue and therefore never sends the key.
+void check_routing_keys(const json::object& all, std::vector<std::string>& faults) {
+  for (const std::string_view end : {"src", "dest"}) {
+    const std::string key = fmt::format("{}-exchange-key", end);
+    const auto* value = all.if_contains(key);
+    const auto* queue = all.if_contains(fmt::format("{}-queue", end));
+    if (value == nullptr || (queue != nullptr && *queue != "")) continue;
+    if (std::string fault = checks::name(key, *value); !fault.empty())
+      faults.push_back(std::move(fault));
+  }
+}
+
 /// An end that speaks AMQP 1.0 needs a host.
 void check_hosts(const json::object& all, std::vector<std::string>& faults) {
   for (const std::string_view end : {"src", "dest"}) {
@@ -168,6 +180,7 @@ std::vector<std::string> faults_of(std::string_view name, const json::value& val
   for (const char* key : {"publish-properties", "dest-publish-properties"})
     if (const auto* given = all->if_contains(key); given != nullptr && given->is_object())
       check_terms(key, kProperties, given->get_object(), faults);
+  if (faults.empty()) check_routing_keys(*all, faults);
   if (faults.empty()) check_hosts(*all, faults);
   return faults;
 }

@@ -59,6 +59,7 @@ Result<void> check_tls_options(const Uri& uri) {
     if (name == "cacertfile" && value.empty()) return wrong("option cacertfile is empty");
     if (name == "verify" || name == "cacertfile" || name == "versions" || name == "password")
       continue;
+    if (name == "crl_check" && value == "false") continue;
     std::string letters;
     for (const char c : name)
       if (std::isalpha(static_cast<unsigned char>(c)) != 0)

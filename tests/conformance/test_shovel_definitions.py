@@ -39,6 +39,15 @@ def test_a_shovel_runs_and_names_the_parts_that_it_ignores(env):
         has(shovels.runs("s")["warning"], f"ignores {part}")
 
 
+@case(oracle=4)
+def test_an_end_with_a_queue_ignores_a_routing_key_that_is_too_long(env):
+    shovels = Shovels(env)
+    shovels.fill("a", range(3))
+    shovels.start("s", src_queue="a", src_exchange_key="k" * 300, dest_queue="b", dest_exchange_key="k" * 300,
+                  dest_add_forward_headers=True)
+    shovels.arrived("b", 3)
+
+
 @case(**OURS)
 def test_the_tool_gives_the_heading_of_a_refused_definition_once(env):
     refused = env.node.ctl("set_parameter", "shovel", "s", '{"src-uri": "amqp://"}', check=False)

@@ -62,6 +62,15 @@ TEST(Definition, what_3_10_takes_and_cannot_do_is_refused) {
       ElementsAre("dest-uri names no URI"));
 }
 
+TEST(Definition, a_long_routing_key_is_refused_only_where_it_would_be_sent) {
+  const std::string key = '"' + std::string(256, 'k') + '"';
+  const std::string keys = R"("src-exchange-key":)" + key + R"(,"dest-exchange-key":)" + key;
+  EXPECT_THAT(faults(with(keys)), IsEmpty());
+  EXPECT_THAT(faults(R"({"src-uri":"amqp://","dest-uri":"amqp://","src-queue":"",)" + keys + "}"),
+              ElementsAre(HasSubstr("src-exchange-key should be less than 255 bytes"),
+                          HasSubstr("dest-exchange-key should be less than 255 bytes")));
+}
+
 TEST(Definition, a_local_end_is_in_this_cluster_whatever_its_host) {
   const auto read = read_definition(
       "v", "t",

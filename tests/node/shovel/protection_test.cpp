@@ -32,6 +32,10 @@ TEST(ShovelProtection, a_misspelt_check_and_a_port_without_a_host_are_refused) {
     EXPECT_FALSE(parse_uri(text)) << text;
 }
 
+TEST(ShovelProtection, a_uri_may_say_that_revocation_is_not_checked) {
+  EXPECT_TRUE(parse_uri("amqps://h?verify=verify_peer&crl_check=false"));
+}
+
 TEST(ShovelProtection, no_fault_shows_a_password) {
   for (const char* terms :
        {R"("src_uri":"amqp://u:HUSH@h")", R"("src-uri":"amqp://u:HUSH/x@h")",
