@@ -1,5 +1,5 @@
-// What an operator does to nodes and copies of three; then row 6: a node dies, and freezes. The page, served by another, says which and what it means, goes on with
-// everything else, and shows it when the node is back, without being loaded again.
+// An operator works on the nodes and copies of a cluster of three. Then one node dies, and later it freezes. The page, which another node
+// serves, names that node and explains the effect. It keeps working, and shows the node's return without being loaded again.
 //   node cluster.mjs URL [FOLDER FOR PICTURES]: run on the host of the first node. It asks for faults by lines `@ WORD HOST`, and goes on when
 //   a line comes back.
 import assert from "node:assert/strict";
@@ -42,7 +42,7 @@ for (let at = 0; at < 9; at++)
 const second = others.find((name) => name.endsWith("n2"));
 const third = others.find((name) => name.endsWith("n3"));
 
-await test("row 5: a node is put into maintenance, leads nothing meanwhile, and comes back", async () => {
+await test("a node is put into maintenance, leads nothing meanwhile, and comes back", async () => {
   await open(`nodes/${encodeURIComponent(second)}`, `Node ${second}`);
   await button("Maintenance…").click();
   await agree(`Put ${second} into maintenance`);
@@ -59,7 +59,7 @@ await test("row 5: a node is put into maintenance, leads nothing meanwhile, and 
   assert.ok((await led(second)) > 0, `${second} leads nothing again`);
 });
 
-await test("row 5: another node's log is read: the newest line is in view, a word narrows it", async () => {
+await test("another node's log is read: the newest line is in view, a word narrows it", async () => {
   await open(`nodes/${encodeURIComponent(third)}`, `Node ${third}`);
   await unfold("Log");
   const lines = page.locator("pre.log");
@@ -73,7 +73,7 @@ await test("row 5: another node's log is read: the newest line is in view, a wor
   await lines.getByText("No line.").waitFor();
 });
 
-await test("row 5: a copy is taken away, made again, and led by the node that is chosen", async () => {
+await test("a copy is taken away, made again, and led by the node that is chosen", async () => {
   await open("queues/%2F/ledger0", "Queue ledger0");
   const copies = await unfold("Change copies");
   const copy = (node, state) => page.getByRole("listitem").filter({ hasText: `${node} ${state}` });
@@ -98,7 +98,7 @@ for (const [word, back, host] of [
   ["pause", "resume", "n2"],
 ]) {
   const node = others.find((name) => name.endsWith(host));
-  await test(`row 6: ${word} of a node: the open page says which and what it means, and that it is back`, async () => {
+  await test(`${word} of a node: the open page says which and what it means, and that it is back`, async () => {
     await page.getByRole("row", { name: new RegExp(`${node}.*running`) }).waitFor();
     const lost = await led(node);
     let began = Date.now();

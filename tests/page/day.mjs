@@ -1,4 +1,4 @@
-// Row 5: a day's work, by what a person reads and presses; once with the mouse, once with the keyboard alone.
+// An operator's daily work, done through visible texts and controls: once with the mouse, and once with the keyboard alone.
 import assert from "node:assert/strict";
 import { api, test, visitor } from "./browser.mjs";
 
@@ -10,7 +10,7 @@ export async function day(url) {
   const { page, button, open, unfold, logIn, agree } = me;
   const ask = api(url);
 
-  await test("row 5: a wrong password is called one, and after the login a link opens its page", async () => {
+  await test("a wrong password is called one, and after the login a link opens its page", async () => {
     await page.goto(`${url}#/queues/%2F/orders`);
     await logIn("guest", "wrong");
     await page.getByText("Wrong name or password.").waitFor();
@@ -18,7 +18,7 @@ export async function day(url) {
     await page.getByText("No queue is called orders").waitFor();
   });
 
-  await test("row 5: a queue is declared, an exchange declared and bound", async () => {
+  await test("a queue is declared, an exchange declared and bound", async () => {
     await open("queues", "Queues");
     const queue = await unfold("Add a queue");
     await queue.getByLabel("Name", { exact: true }).fill("orders");
@@ -42,7 +42,7 @@ export async function day(url) {
       .waitFor();
   });
 
-  await test("row 5: the page says where a key leads before anything is published", async () => {
+  await test("the page says where a key leads before anything is published", async () => {
     const key = page.getByLabel("Where would it go? Key");
     await key.fill("order.paid");
     const answer = page.getByRole("region", { name: "Where would it go?" });
@@ -51,7 +51,7 @@ export async function day(url) {
     await answer.getByText("reaches no queue").waitFor();
   });
 
-  await test("row 5: a message is published, arrives, moves the rate and is looked at", async () => {
+  await test("a message is published, arrives, moves the rate and is looked at", async () => {
     const form = await unfold("Publish a message");
     await form.getByLabel("Routing key").fill("order.paid");
     await form.getByLabel("Message").fill('{"total": 9.9}');
@@ -70,7 +70,7 @@ export async function day(url) {
     await page.locator("pre", { hasText: '"total": 9.9' }).waitFor();
   });
 
-  await test("row 5: markup in a message stays text", async () => {
+  await test("markup in a message stays text", async () => {
     await ask("POST", "/exchanges/%2F/shop/publish", {
       routing_key: "order.<b>bold</b>",
       payload: "<img src=x onerror=document.title='owned'>",
@@ -84,7 +84,7 @@ export async function day(url) {
     assert.doesNotMatch(await page.title(), /owned/);
   });
 
-  await test("row 5: messages are got as by a client, chosen ones moved and removed", async () => {
+  await test("messages are got as by a client, chosen ones moved and removed", async () => {
     await ask("PUT", "/queues/%2F/later", { durable: true });
     const get = await unfold("Get messages as a client does");
     await get.getByLabel("How many").fill("1");
@@ -106,7 +106,7 @@ export async function day(url) {
     assert.equal((await ask("GET", "/queues/%2F/orders/messages")).messages.length, 18);
   });
 
-  await test("row 5: all messages are moved, a purge and a deletion want the queue's name", async () => {
+  await test("all messages are moved, a purge and a deletion want the queue's name", async () => {
     await open("queues/%2F/later", "Queue later");
     await button("Move…").click();
     await page.getByLabel("To the queue, in /").fill("nowhere");
@@ -126,7 +126,7 @@ export async function day(url) {
     await page.getByRole("link", { name: "later", exact: true }).waitFor({ state: "detached" });
   });
 
-  await test("row 5: a user is added with rights, and the page says what they allow", async () => {
+  await test("a user is added with rights, and the page says what they allow", async () => {
     await open("users", "Users");
     const form = await unfold("Add a user");
     await form.getByLabel("Name", { exact: true }).fill("kevin");
@@ -144,7 +144,7 @@ export async function day(url) {
     await page.getByText("No: ^orders$ does not fit.").waitFor();
   });
 
-  await test("row 5: a policy shows what it hits and changes before it is saved", async () => {
+  await test("a policy shows what it hits and changes before it is saved", async () => {
     await open("policies", "Policies");
     await button("Add a policy…").click();
     await page.getByLabel("Name", { exact: true }).fill("short");
@@ -156,7 +156,7 @@ export async function day(url) {
     await page.getByRole("row", { name: /short \^ord queues max-length: 5/ }).waitFor();
   });
 
-  await test("row 5: definitions with a fault name the line, right ones show what they change", async () => {
+  await test("definitions with a fault name the line, right ones show what they change", async () => {
     await open("definitions", "Definitions");
     const choose = (text) =>
       page
@@ -171,7 +171,7 @@ export async function day(url) {
     await open("queues/%2F/late", "Queue late");
   });
 
-  await test("row 5: a quota is set, shows its use and is cleared", async () => {
+  await test("a quota is set, shows its use and is cleared", async () => {
     await open("limits", "Limits");
     const form = await unfold("Limit a virtual host");
     await form.getByLabel("Limit", { exact: true }).selectOption("max-retained-messages");
@@ -188,7 +188,7 @@ export async function day(url) {
   await keyboard(url);
 }
 
-/** Row 11 wants the same without a mouse. */
+/** Does the same work without a mouse. */
 async function keyboard(url) {
   const { page, title, leave } = await visitor(url);
   const press = async (...keys) => {
@@ -209,7 +209,7 @@ async function keyboard(url) {
     await page.keyboard.type(text);
   };
 
-  await test("row 11: a queue is declared, filled, found and deleted with the keyboard alone", async () => {
+  await test("a queue is declared, filled, found and deleted with the keyboard alone", async () => {
     await page.goto(url);
     await page.getByLabel("Username").waitFor();
     await write("textbox", "Username", "guest");
@@ -245,7 +245,7 @@ async function keyboard(url) {
     await page.getByRole("link", { name: "keys", exact: true }).waitFor({ state: "detached" });
   });
 
-  await test("row 11: j and k walk through rows, Enter opens one, ? lists the keys", async () => {
+  await test("j and k walk through rows, Enter opens one, ? lists the keys", async () => {
     await page.evaluate(() => document.activeElement?.blur());
     await press("g", "e");
     await page.getByRole("link", { name: "amq.direct" }).waitFor();

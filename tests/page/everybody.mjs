@@ -1,4 +1,4 @@
-// Rows 10 to 12 and 15: whoever may look, however they look, from wherever they come.
+// The page with every user tag, theme and screen size, and the links that lead into it.
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -45,7 +45,7 @@ export async function everybody(url, pictures) {
 }
 
 async function links(url) {
-  await test("row 12: a link opens its page after the login", async () => {
+  await test("a link opens its page after the login", async () => {
     const { page, title, logIn, leave } = await visitor(url);
     await page.goto(`${url}#/queues/%2F/q.orders`);
     await logIn();
@@ -55,7 +55,7 @@ async function links(url) {
 }
 
 async function size(url) {
-  await test("row 15: the first page has at most 70 KB, all of it 120, and asks nobody but its node", async () => {
+  await test("the first page has at most 70 KB, all of it 120, and asks nobody but its node", async () => {
     const { page, title, logIn, leave } = await visitor(url);
     const foreign = [];
     const sizes = {};
@@ -129,10 +129,10 @@ async function looks(url, pages, pictures) {
     await page.setViewportSize({ width: 1280, height: 900 });
   }
   for (const [kind, name] of [
-    ["link", "row 12: addresses of RabbitMQ's page open the same here"],
-    ["light", "row 11: axe finds nothing serious on any page, light"],
-    ["dark", "row 11: nor in dark"],
-    ["phone", "row 11: no page scrolls sideways on a screen of 360 pixels"],
+    ["link", "addresses of RabbitMQ's page open the same here"],
+    ["light", "axe finds nothing serious on any page in the light theme"],
+    ["dark", "axe finds nothing serious on any page in the dark theme"],
+    ["phone", "no page scrolls sideways on a screen of 360 pixels"],
   ])
     await test(name, () => assert.deepEqual(found[kind], []));
   assert.deepEqual(faults, []);
@@ -154,7 +154,7 @@ const SHOWN = [
 ];
 
 async function names(url, ask) {
-  await test("row 12: names with every allowed byte are shown, linked, changed and deleted", async () => {
+  await test("names with every allowed byte are shown, linked, changed and deleted", async () => {
     const { page, logIn, agree, leave, faults, button } = await visitor(url);
     await page.goto(`${url}#/queues`);
     await logIn();
@@ -206,7 +206,7 @@ const MENUS = {
 
 async function rights(url, ask) {
   for (const [tag, menu] of Object.entries(MENUS))
-    await test(`row 10: a user with the tag ${tag} sees what it allows`, async () => {
+    await test(`a user with the tag ${tag} sees what it allows`, async () => {
       await ask("PUT", `/users/${tag}`, { password: tag, tags: tag });
       await ask("PUT", `/permissions/%2F/${tag}`, { configure: "", write: "", read: "^q" });
       const { page, title, logIn, leave, button, faults } = await visitor(url);
@@ -231,7 +231,7 @@ async function rights(url, ask) {
       await leave();
     });
 
-  await test("row 10: a user without a tag is told so, and a right that is withdrawn ends the view", async () => {
+  await test("a user without a tag is told so, and a right that is withdrawn ends the view", async () => {
     await ask("PUT", "/users/nobody", { password: "nobody", tags: "" });
     const { page, title, logIn, leave } = await visitor(url);
     await page.goto(url);

@@ -7,7 +7,7 @@ const [url, pictures] = process.argv.slice(2);
 const ask = api(`${url}/`);
 const { page, logIn, title, open, faults, leave } = await visitor(`${url}/`);
 
-await test("row 1: the page works behind a path prefix, and names the product", async () => {
+await test("the page works behind a path prefix, and names the product", async () => {
   await page.goto(url);
   await logIn();
   await title("Overview").waitFor();
@@ -15,7 +15,7 @@ await test("row 1: the page works behind a path prefix, and names the product", 
   await page.getByRole("banner").getByText(`Warren ${version}`).waitFor();
 });
 
-await test("row 5: blanks and line feeds in names can be seen; a stream needs no consumer", async () => {
+await test("blanks and line feeds in names can be seen; a stream needs no consumer", async () => {
   await ask("PUT", "/queues/%2F/%20orders", { durable: true });
   await ask("PUT", "/queues/%2F/a%0Ab", { durable: true, arguments: { "x-queue-type": "stream" } });
   for (const routing_key of [" orders", "a\nb"])
@@ -32,7 +32,7 @@ await test("row 5: blanks and line feeds in names can be seen; a stream needs no
   await title("Queue ␣orders").waitFor();
 });
 
-await test("row 5: a chart has no figures of the time before the node started", async () => {
+await test("a chart has no figures of the time before the node started", async () => {
   await open("", "Overview");
   const chart = page.getByRole("figure", { name: "Queued messages" });
   await chart.getByText("as a table").click();

@@ -1,4 +1,4 @@
-// Row 9: a list of 10,000 queues: the document holds what is in view, the node sorts and filters.
+// In a list of 10,000 queues, the document holds only the rows in view, and the node sorts and filters.
 import assert from "node:assert/strict";
 import { api, longestTask, test, visitor } from "./browser.mjs";
 
@@ -19,7 +19,7 @@ export async function many(url) {
   const row = (name) => page.getByRole("link", { name, exact: true });
   const rows = () => page.locator("tbody tr").count();
 
-  await test("row 9: all of 10,000 queues can be scrolled to, and only those in view are rows", async () => {
+  await test("all of 10,000 queues can be scrolled to, and only those in view are rows", async () => {
     await page.goto(`${url}#/queues?vhost=many`);
     await logIn();
     await title("Queues of many").waitFor();
@@ -43,7 +43,7 @@ export async function many(url) {
     console.log(`     longest task ${longest.toFixed(1)} ms of CPU, heap ${Math.round(heap / 2 ** 20)} MiB`);
   });
 
-  await test("row 9: typing narrows the list, and the address keeps it", async () => {
+  await test("typing narrows the list, and the address keeps it", async () => {
     await page.getByLabel("Name contains").fill("q.0777");
     const began = Date.now();
     await row("q.07770").waitFor();
@@ -55,7 +55,7 @@ export async function many(url) {
     await page.getByText("10,000 of 10,000").waitFor();
   });
 
-  await test("row 9: chosen queues are deleted together", async () => {
+  await test("chosen queues are deleted together", async () => {
     for (const name of ["q.00000", "q.00002"])
       await page.getByRole("checkbox", { name: `Choose ${name}` }).check();
     await page.getByRole("button", { name: "Delete…", exact: true }).click();

@@ -1,4 +1,4 @@
-// Rows 7 and 8: the page of a queue says first what holds it up, and looking into it changes nothing.
+// The page of a queue says first what holds it up, and looking into it changes nothing.
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -35,7 +35,7 @@ export async function why(url, port) {
   await logIn();
   await title("Overview").waitFor();
 
-  await test("row 7: the first line names what holds a queue up", async () => {
+  await test("the first line names what holds a queue up", async () => {
     await ask("PUT", "/queues/%2F/slow", { durable: true });
     await open("queues/%2F/slow", "Queue slow");
     await page.getByText("Nothing holds it up").waitFor();
@@ -51,7 +51,7 @@ export async function why(url, port) {
     await first.getByText(/nobody consumes|no consumer/).waitFor();
   });
 
-  await test("row 8: looking changes nothing, and shows who holds what is not acknowledged", async () => {
+  await test("looking changes nothing, and shows who holds what is not acknowledged", async () => {
     await ask("PUT", "/queues/%2F/looked", { durable: true });
     await publish("looked", 5);
     const end = await taker(port, "looked", 2, "holder");

@@ -1,4 +1,4 @@
-"""Row 15: where npm is missing the program builds, runs, and says on its page what is missing."""
+"""Where npm is missing the program builds, runs, and says on its page what is missing."""
 
 import os
 import pathlib
@@ -11,7 +11,7 @@ import urllib.request
 import node
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-NAME = "row 15: a node that is built without npm runs, and its page says what is missing"
+NAME = "a node that is built without npm runs, and its page says what is missing"
 
 
 def run(command, folder, **more):
