@@ -166,6 +166,8 @@ def test_offsets_for_an_unavailable_stream_are_reported_once(bed):
     bed["n1"].kill()
     for offset in (2, 3):
         client.send(10, text("reader") + text("events") + struct.pack(">Q", offset))
+    client.send(11, bytes(4) + text("reader") + text("events"))
+    client.expect(11 | ANSWER)  # The query ends after both offsets.
     line = "no offset was stored for stream 'events': the stream is unavailable"
     until(lambda: line in bed["n2"].tail(200000), "the warning", 60)
     eq(bed["n2"].tail(200000).count(line), 1)
