@@ -51,6 +51,23 @@ metadata::ClientStateEntry retained_entry(const ObjectName& topic, const Retaine
           encoder.stored(kRetainedExchange, packet, wall_ms).record};
 }
 
+/// The old nodes that have not been seen to hold the message that was returned to the old broker.
+std::vector<std::string> nodes_lacking(const Context& context, const ObjectName& topic,
+                                       const json::object& mark, const RetainedReading& reading) {
+  std::vector<std::string> nodes =
+      reading.returned ? context.record.source.addresses.at("mqtt") : texts_in(mark, "lacking");
+  if (nodes.empty()) return nodes;
+  const std::string payload = retained_here(context, topic).payload;
+  std::erase_if(nodes, [&](const std::string& node) {
+    const auto answer = reading.copies.find(node);
+    if (answer == reading.copies.end()) return false;
+    const std::uint64_t digest = digest_of(answer->second);
+    const bool was_replaced = digest != 0 && digest != number_in(object_in(mark, "nodes"), node);
+    return was_replaced || answer->second.payload == payload;
+  });
+  return nodes;
+}
+
 }  // namespace
 
 std::uint64_t retained_revision(const Context& context, const ObjectName& topic) {
@@ -69,8 +86,9 @@ RetainedCopy retained_here(const Context& context, const ObjectName& topic) {
   return copy;
 }
 
-/// The mark has a digest for each old node, the revision here, and whether this cluster's message
-/// is the newer one. If both sides have changed since the mark, this cluster prevails.
+/// The mark has a digest for each old node, the revision here, whether this cluster's message is
+/// the newer one, and the nodes that its return has not reached. If both sides have changed since
+/// the mark, this cluster prevails.
 RetainedDecision merge_retained(const Context& context, const ObjectName& topic,
                                 const RetainedReading& reading) {
   const std::string key = metadata::kRetainedEntry + topic.name;
@@ -108,8 +126,13 @@ RetainedDecision merge_retained(const Context& context, const ObjectName& topic,
   const bool is_ahead =
       newer == nullptr && !reading.returned && (changed_here || flag_in(mark, "ahead"));
   decision.has_mark = revision != 0 || is_on_old;
-  if (context.record.phase == Phase::returning && decision.has_mark && !reading.returned &&
-      newer == nullptr && (is_ahead || decision.is_missing))
+  std::vector<std::string> lacking;
+  if (newer == nullptr && !is_ahead) lacking = nodes_lacking(context, topic, mark, reading);
+  const bool is_returning = context.record.phase == Phase::returning;
+  for (const std::string& node : lacking)
+    decision.is_missing |= is_returning && reading.copies.contains(node);
+  if (is_returning && decision.has_mark && !reading.returned && newer == nullptr &&
+      (is_ahead || (decision.is_missing && reading.may_return_again)))
     return {.change = {}, .must_return = true};
 
   const std::uint64_t next = newer == nullptr         ? revision
@@ -124,6 +147,7 @@ RetainedDecision merge_retained(const Context& context, const ObjectName& topic,
     agreed = {{"revision", std::to_string(next)},
               {"nodes", std::move(digests)},
               {"ahead", is_ahead},
+              {"lacking", to_json_array(lacking)},
               {"expires", newer != nullptr ? expiry_time_of(*newer, now)
                           : changed_here   ? 0
                                            : expired_at},

@@ -145,7 +145,8 @@ void RetainedSync::merge_batch() {
   bool has_answer = false;
   for (Topic* topic : std::exchange(batch_, {})) {
     const ObjectName name{vhost_, topic->name};
-    const RetainedReading reading{reader_->take(topic->name), topic->was_cleared, topic->returned};
+    const RetainedReading reading{reader_->take(topic->name), topic->was_cleared, topic->returned,
+                                  topic->returned_in != generation_};
     if (reading.copies.empty() || returned_bytes > kReturnedBytesMax) {
       batch_.push_back(topic);
       continue;
@@ -162,6 +163,7 @@ void RetainedSync::merge_batch() {
     reader_->retain(topic->name, copy);
     returned_bytes += copy.payload.size();
     topic->returned = topic->revision;
+    topic->returned_in = generation_;
     batch_.push_back(topic);
   }
   if (has_answer && !batch_.empty()) return ask();
@@ -210,9 +212,10 @@ void RetainedSync::count(const Topic& topic) {
   if (topic.has_moved) ++round_.counts.moved;
   if (topic.has_returned) ++round_.counts.returned;
   if (topic.is_missing)
-    round_.left_behind.add(fmt::format(
-        "{} keeps its retained message here, although a node of the old broker has none",
-        describe("topic", {vhost_, topic.name})));
+    round_.left_behind.add(
+        fmt::format("{} keeps its retained state here, although a node of the old broker has lost "
+                    "it or has not stored it",
+                    describe("topic", {vhost_, topic.name})));
 }
 
 void RetainedSync::report(Report& report) const {

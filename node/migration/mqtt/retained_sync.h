@@ -28,9 +28,10 @@ class RetainedSync {
 
  private:
   struct Topic {
-    std::string name;             ///< with its dots, if any source knows them
-    std::uint64_t generation{0};  ///< of its last merge; 0 if it is due
-    std::uint64_t revision{0};    ///< of this cluster's message at that merge
+    std::string name;              ///< with its dots, if any source knows them
+    std::uint64_t generation{0};   ///< of its last merge; 0 if it is due
+    std::uint64_t revision{0};     ///< of this cluster's message at that merge
+    std::uint64_t returned_in{0};  ///< the generation of its last return
     Millis published_at{0};
     std::optional<std::uint64_t> returned{};
     bool is_kept{false};  ///< it is remembered even without a message

@@ -1,5 +1,7 @@
 #pragma once
-// A node with an empty catalogue, whose connections lead to a minimal AMQP 0-9-1 server.
+// A node with a catalogue of its own, whose connections lead to a minimal AMQP 0-9-1 server.
+
+#include <gtest/gtest.h>
 
 #include <map>
 #include <memory>
@@ -101,6 +103,8 @@ class ScriptedEnv final : public Env {
   broker::QueueSettings settings_of(const metadata::QueueDef&) override { return {}; }
   Capacity capacity() override { return {}; }
   std::uint64_t random() override { return 4; }
+
+  void apply(const metadata::Command& command) { ASSERT_TRUE(catalogue_.apply(command)); }
 
   void serve() {
     for (const auto& link : std::vector(links)) link->serve();

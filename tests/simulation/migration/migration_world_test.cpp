@@ -260,5 +260,11 @@ TEST(MigrationSimulation, MovingInAndBackLosesNothingAndTheAccountIsTrue) {
   run_seeds(7, 140, [](World& world, std::uint64_t seed) { MigrationRun(world, seed).run(); });
 }
 
+/// `back` publishes a retained message while the old broker has no majority to store it.
+TEST(MigrationSimulation, ARetainedMessageThatTheOldBrokerHasNotStoredReturnsAgain) {
+  World world(41);
+  EXPECT_NO_THROW(MigrationRun(world, 41).run());
+}
+
 }  // namespace
 }  // namespace warren::simulation::sites
