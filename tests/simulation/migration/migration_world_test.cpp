@@ -262,8 +262,7 @@ TEST(MigrationSimulation, MovingInAndBackLosesNothingAndTheAccountIsTrue) {
 
 /// `back` publishes a retained message while the old broker has no majority to store it.
 TEST(MigrationSimulation, ARetainedMessageThatTheOldBrokerHasNotStoredReturnsAgain) {
-  World world(41);
-  EXPECT_NO_THROW(MigrationRun(world, 41).run());
+  run_seed(41, [](World& world, std::uint64_t seed) { MigrationRun(world, seed).run(); });
 }
 
 }  // namespace

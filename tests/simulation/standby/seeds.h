@@ -15,23 +15,26 @@ inline std::uint64_t number_from_environment(const char* name, std::uint64_t oth
   return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
 }
 
-/// A violation fails the current test, and the remaining seeds still run.
-inline void run_seeds(std::uint64_t usual_count, std::uint64_t long_count,
-                      const std::function<void(World&, std::uint64_t seed)>& run) {
+using SeedRun = std::function<void(World&, std::uint64_t seed)>;
+
+/// A violation fails the current test.
+inline void run_seed(std::uint64_t seed, const SeedRun& run) {
+  World world(seed);
+  world.tracing = number_from_environment("WARREN_TRACE", 0) != 0;
+  try {
+    run(world, seed);
+  } catch (const Violation& violation) {
+    ADD_FAILURE() << "seed " << seed << " broke " << violation.invariant << ": " << violation.text;
+  }
+  for (const std::string& line : world.lines) fmt::print("{}\n", line);
+}
+
+/// The remaining seeds still run after a violation.
+inline void run_seeds(std::uint64_t usual_count, std::uint64_t long_count, const SeedRun& run) {
   const std::uint64_t first = number_from_environment("WARREN_SEED", 1);
   const std::uint64_t count = number_from_environment(
       "WARREN_SEED_COUNT", std::getenv("WARREN_LONG") ? long_count : usual_count);
-  for (std::uint64_t seed = first; seed < first + count; ++seed) {
-    World world(seed);
-    world.tracing = number_from_environment("WARREN_TRACE", 0) != 0;
-    try {
-      run(world, seed);
-    } catch (const Violation& violation) {
-      ADD_FAILURE() << "seed " << seed << " broke " << violation.invariant << ": "
-                    << violation.text;
-    }
-    for (const std::string& line : world.lines) fmt::print("{}\n", line);
-  }
+  for (std::uint64_t seed = first; seed < first + count; ++seed) run_seed(seed, run);
 }
 
 }  // namespace warren::simulation::sites
