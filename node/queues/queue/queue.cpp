@@ -311,16 +311,26 @@ void Queue::apply_settings(QueueSettings settings) {
   after();
 }
 
+/// The pending publishes are confirmed, because their messages end with the queue. That is untrue
+/// if another node may lead: the queue may have been deleted as empty, or copied to another cluster.
 void Queue::on_deleted() {
+  if (deposed()) return on_deposed();
   if (over()) return;
   over_ = QueueError::gone;
-  publish_held_up();
   if (!ledger_.led()) {
+    publish_held_up();
     ledger_.answer_all();
     return dispatcher_.close();
   }
+  QueueLog& log = *ledger_.log();
   ledger_.follow();
-  for (const PublishBatchRef& batch : ledger_.take_unanswered()) batch->answered();
+  std::vector<PublishBatchRef> pending = ledger_.take_unanswered();
+  for (const auto& held_up : dispatcher_.enqueuer().take_held_up(true)) pending.push_back(held_up.batch);
+  const bool in_doubt = !pending.empty() && !log.surely_leads();
+  for (const PublishBatchRef& batch : pending) {
+    batch->lost |= in_doubt;
+    batch->answered();
+  }
   dispatcher_.close();
 }
 

@@ -488,8 +488,11 @@ void StreamQueue::end(QueueError why) {
   requests_.groups.cancel_all();
 }
 
+/// A leader that may have been replaced does not confirm its pending publishes; see Queue.
 void StreamQueue::on_deleted() {
-  if (!over()) end(QueueError::gone);
+  if (over()) return;
+  const bool in_doubt = !waiting_.empty() && !log_.surely_leads();
+  end(in_doubt ? QueueError::home_down : QueueError::gone);
 }
 
 void StreamQueue::on_deposed() {

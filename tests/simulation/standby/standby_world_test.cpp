@@ -303,6 +303,11 @@ TEST(StandbySimulation, SwitchoversLoseNothingAndAPromotionOnlyWhatItReports) {
   });
 }
 
+/// The node returns just after the former primary has deleted its queues to copy them again.
+TEST(StandbySimulation, ALeaderThatIsCutOffDuringASwitchoverConfirmsNothing) {
+  run_seed(258, [](World& world, std::uint64_t seed) { TwoSites(world, seed).run(); });
+}
+
 TEST(StandbySimulation, AStandbyKeepsUpWithAGrowingBacklogAcrossALongRoundTrip) {
   World world(1);
   const auto peaks = TwoSites(world, 1, 1).grow_backlog(true);

@@ -85,6 +85,41 @@ TEST_F(FormerLeaderTest, TheNextLeaderDecidesWhetherTheQueueIsUnused) {
   EXPECT_EQ(refused, QueueError::in_use);
 }
 
+/// A client of the leader's node has a publish without a majority when the queue is deleted.
+class DeletedLeaderTest : public GroupTest,
+                          public ::testing::WithParamInterface<metadata::QueueType> {
+ protected:
+  /// 1 for a confirm, and -1 for a refusal.
+  std::vector<std::int64_t> answers(bool is_cut_off) {
+    declare({}, GetParam());
+    elect(1);
+    run();
+    auto& client = client_on(1);
+    confirms_on(client);
+    queue_.in_doubt = is_cut_off;
+    expect_confirms(1);
+    publish(client, "q", "m");
+    settle();
+    EXPECT_TRUE(client.receive().empty());
+    everywhere(metadata::DeleteQueue{"/", "q"});
+    settle();
+    return confirms_.take(client.receive());
+  }
+};
+
+TEST_P(DeletedLeaderTest, ALeaderThatMayHaveBeenReplacedRefusesItsPendingPublishes) {
+  EXPECT_EQ(answers(true), std::vector<std::int64_t>{-1});
+}
+
+TEST_P(DeletedLeaderTest, TheCurrentLeaderConfirmsItsPendingPublishes) {
+  EXPECT_EQ(answers(false), std::vector<std::int64_t>{1});
+}
+
+INSTANTIATE_TEST_SUITE_P(Types, DeletedLeaderTest,
+                         ::testing::Values(metadata::QueueType::classic,
+                                           metadata::QueueType::quorum,
+                                           metadata::QueueType::stream));
+
 /// The queue has expired, and its leader has lost the majority before the deletion was committed.
 class StuckDeletionTest : public FormerLeaderTest {
  protected:
