@@ -436,8 +436,9 @@ void GroupQueue::release(HolderId holder) {
 /// could not know of them.
 void GroupQueue::on_deleted() {
   if (std::exchange(deleted_, true)) return;
+  // A leader on this node has answered by now, unless a publish still waits for more discs.
   for (const Sending& sending : outbox_.all)
-    if (sending.batch && (!sending.sent || way_.remote))
+    if (sending.batch)
       for (const RecordRef& record : sending.records) sending.batch->reject(record.number, def_->uid);
   leave_way();
   leave_line();

@@ -111,6 +111,11 @@ TEST_P(DeletedLeaderTest, ALeaderThatMayHaveBeenReplacedRefusesItsPendingPublish
   EXPECT_EQ(answers(true), std::vector<std::int64_t>{-1});
 }
 
+TEST_P(DeletedLeaderTest, APublishThatWaitsForMoreDiscsIsRefused) {
+  queue_.awaits_more_discs = true;
+  EXPECT_EQ(answers(true), std::vector<std::int64_t>{-1});
+}
+
 TEST_P(DeletedLeaderTest, TheCurrentLeaderConfirmsItsPendingPublishes) {
   EXPECT_EQ(answers(false), std::vector<std::int64_t>{1});
 }

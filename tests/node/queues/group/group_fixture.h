@@ -32,6 +32,9 @@ class FakeGroup {
       return add(std::move(head));
     }
     LogIndex append_lazy(std::string head) override { return add(std::move(head)); }
+    void answer_in_all_copies(LogIndex, PublishBatch& batch, std::span<const RecordRef>) override {
+      if (group_.awaits_more_discs) batch.expect();
+    }
     void read(LogIndex index) override { reads.push_back(index); }
     void checkpoint(std::vector<std::pair<std::string, std::optional<std::string>>>, LogIndex,
                     std::vector<LogIndex>) override {}
@@ -98,6 +101,7 @@ class FakeGroup {
   MemberId leader{0};
   std::uint64_t term{0};
   bool in_doubt{false};  ///< another may lead by now
+  bool awaits_more_discs{false};  ///< a commit is not enough for a confirm, and those discs never answer
   bool is_stream{false};
   Position disputed{~Position{0}};  ///< see QueueStores::LedLog
   std::unique_ptr<Log> log;
