@@ -58,14 +58,23 @@ std::vector<std::string> nodes_lacking(const Context& context, const ObjectName&
       reading.returned ? context.record.source.addresses.at("mqtt") : texts_in(mark, "lacking");
   if (nodes.empty()) return nodes;
   const std::string payload = retained_here(context, topic).payload;
+  const json::object& digests = object_in(mark, "nodes");
   std::erase_if(nodes, [&](const std::string& node) {
     const auto answer = reading.copies.find(node);
     if (answer == reading.copies.end()) return false;
     const std::uint64_t digest = digest_of(answer->second);
-    const bool was_replaced = digest != 0 && digest != number_in(object_in(mark, "nodes"), node);
+    const bool was_replaced =
+        digest != 0 && digests.contains(node) && digest != number_in(digests, node);
     return was_replaced || answer->second.payload == payload;
   });
   return nodes;
+}
+
+/// Whether the node has stored the returned message late, which is no change by a client.
+bool has_caught_up(const Context& context, const ObjectName& topic, const json::object& mark,
+                   const std::string& node, const RetainedCopy& copy) {
+  return std::ranges::count(texts_in(mark, "lacking"), node) != 0 &&
+         copy.payload == retained_here(context, topic).payload;
 }
 
 }  // namespace
@@ -111,8 +120,9 @@ RetainedDecision merge_retained(const Context& context, const ObjectName& topic,
   bool is_on_old = false;
   for (const auto& [node, copy] : reading.copies) {
     const std::uint64_t digest = digest_of(copy);
-    const bool changed =
-        (mark.empty() || digests.contains(node)) && digest != number_in(digests, node);
+    const bool changed = (mark.empty() || digests.contains(node)) &&
+                         digest != number_in(digests, node) &&
+                         !has_caught_up(context, topic, mark, node, copy);
     is_on_old |= digest != 0;
     if (digest == 0 && (reading.returned ? revision != 0 : changed && !trusts_absence)) {
       decision.is_missing = true;
@@ -125,9 +135,9 @@ RetainedDecision merge_retained(const Context& context, const ObjectName& topic,
   if (changed_here || reading.returned) newer = nullptr;
   const bool is_ahead =
       newer == nullptr && !reading.returned && (changed_here || flag_in(mark, "ahead"));
-  decision.has_mark = revision != 0 || is_on_old;
   std::vector<std::string> lacking;
   if (newer == nullptr && !is_ahead) lacking = nodes_lacking(context, topic, mark, reading);
+  decision.has_mark = revision != 0 || is_on_old || !lacking.empty();
   const bool is_returning = context.record.phase == Phase::returning;
   for (const std::string& node : lacking)
     decision.is_missing |= is_returning && reading.copies.contains(node);

@@ -23,7 +23,7 @@ struct RetainedReading {
   bool was_cleared{false};                       ///< a client has published an empty message
   /// The revision of this cluster's message that was sent to the nodes just before.
   std::optional<std::uint64_t> returned{};
-  /// False if a return has been tried since the last connection to an old node was opened. A broker
+  /// False if a return has been tried since all topics were last read again. A broker
   /// that keeps no messages would otherwise get the same one in every round.
   bool may_return_again{true};
 };

@@ -30,7 +30,7 @@ class RetainedReturnTest : public ::testing::Test {
   RetainedDecision merge(const Payloads& answers, RetainedReading reading = {}) {
     for (const auto& [node, payload] : answers) reading.copies[node].payload = payload;
     RetainedDecision decision = merge_retained(context_, topic_, reading);
-    if (!decision.change.put.empty()) env_.apply(decision.change);
+    if (!decision.change.put.empty() || !decision.change.erase.empty()) env_.apply(decision.change);
     return decision;
   }
 
@@ -69,6 +69,26 @@ TEST_F(RetainedReturnTest, AMessageThatIsNotSentAgainIsReportedAsMissing) {
   const RetainedDecision later = merge({{"a", "new"}, {"b", "old"}}, {.may_return_again = false});
   EXPECT_FALSE(later.must_return);
   EXPECT_TRUE(later.is_missing);
+}
+
+TEST_F(RetainedReturnTest, ANodeThatStoresTheMessageLateDoesNotHideAnotherThatLacksIt) {
+  merge_after_return({{"a", "old"}, {"b", "old"}});
+  EXPECT_TRUE(merge({{"a", "new"}, {"b", "old"}}).must_return);
+}
+
+TEST_F(RetainedReturnTest, AClearedMessageDoesNotComeBackFromANodeThatWasDown) {
+  env_.apply(
+      metadata::ChangeClientState{.vhost = "/", .erase = {metadata::kRetainedEntry + topic_.name}});
+  ASSERT_TRUE(merge({{"a", "old"}}).must_return);
+  merge({{"a", ""}}, {.returned = 0});
+  EXPECT_TRUE(merge({{"a", ""}, {"b", "old"}}).must_return);
+  EXPECT_EQ(retained_here(context_, topic_).payload, "");
+}
+
+TEST_F(RetainedReturnTest, ANodeThatHadNeverAnsweredGetsTheMessage) {
+  context_.record.source.addresses["mqtt"].emplace_back("c");
+  merge_after_return({{"a", "new"}, {"b", "new"}});
+  EXPECT_TRUE(merge({{"a", "new"}, {"b", "new"}, {"c", "old"}}).must_return);
 }
 
 TEST_F(RetainedReturnTest, AClientsLaterMessageOnALackingNodeIsNotOverwritten) {
