@@ -233,6 +233,13 @@ TEST(SimulationTest, MQT_11_12_14_17_19_21_22_SessionsWillsAndRetainedMessagesOu
                 "due wills", "withdrawn wills", "retained messages", "retained deliveries", "shared deliveries"});
 }
 
+/// A node that was cut off refuses a QoS 2 message, which another node has routed in the meantime.
+TEST(SimulationTest, ThePacketIdOfARefusedMessageServesTheNextOne) {
+  RunResult sum;
+  run_round({.scene = Scene::mqtt}, 216, 1, "--mqtt", sum);
+  EXPECT_FALSE(sum.failed);
+}
+
 TEST(SimulationTest, AMovingDeviceHasOneConnectionAndEveryNodeRoutesToIt) {
   run_protocol(Scene::devices, 6, "--devices",
                {"clean sessions", "persistent sessions", "moves from disturbed nodes", "probes", "due wills"});

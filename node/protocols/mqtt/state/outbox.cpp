@@ -119,7 +119,8 @@ void Outbox::publish(const Id& id) {
   const auto refusing = std::make_shared<std::vector<metadata::QueueUid>>();
   if (is_will && !is_split) *refusing = uids;
   const auto then = [this, alive = std::weak_ptr<char>(alive_), id, block, is_will, is_split,
-                     refusing, routed = !uids.empty()](bool taken) {
+                     refusing, routed = !uids.empty(), packet_key = outgoing->packet_key,
+                     revision = entry->revision](bool taken) {
     if (alive.expired()) return;
     if (!taken && !is_split)
       std::erase_if(*refusing, [this](metadata::QueueUid uid) {
@@ -127,8 +128,8 @@ void Outbox::publish(const Id& id) {
         return !queue || queue->reachable();
       });
     if (!taken && is_will && keep_will(id, block, *refusing)) return;
-    settled(id, taken ? Result<bool>(routed)
-                      : make_error(resource_refused, "a queue has refused the message"));
+    if (taken) return settled(id, routed);
+    refused(id, packet_key, revision, MessageView(block->data()));
   };
   const PublishBatchRef batch(new PublishBatch(std::make_shared<Answer>(then)));
   batch->block = block;
@@ -188,24 +189,25 @@ bool Outbox::keep_will(const Id& id, const BlockRef& record,
   return true;
 }
 
-/// The packet id of a refused message is freed, so that the client can send the message again.
-void Outbox::note_refusal(const Id& id) {
-  const Entry* entry = find_entry(broker_, id.first, id.second);
-  const auto outgoing = entry == nullptr ? std::nullopt : decode_outbox(entry->value);
-  if (entry == nullptr || !outgoing || outgoing->packet_key.empty()) return;
-  const MessageView message(outgoing->record.data());
-  jobs_.at(id).erasure.emplace_back(
-      Change{.vhost = id.first,
-             .expect = {{outgoing->packet_key, entry->revision}},
-             .put = {{.key = outgoing->packet_key,
-                      .revision = new_revision(broker_),
-                      .value = encode(Refusal{message.source(), checksum_of(message)})}}});
+/// The packet id of a refused message is freed, so that the client can use it again. That is also
+/// needed if another node has finished the message meanwhile, and has erased its entry.
+void Outbox::refused(const Id& id, const std::string& packet_key, std::uint64_t revision,
+                     MessageView message) {
+  auto& erasure = jobs_.at(id).erasure;
+  erasure.emplace_back(Change{.vhost = id.first, .erase = {id.second}});
+  if (!packet_key.empty())
+    erasure.emplace_back(
+        Change{.vhost = id.first,
+               .expect = {{packet_key, revision}},
+               .put = {{.key = packet_key,
+                        .revision = new_revision(broker_),
+                        .value = encode(Refusal{message.source(), checksum_of(message)})}}});
+  erase(id, make_error(resource_refused, "a queue has refused the message"));
 }
 
 void Outbox::settled(const Id& id, const Result<bool>& outcome) {
   jobs_.at(id).erasure.emplace_back(Change{.vhost = id.first, .erase = {id.second}});
-  if (!outcome) note_refusal(id);
-  if (outcome) report(id, outcome);
+  report(id, outcome);
   erase(id, outcome);
 }
 

@@ -53,7 +53,8 @@ class Outbox {
                     const std::shared_ptr<std::vector<metadata::QueueUid>>& refusing);
   /// Returns false if the will is not sent again.
   bool keep_will(const Id& id, const BlockRef& record, std::span<const metadata::QueueUid> queues);
-  void note_refusal(const Id& id);
+  void refused(const Id& id, const std::string& packet_key, std::uint64_t revision,
+               MessageView message);
   void settled(const Id& id, const Result<bool>& outcome);
   void erase(const Id& id, const Result<bool>& outcome);
   void report(const Id& id, const Result<bool>& outcome);
