@@ -488,11 +488,9 @@ void StreamQueue::end(QueueError why) {
   requests_.groups.cancel_all();
 }
 
-/// A leader that may have been replaced does not confirm its pending publishes; see Queue.
 void StreamQueue::on_deleted() {
-  if (over()) return;
-  const bool in_doubt = !waiting_.empty() && !log_.surely_leads();
-  end(in_doubt ? QueueError::home_down : QueueError::gone);
+  const bool must_refuse_publishes = !over() && !waiting_.empty() && !log_.surely_leads();
+  if (!over()) end(must_refuse_publishes ? QueueError::home_down : QueueError::gone);
 }
 
 void StreamQueue::on_deposed() {
