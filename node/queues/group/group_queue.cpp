@@ -431,12 +431,10 @@ void GroupQueue::release(HolderId holder) {
 
 // ---- the end --------------------------------------------------------------------------------------------
 
-/// What waits is answered. Publishes that the queue here has taken count as accepted: they are gone with it. Those that no
-/// leader got, or that are on their way to another node, are refused: whoever deleted the queue only because it was empty
-/// could not know of them.
+/// Refuses every publish that is still unanswered, because a client that deleted the queue as empty could not know of it.
+/// A leader on this node has already answered its publishes, except for those that wait for more discs.
 void GroupQueue::on_deleted() {
   if (std::exchange(deleted_, true)) return;
-  // A leader on this node has answered by now, unless a publish still waits for more discs.
   for (const Sending& sending : outbox_.all)
     if (sending.batch)
       for (const RecordRef& record : sending.records) sending.batch->reject(record.number, def_->uid);
