@@ -27,6 +27,7 @@ constexpr FeatureFlag kFlags[] = {
     {"implicit_default_bindings", required, "bindings to the default exchange are not stored"},
     {"inert_queues", stable, "a restored copy of a queue keeps its messages until it is activated"},
     {"local_owners", stable, "client ids and queues that end with their connection have an ordered owner"},
+    {"log_terms", stable, "a copy of a queue knows the term of a log entry that it cannot read"},
     {"maintenance_mode_status", required, "nodes know which nodes are in maintenance mode"},
     {"message_deduplication", stable, "exchanges and queues leave out messages that came before"},
     {"message_restore", stable, "messages may be loaded from a backup or from a primary cluster"},

@@ -40,6 +40,8 @@ class CopyRepair {
     std::function<std::vector<raft::NodeId>(storage::GroupUid)> holders;
     /// A name of the group for the log.
     std::function<std::string(storage::GroupUid)> name;
+    /// Whether the groups' records may hold raft::TermStarts. An empty function forbids it.
+    std::function<bool()> may_store_terms{};
   };
   struct Counts {
     std::uint64_t entries_repaired{0};
@@ -75,6 +77,7 @@ class CopyRepair {
 
   // ---- for the node and its groups
   Result<void> load();
+  bool may_store_terms() const { return links_.may_store_terms && links_.may_store_terms(); }
   /// Takes charge of a group that could not be opened. Errors: `why`, if the node cannot continue.
   Result<void> hold(storage::GroupUid uid, const GroupRecord& record,
                     std::unique_ptr<StateMachine> machine, const Error& why);

@@ -233,6 +233,7 @@ Result<void> Group::submit(raft::Write& write, Turn& turn) {
     record_.staged.reset();
     record_.base = *write.install;
     record_.bare_to = 0;
+    record_.terms = {};
     last_written_ = record_.base.index;
     cache_.clear();
     kept_.clear();
@@ -243,10 +244,13 @@ Result<void> Group::submit(raft::Write& write, Turn& turn) {
       turn.batch.erase(Keyspace::log, storage::log_key(record_.log_uid, i));
     }
     cache_.truncate(*write.truncate_from);
+    record_.terms.truncate(*write.truncate_from);
     last_written_ = std::min(last_written_, *write.truncate_from - 1);
   }
+  const bool stores_terms = !record_.terms.empty() || (context_.repair != nullptr && context_.repair->may_store_terms());
   for (raft::Entry& entry : write.append) {
     put_entry(turn.batch, record_.log_uid, entry);
+    if (stores_terms) record_.terms.append(entry.index, entry.term);
     kept_.appended(entry);
     last_written_ = entry.index;
     bytes_since_checkpoint_ += entry.bytes();

@@ -47,6 +47,7 @@ Result<void> Group::maybe_checkpoint(Turn& turn) {
   }
   auto live = live_entries(*machine_, applied);
   record_.base = core_->describe(WARREN_MUTANT(13) ? core_->commit_index() : applied);
+  record_.terms.compact(record_.base.index);
   put_record(turn);
   checkpoint_inflight_ = true;
   bytes_since_checkpoint_ = 0;

@@ -4,6 +4,19 @@
 
 namespace warren::replica {
 
+namespace {
+
+void apply_stored_terms(const raft::TermStarts& terms, LogSurvey& survey) {
+  for (auto& [index, hole] : survey.holes) {
+    const auto term = terms.term_at(index);
+    if (!term || *term < hole.least || *term > hole.most) continue;
+    hole = {*term, *term};
+    if (index == survey.end.index) survey.end.term = *term;
+  }
+}
+
+}  // namespace
+
 Result<LogSurvey> survey_log(const storage::Store& store, const GroupRecord& record) {
   LogSurvey survey;
   survey.config = *record.base.config;
@@ -22,12 +35,14 @@ Result<LogSurvey> survey_log(const storage::Store& store, const GroupRecord& rec
   };
   for (;;) {
     const auto read = scan_log(store, record.log_uid, survey.end.index, record.bare_to, visit);
-    if (read) return survey;
+    if (read) break;
     if (read.error().code != Errc::corruption || survey.holes.size() >= kUnreadableEntriesMax)
       return read.error();
     survey.end = {record.hard.term, survey.end.index + 1};
     survey.holes[survey.end.index] = {readable.term, record.hard.term};
   }
+  apply_stored_terms(record.terms, survey);
+  return survey;
 }
 
 }  // namespace warren::replica

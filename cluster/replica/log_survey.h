@@ -12,7 +12,8 @@ namespace warren::replica {
 inline constexpr std::size_t kUnreadableEntriesMax = 65'536;
 
 struct LogSurvey {
-  /// Terms never fall along a log, so the neighbours of an unreadable entry bound its term.
+  /// Terms never fall along a log, so the neighbours of an unreadable entry bound its term. The two
+  /// bounds are equal if the group's record has the term.
   struct Hole {
     raft::Term least{0};
     raft::Term most{0};

@@ -13,6 +13,7 @@ using storage::Keyspace;
 
 constexpr std::uint8_t kRecordVersion = 2;  // 1 knew nothing of staged snapshots
 constexpr std::uint8_t kBareVersion = 3;    // written only where there are bare entries
+constexpr std::uint8_t kTermsVersion = 4;   // written only where the starts of terms are known
 constexpr std::uint8_t kPromiseVersion = 1;
 constexpr char kGroupPrefix = 'g';
 constexpr char kPromisePrefix = 'p';
@@ -124,7 +125,8 @@ std::string row_key(storage::GroupUid uid, std::string_view key) {
 std::string encode_record(const GroupRecord& record) {
   std::string bytes;
   ByteWriter out(bytes);
-  out.u8(record.bare_to == 0 ? kRecordVersion : kBareVersion);
+  const std::uint8_t version = !record.terms.empty() ? kTermsVersion : record.bare_to != 0 ? kBareVersion : kRecordVersion;
+  out.u8(version);
   out.u64(record.log_uid);
   out.u64(record.staging_uid);
   out.u64(record.hard.term);
@@ -139,7 +141,8 @@ std::string encode_record(const GroupRecord& record) {
     out.u64(record.staged->next);
     put_base(out, record.staged->base);
   }
-  if (record.bare_to != 0) out.u64(record.bare_to);
+  if (version >= kBareVersion) out.u64(record.bare_to);
+  if (version >= kTermsVersion) record.terms.encode(out);
   return bytes;
 }
 
@@ -152,7 +155,7 @@ Result<GroupRecord> decode_record(std::string_view bytes) {
   record.hard.term = in.u64();
   record.hard.vote = raft::NodeId(in.u64());
   record.hard.commit = in.u64();
-  if (!bytes.empty() && (version == 0 || version > kBareVersion)) {
+  if (!bytes.empty() && (version == 0 || version > kTermsVersion)) {
     return make_error(Errc::unsupported, "group record: foreign version");
   }
   auto malformed = [] { return make_error(Errc::corruption, "group record: malformed"); };
@@ -173,7 +176,12 @@ Result<GroupRecord> decode_record(std::string_view bytes) {
     snapshot->base = std::move(*target);
     record.staged = std::move(snapshot);
   }
-  if (version == kBareVersion) record.bare_to = in.u64();
+  if (version >= kBareVersion) record.bare_to = in.u64();
+  if (version >= kTermsVersion) {
+    auto terms = raft::TermStarts::decode(in);
+    if (!terms) return malformed();
+    record.terms = std::move(*terms);
+  }
   if (!in.ok() || !in.at_end() || staged > 1 || record.log_uid == 0) return malformed();
   return record;
 }

@@ -4,6 +4,7 @@
 #include "base/result.h"
 #include "cluster/raft/config.h"
 #include "cluster/raft/messages.h"
+#include "cluster/raft/term_starts.h"
 #include "cluster/raft/types.h"
 #include "cluster/replica/state_machine.h"
 #include "storage/api/store.h"
@@ -29,11 +30,13 @@ struct GroupRecord {
   raft::LogBase base;  ///< the rows stand at base.index; the log goes on behind it
   /// What lies under staging_uid: written with each chunk, so that a crash loses none of them.
   std::shared_ptr<const raft::StagedSnapshot> staged;
+  /// Empty until the owner allows it (CopyRepair::Links), because older versions cannot read such a record.
+  raft::TermStarts terms;
 
   bool operator==(const GroupRecord& other) const {
     bool same = staged == other.staged || (staged && other.staged && *staged == *other.staged);
     return same && log_uid == other.log_uid && staging_uid == other.staging_uid && bare_to == other.bare_to &&
-           hard == other.hard && base == other.base;
+           hard == other.hard && base == other.base && terms == other.terms;
   }
 };
 

@@ -60,6 +60,7 @@ Result<bool> add_take_over(const storage::Store& store, storage::GroupUid uid, r
   record->staged.reset();
   record->hard.term = entry.term;
   record->hard.vote = raft::kNoNode;
+  if (!record->terms.empty()) record->terms.append(entry.index, entry.term);
   batch.put(Keyspace::log, storage::log_key(record->log_uid, entry.index),
             raft::encode_entry_head(entry) + std::string(entry.body.bytes));
   batch.put(Keyspace::hard_state, group_key(uid), encode_record(*record));

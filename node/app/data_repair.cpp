@@ -30,9 +30,12 @@ replica::CopyRepair::Links DataRepair::copy_links() const {
     for (const std::uint64_t member : def->leaving) nodes.emplace_back(member);
     return nodes;
   };
-  return {scrub_, [](storage::GroupUid uid) { return uid != kMetadataGroup; },
-          [this] { return owner_.catalogue().has_flag(kCopyRepairFlag); }, holders,
-          [this](storage::GroupUid uid) { return name_of(uid); }};
+  return {scrub_,
+          [](storage::GroupUid uid) { return uid != kMetadataGroup; },
+          [this] { return owner_.catalogue().has_flag(kCopyRepairFlag); },
+          holders,
+          [this](storage::GroupUid uid) { return name_of(uid); },
+          [this] { return owner_.catalogue().has_flag("log_terms"); }};
 }
 
 void DataRepair::tick() {

@@ -293,6 +293,9 @@ void replicas() {
   record.staged = std::make_shared<const raft::StagedSnapshot>(
       raft::StagedSnapshot{raft::NodeId(1), 3, 4, 5, record.base});
   seed("raft_record", "staged", "\1" + encode_record(record));
+  record.terms.append(6, 2);
+  record.terms.append(9, 4);
+  seed("raft_record", "terms", "\1" + encode_record(record));
   seed("raft_record", "config", std::string(1, '\0') + raft::encode_config(record.base.config));
   std::string piece;
   ByteWriter out(piece);

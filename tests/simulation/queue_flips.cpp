@@ -30,9 +30,10 @@ std::unique_ptr<replica::CopyRepair> Queues::Flips::make_repair(Host& host) {
     return nodes;
   };
   return std::make_unique<replica::CopyRepair>(
-      *host.replica, replica::CopyRepair::Links{
-                         &host.disc, [](storage::GroupUid) { return true; }, [] { return true; },
-                         holders, [](storage::GroupUid uid) { return fmt::format("q{}", uid); }});
+      *host.replica,
+      replica::CopyRepair::Links{
+          &host.disc, [](storage::GroupUid) { return true; }, [] { return true; }, holders,
+          [](storage::GroupUid uid) { return fmt::format("q{}", uid); }, [] { return true; }});
 }
 
 std::vector<raft::Index> Queues::Flips::readable(const Host& host, QueueUid uid) {
@@ -75,15 +76,10 @@ bool Queues::Flips::flip(Host& victim, QueueUid uid) {
 }
 
 /// The other copy may drop an entry after the flip, because its checkpoint covers it. If that copy
-/// is also behind the damaged one, it can neither supply the entry nor lead a rebuild. Its entry is
-/// of no use either if the damaged copy knows neither the term of its own nor that it is committed.
+/// is also behind the damaged one, it can neither supply the entry nor lead a rebuild.
 bool Queues::Flips::is_beyond_repair(const Host& victim, const Original& entry) const {
   const replica::ClosedCopy* closed = victim.up() ? victim.repair->closed(entry.uid) : nullptr;
   if (closed == nullptr || !victim.repair->is_lost(entry.uid, entry.index)) return false;
-  const auto hole = closed->survey.holes.find(entry.index);
-  const bool unprovable = hole != closed->survey.holes.end() &&
-                          hole->second.least != hole->second.most &&
-                          entry.index > closed->record.hard.commit;
   return std::ranges::none_of(all_.hosts_, [&](const auto& other) {
     if (other.get() == &victim || other->gone) return false;
     if (!other->up() || other->repair->closed_entry(entry.uid, entry.index)) return true;
@@ -91,8 +87,7 @@ bool Queues::Flips::is_beyond_repair(const Host& victim, const Original& entry) 
     if (core == nullptr) return false;
     const bool can_lead =
         core->config().is_voter(other->id) && core->log().end() >= closed->survey.end;
-    if (can_lead || unprovable) return can_lead;
-    return std::ranges::count(readable(*other, entry.uid), entry.index) != 0;
+    return can_lead || std::ranges::count(readable(*other, entry.uid), entry.index) != 0;
   });
 }
 

@@ -191,9 +191,10 @@ TEST(SimulationTest, REP_3_REP_6_CopiesWithFlippedBitsOrADroppedRemovalAreRepair
 
 /// Two of three copies cannot be opened, and the third is too far behind to lead. Each unreadable
 /// entry is the only one of its term, and no disc has recorded that it is committed.
-TEST(SimulationTest, ClosedCopiesRepairEntriesWhoseTermsTheyCannotTell) {
+TEST(SimulationTest, ClosedCopiesRepairEntriesThatWereWrittenAroundAnElection) {
   RunResult sum;
-  run_round({.scene = Scene::flipped_bits}, 38'050'710, 1, "--flipped-bits", sum);
+  for (const std::uint64_t seed : {341U, 38'050'710U})
+    run_round({.scene = Scene::flipped_bits}, seed, 1, "--flipped-bits", sum);
   EXPECT_FALSE(sum.failed);
   EXPECT_GT(sum.repaired, 0U);
 }

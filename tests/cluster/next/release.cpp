@@ -35,6 +35,7 @@ constexpr FeatureFlag kFlags[] = {
 #if !WARREN_TEST_EARLIER
     {"inert_queues", stable, ""},
     {"local_owners", stable, ""},
+    {"log_terms", stable, ""},
     {"message_deduplication", stable, ""},
     {"message_restore", stable, ""},
     {"migration", stable, ""},

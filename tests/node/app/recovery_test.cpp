@@ -1,6 +1,7 @@
 // Crashes of a whole node without sockets: what was confirmed is there afterwards, what was
 // acknowledged and durable never comes back, order is kept. Random seeds, printed.
 
+#include "cluster/replica/records.h"
 #include "tests/node/app/store_node.h"
 
 #include <algorithm>
@@ -404,6 +405,21 @@ TEST_F(RecoveryTest, AFailingDiscConfirmsNothingMore) {
       EXPECT_LE(stats.ready, confirmed.size() + 1);
     }
   }
+}
+
+TEST_F(RecoveryTest, ANodeStoresTheTermsOfItsLogsOnlyWithTheFeatureFlag) {
+  const auto stores_terms_with = [&](Texts flags) {
+    const metadata::PutCluster enable{{std::string(16, 'c'), "test", std::move(flags)}};
+    node->broker().apply_all({enable}, [](const Result<void>& applied) { ASSERT_TRUE(applied); });
+    node->settle();
+    crash();  // The next term has an entry.
+    node->seed();
+    const auto row = store.get(storage::Keyspace::hard_state, replica::group_key(kMetadataGroup));
+    return !replica::decode_record(*row.value()).value().terms.empty();
+  };
+  start();
+  EXPECT_FALSE(stores_terms_with({"copy_repair"}));
+  EXPECT_TRUE(stores_terms_with({"copy_repair", "log_terms"}));
 }
 
 }  // namespace

@@ -26,6 +26,19 @@ class BitFlips : public testing::Test {
     for (int n = 1; n <= 3; ++n) cluster.start(n);
     cluster.run(5'000);
   }
+  /// Stops the node, and damages an entry that its store does not know to be committed.
+  void rot_uncommitted(int n, Index index) {
+    cluster.crash(n);
+    replica::GroupRecord record = cluster.record(n);
+    record.hard.commit = record.base.index;  // the stored commit index is only a hint
+    store_record(n, record);
+    ASSERT_TRUE(cluster.rot_entry(n, index));
+  }
+  void store_record(int n, const replica::GroupRecord& record) {
+    storage::WriteBatch batch;
+    batch.put(Keyspace::hard_state, replica::group_key(kGroup), replica::encode_record(record));
+    ASSERT_TRUE(cluster.host(n).store.write(batch, storage::Durability::synced));
+  }
   int follower(int which = 1) { return (cluster.leader() + which - 1) % 3 + 1; }
   Index message(std::size_t number) { return cluster.messages().at(number); }
   const replica::CopyRepair::Counts& counts(int n) { return cluster.host(n).repair->counts(); }
@@ -62,13 +75,7 @@ TEST_F(BitFlips, TwoClosedCopiesRepairEntriesOfUnknownTermsWithoutALeader) {
   const Index last = cluster.core(1)->log().last_index();
   cluster.crash(3);
   for (int n = 1; n <= 2; ++n) {
-    cluster.crash(n);
-    replica::GroupRecord record = cluster.record(n);
-    record.hard.commit = record.base.index;  // the stored commit index is only a hint
-    storage::WriteBatch batch;
-    batch.put(Keyspace::hard_state, replica::group_key(kGroup), replica::encode_record(record));
-    ASSERT_TRUE(cluster.host(n).store.write(batch, storage::Durability::synced));
-    ASSERT_TRUE(cluster.rot_entry(n, last - static_cast<Index>(n)));
+    rot_uncommitted(n, last - static_cast<Index>(n));
     cluster.start(n);
   }
   cluster.run(400);
@@ -107,6 +114,80 @@ TEST_F(BitFlips, AnEntryOfUnknownTermIsTakenOnlyFromALogWithTheSameAnchor) {
   cluster.isolated = 0;
   cluster.run(5'000);
   EXPECT_EQ(cluster.verdict(), "");
+}
+
+TEST_F(BitFlips, StoredTermsLetTwoCopiesRepairNeighbouringEntriesAtAChangeOfLeader) {
+  cluster.stores_terms = true;
+  for (int term = 0; term < 3; ++term) restart_all();  // each term has one entry
+  const Index last = cluster.core(1)->log().last_index();
+  cluster.crash(3);
+  rot_uncommitted(1, last - 1);  // its anchor is the entry that the other copy cannot read
+  rot_uncommitted(2, last);
+  for (int n = 1; n <= 2; ++n) cluster.start(n);
+  cluster.run(5'000);
+  for (int n = 1; n <= 2; ++n) EXPECT_EQ(counts(n).entries_repaired, 1U);
+  EXPECT_NE(cluster.leader(), 0);
+  cluster.start(3);
+  cluster.run(5'000);
+  EXPECT_EQ(cluster.verdict(), "");
+}
+
+TEST_F(BitFlips, StoredTermsLetACopyThatHasVotedSinceRepairItsLastEntry) {
+  cluster.stores_terms = true;
+  publish(2);
+  const Index last = cluster.core(1)->log().last_index();
+  for (int n = 1; n <= 3; ++n) cluster.crash(n);
+  rot_uncommitted(1, last);
+  replica::GroupRecord record = cluster.record(1);
+  ++record.hard.term;  // an election that nobody won
+  store_record(1, record);
+  for (int n = 1; n <= 2; ++n) cluster.start(n);
+  cluster.run(5'000);
+  EXPECT_EQ(counts(1).entries_repaired, 1U);
+  EXPECT_NE(cluster.leader(), 0);
+}
+
+TEST_F(BitFlips, AnEntryOfAnotherTermThanTheStoredOneIsNotTaken) {
+  cluster.stores_terms = true;
+  for (int term = 0; term < 2; ++term) restart_all();
+  const raft::LogEnd hole = cluster.core(1)->log().end();
+  const raft::Term before = cluster.core(1)->log().term(hole.index - 1).value();
+  cluster.isolated = 1;
+  rot_uncommitted(1, hole.index);
+  cluster.start(1);
+  const auto repaired_by = [&](raft::Term term) {
+    const replica::EntryAnswer answer{
+        {{hole.index, raft::Entry{hole.index, term, raft::EntryKind::noop, {}}, false}}};
+    const auto bytes = std::make_shared<const std::string>(replica::encode_repair_frame(
+        {replica::ReplicaOptions().cluster, NodeId(1), kGroup, answer}));
+    EXPECT_TRUE(cluster.host(1).repair->on_frame(NodeId(2), bytes));
+    return counts(1).entries_repaired;
+  };
+  EXPECT_EQ(repaired_by(before), 0U);
+  EXPECT_EQ(repaired_by(hole.term), 1U);
+}
+
+TEST_F(BitFlips, TermsAreStoredOnlyOnceThatIsAllowedAndFromThenOnAlways) {
+  EXPECT_TRUE(cluster.record(1).terms.empty());
+  cluster.stores_terms = true;
+  publish(1);
+  cluster.stores_terms = false;  // as on a node that has not replayed its metadata yet
+  restart_all();
+  cluster.checkpoint();
+  restart_all();
+  EXPECT_EQ(cluster.wrong_stored_term(1), "");
+  const raft::LogEnd end = cluster.core(1)->log().end();
+  EXPECT_EQ(cluster.record(1).terms.term_at(end.index), end.term);
+}
+
+TEST_F(BitFlips, AForcedStartNotesTheTermOfItsEntry) {
+  cluster.stores_terms = true;
+  publish(1);
+  const raft::LogEnd end = cluster.core(1)->log().end();
+  cluster.crash(1);
+  ASSERT_TRUE(replica::take_over(cluster.host(1).store, kGroup, NodeId(1)));
+  EXPECT_EQ(cluster.record(1).terms.term_at(end.index), end.term);
+  EXPECT_EQ(cluster.record(1).terms.term_at(end.index + 1), end.term + 1);
 }
 
 TEST(RepairSources, AnAnswerWithAnAnchorComesFromOneLog) {
@@ -394,6 +475,7 @@ std::string run_with_bit_flips(std::uint64_t seed) {
   for (int step = 0; step < 600 && cluster.truth.violation.empty(); ++step) {
     const std::uint64_t what = random.below(100);
     const std::vector<Index> messages = cluster.messages();
+    cluster.stores_terms = seed % 4 >= 2 && step >= 50;  // the feature flag is enabled meanwhile
     if (what < 35) {
       cluster.propose("message " + std::to_string(step));
     } else if (what < 55 && !messages.empty()) {
@@ -406,6 +488,7 @@ std::string run_with_bit_flips(std::uint64_t seed) {
       cluster.isolated = static_cast<int>(random.below(4));
     }
     cluster.run(40);
+    for (int n = 1; n <= 3; ++n) cluster.truth.violate(cluster.wrong_stored_term(n));
     // The worst moment to lose the leader is just after a copy has given its log up.
     const std::uint64_t now = cluster.host(victim).repair->counts().copies_rebuilt;
     if (now > std::exchange(rebuilds, now) && random.below(2) == 0)

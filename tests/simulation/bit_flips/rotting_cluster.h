@@ -148,7 +148,8 @@ class RottingCluster {
         *at.node,
         replica::CopyRepair::Links{&at.store, [](auto) { return true; }, [this] { return may_ask; },
                                    [this](auto) { return holders; },
-                                   [](auto) { return std::string("the group"); }});
+                                   [](auto) { return std::string("the group"); },
+                                   [this] { return stores_terms; }});
     const auto loaded =
         at.node->load([this](auto) { return std::make_unique<MessageMachine>(truth); });
     if (!loaded) truth.violate("a node does not start: " + loaded.error().text);
@@ -167,6 +168,19 @@ class RottingCluster {
   replica::GroupRecord record(int n) {
     const auto row = host(n).store.get(Keyspace::hard_state, replica::group_key(kGroup));
     return replica::decode_record(*row.value()).value();
+  }
+  /// Names a readable entry whose term differs from that in the stored record; else empty.
+  std::string wrong_stored_term(int n) {
+    const replica::GroupRecord stored = record(n);
+    std::string wrong;
+    (void)replica::scan_log(
+        host(n).store, stored.log_uid, stored.base.index, stored.bare_to,
+        [&](const raft::Entry& entry) -> Result<void> {
+          if (stored.terms.term_at(entry.index).value_or(entry.term) != entry.term)
+            wrong = "wrong stored term at " + std::to_string(entry.index);
+          return {};
+        });
+    return wrong;
   }
   bool rot_entry(int n, Index index) {
     return host(n).store.rot(Keyspace::log, storage::log_key(record(n).log_uid, index));
@@ -229,6 +243,7 @@ class RottingCluster {
   int isolated{0};  ///< the node whose frames are all lost
   std::uint64_t loss_percent{0};
   bool may_ask{true};
+  bool stores_terms{false};
   std::vector<NodeId> holders;  ///< as a catalogue would name them; empty when it does not know
   int blames{0};                ///< steps in which a leader held a member's disc to be forgetful
 
