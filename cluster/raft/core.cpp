@@ -208,6 +208,7 @@ void Core::persisted(WriteSeq seq) {
     count_vote(options_->self, true);
   }
   const bool committed = hard_.commit == log_.last_index();  // by the others alone
+  if (role_ == Role::leader && !config().is_voter(options_->self)) send_all();  // what last_to_send() held back
   if (role_ == Role::leader) committed ? finish_transfer() : maybe_commit();
   finish();
 }

@@ -9,6 +9,20 @@
 
 namespace warren::raft {
 
+namespace {
+
+/// The last entry that a leader may send. A member that becomes the only voter goes on as soon as it has that
+/// membership. The leader stores it first, or a loss of power would leave it believing that no commit is made without it.
+Index last_to_send(const Core& leader) {
+  const Index last = leader.log().last_index();
+  const Config& config = leader.config();
+  if (!leader.config_pending() || config.voters.size() != 1 || config.is_voter(leader.self())) return last;
+  const Index entered = leader.config_at(last).first;
+  return leader.durable_index() < entered ? entered - 1 : last;
+}
+
+}  // namespace
+
 bool Core::effective() const {
   return role_ == Role::leader && lead().noop_index <= applied_;
 }
@@ -136,7 +150,8 @@ void Core::send_all() {
 }
 
 void Core::send_entries(NodeId to, Progress& progress) {
-  while (progress.next() <= log_.last_index() && progress.may_send(options_->inflight)) {
+  const Index end = last_to_send(*this);
+  while (progress.next() <= end && progress.may_send(options_->inflight)) {
     if (options_->yields_catch_up && progress.next() <= hard_.commit &&
         progress.inflight_bytes() >= catch_up_window(liveness_->round_trip_ms(to), lead().uncommitted_bytes))
       return;
@@ -149,7 +164,7 @@ void Core::send_entries(NodeId to, Progress& progress) {
     }
     std::uint64_t bytes = 0;
     Index last = prev;
-    while (last < log_.last_index()) {
+    while (last < end) {
       std::uint64_t size = size_of(last + 1);
       if (last > prev && bytes + size > options_->max_append_bytes) break;
       bytes += size;

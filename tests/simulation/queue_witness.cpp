@@ -5,6 +5,7 @@
 
 #include "cluster/membership/duties.h"
 #include "cluster/metadata/witness.h"
+#include "cluster/replica/log_survey.h"
 
 namespace warren::simulation {
 
@@ -13,6 +14,14 @@ namespace {
 /// A zone that is isolated for a long time loses its links to the other zone within this time.
 Micros isolation_stagger(std::size_t victims, Micros away) {
   return victims > 1 && away >= 3'000'000 ? 700'000 : 0;
+}
+
+/// Whether the newest membership on the disc gives the group's only vote to `heir`.
+bool stores_only_voter(const Disc& disc, storage::GroupUid group, raft::NodeId heir) {
+  const auto row = disc.get(storage::Keyspace::hard_state, replica::group_key(group));
+  if (!row || !*row) return false;
+  const auto survey = replica::survey_log(disc, replica::decode_record(**row).value());
+  return survey && !survey->config.joint() && survey->config.voters == std::vector{heir};
 }
 
 }  // namespace
@@ -44,7 +53,23 @@ std::string Queues::Witness::pending() const {
 
 // ---- safety -------------------------------------------------------------------------------------
 
-void Queues::Witness::check_votes(const Host& decider) const {
+void Queues::Witness::note_hand_overs(const Host& giver) {
+  const bool knows_witness = metadata::has_witness(giver.broker->catalogue().members());
+  for (const QueueUid uid : giver.replica->groups()) {
+    const raft::Core& core = *giver.replica->core(uid);
+    if (core.config().is_voter(giver.id))
+      unaware_hand_overs_.erase({&giver, uid});
+    else if (!knows_witness && core.role() == raft::Role::leader)
+      unaware_hand_overs_.insert({&giver, uid});
+  }
+}
+
+bool Queues::Witness::has_handed_over(const Host& giver, QueueUid uid, const Host& heir) const {
+  return unaware_hand_overs_.contains({&giver, uid}) && stores_only_voter(giver.disc, uid, heir.id);
+}
+
+void Queues::Witness::check_votes(const Host& decider) {
+  note_hand_overs(decider);
   const auto is_alone = [](const Host& at, QueueUid uid) {
     const raft::Core* core = at.up() ? at.replica->core(uid) : nullptr;
     // A copy that is being refilled passes through old memberships, and cannot be elected
@@ -59,7 +84,8 @@ void Queues::Witness::check_votes(const Host& decider) const {
     if (other == nullptr) continue;
     if (is_alone(*other, uid))
       throw Violation{"only-one-goes-on", fmt::format("both nodes go on alone with q{}", uid)};
-    if (metadata::has_witness(all_.catalogue_.members()) && !is_out(*other, decider))
+    if (metadata::has_witness(all_.catalogue_.members()) && !is_out(*other, decider) &&
+        !has_handed_over(*other, uid, decider))
       throw Violation{"alone-only-by-record",
                       fmt::format("n{} has the only vote of q{}, though n{} is in sync",
                                   decider.id.value, uid, other->id.value)};
@@ -71,7 +97,8 @@ void Queues::Witness::check_in_sync(const Host& returned, const Host& by) const 
   for (const QueueUid uid : by.replica->groups()) {
     const raft::Index committed = by.replica->core(uid)->commit_index();
     // The first entry of a group comes with its founding.
-    if (partner(by, uid) == &returned && committed > 1 && !returned.disc.holds(uid, committed))
+    if (partner(by, uid) == &returned && committed > 1 && !returned.disc.holds(uid, committed) &&
+        !has_handed_over(returned, uid, by))
       throw Violation{"in-sync-has-all",
                       fmt::format("n{} is recorded as in sync, and lacks entry {} of q{}",
                                   returned.id.value, committed, uid)};

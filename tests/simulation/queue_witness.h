@@ -28,7 +28,7 @@ class Queues::Witness {
   /// the host's queues.
   void restored(const Host& victim);
   /// Throws if the host decides alone for a queue whose other copy is recorded as in sync.
-  void check_votes(const Host& decider) const;
+  void check_votes(const Host& decider);
   /// The orderly stop that is ending began in a sound cluster, and no fault has come since.
   bool expects_hand_over() const { return !rough_ && sound_at_ == all_.disturbances_; }
   /// Names a host that is still out of sync; "" when all are in sync.
@@ -58,6 +58,10 @@ class Queues::Witness {
   void check_failover(const Hosts& victims, bool either);
   void expect_no_change(Micros during);
   void check_in_sync(const Host& returned, const Host& by) const;
+  void note_hand_overs(const Host& giver);
+  /// A leader that has not heard of a new witness hands its vote over without a mark. That is safe
+  /// only once its disc has that membership, so that it never counts two voters again.
+  bool has_handed_over(const Host& giver, QueueUid uid, const Host& heir) const;
 
   Queues& all_;
   Prng prng_;
@@ -65,6 +69,8 @@ class Queues::Witness {
   /// Hosts and the partners that they recorded as out of sync while they still heard the partner or
   /// the witness. If such a host's zone is cut off afterwards, their queues wait for it.
   std::set<std::pair<const Host*, const Host*>> went_first_;
+  /// Hosts and the queues whose votes they gave up while they knew of no witness.
+  std::set<std::pair<const Host*, QueueUid>> unaware_hand_overs_;
   bool rough_{false};          ///< other faults than those of lose() have come
   Micros whole_at_{0};         ///< when the last loss ends
   std::uint64_t sound_at_{0};  ///< the number of the last disturbance of a sound cluster

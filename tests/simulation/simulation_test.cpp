@@ -214,6 +214,12 @@ TEST(SimulationTest, WIT_5_REP_2_ADamagedCopyKeepsTheRecordOfTheWitnessTrue) {
   EXPECT_GT(sum.acks, 0U);
 }
 
+TEST(SimulationTest, ANodeThatHasNotHeardOfTheWitnessStoresTheLossOfItsVoteFirst) {
+  RunResult sum;
+  run_round({.scene = Scene::witness}, 461, 1, "--witness", sum);
+  EXPECT_FALSE(sum.failed);
+}
+
 TEST(SimulationTest, ZON_2_ZON_3_CopiesSpreadOverTheZonesAndOutliveTheLossOfOne) {
   run_seeds({.scene = Scene::zones}, 12, "--zones", {&RunResult::acks, &RunResult::went_on});
 }

@@ -27,6 +27,8 @@ namespace warren::queue_logs {
 /// 2. It takes a vote away only if it is in sync itself. It never gives up its own vote.
 /// 3. It removes the mark only when both nodes vote in the committed membership of each group.
 /// 4. The proposal to remove the mark spends the token, because it may be committed at any time.
+/// These rules bind a node once it has heard of the witness. Before that, it has not removed the
+/// other node's mark, and raft::Core stores the loss of its own vote before it sends it.
 class WitnessFailover {
  public:
   struct Links {

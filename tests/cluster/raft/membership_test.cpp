@@ -104,6 +104,31 @@ TEST(MembershipTest, NoChangeBeforeTheOwnTermCommitted) {  // 4.1, the 2015 erra
   EXPECT_TRUE(next.change_config(term, target));
 }
 
+TEST(MembershipTest, ALeaderStoresTheLossOfItsVoteBeforeTheOtherVoterGoesOnAlone) {
+  Lab lab(2);
+  lab.elect(1);
+  lab.at(1).disc_holds = true;
+  const auto before = lab.propose(1, "x");
+  ASSERT_TRUE(before);
+  ASSERT_TRUE(lab.core(1).change_config(lab.core(1).term(), make_config({node(2)}, {node(1)})));
+  ASSERT_TRUE(lab.propose(1, "y"));
+  lab.run(200);
+  EXPECT_EQ(lab.core(2).log().last_index(), *before);
+  lab.at(1).disc_holds = false;
+  lab.settle();  // no heartbeat is needed
+  EXPECT_EQ(lab.core(2).role(), Role::leader);
+  EXPECT_EQ(lab.at(2).applied, (std::vector<std::string>{"x", "y"}));
+}
+
+TEST(MembershipTest, ALeaderThatLeavesSeveralVotersDoesNotWaitForItsDisc) {
+  Lab lab(3);
+  lab.elect(1);
+  lab.at(1).disc_holds = true;
+  ASSERT_TRUE(lab.core(1).change_config(lab.core(1).term(), make_config({node(2), node(3)})));
+  lab.settle();
+  EXPECT_FALSE(lab.core(2).config().is_voter(node(1)));
+}
+
 TEST(MembershipTest, ACutTailTakesItsMembershipWithIt) {  // 4.1, B.9-10
   Lab lab(3);
   lab.elect(1);
