@@ -40,6 +40,16 @@ BlockRef stamped_copy(const Broker& broker, MessageView message, RecordChanges c
   return copy_record(message, changes);
 }
 
+/// Whether a job's command would still erase its entry, or free its packet id.
+bool is_outstanding(const Broker& broker, const metadata::Command& command) {
+  const auto& change = std::get<Change>(command);
+  if (change.expect.empty())
+    return find_entry(broker, change.vhost, change.erase.front()) != nullptr;
+  const auto& [packet_key, revision] = change.expect.front();
+  const Entry* packet = find_entry(broker, change.vhost, packet_key);
+  return packet != nullptr && packet->revision == revision;
+}
+
 }  // namespace
 
 class Outbox::Answer final : public Publisher {
@@ -109,7 +119,7 @@ void Outbox::publish(const Id& id) {
   const Entry* entry = find_entry(broker_, id.first, id.second);
   VhostRuntime* vhost = broker_.vhost(id.first);
   const auto outgoing = entry == nullptr ? std::nullopt : decode_outbox(entry->value);
-  // Without an entry, another node has finished the work.
+  // Without an entry, another node has finished the work. The packet's entry shows a refusal.
   if (!outgoing || vhost == nullptr) return settled(id, true);
   const auto uids = queues_of_record(*vhost, MessageView(outgoing->record.data()));
   const bool is_will = outgoing->packet_key.empty();
@@ -205,10 +215,10 @@ void Outbox::refused(const Id& id, const std::string& packet_key, std::uint64_t 
   erase(id, make_error(resource_refused, "a queue has refused the message"));
 }
 
-void Outbox::settled(const Id& id, const Result<bool>& outcome) {
+void Outbox::settled(const Id& id, bool routed) {
   jobs_.at(id).erasure.emplace_back(Change{.vhost = id.first, .erase = {id.second}});
-  report(id, outcome);
-  erase(id, outcome);
+  report(id, routed);
+  erase(id, routed);
 }
 
 void Outbox::erase(const Id& id, const Result<bool>& outcome) {
@@ -217,7 +227,8 @@ void Outbox::erase(const Id& id, const Result<bool>& outcome) {
   broker_.apply_all(jobs_.at(id).erasure, [this, alive = std::weak_ptr<char>(alive_), id,
                                            outcome = outcome](const Result<void>& erased) {
     if (alive.expired()) return;
-    if (!erased && find_entry(broker_, id.first, id.second) != nullptr)
+    const auto is_left = [this](const auto& command) { return is_outstanding(broker_, command); };
+    if (!erased && std::ranges::any_of(jobs_.at(id).erasure, is_left))
       return void(unerased_.emplace_back(id, outcome));
     report(id, outcome);
     jobs_.erase(id);

@@ -55,7 +55,7 @@ class Outbox {
   bool keep_will(const Id& id, const BlockRef& record, std::span<const metadata::QueueUid> queues);
   void refused(const Id& id, const std::string& packet_key, std::uint64_t revision,
                MessageView message);
-  void settled(const Id& id, const Result<bool>& outcome);
+  void settled(const Id& id, bool routed);
   void erase(const Id& id, const Result<bool>& outcome);
   void report(const Id& id, const Result<bool>& outcome);
 

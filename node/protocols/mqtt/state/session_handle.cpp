@@ -37,6 +37,8 @@ void commit_for(const ConnectionRef& connection, Change change, SessionHandle::D
                    });
 }
 
+Error queue_refusal() { return make_error(resource_refused, "a queue has refused the message"); }
+
 /// Answers when the message of a received packet id has reached its queues. Returns false if the
 /// packet id has not been received.
 bool await_received(const ConnectionRef& connection, const std::string& key,
@@ -48,10 +50,16 @@ bool await_received(const ConnectionRef& connection, const std::string& key,
     done(true);
     return true;
   }
-  sessions.outbox().send(connection->vhost, received->value,
-                         [connection, done](const Result<bool>& routed) {
-                           if (connection->sessions != nullptr) done(routed);
-                         });
+  const auto answer = [connection, key, done,
+                       outgoing = received->value](const Result<bool>& routed) {
+    if (connection->sessions == nullptr) return;
+    const Entry* now = find_entry(connection->sessions->broker(), connection->vhost, key);
+    if (now == nullptr || now->value == outgoing) return done(routed);
+    // A queue has refused the message, perhaps on another node. The client may have repeated it
+    // since.
+    if (!await_received(connection, key, done)) done(queue_refusal());
+  };
+  sessions.outbox().send(connection->vhost, received->value, answer);
   return true;
 }
 
@@ -122,8 +130,7 @@ void SessionHandle::receive(std::uint16_t packet_id, StoredMessage message,
       [connection, key = std::move(key), done = std::move(done)](const Result<void>& result) {
         if (!result && result.error().code != Errc::conflict) return done(result.error());
         if (await_received(connection, key, done)) return;
-        done(result ? make_error(resource_refused, "a queue has refused the message")
-                    : result.error());
+        done(result ? queue_refusal() : result.error());
       },
       std::move(route));
 }

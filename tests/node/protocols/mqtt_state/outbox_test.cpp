@@ -1,0 +1,112 @@
+// QoS 2 messages that two nodes route at once, because one of them was taken for dead. The device
+// is connected to node 2, which cannot reach the queues. Node 3 finishes its work.
+
+#include "node/protocols/mqtt/state/outbox.h"
+
+#include "tests/node/protocols/mqtt_state/state_fixture.h"
+
+namespace warren::broker::mqtt_state {
+namespace {
+
+class OutboxTest : public StateCluster {
+ protected:
+  OutboxTest() : device_(connect(2, persistent("a"))) {}
+
+  void receive(std::uint16_t packet_id, std::string_view body) {
+    answers.erase(packet_id);
+    device_->handle.receive(packet_id, message("t", body),
+                            [this, packet_id](const Result<bool>& got) {
+                              answers[packet_id] = got.has_value();
+                              accepted += got.has_value() ? 1 : 0;
+                            });
+    settle();
+  }
+  void add_full_queue() {
+    FieldTable full;
+    full.set("x-max-length", FieldValue(std::int64_t{0}));
+    full.set("x-overflow", FieldValue(std::string("reject-publish")));
+    queue_on(1, "full", true, full);
+    everywhere(metadata::Bind{{"/", "amq.topic", "full", true, "#", {}}});
+  }
+  void finish_on_node_3(std::uint16_t packet_id) {
+    const Entry* packet = find_entry(broker(3), "/", received_key("a", packet_id));
+    ASSERT_NE(packet, nullptr);
+    const std::string key = packet->value;
+    sessions_of(broker(3)).outbox().send("/", key, {});
+    settle();
+    ASSERT_EQ(find_entry(broker(3), "/", key), nullptr);
+  }
+  /// Node 2 stops waiting for the queues, and refuses what it has sent to them.
+  void give_up_queues() {
+    give_up(2, 1);
+    give_up(1, 2);
+    broker(2).queues().tick_leaderships();
+    run(15'000);
+  }
+
+  std::map<std::uint16_t, bool> answers;  ///< whether the message was accepted
+  int accepted{0};
+
+ private:
+  std::unique_ptr<Device> device_;
+};
+
+TEST_F(OutboxTest, ThePacketIdOfAMessageThatWasRefusedHereButRoutedElsewhereServesTheNextOne) {
+  part(2, 1);
+  receive(1, "first");
+  finish_on_node_3(1);
+  give_up_queues();
+  ASSERT_FALSE(answers.at(1));
+  join(2, 1);
+  run(2'000);
+  receive(1, "second");
+  EXPECT_TRUE(answers.at(1));
+  EXPECT_EQ(published(), (Bodies{"first", "second"}));
+}
+
+TEST_F(OutboxTest, ARefusalIsReportedOnlyOnceThePacketIdIsFree) {
+  part(2, 1);
+  receive(1, "first");
+  finish_on_node_3(1);
+  node(2).env->majority = false;
+  give_up_queues();
+  EXPECT_FALSE(answers.contains(1));
+  node(2).env->majority = true;
+  join(2, 1);
+  run(2'000);
+  ASSERT_FALSE(answers.at(1));
+  receive(1, "second");
+  EXPECT_EQ(published(), (Bodies{"first", "second"}));
+}
+
+/// Node 3 is refused while the message waits behind the window of node 2.
+class RefusedElsewhereTest : public OutboxTest {
+ protected:
+  static constexpr std::uint16_t kWaiting = Outbox::kWindow + 1;
+
+  RefusedElsewhereTest() {
+    add_full_queue();
+    part(2, 1);
+    for (std::uint16_t id = 1; id <= kWaiting; ++id) receive(id, "m");
+    finish_on_node_3(kWaiting);
+  }
+};
+
+TEST_F(RefusedElsewhereTest, TheMessageIsNotReportedAsAccepted) {
+  ASSERT_FALSE(answers.contains(kWaiting));
+  join(2, 1);
+  run(2'000);
+  EXPECT_FALSE(answers.at(kWaiting));
+  EXPECT_EQ(accepted, 0);
+}
+
+TEST_F(RefusedElsewhereTest, TheMessageIsNotReportedAsAcceptedWhenTheClientHasRepeatedIt) {
+  receive(kWaiting, "m");
+  join(2, 1);
+  run(2'000);
+  EXPECT_FALSE(answers.at(kWaiting));
+  EXPECT_EQ(accepted, 0);
+}
+
+}  // namespace
+}  // namespace warren::broker::mqtt_state
