@@ -6,6 +6,7 @@
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "node/broker/broker.h"
+#include "node/wire/mqtt/section.h"
 
 namespace warren::broker::mqtt_state {
 
@@ -23,6 +24,16 @@ std::string read_record(ByteReader& in) {
   const std::string_view record = in.str32();
   if (!MessageView::valid(record)) in.fail();
   return std::string(record);
+}
+
+std::uint32_t checksum_of(MessageView message) {
+  return crc32c(crc32c(0, message.routing_key()), message.body());
+}
+
+std::uint32_t details_checksum_of(MessageView message) {
+  const auto section =
+      message.has_native() ? mqtt::decode_section(message.native().bytes) : std::nullopt;
+  return section ? crc32c(crc32c(0, section->topic), section->properties.encoded) : 0;
 }
 
 }  // namespace
@@ -117,8 +128,13 @@ std::optional<OutboxRecord> decode_outbox(std::string_view value) {
   return in.ok() ? std::optional(std::move(outgoing)) : std::nullopt;
 }
 
-std::uint32_t checksum_of(MessageView message) {
-  return crc32c(crc32c(0, message.routing_key()), message.body());
+Refusal refusal_of(MessageView message) {
+  return {message.source(), checksum_of(message), details_checksum_of(message)};
+}
+
+bool is_repetition(MessageView message, const Refusal& refusal) {
+  return refusal.checksum == checksum_of(message) &&
+         (!refusal.details_checksum || refusal.details_checksum == details_checksum_of(message));
 }
 
 std::string encode(const Refusal& refusal) {
@@ -129,13 +145,15 @@ std::string encode(const Refusal& refusal) {
   out.u64(refusal.source.position);
   out.u64(refusal.source.timestamp_ms);
   out.u32(refusal.checksum);
+  if (refusal.details_checksum) out.u32(*refusal.details_checksum);
   return value;
 }
 
 std::optional<Refusal> decode_refusal(std::string_view value) {
   ByteReader in(value);
   if (in.u8() != kEntryVersion) return std::nullopt;  // A key in the outbox begins with kOutbox.
-  const Refusal refusal{{in.u64(), in.u64(), in.u64()}, in.u32()};
+  Refusal refusal{{in.u64(), in.u64(), in.u64()}, in.u32()};
+  if (!in.at_end()) refusal.details_checksum = in.u32();
   return in.ok() ? std::optional(refusal) : std::nullopt;
 }
 

@@ -68,8 +68,13 @@ struct OutboxRecord {
 struct Refusal {
   MessageSource source{};
   std::uint32_t checksum{0};  ///< of the message's routing key and body
+  /// The checksum of its exact topic and MQTT properties. Earlier releases neither write nor read
+  /// it.
+  std::optional<std::uint32_t> details_checksum{};
 };
-std::uint32_t checksum_of(MessageView message);
+Refusal refusal_of(MessageView message);
+/// Whether the client has sent the refused message again, and not another one with the same id.
+bool is_repetition(MessageView message, const Refusal& refusal);
 
 // Each decoder is safe on any bytes, and returns nothing for those that no version has written.
 std::string encode(const SessionRecord& session);

@@ -74,7 +74,7 @@ std::string Outbox::add(Change& change, const StoredMessage& message,
   MessageSource source{source_, sequence_, now};
   if (const Entry* packet = find_entry(broker_, change.vhost, packet_key))
     if (const auto refusal = decode_refusal(packet->value);
-        refusal && refusal->checksum == checksum_of(message.view()))
+        refusal && is_repetition(message.view(), *refusal))
       source = refusal->source;
   const BlockRef copy =
       stamped_copy(broker_, message.view(), {.timestamp_ms = now, .source = source});
@@ -206,12 +206,11 @@ void Outbox::refused(const Id& id, const std::string& packet_key, std::uint64_t 
   auto& erasure = jobs_.at(id).erasure;
   erasure.emplace_back(Change{.vhost = id.first, .erase = {id.second}});
   if (!packet_key.empty())
-    erasure.emplace_back(
-        Change{.vhost = id.first,
-               .expect = {{packet_key, revision}},
-               .put = {{.key = packet_key,
-                        .revision = new_revision(broker_),
-                        .value = encode(Refusal{message.source(), checksum_of(message)})}}});
+    erasure.emplace_back(Change{.vhost = id.first,
+                                .expect = {{packet_key, revision}},
+                                .put = {{.key = packet_key,
+                                         .revision = new_revision(broker_),
+                                         .value = encode(refusal_of(message))}}});
   erase(id, make_error(resource_refused, "a queue has refused the message"));
 }
 

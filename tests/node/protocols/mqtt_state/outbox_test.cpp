@@ -3,6 +3,8 @@
 
 #include "node/protocols/mqtt/state/outbox.h"
 
+#include "node/message/copy_record.h"
+#include "node/wire/mqtt/section.h"
 #include "tests/node/protocols/mqtt_state/state_fixture.h"
 
 namespace warren::broker::mqtt_state {
@@ -13,12 +15,14 @@ class OutboxTest : public StateCluster {
   OutboxTest() : device_(connect(2, persistent("a"))) {}
 
   void receive(std::uint16_t packet_id, std::string_view body) {
+    receive(packet_id, message("t", body));
+  }
+  void receive(std::uint16_t packet_id, StoredMessage sent) {
     answers.erase(packet_id);
-    device_->handle.receive(packet_id, message("t", body),
-                            [this, packet_id](const Result<bool>& got) {
-                              answers[packet_id] = got.has_value();
-                              accepted += got.has_value() ? 1 : 0;
-                            });
+    device_->handle.receive(packet_id, std::move(sent), [this, packet_id](const Result<bool>& got) {
+      answers[packet_id] = got.has_value();
+      accepted += got.has_value() ? 1 : 0;
+    });
     settle();
   }
   void add_full_queue() {
@@ -77,6 +81,33 @@ TEST_F(OutboxTest, ARefusalIsReportedOnlyOnceThePacketIdIsFree) {
   ASSERT_FALSE(answers.at(1));
   receive(1, "second");
   EXPECT_EQ(published(), (Bodies{"first", "second"}));
+}
+
+/// A message with the given correlation data.
+StoredMessage request(std::string_view correlation) {
+  std::string properties, section;
+  mqtt::put_property(properties, mqtt::PropertyId::correlation_data, correlation);
+  mqtt::encode_section({.qos = 2, .properties = {properties}}, section);
+  const NativeSection native{NativeFormat::mqtt, section};
+  return {"t", make_record("amq.topic", "key", std::string(2, '\0'), "m", &native, 1)};
+}
+
+TEST_F(OutboxTest, AMessageWithOtherPropertiesIsNoRepetitionOfARefusedOne) {
+  add_full_queue();
+  receive(1, request("first"));
+  receive(1, request("first"));
+  ASSERT_FALSE(answers.at(1));
+  EXPECT_EQ(published(), Bodies{"m"});
+  receive(1, request("second"));
+  EXPECT_EQ(published(), Bodies{"m"});
+}
+
+TEST(RefusalTest, ARefusalOfAnEarlierReleaseIsComparedWithoutProperties) {
+  const BlockRef sent = copy_record(request("first").view(), {.source = MessageSource{1, 2, 3}});
+  const std::string value = encode(refusal_of(MessageView(sent->data())));
+  const auto earlier = decode_refusal(value.substr(0, value.size() - sizeof(std::uint32_t)));
+  EXPECT_TRUE(is_repetition(request("second").view(), earlier.value()));
+  EXPECT_FALSE(is_repetition(request("second").view(), decode_refusal(value).value()));
 }
 
 /// Node 3 is refused while the message waits behind the window of node 2.
