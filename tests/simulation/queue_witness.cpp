@@ -57,15 +57,18 @@ void Queues::Witness::note_hand_overs(const Host& giver) {
   const bool knows_witness = metadata::has_witness(giver.broker->catalogue().members());
   for (const QueueUid uid : giver.replica->groups()) {
     const raft::Core& core = *giver.replica->core(uid);
+    const raft::Index entered = core.config_at(core.log().last_index()).first;
+    const bool is_inherited = core.config_pending() && core.log().term(entered) != core.term();
     if (core.config().is_voter(giver.id))
-      unaware_hand_overs_.erase({&giver, uid});
-    else if (!knows_witness && core.role() == raft::Role::leader)
-      unaware_hand_overs_.insert({&giver, uid});
+      unmarked_hand_overs_.erase({&giver, uid});
+    else if ((!knows_witness || is_inherited) && core.role() == raft::Role::leader)
+      unmarked_hand_overs_.insert({&giver, uid});
   }
 }
 
 bool Queues::Witness::has_handed_over(const Host& giver, QueueUid uid, const Host& heir) const {
-  return unaware_hand_overs_.contains({&giver, uid}) && stores_only_voter(giver.disc, uid, heir.id);
+  return unmarked_hand_overs_.contains({&giver, uid}) &&
+         stores_only_voter(giver.disc, uid, heir.id);
 }
 
 void Queues::Witness::check_votes(const Host& decider) {

@@ -59,8 +59,9 @@ class Queues::Witness {
   void expect_no_change(Micros during);
   void check_in_sync(const Host& returned, const Host& by) const;
   void note_hand_overs(const Host& giver);
-  /// A leader that has not heard of a new witness hands its vote over without a mark. That is safe
-  /// only once its disc has that membership, so that it never counts two voters again.
+  /// A leader hands its vote over without a mark if it has not heard of a new witness, or if its
+  /// log has that membership from an earlier leader. That is safe only once its disc has the
+  /// membership, so that it never counts two voters again.
   bool has_handed_over(const Host& giver, QueueUid uid, const Host& heir) const;
 
   Queues& all_;
@@ -69,8 +70,8 @@ class Queues::Witness {
   /// Hosts and the partners that they recorded as out of sync while they still heard the partner or
   /// the witness. If such a host's zone is cut off afterwards, their queues wait for it.
   std::set<std::pair<const Host*, const Host*>> went_first_;
-  /// Hosts and the queues whose votes they gave up while they knew of no witness.
-  std::set<std::pair<const Host*, QueueUid>> unaware_hand_overs_;
+  /// Hosts and the queues whose votes they gave up in one of these two ways.
+  std::set<std::pair<const Host*, QueueUid>> unmarked_hand_overs_;
   bool rough_{false};          ///< other faults than those of lose() have come
   Micros whole_at_{0};         ///< when the last loss ends
   std::uint64_t sound_at_{0};  ///< the number of the last disturbance of a sound cluster

@@ -214,9 +214,10 @@ TEST(SimulationTest, WIT_5_REP_2_ADamagedCopyKeepsTheRecordOfTheWitnessTrue) {
   EXPECT_GT(sum.acks, 0U);
 }
 
-TEST(SimulationTest, ANodeThatHasNotHeardOfTheWitnessStoresTheLossOfItsVoteFirst) {
+/// In seed 461 the leader has not heard of the witness. In seed 6119 it has inherited the membership.
+TEST(SimulationTest, ALeaderThatIsRecordedAsInSyncStoresTheLossOfItsVoteFirst) {
   RunResult sum;
-  run_round({.scene = Scene::witness}, 461, 1, "--witness", sum);
+  for (const std::uint64_t seed : {461U, 6'119U}) run_round({.scene = Scene::witness}, seed, 1, "--witness", sum);
   EXPECT_FALSE(sum.failed);
 }
 
