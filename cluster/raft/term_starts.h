@@ -12,7 +12,7 @@
 
 namespace warren::raft {
 
-/// A log with more terms behind its checkpoint forgets the oldest of them.
+/// If the entries that a log still needs have more terms, the oldest terms are forgotten.
 inline constexpr std::size_t kTermStartsMax = 16;
 
 /// Invariant: the term of each entry from the first start to the end of the log is known. An object
@@ -27,7 +27,7 @@ class TermStarts {
   void append(Index index, Term term);
   /// Notes that the entry at `from` and all later ones were removed.
   void truncate(Index from);
-  /// Forgets the terms that have no entry behind the checkpoint at `base`, except the newest one.
+  /// Forgets the terms that have no entry behind the index `base`, except the newest one.
   void compact(Index base);
 
   void encode(ByteWriter& out) const;

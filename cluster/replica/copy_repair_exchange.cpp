@@ -27,7 +27,11 @@ Index committed_in(const GroupRecord& record) {
 
 /// Nothing when the copy cannot tell the term of its own entry.
 std::optional<raft::Term> own_term(const DamagedCopy& copy, const Group* group, Index index) {
-  if (!copy.closed) return group->core().log().term(index);
+  if (!copy.closed) {
+    const auto in_log = group->core().log().term(index);
+    const bool is_before_log = index < group->core().log().base_index();
+    return is_before_log ? group->record().terms.term_at(index) : in_log;
+  }
   const auto hole = copy.closed->survey.holes.find(index);
   if (hole == copy.closed->survey.holes.end() || hole->second.least != hole->second.most)
     return std::nullopt;

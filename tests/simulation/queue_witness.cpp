@@ -24,6 +24,12 @@ bool stores_only_voter(const Disc& disc, storage::GroupUid group, raft::NodeId h
   return survey && !survey->config.joint() && survey->config.voters == std::vector{heir};
 }
 
+/// Whether a copy that is being rebuilt has promised this entry. It cannot go on without it.
+bool has_promised(const Disc& disc, storage::GroupUid group, raft::Index index) {
+  const auto row = disc.get(storage::Keyspace::hard_state, replica::promise_key(group));
+  return row && *row && replica::decode_promise(**row).value().end.index >= index;
+}
+
 }  // namespace
 
 void Queues::Witness::place(metadata::QueueDef& def) {
@@ -101,7 +107,7 @@ void Queues::Witness::check_in_sync(const Host& returned, const Host& by) const 
     const raft::Index committed = by.replica->core(uid)->commit_index();
     // The first entry of a group comes with its founding.
     if (partner(by, uid) == &returned && committed > 1 && !returned.disc.holds(uid, committed) &&
-        !has_handed_over(returned, uid, by))
+        !has_promised(returned.disc, uid, committed) && !has_handed_over(returned, uid, by))
       throw Violation{"in-sync-has-all",
                       fmt::format("n{} is recorded as in sync, and lacks entry {} of q{}",
                                   returned.id.value, committed, uid)};

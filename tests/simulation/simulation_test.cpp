@@ -208,7 +208,7 @@ TEST(SimulationTest, WIT_2_to_6_EitherOfTwoDataNodesGoesOnWithAWitnessAndNeverBo
 /// out. The other seeds once broke the record of the witness, or the repair of a committed entry.
 TEST(SimulationTest, WIT_5_REP_2_ADamagedCopyKeepsTheRecordOfTheWitnessTrue) {
   RunResult sum;
-  for (const std::uint64_t seed : {39U, 119U, 155U, 159U, 263U, 375U, 467U})
+  for (const std::uint64_t seed : {39U, 119U, 155U, 159U, 263U, 375U, 467U, 6'375U, 6'471U, 20'379U})
     run_round({.scene = Scene::witness}, seed, 1, "--witness", sum);
   EXPECT_FALSE(sum.failed);
   EXPECT_GT(sum.acks, 0U);

@@ -147,6 +147,30 @@ TEST_F(BitFlips, StoredTermsLetACopyThatHasVotedSinceRepairItsLastEntry) {
   EXPECT_NE(cluster.leader(), 0);
 }
 
+TEST_F(BitFlips, AnOldMessageIsFetchedFromACopyThatDoesNotKnowItAsCommitted) {
+  cluster.stores_terms = true;
+  publish(1);
+  const Index old = cluster.messages().back();  // the last message of its term
+  cluster.crash(3);
+  replica::GroupRecord record = cluster.record(3);
+  record.hard.commit = old - 1;
+  store_record(3, record);
+  for (int restart = 0; restart < 2; ++restart) {
+    for (int n = 1; n <= 2; ++n) cluster.start(n);
+    cluster.run(5'000);
+    publish(2);
+    cluster.checkpoint();
+  }
+  for (int n = 1; n <= 2; ++n) {
+    ASSERT_GT(cluster.core(n)->log().base_index(), old) << "node 3 needs a snapshot";
+    ASSERT_TRUE(cluster.rot_entry(n, old));
+    cluster.host(n).store.start();
+  }
+  cluster.start(3);
+  cluster.run(12'000);
+  EXPECT_EQ(cluster.verdict(), "");
+}
+
 TEST_F(BitFlips, AnEntryOfAnotherTermThanTheStoredOneIsNotTaken) {
   cluster.stores_terms = true;
   for (int term = 0; term < 2; ++term) restart_all();
