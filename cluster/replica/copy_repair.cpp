@@ -222,8 +222,10 @@ void CopyRepair::sort_out(Group& group, DamagedCopy& copy, Millis now) {
   Index never_sent = 0;
   bool void_snapshots = false;
   bool wants_checkpoint = false;
+  bool loss_is_over = false;
   for (auto at = copy.entries.begin(); at != copy.entries.end();) {
     auto& [index, entry] = *at;
+    const bool was_lost = copy.is_lost(entry, now);
     bool matters = index <= core.log().last_index();
     if (index > group.record().base.index) {
       entry.needed = index > core.applied_index();
@@ -235,6 +237,7 @@ void CopyRepair::sort_out(Group& group, DamagedCopy& copy, Millis now) {
       // The entry may have been consumed since the checkpoint.
       wants_checkpoint |= copy.is_lost(entry, now) && now >= copy.ask_at_ms;
     }
+    loss_is_over |= was_lost && !matters;
     at = matters ? std::next(at) : copy.entries.erase(at);
   }
   // Members that are behind such an entry get a snapshot instead.
@@ -243,6 +246,12 @@ void CopyRepair::sort_out(Group& group, DamagedCopy& copy, Millis now) {
   if (void_snapshots) group.abandon_transfers();
   wants_checkpoint = wants_checkpoint && group.want_checkpoint();
   if (compacts || void_snapshots || wants_checkpoint) node_.touch(group);
+  if (loss_is_over) recover_from_loss(group);
+}
+
+/// A state machine that was told of a loss recovers when a new term begins.
+void CopyRepair::recover_from_loss(const Group& group) {
+  if (group.core().role() == raft::Role::leader) node_.nominate(group.uid());
 }
 
 void CopyRepair::log_progress(GroupUid uid, DamagedCopy& copy) {

@@ -105,6 +105,7 @@ class CopyRepair {
   void take_lost_entries(const Group& group, raft::Index first, raft::Index end);
   bool review(storage::GroupUid uid, DamagedCopy& copy, Millis now);
   void sort_out(Group& group, DamagedCopy& copy, Millis now);
+  void recover_from_loss(const Group& group);
   void log_progress(storage::GroupUid uid, DamagedCopy& copy);
   void ask(storage::GroupUid uid, DamagedCopy& copy, Millis now);
   void send(raft::NodeId to, storage::GroupUid uid, decltype(RepairFrame::payload) payload);

@@ -101,6 +101,7 @@ void CopyRepair::ask(GroupUid uid, DamagedCopy& copy, Millis now) {
     const Group* group = node_.find(uid);
     if (group != nullptr &&
         read_entry(node_.store_, copy.log_uid, at->first, group->record().bare_to)) {
+      if (copy.is_lost(at->second, now)) recover_from_loss(*group);
       at = copy.entries.erase(at);
       node_.touch(*node_.find(uid));
       break;
@@ -236,8 +237,7 @@ void CopyRepair::store(GroupUid uid, DamagedCopy& copy, const std::vector<raft::
     Group* group = node_.find(uid);
     if (group == nullptr) return;
     node_.touch(*group);
-    // A state machine that was told of the loss recovers when a new term begins.
-    if (was_lost && group->core().role() == raft::Role::leader) node_.nominate(uid);
+    if (was_lost) recover_from_loss(*group);
   });
   node_.submit(turn);
 }

@@ -386,6 +386,21 @@ TEST_F(BitFlips, AMessageWithoutAGoodCopyIsReportedUntilItIsRemoved) {
   EXPECT_EQ(cluster.verdict(), "");
 }
 
+TEST_F(BitFlips, ALeaderThatWasToldOfALossBeginsANewTermWhenTheMessageIsConsumed) {
+  cluster.checkpoint();
+  const Index lost = message(3);
+  for (int n = 1; n <= 3; ++n) ASSERT_TRUE(cluster.rot_entry(n, lost));
+  for (int n = 1; n <= 3; ++n) cluster.host(n).store.start();
+  cluster.run(500);
+  const int leader = cluster.leader();
+  const raft::Term term = cluster.core(leader)->term();
+  ASSERT_TRUE(cluster.host(leader).repair->is_lost(kGroup, lost));
+  cluster.propose("-" + std::to_string(lost));
+  cluster.run(7'000);
+  ASSERT_EQ(cluster.leader(), leader);
+  EXPECT_EQ(cluster.core(leader)->term(), term + 1);
+}
+
 TEST_F(BitFlips, CopiesThatWereNotAskedAreNamedAndAskedLater) {
   cluster.checkpoint();
   cluster.may_ask = false;
