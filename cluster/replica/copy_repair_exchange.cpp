@@ -287,7 +287,9 @@ void CopyRepair::on_rebuild_answer(raft::NodeId peer, GroupUid uid, const Rebuil
   // long.
   const raft::LogEnd end = copy.closed ? copy.closed->survey.end : group->core().promised();
   // A leader of an earlier term has been deposed without knowing it, and lacks what came after.
-  const bool leads = answer.leads && answer.end.term >= end.term;
+  // Where the end of this log is exact and stands still, the leader must have stored as much.
+  const bool is_exact = copy.closed && !copy.closed->survey.holes.contains(end.index);
+  const bool leads = answer.leads && (is_exact ? answer.end >= end : answer.end.term >= end.term);
   if (leads || (answer.votes && !answer.knows_leader && answer.end >= end)) rebuild(uid, copy);
 }
 

@@ -55,7 +55,10 @@ RebuildAnswer RepairSource::on_rebuild_request(raft::NodeId member, storage::Gro
   if (core == nullptr) return {};
   rebuilding_until_[{member, group}] = now + kRebuildAnnouncedMs;
   const bool votes = core->config().is_voter(core->self()) && core->promised() == core->log().end();
-  return {core->effective(), votes, core->leader() != raft::kNoNode, core->log().end()};
+  // A loss of power could take later entries from this member, which the other one has promised.
+  const raft::Index stored = core->durable_index();
+  const raft::LogEnd end{core->log().term(stored).value_or(0), stored};
+  return {core->effective(), votes, core->leader() != raft::kNoNode, end};
 }
 
 bool RepairSource::is_rebuilding(raft::NodeId member, storage::GroupUid group, Millis now) const {

@@ -401,6 +401,24 @@ TEST_F(BitFlips, ALeaderThatWasToldOfALossBeginsANewTermWhenTheMessageIsConsumed
   EXPECT_EQ(cluster.core(leader)->term(), term + 1);
 }
 
+TEST_F(BitFlips, ACopyKeepsItsLogWhileTheOtherOneHasNotStoredAsMuch) {
+  cluster.checkpoint();
+  const int hit = follower();
+  const int other = cluster.leader();
+  cluster.crash(follower(2));
+  cluster.stalled = other;
+  publish(1);
+  ASSERT_GT(cluster.core(hit)->durable_index(), cluster.core(other)->durable_index());
+  ASSERT_TRUE(cluster.rot_rows(hit));
+  cluster.start(hit);
+  cluster.run(5'000);
+  EXPECT_EQ(counts(hit).copies_rebuilt, 0U) << "a loss of power would leave nobody to elect";
+  cluster.stalled = 0;
+  cluster.run(5'000);
+  EXPECT_EQ(counts(hit).copies_rebuilt, 1U);
+  EXPECT_EQ(cluster.leader(), other);
+}
+
 TEST_F(BitFlips, CopiesThatWereNotAskedAreNamedAndAskedLater) {
   cluster.checkpoint();
   cluster.may_ask = false;

@@ -201,8 +201,9 @@ class RottingCluster {
                                         frame.bytes);
       for (const auto& at : hosts_) {
         if (!at->node) continue;
-        for (auto& [batch, done] : std::exchange(at->unwritten, {}))
-          done(at->store.write(batch, storage::Durability::synced));
+        if (at->number != stalled)
+          for (auto& [batch, done] : std::exchange(at->unwritten, {}))
+            done(at->store.write(batch, storage::Durability::synced));
         at->node->tick();
         at->node->turn();
         at->repair->tick();
@@ -241,6 +242,7 @@ class RottingCluster {
   Truth truth;
   Prng random;
   int isolated{0};  ///< the node whose frames are all lost
+  int stalled{0};   ///< the node whose disc completes no write
   std::uint64_t loss_percent{0};
   bool may_ask{true};
   bool stores_terms{false};
